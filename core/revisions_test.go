@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -66,7 +67,7 @@ func (m *pastModel) noise(size int) []byte {
 	return data
 }
 
-func putKey(key string, data []byte) sdk.KeyStep {
+func putData(key string, data []byte) sdk.KeyStep {
 	return sdk.KeyStep{Kind: sdk.KeyPut, Span: sdk.KeySpan{Start: key}, Data: data}
 }
 
@@ -125,9 +126,9 @@ func (m *pastModel) writeSome(count int) {
 		case kind < 4:
 			m.write(sdk.KeyStep{Kind: sdk.KeyDelete, Span: sdk.KeySpan{Start: m.someKey()}})
 		case kind < 6: // more than a block
-			m.write(putKey("/a/0", m.noise(9000)), putKey("/c/1", m.noise(9000)), putKey("d2", []byte{}))
+			m.write(putData("/a/0", m.noise(9000)), putData("/c/1", m.noise(9000)), putData("d2", []byte{}))
 		default:
-			m.write(putKey(m.someKey(), m.noise(m.random.IntN(600))))
+			m.write(putData(m.someKey(), m.noise(m.random.IntN(600))))
 		}
 	}
 }
@@ -261,7 +262,7 @@ func kill(t *testing.T, n *Node) {
 // snapshotNow saves a snapshot of all that a node has applied.
 func (m *pastModel) snapshotNow(n *Node) {
 	m.t.Helper()
-	m.write(putKey(m.someKey(), m.noise(10)))
+	m.write(putData(m.someKey(), m.noise(10)))
 	time.Sleep(time.Second) // raft catches up with what was applied early
 	saveSnapshot(m.t, n)
 }
@@ -380,7 +381,7 @@ func TestCompactionAndQuotaFreeTheDisk(t *testing.T) {
 			return size
 		}
 		for range 200 {
-			m.write(putKey("/a", m.noise(8000)))
+			m.write(putData("/a", m.noise(8000)))
 		}
 		size, vitals := onDisk(), n.Vitals()
 		floor := m.checkAfterLoss(n)
@@ -403,7 +404,7 @@ func TestLargeDeleteLosesNoValue(t *testing.T) {
 		for batch := range 12 {
 			var steps []sdk.KeyStep
 			for i := range 200 {
-				steps = append(steps, putKey(fmt.Sprintf("/a/%02d-%03d", batch, i), bytes.Repeat(m.noise(40), 100)))
+				steps = append(steps, putData(fmt.Sprintf("/a/%02d-%03d", batch, i), bytes.Repeat(m.noise(40), 100)))
 			}
 			m.write(steps...)
 		}
@@ -454,7 +455,7 @@ func TestRevisionsOfAnotherHistoryAreNotServed(t *testing.T) {
 			n = openNode(t, cfg)
 			m.connect(n)
 			for range 50 {
-				m.write(putKey(m.someKey(), m.noise(1000)))
+				m.write(putData(m.someKey(), m.noise(1000)))
 			}
 			m.snapshotNow(n)
 			must(t, n.Close())
@@ -516,7 +517,7 @@ func TestRevisionsFollowTheKey(t *testing.T) {
 		cfg := smallPast(t)
 		n := openNode(t, cfg)
 		m := newPastModel(t, n, 1)
-		m.write(putKey("/secret", m.noise(20000)))
+		m.write(putData("/secret", m.noise(20000)))
 		for _, keys := range []testKeys{{"a"}, {"b", "a"}, {"b"}, {"", "b"}} {
 			m.snapshotNow(n)
 			cfg.Cipher = keys
@@ -607,5 +608,151 @@ func TestWritesDoNotWaitForTheFilesOfRevisions(t *testing.T) {
 			t.Errorf("%+v", n.Vitals())
 		}
 		m.check(n)
+
+		m.compact(m.revision())
+		synctest.Wait()
+		must(t, os.RemoveAll(dir), os.WriteFile(dir, nil, 0o600))
+		for range 24 { // more than memory keeps for the disk
+			m.write(putData("/a/0", bytes.Repeat(m.noise(100), 1000)))
+		}
+		if m.checkAfterLoss(n); n.Vitals().KeyHistoryDropped == 0 {
+			t.Errorf("%+v", n.Vitals())
+		}
 	})
+}
+
+// The files that a read does not need are deleted, and no reader notices it.
+func TestReadsSkipTheFilesWithoutTheirKeys(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		cfg := smallPast(t)
+		n := openNode(t, cfg)
+		m := newPastModel(t, n, 1)
+		m.write(putData("/quiet/1", m.noise(10)), putData("/quiet/2", m.noise(10)))
+		m.write(putData("/busy/1", m.noise(20000)), putData("/busy/2", m.noise(10)), putData("/busy/3", m.noise(10)))
+		for range 10 {
+			m.write(putData("/busy/2", m.noise(20000)))
+		}
+		m.write(sdk.KeyStep{Kind: sdk.KeyDelete, Span: everyKey})
+		busy := sdk.KeyPrefix("/busy/")
+		if _, err := getAt(t, n, busy, sdk.KeyQuery{Revision: 3, Limit: 1}); err != nil { // the first page of a list
+			t.Fatal(err)
+		}
+		time.Sleep(2 * time.Second)
+		runtime.GC() // frees the pages
+		for _, path := range pastFiles(cfg.Dir)[3:9] {
+			must(t, os.Remove(path))
+		}
+		m.wantKeys(n, sdk.KeySpan{Start: "/quiet/2"}, 2, 1)
+		m.wantKeys(n, sdk.KeyPrefix("/quiet/"), 2, 1)
+		m.wantEvents(n, sdk.KeyPrefix("/quiet/"), 2)
+		m.wantKeys(n, busy, 3, 1)
+		if found := n.Integrity(); found.Found > 0 {
+			t.Errorf("%+v", found)
+		}
+	})
+}
+
+// A list at one revision has the same keys while a writer continues, also when it is too large to be read under the lock.
+func TestEarlierRevisionStaysDuringWrites(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1", KeyHistoryBytes: 4 << 20, MinFree: 1})
+		m := newPastModel(t, n, 1)
+		var steps []sdk.KeyStep
+		for i := range smallRead + 100 {
+			steps = append(steps, putData(fmt.Sprint("/a/", 1000+i), m.noise(10)))
+		}
+		m.write(steps...)
+		reader, done := *m, make(chan struct{})
+		go func() {
+			defer close(done)
+			m.writeSome(30)
+			m.write(steps...)
+			m.writeSome(30)
+		}()
+		for _, limit := range []int64{300, 5000, 300, 5000} {
+			reader.wantKeys(n, everyKey, 2, limit)
+			time.Sleep(time.Microsecond)
+		}
+		<-done
+		m.check(n)
+	})
+}
+
+func TestChangeLogKeepsFewChangesOfKeysInMemory(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1", FeedDiskBytes: 1 << 30, MinFree: 1})
+		m := newPastModel(t, n, 1)
+		for range 40 {
+			m.write(putData("/a", bytes.Repeat(m.noise(100), 1000)))
+		}
+		time.Sleep(time.Second)
+		n.store.View(func(s *fsm.State) {
+			if kept := s.Feed.BytesAfter(s.Feed.Floor()); kept > 5<<20 {
+				t.Errorf("the window has %d bytes", kept)
+			}
+		})
+		if got := mustReadAll(t, n, sdk.Following{Paths: []string{"/past/a"}}); len(got) != 40 {
+			t.Errorf("a reader gets %d changes", len(got))
+		}
+	})
+}
+
+// BenchmarkEarlierRevisions reads 200,000 events of 20,000 keys.
+func BenchmarkEarlierRevisions(b *testing.B) {
+	n, err := Open(Config{ID: "n1", Dir: b.TempDir()})
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer n.Close()
+	root := sdk.NewReopeningCaller(n, sdk.Login{})
+	defer root.Close()
+	do := func(op sdk.Op) sdk.Result {
+		result, err := root.Do(b.Context(), op)
+		if err != nil {
+			b.Fatal(err)
+		}
+		return result
+	}
+	do(create(string(pastRoot), ""))
+	do(sdk.Op{Kind: sdk.OpCountRevisions, Path: string(pastRoot)})
+	do(set(string(pastRoot), fmt.Sprintf(`{"czxid":%d}`, do(get(string(pastRoot))).Stat.Czxid)))
+	name, data := func(i int) string { return fmt.Sprintf("/pods/%05d", i%20_000) }, make([]byte, 256)
+	for batch := range 2000 {
+		txn := new(sdk.KeyTxn)
+		for i := range 100 {
+			txn.Then = append(txn.Then, putData(name(100*batch+i), data))
+		}
+		do(sdk.Op{Kind: sdk.OpKeys, Path: string(pastRoot), Keys: txn})
+	}
+	read := func(span sdk.KeySpan, query sdk.KeyQuery) func() error {
+		return func() error {
+			_, err := n.ReadKeys(b.Context(), pastRoot, 0, &sdk.KeyTxn{Then: []sdk.KeyStep{{Span: span, Query: query}}})
+			return err
+		}
+	}
+	follow := func(from int64) func() error {
+		return func() (err error) {
+			for batch := (sdk.KeyEvents{Revision: from - 1}); err == nil && batch.Revision < 2001; {
+				batch, err = n.KeyEvents(b.Context(), pastRoot, everyKey, batch.Revision+1)
+			}
+			return err
+		}
+	}
+	for title, run := range map[string]func() error{
+		"old key":     read(sdk.KeySpan{Start: name(19_999)}, sdk.KeyQuery{Revision: 300}),
+		"missing key": read(sdk.KeySpan{Start: "/none"}, sdk.KeyQuery{Revision: 2}),
+		"newest page": read(sdk.KeyPrefix("/pods/"), sdk.KeyQuery{Limit: 500}),
+		"recent page": read(sdk.KeyPrefix("/pods/"), sdk.KeyQuery{Revision: 1990, Limit: 500}),
+		"old page":    read(sdk.KeyPrefix("/pods/"), sdk.KeyQuery{Revision: 300, Limit: 500}),
+		"last events": follow(2001),
+		"all events":  follow(1),
+	} {
+		b.Run(title, func(b *testing.B) {
+			for b.Loop() {
+				if err := run(); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
 }

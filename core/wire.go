@@ -45,7 +45,6 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.wireChanges()
 	n.keys = newKeyReader(n.store, n.revisions)
 	n.wireShares()
-	n.keys = newKeyReader(n.store)
 	n.feeds, n.subtrees = &feedReaders{store: n.store, files: n.changes, share: n.share}, newSubtrees(n.store)
 	n.shortage = shortage{log: n.log, memory: n.memory, minFree: cfg.MinFree}
 	n.wireAccounts(ctx)

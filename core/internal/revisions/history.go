@@ -98,16 +98,16 @@ func (h *history) arrange() (useless []*block) {
 	return useless
 }
 
-// hugeTransaction is the size beyond which the rest of a transaction does not count toward maxBacklog. So the delete of a
+// hugeTransaction is the number of blocks beyond which the rest of a transaction does not count toward maxBacklog. So the delete of a
 // large prefix does not push itself out.
-const hugeTransaction = 8 << 20
+const hugeTransaction = 16
 
 // add appends the events of a revision, and reports whether it has filled a block.
 func (h *history) add(revision, zxid int64, events []sdk.KeyEvent, blockSize int) (filled bool) {
 	at, size := position{revision - 1, 0}, 0
 	for done := false; !done; {
 		b := h.openBlock(at, zxid, blockSize)
-		b.excess = size > hugeTransaction
+		b.excess = size > hugeTransaction*blockSize
 		size -= len(b.page.content)
 		for ; int(at.part) < len(events) && len(b.page.content) < blockSize; at.part++ {
 			b.page.add(at, &events[at.part])

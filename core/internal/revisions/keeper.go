@@ -2,6 +2,7 @@ package revisions
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"path/filepath"
 	"slices"
@@ -19,8 +20,8 @@ import (
 const (
 	minBlock = 4 << 10   // the size at which a block is full, with a small Config.Bytes
 	maxBlock = 512 << 10 // and with a large one
-	// maxBacklog limits the events of a root that wait for the disk.
-	maxBacklog = 64 << 20
+	// maxBacklog limits the events of a root that wait for the disk, in blocks.
+	maxBacklog = 256
 	// maxLoading is the number of files that readers load at the same time.
 	maxLoading = 4
 )
@@ -69,7 +70,8 @@ type Keeper struct {
 	recent   [maxLoading]*page        // keeps the last used pages from the garbage collector for a moment
 	pasts    []*past                  // that no reader uses now, the last used at the end
 	health   Health
-	crowded  bool // half of maxBacklog is reached
+	busy     time.Time // when the writer began its present step; zero while it rests
+	crowded  bool      // a quarter of maxBacklog is reached
 	changes  []sdk.Change
 	previous []sdk.Previous // buffers of Record
 }
@@ -107,6 +109,9 @@ func (k *Keeper) Health() Health {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	report := k.health
+	if !k.busy.IsZero() && time.Since(k.busy) >= hangsAfter {
+		report.Failure = fmt.Sprintf("the disk has not answered for %v", time.Since(k.busy).Round(time.Second))
+	}
 	for _, h := range k.roots {
 		for _, b := range h.blocks {
 			report.Bytes += b.size
@@ -135,7 +140,7 @@ func (k *Keeper) Record(s *fsm.State, effects []tree.Effect) {
 		if revision, events := root.Events(&sdk.Transaction{Changes: changes}); revision > 0 {
 			k.follow(s, root, revision-1) // the root may be new in this batch
 			if h := k.roots[root]; h != nil && h.revision < revision && h.add(revision, s.Zxid, events, k.blockSize) {
-				k.limitBacklog(h)
+				k.limitBacklog(h, s.Time)
 			}
 		}
 	}
@@ -156,10 +161,10 @@ func (k *Keeper) skipTo(h *history, revision int64) {
 }
 
 // limitBacklog wakes the writer, and drops the blocks that wait for it if they are too many. The caller holds mu.
-func (k *Keeper) limitBacklog(h *history) {
+func (k *Keeper) limitBacklog(h *history, entryTime int64) {
 	signal(k.wake)
 	blocks, size := h.backlog()
-	if k.crowded = size > maxBacklog/2; size <= maxBacklog {
+	if k.crowded = size > maxBacklog/4*k.blockSize; size <= maxBacklog*k.blockSize || k.replays(entryTime) {
 		return
 	}
 	k.cfg.Logger.Error("earlier revisions of keys were not written to disk in time: only another member can have them", "until", h.revision)

@@ -44,6 +44,9 @@ func (k *Keeper) Load(accepts func(key string) bool) error {
 		}
 		err = os.Remove(filepath.Join(k.dir, e.Name()))
 	}
+	if err == nil && len(w.unsynced) > 0 {
+		err = disk.SyncDir(k.dir)
+	}
 	if err != nil {
 		return fmt.Errorf("earlier revisions: %w", err)
 	}
@@ -57,7 +60,6 @@ func (k *Keeper) Load(accepts func(key string) bool) error {
 func (w *writer) load(name string, accepts func(key string) bool) (*block, error) {
 	path := filepath.Join(w.dir, name)
 	h, key, size, err := readHeader(path)
-	w.unsynced[name] = true // the process that has written it may have been killed
 	if err != nil || key == keyOf(w.cfg.Cipher) {
 		return &block{header: h, size: size}, err
 	}
@@ -65,10 +67,13 @@ func (w *writer) load(name string, accepts func(key string) bool) (*block, error
 		return nil, damaged(path, errors.New("it is not encrypted like the data folder"))
 	}
 	_, p, err := readFile(w.dir, h, w.cfg.Cipher)
-	if err == nil {
-		size, err = w.store(h, p.content)
+	if err != nil {
+		return nil, err
 	}
-	return &block{header: h, size: size}, err
+	if size, err = w.store(h, p.content); err != nil { // it must not stay with clear text or an old key
+		return nil, damaged(path, err)
+	}
+	return &block{header: h, size: size}, nil
 }
 
 // Verify reads the files in the data folder of a stopped server, and returns the first damage or error. It skips the files

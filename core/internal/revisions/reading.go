@@ -111,6 +111,7 @@ func (r *Reading) Finish(ctx context.Context, result *sdk.KeyResult, err error) 
 		err = r.fill(ctx, result)
 	}
 	if errors.Is(err, errGap) {
+		r.pasts = nil // they may point into the gap
 		return ErrAgain
 	}
 	return err

@@ -77,10 +77,15 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// Relieve writes the full blocks if many wait and the next log entry is older than the start. No client waits for such an
-// entry, and applying the log again can be faster than the disk. The caller must not hold the state.
+// replays reports whether a log entry is older than the start. No client waits for it.
+func (k *Keeper) replays(entryTime int64) bool {
+	return 0 < entryTime && entryTime < k.cfg.Started.UnixMilli()
+}
+
+// Relieve writes the full blocks if many wait while the server applies its log again, which can be faster than the disk. The
+// caller must not hold the state.
 func (k *Keeper) Relieve(entryTime int64) {
-	if entryTime >= k.cfg.Started.UnixMilli() {
+	if !k.replays(entryTime) {
 		return
 	}
 	k.mu.Lock()
@@ -114,20 +119,22 @@ func (k *Keeper) Sync() {
 	}
 }
 
-var errHangs = errors.New("the disk does not answer")
-
-// withWriter runs one step with the writer. It notes a failure, and reports whether there was none.
+// withWriter runs one step with the writer, unless that hangs. It notes a failure, and reports whether there was none.
 func (k *Keeper) withWriter(step func(*writer) error) bool {
-	err := errHangs
+	var w *writer
 	select {
-	case w := <-k.writer:
-		err = step(w)
-		k.writer <- w
+	case w = <-k.writer:
+		defer func() { k.writer <- w }()
 	case <-time.After(hangsAfter):
+		return false
 	}
-	if err != nil {
-		k.mu.Lock()
-		defer k.mu.Unlock()
+	k.mu.Lock()
+	k.busy = time.Now()
+	k.mu.Unlock()
+	err := step(w)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.busy = (time.Time{}); err != nil {
 		if k.health.Failure == "" {
 			k.cfg.Logger.Error("earlier revisions of keys cannot be written to disk: the server keeps trying", "error", err)
 		}
@@ -260,6 +267,9 @@ func (w *writer) trim() error {
 		return err
 	}
 	full := w.blocks(func(b *block) bool { return !b.open })
+	if w.room = math.MaxInt64; len(full) == 0 {
+		return nil
+	}
 	measured := w.space.Measure() == nil // the replicated log reports a failure
 	w.mu.Lock()
 	var weight, stored int64
@@ -295,7 +305,7 @@ func (w *writer) dropOldest(blocks []*block, bytes int64) {
 		if bases[h.id] <= h.wanted().revision {
 			continue
 		}
-		w.health.Dropped += uint64(bases[h.id] - h.wanted().revision)
+		w.health.Dropped += uint64(bases[h.id] - max(h.wanted().revision, h.blocks[0].after.revision))
 		h.base = bases[h.id]
 		if w.arrange(h); time.Since(w.warned) < warnEvery {
 			continue
