@@ -200,11 +200,11 @@ func TestJoinsAreAudited(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		audit := new(auditLog)
 		leader := openNode(t, Config{ID: "n1", Audit: audit.add})
-		joined := openNode(t, Config{ID: "n2", Join: []string{peer(leader)}, Observer: true})
+		joined := openNode(t, Config{ID: "n2", Join: []string{peerAddress(leader)}, Observer: true})
 		other := listen(t)
-		if _, err := Open(Config{ID: "n1", Dir: t.TempDir(), Join: []string{peer(leader)}, PeerListener: other}); err == nil {
+		if _, err := Open(Config{ID: "n1", Dir: t.TempDir(), Join: []string{peerAddress(leader)}, PeerListener: other}); err == nil {
 			t.Fatal("a second n1 has joined")
 		}
-		audit.expect(t, "anybody: join n2="+peer(joined)+": done", "anybody: join n1="+other.Addr().String()+": failed 0")
+		audit.expect(t, "anybody: join n2="+peerAddress(joined)+": done", "anybody: join n1="+other.Addr().String()+": failed 0")
 	})
 }

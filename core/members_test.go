@@ -41,7 +41,7 @@ func TestMembersAreReconfigured(t *testing.T) {
 			t.Fatal(m.Code)
 		}
 
-		second := openQuiet(t, Config{ID: "n2", Join: []string{peer(first)}, Observer: true, Clients: "host2:2181"})
+		second := openQuiet(t, Config{ID: "n2", Join: []string{peerAddress(first)}, Observer: true, Clients: "host2:2181"})
 		awaitServing(t, second)
 		await(t, "the observer is told of", func() bool {
 			s, _ := first.Status(t.Context())
@@ -51,9 +51,9 @@ func TestMembersAreReconfigured(t *testing.T) {
 			t.Errorf("n2 is %s, not an observer", s.Role)
 		}
 
-		line := "server.n2=" + peer(second) + ":participant"
+		line := "server.n2=" + peerAddress(second) + ":participant"
 		m := c.reconfig(line, "", -1)
-		if m.Code != sdk.OK || !strings.Contains(string(m.Result.Data), "server.2="+peer(second)) || strings.Contains(string(m.Result.Data), "observer") {
+		if m.Code != sdk.OK || !strings.Contains(string(m.Result.Data), "server.2="+peerAddress(second)) || strings.Contains(string(m.Result.Data), "observer") {
 			t.Fatalf("promoted: %v %s", m.Code, m.Result.Data)
 		}
 		if len(c.events) == 0 || c.events[0].Path != fsm.MembersPath {
@@ -113,7 +113,7 @@ func TestJoiningLineIsKept(t *testing.T) {
 		if again := c.reconfig(line, "", m.Result.Stat.Mzxid); again.Code != sdk.OK || !strings.Contains(string(again.Result.Data), "\nserver.2"+says+"\n") {
 			t.Errorf("the same again: %+v", again)
 		}
-		second := openQuiet(t, Config{ID: "n2", Join: []string{peer(first)}, Observer: true, Clients: "host2:2181", PeerListener: l})
+		second := openQuiet(t, Config{ID: "n2", Join: []string{peerAddress(first)}, Observer: true, Clients: "host2:2181", PeerListener: l})
 		awaitServing(t, second)
 		await(t, "the observer's own word counts", func() bool {
 			data := c.ask(sdk.Op{Kind: sdk.OpGetData, Path: fsm.MembersPath}).Result.Data
@@ -269,8 +269,8 @@ func TestReadOnlyWithoutQuorum(t *testing.T) {
 	})
 }
 
-// peer is where a node of a test listens for the others.
-func peer(n *Node) string { return n.cfg.PeerListener.Addr().String() }
+// peerAddress is where a node of a test listens for the others.
+func peerAddress(n *Node) string { return n.cfg.PeerListener.Addr().String() }
 
 // Two changes that rest on the same version do not both happen, and a change that would leave nobody to agree is refused.
 func TestReconfigurationIsCompareAndSet(t *testing.T) {

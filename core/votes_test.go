@@ -128,7 +128,7 @@ func TestOtherClusterGetsNoVote(t *testing.T) {
 		c := openCluster(t, nil)
 		other := openNode(t, Config{ID: "n4"})
 		openClient(t, other, sdk.Login{}).must(create("/mine", "1"))
-		if m := c.bossAt(0).reconfig(newVoter("n4", peer(other)), "", -1); m.Code != sdk.OK {
+		if m := c.bossAt(0).reconfig(newVoter("n4", peerAddress(other)), "", -1); m.Code != sdk.OK {
 			t.Fatal(m.Code)
 		}
 		leader, _ := c.leader()
