@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/leasetime"
 	"github.com/grove-coordination/grove/core/internal/store"
 )
 
@@ -15,6 +16,8 @@ type chores struct {
 	announcer *announcer
 	sweeper   *sweeper
 	comparer  *comparer
+	leases    *leasetime.Timer
+	lapsed    signal              // its last record is applied
 	eachTick  func(now time.Time) // the chores of the other parts
 	nudged    signal              // the server has a new leader, so the announcer need not wait for the tick
 }
@@ -67,7 +70,10 @@ func (c *chores) run(ctx context.Context) {
 		case <-compare.C:
 			c.comparer.compare()
 		case <-soon.C:
+			c.leases.Decide()
 			c.sweeper.sweepSoon()
+		case <-c.lapsed:
+			c.leases.Decide()
 		case <-c.sweeper.more:
 			c.sweeper.sweepOn(c.sweeper.now())
 		case <-ticker.C:

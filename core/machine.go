@@ -1,6 +1,7 @@
 package core
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"sync"
@@ -120,6 +121,7 @@ func (n machine) stateReplaced(why error) {
 	n.spaceUse.Prune(state)
 	n.resume.Reset()
 	n.chores.comparer.reset()
+	n.chores.leases.Start(n.leadership.OwnTerm(), state)
 	n.migration.Wake()
 	n.door.UpdateFrom(state)
 	n.memory.applied(nil, state.Tree)
@@ -163,6 +165,11 @@ func (n machine) Notify(notice fsm.Notice) error {
 		}
 	case fsm.SweepApplied:
 		n.chores.sweeper.applied(notice.Record.Op.Path)
+	case fsm.LapseApplied:
+		n.chores.leases.Applied()
+		n.chores.lapsed.send()
+	case fsm.LevelRaised:
+		n.chores.leases.TakeOver(n.leadership.OwnTerm(), state)
 	case fsm.CompareRequested:
 		n.chores.comparer.begin(notice.Index)
 	case fsm.DigestReceived:
@@ -177,6 +184,7 @@ func (n machine) Notify(notice fsm.Notice) error {
 		n.stateReplaced(fsm.ErrCopying)
 	case fsm.MigrationFinished:
 		n.chores.expirer.trackAll(state)
+		n.chores.leases.Start(n.leadership.OwnTerm(), state)
 		if n.leadership.NotServing() == nil {
 			n.connections.endReaders(errTakenOver)
 		}
@@ -185,13 +193,14 @@ func (n machine) Notify(notice fsm.Notice) error {
 	return nil
 }
 
-// Lead implements replica.Machine. Every session gets its full time-out afresh: nothing expires because of an
+// Lead implements replica.Machine. Every session and lease gets its full time afresh: nothing expires because of an
 // election.
 func (n machine) Lead(term uint64) {
 	n.store.Update(func(m *fsm.Machine) {
 		n.chores.expirer.tracker.Reset()
 		n.leadership.ownTerm.Store(term)
 		n.chores.expirer.trackAll(&m.State)
+		n.chores.leases.Start(term, &m.State)
 		n.resumeServing(&m.State)
 		n.logger.Info("serving clients as the leader", "term", term, "sessions", m.Sessions.Len())
 	})
@@ -203,6 +212,7 @@ func (n machine) Lead(term uint64) {
 // for another server.
 func (n machine) Follow(leader string, term uint64) {
 	n.leadership.ownTerm.Store(0)
+	n.chores.leases.Stop()
 	n.migration.Wake()
 	n.chores.expirer.tracker.Reset()
 	if leader != "" {
@@ -249,6 +259,12 @@ func (n machine) Lost(err error) {
 	n.proposer.lost.Add(n.proposedWrites())
 	n.opener.pending.failAll(fmt.Errorf("%w: %w: %w", sdk.ErrNotServing, errNoLeader, err))
 	n.connections.endEach(func(s *session.Served) { s.EndWaiting(err) })
+}
+
+// answerLeases answers, on the leader, the question of a member about leases.
+func (n machine) answerLeases(_ context.Context, term uint64, question []byte) (answer []byte, err error) {
+	n.store.View(func(s *fsm.State) { answer, err = n.chores.leases.Answer(term, s, question) })
+	return answer, err
 }
 
 // Report implements replica.Machine: on the leader, a node tells which of its sessions were heard of.

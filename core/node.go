@@ -143,7 +143,7 @@ func Open(cfg Config) (*Node, error) {
 		LowSpace: cfg.MinFree, OtherShortage: n.room.stopsOlder, Pause: n.room.pause, SnapshotBytes: cfg.SnapshotBytes, LeaveTime: cfg.LeaveTime,
 		SnapshotThreshold: cfg.SnapshotEntries, SnapshotInterval: cfg.SnapshotInterval, TrailingLogs: cfg.SnapshotTrailing,
 		SegmentSize: cfg.SegmentSize, Disk: cfg.Disk, Now: cfg.Now, Stamp: n.store.ClockRecord, Answer: n.answer, Link: cfg.Link,
-		Mark:    newMark,
+		Mark: newMark, Decide: machine{n}.answerLeases,
 		Clients: n.connections.tellClients, OnShortage: cfg.OnShortage, OnSync: cfg.Timings.Sync, OnSnapshot: cfg.Timings.Snapshot,
 		Denials: func() []byte { return encodeDenials(n.door) }, Frontends: n.frontends.Answer, Vitals: cfg.Vitals, Revisions: n.revisions.Answer,
 		OpenOthers: func(accepts func(string) bool) error { return n.openChanges(ctx, accepts) },
@@ -180,6 +180,7 @@ func (n *Node) start(ctx context.Context) {
 	} {
 		n.background.Go(func() { run(ctx) })
 	}
+	n.sessions.Go(func() { n.sessions.Asker.Run(ctx) }) // its last question ends with the log
 }
 
 // Close ends every session's service here and closes the log; on a leader, leadership is handed over first.

@@ -32,6 +32,7 @@ func (n replies) Awaits(t *txn.Txn) bool { return n.connections.writer(t) != nil
 
 // Changed implements fsm.Clients.
 func (n replies) Changed(effect *tree.Effect) {
+	n.chores.leases.Changed(n.sessions.state, effect)
 	if sent := n.connections.fire(effect); sent > 0 {
 		n.counts.events.Add(sent)
 	}

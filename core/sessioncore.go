@@ -9,6 +9,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/contention"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/gate"
+	"github.com/grove-coordination/grove/core/internal/leasetime"
 	"github.com/grove-coordination/grove/core/internal/resume"
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/watch"
@@ -18,6 +19,8 @@ import (
 // sessionCore answers the reads of the sessions that this server serves, and proposes their writes. The interfaces in
 // core/session say what each method promises.
 type sessionCore struct {
+	*leasetime.Asker
+
 	cfg         *Config
 	state       *fsm.State
 	lock        *sync.RWMutex // of the state

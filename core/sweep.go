@@ -66,7 +66,7 @@ func (s *sweeper) sweep() {
 // clock back by much. Only nodes with a time to live need it.
 func (s *sweeper) keepSteady(term uint64) {
 	due := store.Get(s.store, func(state *fsm.State) bool {
-		return state.Level.Has(feature.SteadyClock) && state.Tree.Leases() > 0 && s.store.SteadyNow()-state.Steady >= s.interval.Milliseconds()
+		return state.Level.Has(feature.SteadyClock) && state.Tree.Leases() > timedByLeader(state) && s.store.SteadyNow()-state.Steady >= s.interval.Milliseconds()
 	})
 	if due {
 		_ = s.proposer.TryInTerm(term, txn.Txn{Kind: txn.Continue}) // if it is lost, the next sweep tries again
@@ -84,13 +84,21 @@ func (s *sweeper) sweepSoon() {
 	var timed, all int
 	s.store.View(func(state *fsm.State) {
 		if !state.Migration.Follows() {
-			timed, all = state.Tree.Timed(), state.Tree.Leases()
+			timed, all = state.Tree.Timed()-timedByLeader(state), state.Tree.Leases()
 		}
 	})
 	if s.skipped++; timed > 0 && s.term != term && s.skipped > all/leasesPerRound {
 		s.skipped = 0
 		s.beginRound(term)
 	}
+}
+
+// timedByLeader returns the number of leases that the sweeper leaves to package leasetime.
+func timedByLeader(state *fsm.State) int {
+	if stat, _ := state.Tree.Stat(sdk.LeasesRoot); state.Level.Has(feature.LeaderLeases) {
+		return int(stat.NumChildren)
+	}
+	return 0
 }
 
 // noteLead records when the server first saw itself lead in a term.

@@ -16,6 +16,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/lease"
+	"github.com/grove-coordination/grove/core/internal/leasetime"
 	"github.com/grove-coordination/grove/core/internal/login"
 	"github.com/grove-coordination/grove/core/internal/migrate"
 	"github.com/grove-coordination/grove/core/internal/natsnodes"
@@ -54,6 +55,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.sessions = &sessionCore{
 		cfg: &n.cfg, state: state, lock: lock, connections: n.connections, resume: n.resume, proposer: n.proposer,
 		audit: auditor(cfg.Audit), counts: &n.counts, contention: new(contention.Queue),
+		Asker: leasetime.NewAsker(n.log, n.store, n.cfg.now),
 	}
 	n.wireGate()
 	n.opener = &opener{
@@ -165,7 +167,8 @@ func (n *Node) wireEnds(state *fsm.State) {
 func (n *Node) wireChores(ctx context.Context) {
 	shared := choreBase{id: n.cfg.ID, store: n.store, leadership: n.leadership, proposer: n.proposer, logger: n.logger}
 	n.chores = &chores{
-		cfg: &n.cfg, nudged: make(signal, 1),
+		cfg: &n.cfg, nudged: make(signal, 1), lapsed: make(signal, 1),
+		leases:    &leasetime.Timer{Propose: n.proposer.TryInTerm, Now: n.cfg.now},
 		expirer:   &expirer{choreBase: shared, tick: n.cfg.Tick, tracker: session.NewTracker()},
 		announcer: &announcer{choreBase: shared, address: n.cfg.Clients},
 		sweeper:   &sweeper{choreBase: shared, interval: n.cfg.Sweep, more: make(signal, 1)},

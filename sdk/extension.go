@@ -51,14 +51,17 @@ const (
 	OpGrantLease OpKind = 1009
 
 	// OpRenewLease restarts the time of Lease, at any member. The lease lasts at least Result.Attributes.TTL from the moment
-	// at which the client sent the request. It fails with CodeNoLease if the lease has ended.
+	// at which the client sent the request. It fails with CodeNoLease if the lease has ended. From feature level 4 on it
+	// usually changes no node, and takes no zxid.
 	OpRenewLease OpKind = 1010
 
 	// OpRevokeLease ends Lease now.
 	OpRevokeLease OpKind = 1011
 
 	// OpGetLease reads Lease: Result.Attributes has its TTL, Result.Stat.Mtime its last renewal, and Result.Children the
-	// paths of its nodes in ascending order.
+	// paths of its nodes in ascending order. From feature level 4 on the member asks the leader, and the lease ends at Mtime
+	// plus TTL by the member's clock; so an election moves Mtime too. Two hints may save work: a negative Limit says that the
+	// paths are not needed, and the Version AnyVersion that Mtime is not.
 	OpGetLease OpKind = 1012
 )
 
@@ -91,6 +94,10 @@ const (
 	MaxLeaseNodes       = 65_536        // attached to one lease
 	MinLeaseTTL         = 1000          // in milliseconds
 	MaxLeaseTTL         = 365 * 24 * 3600 * 1000
+
+	// From feature level 4 on these replace MaxLeases and MaxLeaseTTL, and neither MaxLeaseNodes nor MaxLeasedPath applies.
+	MaxLeasesAtLevel4   = 10_000_000
+	MaxLeaseTTLAtLevel4 = 9_000_000_000_000
 )
 
 // Attributes are the properties of a node that its Stat does not show.

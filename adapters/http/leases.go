@@ -49,8 +49,8 @@ type grant struct {
 }
 
 func (l locks) grantLease(c *call, wanted *grant) (any, error) {
-	if wanted.TTL < sdk.MinLeaseTTL || wanted.TTL > sdk.MaxLeaseTTL {
-		return nil, bad("ttl: %d is not a number of milliseconds from %d to %d", wanted.TTL, sdk.MinLeaseTTL, int64(sdk.MaxLeaseTTL))
+	if wanted.TTL < sdk.MinLeaseTTL || wanted.TTL > sdk.MaxLeaseTTLAtLevel4 {
+		return nil, bad("ttl: %d is not a number of milliseconds from %d to %d", wanted.TTL, sdk.MinLeaseTTL, int64(sdk.MaxLeaseTTLAtLevel4))
 	}
 	acl, err := aclOf(wanted.ACL)
 	if err != nil {

@@ -102,7 +102,7 @@ func leasedNodes(c *call) (paths []string, complete bool, err error) {
 	complete = len(names) <= mostLeases
 	for _, name := range names[:min(len(names), mostLeases)] {
 		id, _ := strconv.ParseInt(name, 10, 64) // only the server names these nodes
-		m, err := c.do(sdk.Op{Kind: sdk.OpGetLease, Lease: id})
+		m, err := c.do(sdk.Op{Kind: sdk.OpGetLease, Lease: id, Version: sdk.AnyVersion})
 		if err != nil && !isHiddenOrGone(m.Code) {
 			return nil, false, err
 		}

@@ -20,7 +20,7 @@ import (
 // The first byte of a question to the leader. The follower was in the leader's term after its callers began to wait.
 const (
 	askIndex    = 1 // the answer is the read index, 8 bytes, big endian
-	askDecision = 2 // the rest and the answer are those of Config.Decide
+	askDecision = 2 // the rest is for Config.Decide; the answer is the leader's commit index, likewise, and that of Decide
 )
 
 var errBadAnswer = errors.New("the leader's answer cannot be read")
@@ -69,8 +69,8 @@ type round struct {
 func (l *Log) Sync(ctx context.Context) error { return l.reads.sync(ctx) }
 
 // AskLeader returns what Config.Decide of the leader answers. The leader has led after the call began, and has applied all
-// that any node had applied before. It may get the question twice. One goroutine at a time may call AskLeader, and the answer
-// is valid until the next call.
+// that any node had applied before. It may get the question twice. This node has then applied what the leader had. One
+// goroutine at a time may call AskLeader, and the answer is valid until the next call.
 func (l *Log) AskLeader(ctx context.Context, question []byte) ([]byte, error) {
 	r := &l.reads
 	route := r.route.Load()
@@ -80,7 +80,12 @@ func (l *Log) AskLeader(ctx context.Context, question []byte) ([]byte, error) {
 	case route.leader.isSelf:
 		return r.decide(ctx, route, r.cfg.ID, question)
 	}
-	return route.decisions.Ask(append([]byte{askDecision}, question...))
+	r.leadership.transport.NoteClient()
+	answer, err := route.decisions.Ask(append([]byte{askDecision}, question...))
+	if err != nil || len(answer) < 8 {
+		return nil, cmp.Or(err, errBadAnswer)
+	}
+	return answer[8:], r.awaitIndex(route.ctx, binary.BigEndian.Uint64(answer))
 }
 
 func (r *reads) sync(ctx context.Context) error {
@@ -235,7 +240,8 @@ func (r *reads) answer(ctx context.Context, from string, term uint64, question [
 		return nil, ErrNoLeader
 	}
 	if question[0] == askDecision {
-		return r.decide(ctx, route, from, question[1:])
+		answer, err := r.decide(ctx, route, from, question[1:])
+		return append(binary.BigEndian.AppendUint64(nil, r.raft.CommitIndex()), answer...), err
 	}
 	index := r.index()
 	return binary.BigEndian.AppendUint64(nil, index), r.confirmFor(route, from)

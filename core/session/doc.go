@@ -39,8 +39,9 @@
 // # Goroutines
 //
 // A Served starts one goroutine at most. It judges the writes that must be judged again, that take long to judge (see
-// [Core].JudgeLater), or that wait for a turn of their space. It ends with the last of them or with the session. A write
-// that it is judging at that moment is given up. The node waits for the goroutine when it closes.
+// [Core].JudgeLater), or that wait for a turn of their space. It also takes the renewals of leases to the leader. It ends
+// with the last of them or with the session. A write that it is judging at that moment is given up. The node waits for the
+// goroutine when it closes.
 //
 // Locks are taken in this order: the state of the node, then Served.mu, then Tracker.mu. No lock is taken under Tracker.mu.
 package session

@@ -22,14 +22,23 @@ func (s *Served) awaitLease(ctx context.Context, op *sdk.Op) error {
 	if s.lease.Allows(isPing) {
 		return nil
 	}
+	wait, done := s.waitForNode(ctx)
+	defer done()
+	s.lease.Await(wait, isPing)
+	return ctx.Err() // if the session has ended, the request returns the reason
+}
+
+// waitForNode begins a wait of Submit in which the session counts as heard. The context also ends with the session.
+func (s *Served) waitForNode(ctx context.Context) (wait context.Context, done func()) {
 	s.waitsForNode.Store(true)
-	defer s.waitsForNode.Store(false)
 	s.mu.Lock()
 	wait, cancel := context.WithCancel(s.lifetime())
 	s.wakeFrontend() // Submit may have made replies without a signal
 	s.mu.Unlock()
-	defer cancel()
-	defer context.AfterFunc(ctx, cancel)()
-	s.lease.Await(wait, isPing)
-	return ctx.Err() // if the session has ended, the request returns the reason
+	stop := context.AfterFunc(ctx, cancel)
+	return wait, func() {
+		stop()
+		cancel()
+		s.waitsForNode.Store(false)
+	}
 }

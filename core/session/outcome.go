@@ -13,12 +13,17 @@ var errLost = fmt.Errorf("%w: an earlier write of its client was lost", sdk.ErrS
 // decide notes the reply to a write, and answers it when everything before it is answered. The caller holds the state and
 // mu.
 func (s *Served) decide(p *pending, reply sdk.Message, now time.Duration) {
-	s.waiting.set(p, decided)
-	s.waiting.weigh(p, p.weight+size(&reply))
-	p.reply = &reply
-	s.countReply(p.kind, p.reply, now-p.came)
+	s.settle(p, &reply, now)
 	s.answerFront()
 	s.wakeFrontend()
+}
+
+// settle only notes the reply. The caller holds mu.
+func (s *Served) settle(p *pending, reply *sdk.Message, now time.Duration) {
+	s.waiting.set(p, decided)
+	s.waiting.weigh(p, p.weight+size(reply))
+	p.reply = reply
+	s.countReply(p.kind, reply, now-p.came)
 }
 
 // Applied answers the write with number seq and the operations that waited behind it. Apply calls it.
@@ -55,7 +60,7 @@ func (s *Served) answerFront() {
 	for p := s.waiting.front(); p != nil; p = s.waiting.front() {
 		switch p.state {
 		case asked:
-			s.answerRead(p.cookie, p.kind, p.op, p.who, now-p.came)
+			s.answerRead(p.cookie, p.kind, p.op, p.who, now-p.came, 0)
 			s.timer.queuedRead(p, now)
 		case decided:
 			if plantedReplySent(p) {

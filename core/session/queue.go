@@ -34,6 +34,7 @@ type pending struct {
 	record []byte          // of a write: as proposed
 	seq    uint64          // of a write: its txn.Txn.Seq
 	rests  bool            // of a write: it is judged only when the writes before it are applied
+	renews bool            // of a write: it is a renewal that the leader may carry out without the log
 	keys   []footprint.Key // of a proposed write: what Served.changes counts for it
 	turn   turn            // of a proposed write
 	alone  bool            // of a write: the client had all earlier replies when it was submitted

@@ -23,6 +23,7 @@ func (s *Served) mayKnowMore(now time.Duration) bool {
 func (s *Served) submitRead(ctx context.Context, cookie uint64, op *sdk.Op) error {
 	var clock readClock
 	var login proof
+	var renewed int64
 	if op.Kind.Info().Costly {
 		clock.start()
 	}
@@ -32,6 +33,10 @@ func (s *Served) submitRead(ctx context.Context, cookie uint64, op *sdk.Op) erro
 		clock.prepared = Elapsed()
 	case op.Kind == sdk.OpSetWatches, op.Kind == sdk.OpSetWatches2:
 		return s.submitWatches(ctx, cookie, op, &clock)
+	case op.Kind == sdk.OpGetLease: // nothing of the session waits
+		if renewed = s.lastRenewal(ctx, op); ctx.Err() != nil {
+			return ctx.Err()
+		}
 	case op.Kind == sdk.OpAuth:
 		var err error
 		if login, err = s.checkLogin(ctx, op); err != nil {
@@ -59,7 +64,7 @@ func (s *Served) submitRead(ctx context.Context, cookie uint64, op *sdk.Op) erro
 		s.login.authenticate(login)
 	}
 	if s.waiting.empty() {
-		s.answerRead(cookie, op.Kind, op, s.login.who, clock.locked-clock.came)
+		s.answerRead(cookie, op.Kind, op, s.login.who, clock.locked-clock.came, renewed)
 		s.timer.read(&clock, cookie, s.login.who, op)
 		if !s.frontendPolls {
 			s.wakeFrontend()
@@ -111,7 +116,7 @@ func (s *Served) answerPings() {
 	for p := range s.waiting.all() {
 		if p.kind == sdk.OpPing && p.state == asked {
 			s.waiting.set(p, answered)
-			s.answerRead(p.cookie, p.kind, p.op, p.who, 0)
+			s.answerRead(p.cookie, p.kind, p.op, p.who, 0, 0)
 		}
 		if s.err != nil {
 			return // the outbox was full: nothing waits any more
@@ -121,8 +126,8 @@ func (s *Served) answerPings() {
 }
 
 // answerRead puts the reply to anything but a write into the outbox; kind is what the client asked, which op may put
-// in other words. The state and mu are held.
-func (s *Served) answerRead(cookie uint64, kind sdk.OpKind, op *sdk.Op, who []sdk.Identity, waited time.Duration) {
+// in other words. renewed is the result of lastRenewal. The state and mu are held.
+func (s *Served) answerRead(cookie uint64, kind sdk.OpKind, op *sdk.Op, who []sdk.Identity, waited time.Duration, renewed int64) {
 	reply := sdk.Message{Cookie: cookie, Kind: kind, Zxid: s.core.Zxid()}
 	switch op.Kind {
 	case sdk.OpAddWatch, sdk.OpCheckWatches, sdk.OpRemoveWatches:
@@ -140,6 +145,9 @@ func (s *Served) answerRead(cookie uint64, kind sdk.OpKind, op *sdk.Op, who []sd
 	default:
 		if reply.Code = sdk.CodeUnimplemented; op.Kind.Info().Reads {
 			reply.Result, reply.Code = s.core.Read(s, who, op)
+			if renewed != 0 && reply.Code == sdk.OK {
+				reply.Result.Stat.Mtime = renewed
+			}
 			s.refusals.answer(op, &reply)
 			s.refusals.add(&reply)
 		}

@@ -57,10 +57,14 @@ func (r *rejudger) run(life context.Context) {
 			r.s.mu.Unlock()
 			return
 		}
-		record, who := p.record, p.who
+		record, who, renewals := p.record, p.who, r.nextRenewals()
 		r.cameBack = false
 		r.s.mu.Unlock()
-		r.judgeOne(life, record, who)
+		if len(renewals) > 0 {
+			r.renew(life, renewals)
+		} else {
+			r.judgeOne(life, record, who)
+		}
 	}
 }
 

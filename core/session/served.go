@@ -32,12 +32,13 @@ var (
 // Served is one session as this node serves it, in one epoch. It implements sdk.Session, sdk.Notifier and
 // sdk.Confirmer.
 type Served struct {
-	core  Core
-	gate  gate
-	info  sdk.SessionInfo
-	epoch uint32
-	watch uint64 // who it is in the watch table
-	since time.Time
+	core   Core
+	gate   gate
+	leases leaseAsker // nil: all renewals go through the log
+	info   sdk.SessionInfo
+	epoch  uint32
+	watch  uint64 // who it is in the watch table
+	since  time.Time
 
 	window       int          // how many operations may be unanswered before Submit waits
 	heard        atomic.Bool  // something was submitted since Heard was last asked
@@ -79,6 +80,7 @@ func NewServed(core Core, info sdk.SessionInfo, epoch uint32, watch uint64, wind
 	if g, ok := core.(gate); ok {
 		s.gate = g
 	}
+	s.leases, _ = core.(leaseAsker)
 	s.login = login{core: core, gate: s.gate, who: who}
 	return s
 }

@@ -24,6 +24,8 @@ func (s *Served) submitWrite(ctx context.Context, cookie uint64, op *sdk.Op) err
 	switch {
 	case !txn.Carries(op): // it cannot have been read right
 		verdict.Refusal = &sdk.Rejection{Op: -1, Code: sdk.CodeMarshallingError}
+	case s.asksLeader(op, sdk.OpRenewLease):
+		write.renews, verdict.Early = true, true
 	case s.core.JudgeLater(op):
 		verdict.Early = true
 	case !behindUnjudged:

@@ -36,7 +36,11 @@ func (d *decoder) entry(r *entry) {
 			d.fail("node %q cannot have the revisions %v", r.name, r.revisions)
 		}
 	}
-	r.lease = int64(v[9])
+	if r.lease = int64(v[9]); r.lease >= heldMark+marks {
+		r.lease -= marks
+	} else if r.lease >= heldMark {
+		r.lease = -1 // a mark in the wrong place
+	}
 	if r.creations < 0 {
 		d.fail("node %q has the negative counter %d", r.name, r.creations)
 	}

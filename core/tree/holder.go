@@ -58,14 +58,29 @@ func leasePath(id int64) string { return sdk.LeasesRoot + "/" + strconv.FormatIn
 // leaseID returns the id of the lease whose node has a path.
 func leaseID(path string) (id int64, ok bool) {
 	name, ok := strings.CutPrefix(path, sdk.LeasesRoot+"/")
+	if !ok {
+		return 0, false
+	}
+	return parseLeaseID(name)
+}
+
+func parseLeaseID(name string) (id int64, ok bool) {
 	id, err := strconv.ParseInt(name, 10, 64)
-	return id, ok && err == nil && id > 0 && path == leasePath(id)
+	if err != nil || id <= 0 || name[0] == '+' || name[0] == '0' {
+		return 0, false
+	}
+	return id, true
 }
 
 // leaseResult returns the reply to an operation on a lease.
 func leaseResult(t *Tree, at number, id int64) sdk.Result {
 	l, _ := t.leases.of(at)
 	return sdk.Result{Stat: t.stat(at), Attributes: &sdk.Attributes{TTL: l.ttl, Lease: id}}
+}
+
+// leaseHasRoom reports whether one more node may be attached to a lease. From feature level 4 on there is no limit.
+func (t *Tree) leaseHasRoom(id int64, path string) bool {
+	return t.quotas.complete || len(t.holders.byLease[id]) < sdk.MaxLeaseNodes && len(path) <= sdk.MaxLeasedPath
 }
 
 // readable lets programs that walk the whole tree read the nodes of the leases.
@@ -76,7 +91,11 @@ const maxLeaseACLBytes = 4 << 10
 
 // grantLease creates the node of a lease. A new id is the zxid of the transaction, so it is never given out twice.
 func (w *write) grantLease(op *sdk.Op) (sdk.Result, sdk.Code) {
-	if op.TTL < sdk.MinLeaseTTL || op.TTL > sdk.MaxLeaseTTL || op.Lease < 0 {
+	longest, most := int64(sdk.MaxLeaseTTL), int64(sdk.MaxLeases)
+	if w.tree.quotas.complete {
+		longest, most = sdk.MaxLeaseTTLAtLevel4, sdk.MaxLeasesAtLevel4
+	}
+	if op.TTL < sdk.MinLeaseTTL || op.TTL > longest || op.Lease < 0 {
 		return sdk.Result{}, sdk.CodeBadArguments
 	}
 	users := op.ACL
@@ -103,7 +122,7 @@ func (w *write) grantLease(op *sdk.Op) (sdk.Result, sdk.Code) {
 		root = w.make(t.nodes.find(systemPath), sdk.LeasesRoot, &sdk.Op{}, []sdk.ACL{readable})
 	case t.nodes.at(root).owner != 0:
 		return sdk.Result{}, sdk.CodeNoChildrenForEphemerals
-	case t.nodes.children(t.nodes.at(root)) >= sdk.MaxLeases:
+	case t.nodes.children(t.nodes.at(root)) >= most:
 		return sdk.Result{}, sdk.CodeTooLarge
 	}
 	at := w.make(root, leasePath(id), &sdk.Op{Kind: sdk.OpCreateTTL, Mode: sdk.ModeTTL, TTL: op.TTL}, acl)

@@ -129,11 +129,12 @@ func (t *Tree) Sweepable(now int64, from, limit int) (paths []string, next int) 
 }
 
 // Due works like Sweepable. It leaves out a client's lease until the leader has led for its time to live, or for leaseGrace.
+// From feature level 4 on it always does, and Sweep spares it: see leasetime.go.
 func (t *Tree) Due(s Sweeping, from, limit int) (paths []string, next int) {
-	return t.leases.due(s, from, limit)
+	return t.leases.due(s, !t.quotas.complete, from, limit)
 }
 
-func (t *leaseTable) due(s Sweeping, from, limit int) (paths []string, next int) {
+func (t *leaseTable) due(s Sweeping, sweepsLeases bool, from, limit int) (paths []string, next int) {
 	leases := t.nodes.find(sdk.LeasesRoot)
 	text, end := 0, min(from+sweepLooks, int(t.places.next))
 	for next = from; next < end && text < sweepText && len(paths) < limit; next++ {
@@ -141,7 +142,10 @@ func (t *leaseTable) due(s Sweeping, from, limit int) (paths []string, next int)
 		if l.node == 0 || l.ttl == 0 && !s.Containers {
 			continue
 		}
-		if n := t.nodes.at(l.node); t.ended(l.lease, l.node, s.Now) && (n.parent != leases || s.Led >= min(l.ttl, leaseGrace)) {
+		if _, ofClient := t.idOf(leases, l.node); ofClient && l.ttl > 0 && (!sweepsLeases || s.Led < min(l.ttl, leaseGrace)) {
+			continue
+		}
+		if t.ended(l.lease, l.node, s.Now) {
 			paths = append(paths, t.nodes.path(l.node))
 			text += len(paths[len(paths)-1])
 		}
@@ -169,6 +173,9 @@ func (w *write) sweep(path string, leases bool) ([]Effect, bool) {
 	n := t.nodes.find(path)
 	l, ok := t.of(n)
 	if !ok || !t.ended(l, n, t.calendar.Steady(w.at.Zxid, w.at.Time)) {
+		return w.effects, false
+	}
+	if _, ok := LeaseAt(w.tree, path); ok && w.tree.quotas.complete { // the leader may have renewed it in memory
 		return w.effects, false
 	}
 	if id, ok := leaseID(path); ok && leases {

@@ -196,7 +196,7 @@ func (d *decoder) check(above *level, r *entry) {
 		d.fail("the ephemeral node %q has children", d.path)
 	case len(d.path) > maxPath:
 		d.fail("a path is longer than %d bytes", maxPath)
-	case r.lease < 0 || r.lease > maxTTL+1:
+	case r.lease < 0 || r.lease > sdk.MaxLeaseTTLAtLevel4+1:
 		d.fail("the TTL %d of the node %q is not valid", r.lease, d.path)
 	case r.lease == 1 && r.session != 0:
 		d.fail("the ephemeral node %q is a container", d.path)

@@ -22,7 +22,7 @@ func (w *write) put(op *sdk.Op) (result sdk.Result, code sdk.Code) {
 		at = t.nodes.find(op.Path)
 	}
 	changes := op.Lease != sdk.KeepLease && op.Lease != t.holders.of(at)
-	if changes && op.Lease > 0 && !w.budget.ForKeys && (len(t.holders.byLease[op.Lease]) >= sdk.MaxLeaseNodes || len(op.Path) > sdk.MaxLeasedPath) {
+	if changes && op.Lease > 0 && !t.leaseHasRoom(op.Lease, op.Path) {
 		return result, sdk.CodeTooLarge
 	}
 	switch {

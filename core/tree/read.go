@@ -19,7 +19,7 @@ func (t *Tree) Read(who []sdk.Identity, op *sdk.Op) (sdk.Result, sdk.Code) {
 	case sdk.OpMultiRead:
 		return r.multiRead(op.Ops)
 	case sdk.OpGetLease:
-		return r.lease(op.Lease)
+		return r.lease(op.Lease, op.Limit >= 0)
 	}
 	return r.read(op)
 }
@@ -155,13 +155,16 @@ func (r reader) page(at number, op *sdk.Op) (sdk.Result, sdk.Code) {
 }
 
 // lease answers getLease.
-func (r reader) lease(id int64) (sdk.Result, sdk.Code) {
+func (r reader) lease(id int64, withNodes bool) (sdk.Result, sdk.Code) {
 	t := r.tree
 	at, code := t.leases.ofClient(r.who, id)
 	if code != sdk.OK {
 		return sdk.Result{}, code
 	}
 	result := leaseResult(t, at, id)
+	if !withNodes {
+		return result, sdk.OK
+	}
 	result.Children = slices.DeleteFunc(t.holders.attached(&t.nodes, id), func(path string) bool {
 		most, _ := t.roles.Rights(r.who, path)
 		return most == 0

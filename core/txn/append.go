@@ -52,6 +52,12 @@ func Append(dst []byte, t *Txn) []byte {
 		return appendReshape(dst, t.Op.Members)
 	case Hold:
 		return binary.AppendVarint(dst, t.Timeout)
+	case Lapse:
+		dst = binary.AppendUvarint(binary.AppendVarint(dst, t.Steady), uint64(len(t.Leases)))
+		for _, l := range t.Leases {
+			dst = binary.AppendVarint(binary.AppendVarint(binary.AppendVarint(dst, l.ID), l.Mzxid), l.End)
+		}
+		return dst
 	case Access:
 		return appendString(appendIdentities(binary.AppendUvarint(dst, t.Request), t.Identities), t.Access)
 	}

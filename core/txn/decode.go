@@ -11,6 +11,7 @@ import (
 const (
 	minIdentity = 2
 	minGuard    = 2
+	minLease    = 3
 	minACL      = 3
 	minOp       = 3 // of those in a multi
 )
@@ -93,6 +94,9 @@ func (t *Txn) read(r *reader) {
 		t.Op.Members = readReshape(r)
 	case Hold:
 		t.Timeout = r.varint()
+	case Lapse:
+		t.Steady = r.varint()
+		t.Leases = readList(r, minLease, func(r *reader) Lease { return Lease{r.varint(), r.varint(), r.varint()} })
 	case Access:
 		t.Request = r.uvarint()
 		t.Identities = readList(r, minIdentity, readIdentity)

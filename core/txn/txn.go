@@ -27,6 +27,7 @@ const (
 	Clock                    // the steady time of the leader when it proposed the entry; the last record of the entry
 	Restore                  // the cluster has gone back to a backup, and counted subtrees skip revisions; of level 3
 	Access                   // a change of the accounts, roles, tokens or spaces; of level 4
+	Lapse                    // the leader ends leases, or notes when they end; of level 4
 )
 
 // String is the kind in one word, for logs.
@@ -72,6 +73,8 @@ func (k Kind) String() string {
 		return "restore"
 	case Access:
 		return "access"
+	case Lapse:
+		return "lapse"
 	}
 	return "unknown"
 }
@@ -95,11 +98,18 @@ type Txn struct {
 	Level      uint64         // Raise
 	Index      uint64         // Digest: of the log entry with the Compare
 	Sum        uint64         // Digest
-	Steady     int64          // Clock: in milliseconds
+	Steady     int64          // Clock: in milliseconds; Lapse: the time on the clock for leases, or 0
 	Above      int64          // Continue: a zxid that clients may have seen; 0 for none but those of this cluster
 	Access     []byte         // Access: the change, as core/internal/accounts encodes it
+	Leases     []Lease        // Lapse
 	Foreign    *Foreign       // Migrate, Import, Follow
 	Op         sdk.Op         // Write; of a Sweep and a Discard only the path, which is the node's; of an Invite only the members
+}
+
+// Lease is a decision of the leader about a lease. It counts only if the node of the lease still has the Mzxid.
+type Lease struct {
+	ID, Mzxid int64
+	End       int64 // on the clock for leases; 0 for now
 }
 
 // GuardKind says what must still hold. The numbers are only appended to: they are in the log.

@@ -46,9 +46,10 @@ const (
 
 // The features of level 4.
 const (
-	StoredBytes Feature = 4 // quotas, the history and leases limit names and ACLs, and a superuser's quota is read-only
-	Accounts    Feature = 4 // accounts, roles, tokens and spaces
-	Keys        Feature = 4 // transactions on keys, and a compaction needs no room in a quota
+	StoredBytes  Feature = 4 // quotas, the history and leases limit names and ACLs, and a superuser's quota is read-only
+	Accounts     Feature = 4 // accounts, roles, tokens and spaces
+	Keys         Feature = 4 // transactions on keys, and a compaction needs no room in a quota
+	LeaderLeases Feature = 4 // the leader renews leases in memory, and decides when they end
 )
 
 // Has reports whether a cluster at this level uses a feature.

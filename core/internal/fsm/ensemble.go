@@ -19,7 +19,7 @@ func (m *Machine) dropWhileFollowing(t *txn.Txn) bool {
 	case txn.Open, txn.Resume:
 		m.clients.Opened(t, t.Session, nil)
 		return true
-	case txn.Write, txn.Expire, txn.Sweep, txn.Discard, txn.Continue:
+	case txn.Write, txn.Expire, txn.Sweep, txn.Lapse, txn.Discard, txn.Continue:
 		return true
 	}
 	return false

@@ -105,6 +105,8 @@ func (m *Machine) applyRecord(index uint64, t *txn.Txn) error {
 		m.applyWrite(t)
 	case txn.Sweep:
 		m.applySweep(t)
+	case txn.Lapse:
+		m.applyLapse(t)
 	case txn.Discard:
 		m.applyDiscard(t)
 	case txn.Announce:
@@ -147,6 +149,7 @@ func (m *Machine) applyRaise(level feature.Level) {
 	if m.Roster.SetLevel(uint64(level)) {
 		m.writeMemberList()
 	}
+	m.notify(LevelRaised, nil)
 }
 
 // notify sends a notice that cannot fail.

@@ -62,6 +62,8 @@ const (
 	LeaseRevoked                            // the write in Record has ended a lease
 	AccessApplied                           // Record has changed the accounts, or was refused
 	KeysWritten                             // the transaction on keys in Record has succeeded
+	LapseApplied                            // the Lapse in Record was applied
+	LevelRaised                             // the cluster has a higher feature level
 )
 
 // unobserved implements Clients and Server for a Machine without a server.

@@ -115,18 +115,12 @@ var superuser = tree.Actor{Identities: []sdk.Identity{sdk.Super}}
 
 // applySweep deletes a container or a node with a time to live, if it is still due.
 func (m *Machine) applySweep(t *txn.Txn) {
-	at := tree.Stamp{Zxid: m.Zxid + 1, Time: m.Time}
 	sweep := m.Tree.Sweep
 	if m.Level.Has(feature.Extensions) {
 		sweep = m.Tree.SweepWithLeases
 	}
-	effects, swept := sweep(at, t.Op.Path, m.effects[:0])
-	m.effects = effects
-	if swept {
-		m.Zxid = at.Zxid
-		_ = m.server.Notify(Notice{Kind: NodeSwept, Record: t, Effects: effects})
-		m.publish(tree.Actor{}, effects)
-	}
+	effects, _ := sweep(m.nextStamp(), t.Op.Path, m.effects[:0])
+	m.publishNext(effects, t)
 	m.notify(SweepApplied, t)
 }
 

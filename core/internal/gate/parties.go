@@ -87,7 +87,7 @@ func isInsider(state *fsm.State, who []sdk.Identity, op *sdk.Op) bool {
 func releasesLock(state *fsm.State, session int64, who []sdk.Identity, op *sdk.Op) bool {
 	switch op.Kind {
 	case sdk.OpRevokeLease:
-		_, code := state.Tree.Read(who, &sdk.Op{Kind: sdk.OpGetLease, Lease: op.Lease})
+		_, code := state.Tree.Read(who, &sdk.Op{Kind: sdk.OpGetLease, Lease: op.Lease, Limit: -1})
 		return code == sdk.OK
 	case sdk.OpDelete:
 		stat, _ := state.Tree.Stat(op.Path)

@@ -44,7 +44,7 @@ type Service struct {
 // LeaseGrant implements pb.LeaseServer.
 func (s *Service) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
 	switch {
-	case r.GetTTL() > sdk.MaxLeaseTTL/second:
+	case r.GetTTL() > sdk.MaxLeaseTTLAtLevel4/second:
 		return nil, rpctypes.ErrGRPCLeaseTTLTooLarge
 	case r.GetID() < 0:
 		return nil, status.Error(codes.InvalidArgument, "etcdserver: the ID of a lease must not be negative")
@@ -54,6 +54,8 @@ func (s *Service) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.
 	switch {
 	case reply.Code == sdk.CodeNodeExists:
 		return nil, rpctypes.ErrGRPCLeaseExist
+	case reply.Code == sdk.CodeBadArguments && ttl > sdk.MaxLeaseTTL/second: // below feature level 4
+		return nil, rpctypes.ErrGRPCLeaseTTLTooLarge
 	case reply.Code == sdk.CodeTooLarge:
 		return nil, rpctypes.ErrGRPCRequestTooManyRequests
 	case err != nil:
@@ -193,7 +195,11 @@ func (s *Service) read(ctx context.Context, op sdk.Op) (*sdk.Message, *pb.Respon
 
 // LeaseTimeToLive implements pb.LeaseServer.
 func (s *Service) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
-	reply, header, err := s.read(ctx, sdk.Op{Kind: sdk.OpGetLease, Lease: r.GetID()})
+	op := sdk.Op{Kind: sdk.OpGetLease, Lease: r.GetID()}
+	if !r.GetKeys() {
+		op.Limit = -1
+	}
+	reply, header, err := s.read(ctx, op)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,38 @@
+package fsm
+
+import (
+	"strconv"
+
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// applyLapse carries out what the leader has decided about leases. Each lease is a transaction of its own.
+func (m *Machine) applyLapse(t *txn.Txn) {
+	if t.Steady > 0 {
+		m.publishNext(tree.NoteLeaseClock(m.Tree, m.nextStamp(), t.Steady, m.effects[:0]), nil)
+	}
+	for _, l := range t.Leases {
+		if l.End > 0 {
+			m.publishNext(tree.NoteLeaseEnd(m.Tree, m.nextStamp(), l.ID, l.Mzxid, l.End, m.effects[:0]), nil)
+			continue
+		}
+		sweep := &txn.Txn{Kind: txn.Sweep, Op: sdk.Op{Path: sdk.LeasesRoot + "/" + strconv.FormatInt(l.ID, 10)}}
+		m.publishNext(tree.EndLease(m.Tree, m.nextStamp(), l.ID, l.Mzxid, m.effects[:0]), sweep)
+	}
+	m.notify(LapseApplied, t)
+}
+
+func (m *Machine) nextStamp() tree.Stamp { return tree.Stamp{Zxid: m.Zxid + 1, Time: m.Time} }
+
+// publishNext gives the next zxid to effects, if there are any. With a sweep, it tells the server that this has deleted them.
+func (m *Machine) publishNext(effects []tree.Effect, sweep *txn.Txn) {
+	if m.effects = effects; len(effects) == 0 {
+		return
+	}
+	if m.Zxid++; sweep != nil {
+		_ = m.server.Notify(Notice{Kind: NodeSwept, Record: sweep, Effects: effects})
+	}
+	m.publish(tree.Actor{}, effects)
+}

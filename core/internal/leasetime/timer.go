@@ -1,0 +1,241 @@
+package leasetime
+
+import (
+	"container/heap"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Times in milliseconds.
+const (
+	noteAfter  = 5 * 60_000 // without a renewal, after which the leader notes the end of a lease
+	clockEvery = 60_000     // between two notes of the clock, while a lease has a noted end
+	grace      = 10_000     // the least that a new leader gives to a lease with a noted end
+)
+
+const (
+	maxStep      = time.Second // of the clock: in a longer pause of the leader nobody could renew a lease
+	maxDecisions = 4096        // in one record. The next one follows when it is applied
+)
+
+// Timer knows on the leader when each lease ends. Its clock continues from the time that a leader has noted last, so it stands
+// still without a leader and is never early.
+type Timer struct {
+	Propose func(term uint64, record txn.Txn) error // must not wait
+	Now     func() time.Time                        // the wall clock
+
+	mu       sync.Mutex       // guards all below
+	term     uint64           // 0 while the timer does not run
+	leases   map[int64]*lease // by id
+	queue    queue
+	noted    int           // leases that have their end in the tree
+	clock    time.Duration // see now
+	read     time.Time     // when clock was advanced
+	clockLog int64         // the time that the tree has, or is about to get
+	waits    bool          // for a record to be applied
+}
+
+// lease is the time of one lease, by the clock of the Timer.
+type lease struct {
+	id, ttl, mzxid int64
+	end            int64
+	wall           int64 // the wall clock at end - ttl
+	due            int64 // when the timer looks at it next; a renewal does not move it
+	place          int   // in the queue
+	noted          bool  // the tree has its end
+	decided        bool  // a decision about it is or was in the log, so a renewal must follow it there
+}
+
+// Start runs the timer for the leader of a term, if the state needs one. Term 0 stops it. The caller holds the state.
+func (t *Timer) Start(term uint64, state *fsm.State) { t.start(term, state, 0) }
+
+// TakeOver works like Start at the moment when the feature level is raised. The log has all renewals until then, so the leases
+// keep the time that they have left.
+func (t *Timer) TakeOver(term uint64, state *fsm.State) {
+	t.mu.Lock()
+	runs := t.term != 0
+	t.mu.Unlock()
+	if !runs {
+		t.start(term, state, state.Steady)
+	}
+}
+
+// Stop makes the timer forget all leases. It proposes nothing afterwards.
+func (t *Timer) Stop() { t.start(0, nil, 0) }
+
+func (t *Timer) start(term uint64, state *fsm.State, steady int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.term, t.leases, t.queue, t.noted, t.waits = 0, nil, nil, 0, false
+	if term == 0 || !state.Level.Has(feature.LeaderLeases) || state.Migration.Follows() {
+		return
+	}
+	now, wall := tree.LeaseClock(state.Tree), t.Now().UnixMilli()
+	t.term, t.leases = term, make(map[int64]*lease)
+	for stored := range tree.ClientLeases(state.Tree) {
+		left := stored.TTL
+		if stored.End > 0 {
+			left = stored.End - now
+		} else if steady > 0 {
+			left -= steady - state.Calendar.Steady(stored.Mzxid, stored.Mtime)
+		}
+		left = min(max(left, grace), stored.TTL)
+		l := &lease{id: stored.ID, ttl: stored.TTL, mzxid: stored.Mzxid, end: now + left, wall: wall + left - stored.TTL, place: len(t.queue)}
+		t.setNoted(l, stored.End > 0)
+		l.due = l.next()
+		t.leases[l.id], t.queue = l, append(t.queue, l)
+	}
+	heap.Init(&t.queue)
+	t.clock, t.read, t.clockLog = time.Duration(now)*time.Millisecond, time.Now(), now
+}
+
+// now returns the time in milliseconds. The caller holds mu.
+func (t *Timer) now() int64 {
+	now := time.Now()
+	t.clock, t.read = t.clock+min(now.Sub(t.read), maxStep), now
+	return t.clock.Milliseconds()
+}
+
+// next returns the time after which the leader has to decide about a lease.
+func (l *lease) next() int64 {
+	if l.decided {
+		return l.end
+	}
+	return min(l.end, l.end-l.ttl+noteAfter)
+}
+
+func (t *Timer) setNoted(l *lease, noted bool) {
+	if l.noted {
+		t.noted--
+	}
+	if l.noted, l.decided = noted, noted; noted {
+		t.noted++
+	}
+}
+
+// Changed takes an effect of Apply, which holds the state.
+func (t *Timer) Changed(state *fsm.State, effect *tree.Effect) {
+	if !strings.HasPrefix(effect.Path, sdk.LeasesRoot) {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.term == 0 {
+		return
+	}
+	stored, exists := tree.LeaseAt(state.Tree, effect.Path)
+	l := t.leases[stored.ID]
+	switch {
+	case !exists && l != nil:
+		t.setNoted(l, false)
+		heap.Remove(&t.queue, l.place)
+		delete(t.leases, l.id)
+		return
+	case !exists:
+		return
+	case l == nil:
+		l = &lease{id: stored.ID}
+		t.leases[l.id] = l
+		heap.Push(&t.queue, l)
+	}
+	if l.mzxid = stored.Mzxid; stored.End == 0 { // granted or renewed
+		l.ttl, l.end, l.wall = stored.TTL, t.now()+stored.TTL, stored.Mtime
+	}
+	t.setNoted(l, stored.End > 0)
+	t.schedule(l, l.next())
+}
+
+func (t *Timer) schedule(l *lease, due int64) {
+	l.due = due
+	heap.Fix(&t.queue, l.place)
+}
+
+// Applied tells the timer that its last record is applied. The caller calls Decide soon.
+func (t *Timer) Applied() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.waits = false
+}
+
+// Decide proposes the end of the leases whose time is over, and the notes for the next leader. The caller calls it several
+// times a second.
+func (t *Timer) Decide() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.term == 0 {
+		return
+	}
+	now, record := t.now(), txn.Txn{Kind: txn.Lapse}
+	if t.waits {
+		return
+	}
+	if t.noted > 0 && now-t.clockLog >= clockEvery {
+		record.Steady = now
+	}
+	for len(t.queue) > 0 && t.queue[0].due < now && len(record.Leases) < maxDecisions {
+		l := t.queue[0]
+		if next := l.next(); next >= now { // it was renewed
+			t.schedule(l, next)
+			continue
+		}
+		decision := txn.Lease{ID: l.id, Mzxid: l.mzxid}
+		if l.end >= now {
+			decision.End, record.Steady = l.end, now
+		}
+		l.decided, record.Leases = true, append(record.Leases, decision)
+		t.schedule(l, now+clockEvery) // until Apply reports the change
+	}
+	if record.Steady == 0 && len(record.Leases) == 0 {
+		return
+	}
+	if t.waits = t.Propose(t.term, record) == nil; t.waits {
+		t.clockLog = max(t.clockLog, record.Steady)
+		return
+	}
+	for _, decision := range record.Leases { // the next call tries again
+		t.schedule(t.leases[decision.ID], now)
+	}
+}
+
+// look returns when a lease was renewed, after it has renewed it if that is asked for. It reports false if it does not know
+// the lease, or if the renewal must go through the log. The caller holds mu.
+func (t *Timer) look(id int64, renew bool, now, wall int64) (renewal, bool) {
+	l := t.leases[id]
+	if l == nil || renew && l.decided {
+		return renewal{}, false
+	}
+	if renew {
+		l.end, l.wall = now+l.ttl, wall
+	}
+	return renewal{age: now - (l.end - l.ttl), wall: l.wall}, true
+}
+
+// queue is a heap of the leases, by their field due.
+type queue []*lease
+
+func (q queue) Len() int           { return len(q) }
+func (q queue) Less(i, j int) bool { return q[i].due < q[j].due }
+
+func (q queue) Swap(i, j int) {
+	q[i], q[j] = q[j], q[i]
+	q[i].place, q[j].place = i, j
+}
+
+func (q *queue) Push(x any) {
+	l := x.(*lease)
+	l.place, *q = len(*q), append(*q, l)
+}
+
+func (q *queue) Pop() any {
+	last := len(*q) - 1
+	l := (*q)[last]
+	(*q)[last], *q = nil, (*q)[:last]
+	return l
+}
