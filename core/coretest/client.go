@@ -34,7 +34,7 @@ type Client struct {
 	Bug     Bug
 
 	rand    *rand.Rand
-	session sdk.Session // nil while there is no connection
+	session *connection // nil while there is no connection
 	info    sdk.SessionInfo
 	heard   time.Time // when the client sent the last request that was answered
 	seen    int64     // the greatest zxid
@@ -155,13 +155,19 @@ func (c *Client) write(ctx context.Context, path string) {
 	c.History.end(call, len(answers) == 1 && answers[0].Code == sdk.OK)
 }
 
-// read asks for what is there now: behind a sync, which has its place among all writes.
+// read asks for what is there now: behind a sync, which has its place among all writes, or behind the read index.
 func (c *Client) read(ctx context.Context, path string) {
 	ops := []sdk.Op{{Kind: sdk.OpSync, Path: path}, {Kind: sdk.OpGetData, Path: path}}
-	if c.Bug == Stale {
+	byIndex := c.Bug != Stale && c.rand.IntN(2) == 0
+	if c.Bug == Stale || byIndex {
 		ops = ops[1:]
 	}
 	call := Call{Client: c.ID, Path: path, Start: c.History.begin()}
+	if byIndex && c.session.sync(ctx) != nil {
+		c.History.end(call, false)
+		c.hangUp()
+		return
+	}
 	answers := c.ask(ctx, ops...)
 	if len(answers) < len(ops) {
 		c.History.end(call, false)

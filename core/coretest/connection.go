@@ -14,6 +14,7 @@ var errNotRunning = errors.New("the node does not run")
 type connection struct {
 	sdk.Session
 	process *process
+	syncer  sdk.Syncer
 }
 
 // connect opens or resumes a session at a node.
@@ -24,7 +25,7 @@ func (c *Cluster) connect(ctx context.Context, i int, login sdk.Login) (*connect
 	if n == nil {
 		return nil, errNotRunning
 	}
-	conn := &connection{process: p}
+	conn := &connection{process: p, syncer: n}
 	err := conn.pass(ctx)
 	if err != nil {
 		return nil, err
@@ -48,6 +49,16 @@ func (c *connection) pass(ctx context.Context) error {
 		return cmp.Or(ctx.Err(), errNotRunning)
 	}
 	return nil
+}
+
+// sync brings the node up to date by the read index.
+func (c *connection) sync(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if err := c.pass(ctx); err != nil {
+		return err
+	}
+	return c.syncer.Sync(ctx)
 }
 
 // Submit implements sdk.Session.

@@ -35,13 +35,13 @@ var patchedBugs = []patchedBug{
 		"TestStories/leader_crashes", "an abandoned session or lease does not end",
 	},
 	{
-		"sweep-ignores-renewal", "core/tree/lease.go",
-		"if !ok || !t.ended(", "if !ok || !(BUG && l.ttl > 0) && !t.ended(",
+		"renewal-after-decision", "core/internal/leasetime/timer.go",
+		"renew && l.decided", "renew && l.decided && !BUG",
 		"TestStories/last_moment", "a lease ends too early",
 	},
 	{
-		"lease-grace-from-start", "core/sweep.go",
-		"s.leads, s.since = term, time.Now()", "if s.leads = term; !BUG { s.since = time.Now() }",
+		"new-leader-gives-half", "core/internal/leasetime/timer.go",
+		"left = min(max(left, grace), stored.TTL)", "if left = min(max(left, grace), stored.TTL); BUG { left /= 2 }",
 		"TestStories/leader_crashes", "a lease ends too early",
 	},
 	{

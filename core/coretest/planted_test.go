@@ -35,6 +35,22 @@ var plantedBugs = []struct{ name, failure string }{
 	{"vote-after-damage", "two entries for one index"},
 }
 
+// storyBugs names the bugs that a story must find.
+var storyBugs = []struct{ name, story, failure string }{
+	{"read-without-confirmation", "unawares", "a read is stale"},
+	{"decision-without-confirmation", "unawares", "a lease ends too early"},
+}
+
+func TestStoriesFindPlantedBugs(t *testing.T) {
+	for _, bug := range storyBugs {
+		line, _ := runUntil(t, bug.name, regexp.MustCompile(bug.failure), os.Args[0], "-test.run=^TestStories$/"+bug.story, "-test.count=20")
+		if line == "" {
+			t.Errorf("%s: no run failed with %q", bug.name, bug.failure)
+		}
+		t.Logf("%s: %s", bug.name, strings.TrimSpace(line))
+	}
+}
+
 // The simulation finds each planted bug. A bug is on for a whole process, so the test starts its own program again.
 func TestPlantedBugsAreFound(t *testing.T) {
 	for _, bug := range plantedBugs {

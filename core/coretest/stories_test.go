@@ -26,6 +26,8 @@ var stories = []struct {
 	{"the leader crashes", false, func(s *story) { s.elect(func(leader int) { s.Crash(leader); s.Start(leader) }) }},
 	{"the leader stops", false, func(s *story) { s.elect(func(leader int) { s.Stop(leader); s.Start(leader) }) }},
 	{"the leader is cut off", false, func(s *story) { s.elect(func(leader int) { s.separate(s.Cut, leader) }) }},
+	{"the leader is deposed unawares", false, (*story).deposeUnawares},
+	{"the majority pauses", false, func(s *story) { s.elect(s.pauseMajority) }},
 	{"the leader is elected again", false, func(s *story) { s.elect(s.electAgain) }},
 	{"all start from snapshots", false, func(s *story) { s.elect(s.restartAll) }},
 	{"the clocks jump", true, (*story).jumpClocks},
@@ -170,7 +172,7 @@ func (s *story) keepInTouch(v *visitor, op sdk.Op) {
 }
 
 // returnLate resumes sessions and renews leases while no node can write. Their timeouts pass during that time, one after the
-// other, so the leader puts the end of some into the log behind their renewal.
+// other, so the leader puts the end of some into the log behind their renewal, or just before it.
 func (s *story) returnLate() {
 	const count, step, hung = 24, 25 * time.Millisecond, tick + 50*time.Millisecond
 	renewer := s.arrive(s.leaderOr(0), 2*timeout)
@@ -198,7 +200,10 @@ func (s *story) returnLate() {
 			v.hangUp()
 		})
 	}
-	clients.Go(func() { renew(s.ctx, renewer, lessees...) })
+	clients.Go(func() {
+		time.Sleep(hung - step) // the leader has decided to end some
+		renew(s.ctx, renewer, lessees...)
+	})
 	time.Sleep(hung)
 	s.Heal()
 }
@@ -258,6 +263,44 @@ func (s *story) electAgain(leader int) {
 		time.Sleep(50 * time.Millisecond)
 	}
 	s.Rejoin(s.Name(leader), s.other(leader))
+}
+
+// pauseMajority pauses the followers for longer than any session or lease lasts.
+func (s *story) pauseMajority(leader int) {
+	for _, follower := range s.others(leader) {
+		s.pause(follower)
+	}
+	time.Sleep(3 * timeout)
+	s.Heal()
+}
+
+// deposeUnawares cuts off a leader whose raft waits for its disk, and so still leads when the others have elected the next.
+// It must neither answer reads with its old state, nor renew a lease that the next leader ends.
+func (s *story) deposeUnawares() {
+	old := s.leaderOr(0)
+	l := s.lease(s.arrive(old, 4*timeout), leaseTTL)
+	defer l.hangUp()
+	renew(s.ctx, l.visitor, l)
+	conn := s.open(old)
+	s.hang(old, logFile, termFile)
+	s.writeUnnoticed(conn, 10*time.Millisecond)
+	s.separate(s.Cut, old)
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	end := time.Now().Add(2 * timeout)
+	clients.Go(func() {
+		for ; l.held != nil && l.conn != nil && time.Now().Before(end); time.Sleep(leaseTTL / 10) {
+			renew(s.ctx, l.visitor, l)
+		}
+	})
+	for s.once(s.ctx, s.others(old)[0], set("/register-0", "new")) == nil && time.Now().Before(end) {
+		time.Sleep(10 * time.Millisecond)
+	}
+	ctx, cancel := context.WithTimeout(s.ctx, timeout)
+	defer cancel()
+	if s.Node(old).Sync(ctx) == nil {
+		s.t.Errorf("a read is stale: %s is cut off, and counts as up to date", s.Name(old))
+	}
 }
 
 // restartAll crashes all nodes when their snapshots have the sessions and leases, and starts them again.
