@@ -46,7 +46,8 @@
 // # Time
 //
 // Nothing that is replicated depends on a local clock: the leader writes the time into each entry. Only the leader decides
-// that a session has expired, by its own clock. It proposes the expiry like a write, and Apply checks it again.
+// that a session has expired, by its own clock. It proposes the expiry like a write, and Apply checks it again. Package
+// leasetime does the same for the leases of clients.
 //
 // # Locks
 //

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"path"
 	"slices"
+	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -72,7 +73,7 @@ func (c *call) as(f func(*caller) error) error {
 func (c *call) do(op sdk.Op) (m sdk.Message, err error) {
 	err = c.as(func(s *caller) error {
 		if c.query.Get("sync") == "true" {
-			if _, err := s.ask(c.ctx, &sdk.Op{Kind: sdk.OpSync, Path: "/"}); err != nil {
+			if err := c.sync(s); err != nil {
 				return err
 			}
 		}
@@ -96,8 +97,26 @@ func (c *call) syncOnce() error {
 	if c.query.Del("sync"); !wanted {
 		return nil
 	}
-	_, err := c.do(sdk.Op{Kind: sdk.OpSync, Path: "/"})
-	return err
+	return c.as(c.sync)
+}
+
+// readIndexTime is how long a request waits for the host's read index.
+const readIndexTime = 500 * time.Millisecond
+
+// sync brings this member up to date. If the host cannot do that soon, a sync in the session does it, or tells the reason.
+func (c *call) sync(s *caller) error {
+	if host, ok := c.callers.host.(sdk.Syncer); ok && !s.session.Info().ReadOnly {
+		ctx, cancel := context.WithTimeout(c.ctx, readIndexTime)
+		defer cancel()
+		if host.Sync(ctx) == nil {
+			return nil
+		}
+	}
+	m, err := s.do(c.ctx, &sdk.Op{Kind: sdk.OpSync, Path: "/"})
+	if err != nil {
+		return err
+	}
+	return answered(m.Code, "/")
 }
 
 // refused returns why an operation failed, if a validator has refused it, or the server: for a missing right, a quota, its

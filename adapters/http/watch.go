@@ -107,7 +107,7 @@ func (h watches) watch(c *call) (any, error) {
 
 // newest returns the zxid of the last transaction, after all that are committed by now, and the identities of the caller.
 func (h watches) newest(c *call) (zxid int64, proved []sdk.Identity, err error) {
-	if _, err := c.do(sdk.Op{Kind: sdk.OpSync, Path: "/"}); err != nil {
+	if err := c.as(c.sync); err != nil {
 		return 0, nil, err
 	}
 	if proved, err = c.proved(); err != nil {

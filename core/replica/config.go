@@ -112,7 +112,8 @@ type Config struct {
 	// record: nothing is added.
 	Stamp func() []byte
 
-	// Mark makes a record that changes nothing and differs from all others. Log.Sync proposes it to a leader of an earlier release.
+	// Mark makes a record that changes nothing and differs from all others. Log.Sync proposes it to a leader of an earlier
+	// release.
 	Mark func() []byte
 	// Decide answers Log.AskLeader on the leader of a term. It may not keep the question.
 	Decide func(ctx context.Context, term uint64, question []byte) ([]byte, error)

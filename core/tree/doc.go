@@ -66,9 +66,9 @@
 //
 // # Leases of clients
 //
-// A client's lease is a node with a time to live below sdk.LeasesRoot, and a renewal in the log sets its data. The table of holders
-// says which nodes are attached to it (holder.go). Elsewhere in this package, a lease is what makes a node a container or
-// gives it a time to live.
+// A client's lease is a node with a time to live below sdk.LeasesRoot, and a renewal in the log sets its data. The table of
+// holders says which nodes are attached to it (holder.go). Elsewhere in this package, a lease is what makes a node a
+// container or gives it a time to live.
 //
 // # Counted subtrees
 //

@@ -7,9 +7,10 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// From feature level 4 on the leader renews the clients' leases in memory, and decides when they end (core/internal/leasetime).
-// The tree has only what the next leader needs, as decimal numbers: the data of sdk.LeasesRoot is the time on the leaders'
-// clock for leases, and the data of a long lease can be its end on that clock. A renewal in the log clears that.
+// From feature level 4 on the leader renews the clients' leases in memory, and decides when they end
+// (core/internal/leasetime). The tree has only what the next leader needs, as decimal numbers: the data of sdk.LeasesRoot
+// is the time on the leaders' clock for leases, and the data of a long lease can be its end on that clock. A renewal in the
+// log clears that.
 
 // ClientLease is what the tree has of a client's lease.
 type ClientLease struct {

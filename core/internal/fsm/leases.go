@@ -26,7 +26,8 @@ func (m *Machine) applyLapse(t *txn.Txn) {
 
 func (m *Machine) nextStamp() tree.Stamp { return tree.Stamp{Zxid: m.Zxid + 1, Time: m.Time} }
 
-// publishNext gives the next zxid to effects, if there are any. With a sweep, it tells the server that this has deleted them.
+// publishNext gives the next zxid to effects, if there are any. With a sweep, it tells the server that this has deleted
+// them.
 func (m *Machine) publishNext(effects []tree.Effect, sweep *txn.Txn) {
 	if m.effects = effects; len(effects) == 0 {
 		return

@@ -51,7 +51,8 @@ func NewAsker(log Log, s *store.Store, now func() time.Time) *Asker {
 // LeaderRenews reports whether the cluster has the feature level for this package.
 func (a *Asker) LeaderRenews() bool { return a.store.Level().Has(feature.LeaderLeases) }
 
-// RenewLeases returns the replies to renewals. A reply is nil if its renewal must go through the log. That works in any case.
+// RenewLeases returns the replies to renewals. A reply is nil if its renewal must go through the log. That works in any
+// case.
 func (a *Asker) RenewLeases(ctx context.Context, renewals []txn.Txn) []*sdk.Message {
 	var requests []byte
 	for i := range renewals {
@@ -76,8 +77,8 @@ func (a *Asker) RenewLeases(ctx context.Context, renewals []txn.Txn) []*sdk.Mess
 	return replies
 }
 
-// LastRenewal returns the wall time from which the time to live of a lease counts, or 0 if the leader does not know the lease.
-// It tries until ctx ends.
+// LastRenewal returns the wall time from which the time to live of a lease counts, or 0 if the leader does not know the
+// lease. It tries until ctx ends.
 func (a *Asker) LastRenewal(ctx context.Context, id int64) int64 {
 	for ctx.Err() == nil {
 		if answer, err := a.ask(ctx, appendRequest(nil, nil, id, false), 1); err == nil {
@@ -94,8 +95,8 @@ func (a *Asker) LastRenewal(ctx context.Context, id int64) int64 {
 	return 0
 }
 
-// wallTime returns the time of a renewal by this member's clock, so that its frontends can tell the time left. It prefers the
-// leader's number, which is the same at each call.
+// wallTime returns the time of a renewal by this member's clock, so that its frontends can tell the time left. It prefers
+// the leader's number, which is the same at each call.
 func (a *Asker) wallTime(r renewal) int64 {
 	own := a.now().UnixMilli() - r.age
 	if max(own-r.wall, r.wall-own) <= clockTolerance {

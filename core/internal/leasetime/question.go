@@ -10,9 +10,9 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// A question is a list of requests. Each is its length as 4 bytes, and a record of the kind txn.Write with the identities of the
-// client and an sdk.OpRenewLease. Its Seq is renews, or 0 if it only asks for the time. The answer has a renewal for each
-// request: its age, or -1 for none, and its wall time, with 8 bytes each. Numbers are big endian.
+// A question is a list of requests. Each is its length as 4 bytes, and a record of the kind txn.Write with the identities
+// of the client and an sdk.OpRenewLease. Its Seq is renews, or 0 if it only asks for the time. The answer has a renewal for
+// each request: its age, or -1 for none, and its wall time, with 8 bytes each. Numbers are big endian.
 const (
 	renews      = 1
 	renewalSize = 16

@@ -25,8 +25,8 @@ const (
 	maxDecisions = 4096        // in one record. The next one follows when it is applied
 )
 
-// Timer knows on the leader when each lease ends. Its clock continues from the time that a leader has noted last, so it stands
-// still without a leader and is never early.
+// Timer knows on the leader when each lease ends. Its clock continues from the time that a leader has noted last, so it
+// stands still without a leader and is never early.
 type Timer struct {
 	Propose func(term uint64, record txn.Txn) error // must not wait
 	Now     func() time.Time                        // the wall clock
@@ -56,8 +56,8 @@ type lease struct {
 // Start runs the timer for the leader of a term, if the state needs one. Term 0 stops it. The caller holds the state.
 func (t *Timer) Start(term uint64, state *fsm.State) { t.start(term, state, 0) }
 
-// TakeOver works like Start at the moment when the feature level is raised. The log has all renewals until then, so the leases
-// keep the time that they have left.
+// TakeOver works like Start at the moment when the feature level is raised. The log has all renewals until then, so the
+// leases keep the time that they have left.
 func (t *Timer) TakeOver(term uint64, state *fsm.State) {
 	t.mu.Lock()
 	runs := t.term != 0

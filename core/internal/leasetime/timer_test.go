@@ -52,6 +52,7 @@ func (l *leader) Changed(e *tree.Effect)                                    { l.
 func (l *leader) Written(_ *txn.Txn, reply sdk.Message)                     { l.code = reply.Code }
 func (l *leader) Skipped(*txn.Txn)                                          { l.Fatal("a write was skipped") }
 func (l *leader) Ending(int64, bool)                                        {}
+func (l *leader) Awaits(*txn.Txn) bool                                      { return true }
 
 func (l *leader) Notify(n fsm.Notice) error {
 	switch n.Kind {
