@@ -1,9 +1,10 @@
 package revisions
 
 import (
-	"hash/maphash"
+	"hash/crc32"
 	"slices"
 	"strings"
+	"unsafe"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -14,7 +15,11 @@ const (
 	bitsPerHash = 8
 )
 
-var seed = maphash.MakeSeed()
+// hashOf spreads the checksum of a text over 64 bits. It never returns 0.
+func hashOf(text string) uint64 {
+	sum := crc32.Checksum(unsafe.Slice(unsafe.StringData(text), len(text)), castagnoli)
+	return (uint64(sum) + 1) * 0x9e3779b97f4a7c15
+}
 
 // filter is a Bloom filter of the keys in a block, and of their prefixes that end with a slash. It lets a reader skip the
 // block. It is only in memory, and nil until the block has been written or read.
@@ -25,9 +30,9 @@ func newFilter(p *page) filter {
 	last := ""
 	for e := range p.events(position{}) {
 		key := e.after.Key
-		hashes = append(hashes, maphash.String(seed, key))
+		hashes = append(hashes, hashOf(key))
 		for prefix := folderOf(key); !strings.HasPrefix(last, prefix); prefix = folderOf(prefix[:len(prefix)-1]) {
-			hashes = append(hashes, maphash.String(seed, prefix))
+			hashes = append(hashes, hashOf(prefix))
 		}
 		last = key
 	}
@@ -54,10 +59,10 @@ func (f filter) place(hash uint64, i uint32) (word *uint64, bit uint64) {
 // probeOf returns a hash that the filter of every block with a key of a span has, or 0 if there is none.
 func probeOf(span sdk.KeySpan) uint64 {
 	if span.Single() {
-		return maphash.String(seed, span.Start)
+		return hashOf(span.Start)
 	}
 	if folder := folderOf(span.Prefix()); folder != "" {
-		return maphash.String(seed, folder)
+		return hashOf(folder)
 	}
 	return 0
 }
