@@ -336,6 +336,23 @@ func TestClusterKeepsRevisionsLikeTheModel(t *testing.T) {
 	}
 }
 
+// The new member fetches the revisions, and gives them back when the first has dropped its own.
+func TestJoiningMemberFetchesTheRevisions(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		cfg, joining := smallPast(t), smallPast(t)
+		first := openNode(t, cfg)
+		m := newPastModel(t, first, 1)
+		m.writeSome(100)
+		m.snapshotNow(first)
+		m.writeSome(3)
+		joining.ID, joining.Join, joining.Observer = "n2", []string{peerAddress(first)}, true
+		second := openNode(t, joining)
+		m.check(second)
+		first.revisions.Distrust()
+		m.check(first) // it has them from the second
+	})
+}
+
 // A member lacks revisions while the only one that has them is down. It calls them compacted, and gets them later.
 func TestMissingRevisionsComeWhenTheirHolderReturns(t *testing.T) {
 	simulate(t, func(t *testing.T) {
@@ -704,6 +721,9 @@ func BenchmarkEarlierRevisions(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer n.Close()
+	for n.Sync(b.Context()) != nil || n.leadership.NotServing() != nil {
+		runtime.Gosched()
+	}
 	root := sdk.NewReopeningCaller(n, sdk.Login{})
 	defer root.Close()
 	do := func(op sdk.Op) sdk.Result {

@@ -11,7 +11,7 @@ import (
 
 // adopt keeps the blocks that lead to a state, if that is new. The caller holds the state and mu.
 func (k *Keeper) adopt(s *fsm.State) {
-	if k.zxid = s.Zxid; k.window == s.Feed {
+	if k.window == s.Feed {
 		return
 	}
 	byRoot := make(map[int64][]*block)

@@ -158,7 +158,7 @@ func (k *Keeper) ask(ctx context.Context, member string, id int64, at position) 
 	if err != nil || head.root != id || !head.after.before(at) || head.last.before(at) {
 		return nil, errLater
 	}
-	head.last = at // the member may be ahead of this one
+	head.last, head.lastZxid = at, head.firstZxid // the member may be ahead of this one, and of its snapshot
 	return &block{header: head, page: p, dirty: true}, nil
 }
 
@@ -167,7 +167,6 @@ func (k *Keeper) insert(h *history, b *block) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if !h.gone {
-		b.lastZxid = min(b.lastZxid, k.zxid)
 		h.blocks, h.failures = append(h.blocks, b), 0
 		k.arrange(h)
 	}

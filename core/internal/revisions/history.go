@@ -34,7 +34,7 @@ type history struct {
 	revision  int64    // the newest
 	begin     position // the blocks have no gap from here on
 	compacted int64    // the oldest revision that clients want
-	base      int64    // the events up to this revision are lost or were dropped, and nobody looks for them
+	base      int64    // the events up to this revision are gone, and the keeper does not fetch them
 	bytes     int64    // of the files, and of the events that were in memory when it was last measured
 	failures  int      // the rounds in a row in which no member has sent what is missing
 	gone      bool     // the keeper has replaced or dropped it
@@ -70,7 +70,7 @@ func (h *history) search(at position) int {
 	return sort.Search(len(h.blocks), func(i int) bool { return at.before(h.blocks[i].last) })
 }
 
-// arrange sorts the blocks and finds where they begin. It removes and returns those that nobody needs.
+// arrange sorts the blocks and finds where they begin. It removes and returns those that no reader needs.
 func (h *history) arrange() (useless []*block) {
 	slices.SortStableFunc(h.blocks, func(a, b *block) int {
 		if a.after == b.after {

@@ -55,12 +55,11 @@ type Keeper struct {
 	blockSize int
 	wake      chan struct{} // of capacity one: the writer has work
 	lacking   chan struct{} // of capacity one: the fetcher has work
-	writer    chan *writer  // of capacity one: who changes the files takes the writer out
+	writer    chan *writer  // of capacity one: a goroutine takes it out to change the files
 	loading   chan struct{} // has a token for each file that a reader loads
 
 	mu       sync.Mutex               // guards all below
 	window   *feed.Window             // of the state
-	zxid     int64                    // of the state
 	roots    map[sdk.KeyRoot]*history // those that have or had a retention in the state with that window
 	ignored  map[sdk.KeyRoot]int64    // the other roots, with the mzxid of their data
 	found    []*block                 // from Load until the first state

@@ -9,8 +9,8 @@ import (
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
-// tornFile is a file that Load could not read. After a power cut that is usual for the newest ones, so the first state decides
-// whether it is damage.
+// tornFile is a file that Load could not read. After a power cut that is usual for the newest ones, so the first state
+// decides whether it is damage.
 type tornFile struct {
 	header
 	cause error

@@ -30,7 +30,7 @@ type undo struct {
 	exists bool     // where the scan is
 }
 
-// unloaded stands for data that a past has not kept.
+// unloaded marks data that a past has not kept.
 var unloaded = make([]byte, 0, 1)
 
 func isUnloaded(data []byte) bool { return cap(data) == 1 && &data[:1][0] == &unloaded[:1][0] }

@@ -21,8 +21,8 @@ type scan struct {
 	probe   uint64   // it may skip the blocks that exclude this
 }
 
-// run visits the events up to a revision. If visit returns false, the scan stops before that event. With a nil ctx it does no
-// I/O, and the caller may hold the state.
+// run visits the events up to a revision. If visit returns false, the scan stops before that event. With a nil ctx it does
+// no I/O, and the caller may hold the state.
 func (s *scan) run(ctx context.Context, until int64, visit func(*event) bool) error {
 	for s.at.revision < until {
 		b, p, end, err := s.next(position{until, 0})
