@@ -107,9 +107,11 @@ export const allowanceHelp = (withRights) => say("quiet", "One on each line: PAT
   "c (create), d (delete), r (read), w (write) and a (administer).", withRights && ` Or a right of operators: ${allRights.join(", ")}.`);
 
 /** Shows the grants and rights of a role, or of the limit of a token. */
-export function showAllowance({ grants = [], rights = [] }) {
-  return grants.length + rights.length === 0 ? "nothing" : element("ul", {},
+export function showAllowance({ grants = [], rights = [], ranges = [] }) {
+  const keys = (start, end) => !end ? `key ${start}` : `keys from ${start}${end === "%00" ? "" : ` up to ${end}`}`;
+  return grants.length + rights.length + ranges.length === 0 ? "nothing" : element("ul", {},
     grants.map(({ path, perms }) => element("li", {}, nodeLink(path), " ", element("code", {}, perms))),
+    ranges.map(({ start, end, perms }) => element("li", {}, keys(start, end), " ", element("code", {}, perms))),
     rights.length > 0 && element("li", {}, rights.map((right) => [badge("warning", right), " "])));
 }
 

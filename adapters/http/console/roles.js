@@ -7,7 +7,7 @@ import { badge, element, field, table } from "./dom.js";
 
 const roles = new Listing("roles");
 
-const isBuiltIn = (name) => name === "admin" || name.endsWith(".owner");
+const isBuiltIn = (name) => name === "admin" || name.endsWith(".owner") && !name.includes("/");
 const grantsField = (caller, value) => [field("Grants", "grants", { rows: 5, value }), allowanceHelp(caller.super)];
 
 function addRole(caller) {
@@ -37,7 +37,8 @@ const removeRole = (name) => ask(`Remove ${name}?`, "Remove", "Its users lose wh
 function actions(name, account) {
   if (isBuiltIn(name)) return badge("quiet", "built in");
   return manages(account.caller, name) && element("span", { class: "buttons" },
-    roles.action("Edit", name, () => editRole(name, account.caller)), roles.action("Remove", name, () => removeRole(name), "small danger"));
+    !name.includes("/") && roles.action("Edit", name, () => editRole(name, account.caller)), // etcd's clients edit their roles
+    roles.action("Remove", name, () => removeRole(name), "small danger"));
 }
 
 export const rolesView = {

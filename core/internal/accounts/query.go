@@ -104,6 +104,9 @@ func (q *query) visibleAccounts() map[string]*account {
 }
 
 func (q *query) role(r *access.Role) (access.Role, bool) {
+	if root, name, _ := access.SplitKeyName(r.Name); name == access.RootName {
+		r = &access.Role{Name: r.Name, Grants: []access.Grant{{Path: string(root), Perms: access.Perms(keyPerms)}}}
+	}
 	return *r, q.caller.Admin || slices.Contains(q.caller.Roles, r.Name) || slices.Contains(q.caller.Owns, spaceOfRole(r.Name))
 }
 

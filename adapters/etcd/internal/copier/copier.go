@@ -1,4 +1,4 @@
-// Package copier copies the keys and leases of a running etcd to Grove's frontend, and follows etcd until it must stop.
+// Package copier copies the keys, leases and users of a running etcd to Grove's frontend, and follows etcd until it must stop.
 //
 // Every key keeps its revisions, its version and its lease. So a client that moves keeps its locks, its place in a queue and
 // its watches. Each write checks that Grove is still at the revision of the copy, so a write of another client is found.
@@ -36,10 +36,12 @@ const (
 type Copy struct {
 	From, To grpc.ClientConnInterface
 	Stop     <-chan struct{} // closed when the copy shall catch up once more, and end; nil to copy only one moment
+	Users bool // also copy the users and roles, and whether etcd asks for logins
 	Report   func(string)    // is told of each step
 
 	from, to side
 	leases   *leases
+	users *users // nil without Users
 	revision int64 // of Grove
 }
 
@@ -48,6 +50,10 @@ type Result struct {
 	Keys     int   `json:"keys"`
 	Leases   int   `json:"leases"`
 	Revision int64 `json:"revision"`
+
+	Users  int  `json:"users,omitempty"`
+	Roles  int  `json:"roles,omitempty"`
+	Logins bool `json:"logins,omitempty"` // are enabled
 }
 
 // Run copies. It succeeds only if both stores had the same keys at the end. Grove must be empty, or have an earlier revision
@@ -69,15 +75,37 @@ func (c *Copy) Run(ctx context.Context) (result Result, err error) {
 	if err := c.send(ctx, nil); err != nil {
 		return result, err
 	}
+	if c.Users { // so that the end takes little time, and a user that cannot be copied is found early
+		c.users = &users{from: c.from, to: c.to, report: c.Report}
+		if err := c.users.copy(ctx); err != nil {
+			return result, err
+		}
+	}
 	c.leases = newLeases(c.from, c.to)
-	running.Go(func() { fail(c.leases.keep(ctx)) })
+	keeping, stopLeases := context.WithCancel(ctx)
+	defer stopLeases()
+	running.Go(func() {
+		if err := c.leases.keep(keeping); keeping.Err() == nil {
+			fail(err)
+		}
+	})
 	if err := c.begin(ctx); err != nil {
 		return result, err
 	}
 	if err := c.follow(ctx); err != nil {
 		return result, err
 	}
-	return c.finish(ctx)
+	if c.Users {
+		if err := c.users.copy(ctx); err != nil {
+			return result, err
+		}
+	}
+	if result, err = c.finish(ctx); err != nil || !c.Users {
+		return result, err
+	}
+	stopLeases()
+	err = c.users.finish(ctx, &result)
+	return result, err
 }
 
 // begin copies the keys of one revision into an empty Grove. Otherwise it compares both stores at Grove's revision.

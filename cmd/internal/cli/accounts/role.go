@@ -121,6 +121,15 @@ func checkTaken(role access.Role, taken []access.Grant) error {
 	return nil
 }
 
+// allowedBy returns the grants, rights and ranges of a role.
+func allowedBy(role access.Role) []string {
+	items := formatGrants(role.Grants, role.Rights)
+	for _, keys := range role.Ranges {
+		items = append(items, keys.String())
+	}
+	return items
+}
+
 func listRolesCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "Print the roles that you may see", Args: names(0, 0),
@@ -130,7 +139,7 @@ func listRolesCommand(env *cli.Env) *cobra.Command {
 				return err
 			}
 			return printTable(env.Out, reply.Roles, "NAME\tALLOWS", func(r access.Role) []any {
-				return []any{r.Name, cell(formatGrants(r.Grants, r.Rights))}
+				return []any{r.Name, cell(allowedBy(r))}
 			})
 		}),
 	}
@@ -150,7 +159,7 @@ func showRoleCommand(env *cli.Env) *cobra.Command {
 				return err
 			}
 			lines := []string{"name: " + role.Name}
-			for _, item := range formatGrants(role.Grants, role.Rights) {
+			for _, item := range allowedBy(role) {
 				lines = append(lines, "allows: "+item)
 			}
 			return env.Out.PrintList(append(lines, "users: "+cell(users)), struct {

@@ -100,7 +100,9 @@ func (t *token) attach(ctx context.Context, conn *grpc.ClientConn, failed string
 	defer t.mu.Unlock()
 	if t.value == failed || t.value == "" {
 		response, err := pb.NewAuthClient(conn).Authenticate(ctx, t.login)
-		if err != nil {
+		if errors.Is(err, rpctypes.ErrGRPCAuthNotEnabled) {
+			return ctx, "", nil
+		} else if err != nil {
 			return nil, "", err
 		}
 		t.value = response.GetToken()
@@ -118,7 +120,7 @@ func (t *token) unary(ctx context.Context, method string, request, reply any, co
 			return err
 		}
 		err = invoke(withToken, method, request, reply, conn, options...)
-		if failed != "" || status.Code(err) != codes.Unauthenticated && !errors.Is(err, rpctypes.ErrGRPCAuthOldRevision) {
+		if failed != "" || value == "" || status.Code(err) != codes.Unauthenticated && !errors.Is(err, rpctypes.ErrGRPCAuthOldRevision) {
 			return err
 		}
 		failed = value
