@@ -13,12 +13,14 @@ import (
 	"testing"
 
 	"github.com/nats-io/nats.go/jetstream"
+	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/grove-coordination/grove/adapters/etcd"
 	"github.com/grove-coordination/grove/plugins"
@@ -68,6 +70,10 @@ func (s *reloadable) frontendURL(name string) (url string) {
 
 // etcdClient connects to the port for etcd's clients; without TLS if conf is nil.
 func (s *reloadable) etcdClient(conf *tls.Config) pb.KVClient {
+	return pb.NewKVClient(s.etcdConn(conf))
+}
+
+func (s *reloadable) etcdConn(conf *tls.Config) *grpc.ClientConn {
 	security := insecure.NewCredentials()
 	if conf != nil {
 		security = credentials.NewTLS(conf)
@@ -76,7 +82,7 @@ func (s *reloadable) etcdClient(conf *tls.Config) pb.KVClient {
 	conn, err := grpc.NewClient(address, grpc.WithTransportCredentials(security), grpc.WithNoProxy())
 	s.must(err)
 	s.t.Cleanup(func() { _ = conn.Close() })
-	return pb.NewKVClient(conn)
+	return conn
 }
 
 // whileUnavailable repeats a request that a busy machine has delayed beyond the frontend's timeout.
@@ -200,6 +206,39 @@ func TestOnlyListedCertificatesReadPrivateEtcdKeys(t *testing.T) {
 	s.write("koanf.yaml", withEtcd+secured)
 	s.reload("level=INFO.*the configuration was reloaded")
 	expectAccepted("bob eve")
+}
+
+func TestCommonNameIsEtcdsUserAndPassesNoOtherLogin(t *testing.T) {
+	s := newReloadable(t)
+	s.certificate("server")
+	rootText, root := s.certificate("root")
+	annText, ann := s.certificate("ann")
+	bobText, bob := s.certificate("bob")
+	const secured = "etcd.tls: need\netcd.clients: [root, ann, bob]\ntls: {certificate: server.pem, key: server.pem, client_ca: ca.pem}\n"
+	s.write("koanf.yaml", withEtcd+secured+"nats.enabled: false\nzookeeper.require: [sasl]\nsasl.users: ['super:secret']\n")
+	s.write("ca.pem", rootText+annText+bobText)
+	s.start()
+	call := func(as *tls.Config, method string, request any) string {
+		_, err := whileUnavailable(s, func() (any, error) {
+			return nil, s.etcdConn(as).Invoke(s.ctx, "/etcdserverpb."+method, request, new(emptypb.Empty))
+		})
+		return status.Convert(err).Message()
+	}
+	keys := &authpb.Permission{PermType: authpb.Permission_WRITE, Key: []byte("/ann/"), RangeEnd: []byte("/ann0")}
+	s.expect(call(root, "Auth/UserAdd", &pb.AuthUserAddRequest{Name: "root", Password: "top"})+
+		call(root, "Auth/UserGrantRole", &pb.AuthUserGrantRoleRequest{User: "root", Role: "root"})+
+		call(root, "Auth/AuthEnable", &pb.AuthEnableRequest{})+
+		call(root, "Auth/UserAdd", &pb.AuthUserAddRequest{Name: "ann", Options: &authpb.UserAddOptions{NoPassword: true}})+
+		call(root, "Auth/RoleAdd", &pb.AuthRoleAddRequest{Name: "writer"})+
+		call(root, "Auth/RoleGrantPermission", &pb.AuthRoleGrantPermissionRequest{Name: "writer", Perm: keys})+
+		call(root, "Auth/UserGrantRole", &pb.AuthUserGrantRoleRequest{User: "ann", Role: "writer"})+
+		call(ann, "KV/Put", &pb.PutRequest{Key: []byte("/ann/k")}), `^$`)
+	s.expect(call(ann, "KV/Range", &pb.RangeRequest{Key: []byte("/ann/k")}), `permission denied`)
+	s.expect(call(bob, "KV/Put", &pb.PutRequest{Key: []byte("/ann/k")}), `permission denied`)
+	s.expect(call(bob, "Auth/UserList", &pb.AuthUserListRequest{}), `user name not found`)
+
+	s.expect(s.grove("ls", "/", "--user", "etcd/root:top"), `^grove: .*(wrong|refused)`)
+	s.expect(s.grove("role", "show", "etcd/writer", "--sasl", "super:secret"), `allows: keys=/ann/\*:cdw\nusers: etcd/ann`)
 }
 
 func TestEarlierDataGetsNewEtcdRevisions(t *testing.T) {

@@ -36,13 +36,13 @@ const (
 type Copy struct {
 	From, To grpc.ClientConnInterface
 	Stop     <-chan struct{} // closed when the copy shall catch up once more, and end; nil to copy only one moment
-	Users bool // also copy the users and roles, and whether etcd asks for logins
+	Users    bool            // also copy the users and roles, and whether etcd asks for logins
 	Report   func(string)    // is told of each step
 
 	from, to side
 	leases   *leases
-	users *users // nil without Users
-	revision int64 // of Grove
+	users    *users // nil without Users
+	revision int64  // of Grove
 }
 
 // Result is what both stores have at the end.

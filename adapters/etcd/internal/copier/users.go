@@ -19,7 +19,7 @@ import (
 
 // directory is the users and roles of a store.
 type directory struct {
-	users map[string][]string                              // the roles of each
+	users map[string][]string                               // the roles of each
 	roles map[string]map[sdk.KeySpan]authpb.Permission_Type // the permissions of each
 }
 
