@@ -94,9 +94,13 @@ func TestUserIsAddedWithABcryptHash(t *testing.T) {
 func TestLoginsCannotTurnOffARule(t *testing.T) {
 	withShared(t, func(t *testing.T, s shared) {
 		anybody, users := openSession(t, s.node), newTeller(t, s.conn)
+		create := func(path string, data []byte) {
+			must(anybody.Do(t.Context(), sdk.Op{Kind: sdk.OpCreate, Path: path, Data: data, ACL: sdk.OpenACL()}))
+		}
+		create("/grove", nil)
+		create("/grove/validators", nil)
 		for name, pattern := range map[string]string{"keys": "/*/service/**", "other": "/etcd2/**"} {
-			rule := fmt.Appendf(nil, `{"paths": [%q], "cel": "true"}`, pattern)
-			must(anybody.Do(t.Context(), sdk.Op{Kind: sdk.OpPut, Path: "/grove/validators/" + name, Data: rule}))
+			create("/grove/validators/"+name, fmt.Appendf(nil, `{"paths": [%q], "cel": "true"}`, pattern))
 		}
 		users.must("x: user-add root top", "x: give root root")
 		users.expect("x: enable", "installs them again: keys")
