@@ -1,4 +1,4 @@
-// Package copier copies the keys, leases and users of a running etcd to Grove's frontend, and follows etcd until it must stop.
+// Package copier copies the keys, leases and users of a running etcd to Grove, and follows etcd until it must stop.
 //
 // Every key keeps its revisions, its version and its lease. So a client that moves keeps its locks, its place in a queue and
 // its watches. Each write checks that Grove is still at the revision of the copy, so a write of another client is found.

@@ -38,7 +38,7 @@ var rules = []rule{
 	{rooms: []string{"sdk", "sdk/textfile", "sdk/onethread", "sdk/simtest"}},
 	{rooms: []string{"sdk/pemfile"}, ours: []string{"sdk/textfile"}},
 	{rooms: []string{"sdk/wire", "sdk/abi", "sdk/digest", "sdk/budget"}, ours: []string{"sdk"}},
-	{rooms: []string{"sdk/access"}, ours: []string{"sdk"}, others: []string{"golang.org/x/crypto/argon2"}},
+	{rooms: []string{"sdk/access"}, ours: []string{"sdk"}, others: []string{"golang.org/x/crypto/argon2", "golang.org/x/crypto/bcrypt"}},
 	{rooms: []string{"sdk/guest/..."}, ours: []string{"sdk", "sdk/abi", "sdk/guest/..."}},
 	{rooms: []string{"sdk/validators"}, ours: []string{"sdk", "sdk/guest"}},
 	{rooms: []string{"sdk/validators/schema"}, ours: []string{"sdk", "sdk/validators"}, others: everything},
