@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -280,6 +281,50 @@ func TestTheAuditHasTheWritesOfKeysThatTookEffect(t *testing.T) {
 		want := []string{"ok: put /etcd/a/b", "ok: delete /etcd/a/b put /etcd/c multi ", "not authorized: put /etcd/closed/e"}
 		if !slices.Equal(lines[3:], want) {
 			t.Errorf("the audit has %q, want %q", lines[3:], want)
+		}
+	})
+}
+
+// A rule that reads the old value gives each put a guard that the other puts break. They take turns, so none fails.
+func TestPlainPutsOnOneKeyAllSucceedUnderARule(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openCluster(t, judge(func(sdk.Write) error { return nil }))
+		openKeys(t, c.nodes[0]).enforce("/etcd/*", "old")
+		var writers sync.WaitGroup
+		const sessions, puts = 48, 4
+		for i := range sessions {
+			writer := openClient(t, c.nodes[i%3], sdk.Login{})
+			writers.Go(func() {
+				for _, m := range writer.pipeline(slices.Repeat([]sdk.Op{onKeys(putKey("/busy", "v"))}, puts)...) {
+					if m.Code != sdk.OK {
+						t.Errorf("session %d: %v", i, m.Code)
+					}
+				}
+			})
+		}
+		writers.Wait()
+		var calls int64
+		for _, n := range c.nodes {
+			calls += n.Rules()[0].Calls
+		}
+		if calls > 8*sessions*puts {
+			t.Errorf("%d writes were judged %d times", sessions*puts, calls)
+		}
+	})
+}
+
+func TestBelowLevel4KeysCanOnlyBeRead(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		c := openKeys(t, n)
+		n.store.Update(func(m *fsm.Machine) { m.Level = 3 }) // as after an upgrade
+		c.must(create("/etcd/a", "v"))
+		r, err := n.ReadKeys(t.Context(), etcd, 0, onKeys(getKeys(oneKey("/a"))).Keys)
+		if s, _ := n.KeyStatus(t.Context(), etcd); err != nil || r.Steps[0].Count != 1 || s.Evaluates {
+			t.Errorf("the read gives %+v, %v, and the status is %+v", r, err, s)
+		}
+		if m := c.ask(onKeys(putKey("/a", "w"))); m.Code != sdk.CodeUnimplemented {
+			t.Errorf("the transaction: %v", m.Code)
 		}
 	})
 }

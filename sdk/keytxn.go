@@ -1,7 +1,7 @@
 package sdk
 
 // OpKeys applies the transaction Keys to the keys of the counted subtree at Path; see [KeyRoot]. It needs feature level 4, and
-// gets CodeUnimplemented below it. Result.Keys has the outcome.
+// gets CodeUnimplemented below it. Result.Keys has the outcome, and Result.Path the node of a key whose write has failed.
 //
 // The cluster evaluates the comparisons when it applies the transaction, so no other write can make it fail. Validators and
 // ACLs see the creates, sets and deletes of the steps that take effect. New parents are containers. It fails as a whole with

@@ -75,6 +75,9 @@
 // The table of counters holds the revisions of each counted subtree (counter.go); see sdk.OpCountRevisions. A transaction
 // notes its effects there, and gives out the revisions when it has succeeded (tally.go).
 //
+// Each counted subtree has an index of its keys (keyindex.go), which a KeyView or a KeyImage reads (keyview.go). For
+// sdk.OpKeys, core/internal/keys evaluates the transaction on the view, and the tree makes the writes (keywrite.go).
+//
 // # Quotas
 //
 // Quotas are stored below /zookeeper/quota, in ZooKeeper's format. A write that would exceed a hard limit fails, unless the
@@ -84,7 +87,7 @@
 //
 //   - Usage is calculated from the tree, and never read from the stats node, which any client may have written.
 //   - Limits hold within a multi, and without a stats node.
-//   - Data may shrink even where a limit is exceeded.
+//   - Data may shrink even where a limit is exceeded. From level 4 on, the root of a counted subtree may always get 4 KiB.
 //   - If several nodes above a path have quotas, all of them hold.
 //   - Quotas limit clients, and not what the server itself writes as super.
 //   - The root, and all nodes below /zookeeper, cannot have a quota.

@@ -23,7 +23,19 @@ func samples() map[string]Txn {
 	}
 	guarded := write(sdk.Op{Kind: sdk.OpSetData, Path: "/a", Data: []byte("x"), Version: 4})
 	guarded.Guards = []Guard{{GuardNode, "/a", 9}, {GuardAbsent, "/b", 0}, {GuardChildren, "/", math.MaxInt64}}
+	keys := write(sdk.Op{Kind: sdk.OpKeys, Path: "/e", Keys: &sdk.KeyTxn{
+		If: []sdk.KeyComparison{{Span: sdk.KeySpan{Start: "a", End: "b"}, Field: sdk.KeyData, Relation: sdk.KeyLess, Number: -1, Data: []byte("v")}},
+		Then: []sdk.KeyStep{
+			{Kind: sdk.KeyPut, Span: sdk.KeySpan{Start: "c"}, Data: []byte("w"), Lease: 9, KeepLease: true},
+			{Kind: sdk.KeyNested, Txn: &sdk.KeyTxn{Else: []sdk.KeyStep{{Kind: sdk.KeyDelete, Span: sdk.KeyPrefix("d"), Previous: true}}}},
+		},
+		Else: []sdk.KeyStep{{Span: sdk.KeySpan{Start: "f"}, Query: sdk.KeyQuery{
+			Revision: 1, Limit: 2, SortBy: sdk.KeyCreated, NoData: true, MinCreated: 3, MaxCreated: 4, MinModified: 5, MaxModified: 6,
+		}}},
+	}})
+	keys.Guards = []Guard{{GuardWrites, "sum", 0}, {GuardKeys, "sum", 0}}
 	return map[string]Txn{
+		"keys":     keys,
 		"open":     {Kind: Open, Origin: "n1", Request: 5, Timeout: 30000, Password: []byte("0123456789abcdef")},
 		"resume":   {Kind: Resume, Origin: "n2", Request: math.MaxUint64, Session: -1, Timeout: 1, Password: []byte("p")},
 		"expire":   {Kind: Expire, Origin: "n1", Session: math.MinInt64, Epoch: math.MaxUint32},
@@ -111,6 +123,8 @@ func TestUnusedFieldsAreNotWritten(t *testing.T) {
 // TestFormatIsPinned holds version 1 still: logs on disks are written in it. Never renew these bytes.
 func TestFormatIsPinned(t *testing.T) {
 	golden := map[string]string{
+		"keys": "0103026e31010203040506070803ac020e01026970033a3a31" + "02060373756d070373756d" + "f00f022f65" + "01016101620402010176" +
+			"02010401630177120300000102010164016501" + "000201660002020406080a0c",
 		"close":     "0103026e31010203040506070803ac020e01026970033a3a310015",
 		"container": "0103026e31010203040506070803ac020e01026970033a3a310026022f6100023e05776f726c6406616e796f6e65010664696765737403613a6208",
 		"ttl":       "0103026e31010203040506070803ac020e01026970033a3a31002a022f61036869000cfeffffffff3f",
@@ -223,6 +237,28 @@ func TestCarries(t *testing.T) {
 	}
 	if !panics(func() { Append(nil, &Txn{}) }) {
 		t.Error("a record of no kind was appended")
+	}
+}
+
+func TestATransactionOnKeysHasABoundedDepth(t *testing.T) {
+	nest := func(inner *sdk.KeyTxn) *sdk.KeyTxn {
+		return &sdk.KeyTxn{Else: []sdk.KeyStep{{Kind: sdk.KeyNested, Txn: inner}}}
+	}
+	deepest := new(sdk.KeyTxn)
+	for range sdk.MaxKeyDepth - 1 {
+		deepest = nest(deepest)
+	}
+	record := Append(nil, &Txn{Kind: Write, Op: sdk.Op{Kind: sdk.OpKeys, Keys: deepest}})
+	if _, err := Decode(record); err != nil {
+		t.Errorf("the deepest transaction: %v", err)
+	}
+	if _, err := Decode(append(record[:len(record)-1], 1, byte(sdk.KeyNested), 0, 0, 0)); !errors.Is(err, ErrFormat) {
+		t.Errorf("a deeper one: %v", err)
+	}
+	for i, keys := range []*sdk.KeyTxn{nil, nest(nil), nest(deepest), {Then: []sdk.KeyStep{{Kind: sdk.KeyNested + 1}}}} {
+		if Carries(&sdk.Op{Kind: sdk.OpKeys, Keys: keys}) {
+			t.Errorf("the bad transaction %d is carried", i)
+		}
 	}
 }
 
