@@ -169,8 +169,13 @@ func TestValidatorsJudgeTheWritesThatTakeEffect(t *testing.T) {
 		c.must(ifModified("/flag", 2, putKey("/jobs/b", "good"), putKey("/jobs/b", "bad")))
 		meanwhile(putKey("/flag", "v")) // the comparison fails after all
 		c.must(ifModified("/flag", 2, putKey("/jobs/b", "bad"), getKeys(oneKey("/flag"))))
+		before := n.log.Status().LastIndex
+		meanwhile(putKey("/flag", "v")) // likewise, but Apply finds that out
+		if c.must(ifModified("/flag", 4, putKey("/jobs/b", "good"), getKeys(oneKey("/flag")))); n.log.Status().LastIndex != before+2 {
+			t.Errorf("the two writes of a race take %d entries", n.log.Status().LastIndex-before)
+		}
 		meanwhile(putKey("/flag", "v")) // Apply would take the branch that no validator has seen
-		refused(ifModified("/flag", 4, putKey("/jobs/b", "good"), putKey("/jobs/c", "bad")), "/etcd/jobs/c", 1)
+		refused(ifModified("/flag", 5, putKey("/jobs/b", "good"), putKey("/jobs/c", "bad")), "/etcd/jobs/c", 1)
 
 		meanwhile(putKey("/jobs/keep", "v"))
 		refused(onKeys(deleteKeys(sdk.KeyPrefix("/jobs/"))), "/etcd/jobs/keep", 2)
@@ -180,6 +185,31 @@ func TestValidatorsJudgeTheWritesThatTakeEffect(t *testing.T) {
 		c.must(onKeys(deleteKeys(sdk.KeyPrefix("/jobs/a"))))
 		if want := []string{"/etcd/jobs/a /etcd/jobs/b", "/etcd/jobs/b", "/etcd/jobs/b", "/etcd/jobs/a"}; !slices.Equal(m.judged, want) {
 			t.Errorf("the rule has accepted the deletes %q, want %q", m.judged, want)
+		}
+	})
+}
+
+func TestARuleJudgesEachKeyOfALargeDelete(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		c := openKeys(t, n)
+		const count = sdk.MaxTransactionNodes + 1
+		for first := 0; first < count; first += 10_000 {
+			var puts []sdk.KeyStep
+			for i := first; i < min(first+10_000, count); i++ {
+				puts = append(puts, putKey(fmt.Sprint("/jobs/", i), "done"))
+			}
+			c.must(onKeys(puts...))
+		}
+		c.must(onKeys(putKey("/jobs/9999", "running")))
+		c.putRule("r", `{"cel": "oldText == 'done'", "paths": ["/etcd/jobs/*"], "kinds": ["delete"]}`)
+		all := onKeys(deleteKeys(sdk.KeyPrefix("/jobs/")))
+		if r := c.ask(all).Result.Refusal; r == nil || r.Path != "/etcd/jobs/9999" {
+			t.Errorf("the refusal is %+v", r)
+		}
+		c.must(onKeys(putKey("/jobs/9999", "done")))
+		if m := c.ask(all); m.Code != sdk.OK || m.Result.Keys.Steps[0].Count != count {
+			t.Errorf("the delete gives %v, %+v, %+v", m.Code, m.Result.Refusal, m.Result.Keys)
 		}
 	})
 }
