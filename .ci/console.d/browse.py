@@ -12,6 +12,7 @@ from typing import Any
 import behind_proxy
 import secured_cluster
 import view_access
+import view_keys
 import view_lists
 import view_nodes
 import view_overview
@@ -62,6 +63,9 @@ def main() -> None:
             view_nodes.fill(api)
             for view in (view_overview, view_nodes, view_subtrees, view_search, view_validators, view_lists, behind_proxy):
                 run(view.CHECKS, page, api)
+        with server(grove, folder / "keys", "--etcd.listen=127.0.0.1:0") as api:
+            view_keys.fill(api)
+            run(view_keys.CHECKS, page, api)
         run_secured(grove, folder, page)
         page.leave()
         assert not (unused := page.shown - page.used), f"no check uses these controls: {sorted(unused)}"

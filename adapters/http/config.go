@@ -74,6 +74,8 @@ type Config struct {
 	Counters  func() Counters      // what this server has done since its start
 	Frontends func(super bool) any // lists the plugin processes, shown as JSON; super says that the caller has the right members
 
+	KeyRoot sdk.KeyRoot // of etcd's clients; "": /v1/keys is not implemented
+
 	Providers func() []Provider // that the console offers for logins; nil: none
 
 	Doctor Doctor // nil: /v1/doctor is not implemented, and /v1/members has no versions and disks

@@ -4,6 +4,7 @@ import { accessViews } from "./access.js";
 import { Browser } from "./browser.js";
 import { Can } from "./can.js";
 import { element, fill, patch, say } from "./dom.js";
+import { Keys } from "./keys.js";
 import { locksView, sessionsView, watchesView } from "./lists.js";
 import { Account } from "./login.js";
 import { membersView } from "./members.js";
@@ -27,7 +28,7 @@ const aliases = new Map([["", "overview"], ["figures", "overview"], ["tree", "no
 
 const main = document.getElementById("main"), tabs = [...document.querySelectorAll("nav a")];
 const account = new Account(() => browser.node.path || "/", loginChanged, rightsChanged);
-const browser = new Browser(account), search = new Search(), can = new Can(account);
+const browser = new Browser(account), search = new Search(), keys = new Keys(), can = new Can(account);
 
 let shownHash = null, list = null; // list is the view that is shown, if it is one with polls
 
@@ -48,7 +49,7 @@ function route() {
     return;
   }
   const name = place(), isPath = name.startsWith("/"), view = isPath ? "nodes" : aliases.get(name) ?? name;
-  const own = new Map([["nodes", browser.view], ["search", search.view], ["can", can.view]]).get(view);
+  const own = new Map([["nodes", browser.view], ["search", search.view], ["keys", keys.view], ["can", can.view]]).get(view);
   shownHash = location.hash;
   const current = accessViews.has(view) ? "access" : view;
   for (const tab of tabs) tab.setAttribute("aria-current", tab.dataset.view === current ? "page" : "false");
@@ -57,6 +58,7 @@ function route() {
   if (main.firstChild !== own) fill(main, own ?? element("div", { class: "list" }));
   if (view === "nodes") browser.open(isPath ? name : "");
   if (view === "search") search.form.querySelector("input").focus();
+  if (view === "keys") keys.load();
   for (const poll of list?.polls ?? []) poll.reset();
   draw();
   tick();

@@ -23,6 +23,7 @@ func (f *frontends) addHTTP(cfg *config.Config, opts frontendOptions) {
 		MaxData: cfg.ZooKeeper.MaxFrame,
 		Logger:  opts.log,
 		Doctor:  f.examiner,
+		KeyRoot: sdk.KeyRoot(cfg.Etcd.Root),
 
 		Require: cfg.ZooKeeper.Require,
 		Subject: zookeeper.Subject,

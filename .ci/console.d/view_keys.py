@@ -1,0 +1,77 @@
+"""Checks the view Keys, on a server with etcd's port."""
+
+import base64
+import json
+import urllib.request
+from typing import Any
+
+from grove_api import PATIENCE, Api, acl, wait
+from page import Keys, Page
+
+MARKUP = "<img src=x onerror=alert(1)>"
+
+
+def etcd(api: Api, route: str, body: dict[str, object]) -> Any:
+    """Sends a request of etcd's API."""
+    address = api.told(r"etcd[^/\n]*http://([\d.:]+)")
+    with urllib.request.urlopen(f"http://{address}/v3/{route}", data=json.dumps(body).encode(), timeout=PATIENCE) as answer:
+        return json.load(answer)
+
+
+def put(api: Api, key: bytes, value: bytes, lease: int = 0) -> None:
+    etcd(api, "kv/put", {"key": base64.b64encode(key).decode(), "value": base64.b64encode(value).decode(), "lease": str(lease)})
+
+
+def fill(api: Api) -> None:
+    def serves() -> bool:
+        try:
+            return bool(etcd(api, "kv/range", {"key": "AA=="}))
+        except OSError:
+            return False
+
+    wait(serves, "etcd's port serves")
+    etcd(api, "lease/grant", {"ID": str(0x7FEDCBA987654321), "TTL": 3600})
+    put(api, b"/db/leader", b"one")
+    put(api, b"/db/leader", b"two", 0x7FEDCBA987654321)
+    put(api, b"/db//50%/\xff\x00", b"\xfe" * 2048)
+    put(api, MARKUP.encode(), MARKUP.encode())
+    put(api, b"/db/secret", b"hidden")
+    api.send("PUT", "acl", {"path": "/etcd/db/secret", "acl": acl("r ip:192.0.2.1")})
+    for i in range(120):
+        put(api, f"many/{i:03}".encode(), b"")
+
+
+def lists_keys(page: Page, api: Api) -> None:
+    """The keys have their own names, revisions and leases, and stay text."""
+    page.load(api.url)
+    page.click("Keys", "nav")
+    page.sees(".progress", "100 keys at revision 126.")
+    page.sees("tbody tr:nth-child(1)", r"/db//50%/\xff\x00")
+    page.sees("tbody tr:nth-child(1)", r"\xfe\xfe … 2.0 KiB")
+    page.sees("tbody tr:nth-child(2)", "/db/leader\ttwo\t2\t2\t3\t7fedcba987654321")
+    page.sees("tbody tr:nth-child(3)", f"{MARKUP}\t{MARKUP}")
+    assert page.count("main img") == 0 and "secret" not in page.text("table")
+    page.picture("keys")
+    page.click("More keys")
+    page.sees(".progress", "123 keys")
+
+
+def finds_by_prefix(page: Page, _: Api) -> None:
+    """A prefix can have any bytes, a key leads to its node, and a login shows more."""
+    page.type("[name=prefix]", "/db/\\", Keys.ENTER)
+    page.sees(".progress", "write a backslash as")
+    page.replace("[name=prefix]", r"/db//50%/\xff")
+    page.click("List", "form")
+    page.sees(".progress", "1 key at")
+    page.press("tbody a")
+    page.sees(".heading h1", "/etcd/db/%/50%25/%FF%00")
+    page.click("Keys", "nav")
+    page.replace("[name=prefix]", "/db/", Keys.ENTER)
+    page.sees(".progress", "2 keys at")
+    page.press("#login")
+    page.log_in("super", "admin")
+    page.sees("table", "/db/secret\thidden")
+    page.sees("table", "7fedcba987654321 of 3,600 s")
+
+
+CHECKS = (lists_keys, finds_by_prefix)

@@ -1,0 +1,121 @@
+package http_test
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/grove-coordination/grove/adapters/http"
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
+)
+
+const keyRoot sdk.KeyRoot = "/etcd"
+
+// serveKeys returns the API of a server with a counted subtree, and a function that sends a multi.
+func serveKeys(t *testing.T) (*api, func(...sdk.Op)) {
+	node := open(t, core.Config{})
+	session := sdk.NewReopeningCaller(node, sdk.Login{Timeout: 40 * time.Second})
+	t.Cleanup(session.Close)
+	do := func(ops ...sdk.Op) {
+		t.Helper()
+		if _, err := session.Do(t.Context(), sdk.Op{Kind: sdk.OpMulti, Ops: ops}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	a := serve(t, node, http.Config{KeyRoot: keyRoot})
+	a.has("GET", "/v1/keys", "", `"keys":[]`)
+	a.ask("POST", "/v1/node", `{"path":"/etcd"}`, nil)
+	a.has("GET", "/v1/keys", "", `"keys":[]`)
+	if _, err := session.Do(t.Context(), sdk.Op{Kind: sdk.OpCountRevisions, Path: string(keyRoot)}); err != nil {
+		t.Fatal(err)
+	}
+	return a, do
+}
+
+func putKey(key string) sdk.Op {
+	return sdk.Op{Kind: sdk.OpPut, Path: keyRoot.Path(key), Data: []byte("of " + key), Parents: sdk.ModeContainer}
+}
+
+// keys follows the pages of a prefix to its end.
+func (a *api) keys(prefix string, limit int) (names []string) {
+	a.t.Helper()
+	for after := ""; ; {
+		var page struct {
+			Keys []struct{ Key string }
+			Next string
+		}
+		a.ask("GET", fmt.Sprintf("/v1/keys?prefix=%s&after=%s&limit=%d", url.QueryEscape(prefix), url.QueryEscape(after), limit), "", &page)
+		for _, key := range page.Keys {
+			names = append(names, key.Key)
+		}
+		if after = page.Next; after == "" {
+			return names
+		}
+	}
+}
+
+func TestKeysHaveTheirOwnNamesAndOrder(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		a, do := serveKeys(t)
+		for _, key := range []string{"/a/b", "/a-b", "/a/", "\x00", "/a\xff\n", `/a\x"`, "/é\u202e", "50%"} {
+			do(putKey(key))
+		}
+		all := []string{`\x00`, "/a-b", "/a/", "/a/b", `/a\\x"`, `/a\xff\n`, `/é\u202e`, "50%"}
+		for limit := 1; limit <= len(all)+1; limit++ {
+			if got := a.keys("", limit); !slices.Equal(got, all) {
+				t.Errorf("limit %d: %q", limit, got)
+			}
+		}
+		for prefix, want := range map[string]string{"/a/": "/a/ /a/b", `/a\xff`: `/a\xff\n`, "5": "50%", "/é": `/é\u202e`, "/none/": ""} {
+			if got := strings.Join(a.keys(prefix, 2), " "); got != want {
+				t.Errorf("the prefix %s has %s, want %s", prefix, got, want)
+			}
+		}
+		lease := a.lease()
+		a.ask("PUT", "/v1/node", fmt.Sprintf(`{"path":"/etcd/a/b","data":%q,"create":true,"lease":%q}`, strings.Repeat("x", 300), lease), nil)
+		a.has("GET", "/v1/keys?prefix=/a/b", "", `"path":"/etcd/a/b","preview":"`+strings.Repeat("x", 100)+`","size":300`,
+			`"create_revision":2,"mod_revision":10,"version":2,"lease":"`+lease, `"revision":10`)
+		a.fails("GET", "/v1/keys?prefix=%5Cq", "", 400, "BadArguments")
+	})
+}
+
+func TestKeysNeedTheRightsOfTheirNodes(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		a, do := serveKeys(t)
+		ann := a.as("ann", "x")
+		for _, key := range []string{"/a", "/dir/open", "/leased", "/z"} {
+			do(putKey(key))
+		}
+		ann.ask("PUT", "/v1/acl", `{"path":"/etcd/dir",`+ownACL+`}`, nil)
+		ann.ask("PUT", "/v1/acl", `{"path":"/etcd/z",`+ownACL+`}`, nil)
+		var own struct{ Lease string }
+		ann.ask("POST", "/v1/lease", `{"ttl":60000,`+ownACL+`}`, &own)
+		ann.ask("PUT", "/v1/node", fmt.Sprintf(`{"path":"/etcd/leased","data":"","create":true,"lease":%q}`, own.Lease), nil)
+
+		if got := strings.Join(ann.keys("", 1), " "); got != "/a /dir/open /leased /z" {
+			t.Errorf("the owner sees %s", got)
+		}
+		if got := strings.Join(a.keys("", 1), " "); got != "/a /leased" {
+			t.Errorf("another client sees %s", got)
+		}
+		ann.has("GET", "/v1/keys?prefix=/l", "", `"lease":"`+own.Lease+`","ttl":60000}`)
+		a.has("GET", "/v1/keys?prefix=/l", "", `"lease":"`+own.Lease+`"}`)
+		a.fails("GET", "/v1/keys?prefix=/dir/", "", 403, "NoAuth")
+
+		for i := range 51 {
+			var ops []sdk.Op
+			for j := range 100 {
+				ops = append(ops, putKey(fmt.Sprint("/b/", i, "-", j)))
+			}
+			do(ops...)
+		}
+		ann.ask("PUT", "/v1/acl", `{"path":"/etcd/b",`+ownACL+`}`, nil)
+		a.has("GET", "/v1/keys", "", `"next":"/a","complete":true`)
+		a.has("GET", "/v1/keys?after=/a", "", `"keys":[]`, `"complete":false`)
+	})
+}
