@@ -12,6 +12,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -24,8 +25,8 @@ type answer struct {
 }
 
 // call sends one request. It joins the parts of a response that the server streams.
-func (s *server) call(ctx context.Context, action string, request proto.Message) answer {
-	ctx, cancel := context.WithCancel(ctx)
+func (s *server) call(ctx context.Context, user, action string, request proto.Message) answer {
+	ctx, cancel := context.WithCancel(s.as(ctx, user))
 	defer cancel()
 	m := method(action)
 	stream, err := s.conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: m.IsStreamingClient()},
@@ -48,6 +49,8 @@ func (s *server) call(ctx context.Context, action string, request proto.Message)
 		}
 	}
 }
+
+func unavailable(err error) bool { return status.Code(err) == codes.Unavailable }
 
 // revision returns that of the header, or 0.
 func (a answer) revision() int64 {
@@ -72,7 +75,7 @@ func describe(m proto.Message) string {
 		if data, ok := value.([]byte); ok && len(data) > 1000 {
 			return fmt.Appendf(nil, "%s%d, crc %x", bigPrefix, len(data), crc32.ChecksumIEEE(data))
 		}
-		if name == "cluster_id" || name == "member_id" || name == "raft_term" { // only whether it is set
+		if name == "cluster_id" || name == "member_id" || name == "raft_term" || name == "authRevision" { // only whether it is set
 			return uint64(1)
 		}
 		return value

@@ -2,12 +2,15 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
@@ -67,6 +70,12 @@ func tooLarge(err error) error {
 		return rpctypes.ErrGRPCRequestTooLarge
 	}
 	return err
+}
+
+// forbiddenAndInvalid reports whether Grove has named a missing right, and etcd a mistake in the request, which it seeks first.
+func forbiddenAndInvalid(grove, etcd error) bool {
+	return (errors.Is(grove, rpctypes.ErrGRPCPermissionDenied) || errors.Is(grove, rpctypes.ErrGRPCUserEmpty)) &&
+		etcd != nil && status.Code(tooLarge(etcd)) == codes.InvalidArgument && !errors.Is(etcd, rpctypes.ErrGRPCUserEmpty)
 }
 
 // inside returns the messages of a type among a message and those in it.

@@ -3,6 +3,7 @@
 //
 //	script.go     chooses the steps; step.go prints and reads them
 //	servers.go    the processes of one side
+//	users.go      the logins, and the steps that change users and roles
 //	run.go        takes a step on both sides
 //	answers.go    what may differ between two answers
 //	watches.go    the watchers of both sides
@@ -29,6 +30,7 @@ type options struct {
 	grove, release, etcd, dir, replay string
 	ports                             []string
 	members, steps, more              int
+	auth                              bool
 	first, seeds                      uint64
 	patience, shrink                  time.Duration
 }
@@ -47,6 +49,7 @@ func main() {
 	flag.StringVar(&o.etcd, "etcd", "etcd", "the program of etcd")
 	flag.StringVar(&o.dir, "dir", "", "the folder for the data and logs; those of a run that has failed stay")
 	flag.StringVar(&o.replay, "replay", "", "a file with the steps that a failure has printed, to take in place of random ones")
+	flag.BoolVar(&o.auth, "auth", false, "enable authentication, change the rights, and send the requests as several users")
 	flag.IntVar(&o.members, "members", 1, "the size of Grove's cluster")
 	flag.IntVar(&o.steps, "steps", 1000, "of each seed")
 	flag.Uint64Var(&o.first, "seed", 1, "the first seed")

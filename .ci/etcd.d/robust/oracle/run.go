@@ -12,8 +12,6 @@ import (
 	"syscall"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 )
 
@@ -88,11 +86,15 @@ func (r *run) start(ctx context.Context, program string) (err error) {
 }
 
 func (r *run) stop(s *server, signal syscall.Signal) {
+	r.closeWatches(s)
+	s.stop(signal)
+}
+
+func (r *run) closeWatches(s *server) {
 	if w := r.watches[s]; w != nil {
 		w.close()
 		delete(r.watches, s)
 	}
-	s.stop(signal)
 }
 
 // outdated reports whether a member runs the release.
@@ -101,7 +103,7 @@ func (r *run) outdated(s *server) bool { return s.process.Args[0] == r.release }
 func (r *run) take(ctx context.Context, s step) error {
 	member := r.cluster[s.member%len(r.cluster)]
 	// The answer to these depends on how far the watchers are.
-	if s.request == nil || s.action == "KV.Compact" || s.action == watchMethod {
+	if s.request == nil || s.action == "KV.Compact" || s.action == "Auth.AuthDisable" || s.action == watchMethod {
 		if err := r.compareEvents(ctx); err != nil {
 			return err
 		}
@@ -118,23 +120,28 @@ func (r *run) take(ctx context.Context, s step) error {
 	case expire:
 		return r.expire(ctx, member, s.request)
 	case watchMethod:
-		return r.watch(ctx, member, s.request.(*pb.WatchRequest))
+		if request := s.request.(*pb.WatchRequest); s.user == root || !r.auth {
+			return r.watch(ctx, member, request)
+		} else if request.GetCreateRequest() == nil { // the watcher of another user ends after its first response
+			return nil
+		}
 	}
 	if method(s.action) == nil {
 		return fmt.Errorf("there is no action %s", s.action)
 	}
-	return r.compare(ctx, member, s.action, s.request)
+	defer r.forgetTokens(s.request)
+	return r.compare(ctx, member, s.user, s.action, s.request)
 }
 
 // compare sends a request to both sides.
-func (r *run) compare(ctx context.Context, member *server, action string, request proto.Message) error {
-	if mayBeStale(request) {
+func (r *run) compare(ctx context.Context, member *server, user, action string, request proto.Message) error {
+	if mayBeStale(request) || r.auth && r.members > 1 { // also a member of etcd can be late with a right
 		if _, err := member.catchUp(ctx); err != nil {
 			return err
 		}
 	}
-	want, got := r.reference.call(ctx, action, request), member.call(ctx, action, request)
-	if status.Code(want.err) == codes.Unavailable {
+	want, got := r.reference.call(ctx, user, action, request), member.call(ctx, user, action, request)
+	if unavailable(want.err) {
 		return fmt.Errorf("etcd has failed: %w", want.err)
 	} else if want.err != nil {
 		r.errors++
@@ -142,7 +149,8 @@ func (r *run) compare(ctx context.Context, member *server, action string, reques
 		r.compacted = compaction.Revision
 	}
 	r.revision = max(r.revision, want.revision())
-	if got.String() == want.String() || r.outdated(member) && got.revision() == want.revision() {
+	if got.String() == want.String() || user != root && forbiddenAndInvalid(got.err, want.err) ||
+		r.outdated(member) && got.revision() == want.revision() {
 		return nil
 	}
 	return &difference{"the answer to " + action, got.String(), want.String()}
@@ -157,7 +165,7 @@ func (r *run) restart(ctx context.Context, signal syscall.Signal, servers ...*se
 	}
 	for _, member := range r.cluster {
 		for _, revision := range []int64{0, r.compacted, (r.compacted + r.revision) / 2} {
-			if err := r.compare(ctx, member, "KV.Range", &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, Revision: revision}); err != nil {
+			if err := r.compare(ctx, member, root, "KV.Range", &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, Revision: revision}); err != nil {
 				return err
 			}
 		}
@@ -180,19 +188,19 @@ func (r *run) raise(ctx context.Context) error {
 
 // expire lets a lease with keys end in Grove. In etcd it revokes the lease, so that the speed of the machine does not matter.
 func (r *run) expire(ctx context.Context, member *server, txn proto.Message) error {
-	if granted := member.call(ctx, "Lease.LeaseGrant", &pb.LeaseGrantRequest{ID: shortLease, TTL: 2}); granted.err != nil {
+	if granted := member.call(ctx, root, "Lease.LeaseGrant", &pb.LeaseGrantRequest{ID: shortLease, TTL: 2}); granted.err != nil {
 		return granted.err
 	}
-	if member.call(ctx, "KV.Txn", txn).err == nil { // or the lease has ended already
-		r.reference.call(ctx, "Lease.LeaseGrant", &pb.LeaseGrantRequest{ID: shortLease, TTL: 3600})
-		r.reference.call(ctx, "KV.Txn", txn)
-		r.revision = r.reference.call(ctx, "Lease.LeaseRevoke", &pb.LeaseRevokeRequest{ID: shortLease}).revision()
+	if member.call(ctx, root, "KV.Txn", txn).err == nil { // or the lease has ended already
+		r.reference.call(ctx, root, "Lease.LeaseGrant", &pb.LeaseGrantRequest{ID: shortLease, TTL: 3600})
+		r.reference.call(ctx, root, "KV.Txn", txn)
+		r.revision = r.reference.call(ctx, root, "Lease.LeaseRevoke", &pb.LeaseRevokeRequest{ID: shortLease}).revision()
 	}
 	return until(ctx, "the lease ends", func() error {
 		if _, err := member.catchUp(ctx); err != nil {
 			return err
 		}
-		list, err := pb.NewLeaseClient(member.conn).LeaseLeases(ctx, &pb.LeaseLeasesRequest{})
+		list, err := pb.NewLeaseClient(member.conn).LeaseLeases(member.as(ctx, root), &pb.LeaseLeasesRequest{})
 		if slices.ContainsFunc(list.GetLeases(), func(l *pb.LeaseStatus) bool { return l.ID == shortLease }) {
 			return errors.New("it is still listed")
 		}
@@ -220,7 +228,7 @@ func (r *run) compareEvents(ctx context.Context) error {
 	for _, member := range r.cluster {
 		for w := r.watches[member]; w != nil && r.revision < w.latestStart; {
 			before := r.revision
-			if err := r.compare(ctx, member, "KV.Put", &pb.PutRequest{Key: []byte(usualKeys[0])}); err != nil || r.revision == before {
+			if err := r.compare(ctx, member, root, "KV.Put", &pb.PutRequest{Key: []byte(usualKeys[0])}); err != nil || r.revision == before {
 				return cmp.Or(err, errors.New("both sides refuse a plain put"))
 			}
 		}

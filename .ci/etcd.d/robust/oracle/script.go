@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -34,12 +35,18 @@ type script struct {
 	keys  []string
 	count int
 	big   int // the number of further steps with large values
+
+	queued  []step
+	granted []*pb.AuthRoleRevokePermissionRequest // for the permissions so far
 }
 
 func newScript(seed uint64, o options) *script {
 	s := &script{Rand: rand.New(rand.NewPCG(seed, 0)), options: o, keys: slices.Clone(usualKeys)}
 	for _, i := range s.Perm(len(oddKeys))[:oddKeysOfRun] {
 		s.keys = append(s.keys, oddKeys[i])
+	}
+	if o.auth {
+		s.queued = enableAuth()
 	}
 	return s
 }
@@ -51,9 +58,19 @@ func pick[T any](s *script, values ...T) T { return values[s.IntN(len(values))] 
 // next returns the next step, or false at the end.
 func (s *script) next(now state) (step, bool) {
 	s.state, s.big = now, max(0, s.big-1)
-	s.count++
-	action, request := s.choose()
-	return step{member: s.IntN(s.members), action: action, request: request}, s.count <= s.steps
+	next := step{user: nobody}
+	if len(s.queued) > 0 {
+		next, s.queued = s.queued[0], s.queued[1:]
+	} else {
+		if s.count++; s.auth {
+			next.user = pick(s, root, root, root, root, "ann", "ann", "ann", "bob", "bob", sometimes(s, 4, nobody))
+		}
+		next.action, next.request = s.choose()
+	}
+	if next.member = s.IntN(s.members); next.user == "" || strings.HasPrefix(next.action, "Auth.") && !s.oneIn(5) {
+		next.user = root
+	}
+	return next, s.count <= s.steps
 }
 
 func (s *script) choose() (string, proto.Message) {
@@ -74,6 +91,10 @@ func (s *script) choose() (string, proto.Message) {
 		case 7:
 			return raiseLevel, nil
 		}
+	}
+	if s.auth && s.oneIn(8) {
+		action, request := s.authCall()
+		return "Auth." + action, request
 	}
 	switch x := s.IntN(100); {
 	case x < 22 || s.big > 0 && x < 70:
@@ -108,7 +129,10 @@ func (s *script) key() []byte {
 func (s *script) span() (key, end []byte) {
 	switch key = s.key(); s.IntN(12) {
 	case 0, 1:
-		return key, s.key()
+		if end = s.key(); s.auth && bytes.Compare(key, end) >= 0 { // Grove asks for no right for an empty range, and etcd for some
+			return key, nil
+		}
+		return key, end
 	case 2:
 		return key, []byte{0}
 	case 3:

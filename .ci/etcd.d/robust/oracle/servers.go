@@ -28,7 +28,8 @@ const (
 type server struct {
 	dir, address, zookeeper string
 	args                    []string
-	process                 *exec.Cmd // nil while it does not run
+	process                 *exec.Cmd         // nil while it does not run
+	tokens                  map[string]string // by the user; "" if it has got none
 	conn                    *grpc.ClientConn
 }
 
@@ -79,7 +80,7 @@ func (s *server) start(program string) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	s.process = cmd
+	s.process, s.tokens = cmd, map[string]string{}
 	again := backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1, MaxDelay: 20 * time.Millisecond}
 	s.conn, err = grpc.NewClient(s.address, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(),
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: again, MinConnectTimeout: time.Minute}),
@@ -101,7 +102,7 @@ func (s *server) stop(signal syscall.Signal) {
 
 // catchUp returns the revision of a linearizable read.
 func (s *server) catchUp(ctx context.Context) (int64, error) {
-	response, err := pb.NewKVClient(s.conn).Range(ctx, &pb.RangeRequest{Key: []byte(usualKeys[0]), CountOnly: true})
+	response, err := pb.NewKVClient(s.conn).Range(s.as(ctx, root), &pb.RangeRequest{Key: []byte(usualKeys[0]), CountOnly: true})
 	return response.GetHeader().GetRevision(), err
 }
 

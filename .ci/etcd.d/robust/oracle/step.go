@@ -30,14 +30,15 @@ const (
 
 // step is one action of a client or an operator.
 type step struct {
-	revision int64  // of the store before the step
-	member   int    // of Grove
+	revision int64 // of the store before the step
+	member   int   // of Grove
+	user     string
 	action   string // such as KV.Range
 	request  proto.Message
 }
 
 func (s step) String() string {
-	return strings.TrimSpace(fmt.Sprintf("%d n%d %s %s", s.revision, s.member, s.action, text(s.request)))
+	return strings.TrimSpace(fmt.Sprintf("%d n%d %s %s %s", s.revision, s.member, s.user, s.action, text(s.request)))
 }
 
 func text(m proto.Message) string {
@@ -67,7 +68,7 @@ func readSteps(file string) (steps []step, err error) {
 	content, err := os.ReadFile(file)
 	for line := range strings.Lines(string(content)) {
 		var s step
-		if _, err = fmt.Sscanf(line, "%d n%d %s", &s.revision, &s.member, &s.action); err == nil && method(s.action) != nil {
+		if _, err = fmt.Sscanf(line, "%d n%d %s %s", &s.revision, &s.member, &s.user, &s.action); err == nil && method(s.action) != nil {
 			_, request, _ := strings.Cut(line, s.action)
 			s.request = newMessage(method(s.action).Input())
 			err = prototext.Unmarshal([]byte(request), s.request)

@@ -82,7 +82,7 @@ type watcher struct {
 
 // openStream returns a stream, which ends with ctx.
 func openStream(ctx context.Context, at *server) (*stream, error) {
-	client, err := pb.NewWatchClient(at.conn).Watch(ctx)
+	client, err := pb.NewWatchClient(at.conn).Watch(at.as(ctx, root))
 	if err != nil {
 		return nil, err
 	}
