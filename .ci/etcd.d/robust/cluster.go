@@ -10,13 +10,16 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
 )
 
-const portsOfMember = 4
+const (
+	portsOfMember = 4
+	superuser     = "super:admin"
+	superDigest   = "digest:super:xQJmxLMiHGwaqBvst5y6rkB6HQs="
+)
 
 // member is one server. Its addresses stay the same from one process to the next.
 type member struct {
@@ -48,6 +51,16 @@ func startCluster(ctx context.Context, o options) (*cluster, error) {
 	c.relay = newRelay(c.members)
 	if err := errors.Join(os.MkdirAll(o.dir, 0o700), c.relay.listen()); err != nil {
 		return c, err
+	}
+	if o.release != "" {
+		c.grove = o.release
+		if err := c.recover(ctx); err != nil {
+			return c, err
+		}
+		for _, m := range c.members {
+			m.kill()
+		}
+		c.grove = o.grove
 	}
 	return c, c.recover(ctx)
 }
@@ -84,10 +97,11 @@ func (c *cluster) start(m *member) error {
 	cmd := exec.Command(c.grove, "serve", "--node.id="+m.name, "--data.dir="+m.dir, "--cluster.members="+strings.Join(list, ","),
 		"--listen.peer="+m.peer, "--listen.zookeeper="+m.zookeeper, "--listen.admin="+m.admin, "--listen.http=off",
 		"--nats.enabled=false", "--etcd.listen="+m.etcd, "--etcd.progress=100ms", "--snapshot.entries=200", "--snapshot.interval=1s",
-		"--log.level=debug") // only then does it log that it has installed a snapshot
+		"--auth.super="+superDigest, "--log.level=debug") // only then does it log that it has installed a snapshot
 	if c.feed != "" {
 		cmd.Args = append(cmd.Args, "--feed.max_bytes="+c.feed)
 	}
+	cmd.Dir = filepath.Dir(m.dir) // which has no koanf.yaml
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
@@ -97,25 +111,13 @@ func (c *cluster) start(m *member) error {
 	return nil
 }
 
-// kill ends the server as a crash does. Its plugin must notice that.
+// kill ends the server as a crash does.
 func (m *member) kill() {
 	if m.process != nil {
 		_ = m.process.Process.Kill() // fails only if it has ended
 		_ = m.process.Wait()         // says that it was killed
 		m.process = nil
 	}
-}
-
-// plugin returns the id of the plugin's process, which is the only child of the server.
-func (m *member) plugin() (int, error) {
-	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", m.process.Process.Pid)) // the pattern is valid
-	for _, list := range lists {
-		text, _ := os.ReadFile(list) // a thread that has ended has no children
-		if children := strings.Fields(string(text)); len(children) > 0 {
-			return strconv.Atoi(children[0])
-		}
-	}
-	return 0, fmt.Errorf("%s runs no plugin", m.name)
 }
 
 // leader waits until a member leads, and returns it.

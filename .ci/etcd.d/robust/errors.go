@@ -23,12 +23,11 @@ var passing = []string{
 // causes holds the requests that can explain the errors of others.
 type causes struct {
 	compactions, revocations []porcupine.Operation // answered or not, but not refused
-	shortFeed                bool                  // members may lose history by themselves
 }
 
 // checkErrors returns the first error of etcd's clients that has no cause, or nil.
 func checkErrors(h *history) (unexplained error) {
-	c := causes{shortFeed: h.shortFeed}
+	var c causes
 	for op := range h.etcdOperations() {
 		switch request := op.Input.(model.EtcdRequest); {
 		case request.Type == model.Compact && op.Output.(model.MaybeEtcdResponse).ClientError == "":
@@ -86,7 +85,7 @@ func (c *causes) checkWatch(watch model.WatchOperation) error {
 
 // compacted reports whether a revision may be gone at a time.
 func (c *causes) compacted(revision, at int64) bool {
-	return c.shortFeed || slices.ContainsFunc(c.compactions, func(op porcupine.Operation) bool {
+	return slices.ContainsFunc(c.compactions, func(op porcupine.Operation) bool {
 		return op.Call < at && op.Input.(model.EtcdRequest).Compact.Revision > revision
 	})
 }

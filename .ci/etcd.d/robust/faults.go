@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os/exec"
 	"slices"
 	"strings"
 	"syscall"
@@ -30,11 +31,9 @@ var faults = []fault{
 	{"kill-leader", theLeader, killServers},
 	{"kill-follower", aFollower, killServers},
 	{"kill-all", everyMember, killServers},
-	{"kill-leader-plugin", theLeader, killPlugins},
-	{"kill-follower-plugin", aFollower, killPlugins},
-	{"kill-all-plugins", everyMember, killPlugins},
+	{"restart-frontends", everyMember, restartFrontends},
 	{"pause-leader", theLeader, pauseServer},
-	{"pause-plugin", aFollower, pausePlugin},
+	{"pause-follower", aFollower, pauseServer},
 	{"isolate-leader", theLeader, isolate},
 	{"isolate-follower", aFollower, isolate},
 	{"deafen-leader", theLeader, deafen},
@@ -115,37 +114,18 @@ func killServers(_ *cluster, victims []*member) (func() error, error) {
 	return nothing, nil
 }
 
-// killPlugins leaves it to the servers to start them again.
-func killPlugins(_ *cluster, victims []*member) (func() error, error) {
-	for _, m := range victims {
-		pid, err := m.plugin()
-		if err == nil {
-			err = syscall.Kill(pid, syscall.SIGKILL)
-		}
-		if err != nil {
-			return nil, err
-		}
+func restartFrontends(c *cluster, victims []*member) (func() error, error) {
+	said, err := exec.Command(c.grove, "--server", victims[0].zookeeper, "--auth", superuser, "--timeout", patience.String(),
+		"frontend", "restart", "etcd").CombinedOutput()
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s", err, said)
 	}
 	return nothing, nil
 }
 
 func pauseServer(_ *cluster, victims []*member) (func() error, error) {
-	return pauseProcess(victims[0].process.Process.Pid)
-}
-
-func pausePlugin(_ *cluster, victims []*member) (func() error, error) {
-	pid, err := victims[0].plugin()
-	if err != nil {
-		return nil, err
-	}
-	return pauseProcess(pid)
-}
-
-func pauseProcess(pid int) (func() error, error) {
-	return func() error {
-		_ = syscall.Kill(pid, syscall.SIGCONT) // a server may have replaced a plugin that does not answer
-		return nil
-	}, syscall.Kill(pid, syscall.SIGSTOP)
+	process := victims[0].process.Process
+	return func() error { return process.Signal(syscall.SIGCONT) }, process.Signal(syscall.SIGSTOP)
 }
 
 func isolate(c *cluster, victims []*member) (func() error, error) {

@@ -40,8 +40,9 @@ func judge(h *history, dir string, limit time.Duration) error {
 	}
 	verdicts := []validate.Result{
 		validate.ResultFromError(unexplained), validate.ResultFromError(mismatch), result.Linearization.Result, result.Watch, result.Serializable,
+		validate.ResultFromError(h.renewals.check()),
 	}
-	for i, name := range []string{"errors", "order of writes", "linearizable", "watches", "reads at a revision"} {
+	for i, name := range []string{"errors", "order of writes", "linearizable", "watches", "reads at a revision", "renewals"} {
 		fmt.Printf("%s: %s\n", name, cmp.Or(verdicts[i].String(), "not judged"))
 	}
 	switch {

@@ -13,13 +13,12 @@ type incident struct{ name, text string }
 
 var incidents = []incident{
 	{"elections", "serving clients as the leader"},
-	{"plugin-restarts", `msg="plugin ended"`},
 	{"installed-snapshots", "Installed remote snapshot"},
 	{"reloads", "etcd's clients are disconnected for a moment"},
 }
 
 // checkLogs prints how often the servers have logged each incident. It fails if one that a list names has not happened, or
-// if a program has crashed: a server starts its plugin again, so the history would not show that.
+// if a program has crashed: a server starts its frontend again, so the history would not show that.
 func checkLogs(members []*member, expected string) error {
 	var all []byte
 	for _, m := range members {

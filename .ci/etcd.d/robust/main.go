@@ -8,6 +8,7 @@
 //	relay.go      the links between them
 //	faults.go     what happens to both
 //	traffic.go    etcd's clients; zookeeper.go has the other one
+//	renewals.go   clients that renew leases, and the judge of those
 //	witness.go    watches of all keys, which take the place of etcd's log
 //	order.go      finds the request of each revision
 //	errors.go     finds the cause of each error
@@ -41,7 +42,7 @@ var errRefused = errors.New("the history is refused")
 // options are the flags.
 type options struct {
 	grove, dir, traffic, faults string
-	feed, expect                string
+	feed, expect, release       string
 	ports                       []string
 	members                     int
 	revisions, during, keep     int64
@@ -52,6 +53,7 @@ type options struct {
 func main() {
 	var o options
 	flag.StringVar(&o.grove, "grove", "grove", "the program of the servers")
+	flag.StringVar(&o.release, "release", "", "an earlier release, which starts the cluster once, and so gives it its feature level")
 	flag.StringVar(&o.dir, "dir", "", "a new folder for their data and logs")
 	flag.StringVar(&o.traffic, "traffic", "etcd", "etcd or kubernetes")
 	flag.StringVar(&o.faults, "faults", "", "all, or some of "+strings.Join(faultNames(), ","))
@@ -59,8 +61,8 @@ func main() {
 	flag.Int64Var(&o.revisions, "revisions", 100, "that the clients write before each fault, and after the last")
 	flag.Int64Var(&o.during, "during", 20, "revisions that they write during each fault that spares a member")
 	flag.Int64Var(&o.keep, "keep", 0, "of the newest revisions that no client compacts")
-	flag.StringVar(&o.feed, "feed", "", "a small feed.max_bytes; members may then lose history that no client has compacted")
-	flag.StringVar(&o.expect, "expect", "", "what the faults must cause, such as installed-snapshots,reloads")
+	flag.StringVar(&o.feed, "feed", "", "a small feed.max_bytes")
+	flag.StringVar(&o.expect, "expect", "", "what the faults must cause, such as elections,installed-snapshots")
 	flag.DurationVar(&o.judgeLimit, "judge-limit", 5*time.Minute, "after which the model gives up, which fails the run")
 	flag.Uint64Var(&o.seed, "seed", 1, "of the faults")
 	flag.Parse()
@@ -126,7 +128,7 @@ func record(ctx context.Context, o options) (*history, error) {
 	if err != nil {
 		return nil, err
 	}
-	h.outages, h.shortFeed = outages, o.feed != ""
+	h.outages = outages
 	return h, checkLogs(c.members, o.expect)
 }
 

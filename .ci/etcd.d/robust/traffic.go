@@ -32,7 +32,7 @@ type history struct {
 	zookeeper report.ClientReport
 	log       []revision
 	outages   []outage
-	shortFeed bool // see the flag -feed
+	renewals  *renewals
 }
 
 // etcdOperations returns the operations of all of etcd's clients.
@@ -56,6 +56,7 @@ type load struct {
 	clients   *client.ClientSet
 	witness   *witness
 	zookeeper *zookeeperClient
+	renewals  *renewals
 
 	stopWriting, stopWatching context.CancelFunc
 	writing, watching         sync.WaitGroup
@@ -88,6 +89,16 @@ func startTraffic(ctx context.Context, c *cluster, o options) (*load, error) {
 		return l, err
 	}
 	l.writing.Go(func() { l.compact(writing, first, o.keep) })
+	for _, m := range c.members {
+		reader, err := l.clients.NewClient([]string{m.etcd})
+		if err != nil {
+			return l, err
+		}
+		l.writing.Go(func() { l.read(writing, reader, o.keep) })
+	}
+	if l.renewals, err = startRenewals(writing, &l.writing, l.endpoints); err != nil {
+		return l, err
+	}
 
 	kind, limit := kinds[o.traffic], rate.NewLimiter(requestsPerSecond, requestsPerSecond)
 	watches := traffic.WatchDefault
@@ -142,6 +153,20 @@ func (l *load) compact(ctx context.Context, c *client.RecordingClient, keep int6
 	}
 }
 
+// read keeps reading at one member, now and then at an earlier revision. The other clients of a member that is cut off all
+// wait for their writes, so this one gives up early, and asks while the member may still take itself for the leader.
+func (l *load) read(ctx context.Context, c *client.RecordingClient, keep int64) {
+	for pause(ctx, 40*time.Millisecond) {
+		var revision int64
+		if rand.IntN(4) == 0 {
+			revision = max(1, l.witness.complete()-rand.Int64N(keep+20))
+		}
+		limited, cancel := context.WithTimeout(ctx, requestTimeout/10)
+		_, _ = c.Range(limited, "probe", "", revision, 0, false) // the model judges the answer
+		cancel()
+	}
+}
+
 // elapsed returns the time of the history.
 func (l *load) elapsed() time.Duration { return time.Since(l.clients.BaseTime()) }
 
@@ -183,8 +208,11 @@ func (l *load) finish(ctx context.Context) (*history, error) {
 			return nil, err
 		}
 	}
+	if err := l.renewals.awaitEnds(ctx); err != nil {
+		return nil, err
+	}
 	l.close()
-	return &history{etcd: l.clients.Reports(), zookeeper: l.zookeeper.report, log: l.witness.log()}, nil
+	return &history{renewals: l.renewals, etcd: l.clients.Reports(), zookeeper: l.zookeeper.report, log: l.witness.log()}, nil
 }
 
 func (l *load) close() {
@@ -193,4 +221,7 @@ func (l *load) close() {
 	l.writing.Wait()
 	l.watching.Wait()
 	l.clients.Close()
+	if l.renewals != nil {
+		l.renewals.close()
+	}
 }
