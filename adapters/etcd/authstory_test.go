@@ -53,7 +53,9 @@ type teller struct {
 	tokens map[string]string
 }
 
-func newTeller(t *testing.T, conn *grpc.ClientConn) *teller { return &teller{t, conn, map[string]string{}} }
+func newTeller(t *testing.T, conn *grpc.ClientConn) *teller {
+	return &teller{t, conn, map[string]string{}}
+}
 
 // must carries out steps that have to succeed.
 func (s *teller) must(steps ...string) {

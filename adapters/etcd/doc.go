@@ -2,10 +2,10 @@
 // ordinary nodes of a counted subtree. The server runs it in its own process, with the rights of [Grant].
 // cmd/grove/manual/etcd.md describes it for users.
 //
-// Each member's frontend has a copy of the keys, the mirror, which only the feed changes. The revisions and the leases are
-// part of the replicated state, so they are the same on every member and after every restart.
+// The frontend holds no keys. It reads them through [sdk.KeyReader], and writes them with [sdk.OpKeys]. The revisions and the
+// leases are part of the replicated state, so they are the same on every member and after every restart.
 //
-//   - internal/mirror holds the keys and their history; internal/store fills it, and has the sessions.
+//   - internal/store has the root and the sessions, and internal/events follows the feed for watchers.
 //   - internal/kv, internal/watch, internal/lease, internal/contest, internal/cluster and internal/maintenance
 //     are the services. Package snapshot is the format of the last one's files, and internal/metrics has etcd's series.
 //   - internal/auth checks each call against the accounts and spaces, and gives out tokens.
@@ -18,6 +18,6 @@
 // # Goroutines
 //
 // Frontend.Serve starts one that follows the feed, one that polls the server's status, one that announces the member, and
-// those of the port and the guard. They end before it returns. If the mirror must be loaded again, Serve closes all
+// those of the port and the guard. They end before it returns. If the root is deleted, Serve closes all
 // connections and starts over, and the clients resume their watches.
 package etcd

@@ -110,7 +110,7 @@ func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 		running.Go(func() { memory.Run(ctx) })
 	}
 	f.clients = client.New(memory, f.logger())
-	config := store.Config{Root: sdk.KeyRoot(f.settings.Root), Private: f.settings.Private, MaxHistory: f.settings.MaxHistory}
+	config := store.Config{Root: sdk.KeyRoot(f.settings.Root), Private: f.settings.Private}
 	for address := f.settings.Listen; ctx.Err() == nil; {
 		keys := f.open(ctx, host, config)
 		if keys == nil {

@@ -32,10 +32,9 @@ func putOp(key, value string) *pb.RequestOp {
 }
 
 func TestNoIncrementIsLostBetweenMembers(t *testing.T) {
-	t.Parallel()
-	simtest.Run(t, func(t *testing.T) {
+	atEachLevel(t, func(t *testing.T, at level) {
 		node := openNode(t)
-		frontends := []*frontend{serve(t, node, nil), serve(t, node, nil)}
+		frontends := []*frontend{serve(t, at.host(node), nil), serve(t, at.host(node), nil)}
 		frontends[0].put("/n", "0", 0)
 		var clients sync.WaitGroup
 		for i := range 8 {
@@ -91,14 +90,13 @@ func TestSeveralWritesOfAZooKeeperClientToOneKeyAreOneEvent(t *testing.T) {
 }
 
 func TestARangeBelowVeryManyKeysCanBeDeleted(t *testing.T) {
-	t.Parallel()
-	simtest.Run(t, func(t *testing.T) {
+	atEachLevel(t, func(t *testing.T, at level) {
 		if testing.Short() {
 			t.Skip("it writes 66,000 keys")
 		}
 		node := openNode(t)
 		session := openSession(t, node)
-		serve(t, node, nil).stop()
+		serve(t, at.host(node), nil).stop()
 		for batch := range sdk.MaxTransactionNodes/1000 + 1 {
 			multi := sdk.Op{Kind: sdk.OpMulti}
 			for i := range 1000 {
@@ -106,18 +104,18 @@ func TestARangeBelowVeryManyKeysCanBeDeleted(t *testing.T) {
 			}
 			must(session.Do(t.Context(), multi))
 		}
-		f := serve(t, node, nil)
+		f := serve(t, at.host(node), nil)
 		expect(t, "deleted keys", must(f.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: []byte("/7-99"), RangeEnd: []byte("/7-9:")})).Deleted, 11)
-		_, err := f.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: allKeys, RangeEnd: allKeys})
-		expect(t, "too many at once", errors.Is(err, rpctypes.ErrGRPCRequestTooLarge), true)
+		all, err := f.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: allKeys, RangeEnd: allKeys})
+		expect(t, "too many at once", errors.Is(err, rpctypes.ErrGRPCRequestTooLarge), at == 3)
+		expect(t, "all are deleted", all.GetDeleted() == 66_000-11, at == 4)
 	})
 }
 
 func TestDeletedKeysLeaveNoNodes(t *testing.T) {
-	t.Parallel()
-	simtest.Run(t, func(t *testing.T) {
+	atEachLevel(t, func(t *testing.T, at level) {
 		node := openNode(t)
-		f := serve(t, node, nil)
+		f := serve(t, at.host(node), nil)
 		for _, key := range []string{"/1", "/1/status", "/2", "/2/status"} {
 			f.put(key, "", 0)
 		}
@@ -139,10 +137,9 @@ func installRule(t *testing.T, node *core.Node, kind string) {
 }
 
 func TestTheLoserOfARaceIsNotJudgedForItsWrite(t *testing.T) {
-	t.Parallel()
-	simtest.Run(t, func(t *testing.T) {
+	atEachLevel(t, func(t *testing.T, at level) {
 		node := openNode(t)
-		f := serve(t, node, nil)
+		f := serve(t, at.host(node), nil)
 		installRule(t, node, "set")
 		for round := range 10 {
 			var clients sync.WaitGroup
@@ -161,11 +158,10 @@ func TestTheLoserOfARaceIsNotJudgedForItsWrite(t *testing.T) {
 }
 
 func TestRulesSeeTheDeleteOfAKeyWithChildrenAsADelete(t *testing.T) {
-	t.Parallel()
-	simtest.Run(t, func(t *testing.T) {
+	atEachLevel(t, func(t *testing.T, at level) {
 		for kind, want := range map[string]string{"set": "", "delete": "refused by r: /etcd/a: no delete"} {
 			node := openNode(t)
-			f := serve(t, node, nil)
+			f := serve(t, at.host(node), nil)
 			f.put("/a", "", 0)
 			installRule(t, node, kind)
 			remove := &pb.RequestOp{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: &pb.DeleteRangeRequest{Key: []byte("/a")}}}
@@ -193,7 +189,6 @@ func TestLimitsGiveEtcdsErrors(t *testing.T) {
 		} {
 			expect(t, "the error", fmt.Sprint(err), want.Error())
 		}
-		expect(t, "adding a user", status.Code(errorOf(pb.NewAuthClient(f.conn).UserAdd(ctx, new(pb.AuthUserAddRequest)))), codes.Unimplemented)
 		expect(t, "the keys", f.all(0), "")
 	})
 }

@@ -6,7 +6,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/metrics"
-	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -18,22 +17,17 @@ func (f *Frontend) Metrics() []sdk.Metric {
 		return list
 	}
 	list = append(list, s.frontend.clients.Metrics()...)
-	keys, err := s.operators.KeyStatus(context.Background())
+	keys, err := s.keys.Status(context.Background())
 	if err != nil {
 		return list
 	}
 	for name, value := range map[string]int64{
 		"revision": keys.Revision, "compacted_revision": keys.Floor, "keys": keys.Keys, "bytes": keys.Bytes,
-		"history_bytes": keys.HistoryBytes, "watchers": s.watchers(),
+		"history_bytes": keys.HistoryBytes, "watchers": s.keys.Hub.Watchers(),
 	} {
 		list = append(list, sdk.Metric{Name: "etcd_" + name, Value: float64(value)})
 	}
 	return list
-}
-
-func (s *server) watchers() (count int64) {
-	s.keys.Mirror.Read(func(view mirror.View) { count = view.Usage().Watchers })
-	return count
 }
 
 // Collect sends the series that have etcd's names, for a program that offers them at another port too. While the frontend

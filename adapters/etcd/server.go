@@ -70,7 +70,7 @@ func newServer(ctx context.Context, f *Frontend, host sdk.Host, keys *store.Stor
 		s.members.URL = cluster.ListenURL(strings.TrimSuffix(s.scheme(), "://"), f.settings.Listen, listener.Addr())
 	}
 	s.operators = &maintenance.Service{Host: host, Monitor: monitor, Store: keys, Log: f.logger()}
-	s.metrics = &metrics.Collector{Calls: &f.requests, Clients: f.clients, Member: s.operators, Watchers: s.watchers}
+	s.metrics = &metrics.Collector{Calls: &f.requests, Clients: f.clients, Member: s.operators, Watchers: s.keys.Hub.Watchers}
 	return s, nil
 }
 
@@ -126,7 +126,7 @@ func (s *server) port() port.Port {
 
 func (s *server) register(servers ...grpc.ServiceRegistrar) {
 	values, leases := kv.New(s.keys, s.monitor), &lease.Service{Store: s.keys, Cluster: s.monitor}
-	watches := &watch.Service{Mirror: s.keys.Mirror, Cluster: s.monitor, Progress: s.frontend.settings.progress}
+	watches := &watch.Service{Hub: s.keys.Hub, Cluster: s.monitor, Progress: s.frontend.settings.progress}
 	queue := &contest.Queue{KV: values, Leases: leases, Store: s.keys, Cluster: s.monitor}
 	logins := auth.NewService(s.guard)
 	for _, to := range servers {

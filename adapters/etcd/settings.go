@@ -19,7 +19,7 @@ type Settings struct {
 	Advertise  string `json:"advertise"`   // the URL in the list of members; "" for one made of Listen
 	Root       string `json:"root"`        // the node below which the keys lie
 	Private    bool   `json:"private"`     // only the frontend and superusers may read a root that it creates
-	MaxHistory int64  `json:"max_history"` // bytes of earlier values in memory
+	MaxHistory int64  `json:"max_history"` // has no effect; the server has the key etcd.max_history
 	Progress   string `json:"progress"`    // the time between two progress messages, such as "5s"
 
 	MaxClientMemory int64 `json:"max_client_memory"` // bytes for the requests, replies and watchers of all clients; see Embed

@@ -62,24 +62,23 @@ func (c *Caller) Check(ctx context.Context, test func(*Rights) bool) error {
 	return c.Denial()
 }
 
-// CatchUp makes the rights at least as new as the mirror, and fails if the login has ended. Call it between reading keys and
-// showing them: the feed can bring a change before follow hears of the revocation that precedes it.
+// CatchUp makes the rights at least as new as the keys, and fails if the login has ended. Call it between reading keys and
+// showing them: a read can show a change before follow hears of the revocation that precedes it.
 func (c *Caller) CatchUp(ctx context.Context) error {
 	if c.life.Err() != nil {
 		return errEnded
 	}
-	revision := c.guard.store.Mirror.Revision()
-	if c.asOf.Load() >= revision {
-		return nil
+	status, err := c.guard.store.Status(ctx)
+	if err != nil || c.asOf.Load() >= status.Revision {
+		return store.Failure(err)
 	}
 	c.catching.Lock()
 	defer c.catching.Unlock()
-	if c.asOf.Load() >= revision { // another call has asked meanwhile
+	if c.asOf.Load() >= status.Revision { // another call has asked meanwhile
 		return nil
 	}
-	revision = c.guard.store.Mirror.Revision()
-	err := c.refresh(ctx) // the server has applied all that its feed has brought
-	if err == nil {
+	revision := c.guard.store.Revision()
+	if err = c.refresh(ctx); err == nil {
 		c.asOf.Store(revision)
 	} else if errors.Is(err, sdk.ErrRevoked) {
 		return errEnded

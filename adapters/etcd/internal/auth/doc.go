@@ -1,7 +1,7 @@
 // Package auth checks etcd's clients against the accounts and spaces of the cluster.
 //
 // [Guard] stands before all services. It finds the [Caller] of a request by its token or certificate, and compares the
-// request with the caller's rights, because reads come from the mirror. Writes then go through sessions with the caller's
+// request with the caller's rights, because reads ignore ACLs. Writes then go through sessions with the caller's
 // identities, so the cluster decides again. [Service] gives out the tokens, and passes the requests that manage users and
 // roles on to the cluster, which decides about them; see access.Request.Keys.
 //

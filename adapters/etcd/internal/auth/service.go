@@ -89,7 +89,7 @@ func (s *Service) enabled(ctx context.Context) (bool, error) {
 }
 
 func (s *Service) header() *pb.ResponseHeader {
-	return s.guard.monitor.Header(s.guard.store.Mirror.Revision())
+	return s.guard.monitor.Header(s.guard.store.Revision())
 }
 
 // tokenFor returns the token of a password, and makes one if there is none that is young and valid.

@@ -82,7 +82,7 @@ func (s *Members) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.
 		peers.Scheme = "https"
 	}
 	urls := s.urls(&state, s.Store.Shared().Members)
-	response := &pb.MemberListResponse{Header: s.Monitor.Header(s.Store.Mirror.Revision())}
+	response := &pb.MemberListResponse{Header: s.Monitor.Header(s.Store.Revision())}
 	for _, m := range state.Members {
 		peers.Host = m.Addr
 		member := &pb.Member{ID: ID(m.ID), PeerURLs: []string{peers.String()}, IsLearner: m.Observer}

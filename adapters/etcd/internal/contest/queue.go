@@ -12,7 +12,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
-	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/events"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -69,25 +69,23 @@ func (q *Queue) win(ctx context.Context, name []byte, lease int64, value []byte)
 // await waits until a key is the oldest of a span, and returns a revision at which it was.
 func (q *Queue) await(ctx context.Context, span sdk.KeySpan, p place) (revision int64, err error) {
 	for current := false; ; {
-		var own, ahead *mirror.Value
-		q.Store.Mirror.Read(func(view mirror.View) {
-			revision = view.Revision()
-			own = view.Get(p.key, revision)
-			for v := range view.Values(span, revision) {
-				if v.Created < p.created && (ahead == nil || v.Created > ahead.Created) {
-					ahead = v
-				}
-			}
-		})
-		switch {
-		case own == nil || own.Created != p.created:
+		found, err := q.Store.ReadKeys(ctx, 0, &sdk.KeyTxn{Then: []sdk.KeyStep{
+			{Span: sdk.KeySpan{Start: p.key}},
+			{Span: span, Query: sdk.KeyQuery{MaxCreated: p.created - 1, SortBy: sdk.KeyCreated, Descending: true, Limit: 1}},
+		}})
+		if err != nil {
+			return 0, store.Failure(err)
+		}
+		revision = found.Revision
+		switch own, ahead := found.Steps[0].Keys, found.Steps[1].Keys; {
+		case len(own) == 0 || own[0].Created != p.created:
 			return revision, errExpired
-		case ahead != nil:
-			err = q.awaitChange(ctx, revision, ahead.Key, p.key)
+		case len(ahead) > 0:
+			err = q.awaitChange(ctx, revision, ahead[0].Key, p.key)
 		case current:
 			return revision, nil
 		default: // this member may be cut off, and the own key long gone
-			err, current = q.sync(ctx), true
+			err, current = q.Store.Barrier(ctx), true
 		}
 		if err != nil {
 			return revision, err
@@ -95,25 +93,30 @@ func (q *Queue) await(ctx context.Context, span sdk.KeySpan, p place) (revision 
 	}
 }
 
-func (q *Queue) sync(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
-	defer cancel()
-	_, err := q.Store.Sync(ctx)
-	return err
-}
-
 // awaitChange waits until one of some keys may have changed after a revision.
 func (q *Queue) awaitChange(ctx context.Context, after int64, keys ...string) error {
-	subscriber := q.Store.Mirror.Subscribe()
+	subscriber := q.Store.Hub.Subscribe()
 	defer subscriber.Close()
 	for _, key := range keys {
-		subscriber.Watch(sdk.KeySpan{Start: key}, after+1)
+		if _, _, err := subscriber.Watch(ctx, sdk.KeySpan{Start: key}, after+1); err != nil {
+			return store.Failure(err)
+		}
 	}
+	for {
+		if batch, err := nextBatch(ctx, subscriber); err != nil || len(batch.Events) > 0 || batch.Compacted != 0 {
+			return err
+		}
+	}
+}
+
+// nextBatch waits for a batch, which may be empty.
+func nextBatch(ctx context.Context, subscriber *events.Subscriber) (events.Batch, error) {
 	select {
 	case <-subscriber.Wake():
-		return nil
+		batch, err := subscriber.Next(ctx)
+		return batch, store.Failure(err)
 	case <-ctx.Done():
-		return store.Failure(context.Cause(ctx))
+		return events.Batch{}, store.Failure(context.Cause(ctx))
 	}
 }
 

@@ -2,6 +2,7 @@ package contest
 
 import (
 	"context"
+	"errors"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -11,7 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/kv"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -101,46 +102,53 @@ func (e Elections) Resign(ctx context.Context, r *v3electionpb.ResignRequest) (*
 
 // Leader implements v3electionpb.ElectionServer.
 func (e Elections) Leader(ctx context.Context, r *v3electionpb.LeaderRequest) (*v3electionpb.LeaderResponse, error) {
-	if err := e.sync(ctx); err != nil {
+	if err := e.Store.Barrier(ctx); err != nil {
 		return nil, err
 	}
-	if response := e.leaderAt(r, 0); response.GetKv() != nil {
-		return response, nil
+	response, err := e.leaderAt(ctx, r, 0)
+	if err == nil && response.GetKv() == nil {
+		return nil, errNoLeader
 	}
-	return nil, errNoLeader
+	return response, err
 }
 
 // leaderAt returns the oldest key of an election at a revision. It takes the newest revision for 0, and the oldest one that
-// the mirror has for a compacted one.
-func (e Elections) leaderAt(r *v3electionpb.LeaderRequest, revision int64) *v3electionpb.LeaderResponse {
-	var leader *mirror.Value
-	e.Store.Mirror.Read(func(view mirror.View) {
-		if revision == 0 {
-			revision = view.Revision()
-		}
-		revision = max(revision, view.Floor())
-		for v := range view.Values(sdk.KeyPrefix(prefixOf(r.GetName())), revision) {
-			if leader == nil || v.Created < leader.Created {
-				leader = v
-			}
-		}
-	})
-	return &v3electionpb.LeaderResponse{Header: e.Cluster.Header(revision), Kv: leader.Message()}
+// the member has for a compacted one.
+func (e Elections) leaderAt(ctx context.Context, r *v3electionpb.LeaderRequest, revision int64) (*v3electionpb.LeaderResponse, error) {
+	oldest := sdk.KeyStep{Span: sdk.KeyPrefix(prefixOf(r.GetName())), Query: sdk.KeyQuery{SortBy: sdk.KeyCreated, Limit: 1}}
+	found, err := e.Store.ReadKeys(ctx, revision, &sdk.KeyTxn{Then: []sdk.KeyStep{oldest}})
+	if compacted, ok := errors.AsType[*sdk.KeysCompactedError](err); ok && compacted.Floor > revision {
+		return e.leaderAt(ctx, r, compacted.Floor)
+	}
+	if err != nil {
+		return nil, store.Failure(err)
+	}
+	response := &v3electionpb.LeaderResponse{Header: e.Cluster.Header(found.Revision)}
+	if keys := found.Steps[0].Keys; len(keys) > 0 {
+		response.Kv = kv.Message(&keys[0])
+	}
+	return response, nil
 }
 
 // Observe implements v3electionpb.ElectionServer.
 func (e Elections) Observe(r *v3electionpb.LeaderRequest, stream grpc.ServerStreamingServer[v3electionpb.LeaderResponse]) error {
 	ctx := stream.Context()
-	if err := e.sync(ctx); err != nil {
+	if err := e.Store.Barrier(ctx); err != nil {
 		return err
 	}
-	subscriber := e.Store.Mirror.Subscribe()
+	subscriber := e.Store.Hub.Subscribe()
 	defer subscriber.Close()
-	_, start := subscriber.Watch(sdk.KeyPrefix(prefixOf(r.GetName())), 0)
+	_, start, err := subscriber.Watch(ctx, sdk.KeyPrefix(prefixOf(r.GetName())), 0)
+	if err != nil {
+		return store.Failure(err)
+	}
 	var last *v3electionpb.LeaderResponse
 	for revisions := []int64{start}; ; {
 		for _, revision := range revisions {
-			now := e.leaderAt(r, revision)
+			now, err := e.leaderAt(ctx, r, revision)
+			if err != nil {
+				return err
+			}
 			if now.GetKv() == nil || now.GetKv().GetModRevision() == last.GetKv().GetModRevision() && string(now.Kv.Key) == string(last.Kv.Key) {
 				continue
 			}
@@ -149,17 +157,15 @@ func (e Elections) Observe(r *v3electionpb.LeaderRequest, stream grpc.ServerStre
 			}
 			last = now
 		}
-		select {
-		case <-subscriber.Wake():
-		case <-ctx.Done():
-			return store.Failure(context.Cause(ctx))
+		batch, err := nextBatch(ctx, subscriber)
+		if err != nil {
+			return err
 		}
-		batch, _ := subscriber.Next()
 		if revisions = revisions[:0]; batch.Compacted != 0 {
 			return rpctypes.ErrGRPCCompacted
 		}
 		for _, event := range batch.Events {
-			revisions = append(revisions, event.Value.Modified)
+			revisions = append(revisions, event.Key.Modified)
 		}
 	}
 }

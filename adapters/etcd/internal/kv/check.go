@@ -13,7 +13,6 @@ import (
 const (
 	MaxRequestBytes = 1536 << 10
 	MaxTxnOps       = 128 // compares, or operations of one branch
-	MaxDeletedKeys  = sdk.MaxTransactionNodes
 )
 
 // checkRequest returns etcd's error for a transaction that is wrong whatever the keys are.

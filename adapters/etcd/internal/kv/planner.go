@@ -2,13 +2,14 @@ package kv
 
 import (
 	"context"
+	"slices"
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/auth"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// planner turns the evaluations of one request into multis. The mirror has only keys, so the planner learns about the nodes
+// planner turns the plans of one request into multis. A plan knows only keys, so the planner learns about the nodes
 // between them from the multis that fail.
 type planner struct {
 	store  *store.Store
@@ -20,10 +21,10 @@ type planner struct {
 	created map[string]bool // parents that the caller may not create
 }
 
-// multi returns the checks and the writes of an evaluation, which has seen the mirror at a zxid.
-func (p *planner) multi(e *evaluation, zxid int64) sdk.Op {
+// multi returns the checks and the writes of a plan.
+func (p *planner) multi(e *plan) sdk.Op {
 	root := p.store.Root
-	ops := make([]sdk.Op, 1, 1+len(e.depends)+len(e.written))
+	ops := make([]sdk.Op, 1, 1+len(e.depends)+len(e.writes))
 	ops[0] = checkRevisionOp(string(root), sdk.AnyRevision) // without it, a put would create a deleted root again
 	for _, d := range e.depends {
 		switch {
@@ -33,7 +34,7 @@ func (p *planner) multi(e *evaluation, zxid int64) sdk.Op {
 		case p.whole:
 			ops[0].Revisions.Modified = e.base
 		default:
-			check := sdk.Op{Kind: sdk.OpCheckBelow, Path: root.Parent(d.span.Prefix()), Zxid: zxid}
+			check := sdk.Op{Kind: sdk.OpCheckBelow, Path: root.Parent(d.span.Prefix()), Zxid: e.result.Zxid}
 			if p.missing[check.Path] && d.wants == (sdk.Revisions{}) {
 				check = sdk.Op{Kind: sdk.OpCheckAbsent, Path: check.Path}
 			}
@@ -43,7 +44,7 @@ func (p *planner) multi(e *evaluation, zxid int64) sdk.Op {
 	if p.rights.At(string(root))&sdk.PermRead == 0 && !p.whole { // the caller may not make that check
 		ops = ops[1:]
 	}
-	return sdk.Op{Kind: sdk.OpMulti, Ops: p.appendWrites(ops, e)}
+	return sdk.Op{Kind: sdk.OpMulti, Ops: p.appendWrites(ops, e.writes)}
 }
 
 // createParents looks at the reply to a multi. If a put was refused, it creates the parents that lie above the rights of the
@@ -73,20 +74,20 @@ func checkRevisionOp(path string, revision int64) sdk.Op {
 
 // appendWrites appends the writes in the order of the transaction, which is that of its events. The node of a deleted key
 // that may have children only loses its data; the cluster deletes it with its last child.
-func (p *planner) appendWrites(ops []sdk.Op, e *evaluation) []sdk.Op {
-	paths := make([]string, len(e.order))
-	for i, key := range e.order {
-		paths[i] = p.store.Root.Path(key)
+func (p *planner) appendWrites(ops []sdk.Op, writes []write) []sdk.Op {
+	paths := make([]string, len(writes))
+	for i := range writes {
+		paths[i] = p.store.Root.Path(writes[i].key)
 	}
 	var above map[string]bool
-	if e.deletes > 0 && len(paths) > 1 {
+	if len(paths) > 1 && slices.ContainsFunc(writes, func(w write) bool { return w.deletes }) {
 		above = ancestors(paths)
 	}
 	for i, path := range paths {
 		op := sdk.Op{Kind: sdk.OpPut, Path: path}
-		switch v := e.written[e.order[i]]; {
-		case v != nil:
-			if op.Data, op.Lease, op.Parents = v.Data, v.Lease, sdk.ModeContainer; op.Data == nil { // null data is no value
+		switch w := &writes[i]; {
+		case !w.deletes:
+			if op.Data, op.Lease, op.Parents = w.data, w.lease, sdk.ModeContainer; op.Data == nil { // null data is no value
 				op.Data = []byte{}
 			}
 		case !above[path] && !p.parents[path]:

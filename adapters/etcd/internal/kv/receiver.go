@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -99,7 +98,7 @@ func (r *receiver) multiOf(before int64, events []*mvccpb.Event) sdk.Op {
 	ops := []sdk.Op{
 		checkRevisionOp(string(root), before), {Kind: sdk.OpSetRevision, Path: string(root), Revisions: sdk.Revisions{Modified: revision}},
 	}
-	var e evaluation
+	var writes []write
 	for _, event := range events {
 		kv := event.GetKv()
 		switch key := string(kv.GetKey()); {
@@ -107,13 +106,12 @@ func (r *receiver) multiOf(before int64, events []*mvccpb.Event) sdk.Op {
 			marker := sdk.JoinPath(string(root), markerName)
 			ops = append(ops, sdk.Op{Kind: sdk.OpPut, Path: marker, Data: []byte{}}, sdk.Op{Kind: sdk.OpDelete, Path: marker, Version: sdk.AnyVersion})
 		case event.GetType() == mvccpb.Event_DELETE:
-			e.deletes++
-			e.write(key, nil)
+			writes = append(writes, write{key: key, deletes: true})
 		default:
 			revisions := sdk.Revisions{Created: kv.GetCreateRevision(), Modified: revision, Writes: kv.GetVersion()}
 			ops = append(ops, sdk.Op{Kind: sdk.OpSetRevision, Path: root.Path(key), Revisions: revisions})
-			e.write(key, &mirror.Value{Data: kv.GetValue(), Value: sdk.Value{Lease: max(kv.GetLease(), 0)}})
+			writes = append(writes, write{key: key, data: kv.GetValue(), lease: max(kv.GetLease(), 0)})
 		}
 	}
-	return sdk.Op{Kind: sdk.OpMulti, Ops: r.appendWrites(ops, &e)}
+	return sdk.Op{Kind: sdk.OpMulti, Ops: r.appendWrites(ops, writes)}
 }

@@ -1,8 +1,7 @@
 // Package kv is etcd's KV service: ranges, puts, deletes, transactions and compaction.
 //
-// Reads come from the mirror. A write is evaluated in the mirror first. The service then sends one multi, which checks
-// everything that has decided what to write. If a check fails, it brings the mirror up to date and evaluates again. After
-// success it waits for the feed, and evaluates once more at the revision before the write to get the response.
+// It translates each request to an sdk.KeyTxn. The member answers one that only reads, and the cluster evaluates one that
+// writes. Below feature level 4 the cluster cannot do that, so the service plans a multi with checks; see plannedWrite.
 package kv
 
 import (
@@ -11,81 +10,39 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/grove-coordination/grove/adapters/etcd/internal/auth"
-	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
-	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-const (
-	maxAttempts = 100     // of one write
-	chunkBytes  = 1 << 20 // of the values in one message of RangeStream
-)
-
-var errConflict = status.Error(codes.Aborted, "etcdserver: other clients keep changing the keys that the request depends on")
+// chunkBytes limits the values in one message of RangeStream.
+const chunkBytes = 1 << 20
 
 // Service implements pb.KVServer.
 type Service struct {
 	pb.UnimplementedKVServer
 	store   *store.Store
 	cluster *cluster.Monitor
-	traffic traffic
+	writer  *writer
 }
 
 // New returns the service for a store.
 func New(s *store.Store, monitor *cluster.Monitor) *Service {
-	return &Service{store: s, cluster: monitor, traffic: newTraffic()}
+	return &Service{store: s, cluster: monitor, writer: &writer{store: s, traffic: newTraffic()}}
 }
 
 // Range implements pb.KVServer.
 func (s *Service) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
-	err := checkRange(r)
-	if err == nil && (!r.GetSerializable() || r.GetRevision() > s.store.Mirror.Revision()) {
-		err = s.sync(ctx)
+	if err := checkRange(r); err != nil {
+		return nil, err
 	}
+	result, err := read(ctx, s.store, &sdk.KeyTxn{Then: []sdk.KeyStep{rangeStep(r)}}, !r.GetSerializable())
 	if err != nil {
 		return nil, err
 	}
-	var selected selection
-	var newest int64
-	for call := client.CallOf(ctx); ; {
-		s.store.Mirror.Read(func(view mirror.View) {
-			at := r.GetRevision()
-			if newest = view.Revision(); at <= 0 {
-				at = newest
-			}
-			if err = checkRevision(view, at); err == nil {
-				selected = selectValues(r, view.Values(sdk.KeySpan{Start: string(r.GetKey()), End: string(r.GetRangeEnd())}, at))
-			}
-		})
-		if err != nil {
-			return nil, err
-		}
-		size := selected.size(r)
-		if call.TryReserve(size) {
-			break
-		}
-		selected = selection{} // a call that waits holds nothing
-		if err := call.Reserve(ctx, size); err != nil {
-			return nil, err
-		}
-	}
-	response := selected.response(r)
-	response.Header = s.cluster.Header(newest)
-	return response, nil
-}
-
-func (s *Service) sync(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
-	defer cancel()
-	_, err := s.store.Sync(ctx)
-	return err
+	return rangeResponse(&result.Steps[0], s.cluster.Header(result.Revision)), nil
 }
 
 // RangeStream implements pb.KVServer.
@@ -109,13 +66,23 @@ func (s *Service) RangeStream(r *pb.RangeRequest, stream grpc.ServerStreamingSer
 
 // Put implements pb.KVServer.
 func (s *Service) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
-	txn, err := s.Txn(ctx, &pb.TxnRequest{Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: r}}}})
+	size := proto.Size(r)
+	if size > MaxRequestBytes {
+		return nil, s.refuseLarge(string(r.GetKey()))
+	}
+	if err := checkPut(r); err != nil {
+		return nil, err
+	}
+	result, err := s.writer.write(ctx, &sdk.KeyTxn{Then: []sdk.KeyStep{putStep(r)}}, size)
 	if err != nil {
 		return nil, err
 	}
-	response := txn.Responses[0].GetResponsePut()
-	response.Header = txn.Header
-	return response, nil
+	return putResponse(&result.Steps[0], s.cluster.Header(result.Revision)), nil
+}
+
+func (s *Service) refuseLarge(key string) error {
+	s.store.RefuseLarge(key)
+	return rpctypes.ErrGRPCRequestTooLarge
 }
 
 // DeleteRange implements pb.KVServer.
@@ -131,28 +98,25 @@ func (s *Service) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*p
 
 // Txn implements pb.KVServer.
 func (s *Service) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
-	if proto.Size(r) > MaxRequestBytes {
-		s.store.RefuseLarge(firstPut(r))
-		return nil, rpctypes.ErrGRPCRequestTooLarge
+	size := proto.Size(r)
+	if size > MaxRequestBytes {
+		return nil, s.refuseLarge(firstPut(r))
 	}
-	if err := checkRequest(r); err != nil {
+	err := checkRequest(r)
+	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
-	defer cancel()
-	t := transaction{request: r, call: client.CallOf(ctx), traffic: s.traffic, current: isSerializable(r)}
-	t.planner = planner{store: s.store, rights: auth.CallerOf(ctx).Rights()}
-	for attempt := range maxAttempts {
-		response, err := t.attempt(ctx, attempt > 0)
-		if err != nil {
-			return nil, err
-		}
-		if response != nil {
-			response.Header = s.cluster.Header(response.Header.Revision)
-			return response, nil
-		}
+	var result *sdk.KeyResult
+	txn := keyTxn(r)
+	if hasStep(txn, isWrite) {
+		result, err = s.writer.write(ctx, txn, size)
+	} else {
+		result, err = read(ctx, s.store, txn, !isSerializable(r))
 	}
-	return nil, errConflict
+	if err != nil {
+		return nil, err
+	}
+	return txnResponse(txn, result, s.cluster.Header(result.Revision)), nil
 }
 
 // Compact implements pb.KVServer.
@@ -174,6 +138,5 @@ func (s *Service) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.Com
 	if err != nil {
 		return nil, err
 	}
-	s.store.Mirror.Compact(r.GetRevision())
-	return &pb.CompactionResponse{Header: s.cluster.Header(s.store.Mirror.Revision())}, nil
+	return &pb.CompactionResponse{Header: s.cluster.Header(s.store.Revision())}, nil
 }

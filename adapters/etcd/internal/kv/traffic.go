@@ -20,21 +20,17 @@ const (
 	exclusivePause = 5 * time.Second
 	allWrites      = math.MaxInt32 // the weight of a write that holds back the others
 
-	// maxInFlight limits the bytes of the new and the previous values in the writes that the mirror does not have yet.
-	// Without it, a burst of large values would push changes out of the feed before the mirrors have read them.
-	maxInFlight = 8 << 20
-	smallWrite  = 4 << 10 // bytes of a write that need not wait for that, such as the release of a lock
+	smallWrite = 4 << 10 // bytes of a write that does not wait for its client's large ones, such as the release of a lock
 )
 
-// traffic decides when the attempts of writes may start. A write waits for its own client's share first, so that one client
+// traffic decides when the attempts of planned writes may start. A write waits for its own client's share first, so that one client
 // never has many writes waiting for what all share.
 type traffic struct {
 	writing *semaphore.Weighted // see exclusiveEvery
-	room    *semaphore.Weighted // see maxInFlight
 }
 
 func newTraffic() traffic {
-	return traffic{writing: semaphore.NewWeighted(allWrites), room: semaphore.NewWeighted(maxInFlight)}
+	return traffic{writing: semaphore.NewWeighted(allWrites)}
 }
 
 // enter waits until a write may make an attempt after so many conflicts. The caller must call leave afterwards.
@@ -81,18 +77,14 @@ func (t traffic) acquire(ctx context.Context, weight int64) int64 {
 	return weight
 }
 
-// send waits until there is room for the values of a write. The caller must call done, unless there is an error.
-func (t traffic) send(ctx context.Context, own *client.Client, bytes int64) (done func(), err error) {
+// awaitBytes waits until a client may have a further write of a size in flight. The caller must call done, unless there is an error.
+func awaitBytes(ctx context.Context, own *client.Client, bytes int) (done func(), err error) {
 	if bytes <= smallWrite {
 		return func() {}, nil
 	}
-	share, weight := min(bytes, client.MaxWriteBytes), min(bytes, maxInFlight)
+	share := min(int64(bytes), client.MaxWriteBytes)
 	if err := own.WriteBytes.Acquire(ctx, share); err != nil {
 		return nil, err
 	}
-	if err := t.room.Acquire(ctx, weight); err != nil {
-		own.WriteBytes.Release(share)
-		return nil, err
-	}
-	return func() { t.room.Release(weight); own.WriteBytes.Release(share) }, nil
+	return func() { own.WriteBytes.Release(share) }, nil
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/grove-coordination/grove/adapters/etcd/internal/auth"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
-	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -77,25 +76,19 @@ func (s *Service) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest) (*p
 func (s *Service) write(ctx context.Context, op sdk.Op) (reply sdk.Message, header *pb.ResponseHeader, err error) {
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
-	var pin mirror.Pin
-	s.Store.Mirror.Read(func(view mirror.View) { pin = view.Pin(0) })
-	defer pin.Release()
-	ops := []sdk.Op{op}
-	if !auth.CallerOf(ctx).Rights().Limited() { // otherwise the caller may be unable to read the root
-		ops = append(ops, s.Store.GetRoot())
+	before, err := s.Store.Status(ctx)
+	if err != nil {
+		return reply, nil, store.Failure(err)
 	}
-	replies, err := s.Store.Write(ctx, ops...)
+	replies, err := s.Store.Write(ctx, op)
 	if err != nil {
 		return reply, nil, err
 	}
-	reply = replies[0]
-	if err = store.Refusal(&reply); err == nil && len(replies) > 1 {
-		err = s.Store.Reach(ctx, &replies[1])
-	} else if err == nil {
-		_, err = s.Store.Sync(ctx)
+	if err := store.Refusal(&replies[0]); err != nil {
+		return replies[0], nil, err
 	}
-	s.Store.Mirror.Read(func(view mirror.View) { header = s.Cluster.Header(view.RevisionAt(reply.Zxid, pin)) })
-	return reply, header, err
+	revision, err := s.Store.RevisionAfter(ctx, replies[0].Zxid, before.Revision, before.Zxid)
+	return replies[0], s.Cluster.Header(revision), store.Failure(err)
 }
 
 // LeaseKeepAlive implements pb.LeaseServer. It renews several leases at a time, because a client sends all its renewals in
@@ -167,7 +160,7 @@ func (s *Service) renew(ctx context.Context, id int64) (*pb.LeaseKeepAliveRespon
 	if err != nil {
 		return nil, err
 	}
-	response := &pb.LeaseKeepAliveResponse{Header: s.Cluster.Header(s.Store.Mirror.Revision()), ID: id}
+	response := &pb.LeaseKeepAliveResponse{Header: s.Cluster.Header(s.Store.Revision()), ID: id}
 	if replies[0].Code == sdk.CodeNoLease {
 		return response, nil
 	}

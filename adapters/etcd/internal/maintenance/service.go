@@ -32,7 +32,7 @@ type Service struct {
 
 var errOldServer = status.Error(codes.Unimplemented, "etcdserver: the server of this frontend is too old for the request")
 
-func (s *Service) header() *pb.ResponseHeader { return s.Monitor.Header(s.Store.Mirror.Revision()) }
+func (s *Service) header() *pb.ResponseHeader { return s.Monitor.Header(s.Store.Revision()) }
 
 // Facts is the state of a member, in etcd's terms.
 type Facts struct {
@@ -52,7 +52,7 @@ func (s *Service) Facts(ctx context.Context) (f Facts, err error) {
 	if f.Measures, err = s.Monitor.Measure(ctx); err != nil {
 		return f, store.Failure(err)
 	}
-	if f.Keys, err = s.KeyStatus(ctx); err != nil {
+	if f.Keys, err = s.Store.Status(ctx); err != nil {
 		return f, err
 	}
 	if f.Size = f.Keys.Bytes + f.Keys.HistoryBytes + int64(len(s.Store.Root)+len(f.Keys.Data)); f.Measures.Room >= 0 {

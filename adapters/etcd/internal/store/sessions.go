@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
-	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/events"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -92,8 +92,18 @@ func Failure(err error) error {
 		return rpctypes.ErrGRPCCanceled
 	case errors.Is(err, context.DeadlineExceeded):
 		return rpctypes.ErrGRPCTimeout
-	case errors.Is(err, mirror.ErrFrozen):
+	case errors.Is(err, events.ErrStopped):
 		return errStopped
+	case errors.As(err, new(*sdk.KeysCompactedError)):
+		return rpctypes.ErrGRPCCompacted
+	case errors.Is(err, sdk.CodeFuture):
+		return rpctypes.ErrGRPCFutureRev
+	case errors.Is(err, sdk.CodeNoKey):
+		return rpctypes.ErrGRPCKeyNotFound
+	case errors.Is(err, sdk.CodeTooLarge):
+		return rpctypes.ErrGRPCRequestTooLarge
+	case errors.Is(err, sdk.CodeNoNode):
+		return ErrRootDeleted
 	case errors.Is(err, sdk.ErrRevoked) && (!errors.Is(err, sdk.ErrSessionClosed) || errors.Is(err, sdk.ErrNotSent)):
 		return rpctypes.ErrGRPCInvalidAuthToken // the client repeats the request, so it must have had no effect
 	case errors.Is(err, sdk.ErrNotServing):
@@ -117,8 +127,8 @@ func Refusal(reply *sdk.Message) error {
 		return rpctypes.ErrGRPCLeaseNotFound
 	case sdk.CodeNoAuth:
 		return rpctypes.ErrGRPCPermissionDenied
-	case sdk.CodeTooLarge:
-		return rpctypes.ErrGRPCRequestTooLarge
+	case sdk.CodeTooLarge, sdk.CodeFuture, sdk.CodeNoKey, sdk.CodeNoNode:
+		return Failure(code)
 	case sdk.CodeQuotaExceeded, sdk.CodeSystemError: // the second for little disk space or memory
 		return rpctypes.ErrGRPCNoSpace
 	case sdk.CodeSessionExpired, sdk.CodeConnectionLoss, sdk.CodeOperationTimeout:

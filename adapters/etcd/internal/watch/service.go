@@ -14,14 +14,14 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
-	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/events"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 )
 
 // Service implements pb.WatchServer.
 type Service struct {
 	pb.UnimplementedWatchServer
-	Mirror   *mirror.Mirror
+	Hub      *events.Hub
 	Cluster  *cluster.Monitor
 	Progress time.Duration // between two progress messages for a watcher that asks for them
 }

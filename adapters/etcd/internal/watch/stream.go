@@ -12,8 +12,9 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/auth"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/events"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/kv"
-	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -31,9 +32,9 @@ type stream struct {
 	caller     *auth.Caller
 	rights     *auth.Rights // with which all watchers were checked last
 	send       func(*pb.WatchResponse) error
-	subscriber *mirror.Subscriber
-	byID       map[int64]*mirror.Watcher
-	watchers   map[*mirror.Watcher]*watcher
+	subscriber *events.Subscriber
+	byID       map[int64]*events.Watcher
+	watchers   map[*events.Watcher]*watcher
 	nextID     int64
 	asked      bool // the client waits for the progress of all watchers
 }
@@ -48,8 +49,8 @@ type watcher struct {
 func newStream(ctx context.Context, s *Service, send func(*pb.WatchResponse) error) *stream {
 	caller := auth.CallerOf(ctx)
 	return &stream{
-		Service: s, call: client.CallOf(ctx), caller: caller, rights: caller.Rights(), send: send, subscriber: s.Mirror.Subscribe(),
-		byID: map[int64]*mirror.Watcher{}, watchers: map[*mirror.Watcher]*watcher{},
+		Service: s, call: client.CallOf(ctx), caller: caller, rights: caller.Rights(), send: send, subscriber: s.Hub.Subscribe(),
+		byID: map[int64]*events.Watcher{}, watchers: map[*events.Watcher]*watcher{},
 	}
 }
 
@@ -60,10 +61,11 @@ func (s *stream) handle(ctx context.Context, request *pb.WatchRequest) error {
 	case *pb.WatchRequest_CancelRequest:
 		if id := r.CancelRequest.GetWatchId(); s.byID[id] != nil {
 			s.remove(id)
-			return s.send(&pb.WatchResponse{Header: s.Cluster.Header(s.Mirror.Revision()), WatchId: id, Canceled: true})
+			return s.send(&pb.WatchResponse{Header: s.Cluster.Header(s.Hub.Revision()), WatchId: id, Canceled: true})
 		}
 	case *pb.WatchRequest_ProgressRequest:
 		s.asked = len(s.watchers) > 0
+		return store.Failure(s.subscriber.CatchUp(ctx))
 	}
 	return nil
 }
@@ -74,7 +76,10 @@ func (s *stream) create(ctx context.Context, r *pb.WatchCreateRequest) error {
 		span.Start = "\x00"
 	}
 	if reason := s.objection(ctx, r, span); reason != "" {
-		header := s.Cluster.Header(s.Mirror.Revision())
+		if err := s.subscriber.CatchUp(ctx); err != nil {
+			return store.Failure(err)
+		}
+		header := s.Cluster.Header(s.Hub.Revision())
 		return s.send(&pb.WatchResponse{Header: header, WatchId: noID, Created: true, Canceled: true, CancelReason: reason})
 	}
 	id := r.GetWatchId()
@@ -85,7 +90,10 @@ func (s *stream) create(ctx context.Context, r *pb.WatchCreateRequest) error {
 		id = s.nextID
 		s.nextID++
 	}
-	w, revision := s.subscriber.Watch(span, r.GetStartRevision())
+	w, revision, err := s.subscriber.Watch(ctx, span, r.GetStartRevision())
+	if err != nil {
+		return store.Failure(err)
+	}
 	s.byID[id], s.watchers[w] = w, &watcher{id: id, request: r, span: span}
 	return s.send(&pb.WatchResponse{Header: s.Cluster.Header(revision), WatchId: id, Created: true})
 }
@@ -131,7 +139,7 @@ func (s *stream) dropForbidden() error {
 			continue
 		}
 		s.remove(w.id)
-		header, reason := s.Cluster.Header(s.Mirror.Revision()), s.caller.Denial().Error()
+		header, reason := s.Cluster.Header(s.Hub.Revision()), s.caller.Denial().Error()
 		if err := s.send(&pb.WatchResponse{Header: header, WatchId: w.id, Canceled: true, CancelReason: reason}); err != nil {
 			return err
 		}
@@ -141,9 +149,9 @@ func (s *stream) dropForbidden() error {
 
 // deliver sends the next batch of events.
 func (s *stream) deliver(ctx context.Context) error {
-	batch, ok := s.subscriber.Next()
-	if !ok {
-		return nil
+	batch, err := s.subscriber.Next(ctx)
+	if err != nil || batch.Watcher == nil {
+		return store.Failure(err)
 	}
 	if err := s.caller.CatchUp(ctx); err != nil {
 		return err
@@ -161,7 +169,7 @@ func (s *stream) deliver(ctx context.Context) error {
 		response.Canceled, response.CompactRevision = true, batch.Compacted
 		return s.send(response)
 	}
-	if response.Events = w.events(batch.Events); len(response.Events) == 0 {
+	if response.Events = w.messages(batch.Events); len(response.Events) == 0 {
 		return nil
 	}
 	if w.active = true; w.request.GetFragment() {
@@ -170,22 +178,22 @@ func (s *stream) deliver(ctx context.Context) error {
 	return s.send(response)
 }
 
-// events returns the events that pass the filters of the watcher.
-func (w *watcher) events(all []mirror.Event) []*mvccpb.Event {
-	events := make([]*mvccpb.Event, 0, len(all))
+// messages returns the events that pass the filters of the watcher.
+func (w *watcher) messages(all []sdk.KeyEvent) []*mvccpb.Event {
+	messages := make([]*mvccpb.Event, 0, len(all))
 	for _, e := range all {
-		event, filter := &mvccpb.Event{Type: mvccpb.Event_PUT, Kv: e.Value.Message()}, pb.WatchCreateRequest_NOPUT
-		if !e.Value.Exists() {
+		event, filter := &mvccpb.Event{Type: mvccpb.Event_PUT, Kv: kv.Message(&e.Key)}, pb.WatchCreateRequest_NOPUT
+		if e.Key.Writes == 0 {
 			event.Type, filter = mvccpb.Event_DELETE, pb.WatchCreateRequest_NODELETE
 		}
 		if w.request.GetPrevKv() {
-			event.PrevKv = e.Previous.Message()
+			event.PrevKv = kv.Message(e.Previous)
 		}
 		if !slices.Contains(w.request.GetFilters(), filter) {
-			events = append(events, event)
+			messages = append(messages, event)
 		}
 	}
-	return events
+	return messages
 }
 
 // sendFragments cuts a response into parts of about the size of the largest request.

@@ -1,4 +1,4 @@
-package mirror
+package events
 
 import "github.com/grove-coordination/grove/sdk"
 

@@ -1,0 +1,76 @@
+package events
+
+import (
+	"slices"
+	"sort"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+const (
+	// recentBytes limits the events that the hub keeps. The newest revision may exceed it.
+	recentBytes = 4 << 20
+	// eventBytes is about the memory of an event beside its key and data.
+	eventBytes = 192
+)
+
+// A batch ends with the revision that passes one of these limits.
+const (
+	batchBytes   = 1 << 20 // of its keys and values
+	batchEvents  = 1000
+	batchScanned = 1 << 14 // events that were looked at
+)
+
+// revision is one transaction that has changed keys.
+type revision struct {
+	number int64
+	events []sdk.KeyEvent
+	bytes  int
+}
+
+// recent holds all revisions from first on.
+type recent struct {
+	first     int64
+	revisions []revision
+	bytes     int
+}
+
+func sizeOf(e *sdk.KeyEvent) int {
+	if e.Previous == nil {
+		return len(e.Key.Key) + len(e.Key.Data)
+	}
+	return len(e.Key.Key) + len(e.Key.Data) + len(e.Previous.Data)
+}
+
+// add appends a revision and drops the oldest. If the feed has left out previous data, only the history can tell the revision.
+func (r *recent) add(next revision) {
+	if slices.ContainsFunc(next.events, func(e sdk.KeyEvent) bool { return e.Previous != nil && e.Previous.Data == nil }) {
+		*r = recent{first: next.number + 1}
+		return
+	}
+	next.bytes = eventBytes
+	for i := range next.events {
+		next.bytes += eventBytes + sizeOf(&next.events[i])
+	}
+	r.revisions, r.bytes = append(r.revisions, next), r.bytes+next.bytes
+	for r.bytes > recentBytes && len(r.revisions) > 1 {
+		r.first, r.bytes = r.revisions[0].number+1, r.bytes-r.revisions[0].bytes
+		r.revisions[0], r.revisions = revision{}, r.revisions[1:]
+	}
+}
+
+// read returns the events of a span from a revision on, and the revision up to which it has looked.
+func (r *recent) read(span sdk.KeySpan, from, newest int64) (events []sdk.KeyEvent, last int64) {
+	bytes, scanned := 0, 0
+	for _, next := range r.revisions[sort.Search(len(r.revisions), func(i int) bool { return r.revisions[i].number >= from }):] {
+		for i := range next.events {
+			if e := &next.events[i]; span.Has(e.Key.Key) {
+				events, bytes = append(events, *e), bytes+sizeOf(e)
+			}
+		}
+		if scanned += len(next.events) + 1; bytes >= batchBytes || len(events) >= batchEvents || scanned >= batchScanned {
+			return events, next.number
+		}
+	}
+	return events, newest
+}

@@ -1,0 +1,188 @@
+package events
+
+import (
+	"context"
+	"errors"
+	"sort"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Subscriber holds the watchers of one goroutine.
+type Subscriber struct {
+	hub  *Hub
+	wake chan struct{}
+
+	// The hub changes these fields under its write lock, and the subscriber's goroutine under the read lock.
+	watchers watcherSet
+	behind   []*Watcher // in the order in which they get their turn
+}
+
+// Watcher follows the keys of a span.
+type Watcher struct {
+	owner *Subscriber
+	span  sdk.KeySpan
+	start int64 // the first revision that it wants
+	next  int64 // the first revision that it has not got; 0 while it lacks nothing
+	past  bool  // it begins in the past, and only the history knows whether that was compacted
+}
+
+// Batch has the next events of a watcher, which are all up to Revision. If Compacted is not 0, the events that the watcher
+// needs are gone, and that is the oldest revision from which another can start.
+type Batch struct {
+	Watcher   *Watcher // nil if no watcher was behind
+	Events    []sdk.KeyEvent
+	Revision  int64
+	Compacted int64
+}
+
+// Subscribe returns a subscriber, which must be closed.
+func (h *Hub) Subscribe() *Subscriber {
+	s := &Subscriber{hub: h, wake: make(chan struct{}, 1), watchers: watcherSet{}}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.subscribers[s] = struct{}{}
+	signal(h.wanted)
+	return s
+}
+
+// Wake returns a channel that has a token while Next may have a batch.
+func (s *Subscriber) Wake() <-chan struct{} { return s.wake }
+
+// CatchUp waits until the hub has every revision that a read at this member has shown.
+func (s *Subscriber) CatchUp(ctx context.Context) error {
+	status, err := s.hub.source.Status(ctx)
+	if err != nil {
+		return err
+	}
+	return s.hub.await(ctx, status.Revision)
+}
+
+// Watch adds a watcher that begins at a revision, or with 0 after the newest one. It also returns the newest revision.
+func (s *Subscriber) Watch(ctx context.Context, span sdk.KeySpan, start int64) (_ *Watcher, revision int64, _ error) {
+	if err := s.CatchUp(ctx); err != nil {
+		return nil, 0, err
+	}
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
+	w := &Watcher{owner: s, span: span, start: start, past: start > 0 && start <= s.hub.revision}
+	s.watchers[w] = struct{}{}
+	s.hub.watchers.add(w)
+	if w.past {
+		w.fallBehind(start)
+	}
+	return w, s.hub.revision, nil
+}
+
+// Cancel removes a watcher. It does nothing the second time.
+func (s *Subscriber) Cancel(w *Watcher) {
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
+	if _, ok := s.watchers[w]; ok {
+		delete(s.watchers, w)
+		s.hub.watchers.remove(w)
+	}
+}
+
+// Close removes the subscriber and its watchers.
+func (s *Subscriber) Close() {
+	for w := range s.watchers {
+		s.Cancel(w)
+	}
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
+	delete(s.hub.subscribers, s)
+}
+
+func (w *Watcher) fallBehind(next int64) {
+	w.next, w.owner.behind = next, append(w.owner.behind, w)
+	signal(w.owner.wake)
+}
+
+func signal(wake chan<- struct{}) {
+	select {
+	case wake <- struct{}{}:
+	default:
+	}
+}
+
+// Next returns a batch, possibly without events, for the watcher that has waited longest. It never splits a revision. The
+// caller must cancel a watcher whose batch is compacted, and close the subscriber after an error.
+func (s *Subscriber) Next(ctx context.Context) (Batch, error) {
+	batch, from := s.nextRecent()
+	if from == 0 {
+		return batch, nil
+	}
+	w := batch.Watcher
+	history, err := s.hub.source.Events(ctx, w.span, from)
+	if compacted, ok := errors.AsType[*sdk.KeysCompactedError](err); ok {
+		batch.Compacted = compacted.Floor
+		return batch, nil
+	}
+	if err != nil {
+		return Batch{}, err
+	}
+	s.hub.mu.RLock()
+	defer s.hub.mu.RUnlock()
+	batch.Revision = min(history.Revision, s.hub.revision) // the hub brings the later ones
+	batch.Events = history.Events[:sort.Search(len(history.Events), func(i int) bool { return history.Events[i].Key.Modified > batch.Revision })]
+	s.advance(w, batch.Revision)
+	return batch, nil
+}
+
+// nextRecent works like Next if the hub has the events. Otherwise it returns the revision from which to read the history.
+func (s *Subscriber) nextRecent() (batch Batch, from int64) {
+	s.hub.mu.RLock()
+	defer s.hub.mu.RUnlock()
+	var w *Watcher
+	for ok := false; !ok; _, ok = s.watchers[w] {
+		if len(s.behind) == 0 {
+			return Batch{}, 0
+		}
+		w, s.behind[0], s.behind = s.behind[0], nil, s.behind[1:]
+	}
+	if len(s.behind) > 0 {
+		signal(s.wake)
+	}
+	if batch = (Batch{Watcher: w, Revision: s.hub.revision}); w.past || w.next < s.hub.recent.first {
+		return batch, w.next
+	}
+	batch.Events, batch.Revision = s.hub.recent.read(w.span, w.next, s.hub.revision)
+	s.advance(w, batch.Revision)
+	return batch, 0
+}
+
+// advance notes that a watcher has got its events up to a revision. The caller holds the hub's lock.
+func (s *Subscriber) advance(w *Watcher, revision int64) {
+	if w.next, w.past = 0, false; revision < s.hub.revision {
+		w.fallBehind(revision + 1)
+	}
+}
+
+// Behind reports whether Next may have a batch.
+func (s *Subscriber) Behind() bool {
+	s.hub.mu.RLock()
+	defer s.hub.mu.RUnlock()
+	return len(s.behind) > 0
+}
+
+// Progress returns the hub's revision. It reports whether the watcher has started by then, and has got all its events.
+func (s *Subscriber) Progress(w *Watcher) (revision int64, ok bool) {
+	s.hub.mu.RLock()
+	defer s.hub.mu.RUnlock()
+	return s.hub.revision, s.hasAll(w)
+}
+
+// ProgressOfAll works like Progress for all watchers.
+func (s *Subscriber) ProgressOfAll() (revision int64, ok bool) {
+	s.hub.mu.RLock()
+	defer s.hub.mu.RUnlock()
+	for w := range s.watchers {
+		if !s.hasAll(w) {
+			return 0, false
+		}
+	}
+	return s.hub.revision, true
+}
+
+func (s *Subscriber) hasAll(w *Watcher) bool { return w.next == 0 && w.start <= s.hub.revision }

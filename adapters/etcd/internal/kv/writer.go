@@ -1,0 +1,93 @@
+package kv
+
+import (
+	"context"
+	"sync/atomic"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/auth"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// errNoReply replaces the reply to a write that was applied, if the member cannot read the revisions that the reply needs.
+var errNoReply = rpctypes.ErrGRPCTimeout
+
+// writer carries out the transactions that may write.
+type writer struct {
+	store     *store.Store
+	traffic   traffic
+	evaluates atomic.Bool // the cluster has the feature level for sdk.OpKeys
+}
+
+// write carries out a transaction whose request had a size in bytes.
+func (w *writer) write(ctx context.Context, txn *sdk.KeyTxn, size int) (*sdk.KeyResult, error) {
+	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
+	defer cancel()
+	own := client.CallOf(ctx).Client
+	done, err := awaitBytes(ctx, own, size)
+	if err != nil {
+		return nil, store.Failure(err)
+	}
+	defer done()
+	if !w.clusterEvaluates(ctx) {
+		planned := plannedWrite{planner: planner{store: w.store, rights: auth.CallerOf(ctx).Rights()}, txn: txn, traffic: w.traffic}
+		return planned.run(ctx)
+	}
+	// A trial finds a compacted revision, and a reply without room, before the write takes effect.
+	readsHistory := hasStep(txn, isEarlier)
+	if readsHistory || hasStep(txn, returnsMany) {
+		if _, err := read(ctx, w.store, txn, readsHistory); err != nil && (readsHistory || !dependsOnKeys(err)) {
+			return nil, err
+		}
+	}
+	if err := own.Writes.Acquire(ctx, 1); err != nil {
+		return nil, store.Failure(err)
+	}
+	replies, err := w.store.Write(ctx, sdk.Op{Kind: sdk.OpKeys, Path: string(w.store.Root), Keys: txn})
+	if own.Writes.Release(1); err == nil {
+		err = store.Refusal(&replies[0])
+	}
+	if err == nil && readsHistory {
+		err = w.readHistory(ctx, txn, replies[0].Result.Keys)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return replies[0].Result.Keys, nil
+}
+
+// dependsOnKeys reports whether the error of a trial may come from old keys at this member.
+func dependsOnKeys(err error) bool { return err == rpctypes.ErrGRPCKeyNotFound }
+
+func (w *writer) clusterEvaluates(ctx context.Context) bool {
+	if !w.evaluates.Load() {
+		if status, err := w.store.Status(ctx); err == nil && status.Evaluates {
+			w.evaluates.Store(true)
+		}
+	}
+	return w.evaluates.Load()
+}
+
+func isEarlier(step *sdk.KeyStep) bool { return step.Kind == sdk.KeyGet && step.Query.Revision > 0 }
+
+// readHistory answers the gets at earlier revisions, which the cluster leaves out.
+func (w *writer) readHistory(ctx context.Context, txn *sdk.KeyTxn, result *sdk.KeyResult) error {
+	var gets sdk.KeyTxn
+	var answers []*sdk.KeyStepResult
+	eachRun(txn, result, func(step *sdk.KeyStep, done *sdk.KeyStepResult) {
+		if isEarlier(step) {
+			gets.Then, answers = append(gets.Then, *step), append(answers, done)
+		}
+	})
+	found, err := w.store.ReadKeys(ctx, 0, &gets)
+	if err != nil {
+		return errNoReply
+	}
+	for i, done := range answers {
+		done.Keys, done.Count, done.More = found.Steps[i].Keys, found.Steps[i].Count, found.Steps[i].More
+	}
+	return nil
+}
