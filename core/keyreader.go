@@ -54,7 +54,7 @@ func (r *keyReader) status(root sdk.KeyRoot) (sdk.KeyStatus, error) {
 	}
 	status := view.Status()
 	status.Floor, status.HistoryBytes = r.revisions.Status(root, status.Revision)
-	status.Zxid, status.Evaluates = state.Zxid, state.Level.Has(feature.Keys)
+	status.Zxid, status.Evaluates, status.Accounts = state.Zxid, state.Level.Has(feature.Keys), state.Accounts.Version()
 	return status, nil
 }
 

@@ -53,6 +53,8 @@ type KeyStatus struct {
 
 	Evaluates bool // the cluster has the feature level for OpKeys
 
+	Accounts uint64 // differs after each change of the accounts, roles, tokens or spaces; rights stay the same until then
+
 	Keys, Bytes  int64 // at the newest revision; the bytes are those of the keys and their data
 	HistoryBytes int64 // of the earlier revisions
 }

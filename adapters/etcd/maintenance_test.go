@@ -118,6 +118,7 @@ func TestSnapshotHasNoMoreThanItsCallerMayRead(t *testing.T) {
 		expect(t, "the file of an account with the right backup", contentOf(t, must(s.save(s.with(must(s.authenticate("saver", "secret")))))), "a whole backup")
 
 		expectError(t, "a client without a login", errOf(s.save(t.Context())), rpctypes.ErrGRPCUserEmpty)
+		expectError(t, "an account that may only write", errOf(s.save(s.user("blind", "/etcd", sdk.PermWrite))), rpctypes.ErrGRPCPermissionDenied)
 		part := s.user("part", "/etcd/a", sdk.PermAll)
 		expectError(t, "an account that may not read all keys", errOf(s.save(part)), rpctypes.ErrGRPCPermissionDenied)
 		expectError(t, "its hash", errOf(s.operate().HashKV(part, new(pb.HashKVRequest))), rpctypes.ErrGRPCPermissionDenied)

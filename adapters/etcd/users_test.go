@@ -1,6 +1,7 @@
 package etcd_test
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
@@ -22,6 +23,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/grove-coordination/grove/adapters/etcd"
+	"github.com/grove-coordination/grove/adapters/etcd/snapshot"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/simtest"
@@ -109,6 +111,22 @@ func TestLoginsCannotTurnOffARule(t *testing.T) {
 	})
 }
 
+func TestSnapshotOfTheKeysHasTheirUsers(t *testing.T) {
+	withShared(t, func(t *testing.T, s shared) {
+		s.manage(access.Request{Do: access.AddAccount, Name: "ann", Password: secret})
+		file := must(s.save(s.with(withUsers(t, s.frontend).tokens["root"])))
+		expect(t, "it has the hash of another account", bytes.Contains(file, []byte(secret.Hash)), false)
+
+		node := openNode(t)
+		restored := newTeller(t, serve(t, node, nil).conn)
+		for _, request := range must(snapshot.NewReader(bytes.NewReader(file))).Head.Users {
+			must(node.Access(t.Context(), sdk.Operator{Identities: []sdk.Identity{sdk.Super, access.KeysFrontend("/etcd")}}, request))
+		}
+		restored.must("app: login pass", "app: put /app/a/k")
+		restored.expect("app: put /other", "permission denied")
+	})
+}
+
 // likeEtcd is a connection that sends a token, and answers Snapshot with a file if it has one.
 type likeEtcd struct {
 	*grpc.ClientConn
@@ -162,8 +180,8 @@ func TestACopyBringsUsersAndRoles(t *testing.T) {
 		from, to := twoStores(t)
 		theirs, ours := withUsers(t, from), newTeller(t, to.conn)
 		ours.must("x: user-add stranger pass", "x: give stranger root", "x: role-add app", "x: grant app READ /queue")
-		run := func(user string, snapshot []byte) (etcd.Copied, error) {
-			return etcd.CopyWithUsers(t.Context(), likeEtcd{from.conn, theirs.tokens[user], snapshot}, to.conn, nil, func(string) {})
+		run := func(user string, file []byte) (etcd.Copied, error) {
+			return etcd.CopyWithUsers(t.Context(), likeEtcd{from.conn, theirs.tokens[user], file}, to.conn, nil, func(string) {})
 		}
 		expect(t, "without the role root", strings.Contains(fmt.Sprint(errOf(run("app", nil))), "needs the role root"), true)
 		if _, err := run("root", []byte("no bbolt file")); !strings.Contains(fmt.Sprint(err), "but not the passwords of app, root, because") {

@@ -16,7 +16,11 @@
 //	5  end    1 if some key was private, otherwise 0; the last frame
 package snapshot
 
-import "time"
+import (
+	"time"
+
+	"github.com/grove-coordination/grove/sdk/access"
+)
 
 // Magic begins every file.
 const Magic = "GROVEKEY"
@@ -41,6 +45,7 @@ type Head struct {
 	Term    uint64    `json:"term"`
 
 	// Only a file of keys has these.
-	Root     string `json:"root,omitempty"`
-	Revision int64  `json:"revision,omitempty"`
+	Root     string           `json:"root,omitempty"`
+	Revision int64            `json:"revision,omitempty"`
+	Users    []access.Request `json:"users,omitempty"` // add etcd's users and roles, and close the root if it was closed
 }

@@ -81,6 +81,9 @@ func stateOfKeys(r *snapshot.Reader, f io.ReaderAt, size int64) (io.ReadCloser, 
 	if err == nil {
 		_, err = r.Keys(importer.AddLease, importer.AddKey)
 	}
+	if err == nil {
+		err = importer.AddUsers(r.Head.Users)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -108,5 +111,5 @@ func (s Source) OnlyKeys() string {
 
 // DescribeKeys says what a file with only the keys below a root lacks.
 func DescribeKeys(root string) string {
-	return fmt.Sprintf("only etcd's keys below %s, and leases: no users, roles, ACLs or validators", root)
+	return fmt.Sprintf("only etcd's keys below %s, its leases and its users: no other accounts, ACLs or validators", root)
 }

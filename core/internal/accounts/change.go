@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -89,7 +90,7 @@ func (t *Table) Apply(at Place, who []sdk.Identity, encoded []byte) Outcome {
 }
 
 func (e *edit) request(r *access.Request) *access.Error {
-	if err := e.Authorize(e.who, &e.caller, r); err != nil {
+	if err := cmp.Or(e.Authorize(e.who, &e.caller, r), e.keepRoot(r)); err != nil {
 		return err
 	}
 	if r.Keys != "" {

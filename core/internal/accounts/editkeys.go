@@ -50,7 +50,11 @@ func (q *query) answerOfKeys() (err *access.Error) {
 		q.reply.Keys = new(q.Table.Keys[q.Request.Keys])
 	case access.ListAccounts:
 		q.reply.Accounts, err = page(q, "account", q.accounts, func(a *account) (access.Account, bool) {
-			return access.Account{Name: a.Name, Roles: a.Roles}, ofRoot(a.Name)
+			shown := access.Account{Name: a.Name, Roles: a.Roles}
+			if q.Hashes && q.Name == "" && len(a.Passwords) > 0 {
+				shown.Hash = &a.Passwords[0].Password
+			}
+			return shown, ofRoot(a.Name)
 		})
 	case access.ListRoles:
 		q.reply.Roles, err = page(q, "role", q.roles, func(r *access.Role) (access.Role, bool) { return *r, ofRoot(r.Name) })
@@ -62,7 +66,6 @@ func (q *query) answerOfKeys() (err *access.Error) {
 
 // requestOfKeys carries out a change for a client of a root.
 func (e *edit) requestOfKeys(r *access.Request) (err *access.Error) {
-	rootName, enabled := access.KeyName(r.Keys, access.RootName), e.Keys[r.Keys].Enabled
 	switch e.OtherRights = true; {
 	case r.Do == access.EnableKeys:
 		return e.enableKeys(r.Keys)
@@ -70,8 +73,6 @@ func (e *edit) requestOfKeys(r *access.Request) (err *access.Error) {
 		return e.disableKeys(r.Keys)
 	case r.Name == "":
 		return invalid("the request names no user or role")
-	case enabled && r.Name == rootName && (r.Do == access.RemoveAccount || r.Do == access.RemoveRole || slices.Contains(r.RemoveRoles, rootName)):
-		return failed(sdk.CodeInvalidACL, "the user root keeps the role root until the keys are disabled")
 	}
 	switch r.Do {
 	case access.AddAccount:
@@ -99,6 +100,16 @@ func (e *edit) requestOfKeys(r *access.Request) (err *access.Error) {
 		e.countChange(r.Keys)
 	}
 	return err
+}
+
+// keepRoot refuses to take the role root from the user root while they count, whoever asks.
+func (t *Table) keepRoot(r *access.Request) *access.Error {
+	root, name, _ := access.SplitKeyName(r.Name)
+	removes := r.Do == access.RemoveAccount || r.Do == access.RemoveRole || slices.Contains(r.RemoveRoles, r.Name)
+	if removes && name == access.RootName && t.Keys[root].Enabled {
+		return failed(sdk.CodeInvalidACL, "the user %s keeps the role %[1]s until 'etcdctl auth disable'", r.Name)
+	}
+	return nil
 }
 
 // checkNewName checks the name of a new account or role of keys, given how many of them the cluster has and can have.

@@ -4,9 +4,11 @@ import (
 	"fmt"
 
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // KeyImporter builds the state of a new cluster from keys and leases. The state depends only on them, so all members get the
@@ -74,5 +76,20 @@ func (i *KeyImporter) AddKey(k *sdk.Key) error {
 	}
 	tree.PlantRevisions(i.machine.Tree, path, k.Revisions)
 	tree.PlantRevisions(i.machine.Tree, string(i.root), sdk.Revisions{Modified: i.revision})
+	return nil
+}
+
+// AddUsers carries out the requests that give the keys their users, roles and space.
+func (i *KeyImporter) AddUsers(requests []access.Request) error {
+	m, who := i.machine, []sdk.Identity{sdk.Super, access.KeysFrontend(i.root)}
+	for _, r := range requests {
+		if r.Keys != i.root && (r.Do != access.AddSpace || r.Path != string(i.root)) {
+			return fmt.Errorf("%.40q of %.100q is not about the users of the keys", r.Do, r.Name)
+		}
+		at := accounts.Place{Stamp: tree.Stamp{Zxid: m.Zxid, Time: m.Time}, Nodes: m.Tree}
+		if reply := m.Accounts.Apply(at, who, (&accounts.Change{Request: &r}).Encode()).Reply; reply.Error != "" {
+			return fmt.Errorf("the users of the keys: %w", reply.Err())
+		}
+	}
 	return nil
 }

@@ -4406,6 +4406,7 @@ type KeyStatus struct {
 	Bytes         int64                  `protobuf:"varint,8,opt,name=bytes,proto3" json:"bytes,omitempty"`
 	HistoryBytes  int64                  `protobuf:"varint,9,opt,name=history_bytes,json=historyBytes,proto3" json:"history_bytes,omitempty"`
 	Evaluates     bool                   `protobuf:"varint,10,opt,name=evaluates,proto3" json:"evaluates,omitempty"` // the cluster has the feature level for OP_KEYS
+	Accounts      uint64                 `protobuf:"varint,11,opt,name=accounts,proto3" json:"accounts,omitempty"`   // differs after each change of the accounts, roles, tokens or spaces
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4508,6 +4509,13 @@ func (x *KeyStatus) GetEvaluates() bool {
 		return x.Evaluates
 	}
 	return false
+}
+
+func (x *KeyStatus) GetAccounts() uint64 {
+	if x != nil {
+		return x.Accounts
+	}
+	return 0
 }
 
 type Ended struct {
@@ -6726,7 +6734,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\x04more\x18\x05 \x01(\bR\x04more\x12.\n" +
 	"\x03txn\x18\x06 \x01(\v2\x1c.grove.frontend.v1.KeyResultR\x03txn\"&\n" +
 	"\x10KeyStatusRequest\x12\x12\n" +
-	"\x04root\x18\x01 \x01(\fR\x04root\"\xb7\x02\n" +
+	"\x04root\x18\x01 \x01(\fR\x04root\"\xd3\x02\n" +
 	"\tKeyStatus\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x03R\brevision\x12\x14\n" +
 	"\x05floor\x18\x02 \x01(\x03R\x05floor\x12\x12\n" +
@@ -6738,7 +6746,8 @@ const file_frontend_proto_rawDesc = "" +
 	"\x05bytes\x18\b \x01(\x03R\x05bytes\x12#\n" +
 	"\rhistory_bytes\x18\t \x01(\x03R\fhistoryBytes\x12\x1c\n" +
 	"\tevaluates\x18\n" +
-	" \x01(\bR\tevaluatesB\a\n" +
+	" \x01(\bR\tevaluates\x12\x1a\n" +
+	"\baccounts\x18\v \x01(\x04R\baccountsB\a\n" +
 	"\x05_data\"7\n" +
 	"\x05Ended\x12.\n" +
 	"\x05fault\x18\x01 \x01(\v2\x18.grove.frontend.v1.FaultR\x05fault\"\xfa\x02\n" +

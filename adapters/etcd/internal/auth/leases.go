@@ -49,7 +49,7 @@ func (l leaseReader) check(ctx context.Context, c *Caller, request any) error {
 		}
 	}
 	for _, id := range ids {
-		paths, err := l.children(ctx, sdk.Op{Kind: sdk.OpGetLease, Lease: id})
+		paths, err := l.children(ctx, sdk.Op{Kind: sdk.OpGetLease, Lease: id, Version: sdk.AnyVersion})
 		if err == nil {
 			err = c.Check(ctx, func(r *Rights) bool { return l.allow(r, paths, perms) })
 		}

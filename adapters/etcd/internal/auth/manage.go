@@ -59,7 +59,7 @@ func (s *Service) do(ctx context.Context, request access.Request) (_ access.Repl
 	}
 	defer func() { g.leave(c, err) }()
 	request.Keys = g.store.Root
-	session := sdk.NewReopeningCaller(g.host, sdk.Login{Identities: append(c.Identities(), access.KeysFrontend(request.Keys))})
+	session := c.manager()
 	defer session.Close() // a change can end the session that makes it
 	reply, err := access.Do(ctx, reconfigs{session}, request)
 	if refusal, ok := errors.AsType[*access.Error](err); ok {
@@ -69,6 +69,11 @@ func (s *Service) do(ctx context.Context, request access.Request) (_ access.Repl
 		err = g.anonymous.refresh(ctx)
 	}
 	return reply, store.Failure(err)
+}
+
+// manager returns a session for requests about users and roles. It must be closed.
+func (c *Caller) manager() *sdk.ReopeningCaller {
+	return sdk.NewReopeningCaller(c.guard.host, sdk.Login{Identities: append(c.Identities(), access.KeysFrontend(c.guard.store.Root))})
 }
 
 // errorOf returns etcd's error for a refusal, or else one with the cluster's words.

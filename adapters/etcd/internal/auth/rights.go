@@ -54,9 +54,9 @@ func newRights(root sdk.KeyRoot, all sdk.Rights) *Rights {
 // Limited reports whether a space or the limit of a token withholds anything from the caller.
 func (r *Rights) Limited() bool { return r.everywhere|sdk.PermAdmin != sdk.PermAll }
 
-// Root reports whether the caller counts as etcd's root: it may write all keys and their root, as everybody may without a
-// space. That makes it no administrator of Grove.
-func (r *Rights) Root() bool { return r.everywhere&sdk.PermWrite != 0 }
+// Root reports whether the caller counts as etcd's root: it may read and write all keys and their root, as everybody may
+// without a space. That makes it no administrator of Grove.
+func (r *Rights) Root() bool { return r.everywhere&sdk.PermRead != 0 && r.everywhere&sdk.PermWrite != 0 }
 
 // Allow reports whether the caller has one of the permissions at every key that a span can have.
 func (r *Rights) Allow(span sdk.KeySpan, perms sdk.Perm) bool {

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/grove-coordination/grove/adapters/etcd/internal/auth"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
@@ -111,6 +112,10 @@ func (s *Service) sendKeys(ctx context.Context, to io.Writer) error {
 	if err != nil {
 		return err
 	}
+	users, err := auth.CallerOf(ctx).ExportUsers(ctx, f.HasAccounts && f.Serving)
+	if err != nil {
+		return err
+	}
 	page := make([]sdk.Change, snapshotPage)
 	if _, err := nodes.Next(ctx, page[:1]); err != nil && !errors.Is(err, io.EOF) {
 		return err
@@ -121,7 +126,7 @@ func (s *Service) sendKeys(ctx context.Context, to io.Writer) error {
 	}
 	file := snapshot.NewWriter(to, partSize, snapshot.Head{
 		Cluster: fmt.Sprintf("%x", s.header().GetClusterId()), Node: f.NodeID, Saved: time.Now().UTC(), Zxid: nodes.Zxid(),
-		Index: f.Measures.Applied, Term: f.Term, Root: string(s.Store.Root), Revision: root.Counted.Revision,
+		Index: f.Measures.Applied, Term: f.Term, Root: string(s.Store.Root), Revision: root.Counted.Revision, Users: users,
 	})
 	for _, id := range slices.Sorted(maps.Keys(ttls)) {
 		_ = file.Lease(id, ttls[id]) // the next call reports a failure
