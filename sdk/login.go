@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sort"
 )
 
 const (
@@ -75,7 +76,7 @@ func LogIn(ctx context.Context, host Host, c Credentials) ([]Identity, error) {
 type Rights struct {
 	Version  uint64        // is never 0, and changes with the other fields
 	Subtrees []SubtreePerm // in the order of their paths; the first is "/"
-	Keys     []KeyPerm     // what the client may do besides
+	Keys     []KeyPerm     // what the client may do besides; in the order of their roots and keys, and none overlap
 }
 
 // KeyPerm is what a client may do to the nodes of some keys.
@@ -85,18 +86,17 @@ type KeyPerm struct {
 	Perms Perm
 }
 
-// KeyPermsAt returns the permissions that a list gives at the node with a path.
+// KeyPermsAt returns the permissions at the node with a path, in a list like Rights.Keys.
 func KeyPermsAt(list []KeyPerm, path string) (perms Perm) {
-	var root KeyRoot
-	key, isKey := "", false
-	for i := range list {
-		if list[i].Root != root {
-			root = list[i].Root
-			key, isKey = root.Key(path)
+	for len(list) > 0 {
+		root := list[0].Root
+		count := sort.Search(len(list), func(i int) bool { return list[i].Root != root })
+		if key, ok := root.Key(path); ok {
+			if after := sort.Search(count, func(i int) bool { return list[i].Span.Start > key }); after > 0 && list[after-1].Span.Has(key) {
+				perms |= list[after-1].Perms
+			}
 		}
-		if isKey && list[i].Span.Has(key) {
-			perms |= list[i].Perms
-		}
+		list = list[count:]
 	}
 	return perms
 }

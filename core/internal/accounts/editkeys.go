@@ -151,7 +151,7 @@ func (e *edit) putRoleOfKeys(r *access.Request) *access.Error {
 	}
 	role := &access.Role{Name: r.Name, Ranges: old.Ranges}
 	if r.Range != nil {
-		if role.Ranges, err = mergedRanges(old.Ranges, *r.Range); err != nil {
+		if role.Ranges, err = e.mergedRanges(old.Ranges, *r.Range); err != nil {
 			return err
 		}
 	}
@@ -160,7 +160,7 @@ func (e *edit) putRoleOfKeys(r *access.Request) *access.Error {
 }
 
 // mergedRanges returns a list in which a range is added, replaced or removed.
-func mergedRanges(old []access.Range, change access.Range) ([]access.Range, *access.Error) {
+func (t *Table) mergedRanges(old []access.Range, change access.Range) ([]access.Range, *access.Error) {
 	ranges := slices.Clone(old)
 	switch at := slices.IndexFunc(old, func(g access.Range) bool { return g.Span() == change.Span() }); {
 	case at < 0 && change.Perms == 0:
@@ -173,14 +173,27 @@ func mergedRanges(old []access.Range, change access.Range) ([]access.Range, *acc
 	}
 	ranges = append(ranges, change)
 	slices.SortStableFunc(ranges, func(a, b access.Range) int { return cmp.Compare(a.Start, b.Start) })
-	bytes := 0
+	count, bytes := 1, len(change.Start)+len(change.End)
+	for _, role := range t.roles {
+		count, bytes = count+len(role.Ranges), bytes+keyBytes(role.Ranges)
+	}
+	switch {
+	case len(ranges) > access.MaxRanges || keyBytes(ranges) > access.MaxRangeBytes:
+		return nil, invalid("a role can have %d ranges, with %d bytes of keys", access.MaxRanges, access.MaxRangeBytes)
+	case count > fullRoles*access.MaxRanges || bytes > fullRoles*access.MaxRangeBytes:
+		return nil, invalid("all roles can have %d ranges, with %d bytes of keys", fullRoles*access.MaxRanges, fullRoles*access.MaxRangeBytes)
+	}
+	return ranges, nil
+}
+
+// fullRoles limits the ranges of all roles to those of so many full ones, because Apply sorts the ranges of a writer.
+const fullRoles = 16
+
+func keyBytes(ranges []access.Range) (bytes int) {
 	for _, g := range ranges {
 		bytes += len(g.Start) + len(g.End)
 	}
-	if len(ranges) > access.MaxRanges || bytes > access.MaxRangeBytes {
-		return nil, invalid("a role can have %d ranges, with %d bytes of keys", access.MaxRanges, access.MaxRangeBytes)
-	}
-	return ranges, nil
+	return bytes
 }
 
 // enableKeys lets the accounts and roles of a root count, and makes it a space unless it is in one.

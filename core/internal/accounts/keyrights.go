@@ -2,7 +2,6 @@ package accounts
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -43,6 +42,7 @@ func (t *Table) addKeysOf(role string, r *reach) {
 	case !t.Keys[root].Enabled:
 	case name == access.RootName:
 		r.grants = append(r.grants, reachedGrant{path: string(root), perms: keyPerms, inSpace: true})
+		r.keys = append(r.keys, sdk.KeyPerm{Root: root, Span: allKeys, Perms: keyPerms})
 	case t.roles[role] != nil:
 		for _, g := range t.roles[role].Ranges {
 			r.keys = append(r.keys, sdk.KeyPerm{Root: root, Span: g.Span(), Perms: sdk.Perm(g.Perms)})
@@ -50,9 +50,12 @@ func (t *Table) addKeysOf(role string, r *reach) {
 	}
 }
 
-// keysOf returns the ranges of a client's roles, as far as the limit of its token allows them.
+// keysOf returns the ranges of a client's roles, as far as the limit of its token allows them. The list must not be changed.
 func (t *Table) keysOf(who []sdk.Identity) (keys []sdk.KeyPerm) {
 	credentials := t.credentialsOf(who)
+	if len(credentials) == 1 && credentials[0].limit() == nil {
+		return t.reachOf(&credentials[0]).keys
+	}
 	for _, c := range credentials {
 		keys = append(keys, t.reachOf(&c).keys...)
 	}
@@ -61,58 +64,7 @@ func (t *Table) keysOf(who []sdk.Identity) (keys []sdk.KeyPerm) {
 			keys = within(keys, l.Grants)
 		}
 	}
-	return keys
-}
-
-// within returns the parts of some ranges that lie in the subtrees of some grants.
-func within(keys []sdk.KeyPerm, grants []access.Grant) (parts []sdk.KeyPerm) {
-	for _, k := range keys {
-		for _, g := range grants {
-			spans := spansBelow(k.Root, g.Path)
-			if key, ok := k.Root.Key(g.Path); ok {
-				spans = append(spans, sdk.KeySpan{Start: key})
-			}
-			for _, span := range spans {
-				if part, overlap := common(k.Span, span); overlap && k.Perms&sdk.Perm(g.Perms) != 0 {
-					parts = append(parts, sdk.KeyPerm{Root: k.Root, Span: part, Perms: k.Perms & sdk.Perm(g.Perms)})
-				}
-			}
-		}
-	}
-	return parts
-}
-
-const lowestKey = "\x00" // as the end of a span it means no end
-
-// spansBelow returns the keys of a root whose nodes lie below a path.
-func spansBelow(root sdk.KeyRoot, path string) []sdk.KeySpan {
-	if key, ok := root.Key(path); ok {
-		return []sdk.KeySpan{sdk.KeyPrefix(key + "/")}
-	}
-	switch {
-	case sdk.Below(string(root), path):
-		return []sdk.KeySpan{{Start: lowestKey, End: lowestKey}}
-	case path == root.Parent("relative"): // the keys without a leading slash
-		return []sdk.KeySpan{{Start: lowestKey, End: "/"}, {Start: "0", End: lowestKey}}
-	}
-	return nil
-}
-
-// common returns the keys that two spans have in common, and whether there are any.
-func common(a, b sdk.KeySpan) (sdk.KeySpan, bool) {
-	both := sdk.KeySpan{Start: max(a.Start, b.Start), End: min(a.End, b.End)} // a single key has the lowest end
-	if both.End == lowestKey {
-		both.End = max(a.End, b.End)
-	}
-	return both, a.Has(both.Start) && b.Has(both.Start)
-}
-
-// reachesBelow reports whether a range has a key whose node lies below a path.
-func reachesBelow(k sdk.KeyPerm, path string) bool {
-	return slices.ContainsFunc(spansBelow(k.Root, path), func(below sdk.KeySpan) bool {
-		_, overlap := common(k.Span, below)
-		return overlap
-	})
+	return disjoint(keys)
 }
 
 // hasRanges reports whether ranges can give other rights at a path than below it.

@@ -135,6 +135,12 @@ func TestRangesHoldForTheNodesOfTheirKeys(t *testing.T) {
 		for _, key := range all {
 			path := keys.Path(key)
 			want := sdk.Below(path, limit) && slices.ContainsFunc(spans, func(span sdk.KeySpan) bool { return span.Has(key) })
+			hasBelow := func(other string) bool {
+				return other != key && sdk.Below(keys.Path(other), path) && s.table.AllRights(who).At(keys.Path(other)) != 0
+			}
+			if slices.ContainsFunc(all, hasBelow) && !s.table.LeadsTo(who, path) {
+				t.Fatalf("%s does not lead to a key of %q", path, spans)
+			}
 			most, _ := loaded.Rights(who, path)
 			if got := fmt.Sprint(most != 0, s.table.AllRights(who).At(path) != 0); got != fmt.Sprint(want, want) {
 				t.Fatalf("%q with %q and the limit %s: got %s", key, spans, limit, got)

@@ -48,6 +48,7 @@ func (t *Table) reachOf(c *credential) *reach {
 			r.grants = append(r.grants, reachedGrant{g.Path, sdk.Perm(g.Perms), isOwnerRole(name), t.SpaceOf(g.Path) != nil})
 		}
 	}
+	r.keys = disjoint(r.keys)
 	c.reach.Store(r)
 	return r
 }

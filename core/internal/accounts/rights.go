@@ -89,13 +89,18 @@ func (t *Table) Permits(acl []sdk.ACL, who []sdk.Identity, path string, perm sdk
 
 // LeadsTo implements tree.Roles.
 func (t *Table) LeadsTo(who []sdk.Identity, path string) bool {
+	for root := range t.Keys {
+		if reachesBelow(t.keysOf(who), root, path) {
+			return true
+		}
+	}
 	return slices.ContainsFunc(t.grantedPaths(who), func(granted string) bool {
 		if !sdk.Below(granted, path) {
 			return false
 		}
 		most, _ := t.Rights(who, granted)
 		return most != 0
-	}) || slices.ContainsFunc(t.keysOf(who), func(k sdk.KeyPerm) bool { return reachesBelow(k, path) })
+	})
 }
 
 // grantedPaths returns the paths in the roles and the limits of a client.

@@ -3355,7 +3355,7 @@ type Rights struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
 	Subtrees      []*SubtreePerm         `protobuf:"bytes,2,rep,name=subtrees,proto3" json:"subtrees,omitempty"` // in the order of their paths; the last one that contains a node decides
-	Keys          []*KeyPerm             `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`         // what the client may do besides
+	Keys          []*KeyPerm             `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`         // what the client may do besides; in the order of their roots and keys, and none overlap
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

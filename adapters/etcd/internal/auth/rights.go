@@ -56,7 +56,9 @@ func (r *Rights) Limited() bool { return r.everywhere|sdk.PermAdmin != sdk.PermA
 
 // Root reports whether the caller counts as etcd's root: it may read and write all keys and their root, as everybody may
 // without a space. That makes it no administrator of Grove.
-func (r *Rights) Root() bool { return r.everywhere&sdk.PermRead != 0 && r.everywhere&sdk.PermWrite != 0 }
+func (r *Rights) Root() bool {
+	return r.everywhere&sdk.PermRead != 0 && r.everywhere&sdk.PermWrite != 0
+}
 
 // Allow reports whether the caller has one of the permissions at every key that a span can have.
 func (r *Rights) Allow(span sdk.KeySpan, perms sdk.Perm) bool {
