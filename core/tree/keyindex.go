@@ -22,7 +22,7 @@ type keyIndex struct {
 
 // keyPage has some neighbouring keys.
 type keyPage struct {
-	from   string // above all keys of the page before, and not above one of its own; that of the first page means nothing
+	from   string // above all keys of the page before, and not above one of its own; unused in the first page
 	nodes  []number
 	shared bool // a copy of the index may read nodes
 }

@@ -19,7 +19,9 @@ type Admission struct {
 	Door  *admit.Door
 	Store *store.Store
 	Sync  func(context.Context) error // brings the store up to date; see sdk.Syncer
-	Full  bool                        // the server lacks room, so Apply must not choose a put that the server has not seen
+
+	// NoRoom is set while the server lacks room. It returns the refusal of a transaction on keys that would put.
+	NoRoom func() *sdk.Rejection
 }
 
 // Judged reports whether a write has a compound operation that a rule may judge. Such a write must be judged after the
@@ -60,7 +62,7 @@ const maxSecondLooks = 3
 func (a Admission) Judge(ctx context.Context, session int64, who []sdk.Identity, op *sdk.Op, pending footprint.Pending) admit.Verdict {
 	for looks := 0; ; {
 		version, some := a.Door.Version()
-		if judged := some && a.mayJudge(op); op.Kind == sdk.OpKeys && (judged || a.Full) {
+		if judged := some && a.mayJudge(op); op.Kind == sdk.OpKeys && (judged || a.NoRoom != nil) {
 			return a.judgeKeys(ctx, session, who, op, pending)
 		} else if judged {
 			verdict, current := a.judgeExpanded(ctx, session, who, op, pending)

@@ -68,7 +68,7 @@ func (t *trial) judge(ctx context.Context, door *admit.Door, session int64, who 
 	return verdict, count
 }
 
-// guard returns all guards of a verdict. The first one also stands for those of the deleted keys, which may be very many.
+// guard returns all guards of a verdict. The first one replaces those of the deleted keys, which may be very many.
 func (t *trial) guard(read []txn.Guard) []txn.Guard {
 	deleted := make(map[string]bool)
 	for i := 0; i < len(t.paths) && len(read) > 0; i++ {
@@ -90,6 +90,9 @@ func (a Admission) judgeKeys(ctx context.Context, session int64, who []sdk.Ident
 			return admit.Verdict{Early: true}
 		}
 		t := store.Get(a.Store, func(s *fsm.State) *trial { return try(s, who, op) })
+		if a.NoRoom != nil && keys.HasPut(t.writes) {
+			return admit.Verdict{Refusal: a.NoRoom()}
+		}
 		verdict, count := t.judge(ctx, a.Door, session, who, pending)
 		if verdict.Early {
 			return admit.Verdict{Early: true}

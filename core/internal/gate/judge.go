@@ -43,7 +43,11 @@ func (s *Session) JudgeEagerly(ctx context.Context, who []sdk.Identity, op *sdk.
 		return verdict // it has the error
 	}
 	admission := s.validators()
-	admission.Full = op.Kind == sdk.OpKeys && s.cfg.Shortage() != "" && mayGrow(op)
+	if op.Kind == sdk.OpKeys { // checkRoom has seen one branch, and Apply may take the other
+		if reason := s.cfg.Shortage(); reason != "" && mayGrow(op) {
+			admission.NoRoom = func() *sdk.Rejection { return s.refuseForRoom(reason) }
+		}
+	}
 	v := admission.Judge(ctx, s.id, who, op, pending)
 	if v.Refusal != nil {
 		s.AuditRefusal(who, op, v.Refusal)
@@ -114,10 +118,14 @@ func (s *Session) checkRoom(_ []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 		return nil
 	}
 	if reason := s.cfg.Shortage(); reason != "" && store.Get(s.cfg.Store, func(state *fsm.State) bool { return grows(state, op) }) {
-		s.client.frontend.limited[noRoom].Add(1)
-		return &sdk.Rejection{Op: -1, Code: sdk.CodeSystemError, Reason: reason}
+		return s.refuseForRoom(reason)
 	}
 	return nil
+}
+
+func (s *Session) refuseForRoom(reason string) *sdk.Rejection {
+	s.client.frontend.limited[noRoom].Add(1)
+	return &sdk.Rejection{Op: -1, Code: sdk.CodeSystemError, Reason: reason}
 }
 
 // mayGrow reports whether a write may add data in some state.
@@ -129,7 +137,7 @@ func mayGrow(op *sdk.Op) bool {
 // grows reports whether a write may add data now. The caller holds the state.
 func grows(state *fsm.State, op *sdk.Op) bool {
 	if op.Kind == sdk.OpKeys {
-		return slices.ContainsFunc(state.KeyWrites(op), func(w keys.Write) bool { return w.Data != nil })
+		return keys.HasPut(state.KeyWrites(op))
 	}
 	return op.Kind.Info().Grows && !tree.MakesRoom(state.Tree, op) ||
 		slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return grows(state, &part) })

@@ -3,6 +3,7 @@ package keys
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -11,6 +12,11 @@ import (
 func Writes(view View, txn *sdk.KeyTxn) []Write {
 	_, writes, _ := Evaluate(view, txn, Options{NoResult: true})
 	return writes
+}
+
+// HasPut reports whether one of the writes is a put.
+func HasPut(writes []Write) bool {
+	return slices.ContainsFunc(writes, func(w Write) bool { return w.Data != nil })
 }
 
 // Digest identifies the writes that validators have judged. With exact, it also covers the revisions of the deleted keys. The

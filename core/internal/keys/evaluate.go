@@ -13,7 +13,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// View has the keys of a subtree at one revision. What it returns may be kept.
+// View has the keys of a subtree at one revision. The caller may keep the keys that it returns.
 type View interface {
 	// Revision returns the revision of the view.
 	Revision() int64
