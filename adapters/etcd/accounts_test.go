@@ -305,12 +305,27 @@ func TestNoCallShowsAChangeThatFollowsARevocation(t *testing.T) {
 				end.Do = access.ChangeAccount
 				s.manage(end)
 				must(s.Put(writer, &pb.PutRequest{Key: get.Key}))
-				if end.NoPassword {
+				if end.NoPassword && name == "range" {
+					test.want = codes.Unauthenticated
+				} else if end.NoPassword {
 					test.want = codes.Unavailable
 				}
 				expect(t, end.Name, status.Code(test.call(ctx, watch)), test.want)
 			}
 		}
+	})
+}
+
+// No key changes here, so only the accounts show that the rights are old.
+func TestNoReadPassesAfterTheLoginsAreEnabled(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		node := openNode(t)
+		late := newTeller(t, serve(t, lateNews{node}, nil).conn)
+		late.must("x: put /app")
+		late.expect("x: get /app", "1")
+		withUsers(t, serve(t, node, nil))
+		late.expect("x: get /app", "user name is empty")
 	})
 }
 

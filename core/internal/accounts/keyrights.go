@@ -19,15 +19,6 @@ func isRootRole(role string) bool {
 	return name == access.RootName
 }
 
-// isFrontendOf reports whether the ID of an identity is that of access.KeysFrontend, for a root that has a path.
-func isFrontendOf(id, path string) bool {
-	if !strings.HasSuffix(id, "/") {
-		return false
-	}
-	root, _, ok := access.SplitKeyName(id)
-	return ok && sdk.Below(path, string(root))
-}
-
 // UserOfKeys returns the account to which a client of a root logs in with a name: one of that root if it counts.
 func (t *Table) UserOfKeys(root sdk.KeyRoot, name string) string {
 	if full := access.KeyName(root, name); t.Keys[root].Enabled && t.accounts[full] != nil {

@@ -36,9 +36,6 @@ func (t *Table) rightsBy(who []sdk.Identity, path string, ranges bool) (most, le
 		if who[i].Scheme == sdk.SchemeSuper {
 			granted = sdk.PermAll
 		}
-		if who[i].Scheme == sdk.SchemeKeys && isFrontendOf(who[i].ID, path) { // its multis check nodes for writers that cannot read
-			granted |= sdk.PermRead
-		}
 		if who[i].Scheme != sdk.SchemeCredential {
 			continue
 		}

@@ -26,8 +26,8 @@ type Caller struct {
 	life     context.Context // ends with the login
 	end      context.CancelFunc
 	rights   atomic.Pointer[Rights]
-	asOf     atomic.Int64 // the rights are at least as new as this revision
-	catching sync.Mutex   // held while a call of CatchUp asks the server; taken before turn
+	asOf     atomic.Uint64 // the rights are at least as new as this sdk.KeyStatus.Accounts
+	catching sync.Mutex    // held while a call of CatchUp asks the server; taken before turn
 
 	turn    sync.Mutex    // guards replace, and lets one refresh run at a time
 	replace chan struct{} // is Replaced of the rights
@@ -52,7 +52,7 @@ func (c *Caller) Check(ctx context.Context, test func(*Rights) bool) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
-	_, err := c.guard.store.Sync(ctx)
+	err := c.guard.store.Barrier(ctx)
 	if err == nil {
 		err = store.Failure(c.refresh(ctx))
 	}
@@ -69,17 +69,16 @@ func (c *Caller) CatchUp(ctx context.Context) error {
 		return errEnded
 	}
 	status, err := c.guard.store.Status(ctx)
-	if err != nil || c.asOf.Load() >= status.Revision {
+	if err != nil || c.asOf.Load() >= status.Accounts {
 		return store.Failure(err)
 	}
 	c.catching.Lock()
 	defer c.catching.Unlock()
-	if c.asOf.Load() >= status.Revision { // another call has asked meanwhile
+	if c.asOf.Load() >= status.Accounts { // another call has asked meanwhile
 		return nil
 	}
-	revision := c.guard.store.Revision()
 	if err = c.refresh(ctx); err == nil {
-		c.asOf.Store(revision)
+		c.asOf.Store(status.Accounts)
 	} else if errors.Is(err, sdk.ErrRevoked) {
 		return errEnded
 	}

@@ -163,11 +163,7 @@ func (g *Guard) join(key login, fresh *Caller) (*Caller, error) {
 		}
 	}
 	fresh.life, fresh.end = context.WithCancel(g.life)
-	who := fresh.Identities()
-	if fresh.proved[len(fresh.proved)-1].Scheme == sdk.SchemeKeys || fresh.proved[0].Scheme == sdk.SchemeKeys {
-		who = append(who, access.KeysFrontend(g.store.Root))
-	}
-	fresh.calls, fresh.sessions, g.callers[key] = 1, g.store.NewSessions(who), fresh
+	fresh.calls, fresh.sessions, g.callers[key] = 1, g.store.NewSessions(fresh.Identities()), fresh
 	g.running.Go(func() {
 		fresh.follow()
 		fresh.sessions.Close()

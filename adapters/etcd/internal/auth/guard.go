@@ -157,6 +157,9 @@ func (g *Guard) Unary(ctx context.Context, request any, info *grpc.UnaryServerIn
 	if err == nil {
 		err = c.checkReply(ctx, request)
 	}
+	if _, reads := request.(*pb.RangeRequest); reads && errors.Is(err, errEnded) { // the client logs in and repeats it
+		err = rpctypes.ErrGRPCInvalidAuthToken
+	}
 	if errors.Is(err, rpctypes.ErrGRPCPermissionDenied) && c.CatchUp(ctx) == nil && !c.Rights().allowRequest(request) {
 		return nil, c.Denial() // the cluster knew first
 	} else if err != nil {

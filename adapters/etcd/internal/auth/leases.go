@@ -33,8 +33,8 @@ func (l leaseReader) check(ctx context.Context, c *Caller, request any) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
-	if all || perms == sdk.PermRead { // the service reads linearizably
-		if _, err := c.guard.store.Sync(ctx); err != nil {
+	if perms == sdk.PermRead { // the service reads linearizably
+		if err := c.guard.store.Barrier(ctx); err != nil {
 			return err
 		}
 	}

@@ -81,7 +81,7 @@ func (s *Service) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (
 
 // enabled reports whether a key needs a login, after all changes that any member has acknowledged.
 func (s *Service) enabled(ctx context.Context) (bool, error) {
-	_, err := s.guard.store.Sync(ctx)
+	err := s.guard.store.Barrier(ctx)
 	if err == nil {
 		err = s.guard.anonymous.refresh(ctx)
 	}
