@@ -38,10 +38,11 @@ var plantedBugs = []struct{ name, failure string }{
 // storyBugs names the bugs that a story must find.
 var storyBugs = []struct{ name, story, failure string }{
 	{"read-without-confirmation", "unawares", "a read is stale"},
+	{"read-without-stored-notice", "commits_first", "a read is stale"},
 	{"decision-without-confirmation", "unawares", "a lease ends too early"},
 }
 
-func TestStoriesFindPlantedBugs(t *testing.T) {
+func TestStoryBugsAreFound(t *testing.T) {
 	for _, bug := range storyBugs {
 		line, _ := runUntil(t, bug.name, regexp.MustCompile(bug.failure), os.Args[0], "-test.run=^TestStories$/"+bug.story, "-test.count=20")
 		if line == "" {

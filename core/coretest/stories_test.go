@@ -26,6 +26,7 @@ var stories = []struct {
 	{"the leader crashes", false, func(s *story) { s.elect(func(leader int) { s.Crash(leader); s.Start(leader) }) }},
 	{"the leader stops", false, func(s *story) { s.elect(func(leader int) { s.Stop(leader); s.Start(leader) }) }},
 	{"the leader is cut off", false, func(s *story) { s.elect(func(leader int) { s.separate(s.Cut, leader) }) }},
+	{"a follower learns of commits first", false, (*story).commitAtFollower},
 	{"the leader is deposed unawares", false, (*story).deposeUnawares},
 	{"the majority pauses", false, func(s *story) { s.elect(s.pauseMajority) }},
 	{"the leader is elected again", false, func(s *story) { s.elect(s.electAgain) }},
@@ -263,6 +264,25 @@ func (s *story) electAgain(leader int) {
 		time.Sleep(50 * time.Millisecond)
 	}
 	s.Rejoin(s.Name(leader), s.other(leader))
+}
+
+// commitAtFollower writes at a follower whose acknowledgements are late. It answers after a stored notice, before the leader
+// has committed the write. The read index of every member must include it.
+func (s *story) commitAtFollower() {
+	leader := s.leaderOr(0)
+	followers := s.others(leader)
+	v := s.arrive(followers[0], timeout)
+	defer v.hangUp()
+	for _, follower := range followers {
+		s.Delay(s.Name(follower), s.Name(leader), 50*time.Millisecond)
+	}
+	for range 30 {
+		replies, reader := v.call(s.ctx, set("/register-0", "")), s.Node(s.voters[s.rand.IntN(len(s.voters))])
+		must(s.t, reader.Sync(s.ctx))
+		if status, err := reader.Status(s.ctx); err == nil && replies != nil && status.Zxid < replies[0].Zxid {
+			s.t.Errorf("a read is stale: it is at %#x after the reply to %#x", status.Zxid, replies[0].Zxid)
+		}
+	}
 }
 
 // pauseMajority pauses the followers for longer than any session or lease lasts.

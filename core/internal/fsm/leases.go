@@ -8,7 +8,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// applyLapse carries out what the leader has decided about leases. Each lease is a transaction of its own.
+// applyLapse ends leases or notes their ends, as the leader has decided. Each lease is a transaction of its own.
 func (m *Machine) applyLapse(t *txn.Txn) {
 	if t.Steady > 0 {
 		m.publishNext(tree.NoteLeaseClock(m.Tree, m.nextStamp(), t.Steady, m.effects[:0]), nil)

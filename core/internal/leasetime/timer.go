@@ -21,7 +21,7 @@ const (
 )
 
 const (
-	maxStep      = time.Second // of the clock: in a longer pause of the leader nobody could renew a lease
+	maxStep      = time.Second // of the clock: clients cannot renew while the leader stands still
 	maxDecisions = 4096        // in one record. The next one follows when it is applied
 )
 
