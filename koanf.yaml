@@ -103,7 +103,7 @@ zookeeper:
   max_per_address: 60
   # Longest request in bytes (jute.maxbuffer), from 1KiB to 8MiB. The server answers a request of up to twice this size with
   # BADARGUMENTS, and closes the connection on a longer one. With cut_oversized it closes on both, as ZooKeeper does.
-  # With etcd.listen, the default becomes 2MiB.
+  # With etcd.listen, the default becomes 2MiB, or more with etcd.max_request_bytes.
   max_frame: 1048575
   cut_oversized: false
   # Time that a client has for its handshake, and to read what the server sends. Then the server closes the connection.
@@ -293,6 +293,9 @@ etcd:
   private: auto
   # Disk space for earlier revisions of the keys. Beyond it, the oldest count as compacted.
   max_history: 2GiB
+  # Size of the largest write, at most 10MiB; compares of a transaction, or operations of a branch.
+  max_request_bytes: 1536KiB
+  max_txn_ops: 128
   # Time between two progress messages for an idle watcher that asks for them.
   progress: 5s
 

@@ -39,6 +39,10 @@ import (
 const (
 	// minPingInterval is the shortest time between two pings of a gRPC client, as in etcd.
 	minPingInterval = 5 * time.Second
+	// messageOverhead is by how many bytes a request may be too large, and still get etcd's own error instead of gRPC's.
+	messageOverhead = 512 << 10
+	// minCopied is the size in bytes of a revision that a copy can always bring.
+	minCopied = 8 << 20
 	// checkInterval is the time between two looks at the root, for the warning.
 	checkInterval = 10 * time.Second
 )
@@ -103,18 +107,22 @@ func (s *server) port() port.Port {
 	log := s.frontend.logger()
 	unary, stream := chainUnary(calls.unary, catcher{log}.unary(s.guard.Unary)), chainStream(calls.stream, catcher{log}.stream(s.guard.Stream))
 	clients, tooLarge := s.frontend.clients, func() { s.keys.RefuseLarge("") }
-	rpc := grpc.NewServer(append(clients.ServerOptions(), grpc.WaitForHandlers(true), grpc.MaxSendMsgSize(math.MaxInt32),
+	maxMessage := s.frontend.settings.MaxRequestBytes + messageOverhead
+	maxCopied := max(maxMessage, minCopied)
+	rpc := grpc.NewServer(append(clients.ServerOptions(maxCopied), grpc.WaitForHandlers(true), grpc.MaxSendMsgSize(math.MaxInt32),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minPingInterval, PermitWithoutStream: true}))...)
-	counted := client.Registrar{Server: rpc, Unary: unary, Stream: stream, TooLarge: tooLarge}
+	counted := client.Registrar{Server: rpc, Unary: unary, Stream: stream, MaxMessage: maxMessage, TooLarge: tooLarge}
 	grpc_health_v1.RegisterHealthServer(counted, health.NewServer())
-	kv.RegisterReceiver(counted, s.keys)
+	roomy := counted
+	roomy.MaxMessage = maxCopied
+	kv.RegisterReceiver(roomy, s.keys)
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /version", serveVersion)
 	for _, path := range []string{"/health", "/readyz", "/livez"} {
 		mux.HandleFunc("GET "+path, s.operators.ServeHealth)
 	}
 	mux.Handle("GET /metrics", s.metrics.Handler())
-	s.register(counted, &gateway.Gateway{Mux: mux, Unary: unary, Stream: stream, TooLarge: tooLarge})
+	s.register(counted, &gateway.Gateway{Mux: mux, Unary: unary, Stream: stream, MaxMessage: 2 * maxMessage, TooLarge: tooLarge})
 	calls.announce(rpc)
 	p := port.Port{GRPC: rpc, HTTP: http.NewCrossOriginProtection().Handler(mux), Bad: s.reportHandshake, Log: log, Clients: clients}
 	if s.frontend.settings.TLSCert != "" {

@@ -22,6 +22,8 @@ type Settings struct {
 	MaxHistory int64  `json:"max_history"` // has no effect; the server has the key etcd.max_history
 	Progress   string `json:"progress"`    // the time between two progress messages, such as "5s"
 
+	MaxRequestBytes int   `json:"max_request_bytes"` // of a write; see CheckRequestBytes
+	MaxTxnOps       int   `json:"max_txn_ops"`       // compares of a transaction, or operations of a branch
 	MaxClientMemory int64 `json:"max_client_memory"` // bytes for the requests, replies and watchers of all clients; see Embed
 
 	TLSCert string   `json:"tls_cert"` // "" for no TLS
@@ -66,8 +68,18 @@ func CheckURL(text string) error {
 	return nil
 }
 
+// CheckRequestBytes returns an error if a size cannot be the limit of requests. The largest is the one that etcd recommends,
+// and leaves room in an entry of the log.
+func CheckRequestBytes(size int64) error {
+	if size < 1<<10 || size > 10<<20 {
+		return errors.New("must be between 1KiB and 10MiB")
+	}
+	return nil
+}
+
 func parseSettings(text []byte) (Settings, error) {
 	s := Settings{Listen: "127.0.0.1:2379", Root: "/etcd", MaxHistory: 256 << 20, MaxClientMemory: 2 << 30, Progress: "5s"}
+	s.MaxRequestBytes, s.MaxTxnOps = 1536<<10, 128 // as in etcd
 	if len(text) > 0 {
 		if err := plugin.DecodeSettings(text, &s); err != nil {
 			return s, err
@@ -82,12 +94,17 @@ func parseSettings(text []byte) (Settings, error) {
 	if err := CheckURL(s.Advertise); err != nil && s.Advertise != "" {
 		return s, fmt.Errorf("advertise: %w", err)
 	}
+	if err := CheckRequestBytes(int64(s.MaxRequestBytes)); err != nil {
+		return s, fmt.Errorf("max_request_bytes: %w", err)
+	}
 	s.progress, _ = time.ParseDuration(s.Progress)
 	switch {
 	case s.progress <= 0:
 		return s, fmt.Errorf("progress: %q is not a time such as 5s", s.Progress)
 	case s.MaxHistory <= 0:
 		return s, errors.New("max_history: must be a number of bytes above 0")
+	case s.MaxTxnOps <= 0:
+		return s, errors.New("max_txn_ops: must be a number above 0")
 	case s.MaxClientMemory < 1<<20:
 		return s, errors.New("max_client_memory: must be at least 1048576 bytes")
 	case (s.TLSCert == "") != (s.TLSKey == ""), s.TLSCert == "" && s.TLSCA != "":

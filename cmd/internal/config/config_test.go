@@ -129,7 +129,7 @@ func TestEveryKindOfValue(t *testing.T) {
 		ZooKeeper: ZooKeeper{Words: []string{"ruok", "crst"}, MaxConnections: 5000, MaxPerAddress: 0, MaxFrame: 4 << 20,
 			CutOversized: true, HandshakeTimeout: time.Second, WriteTimeout: 2 * time.Second, Require: []string{"sasl", "x509"}},
 		Etcd: Etcd{Listen: ":2379", Advertise: "https://h2:2379", Root: "/keys", TLS: "need", Clients: []string{"patroni", "kube"},
-			ClientsFile: "clients", Private: "false", MaxHistory: 1 << 30, Progress: time.Minute},
+			ClientsFile: "clients", Private: "false", MaxHistory: 1 << 30, Progress: time.Minute, MaxRequestBytes: 1 << 20, MaxTxnOps: 500},
 		HTTP:     HTTP{Hosts: []string{"grove", "grove.example"}},
 		SASL:     SASL{Users: []sasl.User{{Name: "bob", Password: "a:b"}, {Name: "eve", Password: "c"}}, UsersFile: "users", EnsembleFile: "learner", AllowFailed: true},
 		Kerberos: kerberos.Config{Keytab: "s.keytab", Principal: "zookeeper/a@B", RemoveHost: true, RemoveRealm: true, AuthToLocal: "RULE:[1:$1] DEFAULT"},
@@ -168,6 +168,7 @@ func TestEveryKindOfValue(t *testing.T) {
 		"nats.credentials": "a.creds", "nats.secret": "seal", "nats.tls_ca": "ca.pem", "nats.tls_cert": "c.pem", "nats.tls_key": "k.pem",
 		"etcd.listen": ":2379", "etcd.advertise": "https://h2:2379", "etcd.root": "/keys", "etcd.tls": "need", "etcd.clients": "patroni,kube",
 		"etcd.clients_file": "clients", "etcd.private": "false", "etcd.max_history": "1GiB", "etcd.progress": "1m",
+		"etcd.max_request_bytes": "1MiB", "etcd.max_txn_ops": "500",
 		"listen.zookeeper_tls": ":2281", "listen.http": ":80", "listen.http_tls": ":443", "http.hosts": "grove,grove.example", "zookeeper.four_letter_words": "ruok,crst", "zookeeper.max_connections": "5000",
 		"zookeeper.max_per_address": "0", "tls.certificate": "s.pem", "tls.key": "sk.pem", "tls.client_ca": "cca.pem",
 		"tls.client_auth": "need", "sweep.interval": "2m", "log.level": "debug", "log.format": "json", "log.audit": "audit.log", "log.slow": "2s",
@@ -370,6 +371,7 @@ func TestHTTPWithoutPlainClients(t *testing.T) {
 func TestEtcdsValuesFitIntoARequest(t *testing.T) {
 	for text, want := range map[string]int{
 		"etcd: {listen: ':2379'}": 2 << 20, "etcd: {listen: ':2379'}\nzookeeper: {max_frame: 4096}": 4096, "etcd: {root: /keys}": 1<<20 - 1,
+		"etcd: {listen: ':2379', max_request_bytes: 4MiB}": 4608 << 10, "etcd: {listen: ':2379', max_request_bytes: 10MiB}": 8 << 20,
 	} {
 		if got, err := Load(Sources{File: written(t, text)}); err != nil || got.ZooKeeper.MaxFrame != want {
 			t.Errorf("%s: zookeeper.max_frame is %d, want %d; %v", text, got.ZooKeeper.MaxFrame, want, err)

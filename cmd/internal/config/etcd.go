@@ -9,15 +9,13 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/etcd"
+	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/sdk/textfile"
 )
 
 // EtcdName is the name of the frontend for etcd's clients among the plugins.
 const EtcdName = "etcd"
-
-// etcdMaxFrame replaces the default of zookeeper.max_frame, so that rollbacks and imports can write etcd's largest values.
-const etcdMaxFrame = 2 << 20
 
 // Etcd configures the frontend for etcd's clients.
 type Etcd struct {
@@ -30,6 +28,13 @@ type Etcd struct {
 	Private     string   // auto, true or false
 	MaxHistory  int64
 	Progress    time.Duration
+
+	MaxRequestBytes, MaxTxnOps int
+}
+
+// maxFrame replaces the default of zookeeper.max_frame, so that rollbacks and imports can write etcd's largest values.
+func (e *Etcd) maxFrame() int {
+	return min(max(e.MaxRequestBytes+512<<10, 2<<20), zookeeper.MaxFrameLimit)
 }
 
 // AllClients returns the names of etcd.clients and of etcd.clients_file. It reads the file at each call.
@@ -84,6 +89,14 @@ func checkedText(check func(string) error) func(any) (string, error) {
 }
 
 var parseEtcdRoot, parseEtcdURL = checkedText(etcd.CheckRoot), checkedText(etcd.CheckURL)
+
+func parseEtcdRequestBytes(value any) (int, error) {
+	size, err := parse.Size(value)
+	if err == nil {
+		err = etcd.CheckRequestBytes(size)
+	}
+	return int(size), err
+}
 
 // etcdConflict works like conflict for the section etcd.
 func (c *Config) etcdConflict() (key string, err error) {

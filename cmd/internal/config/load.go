@@ -178,7 +178,7 @@ func (l *loader) config() (Config, error) {
 	}
 	c.NodeID = storedName(c.NodeID, c.DataDir)
 	if c.Etcd.Listen != "" && c.ZooKeeper.MaxFrame == Default().ZooKeeper.MaxFrame {
-		c.ZooKeeper.MaxFrame = etcdMaxFrame
+		c.ZooKeeper.MaxFrame = c.Etcd.maxFrame()
 	}
 	if key, err := c.conflict(); err != nil {
 		return Config{}, &keyError{key: key, origin: l.origin[key], err: err}

@@ -267,6 +267,10 @@ var settings = []setting{
 		into(func(c *Config) *string { return &c.Etcd.Private }, parse.OneOf("auto", "true", "false"))},
 	{"etcd.max_history", "2GiB", "disk space for earlier revisions of the keys, after which the oldest count as compacted",
 		into(func(c *Config) *int64 { return &c.Etcd.MaxHistory }, parse.Size)},
+	{"etcd.max_request_bytes", "1536KiB", "size of the largest write of etcd's clients; at most 10MiB",
+		into(func(c *Config) *int { return &c.Etcd.MaxRequestBytes }, parseEtcdRequestBytes)},
+	{"etcd.max_txn_ops", "128", "compares of one of etcd's transactions, or operations of a branch",
+		into(func(c *Config) *int { return &c.Etcd.MaxTxnOps }, parse.UpTo(1<<31-1))},
 	{"etcd.progress", "5s", "time between two progress messages for an idle watcher that asks for them",
 		into(func(c *Config) *time.Duration { return &c.Etcd.Progress }, parse.Duration)},
 

@@ -16,9 +16,6 @@ import (
 )
 
 const (
-	// maxMessage has room for the largest revision that a copy brings. A request that is only a little too large reaches the
-	// service, and gets etcd's own error.
-	maxMessage = 8 << 20
 	// MaxHeaders limits the bytes of the headers of a call.
 	MaxHeaders = 32 << 10
 	// A client can send streamWindow bytes of a call before the server reads them. The connection's window holds nothing back.
@@ -27,12 +24,15 @@ const (
 	// gRPC does not say when it has sent a message of up to tinyMessage bytes. Its pool has no good size beyond pooledMessage.
 	tinyMessage   = 1 << 10
 	pooledMessage = 32 << 10
+	// workers is the number of goroutines that wait for calls. A new one would spend a quarter of a read on growing its stack.
+	workers = 128
 )
 
-// ServerOptions returns the options of a server whose services go through a [Registrar].
-func (all *Clients) ServerOptions() []grpc.ServerOption {
+// ServerOptions returns the options of a server whose services go through a [Registrar], and their largest MaxMessage.
+func (all *Clients) ServerOptions(maxMessage int) []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.ForceServerCodecV2(codec{encoding.GetCodecV2(protocodec.Name)}), grpc.MaxRecvMsgSize(maxMessage),
+		grpc.NumStreamWorkers(workers),
 		grpc.MaxHeaderListSize(MaxHeaders), grpc.StaticStreamWindowSize(streamWindow), grpc.StaticConnWindowSize(connectionWindow),
 		grpc.MaxConcurrentStreams(uint32(min(all.budget.ClientLimit()/callBytes, 1<<30))), // bounds tiny replies that are not read
 	}
@@ -41,10 +41,12 @@ func (all *Clients) ServerOptions() []grpc.ServerOption {
 // Registrar registers services with a gRPC server, so that their messages count against the budget. It calls the
 // interceptors itself, so the server must have none.
 type Registrar struct {
-	Server   *grpc.Server
-	Unary    grpc.UnaryServerInterceptor
-	Stream   grpc.StreamServerInterceptor
-	TooLarge func() // is told of each request that is refused unread
+	Server *grpc.Server
+	Unary  grpc.UnaryServerInterceptor
+	Stream grpc.StreamServerInterceptor
+
+	MaxMessage int    // bytes of a request
+	TooLarge   func() // is told of each request that is refused unread
 }
 
 // RegisterService implements grpc.ServiceRegistrar.
@@ -58,7 +60,7 @@ func (r Registrar) RegisterService(description *grpc.ServiceDesc, service any) {
 				return err
 			}
 			defer call.End()
-			return serve(&stream{ServerStream: raw, ctx: ctx, call: call, method: &method, tooLarge: r.TooLarge})
+			return serve(&stream{ServerStream: raw, ctx: ctx, call: call, method: &method, limits: &r})
 		}
 		counted.Streams = append(counted.Streams, method)
 	}
@@ -82,10 +84,10 @@ func (r Registrar) RegisterService(description *grpc.ServiceDesc, service any) {
 // stream counts the messages of one call.
 type stream struct {
 	grpc.ServerStream
-	ctx      context.Context
-	call     *Call
-	method   *grpc.StreamDesc
-	tooLarge func()
+	ctx    context.Context
+	call   *Call
+	method *grpc.StreamDesc
+	limits *Registrar
 }
 
 // transport is what gRPC's stream offers beyond its interface. Only so can a server learn the length of a message before the
@@ -123,9 +125,9 @@ func (s *stream) receive(message proto.Message) (size int, err error) {
 		return 0, err
 	}
 	length := binary.BigEndian.Uint32(header[1:])
-	if length > maxMessage {
-		s.tooLarge()
-		return 0, status.Errorf(codes.ResourceExhausted, "grpc: received message larger than max (%d vs. %d)", length, maxMessage)
+	if int64(length) > int64(s.limits.MaxMessage) {
+		s.limits.TooLarge()
+		return 0, status.Errorf(codes.ResourceExhausted, "grpc: received message larger than max (%d vs. %d)", length, s.limits.MaxMessage)
 	}
 	size = int(length)
 	data, err := from.Read(min(size, Small))
@@ -159,7 +161,11 @@ func (s *stream) SendMsg(message any) error {
 func (s *stream) send(message proto.Message) error {
 	size := proto.Size(message)
 	if size <= tinyMessage {
-		return s.ServerStream.SendMsg(message)
+		encoded, err := proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(make([]byte, 0, size), message)
+		if err != nil {
+			return err
+		}
+		return s.ServerStream.SendMsg(mem.BufferSlice{mem.SliceBuffer(encoded)})
 	}
 	sent, err := s.call.Reply(s.ctx, size)
 	if err != nil {

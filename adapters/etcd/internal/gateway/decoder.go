@@ -16,25 +16,22 @@ import (
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 )
 
-// maxMessage limits the JSON of one request. It has room for the largest request in base64.
-const maxMessage = 4 << 20
-
 // decoder reads the requests in a body, and counts their memory.
 type decoder struct {
-	ctx      context.Context
-	call     *client.Call
-	body     io.Reader
-	json     *json.Decoder
-	longest  int  // bytes that a request can have in this body
-	read     int  // bytes, since the current request has begun
-	large    bool // the call has room for the current request
-	tooLarge func()
+	ctx     context.Context
+	call    *client.Call
+	body    io.Reader
+	json    *json.Decoder
+	longest int  // bytes that a request can have in this body
+	read    int  // bytes, since the current request has begun
+	large   bool // the call has room for the current request
+	limits  *Gateway
 }
 
-func newDecoder(r *http.Request, tooLarge func()) *decoder {
-	d := &decoder{ctx: r.Context(), call: client.CallOf(r.Context()), body: r.Body, longest: maxMessage, tooLarge: tooLarge}
+func newDecoder(r *http.Request, limits *Gateway) *decoder {
+	d := &decoder{ctx: r.Context(), call: client.CallOf(r.Context()), body: r.Body, longest: limits.MaxMessage, limits: limits}
 	if r.ContentLength >= 0 {
-		d.longest = int(min(r.ContentLength, maxMessage))
+		d.longest = int(min(r.ContentLength, int64(d.longest)))
 	}
 	d.json = json.NewDecoder(d)
 	return d
@@ -42,8 +39,8 @@ func newDecoder(r *http.Request, tooLarge func()) *decoder {
 
 // Read implements io.Reader for the JSON decoder. It waits for room when a request turns out to be large.
 func (d *decoder) Read(p []byte) (int, error) {
-	if d.read >= maxMessage {
-		d.tooLarge()
+	if d.read >= d.limits.MaxMessage {
+		d.limits.TooLarge()
 		return 0, rpctypes.ErrGRPCRequestTooLarge
 	}
 	if d.read >= client.Small && !d.large {
@@ -90,6 +87,6 @@ func (d *decoder) decodeOne(message any) error {
 	if err := d.decode(message); !errors.Is(err, io.EOF) && err != nil {
 		return err
 	}
-	_, _ = io.CopyN(io.Discard, d.body, maxMessage)
+	_, _ = io.CopyN(io.Discard, d.body, int64(d.limits.MaxMessage))
 	return d.call.Received(d.read)
 }

@@ -45,14 +45,15 @@ type Gateway struct {
 	Unary  grpc.UnaryServerInterceptor
 	Stream grpc.StreamServerInterceptor
 
-	TooLarge func() // is told of each request that is refused unread
+	MaxMessage int    // bytes of the JSON of a request
+	TooLarge   func() // is told of each request that is refused unread
 }
 
 // RegisterService adds the routes that the service's .proto file names.
 func (g *Gateway) RegisterService(description *grpc.ServiceDesc, service any) {
 	for _, method := range description.Methods {
 		g.handle(description.ServiceName+"."+method.MethodName, func(w http.ResponseWriter, r *http.Request) {
-			response, err := method.Handler(service, r.Context(), newDecoder(r, g.TooLarge).decodeOne, g.Unary)
+			response, err := method.Handler(service, r.Context(), newDecoder(r, g).decodeOne, g.Unary)
 			if err == nil {
 				err = write(r.Context(), w, "", response, "")
 			}
@@ -65,7 +66,7 @@ func (g *Gateway) RegisterService(description *grpc.ServiceDesc, service any) {
 		name := "/" + description.ServiceName + "/" + method.StreamName
 		info := &grpc.StreamServerInfo{FullMethod: name, IsClientStream: method.ClientStreams, IsServerStream: true}
 		g.handle(description.ServiceName+"."+method.StreamName, func(w http.ResponseWriter, r *http.Request) {
-			s := newStream(w, r, newDecoder(r, g.TooLarge), method.ClientStreams)
+			s := newStream(w, r, newDecoder(r, g), method.ClientStreams)
 			s.finish(g.Stream(service, s, info, method.Handler))
 		})
 	}
