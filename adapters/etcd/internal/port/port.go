@@ -110,7 +110,7 @@ func (p Port) dispatch(ctx context.Context, raw net.Conn, forGRPC, forHTTP *queu
 		return
 	}
 	if conn = p.Clients.Admit(in, certificate); onlyGRPC {
-		forGRPC.put(ctx, conn)
+		forGRPC.put(ctx, newLazyAcks(conn))
 	} else {
 		forHTTP.put(ctx, newRelay(conn, forGRPC))
 	}
