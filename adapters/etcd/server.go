@@ -104,8 +104,7 @@ func (s *server) run(ctx context.Context) error {
 
 func (s *server) port() port.Port {
 	calls := interceptor{monitor: s.monitor, counts: &s.frontend.requests}
-	log := s.frontend.logger()
-	unary, stream := chainUnary(calls.unary, catcher{log}.unary(s.guard.Unary)), chainStream(calls.stream, catcher{log}.stream(s.guard.Stream))
+	unary, stream := chainUnary(calls.unary, client.CatchUnary(s.guard.Unary)), chainStream(calls.stream, client.CatchStream(s.guard.Stream))
 	clients, tooLarge := s.frontend.clients, func() { s.keys.RefuseLarge("") }
 	maxMessage := s.frontend.settings.MaxRequestBytes + messageOverhead
 	maxCopied := max(maxMessage, minCopied)
@@ -124,7 +123,7 @@ func (s *server) port() port.Port {
 	mux.Handle("GET /metrics", s.metrics.Handler())
 	s.register(counted, &gateway.Gateway{Mux: mux, Unary: unary, Stream: stream, MaxMessage: 2 * maxMessage, TooLarge: tooLarge})
 	calls.announce(rpc)
-	p := port.Port{GRPC: rpc, HTTP: http.NewCrossOriginProtection().Handler(mux), Bad: s.reportHandshake, Log: log, Clients: clients}
+	p := port.Port{GRPC: rpc, HTTP: http.NewCrossOriginProtection().Handler(mux), Bad: s.reportHandshake, Log: s.frontend.logger(), Clients: clients}
 	if s.frontend.settings.TLSCert != "" {
 		p.Subject = s.frontend.subject
 		p.TLS = s.frontend.tls.Load
@@ -133,8 +132,10 @@ func (s *server) port() port.Port {
 }
 
 func (s *server) register(servers ...grpc.ServiceRegistrar) {
-	values, leases := kv.New(s.keys, s.monitor), &lease.Service{Store: s.keys, Cluster: s.monitor}
-	watches := &watch.Service{Hub: s.keys.Hub, Cluster: s.monitor, Progress: s.frontend.settings.progress}
+	settings := &s.frontend.settings
+	limits := kv.Limits{MaxRequestBytes: settings.MaxRequestBytes, MaxTxnOps: settings.MaxTxnOps}
+	values, leases := kv.New(s.keys, s.monitor, limits), &lease.Service{Store: s.keys, Cluster: s.monitor}
+	watches := &watch.Service{Hub: s.keys.Hub, Cluster: s.monitor, Progress: settings.progress, FragmentBytes: limits.MaxRequestBytes}
 	queue := &contest.Queue{KV: values, Leases: leases, Store: s.keys, Cluster: s.monitor}
 	logins := auth.NewService(s.guard)
 	for _, to := range servers {

@@ -18,6 +18,7 @@ const streamBuffers = 128 << 10
 // Call is the memory of one request or stream. One goroutine may receive while another answers.
 type Call struct {
 	*Client
+	method string
 	urgent bool // it may use the client's reserve
 
 	mu       sync.Mutex // guards the fields below
@@ -38,7 +39,7 @@ var urgentMethods = map[string]bool{"LeaseKeepAlive": true, "LeaseRevoke": true,
 // connection from [Clients.Admit]. The call must be ended. The errors here and below are those of gRPC.
 func Begin(ctx context.Context, method string) (context.Context, *Call, error) {
 	from, _ := peer.FromContext(ctx)
-	c := &Call{Client: from.Addr.(address).client, urgent: urgentMethods[method]}
+	c := &Call{Client: from.Addr.(address).client, method: method, urgent: urgentMethods[method]}
 	if err := c.Keep(callBytes); err != nil {
 		return ctx, nil, err
 	}

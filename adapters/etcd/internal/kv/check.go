@@ -9,15 +9,15 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// The limits of one request. The first two are etcd's defaults.
-const (
-	MaxRequestBytes = 1536 << 10
-	MaxTxnOps       = 128 // compares, or operations of one branch
-)
+// Limits are those of one request.
+type Limits struct {
+	MaxRequestBytes int // of one that may write
+	MaxTxnOps       int // compares, or operations of one branch
+}
 
 // checkRequest returns etcd's error for a transaction that is wrong whatever the keys are.
-func checkRequest(r *pb.TxnRequest) error {
-	if err := checkTxn(r, MaxTxnOps); err != nil {
+func (l Limits) checkRequest(r *pb.TxnRequest) error {
+	if err := checkTxn(r, l.MaxTxnOps); err != nil {
 		return err
 	}
 	_, err := writesOf(r)

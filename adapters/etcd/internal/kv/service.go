@@ -23,14 +23,15 @@ const chunkBytes = 1 << 20
 // Service implements pb.KVServer.
 type Service struct {
 	pb.UnimplementedKVServer
+	limits  Limits
 	store   *store.Store
 	cluster *cluster.Monitor
 	writer  *writer
 }
 
 // New returns the service for a store.
-func New(s *store.Store, monitor *cluster.Monitor) *Service {
-	return &Service{store: s, cluster: monitor, writer: &writer{store: s, traffic: newTraffic()}}
+func New(s *store.Store, monitor *cluster.Monitor, limits Limits) *Service {
+	return &Service{limits: limits, store: s, cluster: monitor, writer: &writer{store: s, traffic: newTraffic()}}
 }
 
 // Range implements pb.KVServer.
@@ -67,7 +68,7 @@ func (s *Service) RangeStream(r *pb.RangeRequest, stream grpc.ServerStreamingSer
 // Put implements pb.KVServer.
 func (s *Service) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
 	size := proto.Size(r)
-	if size > MaxRequestBytes {
+	if size > s.limits.MaxRequestBytes {
 		return nil, s.refuseLarge(string(r.GetKey()))
 	}
 	if err := checkPut(r); err != nil {
@@ -98,17 +99,17 @@ func (s *Service) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*p
 
 // Txn implements pb.KVServer.
 func (s *Service) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
-	size := proto.Size(r)
-	if size > MaxRequestBytes {
-		return nil, s.refuseLarge(firstPut(r))
-	}
-	err := checkRequest(r)
+	err := s.limits.checkRequest(r)
 	if err != nil {
 		return nil, err
 	}
 	var result *sdk.KeyResult
 	txn := keyTxn(r)
 	if hasStep(txn, isWrite) {
+		size := proto.Size(r)
+		if size > s.limits.MaxRequestBytes {
+			return nil, s.refuseLarge(firstPut(r))
+		}
 		result, err = s.writer.write(ctx, txn, size)
 	} else {
 		result, err = read(ctx, s.store, txn, !isSerializable(r))

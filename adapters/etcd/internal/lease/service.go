@@ -98,6 +98,7 @@ func (s *Service) LeaseKeepAlive(stream grpc.BidiStreamingServer[pb.LeaseKeepAli
 	defer fail(nil)
 	responses := make(chan *pb.LeaseKeepAliveResponse)
 	go func() {
+		defer client.CallOf(ctx).Catch(fail)
 		var renewing sync.WaitGroup
 		err := s.receive(ctx, stream, &renewing, responses, fail)
 		renewing.Wait()
@@ -137,6 +138,7 @@ func (s *Service) receive(
 			return err
 		}
 		renewing.Go(func() {
+			defer call.Catch(fail)
 			defer func() { _ = call.Keep(-renewalBytes); <-places }()
 			response, err := s.renew(ctx, request.GetID())
 			if err != nil {

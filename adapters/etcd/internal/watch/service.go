@@ -13,6 +13,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
+	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/events"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
@@ -24,6 +25,8 @@ type Service struct {
 	Hub      *events.Hub
 	Cluster  *cluster.Monitor
 	Progress time.Duration // between two progress messages for a watcher that asks for them
+
+	FragmentBytes int // about the size of the parts of a response, for a watcher that accepts them
 }
 
 // Watch implements pb.WatchServer.
@@ -32,6 +35,7 @@ func (s *Service) Watch(connection grpc.BidiStreamingServer[pb.WatchRequest, pb.
 	defer fail(nil)
 	requests := make(chan *pb.WatchRequest)
 	go func() {
+		defer client.CallOf(ctx).Catch(fail)
 		if err := receive(ctx, connection, requests); !errors.Is(err, io.EOF) { // the watchers outlast the last request
 			fail(err)
 		}

@@ -201,7 +201,7 @@ func (s *stream) sendFragments(whole *pb.WatchResponse) error {
 	for rest := whole.GetEvents(); len(rest) > 0; {
 		n := 1
 		for size := proto.Size(rest[0]); n < len(rest); n++ {
-			if size += proto.Size(rest[n]); size >= kv.MaxRequestBytes {
+			if size += proto.Size(rest[n]); size >= s.FragmentBytes {
 				break
 			}
 		}
