@@ -25,6 +25,10 @@ const (
 	entryOverhead = 128 // memory of an entry without its data, about
 )
 
+// memoryOf returns about the bytes that an entry keeps. A leader's batch has spare room, which counts. A far larger capacity
+// is that of a buffer which several entries share.
+func memoryOf(e *raft.Log) int { return min(cap(e.Data), 2*len(e.Data)+4<<10) + entryOverhead }
+
 // add takes entries that the log has stored. Nothing changes them afterwards.
 func (c *cache) add(entries []*raft.Log) {
 	c.mu.Lock()
@@ -33,7 +37,7 @@ func (c *cache) add(entries []*raft.Log) {
 		c.entries, c.bytes = nil, 0
 	}
 	for _, e := range entries {
-		c.bytes += len(e.Data) + entryOverhead
+		c.bytes += memoryOf(e)
 	}
 	c.entries = append(c.entries, entries...)
 	c.trim()
@@ -44,7 +48,7 @@ func (c *cache) add(entries []*raft.Log) {
 func (c *cache) trim() {
 	dropped := 0
 	for ; c.bytes > cacheBytes && dropped < len(c.entries)-1; dropped++ {
-		c.bytes -= len(c.entries[dropped].Data) + entryOverhead
+		c.bytes -= memoryOf(c.entries[dropped])
 	}
 	if dropped > 0 {
 		clear(c.entries[:dropped])

@@ -50,3 +50,13 @@ func TestDeletedEntriesAreNotInTheCache(t *testing.T) {
 	}
 	checkEntries(t, s, 1, 3)
 }
+
+func TestCacheCountsTheSpareRoomOfEntries(t *testing.T) {
+	var c cache
+	for index := range uint64(cacheBytes>>10 + 1) {
+		c.add([]*raft.Log{{Index: index + 1, Data: make([]byte, 100, 1<<10)}})
+	}
+	if held := len(c.entries) << 10; held > cacheBytes {
+		t.Errorf("the cache holds %d bytes", held)
+	}
+}

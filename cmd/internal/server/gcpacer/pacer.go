@@ -93,7 +93,7 @@ func (p *Pacer) run(ctx context.Context) {
 func (p *Pacer) setPercent() {
 	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
 	metrics.Read(sample)
-	next := headroom(sample[0].Value.Uint64(), sample[1].Value.Uint64())
+	next := headroom(sample[0].Value.Uint64(), sample[1].Value.Uint64(), p.releaser.inBurst())
 	if 10*max(next, p.percent) > 11*min(next, p.percent) {
 		p.percent = next
 		debug.SetGCPercent(int(next))
@@ -101,10 +101,15 @@ func (p *Pacer) setPercent() {
 }
 
 // headroom returns how much the heap may grow until the next collection, in percent of the live bytes: 32 MiB, plus half of
-// the bytes to scan, plus a sixteenth of the live bytes for sweeping.
-func headroom(live, scan uint64) uint64 {
+// the bytes to scan, plus a sixteenth of the live bytes for sweeping. A small heap may double, or grow fivefold in a burst,
+// after which the releaser returns that memory.
+func headroom(live, scan uint64, burst bool) uint64 {
 	if live == 0 {
 		return 100
 	}
-	return min(max(100*(32<<20+scan/2+live/16)/live, 5), 100)
+	most := uint64(100)
+	if burst {
+		most = 400
+	}
+	return min(max(100*(32<<20+scan/2+live/16)/live, 5), most)
 }

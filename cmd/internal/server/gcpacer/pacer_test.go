@@ -12,9 +12,12 @@ func TestHeadroom(t *testing.T) {
 	for _, test := range []struct{ live, scan, percent uint64 }{
 		{0, 0, 100}, {1 << 20, 1 << 20, 100}, {320 << 20, 0, 16}, {320 << 20, 320 << 20, 66}, {32 << 30, 0, 6}, {1 << 60, 0, 6},
 	} {
-		if got := headroom(test.live, test.scan); got != test.percent {
+		if got := headroom(test.live, test.scan, false); got != test.percent {
 			t.Errorf("%d live, %d to scan: %d %%, want %d", test.live, test.scan, got, test.percent)
 		}
+	}
+	if small, large := headroom(8<<20, 0, true), headroom(320<<20, 0, true); small != 400 || large != 16 {
+		t.Errorf("in a burst a small heap gets %d %%, and a large one %d %%", small, large)
 	}
 }
 

@@ -23,6 +23,9 @@ type releaser struct {
 	burst        uint64      // bytes allocated in busy seconds since the last release
 }
 
+// inBurst reports whether the next quiet second will release memory.
+func (r *releaser) inBurst() bool { return r.burst >= minBurstBytes }
+
 // tick releases memory if that is due. The pacer calls it once a second.
 func (r *releaser) tick(snapshotting bool) {
 	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
@@ -44,7 +47,7 @@ func (r *releaser) due(allocated uint64, snapshotting bool) bool {
 	if snapshotting || allocated > quietBytes {
 		return false
 	}
-	if !r.snapshotDone.Swap(false) && r.burst < minBurstBytes {
+	if !r.snapshotDone.Swap(false) && !r.inBurst() {
 		return false
 	}
 	r.burst = 0
