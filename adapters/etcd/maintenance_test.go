@@ -96,6 +96,33 @@ func contentOf(t testing.TB, file []byte) string {
 	return fmt.Sprint(strings.Join(all, ", "), ", private ", private)
 }
 
+func TestHashOfTheKeys(t *testing.T) {
+	withMembers(t, func(t *testing.T, m members, leader, follower, _ int) {
+		f := m.at[leader]
+		hash := func(at int, revision int64) (*pb.HashKVResponse, error) {
+			return m.at[at].operate().HashKV(t.Context(), &pb.HashKVRequest{Revision: revision})
+		}
+		for i := range 11 { // more than a page
+			fill := new(pb.TxnRequest)
+			for k := range 100 {
+				put := &pb.PutRequest{Key: fmt.Appendf(nil, "/%02d/%02d", i, k)}
+				fill.Success = append(fill.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: put}})
+			}
+			must(f.Txn(t.Context(), fill))
+		}
+		before := must(hash(leader, 0))
+		last := f.put("/10/99", "", 0)
+		time.Sleep(time.Second)
+		expect(t, "the revisions", fmt.Sprint(before.HashRevision, before.CompactRevision), fmt.Sprint(last-1, -1))
+		expect(t, "a follower at that revision", must(hash(follower, last-1)).Hash, before.Hash)
+		expect(t, "a follower at the newest", must(hash(follower, 0)).Hash, must(hash(leader, last)).Hash)
+		expect(t, "a write of the last key changes it", must(hash(leader, 0)).Hash != before.Hash, true)
+		must(f.Compact(t.Context(), &pb.CompactionRequest{Revision: last}))
+		expectError(t, "a compacted revision", errOf(hash(leader, last-1)), rpctypes.ErrGRPCCompacted)
+		expectError(t, "a future revision", errOf(hash(leader, last+1)), rpctypes.ErrGRPCFutureRev)
+	})
+}
+
 func TestSnapshotHasNoMoreThanItsCallerMayRead(t *testing.T) {
 	withShared(t, func(t *testing.T, s shared) {
 		must(openSession(t, s.node).Do(t.Context(), sdk.Op{Kind: sdk.OpPut, Path: "/other", Data: []byte("confidential")}))

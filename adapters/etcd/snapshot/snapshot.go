@@ -1,5 +1,4 @@
-// Package snapshot is the format of the file that 'etcdctl snapshot save' gets from Grove. It is for Grove's own use, and may
-// change in any release.
+// Package snapshot is the format of the file that 'etcdctl snapshot save' gets from Grove.
 //
 // A file has these parts. Integers are big-endian.
 //

@@ -54,8 +54,8 @@ func Subtree(state *core.Detached, root string) (*subtree.Command, error) {
 	return c, err
 }
 
-// KeepAllButKeys changes a command for a backup that has only the keys below a root. What such a backup lacks stays as it is:
-// the ACLs and kinds of the nodes, the data of the root, and everything beside it.
+// KeepAllButKeys changes a command for a backup that has only the keys below a root. What such a backup lacks stays
+// as it is: the ACLs and kinds of the nodes, the data of the root, and everything beside it.
 func KeepAllButKeys(c *subtree.Command, root string) error {
 	if !sdk.Below(c.Root, root) {
 		return fmt.Errorf("the backup has only etcd's keys: name %s, or a node below it", root)

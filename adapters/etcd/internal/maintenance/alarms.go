@@ -90,8 +90,8 @@ func (s *Service) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmRespo
 	return response, nil
 }
 
-// Defragment implements pb.MaintenanceServer. The server frees the space of compacted revisions by itself, so a full store only
-// waits a moment for that.
+// Defragment implements pb.MaintenanceServer. The server frees the space of compacted revisions by itself, so a full
+// store only waits a moment for that.
 func (s *Service) Defragment(ctx context.Context, _ *pb.DefragmentRequest) (*pb.DefragmentResponse, error) {
 	if _, err := s.awaitEnd(ctx, pb.AlarmType_NOSPACE); err != nil {
 		return nil, err

@@ -1,5 +1,5 @@
-// Package maintenance is etcd's Maintenance service, and the pages for probes. The guard has decided who may call. The package
-// has no goroutine.
+// Package maintenance is etcd's Maintenance service, and the pages for probes. The guard has decided who may call.
+// The package has no goroutine.
 package maintenance
 
 import (

@@ -1,5 +1,5 @@
-// Package metrics has the series that etcd's alerts and dashboards read, under etcd's names and with its labels. A call costs a
-// few atomic additions; everything else is read at a scrape. The package has no goroutine.
+// Package metrics has the series that etcd's alerts and dashboards read, under etcd's names and with its labels. A call
+// costs a few atomic additions; everything else is read at a scrape. The package has no goroutine.
 package metrics
 
 import (

@@ -17,7 +17,7 @@ var publicAPI = []string{
 	"sdk/budget", "sdk/plugin", "sdk/plugin/pluginpb", "sdk/sdktest", "sdk/simtest", // for frontends
 	"core", "plugins", // to embed a server, as the test of a frontend does
 	"adapters/zookeeper", "adapters/zookeeper/kerberos", "adapters/zookeeper/sasl", // ZooKeeper's protocol for any host
-	"adapters/etcd", // etcd's protocol, likewise
+	"adapters/etcd", "adapters/etcd/snapshot", // etcd's protocol, likewise, and the files that it gives
 }
 
 // ownUse matches the sentences by which every other importable package warns its readers.
