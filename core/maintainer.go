@@ -2,15 +2,19 @@ package core
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 var _ sdk.Maintainer = (*Node)(nil)
@@ -77,6 +81,16 @@ func (n *Node) LeaseTTLs(context.Context) (map[int64]int64, error) {
 		}
 	}
 	return ttls, nil
+}
+
+// KeyUsers implements sdk.Maintainer.
+func (n *Node) KeyUsers(_ context.Context, root sdk.KeyRoot, who []sdk.Identity) (list [][]byte, _ error) {
+	who = append(slices.Clip(n.logins.complete(who)), access.KeysFrontend(root))
+	for _, request := range store.Get(n.store, func(s *fsm.State) []access.Request { return s.Accounts.ExportKeys(who, root) }) {
+		text, _ := json.Marshal(request) // texts and numbers cannot fail
+		list = append(list, text)
+	}
+	return list, nil
 }
 
 // MoveLeader implements sdk.Maintainer.

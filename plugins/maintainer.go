@@ -39,20 +39,37 @@ func (l *limited) LeaseTTLs(ctx context.Context) (map[int64]int64, error) {
 	return host.LeaseTTLs(ctx)
 }
 
-// MoveLeader implements sdk.Maintainer. The plugin may name only an operator whom it could open a session for.
+// operator returns the identities of a client, if the plugin could open a session for it.
+func (l *limited) operator(who []sdk.Identity) ([]sdk.Identity, error) {
+	claimed, err := l.logins.resolve(who)
+	if err != nil {
+		return nil, err
+	}
+	return claimed.who, l.grant.login(claimed.who, claimed.proved)
+}
+
+// KeyUsers implements sdk.Maintainer.
+func (l *limited) KeyUsers(ctx context.Context, root sdk.KeyRoot, who []sdk.Identity) ([][]byte, error) {
+	host, err := l.maintainer("backup with as:keys", l.grant.backup && l.grant.servesKeys(root))
+	if err == nil {
+		who, err = l.operator(who)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return host.KeyUsers(ctx, root, who)
+}
+
+// MoveLeader implements sdk.Maintainer.
 func (l *limited) MoveLeader(ctx context.Context, by sdk.Operator, member string) error {
 	host, err := l.maintainer("leader", l.grant.leader)
 	if err != nil {
 		return err
 	}
-	claimed, err := l.logins.resolve(by.Identities)
-	if err == nil {
-		err = l.grant.login(claimed.who, claimed.proved)
-	}
+	who, err := l.operator(by.Identities)
 	if err != nil {
 		return err
 	}
-	who := claimed.who
 	if l.name != "" {
 		who = append([]sdk.Identity{{Scheme: sdk.SchemeFrontend, ID: l.name}}, who...)
 	}

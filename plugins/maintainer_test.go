@@ -15,15 +15,20 @@ func (willing) Measure(context.Context) (sdk.Measures, error)          { return 
 func (willing) LeaseTTLs(context.Context) (map[int64]int64, error)     { return nil, nil }
 func (willing) MoveLeader(context.Context, sdk.Operator, string) error { return nil }
 
+func (willing) KeyUsers(context.Context, sdk.KeyRoot, []sdk.Identity) ([][]byte, error) {
+	return nil, nil
+}
+
 func TestMaintenanceNeedsItsGrants(t *testing.T) {
 	for _, word := range []string{"read", "leases", "leader", "backup"} {
 		host := Limit(willing{}, grant(t, word)).(sdk.Maintainer)
 		_, leases := host.LeaseTTLs(t.Context())
+		_, users := host.KeyUsers(t.Context(), "/etcd", nil)
 		reshape := func(change sdk.Reshape) error {
 			return grant(t, word).op(&sdk.Op{Kind: sdk.OpReconfig, Members: &change}).Err()
 		}
 		for needs, err := range map[string]error{
-			"leases": leases, "leader": host.MoveLeader(t.Context(), sdk.Operator{}, "n2"),
+			"leases": leases, "as:keys": users, "leader": host.MoveLeader(t.Context(), sdk.Operator{}, "n2"),
 			"backup":              reshape(sdk.Reshape{Members: `backup={"do":"begin"}`}),
 			"as:super":            host.MoveLeader(t.Context(), sdk.Operator{Identities: []sdk.Identity{sdk.Super}}, "n2"),
 			"reconfig, to set":    reshape(sdk.Reshape{Members: "backup=127.0.0.1:1"}),

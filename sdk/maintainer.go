@@ -13,6 +13,11 @@ type Maintainer interface {
 	// LeaseTTLs returns the time to live of each lease in milliseconds, by id, as this member knows them. It needs no leader.
 	LeaseTTLs(ctx context.Context) (map[int64]int64, error)
 
+	// KeyUsers returns the users and roles of a root with the hashes of their passwords, as the requests of package access that
+	// make them, in JSON. Unless they are enabled and the identities may manage them, it returns only a space for a root
+	// that is closed. It needs no leader.
+	KeyUsers(ctx context.Context, root KeyRoot, who []Identity) ([][]byte, error)
+
 	// MoveLeader makes this member hand the leadership to another voter, and returns when that one leads. The frontend decides
 	// who may ask; the audit log names the operator. The error wraps ErrNotServing if this member does not lead, and
 	// CodeBadArguments if the other is no voter.

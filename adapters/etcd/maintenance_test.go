@@ -86,6 +86,9 @@ func contentOf(t testing.TB, file []byte) string {
 		return "a whole backup"
 	}
 	all := []string{fmt.Sprint("revision ", r.Head.Revision)}
+	for _, request := range r.Head.Users {
+		all = append(all, fmt.Sprint(request.Do, " ", request.Name))
+	}
 	private := must(r.Keys(func(id, ttl int64) error {
 		all = append(all, fmt.Sprintf("lease %d for %d", id, ttl))
 		return nil
@@ -123,6 +126,25 @@ func TestHashOfTheKeys(t *testing.T) {
 	})
 }
 
+func TestOnlyTheRootOfEtcdSavesItsUsersAlsoWithoutAMajority(t *testing.T) {
+	withMembers(t, func(t *testing.T, m members, leader, follower, third int) {
+		s := shared{frontend: m.at[leader]}
+		users := pb.NewAuthClient(s.conn)
+		must(users.RoleAdd(t.Context(), &pb.AuthRoleAddRequest{Name: "app"}))
+		must(users.UserAdd(t.Context(), &pb.AuthUserAddRequest{Name: "root", Password: "secret"}))
+		must(users.UserGrantRole(t.Context(), &pb.AuthUserGrantRoleRequest{User: "root", Role: "root"}))
+		expect(t, "the file before auth enable", contentOf(t, must(s.save(t.Context()))), "revision 1, private false")
+		must(users.AuthEnable(t.Context(), new(pb.AuthEnableRequest)))
+		root := s.with(must(s.authenticate("root", "secret")))
+		const want = "revision 1, add-role etcd/app, add-account etcd/root, enable-keys , private true"
+		expect(t, "the file of root", contentOf(t, must(s.save(root))), want)
+		m.stop(follower)
+		m.stop(third)
+		time.Sleep(10 * time.Second)
+		expect(t, "the same without a majority", contentOf(t, must(s.save(root))), want)
+	})
+}
+
 func TestSnapshotHasNoMoreThanItsCallerMayRead(t *testing.T) {
 	withShared(t, func(t *testing.T, s shared) {
 		must(openSession(t, s.node).Do(t.Context(), sdk.Op{Kind: sdk.OpPut, Path: "/other", Data: []byte("confidential")}))
@@ -136,7 +158,7 @@ func TestSnapshotHasNoMoreThanItsCallerMayRead(t *testing.T) {
 		expect(t, "it has another node", bytes.Contains(file, []byte("confidential")), false)
 
 		s.manage(access.Request{Do: access.AddSpace, Name: "etcd", Path: "/etcd"})
-		expect(t, "the file of an account", contentOf(t, must(s.save(s.user("plain", "/etcd", sdk.PermAll)))), keys)
+		expect(t, "the file of an account", contentOf(t, must(s.save(s.user("plain", "/etcd", sdk.PermAll)))), strings.Replace(keys, ", ", ", add-space etcd, ", 1))
 		for _, count := range s.node.OperatorRequests() {
 			expect(t, "refused requests of the kind "+count.Operation, count.Failed, 0)
 		}

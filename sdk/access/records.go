@@ -16,8 +16,6 @@ type Account struct {
 	Identities []sdk.Identity `json:"identities,omitempty"` // subjects of certificates and Kerberos names that log in to it
 	Passwords  []PasswordInfo `json:"passwords,omitempty"`  // the current one comes first
 	Created    int64          `json:"created,omitempty"`
-
-	Hash *Password `json:"hash,omitempty"` // only for Request.Hashes
 }
 
 // CheckName returns an error for a text that cannot be the name of an account.

@@ -86,7 +86,6 @@ type Request struct {
 	MaxBytes *int64 `json:"max_bytes,omitempty"`
 	Force    bool   `json:"force,omitempty"` // remove a space that has nodes, which only their ACLs protect afterwards
 
-	Hashes    bool   `json:"hashes,omitempty"`    // with Keys and without a Name: ListAccounts also has the passwords, for a snapshot
 	After     string `json:"after,omitempty"`     // Reply.Next of the page before
 	Operation string `json:"operation,omitempty"` // read, write, create, delete or admin with a Path, or a Right without
 }

@@ -18,7 +18,7 @@ func (r *remote) Measure(ctx context.Context) (sdk.Measures, error) {
 	answer, err := r.maintain(ctx, &pluginpb.Maintain{Do: pluginpb.Maintain_MEASURE})
 	m := answer.GetMeasures()
 	peers := each(m.GetPeers(), func(p *pluginpb.PeerMeasures) sdk.PeerMeasures {
-		return sdk.PeerMeasures{ID: p.Id, Sent: p.Sent, Received: p.Received, Failures: p.Failures, RoundTrips: histogramOf(p.RoundTrips)}
+		return sdk.PeerMeasures{ID: string(p.Id), Sent: p.Sent, Received: p.Received, Failures: p.Failures, RoundTrips: histogramOf(p.RoundTrips)}
 	})
 	return sdk.Measures{
 		Committed: m.GetCommitted(), Applied: m.GetApplied(), LeaderChanges: m.GetLeaderChanges(), Pending: m.GetPending(), Lost: m.GetLost(),
@@ -34,6 +34,12 @@ func (r *remote) LeaseTTLs(ctx context.Context) (map[int64]int64, error) {
 		return map[int64]int64{}, nil
 	}
 	return answer.GetLeaseTtls(), err
+}
+
+// KeyUsers implements sdk.Maintainer.
+func (r *remote) KeyUsers(ctx context.Context, root sdk.KeyRoot, who []sdk.Identity) ([][]byte, error) {
+	answer, err := r.maintain(ctx, &pluginpb.Maintain{Do: pluginpb.Maintain_KEY_USERS, Operator: each(who, identity), Root: []byte(root)})
+	return answer.GetKeyUsers(), err
 }
 
 // MoveLeader implements sdk.Maintainer.
@@ -58,6 +64,8 @@ func answerMaintain(ctx context.Context, host sdk.Host, request *pluginpb.Mainta
 		answer.Measures = measures(&m)
 	case ok && request.GetDo() == pluginpb.Maintain_LEASE_TTLS:
 		answer.LeaseTtls, err = maintainer.LeaseTTLs(ctx)
+	case ok && request.GetDo() == pluginpb.Maintain_KEY_USERS:
+		answer.KeyUsers, err = maintainer.KeyUsers(ctx, sdk.KeyRoot(request.GetRoot()), each(request.GetOperator(), identityOf))
 	case ok && request.GetDo() == pluginpb.Maintain_MOVE_LEADER:
 		err = maintainer.MoveLeader(ctx, sdk.Operator{Identities: each(request.GetOperator(), identityOf)}, string(request.GetMember()))
 	default:
@@ -68,7 +76,7 @@ func answerMaintain(ctx context.Context, host sdk.Host, request *pluginpb.Mainta
 
 func measures(m *sdk.Measures) *pluginpb.Measures {
 	peers := each(m.Peers, func(p sdk.PeerMeasures) *pluginpb.PeerMeasures {
-		return &pluginpb.PeerMeasures{Id: p.ID, Sent: p.Sent, Received: p.Received, Failures: p.Failures, RoundTrips: histogram(p.RoundTrips)}
+		return &pluginpb.PeerMeasures{Id: []byte(p.ID), Sent: p.Sent, Received: p.Received, Failures: p.Failures, RoundTrips: histogram(p.RoundTrips)}
 	})
 	return &pluginpb.Measures{
 		Committed: m.Committed, Applied: m.Applied, LeaderChanges: m.LeaderChanges, Pending: m.Pending, Lost: m.Lost,

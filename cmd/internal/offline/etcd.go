@@ -111,5 +111,5 @@ func (s Source) OnlyKeys() string {
 
 // DescribeKeys says what a file with only the keys below a root lacks.
 func DescribeKeys(root string) string {
-	return fmt.Sprintf("only etcd's keys below %s, its leases and its users: no other accounts, ACLs or validators", root)
+	return fmt.Sprintf("only etcd's keys below %s, its leases, and its users if their root has saved it: no other accounts, ACLs or validators", root)
 }

@@ -50,11 +50,7 @@ func (q *query) answerOfKeys() (err *access.Error) {
 		q.reply.Keys = new(q.Table.Keys[q.Request.Keys])
 	case access.ListAccounts:
 		q.reply.Accounts, err = page(q, "account", q.accounts, func(a *account) (access.Account, bool) {
-			shown := access.Account{Name: a.Name, Roles: a.Roles}
-			if q.Hashes && q.Name == "" && len(a.Passwords) > 0 {
-				shown.Hash = &a.Passwords[0].Password
-			}
-			return shown, ofRoot(a.Name)
+			return access.Account{Name: a.Name, Roles: a.Roles}, ofRoot(a.Name)
 		})
 	case access.ListRoles:
 		q.reply.Roles, err = page(q, "role", q.roles, func(r *access.Role) (access.Role, bool) { return *r, ofRoot(r.Name) })

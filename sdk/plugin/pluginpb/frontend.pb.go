@@ -715,6 +715,7 @@ const (
 	Maintain_MEASURE     Maintain_Do = 0
 	Maintain_LEASE_TTLS  Maintain_Do = 1 // needs the grant leases
 	Maintain_MOVE_LEADER Maintain_Do = 2 // needs the grant leader
+	Maintain_KEY_USERS   Maintain_Do = 3 // needs the grants backup and as:keys
 )
 
 // Enum value maps for Maintain_Do.
@@ -723,11 +724,13 @@ var (
 		0: "MEASURE",
 		1: "LEASE_TTLS",
 		2: "MOVE_LEADER",
+		3: "KEY_USERS",
 	}
 	Maintain_Do_value = map[string]int32{
 		"MEASURE":     0,
 		"LEASE_TTLS":  1,
 		"MOVE_LEADER": 2,
+		"KEY_USERS":   3,
 	}
 )
 
@@ -1924,7 +1927,8 @@ type Maintain struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Do            Maintain_Do            `protobuf:"varint,1,opt,name=do,proto3,enum=grove.frontend.v1.Maintain_Do" json:"do,omitempty"`
 	Member        []byte                 `protobuf:"bytes,2,opt,name=member,proto3" json:"member,omitempty"`     // that shall lead
-	Operator      []*Identity            `protobuf:"bytes,3,rep,name=operator,proto3" json:"operator,omitempty"` // who has asked for that
+	Operator      []*Identity            `protobuf:"bytes,3,rep,name=operator,proto3" json:"operator,omitempty"` // who has asked for that, or for the users
+	Root          []byte                 `protobuf:"bytes,4,opt,name=root,proto3" json:"root,omitempty"`         // of the users
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1980,10 +1984,18 @@ func (x *Maintain) GetOperator() []*Identity {
 	return nil
 }
 
+func (x *Maintain) GetRoot() []byte {
+	if x != nil {
+		return x.Root
+	}
+	return nil
+}
+
 type Maintained struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Measures      *Measures              `protobuf:"bytes,1,opt,name=measures,proto3" json:"measures,omitempty"`
 	LeaseTtls     map[int64]int64        `protobuf:"bytes,2,rep,name=lease_ttls,json=leaseTtls,proto3" json:"lease_ttls,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // milliseconds, by id
+	KeyUsers      [][]byte               `protobuf:"bytes,3,rep,name=key_users,json=keyUsers,proto3" json:"key_users,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2028,6 +2040,13 @@ func (x *Maintained) GetMeasures() *Measures {
 func (x *Maintained) GetLeaseTtls() map[int64]int64 {
 	if x != nil {
 		return x.LeaseTtls
+	}
+	return nil
+}
+
+func (x *Maintained) GetKeyUsers() [][]byte {
+	if x != nil {
+		return x.KeyUsers
 	}
 	return nil
 }
@@ -2159,7 +2178,7 @@ func (x *Measures) GetPeers() []*PeerMeasures {
 
 type PeerMeasures struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Id            []byte                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Sent          uint64                 `protobuf:"varint,2,opt,name=sent,proto3" json:"sent,omitempty"`
 	Received      uint64                 `protobuf:"varint,3,opt,name=received,proto3" json:"received,omitempty"`
 	Failures      uint64                 `protobuf:"varint,4,opt,name=failures,proto3" json:"failures,omitempty"`
@@ -2198,11 +2217,11 @@ func (*PeerMeasures) Descriptor() ([]byte, []int) {
 	return file_frontend_proto_rawDescGZIP(), []int{14}
 }
 
-func (x *PeerMeasures) GetId() string {
+func (x *PeerMeasures) GetId() []byte {
 	if x != nil {
 		return x.Id
 	}
-	return ""
+	return nil
 }
 
 func (x *PeerMeasures) GetSent() uint64 {
@@ -6514,21 +6533,24 @@ const file_frontend_proto_rawDesc = "" +
 	"\n" +
 	"maintained\x18) \x01(\v2\x1d.grove.frontend.v1.MaintainedH\x00R\n" +
 	"maintainedB\x06\n" +
-	"\x04body\"\xbf\x01\n" +
+	"\x04body\"\xe2\x01\n" +
 	"\bMaintain\x12.\n" +
 	"\x02do\x18\x01 \x01(\x0e2\x1e.grove.frontend.v1.Maintain.DoR\x02do\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\fR\x06member\x127\n" +
-	"\boperator\x18\x03 \x03(\v2\x1b.grove.frontend.v1.IdentityR\boperator\"2\n" +
+	"\boperator\x18\x03 \x03(\v2\x1b.grove.frontend.v1.IdentityR\boperator\x12\x12\n" +
+	"\x04root\x18\x04 \x01(\fR\x04root\"A\n" +
 	"\x02Do\x12\v\n" +
 	"\aMEASURE\x10\x00\x12\x0e\n" +
 	"\n" +
 	"LEASE_TTLS\x10\x01\x12\x0f\n" +
-	"\vMOVE_LEADER\x10\x02\"\xd0\x01\n" +
+	"\vMOVE_LEADER\x10\x02\x12\r\n" +
+	"\tKEY_USERS\x10\x03\"\xed\x01\n" +
 	"\n" +
 	"Maintained\x127\n" +
 	"\bmeasures\x18\x01 \x01(\v2\x1b.grove.frontend.v1.MeasuresR\bmeasures\x12K\n" +
 	"\n" +
-	"lease_ttls\x18\x02 \x03(\v2,.grove.frontend.v1.Maintained.LeaseTtlsEntryR\tleaseTtls\x1a<\n" +
+	"lease_ttls\x18\x02 \x03(\v2,.grove.frontend.v1.Maintained.LeaseTtlsEntryR\tleaseTtls\x12\x1b\n" +
+	"\tkey_users\x18\x03 \x03(\fR\bkeyUsers\x1a<\n" +
 	"\x0eLeaseTtlsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x03R\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\x87\x03\n" +
@@ -6546,7 +6568,7 @@ const file_frontend_proto_rawDesc = "" +
 	" \x01(\v2\x1c.grove.frontend.v1.HistogramR\tsnapshots\x125\n" +
 	"\x05peers\x18\v \x03(\v2\x1f.grove.frontend.v1.PeerMeasuresR\x05peers\"\xa9\x01\n" +
 	"\fPeerMeasures\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
 	"\x04sent\x18\x02 \x01(\x04R\x04sent\x12\x1a\n" +
 	"\breceived\x18\x03 \x01(\x04R\breceived\x12\x1a\n" +
 	"\bfailures\x18\x04 \x01(\x04R\bfailures\x12=\n" +

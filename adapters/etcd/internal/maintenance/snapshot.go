@@ -3,6 +3,7 @@ package maintenance
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -22,6 +23,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/adapters/etcd/snapshot"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 const (
@@ -41,7 +43,7 @@ var (
 )
 
 // Snapshot implements pb.MaintenanceServer. A caller whom the cluster lets read a backup gets one. All others get the keys
-// and the leases.
+// and the leases, and etcd's root also the users and roles.
 func (s *Service) Snapshot(_ *pb.SnapshotRequest, stream grpc.ServerStreamingServer[pb.SnapshotResponse]) error {
 	leave := sync.OnceFunc(func() { s.snapshots.Add(-1) })
 	defer leave()
@@ -92,8 +94,8 @@ func (s *sender) Write(p []byte) (int, error) {
 // sendKeys sends the keys of one moment. Like etcd, a member without a leader sends what it has.
 func (s *Service) sendKeys(ctx context.Context, to io.Writer) error {
 	tree, ok := s.Host.(sdk.Snapshotter)
-	leases, hasLeases := s.Host.(sdk.Maintainer)
-	if !ok || !hasLeases {
+	host, maintains := s.Host.(sdk.Maintainer)
+	if !ok || !maintains {
 		return errOldServer
 	}
 	s.catchUp(ctx)
@@ -104,7 +106,7 @@ func (s *Service) sendKeys(ctx context.Context, to io.Writer) error {
 	release := sync.OnceFunc(func() { _ = nodes.Close() }) // nothing is lost
 	defer release()
 	defer context.AfterFunc(ctx, release)() // also while Send waits
-	ttls, err := leases.LeaseTTLs(ctx)
+	ttls, err := host.LeaseTTLs(ctx)
 	if err != nil {
 		return err
 	}
@@ -112,7 +114,7 @@ func (s *Service) sendKeys(ctx context.Context, to io.Writer) error {
 	if err != nil {
 		return err
 	}
-	users, err := auth.CallerOf(ctx).ExportUsers(ctx, f.HasAccounts && f.Serving)
+	users, err := s.users(ctx, host)
 	if err != nil {
 		return err
 	}
@@ -144,6 +146,16 @@ func (s *Service) sendKeys(ctx context.Context, to io.Writer) error {
 			return err
 		}
 	}
+}
+
+// users returns the requests that close the keys in a new cluster as they are closed in this one.
+func (s *Service) users(ctx context.Context, host sdk.Maintainer) ([]access.Request, error) {
+	texts, err := host.KeyUsers(ctx, s.Store.Root, auth.CallerOf(ctx).Identities())
+	requests := make([]access.Request, len(texts))
+	for i := 0; i < len(texts) && err == nil; i++ {
+		err = json.Unmarshal(texts[i], &requests[i])
+	}
+	return requests, err
 }
 
 // catchUp waits a moment until a follower has all acknowledged writes, so that a script's last write is in its snapshot.

@@ -54,7 +54,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 				return explainDamage(from, err)
 			}
 			if root := from.OnlyKeys(); root != "" {
-				printWarnings(env.Out, []string{"the file has " + offline.DescribeKeys(root) + "; whoever may connect to etcd's port can read and write them"})
+				printWarnings(env.Out, []string{"the file has " + offline.DescribeKeys(root)})
 			}
 			if reached == nil {
 				fmt.Fprintf(env.Out.Stderr, "%s is the data folder of node %s of a new cluster; no running server was changed\n", dir, node)
