@@ -78,6 +78,14 @@ func forbiddenAndInvalid(grove, etcd error) bool {
 		etcd != nil && status.Code(tooLarge(etcd)) == codes.InvalidArgument && !errors.Is(etcd, rpctypes.ErrGRPCUserEmpty)
 }
 
+// twoMistakes reports whether etcd has named a missing lease, and Grove a later mistake of the same transaction. Grove first
+// tries one with earlier revisions at the member, which does not look at leases.
+func twoMistakes(request proto.Message, grove, etcd error) bool {
+	earlier := func(r *pb.RangeRequest) bool { return r.Revision > 0 }
+	return errors.Is(etcd, rpctypes.ErrGRPCLeaseNotFound) && slices.ContainsFunc(inside[*pb.RangeRequest](request.ProtoReflect()), earlier) &&
+		(errors.Is(grove, rpctypes.ErrGRPCFutureRev) || errors.Is(grove, rpctypes.ErrGRPCCompacted) || errors.Is(grove, rpctypes.ErrGRPCKeyNotFound))
+}
+
 // inside returns the messages of a type among a message and those in it.
 func inside[T any](m protoreflect.Message) (found []T) {
 	visit(m, func(m protoreflect.Message) {

@@ -65,8 +65,8 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	status := 0
-	for seed := o.first; seed < o.first+o.seeds && status == 0; seed++ {
-		status = runSeed(ctx, o, seed)
+	for seed := o.first; seed < o.first+o.seeds && (status == 0 || o.more > 0) && ctx.Err() == nil; seed++ {
+		status = max(status, runSeed(ctx, o, seed))
 	}
 	stop()
 	os.Exit(status)

@@ -149,7 +149,7 @@ func (r *run) compare(ctx context.Context, member *server, user, action string, 
 		r.compacted = compaction.Revision
 	}
 	r.revision = max(r.revision, want.revision())
-	if got.String() == want.String() || user != root && forbiddenAndInvalid(got.err, want.err) ||
+	if got.String() == want.String() || user != root && forbiddenAndInvalid(got.err, want.err) || twoMistakes(request, got.err, want.err) ||
 		r.outdated(member) && got.revision() == want.revision() {
 		return nil
 	}
