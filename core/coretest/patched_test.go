@@ -60,8 +60,8 @@ var patchedBugs = []patchedBug{
 		"TestStories/installs", "an event is lost",
 	},
 	{
-		"etcd-read-skips-wait", "adapters/etcd/internal/store/store.go",
-		"s.barrier.wait(ctx)\n\tif err == nil {", "s.barrier.wait(ctx)\n\tif !BUG && err == nil {",
+		"etcd-read-skips-wait", "adapters/etcd/internal/store/keys.go",
+		"return Failure(k.host.Sync(ctx))", "if BUG { return nil }; return Failure(k.host.Sync(ctx))",
 		"TestSimulation", "a response is stale",
 	},
 }
