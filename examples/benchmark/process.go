@@ -23,16 +23,27 @@ func (s *server) processes() []string {
 	return pids
 }
 
-// resident returns the memory of a server's processes, in bytes.
+// resident returns the memory of a server's processes, in bytes. Processes that run the same program share the pages of
+// its file, so only the one that maps most of them counts for these.
 func (s *server) resident() (sum float64, err error) {
+	mapped := make(map[string]float64) // by program
 	for _, pid := range s.processes() {
-		kibibytes, err := strconv.ParseFloat(strings.TrimSuffix(field("/proc/"+pid+"/status", "VmRSS"), " kB"), 64)
-		if err != nil {
+		all, allErr := statusBytes(pid, "VmRSS")
+		files, filesErr := statusBytes(pid, "RssFile")
+		program, programErr := os.Readlink("/proc/" + pid + "/exe")
+		if err := errors.Join(allErr, filesErr, programErr); err != nil {
 			return 0, fmt.Errorf("memory of process %s: %w", pid, err)
 		}
-		sum += kibibytes * 1024
+		sum += all - min(files, mapped[program])
+		mapped[program] = max(files, mapped[program])
 	}
 	return sum, nil
+}
+
+// statusBytes returns a size from the status of a process.
+func statusBytes(pid, name string) (float64, error) {
+	kibibytes, err := strconv.ParseFloat(strings.TrimSuffix(field("/proc/"+pid+"/status", name), " kB"), 64)
+	return kibibytes * 1024, err
 }
 
 // spent returns the processor time that these processes have used.
