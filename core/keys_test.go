@@ -83,8 +83,8 @@ func TestALargeReadOfKeysHasOneRevision(t *testing.T) {
 	})
 }
 
-// The clients add one to a number, under a rule that it must grow. A client that has lost a race offers a number that the rule
-// would refuse, but its comparison fails. So nothing is refused, and no request is judged twice.
+// The clients add one to a number, under a rule that it must grow. A client that has lost a race offers a number that the
+// rule would refuse, but its comparison fails. So nothing is refused, and no request is judged twice.
 func TestGuardedPutsOnOneKeyAreJudgedOnce(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := openCluster(t, judge(growing))

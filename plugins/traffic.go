@@ -9,7 +9,8 @@ import (
 	"github.com/grove-coordination/grove/sdk/plugin"
 )
 
-// traffic counts what a frontend does with its limited host. Only a built-in one reports it; the border counts for a process.
+// traffic counts what a frontend does with its limited host. Only a built-in one reports it; the border counts for a
+// process.
 type traffic struct {
 	sessions, snapshots                atomic.Int64 // open
 	operations, messages, transactions atomic.Int64

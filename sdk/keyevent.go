@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// Events returns the revision that a transaction of the feed has given to the subtree, or 0, and one event for each key that it
-// has changed. The events share their data with the transaction. Previous has nil data if the feed does not know it.
+// Events returns the revision that a transaction of the feed has given to the subtree, or 0, and one event for each key
+// that it has changed. The events share their data with the transaction. Previous has nil data if the feed does not know
+// it.
 func (r KeyRoot) Events(t *Transaction) (revision int64, events []KeyEvent) {
 	var first map[string]int // the index of each key's event; a multi can write a node several times, and the last write counts
 	if len(t.Changes) > 1 {

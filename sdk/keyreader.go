@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// KeyReader is a Host that reads the keys of counted subtrees at this member, at any feature level and also without a leader.
-// Like a feed, it ignores ACLs. After [Syncer.Sync] its answers are linearizable.
+// KeyReader is a Host that reads the keys of counted subtrees at this member, at any feature level and also without a
+// leader. Like a feed, it ignores ACLs. After [Syncer.Sync] its answers are linearizable.
 //
 // Its errors are CodeNoNode if root is not the root of a counted subtree, CodeFuture, and a *KeysCompactedError.
 type KeyReader interface {
@@ -67,8 +67,8 @@ func (e *KeysCompactedError) Error() string {
 	return "the revisions before " + strconv.FormatInt(e.Floor, 10) + " are compacted"
 }
 
-// KeyRetention is the part of a root's data that makes the members keep the earlier revisions of its keys. The data is a JSON
-// object, and may have other members. A client compacts the keys by writing a higher Compacted.
+// KeyRetention is the part of a root's data that makes the members keep the earlier revisions of its keys. The data is a
+// JSON object, and may have other members. A client compacts the keys by writing a higher Compacted.
 type KeyRetention struct {
 	Czxid     int64 `json:"czxid"`               // of the root, so that data which an import brings from another root does not count
 	Compacted int64 `json:"compacted,omitempty"` // the oldest revision to keep

@@ -1,7 +1,8 @@
 package sdk
 
-// OpKeys applies the transaction Keys to the keys of the counted subtree at Path; see [KeyRoot]. It needs feature level 4, and
-// gets CodeUnimplemented below it. Result.Keys has the outcome, and Result.Path the node of a key whose write has failed.
+// OpKeys applies the transaction Keys to the keys of the counted subtree at Path; see [KeyRoot]. It needs feature level 4,
+// and gets CodeUnimplemented below it. Result.Keys has the outcome, and Result.Path the node of a key whose write has
+// failed.
 //
 // The cluster evaluates the comparisons when it applies the transaction, so no other write can make it fail. Validators and
 // ACLs see the creates, sets and deletes of the steps that take effect. New parents are containers. It fails as a whole with
@@ -13,8 +14,9 @@ package sdk
 //   - CodeTooLarge if the gets would return MaxKeyRepeats keys more than the subtree has,
 //   - CodeBadArguments if the steps that run write a key twice.
 //
-// Comparisons and gets ignore ACLs and roles, as a [KeyReader] does. So a plugin needs the grants to follow, read and write the
-// whole subtree, and ZooKeeper's protocol does not carry the operation. A missing parent needs only the permission of its ACL.
+// Comparisons and gets ignore ACLs and roles, as a [KeyReader] does. So a plugin needs the grants to follow, read and write
+// the whole subtree, and ZooKeeper's protocol does not carry the operation. A missing parent needs only the permission of
+// its ACL.
 //
 // It leaves the result of a get with a Query.Revision empty. [KeyReader.ReadKeys] answers that.
 const OpKeys OpKind = 1016

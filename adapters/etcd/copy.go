@@ -18,8 +18,8 @@ func Copy(ctx context.Context, from, to grpc.ClientConnInterface, stop <-chan st
 	return (&copier.Copy{From: from, To: to, Stop: stop, Report: report}).Run(ctx)
 }
 
-// CopyWithUsers is [Copy] that also gives Grove the users and roles of etcd, with their passwords, and removes other users and
-// roles of the keys. If etcd asks for logins, its last step enables them. It needs etcd's role root.
+// CopyWithUsers is [Copy] that also gives Grove the users and roles of etcd, with their passwords, and removes other users
+// and roles of the keys. If etcd asks for logins, its last step enables them. It needs etcd's role root.
 func CopyWithUsers(ctx context.Context, from, to grpc.ClientConnInterface, stop <-chan struct{}, report func(string)) (Copied, error) {
 	return (&copier.Copy{From: from, To: to, Stop: stop, Report: report, Users: true}).Run(ctx)
 }

@@ -50,8 +50,8 @@ func (w *Window) exceeded() bool {
 	return w.maxCounted > 0 && w.counted > w.maxCounted || w.limits.exceeded(w.bytes, w.times, w.kept.head(0), w.kept.head(w.kept.count-1))
 }
 
-// LimitCounted makes Append also drop the oldest transactions while those in counted subtrees have more than some bytes. They
-// hold each value twice, so a server whose readers can continue on disk keeps few of them.
+// LimitCounted makes Append also drop the oldest transactions while those in counted subtrees have more than some bytes.
+// They hold each value twice, so a server whose readers can continue on disk keeps few of them.
 func LimitCounted(w *Window, bytes int64) { w.maxCounted = bytes }
 
 // push adds a transaction, and drops none.

@@ -8,9 +8,9 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// keyIndex lists the values of one counted subtree in the byte order of their keys. That is not the order of a walk: a-b comes
-// before a/b. It holds only the numbers of nodes, and spells a key from the names of its node and of those above. It is no
-// part of a snapshot.
+// keyIndex lists the values of one counted subtree in the byte order of their keys. That is not the order of a walk: a-b
+// comes before a/b. It holds only the numbers of nodes, and spells a key from the names of its node and of those above. It
+// is no part of a snapshot.
 type keyIndex struct {
 	nodes *nodeTable
 	root  number

@@ -26,7 +26,7 @@ func etcdSpec(cfg *config.Config, memory memoryBudget) (spec plugins.Spec, err e
 	c := &cfg.Etcd
 	settings := map[string]any{
 		"listen": c.Listen, "advertise": c.Advertise, "root": c.Root, "progress": c.Progress.String(),
-		"private": c.Private == "true" || c.Private == "auto" && c.TLS == "need",
+		"private":           c.Private == "true" || c.Private == "auto" && c.TLS == "need",
 		"max_request_bytes": c.MaxRequestBytes, "max_txn_ops": c.MaxTxnOps,
 	}
 	if c.TLS != "off" {

@@ -82,8 +82,8 @@ func (t *trial) guard(read []txn.Guard) []txn.Guard {
 	return slices.Concat([]txn.Guard{first}, read, t.guards)
 }
 
-// judgeKeys judges the writes that a transaction on keys would make now. A refusal counts only if the transaction still makes
-// these writes when this server has caught up with the leader.
+// judgeKeys judges the writes that a transaction on keys would make now. A refusal counts only if the transaction still
+// makes these writes when this server has caught up with the leader.
 func (a Admission) judgeKeys(ctx context.Context, session int64, who []sdk.Identity, op *sdk.Op, pending footprint.Pending) admit.Verdict {
 	for looks := 0; ; looks++ {
 		if pending != nil && pending.Changes(footprint.Key{Aspect: footprint.Anything}) {

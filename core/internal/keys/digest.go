@@ -19,8 +19,8 @@ func HasPut(writes []Write) bool {
 	return slices.ContainsFunc(writes, func(w Write) bool { return w.Data != nil })
 }
 
-// Digest identifies the writes that validators have judged. With exact, it also covers the revisions of the deleted keys. The
-// log has such digests, so the format cannot change. A client must not find two equal ones, or it could avoid a rule.
+// Digest identifies the writes that validators have judged. With exact, it also covers the revisions of the deleted keys.
+// The log has such digests, so the format cannot change. A client must not find two equal ones, or it could avoid a rule.
 func Digest(writes []Write, exact bool) string {
 	sum := sha256.New()
 	var head []byte

@@ -98,8 +98,8 @@ func (h *history) arrange() (useless []*block) {
 	return useless
 }
 
-// hugeTransaction is the number of blocks beyond which the rest of a transaction does not count toward maxBacklog. So the delete of a
-// large prefix does not push itself out.
+// hugeTransaction is the number of blocks beyond which the rest of a transaction does not count toward maxBacklog. So the
+// delete of a large prefix does not push itself out.
 const hugeTransaction = 16
 
 // add appends the events of a revision, and reports whether it has filled a block.

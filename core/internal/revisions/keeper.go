@@ -196,8 +196,8 @@ func (k *Keeper) discard(blocks []*block) {
 	}
 }
 
-// AfterBatch follows the roots and their compactions, and notices a new state. It does no I/O. The caller holds the write lock
-// of the state.
+// AfterBatch follows the roots and their compactions, and notices a new state. It does no I/O. The caller holds the write
+// lock of the state.
 func (k *Keeper) AfterBatch(s *fsm.State) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -45,7 +45,8 @@ func shortName(full string) string {
 	return name
 }
 
-// do sends a request in the name of the caller. The cluster decides whether the caller may make it. Errors are those of etcd.
+// do sends a request in the name of the caller. The cluster decides whether the caller may make it. Errors are those of
+// etcd.
 func (s *Service) do(ctx context.Context, request access.Request) (_ access.Reply, err error) {
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()

@@ -1,8 +1,8 @@
 // Package events tells subscribers of the changes of keys.
 //
-// While it has a subscriber, the hub follows the feed and keeps the newest events. A watcher has only a position and no buffer,
-// so a slow client costs no memory. A watcher that begins in the past, or falls behind the hub's events, reads from the server's
-// history.
+// While it has a subscriber, the hub follows the feed and keeps the newest events. A watcher has only a position and no
+// buffer, so a slow client costs no memory. A watcher that begins in the past, or falls behind the hub's events, reads from
+// the server's history.
 //
 // The caller runs Hub.Run, which is the only goroutine. One lock guards the hub and its subscribers.
 package events
@@ -82,8 +82,8 @@ func (h *Hub) Run(ctx context.Context) error {
 	}
 }
 
-// skipTo moves the hub to a revision without the events on the way, which the watchers then read from the history. It reports
-// whether the hub has a subscriber.
+// skipTo moves the hub to a revision without the events on the way, which the watchers then read from the history. It
+// reports whether the hub has a subscriber.
 func (h *Hub) skipTo(revision int64) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

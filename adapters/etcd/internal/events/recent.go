@@ -42,7 +42,8 @@ func sizeOf(e *sdk.KeyEvent) int {
 	return len(e.Key.Key) + len(e.Key.Data) + len(e.Previous.Data)
 }
 
-// add appends a revision and drops the oldest. If the feed has left out previous data, only the history can tell the revision.
+// add appends a revision and drops the oldest. If the feed has left out previous data, only the history can tell the
+// revision.
 func (r *recent) add(next revision) {
 	if slices.ContainsFunc(next.events, func(e sdk.KeyEvent) bool { return e.Previous != nil && e.Previous.Data == nil }) {
 		*r = recent{first: next.number + 1}

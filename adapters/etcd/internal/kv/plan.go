@@ -67,8 +67,8 @@ func newPlan(ctx context.Context, keys *store.Store, txn *sdk.KeyTxn) (*plan, er
 	return p, nil
 }
 
-// withPrevious returns a copy of a transaction whose deletes name their keys. It calls look for the spans that may decide what
-// the transaction writes.
+// withPrevious returns a copy of a transaction whose deletes name their keys. It calls look for the spans that may decide
+// what the transaction writes.
 func withPrevious(txn *sdk.KeyTxn, look func(sdk.KeySpan)) *sdk.KeyTxn {
 	clone := &sdk.KeyTxn{If: txn.If, Then: slices.Clone(txn.Then), Else: slices.Clone(txn.Else)}
 	for i := range clone.If {

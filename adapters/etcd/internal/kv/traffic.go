@@ -23,8 +23,8 @@ const (
 	smallWrite = 4 << 10 // bytes of a write that does not wait for its client's large ones, such as the release of a lock
 )
 
-// traffic decides when the attempts of planned writes may start. A write waits for its own client's share first, so that one client
-// never has many writes waiting for what all share.
+// traffic decides when the attempts of planned writes may start. A write waits for its own client's share first, so that
+// one client never has many writes waiting for what all share.
 type traffic struct {
 	writing *semaphore.Weighted // see exclusiveEvery
 }
@@ -77,7 +77,8 @@ func (t traffic) acquire(ctx context.Context, weight int64) int64 {
 	return weight
 }
 
-// awaitBytes waits until a client may have a further write of a size in flight. The caller must call done, unless there is an error.
+// awaitBytes waits until a client may have a further write of a size in flight. The caller must call done, unless there is
+// an error.
 func awaitBytes(ctx context.Context, own *client.Client, bytes int) (done func(), err error) {
 	if bytes <= smallWrite {
 		return func() {}, nil

@@ -80,7 +80,8 @@ func (c *opened) isHTTP2() (bool, error) {
 }
 
 // beginsWithGRPC reports whether the first request of HTTP/2 is one of gRPC. Many clients wait for the server's settings
-// before they send it, so they get empty ones. gRPC's server ignores their acknowledgement, and that of HTTP must not see it.
+// before they send it, so they get empty ones. gRPC's server ignores their acknowledgement, and that of HTTP must not see
+// it.
 func (c *opened) beginsWithGRPC() (bool, error) {
 	if err := http2.NewFramer(c.Conn, nil).WriteSettings(); err != nil {
 		return false, err

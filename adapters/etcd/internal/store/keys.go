@@ -61,8 +61,8 @@ func (k *Keys) Revision() int64 {
 	return status.Revision
 }
 
-// RevisionAfter returns the revision that the keys had after the write with a zxid, which this member has applied. They had the
-// revision since at the earlier zxid from.
+// RevisionAfter returns the revision that the keys had after the write with a zxid, which this member has applied. They had
+// the revision since at the earlier zxid from.
 func (k *Keys) RevisionAfter(ctx context.Context, zxid, since, from int64) (int64, error) {
 	now, err := k.Status(ctx)
 	if err != nil || now.Revision == since || now.Zxid == zxid {

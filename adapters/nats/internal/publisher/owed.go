@@ -120,7 +120,8 @@ func (f *follower) catchUp(ctx context.Context, until int64) error {
 	return errors.Join(err, failure)
 }
 
-// repeatAll publishes a gap from 0, and a snapshot. It first publishes the changes up to the snapshot, or the gap would hide them.
+// repeatAll publishes a gap from 0, and a snapshot. It first publishes the changes up to the snapshot, or the gap would
+// hide them.
 func (f *follower) repeatAll(ctx context.Context) (err error) {
 	snapshot, err := f.openSnapshot(ctx)
 	if snapshot == nil {
