@@ -538,6 +538,7 @@ func TestRevisionsFollowTheKey(t *testing.T) {
 		for _, keys := range []testKeys{{"a"}, {"b", "a"}, {"b"}, {"", "b"}} {
 			m.snapshotNow(n)
 			cfg.Cipher = keys
+			must(t, os.WriteFile(pastFiles(cfg.Dir)[0]+".new", []byte("a crash has ended the last change of the key"), 0o600))
 			n = reopen(t, n, cfg)
 			m.connect(n)
 			m.check(n)

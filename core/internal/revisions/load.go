@@ -42,7 +42,9 @@ func (k *Keeper) Load(accepts func(key string) bool) error {
 			}
 			torn = append(torn, tornFile{named, err})
 		}
-		err = os.Remove(filepath.Join(k.dir, e.Name()))
+		if err = os.Remove(filepath.Join(k.dir, e.Name())); errors.Is(err, os.ErrNotExist) { // a rewrite has used an unfinished file
+			err = nil
+		}
 	}
 	if err == nil && len(w.unsynced) > 0 {
 		err = disk.SyncDir(k.dir)
