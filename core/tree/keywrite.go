@@ -2,6 +2,7 @@ package tree
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/grove-coordination/grove/core/internal/keys"
 	"github.com/grove-coordination/grove/sdk"
@@ -26,9 +27,10 @@ func (w *write) keys(op *sdk.Op) (sdk.Result, sdk.Code) {
 	for i := range writes {
 		paths = append(paths, root.Path(writes[i].Key))
 	}
-	var above map[string]bool
+	var sorted []string
 	if len(writes) > 1 && slices.ContainsFunc(writes, func(each keys.Write) bool { return each.Data == nil }) {
-		above = ancestors(paths)
+		sorted = slices.Clone(paths)
+		slices.Sort(sorted)
 	}
 	w.budget.ForKeys, w.journal, w.effects = true, make([]undo, 0, len(writes)), slices.Grow(w.effects, len(writes))
 	for i, path := range paths {
@@ -36,7 +38,7 @@ func (w *write) keys(op *sdk.Op) (sdk.Result, sdk.Code) {
 		if each := (sdk.Op{Kind: sdk.OpPut, Path: path, Data: writes[i].Data, Lease: writes[i].Lease, Parents: sdk.ModeContainer}); w.hidden(&each) {
 			code = sdk.CodeNoAuth
 		} else if each.Data == nil {
-			code = w.deleteKey(path, above[path])
+			code = w.deleteKey(path, isAbove(path, sorted))
 		} else {
 			_, code = w.put(&each)
 		}
@@ -64,15 +66,14 @@ func (u leaseUser) CheckLease(id int64) sdk.Code {
 	return code
 }
 
-// ancestors returns the nodes above some paths.
-func ancestors(paths []string) map[string]bool {
-	above := map[string]bool{}
-	for _, path := range paths {
-		for path, _ = sdk.SplitPath(path); path != "" && !above[path]; path, _ = sdk.SplitPath(path) {
-			above[path] = true
-		}
+// isAbove reports whether a node is above one of some sorted paths.
+func isAbove(path string, sorted []string) bool {
+	if len(sorted) == 0 {
+		return false
 	}
-	return above
+	path += "/"
+	i, _ := slices.BinarySearch(sorted, path)
+	return i < len(sorted) && strings.HasPrefix(sorted[i], path)
 }
 
 // deleteKey deletes the value of a node. A node that has children, or is above another write of the transaction, only loses

@@ -13,9 +13,6 @@ import (
 // maxCompared limits how often the paths that a write creates are compared with those of its later operations.
 const maxCompared = 1 << 22
 
-// maxKeyParents is more than the missing parents of a key whose paths fit into sdk.MaxTransactionPaths.
-const maxKeyParents = 4096
-
 // expansion holds the plain operations that result from a write in one state.
 type expansion struct {
 	ops     []sdk.Op
@@ -127,11 +124,11 @@ func (e *expansion) put(op *sdk.Op) {
 		return
 	}
 	end, parent := strings.LastIndexByte(op.Path, '/'), node{}
-	for missing := 0; missing <= sdk.MaxPutParents || e.budget.ForKeys && missing <= maxKeyParents; missing++ {
+	for missing, text := 0, 0; (missing <= sdk.MaxPutParents || e.budget.ForKeys) && text <= sdk.MaxTransactionPaths; missing++ {
 		if parent = e.look(op.Path[:max(end, 1)]); parent.exists || end == 0 {
 			break
 		}
-		end = strings.LastIndexByte(op.Path[:end], '/')
+		text, end = text+end, strings.LastIndexByte(op.Path[:end], '/')
 	}
 	creates, ok := tree.PutCreates(op, end, parent.acl, &e.budget)
 	if !ok {

@@ -59,14 +59,23 @@ func Append(keys []Key, op *sdk.Op) []Key {
 	return keys
 }
 
+// A written key names only the upper nodes above it, or its footprint would grow with the square of its length. So the delete
+// of a deeper range gets no turn of its own.
+const (
+	maxLevels     = 16
+	maxLevelBytes = 1 << 10 // of their paths, without the root
+)
+
 // appendWritten appends the keys that a transaction on keys names in its writes, and the nodes above them.
 func appendWritten(keys []Key, op *sdk.Op) []Key {
 	for step := range op.Keys.Steps {
 		if step.Kind == sdk.KeyPut || step.Kind == sdk.KeyDelete {
 			keys = append(keys, ofSpan(op, step.Span))
-			for path := keys[len(keys)-1].Path; len(path) > len(op.Path); {
-				path = Parent(path)
-				keys = append(keys, Key{path, Below})
+			path, full := keys[len(keys)-1].Path, len(keys)+maxLevels
+			for end := len(op.Path); end < min(len(path), len(op.Path)+maxLevelBytes) && len(keys) < full; end++ {
+				if path[end] == '/' {
+					keys = append(keys, Key{path[:end], Below})
+				}
 			}
 		}
 	}
