@@ -93,7 +93,8 @@ func TestOperatorsRequestsAreAudited(t *testing.T) {
 		}{
 			{sdk.Reshape{Joining: "server.n2=h2:1:observer", Version: -1}, "reconfig add server.n2=h2:1:observer", "done", noAuth},
 			{sdk.Reshape{Leaving: "n2", Version: 1}, "reconfig remove n2", "failed -103", "failed -103"},
-			{sdk.Reshape{Members: "backup={", Version: -1}, "reconfig set backup={", "failed -8", "failed -8"},
+			{sdk.Reshape{Members: "backup=", Version: -1}, "reconfig set backup=", "failed -8", "failed -8"},
+			{sdk.Reshape{Members: "backup={", Version: -1}, "backup ", "failed 0", noAuth}, // it must not change the members
 			{sdk.Reshape{Members: "level=2", Version: -1}, "raiseLevel 2", "done", noAuth},
 			{MigrationRequest{Do: "status"}.Reshape(), "migrate status", "done", noAuth},
 			{MigrationRequest{Do: "finish", Force: true}.Reshape(), "migrate finish force", "failed 0", noAuth},
@@ -115,8 +116,9 @@ func TestOperatorsRequestsAreAudited(t *testing.T) {
 
 		want := []OperatorCount{
 			{Operation: "reconfig", Succeeded: 1, Failed: 5}, {Operation: "raiseLevel", Succeeded: 1, Failed: 1},
-			{Operation: "migrate", Succeeded: 1, Failed: 3}, {Operation: "backup", Succeeded: 1, Failed: 3},
+			{Operation: "migrate", Succeeded: 1, Failed: 3}, {Operation: "backup", Succeeded: 1, Failed: 5},
 			{Operation: "endSession", Succeeded: 1, Failed: 2}, {Operation: "join"}, {Operation: "frontend"}, {Operation: "access"},
+			{Operation: "moveLeader"},
 		}
 		if got := n.OperatorRequests(); !slices.Equal(got, want) {
 			t.Errorf("counted %+v", got)
