@@ -59,8 +59,8 @@ func Append(keys []Key, op *sdk.Op) []Key {
 	return keys
 }
 
-// A written key names only the upper nodes above it, or its footprint would grow with the square of its length. So the delete
-// of a deeper range gets no turn of its own.
+// A written key names only the upper nodes above it, or its footprint would grow with the square of its length. So the
+// delete of a deeper range gets no turn of its own.
 const (
 	maxLevels     = 16
 	maxLevelBytes = 1 << 10 // of their paths, without the root
