@@ -5,8 +5,6 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-
-	"github.com/grove-coordination/grove/sdk"
 )
 
 // Limits are those of one request.
@@ -20,8 +18,10 @@ func (l Limits) checkRequest(r *pb.TxnRequest) error {
 	if err := checkTxn(r, l.MaxTxnOps); err != nil {
 		return err
 	}
-	_, err := writesOf(r)
-	return err
+	if new(writes).add(r) {
+		return rpctypes.ErrGRPCDuplicateKey
+	}
+	return nil
 }
 
 // firstPut returns the key of the first put of a transaction, or "".
@@ -87,63 +87,6 @@ func checkPut(r *pb.PutRequest) error {
 		return rpctypes.ErrGRPCLeaseProvided
 	}
 	return nil
-}
-
-// writes lists what operations may put and delete.
-type writes struct {
-	puts    map[string]bool
-	deletes []sdk.KeySpan
-}
-
-// writesOf returns what either branch of a transaction may write. It is an error if one branch can put a key and also put or
-// delete it.
-func writesOf(r *pb.TxnRequest) (all writes, err error) {
-	for _, branch := range [][]*pb.RequestOp{r.GetSuccess(), r.GetFailure()} {
-		var own writes
-		for _, op := range branch {
-			var next writes
-			switch op := op.GetRequest().(type) {
-			case *pb.RequestOp_RequestPut:
-				next.puts = map[string]bool{string(op.RequestPut.GetKey()): true}
-			case *pb.RequestOp_RequestDeleteRange:
-				next.deletes = []sdk.KeySpan{sdk.KeySpan{Start: string(op.RequestDeleteRange.GetKey()), End: string(op.RequestDeleteRange.GetRangeEnd())}}
-			case *pb.RequestOp_RequestTxn:
-				next, err = writesOf(op.RequestTxn)
-			}
-			if err != nil || own.overlaps(next) {
-				return writes{}, rpctypes.ErrGRPCDuplicateKey
-			}
-			own.add(next)
-		}
-		all.add(own)
-	}
-	return all, nil
-}
-
-func (w *writes) add(other writes) {
-	if w.deletes = append(w.deletes, other.deletes...); w.puts == nil {
-		w.puts = other.puts
-		return
-	}
-	for key := range other.puts {
-		w.puts[key] = true
-	}
-}
-
-func (w *writes) overlaps(other writes) bool {
-	for key := range other.puts {
-		if w.puts[key] || slices.ContainsFunc(w.deletes, func(s sdk.KeySpan) bool { return s.Has(key) }) {
-			return true
-		}
-	}
-	for _, span := range other.deletes {
-		for key := range w.puts {
-			if span.Has(key) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // isSerializable reports whether a transaction has only serializable reads, and at least one.
