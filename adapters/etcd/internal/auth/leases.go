@@ -48,7 +48,8 @@ func (l leaseReader) check(ctx context.Context, c *Caller, request any) error {
 			ids = append(ids, id)
 		}
 	}
-	for _, id := range ids {
+	slices.Sort(ids)
+	for _, id := range slices.Compact(ids) {
 		paths, err := l.children(ctx, sdk.Op{Kind: sdk.OpGetLease, Lease: id, Version: sdk.AnyVersion})
 		if err == nil {
 			err = c.Check(ctx, func(r *Rights) bool { return l.allow(r, paths, perms) })
@@ -76,7 +77,7 @@ func (l leaseReader) children(ctx context.Context, op sdk.Op) ([]string, error) 
 	return result.Children, store.Failure(err)
 }
 
-// leasesOf appends the leases that a request renews, attaches keys to, or shows the keys of.
+// leasesOf appends the leases that a request renews, attaches keys to, or shows the keys of. They may repeat.
 func leasesOf(request any, ids []int64) []int64 {
 	var id int64
 	switch q := request.(type) {
@@ -101,7 +102,7 @@ func leasesOf(request any, ids []int64) []int64 {
 			}
 		}
 	}
-	if id <= 0 || slices.Contains(ids, id) {
+	if id <= 0 {
 		return ids
 	}
 	return append(ids, id)
