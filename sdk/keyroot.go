@@ -45,7 +45,7 @@ func escapeKey(path *strings.Builder, part string) {
 	dots := part == "." || part == ".."
 	for part != "" {
 		r, size := utf8.DecodeRuneInString(part)
-		if plain := r >= ' ' && r <= '~'; !dots && r != '%' && (plain || ValidatePath("/"+part[:size]) == nil) {
+		if _, forbidden := forbiddenRune(part[:size]); !dots && r != '%' && !forbidden {
 			path.WriteString(part[:size])
 		} else {
 			for _, b := range []byte(part[:size]) {

@@ -64,7 +64,7 @@ type evaluation struct {
 
 	writes   []Write
 	written  map[string]int // the index of each key's write; it covers writes[:len(written)]
-	puts     []int          // the indexes of the puts among those
+	order    writeOrder
 	selected int64          // the keys that the gets so far may return
 	err      error
 }
@@ -166,15 +166,13 @@ func compare(c *sdk.KeyComparison, key *sdk.Key) bool {
 	return true
 }
 
-// index brings written and puts up to date. A transaction that ends with its first write never needs them.
+// index brings written up to date. A transaction that ends with its first write never needs it.
 func (e *evaluation) index() {
 	if e.written == nil && len(e.writes) > 0 {
 		e.written = make(map[string]int, len(e.writes))
 	}
 	for i := len(e.written); i < len(e.writes); i++ {
-		if e.written[e.writes[i].Key] = i; e.writes[i].Data != nil {
-			e.puts = append(e.puts, i)
-		}
+		e.written[e.writes[i].Key] = i
 	}
 }
 
@@ -186,8 +184,8 @@ func (e *evaluation) putsIn(span sdk.KeySpan) (puts []int) {
 		}
 		return nil
 	}
-	for _, i := range e.puts {
-		if span.Has(e.writes[i].Key) {
+	for i := range e.order.in(e.writes, span) {
+		if e.writes[i].Data != nil {
 			puts = append(puts, i)
 		}
 	}
@@ -295,7 +293,10 @@ func (e *evaluation) changes(span sdk.KeySpan) bool {
 		_, written := e.written[span.Start]
 		return written
 	}
-	return slices.ContainsFunc(e.writes, func(w Write) bool { return span.Has(w.Key) })
+	for range e.order.in(e.writes, span) {
+		return true
+	}
+	return false
 }
 
 // current returns the keys of a span after the writes so far.
