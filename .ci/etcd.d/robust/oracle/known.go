@@ -78,11 +78,12 @@ func forbiddenAndInvalid(grove, etcd error) bool {
 		etcd != nil && status.Code(tooLarge(etcd)) == codes.InvalidArgument && !errors.Is(etcd, rpctypes.ErrGRPCUserEmpty)
 }
 
-// twoMistakes reports whether etcd has named a missing lease, and Grove a later mistake of the same transaction. Grove first
-// tries one with earlier revisions at the member, which does not look at leases.
-func twoMistakes(request proto.Message, grove, etcd error) bool {
+// twoMistakes reports whether etcd has named a missing lease, and Grove a later mistake of the same request. Grove first tries
+// a request at the member, which does not look at leases, if it has earlier revisions or the feature level is the last release's.
+func twoMistakes(request proto.Message, grove, etcd error, oldLevel bool) bool {
 	earlier := func(r *pb.RangeRequest) bool { return r.Revision > 0 }
-	return errors.Is(etcd, rpctypes.ErrGRPCLeaseNotFound) && slices.ContainsFunc(inside[*pb.RangeRequest](request.ProtoReflect()), earlier) &&
+	tried := oldLevel || slices.ContainsFunc(inside[*pb.RangeRequest](request.ProtoReflect()), earlier)
+	return tried && errors.Is(etcd, rpctypes.ErrGRPCLeaseNotFound) &&
 		(errors.Is(grove, rpctypes.ErrGRPCFutureRev) || errors.Is(grove, rpctypes.ErrGRPCCompacted) || errors.Is(grove, rpctypes.ErrGRPCKeyNotFound))
 }
 

@@ -23,6 +23,7 @@ type run struct {
 	cluster   []*server
 	watches   map[*server]*watches // by the member of Grove
 
+	raised         bool // the feature level of a cluster that the release has started
 	taken          []step
 	errors, events int // that both sides have had
 }
@@ -149,7 +150,8 @@ func (r *run) compare(ctx context.Context, member *server, user, action string, 
 		r.compacted = compaction.Revision
 	}
 	r.revision = max(r.revision, want.revision())
-	if got.String() == want.String() || user != root && forbiddenAndInvalid(got.err, want.err) || twoMistakes(request, got.err, want.err) ||
+	if got.String() == want.String() || user != root && forbiddenAndInvalid(got.err, want.err) ||
+		twoMistakes(request, got.err, want.err, r.release != "" && !r.raised) ||
 		r.outdated(member) && got.revision() == want.revision() {
 		return nil
 	}
@@ -177,6 +179,7 @@ func (r *run) raise(ctx context.Context) error {
 	if r.release == "" || slices.ContainsFunc(r.cluster, r.outdated) {
 		return nil
 	}
+	r.raised = true
 	return until(ctx, "the level rises", func() error {
 		said, err := exec.CommandContext(ctx, r.grove, "--server", r.cluster[0].zookeeper, "--auth", superuser, "member", "upgrade").CombinedOutput()
 		if err != nil {
