@@ -19,6 +19,31 @@ type Write struct {
 	Multi      bool
 	Ops        []WriteOp
 	Tree       Tree // nil unless the rule says that its module reads the tree
+
+	// Filling is set when a rule with defaults asks its validator for them, before any validator judges. Then only the calls of
+	// Fill count. The validator is asked again for its verdict.
+	Filling  bool
+	Listener WriteListener // gets the calls of Warn and Fill; may be nil
+}
+
+// WriteListener gets what a validator says of a write besides its verdict. See [Write.Warn] and [Write.Fill].
+type WriteListener interface {
+	Warn(op int, reason string)
+	Fill(op int, data []byte)
+}
+
+// Warn tells the client something about Ops[op], if the write succeeds. It does nothing without a listener.
+func (w Write) Warn(op int, reason string) {
+	if w.Listener != nil && !w.Filling && op >= 0 && op < len(w.Ops) {
+		w.Listener.Warn(op, reason)
+	}
+}
+
+// Fill replaces the data of Ops[op], which is a create or a set. The listener keeps data. Fill does nothing unless Filling is set.
+func (w Write) Fill(op int, data []byte) {
+	if w.Listener != nil && w.Filling && op >= 0 && op < len(w.Ops) {
+		w.Listener.Fill(op, data)
+	}
 }
 
 // Tree is what a validator may read beside the write: the tree as it is before it. It is good until Validate returns.

@@ -73,8 +73,8 @@ func (h rules) changeRule(c *call, wanted *ruleChange) (any, error) {
 		return h.ruleTask(c, false, func(ctx context.Context, caller Caller) (any, error) {
 			return done, h.work.Rewrite(ctx, caller, &wanted.Rule)
 		})
-	case !slices.Contains([]string{"enforce", "audit", "off"}, wanted.Mode):
-		return nil, bad("mode: %q is none of enforce, audit, off", wanted.Mode)
+	case !slices.Contains([]string{"enforce", "warn", "audit", "off"}, wanted.Mode):
+		return nil, bad("mode: %q is none of enforce, warn, audit, off", wanted.Mode)
 	case !reflect.DeepEqual(wanted.Rule, Rule{Name: wanted.Name}):
 		return nil, bad("a request with mode has only the name beside it")
 	}

@@ -27,6 +27,7 @@ type Mode string
 // The modes.
 const (
 	Enforce Mode = "enforce" // a refusal refuses the write
+	Warn    Mode = "warn"    // a refusal becomes a warning, the write goes on
 	Audit   Mode = "audit"   // a refusal is recorded, the write goes on
 	Off     Mode = "off"     // the module does not run
 )
@@ -64,6 +65,8 @@ type Rule struct {
 	Message string          `json:"message,omitempty"` // the reason when the expression is false
 	Format  string          `json:"format,omitempty"`  // of the data, for Schema and CEL: json or yaml; default: either
 	Before  json.RawMessage `json:"before,omitempty"`  // the rule before this one, for a rollback
+
+	Defaults bool `json:"defaults,omitempty"` // the schema or the module fills in missing fields; from feature level 4 on
 
 	globs []sdk.Glob
 
@@ -132,7 +135,7 @@ func (r *Rule) check() error {
 		}
 	}
 	return errors.Join(
-		oneOf("mode", string(r.Mode), string(Enforce), string(Audit), string(Off)),
+		oneOf("mode", string(r.Mode), string(Enforce), string(Warn), string(Audit), string(Off)),
 		oneOf("on_error", r.OnError, "deny", "allow"),
 		oneOf("reads", string(r.Reads), string(ReadsNone), string(ReadsOld), string(ReadsTree)),
 		oneOf("super", string(r.Super), string(SuperJudged), string(SuperPasses)),
@@ -167,6 +170,7 @@ func (r *Rule) checkKind() error {
 		{"format", r.Format != "", []string{"schema", "cel"}},
 		{"settings", r.settings() != nil, []string{"module", "builtin"}},
 		{"fuel", r.Fuel != 0, []string{"module", "schema", "cel"}},
+		{"defaults", r.Defaults, []string{"module", "schema"}},
 		{"memory", r.Memory != 0, []string{"module"}},
 	} {
 		if key.given && !slices.Contains(key.kinds, kind) {

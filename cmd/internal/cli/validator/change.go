@@ -55,13 +55,13 @@ func rollbackCommand(env *cli.Env) *cobra.Command {
 
 func modeCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use:   "mode NAME enforce|audit|off",
-		Short: "Let a rule refuse writes (enforce), only record refusals (audit), or not run (off)",
+		Use:   "mode NAME enforce|warn|audit|off",
+		Short: "Let a rule refuse writes (enforce), warn their clients (warn), only record refusals (audit), or not run (off)",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if err := cli.RangeArgs(2, 2)(cmd, args); err != nil {
 				return err
 			}
-			_, err := parse.OneOf("enforce", "audit", "off")(args[1])
+			_, err := parse.OneOf("enforce", "warn", "audit", "off")(args[1])
 			return err
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -104,7 +104,7 @@ type Store interface {
 	Set(ctx context.Context, path string, data []byte, version int32) (sdk.Stat, error)
 }
 
-// SetMode switches a rule to enforce, audit or off.
+// SetMode switches a rule to enforce, warn, audit or off.
 func SetMode(ctx context.Context, c Store, name, mode string) error {
 	_, err := changeRule(ctx, c, name, func(_ succession, current []byte) ([]byte, error) { return withMode(current, mode) })
 	return err

@@ -51,7 +51,7 @@ func installCommand(env *cli.Env) *cobra.Command {
 	in.source.addFlags(flags)
 	flags.StringArrayVar(&in.Paths, "path", nil, "check writes to paths that match `GLOB`, such as '/config/**'; can be repeated")
 	flags.StringSliceVar(&in.Kinds, "kind", nil, "check these kinds of writes: create, set, delete, acl (default all)")
-	flags.StringVar((*string)(&in.Mode), "mode", "enforce", "enforce; audit: record refusals, accept the writes; off: do not check")
+	flags.StringVar((*string)(&in.Mode), "mode", "enforce", "enforce; warn: accept the writes, tell the clients; audit: record refusals, accept the writes; off: do not check")
 	flags.StringVar(&in.OnError, "on-error", "deny", "deny or allow the write when the module fails")
 	flags.StringVar((*string)(&in.Reads), "reads", "none", "what the module sees besides the write: none; old: the nodes that it changes; tree: all nodes")
 	flags.StringVar((*string)(&in.Super), "super", "judge", "judge the writes of auth.super, or bypass: accept and record them")
@@ -80,7 +80,7 @@ func (in *installation) check() error {
 		errs = append(errs, checkFlagOneOf("kind", kind, "create", "set", "delete", "acl"))
 	}
 	errs = append(errs,
-		checkFlagOneOf("mode", string(in.Mode), "enforce", "audit", "off"),
+		checkFlagOneOf("mode", string(in.Mode), "enforce", "warn", "audit", "off"),
 		checkFlagOneOf("on-error", in.OnError, "deny", "allow"),
 		checkFlagOneOf("super", string(in.Super), "judge", "bypass"),
 		checkFlagOneOf("reads", string(in.Reads), "none", "old", "tree"))

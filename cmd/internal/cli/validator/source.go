@@ -21,6 +21,7 @@ type source struct {
 
 	moduleFile, schemaFile, settingsFile string
 	cel, message, builtin, format        string
+	defaults                             bool
 }
 
 // kindFlags each select a kind of validator.
@@ -29,8 +30,8 @@ var kindFlags = []string{"schema", "cel", "builtin", "module"}
 // foreignKeys lists for each kind of validator the keys that its rule cannot have.
 var foreignKeys = map[string][]string{
 	"schema":  {"cel", "builtin", "module", "message", "settings", "memory"},
-	"cel":     {"schema", "builtin", "module", "settings", "memory"},
-	"builtin": {"schema", "cel", "module", "message", "format", "fuel", "memory"},
+	"cel":     {"schema", "builtin", "module", "settings", "memory", "defaults"},
+	"builtin": {"schema", "cel", "module", "message", "format", "fuel", "memory", "defaults"},
 	"module":  {"schema", "cel", "builtin", "message", "format"},
 }
 
@@ -42,6 +43,7 @@ func (s *source) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.cel, "cel", "", "`EXPRESSION` in CEL that must be true, such as 'new.replicas <= old.replicas + 2'")
 	flags.StringVar(&s.message, "message", "", "for --cel: `TEXT` that a refused client gets")
 	flags.StringVar(&s.format, "format", "", "for --schema and --cel: the data must be json or yaml (default either)")
+	flags.BoolVar(&s.defaults, "defaults", false, "for --schema and --module: fill in missing fields before the validators judge a write")
 	flags.StringVar(&s.builtin, "builtin", "", "`NAME` of a finished validator: typed, naming, size, immutable, monotonic, references, owner, json-schema")
 	flags.StringVar(&s.moduleFile, "module", "", "`FILE` with a WebAssembly module")
 	flags.StringVar(&s.settingsFile, "settings", "", "for --builtin and --module: `FILE` with settings")
@@ -75,6 +77,11 @@ func (s *source) read() (e edits, m *module, err error) {
 		if s.flags.Changed(name) {
 			e[name] = quote(text)
 		}
+	}
+	if s.defaults {
+		e["defaults"] = json.RawMessage("true")
+	} else if s.flags.Changed("defaults") {
+		e["defaults"] = nil
 	}
 	if s.flags.Changed("settings") {
 		if e["settings"], err = readSettings(s.settingsFile); err != nil {
