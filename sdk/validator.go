@@ -19,6 +19,7 @@ type Write struct {
 	Multi      bool
 	Ops        []WriteOp
 	Tree       Tree // nil unless the rule says that its module reads the tree
+	After      Tree // the tree as the whole write would leave it, with the same promises; nil if Tree is nil
 
 	// Filling is set when a rule with defaults asks its validator for them, before any validator judges. Then only the calls of
 	// Fill count. The validator is asked again for its verdict.
@@ -76,7 +77,16 @@ type WriteOp struct {
 	// Old is the node at Path as this operation meets it, the operations before it in a multi included; their times and
 	// zxids are zero. Nil unless the rule says that its module reads it. A sequential create meets none.
 	Old *Node
+
+	// Params is the node with the rule's parameters for this operation, as it is before the write, and ParamsPath its path. Nil
+	// unless the rule has the key params. Operations with the same parameters share the node.
+	Params     *Node
+	ParamsPath string
 }
+
+// UnknownNumber begins what stands for the number of a sequential node that the write creates, in the names of [Write.After].
+// No real name has this character.
+const UnknownNumber = "\uFFFD"
 
 // Rejection is a validator's no.
 type Rejection struct {

@@ -93,6 +93,10 @@ func (c *call) prepare() (err error) {
 		c.view.show(reads, &c.write, c.op, c.at)
 		err = c.view.err
 	}
+	if err == nil && c.rule.Params != "" {
+		c.view.showParams(c.rule.Params, &c.write)
+		err = c.view.err
+	}
 	return err
 }
 

@@ -24,7 +24,9 @@ import (
 //   - a rule for the write has a validator that this node is still compiling;
 //   - a rule judges the write, and the write is large.
 func (d *Door) JudgeLater(op *sdk.Op) bool {
-	return d.Slow(op) || slices.ContainsFunc(d.rules.Load().concerning(op), func(r *active) bool { return r.reads() != ReadsNone && r.touches(op) })
+	return d.Slow(op) || slices.ContainsFunc(d.rules.Load().concerning(op), func(r *active) bool {
+		return (r.reads() != ReadsNone || r.Params != "") && r.touches(op)
+	})
 }
 
 // largeWrite is the size of data from which a verdict may take so long that the connection's pings must not wait for it.

@@ -2,6 +2,7 @@ package admit
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -68,6 +69,10 @@ type Rule struct {
 
 	Defaults bool `json:"defaults,omitempty"` // the schema or the module fills in missing fields; from feature level 4 on
 
+	// From feature level 4 on, a rule can have several expressions, instead of CEL or beside Schema, and parameters.
+	Checks []Check `json:"checks,omitempty"`
+	Params string  `json:"params,omitempty"` // the path of a node; {1}, {2} stand for the components of the written path
+
 	globs []sdk.Glob
 
 	space, within string     // the name and the path of the space to which the rule belongs, or ""
@@ -116,7 +121,7 @@ func salvage(name string, data []byte) *Rule {
 }
 
 func (r *Rule) check() error {
-	if err := r.checkKind(); err != nil {
+	if err := cmp.Or(r.checkKind(), r.checkExpressions()); err != nil {
 		return err
 	}
 	if len(r.Paths) == 0 || len(r.Paths) > maxPatterns {
@@ -149,7 +154,7 @@ func (r *Rule) Kind() string {
 		return "builtin"
 	case r.Schema != nil:
 		return "schema"
-	case r.CEL != "":
+	case r.CEL != "" || len(r.Checks) > 0:
 		return "cel"
 	}
 	return "module"
@@ -167,6 +172,8 @@ func (r *Rule) checkKind() error {
 		{"schema", r.Schema != nil, []string{"schema"}},
 		{"cel", r.CEL != "", []string{"cel"}},
 		{"message", r.Message != "", []string{"cel"}},
+		{"checks", len(r.Checks) > 0, []string{"schema", "cel"}},
+		{"params", r.Params != "", []string{"module", "schema", "cel"}},
 		{"format", r.Format != "", []string{"schema", "cel"}},
 		{"settings", r.settings() != nil, []string{"module", "builtin"}},
 		{"fuel", r.Fuel != 0, []string{"module", "schema", "cel"}},
@@ -243,6 +250,6 @@ func (r *Rule) settings() []byte {
 
 // key tells compiled validators apart: two rules with the same key can share one.
 func (r *Rule) key() string {
-	return fmt.Sprintf("%q %s %d %d %q %q %q %q %q %s",
-		r.Name, r.modulePath(), r.Fuel, r.Memory, r.Builtin, r.Schema, r.CEL, r.Message, r.Format, r.settings())
+	return fmt.Sprintf("%q %s %d %d %q %q %q %q %q %#v %q %s",
+		r.Name, r.modulePath(), r.Fuel, r.Memory, r.Builtin, r.Schema, r.CEL, r.Message, r.Format, r.Checks, r.Params, r.settings())
 }

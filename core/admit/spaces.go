@@ -117,6 +117,9 @@ func (d *Door) checkReach(set *ruleset, who []sdk.Identity, rule *Rule, creates 
 			return fmt.Errorf("the pattern %.200s reaches into a space, which needs the right rules", pattern)
 		}
 	}
+	if rule.space != "" && rule.Params != "" && !sdk.Below(rule.Params, rule.within) {
+		return fmt.Errorf("params: the path must begin with %s, because the rule belongs to the space %s", rule.within, rule.space)
+	}
 	if rule.space != "" && (rule.Fuel > maxSpaceFuel || rule.Memory > maxSpaceMemory) {
 		return fmt.Errorf("the rule of a space can have %d of fuel, and %d bytes of memory", maxSpaceFuel, maxSpaceMemory)
 	}

@@ -114,16 +114,23 @@ func (v *view) keep(guard txn.Guard, acl []sdk.ACL, counts bool) bool {
 		v.guards.reads++
 		v.guards.bytes += len(guard.Path)
 	}
-	switch {
-	case counts && (v.guards.reads > maxReads || v.guards.bytes > maxPaths):
+	if counts && (v.guards.reads > maxReads || v.guards.bytes > maxPaths) {
 		v.err = refusal("the rule reads more than %d nodes for this write, or more than %d bytes of their paths", maxReads, maxPaths)
-	case !v.sight.allows(guard.Path, acl):
-		v.err = v.sight.refusal(guard.Path)
+		return false
+	}
+	return v.reveal(guard.Path, acl)
+}
+
+// reveal reports whether the module may see a node with this ACL, and remembers that it has.
+func (v *view) reveal(path string, acl []sdk.ACL) bool {
+	switch {
+	case !v.sight.allows(path, acl):
+		v.err = v.sight.refusal(path)
 	case !mayRead(nil, acl):
 		v.private = append(v.private, acl)
 	}
-	if v.err == nil && !slices.Contains(v.shown[max(len(v.shown)-shortList, 0):], guard.Path) {
-		v.shown = append(v.shown, guard.Path)
+	if v.err == nil && !slices.Contains(v.shown[max(len(v.shown)-shortList, 0):], path) {
+		v.shown = append(v.shown, path)
 	}
 	return v.err == nil
 }
@@ -145,7 +152,7 @@ func (v *view) show(reads Reads, write *sdk.Write, op *sdk.Op, at []int) {
 		*write.Ops[0].Old = v.get(op.Path, false)
 	}
 	if reads == ReadsTree {
-		write.Tree = v
+		write.Tree, write.After = v, &afterView{before: v, write: op, who: write.Identities}
 	}
 }
 

@@ -41,6 +41,7 @@ type node struct {
 type attachment struct {
 	path   string
 	origin int
+	lease  int64 // marks the delete as one that comes later; 0 if the put itself deletes the value
 }
 
 // expand works out the plain operations of a write. The caller holds the state.
@@ -68,7 +69,7 @@ func expand(state *fsm.State, write *sdk.Op) *expansion {
 func (e *expansion) finish() {
 	for _, a := range e.expires {
 		if e.origin = a.origin; e.known[a.path].exists {
-			e.add(sdk.Op{Kind: sdk.OpDelete, Path: a.path, Version: sdk.AnyVersion})
+			e.add(sdk.Op{Kind: sdk.OpDelete, Path: a.path, Version: sdk.AnyVersion, Lease: a.lease})
 		}
 	}
 	e.state, e.known = nil, nil
@@ -154,7 +155,7 @@ func mayName(prefix, path string) bool {
 
 func (e *expansion) set(op *sdk.Op) {
 	if op.Data == nil && tree.IsCounted(e.state.Tree, op.Path) { // it deletes the value, and the node stays only as a parent
-		e.expires = append(e.expires, attachment{op.Path, e.origin})
+		e.expires = append(e.expires, attachment{op.Path, e.origin, 0})
 		return
 	}
 	e.add(sdk.Op{Kind: sdk.OpSetData, Path: op.Path, Data: op.Data, Version: sdk.AnyVersion})
@@ -162,7 +163,7 @@ func (e *expansion) set(op *sdk.Op) {
 		return
 	}
 	if e.known[op.Path].lease != op.Lease {
-		e.expires = append(e.expires, attachment{op.Path, e.origin})
+		e.expires = append(e.expires, attachment{op.Path, e.origin, op.Lease})
 	} else if stat, exists := e.state.Tree.Stat(op.Path); exists { // a put that detaches the node changes its mzxid
 		e.guards = append(e.guards, txn.Guard{Kind: txn.GuardNode, Path: op.Path, Zxid: stat.Mzxid})
 	}

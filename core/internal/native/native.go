@@ -39,9 +39,11 @@ type Rule struct {
 	Settings []byte // of Builtin; nil for none
 	Schema   []byte
 	CEL      string
-	Message  string // of CEL
-	Format   string // of the data: json, yaml, or "" for either
-	Fuel     uint64 // 0: the default
+	Message  string             // of CEL
+	Checks   []expression.Check // instead of CEL, or beside Schema
+	Params   bool               // the operations come with parameters
+	Format   string             // of the data: json, yaml, or "" for either
+	Fuel     uint64             // 0: the default
 }
 
 // validator implements sdk.Validator.

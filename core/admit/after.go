@@ -1,0 +1,97 @@
+package admit
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+var _ sdk.Tree = (*afterView)(nil)
+
+// afterView is the tree as a write would leave it. It reads the nodes through a view, so they become guards, and applies all
+// operations of the write to them, also those that the rule does not match. It ends with the call.
+type afterView struct {
+	before *view
+	write  *sdk.Op
+	who    []sdk.Identity
+
+	// The first read makes these.
+	ops      map[string][]*sdk.Op       // of each written node, in their order
+	children map[string]map[string]bool // by parent and name: whether a created or deleted node exists in the end
+	prefixes map[string]bool            // of the sequential creates
+	numbered map[string][]string        // by parent: the written paths that an earlier sequential create may make
+}
+
+func (a *afterView) index() {
+	if a.ops != nil {
+		return
+	}
+	a.ops, a.children = make(map[string][]*sdk.Op), make(map[string]map[string]bool)
+	a.prefixes, a.numbered = make(map[string]bool), make(map[string][]string)
+	for place := range max(len(a.write.Ops), 1) {
+		op := part(a.write, place)
+		path, change := op.Path, op.Kind.Info().Change
+		if change == 0 || change == sdk.Deleted && op.Lease != 0 { // the end of a lease is judged now, and comes later
+			continue
+		}
+		if op.Mode.Sequential() {
+			a.prefixes[path] = true
+			path += sdk.UnknownNumber + strconv.Itoa(place)
+		}
+		parent, name := sdk.SplitPath(path)
+		if a.ops[path] = append(a.ops[path], op); mayBeMade(path, a.prefixes) {
+			a.numbered[parent] = append(a.numbered[parent], path)
+		}
+		if change == sdk.Created || change == sdk.Deleted {
+			if a.children[parent] == nil {
+				a.children[parent] = make(map[string]bool)
+			}
+			a.children[parent][name] = change == sdk.Created
+		}
+	}
+}
+
+// Get implements sdk.Tree.
+func (a *afterView) Get(path string) sdk.Node {
+	a.index()
+	node := a.before.Get(path)
+	if a.before.err == nil && !node.Present && mayBeMade(path, a.prefixes) {
+		a.before.err = refusal("a sequential create in this transaction may create a node that the rule reads: use two transactions")
+	}
+	for _, op := range a.ops[path] {
+		creates := op.Kind.Info().Change == sdk.Created
+		if creates && a.before.err == nil && len(op.Data) > 0 {
+			a.before.reveal(path, (&targets{who: a.who}).requested(op.ACL))
+		}
+		if creates || node.Present {
+			node = after(node, op)
+		}
+	}
+	if a.before.err != nil {
+		return sdk.Node{}
+	}
+	return node
+}
+
+// Children implements sdk.Tree.
+func (a *afterView) Children(path string) []string {
+	a.index()
+	for _, doubtful := range a.numbered[path] {
+		a.Get(doubtful)
+	}
+	names, changed := a.before.Children(path), a.children[path]
+	if a.before.err != nil {
+		return nil
+	}
+	if len(changed) == 0 {
+		return names
+	}
+	names = slices.AppendSeq(slices.Clone(names), maps.Keys(changed))
+	slices.Sort(names)
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool {
+		exists, written := changed[name]
+		return written && !exists
+	})
+}
