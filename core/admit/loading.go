@@ -89,6 +89,7 @@ func (r *Rule) native() native.Rule {
 	return native.Rule{
 		Name: r.Name, Builtin: r.Builtin, Settings: r.settings(), Schema: r.Schema, Format: r.Format,
 		CEL: r.CEL, Message: r.Message, Checks: r.checks(), Params: r.Params != "", Fuel: r.Fuel,
+		Ratchet: r.Ratchet, Strict: r.Strict,
 	}
 }
 

@@ -73,6 +73,10 @@ type Rule struct {
 	Checks []Check `json:"checks,omitempty"`
 	Params string  `json:"params,omitempty"` // the path of a node; {1}, {2} stand for the components of the written path
 
+	// These need feature level 4, too.
+	Ratchet bool `json:"ratchet,omitempty"` // spare the faults in what a set does not change
+	Strict  bool `json:"strict,omitempty"`  // enforce what release 0.3.0 has ignored; see [Rule.NeedsStrict]
+
 	globs []sdk.Glob
 
 	space, within string     // the name and the path of the space to which the rule belongs, or ""
@@ -178,6 +182,8 @@ func (r *Rule) checkKind() error {
 		{"settings", r.settings() != nil, []string{"module", "builtin"}},
 		{"fuel", r.Fuel != 0, []string{"module", "schema", "cel"}},
 		{"defaults", r.Defaults, []string{"module", "schema"}},
+		{"ratchet", r.Ratchet, []string{"schema", "cel"}},
+		{"strict", r.Strict, []string{"schema", "builtin"}},
 		{"memory", r.Memory != 0, []string{"module"}},
 	} {
 		if key.given && !slices.Contains(key.kinds, kind) {
@@ -250,6 +256,6 @@ func (r *Rule) settings() []byte {
 
 // key tells compiled validators apart: two rules with the same key can share one.
 func (r *Rule) key() string {
-	return fmt.Sprintf("%q %s %d %d %q %q %q %q %q %#v %q %s",
+	return fmt.Sprint(r.Ratchet, r.Strict) + fmt.Sprintf("%q %s %d %d %q %q %q %q %q %#v %q %s",
 		r.Name, r.modulePath(), r.Fuel, r.Memory, r.Builtin, r.Schema, r.CEL, r.Message, r.Format, r.Checks, r.Params, r.settings())
 }

@@ -44,6 +44,8 @@ type Rule struct {
 	Params   bool               // the operations come with parameters
 	Format   string             // of the data: json, yaml, or "" for either
 	Fuel     uint64             // 0: the default
+	Ratchet  bool               // spare the faults in what a set does not change
+	Strict   bool               // enforce what release 0.3.0 has ignored
 }
 
 // validator implements sdk.Validator.

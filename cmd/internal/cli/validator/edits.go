@@ -24,6 +24,14 @@ func quote(text string) json.RawMessage {
 	return value
 }
 
+// trueOrNil returns true as JSON, or nil for false.
+func trueOrNil(on bool) json.RawMessage {
+	if on {
+		return json.RawMessage("true")
+	}
+	return nil
+}
+
 // apply returns the JSON object with the edits applied. All other keys keep their values.
 func (e edits) apply(object []byte) ([]byte, error) {
 	all := edits{}

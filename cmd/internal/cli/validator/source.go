@@ -21,7 +21,7 @@ type source struct {
 
 	moduleFile, schemaFile, settingsFile string
 	cel, message, builtin, format        string
-	defaults                             bool
+	defaults, ratchet                    bool
 }
 
 // kindFlags each select a kind of validator.
@@ -31,8 +31,8 @@ var kindFlags = []string{"schema", "cel", "builtin", "module"}
 var foreignKeys = map[string][]string{
 	"schema":  {"cel", "builtin", "module", "message", "settings", "memory"},
 	"cel":     {"schema", "builtin", "module", "settings", "memory", "defaults"},
-	"builtin": {"schema", "cel", "module", "message", "format", "fuel", "memory", "defaults"},
-	"module":  {"schema", "cel", "builtin", "message", "format"},
+	"builtin": {"ratchet", "schema", "cel", "module", "message", "format", "fuel", "memory", "defaults"},
+	"module":  {"ratchet", "schema", "cel", "builtin", "message", "format"},
 }
 
 var errNoValidator = errors.New("name the validator with one of --schema, --cel, --builtin and --module")
@@ -44,6 +44,7 @@ func (s *source) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.message, "message", "", "for --cel: `TEXT` that a refused client gets")
 	flags.StringVar(&s.format, "format", "", "for --schema and --cel: the data must be json or yaml (default either)")
 	flags.BoolVar(&s.defaults, "defaults", false, "for --schema and --module: fill in missing fields before the validators judge a write")
+	flags.BoolVar(&s.ratchet, "ratchet", false, "for --schema and --cel: spare the faults in what a set does not change")
 	flags.StringVar(&s.builtin, "builtin", "", "`NAME` of a finished validator: typed, naming, size, immutable, monotonic, references, owner, json-schema")
 	flags.StringVar(&s.moduleFile, "module", "", "`FILE` with a WebAssembly module")
 	flags.StringVar(&s.settingsFile, "settings", "", "for --builtin and --module: `FILE` with settings")
@@ -82,6 +83,9 @@ func (s *source) read() (e edits, m *module, err error) {
 		e["defaults"] = json.RawMessage("true")
 	} else if s.flags.Changed("defaults") {
 		e["defaults"] = nil
+	}
+	if s.flags.Changed("ratchet") {
+		e["ratchet"] = trueOrNil(s.ratchet)
 	}
 	if s.flags.Changed("settings") {
 		if e["settings"], err = readSettings(s.settingsFile); err != nil {
