@@ -43,6 +43,9 @@ const (
 	weighFunction = "@weigh" // costs the size of its argument
 )
 
+// insertFunction is the hidden function with which transformMap adds to its result.
+const insertFunction = "cel.@mapInsert"
+
 func meterFunctions() []cel.EnvOption {
 	t := cel.TypeParamType("T")
 	return []cel.EnvOption{
@@ -91,10 +94,28 @@ const bytesPerUnit = 10
 func (m meter) CallCost(function, _ string, args []ref.Val, result ref.Val) *uint64 {
 	price := uint64(1)
 	switch function {
-	case "matches":
+	case "matches", "find":
 		price += (1 + textSize(args[0])) * (1 + textSize(args[1])*bytesPerUnit/4)
 	case "indexOf", "lastIndexOf":
 		price += (1 + textSize(args[0])) * (1 + textSize(args[1]))
+		if isCollection(args[0]) {
+			m.weigh(args[0], &price)
+		}
+	case "sum", "min", "max", "isSorted":
+		m.weigh(args[0], &price)
+	case "replace", "join", "format":
+		m.weigh(result, &price)
+		m.weigh(args[0], &price)
+	case insertFunction:
+		for _, arg := range args[1:] {
+			m.weigh(arg, &price)
+		}
+	case "sets.contains", "sets.equivalent", "sets.intersects":
+		if _, ok := result.(types.Bool); ok {
+			price += pairs(args[0], args[1])
+		}
+		m.weigh(args[0], &price)
+		m.weigh(args[1], &price)
 	case orderFunction:
 		if ordered, ok := result.(orderedMap); ok {
 			price += uint64(len(ordered.keys))

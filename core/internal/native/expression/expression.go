@@ -1,149 +1,139 @@
-// Package expression checks writes with an expression in the Common Expression Language.
+// Package expression checks writes with expressions in the Common Expression Language: those of a rule, and the
+// x-kubernetes-validations of a schema.
 //
 // An expression is evaluated for each operation. Data that an operation does not have, such as the old data of a create, is
 // absent. Absent data spreads through the expression as an error does, so `false && old.x` is still false. If the result
 // is absent, the expression does not apply, and the operation is accepted. Any other error refuses it.
+//
+// A message cannot change a verdict: it has fuel of its own, and quotes only nodes that an expression has read.
 package expression
 
 import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
-	"sync"
 
 	"cel.dev/cel-go/cel"
-	"cel.dev/cel-go/common/ast"
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
-	"cel.dev/cel-go/ext"
 	"cel.dev/cel-go/interpreter"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/validators"
 )
 
 const (
 	defaultFuel = 10_000_000 // of one write, in CEL's units of cost
-	maxText     = 16 << 10   // characters of an expression
-	maxRegex    = 1000       // instructions of a regular expression
+	maxChecks   = 64         // of a rule
 )
 
-// Config describes a rule with an expression.
+// Config describes a rule with expressions. It has Text or Checks.
 type Config struct {
 	Text    string
-	Message string                         // the reason when the expression is false; "": the expression itself
+	Message string // the reason when Text is false, as it stands; "": the expression itself
+	Checks  []Check
+	Params  bool                           // the operations come with parameters
+	Ratchet bool                           // a check spares data whose fields the write does not change
 	Parse   func(data []byte) (any, error) // returns a value as schema.ParseJSON does
 	Fuel    uint64                         // 0: the default
 }
 
-// Expression is a compiled expression. Many goroutines may use it at once.
+// Expression holds the compiled expressions of a rule. Many goroutines may use it at once.
 type Expression struct {
-	Config
-	program cel.Program
-	lenient cel.Program // in which an absent operand of && or || hides no error of the other one
-	usesOld bool
+	parse  func(data []byte) (any, error)
+	fuel   uint64
+	checks []*check
+	reads  string
 }
 
-// environment declares what an expression can use. The versions of the libraries are fixed, so that all members agree.
-var environment = sync.OnceValues(func() (*cel.Env, error) {
-	return cel.NewEnv(append(slices.Concat(declarations(), meterFunctions(), absenceFunctions()),
-		cel.CrossTypeNumericComparisons(true), cel.DefaultUTCTimeZone(true), cel.OptionalTypes(cel.OptionalTypesVersion(1)),
-		cel.ParserExpressionSizeLimit(maxText), cel.RegexProgramSizeLimit(maxRegex), ext.Strings(ext.StringsVersion(2)),
-		cel.ASTValidators(cel.ValidateRegexLiterals(), cel.ValidateDurationLiterals(), cel.ValidateTimestampLiterals()),
-	)...)
-})
-
-// Compile compiles an expression and checks its cost. The error is one line that names the place of the mistake.
+// Compile compiles the expressions and checks their cost. The error is one line that names the place of the mistake.
 func Compile(c Config) (*Expression, error) {
-	env, err := environment()
-	if err != nil {
-		return nil, err
+	c.Fuel = cmp.Or(c.Fuel, defaultFuel)
+	e := &Expression{parse: c.Parse, fuel: c.Fuel, reads: "none"}
+	checks := c.Checks
+	if c.Text != "" {
+		checks = []Check{{CEL: c.Text, Message: c.Message}}
 	}
-	c.Fuel, c.Message = cmp.Or(c.Fuel, defaultFuel), cmp.Or(c.Message, "must satisfy "+strings.Join(strings.Fields(c.Text), " "))
-	checked, issues := env.Compile(c.Text)
-	if issues.Err() != nil {
-		return nil, firstIssue(issues)
+	if len(checks) > maxChecks {
+		return nil, fmt.Errorf("the rule has %d checks, and at most %d are allowed", len(checks), maxChecks)
 	}
-	if result := checked.OutputType(); !result.IsExactType(cel.BoolType) && !result.IsExactType(cel.DynType) {
-		return nil, fmt.Errorf("the expression must be true or false, and has the type %s", result)
+	var old, tree, params bool
+	for i, each := range checks {
+		compiled, err := compileCheck(each, c)
+		if err != nil && len(checks) > 1 {
+			err = fmt.Errorf("check %d: %w", i+1, err)
+		}
+		if err != nil {
+			return nil, err
+		}
+		e.checks = append(e.checks, compiled)
+		old, tree, params = old || compiled.readsOld, tree || compiled.readsTree, params || compiled.readsParams
 	}
-	if err := cmp.Or(checkCalls(checked.NativeRep()), checkCost(env, checked, c.Fuel)); err != nil {
-		return nil, err
+	switch {
+	case c.Params && !params:
+		return nil, errors.New("the rule has the key params, and no expression uses the variable params")
+	case tree:
+		e.reads = "tree"
+	case old:
+		e.reads = "old"
 	}
-	e := &Expression{Config: c, usesOld: usesOld(checked.NativeRep())}
-	if e.program, err = plan(env, c, instrument); err != nil {
-		return nil, err
-	}
-	e.lenient, err = plan(env, c, skipAbsent, instrument)
-	return e, err
+	return e, nil
 }
 
-// plan returns the program of a valid expression after some changes to its syntax tree.
-func plan(env *cel.Env, c Config, changes ...func(*ast.AST)) (cel.Program, error) {
-	parsed, _ := env.Parse(c.Text)
-	for _, change := range changes {
-		change(parsed.NativeRep())
-	}
-	checked, issues := env.Check(parsed)
-	if issues.Err() != nil {
-		return nil, firstIssue(issues)
-	}
-	return env.Program(checked, cel.EvalOptions(cel.OptOptimize), cel.CostTracking(meter{c.Fuel}), cel.CostLimit(c.Fuel))
-}
+// Reads returns what the expressions must see besides the write: none, old or tree.
+func (e *Expression) Reads() string { return e.reads }
 
-func firstIssue(issues *cel.Issues) error {
-	issue := issues.Errors()[0]
-	text := strings.TrimSuffix(strings.Join(strings.Fields(issue.Message), " "), " (in container '')")
-	if strings.HasPrefix(text, "undeclared reference") {
-		text += "; the variables are " + variableNames
-	}
-	if issue.Location.Line() < 1 {
-		return errors.New(text)
-	}
-	return fmt.Errorf("line %d, column %d: %s", issue.Location.Line(), issue.Location.Column()+1, text)
-}
-
-// Reads returns what the expression must see besides the write: none or old.
-func (e *Expression) Reads() string {
-	if e.usesOld {
-		return "old"
-	}
-	return "none"
-}
-
-// Judge returns the cost of a write, and a *sdk.Rejection if the expression refuses one of its operations.
+// Judge returns the cost of a write, and a *sdk.Rejection if an expression refuses one of its operations.
 func (e *Expression) Judge(write *sdk.Write) (cost uint64, err error) {
-	err = validators.Each(func(op *sdk.WriteOp) string {
-		values := &variables{write: write, op: op, parse: e.Parse}
-		result, err := evaluate(e.program, values, &cost)
-		if errors.Is(err, errAbsent) { // CEL reports only the first error
-			if _, hidden := evaluate(e.lenient, values, &cost); hidden != nil {
-				err = hidden
+	v := &variables{write: write, parse: e.parse, tank: tank{limit: e.fuel}}
+	for i := range write.Ops {
+		v.op, v.new, v.old = &write.Ops[i], forms{}, forms{}
+		for _, c := range e.checks {
+			holds, problem := c.judge(v)
+			if v.tank.empty() {
+				return v.tank.used, v.tank.refusal(i, v.op.Path)
 			}
+			if holds {
+				continue
+			}
+			reason := v.op.Path + ": " + problem + c.message.render(v)
+			if !c.warn {
+				return v.tank.used, &sdk.Rejection{Op: i, Code: sdk.CodeBadArguments, Reason: reason}
+			}
+			write.Warn(i, reason)
 		}
-		_, cancelled := errors.AsType[interpreter.EvalCancelledError](err)
-		switch {
-		case cancelled || cost > e.Fuel:
-			return fmt.Sprintf("%s: checking the write takes more than %d fuel: write less at once, or raise the rule's fuel", op.Path, e.Fuel)
-		case result == types.True || errors.Is(err, errAbsent):
-			return ""
-		case result == types.False:
-			return op.Path + ": " + e.Message
-		case err != nil:
-			return fmt.Sprintf("%s: %v: %s", op.Path, err, e.Message)
-		}
-		return fmt.Sprintf("%s: the result is a %s, and not true or false: %s", op.Path, result.Type().TypeName(), e.Message)
-	})(write)
-	return cost, err
+	}
+	return v.tank.used, nil
 }
+
+// tank counts the fuel of one write.
+type tank struct{ used, limit uint64 }
+
+func (t *tank) empty() bool { return t.used > t.limit }
 
 // evaluate runs a program, and adds its cost.
-func evaluate(program cel.Program, values *variables, cost *uint64) (ref.Val, error) {
+func (t *tank) evaluate(program cel.Program, values interpreter.Activation) (ref.Val, error) {
 	result, details, err := program.Eval(values)
 	if used := details.ActualCost(); used != nil {
-		*cost += *used
+		t.used += *used
+	}
+	if _, cancelled := errors.AsType[interpreter.EvalCancelledError](err); cancelled {
+		t.used = max(t.used, t.limit+1)
 	}
 	return result, err
+}
+
+func (t *tank) refusal(op int, path string) error {
+	return &sdk.Rejection{Op: op, Code: sdk.CodeBadArguments,
+		Reason: fmt.Sprintf("%s: checking the write takes more than %d fuel: write less at once, or raise the rule's fuel", path, t.limit)}
+}
+
+// problemOf returns the beginning of the reason for a result that is not true. It is "" for false.
+func problemOf(result ref.Val, err error) string {
+	switch {
+	case result == types.False:
+		return ""
+	case err != nil:
+		return err.Error() + ": "
+	}
+	return fmt.Sprintf("the result is a %s, and not true or false: ", result.Type().TypeName())
 }

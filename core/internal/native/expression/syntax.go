@@ -2,6 +2,8 @@ package expression
 
 import (
 	"fmt"
+	"iter"
+	"regexp/syntax"
 	"slices"
 	"strings"
 
@@ -12,22 +14,22 @@ import (
 
 // The fuel is checked after each call. So no single call may take more than linear time or memory.
 var (
-	unavailable  = []string{"replace", "join", "format"}
-	needsLiteral = []string{"matches", "indexOf", "lastIndexOf"} // as the text to look for
+	unbounded    = []string{"replace", "join", "format"}                 // as CEL's library has them
+	needsLiteral = []string{"matches", "find", "indexOf", "lastIndexOf"} // as the text to look for
 )
 
 // maxLiteral limits the bytes of the text that indexOf and lastIndexOf look for, and of a regular expression.
 const maxLiteral = 1000
 
 // checkCalls refuses the calls whose cost the data could make quadratic.
-func checkCalls(tree *ast.AST) (err error) {
+func checkCalls(tree *ast.AST, plainLibrary bool) (err error) {
 	ast.PostOrderVisit(tree.Expr(), ast.NewExprVisitor(func(e ast.Expr) {
 		if e.Kind() != ast.CallKind || err != nil {
 			return
 		}
 		call, problem := e.AsCall(), ""
 		switch name := call.FunctionName(); {
-		case slices.Contains(unavailable, name):
+		case plainLibrary && slices.Contains(unbounded, name):
 			problem = "is not available, because its cost has no bound"
 		case slices.Contains(needsLiteral, name):
 			sought := call.Args()[0]
@@ -36,6 +38,8 @@ func checkCalls(tree *ast.AST) (err error) {
 			}
 			if text, ok := sought.AsLiteral().(types.String); !ok || len(text) > maxLiteral {
 				problem = fmt.Sprintf("needs a text in quotes of at most %d bytes, so that its cost has a bound", maxLiteral)
+			} else if name == "find" {
+				problem = checkPattern(string(text))
 			}
 		}
 		if place := tree.SourceInfo().GetStartLocation(e.ID()); problem != "" {
@@ -45,12 +49,38 @@ func checkCalls(tree *ast.AST) (err error) {
 	return err
 }
 
-// usesOld reports whether a checked expression names the old data.
-func usesOld(tree *ast.AST) bool {
-	for _, reference := range tree.ReferenceMap() {
-		if slices.Contains([]string{"old", "oldText", "oldBytes"}, strings.TrimPrefix(reference.Name, ".")) {
+// checkPattern returns what is wrong with the regular expression of find, or "". CEL's library checks those of matches.
+func checkPattern(pattern string) string {
+	parsed, err := syntax.Parse(pattern, syntax.Perl)
+	if err != nil {
+		return "has a wrong regular expression: " + err.Error()
+	}
+	if program, err := syntax.Compile(parsed.Simplify()); err != nil || len(program.Inst) > maxRegex {
+		return "has too large a regular expression"
+	}
+	return ""
+}
+
+// freeVariables yields each use of a variable that does not belong to a loop.
+func freeVariables(tree *ast.AST) iter.Seq2[string, ast.NavigableExpr] {
+	return func(yield func(string, ast.NavigableExpr) bool) {
+		for _, e := range ast.MatchDescendants(ast.NavigateAST(tree), ast.KindMatcher(ast.IdentKind)) {
+			if !ofLoop(e) && !yield(strings.TrimPrefix(e.AsIdent(), "."), e) {
+				return
+			}
+		}
+	}
+}
+
+// ofLoop reports whether a name is that of a variable of a loop around it.
+func ofLoop(e ast.NavigableExpr) bool {
+	name := e.AsIdent()
+	for outer, ok := e.Parent(); ok; outer, ok = e.Parent() {
+		if loop := outer.AsComprehension(); outer.Kind() == ast.ComprehensionKind && e.ID() != loop.IterRange().ID() &&
+			e.ID() != loop.AccuInit().ID() && (name == loop.IterVar() || name == loop.IterVar2() || name == loop.AccuVar()) {
 			return true
 		}
+		e = outer
 	}
 	return false
 }
@@ -72,8 +102,8 @@ func (w *wrapper) wrap(function string, e ast.Expr) {
 }
 
 // instrument changes a parsed expression in three ways. Loops go through maps in the order of their keys. Lists and maps
-// that the expression builds cost their size. Where new or old is compared with null, absent data is null.
-func instrument(tree *ast.AST) {
+// that the expression builds cost their size. Where one of some variables is compared with null, absent data is null.
+func instrument(tree *ast.AST, mayBeAbsent []string) {
 	w := newWrapper(tree)
 	weigh := func(e ast.Expr) {
 		if e.Kind() != ast.LiteralKind {
@@ -96,7 +126,7 @@ func instrument(tree *ast.AST) {
 		case ast.CallKind:
 			if name, args := e.AsCall().FunctionName(), e.AsCall().Args(); name == operators.Equals || name == operators.NotEquals {
 				for i, arg := range args {
-					if data := arg.AsIdent(); (data == "new" || data == "old") && args[1-i].AsLiteral() == types.NullValue {
+					if data := arg.AsIdent(); slices.Contains(mayBeAbsent, data) && args[1-i].AsLiteral() == types.NullValue {
 						arg.SetKindCase(w.factory.NewIdent(arg.ID(), nullable+data))
 					}
 				}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 
+	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/ast"
 )
 
@@ -16,10 +17,14 @@ const maxExpanded = 2 * maxText
 
 // CheckTypes refuses an expression whose types are too large to check. It leaves other mistakes to [Compile].
 func CheckTypes(text string) error {
-	env, err := environment()
+	env, err := level4.env()
 	if err != nil {
 		return err
 	}
+	return checkTypes(env, text)
+}
+
+func checkTypes(env *cel.Env, text string) error {
 	switch parsed, issues := env.Parse(text); {
 	case issues.Err() != nil:
 	case ast.MaxID(parsed.NativeRep()) > maxExpanded:
@@ -47,6 +52,8 @@ func typeSize(e ast.Expr, variables map[string]int) (size int) {
 	case ast.CallKind:
 		if size = largest(e.AsCall().Args()...); e.AsCall().IsMemberFunction() {
 			size = max(size, largest(e.AsCall().Target()))
+		} else if e.AsCall().FunctionName() == insertFunction {
+			size = 1 + 2*size
 		}
 	case ast.ListKind:
 		size = 1 + largest(e.AsList().Elements()...)
@@ -63,6 +70,7 @@ func typeSize(e ast.Expr, variables map[string]int) (size int) {
 		item, start := largest(loop.IterRange()), largest(loop.AccuInit())
 		variables = maps.Clone(variables)
 		variables[loop.IterVar()], variables[loop.AccuVar()] = max(item-1, 1), start
+		variables[loop.IterVar2()] = max(item-1, 1)
 		size = max(item, start, largest(loop.LoopStep(), loop.Result()))
 	}
 	return min(max(size, 1), maxTypeSize+1)

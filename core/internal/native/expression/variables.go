@@ -13,7 +13,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/validators"
 )
 
-const variableNames = "op, path, caller, new, newText, newBytes, old, oldText, oldBytes"
+const variableNames = "op, path, parent, name, caller, new, newText, newBytes, old, oldText, oldBytes, params, before, after"
 
 // nullable is the prefix of the hidden variables that are null where new and old are absent. No user can type it.
 const nullable = "@nullable_"
@@ -29,12 +29,14 @@ func declarations() []cel.EnvOption {
 	return list
 }
 
-// variables gives an expression the values for one operation. It makes each of them once, when it is first used.
+// variables gives an expression the values for the current operation of a write. It makes each of them once, when it is first used.
 type variables struct {
 	write *sdk.Write
 	op    *sdk.WriteOp
 	parse func([]byte) (any, error)
 
+	tank     tank
+	read     *others // nil until it is needed
 	caller   []string
 	new, old forms
 }
@@ -54,6 +56,18 @@ func (v *variables) ResolveName(name string) (any, bool) {
 		return types.String(opName(v.op.Kind)), true
 	case "path":
 		return types.String(v.op.Path), true
+	case "parent", "name":
+		parent, last := sdk.SplitPath(v.op.Path)
+		if name == "name" {
+			return types.String(last), true
+		}
+		return types.String(parent), true
+	case "params", nullable + "params":
+		return v.others().paramsOf(v.op, name != "params"), true
+	case "before":
+		return opaque{treeType, &v.others().before}, true
+	case "after":
+		return opaque{treeType, &v.others().after}, true
 	case "caller":
 		return v.identities(), true
 	case nullable + "new", nullable + "old":
