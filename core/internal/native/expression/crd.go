@@ -7,19 +7,16 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/ast"
 	"cel.dev/cel-go/common/operators"
 	"cel.dev/cel-go/common/types"
-
-	"github.com/grove-coordination/grove/sdk/validators/schema"
 )
 
-// ValidationsKey is the keyword under which the schema of a Kubernetes CRD has its expressions.
-const ValidationsKey = "x-kubernetes-validations"
+// validationsKey is the keyword under which the schema of a Kubernetes CRD has its expressions.
+const validationsKey = "x-kubernetes-validations"
 
 // maxValidationText limits the bytes of the different expressions in a schema, and so the time to compile them.
 const maxValidationText = 256 << 10
@@ -40,56 +37,6 @@ var reasons = map[string]string{
 	"": "", "FieldValueInvalid": "", "FieldValueForbidden": "forbidden: ", "FieldValueRequired": "required: ", "FieldValueDuplicate": "duplicate: ",
 }
 
-// CompileValidations compiles the x-kubernetes-validations of a schema with the Parse, Fuel and Ratchet of c. It returns nil
-// if there are none. The error is one line that names the place of the mistake.
-func CompileValidations(schemaJSON []byte, c Config) (*Validations, error) {
-	document, err := schema.ParseJSON(schemaJSON)
-	if err != nil || findValidations(document, "") == "" {
-		return nil, err
-	}
-	b := builder{fuel: cmp.Or(c.Fuel, defaultFuel), compiled: make(map[compileKey]compiled)}
-	root, err := b.shape(withNumbers(document), "", true)
-	if err != nil || !root.checked {
-		return nil, err
-	}
-	return &Validations{root: root, parse: c.Parse, fuel: b.fuel, ratchet: c.Ratchet, readsOld: b.readsOld || c.Ratchet}, nil
-}
-
-// findValidations returns the place of the first expressions in a part of a schema, or "".
-func findValidations(value any, place string) string {
-	switch value := value.(type) {
-	case []any:
-		for i, item := range value {
-			if found := findValidations(item, place+"/"+strconv.Itoa(i)); found != "" {
-				return found
-			}
-		}
-	case map[string]any:
-		if _, found := value[ValidationsKey]; found {
-			return place + "/" + ValidationsKey
-		}
-		for _, key := range slices.Sorted(maps.Keys(value)) {
-			if found := findValidations(value[key], place+step(key)); found != "" {
-				return found
-			}
-		}
-	}
-	return ""
-}
-
-var pointerEscapes = strings.NewReplacer("~", "~0", "/", "~1")
-
-// step returns a key as a part of a JSON pointer.
-func step(key string) string { return "/" + pointerEscapes.Replace(key) }
-
-// builder makes the shapes of one schema.
-type builder struct {
-	fuel     uint64
-	compiled map[compileKey]compiled // a CRD repeats many expressions
-	text     int                     // bytes of these
-	readsOld bool
-}
-
 type compileKey struct {
 	text   string
 	result *cel.Type
@@ -98,50 +45,6 @@ type compileKey struct {
 type compiled struct {
 	program cel.Program
 	usesOld bool
-}
-
-// shape compiles a part of a schema. Tracked says whether its values have old versions, which most items of lists lack.
-func (b *builder) shape(value any, place string, tracked bool) (s *shape, err error) {
-	keywords, _ := value.(map[string]any)
-	s = &shape{fallback: keywords["default"], nullable: keywords["nullable"] == true || keywords["type"] == nil}
-	s.kind, _ = keywords["type"].(string)
-	s.format, _ = keywords["format"].(string)
-	s.listType, _ = keywords["x-kubernetes-list-type"].(string)
-	s.nullable = s.nullable || s.kind == "null" || slices.Contains(itemsOf(keywords["type"]), any("null"))
-	for _, key := range itemsOf(keywords["x-kubernetes-list-map-keys"]) {
-		s.listKeys = append(s.listKeys, fmt.Sprint(key))
-	}
-	part := func(value any, place string, tracked bool) (*shape, error) {
-		inner, err := b.shape(value, place, tracked)
-		s.checked = s.checked || err == nil && inner.checked
-		return inner, err
-	}
-	for _, key := range slices.Sorted(maps.Keys(keywords)) {
-		object, isObject := keywords[key].(map[string]any)
-		switch at := place + step(key); {
-		case key == ValidationsKey:
-			s.rules, err = b.validations(keywords[key], at, tracked)
-			s.checked = s.checked || len(s.rules) > 0
-		case key == "properties":
-			s.names, s.properties = slices.Sorted(maps.Keys(object)), make(map[string]*shape)
-			for i := 0; i < len(s.names) && err == nil; i++ {
-				s.properties[s.names[i]], err = part(object[s.names[i]], at+step(s.names[i]), tracked)
-			}
-		case key == "additionalProperties" && isObject && keywords["patternProperties"] == nil:
-			s.others, err = part(object, at, tracked)
-		case key == "items" && isObject && keywords["prefixItems"] == nil:
-			s.items, err = part(object, at, tracked && s.listType == "map" && len(s.listKeys) > 0)
-		case slices.Contains([]string{"default", "const", "enum", "example", "examples"}, key): // data
-		default:
-			if found := findValidations(keywords[key], at); found != "" {
-				err = fmt.Errorf("%s: expressions work only at the top, and below properties, additionalProperties and items", found)
-			}
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	return s, nil
 }
 
 func (b *builder) validations(value any, place string, tracked bool) (list []*validation, err error) {

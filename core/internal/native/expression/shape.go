@@ -25,8 +25,22 @@ type shape struct {
 	listType   string   // atomic, set or map
 	listKeys   []string // of a list of the type map
 
+	also []*shape // of allOf and $ref, for the same value
+
 	rules   []*validation
-	checked bool // it or a part of it has rules
+	checked bool     // it or a part of it has rules
+	users   []*shape // of which it is a part
+}
+
+// maxDepth limits the shapes inside each other for one value, because references can form a circle.
+const maxDepth = 1000
+
+// descend charges for a step into a shape, and reports whether the fuel allows it.
+func (t *tank) descend(depth int) bool {
+	if t.used++; depth > maxDepth {
+		t.used = max(t.used, t.limit+1)
+	}
+	return !t.empty()
 }
 
 // field returns the shape of a field of an object, or nil.
@@ -42,19 +56,26 @@ func (s *shape) field(name string) *shape {
 
 // typed returns a copy of a value as Kubernetes shows it to an expression: with its defaults, and with the types of the schema.
 // A nil shape changes nothing.
-func (s *shape) typed(value any, fuel *tank) any {
-	if fuel.used++; s == nil || fuel.empty() {
+func (s *shape) typed(value any, fuel *tank, depth int) any {
+	if !fuel.descend(depth) || s == nil {
 		return value
+	}
+	for _, other := range s.also {
+		value = other.typed(value, fuel, depth+1)
+	}
+	list, isUnordered := value.(unordered)
+	if isUnordered {
+		value = list.items
 	}
 	switch value := value.(type) {
 	case map[string]any:
-		return s.typedObject(value, fuel)
+		return s.typedObject(value, fuel, depth)
 	case []any:
 		list := make([]any, len(value))
 		for i := range value {
-			list[i] = s.items.typed(value[i], fuel)
+			list[i] = s.items.typed(value[i], fuel, depth+1)
 		}
-		if s.listType == "set" || s.listType == "map" {
+		if isUnordered || s.listType == "set" || s.listType == "map" {
 			return unordered{types.NewDynamicList(types.DefaultTypeAdapter, list), list}
 		}
 		return list
@@ -74,18 +95,18 @@ func (s *shape) typed(value any, fuel *tank) any {
 	return value
 }
 
-func (s *shape) typedObject(value map[string]any, fuel *tank) map[string]any {
+func (s *shape) typedObject(value map[string]any, fuel *tank, depth int) map[string]any {
 	object := make(map[string]any, len(value))
 	for name, item := range value {
 		if field := s.field(name); item != nil || field == nil || field.nullable {
-			object[name] = field.typed(item, fuel)
+			object[name] = field.typed(item, fuel, depth+1)
 		}
 	}
 	fuel.used += uint64(len(s.names) / bytesPerUnit)
 	for _, name := range s.names {
 		if field := s.properties[name]; field.fallback != nil {
 			if _, given := object[name]; !given {
-				object[name] = field.typed(field.fallback, fuel)
+				object[name] = field.typed(field.fallback, fuel, depth+1)
 			}
 		}
 	}
@@ -148,6 +169,9 @@ func canonical(value ref.Val) string {
 	}
 	return "[" + strings.Join(parts, ",") + "]"
 }
+
+// tracksItems reports whether the items of a list have old versions.
+func (s *shape) tracksItems() bool { return s.listType == "map" && len(s.listKeys) > 0 }
 
 // identity returns what an item of a list of the type map shares with its old version.
 func (s *shape) identity(item any) string {

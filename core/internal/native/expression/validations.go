@@ -41,13 +41,13 @@ func (v *Validations) Judge(write *sdk.Write) (cost uint64, err error) {
 		if err != nil {
 			return w.tank.used, &sdk.Rejection{Op: i, Code: sdk.CodeBadArguments, Reason: op.Path + ": " + err.Error()}
 		}
-		root := &place{shape: v.root, self: v.root.typed(withNumbers(data), &w.tank)}
+		root := &place{shape: v.root, self: v.root.typed(withNumbers(data), &w.tank, 0)}
 		if v.readsOld && op.Old != nil && len(op.Old.Data) > 0 {
 			if data, err := v.parse(op.Old.Data); err == nil { // data from before the rule must not keep a client from repairing it
-				root.old = v.root.typed(withNumbers(data), &w.tank)
+				root.old = v.root.typed(withNumbers(data), &w.tank, 0)
 			}
 		}
-		if reason := w.visit(root); w.tank.empty() {
+		if reason := w.visit(root, 0); w.tank.empty() {
 			return w.tank.used, w.tank.refusal(i, op.Path)
 		} else if reason != "" {
 			return w.tank.used, &sdk.Rejection{Op: i, Code: sdk.CodeBadArguments, Reason: op.Path + ": " + reason}
@@ -100,8 +100,8 @@ type walk struct {
 }
 
 // visit returns the reason of the first expression that fails for a value or a part of it, or "".
-func (w *walk) visit(p *place) (reason string) {
-	if p.shape == nil || !p.shape.checked || p.self == nil {
+func (w *walk) visit(p *place, depth int) (reason string) {
+	if p.shape == nil || !p.shape.checked || p.self == nil || !w.tank.descend(depth) {
 		return ""
 	}
 	for _, rule := range p.shape.rules {
@@ -112,25 +112,34 @@ func (w *walk) visit(p *place) (reason string) {
 			return reason
 		}
 	}
+	for _, other := range p.shape.also {
+		same := *p
+		same.shape = other
+		if reason = w.visit(&same, depth+1); reason != "" {
+			return reason
+		}
+	}
 	if object, ok := p.self.(map[string]any); ok {
+		w.tank.used += uint64(len(object))
 		old, _ := p.old.(map[string]any)
 		for _, key := range slices.Sorted(maps.Keys(object)) {
 			inner := &place{shape: p.shape.field(key), self: object[key], old: old[key], outer: p, key: key, untracked: p.untracked}
-			if reason = w.visit(inner); reason != "" {
+			if reason = w.visit(inner, depth+1); reason != "" {
 				return reason
 			}
 		}
 	}
-	return w.visitItems(p)
+	return w.visitItems(p, depth)
 }
 
-func (w *walk) visitItems(p *place) (reason string) {
+func (w *walk) visitItems(p *place, depth int) (reason string) {
 	if p.shape.items == nil || !p.shape.items.checked {
 		return ""
 	}
-	old, tracked := make(map[string]any), p.shape.listType == "map" && len(p.shape.listKeys) > 0
+	old, tracked := make(map[string]any), p.shape.tracksItems()
 	if tracked {
 		for _, item := range itemsOf(p.old) {
+			w.tank.used++
 			old[p.shape.identity(item)] = item
 		}
 	}
@@ -139,7 +148,7 @@ func (w *walk) visitItems(p *place) (reason string) {
 		if len(old) > 0 {
 			inner.old = old[p.shape.identity(item)]
 		}
-		if reason = w.visit(inner); reason != "" {
+		if reason = w.visit(inner, depth+1); reason != "" {
 			return reason
 		}
 	}
