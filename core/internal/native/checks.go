@@ -1,0 +1,54 @@
+package native
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/grove-coordination/grove/core/internal/native/document"
+	"github.com/grove-coordination/grove/core/internal/native/expression"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// expressions returns the keys of a rule that concern its expressions.
+func (r *Rule) expressions() expression.Config {
+	return expression.Config{
+		Text: r.CEL, Message: r.Message, Checks: r.Checks, Params: r.Params, Ratchet: r.Ratchet, Parse: document.Parser(r.Format), Fuel: r.Fuel,
+	}
+}
+
+// withExpressions adds to the validator of a schema its x-kubernetes-validations, and then the checks of the rule.
+func withExpressions(v *validator, r Rule) (sdk.Validator, error) {
+	if r.Strict {
+		validations, err := expression.CompileValidations(r.Schema, r.expressions())
+		if err != nil {
+			return nil, fmt.Errorf("schema: %w", err)
+		}
+		if validations != nil {
+			v.then(validations.Reads(), validations.Judge)
+		}
+	}
+	if len(r.Checks) > 0 {
+		checks, err := expression.Compile(r.expressions())
+		if err != nil {
+			return nil, fmt.Errorf("cel: %w", err)
+		}
+		v.then(checks.Reads(), checks.Judge)
+	}
+	return v, nil
+}
+
+// then makes a validator ask another judge about the writes that it accepts.
+func (v *validator) then(reads string, next func(*sdk.Write) (uint64, error)) {
+	if order := []string{"none", "old", "tree"}; slices.Index(order, reads) > slices.Index(order, v.reads) {
+		v.reads = reads
+	}
+	first := v.judge
+	v.judge = func(write *sdk.Write) (uint64, error) {
+		fuel, err := first(write)
+		if err != nil || write.Filling {
+			return fuel, err
+		}
+		more, err := next(write)
+		return fuel + more, err
+	}
+}
