@@ -25,6 +25,16 @@ type Rule struct {
 	Schema  string   `json:"schema"` // JSON as a text, so that its numbers stay exact in every client
 	CEL     string   `json:"cel"`
 	Message string   `json:"message"`
+
+	Checks []RuleCheck `json:"checks"` // instead of CEL, or beside Schema
+	Params string      `json:"params"` // the path of the node with their parameters
+}
+
+// RuleCheck is one of several expressions of a [Rule].
+type RuleCheck struct {
+	CEL     string `json:"cel"`
+	Message string `json:"message"`
+	Warn    bool   `json:"warn"`
 }
 
 // Trial is what a rule says of the present nodes.

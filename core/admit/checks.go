@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/native/expression"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -84,3 +86,24 @@ func (v *view) showParams(pattern string, write *sdk.Write) {
 		}
 	}
 }
+
+// checkExpressionLevel refuses the expressions and parameters that a member of release 0.3.0 cannot read.
+func checkExpressionLevel(rule *Rule, level feature.Level) error {
+	if level.Has(feature.RuleChecks) || len(rule.Checks) == 0 && rule.Params == "" &&
+		(rule.CEL == "" || expression.CheckTypes(rule.CEL) != nil || !expression.NeedsLevel4(rule.CEL)) {
+		return nil
+	}
+	return fmt.Errorf("%s %d for its expressions or parameters, and the cluster has level %d: "+
+		"upgrade all members, then run 'grove member upgrade'", NeedsLevel, feature.RuleChecks, level)
+}
+
+// quotesPrivate reports whether the reason can quote a node that the writer may not read. The author of a module or of a
+// fixed message decides that for it, unless the rule has parameters.
+func (c *call) quotesPrivate() bool {
+	r := c.rule
+	return (len(r.Checks) > 0 || r.Params != "" || r.Strict && r.Schema != nil || r.CEL != "" && r.reads() == ReadsTree) &&
+		slices.ContainsFunc(c.view.private, func(acl []sdk.ACL) bool { return !mayRead(c.who, acl) })
+}
+
+// hiddenByACL replaces such a reason.
+const hiddenByACL = "(hidden: the rule has read a node whose ACL does not let you read it)"

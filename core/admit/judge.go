@@ -161,6 +161,8 @@ func (c *call) conclude(ctx context.Context, err error, acls [][]sdk.ACL) *sdk.R
 	}
 	if !c.door.mayReadAll(c.who, c.view.shown...) {
 		rejection.Reason = hiddenFromWriter
+	} else if c.quotesPrivate() {
+		rejection.Reason = hiddenByACL
 	}
 	return &rejection
 }

@@ -14,8 +14,8 @@ const examples = {
   cel: "new.replicas >= 1 && new.replicas <= 10",
 };
 
-function trialResult(trial, { cel }) {
-  const partly = /\b(old|oldText|oldBytes|op|caller)\b/.test(cel ?? "");
+function trialResult(trial, { cel, checks = [] }) {
+  const partly = /\b(old|oldText|oldBytes|op|caller)\b/.test([cel, ...checks.map((check) => check.cel)].join(" "));
   const summary = trial.judged === 0 ? "No present node fits these paths." : `${count(trial.judged, "node")} judged, ${trial.refused.toLocaleString("en")} would be refused.`;
   return [say(trial.judged === 0 || trial.refused > 0 || partly ? "warning" : "good", summary),
     say("quiet", "Each node was judged as if a client without a login created it now, with its present data."),
@@ -38,7 +38,9 @@ export async function editRule(name, anonymous = false) {
   const old = name ? await readRule(name) : null, action = old ? `Save in mode ${old.mode}` : "Install in audit mode";
   const codes = { schema: new Code("JSON Schema", "schema", () => true), cel: new Code("CEL expression", "cel", () => false) };
   const message = field("Message for a refused client (optional)", "message", { value: old?.message });
-  const parts = { schema: element("div", {}, codes.schema.view), cel: element("div", {}, codes.cel.view, message) }, tabs = {};
+  const checks = old?.checks && new Code("Expressions and their messages, as JSON", "checks", () => true);
+  if (checks) checks.value = JSON.stringify(old.checks, null, 2);
+  const parts = { schema: element("div", {}, codes.schema.view), cel: element("div", {}, !checks && codes.cel.view, !checks && message) }, tabs = {};
   let kind;
   const choose = (chosen) => {
     kind = chosen;
@@ -56,14 +58,16 @@ export async function editRule(name, anonymous = false) {
   const dialog = new Dialog(old ? `Rule ${name}` : "New rule", action, [
     element("div", { class: "pair" }, field("Name", "name", { required: true, value: name, readonly: !!old, autofocus: !old }),
       field("Paths, one pattern on a line", "paths", { rows: 2, required: true, value: old?.paths.join("\n"), placeholder: "/config/**" })),
-    element("div", { class: "buttons tabs" }, tabs.schema, tabs.cel), parts.schema, parts.cel,
+    element("div", { class: "buttons tabs" }, tabs.schema, tabs.cel), parts.schema, parts.cel, checks?.view,
+    field("Node with parameters for expressions (optional)", "params", { value: old?.params, placeholder: "/limits/{2}" }),
     say("quiet", old?.mode === "enforce" ? "This rule is enforced, so a change applies to writes at once."
       : "In audit mode the server accepts every write, and lists those that the rule would refuse."),
     anonymous && say("warning", "You are not logged in, so every client can change this rule."),
   ], { wide: true });
   const rule = () => ({
     name: dialog.field("name").value, paths: dialog.field("paths").value.split("\n").map((line) => line.trim()).filter(Boolean),
-    [kind]: codes[kind].value, message: kind === "cel" ? dialog.field("message").value : "",
+    [kind]: codes[kind].value, message: kind === "cel" && !checks ? dialog.field("message").value : "",
+    params: dialog.field("params").value, checks: checks && JSON.parse(checks.value.trim() || "[]"),
   });
   const attempt = async () => {
     fill(dialog.result);
@@ -72,7 +76,7 @@ export async function editRule(name, anonymous = false) {
   };
   dialog.primary.before(button("Try on present nodes", () => dialog.attempt(attempt)));
   dialog.form.addEventListener("input", () => fill(dialog.result));
-  choose(old?.cel ? "cel" : "schema");
+  choose(old && !old.schema ? "cel" : "schema");
   return dialog.run(async () => {
     if (old && (await readRule(name)).mzxid !== old.mzxid) throw new Error("The rule has changed meanwhile, so nothing is saved. Copy your text, and open it again.");
     await (old ? api.put : api.post)("validators", rule());

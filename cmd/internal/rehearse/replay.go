@@ -146,5 +146,6 @@ var callerVariable = regexp.MustCompile(`(^|[^.\w])caller\b`)
 
 // needsCaller reports whether the rule is known to look at the client's identities, which the change log does not have.
 func (r *Rehearsal) needsCaller() bool {
-	return r.rule.Builtin == "owner" || callerVariable.MatchString(r.rule.CEL)
+	return r.rule.Builtin == "owner" || callerVariable.MatchString(r.rule.CEL) ||
+		slices.ContainsFunc(r.rule.Checks, func(c admit.Check) bool { return !c.Warn && callerVariable.MatchString(c.CEL) })
 }

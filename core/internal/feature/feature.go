@@ -49,6 +49,7 @@ const (
 	StoredBytes  Feature = 4 // quotas, the history and leases limit names and ACLs, and a superuser's quota is read-only
 	Accounts     Feature = 4 // accounts, roles, tokens and spaces
 	Keys         Feature = 4 // transactions on keys, and a compaction needs no room in a quota
+	RuleChecks   Feature = 4 // a rule can have several expressions and parameters, and they can read other nodes
 	LeaderLeases Feature = 4 // the leader renews leases in memory, and decides when they end
 )
 

@@ -68,9 +68,9 @@ func Load(r Rule) (sdk.Validator, error) {
 			return nil, fmt.Errorf("schema: %w", err)
 		}
 		c := &schema.Checker{For: func(*sdk.WriteOp) *schema.Schema { return s }, Parse: parse, Fuel: cmp.Or(r.Fuel, schema.DefaultFuel)}
-		return &validator{r.Name, "none", c.Judge}, nil
-	case r.CEL != "":
-		e, err := expression.Compile(expression.Config{Text: r.CEL, Message: r.Message, Parse: parse, Fuel: r.Fuel})
+		return withExpressions(&validator{r.Name, "none", c.Judge}, r)
+	case r.CEL != "" || len(r.Checks) > 0:
+		e, err := expression.Compile(r.expressions())
 		if err != nil {
 			return nil, fmt.Errorf("cel: %w", err)
 		}

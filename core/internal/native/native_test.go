@@ -107,7 +107,6 @@ func TestMistakesAreRefusedWithTheirPlace(t *testing.T) {
 		"must be true or false, and has the type string":       {CEL: "path"},
 		"line 1, column 14: invalid matches argument":          {CEL: "path.matches('(')"},
 		"matches needs a text in quotes":                       {CEL: "path.matches(newText)"},
-		"replace is not available":                             {CEL: "newText.replace('', newText) == ''"},
 		"nest fewer loops":                                     {CEL: "new.all(a, new.all(b, new.all(c, a == b || b == c)))"},
 		"schema: not a valid schema: /properties/a/minimum":    {Schema: []byte(`{"properties": {"a": {"minimum": "1"}}}`)},
 		"a schema can only refer to itself":                    {Schema: []byte(`{"$ref": "file:///no/such/schema.json"}`)},

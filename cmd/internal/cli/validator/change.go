@@ -30,15 +30,20 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 			case len(wanted) == 0:
 				return errors.New("name what changes: --schema, --cel, --message, --format, --builtin, --module or --settings")
 			}
-			return cli.Retry(ctx, func() error { return upgrade(ctx, c, name, wanted, m) })
+			change := func(s succession, current []byte) ([]byte, error) {
+				fitted, err := from.expressions.fit(wanted, from.flags, current)
+				if err != nil {
+					return nil, err
+				}
+				return fitted.succeed(s, current)
+			}
+			return cli.Retry(ctx, func() error {
+				return withModule(ctx, c, name, m, func() (rule, error) { return changeRule(ctx, c, name, change) })
+			})
 		}),
 	}
 	from.addFlags(cmd.Flags())
 	return cmd
-}
-
-func upgrade(ctx context.Context, c *client.Client, name string, wanted edits, m *module) error {
-	return withModule(ctx, c, name, m, func() (rule, error) { return changeRule(ctx, c, name, wanted.succeed) })
 }
 
 func rollbackCommand(env *cli.Env) *cobra.Command {
@@ -109,12 +114,13 @@ func (r rule) fields() []field {
 	r = r.withDefaults()
 	lines := []field{{"name", r.Name}}
 	for _, key := range []field{
-		{"module", r.Module}, {"builtin", r.Builtin}, {"schema", string(r.Schema)}, {"cel", r.CEL}, {"message", r.Message}, {"format", r.Format},
+		{"module", r.Module}, {"builtin", r.Builtin}, {"schema", string(r.Schema)}, {"format", r.Format},
 	} {
 		if key.value != "" {
 			lines = append(lines, key)
 		}
 	}
+	lines = append(lines, r.checkFields()...)
 	var before rule
 	if r.Previous == "" && json.Unmarshal(r.Before, &before) == nil {
 		r.Previous = before.validator()

@@ -118,8 +118,8 @@ func SetMode(ctx context.Context, c Store, name, mode string) error {
 	return err
 }
 
-// Rewrite gives a rule the paths, and the schema or the expression, of another one. The rule keeps its other settings, and
-// a record of itself for a rollback.
+// Rewrite gives a rule the paths, the schema, the expressions and the parameters of another one. The rule keeps its other
+// settings, and a record of itself for a rollback.
 func Rewrite(ctx context.Context, c Store, name string, next *admit.Rule) error {
 	paths, err := json.Marshal(next.Paths)
 	if err != nil {
@@ -128,6 +128,9 @@ func Rewrite(ctx context.Context, c Store, name string, next *admit.Rule) error 
 	wanted := edits{"paths": paths, "schema": next.Schema, "cel": quote(next.CEL), "message": quote(next.Message)}
 	for _, key := range foreignKeys[next.Kind()] {
 		wanted[key] = nil
+	}
+	if wanted["checks"], wanted["params"] = nil, quote(next.Params); len(next.Checks) > 0 {
+		wanted["checks"], _ = json.Marshal(next.Checks) // texts cannot fail
 	}
 	_, err = changeRule(ctx, c, name, wanted.succeed)
 	return err

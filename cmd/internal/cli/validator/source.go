@@ -20,7 +20,8 @@ type source struct {
 	flags *pflag.FlagSet
 
 	moduleFile, schemaFile, settingsFile string
-	cel, message, builtin, format        string
+	builtin, format                      string
+	expressions                          checkFlags
 	defaults, ratchet                    bool
 }
 
@@ -29,10 +30,10 @@ var kindFlags = []string{"schema", "cel", "builtin", "module"}
 
 // foreignKeys lists for each kind of validator the keys that its rule cannot have.
 var foreignKeys = map[string][]string{
-	"schema":  {"cel", "builtin", "module", "message", "settings", "memory"},
+	"schema":  {"cel", "checks", "params", "builtin", "module", "message", "settings", "memory"},
 	"cel":     {"schema", "builtin", "module", "settings", "memory", "defaults"},
-	"builtin": {"ratchet", "schema", "cel", "module", "message", "format", "fuel", "memory", "defaults"},
-	"module":  {"ratchet", "schema", "cel", "builtin", "message", "format"},
+	"builtin": {"ratchet", "schema", "cel", "checks", "params", "module", "message", "format", "fuel", "memory", "defaults"},
+	"module":  {"ratchet", "schema", "cel", "checks", "builtin", "message", "format"},
 }
 
 var errNoValidator = errors.New("name the validator with one of --schema, --cel, --builtin and --module")
@@ -40,8 +41,7 @@ var errNoValidator = errors.New("name the validator with one of --schema, --cel,
 func (s *source) addFlags(flags *pflag.FlagSet) {
 	s.flags, flags.SortFlags = flags, false
 	flags.StringVar(&s.schemaFile, "schema", "", "`FILE` with a JSON Schema, in JSON or YAML, that the data must fit")
-	flags.StringVar(&s.cel, "cel", "", "`EXPRESSION` in CEL that must be true, such as 'new.replicas <= old.replicas + 2'")
-	flags.StringVar(&s.message, "message", "", "for --cel: `TEXT` that a refused client gets")
+	s.expressions.addFlags(flags)
 	flags.StringVar(&s.format, "format", "", "for --schema and --cel: the data must be json or yaml (default either)")
 	flags.BoolVar(&s.defaults, "defaults", false, "for --schema and --module: fill in missing fields before the validators judge a write")
 	flags.BoolVar(&s.ratchet, "ratchet", false, "for --schema and --cel: spare the faults in what a set does not change")
@@ -55,6 +55,7 @@ func (s *source) kind() (kind string, err error) {
 	for _, name := range kindFlags {
 		switch {
 		case !s.flags.Changed(name):
+		case kind == "schema" && name == "cel": // its checks run after the schema
 		case kind != "":
 			return "", fmt.Errorf("--%s and --%s exclude each other: install a rule for each", kind, name)
 		case s.flags.Lookup(name).Value.String() == "":
@@ -74,7 +75,10 @@ func (s *source) read() (e edits, m *module, err error) {
 		return nil, nil, err
 	}
 	e = edits{}
-	for name, text := range map[string]string{"cel": s.cel, "message": s.message, "builtin": s.builtin, "format": s.format} {
+	if err := s.expressions.addTo(e, s.flags); err != nil {
+		return nil, nil, err
+	}
+	for name, text := range map[string]string{"builtin": s.builtin, "format": s.format} {
 		if s.flags.Changed(name) {
 			e[name] = quote(text)
 		}

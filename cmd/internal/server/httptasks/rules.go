@@ -24,8 +24,11 @@ type Rules struct{}
 
 // ruleOf converts the rule of a request. The server checks the rest when it gets the rule.
 func ruleOf(r *http.Rule) (admit.Rule, error) {
-	rule := admit.Rule{Paths: r.Paths, CEL: r.CEL, Message: r.Message, Mode: admit.Audit}
-	if (r.Schema == "") == (r.CEL == "") {
+	rule := admit.Rule{Paths: r.Paths, CEL: r.CEL, Message: r.Message, Params: r.Params, Mode: admit.Audit}
+	for _, check := range r.Checks {
+		rule.Checks = append(rule.Checks, admit.Check(check))
+	}
+	if r.Schema != "" && r.CEL != "" || r.Schema == "" && r.CEL == "" && len(r.Checks) == 0 {
 		return rule, errors.New("a rule needs either a schema or an expression")
 	}
 	if r.Schema != "" {

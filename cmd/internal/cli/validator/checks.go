@@ -1,0 +1,157 @@
+package validator
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/grove-coordination/grove/core/admit"
+)
+
+// checkFlags holds --cel, --message and --warning in the order of the command line, and --params.
+type checkFlags struct {
+	given  []givenFlag
+	params string
+}
+
+type givenFlag struct{ name, value string }
+
+// checkFlag implements pflag.Value for one of the flags that can be repeated.
+type checkFlag struct {
+	all  *checkFlags
+	name string
+}
+
+func (f checkFlag) Type() string { return "stringArray" }
+
+func (f checkFlag) Set(value string) error {
+	f.all.given = append(f.all.given, givenFlag{f.name, value})
+	return nil
+}
+
+// String returns the last value.
+func (f checkFlag) String() (value string) {
+	for _, flag := range f.all.given {
+		if flag.name == f.name {
+			value = flag.value
+		}
+	}
+	return value
+}
+
+func (c *checkFlags) addFlags(flags *pflag.FlagSet) {
+	flags.Var(checkFlag{c, "cel"}, "cel", "`EXPRESSION` in CEL that must be true, such as 'new.replicas <= old.replicas + 2'; can be repeated")
+	flags.Var(checkFlag{c, "message"}, "message", "for the --cel before it: `TEXT` that a refused client gets; {{ EXPRESSION }} quotes a value")
+	flags.Var(checkFlag{c, "warning"}, "warning", "instead of --message: accept the write, and give its client this `TEXT`")
+	flags.StringVar(&c.params, "params", "", "for --cel and --module: `PATH` of the node with parameters; {1}, {2} are components of the written path")
+}
+
+// checks pairs each expression with the text behind it. The only text may also stand before the only expression, or alone.
+func (c *checkFlags) checks() (list []admit.Check, err error) {
+	given, described := c.given, false
+	if len(given) == 1 && given[0].name == "message" {
+		return []admit.Check{{Message: given[0].value}}, nil
+	}
+	if len(given) == 2 && given[0].name != "cel" && given[1].name == "cel" {
+		given = []givenFlag{given[1], given[0]}
+	}
+	for _, flag := range given {
+		switch {
+		case flag.name == "cel" && flag.value == "":
+			return nil, errors.New("--cel is empty")
+		case flag.name == "cel":
+			list, described = append(list, admit.Check{CEL: flag.value}), false
+		case len(list) == 0 || described:
+			return nil, fmt.Errorf("--%s %.40q has no --cel of its own before it", flag.name, flag.value)
+		default:
+			list[len(list)-1].Message, list[len(list)-1].Warn, described = flag.value, flag.name == "warning", true
+		}
+	}
+	return list, nil
+}
+
+// addTo adds the keys that the flags set.
+func (c *checkFlags) addTo(e edits, flags *pflag.FlagSet) error {
+	if flags.Changed("params") {
+		e["params"] = quote(c.params)
+	}
+	switch list, err := c.checks(); {
+	case err != nil || len(list) == 0:
+		return err
+	case list[0].CEL == "":
+		e["message"] = quote(list[0].Message)
+	default:
+		maps.Copy(e, checkKeys(list, flags.Changed("schema")))
+	}
+	return nil
+}
+
+// checkKeys returns the keys of a rule with these checks. It uses those of release 0.3.0 if they mean the same.
+func checkKeys(list []admit.Check, besideSchema bool) edits {
+	if first := list[0]; len(list) == 1 && !besideSchema && !first.Warn && !strings.Contains(first.Message, "{{") {
+		return edits{"cel": quote(first.CEL), "message": quote(first.Message), "checks": nil}
+	}
+	checks, _ := json.Marshal(list) // texts cannot fail
+	return edits{"cel": nil, "message": nil, "checks": checks}
+}
+
+// allChecks returns the expressions of a rule, under whichever key it has them.
+func (r rule) allChecks() []admit.Check {
+	if r.CEL != "" {
+		return []admit.Check{{CEL: r.CEL, Message: r.Message}}
+	}
+	return r.Checks
+}
+
+// fit returns the edits of an upgrade for the rule that it changes. A rule with a schema and checks keeps the part that the
+// flags do not name, and its only expression keeps its message.
+func (c *checkFlags) fit(wanted edits, flags *pflag.FlagSet, current []byte) (edits, error) {
+	var was rule
+	if err := json.Unmarshal(current, &was); err != nil {
+		return nil, err
+	}
+	e, had := maps.Clone(wanted), was.allChecks()
+	if len(had) == 0 || flags.Changed("builtin") || flags.Changed("module") {
+		return e, nil
+	}
+	if was.Schema != nil {
+		maps.DeleteFunc(e, func(key string, value json.RawMessage) bool { return value == nil && !flags.Changed(key) })
+	}
+	list, _ := c.checks() // addTo has checked them
+	switch {
+	case len(list) == 0:
+		return e, nil
+	case len(list) == 1 && len(had) > 1:
+		return nil, fmt.Errorf("the rule has %d expressions: name all with --cel, or replace the rule with install", len(had))
+	case list[0].CEL == "":
+		list[0].CEL, list[0].Warn = had[0].CEL, had[0].Warn
+	case len(c.given) == 1 && was.CEL != "" && !flags.Changed("schema"):
+		delete(e, "message")
+		return e, nil
+	case len(c.given) == 1:
+		list[0].Message, list[0].Warn = had[0].Message, had[0].Warn
+	}
+	maps.Copy(e, checkKeys(list, was.Schema != nil || flags.Changed("schema")))
+	return e, nil
+}
+
+// checkFields returns the expressions and the parameters of a rule for printing.
+func (r rule) checkFields() (lines []field) {
+	for _, check := range r.allChecks() {
+		lines = append(lines, field{"cel", check.CEL})
+		if check.Warn {
+			lines = append(lines, field{"warning", cmp.Or(check.Message, "the expression")})
+		} else if check.Message != "" {
+			lines = append(lines, field{"message", check.Message})
+		}
+	}
+	if r.Params != "" {
+		lines = append(lines, field{"params", r.Params})
+	}
+	return lines
+}
