@@ -38,7 +38,7 @@ func TestAnExpressionJudgesTheStateAfterTheWrite(t *testing.T) {
 		c.putRule("weights", weightsRule)
 		const a, b = "/etcd/split/a", "/etcd/split/b"
 		numbered := create("/etcd/split/n", "10")
-		numbered.Mode = sdk.ModeSequential
+		numbered.Mode = sdk.ModePersistentSequential
 		leased := sdk.Op{Kind: sdk.OpPut, Path: a, Data: []byte("500"), Lease: c.grantLease(time.Hour)}
 
 		c.expectReason(onKeys(putKey("/split/a", "60")), "the sum is 60")
