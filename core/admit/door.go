@@ -70,6 +70,7 @@ type active struct {
 	author   fsm.Author // the rule sees only what the author may read
 	counts   counters
 	breaker  *breaker
+	weakness func() (text string, strict bool) // see Rule.firstWeakness
 }
 
 // reader is a validator that says itself what it must see besides the write: none, old or tree.

@@ -75,7 +75,7 @@ type Rule struct {
 
 	// These need feature level 4, too.
 	Ratchet bool `json:"ratchet,omitempty"` // spare the faults in what a set does not change
-	Strict  bool `json:"strict,omitempty"`  // enforce what release 0.3.0 has ignored; see [Rule.NeedsStrict]
+	Strict  bool `json:"strict,omitempty"`  // enforce what release 0.3.0 has ignored; see [Rule.Weaknesses]
 
 	globs []sdk.Glob
 

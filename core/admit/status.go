@@ -18,6 +18,9 @@ type RuleStatus struct {
 	Ready   bool     `json:"ready"`
 	Error   string   `json:"error,omitempty"`
 
+	Weak       string `json:"weak,omitempty"`        // how the rule checks less than it seems to
+	WantStrict bool   `json:"want_strict,omitempty"` // the key strict would end that
+
 	Calls    int64            `json:"calls"`    // writes that it was asked about
 	Denied   int64            `json:"denied"`   // that it refused
 	Codes    map[string]int64 `json:"codes"`    // that it refused, by what the client was told
@@ -99,6 +102,7 @@ func (r *active) tellModule(status *RuleStatus) {
 		status.Error = r.err.Error()
 		return
 	}
+	status.Weak, status.WantStrict = r.weakness()
 	if v, ok := r.validator.(sized); ok {
 		status.Instances, status.Memory = v.Instances()
 	}

@@ -96,7 +96,7 @@ func (d *Door) activate(set *ruleset, name string, node ruleNode, author fsm.Aut
 		}
 	}
 	set.place(rule, author.Operator)
-	r := &active{Rule: rule, zxid: node.zxid, author: author, breaker: new(breaker)}
+	r := &active{Rule: rule, zxid: node.zxid, author: author, breaker: new(breaker), weakness: rule.firstWeakness()}
 	if err != nil {
 		r.loading = broken(err)
 	} else {
@@ -112,6 +112,6 @@ func (r *active) inherit(old *active) {
 	}
 	r.counts.add(&old.counts)
 	if reflect.DeepEqual(r.Rule, old.Rule) {
-		r.breaker = old.breaker
+		r.breaker, r.weakness = old.breaker, old.weakness
 	}
 }

@@ -13,12 +13,22 @@ import (
 
 // Typed returns a validator that checks the type of data. Each line of the settings has a pattern and a type. Without
 // settings, all data must be JSON.
-func Typed(settings []byte) (Validator, error) {
+func Typed(settings []byte) (Validator, error) { return typed(settings, false) }
+
+// StrictTyped is Typed that also checks the type when a set empties a node.
+func StrictTyped(settings []byte) (Validator, error) { return typed(settings, true) }
+
+func typed(settings []byte, strict bool) (Validator, error) {
 	if settings == nil {
 		settings = []byte("/** json")
 	}
 	list, err := parse(string(settings))
-	return Validator{Reads: "none", Judge: Each(list.judge)}, err
+	return Validator{Reads: "none", Judge: Each(func(op *sdk.WriteOp) string {
+		if len(op.Data) == 0 && !strict {
+			return ""
+		}
+		return list.judge(op)
+	})}, err
 }
 
 // rules are tried in order; the first whose pattern matches the path decides.
@@ -90,6 +100,8 @@ func parseMatch(glob sdk.Glob, expression string) (rule, error) {
 func (r rule) unseen(data []byte) string {
 	bare := bytes.TrimSpace(bytes.TrimPrefix(data, []byte(mark)))
 	switch {
+	case len(data) == 0:
+		return "; there is no data"
 	case !utf8.Valid(data):
 		return "; the data is not UTF-8"
 	case len(bare) == len(data) || !r.fits(bare):
@@ -106,7 +118,7 @@ const mark = "\uFEFF" // the byte-order mark
 
 // judge returns the reason to refuse data that does not fit, or "". Nodes without data are folders, and pass.
 func (list rules) judge(op *sdk.WriteOp) string {
-	if len(op.Data) == 0 || !creates(op) && op.Kind != sdk.OpSetData {
+	if !HasData(op) || !creates(op) && op.Kind != sdk.OpSetData {
 		return ""
 	}
 	match := sdk.Glob.Match

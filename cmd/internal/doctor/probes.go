@@ -53,6 +53,7 @@ func checkProbes(found *Findings, probes []Probe) {
 	confirmIntegrity(found, probes)
 	found.okIfNone("memory", "there is memory for more data")
 	found.okIfNone("files", "there is room for more connections")
+	checkWeakRules(found, probes)
 	found.okIfNone("validators", "no validator fails")
 	checkEtcdRoots(found, probes)
 	confirmFrontends(found, probes)
@@ -100,17 +101,46 @@ func checkRules(found *Findings, p *Probe) {
 		found.warn("validators", "check the disk of this member", "%s: a compiled validator was damaged, and is compiled again", p.ID)
 	}
 	for _, rule := range p.Rules {
-		name, help := "the validator "+rule.Name, "grove validator status "+rule.Name
-		if rule.Name == "" {
-			name, help = "a validator", "grove validator list"
-		} else if space, ok := strings.CutSuffix(rule.Name, ":"); ok {
-			name, help = "a validator of the space "+space, "grove validator list"
-		}
+		name, help := rule.describe()
 		switch {
 		case rule.Quarantined != 0:
 			found.fail("validators", help, "%s: %s is quarantined: %s", p.ID, name, strings.TrimSpace(rule.LastFault))
 		case rule.Error != "":
 			found.fail("validators", help, "%s: %s does not run: %s", p.ID, name, rule.Error)
+		}
+	}
+}
+
+// describe returns what a finding calls a validator, and the command that tells more.
+func (r Rule) describe() (name, help string) {
+	if r.Name == "" {
+		return "a validator", "grove validator list"
+	}
+	if space, ok := strings.CutSuffix(r.Name, ":"); ok {
+		return "a validator of the space " + space, "grove validator list"
+	}
+	return "the validator " + r.Name, "grove validator status " + r.Name
+}
+
+// checkWeakRules reports each rule that checks less than it seems to. It does so once, because all members have the same rules.
+func checkWeakRules(found *Findings, probes []Probe) {
+	seen := map[string]bool{}
+	for i := range probes {
+		for _, rule := range probes[i].Rules {
+			if rule.Weak == "" || seen[rule.Name] {
+				continue
+			}
+			seen[rule.Name] = true
+			name, help := rule.describe()
+			switch {
+			case rule.Name == "" || strings.HasSuffix(rule.Name, ":"):
+				help = "grove validator status"
+			case rule.WantStrict:
+				help = "grove validator upgrade " + rule.Name + " --strict; it needs feature level 4"
+			default:
+				help = "grove validator show " + rule.Name + ", then correct the rule and install it again"
+			}
+			found.warn("validators", help, "%s checks less than it seems to: %s", name, rule.Weak)
 		}
 	}
 }

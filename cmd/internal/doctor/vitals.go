@@ -53,6 +53,8 @@ type Rule struct {
 	Error       string `json:"error,omitempty"`
 	Quarantined int64  `json:"quarantined,omitempty"`
 	LastFault   string `json:"last_fault,omitempty"`
+	Weak        string `json:"weak,omitempty"`
+	WantStrict  bool   `json:"want_strict,omitempty"`
 }
 
 // Frontend holds the state of a plugin. Its JSON keys are those of the admin port's page /status.
@@ -96,7 +98,7 @@ func (p Probe) Redacted() Probe {
 	p.Rules, p.Frontends, p.Certificates = slices.Clone(p.Rules), slices.Clone(p.Frontends), slices.Clone(p.Certificates)
 	p.Accounts.Hidden.First, p.Accounts.Hashed.First = nil, nil
 	for i, r := range p.Rules {
-		p.Rules[i] = Rule{Error: hide(r.Error), Quarantined: r.Quarantined, LastFault: hide(r.LastFault)}
+		p.Rules[i] = Rule{Error: hide(r.Error), Quarantined: r.Quarantined, LastFault: hide(r.LastFault), Weak: hide(r.Weak)}
 	}
 	for i, f := range p.Frontends {
 		p.Frontends[i] = Frontend{Name: f.Name, State: f.State, CrashLoop: f.CrashLoop, Warning: hide(f.Warning), LastError: hide(f.LastError)}

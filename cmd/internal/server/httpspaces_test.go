@@ -206,7 +206,7 @@ var routesOfShop = []struct {
 	{`POST /lease {"ttl":60000}`, 0, ""},
 	{"PUT /lease?lease=LEASE", 0, ""},
 	{"DELETE /lease?lease=1", 0, "-"},
-	{`POST /validators {"name":"shop:more","paths":["/shop/more"],"cel":"true"}`, 403, `"name"`},
+	{`POST /validators {"name":"shop:more","paths":["/shop/more"],"cel":"false"}`, 403, `"name"`},
 	{`PUT /validators {"name":"shop:more","mode":"off"}`, 403, `"name"`},
 	{`POST /roles {"name":"shop.more"}`, 403, `"name"`},
 	{`PATCH /roles?name=shop.more {"grants":[{"path":"/shop","perms":"r"}]}`, 403, `"name"`},

@@ -50,6 +50,7 @@ const (
 	Accounts     Feature = 4 // accounts, roles, tokens and spaces
 	Keys         Feature = 4 // transactions on keys, and a compaction needs no room in a quota
 	RuleChecks   Feature = 4 // a rule can have several expressions and parameters, and they can read other nodes
+	StrictRules  Feature = 4 // a rule can have the keys strict and ratchet
 	LeaderLeases Feature = 4 // the leader renews leases in memory, and decides when they end
 )
 

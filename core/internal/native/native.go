@@ -32,6 +32,11 @@ var builtins = map[string]func(settings []byte) (validators.Validator, error){
 	"owner": validators.Owner, "references": validators.References, "size": validators.Size, "typed": validators.Typed,
 }
 
+// strictBuiltins replace those of the same name in a rule with the key strict.
+var strictBuiltins = map[string]func(settings []byte) (validators.Validator, error){
+	"json-schema": schema.StrictByPath, "typed": validators.StrictTyped,
+}
+
 // Rule holds the keys of a rule that describe its validator. One of Builtin, Schema and CEL is set.
 type Rule struct {
 	Name     string
@@ -63,12 +68,20 @@ func Load(r Rule) (sdk.Validator, error) {
 	parse := document.Parser(r.Format)
 	switch {
 	case r.Schema != nil:
-		s, err := schema.Compile(r.Schema)
+		compile := schema.Compile
+		if r.Strict {
+			compile = schema.CompileStrict
+		}
+		s, err := compile(r.Schema)
 		if err != nil {
 			return nil, fmt.Errorf("schema: %w", err)
 		}
 		c := &schema.Checker{For: func(*sdk.WriteOp) *schema.Schema { return s }, Parse: parse, Fuel: cmp.Or(r.Fuel, schema.DefaultFuel)}
-		return withExpressions(&validator{r.Name, "none", c.Judge}, r)
+		reads := "none"
+		if c.Ratchet = r.Ratchet; c.Ratchet {
+			reads = "old"
+		}
+		return withExpressions(&validator{r.Name, reads, c.Judge}, r)
 	case r.CEL != "" || len(r.Checks) > 0:
 		e, err := expression.Compile(r.expressions())
 		if err != nil {
@@ -77,6 +90,9 @@ func Load(r Rule) (sdk.Validator, error) {
 		return &validator{r.Name, e.Reads(), e.Judge}, nil
 	}
 	build := builtins[r.Builtin]
+	if r.Strict && strictBuiltins[r.Builtin] != nil {
+		build = strictBuiltins[r.Builtin]
+	}
 	if build == nil {
 		return nil, fmt.Errorf("builtin: %.40q is none of %s", r.Builtin, strings.Join(slices.Sorted(maps.Keys(builtins)), ", "))
 	}

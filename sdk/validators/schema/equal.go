@@ -25,13 +25,16 @@ type longEnum struct {
 // shortEnum is the most entries of an enum that the library checks.
 const shortEnum = 16
 
-// replaceComparisons gives a subschema these two checks. It leaves the metaschemas alone, which all compilers share.
+// replaceComparisons gives a subschema these two checks, and that of propertyNames. It leaves the metaschemas alone, which all compilers share.
 func replaceComparisons(s subschema) {
 	if strings.Contains(s.Location, "://json-schema.org/") {
 		return
 	}
 	if s.UniqueItems {
 		s.UniqueItems, s.Extensions = false, append(s.Extensions, uniqueItems{})
+	}
+	if s.PropertyNames != nil {
+		s.PropertyNames, s.Extensions = nil, append(s.Extensions, propertyNames{s.PropertyNames})
 	}
 	if s.Enum != nil && len(s.Enum.Values) > shortEnum {
 		enum := longEnum{s.Enum.Values, make(map[string]bool)}

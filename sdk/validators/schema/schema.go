@@ -45,37 +45,50 @@ func (noLoader) Load(string) (any, error) {
 
 // Compile compiles a schema in JSON. Without the keyword $schema it is of draft 2020-12. The error is one line that names
 // the place of the mistake.
-func Compile(text []byte) (*Schema, error) {
-	document, err := ParseJSON(text)
-	if err != nil {
-		return nil, err
+func Compile(text []byte) (*Schema, error) { return prepare(text, false) }
+
+// CompileStrict is Compile for a schema that also checks the keywords and formats of OpenAPI and Kubernetes, such as nullable,
+// int32 and x-kubernetes-list-type. It leaves x-kubernetes-validations to the caller.
+func CompileStrict(text []byte) (*Schema, error) { return prepare(text, true) }
+
+func prepare(text []byte, strict bool) (*Schema, error) {
+	s, document, reached, err := compile(text)
+	for each := range reached {
+		if strict {
+			_, value := sourceOf(each, document)
+			source, _ := value.(map[string]any)
+			tighten(each, source)
+		}
+		replaceComparisons(each)
 	}
-	if err := misspelled(document, ""); err != nil {
-		return nil, err
+	return s, err
+}
+
+// compile returns a schema as the library compiles it, its document, and the subschemas that it applies.
+func compile(text []byte) (s *Schema, document any, reached map[subschema]bool, err error) {
+	if document, err = ParseJSON(text); err != nil {
+		return nil, nil, nil, err
 	}
 	compiler := jsonschema.NewCompiler()
 	compiler.UseLoader(noLoader{})
 	compiler.DefaultDraft(jsonschema.Draft2020)
 	compiler.AssertFormat()
 	negation := map[string]any{"not": map[string]any{"$ref": schemaURL}}
-	if err := cmp.Or(compiler.AddResource(schemaURL, document), compiler.AddResource(negationURL, negation)); err != nil {
-		return nil, err
+	err = cmp.Or(misspelled(document, ""), compiler.AddResource(schemaURL, document), compiler.AddResource(negationURL, negation))
+	if err != nil {
+		return nil, nil, nil, err
 	}
-	s := new(Schema)
+	s = new(Schema)
 	if s.compiled, err = compiler.Compile(schemaURL); err != nil {
-		return nil, compileError(err)
+		return nil, nil, nil, compileError(err)
 	}
 	if s.negation, err = compiler.Compile(negationURL); err != nil {
-		return nil, compileError(err)
+		return nil, nil, nil, compileError(err)
 	}
-	var reached map[subschema]bool
 	if s.width, reached, err = measureWidth(s.compiled, document); err != nil {
-		return nil, err
+		return nil, nil, nil, err
 	}
-	for each := range reached {
-		replaceComparisons(each)
-	}
-	return s, nil
+	return s, document, reached, nil
 }
 
 func compileError(err error) error {

@@ -19,6 +19,8 @@ type Checker struct {
 	Parse func(data []byte) (any, error)
 	// Fuel limits the cost of one write.
 	Fuel uint64
+	// Ratchet spares the faults in what a set does not change. The operations must come with their old nodes.
+	Ratchet bool
 }
 
 // Judge returns the cost of a write, and a *sdk.Rejection if its data does not fit.
@@ -35,7 +37,16 @@ func (c *Checker) Judge(write *sdk.Write) (cost uint64, err error) {
 		if cost += s.Cost(value); cost > c.Fuel {
 			return op.Path + ": " + tooCostly(c.Fuel)
 		}
-		if reason := s.Check(value); reason != "" {
+		reason := s.Check(value)
+		if reason != "" && c.Ratchet && op.Kind == sdk.OpSetData && op.Old != nil && len(op.Old.Data) > 0 {
+			if old, err := c.Parse(op.Old.Data); err == nil {
+				if cost += s.Cost(old) + s.Cost(value); cost > c.Fuel {
+					return op.Path + ": " + tooCostly(c.Fuel)
+				}
+				reason = s.checkChange(old, value)
+			}
+		}
+		if reason != "" {
 			return op.Path + ": " + reason
 		}
 		return ""
@@ -51,8 +62,13 @@ type form struct {
 
 // ByPath returns the validator json-schema. Its settings are one schema for all paths, or a list of objects with the keys
 // path and schema, of which the first matching one counts.
-func ByPath(settings []byte) (validators.Validator, error) {
-	forms, err := parseForms(settings)
+func ByPath(settings []byte) (validators.Validator, error) { return byPath(settings, false) }
+
+// StrictByPath is ByPath with the schemas of [CompileStrict].
+func StrictByPath(settings []byte) (validators.Validator, error) { return byPath(settings, true) }
+
+func byPath(settings []byte, strict bool) (validators.Validator, error) {
+	forms, err := parseForms(settings, strict)
 	c := &Checker{Fuel: DefaultFuel, Parse: mustBeJSON, For: func(op *sdk.WriteOp) *Schema {
 		for _, f := range forms {
 			if sequential := op.Mode.Sequential(); sequential && f.glob.MatchNumbered(op.Path) || !sequential && f.glob.Match(op.Path) {
@@ -75,12 +91,12 @@ func mustBeJSON(data []byte) (any, error) {
 	return value, nil
 }
 
-func parseForms(settings []byte) (forms []form, err error) {
+func parseForms(settings []byte, strict bool) (forms []form, err error) {
 	if settings == nil {
 		return nil, errors.New("this module needs a schema as settings")
 	}
 	if !bytes.HasPrefix(bytes.TrimSpace(settings), []byte("[")) {
-		f, err := newForm("/**", settings)
+		f, err := newForm("/**", settings, strict)
 		return []form{f}, err
 	}
 	var list []struct {
@@ -96,7 +112,7 @@ func parseForms(settings []byte) (forms []form, err error) {
 		return nil, errors.New("there is text behind the list of schemas")
 	}
 	for i, entry := range list {
-		f, err := newForm(entry.Path, entry.Schema)
+		f, err := newForm(entry.Path, entry.Schema, strict)
 		if err != nil {
 			return nil, fmt.Errorf("schema %d: %w", i+1, err)
 		}
@@ -108,9 +124,9 @@ func parseForms(settings []byte) (forms []form, err error) {
 	return forms, nil
 }
 
-func newForm(pattern string, text []byte) (f form, err error) {
+func newForm(pattern string, text []byte, strict bool) (f form, err error) {
 	if f.glob, err = sdk.ParseGlob(pattern); err == nil {
-		f.schema, err = Compile(text)
+		f.schema, err = prepare(text, strict)
 	}
 	return f, err
 }

@@ -18,6 +18,8 @@ import (
 
 func upgradeCommand(env *cli.Env) *cobra.Command {
 	var from source
+	var v vetting
+	var strict bool
 	cmd := &cobra.Command{
 		Use:   "upgrade NAME --schema FILE | --cel EXPRESSION | --settings FILE | --module FILE ...",
 		Short: "Change the given parts of a rule, and keep the rule before for rollback",
@@ -27,7 +29,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 			switch {
 			case err != nil:
 				return err
-			case len(wanted) == 0:
+			case len(wanted) == 0 && !strict:
 				return errors.New("name what changes: --schema, --cel, --message, --format, --builtin, --module or --settings")
 			}
 			change := func(s succession, current []byte) ([]byte, error) {
@@ -35,14 +37,18 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 				if err != nil {
 					return nil, err
 				}
-				return fitted.succeed(s, current)
+				return v.edit(fitted)(s, current)
 			}
-			return cli.Retry(ctx, func() error {
-				return withModule(ctx, c, name, m, func() (rule, error) { return changeRule(ctx, c, name, change) })
+			return v.run(env.Out, func() error {
+				return cli.Retry(ctx, func() error {
+					return withModule(ctx, c, name, m, func() (rule, error) { return changeRule(ctx, c, name, change) })
+				})
 			})
 		}),
 	}
 	from.addFlags(cmd.Flags())
+	v.addFlag(cmd.Flags())
+	cmd.Flags().BoolVar(&strict, "strict", false, "enforce what release 0.3.0 has ignored in the rule; every other change does so too")
 	return cmd
 }
 

@@ -17,12 +17,12 @@ import (
 func Commands(env *cli.Env) []*cobra.Command { return []*cobra.Command{validatorCommand(env)} }
 
 func validatorCommand(env *cli.Env) *cobra.Command {
-	return cli.Parent(
+	return refuseRepeats(cli.Parent(
 		&cobra.Command{Use: "validator", Short: "Write, test, install and operate validators, which check the writes of clients"},
 		installCommand(env), upgradeCommand(env), rollbackCommand(env), modeCommand(env), removeCommand(env),
 		listCommand(env), showCommand(env), statusCommand(env), denialsCommand(env),
 		newCommand(env.Out), testCommand(env.Out), benchCommand(env.Out), scanCommand(env), replayCommand(env),
-	)
+	))
 }
 
 func listCommand(env *cli.Env) *cobra.Command {

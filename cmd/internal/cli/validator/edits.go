@@ -132,17 +132,8 @@ func Rewrite(ctx context.Context, c Store, name string, next *admit.Rule) error 
 	if wanted["checks"], wanted["params"] = nil, quote(next.Params); len(next.Checks) > 0 {
 		wanted["checks"], _ = json.Marshal(next.Checks) // texts cannot fail
 	}
-	_, err = changeRule(ctx, c, name, wanted.succeed)
+	_, err = changeRule(ctx, c, name, new(vetting).edit(wanted))
 	return err
-}
-
-// succeed returns the rule that follows current when the edits are applied.
-func (e edits) succeed(s succession, current []byte) ([]byte, error) {
-	next, err := e.apply(current)
-	if err != nil {
-		return nil, err
-	}
-	return s.replace(current, next)
 }
 
 // changeRule replaces the node of a rule by what change makes of it, and returns the rule as it was. It fails if another

@@ -18,7 +18,8 @@ import (
 // installation holds the flags and arguments of 'grove validator install'.
 type installation struct {
 	rule
-	source source
+	source  source
+	vetting vetting
 }
 
 func installCommand(env *cli.Env) *cobra.Command {
@@ -58,6 +59,7 @@ func installCommand(env *cli.Env) *cobra.Command {
 	flags.Uint64Var(&in.Fuel, "fuel", 0, "limit of the work for one write; 0: the server's default")
 	flags.Uint64Var(&in.Memory, "memory", 0, "bytes of memory for an instance of the module; 0: the server's default")
 	flags.IntVar(&in.Order, "order", 0, "rules run in ascending order, then by name")
+	in.vetting.addFlag(flags)
 	if err := cmd.MarkFlagRequired("path"); err != nil {
 		panic(err)
 	}
@@ -72,6 +74,11 @@ func (in *installation) check() error {
 		kindErr = cmp.Or(kindErr, errNoValidator)
 	}
 	errs := []error{err, kindErr}
+	for _, name := range []string{"settings", "format", "params"} { // an empty variable of a script must not select the default
+		if flags := in.source.flags; flags.Changed(name) && flags.Lookup(name).Value.String() == "" {
+			errs = append(errs, fmt.Errorf("--%s is empty", name))
+		}
+	}
 	for _, path := range in.Paths {
 		_, err := sdk.ParseGlob(path)
 		errs = append(errs, err)
@@ -110,7 +117,9 @@ func install(ctx context.Context, env *cli.Env, in installation) error {
 		}
 		// A new cluster raises its feature level a moment after it opens the first sessions.
 		if err := env.Conn.AwaitStart(ctx, needsLevel, func() error {
-			return cli.Retry(ctx, func() error { return in.install(ctx, c, m) })
+			return in.vetting.run(env.Out, func() error {
+				return cli.Retry(ctx, func() error { return in.install(ctx, c, m) })
+			})
 		}); err != nil {
 			return explainRule(ctx, env.Admin, c, err)
 		}
@@ -138,6 +147,9 @@ func explainRule(ctx context.Context, admin *cli.AdminClient, c *client.Client, 
 }
 
 func (in *installation) install(ctx context.Context, c *client.Client, m *module) error {
+	if err := in.vetting.check(&in.Rule); err != nil {
+		return err
+	}
 	return withModule(ctx, c, in.Name, m, func() (rule, error) { return in.write(ctx, c) })
 }
 

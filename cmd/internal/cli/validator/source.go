@@ -9,7 +9,9 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
+	"go.yaml.in/yaml/v3"
 
+	"github.com/grove-coordination/grove/cmd/internal/bundle"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk/textfile"
@@ -40,7 +42,7 @@ var errNoValidator = errors.New("name the validator with one of --schema, --cel,
 
 func (s *source) addFlags(flags *pflag.FlagSet) {
 	s.flags, flags.SortFlags = flags, false
-	flags.StringVar(&s.schemaFile, "schema", "", "`FILE` with a JSON Schema, in JSON or YAML, that the data must fit")
+	flags.StringVar(&s.schemaFile, "schema", "", "`FILE` with a JSON Schema, in JSON or YAML, that the data must fit; also a CRD, or FILE#/POINTER")
 	s.expressions.addFlags(flags)
 	flags.StringVar(&s.format, "format", "", "for --schema and --cel: the data must be json or yaml (default either)")
 	flags.BoolVar(&s.defaults, "defaults", false, "for --schema and --module: fill in missing fields before the validators judge a write")
@@ -123,11 +125,18 @@ func (s *source) addTo(r *admit.Rule) (*module, error) {
 	if err != nil {
 		return nil, err
 	}
-	return m, json.Unmarshal(data, r)
+	if err := json.Unmarshal(data, r); err != nil {
+		return nil, err
+	}
+	_, err = vet(r, true)
+	return m, err
 }
 
-// readSchema returns the schema in a file as JSON. A file named .yaml or .yml is read as YAML.
-func readSchema(file string) (json.RawMessage, error) {
+// readSchema returns the schema in a file as JSON, with the parts of other files that it refers to.
+func readSchema(file string) (json.RawMessage, error) { return bundle.Schema(file, readDocument) }
+
+// readDocument returns the content of a file as JSON. A file named .yaml or .yml is read as YAML.
+func readDocument(file string) (json.RawMessage, error) {
 	text, err := textfile.Read(file)
 	if err != nil {
 		return nil, err
@@ -145,6 +154,16 @@ func readSchema(file string) (json.RawMessage, error) {
 	return schema, nil
 }
 
+// datesAsText keeps the dates in a document as they are written, as the server does with data.
+func datesAsText(node *yaml.Node) {
+	if node.Kind == yaml.ScalarNode && node.ShortTag() == "!!timestamp" {
+		node.Tag = "!!str"
+	}
+	for _, child := range node.Content {
+		datesAsText(child)
+	}
+}
+
 func yamlToJSON(text string) (json.RawMessage, error) {
 	document, err := parse.YAMLDocument(text)
 	if err != nil {
@@ -153,6 +172,7 @@ func yamlToJSON(text string) (json.RawMessage, error) {
 	if document == nil {
 		return nil, errors.New("the file is empty")
 	}
+	datesAsText(document)
 	var value any
 	if err := document.Decode(&value); err != nil {
 		return nil, err

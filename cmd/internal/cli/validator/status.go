@@ -85,7 +85,7 @@ func statusFields(r *admit.RuleStatus) []field {
 	for _, code := range []sdk.Code{sdk.CodeBadArguments, sdk.CodeNoAuth} {
 		codes = append(codes, fmt.Sprintf("%d %s", r.Codes[code.Error()], code))
 	}
-	return []field{
+	lines := []field{
 		{"state", formatState(*r)}, {"version", fmt.Sprintf("%#x", r.Version)},
 		{"calls", r.Calls}, {"denied", fmt.Sprintf("%d (%s)", r.Denied, strings.Join(codes, ", "))},
 		{"audited", r.Audited}, {"failed", r.Failed}, {"bypassed", r.Bypassed},
@@ -96,6 +96,10 @@ func statusFields(r *admit.RuleStatus) []field {
 		{"memory", fmt.Sprintf("%d bytes in %d instances", r.Memory, r.Instances)},
 		{"fault", cmp.Or(r.LastFault, "none")}, {"denial", formatDenial(r.LastDenial)},
 	}
+	if r.Weak != "" {
+		lines = append(lines, field{"weak", r.Weak})
+	}
+	return lines
 }
 
 // formatHistogram lists the buckets of a histogram that are not empty.

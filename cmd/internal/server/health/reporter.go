@@ -102,7 +102,7 @@ func (r *Reporter) Vitals() doctor.Vitals {
 		}
 	}
 	for _, rule := range s.Node.Rules() {
-		if rule.Error != "" || rule.Quarantined != 0 {
+		if rule.Error != "" || rule.Quarantined != 0 || rule.Weak != "" {
 			v.Rules = append(v.Rules, publicRule(rule, s.Node.AccountCounts().Spaces > 0))
 		}
 	}
@@ -123,13 +123,18 @@ func publicRule(rule admit.RuleStatus, hasSpaces bool) doctor.Rule {
 	if hasSpaces && rule.LastFault != "" {
 		rule.LastFault = "'grove validator status' shows it to those who may read the data"
 	}
+	if hasSpaces && rule.Weak != "" {
+		rule.Weak = "'grove validator status' shows the cause to those who may read the rule"
+	}
 	if rule.Error != "" && strings.Contains(rule.Name, admit.SpaceMark) {
 		rule.Error = "'grove validator status' shows the cause to the team"
 	}
 	if space, _, marked := strings.Cut(rule.Name, admit.SpaceMark); marked && hasSpaces {
 		rule.Name = space + admit.SpaceMark // the rest is the team's own
 	}
-	return doctor.Rule{Name: rule.Name, Error: rule.Error, Quarantined: rule.Quarantined, LastFault: rule.LastFault}
+	return doctor.Rule{
+		Name: rule.Name, Error: rule.Error, Quarantined: rule.Quarantined, LastFault: rule.LastFault, Weak: rule.Weak, WantStrict: rule.WantStrict,
+	}
 }
 
 // Ports holds the listeners for clients. A port that is switched off is nil.

@@ -1,6 +1,7 @@
 package httptasks
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -52,7 +53,7 @@ func (Rules) Install(ctx context.Context, c http.Caller, r *http.Rule) error {
 	if err != nil {
 		return err
 	}
-	if err := checkName(r.Name); err != nil {
+	if err := cmp.Or(checkName(r.Name), validator.Vet(&rule)); err != nil {
 		return err
 	}
 	data, err := json.Marshal(rule)
@@ -88,6 +89,7 @@ func (Rules) Try(ctx context.Context, c http.Caller, r *http.Rule) (*http.Trial,
 	if err != nil {
 		return nil, err
 	}
+	_ = validator.Vet(&rule) // it sets the key strict; a weak rule can be tried
 	rehearsal, err := rehearse.Open(ctx, nil, rule, nil)
 	if err != nil {
 		return nil, err

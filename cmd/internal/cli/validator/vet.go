@@ -1,0 +1,144 @@
+package validator
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// maxNamed limits the weaknesses that one error names.
+const maxNamed = 3
+
+// errWeak begins the error of vet.
+var errWeak = errors.New("the rule checks less than it seems to")
+
+// vet gives a rule the key strict if that makes it check more. It refuses a rule that still checks less than it seems to,
+// or with allowWeak returns these weaknesses.
+func vet(r *admit.Rule, allowWeak bool) (warnings []string, err error) {
+	always, unlessStrict := r.Weaknesses()
+	if r.Strict = len(unlessStrict) > 0; allowWeak || len(always) == 0 {
+		return always, nil
+	}
+	if more := len(always) - maxNamed; more > 0 {
+		always = append(always[:maxNamed], fmt.Sprintf("and %d more", more))
+	}
+	return nil, fmt.Errorf("%w: %s", errWeak, strings.Join(always, "; "))
+}
+
+// Vet prepares a new rule as 'grove validator install' does, and refuses one that checks less than it seems to.
+func Vet(r *admit.Rule) error {
+	_, err := vet(r, false)
+	return err
+}
+
+// vetting vets the rule that one command writes.
+type vetting struct {
+	allowWeak bool
+	lenient   bool       // the cluster does not know the key strict
+	rule      admit.Rule // the last one that was vetted
+	warnings  []string
+}
+
+func (v *vetting) addFlag(flags *pflag.FlagSet) {
+	flags.BoolVar(&v.allowWeak, "allow-weak", false, "accept a rule that checks less than it seems to, and print its weaknesses")
+}
+
+// check vets a rule, and remembers its weaknesses.
+func (v *vetting) check(r *admit.Rule) (err error) {
+	if v.warnings, err = vet(r, v.allowWeak); v.lenient && r.Strict {
+		_, unlessStrict := r.Weaknesses()
+		for _, weakness := range unlessStrict {
+			v.warnings = append(v.warnings, weakness+", because the cluster is below feature level 4")
+		}
+		r.Strict = false
+	}
+	v.rule = *r
+	return err
+}
+
+// edit returns the change of a rule that applies some edits and vets the result.
+func (v *vetting) edit(wanted edits) func(succession, []byte) ([]byte, error) {
+	return func(s succession, current []byte) ([]byte, error) {
+		next, err := wanted.apply(current)
+		if err != nil {
+			return nil, err
+		}
+		var r admit.Rule
+		if err := json.Unmarshal(next, &r); err != nil {
+			return nil, err
+		}
+		if err := v.check(&r); err != nil {
+			return nil, err
+		}
+		if next, err = (edits{"strict": trueOrNil(r.Strict)}).apply(next); err != nil {
+			return nil, err
+		}
+		return s.replace(current, next)
+	}
+}
+
+// run calls write, which vets a rule and stores it, and prints the warnings. If the cluster does not know the key strict, it
+// tries again without it: for typed, which has always been installed there, and with --allow-weak.
+func (v *vetting) run(out *cli.Output, write func() error) error {
+	err := write()
+	refusal, refused := errors.AsType[*sdk.Refusal](err)
+	tooEarly := refused && (needsLevel(err) && strings.Contains(refusal.Reason, "the key strict") || strings.Contains(refusal.Reason, `unknown field "strict"`))
+	if tooEarly && (v.allowWeak || v.rule.Builtin == "typed") {
+		v.lenient = true
+		err = write()
+	} else if tooEarly || errors.Is(err, errWeak) {
+		return weakError{err}
+	}
+	if err == nil {
+		for _, warning := range v.warnings {
+			fmt.Fprintln(out.Stderr, "warning:", warning)
+		}
+	}
+	return err
+}
+
+// weakError adds the way out to the refusal of a weak rule. It hides a refusal of the server, which is complete.
+type weakError struct{ cause error }
+
+// Error implements error.
+func (e weakError) Error() string {
+	return withoutPath(e.cause).Error() + "; --allow-weak installs it with its weaknesses"
+}
+
+// once is the value of a flag that refuses a second value, which would replace the first.
+type once struct {
+	pflag.Value
+	flag *pflag.Flag
+}
+
+// Set implements pflag.Value.
+func (o once) Set(text string) error {
+	switch {
+	case o.flag.Changed && o.flag.Name == "schema":
+		return errors.New("a rule has one schema: install a rule for each, or join them with allOf and $ref")
+	case o.flag.Changed:
+		return errors.New("the flag is given twice, and takes only one value")
+	}
+	return o.Value.Set(text)
+}
+
+// refuseRepeats makes the subcommands of a command refuse a repeated flag that takes one value.
+func refuseRepeats(parent *cobra.Command) *cobra.Command {
+	for _, cmd := range parent.Commands() {
+		cmd.Flags().VisitAll(func(flag *pflag.Flag) {
+			if slices.Contains([]string{"string", "int", "uint64"}, flag.Value.Type()) && flag.Name != "cel" && flag.Name != "message" {
+				flag.Value = once{flag.Value, flag}
+			}
+		})
+	}
+	return parent
+}

@@ -1,0 +1,64 @@
+package admit
+
+import (
+	"fmt"
+	"sync"
+
+	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/native"
+	"github.com/grove-coordination/grove/core/internal/native/weakness"
+)
+
+// Weaknesses returns one line for each way in which the rule checks less than it seems to: those that it has in any case,
+// and those that it has without the key strict. It returns none for a rule that the server would not take.
+func (r *Rule) Weaknesses() (always, unlessStrict []string) {
+	if native.CheckNew(r.native()) != nil {
+		return nil, nil
+	}
+	if r.Builtin != "" {
+		if _, err := native.Load(r.native()); err != nil {
+			return nil, nil
+		}
+	}
+	parts := weakness.Rule{Paths: r.Paths, Kinds: r.Kinds, Builtin: r.Builtin, Settings: r.settings(), Schema: r.Schema}
+	if r.CEL != "" {
+		parts.Expressions = []string{r.CEL}
+	}
+	for _, check := range r.Checks {
+		parts.Expressions = append(parts.Expressions, check.CEL)
+	}
+	report := weakness.Find(parts)
+	return report.Always, report.UnlessStrict
+}
+
+// checkStrictLevel refuses the keys strict and ratchet while members that do not know them can run.
+func (r *Rule) checkStrictLevel(level feature.Level) error {
+	key := "strict"
+	if r.Ratchet {
+		key = "ratchet"
+	}
+	if level.Has(feature.StrictRules) || !r.Strict && !r.Ratchet {
+		return nil
+	}
+	return fmt.Errorf("%s %d for the key %s, and the cluster has level %d: upgrade all members, then run 'grove member upgrade'",
+		NeedsLevel, feature.StrictRules, key, level)
+}
+
+// firstWeakness returns a function that describes a weakness of the rule, or returns "". It searches at its first call. Strict
+// reports that the key strict would end all of them.
+func (r *Rule) firstWeakness() func() (text string, strict bool) {
+	return sync.OnceValues(func() (string, bool) {
+		all, unlessStrict := r.Weaknesses()
+		strict := len(all) == 0
+		if !r.Strict {
+			all = append(all, unlessStrict...)
+		}
+		switch len(all) {
+		case 0:
+			return "", false
+		case 1:
+			return all[0], strict
+		}
+		return fmt.Sprintf("%s (and %d more)", all[0], len(all)-1), strict
+	})
+}
