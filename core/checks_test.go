@@ -111,9 +111,10 @@ func TestWeightsAddUpAtEveryZxid(t *testing.T) {
 func (c *client) moveWeight(random *rand.Rand, withKeys bool) sdk.Op {
 	names := random.Perm(4)
 	from, to := fmt.Sprint("/split/", names[0]), fmt.Sprint("/split/", names[1])
-	has, target := atoi(c.ask(get("/etcd"+from)).Result.Data), c.ask(get("/etcd"+to))
+	weight := func(m sdk.Message) int { return atoi(append([]byte("0"), m.Result.Data...)) }
+	has, target := weight(c.ask(get("/etcd"+from))), c.ask(get("/etcd"+to))
 	moved := min(has, 1+random.IntN(60))
-	rest, sum := fmt.Sprint(has-moved), fmt.Sprint(atoi(target.Result.Data)+moved)
+	rest, sum := fmt.Sprint(has-moved), fmt.Sprint(weight(target)+moved)
 	multi, keys := inOneMulti(set("/etcd"+from, rest), set("/etcd"+to, sum)), onKeys(putKey(from, rest), putKey(to, sum))
 	if moved == has {
 		multi.Ops[0], keys.Keys.Then[0] = deleteAny("/etcd"+from), deleteKeys(oneKey(from))
