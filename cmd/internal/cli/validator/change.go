@@ -127,6 +127,11 @@ func (r rule) fields() []field {
 		}
 	}
 	lines = append(lines, r.checkFields()...)
+	for _, key := range []field{{"ratchet", r.Ratchet}, {"strict", r.Strict}} {
+		if key.value == true {
+			lines = append(lines, key)
+		}
+	}
 	var before rule
 	if r.Previous == "" && json.Unmarshal(r.Before, &before) == nil {
 		r.Previous = before.validator()

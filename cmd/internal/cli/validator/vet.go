@@ -79,6 +79,9 @@ func (v *vetting) edit(wanted edits) func(succession, []byte) ([]byte, error) {
 		if err := v.check(&r); err != nil {
 			return nil, err
 		}
+		if was := new(admit.Rule); json.Unmarshal(current, was) == nil && was.Kind() != r.Kind() {
+			v.warnings = append(v.warnings, fmt.Sprintf("the key %s replaces the rule's %s", r.Kind(), was.Kind()))
+		}
 		if next, err = (edits{"strict": trueOrNil(r.Strict)}).apply(next); err != nil {
 			return nil, err
 		}
