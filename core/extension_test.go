@@ -175,3 +175,31 @@ func TestFeedAndSnapshotForAnIdentity(t *testing.T) {
 		}
 	})
 }
+
+// A put with a lease comes with a delete that happens later. Only a strict rule knows that the node stays until then.
+func TestALeaseGetsAroundNoStrictRule(t *testing.T) {
+	for _, strict := range []bool{false, true} {
+		simulate(t, func(t *testing.T) {
+			n := openNode(t, Config{ID: "n1"})
+			awaitLevel(t, n)
+			c := openClient(t, n, sdk.Login{})
+			for _, path := range []string{"/services/web", "/services/idle", "/routes/r", "/group/a"} {
+				c.must(put(path, "web"))
+			}
+			c.putRule("routes", fmt.Sprintf(`{"builtin": "references", "paths": ["/routes/*", "/services/*"], "strict": %v}`, strict))
+			c.putRule("group", fmt.Sprintf(`{"builtin": "size", "paths": ["/group/*"], "settings": "/group - 1", "strict": %v}`, strict))
+			leased := func(path, data string) sdk.Op {
+				return sdk.Op{Kind: sdk.OpPut, Path: path, Data: []byte(data), Lease: c.grantLease(time.Hour)}
+			}
+			c.must(leased("/routes/r", "web"))
+			for i, op := range []sdk.Op{leased("/routes/r", "none"), leased("/services/idle", ""), multiOf(leased("/group/a", ""), put("/group/b", ""))} {
+				if m := c.pipeline(op)[0]; (m.Result.Refusal != nil) != strict || (m.Code == sdk.OK) == strict {
+					t.Errorf("strict %v, write %d: %v, %v", strict, i, m.Code, m.Result.Refusal)
+				}
+			}
+			if strict {
+				c.must(multiOf(put("/group/b", ""), deleteTree("/group/a")))
+			}
+		})
+	}
+}

@@ -152,6 +152,12 @@ func TestRulesOfTheReleasesKeepTheirRightsAndNewKindsNeedLevel3(t *testing.T) {
 		if m := stranger.putRule("r", rule); m.Code != sdk.OK {
 			t.Errorf("at level 3: %v", m.Result.Refusal)
 		}
+		for _, key := range []string{"strict", "ratchet"} {
+			refusal := stranger.putRule("s", `{"schema": false, "paths": ["/other"], "`+key+`": true}`).Result.Refusal
+			if refusal == nil || !strings.Contains(refusal.Reason, "needs feature level 4 for the key "+key) {
+				t.Errorf("%s at level 3: %v", key, refusal)
+			}
+		}
 		alice.must(set("/n", "2"))
 	})
 }

@@ -35,6 +35,7 @@ var builtins = map[string]func(settings []byte) (validators.Validator, error){
 // strictBuiltins replace those of the same name in a rule with the key strict.
 var strictBuiltins = map[string]func(settings []byte) (validators.Validator, error){
 	"json-schema": schema.StrictByPath, "typed": validators.StrictTyped,
+	"references": withLeases(validators.References), "size": withLeases(validators.Size),
 }
 
 // Rule holds the keys of a rule that describe its validator. One of Builtin, Schema and CEL is set.

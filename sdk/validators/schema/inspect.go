@@ -113,7 +113,7 @@ var typeOfKeyword = func() map[string]string {
 // that begin with x-.
 var harmless = regexp.MustCompile(`^(\$(schema|id|anchor|vocabulary|(dynamic|recursive)(Anchor|Ref))|id|name|default|writeOnly|xml|tags|units?|links|` +
 	`discriminator|nullable|readOnly|[xX]-.*)$|(?i)descr|docs|documentation|comment|title|label|message|example|snippet|deprecat|markdown|` +
-	`summary|author|licen[sc]e|copyright|^\$?version$|order$|^allowTrailingCommas$|suggest|^(ts|java)(Type|Name|EnumNames)$|enumNames`)
+	`summary|author|licen[sc]e|copyright|^\$?version$|order$|^allowTrailingCommas$|suggest|(ts|java)(Type|Name)$|enumNames|^meta$|^\$xsd`)
 
 // ofKubernetes has the keywords of Kubernetes that a strict schema checks, or that need no check.
 var ofKubernetes = strings.Fields("validations int-or-string embedded-resource list-type list-map-keys map-type preserve-unknown-fields " +

@@ -90,12 +90,12 @@ func (v *vetting) edit(wanted edits) func(succession, []byte) ([]byte, error) {
 }
 
 // run calls write, which vets a rule and stores it, and prints the warnings. If the cluster does not know the key strict, it
-// tries again without it: for typed, which has always been installed there, and with --allow-weak.
+// tries again without it: for a finished validator, which has no other way to run there, and with --allow-weak.
 func (v *vetting) run(out *cli.Output, write func() error) error {
 	err := write()
 	refusal, refused := errors.AsType[*sdk.Refusal](err)
 	tooEarly := refused && (needsLevel(err) && strings.Contains(refusal.Reason, "the key strict") || strings.Contains(refusal.Reason, `unknown field "strict"`))
-	if tooEarly && (v.allowWeak || v.rule.Builtin == "typed") {
+	if tooEarly && (v.allowWeak || v.rule.Builtin != "") {
 		v.lenient = true
 		err = write()
 	} else if tooEarly || errors.Is(err, errWeak) {

@@ -61,6 +61,7 @@ func (report *Report) builtin(r Rule) []string {
 		report.needs(r, "set", "compares no numbers")
 		return []string{"create", "set", "delete"}
 	case "references":
+		report.UnlessStrict = append(report.UnlessStrict, "references: a put with a lease can name a missing node")
 		report.folders(list, r.Paths)
 		report.needs(r, "create", "lets a new node name anything")
 		report.needs(r, "set", "lets a set name anything")
@@ -108,14 +109,19 @@ func (report *Report) schemas(settings []byte) (list []entry) {
 }
 
 func (report *Report) limits(list []entry, r Rule) {
+	counts := false
 	for i, e := range list {
 		if list[i].targets = nil; len(e.rest) > 0 && e.rest[0] != "-" {
 			list[i].targets = []string{e.pattern}
 		}
 		if len(e.rest) > 1 && e.rest[1] != "-" {
 			list[i].targets = append(list[i].targets, childrenOf(e.pattern))
-			report.needs(r, "create", "counts no children")
+			counts = true
 		}
+	}
+	if counts {
+		report.needs(r, "create", "counts no children")
+		report.UnlessStrict = append(report.UnlessStrict, "size: a multi with a lease can exceed the limit of children")
 	}
 	report.entries(list, r.Paths)
 }
