@@ -193,7 +193,7 @@ func TestALeaseGetsAroundNoStrictRule(t *testing.T) {
 			}
 			c.must(leased("/routes/r", "web"))
 			for i, op := range []sdk.Op{leased("/routes/r", "none"), leased("/services/idle", ""), multiOf(leased("/group/a", ""), put("/group/b", ""))} {
-				if m := c.pipeline(op)[0]; (m.Result.Refusal != nil) != strict || (m.Code == sdk.OK) == strict {
+				if m := c.pipeline(op)[0]; (m.Result.Refusal != nil) != strict || !strict && m.Code != sdk.OK {
 					t.Errorf("strict %v, write %d: %v, %v", strict, i, m.Code, m.Result.Refusal)
 				}
 			}

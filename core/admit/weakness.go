@@ -44,8 +44,8 @@ func (r *Rule) checkStrictLevel(level feature.Level) error {
 		NeedsLevel, feature.StrictRules, key, level)
 }
 
-// firstWeakness returns a function that describes a weakness of the rule, or returns "". It searches at its first call. Strict
-// reports that the key strict would end all of them.
+// firstWeakness returns a function that describes a weakness of the rule, or returns "". It searches at its first call.
+// Strict reports that the key strict would end all of them.
 func (r *Rule) firstWeakness() func() (text string, strict bool) {
 	return sync.OnceValues(func() (string, bool) {
 		all, unlessStrict := r.Weaknesses()

@@ -1,4 +1,5 @@
-// Package bundle makes one JSON Schema out of a file and the files that it refers to. It reads only files, and fetches nothing.
+// Package bundle makes one JSON Schema out of a file and the files that it refers to. It reads only files, and fetches
+// nothing.
 package bundle
 
 import (

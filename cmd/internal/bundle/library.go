@@ -172,8 +172,8 @@ func (l *library) resolve(ref string, at place) (place, error) {
 	return target, nil
 }
 
-// neighbour opens the file for an address. A relative one names it. For a URL it is the file of that name beside the one that
-// refers to it, if it has the URL as its $id.
+// neighbour opens the file for an address. A relative one names it. For a URL it is the file of that name beside the one
+// that refers to it, if it has the URL as its $id.
 func (l *library) neighbour(address string, wanted *url.URL, at place) (*file, error) {
 	given, err := url.Parse(address)
 	if err != nil {

@@ -122,7 +122,8 @@ func (r Rule) describe() (name, help string) {
 	return "the validator " + r.Name, "grove validator status " + r.Name
 }
 
-// checkWeakRules reports each rule that checks less than it seems to. It does so once, because all members have the same rules.
+// checkWeakRules reports each rule that checks less than it seems to. It does so once, because all members have the same
+// rules.
 func checkWeakRules(found *Findings, probes []Probe) {
 	seen := map[string]bool{}
 	for i := range probes {

@@ -8,8 +8,8 @@ import (
 	"github.com/grove-coordination/grove/sdk/validators"
 )
 
-// withLeases changes a validator that works out the tree after a write. A put that attaches a node to a lease comes as a set,
-// and a delete at the end of the write, although the node stays. The validator gets only the set, with a time to live.
+// withLeases changes a validator that works out the tree after a write. A put that attaches a node to a lease comes as a
+// set, and a delete at the end of the write, although the node stays. The validator gets only the set, with a time to live.
 func withLeases(build func([]byte) (validators.Validator, error)) func([]byte) (validators.Validator, error) {
 	return func(settings []byte) (validators.Validator, error) {
 		v, err := build(settings)

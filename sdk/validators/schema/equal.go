@@ -25,7 +25,8 @@ type longEnum struct {
 // shortEnum is the most entries of an enum that the library checks.
 const shortEnum = 16
 
-// replaceComparisons gives a subschema these two checks, and that of propertyNames. It leaves the metaschemas alone, which all compilers share.
+// replaceComparisons gives a subschema these two checks, and that of propertyNames. It leaves the metaschemas alone, which
+// all compilers share.
 func replaceComparisons(s subschema) {
 	if strings.Contains(s.Location, "://json-schema.org/") {
 		return

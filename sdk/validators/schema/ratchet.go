@@ -53,7 +53,8 @@ func (f fault) key(place []string) string {
 	return fmt.Sprintf("%s %T %q %q %q", f.SchemaURL, f.ErrorKind, f.field, needed, place)
 }
 
-// faults splits the error of a validation. Those of anyOf, oneOf and contains stay whole, because their causes are alternatives.
+// faults splits the error of a validation. Those of anyOf, oneOf and contains stay whole, because their causes are
+// alternatives.
 func faults(err error) (all []fault) {
 	e, ok := errors.AsType[*jsonschema.ValidationError](err)
 	if !ok {

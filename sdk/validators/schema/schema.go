@@ -47,8 +47,8 @@ func (noLoader) Load(string) (any, error) {
 // the place of the mistake.
 func Compile(text []byte) (*Schema, error) { return prepare(text, false) }
 
-// CompileStrict is Compile for a schema that also checks the keywords and formats of OpenAPI and Kubernetes, such as nullable,
-// int32 and x-kubernetes-list-type. It leaves x-kubernetes-validations to the caller.
+// CompileStrict is Compile for a schema that also checks the keywords and formats of OpenAPI and Kubernetes, such as
+// nullable, int32 and x-kubernetes-list-type. It leaves x-kubernetes-validations to the caller.
 func CompileStrict(text []byte) (*Schema, error) { return prepare(text, true) }
 
 func prepare(text []byte, strict bool) (*Schema, error) {
