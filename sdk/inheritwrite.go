@@ -72,7 +72,7 @@ func (w *inheritingWrite) do(ctx context.Context, op Op) (Result, error) {
 	if err != nil {
 		return Result{Refusal: result.Refusal}, fmt.Errorf("create %s: %w", op.Path, err)
 	}
-	return Result{Path: result.Multi[0].Path, Stat: result.Multi[0].Stat}, nil
+	return Result{Path: result.Multi[0].Path, Stat: result.Multi[0].Stat, Warnings: result.Warnings}, nil
 }
 
 // add appends the operations that stand for one of the caller's.
@@ -176,6 +176,11 @@ func (w *inheritingWrite) explainCheck(ctx context.Context, result *Result, part
 func (w *inheritingWrite) renumber(result *Result, parts []Op) {
 	if r := result.Refusal; r != nil && r.Op >= 0 && r.Op < len(w.origins) {
 		r.Op = w.origins[r.Op]
+	}
+	for i := range result.Warnings {
+		if op := &result.Warnings[i].Op; *op >= 0 && *op < len(w.origins) {
+			*op = w.origins[*op]
+		}
 	}
 	if len(result.Multi) != len(w.ops) {
 		return

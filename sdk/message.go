@@ -28,6 +28,8 @@ type Result struct {
 	Keys       *KeyResult  // keys
 
 	Refusal *Refusal // a write that a validator refused, also a multi: why. It is set although the code is not OK
+
+	Warnings []Warning // a write that has succeeded: what rules have to say about it
 }
 
 // OpResult is the outcome of one operation of a multi or a multiRead, in which each stands for itself. In a multi that

@@ -19,7 +19,7 @@ type Write struct {
 	Multi      bool
 	Ops        []WriteOp
 	Tree       Tree // nil unless the rule says that its module reads the tree
-	After      Tree // the tree as the whole write would leave it, with the same promises; nil if Tree is nil
+	After      Tree // the tree as the whole write would leave it, with the same promises; nil if Tree is nil. See guest.After
 
 	// Filling is set when a rule with defaults asks its validator for them, before any validator judges. Then only the calls of
 	// Fill count. The validator is asked again for its verdict.
@@ -79,7 +79,7 @@ type WriteOp struct {
 	Old *Node
 
 	// Params is the node with the rule's parameters for this operation, as it is before the write, and ParamsPath its path. Nil
-	// unless the rule has the key params. Operations with the same parameters share the node.
+	// unless the rule has the key params. Operations with the same parameters share the node. A module calls guest.Params.
 	Params     *Node
 	ParamsPath string
 }

@@ -22,6 +22,12 @@ var imports = map[string]map[string]hostFunction{
 		abi.ImportLog:      {params: types{i32, i32}, results: types{}, call: logLine},
 		abi.ImportGet:      {params: types{i32, i32, i32, i32}, results: types{i32}, call: getNode},
 		abi.ImportChildren: {params: types{i32, i32, i32, i32}, results: types{i32}, call: getChildren},
+
+		abi.ImportWarn:          {params: types{i32, i32, i32}, results: types{}, call: warn},
+		abi.ImportFill:          {params: types{i32, i32, i32}, results: types{}, call: fill},
+		abi.ImportParams:        {params: types{i32, i32, i32}, results: types{i32}, call: getParams},
+		abi.ImportGetAfter:      {params: types{i32, i32, i32, i32}, results: types{i32}, call: getNodeAfter},
+		abi.ImportChildrenAfter: {params: types{i32, i32, i32, i32}, results: types{i32}, call: getChildrenAfter},
 	},
 	abi.ModuleWASI: wasi,
 }

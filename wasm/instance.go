@@ -32,9 +32,10 @@ type instance struct {
 	started uint32 // bytes of memory before the first call
 	told    uint32 // bytes of memory that held knows of
 
-	tree   sdk.Tree // of the write that is judged; nil when the module may not read it
-	now    int64    // milliseconds since 1970: the guest's clock
-	ticks  int64    // nanoseconds of the guest's monotonic clock
+	write  sdk.Write // that is judged; zero between calls
+	said   remarks
+	now    int64 // milliseconds since 1970: the guest's clock
+	ticks  int64 // nanoseconds of the guest's monotonic clock
 	random *rand.PCG
 	output output
 }
@@ -110,9 +111,9 @@ func (in *instance) judge(write *sdk.Write, limits *limits) (*sdk.Rejection, err
 	if in.calls++; in.calls == 1 {
 		in.started = in.memory.Size()
 	}
-	in.now, in.tree = write.Time, write.Tree
-	defer func() { in.tree = nil }()
 	size := abi.RequestSize(write)
+	in.now, in.write, in.said.room = write.Time, *write, size+maxFilled
+	defer func() { in.write, in.said = sdk.Write{}, remarks{} }()
 	in.budget = limits.fuelFor(size)
 	in.current.Set(in.budget) // so far nothing is used
 	in.reserve.Set(0)
@@ -127,6 +128,9 @@ func (in *instance) judge(write *sdk.Write, limits *limits) (*sdk.Rejection, err
 	rejection, err := in.ask(in.validate, size, in.budget, limits.answer)
 	if rejection != nil {
 		tidy(rejection, len(write.Ops))
+	}
+	if err == nil {
+		in.said.tell(write)
 	}
 	return rejection, err
 }

@@ -1,35 +1,59 @@
 package wasm
 
-import "github.com/grove-coordination/grove/sdk/abi"
+import (
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/abi"
+)
 
 // getNode is grove.get(path, size, into, room).
-func getNode(in *instance, stack []uint64) {
-	path, ok := in.asked(stack)
+func getNode(in *instance, stack []uint64) { in.readNode(in.write.Tree, stack) }
+
+// getChildren is grove.children(path, size, into, room).
+func getChildren(in *instance, stack []uint64) { in.readChildren(in.write.Tree, stack) }
+
+// getNodeAfter is grove.get_after(path, size, into, room).
+func getNodeAfter(in *instance, stack []uint64) { in.readNode(in.write.After, stack) }
+
+// getChildrenAfter is grove.children_after(path, size, into, room).
+func getChildrenAfter(in *instance, stack []uint64) { in.readChildren(in.write.After, stack) }
+
+// getParams is grove.params(op, into, room).
+func getParams(in *instance, stack []uint64) {
+	node := in.write.Ops[in.operation(stack[0])].Params
+	if stack[0] = 0; node == nil {
+		return
+	}
+	if into := in.answer(stack, 1, abi.NodeSize(node)); into != nil {
+		abi.AppendNode(into, node)
+	}
+}
+
+func (in *instance) readNode(tree sdk.Tree, stack []uint64) {
+	path, ok := in.asked(tree, stack)
 	if !ok {
 		return
 	}
-	node := in.tree.Get(path)
-	if into := in.answer(stack, abi.NodeSize(&node)); into != nil {
+	node := tree.Get(path)
+	if into := in.answer(stack, 2, abi.NodeSize(&node)); into != nil {
 		abi.AppendNode(into, &node)
 	}
 }
 
-// getChildren is grove.children(path, size, into, room).
-func getChildren(in *instance, stack []uint64) {
-	path, ok := in.asked(stack)
+func (in *instance) readChildren(tree sdk.Tree, stack []uint64) {
+	path, ok := in.asked(tree, stack)
 	if !ok {
 		return
 	}
-	names := in.tree.Children(path)
-	if into := in.answer(stack, abi.ChildrenSize(names)); into != nil {
+	names := tree.Children(path)
+	if into := in.answer(stack, 2, abi.ChildrenSize(names)); into != nil {
 		abi.AppendChildren(into, names)
 	}
 }
 
 // asked is the path that a module asks for, paid for by its length. When it may not ask, the answer is 0.
-func (in *instance) asked(stack []uint64) (string, bool) {
+func (in *instance) asked(tree sdk.Tree, stack []uint64) (string, bool) {
 	path, ok := in.read(uint32(stack[0]), uint32(stack[1]))
-	if ok = ok && in.tree != nil; !ok {
+	if ok = ok && tree != nil; !ok {
 		stack[0] = 0
 		return "", false
 	}
@@ -44,9 +68,9 @@ func (in *instance) pay(price int) {
 }
 
 // answer says how large the answer is and lets the module pay for it. It returns the guest's memory to append to, or
-// nil when there is too little of it.
-func (in *instance) answer(stack []uint64, size int) []byte {
-	into, room := uint32(stack[2]), uint32(stack[3])
+// nil when there is too little of it. The parameters into and room begin at stack[at].
+func (in *instance) answer(stack []uint64, at, size int) []byte {
+	into, room := uint32(stack[at]), uint32(stack[at+1])
 	stack[0] = uint64(size)
 	in.pay(size)
 	if uint64(size) > uint64(room) {

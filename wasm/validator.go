@@ -5,11 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 
 	"github.com/tetratelabs/wazero"
+	"github.com/tetratelabs/wazero/api"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/abi"
 )
 
 var (
@@ -58,6 +61,14 @@ func newValidator(e *Engine, env *environment, release func() error, module *sdk
 
 // Name is the name of the rule.
 func (v *Validator) Name() string { return v.name }
+
+// Imports reports whether the module imports the function of [abi.ModuleGrove] with this name.
+func (v *Validator) Imports(name string) bool {
+	return slices.ContainsFunc(v.compiled.ImportedFunctions(), func(f api.FunctionDefinition) bool {
+		module, function, _ := f.Import()
+		return module == abi.ModuleGrove && function == name
+	})
+}
 
 // Validate judges the write: nil admits it, a *sdk.Rejection refuses it, and a *Fault says that the module failed.
 // It waits while all instances are judging, until ctx ends; a call under way is ended by its fuel alone.

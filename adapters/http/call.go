@@ -16,17 +16,18 @@ import (
 
 // call is one request, with its caller and its reply. The handlers of the routes use it.
 type call struct {
-	log     *slog.Logger
-	w       http.ResponseWriter
-	r       *http.Request
-	ctx     context.Context
-	callers *callers
-	login   login
-	proof   proof
-	query   query
-	body    []byte // all of it has arrived before a handler gets the call
-	account *account
-	stopped context.Context // ends when the server stops
+	log      *slog.Logger
+	w        http.ResponseWriter
+	r        *http.Request
+	ctx      context.Context
+	callers  *callers
+	login    login
+	proof    proof
+	query    query
+	body     []byte // all of it has arrived before a handler gets the call
+	account  *account
+	stopped  context.Context // ends when the server stops
+	warnings *warnings
 }
 
 // until returns the same request with another context, for work that outlasts the usual time for an answer.
@@ -80,6 +81,7 @@ func (c *call) do(op sdk.Op) (m sdk.Message, err error) {
 		if m, err = s.do(c.ctx, &op); err != nil {
 			return err
 		}
+		c.warnings.add(&m)
 		if err := c.refused(&m); err != nil {
 			return err
 		}

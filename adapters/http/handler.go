@@ -73,7 +73,7 @@ func (h *router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(account.ctx, answerTimeout)
 	defer cancel()
 	c := h.blank.until(ctx)
-	c.w, c.r, c.account = w, r.WithContext(account.ctx), account
+	c.w, c.r, c.account, c.warnings = w, r.WithContext(account.ctx), account, new(warnings)
 	switch reply, err := h.serve(c); {
 	case err != nil && err != errLate && account.givenUp() != nil:
 		c.fail(err, account.givenUp())

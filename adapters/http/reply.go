@@ -50,7 +50,7 @@ func (c *call) encode(status int, body any) *reply {
 		c.log.Error("an answer cannot be written as JSON", "address", c.r.URL.Path, "error", err)
 		status, text = http.StatusInternalServerError, []byte(`{"error":"SystemError","message":"the log of the server has the reason"}`)
 	}
-	return &reply{status, raw{"application/json", append(text, '\n')}}
+	return &reply{status, raw{"application/json", append(c.warnings.addTo(text), '\n')}}
 }
 
 // prepare encodes an answer, and waits until the budget has room for it. Without room a read fails. The answer to another

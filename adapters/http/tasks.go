@@ -32,6 +32,7 @@ func (t taskCaller) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
 	var m sdk.Message
 	err := t.call.until(ctx).as(func(s *caller) (err error) {
 		m, err = s.do(ctx, &op)
+		t.call.warnings.add(&m)
 		return err
 	})
 	if err == nil && !op.Kind.Writes() {

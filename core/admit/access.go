@@ -83,7 +83,7 @@ func (t *targets) requested(acl []sdk.ACL) []sdk.ACL {
 	}
 	resolved := slices.Clone(acl)
 	for _, login := range logins(t.who) {
-		resolved = append(resolved, sdk.ACL{Perms: sdk.PermRead, Identity: login})
+		resolved = append(resolved, sdk.ACL{Perms: acl[at].Perms, Identity: login})
 	}
 	return resolved
 }

@@ -21,6 +21,10 @@ type call struct {
 	sight sight
 
 	failedOp int // the first operation of write on which the validator has failed
+
+	first   int // the operation of write that the validator sees as its first
+	remarks []remark
+	fills   []filling
 }
 
 // run has the validator judge the write. It returns nil, a *sdk.Rejection, errEarly, or why the validator has failed.
@@ -103,7 +107,14 @@ func (c *call) prepare() (err error) {
 func setsNoData(op sdk.WriteOp) bool { return op.Kind == sdk.OpSetData && len(op.Data) == 0 }
 
 func (c *call) validate(ctx context.Context, write sdk.Write) error {
+	remarks, fills := len(c.remarks), len(c.fills)
 	err := c.rule.counts.measure(ctx, c.rule.validator, write)
+	if write.Filling && c.rule.Module != "" && !failed(err) {
+		err = nil // its verdict counts when all rules have filled in their defaults
+	}
+	if c.view.err != nil || failed(err) {
+		c.remarks, c.fills = c.remarks[:remarks], c.fills[:fills]
+	}
 	return cmp.Or(c.view.err, err)
 }
 
@@ -112,7 +123,7 @@ func (c *call) validate(ctx context.Context, write sdk.Write) error {
 func (c *call) validateEach(ctx context.Context, cause error) (failure error) {
 	for i := 0; i < len(c.write.Ops) && ctx.Err() == nil; i++ {
 		single := c.write
-		single.Ops = c.write.Ops[i : i+1]
+		single.Ops, c.first = c.write.Ops[i:i+1], i
 		err := c.validate(ctx, single)
 		if rejection, refused := errors.AsType[*sdk.Rejection](err); refused {
 			rejection.Op = i

@@ -177,6 +177,10 @@ func (d *Door) tryRule(ctx context.Context, set *ruleset, who []sdk.Identity, op
 	if err := cmp.Or(checkRuleText(op.Data), d.checkReach(set, who, rule, op.Kind != sdk.OpSetData)); err != nil {
 		return nil, fmt.Errorf("rule %s: %w", name, err)
 	}
+	if level := feature.Level(d.nodes.FeatureLevel()); (rule.Mode == Warn || rule.Defaults) && !level.Has(feature.RuleRemarks) {
+		return nil, fmt.Errorf("%s %d for defaults or the mode warn, and the cluster has level %d: "+
+			"upgrade all members, then run 'grove member upgrade'", NeedsLevel, feature.RuleRemarks, level)
+	}
 	if level := feature.Level(d.nodes.FeatureLevel()); (rule.Module == "" || rule.Before != nil) && !level.Has(feature.RuleKinds) {
 		return nil, fmt.Errorf("%s %d, and the cluster has level %d, at which members of release 0.2.0 can run: "+
 			"upgrade all members, then run 'grove member upgrade'", NeedsLevel, feature.RuleKinds, level)
@@ -197,9 +201,11 @@ func (d *Door) tryRule(ctx context.Context, set *ruleset, who []sdk.Identity, op
 	if _, err := readModule(d.cfg.Nodes, rule.modulePath(), rule.Module); err != nil {
 		return nil, err
 	}
-	err = d.candidate(rule).await(ctx, checkWait)
-	if errors.Is(err, errNotYet) {
+	loaded := d.candidate(rule)
+	if err = loaded.await(ctx, checkWait); errors.Is(err, errNotYet) {
 		err = fmt.Errorf("module %.12s: compiling it takes longer than %v", rule.Module, checkWait)
+	} else if err == nil {
+		err = checkImports(rule, loaded.validator, feature.Level(d.nodes.FeatureLevel()))
 	}
 	return guards, err
 }

@@ -10,8 +10,8 @@ import (
 
 // counters of one rule on this node.
 type counters struct {
-	calls, audited, failed, bypassed atomic.Int64
-	badArguments, noAuth             atomic.Int64 // denied with these codes
+	calls, audited, warned, failed, bypassed atomic.Int64
+	badArguments, noAuth                     atomic.Int64 // denied with these codes
 
 	nanos, slowest atomic.Int64 // of calls of the module, together and of the slowest
 	fuel, thirst   atomic.Int64 // likewise
@@ -68,7 +68,7 @@ func raise(most *atomic.Int64, value int64) {
 // add takes over what another has counted.
 func (c *counters) add(o *counters) {
 	for into, from := range map[*atomic.Int64]*atomic.Int64{
-		&c.calls: &o.calls, &c.audited: &o.audited, &c.failed: &o.failed, &c.bypassed: &o.bypassed,
+		&c.calls: &o.calls, &c.audited: &o.audited, &c.warned: &o.warned, &c.failed: &o.failed, &c.bypassed: &o.bypassed,
 		&c.badArguments: &o.badArguments, &c.noAuth: &o.noAuth, &c.nanos: &o.nanos, &c.fuel: &o.fuel,
 	} {
 		into.Add(from.Load())

@@ -15,6 +15,7 @@ const keepDenials = 256
 
 // The marks at the beginning of a reason, for writes that were accepted.
 const (
+	markWarning  = "warning: "
 	markAudit    = "audit: "
 	markAllowed  = "allowed: "
 	markBypassed = "bypassed: "

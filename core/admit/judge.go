@@ -1,6 +1,7 @@
 package admit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,11 @@ type Verdict struct {
 	Guards  []txn.Guard    // what must still be so for it to count
 	Refusal *sdk.Rejection // nil: it is admitted
 	Early   bool           // instead of a verdict: see JudgeEagerly
+
+	// Only an admission has the rest.
+	Filled   *sdk.Op       // the write with the defaults, which the rules have judged; nil if they filled in nothing
+	Warnings []sdk.Warning // for the client, if the write succeeds
+	Warned   func()        // counts and lists the warnings. The caller calls it when the write has succeeded. Nil without warnings
 }
 
 // maxSecondLooks is how often a refusal is thought over because what it rests on has changed meanwhile.
@@ -54,7 +60,7 @@ func (d *Door) judge(ctx context.Context, session int64, who []sdk.Identity, op 
 		verdict := Verdict{Rules: set.version, Guards: guards, Refusal: refusal}
 		var j *judgement
 		if rules := set.concerning(op); refusal == nil && slices.ContainsFunc(rules, func(r *active) bool { return r.touches(op) }) {
-			j = &judgement{door: d, set: set, session: session, who: who, op: op, pending: pending}
+			j = &judgement{door: d, set: set, session: session, who: who, op: op, sent: op, pending: pending}
 			if j.askAll(ctx, rules, &verdict); verdict.Early {
 				return Verdict{Early: true}, nil
 			}
@@ -72,11 +78,15 @@ type judgement struct {
 	set     *ruleset
 	session int64
 	who     []sdk.Identity
-	op      *sdk.Op
+	op      *sdk.Op           // with the defaults so far
+	sent    *sdk.Op           // as the client sent it
 	pending footprint.Pending // nil: none
 
 	guards  guardSet
 	results []result // counted and listed when the verdict stands
+
+	warnings   []warning
+	warnGuards *guardSet // of the rules in mode warn, whose reads must not use up the limits of the others; nil for none
 }
 
 // result is what one rule has done with a write, or with an operation that bypassed it.
@@ -87,18 +97,34 @@ type result struct {
 	code    sdk.Code
 }
 
-// askAll asks one rule after the other, until one refuses.
+// askAll lets the rules fill in their defaults, and then asks one after the other, until one refuses.
 func (j *judgement) askAll(ctx context.Context, rules []*active, verdict *Verdict) {
-	for _, rule := range rules {
-		if verdict.Refusal, verdict.Early = j.ask(ctx, rule); verdict.Refusal != nil || verdict.Early {
-			break
+	for i := 0; i < len(rules) && verdict.admits(); i++ {
+		if rules[i].Defaults && rules[i].Mode != Audit {
+			verdict.Refusal, verdict.Early = j.fill(ctx, rules[i])
 		}
 	}
-	verdict.Guards = append(verdict.Guards, j.guards.list...)
+	for i := 0; i < len(rules) && verdict.admits(); i++ {
+		if rules[i].Defaults && rules[i].Mode == Audit {
+			verdict.Early = j.auditFilled(ctx, rules[i])
+		} else {
+			verdict.Refusal, verdict.Early = j.ask(ctx, rules[i], false)
+		}
+	}
+	if verdict.admits() {
+		if j.tell(verdict); j.op != j.sent {
+			verdict.Filled = j.op
+		}
+	}
+	if verdict.Guards = append(verdict.Guards, j.guards.list...); j.warnGuards != nil {
+		verdict.Guards = append(verdict.Guards, j.warnGuards.list...)
+	}
 }
 
-// ask lets one rule judge what it matches of the write.
-func (j *judgement) ask(ctx context.Context, rule *active) (rejection *sdk.Rejection, early bool) {
+func (v *Verdict) admits() bool { return v.Refusal == nil && !v.Early }
+
+// ask lets one rule judge what it matches of the write, or fill in its defaults.
+func (j *judgement) ask(ctx context.Context, rule *active, filling bool) (rejection *sdk.Rejection, early bool) {
 	if !rule.touches(j.op) {
 		return nil, false
 	}
@@ -108,28 +134,45 @@ func (j *judgement) ask(ctx context.Context, rule *active) (rejection *sdk.Rejec
 		j.bypass(rule, c.at)
 		return nil, false
 	}
-	c.write.Time = time.Now().UnixMilli()
+	c.write.Time, c.write.Filling, c.write.Listener = time.Now().UnixMilli(), filling, c
 	c.sight = sight{roles: j.door.roles, set: j.set, write: j.op, within: rule.within, author: &rule.author}
 	c.view = view{nodes: j.door.nodes, sight: &c.sight, pending: j.pending, guards: &j.guards}
 	if rule.Mode == Audit {
 		c.view.guards = new(guardSet) // what never refuses must not hold up either
+	} else if rule.Mode == Warn {
+		j.warnGuards = cmp.Or(j.warnGuards, new(guardSet))
+		c.view.guards = j.warnGuards
 	}
 	err := c.run(ctx)
+	if len(c.fills) > 0 {
+		err = cmp.Or(c.applyFills(), err)
+	}
 	obstacle, early := c.instead()
 	switch {
 	case early || errors.Is(err, errEarly):
 		return nil, true
 	case obstacle != nil && rule.Mode != Audit:
 		return obstacle, false
-	case err == nil || obstacle != nil:
-		j.results = append(j.results, result{rule: rule})
+	case err == nil && len(c.remarks) == 0 || obstacle != nil:
+		c.accept()
 		return nil, false
 	}
 	acls, early := c.privateACLs()
 	if early {
 		return nil, true
 	}
+	if c.keepWarnings(acls); err == nil {
+		c.accept()
+		return nil, false
+	}
 	return c.conclude(ctx, err, acls), false
+}
+
+// accept notes that the rule has accepted the write.
+func (c *call) accept() {
+	if !c.write.Filling {
+		c.results = append(c.results, result{rule: c.rule})
+	}
 }
 
 // conclude notes a refusal or a failure, and returns what the client gets: nil if the write is accepted all the same.
@@ -146,25 +189,39 @@ func (c *call) conclude(ctx context.Context, err error, acls [][]sdk.ACL) *sdk.R
 		mark = markAllowed
 	} else if c.rule.Mode == Audit {
 		mark = markAudit
+	} else if c.rule.Mode == Warn {
+		c.keepWarning(remark{rejection.Op, rejection.Reason}, acls)
+		c.results = append(c.results, done)
+		return nil
 	}
 	rejection.Op, rejection.Validator = c.at[min(max(rejection.Op, 0), len(c.at)-1)], c.rule.Name
-	reason := rejection.Reason
-	if c.op.Kind == sdk.OpMulti {
-		reason = fmt.Sprintf("operation %d of %d: %s", rejection.Op+1, len(c.op.Ops), reason)
-	}
-	record := newRecord(c.rule.Name, c.session, c.who, part(c.op, rejection.Op), mark, reason)
-	record.protect(acls)
-	record.Paths = c.quotedPaths()
-	done.record, done.code = &record, rejection.Code
+	done.record, done.code = c.record(rejection.Op, mark, rejection.Reason, acls), rejection.Code
 	if c.results = append(c.results, done); mark != "" {
 		return nil
 	}
-	if !c.door.mayReadAll(c.who, c.view.shown...) {
-		rejection.Reason = hiddenFromWriter
-	} else if c.quotesPrivate() {
-		rejection.Reason = hiddenByACL
-	}
+	rejection.Reason = c.forWriter(rejection.Reason)
 	return &rejection
+}
+
+// forWriter returns what the writer may see of the reason for a refusal or a warning.
+func (c *call) forWriter(reason string) string {
+	if !c.door.mayReadAll(c.who, c.view.shown...) {
+		return hiddenFromWriter
+	} else if c.quotesPrivate() {
+		return hiddenByACL
+	}
+	return reason
+}
+
+// record returns the entry for the list of denials about the operation at a place.
+func (c *call) record(place int, mark, reason string, acls [][]sdk.ACL) *Record {
+	if c.op.Kind == sdk.OpMulti {
+		reason = fmt.Sprintf("operation %d of %d: %s", place+1, len(c.op.Ops), reason)
+	}
+	record := newRecord(c.rule.Name, c.session, c.who, part(c.op, place), mark, reason)
+	record.protect(acls)
+	record.Paths = c.quotedPaths()
+	return &record
 }
 
 // commit counts and lists what the rules have done. It ignores a nil judgement.

@@ -95,6 +95,9 @@ func (r *Rule) native() native.Rule {
 
 // build makes the validator of a rule, out of the rule itself or out of its module's nodes.
 func (d *Door) build(ctx context.Context, rule *Rule) (sdk.Validator, error) {
+	if rule.Module == "" && rule.Defaults {
+		return native.LoadWithDefaults(rule.native())
+	}
 	if rule.Module == "" {
 		return native.Load(rule.native())
 	}

@@ -256,6 +256,6 @@ func (r *Rule) settings() []byte {
 
 // key tells compiled validators apart: two rules with the same key can share one.
 func (r *Rule) key() string {
-	return fmt.Sprint(r.Ratchet, r.Strict) + fmt.Sprintf("%q %s %d %d %q %q %q %q %q %#v %q %s",
+	return fmt.Sprint(r.Ratchet, r.Strict, r.Defaults) + fmt.Sprintf("%q %s %d %d %q %q %q %q %q %#v %q %s",
 		r.Name, r.modulePath(), r.Fuel, r.Memory, r.Builtin, r.Schema, r.CEL, r.Message, r.Format, r.Checks, r.Params, r.settings())
 }

@@ -25,6 +25,7 @@ type RuleStatus struct {
 	Denied   int64            `json:"denied"`   // that it refused
 	Codes    map[string]int64 `json:"codes"`    // that it refused, by what the client was told
 	Audited  int64            `json:"audited"`  // that it would have refused, in mode audit
+	Warned   int64            `json:"warned"`   // that have succeeded with a warning of it
 	Failed   int64            `json:"failed"`   // on which it failed itself
 	Bypassed int64            `json:"bypassed"` // operations that it was not asked about, because super wrote
 
@@ -78,7 +79,7 @@ func (r *active) status(now time.Time) RuleStatus {
 	c := &r.counts
 	status := RuleStatus{
 		Name: r.Name, Module: r.Module, Paths: r.Paths, Kind: r.Kind(), Mode: r.Mode, Reads: r.reads(),
-		Calls: c.calls.Load(), Audited: c.audited.Load(), Failed: c.failed.Load(), Bypassed: c.bypassed.Load(),
+		Calls: c.calls.Load(), Audited: c.audited.Load(), Warned: c.warned.Load(), Failed: c.failed.Load(), Bypassed: c.bypassed.Load(),
 		Nanos: c.nanos.Load(), MaxNanos: c.slowest.Load(), Times: c.times.tell(),
 		Fuel: uint64(c.fuel.Load()), MaxFuel: uint64(c.thirst.Load()), Fuels: c.fuels.tell(),
 	}

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/grove-coordination/grove/core/txn"
@@ -85,4 +86,11 @@ type Verdict struct {
 	Last    *sdk.Message   // instead of an admission: the answer after which this node stops serving the session
 	Stays   func() bool    // with Last, optional: whether the session continues all the same. It takes no lock
 	Why     error          // with Last, optional: why the session ends; it wraps sdk.ErrSessionClosed
+
+	Filled   *sdk.Op       // of an admission, optional: the write with the rules' defaults, which enters the log in its place
+	Warnings []sdk.Warning // of an admission: for the reply, if the write succeeds
+	Warned   func()        // with Warnings, optional: Apply calls it when the write has succeeded
 }
+
+// final returns the write that enters the log.
+func (v *Verdict) final(sent *sdk.Op) *sdk.Op { return cmp.Or(v.Filled, sent) }

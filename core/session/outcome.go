@@ -44,6 +44,7 @@ func (s *Served) Applied(seq uint64, reply sdk.Message) {
 	s.gate.Applied(head.kind, now-head.came, head.alone && s.unanswered == 1)
 	s.waiting.set(head, decided)
 	s.waiting.untrack(head)
+	head.extras.deliver(head, &reply)
 	s.decide(head, reply, now)
 	s.rejudger.resume()
 }
@@ -71,6 +72,7 @@ func (s *Served) answerFront() {
 				p.reply.Zxid = s.core.Zxid()
 			}
 			s.refusals.add(p.reply)
+			s.warnings.add(p.reply)
 			s.put(*p.reply)
 		case answered:
 		default:
@@ -105,6 +107,7 @@ func (s *Served) NotApplied(seq uint64) {
 	p.turn.end(false)
 	s.waiting.set(p, unjudged)
 	s.waiting.untrack(p)
+	p.extras.takeBack(p)
 	p.stale++
 	s.rejudger.cameBack = true
 	s.rejudger.resume()

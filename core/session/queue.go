@@ -32,6 +32,7 @@ type pending struct {
 	who    []sdk.Identity
 	op     *sdk.Op         // of a read: a copy of its own
 	record []byte          // of a write: as proposed
+	extras *extras         // of a proposed write; nil for none
 	seq    uint64          // of a write: its txn.Txn.Seq
 	rests  bool            // of a write: it is judged only when the writes before it are applied
 	renews bool            // of a write: it is a renewal that the leader may carry out without the log

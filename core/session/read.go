@@ -148,6 +148,7 @@ func (s *Served) answerRead(cookie uint64, kind sdk.OpKind, op *sdk.Op, who []sd
 			if renewed != 0 && reply.Code == sdk.OK {
 				reply.Result.Stat.Mtime = renewed
 			}
+			s.warnings.answer(op, &reply)
 			s.refusals.answer(op, &reply)
 			s.refusals.add(&reply)
 		}

@@ -47,7 +47,12 @@ func (r refusals) answer(op *sdk.Op, reply *sdk.Message) {
 	if refusal == nil {
 		return
 	}
-	data, _ := json.Marshal(refusal) // text and numbers cannot fail
+	replyWithJSON(op, reply, refusal)
+}
+
+// replyWithJSON answers a getData or an exists as if there were a node with this value.
+func replyWithJSON(op *sdk.Op, reply *sdk.Message, value any) {
+	data, _ := json.Marshal(value) // text and numbers cannot fail
 	reply.Code, reply.Result = sdk.OK, sdk.Result{Stat: sdk.Stat{DataLength: int32(len(data))}}
 	if op.Kind == sdk.OpGetData {
 		reply.Result.Data = data

@@ -88,7 +88,7 @@ func (r *rejudger) judgeOne(life context.Context, record []byte, who []sdk.Ident
 		if len(verdict.Guards) > 0 {
 			return
 		}
-		verdict.Refusal = r.s.gate.Shortage(who, &t.Op)
+		verdict.Refusal = r.s.gate.Shortage(who, verdict.final(&t.Op))
 	}
 }
 

@@ -59,6 +59,7 @@ type Served struct {
 	notify        func() // see Notify
 	rejudger      rejudger
 	refusals      refusals
+	warnings      warnings
 	receipts      receipts
 	timer         timer
 	nextSeq       uint64 // Seq of the next write that Apply will accept

@@ -18,6 +18,7 @@ func size(m *sdk.Message) int {
 	if n += len(r.Path); m.Event != nil {
 		n += len(m.Event.Path)
 	}
+	n += warningsSize(r.Warnings)
 	for i := range r.ACL {
 		n += len(r.ACL[i].Identity.ID)
 	}

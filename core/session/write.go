@@ -41,7 +41,7 @@ func (s *Served) submitWrite(ctx context.Context, cookie uint64, op *sdk.Op) err
 		if err := s.awaitNode(ctx, room); err != nil {
 			return err
 		}
-		verdict.Refusal = s.gate.Shortage(who, op) // or each waiting session could add one more write to the data
+		verdict.Refusal = s.gate.Shortage(who, verdict.final(op)) // or each waiting session could add one more write to the data
 	}
 }
 
@@ -108,7 +108,7 @@ func (s *Served) encode(p *pending, verdict *Verdict, op *sdk.Op, spare []byte) 
 		Kind: txn.Write, Session: s.info.ID, Epoch: s.epoch, Seq: p.seq,
 		Rules: verdict.Rules, Guards: verdict.Guards, Identities: p.who, Op: *op,
 	})
-	s.waiting.weigh(p, weight(p.record, len(op.Ops)))
+	s.waiting.weigh(p, weight(p.record, len(op.Ops))+p.extras.size())
 }
 
 // propose gives an admitted write its number and passes it to the log. The number is that of the next write to be applied,
@@ -117,7 +117,8 @@ func (s *Served) encode(p *pending, verdict *Verdict, op *sdk.Op, spare []byte) 
 // held turn. The caller holds mu.
 func (s *Served) propose(p *pending, verdict *Verdict, op *sdk.Op, spare []byte, held *turn) (room <-chan struct{}, err error) {
 	p.seq = s.nextSeq + uint64(s.waiting.count(proposed))
-	s.encode(p, verdict, op, spare)
+	p.extras = newExtras(verdict, op)
+	s.encode(p, verdict, verdict.final(op), spare)
 	switch room, err = s.core.Propose(p.record); {
 	case err != nil:
 		s.end(fmt.Errorf("%w: %w", sdk.ErrSessionClosed, err))

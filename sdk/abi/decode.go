@@ -17,7 +17,7 @@ func DecodeRequest(request []byte, write *sdk.Write, tree sdk.Tree) error {
 		return ErrMalformed
 	}
 	flags := r.u32()
-	write.Multi, write.Tree = flags&flagMulti != 0, nil
+	write.Multi, write.Filling, write.Tree = flags&flagMulti != 0, flags&flagFilling != 0, nil
 	if flags&flagTree != 0 {
 		write.Tree = tree
 	}

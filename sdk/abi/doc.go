@@ -25,6 +25,17 @@
 // import costs 1000 fuel, and one more for each byte of the path and of the answer, even if the answer does not fit. The
 // number of nodes that a module may read for one write is limited. A call that reads more has failed, whatever it returns.
 //
+// A module that imports one of the following needs feature level 4. op is the index of an operation in the request.
+//
+//	warn(op i32, text i32, size i32)                               tells the client something if the write succeeds
+//	fill(op i32, data i32, size i32)                               replaces the data of a create or a set
+//	params(op i32, into i32, room i32) -> i32                      reads the node with the rule's parameters; 0 without any
+//	get_after(path i32, size i32, into i32, room i32) -> i32       get, in the tree as the write would leave it
+//	children_after(path i32, size i32, into i32, room i32) -> i32  children, likewise
+//
+// They cost and answer as get does. An operation that does not exist is a trap. A rule with defaults has its module judge a
+// write twice. The first time, only fill counts. The second time, the module sees the final data, and fill does nothing.
+//
 // WASI has a clock that shows the time of the write, random numbers that are always the same, and output that goes to the
 // server's log. All its other functions return an error, because there are no files, sockets or signals.
 //
@@ -34,7 +45,7 @@
 // versions can append fields: a reader skips fields that it does not know. Bytes begin with their length. The length
 // 0xffffffff means that there are none, which is not the same as zero bytes. A list begins with the number of its entries.
 //
-//	request   size u32, version u32 (1), flags u32 (1: multi, 2: the tree may be read),
+//	request   size u32, version u32 (1), flags u32 (1: multi, 2: the tree may be read, 4: fill counts),
 //	          time i64 (milliseconds since 1970), session i64, identities: list of identity, ops: list of op
 //	identity  size u32, scheme bytes, id bytes
 //	op        size u32, kind i32 (ZooKeeper's opcode), mode u32 (ZooKeeper's flags: 1 ephemeral, 2 sequential, 3 both,

@@ -28,6 +28,15 @@ const (
 	ModuleWASI     = "wasi_snapshot_preview1"
 )
 
+// A module that imports one of these functions of ModuleGrove needs feature level 4.
+const (
+	ImportWarn          = "warn"
+	ImportFill          = "fill"
+	ImportParams        = "params"
+	ImportGetAfter      = "get_after"
+	ImportChildrenAfter = "children_after"
+)
+
 // Place packs where a verdict lies into the result of a call. Size must not be zero.
 func Place(address, size uint32) uint64 { return uint64(address)<<32 | uint64(size) }
 

@@ -7,8 +7,9 @@ import (
 )
 
 const (
-	flagMulti = 1
-	flagTree  = 2
+	flagMulti   = 1
+	flagTree    = 2
+	flagFilling = 4
 )
 
 // none is the length of bytes that are not there.
@@ -58,6 +59,9 @@ func AppendRequest(dst []byte, write *sdk.Write) []byte {
 	}
 	if write.Tree != nil {
 		flags |= flagTree
+	}
+	if write.Filling {
+		flags |= flagFilling
 	}
 	dst = appendU32(dst, uint32(RequestSize(write)))
 	dst = appendU32(dst, Version)

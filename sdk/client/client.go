@@ -16,6 +16,7 @@ var ErrClosed = errors.New("client is closed")
 type Client struct {
 	dialer *dialer
 	memory *memory
+	warn   func(sdk.Warning)  // may be nil
 	stop   context.CancelFunc // ends run
 	done   chan struct{}      // closed when run has ended
 
@@ -38,6 +39,7 @@ func Dial(ctx context.Context, config Config) (*Client, error) {
 	}
 	c := &Client{
 		memory:  newMemory(),
+		warn:    config.OnWarning,
 		done:    make(chan struct{}),
 		changed: make(chan struct{}),
 		lasting: make(chan struct{}, 1),
@@ -136,7 +138,11 @@ func (c *Client) do(ctx context.Context, op *sdk.Op, watch watcher) (sdk.Message
 		case err != nil:
 			return sdk.Message{}, failure(op, err)
 		}
+		question := c.askForWarnings(conn, op, call)
 		m, err := call.wait(ctx)
+		if question != nil && err == nil {
+			m.Result.Warnings = c.takeWarnings(ctx, question)
+		}
 		switch {
 		case op.Kind.Info().Reads && m.Code == sdk.CodeNoAuth:
 			m.Result.Refusal = conn.refusalOfRead(ctx, call)

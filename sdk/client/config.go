@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -39,6 +40,9 @@ type Config struct {
 	// RequestLimit is the length in bytes of the longest request that the client sends. The default is that of a server,
 	// 1,048,575. Grove refuses a request above its own limit, and ZooKeeper closes the connection.
 	RequestLimit int
+	// OnWarning, when set, gets the warnings of rules about each write that succeeds, before its call returns. Many goroutines
+	// may call it at once. [Client.Do] then also returns them in the result. It costs a read behind each write.
+	OnWarning func(sdk.Warning)
 }
 
 // Credential proves an identity. For the schemes "digest" and "sasl" the secret is "user:password"; with "sasl" the

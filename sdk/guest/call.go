@@ -25,6 +25,7 @@ func (c *call) validate(request []byte) []byte {
 	if err := abi.DecodeRequest(request, &c.write, tree); err != nil {
 		panic("guest: " + err.Error())
 	}
+	c.write.Listener = listener
 	return c.answer(registered.validate(&c.write))
 }
 

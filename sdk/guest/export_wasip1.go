@@ -49,17 +49,21 @@ type hostTree struct{}
 var tree sdk.Tree = hostTree{}
 
 // Get implements sdk.Tree.
-func (hostTree) Get(path string) sdk.Node {
-	node, err := abi.DecodeNode(fetch(hostGet, path))
+func (hostTree) Get(path string) sdk.Node { return decodeNode(fetch(hostGet, path)) }
+
+// Children implements sdk.Tree.
+func (hostTree) Children(path string) []string { return decodeChildren(fetch(hostChildren, path)) }
+
+func decodeNode(answer []byte) sdk.Node {
+	node, err := abi.DecodeNode(answer)
 	if err != nil {
 		panic("guest: node: " + err.Error())
 	}
 	return node
 }
 
-// Children implements sdk.Tree.
-func (hostTree) Children(path string) []string {
-	names, err := abi.DecodeChildren(fetch(hostChildren, path))
+func decodeChildren(answer []byte) []string {
+	names, err := abi.DecodeChildren(answer)
 	if err != nil {
 		panic("guest: children: " + err.Error())
 	}

@@ -37,6 +37,7 @@ func result(r *sdk.Result) *pluginpb.Result {
 		Who:      each(r.Who, identity),
 		Multi:    each(r.Multi, opResult),
 		Refusal:  refusal(r.Refusal),
+		Warnings: each(r.Warnings, warning),
 
 		Attributes: attributes(r.Attributes),
 		Keys:       keyResult(r.Keys, nil),
@@ -61,6 +62,7 @@ func resultOf(r *pluginpb.Result) sdk.Result {
 		Who:      each(r.GetWho(), identityOf),
 		Multi:    each(r.GetMulti(), opResultOf),
 		Refusal:  refusalOf(r.GetRefusal()),
+		Warnings: each(r.GetWarnings(), warningOf),
 
 		Attributes: attributesOf(r.GetAttributes()),
 		Keys:       keyResultOf(r.GetKeys(), new([]sdk.Key)),
@@ -92,6 +94,14 @@ func refusalOf(r *pluginpb.Refusal) *sdk.Refusal {
 		Validator: string(r.GetValidator()), Reason: string(r.GetReason()), Op: int(r.GetOp()), Path: string(r.GetPath()), Code: sdk.Code(r.GetCode()),
 		NoRole: r.GetNoRole(),
 	}
+}
+
+func warning(w sdk.Warning) *pluginpb.Warning {
+	return &pluginpb.Warning{Validator: []byte(w.Validator), Reason: []byte(w.Reason), Op: int32(w.Op), Path: []byte(w.Path)}
+}
+
+func warningOf(w *pluginpb.Warning) sdk.Warning {
+	return sdk.Warning{Validator: string(w.GetValidator()), Reason: string(w.GetReason()), Op: int(w.GetOp()), Path: string(w.GetPath())}
 }
 
 func attributes(a *sdk.Attributes) *pluginpb.Attributes {
@@ -136,6 +146,9 @@ func messageSize(m *sdk.Message) int {
 	}
 	if r := m.Result.Refusal; r != nil {
 		size += len(r.Validator) + len(r.Reason) + len(r.Path)
+	}
+	for _, w := range m.Result.Warnings {
+		size += 16 + len(w.Validator) + len(w.Reason) + len(w.Path)
 	}
 	for i := range m.Result.Multi {
 		size += 96 + len(m.Result.Multi[i].Path) + len(m.Result.Multi[i].Data) + namesSize(m.Result.Multi[i].Children)

@@ -24,10 +24,13 @@ type Connection struct {
 	retry       bool     // the command waits for servers that are starting
 	settingsErr error    // why the environment or the profile cannot be used
 	inherited   []string // the flags that the environment or the profile has set
+
+	onWarning func(sdk.Warning) // see client.Config
 }
 
 // ClientConfig returns the configuration of a client. It reads the files with certificates and passwords.
 func (c *Connection) ClientConfig() (config client.Config, err error) {
+	config.OnWarning = c.onWarning
 	if config.TLS, err = c.TLSConfig(); err != nil {
 		return config, err
 	}

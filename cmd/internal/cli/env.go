@@ -21,7 +21,7 @@ type Env struct {
 
 // NewEnv returns an Env with these streams. [Env.AddFlags] and [Env.LoadSettings] fill in its settings.
 func NewEnv(stdin io.Reader, stdout, stderr io.Writer) *Env {
-	conn := new(Connection)
+	conn := &Connection{onWarning: warningPrinter(stderr)}
 	return &Env{Stdin: stdin, Out: &Output{Stdout: stdout, Stderr: stderr}, Conn: conn, Admin: &AdminClient{conn: conn}}
 }
 

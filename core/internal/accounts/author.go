@@ -81,3 +81,22 @@ func (t *Table) Sees(a *Author, path string, near bool) Sight {
 	}
 	return SeesByACL
 }
+
+// Fills reports whether the present roles of an author let its rule write data at a path, and whether they do so whatever the
+// node's ACL says.
+func (t *Table) Fills(a *Author, path string) (may, anyACL bool) {
+	grants := func(grants []access.Grant) bool { return grantedBy(grants, path)&sdk.PermWrite != 0 }
+	if slices.ContainsFunc(a.Limits, func(l access.Limit) bool { return !grants(l.Grants) }) {
+		return false, false
+	}
+	roles := slices.Clip(a.Roles)
+	for _, name := range a.Accounts {
+		if account := t.accounts[name]; account != nil {
+			roles = append(roles, account.Roles...)
+		}
+	}
+	if slices.Contains(roles, access.AdminRole) {
+		return true, true
+	}
+	return t.SpaceOf(path) == nil || slices.ContainsFunc(roles, func(name string) bool { return t.roles[name] != nil && grants(t.roles[name].Grants) }), false
+}

@@ -96,7 +96,7 @@ func (a Admission) judgeExpanded(ctx context.Context, session int64, who []sdk.I
 	verdict := a.Door.JudgeEagerly(ctx, session, who, plain, pending)
 	verdict.Guards = slices.Concat(verdict.Guards, e.guards)
 	if verdict.Refusal == nil {
-		return verdict, true
+		return e.translate(verdict, op), true
 	}
 	if refusal := *verdict.Refusal; refusal.Op >= 0 {
 		refusal.Op = e.origins[refusal.Op]

@@ -17,6 +17,7 @@ import (
 // trial has the writes that a transaction on keys would make in one state, and their plain operations.
 type trial struct {
 	*expansion
+	op     *sdk.Op
 	writes []keys.Write
 	paths  []string // of the writes
 }
@@ -24,7 +25,7 @@ type trial struct {
 // try works out the trial of an sdk.OpKeys. The caller holds the state.
 func try(state *fsm.State, who []sdk.Identity, op *sdk.Op) *trial {
 	e := &expansion{state: state, known: make(map[string]node), budget: tree.Budget{ForKeys: true}}
-	t := &trial{expansion: e, writes: state.KeyWrites(op)}
+	t := &trial{expansion: e, op: op, writes: state.KeyWrites(op)}
 	for i := 0; i < len(t.writes) && e.refusal == nil; i++ {
 		write := &t.writes[i]
 		part := sdk.Op{Kind: sdk.OpDelete, Path: sdk.KeyRoot(op.Path).Path(write.Key), Version: sdk.AnyVersion}
@@ -63,6 +64,8 @@ func (t *trial) judge(ctx context.Context, door *admit.Door, session int64, who 
 			refusal.Op = t.origins[max(refusal.Op, 0)]
 		}
 		refusal.Op, refusal.Path, verdict.Refusal = 0, t.paths[refusal.Op], &refusal
+	} else {
+		verdict = t.translate(verdict)
 	}
 	verdict.Guards = t.guard(verdict.Guards)
 	return verdict, count

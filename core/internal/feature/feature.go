@@ -52,6 +52,7 @@ const (
 	RuleChecks   Feature = 4 // a rule can have several expressions and parameters, and they can read other nodes
 	StrictRules  Feature = 4 // a rule can have the keys strict and ratchet
 	LeaderLeases Feature = 4 // the leader renews leases in memory, and decides when they end
+	RuleRemarks  Feature = 4 // a rule can warn and fill in defaults, and a module has calls for that and for what it reads
 )
 
 // Has reports whether a cluster at this level uses a feature.

@@ -49,13 +49,28 @@ func (s *Session) JudgeEagerly(ctx context.Context, who []sdk.Identity, op *sdk.
 		}
 	}
 	v := admission.Judge(ctx, s.id, who, op, pending)
+	if v.Filled != nil {
+		v.Refusal = s.checkFilled(who, v.Filled)
+	}
 	if v.Refusal != nil {
 		s.AuditRefusal(who, op, v.Refusal)
 	}
 	if v.Refusal != nil || len(v.Guards) == 0 && !v.Early {
 		s.cfg.Contention.Done(s.id)
 	}
-	return session.Verdict{Rules: v.Rules, Guards: v.Guards, Refusal: v.Refusal, Early: v.Early}
+	return session.Verdict{
+		Rules: v.Rules, Guards: v.Guards, Refusal: v.Refusal, Early: v.Early,
+		Filled: v.Filled, Warnings: v.Warnings, Warned: v.Warned,
+	}
+}
+
+// checkFilled repeats the checks that depend on the size, for a write with its defaults.
+func (s *Session) checkFilled(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
+	if refusal := s.checkSize(who, op); refusal != nil {
+		refusal.Reason += fmt.Sprintf(", and with the defaults of its rules it has %d", op.Size())
+		return refusal
+	}
+	return s.checkRoom(who, op)
 }
 
 // Judge implements session.Writer.

@@ -38,3 +38,18 @@ func Digest(writes []Write, exact bool) string {
 	}
 	return string(sum.Sum(nil))
 }
+
+// Wrote reports whether a transaction that had this result has written a key.
+func Wrote(txn *sdk.KeyTxn, result *sdk.KeyResult) bool {
+	branch := txn.Else
+	if result.Held {
+		branch = txn.Then
+	}
+	for i, step := range branch {
+		if done := &result.Steps[i]; step.Kind == sdk.KeyPut || step.Kind == sdk.KeyDelete && done.Count > 0 ||
+			step.Kind == sdk.KeyNested && Wrote(step.Txn, done.Txn) {
+			return true
+		}
+	}
+	return false
+}

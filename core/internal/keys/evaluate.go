@@ -41,6 +41,7 @@ type Write struct {
 	Data     []byte // nil for a delete
 	Lease    int64  // or sdk.KeepLease
 	Modified int64  // of the key before a delete
+	Kept     bool   // the put keeps the data that the key has
 }
 
 // Evaluate returns the result of a transaction, and its writes in their order. The error is an sdk.Code, or that of Older.
@@ -65,7 +66,7 @@ type evaluation struct {
 	writes   []Write
 	written  map[string]int // the index of each key's write; it covers writes[:len(written)]
 	order    writeOrder
-	selected int64          // the keys that the gets so far may return
+	selected int64 // the keys that the gets so far may return
 	err      error
 }
 
@@ -193,7 +194,7 @@ func (e *evaluation) putsIn(span sdk.KeySpan) (puts []int) {
 }
 
 func (e *evaluation) put(step *sdk.KeyStep) (done sdk.KeyStepResult) {
-	write := Write{Key: step.Span.Start, Data: step.Data, Lease: step.Lease}
+	write := Write{Key: step.Span.Start, Data: step.Data, Lease: step.Lease, Kept: step.KeepData}
 	old, exists := sdk.Key{}, false
 	if step.KeepData || step.KeepLease || step.Previous && !e.NoResult {
 		old, exists = e.view.Get(write.Key)

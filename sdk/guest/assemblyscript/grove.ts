@@ -313,7 +313,10 @@ export function logBytes(line: Bytes): void {
 
 /** The node at a path. Without write.tree a call of this is a trap. */
 export function get(path: Bytes): Node {
-  const answer = fetch(true, path);
+  return nodeIn(fetch(path, (at, size, into, room) => hostGet(at, size, into, room)));
+}
+
+function nodeIn(answer: ArrayBuffer): Node {
   const node = new Node();
   readNode(node, answer);
   return node;
@@ -321,7 +324,10 @@ export function get(path: Bytes): Node {
 
 /** The names below a node in ascending order, null when there is no such node. Without write.tree it is a trap. */
 export function children(path: Bytes): Array<Bytes> | null {
-  const answer = fetch(false, path);
+  return namesIn(fetch(path, (at, size, into, room) => hostChildren(at, size, into, room)));
+}
+
+function namesIn(answer: ArrayBuffer): Array<Bytes> | null {
   const present = readU32() != 0;
   const names: Array<Bytes> = [];
   for (let n = readCount(4); n > 0; n--) {
@@ -332,13 +338,45 @@ export function children(path: Bytes): Array<Bytes> | null {
   return present ? names : null;
 }
 
+/* A module that calls one of the next five needs feature level 4. op is the index of an operation in write.ops. */
+
+/** Tells the client something if the write succeeds. */
+export function warn(op: i32, reason: string): void {
+  const text = Bytes.of(reason);
+  hostWarn(op, text.at, text.size);
+}
+
+/** Replaces the data of a create or a set. It needs a rule with defaults, which then judges the result. */
+export function fill(op: i32, data: Bytes): void {
+  hostFill(op, data.at, data.size);
+}
+
+/** Returns the node with the rule's parameters, or null if the rule has none. */
+export function params(op: i32): Node | null {
+  const size = hostParams(op, 0, 0);
+  if (size == 0) return null;
+  const answer = new ArrayBuffer(size);
+  read(changetype<usize>(answer), hostParams(op, changetype<usize>(answer), size));
+  return nodeIn(answer);
+}
+
+/** Works like get, in the tree as the write would leave it. */
+export function getAfter(path: Bytes): Node {
+  return nodeIn(fetch(path, (at, size, into, room) => hostGetAfter(at, size, into, room)));
+}
+
+/** Works like children, in the tree as the write would leave it. */
+export function childrenAfter(path: Bytes): Array<Bytes> | null {
+  return namesIn(fetch(path, (at, size, into, room) => hostChildrenAfter(at, size, into, room)));
+}
+
 /** Asks the host, which says how large the answer is and writes it when there is room, and begins to read it. */
-function fetch(one: bool, path: Bytes): ArrayBuffer {
+function fetch(path: Bytes, ask: (at: usize, size: u32, into: usize, room: u32) => u32): ArrayBuffer {
   let room: u32 = 256;
   while (true) {
     const answer = new ArrayBuffer(room);
     const into = changetype<usize>(answer);
-    const size = one ? hostGet(path.at, path.size, into, room) : hostChildren(path.at, path.size, into, room);
+    const size = ask(path.at, path.size, into, room);
     if (size <= room) {
       read(into, size);
       return answer;
@@ -545,3 +583,13 @@ declare function hostLog(text: usize, size: u32): void;
 declare function hostGet(path: usize, size: u32, into: usize, room: u32): u32;
 @external("grove", "children")
 declare function hostChildren(path: usize, size: u32, into: usize, room: u32): u32;
+@external("grove", "warn")
+declare function hostWarn(op: u32, text: usize, size: u32): void;
+@external("grove", "fill")
+declare function hostFill(op: u32, data: usize, size: u32): void;
+@external("grove", "params")
+declare function hostParams(op: u32, into: usize, room: u32): u32;
+@external("grove", "get_after")
+declare function hostGetAfter(path: usize, size: u32, into: usize, room: u32): u32;
+@external("grove", "children_after")
+declare function hostChildrenAfter(path: usize, size: u32, into: usize, room: u32): u32;

@@ -7,6 +7,11 @@
 IMPORT("log") void host_log(const uint8_t *text, uint32_t size);
 IMPORT("get") uint32_t host_get(const uint8_t *path, uint32_t size, uint8_t *into, uint32_t room);
 IMPORT("children") uint32_t host_children(const uint8_t *path, uint32_t size, uint8_t *into, uint32_t room);
+IMPORT("warn") void host_warn(uint32_t op, const uint8_t *text, uint32_t size);
+IMPORT("fill") void host_fill(uint32_t op, const uint8_t *data, uint32_t size);
+IMPORT("params") uint32_t host_params(uint32_t op, uint8_t *into, uint32_t room);
+IMPORT("get_after") uint32_t host_get_after(const uint8_t *path, uint32_t size, uint8_t *into, uint32_t room);
+IMPORT("children_after") uint32_t host_children_after(const uint8_t *path, uint32_t size, uint8_t *into, uint32_t room);
 
 /* Without -fno-builtin a compiler makes the loops of memcpy and memset calls of themselves. */
 #define PLAIN __attribute__((no_builtin("memcpy", "memset", "memcmp")))
@@ -223,8 +228,22 @@ grove_node grove_get(grove_bytes path) {
 	return read_node(&r);
 }
 
-grove_names grove_children(grove_bytes path) {
-	reader r = fetch(host_children, path);
+grove_node grove_get_after(grove_bytes path) {
+	reader r = fetch(host_get_after, path);
+	return read_node(&r);
+}
+
+grove_node grove_params(uint32_t op) {
+	uint32_t size = host_params(op, NULL, 0);
+	if (size == 0)
+		return (grove_node){0};
+	uint8_t *into = take(size);
+	reader whole = {into, host_params(op, into, size)};
+	reader r = read_record(&whole);
+	return read_node(&r);
+}
+
+static grove_names read_names(reader r) {
 	grove_names names;
 	names.present = read_u32(&r) != 0;
 	names.count = read_count(&r, 4);
@@ -233,6 +252,10 @@ grove_names grove_children(grove_bytes path) {
 		names.at[i] = read_bytes(&r);
 	return names;
 }
+
+grove_names grove_children(grove_bytes path) { return read_names(fetch(host_children, path)); }
+
+grove_names grove_children_after(grove_bytes path) { return read_names(fetch(host_children_after, path)); }
 
 /*
  * Texts and verdicts.
@@ -290,6 +313,10 @@ grove_verdict grove_refuse(uint32_t op, const char *reason) {
 }
 
 void grove_log(grove_bytes line) { host_log(line.at, line.size); }
+
+void grove_warn(uint32_t op, grove_bytes reason) { host_warn(op, reason.at, reason.size); }
+
+void grove_fill(uint32_t op, grove_bytes data) { host_fill(op, data.at, data.size); }
 
 /*
  * Bytes.

@@ -149,6 +149,18 @@ typedef struct grove_names {
 grove_node grove_get(grove_bytes path);
 grove_names grove_children(grove_bytes path);
 
+/* A module that calls one of the next five needs feature level 4. Op is the number of an operation. */
+
+/* grove_warn tells the client something if the write succeeds. */
+void grove_warn(uint32_t op, grove_bytes reason);
+/* grove_fill replaces the data of a create or a set. It needs a rule with defaults, which then judges the result. */
+void grove_fill(uint32_t op, grove_bytes data);
+/* grove_params returns the node with the rule's parameters. It is not present if the rule has none. */
+grove_node grove_params(uint32_t op);
+/* These two read the tree as the write would leave it. */
+grove_node grove_get_after(grove_bytes path);
+grove_names grove_children_after(grove_bytes path);
+
 /* Bytes and C strings. */
 grove_bytes grove_string(const char *text);
 bool grove_equal(grove_bytes a, grove_bytes b);

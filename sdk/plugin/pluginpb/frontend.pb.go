@@ -5284,6 +5284,7 @@ type Result struct {
 	Refusal       *Refusal               `protobuf:"bytes,9,opt,name=refusal,proto3" json:"refusal,omitempty"`        // why a rule or a missing right has refused the operation, also a multi
 	Attributes    *Attributes            `protobuf:"bytes,10,opt,name=attributes,proto3" json:"attributes,omitempty"` // getNode, grantLease, renewLease, getLease
 	Keys          *KeyResult             `protobuf:"bytes,11,opt,name=keys,proto3" json:"keys,omitempty"`
+	Warnings      []*Warning             `protobuf:"bytes,12,rep,name=warnings,proto3" json:"warnings,omitempty"` // what rules have to say about a write that has succeeded
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5395,6 +5396,81 @@ func (x *Result) GetKeys() *KeyResult {
 	return nil
 }
 
+func (x *Result) GetWarnings() []*Warning {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
+type Warning struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Validator     []byte                 `protobuf:"bytes,1,opt,name=validator,proto3" json:"validator,omitempty"` // the name of the rule
+	Reason        []byte                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	Op            int32                  `protobuf:"zigzag32,3,opt,name=op,proto3" json:"op,omitempty"`  // the index of the operation in a multi, from 0
+	Path          []byte                 `protobuf:"bytes,4,opt,name=path,proto3" json:"path,omitempty"` // of that operation
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Warning) Reset() {
+	*x = Warning{}
+	mi := &file_frontend_proto_msgTypes[61]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Warning) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Warning) ProtoMessage() {}
+
+func (x *Warning) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[61]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Warning.ProtoReflect.Descriptor instead.
+func (*Warning) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{61}
+}
+
+func (x *Warning) GetValidator() []byte {
+	if x != nil {
+		return x.Validator
+	}
+	return nil
+}
+
+func (x *Warning) GetReason() []byte {
+	if x != nil {
+		return x.Reason
+	}
+	return nil
+}
+
+func (x *Warning) GetOp() int32 {
+	if x != nil {
+		return x.Op
+	}
+	return 0
+}
+
+func (x *Warning) GetPath() []byte {
+	if x != nil {
+		return x.Path
+	}
+	return nil
+}
+
 type Attributes struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Sequence      int64                  `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"` // the number of the next sequential child
@@ -5408,7 +5484,7 @@ type Attributes struct {
 
 func (x *Attributes) Reset() {
 	*x = Attributes{}
-	mi := &file_frontend_proto_msgTypes[61]
+	mi := &file_frontend_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5420,7 +5496,7 @@ func (x *Attributes) String() string {
 func (*Attributes) ProtoMessage() {}
 
 func (x *Attributes) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[61]
+	mi := &file_frontend_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5433,7 +5509,7 @@ func (x *Attributes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attributes.ProtoReflect.Descriptor instead.
 func (*Attributes) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{61}
+	return file_frontend_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Attributes) GetSequence() int64 {
@@ -5485,7 +5561,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_frontend_proto_msgTypes[62]
+	mi := &file_frontend_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5497,7 +5573,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[62]
+	mi := &file_frontend_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5510,7 +5586,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{62}
+	return file_frontend_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Refusal) GetValidator() []byte {
@@ -5569,7 +5645,7 @@ type OpResult struct {
 
 func (x *OpResult) Reset() {
 	*x = OpResult{}
-	mi := &file_frontend_proto_msgTypes[63]
+	mi := &file_frontend_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5581,7 +5657,7 @@ func (x *OpResult) String() string {
 func (*OpResult) ProtoMessage() {}
 
 func (x *OpResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[63]
+	mi := &file_frontend_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5594,7 +5670,7 @@ func (x *OpResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpResult.ProtoReflect.Descriptor instead.
 func (*OpResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{63}
+	return file_frontend_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *OpResult) GetKind() int32 {
@@ -5650,7 +5726,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_frontend_proto_msgTypes[64]
+	mi := &file_frontend_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5662,7 +5738,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[64]
+	mi := &file_frontend_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5675,7 +5751,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{64}
+	return file_frontend_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Event) GetKind() int32 {
@@ -5718,7 +5794,7 @@ type Stat struct {
 
 func (x *Stat) Reset() {
 	*x = Stat{}
-	mi := &file_frontend_proto_msgTypes[65]
+	mi := &file_frontend_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5730,7 +5806,7 @@ func (x *Stat) String() string {
 func (*Stat) ProtoMessage() {}
 
 func (x *Stat) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[65]
+	mi := &file_frontend_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5743,7 +5819,7 @@ func (x *Stat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stat.ProtoReflect.Descriptor instead.
 func (*Stat) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{65}
+	return file_frontend_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Stat) GetCzxid() int64 {
@@ -5836,7 +5912,7 @@ type Transaction struct {
 
 func (x *Transaction) Reset() {
 	*x = Transaction{}
-	mi := &file_frontend_proto_msgTypes[66]
+	mi := &file_frontend_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5848,7 +5924,7 @@ func (x *Transaction) String() string {
 func (*Transaction) ProtoMessage() {}
 
 func (x *Transaction) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[66]
+	mi := &file_frontend_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5861,7 +5937,7 @@ func (x *Transaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transaction.ProtoReflect.Descriptor instead.
 func (*Transaction) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{66}
+	return file_frontend_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Transaction) GetZxid() int64 {
@@ -5910,7 +5986,7 @@ type Writer struct {
 
 func (x *Writer) Reset() {
 	*x = Writer{}
-	mi := &file_frontend_proto_msgTypes[67]
+	mi := &file_frontend_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5922,7 +5998,7 @@ func (x *Writer) String() string {
 func (*Writer) ProtoMessage() {}
 
 func (x *Writer) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[67]
+	mi := &file_frontend_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5935,7 +6011,7 @@ func (x *Writer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Writer.ProtoReflect.Descriptor instead.
 func (*Writer) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{67}
+	return file_frontend_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Writer) GetUsers() [][]byte {
@@ -5969,7 +6045,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_frontend_proto_msgTypes[68]
+	mi := &file_frontend_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5981,7 +6057,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[68]
+	mi := &file_frontend_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5994,7 +6070,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{68}
+	return file_frontend_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Change) GetKind() int32 {
@@ -6073,7 +6149,7 @@ type Counted struct {
 
 func (x *Counted) Reset() {
 	*x = Counted{}
-	mi := &file_frontend_proto_msgTypes[69]
+	mi := &file_frontend_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6085,7 +6161,7 @@ func (x *Counted) String() string {
 func (*Counted) ProtoMessage() {}
 
 func (x *Counted) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[69]
+	mi := &file_frontend_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6098,7 +6174,7 @@ func (x *Counted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counted.ProtoReflect.Descriptor instead.
 func (*Counted) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{69}
+	return file_frontend_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Counted) GetRevision() int64 {
@@ -6145,7 +6221,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_frontend_proto_msgTypes[70]
+	mi := &file_frontend_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6157,7 +6233,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[70]
+	mi := &file_frontend_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6170,7 +6246,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{70}
+	return file_frontend_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Previous) GetData() []byte {
@@ -6211,7 +6287,7 @@ type Status struct {
 
 func (x *Status) Reset() {
 	*x = Status{}
-	mi := &file_frontend_proto_msgTypes[71]
+	mi := &file_frontend_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6223,7 +6299,7 @@ func (x *Status) String() string {
 func (*Status) ProtoMessage() {}
 
 func (x *Status) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[71]
+	mi := &file_frontend_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6236,7 +6312,7 @@ func (x *Status) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Status.ProtoReflect.Descriptor instead.
 func (*Status) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{71}
+	return file_frontend_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Status) GetNodeId() string {
@@ -6412,7 +6488,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_frontend_proto_msgTypes[72]
+	mi := &file_frontend_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6424,7 +6500,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[72]
+	mi := &file_frontend_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6437,7 +6513,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{72}
+	return file_frontend_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Member) GetId() string {
@@ -6850,7 +6926,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\x04code\x18\x03 \x01(\x11R\x04code\x12\x12\n" +
 	"\x04zxid\x18\x04 \x01(\x12R\x04zxid\x121\n" +
 	"\x06result\x18\x05 \x01(\v2\x19.grove.frontend.v1.ResultR\x06result\x12.\n" +
-	"\x05event\x18\x06 \x01(\v2\x18.grove.frontend.v1.EventR\x05event\"\xd0\x03\n" +
+	"\x05event\x18\x06 \x01(\v2\x18.grove.frontend.v1.EventR\x05event\"\x88\x04\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12\x17\n" +
 	"\x04data\x18\x02 \x01(\fH\x00R\x04data\x88\x01\x01\x12+\n" +
@@ -6865,8 +6941,14 @@ const file_frontend_proto_rawDesc = "" +
 	"attributes\x18\n" +
 	" \x01(\v2\x1d.grove.frontend.v1.AttributesR\n" +
 	"attributes\x120\n" +
-	"\x04keys\x18\v \x01(\v2\x1c.grove.frontend.v1.KeyResultR\x04keysB\a\n" +
-	"\x05_data\"\x8a\x01\n" +
+	"\x04keys\x18\v \x01(\v2\x1c.grove.frontend.v1.KeyResultR\x04keys\x126\n" +
+	"\bwarnings\x18\f \x03(\v2\x1a.grove.frontend.v1.WarningR\bwarningsB\a\n" +
+	"\x05_data\"c\n" +
+	"\aWarning\x12\x1c\n" +
+	"\tvalidator\x18\x01 \x01(\fR\tvalidator\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\fR\x06reason\x12\x0e\n" +
+	"\x02op\x18\x03 \x01(\x11R\x02op\x12\x12\n" +
+	"\x04path\x18\x04 \x01(\fR\x04path\"\x8a\x01\n" +
 	"\n" +
 	"Attributes\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x03R\bsequence\x12\x10\n" +
@@ -7123,7 +7205,7 @@ func file_frontend_proto_rawDescGZIP() []byte {
 }
 
 var file_frontend_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
-var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 75)
+var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 76)
 var file_frontend_proto_goTypes = []any{
 	(OpKind)(0),                 // 0: grove.frontend.v1.OpKind
 	(CreateMode)(0),             // 1: grove.frontend.v1.CreateMode
@@ -7198,24 +7280,25 @@ var file_frontend_proto_goTypes = []any{
 	(*Reshape)(nil),             // 70: grove.frontend.v1.Reshape
 	(*Message)(nil),             // 71: grove.frontend.v1.Message
 	(*Result)(nil),              // 72: grove.frontend.v1.Result
-	(*Attributes)(nil),          // 73: grove.frontend.v1.Attributes
-	(*Refusal)(nil),             // 74: grove.frontend.v1.Refusal
-	(*OpResult)(nil),            // 75: grove.frontend.v1.OpResult
-	(*Event)(nil),               // 76: grove.frontend.v1.Event
-	(*Stat)(nil),                // 77: grove.frontend.v1.Stat
-	(*Transaction)(nil),         // 78: grove.frontend.v1.Transaction
-	(*Writer)(nil),              // 79: grove.frontend.v1.Writer
-	(*Change)(nil),              // 80: grove.frontend.v1.Change
-	(*Counted)(nil),             // 81: grove.frontend.v1.Counted
-	(*Previous)(nil),            // 82: grove.frontend.v1.Previous
-	(*Status)(nil),              // 83: grove.frontend.v1.Status
-	(*Member)(nil),              // 84: grove.frontend.v1.Member
-	nil,                         // 85: grove.frontend.v1.Metric.LabelsEntry
-	nil,                         // 86: grove.frontend.v1.Maintained.LeaseTtlsEntry
+	(*Warning)(nil),             // 73: grove.frontend.v1.Warning
+	(*Attributes)(nil),          // 74: grove.frontend.v1.Attributes
+	(*Refusal)(nil),             // 75: grove.frontend.v1.Refusal
+	(*OpResult)(nil),            // 76: grove.frontend.v1.OpResult
+	(*Event)(nil),               // 77: grove.frontend.v1.Event
+	(*Stat)(nil),                // 78: grove.frontend.v1.Stat
+	(*Transaction)(nil),         // 79: grove.frontend.v1.Transaction
+	(*Writer)(nil),              // 80: grove.frontend.v1.Writer
+	(*Change)(nil),              // 81: grove.frontend.v1.Change
+	(*Counted)(nil),             // 82: grove.frontend.v1.Counted
+	(*Previous)(nil),            // 83: grove.frontend.v1.Previous
+	(*Status)(nil),              // 84: grove.frontend.v1.Status
+	(*Member)(nil),              // 85: grove.frontend.v1.Member
+	nil,                         // 86: grove.frontend.v1.Metric.LabelsEntry
+	nil,                         // 87: grove.frontend.v1.Maintained.LeaseTtlsEntry
 }
 var file_frontend_proto_depIdxs = []int32{
 	20,  // 0: grove.frontend.v1.ReportReply.metrics:type_name -> grove.frontend.v1.Metric
-	85,  // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
+	86,  // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
 	28,  // 2: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
 	30,  // 3: grove.frontend.v1.Frame.submit:type_name -> grove.frontend.v1.Submit
 	32,  // 4: grove.frontend.v1.Frame.follow:type_name -> grove.frontend.v1.Follow
@@ -7227,7 +7310,7 @@ var file_frontend_proto_depIdxs = []int32{
 	31,  // 10: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
 	34,  // 11: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
 	35,  // 12: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
-	83,  // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
+	84,  // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
 	63,  // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
 	36,  // 15: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
 	37,  // 16: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
@@ -7249,7 +7332,7 @@ var file_frontend_proto_depIdxs = []int32{
 	8,   // 32: grove.frontend.v1.Maintain.do:type_name -> grove.frontend.v1.Maintain.Do
 	65,  // 33: grove.frontend.v1.Maintain.operator:type_name -> grove.frontend.v1.Identity
 	25,  // 34: grove.frontend.v1.Maintained.measures:type_name -> grove.frontend.v1.Measures
-	86,  // 35: grove.frontend.v1.Maintained.lease_ttls:type_name -> grove.frontend.v1.Maintained.LeaseTtlsEntry
+	87,  // 35: grove.frontend.v1.Maintained.lease_ttls:type_name -> grove.frontend.v1.Maintained.LeaseTtlsEntry
 	27,  // 36: grove.frontend.v1.Measures.syncs:type_name -> grove.frontend.v1.Histogram
 	27,  // 37: grove.frontend.v1.Measures.snapshots:type_name -> grove.frontend.v1.Histogram
 	26,  // 38: grove.frontend.v1.Measures.peers:type_name -> grove.frontend.v1.PeerMeasures
@@ -7259,9 +7342,9 @@ var file_frontend_proto_depIdxs = []int32{
 	71,  // 42: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
 	33,  // 43: grove.frontend.v1.Follow.reader:type_name -> grove.frontend.v1.Reader
 	65,  // 44: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
-	78,  // 45: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
+	79,  // 45: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
 	33,  // 46: grove.frontend.v1.Snapshot.reader:type_name -> grove.frontend.v1.Reader
-	80,  // 47: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
+	81,  // 47: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
 	65,  // 48: grove.frontend.v1.TooLarge.identities:type_name -> grove.frontend.v1.Identity
 	65,  // 49: grove.frontend.v1.LoggedIn.identities:type_name -> grove.frontend.v1.Identity
 	65,  // 50: grove.frontend.v1.AwaitRights.identities:type_name -> grove.frontend.v1.Identity
@@ -7285,7 +7368,7 @@ var file_frontend_proto_depIdxs = []int32{
 	60,  // 68: grove.frontend.v1.KeyResult.steps:type_name -> grove.frontend.v1.KeyStepResult
 	57,  // 69: grove.frontend.v1.KeyStepResult.keys:type_name -> grove.frontend.v1.Key
 	59,  // 70: grove.frontend.v1.KeyStepResult.txn:type_name -> grove.frontend.v1.KeyResult
-	77,  // 71: grove.frontend.v1.KeyStatus.stat:type_name -> grove.frontend.v1.Stat
+	78,  // 71: grove.frontend.v1.KeyStatus.stat:type_name -> grove.frontend.v1.Stat
 	66,  // 72: grove.frontend.v1.KeyStatus.acl:type_name -> grove.frontend.v1.ACL
 	64,  // 73: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
 	11,  // 74: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
@@ -7298,37 +7381,38 @@ var file_frontend_proto_depIdxs = []int32{
 	69,  // 81: grove.frontend.v1.Op.revisions:type_name -> grove.frontend.v1.Revisions
 	54,  // 82: grove.frontend.v1.Op.keys:type_name -> grove.frontend.v1.KeyTxn
 	72,  // 83: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
-	76,  // 84: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
-	77,  // 85: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
+	77,  // 84: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
+	78,  // 85: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
 	66,  // 86: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
-	75,  // 87: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
+	76,  // 87: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
 	65,  // 88: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
-	74,  // 89: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
-	73,  // 90: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
+	75,  // 89: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
+	74,  // 90: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
 	59,  // 91: grove.frontend.v1.Result.keys:type_name -> grove.frontend.v1.KeyResult
-	77,  // 92: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
-	80,  // 93: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
-	79,  // 94: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
-	82,  // 95: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
-	81,  // 96: grove.frontend.v1.Change.counted:type_name -> grove.frontend.v1.Counted
-	69,  // 97: grove.frontend.v1.Counted.before:type_name -> grove.frontend.v1.Revisions
-	69,  // 98: grove.frontend.v1.Counted.after:type_name -> grove.frontend.v1.Revisions
-	84,  // 99: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
-	12,  // 100: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
-	14,  // 101: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
-	21,  // 102: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
-	16,  // 103: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
-	18,  // 104: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
-	13,  // 105: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
-	15,  // 106: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
-	21,  // 107: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
-	17,  // 108: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
-	19,  // 109: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
-	105, // [105:110] is the sub-list for method output_type
-	100, // [100:105] is the sub-list for method input_type
-	100, // [100:100] is the sub-list for extension type_name
-	100, // [100:100] is the sub-list for extension extendee
-	0,   // [0:100] is the sub-list for field type_name
+	73,  // 92: grove.frontend.v1.Result.warnings:type_name -> grove.frontend.v1.Warning
+	78,  // 93: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
+	81,  // 94: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
+	80,  // 95: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
+	83,  // 96: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
+	82,  // 97: grove.frontend.v1.Change.counted:type_name -> grove.frontend.v1.Counted
+	69,  // 98: grove.frontend.v1.Counted.before:type_name -> grove.frontend.v1.Revisions
+	69,  // 99: grove.frontend.v1.Counted.after:type_name -> grove.frontend.v1.Revisions
+	85,  // 100: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
+	12,  // 101: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
+	14,  // 102: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
+	21,  // 103: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
+	16,  // 104: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
+	18,  // 105: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
+	13,  // 106: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
+	15,  // 107: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
+	21,  // 108: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
+	17,  // 109: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
+	19,  // 110: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
+	106, // [106:111] is the sub-list for method output_type
+	101, // [101:106] is the sub-list for method input_type
+	101, // [101:101] is the sub-list for extension type_name
+	101, // [101:101] is the sub-list for extension extendee
+	0,   // [0:101] is the sub-list for field type_name
 }
 
 func init() { file_frontend_proto_init() }
@@ -7375,16 +7459,16 @@ func file_frontend_proto_init() {
 	file_frontend_proto_msgTypes[52].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[56].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[60].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[63].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[68].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[70].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[64].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[69].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[71].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_frontend_proto_rawDesc), len(file_frontend_proto_rawDesc)),
 			NumEnums:      12,
-			NumMessages:   75,
+			NumMessages:   76,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

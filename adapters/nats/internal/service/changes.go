@@ -32,6 +32,8 @@ type change struct {
 type changed struct {
 	Zxid    int64     `json:"zxid"`
 	Results []outcome `json:"results"`
+
+	Warnings []sdk.Warning `json:"warnings,omitempty"`
 }
 
 // outcome is what one operation has done. Only a create and a set have a version.
@@ -98,7 +100,7 @@ func (h *handler) delete(body []byte) (any, *failure) {
 		return nil, failed
 	}
 	_, err := h.session.Do(h.ctx, op)
-	return changed{h.session.last.Zxid, []outcome{{Path: c.Path}}}, h.failureOf(err)
+	return changed{h.session.last.Zxid, []outcome{{Path: c.Path}}, h.session.last.Result.Warnings}, h.failureOf(err)
 }
 
 func (h *handler) multi(body []byte) (any, *failure) {
@@ -127,7 +129,7 @@ func (h *handler) multi(body []byte) (any, *failure) {
 	case i >= 0:
 		return nil, at(i, h.failureOf(results[i].Code))
 	}
-	done := changed{h.session.last.Zxid, make([]outcome, len(results))}
+	done := changed{h.session.last.Zxid, make([]outcome, len(results)), result.Warnings}
 	for i := range results {
 		if done.Results[i].Path = q.Ops[i].Path; results[i].Stat.Mzxid != 0 {
 			done.Results[i].Version = &results[i].Stat.Version

@@ -49,6 +49,8 @@ type response struct {
 	Mzxid    int64     `json:"mzxid"`
 	Mtime    int64     `json:"mtime"`
 	Owner    string    `json:"owner,omitempty"`
+
+	Warnings []sdk.Warning `json:"warnings,omitempty"`
 }
 
 func newResponse(path string, stat sdk.Stat) response {
@@ -136,7 +138,9 @@ func (h *handler) serve(body []byte, kind sdk.OpKind) (a response, result sdk.Re
 	if errors.Is(err, sdk.CodeNoNode) && kind == sdk.OpSetData && q.Create {
 		result, err = sdk.DoInheriting(h.ctx, h.session, sdk.Op{Kind: sdk.OpCreate2, Path: q.Path, Data: op.Data})
 	}
-	return newResponse(q.Path, result.Stat), result, h.failureOf(err)
+	a = newResponse(q.Path, result.Stat)
+	a.Warnings = result.Warnings
+	return a, result, h.failureOf(err)
 }
 
 // failureOf returns the reply for the error of an operation, or nil for nil. The text has the reason: that of a validator or

@@ -88,7 +88,7 @@ func statusFields(r *admit.RuleStatus) []field {
 	lines := []field{
 		{"state", formatState(*r)}, {"version", fmt.Sprintf("%#x", r.Version)},
 		{"calls", r.Calls}, {"denied", fmt.Sprintf("%d (%s)", r.Denied, strings.Join(codes, ", "))},
-		{"audited", r.Audited}, {"failed", r.Failed}, {"bypassed", r.Bypassed},
+		{"audited", r.Audited}, {"warned", r.Warned}, {"failed", r.Failed}, {"bypassed", r.Bypassed},
 		{"time", fmt.Sprintf("%v in all, %v for the slowest call", roundNanos(r.Nanos), roundNanos(r.MaxNanos))},
 		{"", formatHistogram(r.Times, func(bound int64) string { return time.Duration(bound).String() })},
 		{"fuel", fmt.Sprintf("%d in all, %d at most for a call", r.Fuel, r.MaxFuel)},

@@ -38,6 +38,8 @@ var ruleMetrics = []ruleMetric{
 		func(r *admit.RuleStatus) int64 { return r.Calls }),
 	ruleCounter("grove_validator_audited_total", "Writes that a validator would have refused, in mode audit.",
 		func(r *admit.RuleStatus) int64 { return r.Audited }),
+	ruleCounter("grove_validator_warned_total", "Writes that have succeeded with a warning of a validator.",
+		func(r *admit.RuleStatus) int64 { return r.Warned }),
 	ruleCounter("grove_validator_failed_total", "Writes on which the module of a validator failed.",
 		func(r *admit.RuleStatus) int64 { return r.Failed }),
 	ruleCounter("grove_validator_bypassed_total", "Operations of auth.super that a validator did not judge.",

@@ -70,18 +70,38 @@ struct Host;
 
 impl Tree for Host {
     fn get(&self, path: &[u8]) -> Node<'static> {
-        let bytes = fetch(imports::get, path);
-        match Node::read(&bytes) {
-            Some(node) => Node { data: node.data.map(|data| Cow::Owned(data.into_owned())), ..node },
-            None => core::arch::wasm32::unreachable(),
-        }
+        node_in(&fetch(imports::get, path))
     }
 
     fn children(&self, path: &[u8]) -> Option<Vec<Vec<u8>>> {
-        match read_names(&fetch(imports::children, path)) {
-            Some(names) => names,
-            None => core::arch::wasm32::unreachable(),
-        }
+        names_in(&fetch(imports::children, path))
+    }
+}
+
+/// The tree of the server as the write would leave it.
+pub(crate) struct After;
+
+impl Tree for After {
+    fn get(&self, path: &[u8]) -> Node<'static> {
+        node_in(&fetch(imports::get_after, path))
+    }
+
+    fn children(&self, path: &[u8]) -> Option<Vec<Vec<u8>>> {
+        names_in(&fetch(imports::children_after, path))
+    }
+}
+
+fn node_in(answer: &[u8]) -> Node<'static> {
+    match Node::read(answer) {
+        Some(node) => Node { data: node.data.map(|data| Cow::Owned(data.into_owned())), ..node },
+        None => core::arch::wasm32::unreachable(),
+    }
+}
+
+fn names_in(answer: &[u8]) -> Option<Vec<Vec<u8>>> {
+    match read_names(answer) {
+        Some(names) => names,
+        None => core::arch::wasm32::unreachable(),
     }
 }
 
@@ -104,11 +124,34 @@ pub(crate) fn log(line: &[u8]) {
     unsafe { imports::log(line.as_ptr(), line.len() as u32) }
 }
 
+pub(crate) fn warn(op: usize, reason: &[u8]) {
+    unsafe { imports::warn(op as u32, reason.as_ptr(), reason.len() as u32) }
+}
+
+pub(crate) fn fill(op: usize, data: &[u8]) {
+    unsafe { imports::fill(op as u32, data.as_ptr(), data.len() as u32) }
+}
+
+pub(crate) fn params(op: usize) -> Option<Node<'static>> {
+    let size = unsafe { imports::params(op as u32, core::ptr::null_mut(), 0) };
+    if size == 0 {
+        return None;
+    }
+    let mut answer = vec![0; size as usize];
+    unsafe { imports::params(op as u32, answer.as_mut_ptr(), size) };
+    Some(node_in(&answer))
+}
+
 mod imports {
     #[link(wasm_import_module = "grove")]
     extern "C" {
         pub fn log(text: *const u8, size: u32);
         pub fn get(path: *const u8, size: u32, into: *mut u8, room: u32) -> u32;
         pub fn children(path: *const u8, size: u32, into: *mut u8, room: u32) -> u32;
+        pub fn warn(op: u32, text: *const u8, size: u32);
+        pub fn fill(op: u32, data: *const u8, size: u32);
+        pub fn params(op: u32, into: *mut u8, room: u32) -> u32;
+        pub fn get_after(path: *const u8, size: u32, into: *mut u8, room: u32) -> u32;
+        pub fn children_after(path: *const u8, size: u32, into: *mut u8, room: u32) -> u32;
     }
 }

@@ -59,6 +59,47 @@ pub fn log(line: impl AsRef<[u8]>) {
     let _ = line;
 }
 
+// A module that calls one of the next four needs feature level 4. `op` is the index of an operation in `Write::ops`.
+
+/// Tells the client something if the write succeeds. Outside of a module it does nothing.
+pub fn warn(op: usize, reason: impl AsRef<[u8]>) {
+    #[cfg(target_arch = "wasm32")]
+    host::warn(op, reason.as_ref());
+    #[cfg(not(target_arch = "wasm32"))]
+    let _ = (op, reason);
+}
+
+/// Replaces the data of a create or a set. It needs a rule with defaults, which then judges the result. Outside of a
+/// module it does nothing.
+pub fn fill(op: usize, data: impl AsRef<[u8]>) {
+    #[cfg(target_arch = "wasm32")]
+    host::fill(op, data.as_ref());
+    #[cfg(not(target_arch = "wasm32"))]
+    let _ = (op, data);
+}
+
+/// Returns the node with the rule's parameters; none if the rule has none, and outside of a module.
+pub fn params(op: usize) -> Option<Node<'static>> {
+    #[cfg(target_arch = "wasm32")]
+    return host::params(op);
+    #[cfg(not(target_arch = "wasm32"))]
+    {
+        let _ = op;
+        None
+    }
+}
+
+/// Returns the tree as the write would leave it; none unless the rule reads the tree, and outside of a module.
+pub fn after(write: &Write) -> Option<&'static dyn Tree> {
+    #[cfg(target_arch = "wasm32")]
+    return write.tree.map(|_| &host::After as &dyn Tree);
+    #[cfg(not(target_arch = "wasm32"))]
+    {
+        let _ = write;
+        None
+    }
+}
+
 /// Makes a module of a type that implements [`Validator`]. It stands once in a crate.
 #[macro_export]
 macro_rules! validator {

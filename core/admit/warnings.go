@@ -1,0 +1,77 @@
+package admit
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/abi"
+)
+
+// remark is a warning as a validator gives it.
+type remark struct {
+	op     int // of call.write
+	reason string
+}
+
+// warning is what the client gets, and what the rule lists, if the write succeeds.
+type warning struct {
+	sdk.Warning
+	rule   *active
+	record *Record // nil unless this is the rule's first warning about the write
+}
+
+// Warn implements sdk.WriteListener. A rule in mode audit tells the client nothing.
+func (c *call) Warn(op int, reason string) {
+	if len(c.remarks) < sdk.MaxWarnings && c.rule.Mode != Audit {
+		c.remarks = append(c.remarks, remark{c.first + op, reason})
+	}
+}
+
+// keepWarnings adds the remarks of the validator to the judgement. acls protect what they may quote.
+func (c *call) keepWarnings(acls [][]sdk.ACL) {
+	for _, r := range c.remarks {
+		c.keepWarning(r, acls)
+	}
+}
+
+func (c *call) keepWarning(r remark, acls [][]sdk.ACL) {
+	place, reason := c.at[min(max(r.op, 0), len(c.at)-1)], shortLine(r.reason)
+	w := warning{rule: c.rule, Warning: sdk.Warning{Validator: c.rule.Name, Reason: c.forWriter(reason), Op: place, Path: excerpt(part(c.op, place).Path)}}
+	if !slices.ContainsFunc(c.warnings, func(other warning) bool { return other.rule == c.rule }) {
+		w.record = c.record(place, markWarning, reason, acls)
+	}
+	if !slices.ContainsFunc(c.warnings, func(other warning) bool { return other.Warning == w.Warning }) {
+		c.warnings = append(c.warnings, w)
+	}
+}
+
+// tell adds the warnings to an admission. The function Warned keeps nothing of the write, which is only lent.
+func (j *judgement) tell(verdict *Verdict) {
+	if len(j.warnings) == 0 {
+		return
+	}
+	door, version, all := j.door, j.set.version, j.warnings
+	for _, w := range all[:min(len(all), sdk.MaxWarnings)] {
+		verdict.Warnings = append(verdict.Warnings, w.Warning)
+	}
+	listed := slices.DeleteFunc(slices.Clone(all), func(w warning) bool { return w.record == nil })
+	verdict.Warned = func() {
+		for _, w := range listed {
+			w.rule.counts.warned.Add(1)
+			w.record.Version = version
+			door.deny(*w.record)
+		}
+	}
+}
+
+// shortLine returns a copy of the beginning of a reason, as valid UTF-8 without control characters.
+func shortLine(reason string) string {
+	return strings.Clone(strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) {
+			return ' '
+		}
+		return r
+	}, strings.ToValidUTF8(reason[:min(len(reason), abi.MaxReason)], "")))
+}

@@ -1,0 +1,54 @@
+package session
+
+import (
+	"slices"
+
+	"github.com/grove-coordination/grove/core/internal/keys"
+	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// extras is what a proposed write keeps of a verdict with defaults or warnings. Its methods accept nil.
+type extras struct {
+	sent     []byte // a record with the client's own data; nil if the proposed one has it
+	warnings []sdk.Warning
+	warned   func()
+}
+
+func newExtras(verdict *Verdict, sent *sdk.Op) *extras {
+	if verdict.Filled == nil && len(verdict.Warnings) == 0 {
+		return nil
+	}
+	e := &extras{warnings: verdict.Warnings, warned: verdict.Warned}
+	if verdict.Filled != nil {
+		e.sent = txn.Append(nil, &txn.Txn{Kind: txn.Write, Op: *sent})
+	}
+	return e
+}
+
+func (e *extras) size() int {
+	if e == nil {
+		return 0
+	}
+	return len(e.sent) + 2*warningsSize(e.warnings) // the rules keep a copy for their list
+}
+
+// takeBack forgets the verdict of a write that was not applied. The rules then start from the client's data again.
+func (e *extras) takeBack(p *pending) {
+	if p.extras = nil; e != nil && e.sent != nil {
+		p.record = e.sent
+	}
+}
+
+// deliver adds the warnings to the reply of a write that has succeeded. A transaction on keys that has lost a race succeeds
+// without the writes that the rules have judged, and gets none.
+func (e *extras) deliver(p *pending, reply *sdk.Message) {
+	if e == nil || len(e.warnings) == 0 || reply.Code != sdk.OK ||
+		slices.ContainsFunc(reply.Result.Multi, func(r sdk.OpResult) bool { return r.Code != sdk.OK }) ||
+		reply.Result.Keys != nil && !keys.Wrote(decode(p.record).Op.Keys, reply.Result.Keys) {
+		return
+	}
+	if reply.Result.Warnings = e.warnings; e.warned != nil {
+		e.warned()
+	}
+}

@@ -1,0 +1,41 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strconv"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// askForWarnings sends the read of a write's warnings right behind it, which saves a round trip. It returns nil if nobody
+// wants them, or there can be none.
+func (c *Client) askForWarnings(conn *conn, op *sdk.Op, write *call) *call {
+	if c.warn == nil || !mayBeJudged(*op) {
+		return nil
+	}
+	question, _ := conn.send(&sdk.Op{Kind: sdk.OpGetData, Path: sdk.JoinPath(sdk.WarningsPath, strconv.Itoa(int(write.xid)))}, nil)
+	return question
+}
+
+// mayBeJudged reports whether an operation is a write that rules can see.
+func mayBeJudged(op sdk.Op) bool {
+	if op.Kind == sdk.OpMulti {
+		return slices.ContainsFunc(op.Ops, mayBeJudged)
+	}
+	info := op.Kind.Info()
+	return (info.Change != 0 || info.Compound) && !sdk.Below(op.Path, sdk.GroveRoot) && !sdk.Below(op.Path, sdk.ZooKeeperRoot)
+}
+
+// takeWarnings waits for the answer, and reports the warnings in it. ZooKeeper and earlier releases of Grove answer that there
+// is no such node. If the connection breaks, the warnings are lost.
+func (c *Client) takeWarnings(ctx context.Context, question *call) (warnings []sdk.Warning) {
+	if m, err := question.wait(ctx); err != nil || json.Unmarshal(m.Result.Data, &warnings) != nil {
+		return nil
+	}
+	for _, w := range warnings {
+		c.warn(w)
+	}
+	return warnings
+}
