@@ -1,7 +1,5 @@
 // Requests to the server. The login stays in the memory of this page.
 
-import { warn } from "./notice.js";
-
 // A proxy may serve the page below a path, so the address of the API is relative to that of this file.
 const base = new URL("../v1/", import.meta.url);
 
@@ -52,7 +50,6 @@ async function send(method, path, query, body, signal, trial, keepalive = false)
     if (error.name === "AbortError") throw error;
     throw new Failure(0, "NoAnswer", method === "GET" ? "the server does not answer" : "the server does not answer; the change may have been made");
   }
-  if (response.ok && method !== "GET") warn((await response.clone().json().catch(() => null))?.warnings);
   if (response.ok) return response;
   const problem = await response.json().catch(() => ({ error: "NoAnswer", message: `a proxy answers with status ${response.status}` }));
   const failure = new Failure(response.status, problem.error, problem.message);
