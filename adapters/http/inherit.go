@@ -28,6 +28,7 @@ func doInheriting(c *call, op sdk.Op) (sdk.Message, error) {
 	h := &heir{call: c}
 	result, err := sdk.DoInheriting(c.ctx, h, op)
 	m := sdk.Message{Kind: op.Kind, Zxid: h.last.Zxid, Result: result}
+	c.warnings.add(&m)
 	if hidden, ok := errors.AsType[*sdk.HiddenACLError](err); ok {
 		return m, &failure{http.StatusForbidden, "NoAuth", hidden.Error()}
 	}

@@ -1,6 +1,7 @@
 package http_test
 
 import (
+	"strconv"
 	"testing"
 
 	"github.com/grove-coordination/grove/adapters/http"
@@ -12,9 +13,10 @@ import (
 func TestTheAnswerToAWriteHasItsWarnings(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		a := serve(t, open(t, core.Config{}), http.Config{}).as("ann", "secret")
+		a.ask("POST", "/v1/multi", `{"ops":[{"op":"create","path":"/grove"},{"op":"create","path":"/grove/validators"}]}`, nil)
 		await(t, func() bool { // until the cluster has its feature level
 			const rule = `{"paths":["/p/*"],"mode":"warn","cel":"path != '/p/old'","message":"outdated"}`
-			return a.send("PUT", "/v1/data?path=/grove/validators/r&create=true", rule).status < 300
+			return a.send("POST", "/v1/node", `{"path":"/grove/validators/r","data":`+strconv.Quote(rule)+`}`).status < 300
 		})
 		a.ask("POST", "/v1/node", `{"path":"/p","acl":[{"perms":"cdrw","scheme":"auth","id":""}]}`, nil)
 		for _, c := range []struct {
