@@ -30,6 +30,7 @@ type Grant struct {
 //	write:/glob    create, change and delete them; write alone is write:/**
 //	as:scheme:id   say of a client that it is this; as:scheme alone is any of that scheme
 //	as:frontend:NAME  open sessions for its own nodes, below /grove/frontends/NAME
+//	as:world:anyone  act without a login, although the server requires one
 //	as:keys        let the clients of a root that it may write manage users and roles of their own, as etcd's do
 //	leases         grant, renew, revoke and read leases, as far as its clients may; a lease may hold nodes at any path
 //	tokens         make a token for a client that has logged in, which ends with that client's password

@@ -185,3 +185,5 @@ func TestGrantOfIdentitiesAndMembers(t *testing.T) {
 		}
 	}
 }
+
+func (*recorder) Status(context.Context) (sdk.Status, error) { return sdk.Status{}, nil }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 var (
@@ -12,21 +13,26 @@ var (
 	_ sdk.Syncer    = (*limited)(nil)
 )
 
-// keysOf returns the host's reader of keys, if the plugin may follow the whole subtree.
-func (l *limited) keysOf(root sdk.KeyRoot) (sdk.KeyReader, error) {
+// keysOf returns the host's reader of keys, if the plugin may follow the whole subtree. These reads name no client. So where
+// a login is required, they are only for a plugin that is trusted with the users of the keys.
+func (l *limited) keysOf(ctx context.Context, root sdk.KeyRoot) (sdk.KeyReader, error) {
 	host, ok := l.Host.(sdk.KeyReader)
 	switch {
 	case !ok:
 		return nil, fmt.Errorf("keys: %w", sdk.CodeUnimplemented)
 	case allowBelow(l.grant.feed, string(root)) != sdk.OK:
 		return nil, fmt.Errorf("the keys of %s are not granted to this plugin: %w", root, sdk.CodeNoAuth)
+	case !l.grant.mayBe(access.KeysFrontend(root)):
+		if err := l.strangers.check(ctx, l.grant, claim{}); err != nil {
+			return nil, fmt.Errorf("the keys of %s need the grant as:keys: %w", root, err)
+		}
 	}
 	return host, nil
 }
 
 // ReadKeys implements sdk.KeyReader.
 func (l *limited) ReadKeys(ctx context.Context, root sdk.KeyRoot, revision int64, txn *sdk.KeyTxn) (*sdk.KeyResult, error) {
-	host, err := l.keysOf(root)
+	host, err := l.keysOf(ctx, root)
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +41,7 @@ func (l *limited) ReadKeys(ctx context.Context, root sdk.KeyRoot, revision int64
 
 // KeyEvents implements sdk.KeyReader.
 func (l *limited) KeyEvents(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from int64) (sdk.KeyEvents, error) {
-	host, err := l.keysOf(root)
+	host, err := l.keysOf(ctx, root)
 	if err != nil {
 		return sdk.KeyEvents{}, err
 	}
@@ -44,7 +50,7 @@ func (l *limited) KeyEvents(ctx context.Context, root sdk.KeyRoot, span sdk.KeyS
 
 // KeyStatus implements sdk.KeyReader.
 func (l *limited) KeyStatus(ctx context.Context, root sdk.KeyRoot) (sdk.KeyStatus, error) {
-	host, err := l.keysOf(root)
+	host, err := l.keysOf(ctx, root)
 	if err != nil {
 		return sdk.KeyStatus{}, err
 	}

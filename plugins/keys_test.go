@@ -43,3 +43,5 @@ func TestReadingKeysNeedsTheFeedOfTheWholeSubtree(t *testing.T) {
 		}
 	}
 }
+
+func (noKeys) Status(context.Context) (sdk.Status, error) { return sdk.Status{}, nil }

@@ -14,11 +14,15 @@ import (
 
 // Limit returns a host that does only what is granted. It stands on the host's side of the border, where a plugin
 // cannot get round it. An operation that is not granted is answered in its turn with CodeNoAuth, or CodeUnimplemented
-// for a kind that no grant speaks of, and has no effect.
+// for a kind that no grant speaks of, and has no effect. If the host's status says that it requires a login, a client
+// without one gets CodeAuthRequired.
 func Limit(host sdk.Host, grant Grant) sdk.Host { return newLimited(host, "", grant, feedPace{}) }
 
 func newLimited(host sdk.Host, name string, grant Grant, pace feedPace) *limited {
-	return &limited{Host: host, logins: &logins{host: host, plugin: name}, name: name, grant: grant, pace: pace, traffic: new(traffic)}
+	return &limited{
+		Host: host, logins: &logins{host: host, plugin: name}, name: name, grant: grant, pace: pace, traffic: new(traffic),
+		strangers: &strangers{host: host, exempt: grant.mayBe(sdk.Anyone)},
+	}
 }
 
 // limited is a host that does only what is granted.
@@ -29,7 +33,8 @@ type limited struct {
 	grant Grant
 	pace  feedPace
 
-	traffic *traffic
+	strangers *strangers
+	traffic   *traffic
 }
 
 // feedPace holds the fields of sdk.Following that the operator decides on.
@@ -44,12 +49,16 @@ func (l *limited) Open(ctx context.Context, login sdk.Login) (sdk.Session, error
 		if err := l.grant.login(c.who, c.proved); err != nil {
 			return nil, err
 		}
+		refused, err := l.strangers.refused(ctx)
+		if err != nil {
+			return nil, err
+		}
 		login.Identities = c.who
-		return l.open(ctx, login)
+		return l.open(ctx, login, refused && !l.strangers.loggedIn(l.grant, c))
 	})
 }
 
-func (l *limited) open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
+func (l *limited) open(ctx context.Context, login sdk.Login, mustLogIn bool) (sdk.Session, error) {
 	login.Frontend = l.name
 	if client, ok := login.Client.(limitedClient); ok {
 		login.Client = client.Client // the core needs its own
@@ -63,7 +72,16 @@ func (l *limited) open(ctx context.Context, login sdk.Login) (sdk.Session, error
 	if err != nil {
 		return nil, err
 	}
-	return l.limit(session, l.grant.op), nil
+	if !mustLogIn {
+		return l.limit(session, l.grant.op), nil
+	}
+	lobby := &lobby{strangers: l.strangers, session: session}
+	return l.limit(session, func(op *sdk.Op) sdk.Code {
+		if !lobby.admits(op) {
+			return sdk.CodeAuthRequired
+		}
+		return l.grant.op(op)
+	}), nil
 }
 
 func (l *limited) limit(session sdk.Session, check func(*sdk.Op) sdk.Code) sdk.Session {
@@ -101,13 +119,16 @@ func (l *limited) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, err
 }
 
 // FollowAs implements sdk.IdentityReader. The identities need no grant, because they only hide changes. A credential
-// needs its login.
+// needs its login, and so does the client if the server requires one.
 func (l *limited) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
 	host, ok := l.Host.(sdk.IdentityReader)
 	if !ok {
 		return nil, fmt.Errorf("feed for an identity: %w", sdk.CodeUnimplemented)
 	}
 	return openAs(l.logins, who, func(c claim) (sdk.Feed, error) {
+		if err := l.strangers.check(ctx, l.grant, c); err != nil {
+			return nil, err
+		}
 		return l.follow(want, func(want sdk.Following) (sdk.Feed, error) { return host.FollowAs(ctx, c.who, want) })
 	})
 }
@@ -142,6 +163,9 @@ func (l *limited) SnapshotAs(ctx context.Context, who []sdk.Identity, path strin
 		return nil, err
 	}
 	return openAs(l.logins, who, func(c claim) (sdk.Snapshot, error) {
+		if err := l.strangers.check(ctx, l.grant, c); err != nil {
+			return nil, err
+		}
 		return l.traffic.countSnapshot(host.SnapshotAs(ctx, c.who, path))
 	})
 }
@@ -272,7 +296,11 @@ func (s *limitedSession) Submit(ctx context.Context, cookie uint64, op *sdk.Op) 
 	s.traffic.operations.Add(1)
 	if code := s.check(op); code != sdk.OK {
 		if auditor, ok := s.Session.(sdk.Auditor); ok {
-			auditor.AuditRefusal(op, sdk.Rejection{Op: -1, Code: code, Reason: "this is not granted to the plugin"})
+			reason := "this is not granted to the plugin"
+			if code == sdk.CodeAuthRequired {
+				reason = "the client has not logged in"
+			}
+			auditor.AuditRefusal(op, sdk.Rejection{Op: -1, Code: code, Reason: reason})
 		}
 		op = &sdk.Op{Kind: sdk.OpError, Version: int32(code)}
 	}
@@ -293,4 +321,16 @@ func (l *limited) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity,
 		c.Keys = ""
 	}
 	return l.logins.LogIn(ctx, c)
+}
+
+// AwaitRights implements sdk.Authenticator. A client that must log in first has no rights.
+func (l *limited) AwaitRights(ctx context.Context, who []sdk.Identity, known uint64) (sdk.Rights, error) {
+	c, err := l.logins.resolve(who)
+	if err == nil {
+		err = l.strangers.check(ctx, l.grant, c)
+	}
+	if err != nil {
+		return sdk.Rights{}, err
+	}
+	return l.logins.AwaitRights(ctx, who, known)
 }

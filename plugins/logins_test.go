@@ -39,12 +39,14 @@ type team struct {
 	filePassword atomic.Value
 }
 
-func withTeam(t *testing.T, story func(*testing.T, *team)) {
+func withTeam(t *testing.T, story func(*testing.T, *team)) { withServer(t, false, story) }
+
+func withServer(t *testing.T, loginRequired bool, story func(*testing.T, *team)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &team{t: t}
 		r.filePassword.Store("old")
 		cluster := coretest.Open(t, 1, 1, func(cfg *core.Config) {
-			cfg.Logins = &r.failed
+			cfg.Logins, cfg.LoginRequired = &r.failed, loginRequired
 			cfg.FileUser = func(user, password string) []sdk.Identity {
 				if user == fileUser.ID && password == r.filePassword.Load() {
 					return []sdk.Identity{fileUser}

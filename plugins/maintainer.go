@@ -40,19 +40,22 @@ func (l *limited) LeaseTTLs(ctx context.Context) (map[int64]int64, error) {
 }
 
 // operator returns the identities of a client, if the plugin could open a session for it.
-func (l *limited) operator(who []sdk.Identity) ([]sdk.Identity, error) {
+func (l *limited) operator(ctx context.Context, who []sdk.Identity) ([]sdk.Identity, error) {
 	claimed, err := l.logins.resolve(who)
 	if err != nil {
 		return nil, err
 	}
-	return claimed.who, l.grant.login(claimed.who, claimed.proved)
+	if err := l.grant.login(claimed.who, claimed.proved); err != nil {
+		return nil, err
+	}
+	return claimed.who, l.strangers.check(ctx, l.grant, claimed)
 }
 
 // KeyUsers implements sdk.Maintainer.
 func (l *limited) KeyUsers(ctx context.Context, root sdk.KeyRoot, who []sdk.Identity) ([][]byte, error) {
 	host, err := l.maintainer("backup with as:keys", l.grant.backup && l.grant.servesKeys(root))
 	if err == nil {
-		who, err = l.operator(who)
+		who, err = l.operator(ctx, who)
 	}
 	if err != nil {
 		return nil, err
@@ -66,7 +69,7 @@ func (l *limited) MoveLeader(ctx context.Context, by sdk.Operator, member string
 	if err != nil {
 		return err
 	}
-	who, err := l.operator(by.Identities)
+	who, err := l.operator(ctx, by.Identities)
 	if err != nil {
 		return err
 	}

@@ -40,3 +40,5 @@ func TestMaintenanceNeedsItsGrants(t *testing.T) {
 		}
 	}
 }
+
+func (willing) Status(context.Context) (sdk.Status, error) { return sdk.Status{}, nil }

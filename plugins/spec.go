@@ -28,6 +28,9 @@ type Spec struct {
 	Linger       time.Duration
 	Backpressure bool
 
+	// DigestLogin says that every identity of the scheme digest counts as the login that the server requires.
+	DigestLogin bool
+
 	// Builtin replaces Command for a frontend that runs in this process. The supervisor calls it at each start. The grant
 	// holds, but nothing ends a frontend that hangs, and a panic outside its Serve ends the process.
 	Builtin func(*slog.Logger) sdk.Frontend

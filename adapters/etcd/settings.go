@@ -44,6 +44,7 @@ func Grant(root string) []string {
 	return []string{
 		"feed:" + below, "read:" + below, "write:" + below, "leases", "read:" + sdk.LeasesRoot,
 		"as:" + Identity.Scheme + ":" + Identity.ID, "as:" + sdk.SchemeSuper, "as:x509", "as:" + sdk.SchemeKeys, "tokens", "backup", "leader",
+		"as:world:anyone", // the port has logins of its own
 	}
 }
 

@@ -156,7 +156,7 @@ var grants = []string{"feed", "read", "write:/grove", "write:/grove/frontends", 
 
 func start(t testing.TB, host sdk.Host, words []string, settings map[string]any) *adapter {
 	t.Helper()
-	grant, err := plugins.ParseGrant(words)
+	grant, err := plugins.ParseGrant(append([]string{"as:world:anyone"}, words...)) // as the server adds it
 	if err != nil {
 		t.Fatal(err)
 	}

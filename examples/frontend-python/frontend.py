@@ -133,7 +133,7 @@ class Request(http.server.BaseHTTPRequestHandler):
         url = urllib.parse.urlsplit(self.path)
         path = urllib.parse.unquote(url.path).rstrip("/") or "/"
         codes = {grove.AUTH_FAILED: 401, grove.NO_NODE: 404, grove.NO_AUTH: 403, grove.BAD_VERSION: 412,
-                 grove.NODE_EXISTS: 409, grove.NOT_EMPTY: 409}
+                 grove.NODE_EXISTS: 409, grove.NOT_EMPTY: 409, grove.AUTH_REQUIRED: 401}
         self.own = None
         try:
             self.log_in()

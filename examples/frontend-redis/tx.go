@@ -34,6 +34,8 @@ func refused(key string, code sdk.Code) error {
 	switch code {
 	case sdk.CodeNoAuth:
 		return refusal(fmt.Sprintf("NOPERM %s: %v", key, code))
+	case sdk.CodeAuthRequired:
+		return refusal("NOAUTH Authentication required.")
 	case sdk.CodeUnimplemented:
 		return refusal(fmt.Sprintf("ERR %s: the cluster must have feature level 3", key))
 	}

@@ -28,7 +28,7 @@ const natsKeyPurpose = "nats store"
 // natsGrant lets the NATS frontend follow the change log, read the tree after a gap, and hold the node that names the
 // member that publishes.
 var natsGrant = []string{
-	"feed", "read", "write:/grove", "write:/grove/frontends", natsOwnNodes, natsIdentity,
+	"feed", "read", "write:/grove", "write:/grove/frontends", natsOwnNodes, natsIdentity, anonymousGrant,
 }
 
 // The grants with which a NATS frontend writes its own nodes, and closes them to clients.

@@ -9,6 +9,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/datakey"
 	"github.com/grove-coordination/grove/plugins"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // pluginSpecs describes the supervised frontends of a server: the built-in frontends, then those of the configuration.
@@ -30,13 +31,13 @@ func pluginSpecs(cfg *config.Config, relay *nats.Relay, keys *datakey.Keyring, n
 		}
 		specs = append(specs, spec)
 	}
-	return appendSpecs(specs, cfg.Frontends, cfg.DataDir)
+	return appendSpecs(specs, cfg.Frontends, cfg)
 }
 
 // reloadSpecs is pluginSpecs with the frontends of now. All other keys keep the values of cfg, and the built-in frontends
 // keep their specs, which are the first of initial.
 func reloadSpecs(cfg *config.Config, initial []plugins.Spec, now *config.Config) ([]plugins.Spec, error) {
-	return appendSpecs(slices.Clone(initial[:len(initial)-len(cfg.Frontends)]), now.Frontends, cfg.DataDir)
+	return appendSpecs(slices.Clone(initial[:len(initial)-len(cfg.Frontends)]), now.Frontends, cfg)
 }
 
 // settingsOf returns the settings of the plugin with a name, or nil.
@@ -47,16 +48,27 @@ func settingsOf(specs []plugins.Spec, name string) []byte {
 	return nil
 }
 
-func appendSpecs(specs []plugins.Spec, frontends []config.Frontend, dataDir string) ([]plugins.Spec, error) {
+func appendSpecs(specs []plugins.Spec, frontends []config.Frontend, cfg *config.Config) ([]plugins.Spec, error) {
 	for _, f := range frontends {
-		spec, err := pluginSpec(withNATSIdentity(f))
+		spec, err := pluginSpec(withAnonymous(withNATSIdentity(f)))
 		if err != nil {
 			return nil, fmt.Errorf("frontends: %s: %w", f.Name, err)
 		}
-		spec.Folder = dataDir
+		spec.Folder, spec.DigestLogin = cfg.DataDir, slices.Contains(cfg.ZooKeeper.Require, sdk.SchemeDigest)
 		specs = append(specs, spec)
 	}
 	return specs, nil
+}
+
+// anonymousGrant lets a plugin act without a login at a server that requires one.
+const anonymousGrant = "as:world:anyone"
+
+// withAnonymous adds that grant to Grove's own frontends for NATS and etcd, whose settings say who must log in.
+func withAnonymous(f config.Frontend) config.Frontend {
+	if len(f.Args) >= 2 && f.Args[0] == "frontend" && (f.Args[1] == natsName || f.Args[1] == config.EtcdName) {
+		f.Grant = append(slices.Clip(f.Grant), anonymousGrant)
+	}
+	return f
 }
 
 // pluginSpec describes the process of one frontend for the supervisor.
