@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,6 +19,8 @@ import (
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/mirror"
+	"github.com/grove-coordination/grove/sdk/mirror/natsmirror"
 )
 
 const snapshotSubject = "grove-service.snapshot"
@@ -125,6 +128,49 @@ func TestSnapshotOnRequestContinuesInTheStream(t *testing.T) {
 	}
 	if want := []string{"grove.deleted.app.2", "grove.changed.app", "grove.created.app.last"}; !slices.Equal(later, want) {
 		t.Errorf("the stream continues with %q, want %q", later, want)
+	}
+}
+
+// The SDK's copy is right with every body. A body that has more than the data costs it a new snapshot.
+func TestMirrorKeepsCopyThroughNATS(t *testing.T) {
+	for body, wantFresh := range map[string]bool{"raw": false, "cloudevents-binary": false, "json": true, "cloudevents": true} {
+		t.Run(body, func(t *testing.T) {
+			node := openNode(t, feed.Limits{})
+			w := openWriter(t, node)
+			w.create("/app", "a")
+			w.create("/app/old", "\xff")
+			conn := serving(t, node, startServer(t, nil), map[string]any{"body": body})
+			closed := []sdk.ACL{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: sdk.SchemeDigest, ID: "ann:hash"}}}
+			steps := []struct {
+				nodes string
+				fresh bool
+				next  sdk.Op
+			}{
+				{`map["/app":"a" "/app/old":"\xff"]`, true, sdk.Op{Kind: sdk.OpCreate, Path: "/app/é 1", Data: []byte("b")}},
+				{`map["/app":"a" "/app/old":"\xff" "/app/é 1":"b"]`, wantFresh, sdk.Op{Kind: sdk.OpDelete, Path: "/app/old"}},
+				{`map["/app":"a" "/app/é 1":"b"]`, wantFresh, sdk.Op{Kind: sdk.OpSetACL, Path: "/app/é 1", ACL: closed}},
+				{`map["/app":"a" "/app/é 1":""]`, true, sdk.Op{}},
+			}
+			ctx, stop := context.WithTimeout(t.Context(), patience)
+			defer stop()
+			err := mirror.Keep(ctx, natsmirror.Source(conn, ""), "/app", func(u mirror.Update) error {
+				if fmt.Sprintf("%q", u.Nodes) != steps[0].nodes {
+					return nil // a request that took too long has started the copy again
+				}
+				if steps[0].fresh && !u.Fresh {
+					t.Errorf("%s came without a snapshot", steps[0].nodes)
+				}
+				if len(steps) == 1 {
+					return io.EOF
+				}
+				w.do(steps[0].next)
+				steps = steps[1:]
+				return nil
+			})
+			if err != io.EOF {
+				t.Errorf("the copy never was %s: %v", steps[0].nodes, err)
+			}
+		})
 	}
 }
 

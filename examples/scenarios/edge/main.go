@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -13,7 +14,7 @@ import (
 
 	"github.com/grove-coordination/grove/examples/scenarios/crew"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/mirror"
 )
 
 const (
@@ -38,10 +39,10 @@ func main() {
 	}
 	write("old")
 
-	line, site := &line{}, &site{path: path}
+	line, site := &line{}, &site{}
 	config := crew.Config()
 	config.Dial = line.dial
-	go client.Run(ctx, config, site.follow) // ends with the program
+	go mirror.Keep(ctx, mirror.Client(config), path, site.update) // ends with the program
 	crew.Until("the site knows everything", func() bool { return site.count("old") == nodes })
 
 	line.cut()
@@ -63,35 +64,23 @@ func main() {
 
 // site has a copy of the configuration, also between two sessions.
 type site struct {
-	path     string
-	copy     atomic.Pointer[client.Cache]
+	nodes    atomic.Value // a map from paths to data
 	sessions atomic.Int32
 }
 
-// follow replaces the copy when a new one is complete.
-func (s *site) follow(ctx context.Context, c *client.Client) error {
-	s.sessions.Add(1)
-	cache, err := c.Cache(s.path)
-	if err != nil {
-		return err
+func (s *site) update(u mirror.Update) error {
+	if u.Fresh {
+		s.sessions.Add(1)
 	}
-	select {
-	case <-cache.Ready():
-		s.copy.Store(cache)
-	case <-cache.Done():
-	}
-	<-ctx.Done()
-	return ctx.Err()
+	s.nodes.Store(maps.Clone(u.Nodes))
+	return nil
 }
 
 // count is the number of nodes with this text.
 func (s *site) count(text string) (count int) {
-	cache := s.copy.Load()
-	if cache == nil {
-		return 0
-	}
-	for _, node := range cache.Snapshot() {
-		if string(node.Data) == text {
+	nodes, _ := s.nodes.Load().(map[string][]byte)
+	for _, data := range nodes {
+		if string(data) == text {
 			count++
 		}
 	}

@@ -45,6 +45,8 @@ var rules = []rule{
 	{rooms: []string{"sdk/clienttest"}, ours: []string{"sdk/...", "core/...", "adapters/zookeeper"}},
 	{rooms: []string{"sdk/history"}, ours: []string{"sdk"}, others: []string{"github.com/rogpeppe/go-internal/diff"}},
 	{rooms: []string{"sdk/recipes"}, ours: []string{"sdk", "sdk/client"}},
+	{rooms: []string{"sdk/mirror"}, ours: []string{"sdk", "sdk/client"}},
+	{rooms: []string{"sdk/mirror/natsmirror"}, ours: []string{"sdk", "sdk/mirror"}, others: []string{"github.com/nats-io/nats.go/..."}},
 	{rooms: []string{"sdk/client/..."}, ours: []string{"sdk", "sdk/wire", "sdk/client/..."}},
 	{rooms: []string{"sdk/plugin/..."}, ours: []string{"sdk", "sdk/plugin/..."}, others: everything},
 	{rooms: []string{"sdk/sdktest"}, ours: []string{"sdk"}, others: everything},

@@ -1,0 +1,187 @@
+package mirror_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/grove-coordination/grove/plugins"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/clienttest"
+	"github.com/grove-coordination/grove/sdk/mirror"
+	"github.com/grove-coordination/grove/sdk/sdktest"
+)
+
+// story has a server on virtual time, and one copy.
+type story struct {
+	*testing.T
+	server *clienttest.Server
+	faults *sdktest.Faults
+	writer *sdk.ReopeningCaller
+
+	mu      sync.Mutex        // guards the fields below
+	derived map[string]string // built from the changes alone
+	starts  int
+}
+
+func play(t *testing.T, tell func(*story)) {
+	synctest.Test(t, func(t *testing.T) {
+		server := clienttest.Start(t)
+		s := &story{T: t, server: server, faults: sdktest.NewFaults(server.Host())}
+		s.writer = sdk.NewReopeningCaller(server.Host(), sdk.Login{})
+		defer s.writer.Close()
+		tell(s)
+	})
+}
+
+// keep keeps a copy until the test ends.
+func (s *story) keep(source mirror.Source, root string) {
+	var running sync.WaitGroup
+	s.Cleanup(running.Wait)
+	running.Go(func() {
+		if err := mirror.Keep(s.Context(), source, root, s.use); !errors.Is(err, context.Canceled) {
+			s.Error(err)
+		}
+	})
+}
+
+func (s *story) use(u mirror.Update) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if u.Fresh {
+		s.derived = map[string]string{}
+		s.starts++
+	}
+	for _, c := range u.Changes {
+		if _, known := s.derived[c.Path]; known == (c.Kind == sdk.Created) {
+			return fmt.Errorf("%s is %v, but known is %v", c.Path, c.Kind, known)
+		}
+		if s.derived[c.Path] = string(c.Data); c.Kind == sdk.Deleted {
+			delete(s.derived, c.Path)
+		}
+	}
+	if !maps.EqualFunc(s.derived, u.Nodes, func(text string, data []byte) bool { return text == string(data) }) {
+		return fmt.Errorf("the changes give %q, and the copy is %q", s.derived, u.Nodes)
+	}
+	return nil
+}
+
+func (s *story) do(op sdk.Op) {
+	s.Helper()
+	if _, err := s.writer.Do(s.Context(), op); err != nil {
+		s.Fatal(err)
+	}
+}
+
+func (s *story) put(path, text string) { s.do(sdk.Op{Kind: sdk.OpPut, Path: path, Data: []byte(text)}) }
+func (s *story) remove(path string)    { s.do(sdk.Op{Kind: sdk.OpDeleteTree, Path: path}) }
+
+// expect waits until all is quiet, and checks the copy and the number of its fresh starts.
+func (s *story) expect(starts int, want string) {
+	s.Helper()
+	time.Sleep(time.Minute)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var nodes []string
+	for _, path := range slices.Sorted(maps.Keys(s.derived)) {
+		nodes = append(nodes, path+"="+s.derived[path])
+	}
+	if got := strings.Join(nodes, " "); got != want || s.starts != starts {
+		s.Errorf("%q after %d starts, want %q after %d", got, s.starts, want, starts)
+	}
+}
+
+func TestCopyFollowsItsSubtreeOnly(t *testing.T) {
+	for name, source := range map[string]func(*story) mirror.Source{
+		"host":    func(s *story) mirror.Source { return mirror.Host(s.faults) },
+		"host as": func(s *story) mirror.Source { return mirror.HostAs(s.faults, nil) },
+		"client":  func(s *story) mirror.Source { return mirror.Client(s.server.Config("site")) },
+	} {
+		for _, root := range []string{"/app", "/app**"} {
+			t.Run(name+root, func(t *testing.T) {
+				play(t, func(s *story) {
+					s.keep(source(s), root)
+					s.expect(1, "")
+					s.put(root+"/a", "1")
+					s.put(root+"/b", "2")
+					s.put("/apple", "no")
+					s.put(root+"/a", "3")
+					s.remove(root + "/b")
+					s.expect(1, root+"= "+root+"/a=3")
+					s.remove(root)
+					s.expect(1, "")
+				})
+			})
+		}
+	}
+}
+
+func TestHostContinuesAfterInterruptionAndStartsAgainAfterGap(t *testing.T) {
+	play(t, func(s *story) {
+		s.put("/app/a", "1")
+		s.keep(mirror.Host(s.faults), "/app")
+		s.expect(1, "/app= /app/a=1")
+		s.put("/app/b", "2")
+		s.expect(1, "/app= /app/a=1 /app/b=2")
+		elected := s.faults.ChangeLeader()
+		s.put("/app/b", "3")
+		s.expect(1, "/app= /app/a=1 /app/b=2")
+		elected()
+		s.expect(1, "/app= /app/a=1 /app/b=3")
+
+		elected = s.faults.ChangeLeader()
+		s.remove("/app/a")
+		status, _ := s.server.Host().Status(s.Context())
+		s.faults.Compact(status.Zxid)
+		elected()
+		s.expect(2, "/app= /app/b=3")
+	})
+}
+
+func TestCopyOfClientLosesNodeThatACLHides(t *testing.T) {
+	play(t, func(s *story) {
+		s.put("/app/a", "1")
+		s.keep(mirror.HostAs(s.faults, nil), "/app")
+		s.expect(1, "/app= /app/a=1")
+		closed := []sdk.ACL{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: sdk.SchemeDigest, ID: "ann:hash"}}}
+		s.do(sdk.Op{Kind: sdk.OpSetACL, Path: "/app/a", ACL: closed, Version: sdk.AnyVersion})
+		s.expect(2, "/app=")
+	})
+}
+
+func TestClientStartsAgainInNewSession(t *testing.T) {
+	play(t, func(s *story) {
+		s.put("/app/a", "1")
+		s.keep(mirror.Client(s.server.Config("site")), "/app")
+		s.expect(1, "/app= /app/a=1")
+		s.server.Cut("site")
+		s.remove("/app/a")
+		s.put("/app/b", "2")
+		s.expect(1, "/app= /app/a=1")
+		s.server.Heal("site")
+		s.expect(2, "/app= /app/b=2")
+	})
+}
+
+func TestKeepReturnsWhatAnotherAttemptWouldNotMend(t *testing.T) {
+	play(t, func(s *story) {
+		enough := fmt.Errorf("enough: %w", sdk.ErrNotServing)
+		stop := func(mirror.Update) error { return enough }
+		if err := mirror.Keep(s.Context(), mirror.Host(s.faults), "/", stop); err != enough {
+			s.Errorf("an error of the function: %v", err)
+		}
+		if err := mirror.Keep(s.Context(), mirror.Host(plugins.Limit(s.faults, plugins.Grant{})), "/", stop); !errors.Is(err, sdk.CodeNoAuth) {
+			s.Errorf("without a grant: %v", err)
+		}
+		if err := mirror.Keep(s.Context(), mirror.Host(s.faults), "app", stop); err == nil || err == enough {
+			s.Errorf("a bad path: %v", err)
+		}
+	})
+}
