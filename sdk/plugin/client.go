@@ -60,6 +60,8 @@ var (
 
 var errNotRunning = errors.New("plugin is not running")
 
+var errGone = errors.New("process is gone")
+
 // errDrained is how a stream ends whose frontend was drained. Who did not ask for that reads the text.
 var errDrained = errors.New("something other than this server has stopped the frontend")
 
@@ -119,14 +121,18 @@ func (c *Client) Serve(ctx context.Context, host sdk.Host) error {
 	return fmt.Errorf("plugin %s: %w", c.command.Name, err)
 }
 
-func (c *Client) serve(ctx context.Context, host sdk.Host) error {
+func (c *Client) serve(ctx context.Context, host sdk.Host) (err error) {
 	running, err := launch(ctx, c.nextCommand(), c.log)
 	if err != nil {
 		return err
 	}
 	c.began(running.process)
 	defer c.began(nil)
-	defer running.stop()
+	defer func() {
+		if running.stop(); errors.Is(err, errGone) {
+			err = fmt.Errorf("%w%s", err, running.process.ended())
+		}
+	}()
 	defer c.settings.disconnect()
 	if err := c.configureRunning(ctx, running.rpc); err != nil {
 		return err
@@ -207,7 +213,7 @@ func plain(err error) error {
 	case codes.Aborted, codes.InvalidArgument:
 		return errors.New(status.Message())
 	case codes.Unavailable:
-		return fmt.Errorf("process is gone (%s)", status.Message())
+		return fmt.Errorf("%w (%s)", errGone, status.Message())
 	}
 	return err
 }

@@ -24,6 +24,7 @@ type process struct {
 	cmd    *exec.Cmd
 	pin    []byte // SHA-256 of the executable, nil for none
 	stdout *opening
+	stderr *lineLog
 	gone   chan struct{} // closed once it was waited for
 
 	mu   sync.Mutex       // guards what follows
@@ -42,7 +43,8 @@ func newProcess(command Command, dir string, log *slog.Logger) (*process, error)
 		return nil, cmd.Err
 	}
 	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "TMPDIR=" + dir}, command.Env...)
-	cmd.Stderr = &lineLog{log: log, stream: "stderr", level: slog.LevelWarn}
+	stderr := &lineLog{log: log, stream: "stderr", level: slog.LevelWarn}
+	cmd.Stderr = stderr
 	cmd.WaitDelay = goodbye // for a grandchild that holds stderr
 	isolate(cmd)
 	stdout, err := cmd.StdoutPipe()
@@ -50,7 +52,7 @@ func newProcess(command Command, dir string, log *slog.Logger) (*process, error)
 		return nil, err
 	}
 	said := newOpening(stdout, &lineLog{log: log, stream: "stdout", level: slog.LevelWarn})
-	return &process{cmd: cmd, pin: command.SHA256, stdout: said, gone: make(chan struct{})}, nil
+	return &process{cmd: cmd, pin: command.SHA256, stdout: said, stderr: stderr, gone: make(chan struct{})}, nil
 }
 
 // Start implements runner.Runner. The thread that starts the process must live as long as the process does, as
@@ -114,6 +116,7 @@ func checkPin(path string, pin []byte) error {
 // Wait implements runner.Runner.
 func (p *process) Wait(context.Context) error {
 	err := p.cmd.Wait()
+	p.stderr.emit() // the last line may lack its end
 	p.mu.Lock()
 	p.dead, p.exit = true, p.cmd.ProcessState
 	p.mu.Unlock()
@@ -128,11 +131,11 @@ func (p *process) started() bool {
 	return p.pid != 0
 }
 
-// ended says how the process has ended by itself, or nothing.
+// ended says how the process has ended by itself, or nothing. The host itself kills it, so SIGKILL says nothing.
 func (p *process) ended() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.exit != nil && p.exit.Exited() {
+	if p.exit != nil && p.exit.String() != "signal: killed" {
 		return fmt.Sprintf(" (%v)", p.exit)
 	}
 	return ""

@@ -90,7 +90,7 @@ func (r *running) explain(err error) error {
 	case strings.HasPrefix(err.Error(), "timeout"):
 		return fmt.Errorf("%s: no handshake within %v", r.process.Name(), startTimeout)
 	case handshaken == "":
-		return errors.New(strings.ReplaceAll(err.Error(), "\n", ": "))
+		return errors.New(strings.ReplaceAll(err.Error(), "\n", ": ") + r.process.ended())
 	}
 	return fmt.Errorf("%s %s%s", r.process.Name(), handshaken, r.process.ended())
 }

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"sync"
 	"syscall"
 	"time"
 
@@ -26,6 +27,9 @@ func Serve(frontend sdk.Frontend) {
 	slog.SetDefault(slog.New(newHostHandler(os.Stderr)))
 	s := newServer(frontend)
 	s.socket = inheritedSocket(os.Getenv(socketVariable))
+	// go-plugin replaces os.Stderr with a pipe to a gRPC stream, which loses the last words of a process that exits.
+	stderr := os.Stderr
+	s.greeted = sync.OnceFunc(func() { os.Stderr = stderr })
 	go exitWhenOver(s)
 	goplugin.Serve(&goplugin.ServeConfig{
 		HandshakeConfig:  handshake,

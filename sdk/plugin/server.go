@@ -21,6 +21,7 @@ type server struct {
 	pluginpb.UnimplementedFrontendServer
 	frontend sdk.Frontend
 	socket   *net.UnixConn // inherited from the host; nil for none
+	greeted  func()        // runs at the host's first call, before any code of the frontend
 
 	attached chan struct{}      // closed when the host has opened the stream
 	stopping chan struct{}      // closed when the frontend is to end: drained, failed or without a host
@@ -37,7 +38,7 @@ type server struct {
 var _ pluginpb.FrontendServer = (*server)(nil)
 
 func newServer(frontend sdk.Frontend) *server {
-	s := &server{frontend: frontend, attached: make(chan struct{}), ended: make(chan struct{}), stopping: make(chan struct{})}
+	s := &server{frontend: frontend, greeted: func() {}, attached: make(chan struct{}), ended: make(chan struct{}), stopping: make(chan struct{})}
 	s.stopped, s.stop = context.WithCancel(context.Background())
 	context.AfterFunc(s.stopped, func() { close(s.stopping) })
 	return s
@@ -55,6 +56,7 @@ func (s *server) orphaned() bool {
 
 // Describe implements pluginpb.FrontendServer.
 func (s *server) Describe(context.Context, *pluginpb.DescribeRequest) (*pluginpb.DescribeReply, error) {
+	s.greeted()
 	return &pluginpb.DescribeReply{Name: clean(s.frontend.Name())}, nil
 }
 

@@ -5,7 +5,7 @@
 //	TestValidator   an sdk.Validator
 //
 // [Faults] wraps a host and makes it fail when a test wants: it drops streams, delays answers, compacts changes or changes
-// the leader. Use it with a real host: core.Open in a temporary folder starts fast enough for a test.
+// the leader. Use it with a real host: package plugintest starts one fast enough for a test.
 //
 // A suite requires only what the comments in sdk promise, and ZooKeeper's semantics where they say nothing. It never sleeps.
 // A context limits every wait.

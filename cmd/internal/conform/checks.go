@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"os/exec"
 	"strings"
@@ -22,6 +23,9 @@ func byHand(ctx context.Context, t *trial) error {
 	cmd.WaitDelay = time.Second
 	out, err := cmd.CombinedOutput()
 	exit, failed := errors.AsType[*exec.ExitError](err)
+	if ctx.Err() != nil || !failed || !exit.Exited() { // the check fails, and shows this
+		slog.New(t.said).Info(string(out))
+	}
 	switch {
 	case ctx.Err() != nil:
 		return fmt.Errorf("the program still runs %v after it was started by hand; it must say what it is and fail", t.timeout)

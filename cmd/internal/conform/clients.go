@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -87,7 +88,10 @@ func (t *trial) command(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*patience)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, t.subject.Client[0], t.subject.Client[1:]...)
-	cmd.Env = append(os.Environ(), "GROVE_WHERE="+t.where, "GROVE_ADDRESS="+t.address())
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(variable string) bool {
+		return strings.HasPrefix(variable, "GROVE_USER=") || strings.HasPrefix(variable, "GROVE_PASSWORD=")
+	})
+	cmd.Env = append(append(cmd.Env, t.login...), "GROVE_WHERE="+t.where, "GROVE_ADDRESS="+t.address())
 	cmd.WaitDelay = time.Second
 	out, err := cmd.CombinedOutput()
 	if err != nil {

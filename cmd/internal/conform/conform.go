@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // Subject is the program to check.
@@ -19,7 +20,8 @@ type Subject struct {
 	Settings []byte   // a JSON object, nil for none
 	// Client is a command that plays a client and fails when it does not get what it should; nil for none. It finds the
 	// address that the frontend says it serves at in the environment variable GROVE_WHERE, and its host and port in
-	// GROVE_ADDRESS. It must work again and again, and beside others of its kind.
+	// GROVE_ADDRESS. It must work again and again, and beside others of its kind. It logs in if it finds GROVE_USER and
+	// GROVE_PASSWORD.
 	Client []string
 }
 
@@ -36,6 +38,7 @@ type Result struct {
 	Outcome string        `json:"outcome"`
 	Reason  string        `json:"reason,omitempty"` // of all outcomes but OK
 	Took    time.Duration `json:"took_ns"`
+	Output  []string      `json:"output,omitempty"` // of a failed check: the last lines that the program has written
 }
 
 // none is the reason why there is nothing to judge by.
@@ -63,6 +66,7 @@ var checks = []step{
 	{"leader change", false, leaderChange},
 	{"crash", true, crash},
 	{"drain", false, drain},
+	{"login", false, login},
 	{"noise", false, noise},
 	{"settings", false, settings},
 }
@@ -106,25 +110,41 @@ func judge(ctx context.Context, t *trial, name string, do func(context.Context, 
 	began := time.Now()
 	err := do(ctx, t)
 	result := Result{Check: name, Outcome: OK, Took: time.Since(began)}
-	if err == nil {
-		return result
+	_, undecided := errors.AsType[none](err)
+	if crash := t.said.crashed(); crash != "" && (err == nil || undecided) { // a check may allow an end, but no crash
+		err, undecided = errors.New("the program has crashed: "+crash), false
+		if t.run != nil {
+			err = t.because(ctx, err)
+		}
 	}
-	result.Outcome, result.Reason = Failed, err.Error()
-	if _, ok := errors.AsType[none](err); ok {
-		result.Outcome = None
+	switch {
+	case undecided:
+		result.Outcome, result.Reason = None, err.Error()
+	case err != nil:
+		result.Outcome, result.Reason, result.Output = Failed, err.Error(), t.said.take()
 	}
 	return result
 }
 
 // openCore opens a server core in a temporary folder, and waits until it serves.
-func openCore(ctx context.Context) (node *core.Node, dir string, err error) {
+func openCore(ctx context.Context) (*core.Node, string, error) {
+	return openCoreWith(ctx, map[string]string{testUser: testPassword})
+}
+
+// openCoreWith is openCore with the passwords of other users.
+func openCoreWith(ctx context.Context, users map[string]string) (node *core.Node, dir string, err error) {
 	dir, err = os.MkdirTemp("", "grove-conform-")
 	if err != nil {
 		return nil, "", err
 	}
 	peer, err := net.Listen("tcp", "127.0.0.1:0")
 	if err == nil {
-		node, err = core.Open(core.Config{ID: "n1", Dir: dir, PeerListener: peer})
+		node, err = core.Open(core.Config{ID: "n1", Dir: dir, PeerListener: peer, FileUser: func(user, password string) []sdk.Identity {
+			if right, known := users[user]; !known || password != right {
+				return nil
+			}
+			return []sdk.Identity{{Scheme: sdk.SchemeSASL, ID: user}}
+		}})
 	}
 	if err == nil {
 		err = until(ctx, patience, func() bool {

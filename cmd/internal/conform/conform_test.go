@@ -8,6 +8,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"log/slog"
 	"maps"
 	"net"
 	"os"
@@ -56,6 +57,7 @@ var faults = map[string]struct{ check, reason string }{
 	"gives up":            {"leader change", "client: exit status 1"},
 	"leaves a lock":       {"crash", "is running already"},
 	"does not end":        {"drain", "does not stop"},
+	"answers strangers":   {"login", "serves a client without a login"},
 	"prints":              {"noise", "hello"},
 	"takes anything":      {"settings", "accepts the unknown setting"},
 }
@@ -83,6 +85,53 @@ func TestEveryCheckCanFail(t *testing.T) {
 		if !checked[c.name] {
 			t.Errorf("no program fails %s", c.name)
 		}
+	}
+}
+
+// A failed check says how the program has ended, and shows its last words.
+func TestFailureShowsItsCause(t *testing.T) {
+	t.Parallel()
+	for fault, want := range map[string]struct{ check, reason, output string }{
+		"exits early":  {"handshake", "exit status 7", "cannot open users.db"},
+		"exits later":  {"life cycle", "exit status 9", "users.db is damaged"},
+		"panics later": {"life cycle", "exit status 2", "panic: index out of order"},
+	} {
+		t.Run(fault, func(t *testing.T) {
+			t.Parallel()
+			self, err := os.Executable()
+			if err != nil {
+				t.Fatal(err)
+			}
+			awaitEnd := step{"life cycle", false, func(ctx context.Context, t *trial) error {
+				_ = t.visit(ctx, 1)
+				<-t.run.ended
+				return t.alive()
+			}}
+			got := map[string]Result{}
+			subject := Subject{Path: self, Args: []string{"program", fault}}
+			if _, err := runChecks(t.Context(), subject, append(checks[1:3:3], awaitEnd), func(r Result) { got[r.Check] = r }); err != nil {
+				t.Fatal(err)
+			}
+			if r := got[want.check]; !strings.Contains(r.Reason, want.reason) || !strings.Contains(strings.Join(r.Output, "\n"), want.output) {
+				t.Errorf("%+v, want %+v", got, want)
+			}
+		})
+	}
+}
+
+// The stacks of many goroutines do not displace the cause, and a crash fails a check that allows the program to end.
+func TestLongPanicKeepsItsCause(t *testing.T) {
+	tried := newTrial(Subject{}, nil)
+	got := judge(t.Context(), tried, "resume", func(context.Context, *trial) error {
+		log := slog.New(tried.said)
+		log.Warn("fatal error: concurrent map writes", "stream", "stderr")
+		for range 10 * shownLines {
+			log.Warn("goroutine 7 [select]:", "stream", "stderr")
+		}
+		return nil
+	})
+	if got.Outcome != Failed || len(got.Output) > shownLines || got.Output[0] != "fatal error: concurrent map writes" {
+		t.Errorf("%+v", got)
 	}
 }
 
@@ -177,6 +226,9 @@ func program(fault string) {
 		client()
 	case "mirror", "subtree", "ends", "floor":
 		plugin.Serve(mirror(fault))
+	case "exits early":
+		fmt.Fprintln(os.Stderr, "cannot open users.db")
+		os.Exit(7)
 	case "greets":
 		fmt.Println("welcome")
 	case "waits by hand":
@@ -328,7 +380,19 @@ func (f *faulty) talk(ctx context.Context, conn net.Conn, host sdk.Host) {
 		return
 	}
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	session, err := host.Open(ctx, sdk.Login{Timeout: time.Minute})
+	var user, password string
+	var who []sdk.Identity
+	if _, _ = fmt.Fscanln(conn, &user, &password); user != "" && f.fault != "answers strangers" {
+		who, _ = sdk.LogIn(ctx, host, sdk.Credentials{User: user, Secret: password})
+	}
+	switch f.fault {
+	case "panics later":
+		panic("index out of order")
+	case "exits later":
+		fmt.Fprint(os.Stderr, "users.db is damaged")
+		os.Exit(9)
+	}
+	session, err := host.Open(ctx, sdk.Login{Timeout: time.Minute, Identities: who})
 	if err != nil {
 		return
 	}
@@ -340,7 +404,7 @@ func (f *faulty) talk(ctx context.Context, conn net.Conn, host sdk.Host) {
 		if _, err := conn.Read(make([]byte, 1)); err != nil {
 			return
 		}
-		if err := session.Submit(ctx, i, &sdk.Op{Kind: sdk.OpPing}); err != nil {
+		if err := session.Submit(ctx, i, &sdk.Op{Kind: sdk.OpExists, Path: "/"}); err != nil {
 			return
 		}
 		if f.fault == "answers out of turn" {
@@ -350,7 +414,7 @@ func (f *faulty) talk(ctx context.Context, conn net.Conn, host sdk.Host) {
 			if i%5 == 0 {
 				i++
 			}
-		} else if _, err := session.Next(ctx, got); err != nil {
+		} else if _, err := session.Next(ctx, got); err != nil || got[0].Code != sdk.OK && f.fault != "answers strangers" {
 			return
 		}
 		fmt.Fprintln(conn, i)
@@ -364,6 +428,7 @@ func client() {
 		fmt.Println(err)
 		os.Exit(1)
 	}
+	fmt.Fprintln(conn, os.Getenv("GROVE_USER"), os.Getenv("GROVE_PASSWORD"))
 	for want := 1; want <= 10; want++ {
 		got := 0
 		if _, err = fmt.Fprint(conn, "x"); err == nil {

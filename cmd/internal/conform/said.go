@@ -2,7 +2,11 @@ package conform
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
+	"strings"
 	"sync"
 )
 
@@ -11,7 +15,9 @@ type said struct {
 	mu      sync.Mutex // guards what follows
 	printed []string   // lines on standard output, beside the handshake
 	unclean []string   // why a process had to be ended by force
-	last    string     // thing said
+	output  []string   // the latest lines of all streams that no result has shown yet
+	crash   string     // the first line of a panic among them; "" for none
+	trace   int        // lines that the running process has written since it began to panic
 }
 
 // keptLines is how many lines of a kind are kept.
@@ -34,7 +40,9 @@ func (s *said) Handle(_ context.Context, record slog.Record) error {
 	record.Attrs(func(a slog.Attr) bool { attrs[a.Key] = a.Value.String(); return true })
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.last = record.Message
+	if record.Message != uncleanEnd {
+		s.hear(record, attrs)
+	}
 	switch {
 	case attrs["stream"] == "stdout":
 		s.printed = keep(s.printed, record.Message)
@@ -42,6 +50,53 @@ func (s *said) Handle(_ context.Context, record slog.Record) error {
 		s.unclean = keep(s.unclean, attrs["error"])
 	}
 	return nil
+}
+
+// shownLines is how many lines of output a failed check shows. Half of them may be the start of a panic.
+const shownLines = 40
+
+// hear adds a record to the output. The caller holds mu.
+func (s *said) hear(record slog.Record, attrs map[string]string) {
+	text, raw := record.Message, attrs["stream"] != ""
+	switch {
+	case s.trace > 0:
+		if s.trace++; s.trace > shownLines/2 { // the stacks of other goroutines would displace the cause
+			return
+		}
+	case attrs["stream"] == "stderr" && (strings.HasPrefix(text, "panic: ") || strings.HasPrefix(text, "fatal error: ")):
+		s.crash, s.trace = text, 1
+	}
+	if !raw {
+		for _, key := range slices.Sorted(maps.Keys(attrs)) {
+			text += " " + key + "=" + attrs[key]
+		}
+	}
+	for line := range strings.Lines(text) {
+		s.output = append(s.output, fmt.Sprintf("%.500s", strings.TrimRight(line, "\n")))
+	}
+	s.output = s.output[max(0, len(s.output)-shownLines):]
+}
+
+// restart notes that another process writes from now on.
+func (s *said) restart() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.trace = 0
+}
+
+// crashed returns the first line of a panic that no result has shown yet, or "".
+func (s *said) crashed() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.crash
+}
+
+// take returns the output that no result has shown yet.
+func (s *said) take() (lines []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	lines, s.output, s.crash = s.output, nil, ""
+	return lines
 }
 
 // uncleanEnd is what package plugin logs of a process that did not end in order.

@@ -20,7 +20,8 @@ type trial struct {
 	said    *said
 	run     *run // the process that runs now, nil for none
 	where   string
-	follows bool // the program had an open feed at the last check
+	login   []string // the variables with which the client logs in; nil for none
+	follows bool     // the program had an open feed at the last check
 
 	timeout         time.Duration // for the program to do what a check expects
 	recoveryTimeout time.Duration // for the program to follow again after its feed has ended
@@ -40,13 +41,15 @@ type run struct {
 
 // start starts the program with settings. It is not ready yet.
 func (t *trial) start(ctx context.Context, settings []byte) *run {
+	t.said.restart()
+	witness := t.witness
 	ctx, cancel := context.WithCancel(ctx)
 	r := &run{cancel: cancel, ended: make(chan struct{}), client: plugin.New(plugin.Command{
 		Name: "conform", Path: t.subject.Path, Args: t.subject.Args, Env: t.subject.Env, Settings: settings, Log: slog.New(t.said),
 	})}
 	go func() { // ended by stop, or by the program
 		defer close(r.ended)
-		r.err = r.client.Serve(ctx, t.witness)
+		r.err = r.client.Serve(ctx, witness)
 	}()
 	return r
 }

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -22,6 +24,9 @@ type witness struct {
 	slow    time.Duration // before each answer, which then come one at a time
 	floor   int64         // a Follow from before is refused, as if what came then were no longer kept
 	held    chan struct{} // Follow waits until it is closed; nil for no wait
+
+	readsAll atomic.Bool // the program has asked for a feed or a snapshot in its own name
+	loggedIn atomic.Bool // a login of the program has succeeded
 }
 
 func newWitness(host sdk.Host) *witness {
@@ -99,6 +104,7 @@ func (w *witness) Open(ctx context.Context, login sdk.Login) (sdk.Session, error
 
 // Follow implements sdk.Host.
 func (w *witness) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
+	w.readsAll.Store(true)
 	return w.follow(ctx, want, w.Host.Follow)
 }
 
@@ -141,6 +147,7 @@ func (w *witness) Snapshot(ctx context.Context, path string) (sdk.Snapshot, erro
 	if !ok {
 		return nil, sdk.CodeUnimplemented
 	}
+	w.readsAll.Store(true)
 	return w.see(host.Snapshot(ctx, path))
 }
 
@@ -158,6 +165,24 @@ func (w *witness) see(snapshot sdk.Snapshot, err error) (sdk.Snapshot, error) {
 		return nil, err
 	}
 	return seenSnapshot{snapshot, w}, nil
+}
+
+// LogIn implements sdk.Authenticator.
+func (w *witness) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, error) {
+	who, err := sdk.LogIn(ctx, w.Host, c)
+	if err == nil {
+		w.loggedIn.Store(true)
+	}
+	return who, err
+}
+
+// AwaitRights implements sdk.Authenticator.
+func (w *witness) AwaitRights(ctx context.Context, who []sdk.Identity, known uint64) (sdk.Rights, error) {
+	host, ok := w.Host.(sdk.Authenticator)
+	if !ok {
+		return sdk.Rights{}, sdk.CodeUnimplemented
+	}
+	return host.AwaitRights(ctx, who, known)
 }
 
 // Status implements sdk.Host. It reports the floor that Follow enforces.
@@ -254,6 +279,11 @@ func (s *seenSession) Next(ctx context.Context, dst []sdk.Message) (int, error) 
 	ctx, done := s.seen.bounded(ctx)
 	defer done()
 	n, err := s.Session.Next(ctx, dst)
+	for _, m := range dst[:n] {
+		if m.Kind == sdk.OpAuth && slices.Contains(m.Result.Who, sdk.Identity{Scheme: sdk.SchemeSASL, ID: testUser}) {
+			s.seen.witness.loggedIn.Store(true)
+		}
+	}
 	return n, s.seen.because(err)
 }
 

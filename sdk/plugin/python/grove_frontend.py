@@ -61,6 +61,7 @@ pb = collections.namedtuple("Messages", (_messages := _load()))(**_messages)
 # Operations and modes have ZooKeeper's numbers.
 CREATE, DELETE, EXISTS, GET, SET, CHILDREN, SYNC, PING, MULTI, CLOSE = 1, 2, 3, 4, 5, 12, 9, 11, 14, -11
 AUTH, AUTH_FAILED = 100, -115  # the operation that logs in, and its code for a wrong password
+AUTH_REQUIRED = -124  # the server requires a login, and the client has none
 PUT, DELETE_TREE, LIST_CHILDREN = 1003, 1004, 1005  # only Grove has these; frontend.proto lists all numbers
 PERSISTENT, EPHEMERAL, SEQUENTIAL, EPHEMERAL_SEQUENTIAL = 0, 1, 2, 3
 OK, NO_NODE, NO_AUTH, BAD_VERSION, NODE_EXISTS, NOT_EMPTY, UNIMPLEMENTED = 0, -101, -102, -103, -110, -111, -6
@@ -375,9 +376,15 @@ class Stream:
         self._call, self._kind, self.zxid = call, kind, zxid
 
     def __iter__(self):
-        while True:
+        return self.until(None)
+
+    def until(self, stop):
+        """Iterates until stop, a threading.Event, is set."""
+        while not (stop and stop.is_set()):
             try:
-                frame, cost = self._call.take()
+                frame, cost = self._call.take(stop and 0.2)
+            except queue.Empty:
+                continue
             except StopIteration:
                 return
             yield from getattr(getattr(frame, self._kind), self._kind)
@@ -386,6 +393,60 @@ class Stream:
     def close(self):
         self._call.close()
         self._call.inbox.put(Closed(f"{self._kind} are closed"))
+
+
+Update = collections.namedtuple("Update", "fresh changes nodes")
+Update.__doc__ = """One step of Host.mirror. nodes has the data of the whole copy by path, after the changes; the next update
+changes it. fresh says that the copy has started again, and that changes creates every node: drop what you have derived from
+earlier updates, because nodes may have vanished without a change."""
+
+
+class _Mirror:
+    """The state of Host.mirror."""
+
+    def __init__(self, host, root, stop, reader):
+        self.host, self.root, self.stop, self.reader = host, root, stop, reader
+        self.below = root.rstrip("/") + "/"
+        self.nodes, self.zxid = {}, None  # zxid is None while the copy needs a snapshot
+
+    def updates(self):
+        while not self.stop.is_set():
+            try:
+                if self.zxid is None:
+                    yield self.load()
+                yield from self.follow()
+            except Compacted:
+                self.zxid = None
+            except Failed as e:
+                if isinstance(e, Revoked) or e.code in (UNIMPLEMENTED, -8, NO_AUTH, AUTH_FAILED, AUTH_REQUIRED):
+                    raise
+                if not self.stop.is_set():
+                    logging.warning("the copy of %s is interrupted: %s", self.root, e)
+                self.stop.wait(0.5)
+
+    def load(self):
+        with contextlib.closing(self.host.snapshot(self.root, self.reader)) as snapshot:
+            changes = list(snapshot)
+        self.nodes, self.zxid = {c.path.decode(): c.data for c in changes}, snapshot.zxid
+        return Update(True, changes, self.nodes)
+
+    def follow(self):
+        paths = [] if "*" in self.root or len(self.below.encode()) > 1000 else [self.below + "**"]  # what a pattern can say
+        with contextlib.closing(self.host.follow(self.zxid, paths, reader=self.reader)) as feed:
+            for transaction in feed.until(self.stop):
+                inside = [c for c in transaction.changes if (c.path.decode() + "/").startswith(self.below)]
+                changes = [c for c in inside if c.kind != ACL_CHANGED]
+                if self.reader is not None and len(changes) < len(inside):  # an ACL may hide or reveal nodes
+                    self.zxid = None
+                    return
+                for change in changes:
+                    if change.kind == DELETED:
+                        self.nodes.pop(change.path.decode(), None)
+                    else:
+                        self.nodes[change.path.decode()] = change.data
+                self.zxid = transaction.zxid
+                if changes:
+                    yield Update(False, changes, self.nodes)
 
 
 class Host:
@@ -417,6 +478,20 @@ class Host:
         """Gives the node at path and everything below it, as it was at the snapshot's zxid. See follow for reader."""
         call, frame = self._ask_for(reader, "snapshotted", snapshot=pb.Snapshot(path=path.encode(), window=FEED_WINDOW))
         return Stream(call, "changes", frame.snapshotted.zxid)
+
+    def mirror(self, root, stop, reader=None):
+        """Keeps a copy of the node at root and all below it until stop is set. It yields an Update for a snapshot, one for
+        each transaction, and a new snapshot after a gap. It raises Failed for a bad path, a missing right or a revoked login.
+        See follow for reader."""
+        return _Mirror(self, root, stop, reader).updates()
+
+    def log_in(self, user, secret):
+        """Works like Session.log_in, on a session of its own."""
+        session = self.open()
+        try:
+            return session.log_in(user, secret)
+        finally:
+            session.end()
 
     def status(self):
         call, frame = self._ask(status_request=pb.StatusRequest())

@@ -15,7 +15,9 @@ var publicAPI = []string{
 	"sdk", "sdk/access", "sdk/client", "sdk/clienttest", "sdk/digest", "sdk/history", "sdk/recipes", "sdk/wire", // for clients
 	"sdk/abi", "sdk/guest", "sdk/validators", "sdk/validators/schema", // for validators
 	"sdk/budget", "sdk/plugin", "sdk/plugin/pluginpb", "sdk/sdktest", "sdk/simtest", // for frontends
-	"core", "plugins", // to embed a server, as the test of a frontend does
+	"sdk/plugin/plugintest",               // for their tests
+	"sdk/mirror", "sdk/mirror/natsmirror", // for copies of a subtree
+	"core", "plugins", // to embed a server
 	"adapters/zookeeper", "adapters/zookeeper/kerberos", "adapters/zookeeper/sasl", // ZooKeeper's protocol for any host
 	"adapters/etcd", "adapters/etcd/snapshot", // etcd's protocol, likewise, and the files that it gives
 }

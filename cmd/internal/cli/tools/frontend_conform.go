@@ -28,7 +28,7 @@ func frontendConformCommand(out *cli.Output) *cobra.Command {
 			"judge. The exit status is 1 if a check has failed. 'grove manual frontends' explains the checks.\n\n" +
 			"--client names a shell command that plays a client of the program, and fails if an answer is wrong. It finds\n" +
 			"the address in GROVE_ADDRESS (host:port) and in GROVE_WHERE (as the program says it). It runs many times, also\n" +
-			"several at the same time.",
+			"several at the same time. It logs in if it finds GROVE_USER and GROVE_PASSWORD.",
 		Args: cli.RangeArgs(1, math.MaxInt),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			env, err := plugins.ParseEnv(variables)
@@ -46,6 +46,29 @@ func frontendConformCommand(out *cli.Output) *cobra.Command {
 	cmd.Flags().StringVar(&settings, "settings", "", "settings of the program, as a `JSON` object")
 	cmd.Flags().StringArrayVar(&variables, "env", nil, "environment variable of the program, as `NAME=VALUE`; may be repeated")
 	cmd.Flags().StringVar(&client, "client", "", "shell `COMMAND` that plays a client of the program")
+	return cmd
+}
+
+// frontendHostCommand is the other end of plugintest. Tests built with any release call it, so its flags stay.
+func frontendHostCommand(out *cli.Output) *cobra.Command {
+	var logins []string
+	var loginRequired bool
+	cmd := &cobra.Command{
+		Use:    "host",
+		Short:  "Run a temporary server for the test of a frontend, which talks to it on standard input and output",
+		Hidden: true,
+		Args:   cli.RangeArgs(0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			users := map[string]string{}
+			for _, login := range logins {
+				user, password, _ := strings.Cut(login, ":")
+				users[user] = password
+			}
+			return cli.Fail(conform.Host(cmd.Context(), cmd.InOrStdin(), out.Stdout, users, loginRequired))
+		},
+	}
+	cmd.Flags().StringArrayVar(&logins, "login", nil, "`USER:PASSWORD` that the server accepts; may be repeated")
+	cmd.Flags().BoolVar(&loginRequired, "require-login", false, "refuse clients that have not logged in")
 	return cmd
 }
 
@@ -73,6 +96,6 @@ func printResult(out *cli.Output, r conform.Result) error {
 		return out.PrintJSON(r)
 	}
 	line := fmt.Sprintf("%-14s %-6s %6s  %s", r.Check, r.Outcome, r.Took.Round(10*time.Millisecond), r.Reason)
-	_, err := fmt.Fprintln(out.Stdout, strings.TrimRight(line, " "))
+	_, err := fmt.Fprintln(out.Stdout, strings.Join(append([]string{strings.TrimRight(line, " ")}, r.Output...), "\n  | "))
 	return err
 }

@@ -1,0 +1,22 @@
+"""A frontend that logs each state of its copy of /conform, as an anonymous client may read it, and the count of fresh starts."""
+
+import importlib
+import logging
+import threading
+from typing import Any
+
+grove: Any = importlib.import_module("grove_frontend")  # it has no types
+
+
+class Mirror(grove.Frontend):  # type: ignore[misc]
+    name, where = "mirror", None
+
+    def serve(self, host: Any, stop: threading.Event) -> None:
+        starts = 0
+        for update in host.mirror("/conform", stop, reader=[]):
+            starts += update.fresh
+            nodes = " ".join(f"{path}={data[:8].decode()}" for path, data in sorted(update.nodes.items()))
+            logging.info("copy %d: <%s>", starts, nodes)
+
+
+grove.serve(Mirror())

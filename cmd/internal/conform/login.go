@@ -1,0 +1,94 @@
+package conform
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/plugins"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/plugin"
+)
+
+// The user that the server of the checks knows.
+const testUser, testPassword = "conform", "open-sesame"
+
+// guarded is a server that requires a login.
+type guarded struct{ *core.Node }
+
+// Status implements sdk.Host.
+func (g guarded) Status(ctx context.Context) (sdk.Status, error) {
+	status, err := g.Node.Status(ctx)
+	status.LoginRequired = true
+	return status, err
+}
+
+// requireLogin returns the server as a plugin sees it that may use all nodes, and whose clients must log in.
+func requireLogin(node *core.Node) (sdk.Host, error) {
+	grant, err := plugins.ParseGrant([]string{"feed", "read", "write", "as:frontend", "as:ip"})
+	return plugins.Limit(guarded{node}, grant), err
+}
+
+// login: where the server requires a login, the program survives a stranger, gives it nothing, and serves a user.
+func login(ctx context.Context, t *trial) error {
+	host, err := requireLogin(t.node)
+	if err != nil {
+		return err
+	}
+	t.stop()
+	defer func(open *witness) { t.stop(); t.witness, t.login = open, nil }(t.witness)
+	t.witness, t.login = newWitness(host), []string{"GROVE_USER=" + testUser, "GROVE_PASSWORD=" + testPassword}
+	if err = t.begin(ctx); err == nil {
+		if !t.hasTCP() && len(t.subject.Client) == 0 {
+			return none("the program reports no TCP address, so this check needs --client")
+		}
+		err = t.because(ctx, nil) // one that acts for itself may end without any client
+	}
+	if err != nil {
+		return none(fmt.Sprintf("the program does not serve where a login is required; it may need the grant as:world:anyone: %v", err))
+	}
+	if len(t.subject.Client) == 0 {
+		if err := t.visit(ctx, 1); err != nil {
+			return err
+		}
+		return t.alive()
+	}
+	user := t.visit(ctx, 1)
+	t.login = nil
+	stranger := t.visit(ctx, 1) // comes second, so that it would get a session that the user has left
+	switch loggedIn := t.witness.loggedIn.Load(); {
+	case t.alive() != nil:
+		return t.alive()
+	case stranger == nil && loggedIn:
+		return errors.New("the program serves a client without a login after another client has logged in")
+	case stranger == nil && t.witness.readsAll.Load():
+		return errors.New("the program serves a client without a login, and reads in its own name with Follow or Snapshot")
+	case stranger == nil:
+		return none("the client needs no data")
+	case user != nil && loggedIn:
+		return fmt.Errorf("after a login: %w", user)
+	case user != nil:
+		return none("the server refuses strangers, but no client logs in with GROVE_USER and GROVE_PASSWORD")
+	}
+	return nil
+}
+
+// Host runs a temporary server for the test of a frontend, until in ends. Users maps names to passwords.
+func Host(ctx context.Context, in io.Reader, out io.Writer, users map[string]string, loginRequired bool) error {
+	node, dir, err := openCoreWith(ctx, users)
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	defer node.Close()
+	var host sdk.Host = node
+	if loginRequired {
+		if host, err = requireLogin(node); err != nil {
+			return err
+		}
+	}
+	return plugin.ServeHost(ctx, in, out, host)
+}
