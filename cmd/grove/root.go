@@ -32,10 +32,12 @@ func newRoot(env *cli.Env) *cobra.Command {
 	root.SetOut(env.Out.Stdout)
 	root.SetErr(env.Out.Stderr)
 	env.AddFlags(root.PersistentFlags())
-	root.PersistentPreRun = func(cmd *cobra.Command, _ []string) {
-		if cmd.Name() != "serve" { // serve has other flags and variables
-			env.LoadSettings(cmd.Flags())
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		if cmd.Name() == serveName { // serve has other flags and variables
+			return nil
 		}
+		env.LoadSettings(cmd.Flags())
+		return checkSharedFlags(env, cmd)
 	}
 	addGroup(root, "servers", "Servers and clusters:", append(cluster.Commands(env), serveCommand(env.Out), setup.Command(env.Out), keys.Command(env))...)
 	addGroup(root, "nodes", "Nodes and their history:", append(nodes.Commands(env), quota.Command(env))...)

@@ -56,21 +56,36 @@ func (a *AdminClient) Locate(ctx context.Context) (string, error) {
 		return "", fmt.Errorf("admin port: %w", err)
 	}
 	if err != nil || status.Instance != report.Instance {
-		return "", fmt.Errorf("the server at %s has its admin port at %s, which cannot be reached from here: name another way to it with --admin HOST:PORT",
-			server, report.Admin)
+		return "", &noAdminError{server, report.Admin, err}
 	}
 	a.located = address
 	return address, nil
 }
 
+// noAdminError means that the admin port which a server has named does not answer, or belongs to another process.
+type noAdminError struct {
+	server, admin string
+	cause         error // or nil
+}
+
+// Error implements error.
+func (e *noAdminError) Error() string {
+	return fmt.Sprintf("the server at %s has its admin port at %s, which cannot be reached from here: name another way to it with --admin HOST:PORT",
+		e.server, e.admin)
+}
+
+// Unwrap returns the cause.
+func (e *noAdminError) Unwrap() error { return e.cause }
+
 // tryDefault returns the default admin address if it belongs to the server at --server. Locate calls it when that server
 // does not report its admin port, because it does not answer or runs Grove 0.1.0.
 func (a *AdminClient) tryDefault(ctx context.Context, cause error) (string, error) {
 	var status ServerStatus
-	if a.conn.Servers == DefaultServers || a.GetJSON(ctx, defaultAdmin, "/status", &status) == nil && a.isSameServer(&status) {
+	usual := a.conn.Servers == DefaultServers
+	if usual && !isTLSRefusal(cause) || a.GetJSON(ctx, defaultAdmin, "/status", &status) == nil && (usual || a.isSameServer(&status)) {
 		return defaultAdmin, nil
 	}
-	if cause == nil || errors.Is(cause, errNoReport) {
+	if cause == nil || errors.Is(cause, errNoReport) && !(a.conn.retry && IsDown(cause)) {
 		cause = fmt.Errorf("the server at %s does not say where its admin port is", a.conn.Servers)
 	}
 	return "", fmt.Errorf("%w: name the admin port with --admin HOST:PORT", cause)
@@ -113,11 +128,11 @@ func (a *AdminClient) GetJSONWithLogin(ctx context.Context, address, path string
 // ClusterDenials returns the latest writes that the validators of all members refused. It has the reasons that the
 // login may see. A server of release 0.2.0 or before lists only its own.
 func (a *AdminClient) ClusterDenials(ctx context.Context) (all sdk.ClusterDenials, err error) {
-	address, err := a.Locate(ctx)
-	if err != nil {
-		return all, err
-	}
-	resp, err := a.GetWithLogin(ctx, address, "/validators/denials/cluster")
+	var resp *http.Response
+	err = a.Await(ctx, func(address string) (err error) {
+		resp, err = a.GetWithLogin(ctx, address, "/validators/denials/cluster")
+		return err
+	})
 	if err != nil {
 		return all, err
 	}

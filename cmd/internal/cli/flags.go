@@ -52,7 +52,7 @@ func (e *Env) AddFlags(flags *pflag.FlagSet) {
 	flags.BoolVar(&conn.readOnly, "read-only", false, "accept a server that only reads: without a quorum, or while its cluster follows a ZooKeeper ensemble")
 	flags.StringVar(&e.profile, "profile", "", "read these flags from a YAML `FILE`; default: grove/profile.yaml in your configuration folder")
 	flags.DurationVar(&conn.Timeout, "timeout", 10*time.Second, "give up after this time, or in a subtree after this time without an answer; the time in which a module is compiled does not count")
-	flags.BoolVar(&conn.retry, "retry", false, "if the servers are not running yet, try to open a session or reach NATS until --timeout")
+	flags.BoolVar(&conn.retry, "retry", false, "if the servers are not running yet, try again until --timeout")
 	flags.BoolVar(&e.Out.JSON, "json", false, "print JSON")
 }
 

@@ -30,12 +30,23 @@ func FourLetterWord(ctx context.Context, config client.Config, server, word stri
 	reply, err := io.ReadAll(io.LimitReader(conn, maxWordReply))
 	if len(reply) > 0 {
 		err = nil // a partial reply is good enough
+	} else if ctx.Err() != nil {
+		err = ctx.Err()
 	}
 	return string(reply), err
 }
 
 // errNoReport means that a server does not know the four-letter word memb: it runs Grove 0.1.0 or Apache ZooKeeper.
 var errNoReport = errors.New("the server does not say how its cluster is")
+
+// silentError is errNoReport for a connection that has ended without a word, so the server may also be down.
+type silentError struct{}
+
+// Error implements error.
+func (silentError) Error() string { return errNoReport.Error() }
+
+// Unwrap returns both meanings.
+func (silentError) Unwrap() []error { return []error{errNoReport, io.EOF} }
 
 // ClusterReport asks the servers of --server in turn for the state of their cluster. It returns the first report and the
 // address of the server that sent it. It needs no session, so it also works without a quorum.
@@ -44,11 +55,14 @@ func (c *Connection) ClusterReport(ctx context.Context) (report *zookeeper.Clust
 	if err != nil {
 		return nil, "", err
 	}
-	for _, server = range config.Servers {
-		if report, err = fetchClusterReport(ctx, config, server); err == nil {
+	for _, server := range config.Servers {
+		report, failure := fetchClusterReport(ctx, config, server)
+		if failure == nil {
 			return report, server, nil
 		}
-		err = fmt.Errorf("connect to %s: %w", server, err)
+		if !isTLSRefusal(err) { // that is the cause, even if the next server is down
+			err = fmt.Errorf("connect to %s: %w", server, failure)
+		}
 	}
 	return nil, "", err
 }
@@ -57,6 +71,9 @@ func fetchClusterReport(ctx context.Context, config client.Config, server string
 	text, err := FourLetterWord(ctx, config, server, "memb")
 	if err != nil {
 		return nil, err
+	}
+	if text == "" {
+		return nil, silentError{}
 	}
 	report := new(zookeeper.ClusterReport)
 	if !strings.HasPrefix(text, "{") || json.Unmarshal([]byte(text), report) != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -28,11 +29,14 @@ const (
 
 // checkCluster checks all members of the cluster. It returns an error if no server sends a cluster report.
 func checkCluster(ctx context.Context, env *cli.Env, found *doctor.Findings) error {
-	ctx, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
-	defer cancel()
 	if err := checkOwnCertificate(env.Conn, found); err != nil {
 		return err
 	}
+	if err := awaitCluster(ctx, env); err != nil {
+		return cli.AdviseTLS(err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
+	defer cancel()
 	report, server, err := env.Conn.ClusterReport(ctx)
 	if err != nil {
 		return cli.AdviseTLS(err)
@@ -43,6 +47,27 @@ func checkCluster(ctx context.Context, env *cli.Env, found *doctor.Findings) err
 		return nil
 	}
 	return checkServedCertificates(ctx, env.Conn, found, server)
+}
+
+// awaitCluster obeys --retry: it waits for a report, and for a server that has just started to serve. It does not delay the
+// checks of a cluster that has run for long and is in trouble.
+func awaitCluster(ctx context.Context, env *cli.Env) error {
+	if !env.Conn.Retries() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
+	defer cancel()
+	err := env.Conn.AwaitStart(ctx, cli.IsStarting, func() error {
+		report, server, err := env.Conn.ClusterReport(ctx)
+		if err == nil && report.Problem != "" && doctor.JustStarted(prober{env, report, server}.all(ctx)) {
+			return cli.ErrStarting
+		}
+		return err
+	})
+	if errors.Is(err, cli.ErrStarting) { // the checks tell why
+		return nil
+	}
+	return err
 }
 
 // checkOwnCertificate checks the certificate of --tls-cert, if there is one.

@@ -24,7 +24,14 @@ func memberListCommand(env *cli.Env) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, cancel := context.WithTimeout(cmd.Context(), env.Conn.Timeout)
 			defer cancel()
-			report, _, err := env.Conn.ClusterReport(ctx)
+			var report *zookeeper.ClusterReport
+			err := env.Conn.AwaitStart(ctx, cli.IsUnreachable, func() (err error) {
+				report, _, err = env.Conn.ClusterReport(ctx)
+				return err
+			})
+			if env.Conn.Retries() && cli.IsUnreachable(err) { // a session would take as long again
+				return cli.Fail(err)
+			}
 			if err != nil || len(report.Members) == 0 || report.Members[0].Peer == "" {
 				return env.Action(func(ctx context.Context, c *client.Client, _ []string) error { return listFromConfigNode(ctx, env, c) })(cmd, args)
 			}

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -19,16 +18,17 @@ func readyCommand(env *cli.Env) *cobra.Command {
 		Short: "Tell whether a server serves clients, for health checks of containers",
 		Long: `Prints what the server's admin port says at /readyz: ok, and a line for each member that is down or behind.
 
-The status is 0 while the server serves clients. Otherwise it is 1, and the message is the reason.`,
+The status is 0 while the server serves clients. Otherwise it is 1, and the message is the reason. With --retry the
+command waits until the server serves, at most for --timeout.`,
 		Args: cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, cancel := context.WithTimeout(cmd.Context(), env.Conn.Timeout)
 			defer cancel()
-			address, err := env.Admin.Locate(ctx)
-			if err != nil {
-				return cli.Fail(err)
-			}
-			reply, err := fetchReadiness(ctx, env.Admin, address)
+			var reply string
+			err := env.Admin.Await(ctx, func(address string) (err error) {
+				reply, err = fetchReadiness(ctx, env.Admin, address)
+				return err
+			})
 			if err != nil {
 				return cli.Fail(err)
 			}
@@ -54,7 +54,7 @@ func fetchReadiness(ctx context.Context, admin *cli.AdminClient, address string)
 	}
 	reply := strings.TrimSpace(string(body))
 	if resp.StatusCode != http.StatusOK {
-		return "", errors.New("the server does not serve clients: " + reply)
+		return "", fmt.Errorf("%w: %s", cli.ErrStarting, reply)
 	}
 	return reply, nil
 }

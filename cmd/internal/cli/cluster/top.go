@@ -66,12 +66,12 @@ func topCommand(env *cli.Env) *cobra.Command {
 }
 
 func runTop(ctx context.Context, env *cli.Env, o *topOptions) error {
-	address, err := env.Admin.Locate(ctx)
-	if err != nil {
-		return err
-	}
 	for {
-		top, err := fetchTop(ctx, env, address, o.interval)
+		var top *zookeeper.Top
+		err := env.Admin.Await(ctx, func(address string) (err error) {
+			top, err = fetchTop(ctx, env, address, o.interval)
+			return err
+		})
 		switch {
 		case errors.Is(ctx.Err(), context.Canceled):
 			return nil

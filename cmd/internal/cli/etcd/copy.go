@@ -35,7 +35,7 @@ func copyCommand(env *cli.Env) *cobra.Command {
 			if once {
 				stop = nil
 			}
-			return cli.Fail(run(cmd.Context(), env.Out, cmd, from, to, stop, keysOnly))
+			return cli.Fail(run(cmd.Context(), env, cmd, from, to, stop, keysOnly))
 		},
 	}
 	from.addFlags(cmd.Flags(), "from", "etcd")
@@ -45,7 +45,7 @@ func copyCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-func run(ctx context.Context, out *cli.Output, cmd *cobra.Command, from, to endpoint, stop <-chan struct{}, keysOnly bool) error {
+func run(ctx context.Context, env *cli.Env, cmd *cobra.Command, from, to endpoint, stop <-chan struct{}, keysOnly bool) error {
 	source, err := from.dial()
 	if err != nil {
 		return err
@@ -56,6 +56,14 @@ func run(ctx context.Context, out *cli.Output, cmd *cobra.Command, from, to endp
 		return err
 	}
 	defer target.Close()
+	if env.Conn.Retries() || cmd.Flags().Changed("timeout") {
+		if err := from.await(ctx, env.Conn, source); err != nil {
+			return err
+		}
+		if err := to.await(ctx, env.Conn, target); err != nil {
+			return err
+		}
+	}
 	copyAll := etcd.CopyWithUsers
 	if keysOnly {
 		copyAll = etcd.Copy
@@ -74,5 +82,5 @@ func run(ctx context.Context, out *cli.Output, cmd *cobra.Command, from, to endp
 	if copied.Logins {
 		text += "; clients must log in"
 	}
-	return out.Print(text, copied)
+	return env.Out.Print(text, copied)
 }

@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/url"
 	"strings"
-	"syscall"
 
 	"github.com/nats-io/nats.go"
 	"github.com/spf13/pflag"
@@ -87,7 +85,7 @@ func (s target) loginOption(conn *cli.Connection) (nats.Option, error) {
 
 // isDown reports whether no NATS server runs, or one has stopped while the client connected.
 func isDown(err error) bool {
-	return errors.Is(err, nats.ErrNoServers) || cli.IsUnreachable(err) || errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
+	return errors.Is(err, nats.ErrNoServers) || cli.IsDown(err)
 }
 
 // redactURLs hides the passwords in a comma-separated list of URLs.

@@ -52,12 +52,17 @@ func printStatus(ctx context.Context, env *cli.Env, server target) error {
 		return err
 	}
 	defer conn.Close()
-	publishers, err := fetchPublishers(ctx, conn, env.Conn.Timeout)
+	var publishers []adapter.Metrics
+	none := fmt.Errorf("no publisher of Grove answers at %s: check that nats.enabled and nats.service are set on the Grove server", conn.ConnectedUrlRedacted())
+	err = env.Conn.AwaitStart(ctx, func(err error) bool { return errors.Is(err, none) }, func() (err error) {
+		if publishers, err = fetchPublishers(ctx, conn, env.Conn.Timeout); err == nil && len(publishers) == 0 {
+			return none
+		}
+		return err
+	})
 	switch {
 	case err != nil:
 		return err
-	case len(publishers) == 0:
-		return fmt.Errorf("no publisher of Grove answers at %s: check that nats.enabled and nats.service are set on the Grove server", conn.ConnectedUrlRedacted())
 	case env.Out.JSON:
 		return env.Out.PrintJSON(publishers)
 	}

@@ -23,12 +23,14 @@ func runSessions(ctx context.Context, env *cli.Env, sessionTimeout time.Duration
 	connecting, cancel := cli.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()
 	served := false
-	err = client.Run(connecting, network.WithDialer(ctx, config), func(ctx context.Context, c *client.Client) error {
-		if !served {
-			served = true
-			cli.PauseTimeout(ctx) // the timeout never resumes
-		}
-		return serve(ctx, c)
+	err = env.Conn.AwaitStart(connecting, func(err error) bool { return !served && cli.IsDown(err) }, func() error {
+		return client.Run(connecting, network.WithDialer(ctx, config), func(ctx context.Context, c *client.Client) error {
+			if !served {
+				served = true
+				cli.PauseTimeout(ctx) // the timeout never resumes
+			}
+			return serve(ctx, c)
+		})
 	})
 	if served || err == nil {
 		return cli.Fail(err)

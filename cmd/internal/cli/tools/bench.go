@@ -1,6 +1,7 @@
 package tools
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/bench"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
 )
 
 func benchCommand(env *cli.Env) *cobra.Command {
@@ -42,6 +44,9 @@ func benchCommand(env *cli.Env) *cobra.Command {
 			if err := config.Check(); err != nil {
 				return err
 			}
+			if err := awaitServers(cmd.Context(), env.Conn, &config); err != nil {
+				return cli.Fail(cli.AdviseTLS(err))
+			}
 			report, err := bench.Run(cmd.Context(), config)
 			if report != nil {
 				err = errors.Join(printReport(env.Out, report), err)
@@ -62,6 +67,23 @@ func benchCommand(env *cli.Env) *cobra.Command {
 	flags.DurationVar(&config.Duration, "duration", 10*time.Second, "time to measure")
 	flags.Int64Var(&config.Count, "count", 0, "end after this number of operations; 0: when the time is over")
 	return cmd
+}
+
+// awaitServers obeys --retry: it waits until each server has opened a session.
+func awaitServers(ctx context.Context, conn *cli.Connection, config *bench.Config) error {
+	if !conn.Retries() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, conn.Timeout)
+	defer cancel()
+	for _, server := range config.Servers {
+		session, err := conn.Dial(ctx, client.Config{Servers: []string{server}, TLS: config.TLS, Auth: config.Logins})
+		if err != nil {
+			return err
+		}
+		_ = session.Close() // otherwise it expires
+	}
+	return nil
 }
 
 func printReport(out *cli.Output, r *bench.Report) error {

@@ -45,12 +45,9 @@ func statusCommand(env *cli.Env) *cobra.Command {
 func fetchRules(ctx context.Context, env *cli.Env, name ...string) ([]admit.RuleStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()
-	address, err := env.Admin.Locate(ctx)
-	if err != nil {
-		return nil, err
-	}
 	rules := []admit.RuleStatus{}
-	if err := env.Admin.GetJSONWithLogin(ctx, address, "/validators", &rules); err != nil || len(name) == 0 {
+	err := env.Admin.Await(ctx, func(address string) error { return env.Admin.GetJSONWithLogin(ctx, address, "/validators", &rules) })
+	if err != nil || len(name) == 0 {
 		return rules, err
 	}
 	exact := slices.ContainsFunc(rules, func(r admit.RuleStatus) bool { return r.Name == name[0] })

@@ -1,0 +1,68 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+)
+
+// serverless lists the commands that open no connection, with all commands below them.
+var serverless = []string{
+	"backup verify", "completion", "config", "frontend conform", "frontend etcd", "frontend nats", "frontend new", "frontend proto",
+	"help", "init", "key", "log", "manual", "nats asyncapi", "reload", "snapshot", "soak", "user recover", "validator bench",
+	"validator new", "validator test", "version",
+}
+
+// whyNoRetry returns why a command cannot obey --retry, or "" if it can.
+func whyNoRetry(cmd *cobra.Command, name string) string {
+	given := cmd.Flags().Changed
+	switch {
+	case name == "trace":
+		return "it connects to the server only when a client does"
+	case name == "backup restore" && !given("path"):
+		return "without --path it connects to no server"
+	case name == "backup save" && given("data"), name == "doctor" && (given("data") || given("config")):
+		return "with these flags it reads files, and connects to no server"
+	case slices.ContainsFunc(serverless, func(top string) bool { return strings.HasPrefix(name+" ", top+" ") }):
+		return "it connects to no server"
+	}
+	return ""
+}
+
+// ignoredFlags lists the shared flags that a user may expect to change what a command does, although they do not.
+var ignoredFlags = []struct {
+	commands, flags []string
+	unless          string // a flag of the command that shows that the user knows
+	advice          string
+}{
+	{[]string{"diff", "config import"}, []string{"json"}, "", "it prints only text"},
+	{[]string{"bench"}, []string{"sasl"}, "", "log in with --user, --token or --auth"},
+	{[]string{"trace"}, []string{"user", "token", "auth", "sasl"}, "", "each client logs in by itself"},
+	{[]string{"nats tail", "nats status"}, []string{"server"}, "url", "name the NATS server with --url"},
+	{[]string{"snapshot save", "log dump"}, []string{"server"}, "data", "it reads the folder of --data"},
+	{
+		[]string{"etcd copy"}, []string{"user", "token", "auth", "sasl", "tls", "tls-ca", "tls-cert", "tls-key", "tls-name"}, "",
+		"use https:// and the flags that begin with --from and --to",
+	},
+}
+
+// checkSharedFlags refuses a --retry that a command cannot obey, and warns of other flags without an effect. It looks only at
+// the command line: the environment and the profile are meant for all commands.
+func checkSharedFlags(env *cli.Env, cmd *cobra.Command) error {
+	name := strings.TrimPrefix(cmd.CommandPath(), "grove ")
+	typed := func(flag string) bool { return cmd.Flags().Changed(flag) && !env.Conn.Inherited(flag) }
+	if why := whyNoRetry(cmd, name); why != "" && typed("retry") && env.Conn.Retries() {
+		return fmt.Errorf("%s does not take --retry: %s", name, why)
+	}
+	for _, ignored := range ignoredFlags {
+		i := slices.IndexFunc(ignored.flags, typed)
+		if i >= 0 && slices.Contains(ignored.commands, name) && !cmd.Flags().Changed(ignored.unless) {
+			fmt.Fprintf(env.Out.Stderr, "warning: %s ignores --%s: %s\n", name, ignored.flags[i], ignored.advice)
+		}
+	}
+	return nil
+}
