@@ -35,7 +35,7 @@ type State struct {
 	Sessions int       `json:"sessions"`
 	Bytes    int64     `json:"bytes"` // before compression
 
-	Accounts int `json:"accounts,omitempty"`
+	Accounts int `json:"accounts,omitempty"` // with etcd's users, as Roles has their roles
 	Roles    int `json:"roles,omitempty"`
 	Tokens   int `json:"tokens,omitempty"`
 	Spaces   int `json:"spaces,omitempty"`
@@ -108,7 +108,7 @@ func inspectState(p point) (*State, error) {
 	}
 	s := &State{
 		Zxid: c.Zxid, Time: c.Time.UTC(), Nodes: c.Nodes, Sessions: c.Sessions,
-		Accounts: c.Accounts.Accounts, Roles: c.Accounts.Roles, Tokens: c.Accounts.Tokens, Spaces: c.Accounts.Spaces,
+		Accounts: c.Accounts.Accounts + c.Accounts.KeyAccounts, Roles: c.Accounts.Roles, Tokens: c.Accounts.Tokens, Spaces: c.Accounts.Spaces,
 	}
 	_, err = io.Copy(io.Discard, r)
 	s.Bytes = counted.n

@@ -70,7 +70,7 @@ func TestClientsOfKeysReachNothingElse(t *testing.T) {
 func TestUsersOfKeysLeaveRoomForTheFirstAdministrator(t *testing.T) {
 	s := newStory(t)
 	s.table = New()
-	if s.withKeys(); s.table.Counts().Accounts != 0 {
+	if s.withKeys(); s.table.Counts() != (Counts{Roles: 2, KeyAccounts: 2}) {
 		t.Errorf("grove doctor would ask for an administrator of %+v", s.table.Counts())
 	}
 	s.must(super, access.Request{Do: access.AddAccount, Name: "root", First: true})

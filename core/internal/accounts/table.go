@@ -89,12 +89,12 @@ func New() *Table {
 func (t *Table) Version() uint64 { return t.Changes }
 
 // Counts says how many entries a table has.
-type Counts struct{ Accounts, Admins, Roles, Tokens, Spaces int }
+type Counts struct{ Accounts, Admins, Roles, Tokens, Spaces, KeyAccounts int }
 
 // Counts returns the number of entries. It counts only the administrators who have a password or a link that does not
-// expire, and no accounts of keys, which need no administrator.
+// expire. Accounts leaves out those of keys, which need no administrator.
 func (t *Table) Counts() Counts {
-	return Counts{len(t.accounts) - t.keyAccounts, t.admins, len(t.roles), len(t.tokens), len(t.spaces.byName)}
+	return Counts{len(t.accounts) - t.keyAccounts, t.admins, len(t.roles), len(t.tokens), len(t.spaces.byName), t.keyAccounts}
 }
 
 // NextExpiry returns a time before which no password or token expires.
