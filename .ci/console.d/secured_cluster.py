@@ -78,6 +78,8 @@ def keeps_private(page: Page, members: list[Api]) -> None:
     page.sees(".heading", "may-copy")
     assert api.entries("/payroll/may") == api.entries("/payroll/may-copy") == api.entries("/payroll")
     page.click("Log out")
+    page.sees("dialog .why", "You are logged out.")
+    page.lacks(".row[title='/payroll/may'], .node .summary")
     page.log_in("bob", "right")
     page.sees("#notice", "You are sasl:bob")
     page.sees(".node", "You may not read this node")

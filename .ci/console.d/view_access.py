@@ -224,7 +224,7 @@ def changes_own_secrets(page: Page, api: Api) -> None:
     page.sees("#login", "ann (limited)")
     wait(lambda: buttons(page) == ["Revoke"], "a limited token can only revoke itself")
     page.click("Log out")
-    page.sees("#login", "Log in")
+    page.sees("#notice", "the token that you have given works until")
     wait(lambda: len(tokens(api, "ann")) == 1, "only the page's own token is revoked")
     [made] = tokens(api, "ann")
     assert made["expires"] - made["created"] == 7200_000, made

@@ -1,6 +1,6 @@
-"""Checks the views Locks, Sessions and Watches."""
+"""Checks the views Locks, Leases, Sessions and Watches."""
 
-from grove_api import Api, running, wait
+from grove_api import Api, acl, running, wait
 from page import Page
 
 HOLDERS, WAITING = "tbody td:nth-child(2)", "tbody td:nth-child(3)"
@@ -70,6 +70,37 @@ def ends_sessions(page: Page, api: Api) -> None:
     page.sees("#login", "Log in")
 
 
+def lists_leases(page: Page, api: Api) -> None:
+    """A user sees the leases that it may use, page by page. A logout hides them, and closes the editor."""
+    lease = api.send("POST", "lease", {"ttl": 7_200_000})["lease"]
+    api.create("/leased", "private", lease=lease, acl=acl("cdrwa auth:"))
+    others = [api.send("POST", "lease", {"ttl": 3_600_000})["lease"] for _ in range(100)]
+    page.click("Leases", "nav")
+    page.sees("main", "You may not use")
+    assert lease not in page.text("main")
+    page.open("login")
+    page.log_in("super", "admin")
+    page.sees(".leases", "7,200 s\tin 2 h")
+    page.sees(".leases", "/leased")
+    page.picture("leases")
+    page.click("Next page")
+    page.sees(".leases", others[-1])
+    page.click("Revoke", ".leases", -1)
+    page.finish("Revoke the lease")
+    assert api.status("GET", f"lease?lease={others[-1]}") == 404
+    page.click("First page")
+    page.click("/leased", ".leases")
+    page.click("Edit")
+    page.append(".editor textarea", " and typed")
+    page.click("Log out")
+    page.answer("Discard", True)
+    page.sees("#notice", "You are logged out.")
+    page.sees(".node", "You may not read this node")
+    assert not page.count(".editor") and not page.browser.get_cookies()
+    for one in (lease, *others[:-1]):
+        api.send("DELETE", f"lease?lease={one}")
+
+
 def forgets_refused_login(page: Page, _: Api) -> None:
     """The page stops sending a password that the server refuses."""
     page.press("#login")
@@ -83,4 +114,4 @@ def forgets_refused_login(page: Page, _: Api) -> None:
     page.run("window.fetch = realFetch")
 
 
-CHECKS = (shows_readers, ends_sessions, forgets_refused_login)
+CHECKS = (shows_readers, ends_sessions, lists_leases, forgets_refused_login)

@@ -253,10 +253,17 @@ def goes_back(page: Page, api: Api) -> None:
     api.send("DELETE", "node?path=/app/gone")
     page.open("/app/gone/db")
     page.sees(".history", "Restore")
-    assert page.text(".history").count("Restore") == 1, "a version means only its latest change"
+    assert page.text(".history").count("Restore") == 2
     page.click("Restore", ".history")
     page.finish("Restore")
     page.sees(".data", "second")
+    page.sees(".history", "0 of an earlier node")
+    page.click("Compare with now", ".history", -1)
+    page.sees(".diff .deleted", "-first")
+    page.picture("earlier-node")
+    page.click("Restore", ".history", -1)
+    page.finish("Restore")
+    page.sees(".data", "first")
 
 
 def follows(page: Page, api: Api) -> None:

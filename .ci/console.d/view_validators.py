@@ -69,4 +69,50 @@ def writes_rules(page: Page, api: Api) -> None:
     assert not api.exists(RULE)
 
 
-CHECKS = (writes_rules,)
+def keeps_keys(page: Page, api: Api) -> None:
+    """The dialog shows, tries and keeps checks, parameters and the keys that it has no field for."""
+    api.create("/limits", '{"most": 10}')
+    paths = ["/deploy/*", "/more/**"]
+    checks = [{"cel": "new.replicas <= params.most", "message": "at most {{ params.most }}"}]
+    for own in ({}, {"schema": {"properties": {"replicas": {"default": 1}}}, "defaults": True, "ratchet": True}):
+        rule = {"paths": ["/deploy/*"], "checks": checks, "params": "/limits", "order": 3, **own}
+        api.create(RULE, json.dumps(rule))
+        page.click("Edit", ".rules")
+        page.sees("dialog [name=checks]", "at most {{ params.most }}")
+        page.sees("dialog .kept", "defaults: true, ratchet: true" if own else "order: 3")
+        page.append("dialog [name=checks]", " ")
+        page.replace("dialog [name=params]", "/limits")
+        page.click("Try on present nodes", "dialog")
+        page.sees("dialog .result", "at most 10")
+        page.picture("rule-with-checks")
+        page.append("dialog [name=paths]", "\n/more/**")
+        page.finish("Save in mode enforce")
+        if own:  # a client that knows no checks keeps them, too
+            api.send("PUT", "validators", {"name": "replicas", "paths": paths, "schema": json.dumps(own["schema"])})
+        saved = json.loads(api.data(RULE))
+        assert {key: saved.get(key) for key in rule} == {**rule, "paths": paths}, saved
+        api.send("DELETE", f"node?path={RULE}")
+        page.lacks(".rules")
+
+
+def shows_warnings(page: Page, api: Api) -> None:
+    """A rule in mode warn accepts a write, and the page shows its reason."""
+    api.create(RULE, json.dumps({"paths": ["/deploy/*"], "cel": "new.replicas <= 10", "message": "<i>so many"}))
+    page.click("Warn", ".rules")
+    page.finish("Warn")
+    page.sees(".rules .badge", "warn")
+    page.open("/deploy/api")
+    page.click("Edit")
+    page.replace(".editor textarea", '{"replicas": 11}')
+    page.click("Save")
+    page.sees("#warnings", "warning of replicas: /deploy/api: <i>so many")
+    page.picture("warning")
+    assert api.data("/deploy/api") == '{"replicas": 11}'
+    page.press("#warnings button")
+    page.lacks("#warnings li")
+    page.open("validators")
+    page.sees(".denials", "accepted (warn")
+    api.send("DELETE", f"node?path={RULE}")
+
+
+CHECKS = (writes_rules, keeps_keys, shows_warnings)

@@ -60,6 +60,9 @@ func TestConsole(t *testing.T) {
 				t.Errorf("%s: %d", address, got.status)
 			}
 		}
+		if got := a.with("Grove-Console", "1").send("GET", "/v1/whoami", ""); got.status != 401 || got.header.Get("WWW-Authenticate") != "" {
+			t.Errorf("the browser would ask for a password, and keep it: %+v", got)
+		}
 		a.with("Host", "evil.example").fails("GET", "/", "", 421, "UnknownHost")
 	})
 }

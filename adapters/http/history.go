@@ -3,6 +3,7 @@ package http
 import (
 	"context"
 	"errors"
+	"math"
 	"net/http"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -15,7 +16,7 @@ type histories struct{}
 func (h histories) routes() []route {
 	return []route{
 		{"GET /v1/history", "path", plain, onPath(h.getHistory)},
-		{"GET /v1/version", "path version", plain, onPath(h.getVersion)},
+		{"GET /v1/version", "path version number", plain, onPath(h.getVersion)},
 		{"GET /v1/diff", "path from to", plain, onPath(h.getDiff)},
 		{"POST /v1/rollback", "", plain, withBody(h.rollBack)},
 	}
@@ -94,7 +95,11 @@ func (h histories) getVersion(c *call, path string) (any, error) {
 	if version < 0 {
 		return nil, bad("the parameter version is missing: a number such as 3")
 	}
-	old, err := history.Version(c.ctx, historyClient{c}, path, version)
+	number, err := c.query.number("number", -1, 0, math.MaxInt)
+	if err != nil {
+		return nil, err
+	}
+	old, err := history.VersionAt(c.ctx, historyClient{c}, path, version, int(number))
 	return struct {
 		Path    string `json:"path"`
 		Version int32  `json:"version"`
@@ -136,8 +141,9 @@ func (h histories) getDiff(c *call, path string) (any, error) {
 
 // restoring is the body of a request that restores the data of an earlier version.
 type restoring struct {
-	Path string `json:"path"`
-	To   *int32 `json:"to"`
+	Path   string `json:"path"`
+	To     *int32 `json:"to"`
+	Number *int   `json:"number"` // of the change, if several have that version
 }
 
 // rolledBack is the answer to a rollback.
@@ -155,7 +161,13 @@ func (h histories) rollBack(c *call, r *restoring) (any, error) {
 	if r.To == nil || *r.To < 0 {
 		return nil, bad("to is missing: the version to restore, such as 3")
 	}
-	restored, err := history.Restore(c.ctx, historyClient{c}, r.Path, *r.To)
+	number := -1
+	if r.Number != nil {
+		if number = *r.Number; number < 0 {
+			return nil, bad("number: %d is not the number of a change in /v1/history", number)
+		}
+	}
+	restored, err := history.RestoreAt(c.ctx, historyClient{c}, r.Path, *r.To, number)
 	if err != nil {
 		return nil, historyFailure(err, r.Path)
 	}

@@ -63,6 +63,31 @@ func TestHistory(t *testing.T) {
 	})
 }
 
+// TestVersionsOfAnEarlierNode: the number of a change tells equal versions apart.
+func TestVersionsOfAnEarlierNode(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		for _, path := range []string{"/grove", "/grove/history", "/grove/history/on"} {
+			a.send("POST", "/v1/node", `{"path":"`+path+`"}`)
+		}
+		a.ask("POST", "/v1/node", `{"path":"/grove/history/on/%2Fh","data":"{\"keep\":9}"}`, nil)
+		a.ask("POST", "/v1/node", `{"path":"/h","data":"first"}`, nil)
+		a.ask("DELETE", "/v1/node?path=/h", "", nil)
+		a.ask("POST", "/v1/node", `{"path":"/h","data":"second"}`, nil)
+		var h struct{ Changes []struct{ Number int } }
+		a.ask("GET", "/v1/history?path=/h", "", &h)
+		first, deleted := jsonNumber(h.Changes[0].Number), jsonNumber(h.Changes[1].Number)
+
+		a.says("GET", "/v1/version?path=/h&version=0", "", "second")
+		a.says("GET", "/v1/version?path=/h&version=0&number="+first, "", "first")
+		a.fails("GET", "/v1/version?path=/h&version=1&number="+first, "", 404, "NoVersion")
+		a.fails("POST", "/v1/rollback", `{"path":"/h","to":0,"number":`+deleted+`}`, 404, "NoVersion")
+		a.fails("POST", "/v1/rollback", `{"path":"/h","to":0,"number":-1}`, 400, "BadArguments")
+		a.ask("POST", "/v1/rollback", `{"path":"/h","to":0,"number":`+first+`}`, nil)
+		a.says("GET", "/v1/node?path=/h", "", `"first"`, `"version":1`)
+	})
+}
+
 // TestPrivateHistory: the history is as private as its node, and a node that is created again stays private.
 func TestPrivateHistory(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {

@@ -27,6 +27,7 @@ func (l locks) routes() []route {
 		{"PUT /v1/lease", "lease", renewing, l.renewLease},
 		{"DELETE /v1/lease", "lease", releasing, l.revokeLease},
 		{"GET /v1/lease", "lease", plain, l.getLease},
+		{"GET /v1/leases", "after limit", plain, l.getLeases},
 		{"POST /v1/lock", "", waiting, withBody(l.acquire)},
 		{"DELETE /v1/lock", "path lease token", releasing, onPath(l.release)},
 		{"GET /v1/lock", "path sync", plain, onPath(l.getHolder)},

@@ -100,7 +100,7 @@ func (c *call) fail(err error, f *failure) {
 		c.askToReconnect(f)
 		return
 	}
-	if f.status == http.StatusUnauthorized && c.r.Header.Get("Sec-Fetch-Mode") == "" { // a page asks for the password itself
+	if f.status == http.StatusUnauthorized && !isFromPage(c.r) {
 		c.w.Header().Set("WWW-Authenticate", `Basic realm="grove", charset="UTF-8"`)
 		if bearerToken(c.r) != "" {
 			c.w.Header().Set("WWW-Authenticate", `Bearer realm="grove", error="invalid_token"`)
@@ -121,4 +121,10 @@ func (c *call) fail(err error, f *failure) {
 		r = c.encode(f.status, body)
 	}
 	c.send(r)
+}
+
+// isFromPage reports whether a browser has sent a request. It must not ask for a password, because it would keep that beyond
+// the console's logout. Without TLS it sends Sec-Fetch-Mode only to its own machine.
+func isFromPage(r *http.Request) bool {
+	return r.Header.Get("Sec-Fetch-Mode") != "" || r.Header.Get("Grove-Console") != ""
 }

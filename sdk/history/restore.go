@@ -46,11 +46,16 @@ func (e *HiddenReaderError) Unwrap() error { return sdk.CodeNoAuth }
 // its own history by the same rule, or else the ACL of the restored node. If the client cannot give it that ACL, it
 // gets that of the node above. Parents that Restore has created stay if a later step fails.
 func Restore(ctx context.Context, c Client, path string, version int32) (Restored, error) {
+	return RestoreAt(ctx, c, path, version, latest)
+}
+
+// RestoreAt is [Restore] for the version that [VersionAt] finds.
+func RestoreAt(ctx context.Context, c Client, path string, version int32, number int) (Restored, error) {
 	current, err := readCurrent(ctx, c, path)
 	if err != nil {
 		return Restored{}, err
 	}
-	old, err := findVersion(ctx, c, path, version, current)
+	old, err := findVersion(ctx, c, path, version, number, current)
 	if err != nil {
 		return Restored{}, err
 	}

@@ -32,8 +32,20 @@ func Version(ctx context.Context, c Client, path string, version int32) (Change,
 	if err != nil {
 		return Change{}, err
 	}
-	return findVersion(ctx, c, path, version, current)
+	return findVersion(ctx, c, path, version, latest, current)
 }
+
+// VersionAt is [Version] for the change with a [Change.Number]. So it also finds a version from before the node was deleted
+// and created again.
+func VersionAt(ctx context.Context, c Client, path string, version int32, number int) (Change, error) {
+	if number < 0 {
+		return Version(ctx, c, path, version)
+	}
+	return findVersion(ctx, c, path, version, number, nil)
+}
+
+// latest in place of the number of a change means the latest change with a version.
+const latest = -1
 
 // readCurrent returns the current data of a node as a change, or nil if the node does not exist.
 func readCurrent(ctx context.Context, c Client, path string) (*Change, error) {
@@ -52,8 +64,8 @@ func readCurrent(ctx context.Context, c Client, path string) (*Change, error) {
 }
 
 // findVersion looks for a version in the current data, which may be nil, and then in the history.
-func findVersion(ctx context.Context, c Client, path string, version int32, current *Change) (Change, error) {
-	if current != nil && current.Version == version {
+func findVersion(ctx context.Context, c Client, path string, version int32, number int, current *Change) (Change, error) {
+	if number < 0 && current != nil && current.Version == version {
 		return *current, nil
 	}
 	changes, err := Changes(ctx, c, path)
@@ -63,10 +75,11 @@ func findVersion(ctx context.Context, c Client, path string, version int32, curr
 	changes = slices.DeleteFunc(changes, func(change Change) bool { return !change.HasData() })
 	missing := &NoVersionError{Path: path, Version: version}
 	for _, change := range slices.Backward(changes) {
-		if change.Version == version {
+		if change.Version != version {
+			missing.Kept = append(missing.Kept, change.Version)
+		} else if number < 0 || change.Number == number {
 			return change, nil
 		}
-		missing.Kept = append(missing.Kept, change.Version)
 	}
 	slices.Reverse(missing.Kept)
 	return Change{}, missing

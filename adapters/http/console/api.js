@@ -1,5 +1,7 @@
 // Requests to the server. The login stays in the memory of this page.
 
+import { showWarnings } from "./notice.js";
+
 // A proxy may serve the page below a path, so the address of the API is relative to that of this file.
 const base = new URL("../v1/", import.meta.url);
 
@@ -58,11 +60,19 @@ async function send(method, path, query, body, signal, trial, keepalive = false)
   throw failure;
 }
 
+/** Returns the answer to a write, and shows its warnings of validators. The answer to a copy has them as texts, among others. */
+async function write(...request) {
+  const answer = await (await send(...request)).json();
+  showWarnings((answer.warnings ?? []).map((one) => (one.validator ? `warning of ${one.validator}: ${one.path}: ${one.reason}` : one))
+    .filter((text) => text.startsWith("warning of ")));
+  return answer;
+}
+
 export const get = async (path, query = {}, signal = undefined) => (await send("GET", path, query, undefined, signal)).json();
-export const post = async (path, body, login = undefined) => (await send("POST", path, {}, body, undefined, login)).json();
-export const change = async (path, name, body, login = undefined) => (await send("PATCH", path, { name }, body, undefined, login)).json();
-export const put = async (path, body) => (await send("PUT", path, {}, body)).json();
-export const remove = async (path, query) => (await send("DELETE", path, query)).json();
+export const post = (path, body, login = undefined) => write("POST", path, {}, body, undefined, login);
+export const change = (path, name, body, login = undefined) => write("PATCH", path, { name }, body, undefined, login);
+export const put = (path, body) => write("PUT", path, {}, body);
+export const remove = (path, query) => write("DELETE", path, query);
 
 /**
  * Makes operations in one transaction. Exact checks need feature level 3: below it, transact calls otherwise. An error

@@ -21,6 +21,12 @@ export class Keys {
     this.running = new AbortController();
   }
 
+  /** Forgets the keys, as after a change of the login. */
+  reset() {
+    this.running.abort();
+    fill(this.results);
+  }
+
   /** Shows the first page of a prefix, or adds the page after a key to those that are shown. */
   async load(prefix = this.form.elements.prefix.value, after = undefined, shown = []) {
     this.running.abort();

@@ -1,8 +1,8 @@
-// The views of sessions, locks and watches.
+// The views of sessions, leases, locks and watches.
 
 import * as api from "./api.js";
 import { ask } from "./dialog.js";
-import { ago, badge, button, count, element, nodeLink, number, say, table } from "./dom.js";
+import { ago, ahead, badge, button, count, element, nodeLink, number, say, table } from "./dom.js";
 import { Poll } from "./poll.js";
 
 const mostSessions = 5000;
@@ -17,6 +17,8 @@ const sessions = new Poll(async (signal) => {
   }
 }, 5);
 const locks = new Poll((signal) => api.get("locks", {}, signal), 3);
+let leasesAfter; // the lease before the page that is shown
+const leases = new Poll((signal) => api.get("leases", { after: leasesAfter }, signal).then((page) => ({ ...page, time: Date.now() })), 3);
 const watches = new Poll((signal) => api.get("watches", {}, signal), 3);
 
 /** Says who is behind a session. */
@@ -28,7 +30,7 @@ const list = (items) => element("ul", {}, items.filter(Boolean).map((item) => el
 function ending(label, subject, question, action, text, change) {
   return button(label, () => ask(question, action, text, async () => {
     await change();
-    for (const poll of [sessions, locks]) poll.expire();
+    for (const poll of [sessions, leases, locks]) poll.expire();
   }), { class: "danger small", "data-of": subject });
 }
 
@@ -52,6 +54,25 @@ export const sessionsView = {
           `${session.timeout / 1000} s`, session.ephemeral_count > 0 && list([...session.ephemerals.map((path) => nodeLink(path)), more > 0 && `${number(more)} not shown`]),
           session.watches ? number(session.watches) : "", mayEnd(caller) && endButton(session.id)];
       }))])],
+};
+
+function showLeasesAfter(lease) {
+  leasesAfter = lease;
+  leases.expire();
+}
+
+/** The leases of all frontends that the caller may use, a page at a time. */
+export const leasesView = {
+  polls: [leases],
+  draw: () => [element("h1", {}, "Leases"), leases.show(({ leases: all, hidden, next, time }) => [
+    say("quiet", all.length === 0 && hidden === 0 ? "There are none." : "A lease ends unless its client renews it, and its nodes end with it.",
+      hidden > 0 && ` You may not use ${count(hidden, "lease")}, which this page leaves out.`),
+    all.length > 0 && table(["lease", "in hexadecimal", "time to live", "ends", "nodes", ""], all.map((one) => [
+      element("code", {}, one.lease), element("code", {}, BigInt(one.lease).toString(16).padStart(16, "0")), `${number(one.ttl / 1000)} s`, ahead(time + one.left),
+      list([...one.nodes.map((path) => nodeLink(path)), one.node_count > one.nodes.length && `${number(one.node_count - one.nodes.length)} not shown`]),
+      revokeButton(one.lease)]), { class: "leases" }),
+    element("div", { class: "buttons" }, leasesAfter && button("First page", () => showLeasesAfter(undefined)),
+      next && button("Next page", () => showLeasesAfter(next), { "data-of": next }))])],
 };
 
 /** Who holds which lock, and who waits. */

@@ -36,9 +36,12 @@ async function grantsOf({ account, super: all }, signal) {
 }
 
 export class Account {
-  /** path() is the node that the user looks at. changed() is called after a login or a logout, rightsChanged() when roles have changed. */
-  constructor(path, changed, rightsChanged) {
-    Object.assign(this, { path, changed, rightsChanged, caller: anonymous, user: "", gain: null, grants: [], granted: [], asking: null });
+  /**
+   * path() is the node that the user looks at. changed() is called after a login or a logout, rightsChanged() when roles have
+   * changed. mayLeave() drops what the user has typed, and reports whether the user agrees.
+   */
+  constructor(path, changed, rightsChanged, mayLeave) {
+    Object.assign(this, { path, changed, rightsChanged, mayLeave, caller: anonymous, user: "", gain: null, grants: [], granted: [], asking: null });
     this.login = ""; // see api.setLogin
     this.ownToken = ""; // the id of the token, if the page has got it for itself
     this.standing = new Poll((signal) => this.refresh(signal), 3);
@@ -48,8 +51,8 @@ export class Account {
     addEventListener("pagehide", () => this.dropToken().catch(() => {})); // otherwise it expires
   }
 
-  /** Asks the server who the caller is, and asks the user for a login if the server demands one. */
-  async identify() {
+  /** Asks the server who the caller is, and asks the user for a login if the server demands one. The login page then shows news. */
+  async identify(news = undefined) {
     const { arrival, login } = this;
     this.arrival = null;
     try {
@@ -58,7 +61,7 @@ export class Account {
       if (login === this.login) this.caller = caller;
       this.draw();
     } catch (error) {
-      if (error.status !== 401 && !arrival || !await this.logIn(error.message)) fail(error);
+      if (error.status !== 401 && !arrival || !await this.logIn(news ?? error.message)) fail(error);
     }
   }
 
@@ -93,19 +96,20 @@ export class Account {
     this.login && button("Log out", () => this.logOut()));
   }
 
-  /** Shows the dialog for a login, unless it is open. The promise says whether the user has logged in. */
+  /** Shows the login page, unless it is open. The promise says whether the user has logged in. */
   logIn(why, user = "") {
     return this.asking ??= this.ask(why, user).finally(() => { this.asking = null; });
   }
 
   async ask(why, lastUser) {
     const providers = await offeredProviders();
-    const dialog = new Dialog("Log in", "Log in", [why && say("why", why),
+    const dialog = new Dialog("Log in to Grove", "Log in", [why && say("why", why),
       providers.length > 0 && element("div", { class: "buttons" },
         providers.map((one) => button(`Log in with ${one.name}`, () => dialog.attempt(() => beginLogin(one))))),
       field("User", "user", { autocomplete: "username", autofocus: !lastUser, required: true, value: lastUser }),
       field("Password", "password", { type: "password", autocomplete: "current-password", autofocus: lastUser !== "" }),
       field("Or a token, of Grove or of an OpenID Connect provider", "token", { type: "password" })], { protects: false });
+    dialog.element.classList.add("login"); // it hides what the last user has seen
     let tried = null; // the last attempt, which the user can accept although it has gained nothing
     dialog.form.addEventListener("input", () => {
       dialog.show("Log in");
@@ -191,12 +195,19 @@ export class Account {
     if (ownToken) await api.revoke(ownToken, login);
   }
 
+  /** Forgets the login and all that it has shown, and ends the page's token at the server. */
   async logOut() {
+    if (!this.mayLeave()) return;
     api.setLogin("");
     fail(null);
-    const dropped = this.dropToken().catch((error) => error.status !== 401 &&
-      fail(new Error(`You are logged out, but the token of this page works until it expires: ${error.message}`)));
+    const pasted = this.caller.account?.token && !this.ownToken;
+    const dropped = this.dropToken().then(() => "", (error) => (error.status === 401 ? "" : `the token of this page works until it expires: ${error.message}`));
     this.become("", anonymous);
-    await Promise.all([dropped, this.identify()]);
+    const flaw = await dropped || pasted && "the token that you have given works until it expires or is revoked.";
+    if (this.login) return; // the next user was faster
+    const outcome = flaw ? `You are logged out, but ${flaw}` : "You are logged out.";
+    if (flaw && !pasted) fail(new Error(outcome));
+    else inform(outcome);
+    await this.identify(outcome);
   }
 }

@@ -5,10 +5,10 @@ import { Browser } from "./browser.js";
 import { Can } from "./can.js";
 import { element, fill, patch, say } from "./dom.js";
 import { Keys } from "./keys.js";
-import { locksView, sessionsView, watchesView } from "./lists.js";
+import { leasesView, locksView, sessionsView, watchesView } from "./lists.js";
 import { Account } from "./login.js";
 import { membersView } from "./members.js";
-import { fail } from "./notice.js";
+import { fail, showWarnings } from "./notice.js";
 import { counters, overview } from "./overview.js";
 import { rolesView } from "./roles.js";
 import { Search } from "./search.js";
@@ -21,13 +21,13 @@ import { validatorsView } from "./validators.js";
 // Each of these views has polls, and a function that draws their values for a caller and its Account.
 const lists = new Map(Object.entries({
   overview, validators: validatorsView, locks: locksView, sessions: sessionsView, watches: watchesView, members: membersView,
-  users: usersView, roles: rolesView, tokens: tokensView, spaces: spacesView,
+  users: usersView, roles: rolesView, tokens: tokensView, spaces: spacesView, leases: leasesView,
 }));
 const unknownView = { polls: [], draw: () => say("", "There is no such view.") };
 const aliases = new Map([["", "overview"], ["figures", "overview"], ["tree", "nodes"]]);
 
 const main = document.getElementById("main"), tabs = [...document.querySelectorAll("nav a")];
-const account = new Account(() => browser.node.path || "/", loginChanged, rightsChanged);
+const account = new Account(() => browser.node.path || "/", loginChanged, rightsChanged, () => browser.node.leave());
 const browser = new Browser(account), search = new Search(), keys = new Keys(), can = new Can(account);
 
 let shownHash = null, list = null; // list is the view that is shown, if it is one with polls
@@ -47,6 +47,10 @@ function route() {
     history.replaceState(null, "", shownHash);
     browser.open(browser.node.path);
     return;
+  }
+  if (place() === "login") { // the login page lies over the last view
+    history.replaceState(null, "", shownHash || "#");
+    account.logIn();
   }
   const name = place(), isPath = name.startsWith("/"), view = isPath ? "nodes" : aliases.get(name) ?? name;
   const own = new Map([["nodes", browser.view], ["search", search.view], ["keys", keys.view], ["can", can.view]]).get(view);
@@ -82,6 +86,9 @@ function tick() {
 
 function loginChanged() {
   for (const poll of [status, counters]) poll.expire();
+  for (const view of lists.values()) for (const poll of view.polls) poll.reset();
+  showWarnings([]);
+  keys.reset();
   search.reset();
   can.reset();
   browser.follow();

@@ -150,10 +150,10 @@ export class NodeView {
     this.editor.focus();
   }
 
-  restore(version) {
+  restore({ version, number, name }) {
     const path = this.path;
-    return this.change(() => ask(`Restore version ${version}?`, "Restore", "Its data is written as a new version.", async () => {
-      const { open } = await api.post("rollback", { path, to: version });
+    return this.change(() => ask(`Restore version ${name}?`, "Restore", "Its data is written as a new version.", async () => {
+      const { open } = await api.post("rollback", { path, to: version, number });
       if (open) inform(`Restored. Every client can change these new nodes: ${open.join(", ")}`);
     }, false));
   }

@@ -33,6 +33,14 @@ async function readRule(name) {
   return { mode: "enforce", ...JSON.parse(data), name, schema: indent(schema) ?? schema, mzxid: stat.mzxid };
 }
 
+const ownKeys = ["name", "paths", "schema", "cel", "message", "checks", "params", "mode", "mzxid", "before", "previous"];
+
+/** Shows the keys of a rule that the dialog has no field for, including those of later releases. */
+function keptKeys(rule) {
+  const kept = Object.entries(rule).filter(([key]) => !ownKeys.includes(key));
+  return kept.length > 0 && say("kept", "Saving keeps ", element("code", {}, kept.map(([key, value]) => `${key}: ${JSON.stringify(value)}`).join(", ")), ".");
+}
+
 /** Opens the dialog for a new rule, or for the installed one with a name. The promise says whether it was saved. */
 export async function editRule(name, anonymous = false) {
   const old = name ? await readRule(name) : null, action = old ? `Save in mode ${old.mode}` : "Install in audit mode";
@@ -58,16 +66,17 @@ export async function editRule(name, anonymous = false) {
   const dialog = new Dialog(old ? `Rule ${name}` : "New rule", action, [
     element("div", { class: "pair" }, field("Name", "name", { required: true, value: name, readonly: !!old, autofocus: !old }),
       field("Paths, one pattern on a line", "paths", { rows: 2, required: true, value: old?.paths.join("\n"), placeholder: "/config/**" })),
-    element("div", { class: "buttons tabs" }, tabs.schema, tabs.cel), parts.schema, parts.cel, checks?.view,
-    field("Node with parameters for expressions (optional)", "params", { value: old?.params, placeholder: "/limits/{2}" }),
+    !old?.defaults && element("div", { class: "buttons tabs" }, tabs.schema, tabs.cel), parts.schema, parts.cel, checks?.view,
+    field("Node with parameters for expressions (optional)", "params", { value: old?.params, placeholder: "/limits/{2}" }), old && keptKeys(old),
     say("quiet", old?.mode === "enforce" ? "This rule is enforced, so a change applies to writes at once."
-      : "In audit mode the server accepts every write, and lists those that the rule would refuse."),
+      : old?.mode === "warn" ? "The server accepts every write, and warns of those that break the rule."
+        : "In audit mode the server accepts every write, and lists those that the rule would refuse."),
     anonymous && say("warning", "You are not logged in, so every client can change this rule."),
   ], { wide: true });
   const rule = () => ({
     name: dialog.field("name").value, paths: dialog.field("paths").value.split("\n").map((line) => line.trim()).filter(Boolean),
     [kind]: codes[kind].value, message: kind === "cel" && !checks ? dialog.field("message").value : "",
-    params: dialog.field("params").value, checks: checks && JSON.parse(checks.value.trim() || "[]"),
+    params: dialog.field("params").value, checks: JSON.parse(checks?.value.trim() || "[]"),
   });
   const attempt = async () => {
     fill(dialog.result);

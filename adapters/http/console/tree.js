@@ -102,6 +102,7 @@ export class Tree {
       }
     } catch (error) {
       if (error.name === "NoAuth") Object.assign(folder, { names: this.waysFrom(folder.path), unlisted: true });
+      if (error.status === 401) folder.names = []; // they belong to the last login
       if (error.name !== "NoAuth" || folder.names.length === 0) folder.open = false;
       if (error.name !== "NoNode") this.fail(error);
     } finally {

@@ -20,6 +20,7 @@ function actions({ name, kind, mode }) {
     action(label, name, () => ask(`Switch ${name} to ${next}?`, label, text, () => api.put("validators", { name, mode: next }), false));
   return element("span", { class: "buttons" }, (kind === "schema" || kind === "cel") && action("Edit", name, () => editRule(name)),
     setMode("Enforce", "enforce", "All members then refuse the writes that break the rule."),
+    setMode("Warn", "warn", "The members then accept every write, and warn the client of one that breaks the rule."),
     setMode("Audit", "audit", "The members then accept every write, and list those that break the rule."),
     action("Remove", name, () => ask(`Remove ${name}?`, "Remove", "The rule is deleted, and judges no more writes.",
       () => api.remove("node", { path: rulePath(name) })), "small danger"));
@@ -27,7 +28,7 @@ function actions({ name, kind, mode }) {
 
 function state(rule) {
   const problem = rule.error || rule.last_fault;
-  return [rule.ready ? badge({ enforce: "good", audit: "warning" }[rule.mode] ?? "quiet", rule.mode) : !problem && badge("warning", "is being compiled"),
+  return [rule.ready ? badge({ enforce: "good", warn: "warning", audit: "warning" }[rule.mode] ?? "quiet", rule.mode) : !problem && badge("warning", "is being compiled"),
     problem && element("span", { class: "error" }, " ", problem)];
 }
 
@@ -41,7 +42,7 @@ function ruleTable(all) {
 
 function denialTable({ denials: all, missing }) {
   const row = (denial) => {
-    const [, mark, reason] = /^(?:(audit|allowed|bypassed): ?)?(.*)$/s.exec(denial.reason);
+    const [, mark, reason] = /^(?:(audit|warning|allowed|bypassed): ?)?(.*)$/s.exec(denial.reason);
     return [ago(denial.time), denial.member ?? "–", denial.validator, [denial.op, " ", nodeLink(denial.path)],
       badge(mark ? "warning" : "error", mark ? `accepted (${mark})` : "refused"), reason, (denial.who ?? []).join(" ") || "–"];
   };

@@ -119,7 +119,8 @@ func SetMode(ctx context.Context, c Store, name, mode string) error {
 }
 
 // Rewrite gives a rule the paths, the schema, the expressions and the parameters of another one. The rule keeps its other
-// settings, and a record of itself for a rollback.
+// settings, and a record of itself for a rollback. Without a list of checks, even an empty one, it also keeps its checks, and its
+// parameters unless it gets others: a client of release 0.3.0 knows neither.
 func Rewrite(ctx context.Context, c Store, name string, next *admit.Rule) error {
 	paths, err := json.Marshal(next.Paths)
 	if err != nil {
@@ -129,7 +130,13 @@ func Rewrite(ctx context.Context, c Store, name string, next *admit.Rule) error 
 	for _, key := range foreignKeys[next.Kind()] {
 		wanted[key] = nil
 	}
-	if wanted["checks"], wanted["params"] = nil, quote(next.Params); len(next.Checks) > 0 {
+	if next.Checks != nil || next.Params != "" {
+		wanted["params"] = quote(next.Params)
+	}
+	if next.Checks != nil {
+		wanted["checks"] = nil
+	}
+	if len(next.Checks) > 0 {
 		wanted["checks"], _ = json.Marshal(next.Checks) // texts cannot fail
 	}
 	_, err = changeRule(ctx, c, name, new(vetting).edit(wanted))

@@ -26,6 +26,9 @@ type Rules struct{}
 // ruleOf converts the rule of a request. The server checks the rest when it gets the rule.
 func ruleOf(r *http.Rule) (admit.Rule, error) {
 	rule := admit.Rule{Paths: r.Paths, CEL: r.CEL, Message: r.Message, Params: r.Params, Mode: admit.Audit}
+	if r.Checks != nil { // an empty list removes those of an installed rule
+		rule.Checks = []admit.Check{}
+	}
 	for _, check := range r.Checks {
 		rule.Checks = append(rule.Checks, admit.Check(check))
 	}
