@@ -44,8 +44,11 @@ func pair(t *testing.T, dir, name string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	clitest.WriteFile(t, dir, name+".pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate})))
-	clitest.WriteFile(t, dir, name+".key", string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: encoded})))
+	for ending, block := range map[string]*pem.Block{".pem": {Type: "CERTIFICATE", Bytes: certificate}, ".key": {Type: "PRIVATE KEY", Bytes: encoded}} {
+		if err := os.WriteFile(filepath.Join(dir, name+ending), pem.EncodeToMemory(block), 0o600); err != nil { // clitest would replace DIR
+			t.Fatal(err)
+		}
+	}
 }
 
 // only runs a server with one client port, and returns when it is up.

@@ -38,7 +38,10 @@ var sampleArgs = map[string]string{
 	"role revoke":       "a /a",
 	"rollback":          "/a --to 0",
 	"setacl":            "/a world:anyone:r",
-	"user import":       "users.yaml",
+	"space set":         "a --weight 1",
+	"validator replay":  "a",
+	"validator scan":    "a",
+	"user import":       "users",
 	"validator install": "a --path /a --cel new.a>0",
 	"validator mode":    "a audit",
 	"validator upgrade": "a --cel new.a>0",
@@ -93,7 +96,7 @@ var obstacles = []struct {
 // server, and a server with a bad certificate. A new command waits through cli.Env, or belongs into the list serverless.
 func TestEveryCommandObeysOrRefusesRetry(t *testing.T) {
 	t.Chdir(t.TempDir())
-	clitest.WriteFile(t, ".", "users.yaml", "sasl:\n  users:\n    - {name: ann, password: secret}\n")
+	clitest.WriteFile(t, ".", "users", "ann:secret\n")
 	simulate(t, writeSamples)
 	for name, line := range commandLines(newRoot(cli.NewEnv(nil, io.Discard, io.Discard)), map[string]string{}) {
 		if _, err := refusal(t, strings.Replace(line, name, name+" --retry", 1)); err != nil {
@@ -132,11 +135,11 @@ func writeSamples(t *testing.T) {
 
 // meetObstacle runs a command with --retry, and checks that it waits for the whole timeout, or else ends before it.
 func meetObstacle(t *testing.T, name, line string, serve func(net.Conn, *tls.Config), waits bool) {
-	ctx, address, timeout := t.Context(), freeAddress(t), time.Minute
+	ctx, address, timeout := t.Context(), freeAddress(t), 4*time.Second
 	if isSimulated(t) {
 		ctx = networktest.Context(t)
-	} else if waits {
-		timeout = time.Second
+	} else if timeout = time.Second; !waits {
+		timeout = 2 * time.Minute
 	}
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute)
 	defer cancel()

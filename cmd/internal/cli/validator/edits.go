@@ -130,6 +130,8 @@ func Rewrite(ctx context.Context, c Store, name string, next *admit.Rule) error 
 	for _, key := range foreignKeys[next.Kind()] {
 		wanted[key] = nil
 	}
+	delete(wanted, "checks")
+	delete(wanted, "params")
 	if next.Checks != nil || next.Params != "" {
 		wanted["params"] = quote(next.Params)
 	}
