@@ -73,7 +73,8 @@ def ends_sessions(page: Page, api: Api) -> None:
 def lists_leases(page: Page, api: Api) -> None:
     """A user sees the leases that it may use, page by page. A logout hides them, and closes the editor."""
     lease = api.send("POST", "lease", {"ttl": 7_200_000})["lease"]
-    api.create("/leased", "private", lease=lease, acl=acl("cdrwa auth:"))
+    put = {"op": "put", "path": "/leased", "data": "private", "lease": lease, "acl": acl("cdrwa auth:")}
+    api.send("POST", "multi", {"ops": [put]})
     others = [api.send("POST", "lease", {"ttl": 3_600_000})["lease"] for _ in range(100)]
     page.click("Leases", "nav")
     page.sees("main", "You may not use")

@@ -143,7 +143,7 @@ func (h histories) getDiff(c *call, path string) (any, error) {
 type restoring struct {
 	Path   string `json:"path"`
 	To     *int32 `json:"to"`
-	Number *int   `json:"number"` // of the change, if several have that version
+	Number *int64 `json:"number"` // of the change, if several have that version
 }
 
 // rolledBack is the answer to a rollback.
@@ -163,7 +163,7 @@ func (h histories) rollBack(c *call, r *restoring) (any, error) {
 	}
 	number := -1
 	if r.Number != nil {
-		if number = *r.Number; number < 0 {
+		if number = int(*r.Number); number < 0 {
 			return nil, bad("number: %d is not the number of a change in /v1/history", number)
 		}
 	}

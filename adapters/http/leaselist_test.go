@@ -39,10 +39,10 @@ func TestLeaseList(t *testing.T) {
 		ann.ask("POST", "/v1/lease", `{"ttl":60000}`, &own)
 		a.ask("POST", "/v1/lease", `{"ttl":60000}`, &shared)
 		for i := range 25 {
-			ann.ask("POST", "/v1/node", fmt.Sprintf(`{"path":"/shop/%02d","lease":%q}`, i, own.Lease), nil)
+			ann.ask("PUT", fmt.Sprintf("/v1/data?create=true&path=/shop/%02d&lease=%s", i, own.Lease), "", nil)
 		}
-		ann.ask("POST", "/v1/node", `{"path":"/shop/secret","lease":"`+shared.Lease+`"}`, nil)
-		a.ask("POST", "/v1/node", `{"path":"/open","lease":"`+shared.Lease+`"}`, nil)
+		ann.ask("PUT", "/v1/data?create=true&path=/shop/secret&lease="+shared.Lease, "", nil)
+		a.ask("PUT", "/v1/data?create=true&path=/open&lease="+shared.Lease, "", nil)
 		time.Sleep(20 * time.Second)
 		ann.ask("PUT", "/v1/lease?lease="+own.Lease, "", nil)
 

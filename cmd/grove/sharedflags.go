@@ -50,8 +50,8 @@ var ignoredFlags = []struct {
 	},
 }
 
-// checkSharedFlags refuses a --retry that a command cannot obey, and warns of other flags without an effect. It looks only at
-// the command line: the environment and the profile are meant for all commands.
+// checkSharedFlags refuses a --retry that a command cannot obey, and warns of other flags without an effect. It looks only
+// at the command line: the environment and the profile are meant for all commands.
 func checkSharedFlags(env *cli.Env, cmd *cobra.Command) error {
 	name := strings.TrimPrefix(cmd.CommandPath(), "grove ")
 	typed := func(flag string) bool { return cmd.Flags().Changed(flag) && !env.Conn.Inherited(flag) }

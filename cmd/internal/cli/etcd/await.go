@@ -32,7 +32,8 @@ func (e endpoint) await(ctx context.Context, settings *cli.Connection, conn *grp
 	return nil
 }
 
-// isStarting reports whether a store is down or has no leader. gRPC gives a failure of TLS the same code, and only as a text.
+// isStarting reports whether a store is down or has no leader. gRPC gives a failure of TLS the same code, and only as a
+// text.
 func isStarting(err error) bool {
 	return status.Code(err) == codes.Unavailable && !strings.Contains(err.Error(), "tls: ")
 }

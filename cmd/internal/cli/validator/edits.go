@@ -119,8 +119,8 @@ func SetMode(ctx context.Context, c Store, name, mode string) error {
 }
 
 // Rewrite gives a rule the paths, the schema, the expressions and the parameters of another one. The rule keeps its other
-// settings, and a record of itself for a rollback. Without a list of checks, even an empty one, it also keeps its checks, and its
-// parameters unless it gets others: a client of release 0.3.0 knows neither.
+// settings, and a record of itself for a rollback. Without a list of checks, even an empty one, it also keeps its checks,
+// and its parameters unless it gets others: a client of release 0.3.0 knows neither.
 func Rewrite(ctx context.Context, c Store, name string, next *admit.Rule) error {
 	paths, err := json.Marshal(next.Paths)
 	if err != nil {
