@@ -40,7 +40,8 @@ func (w Write) Warn(op int, reason string) {
 	}
 }
 
-// Fill replaces the data of Ops[op], which is a create or a set. The listener keeps data. Fill does nothing unless Filling is set.
+// Fill replaces the data of Ops[op], which is a create or a set. The listener keeps data. Fill does nothing unless Filling
+// is set.
 func (w Write) Fill(op int, data []byte) {
 	if w.Listener != nil && w.Filling && op >= 0 && op < len(w.Ops) {
 		w.Listener.Fill(op, data)
@@ -84,8 +85,8 @@ type WriteOp struct {
 	ParamsPath string
 }
 
-// UnknownNumber begins what stands for the number of a sequential node that the write creates, in the names of [Write.After].
-// No real name has this character.
+// UnknownNumber begins what stands for the number of a sequential node that the write creates, in the names of
+// [Write.After]. No real name has this character.
 const UnknownNumber = "\uFFFD"
 
 // Rejection is a validator's no.

@@ -16,4 +16,4 @@ type Warning struct {
 }
 
 // String returns the name of the rule and the reason.
-func (w Warning) String() string { return "warning from " + w.Validator + ": " + w.Reason }
+func (w Warning) String() string { return "warning of " + w.Validator + ": " + w.Reason }

@@ -42,6 +42,8 @@ func (c *call) encode(status int, body any) *reply {
 	switch body := body.(type) {
 	case created:
 		return c.encode(http.StatusCreated, body.body)
+	case *Plan:
+		body.Warnings = append(body.Warnings, c.warnings.takeTexts()...)
 	case raw:
 		return &reply{status, body}
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -41,4 +42,15 @@ func (w *warnings) addTo(object []byte) []byte {
 	}
 	list, _ := json.Marshal(slices.Concat(w.lists...)) // text and numbers cannot fail
 	return slices.Concat(object[:len(object)-1], []byte(`,"warnings":`), list, []byte("}"))
+}
+
+// takeTexts removes the warnings, and returns them for an answer whose key warnings has texts.
+func (w *warnings) takeTexts() (texts []string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, each := range slices.Concat(w.lists...) {
+		texts = append(texts, "warning of "+each.Validator+": "+each.Path+": "+strings.TrimPrefix(each.Reason, each.Path+": "))
+	}
+	w.lists = nil
+	return texts
 }

@@ -7,17 +7,16 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/abi"
 )
 
 // importer is the validator of a module.
 type importer interface {
-	// Imports reports whether the module imports a function of abi.ModuleGrove.
+	// Imports reports whether the module imports a function of the server; see sdk/abi.
 	Imports(name string) bool
 }
 
 // laterImports are the functions that release 0.3.0 does not offer.
-var laterImports = []string{abi.ImportWarn, abi.ImportFill, abi.ImportParams, abi.ImportGetAfter, abi.ImportChildrenAfter}
+var laterImports = []string{"warn", "fill", "params", "get_after", "children_after"}
 
 // checkImports refuses a module that a member at this level may not load, and one whose calls do not fit its rule.
 func checkImports(rule *Rule, v sdk.Validator, level feature.Level) error {
@@ -29,11 +28,11 @@ func checkImports(rule *Rule, v sdk.Validator, level feature.Level) error {
 	case later >= 0 && !level.Has(feature.RuleRemarks):
 		return fmt.Errorf("%s %d, because its module calls %s, and the cluster has level %d: upgrade all members, then run 'grove member upgrade'",
 			NeedsLevel, feature.RuleRemarks, laterImports[later], level)
-	case rule.Defaults && !module.Imports(abi.ImportFill):
+	case rule.Defaults && !module.Imports("fill"):
 		return errors.New("defaults: the module never calls fill")
-	case !rule.Defaults && module.Imports(abi.ImportFill):
+	case !rule.Defaults && module.Imports("fill"):
 		return errors.New("the module calls fill, which needs a rule with defaults: add --defaults")
-	case rule.Params != "" && !module.Imports(abi.ImportParams):
+	case rule.Params != "" && !module.Imports("params"):
 		return errors.New("params: the module never calls params (in Go: guest.Params)")
 	}
 	return nil

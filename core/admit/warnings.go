@@ -6,8 +6,10 @@ import (
 	"unicode"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/abi"
 )
+
+// maxWarning limits the bytes of the reason of a warning.
+const maxWarning = 512
 
 // remark is a warning as a validator gives it.
 type remark struct {
@@ -73,5 +75,5 @@ func shortLine(reason string) string {
 			return ' '
 		}
 		return r
-	}, strings.ToValidUTF8(reason[:min(len(reason), abi.MaxReason)], "")))
+	}, strings.ToValidUTF8(reason[:min(len(reason), maxWarning)], "")))
 }

@@ -18,8 +18,9 @@
 // [Client.Cache] keeps a copy of a node and of all below it in memory.
 //
 // Errors name the operation and the path, and wrap an [sdk.Code]: "create /a/b: node does not exist". If a validator
-// has refused a write, the error also wraps an [sdk.Refusal] with the name of the rule and its reason. In a cluster with
-// accounts, that of a read or a write also names the role or the permission that is missing.
+// has refused a write, the error also wraps an [sdk.Refusal] with the name of the rule and its reason; [Config.OnWarning]
+// gets warnings. In a cluster with accounts, that of a read or a write also names the role or the permission that is
+// missing.
 //
 // A client has two goroutines. One makes connections and reads. The other writes and sends pings. Each cache has one
 // more, and so has each removal of a lasting watch or of a node whose creator has given up.

@@ -28,8 +28,8 @@ func mayBeJudged(op sdk.Op) bool {
 	return (info.Change != 0 || info.Compound) && !sdk.Below(op.Path, sdk.GroveRoot) && !sdk.Below(op.Path, sdk.ZooKeeperRoot)
 }
 
-// takeWarnings waits for the answer, and reports the warnings in it. ZooKeeper and earlier releases of Grove answer that there
-// is no such node. If the connection breaks, the warnings are lost.
+// takeWarnings waits for the answer, and reports the warnings in it. ZooKeeper and earlier releases of Grove answer that
+// there is no such node. If the connection breaks, the warnings are lost.
 func (c *Client) takeWarnings(ctx context.Context, question *call) (warnings []sdk.Warning) {
 	if m, err := question.wait(ctx); err != nil || json.Unmarshal(m.Result.Data, &warnings) != nil {
 		return nil

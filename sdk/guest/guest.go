@@ -59,8 +59,8 @@ func Log(line string) { log(line) }
 // Params is not set, so that only a module that calls this function needs feature level 4.
 func Params(write *sdk.Write, op int) *sdk.Node { return params(write, op) }
 
-// After returns the tree as the write would leave it, or nil unless the rule reads the tree. In a module the field After is not
-// set; see [Params].
+// After returns the tree as the write would leave it, or nil unless the rule reads the tree. In a module the field After is
+// not set; see [Params].
 func After(write *sdk.Write) sdk.Tree { return after(write) }
 
 func rejection(err error) *sdk.Rejection {

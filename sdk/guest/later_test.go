@@ -14,7 +14,7 @@ import (
 
 // laterCallers compile the validators in testdata/later, as toolchains do the probes.
 func laterCallers() (list []toolchain) {
-	rename := strings.NewReplacer("probe/probe.", "later/later.", "testdata/probe", "testdata/later", "release/probe.", "release/later.")
+	rename := strings.NewReplacer("testdata/probe/probe.", "testdata/later/later.", "testdata/probe", "testdata/later", "release/probe.", "release/later.")
 	for _, chain := range toolchains {
 		if os.Getenv("GROVE_GUESTS") == "require" || chain.language == "go" {
 			list = append(list, toolchain{"later in " + chain.language, chain.needs, rename.Replace(chain.build)})

@@ -82,8 +82,8 @@ func (t *Table) Sees(a *Author, path string, near bool) Sight {
 	return SeesByACL
 }
 
-// Fills reports whether the present roles of an author let its rule write data at a path, and whether they do so whatever the
-// node's ACL says.
+// Fills reports whether the present roles of an author let its rule write data at a path, and whether they do so whatever
+// the node's ACL says.
 func (t *Table) Fills(a *Author, path string) (may, anyACL bool) {
 	grants := func(grants []access.Grant) bool { return grantedBy(grants, path)&sdk.PermWrite != 0 }
 	if slices.ContainsFunc(a.Limits, func(l access.Limit) bool { return !grants(l.Grants) }) {

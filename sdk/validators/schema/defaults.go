@@ -16,7 +16,8 @@ type Defaults struct {
 	plans  map[*jsonschema.Schema]*plan // of the subschemas that lead to a default
 }
 
-// plan is what one subschema does for the defaults. The order of its lists is fixed, so a document always gets the same ones.
+// plan is what one subschema does for the defaults. The order of its lists is fixed, so a document always gets the same
+// ones.
 type plan struct {
 	names    []string // of the properties that have a default, or lead to one
 	patterns []jsonschema.Regexp

@@ -23,9 +23,9 @@ func denialsCommand(env *cli.Env) *cobra.Command {
 		Short: "Print the last writes that validators refused in the cluster",
 		Long: "Print the last writes that validators refused on all members, the newest last. The exit status is 1 if a member\n" +
 			"does not answer. A reason can quote data: for a private node, give a login that may read it with --auth.\n\n" +
-			"Three marks before a reason mean that the write was accepted. \"audit:\": the rule is in mode audit. \"allowed:\":\n" +
+			"Four marks before a reason mean that the write was accepted. \"audit:\": the rule is in mode audit. \"allowed:\":\n" +
 			"the module failed, and on_error is allow. \"bypassed:\": the rule does not check writes of auth.super.\n" +
-			"Of a multi, the list has only the operation that the validator named.",
+			"\"warning:\": the client got a warning. Of a multi, the list has only the operation that the validator named.",
 		Args: cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if follow {

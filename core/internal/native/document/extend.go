@@ -163,7 +163,8 @@ func toNode(value any) *yaml.Node {
 	return n
 }
 
-// isPlainWord reports whether readers of all versions of YAML take a word without quotes as text. The encoder knows only 1.2.
+// isPlainWord reports whether readers of all versions of YAML take a word without quotes as text. The encoder knows only
+// 1.2.
 func isPlainWord(text string) bool {
 	word := strings.ToLower(text)
 	return word != "" && word[0] >= 'a' && word[0] <= 'z' && !strings.Contains(word, "\n") &&
