@@ -19,7 +19,6 @@ import (
 func upgradeCommand(env *cli.Env) *cobra.Command {
 	var from source
 	var v vetting
-	var strict bool
 	cmd := &cobra.Command{
 		Use:   "upgrade NAME --schema FILE | --cel EXPRESSION | --settings FILE | --module FILE ...",
 		Short: "Change the given parts of a rule, and keep the rule before for rollback",
@@ -29,7 +28,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 			switch {
 			case err != nil:
 				return err
-			case len(wanted) == 0 && !strict:
+			case len(wanted) == 0 && !v.strict:
 				return errors.New("name what changes: --schema, --cel, --message, --format, --builtin, --module or --settings")
 			}
 			change := func(s succession, current []byte) ([]byte, error) {
@@ -48,7 +47,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 	}
 	from.addFlags(cmd.Flags())
 	v.addFlag(cmd.Flags())
-	cmd.Flags().BoolVar(&strict, "strict", false, "enforce what release 0.3.0 has ignored in the rule; every other change does so too")
+	cmd.Flags().BoolVar(&v.strict, "strict", false, "enforce what release 0.3.0 has ignored in the rule; every other change does so too")
 	return cmd
 }
 

@@ -26,12 +26,26 @@ var errWeak = errors.New("the rule checks less than it seems to")
 func vet(r *admit.Rule, allowWeak bool) (warnings []string, err error) {
 	always, unlessStrict := r.Weaknesses()
 	if r.Strict = len(unlessStrict) > 0; allowWeak || len(always) == 0 {
-		return always, nil
+		return append(always, untyped(r.Schema)...), nil
 	}
 	if more := len(always) - maxNamed; more > 0 {
 		always = append(always[:maxNamed], fmt.Sprintf("and %d more", more))
 	}
 	return nil, fmt.Errorf("%w: %s", errWeak, strings.Join(always, "; "))
+}
+
+// untyped returns a warning for a schema that describes an object and accepts every other value. JSON Schema means it so, and
+// very many schemas are written so, which is why it is no refusal.
+func untyped(schema json.RawMessage) []string {
+	var keywords map[string]json.RawMessage
+	_ = json.Unmarshal(schema, &keywords) // a schema that is no object has none
+	has := func(names ...string) bool {
+		return slices.ContainsFunc(names, func(name string) bool { return keywords[name] != nil })
+	}
+	if !has("required", "properties") || has("type", "$ref", "allOf", "anyOf", "oneOf", "enum", "const") {
+		return nil
+	}
+	return []string{`schema: without "type": "object", all data that is no object passes, such as a line of text`}
 }
 
 // Vet prepares a new rule as 'grove validator install' does, and refuses one that checks less than it seems to.
@@ -43,6 +57,7 @@ func Vet(r *admit.Rule) error {
 // vetting vets the rule that one command writes.
 type vetting struct {
 	allowWeak bool
+	strict    bool       // the user has asked for the key strict
 	lenient   bool       // the cluster does not know the key strict
 	rule      admit.Rule // the last one that was vetted
 	warnings  []string
@@ -95,10 +110,15 @@ func (v *vetting) run(out *cli.Output, write func() error) error {
 	err := write()
 	refusal, refused := errors.AsType[*sdk.Refusal](err)
 	tooEarly := refused && (needsLevel(err) && strings.Contains(refusal.Reason, "the key strict") || strings.Contains(refusal.Reason, `unknown field "strict"`))
-	if tooEarly && (v.allowWeak || v.rule.Builtin != "") {
+	switch {
+	case tooEarly && v.strict:
+		return err
+	case tooEarly && (v.allowWeak || v.rule.Builtin != ""):
 		v.lenient = true
 		err = write()
-	} else if tooEarly || errors.Is(err, errWeak) {
+	case tooEarly && !needsLevel(err):
+		return weakError{errors.New("the server runs an earlier release, which ignores parts of this schema: upgrade all members")}
+	case tooEarly || errors.Is(err, errWeak):
 		return weakError{err}
 	}
 	if err == nil {

@@ -17,11 +17,11 @@ func TestAClusterWithoutTheKeyStrict(t *testing.T) {
 	typed, schema := admit.Rule{Builtin: "typed"}, admit.Rule{Schema: json.RawMessage(`{"format": "int32"}`)}
 	for _, reason := range []string{admit.NeedsLevel + " 4 for the key strict", `rule r: json: unknown field "strict"`} {
 		for _, test := range []struct {
-			rule                 admit.Rule
-			allowWeak, installed bool
-		}{{typed, false, true}, {schema, false, false}, {schema, true, true}} {
+			rule                         admit.Rule
+			allowWeak, strict, installed bool
+		}{{typed, false, false, true}, {typed, false, true, false}, {schema, false, false, false}, {schema, true, false, true}} {
 			var stderr strings.Builder
-			v := vetting{allowWeak: test.allowWeak}
+			v := vetting{allowWeak: test.allowWeak, strict: test.strict}
 			err := v.run(&cli.Output{Stderr: &stderr}, func() error {
 				if err := v.check(&test.rule); err != nil || !test.rule.Strict {
 					return err
