@@ -23,7 +23,11 @@ func LoadWithDefaults(r Rule) (sdk.Validator, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := schema.Compile(r.Schema)
+	compile := schema.Compile
+	if r.Strict {
+		compile = schema.CompileStrict
+	}
+	s, err := compile(r.Schema)
 	if err != nil {
 		return nil, fmt.Errorf("schema: %w", err)
 	}
