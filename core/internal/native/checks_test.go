@@ -83,6 +83,7 @@ func TestFunctionsOfKubernetes(t *testing.T) {
 		"isIP('10.0.0.1') && !isIP(new.s[0]) && cidr('10.0.0.0/8').containsIP('10.1.1.1') && ip('::1').family() == 6",
 		"isURL('https://x.example:8/a') && !isURL('x') && url('https://x.example:8/a').getHostname() == 'x.example'",
 		"quantity('1Gi').isGreaterThan(quantity('1G')) && quantity('500m') == quantity('.5') && quantity('2k').asInteger() == 2000 && !isQuantity('1x')",
+		"!format.dns1123Label().validate('a-1').hasValue() && format.dns1123Subdomain().validate('a..b').hasValue()",
 		"new.m.all(k, v, v > 0) && new.m.transformList(k, v, k) == ['a', 'b'] && new.m.transformMap(k, v, v + 1).a == 2",
 	} {
 		checkVerdicts(t, []verdictTest{{Rule{CEL: text}, data, ""}, {Rule{CEL: "!(" + text + ")"}, data, "/a: must satisfy"}})

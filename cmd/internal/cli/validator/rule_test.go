@@ -2,6 +2,7 @@ package validator
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"strings"
 	"testing"
@@ -9,6 +10,8 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // TestEditsLeaveTheRest checks that editing a rule keeps all other keys, including unknown ones.
@@ -98,4 +101,30 @@ func TestCompilingEnds(t *testing.T) {
 			t.Errorf("%v", compiling.Err())
 		}
 	})
+}
+
+// oneNode is a Store with the node of one rule.
+type oneNode struct{ data []byte }
+
+func (n *oneNode) Get(context.Context, string) ([]byte, sdk.Stat, error) {
+	return n.data, sdk.Stat{}, nil
+}
+
+func (n *oneNode) Set(_ context.Context, _ string, data []byte, _ int32) (sdk.Stat, error) {
+	n.data = data
+	return sdk.Stat{}, nil
+}
+
+func TestRewriteKeepsChecksThatTheClientDoesNotName(t *testing.T) {
+	node := &oneNode{[]byte(`{"paths":["/a"],"schema":{"type":"number"},"checks":[{"cel":"new < params"}],"params":"/p"}`)}
+	for _, step := range []struct {
+		checks []admit.Check
+		want   string
+	}{{nil, "new < params"}, {[]admit.Check{{CEL: "new > params"}}, "new > params"}} {
+		var got rule
+		err := Rewrite(t.Context(), node, "r", &admit.Rule{Paths: []string{"/b"}, Schema: []byte(`{"type":"integer"}`), Checks: step.checks})
+		if err != nil || json.Unmarshal(node.data, &got) != nil || len(got.Checks) != 1 || got.Checks[0].CEL != step.want || got.Params != "/p" {
+			t.Errorf("%v, %s", err, node.data)
+		}
+	}
 }

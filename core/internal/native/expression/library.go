@@ -27,7 +27,7 @@ const (
 func library() []cel.EnvOption {
 	return slices.Concat([]cel.EnvOption{
 		ext.Network(ext.NetworkVersion(1)), ext.TwoVarComprehensions(ext.TwoVarComprehensionsVersion(0)),
-	}, listFunctions(), textFunctions(), urlFunctions(), quantityFunctions())
+	}, listFunctions(), textFunctions(), urlFunctions(), quantityFunctions(), formatFunctions())
 }
 
 var anyList = cel.ListType(cel.DynType)
