@@ -61,8 +61,8 @@ func TestAnExpressionJudgesTheStateAfterTheWrite(t *testing.T) {
 	})
 }
 
-// Writers on all members move weight between children by what they have read, without versions. Half of them use transactions
-// on keys. Each write is right alone, and many are wrong after another one.
+// Writers on all members move weight between children by what they have read, without versions. Half of them use
+// transactions on keys. Each write is right alone, and many are wrong after another one.
 func TestWeightsAddUpAtEveryZxid(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := openCluster(t, nil)

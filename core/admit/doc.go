@@ -22,9 +22,9 @@
 //
 // In a multi, a module sees only the operations that the rule matches. "Old" is the node that an operation changes, after
 // the earlier operations of the multi. The validator can read the tree before the whole write, and the tree after
-// it, which is computed from the same guarded reads. Parameters are guarded too. A sequential create changes no node and has no
-// guards, not even for the counter of its parent. If an operation of a multi may change the node that an earlier sequential
-// create makes, its old node is unknown. The rule refuses such a multi.
+// it, which is computed from the same guarded reads. Parameters are guarded too. A sequential create changes no node and
+// has no guards, not even for the counter of its parent. If an operation of a multi may change the node that an earlier
+// sequential create makes, its old node is unknown. The rule refuses such a multi.
 //
 // # Order of errors
 //

@@ -118,11 +118,11 @@ func (n *oneNode) Set(_ context.Context, _ string, data []byte, _ int32) (sdk.St
 func TestRewriteKeepsChecksThatTheClientDoesNotName(t *testing.T) {
 	node := &oneNode{[]byte(`{"paths":["/a"],"schema":{"type":"number"},"checks":[{"cel":"new < params"}],"params":"/p"}`)}
 	for _, step := range []struct {
-		checks []admit.Check
-		want   string
-	}{{nil, "new < params"}, {[]admit.Check{{CEL: "new > params"}}, "new > params"}} {
+		checks       []admit.Check
+		params, want string
+	}{{nil, "", "new < params"}, {[]admit.Check{{CEL: "new > params"}}, "/p", "new > params"}} {
 		var got rule
-		err := Rewrite(t.Context(), node, "r", &admit.Rule{Paths: []string{"/b"}, Schema: []byte(`{"type":"integer"}`), Checks: step.checks})
+		err := Rewrite(t.Context(), node, "r", &admit.Rule{Paths: []string{"/b"}, Schema: []byte(`{"type":"integer"}`), Checks: step.checks, Params: step.params})
 		if err != nil || json.Unmarshal(node.data, &got) != nil || len(got.Checks) != 1 || got.Checks[0].CEL != step.want || got.Params != "/p" {
 			t.Errorf("%v, %s", err, node.data)
 		}

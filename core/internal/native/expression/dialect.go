@@ -59,8 +59,8 @@ type source struct {
 	uses    map[string]bool // the variables that it names
 }
 
-// check compiles an expression. Its type must be result or unknown; nil allows any type. The error is one line that names the
-// place of the mistake.
+// check compiles an expression. Its type must be result or unknown; nil allows any type. The error is one line that names
+// the place of the mistake.
 func (d *dialect) check(text string, result *cel.Type) (*source, error) {
 	env, err := d.env()
 	if err == nil && d != level3 { // a rule of that level stays in force, whatever the limits are now

@@ -15,7 +15,8 @@ type nameFormat struct {
 	pattern *regexp.Regexp
 }
 
-// formatFunctions declares format.NAME().validate(TEXT), which has no value for a right text, and otherwise a list of faults.
+// formatFunctions declares format.NAME().validate(TEXT), which has no value for a right text, and otherwise a list of
+// faults.
 func formatFunctions() []cel.EnvOption {
 	const label = `[a-z0-9]([-a-z0-9]*[a-z0-9])?`
 	kind := types.NewOpaqueType("Format")

@@ -13,7 +13,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// readFuel is the cost of the first read of a node, or of its children. Each byte of the data or of their paths costs one more.
+// readFuel is the cost of the first read of a node, or of its children. Each byte of the data or of their paths costs one
+// more.
 const readFuel = 100
 
 var treeType = types.NewOpaqueType("Tree")
@@ -35,7 +36,8 @@ func treeDeclarations() []cel.EnvOption {
 	}
 }
 
-// others holds what the expressions have read of other nodes for one write, and what only such expressions and messages need.
+// others holds what the expressions have read of other nodes for one write, and what only such expressions and messages
+// need.
 type others struct {
 	tank          *tank // of the checks
 	messages      tank

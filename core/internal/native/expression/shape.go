@@ -54,8 +54,8 @@ func (s *shape) field(name string) *shape {
 	return s.others
 }
 
-// typed returns a copy of a value as Kubernetes shows it to an expression: with its defaults, and with the types of the schema.
-// A nil shape changes nothing.
+// typed returns a copy of a value as Kubernetes shows it to an expression: with its defaults, and with the types of the
+// schema. A nil shape changes nothing.
 func (s *shape) typed(value any, fuel *tank, depth int) any {
 	if !fuel.descend(depth) || s == nil {
 		return value

@@ -29,7 +29,8 @@ func declarations() []cel.EnvOption {
 	return list
 }
 
-// variables gives an expression the values for the current operation of a write. It makes each of them once, when it is first used.
+// variables gives an expression the values for the current operation of a write. It makes each of them once, when it is
+// first used.
 type variables struct {
 	write *sdk.Write
 	op    *sdk.WriteOp
