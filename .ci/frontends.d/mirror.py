@@ -1,4 +1,4 @@
-"""A frontend that logs each state of its copy of /conform, as an anonymous client may read it, and the count of fresh starts."""
+"""A frontend that logs each state of its copy of /conform, as a stranger sees it, and the count of fresh starts."""
 
 import importlib
 import logging
@@ -16,7 +16,7 @@ class Mirror(grove.Frontend):  # type: ignore[misc]
         for update in host.mirror("/conform", stop, reader=[]):
             starts += update.fresh
             nodes = " ".join(f"{path}={data[:8].decode()}" for path, data in sorted(update.nodes.items()))
-            logging.info("copy %d: <%s>", starts, nodes)
+            logging.getLogger(__name__).info("copy %d: <%s>", starts, nodes)
 
 
 grove.serve(Mirror())

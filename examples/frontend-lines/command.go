@@ -13,6 +13,9 @@ import (
 func (c *client) command(ctx context.Context, line string) error {
 	word, rest, _ := strings.Cut(strings.TrimSuffix(line, "\r"), " ")
 	path, text, _ := strings.Cut(rest, " ")
+	if strings.EqualFold(word, "LOGIN") {
+		return c.logIn(ctx, strings.Replace(rest, " ", ":", 1))
+	}
 	if err := sdk.ValidatePath(path); err != nil && word != "" {
 		return c.say("ERR", err)
 	}
@@ -28,7 +31,16 @@ func (c *client) command(ctx context.Context, line string) error {
 	case "WATCH":
 		return c.watch(ctx, path)
 	}
-	return c.say("ERR", fmt.Sprintf("%q is not GET, SET, DEL or WATCH", word))
+	return c.say("ERR", fmt.Sprintf("%q is not LOGIN, GET, SET, DEL or WATCH", word))
+}
+
+// logIn logs the session in with USER:PASSWORD or a token.
+func (c *client) logIn(ctx context.Context, secret string) error {
+	reply, err := c.caller.Call(ctx, sdk.Op{Kind: sdk.OpAuth, Scheme: sdk.SchemeAccount, Data: []byte(secret)})
+	if err != nil {
+		return err
+	}
+	return c.done("login", reply.Code)
 }
 
 func (c *client) get(ctx context.Context, path string) error {

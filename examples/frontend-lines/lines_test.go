@@ -59,7 +59,7 @@ func TestConversation(t *testing.T) {
 		{"WATCH /secret", "ERR /secret: not authorized"},
 		{"GET a", `ERR invalid path "a": must start with /`},
 		{"GET", "ERR invalid path: empty"},
-		{"FROB /a", `ERR "FROB" is not GET, SET, DEL or WATCH`},
+		{"FROB /a", `ERR "FROB" is not LOGIN, GET, SET, DEL or WATCH`},
 	} {
 		say(step.say)
 		if got := hear(); got != step.hear {

@@ -11,7 +11,7 @@ import sys
 import nats  # type: ignore[import-not-found,import-untyped,unused-ignore]
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent.parent / "sdk" / "mirror" / "python"))
-import grove_nats  # noqa: E402
+import grove_nats
 
 
 async def report(error: Exception) -> None:

@@ -31,7 +31,7 @@ class Change(NamedTuple):
 class Update(NamedTuple):
     """One step of a copy. It has the changes of up to a second, and can end inside a transaction."""
 
-    fresh: bool  # the copy has started again, and changes creates every node: drop what you have derived from earlier updates
+    fresh: bool  # the copy has started again, and changes creates every node: drop what you have from earlier updates
     changes: list[Change]
     nodes: dict[str, bytes]  # the whole copy, by path; the next update changes it
 
@@ -125,7 +125,8 @@ async def _follow(connection: Any, root: str, start: dict[str, Any]) -> AsyncGen
 
 def _change(root: str, after: int, headers: dict[str, str], body: bytes) -> Change | None:
     """Return the change in a message, if it concerns the copy."""
-    kind, path, zxid = headers.get("Grove-Kind", ""), unquote(headers.get("Grove-Path", "")), int(headers.get("Grove-Zxid", 0))
+    kind, path = headers.get("Grove-Kind", ""), unquote(headers.get("Grove-Path", ""))
+    zxid = int(headers.get("Grove-Zxid", 0))
     inside = f"{path}/".startswith(root.rstrip("/") + "/")
     if zxid <= after or kind == "progress" or (path and not inside):
         return None
