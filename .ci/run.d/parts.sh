@@ -4,7 +4,7 @@
 # The longest parts come first, so that no row has to wait long for the other.
 short_tier=(race tests manual simulation last-release lint short-oracle etcd-oracle builds)
 long_tier=(race tests etcd upgrade etcd-robust suites fuzz long-race long-tests measurements install oracle migration lint
-  console guests simulation manual nats-stories subscribers arm64 clients nats frontends soak model builds powercut)
+  console guests simulation manual nats-stories subscribers arm64 clients nats frontends soak model builds powercut registry)
 export short_tier long_tier
 
 # once COMMAND...: runs a command that gets no second attempt.
@@ -41,7 +41,7 @@ part_lint() {
   once sh -c '! gofmt -l . | grep .'
   once go vet ./...
   once go vet -tags planted,powercut ./core/...
-  once go vet -tags guests,oracle,upgrade ./sdk/guest ./adapters/zookeeper/oracle ./cmd/internal/migration ./cmd/internal/checks/upgrade
+  once go vet -tags guests,oracle,registry,upgrade ./sdk/guest ./cmd/internal/modulefile ./adapters/zookeeper/oracle ./cmd/internal/migration ./cmd/internal/checks/upgrade
   once go -C examples/benchmark vet .
   repeatable .ci/lint
 }
@@ -111,6 +111,10 @@ part_measurements() { once .ci/manual .ci/manual.d/measurements.md; }
 part_model() { once .ci/model; }
 part_nats() { once .ci/nats; }
 part_powercut() { once .ci/powercut; }
+part_registry() {
+  once .ci/packages docker-registry
+  once .ci/gotest -tags registry -count=1 -run TestRealRegistry ./cmd/internal/modulefile
+}
 part_simulation() { once .ci/simulation; }
 part_soak() { once .ci/soak; }
 part_subscribers() { once .ci/subscribers; }
