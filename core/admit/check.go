@@ -77,6 +77,11 @@ const maxRules = 64
 // has been applied; the guards say that their modules must then still be there.
 func (d *Door) checkRules(ctx context.Context, set *ruleset, session int64, who []sdk.Identity, op *sdk.Op) ([]txn.Guard, *sdk.Rejection) {
 	if op.Kind != sdk.OpMulti {
+		if makesRule(op) && op.Kind != sdk.OpSetData {
+			if err := checkCount(set, set.owner(op.Path), 1); err != nil {
+				return nil, d.refuse(session, who, op, 0, err)
+			}
+		}
 		return d.checkOp(ctx, set, session, who, op, 0)
 	}
 	var all []txn.Guard
@@ -116,9 +121,6 @@ func (d *Door) checkOp(ctx context.Context, set *ruleset, session int64, who []s
 			return nil, d.refuse(session, who, op, at, fmt.Errorf("the rule %s uses this module: remove the rule first", rule.Name))
 		}
 	case makesRule(op):
-		if err := checkCount(set, set.owner(op.Path), 1); err != nil && op.Kind != sdk.OpSetData {
-			return nil, d.refuse(session, who, op, at, err)
-		}
 		if code := d.cfg.Nodes.Allowed(who, op); code != sdk.OK {
 			return nil, &sdk.Rejection{Op: at, Code: code}
 		}

@@ -184,6 +184,9 @@ func (c *Client) lost(ctx context.Context, broken *conn) {
 // SessionID is the number of the session, which is the owner of its ephemeral nodes.
 func (c *Client) SessionID() int64 { return c.dialer.sessionID() }
 
+// LastZxid returns the zxid of the latest reply. Later reads see every change up to it, so it suits [sdk.OpCheckBelow].
+func (c *Client) LastZxid() int64 { return c.dialer.memory.zxid.Load() }
+
 // Done is closed when the session is over.
 func (c *Client) Done() <-chan struct{} { return c.done }
 

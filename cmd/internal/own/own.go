@@ -23,6 +23,15 @@ func Create(ctx context.Context, k Client, path string, data []byte) error {
 	return err
 }
 
+// WithACL calls write with the ACL that [Create] gives to a node at path, or to its children. It may call it twice.
+func WithACL(path string, write func(acl []sdk.ACL) error) error {
+	err := write(creators(path))
+	if errors.Is(err, sdk.CodeInvalidACL) {
+		err = write(sdk.OpenACL())
+	}
+	return err
+}
+
 // creators is the list of a node that is its creator's. "auth" stands for all that he has proved.
 func creators(path string) []sdk.ACL {
 	others := sdk.PermRead

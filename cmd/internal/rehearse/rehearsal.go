@@ -69,15 +69,15 @@ func (r *Rehearsal) renew() error {
 	return err
 }
 
-// judge is what the rule says of a write beside a tree: a refusal, or an error when the module itself has failed.
-func (r *Rehearsal) judge(ctx context.Context, tree admit.Nodes, session int64, who []sdk.Identity, op *sdk.Op) (*sdk.Rejection, error) {
+// judge is what the rule says of a write beside a tree: a verdict, or an error when the module itself has failed.
+func (r *Rehearsal) judge(ctx context.Context, tree admit.Nodes, session int64, who []sdk.Identity, op *sdk.Op) (admit.Verdict, error) {
 	r.stage.tree = tree
 	failed := r.door.Rules()[0].Failed
 	verdict := r.door.Judge(ctx, session, who, op)
 	if status := r.door.Rules()[0]; status.Failed > failed {
-		return nil, cmp.Or(r.renew(), fmt.Errorf("the module failed: %s", status.LastFault))
+		return admit.Verdict{}, cmp.Or(r.renew(), fmt.Errorf("the module failed: %s", status.LastFault))
 	}
-	return verdict.Refusal, nil
+	return verdict, nil
 }
 
 // Close frees the module.

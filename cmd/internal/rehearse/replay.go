@@ -32,26 +32,20 @@ func (r *Rehearsal) Replay(ctx context.Context, source Source, log []Transaction
 func (r *Rehearsal) again(ctx context.Context, past *past, t *Transaction, op *sdk.Op, count *Count, report func(Finding) error) error {
 	before := r.calls()
 	past.unknown = false
-	refusal, fault := r.judge(ctx, past, t.Session, nil, op)
+	verdict, fault := r.judge(ctx, past, t.Session, nil, op)
 	if r.calls() > before || fault != nil {
 		count.Judged++
 	}
 	switch {
 	case past.live.err != nil:
 		return past.live.err
-	case past.unknown, refusal != nil && r.needsCaller():
+	case past.unknown, r.needsCaller(verdict):
 		count.Undecided++
 		return nil
 	case fault != nil:
-		refusal = &sdk.Rejection{Reason: fault.Error()}
-	case refusal == nil:
-		return nil
+		verdict.Refusal = &sdk.Rejection{Reason: fault.Error()}
 	}
-	count.Refused++
-	if op.Kind == sdk.OpMulti {
-		op = &op.Ops[min(max(refusal.Op, 0), len(op.Ops)-1)]
-	}
-	return report(Finding{Zxid: t.Zxid, Path: op.Path, Op: op.Kind.String(), Reason: refusal.Reason})
+	return count.add(verdict, t.Zxid, op, report)
 }
 
 // past is the tree as it was between two transactions of the log.
@@ -144,8 +138,9 @@ func (p *past) Allowed([]sdk.Identity, *sdk.Op) sdk.Code { return sdk.OK }
 // callerVariable matches the variable caller in an expression, and not a field of that name.
 var callerVariable = regexp.MustCompile(`(^|[^.\w])caller\b`)
 
-// needsCaller reports whether the rule is known to look at the client's identities, which the change log does not have.
-func (r *Rehearsal) needsCaller() bool {
-	return r.rule.Builtin == "owner" || callerVariable.MatchString(r.rule.CEL) ||
-		slices.ContainsFunc(r.rule.Checks, func(c admit.Check) bool { return !c.Warn && callerVariable.MatchString(c.CEL) })
+// needsCaller reports whether a verdict may rest on the client's identities, which the change log does not have.
+func (r *Rehearsal) needsCaller(verdict admit.Verdict) bool {
+	refused := verdict.Refusal != nil
+	return (refused || len(verdict.Warnings) > 0) && (r.rule.Builtin == "owner" || callerVariable.MatchString(r.rule.CEL) ||
+		slices.ContainsFunc(r.rule.Checks, func(c admit.Check) bool { return c.Warn != refused && callerVariable.MatchString(c.CEL) }))
 }

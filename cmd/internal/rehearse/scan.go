@@ -17,29 +17,37 @@ type Source interface {
 	GetACL(ctx context.Context, path string) ([]sdk.ACL, sdk.Stat, error)
 }
 
-// Finding is a write that the rule refuses, or on which its module fails.
+// Finding is a write that the rule refuses or warns of, or on which its module fails.
 type Finding struct {
 	Zxid   int64  `json:"zxid,omitempty"` // of a write in the change log
 	Path   string `json:"path"`
 	Op     string `json:"op"`
 	Reason string `json:"reason"`
+
+	Warning bool `json:"warning,omitempty"` // the rule accepts the write
 }
 
 // Count is what was judged, and what became of it.
 type Count struct {
 	Judged    int `json:"judged"`
 	Refused   int `json:"refused"`
+	Warned    int `json:"warned,omitempty"`
 	Undecided int `json:"undecided,omitempty"` // the module asked for what is not known any more
 }
 
 // Scan judges every node from root down as if it were made now, by a client that is nobody in particular, and reports
-// those that the rule would refuse. The node itself is not there for the module, everything else is. A node that goes
+// those that the rule would refuse or warn of. The node itself is not there for the module, everything else is. A node that goes
 // meanwhile is left out. The error is one of the source's, or of report.
 func (r *Rehearsal) Scan(ctx context.Context, source Source, root string, report func(Finding) error) (count Count, err error) {
+	reach := newReach(r.rule.Paths)
 	for paths := []string{root}; len(paths) > 0; {
 		path := paths[len(paths)-1]
 		paths = paths[:len(paths)-1]
-		names, _, err := source.Children(ctx, path)
+		matches, names, all := reach.at(path)
+		var err error
+		if all || path == root && root != "/" { // a missing root is an error
+			names, _, err = source.Children(ctx, path)
+		}
 		if errors.Is(err, sdk.CodeNoNode) && path != root {
 			continue
 		}
@@ -49,6 +57,9 @@ func (r *Rehearsal) Scan(ctx context.Context, source Source, root string, report
 		slices.Sort(names)
 		for _, child := range slices.Backward(names) {
 			paths = append(paths, sdk.JoinPath(path, child))
+		}
+		if !matches {
+			continue
 		}
 		if err := r.scanNode(ctx, source, path, &count, report); err != nil {
 			return count, err
@@ -67,21 +78,39 @@ func (r *Rehearsal) scanNode(ctx context.Context, source Source, path string, co
 	}
 	before := r.calls()
 	live := &live{ctx: ctx, source: source, hidden: path}
-	refusal, fault := r.judge(ctx, live, 0, nil, op)
+	verdict, fault := r.judge(ctx, live, 0, nil, op)
 	switch {
 	case live.err != nil:
 		return live.err
 	case fault != nil:
-		refusal = &sdk.Rejection{Reason: fault.Error()}
+		verdict.Refusal = &sdk.Rejection{Reason: fault.Error()}
 	}
 	if r.calls() > before || fault != nil {
 		count.Judged++
 	}
-	if refusal == nil {
-		return nil
+	return count.add(verdict, 0, op, report)
+}
+
+// add counts and reports the refusal or the warnings in the verdict on a write.
+func (c *Count) add(verdict admit.Verdict, zxid int64, write *sdk.Op, report func(Finding) error) error {
+	finding := func(at int, reason string) Finding {
+		op := write
+		if op.Kind == sdk.OpMulti {
+			op = &op.Ops[min(max(at, 0), len(op.Ops)-1)]
+		}
+		return Finding{Zxid: zxid, Path: op.Path, Op: op.Kind.String(), Reason: reason, Warning: verdict.Refusal == nil}
 	}
-	count.Refused++
-	return report(Finding{Path: path, Op: op.Kind.String(), Reason: refusal.Reason})
+	if verdict.Refusal != nil {
+		c.Refused++
+		return report(finding(verdict.Refusal.Op, verdict.Refusal.Reason))
+	}
+	c.Warned += min(len(verdict.Warnings), 1)
+	for _, warning := range verdict.Warnings {
+		if err := report(finding(warning.Op, warning.Reason)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // making is the create that would make a node as it is.

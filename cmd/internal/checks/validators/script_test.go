@@ -28,9 +28,12 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"grove": grove})
 }
 
+func commands(env *cli.Env) []*cobra.Command {
+	return append(nodes.Commands(env), validator.Commands(env)...)
+}
+
 // grove is the program with only the commands for nodes and validators.
 func grove() {
-	commands := func(env *cli.Env) []*cobra.Command { return append(nodes.Commands(env), validator.Commands(env)...) }
 	stdin, err := io.ReadAll(os.Stdin)
 	if err == nil {
 		var stdout string

@@ -1,11 +1,13 @@
 package validator
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"reflect"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -19,7 +21,7 @@ import (
 
 // caseFile holds a file of test cases: writes, and the verdicts that a module should give.
 type caseFile struct {
-	Rule  caseRule          `yaml:"rule"`
+	Rule  *caseRule         `yaml:"rule"`
 	Tree  map[string]string `yaml:"tree"` // data by path: the nodes that exist before each case
 	Cases []testCase        `yaml:"cases"`
 }
@@ -28,12 +30,14 @@ type caseFile struct {
 type caseRule struct {
 	Paths    []string `yaml:"paths"`
 	Kinds    []string `yaml:"kinds"`
+	Mode     string   `yaml:"mode"`
+	Params   string   `yaml:"params"`
 	Reads    string   `yaml:"reads"`
 	Fuel     uint64   `yaml:"fuel"`
 	Settings any      `yaml:"settings"`
 }
 
-// testCase holds one write and the expected verdict: admit, deny, or fail if the module itself should fail.
+// testCase holds one write and the expected verdict: admit, warn, deny, or fail if the module itself should fail.
 type testCase struct {
 	Name   string `yaml:"name"`
 	caseOp `yaml:",inline"`
@@ -41,7 +45,7 @@ type testCase struct {
 	As     []string          `yaml:"as"`   // identities, scheme:id
 	Tree   map[string]string `yaml:"tree"` // nodes in addition to those of the file
 	Expect string            `yaml:"expect"`
-	Reason string            `yaml:"reason"` // part of the reason for a refusal
+	Reason string            `yaml:"reason"` // part of the reason for a refusal or a warning
 }
 
 // caseOp describes one operation. Exactly one of the first four fields has its path.
@@ -51,6 +55,7 @@ type caseOp struct {
 	Delete     string  `yaml:"delete"`
 	ACL        string  `yaml:"acl"`
 	Data       *string `yaml:"data"`
+	Stored     *string `yaml:"stored"` // the data after the rule has filled in its defaults
 	Ephemeral  bool    `yaml:"ephemeral"`
 	Sequential bool    `yaml:"sequential"`
 	Version    *int32  `yaml:"version"`
@@ -64,7 +69,7 @@ func readCases(file string) (*caseFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &caseFile{Rule: caseRule{Paths: []string{"/**"}}}
+	c := new(caseFile)
 	if err := c.parse(text); err != nil {
 		return nil, fmt.Errorf("%s: %s", file, parse.OneLine(err))
 	}
@@ -99,13 +104,15 @@ func (c *caseFile) parse(text string) error {
 
 // rule returns the rule of the cases, without its validator.
 func (c *caseFile) rule() (admit.Rule, error) {
-	r := admit.Rule{Paths: c.Rule.Paths, Kinds: c.Rule.Kinds, Reads: admit.Reads(c.Rule.Reads), Fuel: c.Rule.Fuel}
-	if r.Reads == "" {
-		r.Reads = admit.ReadsNone
+	given := cmp.Or(c.Rule, new(caseRule))
+	r := admit.Rule{
+		Paths: given.Paths, Kinds: given.Kinds, Mode: admit.Mode(given.Mode), Params: given.Params, Reads: admit.Reads(given.Reads), Fuel: given.Fuel,
 	}
-	r.Mode, r.OnError = admit.Enforce, "deny"
-	if c.Rule.Settings != nil {
-		settings, err := json.Marshal(c.Rule.Settings)
+	if r.Paths == nil {
+		r.Paths = []string{"/**"}
+	}
+	if given.Settings != nil {
+		settings, err := json.Marshal(given.Settings)
 		if err != nil {
 			return r, fmt.Errorf("settings: %w", err)
 		}
@@ -116,8 +123,11 @@ func (c *caseFile) rule() (admit.Rule, error) {
 
 // op returns the write of a test case.
 func (w *testCase) op() (*sdk.Op, error) {
-	if _, err := parse.OneOf("admit", "deny", "fail")(w.Expect); err != nil {
+	if _, err := parse.OneOf("admit", "warn", "deny", "fail")(w.Expect); err != nil {
 		return nil, fmt.Errorf("expect: %w", err)
+	}
+	if w.Expect != "admit" && w.Expect != "warn" && slices.ContainsFunc(w.parts(), func(o caseOp) bool { return o.Stored != nil }) {
+		return nil, errors.New("stored: a refused write stores nothing")
 	}
 	if len(w.Multi) == 0 {
 		return w.caseOp.op()
@@ -134,6 +144,14 @@ func (w *testCase) op() (*sdk.Op, error) {
 		multi.Ops = append(multi.Ops, *op)
 	}
 	return multi, nil
+}
+
+// parts returns the operations of a test case.
+func (w *testCase) parts() []caseOp {
+	if len(w.Multi) == 0 {
+		return []caseOp{w.caseOp}
+	}
+	return w.Multi
 }
 
 func (o *caseOp) op() (*sdk.Op, error) {

@@ -24,7 +24,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 		Short: "Change the given parts of a rule, and keep the rule before for rollback",
 		Args:  cli.RangeArgs(1, 1),
 		RunE: ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
-			wanted, m, err := from.read()
+			wanted, m, err := from.read(ctx)
 			switch {
 			case err != nil:
 				return err

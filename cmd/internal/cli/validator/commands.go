@@ -20,7 +20,7 @@ func validatorCommand(env *cli.Env) *cobra.Command {
 	return refuseRepeats(cli.Parent(
 		&cobra.Command{Use: "validator", Short: "Write, test, install and operate validators, which check the writes of clients"},
 		installCommand(env), upgradeCommand(env), rollbackCommand(env), modeCommand(env), removeCommand(env),
-		listCommand(env), showCommand(env), statusCommand(env), denialsCommand(env),
+		applyCommand(env), exportCommand(env), listCommand(env), showCommand(env), statusCommand(env), denialsCommand(env),
 		newCommand(env.Out), testCommand(env.Out), benchCommand(env.Out), scanCommand(env), replayCommand(env),
 	))
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
@@ -50,16 +51,24 @@ func openHarness(ctx context.Context, from *source, c *caseFile) (*harness, erro
 	if err != nil {
 		return nil, err
 	}
-	m, err := from.addTo(&r)
+	m, err := from.addTo(ctx, &r)
 	if err != nil {
 		return nil, err
+	}
+	return newHarness(ctx, r, m, c.Tree)
+}
+
+// newHarness installs a rule beside a tree. The rule judges even if its mode is audit or off.
+func newHarness(ctx context.Context, r admit.Rule, m *module, tree map[string]string) (*harness, error) {
+	if r.OnError = "deny"; r.Mode == admit.Audit || r.Mode == admit.Off {
+		r.Mode = admit.Enforce
 	}
 	logger := slog.New(slog.DiscardHandler)
 	engine, err := wasm.New(wasm.Config{Logger: logger})
 	if err != nil {
 		return nil, err
 	}
-	h := &harness{engine: engine, module: m, shared: newLayer(c.Tree)}
+	h := &harness{engine: engine, module: m, shared: newLayer(tree)}
 	h.shared.add("/", sdk.Node{Present: true})
 	if m != nil {
 		h.shared.add(m.path(), sdk.Node{Present: true, Data: fmt.Appendf(nil, `{"size":%d,"chunks":1}`, len(m.code))})
@@ -79,20 +88,20 @@ func (h *harness) install(ctx context.Context, r *admit.Rule) error {
 	}
 	op := &sdk.Op{Kind: sdk.OpCreate, Path: sdk.JoinPath(rulesRoot, "test"), Data: rule}
 	if verdict := h.admission.Judge(ctx, 0, nil, op); verdict.Refusal != nil {
-		return errors.New(verdict.Refusal.Reason)
+		return errors.New(strings.TrimPrefix(verdict.Refusal.Reason, "rule test: "))
 	}
 	h.admission.Update(1, map[string][]byte{"test": rule})
 	return nil
 }
 
 // judge runs the module on a write. It returns an error only if the module itself fails.
-func (h *harness) judge(ctx context.Context, who []sdk.Identity, op *sdk.Op) (*sdk.Rejection, error) {
+func (h *harness) judge(ctx context.Context, who []sdk.Identity, op *sdk.Op) (admit.Verdict, error) {
 	before := h.admission.Rules()[0].Failed
 	verdict := h.admission.Judge(ctx, 1, who, op)
 	if status := h.admission.Rules()[0]; status.Failed > before {
-		return nil, errors.New(status.LastFault)
+		return admit.Verdict{}, errors.New(status.LastFault)
 	}
-	return verdict.Refusal, nil
+	return verdict, nil
 }
 
 func (h *harness) close() error {

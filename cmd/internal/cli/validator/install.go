@@ -107,7 +107,7 @@ func checkFlagOneOf(flag, value string, words ...string) error {
 }
 
 func install(ctx context.Context, env *cli.Env, in installation) error {
-	m, err := in.source.addTo(&in.Rule)
+	m, err := in.source.addTo(ctx, &in.Rule)
 	if err != nil {
 		return err
 	}

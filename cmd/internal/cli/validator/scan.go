@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/modulefile"
 	"github.com/grove-coordination/grove/cmd/internal/rehearse"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -82,7 +83,7 @@ func (tr *dryRun) run(ctx context.Context, c *client.Client, fileOrRule string, 
 
 func (tr *dryRun) load(ctx context.Context, c *client.Client, fileOrRule string) (r rule, code []byte, err error) {
 	if fileOrRule != "" {
-		if _, err := os.Stat(fileOrRule); errors.Is(err, os.ErrNotExist) {
+		if _, err := os.Stat(fileOrRule); errors.Is(err, os.ErrNotExist) && !modulefile.IsAddress(fileOrRule) {
 			return loadInstalled(ctx, c, fileOrRule)
 		}
 		if err := tr.source.flags.Set("module", fileOrRule); err != nil {
@@ -92,7 +93,7 @@ func (tr *dryRun) load(ctx context.Context, c *client.Client, fileOrRule string)
 	if len(tr.Paths) == 0 {
 		tr.Paths = []string{"/**"}
 	}
-	m, err := tr.source.addTo(&tr.Rule)
+	m, err := tr.source.addTo(ctx, &tr.Rule)
 	if m != nil {
 		code = m.code
 	}
@@ -183,6 +184,9 @@ func findingPrinter(out *cli.Output) func(rehearse.Finding) error {
 			return out.PrintJSON(f)
 		}
 		words := []string{f.Op, f.Path, oneLine(f.Reason)}
+		if f.Warning {
+			words[2] = "warning: " + words[2]
+		}
 		if f.Zxid != 0 {
 			words = append([]string{fmt.Sprintf("%#x", f.Zxid)}, words...)
 		}

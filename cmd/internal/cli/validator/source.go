@@ -1,10 +1,10 @@
 package validator
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -12,7 +12,9 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/grove-coordination/grove/cmd/internal/bundle"
+	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/cmd/internal/modulefile"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk/textfile"
 )
@@ -48,7 +50,7 @@ func (s *source) addFlags(flags *pflag.FlagSet) {
 	flags.BoolVar(&s.defaults, "defaults", false, "for --schema and --module: fill in missing fields before the validators judge a write")
 	flags.BoolVar(&s.ratchet, "ratchet", false, "for --schema and --cel: spare the faults in what a set does not change")
 	flags.StringVar(&s.builtin, "builtin", "", "`NAME` of a finished validator: typed, naming, size, immutable, monotonic, references, owner, json-schema")
-	flags.StringVar(&s.moduleFile, "module", "", "`FILE` with a WebAssembly module")
+	flags.StringVar(&s.moduleFile, "module", "", "`FILE` with a WebAssembly module, or its address: oci://… or https://…, and then @sha256:DIGEST")
 	flags.StringVar(&s.settingsFile, "settings", "", "for --builtin and --module: `FILE` with settings")
 }
 
@@ -71,7 +73,7 @@ func (s *source) kind() (kind string, err error) {
 
 // read returns the keys of the rule that the given flags set, and the module if there is one. If the flags select a
 // validator, the edits remove the keys of other kinds.
-func (s *source) read() (e edits, m *module, err error) {
+func (s *source) read(ctx context.Context) (e edits, m *module, err error) {
 	kind, err := s.kind()
 	if err != nil {
 		return nil, nil, err
@@ -103,7 +105,9 @@ func (s *source) read() (e edits, m *module, err error) {
 		e["schema"], err = readSchema(s.schemaFile)
 	case "module":
 		var code []byte
-		code, err = os.ReadFile(s.moduleFile)
+		resume := cli.PauseTimeout(ctx) // a download has its own limit
+		code, err = modulefile.Read(ctx, s.moduleFile)
+		resume()
 		m = new(newModule(code))
 		e["module"] = quote(m.digest)
 	}
@@ -116,8 +120,8 @@ func (s *source) read() (e edits, m *module, err error) {
 }
 
 // addTo sets the keys of a rule that the flags describe, and returns the module if there is one.
-func (s *source) addTo(r *admit.Rule) (*module, error) {
-	e, m, err := s.read()
+func (s *source) addTo(ctx context.Context, r *admit.Rule) (*module, error) {
+	e, m, err := s.read(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -1,25 +1,67 @@
 package validator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"reflect"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/modulefile"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 func testCommand(out *cli.Output) *cobra.Command {
-	return casesCommand(out, compareCases, &cobra.Command{
-		Use:   "test [MODULE] CASES",
-		Short: "Test a validator with the writes in a file, without a server",
+	cmd := casesCommand(out, compareCases, &cobra.Command{
+		Use:   "test [MODULE] CASES | -f FOLDER",
+		Short: "Test a validator with the writes in a file, or a folder of rules, without a server",
 		Long: "Let a validator judge the writes in a YAML file like a server, and compare the verdicts with those that the file\n" +
 			"expects. The validator is a module in a file, or one of --schema, --cel and --builtin. 'grove manual validators'\n" +
 			"explains the file.",
 	})
+	folder := cmd.Flags().StringP("folder", "f", "", "check all rules in `FOLDER` and run their cases, as apply does")
+	allowWeak := cmd.Flags().Bool("allow-weak", false, "for --folder: "+allowWeakUsage)
+	args, run := cmd.Args, cmd.RunE
+	cmd.Args = func(cmd *cobra.Command, given []string) (err error) {
+		if *folder == "" {
+			return args(cmd, given)
+		}
+		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			if f.Changed && f.Name != "folder" && f.Name != "allow-weak" {
+				err = fmt.Errorf("--folder and --%s exclude each other", f.Name)
+			}
+		})
+		return cmp.Or(err, cli.RangeArgs(0, 0)(cmd, given))
+	}
+	cmd.RunE = func(cmd *cobra.Command, given []string) error {
+		if *folder == "" {
+			return run(cmd, given)
+		}
+		return cli.Fail(compareFolder(cmd.Context(), out, *folder, *allowWeak))
+	}
+	return cmd
+}
+
+// compareFolder checks every rule of a folder, and runs all cases.
+func compareFolder(ctx context.Context, out *cli.Output, folder string, allowWeak bool) error {
+	rules, err := readFolder(ctx, folder)
+	if err != nil {
+		return err
+	}
+	if len(rules) == 0 {
+		return fmt.Errorf("%s: %w", folder, errNoRules)
+	}
+	cases, err := testFolder(ctx, out, rules, func(*fileRule) bool { return true }, allowWeak)
+	if err != nil {
+		return err
+	}
+	return out.Print(fmt.Sprintf("%d rules, %d cases as expected", len(rules), cases), map[string]int{"rules": len(rules), "cases": cases})
 }
 
 func benchCommand(out *cli.Output) *cobra.Command {
@@ -61,7 +103,7 @@ func withCases(ctx context.Context, out *cli.Output, from *source, file string, 
 		return err
 	}
 	h, err := openHarness(ctx, from, list)
-	if err != nil && from.moduleFile != "" {
+	if err != nil && from.moduleFile != "" && !modulefile.IsAddress(from.moduleFile) {
 		err = fmt.Errorf("%s: %w", from.moduleFile, err)
 	}
 	if err != nil {
@@ -73,24 +115,34 @@ func withCases(ctx context.Context, out *cli.Output, from *source, file string, 
 
 // compareCases judges every case, and prints those whose verdict is not the expected one.
 func compareCases(ctx context.Context, out *cli.Output, h *harness, list *caseFile) error {
-	mismatches := 0
+	lines, err := h.compare(ctx, list)
+	if err != nil {
+		return err
+	}
+	for _, line := range lines {
+		fmt.Fprintln(out.Stdout, line)
+	}
+	if len(lines) > 0 {
+		return fmt.Errorf("%d of %d cases are not as expected", len(lines), len(list.Cases))
+	}
+	fmt.Fprintf(out.Stdout, "%d cases as expected\n", len(list.Cases))
+	return nil
+}
+
+// compare judges every case, and returns a line for each whose verdict is not the expected one.
+func (h *harness) compare(ctx context.Context, list *caseFile) (lines []string, err error) {
 	for i := range list.Cases {
 		w := &list.Cases[i]
 		h.own = newLayer(w.Tree)
 		got, err := h.mismatch(ctx, w)
-		switch {
-		case err != nil:
-			return err
-		case got != "":
-			mismatches++
-			fmt.Fprintf(out.Stdout, "%s: %s\n", caseTitle(i, w), got)
+		if err != nil {
+			return nil, err
+		}
+		if got != "" {
+			lines = append(lines, caseTitle(i, w)+": "+got)
 		}
 	}
-	if mismatches > 0 {
-		return fmt.Errorf("%d of %d cases are not as expected", mismatches, len(list.Cases))
-	}
-	fmt.Fprintf(out.Stdout, "%d cases as expected\n", len(list.Cases))
-	return nil
+	return lines, nil
 }
 
 // caseTitle returns the number and the name of a case.
@@ -104,18 +156,40 @@ func (h *harness) mismatch(ctx context.Context, w *testCase) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	refusal, fault := h.judge(ctx, w.identities(), op)
+	verdict, fault := h.judge(ctx, w.identities(), op)
 	got, reason := "admit", ""
 	switch {
 	case fault != nil:
 		got, reason = "fail", fault.Error()
-	case refusal != nil:
-		got, reason = "deny", refusal.Reason
+	case verdict.Refusal != nil:
+		got, reason = "deny", verdict.Refusal.Reason
+	case len(verdict.Warnings) > 0:
+		var reasons []string
+		for _, warning := range verdict.Warnings {
+			reasons = append(reasons, warning.Reason)
+		}
+		got, reason = "warn", strings.Join(reasons, "; ")
 	}
-	if got == w.Expect && strings.Contains(reason, w.Reason) {
-		return "", nil
+	if got != w.Expect || !strings.Contains(reason, w.Reason) {
+		return "got " + formatVerdict(got, reason) + ", expected " + formatVerdict(w.Expect, w.Reason), nil
 	}
-	return "got " + formatVerdict(got, reason) + ", expected " + formatVerdict(w.Expect, w.Reason), nil
+	stored := cmp.Or(verdict.Filled, op)
+	for i, part := range w.parts() {
+		data := stored.Data
+		if stored.Kind == sdk.OpMulti {
+			data = stored.Ops[i].Data
+		}
+		if part.Stored != nil && !sameData(string(data), *part.Stored) {
+			return fmt.Sprintf("stored %#q, expected %#q", data, *part.Stored), nil
+		}
+	}
+	return "", nil
+}
+
+// sameData reports whether two texts are equal, or are objects in JSON or YAML with the same values.
+func sameData(a, b string) bool {
+	var x, y map[string]any
+	return a == b || yaml.Unmarshal([]byte(a), &x) == nil && yaml.Unmarshal([]byte(b), &y) == nil && x != nil && reflect.DeepEqual(x, y)
 }
 
 func formatVerdict(verdict, reason string) string {

@@ -1,0 +1,159 @@
+package validator
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+// application holds the flags of 'grove validator apply'.
+type application struct {
+	folder, space                   string
+	dryRun, force, split, allowWeak bool
+}
+
+const (
+	spaceUsage     = "take the rules of the space `NAME` (default: those of no space, or of the one space that you own)"
+	allowWeakUsage = "accept a rule that checks less than it seems to, and print its weaknesses"
+)
+
+func applyCommand(env *cli.Env) *cobra.Command {
+	var a application
+	cmd := &cobra.Command{
+		Use:   "apply -f FOLDER",
+		Short: "Make the installed rules equal to the files in a folder",
+		Long: "Run the test cases in a folder. Then add, change and remove rules in one transaction, so that they equal the\n" +
+			"folder's files NAME.rule.yaml. 'grove manual rules' explains the folder.",
+		Args: cli.RangeArgs(0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			env.Conn.RequestLimit = zookeeper.MaxFrameLimit // the server knows its own limit
+			err := a.run(cmd.Context(), env)
+			if err != nil {
+				err = fmt.Errorf("validator apply: %w", err)
+			}
+			return cli.Fail(err)
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVarP(&a.folder, "folder", "f", "", "`FOLDER` with the rules")
+	flags.StringVar(&a.space, "space", "", spaceUsage)
+	flags.BoolVar(&a.dryRun, "dry-run", false, "change nothing: print the difference, and the existing nodes that the new rules would refuse")
+	flags.BoolVar(&a.force, "force", false, "accept a folder that has none of the installed rules")
+	flags.BoolVar(&a.split, "split", false, "use several transactions if the change is too large for one")
+	flags.BoolVar(&a.allowWeak, "allow-weak", false, allowWeakUsage)
+	if err := cmd.MarkFlagRequired("folder"); err != nil {
+		panic(err)
+	}
+	return cmd
+}
+
+func (a *application) run(ctx context.Context, env *cli.Env) error {
+	rules, err := readFolder(ctx, a.folder)
+	if err != nil {
+		return err
+	}
+	if len(rules) == 0 && !a.force {
+		return fmt.Errorf("%s: %w; --force removes all rules", a.folder, errNoRules)
+	}
+	ctx, cancel := cli.WithTimeout(ctx, env.Conn.Timeout)
+	defer cancel()
+	return env.WithClient(ctx, func(c *client.Client) error {
+		p, err := a.plan(ctx, c, rules)
+		if err != nil {
+			return err
+		}
+		result := outcome{plan: p, DryRun: a.dryRun}
+		if result.Cases, err = testFolder(ctx, env.Out, rules, p.writes, a.allowWeak); err != nil {
+			return err
+		}
+		p.from.noteOthers(env.Out)
+		a.warn(env.Out, p)
+		switch {
+		case a.dryRun:
+			result.Preview, err = newPreview(ctx, cli.NodeReader{Client: c, Timeout: env.Conn.Timeout}, p)
+		case !p.isEmpty():
+			err = a.commit(ctx, env, c, p)
+		}
+		if err != nil {
+			return err
+		}
+		if err := env.Out.PrintList(result.lines(), result); err != nil || result.Preview == nil {
+			return err
+		}
+		return result.Preview.err
+	})
+}
+
+func (a *application) plan(ctx context.Context, c *client.Client, rules []*fileRule) (*plan, error) {
+	space, err := chooseSpace(ctx, c, a.space)
+	if err != nil {
+		return nil, err
+	}
+	from, err := readInstalled(ctx, c, space)
+	if err != nil {
+		return nil, err
+	}
+	p, err := newPlan(from, rules)
+	if err == nil && p.removesAll() && !a.force {
+		return nil, fmt.Errorf("%s has none of the installed rules (%.200s): check the folder and --space, or add --force to remove them",
+			a.folder, strings.Join(p.Removed, ", "))
+	}
+	return p, err
+}
+
+// warn prints what the size of the rules will cost the user.
+func (a *application) warn(out *cli.Output, p *plan) {
+	for _, name := range p.Changed {
+		if !p.keepsPast(name) {
+			fmt.Fprintf(out.Stderr, "warning: the rule %s cannot be rolled back afterwards: its node has no room for both versions\n", name)
+		}
+	}
+	if size := p.size(slices.Concat(p.Added, p.Changed)); size > usualRequest && a.dryRun && !a.split {
+		fmt.Fprintf(out.Stderr, "warning: the change has %d bytes: it needs --split, or more than the default of zookeeper.max_frame\n", size)
+	}
+}
+
+func (a *application) commit(ctx context.Context, env *cli.Env, c *client.Client, p *plan) error {
+	// A new cluster raises its feature level a moment after it opens the first sessions.
+	err := env.Conn.AwaitStart(ctx, needsLevel, func() error { return (&commit{plan: p, c: c, split: a.split}).run(ctx) })
+	switch {
+	case err != nil && strings.Contains(err.Error(), "json: unknown field"):
+		return explainRule(ctx, env.Admin, c, err)
+	case needsLevel(err) && strings.Contains(err.Error(), "the key strict"):
+		return fmt.Errorf("%w; with 'strict: false' in its file, the rule checks as in release 0.3.0", err)
+	case err != nil || p.from.space != "": // roles protect the rules of a space, and no ACL
+		return err
+	}
+	paths := []string{rulesRoot}
+	for _, name := range slices.Concat(p.Added, p.Changed) {
+		paths = append(paths, p.from.path(name))
+	}
+	return cli.WarnIfOpen(ctx, env.Out, c, paths...)
+}
+
+// outcome holds what apply prints.
+type outcome struct {
+	*plan
+	Cases   int      `json:"cases"`
+	DryRun  bool     `json:"dry_run"`
+	Preview *preview `json:"preview,omitempty"`
+}
+
+func (o outcome) lines() (lines []string) {
+	if o.Cases > 0 {
+		lines = append(lines, fmt.Sprintf("%d cases as expected", o.Cases))
+	}
+	lines = append(lines, o.plan.lines()...)
+	summary := "%d added, %d changed, %d removed, %d unchanged"
+	if o.DryRun {
+		lines, summary = append(lines, o.Preview.lines()...), "dry run: %d to add, %d to change, %d to remove, %d unchanged"
+	}
+	return append(lines, fmt.Sprintf(summary, len(o.Added), len(o.Changed), len(o.Removed), len(o.Unchanged)))
+}

@@ -1,0 +1,136 @@
+package validator
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/clienttest"
+	"github.com/grove-coordination/grove/sdk/simtest"
+)
+
+// deployer applies folders to a server on virtual time.
+type deployer struct {
+	*testing.T
+	server *clienttest.Server
+	c      *client.Client
+}
+
+func withDeployer(t *testing.T, story func(d deployer)) {
+	simtest.Run(t, func(t *testing.T) {
+		server := clienttest.Start(t)
+		config := server.Config("deployer")
+		config.RequestLimit = zookeeper.MaxFrameLimit
+		c, err := client.Dial(t.Context(), config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		story(deployer{t, server, c})
+	})
+}
+
+// prepare plans a folder in which the named rules have the same text.
+func (d deployer) prepare(text string, names ...string) *commit {
+	d.Helper()
+	folder := d.TempDir()
+	for _, name := range names {
+		clitest.WriteFile(d.T, folder, name+".rule.yaml", "paths: [/a]\n"+text)
+	}
+	rules, err := readFolder(d.Context(), folder)
+	d.must(err)
+	p, err := (&application{force: true}).plan(d.Context(), d.c, rules)
+	d.must(err)
+	return &commit{plan: p, c: d.c}
+}
+
+func (d deployer) must(err error) {
+	d.Helper()
+	if err != nil {
+		d.Fatal(err)
+	}
+}
+
+// has fails the test unless the named rules, and no others, are installed with this text.
+func (d deployer) has(text string, names ...string) {
+	d.Helper()
+	if p := d.prepare(text, names...); !p.isEmpty() {
+		d.Fatalf("it remains to %v", p.lines())
+	}
+}
+
+func numbered(n int) (names []string) {
+	for i := range n {
+		names = append(names, fmt.Sprint("r", i))
+	}
+	return names
+}
+
+const positive, negative = "cel: new > 0", "cel: new < 0"
+
+// TestConcurrentChangeStopsApply lets a rival change the rules between the plan and its transaction.
+func TestConcurrentChangeStopsApply(t *testing.T) {
+	for _, rival := range [][]string{{positive, "a", "b", "rival"}, {positive, "a"}, {negative, "a", "b"}} {
+		withDeployer(t, func(d deployer) {
+			d.must(d.prepare(positive, "a", "b").run(d.Context()))
+			late := d.prepare(positive, "a", "b", "late")
+			d.must(d.prepare(rival[0], rival[1:]...).run(d.Context()))
+			if err := late.run(d.Context()); !errors.Is(err, errChangedMeanwhile) {
+				d.Errorf("after %v: %v", rival, err)
+			}
+			d.has(rival[0], rival[1:]...)
+		})
+	}
+}
+
+func TestChangeInAnotherSpaceDoesNotStopApply(t *testing.T) {
+	withDeployer(t, func(d deployer) {
+		mine, theirs := d.prepare(positive, "a"), d.prepare(positive, "b")
+		theirs.from.space = "team:"
+		d.must(theirs.run(d.Context()))
+		d.must(mine.run(d.Context()))
+		d.has(positive, "a")
+	})
+}
+
+func TestApplySurvivesALostReply(t *testing.T) {
+	withDeployer(t, func(d deployer) {
+		d.server.LoseReplies("deployer", sdk.OpMulti)
+		d.must(d.prepare(positive, "a", "b").run(d.Context()))
+		d.has(positive, "a", "b")
+	})
+}
+
+func TestRuleIsRenamedAtTheLimit(t *testing.T) {
+	withDeployer(t, func(d deployer) {
+		d.must(d.prepare(positive, numbered(64)...).run(d.Context()))
+		d.must(d.prepare(positive, append(numbered(63), "other")...).run(d.Context()))
+		if err := d.prepare(positive, numbered(65)...).run(d.Context()); err == nil || !strings.Contains(err.Error(), "the limit") {
+			d.Error(err)
+		}
+		d.has(positive, append(numbered(63), "other")...)
+	})
+}
+
+// TestLargeChangeNeedsSplit adds fifty rules, whose request the server refuses, and changes them with one that it does not read.
+func TestLargeChangeNeedsSplit(t *testing.T) {
+	withDeployer(t, func(d deployer) {
+		for _, letter := range []string{"a", "b"} {
+			text := "schema: {type: object, description: " + strings.Repeat(letter, 30<<10) + "}"
+			c := d.prepare(text, numbered(50)...)
+			if err := c.run(d.Context()); err == nil || !strings.Contains(err.Error(), "add --split") {
+				d.Fatal(err)
+			}
+			c.split = true
+			d.must(c.run(d.Context()))
+			d.has(text, numbered(50)...)
+		}
+		_, err := changeRule(d.Context(), d.c, "r49", succession.back)
+		d.must(err)
+	})
+}

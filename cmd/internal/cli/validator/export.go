@@ -1,0 +1,88 @@
+package validator
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/cmd/internal/rulefolder"
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+func exportCommand(env *cli.Env) *cobra.Command {
+	var space string
+	cmd := &cobra.Command{
+		Use:   "export FOLDER",
+		Short: "Write the installed rules into a new folder, for apply",
+		Args:  cli.RangeArgs(1, 1),
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+			if err := export(ctx, env.Out, c, space, args[0]); err != nil {
+				return fmt.Errorf("validator export %s: %w", args[0], err)
+			}
+			return nil
+		}),
+	}
+	cmd.Flags().StringVar(&space, "space", "", spaceUsage)
+	return cmd
+}
+
+func export(ctx context.Context, out *cli.Output, c *client.Client, space, folder string) error {
+	space, err := chooseSpace(ctx, c, space)
+	if err != nil {
+		return err
+	}
+	defer cli.PauseTimeout(ctx)()
+	in, err := readInstalled(ctx, c, space)
+	if err != nil {
+		return err
+	}
+	all := map[string][]byte{}
+	for _, name := range in.names() {
+		files, err := exportRule(ctx, c, space, name, in.nodes[name].data)
+		if err != nil {
+			return fmt.Errorf("rule %s: %w", space+name, err)
+		}
+		maps.Copy(all, files)
+	}
+	if err := rulefolder.Write(folder, all); err != nil {
+		return err
+	}
+	in.noteOthers(out)
+	return out.Print(fmt.Sprintf("%d rules exported", len(in.nodes)), map[string][]string{"exported": append([]string{}, in.names()...)})
+}
+
+// exportRule returns the files of a rule by their names.
+func exportRule(ctx context.Context, c *client.Client, space, name string, data []byte) (_ map[string][]byte, err error) {
+	if _, err := parse.Name(name); err != nil {
+		return nil, fmt.Errorf("%w: install the rule under another name", err)
+	}
+	var r rule
+	if err := json.Unmarshal(data, &r); err != nil {
+		return nil, err
+	}
+	var code []byte
+	if r.Module != "" {
+		if err := cli.RunStep(ctx, func(ctx context.Context) error {
+			code, err = downloadModule(ctx, c, space, r.Module)
+			return err
+		}); err != nil {
+			return nil, err
+		}
+	}
+	// The file has the key strict only if apply would choose otherwise, as for a rule of an earlier release.
+	strict, usual := edits{"strict": nil}, r.Rule
+	usual.Strict = false
+	if _, _ = vet(&usual, true); usual.Strict != r.Strict {
+		strict["strict"] = json.RawMessage(strconv.FormatBool(r.Strict))
+	}
+	if data, err = strict.apply(data); err != nil {
+		return nil, err
+	}
+	return rulefolder.Render(name, data, code)
+}

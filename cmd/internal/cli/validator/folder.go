@@ -1,0 +1,176 @@
+package validator
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"strings"
+
+	"github.com/grove-coordination/grove/cmd/internal/bundle"
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/modulefile"
+	"github.com/grove-coordination/grove/cmd/internal/rulefolder"
+	"github.com/grove-coordination/grove/core/admit"
+)
+
+// fileRule holds a rule from a folder, with the contents of the files that it names.
+type fileRule struct {
+	rule
+	file       string
+	module     *module   // nil: the rule has none
+	cases      *caseFile // nil: the rule has none
+	casesFile  string
+	weaknesses []string // how it checks less than it seems to
+}
+
+// readFolder returns the rules of a folder. It downloads the modules that have an address.
+func readFolder(ctx context.Context, folder string) ([]*fileRule, error) {
+	found, err := rulefolder.Read(folder)
+	if err != nil {
+		return nil, err
+	}
+	rules, modules := make([]*fileRule, len(found)), map[string]*module{}
+	for i, f := range found {
+		r := &fileRule{file: f.File, casesFile: f.Cases}
+		if err := r.load(ctx, f, modules); err != nil {
+			return nil, fmt.Errorf("%s: %w", f.File, err)
+		}
+		if rules[i] = r; f.Cases == "" {
+			continue
+		}
+		if r.cases, err = readCases(f.Cases); err != nil {
+			return nil, err
+		}
+		if r.cases.Rule != nil {
+			return nil, fmt.Errorf("%s: remove the key rule: the cases run under the rule in %s", f.Cases, f.File)
+		}
+	}
+	return rules, nil
+}
+
+// load reads the files that a rule names. Modules has those that other rules have read, by their files or addresses.
+func (r *fileRule) load(ctx context.Context, f *rulefolder.Rule, modules map[string]*module) (err error) {
+	keys := edits(maps.Clone(f.Keys))
+	if file, named := f.Files["schema"]; named {
+		keys["schema"], err = readSchema(file)
+	} else if inline := keys["schema"]; inline != nil {
+		keys["schema"], err = bundle.Schema(f.File, func(file string) (json.RawMessage, error) {
+			if filepath.Base(file) == filepath.Base(f.File) {
+				return inline, nil
+			}
+			return readDocument(file)
+		})
+	}
+	if err != nil {
+		return err
+	}
+	if file, named := f.Files["settings"]; named {
+		if keys["settings"], err = readSettings(file); err != nil {
+			return err
+		}
+	}
+	if from, named := f.Files["module"]; named {
+		if modules[from] == nil {
+			code, err := modulefile.Read(ctx, from)
+			if err != nil {
+				return err
+			}
+			modules[from] = new(newModule(code))
+		}
+		r.module, keys["module"] = modules[from], quote(modules[from].digest)
+	}
+	data, err := keys.apply([]byte("{}"))
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(data, &r.Rule); err == nil && r.Kind() == "module" && r.module == nil {
+		return errors.New("the rule needs one of the keys schema, cel, checks, builtin and module")
+	}
+	parsed, err := admit.ParseRule(f.Name, data)
+	if err != nil {
+		return errors.New(oneLine(strings.TrimPrefix(err.Error(), "rule "+f.Name+": ")))
+	}
+	r.rule = rule{Name: f.Name, Rule: *parsed}
+	r.weaknesses, _ = vet(&r.Rule, true) // check refuses them, and only in a rule that changes
+	if _, given := keys["strict"]; given {
+		r.Strict = parsed.Strict
+	}
+	return nil
+}
+
+// check returns an error if install would refuse the rule.
+func (r *fileRule) check(out *cli.Output, allowWeak bool) error {
+	if _, err := vet(new(r.Rule), allowWeak); err != nil {
+		return fmt.Errorf("%s: %w", r.file, weakError{err})
+	}
+	for _, warning := range r.weaknesses {
+		fmt.Fprintf(out.Stderr, "warning: %s: %s\n", r.file, warning)
+	}
+	return nil
+}
+
+// testFolder runs the cases of all rules, and returns their number. It checks the rules for which isNew reports true as
+// install and a server would. So a rule that an earlier release has accepted can stay as it is.
+func testFolder(ctx context.Context, out *cli.Output, rules []*fileRule, isNew func(*fileRule) bool, allowWeak bool) (int, error) {
+	defer cli.PauseTimeout(ctx)()
+	cases, mismatches := 0, 0
+	for _, r := range rules {
+		list := r.cases
+		if isNew(r) {
+			if err := r.check(out, allowWeak); err != nil {
+				return 0, err
+			}
+		} else if list == nil {
+			continue
+		}
+		if list == nil {
+			list = new(caseFile)
+		}
+		h, err := newHarness(ctx, r.Rule, r.module, list.Tree)
+		if err != nil {
+			return 0, fmt.Errorf("%s: %w", r.file, err)
+		}
+		lines, err := h.compare(ctx, list)
+		if err = errors.Join(err, h.close()); err != nil {
+			return 0, fmt.Errorf("%s: %w", r.casesFile, err)
+		}
+		for _, line := range lines {
+			fmt.Fprintf(out.Stderr, "%s: %s\n", r.casesFile, line)
+		}
+		cases, mismatches = cases+len(list.Cases), mismatches+len(lines)
+	}
+	if mismatches > 0 {
+		return 0, fmt.Errorf("%d of %d cases are not as expected", mismatches, cases)
+	}
+	return cases, nil
+}
+
+// errNoRules reports a folder that is empty, or is probably the wrong one.
+var errNoRules = errors.New("the folder has no file NAME" + rulefolder.Suffix)
+
+// meaning returns the JSON of a rule in one form for all ways to write it, and without its past. It returns a node that is
+// no rule of this release as it is.
+func meaning(data []byte) []byte {
+	r, err := admit.ParseRule("", data)
+	if err != nil {
+		return data
+	}
+	r.Before, r.Previous = nil, ""
+	var text string
+	if json.Unmarshal(r.Settings, &text) == nil { // a validator gets the text, which a file cannot tell from JSON
+		if r.Settings = quote(text); json.Valid([]byte(text)) {
+			r.Settings = json.RawMessage(text)
+		}
+	}
+	var schema any
+	decoder := json.NewDecoder(bytes.NewReader(r.Schema))
+	if decoder.UseNumber(); decoder.Decode(&schema) == nil {
+		r.Schema, _ = json.Marshal(schema) // with sorted keys
+	}
+	data, _ = json.Marshal(r) // all parts were JSON
+	return data
+}

@@ -1,0 +1,117 @@
+package validator
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/rogpeppe/go-internal/diff"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/rehearse"
+	"github.com/grove-coordination/grove/cmd/internal/rulefolder"
+	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/wasm"
+)
+
+// maxFindings limits the nodes that a preview lists for one rule.
+const maxFindings = 100
+
+// preview holds what apply --dry-run shows besides the plan.
+type preview struct {
+	Diff  string     `json:"diff"`
+	Scans []ruleScan `json:"scans"`
+
+	err error // of the first scan that has not ended
+}
+
+// ruleScan holds what a new or changed rule says of the existing nodes.
+type ruleScan struct {
+	Rule string     `json:"rule"`
+	Mode admit.Mode `json:"mode"`
+	rehearse.Count
+	Findings []rehearse.Finding `json:"findings"`
+}
+
+func newPreview(ctx context.Context, nodes rehearse.Source, p *plan) (*preview, error) {
+	defer cli.PauseTimeout(ctx)()
+	engine, err := wasm.New(wasm.Config{Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		return nil, err
+	}
+	v := &preview{Scans: []ruleScan{}}
+	for _, name := range slices.Concat(p.Added, p.Changed, p.Removed) {
+		v.Diff += difference(name, p.from.nodes[name].data, p.written[name])
+	}
+	for _, r := range p.rules {
+		if !p.writes(r) || r.Mode == admit.Off {
+			continue
+		}
+		s := ruleScan{Rule: p.from.space + r.Name, Mode: r.Mode, Findings: []rehearse.Finding{}}
+		if err := s.run(ctx, engine, nodes, r); err != nil {
+			v.err = cmp.Or(v.err, fmt.Errorf("%s: cannot check all existing nodes: %w", r.file, err))
+		}
+		v.Scans = append(v.Scans, s)
+	}
+	return v, engine.Close()
+}
+
+// difference returns the lines in which the files of two rules differ. If one of them is nil, it leaves out the schema and
+// the settings of the other.
+func difference(name string, before, after []byte) string {
+	was, _ := rulefolder.Render(name, meaning(before), nil) // what is no JSON has no files
+	is, _ := rulefolder.Render(name, meaning(after), nil)
+	files := []string{name + rulefolder.Suffix}
+	if before != nil && after != nil {
+		files = slices.AppendSeq(slices.Collect(maps.Keys(was)), maps.Keys(is))
+		slices.Sort(files)
+	}
+	var all strings.Builder
+	for _, file := range slices.Compact(files) {
+		_, lines, _ := strings.Cut(string(diff.Diff("installed/"+file, was[file], "folder/"+file, is[file])), "\n")
+		all.WriteString(lines)
+	}
+	return all.String()
+}
+
+func (s *ruleScan) run(ctx context.Context, engine *wasm.Engine, nodes rehearse.Source, r *fileRule) error {
+	var code []byte
+	if r.module != nil {
+		code = r.module.code
+	}
+	rehearsal, err := rehearse.Open(ctx, engine, r.Rule, code)
+	if err != nil {
+		return err
+	}
+	defer rehearsal.Close()
+	s.Count, err = rehearsal.Scan(ctx, nodes, "/", func(f rehearse.Finding) error {
+		if len(s.Findings) < maxFindings {
+			s.Findings = append(s.Findings, f)
+		}
+		return nil
+	})
+	return err
+}
+
+func (v *preview) lines() (lines []string) {
+	for line := range strings.Lines(v.Diff) {
+		lines = append(lines, strings.TrimSuffix(line, "\n"))
+	}
+	for _, s := range v.Scans {
+		for _, f := range s.Findings {
+			verb := "refuse"
+			if f.Warning || s.Mode == admit.Warn {
+				verb = "warn of"
+			} else if s.Mode == admit.Audit {
+				verb = "record"
+			}
+			lines = append(lines, fmt.Sprintf("%s would %s %s: %s", s.Rule, verb, f.Path, oneLine(strings.TrimPrefix(f.Reason, f.Path+": "))))
+		}
+		lines = append(lines, fmt.Sprintf("%s: %d of %d existing nodes break the rule", s.Rule, s.Refused, s.Judged))
+	}
+	return lines
+}

@@ -1,0 +1,3 @@
+paths: [/flags/*]
+builtin: typed
+settings: flags.settings.txt

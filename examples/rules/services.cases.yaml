@@ -1,0 +1,6 @@
+tree: {/limits/shop: '{"replicas": 4}'}
+cases:
+  - {create: /services/shop/web, data: '{"image": "web:1"}', expect: admit, stored: '{"image": "web:1", "replicas": 1}'}
+  - {create: /services/shop/web, data: '{"image": "web:1", "replicas": 5}', expect: deny, reason: may run 4 replicas}
+  - {create: /services/shop/web, data: '{"image": "web:latest"}', expect: warn, reason: pin the version}
+  - {create: /services/shop/web, data: '{"image": 7}', expect: deny}
