@@ -35,9 +35,9 @@ type Count struct {
 	Undecided int `json:"undecided,omitempty"` // the module asked for what is not known any more
 }
 
-// Scan judges every node from root down as if it were made now, by a client that is nobody in particular, and reports
-// those that the rule would refuse or warn of. The node itself is not there for the module, everything else is. A node that goes
-// meanwhile is left out. The error is one of the source's, or of report.
+// Scan judges every matching node from root down as if an anonymous client created it now, and reports those that the rule
+// would refuse or warn of. The validator sees all nodes but that one. Scan skips a node that is deleted meanwhile. The error
+// is one of the source's, or of report.
 func (r *Rehearsal) Scan(ctx context.Context, source Source, root string, report func(Finding) error) (count Count, err error) {
 	reach := newReach(r.rule.Paths)
 	for paths := []string{root}; len(paths) > 0; {

@@ -101,7 +101,7 @@ func find(rules []*Rule, name string) *Rule {
 	return nil
 }
 
-// assign gives a file of test cases to its rule. It returns an error for a file that its author may believe to have an effect.
+// assign gives a file of test cases to its rule. It refuses a file that only seems to have an effect.
 func assign(rules []*Rule, file string) error {
 	if slices.ContainsFunc(rules, func(r *Rule) bool { return r.Files["schema"] == file || r.Files["settings"] == file }) {
 		return nil

@@ -127,7 +127,7 @@ func (p *plan) size(names []string) (size int) {
 	return size
 }
 
-// keepsPast reports whether the node of a changed rule gets the rule before it, for a rollback. Both must fit into a request.
+// keepsPast reports whether a changed rule keeps the one before it, for a rollback. Both must fit into a request.
 func (p *plan) keepsPast(name string) bool {
 	old := p.from.nodes[name].data
 	return p.written[name] != nil && json.Unmarshal(old, new(rule)) == nil && len(meaning(old))+len(p.written[name]) < usualRequest

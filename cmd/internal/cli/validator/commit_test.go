@@ -117,7 +117,7 @@ func TestRuleIsRenamedAtTheLimit(t *testing.T) {
 	})
 }
 
-// TestLargeChangeNeedsSplit adds fifty rules, whose request the server refuses, and changes them with one that it does not read.
+// TestLargeChangeNeedsSplit adds fifty rules, which the server refuses, and changes them, which it does not even read.
 func TestLargeChangeNeedsSplit(t *testing.T) {
 	withDeployer(t, func(d deployer) {
 		for _, letter := range []string{"a", "b"} {

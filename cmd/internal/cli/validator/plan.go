@@ -30,7 +30,7 @@ type installed struct {
 	zxid   int64               // the nodes have all changes up to this one
 }
 
-// chooseSpace returns the prefix of the rules that a command is about: that of --space, or of the one space that the user owns.
+// chooseSpace returns the prefix of a command's rules: that of --space, or of the one space that the user owns.
 func chooseSpace(ctx context.Context, c *client.Client, flag string) (string, error) {
 	if flag == "" {
 		return fullName(ctx, c, "")
