@@ -34,8 +34,8 @@ func vet(r *admit.Rule, allowWeak bool) (warnings []string, err error) {
 	return nil, fmt.Errorf("%w: %s", errWeak, strings.Join(always, "; "))
 }
 
-// untyped returns a warning for a schema that describes an object and accepts every other value. JSON Schema means it so, and
-// very many schemas are written so, which is why it is no refusal.
+// untyped returns a warning for a schema that describes an object and accepts every other value. It is no refusal, because
+// JSON Schema means it so, and very many schemas are written so.
 func untyped(schema json.RawMessage) []string {
 	var keywords map[string]json.RawMessage
 	_ = json.Unmarshal(schema, &keywords) // a schema that is no object has none
