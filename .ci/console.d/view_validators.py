@@ -74,7 +74,9 @@ def keeps_keys(page: Page, api: Api) -> None:
     api.create("/limits", '{"most": 10}')
     paths = ["/deploy/*", "/more/**"]
     checks = [{"cel": "new.replicas <= params.most", "message": "at most {{ params.most }}"}]
-    for own in ({}, {"schema": {"properties": {"replicas": {"default": 1}}}, "defaults": True, "ratchet": True}):
+    schema = {"type": "object", "properties": {"replicas": {"type": "integer", "default": 1}}}
+    stricter = {"schema": schema, "defaults": True, "ratchet": True}
+    for own in ({}, stricter):
         rule = {"paths": ["/deploy/*"], "checks": checks, "params": "/limits", "order": 3, **own}
         api.create(RULE, json.dumps(rule))
         page.click("Edit", ".rules")
@@ -88,7 +90,7 @@ def keeps_keys(page: Page, api: Api) -> None:
         page.append("dialog [name=paths]", "\n/more/**")
         page.finish("Save in mode enforce")
         if own:  # a client that knows no checks keeps them, too
-            api.send("PUT", "validators", {"name": "replicas", "paths": paths, "schema": json.dumps(own["schema"])})
+            api.send("PUT", "validators", {"name": "replicas", "paths": paths, "schema": json.dumps(schema)})
         saved = json.loads(api.data(RULE))
         assert {key: saved.get(key) for key in rule} == {**rule, "paths": paths}, saved
         api.send("DELETE", f"node?path={RULE}")

@@ -63,8 +63,8 @@ async function send(method, path, query, body, signal, trial, keepalive = false)
 /** Returns the answer to a write, and shows its warnings of validators. The answer to a copy has them as texts, among others. */
 async function write(...request) {
   const answer = await (await send(...request)).json();
-  showWarnings((answer.warnings ?? []).map((one) => (one.validator ? `warning of ${one.validator}: ${one.path}: ${one.reason}` : one))
-    .filter((text) => text.startsWith("warning of ")));
+  const describe = ({ validator, path, reason }) => `warning of ${validator}: ${reason.startsWith(`${path}: `) ? "" : `${path}: `}${reason}`;
+  showWarnings((answer.warnings ?? []).map((one) => (one.reason === undefined ? one : describe(one))).filter((text) => text.startsWith("warning of ")));
   return answer;
 }
 
