@@ -12,9 +12,9 @@ import (
 
 // serverless lists the commands that open no connection, with all commands below them.
 var serverless = []string{
-	"backup verify", "completion", "config", "frontend conform", "frontend etcd", "frontend nats", "frontend new", "frontend proto",
-	"help", "init", "key", "log", "manual", "nats asyncapi", "reload", "snapshot", "soak", "user recover", "validator bench",
-	"validator new", "validator test", "version",
+	"backup verify", "completion", "config", "frontend conform", "frontend etcd", "frontend host", "frontend nats", "frontend new",
+	"frontend proto", "help", "init", "key", "log", "manual", "nats asyncapi", "reload", "snapshot", "soak", "user recover",
+	"validator bench", "validator new", "validator test", "version",
 }
 
 // whyNoRetry returns why a command cannot obey --retry, or "" if it can.
