@@ -126,7 +126,7 @@ func (r rule) fields() []field {
 		}
 	}
 	lines = append(lines, r.checkFields()...)
-	for _, key := range []field{{"ratchet", r.Ratchet}, {"strict", r.Strict}} {
+	for _, key := range []field{{"defaults", r.Defaults}, {"ratchet", r.Ratchet}, {"strict", r.Strict}} {
 		if key.value == true {
 			lines = append(lines, key)
 		}
