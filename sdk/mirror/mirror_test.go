@@ -131,12 +131,14 @@ func TestHostContinuesAfterInterruptionAndStartsAgainAfterGap(t *testing.T) {
 		s.put("/app/b", "2")
 		s.expect(1, "/app= /app/a=1 /app/b=2")
 		elected := s.faults.ChangeLeader()
+		synctest.Wait() // until the feed has ended
 		s.put("/app/b", "3")
 		s.expect(1, "/app= /app/a=1 /app/b=2")
 		elected()
 		s.expect(1, "/app= /app/a=1 /app/b=3")
 
 		elected = s.faults.ChangeLeader()
+		synctest.Wait() // until the feed has ended
 		s.remove("/app/a")
 		status, _ := s.server.Host().Status(s.Context())
 		s.faults.Compact(status.Zxid)
