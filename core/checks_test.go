@@ -67,7 +67,8 @@ func TestWeightsAddUpAtEveryZxid(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := openCluster(t, nil)
 		first := openKeys(t, c.nodes[0])
-		first.putRule("weights", weightsRule)
+		// Writes to different children can break only the second check together.
+		first.putRule("weights", strings.Replace(weightsRule, `"}]}`, `"}, {"cel": "size(after.children(parent)) <= 3"}]}`, 1))
 		first.must(onKeys(putKey("/split/0", "50"), putKey("/split/1", "50")))
 		var writers sync.WaitGroup
 		for i := range 6 {
@@ -88,7 +89,8 @@ func TestWeightsAddUpAtEveryZxid(t *testing.T) {
 		weights, writes := map[string]int{}, 0
 		c.replay(func(change sdk.Change) {
 			if strings.HasPrefix(change.Path, "/etcd/split/") {
-				if weights[change.Path], writes = 0, writes+1; change.Kind != sdk.Deleted {
+				delete(weights, change.Path)
+				if writes++; change.Kind != sdk.Deleted {
 					weights[change.Path] = atoi(change.Data)
 				}
 			}
@@ -97,7 +99,7 @@ func TestWeightsAddUpAtEveryZxid(t *testing.T) {
 			for _, weight := range weights {
 				sum += weight
 			}
-			if writes > 0 && sum != 100 {
+			if writes > 0 && sum != 100 || len(weights) > 3 {
 				t.Fatalf("zxid %#x: the weights are %v", zxid, weights)
 			}
 		})
@@ -113,7 +115,7 @@ func (c *client) moveWeight(random *rand.Rand, withKeys bool) sdk.Op {
 	from, to := fmt.Sprint("/split/", names[0]), fmt.Sprint("/split/", names[1])
 	weight := func(m sdk.Message) int { return atoi(append([]byte("0"), m.Result.Data...)) }
 	has, target := weight(c.ask(get("/etcd"+from))), c.ask(get("/etcd"+to))
-	moved := min(has, 1+random.IntN(60))
+	moved := min(has, 1+random.IntN(90))
 	rest, sum := fmt.Sprint(has-moved), fmt.Sprint(weight(target)+moved)
 	multi, keys := inOneMulti(set("/etcd"+from, rest), set("/etcd"+to, sum)), onKeys(putKey(from, rest), putKey(to, sum))
 	if moved == has {
