@@ -82,6 +82,9 @@ func (m *module) legalFiles() (files []string, err error) {
 		}
 		for _, entry := range entries {
 			name := entry.Name()
+			if m.name == "github.com/opencontainers/go-digest@v1.0.0" && name == "LICENSE.docs" {
+				continue // it covers only the module's README.md and CONTRIBUTING.md, which are not in the program
+			}
 			if !entry.IsDir() && filepath.Ext(name) != ".go" && (licenceName.MatchString(name) || noticeName.MatchString(name)) {
 				files = append(files, filepath.Join(folder, name))
 			}
