@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,12 +18,10 @@ var serverless = []string{
 	"validator bench", "validator new", "validator test", "version",
 }
 
-// whyNoRetry returns why a command cannot obey --retry, or "" if it can.
-func whyNoRetry(cmd *cobra.Command, name string) string {
+// whyServerless returns why a command has no server to wait for, or "" if it has one.
+func whyServerless(cmd *cobra.Command, name string) string {
 	given := cmd.Flags().Changed
 	switch {
-	case name == "trace":
-		return "it connects to the server only when a client does"
 	case name == "backup restore" && !given("path"):
 		return "without --path it connects to no server"
 	case name == "backup save" && given("data"), name == "doctor" && (given("data") || given("config")):
@@ -55,8 +54,12 @@ var ignoredFlags = []struct {
 func checkSharedFlags(env *cli.Env, cmd *cobra.Command) error {
 	name := strings.TrimPrefix(cmd.CommandPath(), "grove ")
 	typed := func(flag string) bool { return cmd.Flags().Changed(flag) && !env.Conn.Inherited(flag) }
-	if why := whyNoRetry(cmd, name); why != "" && typed("retry") && env.Conn.Retries() {
-		return fmt.Errorf("%s does not take --retry: %s", name, why)
+	switch why := whyServerless(cmd, name); {
+	case !typed("retry") || !env.Conn.Retries():
+	case name == "trace":
+		return errors.New("trace does not take --retry: it connects to the server only when a client does")
+	case why != "": // a script may give the flag to all its commands
+		fmt.Fprintf(env.Out.Stderr, "warning: %s needs no --retry: %s\n", name, why)
 	}
 	for _, ignored := range ignoredFlags {
 		i := slices.IndexFunc(ignored.flags, typed)

@@ -100,10 +100,11 @@ func TestEveryCommandObeysOrRefusesRetry(t *testing.T) {
 	clitest.WriteFile(t, ".", "folder/a.rule.yaml", "paths: [/a]\ncel: new.a > 0\n")
 	simulate(t, writeSamples)
 	for name, line := range commandLines(newRoot(cli.NewEnv(nil, io.Discard, io.Discard)), map[string]string{}) {
-		if _, err := refusal(t, strings.Replace(line, name, name+" --retry", 1)); err != nil {
-			if !strings.HasPrefix(err.Error(), name+" does not take --retry: ") {
-				t.Errorf("%s: %v", line, err)
-			}
+		warnings, err := refusal(t, strings.Replace(line, name, name+" --retry", 1))
+		if err != nil && !strings.HasPrefix(err.Error(), name+" does not take --retry: ") {
+			t.Errorf("%s: %v", line, err)
+		}
+		if err != nil || strings.Contains(warnings, name+" needs no --retry: ") {
 			continue
 		}
 		for _, obstacle := range obstacles {
@@ -194,10 +195,11 @@ func meetObstacle(t *testing.T, name, line string, serve func(net.Conn, *tls.Con
 // TestRetryOfAProfileBreaksNoCommand: only a flag on the command line is refused, or causes a warning.
 func TestRetryOfAProfileBreaksNoCommand(t *testing.T) {
 	for line, want := range map[string]string{
-		"version --retry":                            "version does not take --retry: it connects to no server",
+		"version --retry":                            "warning: version needs no --retry: it connects to no server\n",
+		"trace --retry":                              "trace does not take --retry: it connects to the server only when a client does",
 		"version --retry=false --server a:1":         "",
-		"doctor --retry --data d":                    "doctor does not take --retry: with these flags it reads files, and connects to no server",
-		"backup restore b --retry":                   "backup restore does not take --retry: without --path it connects to no server",
+		"doctor --retry --data d":                    "warning: doctor needs no --retry: with these flags it reads files, and connects to no server\n",
+		"backup restore b --retry":                   "warning: backup restore needs no --retry: without --path it connects to no server\n",
 		"diff /a 0 1 --json":                         "warning: diff ignores --json: it prints only text\n",
 		"nats tail --server a:1":                     "warning: nats tail ignores --server: name the NATS server with --url\n",
 		"nats tail --server a:1 --url nats://a:4222": "",
