@@ -175,7 +175,7 @@ func (l *limited) checkSnapshot(hostCan bool, path string) error {
 	case !hostCan:
 		return fmt.Errorf("snapshot: %w", sdk.CodeUnimplemented)
 	case allowBelow(l.grant.feed, path) != sdk.OK:
-		return fmt.Errorf("snapshot of %s is not granted to this plugin: %w", path, sdk.CodeNoAuth)
+		return fmt.Errorf("snapshot of %s is not granted to this plugin, which needs feed:%s: %w", path, sdk.JoinPath(path, "**"), sdk.CodeNoAuth)
 	}
 	return nil
 }

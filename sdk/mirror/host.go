@@ -26,13 +26,13 @@ func Host(host sdk.Host) Source {
 }
 
 // HostAs works like [Host], and leaves out the nodes that a client with these identities may not read. The change of an
-// ACL starts the copy again.
+// ACL, or of the client's roles, starts the copy again. The frontend needs the grant feed here too.
 func HostAs(host sdk.Host, who []sdk.Identity) Source {
 	limited, ok := host.(sdk.IdentityReader)
 	if !ok {
 		return unsupported
 	}
-	return reader{
+	source := reader{
 		snapshot: func(ctx context.Context, root string) (sdk.Snapshot, error) {
 			return limited.SnapshotAs(ctx, who, root)
 		},
@@ -41,6 +41,10 @@ func HostAs(host sdk.Host, who []sdk.Identity) Source {
 		},
 		obeysACL: true,
 	}.send
+	if accounts, ok := host.(sdk.Authenticator); ok {
+		return untilRightsChange(accounts, who, source)
+	}
+	return source
 }
 
 func unsupported(context.Context, string, func(Update) error) error {

@@ -12,8 +12,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/clienttest"
 	"github.com/grove-coordination/grove/sdk/mirror"
 	"github.com/grove-coordination/grove/sdk/sdktest"
@@ -158,6 +160,33 @@ func TestCopyOfClientLosesNodeThatACLHides(t *testing.T) {
 	})
 }
 
+func TestCopyOfClientFollowsItsRoles(t *testing.T) {
+	play(t, func(s *story) {
+		manage := func(request access.Request) {
+			admin := sdk.Operator{Identities: []sdk.Identity{sdk.Super}}
+			if _, err := s.server.Host().(*core.Node).Access(s.Context(), admin, request); err != nil {
+				s.Fatal(err)
+			}
+		}
+		s.put("/team/a", "1")
+		password, _ := access.HashPassword("ann", "secret", false)
+		manage(access.Request{Do: access.AddSpace, Name: "team", Path: "/team"})
+		manage(access.Request{Do: access.AddAccount, Name: "ann", Password: password})
+		who, err := sdk.LogIn(s.Context(), s.faults, sdk.Credentials{User: "ann", Secret: "secret"})
+		if err != nil {
+			s.Fatal(err)
+		}
+		s.keep(mirror.HostAs(s.faults, who), "/team")
+		s.expect(1, "")
+		manage(access.Request{Do: access.ChangeAccount, Name: "ann", Roles: []string{"team.owner"}})
+		s.expect(2, "/team= /team/a=1")
+		manage(access.Request{Do: access.AddAccount, Name: "bob", Password: password})
+		s.expect(2, "/team= /team/a=1")
+		manage(access.Request{Do: access.ChangeAccount, Name: "ann", RemoveRoles: []string{"team.owner"}})
+		s.expect(3, "")
+	})
+}
+
 func TestClientStartsAgainInNewSession(t *testing.T) {
 	play(t, func(s *story) {
 		s.put("/app/a", "1")
@@ -179,7 +208,8 @@ func TestKeepReturnsWhatAnotherAttemptWouldNotMend(t *testing.T) {
 		if err := mirror.Keep(s.Context(), mirror.Host(s.faults), "/", stop); err != enough {
 			s.Errorf("an error of the function: %v", err)
 		}
-		if err := mirror.Keep(s.Context(), mirror.Host(plugins.Limit(s.faults, plugins.Grant{})), "/", stop); !errors.Is(err, sdk.CodeNoAuth) {
+		if err := mirror.Keep(s.Context(), mirror.Host(plugins.Limit(s.faults, plugins.Grant{})), "/", stop); !errors.Is(err, sdk.CodeNoAuth) ||
+			!strings.Contains(err.Error(), "needs feed:/**") {
 			s.Errorf("without a grant: %v", err)
 		}
 		if err := mirror.Keep(s.Context(), mirror.Host(s.faults), "app", stop); err == nil || err == enough {

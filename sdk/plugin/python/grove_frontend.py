@@ -408,8 +408,15 @@ class _Mirror:
         self.host, self.root, self.stop, self.reader = host, root, stop, reader
         self.below = root.rstrip("/") + "/"
         self.nodes, self.zxid = {}, None  # zxid is None while the copy needs a snapshot
+        self.rights = None  # the call that the server answers when the reader's rights change
 
     def updates(self):
+        try:
+            yield from self.attempts()
+        finally:
+            self.forget_rights()
+
+    def attempts(self):
         while not self.stop.is_set():
             try:
                 if self.zxid is None:
@@ -424,7 +431,27 @@ class _Mirror:
                     logging.warning("the copy of %s is interrupted: %s", self.root, e)
                 self.stop.wait(0.5)
 
+    def forget_rights(self):
+        if self.rights:
+            self.rights.close()
+        self.rights = None
+
+    def await_rights(self):
+        self.forget_rights()
+        if self.reader is not None and self.host.status().has_logins:
+            who = _identities(self.reader)
+            call, frame = self.host._ask(await_rights=pb.AwaitRights(identities=who))
+            call.close()
+            self.rights = self.host._begin(await_rights=pb.AwaitRights(identities=who, known=frame.rights.version))
+
+    def is_set(self):
+        """Tells a feed to end. A role may hide or reveal nodes, and the feed does not report that."""
+        if self.rights and not self.rights.inbox.empty():
+            self.zxid = None
+        return self.zxid is None or self.stop.is_set()
+
     def load(self):
+        self.await_rights()  # before the snapshot, so that no later change is missed
         with contextlib.closing(self.host.snapshot(self.root, self.reader)) as snapshot:
             changes = list(snapshot)
         self.nodes, self.zxid = {c.path.decode(): c.data for c in changes}, snapshot.zxid
@@ -433,7 +460,7 @@ class _Mirror:
     def follow(self):
         paths = [] if "*" in self.root or len(self.below.encode()) > 1000 else [self.below + "**"]  # what a pattern can say
         with contextlib.closing(self.host.follow(self.zxid, paths, reader=self.reader)) as feed:
-            for transaction in feed.until(self.stop):
+            for transaction in feed.until(self):
                 inside = [c for c in transaction.changes if (c.path.decode() + "/").startswith(self.below)]
                 changes = [c for c in inside if c.kind != ACL_CHANGED]
                 if self.reader is not None and len(changes) < len(inside):  # an ACL may hide or reveal nodes
@@ -511,14 +538,18 @@ class Host:
         return call, frame
 
     def _ask(self, **body):
+        call = self._begin(**body)
+        frame, _ = call.take()
+        return call, frame
+
+    def _begin(self, **body):
         with self._lock:
             if self._gone:
                 raise self._gone
             self._last += 1
             call = self._calls[self._last] = _Call(self, self._last)
             self._send(call.id, **body)
-        frame, _ = call.take()
-        return call, frame
+        return call
 
     def _send(self, id, **body):
         self._queue.put(pb.Frame(id=id, **body).SerializeToString())
