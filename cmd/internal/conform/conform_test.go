@@ -58,6 +58,8 @@ var faults = map[string]struct{ check, reason string }{
 	"leaves a lock":       {"crash", "is running already"},
 	"does not end":        {"drain", "does not stop"},
 	"answers strangers":   {"login", "serves a client without a login"},
+	"serves its copy":     {"login", "reads in its own name"},
+	"shares a login":      {"login", "after another client has logged in"},
 	"prints":              {"noise", "hello"},
 	"takes anything":      {"settings", "accepts the unknown setting"},
 }
@@ -244,9 +246,11 @@ type faulty struct {
 	Lock  string `json:"lock"`
 
 	follows atomic.Bool // the first feed has been opened
-	over    atomic.Bool // the first feed is
-	mu      sync.Mutex  // guards where
-	where   string
+
+	lastLogin atomic.Pointer[[]sdk.Identity]
+	over      atomic.Bool // the first feed is
+	mu        sync.Mutex  // guards where
+	where     string
 }
 
 func (f *faulty) Name() string { return "faulty" }
@@ -386,6 +390,12 @@ func (f *faulty) talk(ctx context.Context, conn net.Conn, host sdk.Host) {
 		who, _ = sdk.LogIn(ctx, host, sdk.Credentials{User: user, Secret: password})
 	}
 	switch f.fault {
+	case "shares a login":
+		if who != nil {
+			f.lastLogin.Store(&who)
+		} else if last := f.lastLogin.Load(); last != nil {
+			who = *last
+		}
 	case "panics later":
 		panic("index out of order")
 	case "exits later":
@@ -399,6 +409,7 @@ func (f *faulty) talk(ctx context.Context, conn net.Conn, host sdk.Host) {
 	if f.fault != "keeps sessions" {
 		defer session.Close()
 	}
+	careless := f.fault == "answers strangers" || f.fault == "serves its copy"
 	got := make([]sdk.Message, 4)
 	for i := uint64(1); ; i++ {
 		if _, err := conn.Read(make([]byte, 1)); err != nil {
@@ -414,7 +425,7 @@ func (f *faulty) talk(ctx context.Context, conn net.Conn, host sdk.Host) {
 			if i%5 == 0 {
 				i++
 			}
-		} else if _, err := session.Next(ctx, got); err != nil || got[0].Code != sdk.OK && f.fault != "answers strangers" {
+		} else if _, err := session.Next(ctx, got); err != nil || got[0].Code != sdk.OK && !careless {
 			return
 		}
 		fmt.Fprintln(conn, i)

@@ -56,17 +56,21 @@ func login(ctx context.Context, t *trial) error {
 		}
 		return t.alive()
 	}
-	user := t.visit(ctx, 1)
-	t.login = nil
-	stranger := t.visit(ctx, 1) // comes second, so that it would get a session that the user has left
+	credentials := t.login
+	serves := func(login []string) error { t.login = login; return t.visit(ctx, 1) }
+	first, user := serves(nil), serves(credentials)
+	last := serves(nil) // would get a session that the user has left
+	strangerServed := first == nil || last == nil
 	switch loggedIn := t.witness.loggedIn.Load(); {
 	case t.alive() != nil:
 		return t.alive()
-	case stranger == nil && loggedIn:
+	case first != nil && last == nil && loggedIn:
 		return errors.New("the program serves a client without a login after another client has logged in")
-	case stranger == nil && t.witness.readsAll.Load():
-		return errors.New("the program serves a client without a login, and reads in its own name with Follow or Snapshot")
-	case stranger == nil:
+	case strangerServed && t.witness.readsAll.Load():
+		return errors.New("the program serves a client without a login, and reads in its own name with Follow, Snapshot or mirror.Host")
+	case strangerServed && loggedIn:
+		return errors.New("the program serves a client without a login")
+	case strangerServed:
 		return none("the client needs no data")
 	case user != nil && loggedIn:
 		return fmt.Errorf("after a login: %w", user)

@@ -172,7 +172,7 @@ func (t *trial) follower(ctx context.Context) error {
 	open := until(ctx, wait, func() bool { return t.witness.feeds() > 0 }) == nil
 	t.follows = open && (t.follows || until(ctx, lingerTime, func() bool { return t.witness.feeds() == 0 }) != nil)
 	if !t.follows {
-		return none("the program follows no changes")
+		return none("the program follows no changes while it has no client")
 	}
 	return nil
 }
