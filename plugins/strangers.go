@@ -63,7 +63,7 @@ func (s *strangers) note() {
 	if s.log != nil {
 		s.logged.Do(func() {
 			s.log.Warn("the server requires a login, and refuses a plugin's anonymous requests; " +
-				"a plugin that acts only for itself needs the grant as:world:anyone, which also lets in all its clients without a login")
+				"a plugin that acts only for itself needs the grant as:world:anyone, with which its clients need no login either")
 		})
 	}
 }
