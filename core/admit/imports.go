@@ -1,6 +1,7 @@
 package admit
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -34,6 +35,25 @@ func checkImports(rule *Rule, v sdk.Validator, level feature.Level) error {
 		return errors.New("the module calls fill, which needs a rule with defaults: add --defaults")
 	case rule.Params != "" && !module.Imports("params"):
 		return errors.New("params: the module never calls params (in Go: guest.Params)")
+	}
+	return nil
+}
+
+// laterKeys are the keys of a rule that release 0.3.0 does not know.
+var laterKeys = []string{"checks", "params", "defaults", "ratchet", "strict"}
+
+// checkLaterKeys refuses such a key even if it is false or empty. A member of that release would refuse every write under
+// the rule.
+func checkLaterKeys(rule []byte, level feature.Level) error {
+	if level.Has(feature.RuleChecks) {
+		return nil
+	}
+	var all map[string]json.RawMessage
+	_ = json.Unmarshal(rule, &all) // checkRuleText has read it
+	for _, key := range laterKeys {
+		if all[key] != nil {
+			return fmt.Errorf("%s %d for the key %s, and the cluster has level %d: remove the key", NeedsLevel, feature.RuleChecks, key, level)
+		}
 	}
 	return nil
 }
