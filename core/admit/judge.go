@@ -219,7 +219,9 @@ func (c *call) record(place int, mark, reason string, acls [][]sdk.ACL) *Record 
 		reason = fmt.Sprintf("operation %d of %d: %s", place+1, len(c.op.Ops), reason)
 	}
 	record := newRecord(c.rule.Name, c.session, c.who, part(c.op, place), mark, reason)
-	record.protect(acls)
+	if record.protect(acls); c.quotesPrivate() {
+		record.Writer = nil // the list must not show the writer what its reply hides
+	}
 	record.Paths = c.quotedPaths()
 	return &record
 }
