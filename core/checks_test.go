@@ -54,6 +54,15 @@ func TestAnExpressionJudgesTheStateAfterTheWrite(t *testing.T) {
 		c.expectReason(inOneMulti(numbered, numbered, set(a, "50")), "")
 		c.expectReason(onKeys(deleteKeys(oneKey("/split/b")), putKey("/split/a", "80")), "")
 
+		// Neither a sequential node below a deleted parent stays, nor does a value vanish that the write puts again.
+		wipe, empty := sdk.Op{Kind: sdk.OpDeleteTree, Path: "/etcd/split"}, sdk.Op{Kind: sdk.OpPut, Path: a}
+		lost := numbered
+		lost.Path = "/etcd/split/m"
+		c.expectReason(inOneMulti(lost, wipe, create("/etcd/split", ""), create(a, "90")), "the sum is 90")
+		c.expectReason(inOneMulti(lost, sdk.Op{Kind: sdk.OpPut, Path: "/etcd/split"}), "the sum is 110") // the parent stays
+		c.expectReason(inOneMulti(empty, set(a, "500"), create(b, "80")), "the sum is 600")
+		c.expectReason(inOneMulti(set(a, "500"), empty), "the sum is 20")
+
 		// The rule does not match the set, which may change the node that the create makes.
 		c.putRule("weights", strings.Replace(weightsRule, "{", `{"kinds": ["create", "delete"],`, 1))
 		c.expectReason(inOneMulti(set(a, "70"), numbered), "")
@@ -154,6 +163,11 @@ func TestParametersComeFromTheNodeOfEachTeam(t *testing.T) {
 		if list := fmt.Sprint(n.ClusterDenials(within(t), nil)); strings.Contains(list, "4711") {
 			t.Errorf("a stranger sees %s", list)
 		}
+		bob := []sdk.Identity{{Scheme: "digest", ID: "bob:hash"}}
+		openClient(t, n, sdk.Login{Identities: bob}).expectReason(create("/teams/c", "9999"), "(hidden: ")
+		if list := fmt.Sprint(n.ClusterDenials(within(t), bob)); strings.Contains(list, "4711") {
+			t.Errorf("the writer sees %s", list)
+		}
 		stranger.putRule("r", rule)
 		alice.expectReason(create("/teams/c", "1"), "/limits/c: the rule cannot check this, because its author may not read")
 
@@ -161,6 +175,8 @@ func TestParametersComeFromTheNodeOfEachTeam(t *testing.T) {
 		stranger.putRule("r", `{"paths": ["/teams/*"], "checks": [{"cel": "after.text('/limits/e') == ''", "message": "{{ after.text('/limits/e') }}"}]}`)
 		secret.Path = "/limits/e"
 		alice.expectReason(inOneMulti(secret, set("/teams/a", "1")), "its author may not read")
+		secret.Data = nil
+		alice.expectReason(inOneMulti(secret, set("/limits/e", "4711"), set("/teams/a", "1")), "its author may not read")
 	})
 }
 
@@ -174,6 +190,9 @@ func TestNewExpressionsNeedLevel4(t *testing.T) {
 		for keys, reason := range map[string]string{
 			`"cel": "new > 1"`: "", `"cel": "nwe > 1"`: "undeclared",
 			`"checks": [{"cel": "new > 0"}]`: admit.NeedsLevel, `"cel": "new > params", "params": "/p"`: admit.NeedsLevel,
+			`"cel": "new > 1", "checks": []`: admit.NeedsLevel, `"cel": "new > 1", "params": ""`: admit.NeedsLevel,
+			`"cel": "new > 1", "defaults": false`: admit.NeedsLevel, `"cel": "new > 1", "ratchet": null`: admit.NeedsLevel,
+			`"cel": "new > 1", "strict": false`: admit.NeedsLevel, `"cel": "new > 1", "before": {"strict": true}`: "",
 			`"cel": "new.sum() > 0"`: admit.NeedsLevel, `"cel": "after.has('/b')"`: admit.NeedsLevel,
 		} {
 			c.expectReason(set(admit.RulesRoot+"/r", `{"paths": ["/a"], `+keys+`}`), reason)

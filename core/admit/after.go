@@ -22,6 +22,7 @@ type afterView struct {
 	children map[string]map[string]bool // by parent and name: whether a created or deleted node exists in the end
 	prefixes map[string]bool            // of the sequential creates
 	numbered map[string][]string        // by parent: the written paths that an earlier sequential create may make
+	unnamed  map[string][]string        // by parent: the names that stand for its new sequential nodes
 }
 
 func (a *afterView) index() {
@@ -29,11 +30,11 @@ func (a *afterView) index() {
 		return
 	}
 	a.ops, a.children = make(map[string][]*sdk.Op), make(map[string]map[string]bool)
-	a.prefixes, a.numbered = make(map[string]bool), make(map[string][]string)
+	a.prefixes, a.numbered, a.unnamed = make(map[string]bool), make(map[string][]string), make(map[string][]string)
 	for place := range max(len(a.write.Ops), 1) {
 		op := part(a.write, place)
 		path, change := op.Path, op.Kind.Info().Change
-		if change == 0 || change == sdk.Deleted && op.Lease != 0 { // the end of a lease is judged now, and comes later
+		if change == 0 || change == sdk.Deleted && op.Lease != 0 { // a delete that is judged now, and is not part of the write
 			continue
 		}
 		if op.Mode.Sequential() {
@@ -44,6 +45,11 @@ func (a *afterView) index() {
 		if a.ops[path] = append(a.ops[path], op); mayBeMade(path, a.prefixes) {
 			a.numbered[parent] = append(a.numbered[parent], path)
 		}
+		if op.Mode.Sequential() {
+			a.unnamed[parent] = append(a.unnamed[parent], name)
+		} else if change == sdk.Deleted && op.Parents != sdk.ModeContainer { // which marks a node that stays for its children
+			a.dropUnnamed(path)
+		}
 		if change == sdk.Created || change == sdk.Deleted {
 			if a.children[parent] == nil {
 				a.children[parent] = make(map[string]bool)
@@ -53,6 +59,15 @@ func (a *afterView) index() {
 	}
 }
 
+// dropUnnamed forgets the sequential creates below a deleted node. A deleteTree removes their nodes, and cannot name them.
+func (a *afterView) dropUnnamed(parent string) {
+	for _, name := range a.unnamed[parent] {
+		delete(a.ops, sdk.JoinPath(parent, name))
+		delete(a.children[parent], name)
+	}
+	delete(a.unnamed, parent)
+}
+
 // Get implements sdk.Tree.
 func (a *afterView) Get(path string) sdk.Node {
 	a.index()
@@ -60,14 +75,17 @@ func (a *afterView) Get(path string) sdk.Node {
 	if a.before.err == nil && !node.Present && mayBeMade(path, a.prefixes) {
 		a.before.err = refusal("a sequential create in this transaction may create a node that the rule reads: use two transactions")
 	}
+	var create *sdk.Op // the last one, whose ACL also protects the data of later sets
 	for _, op := range a.ops[path] {
-		creates := op.Kind.Info().Change == sdk.Created
-		if creates && a.before.err == nil && len(op.Data) > 0 {
-			a.before.reveal(path, (&targets{who: a.who}).requested(op.ACL))
+		if op.Kind.Info().Change == sdk.Created {
+			create = op
 		}
-		if creates || node.Present {
+		if op == create || node.Present {
 			node = after(node, op)
 		}
+	}
+	if create != nil && a.before.err == nil && len(node.Data) > 0 {
+		a.before.reveal(path, (&targets{who: a.who}).requested(create.ACL))
 	}
 	if a.before.err != nil {
 		return sdk.Node{}

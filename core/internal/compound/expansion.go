@@ -35,6 +35,8 @@ type node struct {
 	exists bool
 	acl    []sdk.ACL
 	lease  int64
+
+	emptied bool // a put has deleted its value, and no later operation has set one
 }
 
 // attachment is an existing node that the server may delete later because of a put, as when that attaches it to a lease.
@@ -65,11 +67,15 @@ func expand(state *fsm.State, write *sdk.Op) *expansion {
 	return e
 }
 
-// finish adds the deletes that may come later. The end of a lease asks no validator, so they judge those now.
+// finish adds the deletes that may come later. The end of a lease asks no validator, so they judge those now. Lease and
+// Parents tell the tree after the write that such a node may stay.
 func (e *expansion) finish() {
 	for _, a := range e.expires {
+		if a.lease == 0 && !e.known[a.path].emptied {
+			a.lease = sdk.KeepLease // the rules still judge the delete, but the node has a value after the write
+		}
 		if e.origin = a.origin; e.known[a.path].exists {
-			e.add(sdk.Op{Kind: sdk.OpDelete, Path: a.path, Version: sdk.AnyVersion, Lease: a.lease})
+			e.add(sdk.Op{Kind: sdk.OpDelete, Path: a.path, Version: sdk.AnyVersion, Lease: a.lease, Parents: sdk.ModeContainer})
 		}
 	}
 	e.state, e.known = nil, nil
@@ -86,8 +92,17 @@ func (e *expansion) add(op sdk.Op) {
 			e.known[op.Path] = node{exists: true, acl: op.ACL}
 			e.created = append(e.created, op.Path)
 		}
+	case sdk.Changed:
+		e.markEmptied(op.Path, false)
 	case sdk.Deleted:
 		e.known[op.Path] = node{}
+	}
+}
+
+func (e *expansion) markEmptied(path string, emptied bool) {
+	if n, known := e.known[path]; known {
+		n.emptied = emptied
+		e.known[path] = n
 	}
 }
 
@@ -156,6 +171,7 @@ func mayName(prefix, path string) bool {
 func (e *expansion) set(op *sdk.Op) {
 	if op.Data == nil && tree.IsCounted(e.state.Tree, op.Path) { // it deletes the value, and the node stays only as a parent
 		e.expires = append(e.expires, attachment{op.Path, e.origin, 0})
+		e.markEmptied(op.Path, true)
 		return
 	}
 	e.add(sdk.Op{Kind: sdk.OpSetData, Path: op.Path, Data: op.Data, Version: sdk.AnyVersion})
