@@ -60,7 +60,7 @@ func (r *Rule) parse(text string) error {
 	case err != nil && strings.Contains(text, ": !"):
 		return fmt.Errorf("%w; if a value begins with !, put the value in quotes", err)
 	case err != nil:
-		return err
+		return quoteHint(err, text)
 	case document == nil || document.Content[0].Kind != yaml.MappingNode:
 		return errors.New("the file must have the keys of one rule, such as paths")
 	}
@@ -76,10 +76,35 @@ func (r *Rule) parse(text string) error {
 		}
 		value, err := lines.value(&node)
 		if err != nil {
-			return err
+			return quoteHint(err, text)
+		}
+		if key == "checks" {
+			if err := checkKeys(&node); err != nil {
+				return err
+			}
 		}
 		if err := r.set(key, value); err != nil {
 			return fmt.Errorf("line %d: %s: %w", lineOf(document, key), key, err)
+		}
+	}
+	return nil
+}
+
+// quoteHint adds the way out to an error of YAML, if a message begins with a quoted value and so looks like a mapping.
+func quoteHint(err error, text string) error {
+	if strings.Contains(text, "message: {{") {
+		return fmt.Errorf("%w; if a message begins with {{, put the message in quotes", err)
+	}
+	return err
+}
+
+// checkKeys refuses an unknown key in a list of checks.
+func checkKeys(list *yaml.Node) error {
+	for _, check := range list.Content {
+		for i := 0; check.Kind == yaml.MappingNode && i < len(check.Content); i += 2 {
+			if key := check.Content[i]; !slices.Contains([]string{"cel", "message", "warn", "<<"}, key.Value) {
+				return fmt.Errorf("line %d: a check has no key %.40q; its keys are cel, message and warn", key.Line, key.Value)
+			}
 		}
 	}
 	return nil

@@ -17,7 +17,7 @@ import (
 )
 
 func upgradeCommand(env *cli.Env) *cobra.Command {
-	var from source
+	from := source{expressions: checkFlags{removable: true}}
 	var v vetting
 	cmd := &cobra.Command{
 		Use:   "upgrade NAME --schema FILE | --cel EXPRESSION | --settings FILE | --module FILE ...",

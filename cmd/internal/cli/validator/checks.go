@@ -15,8 +15,14 @@ import (
 
 // checkFlags holds --cel, --message and --warning in the order of the command line, and --params.
 type checkFlags struct {
-	given  []givenFlag
-	params string
+	given     []givenFlag
+	params    string
+	removable bool // an empty --cel removes the expressions of a rule
+}
+
+// removesAll reports whether the flags ask for a rule without expressions.
+func (c *checkFlags) removesAll() bool {
+	return c.removable && len(c.given) == 1 && c.given[0] == givenFlag{name: "cel"}
 }
 
 type givenFlag struct{ name, value string }
@@ -54,6 +60,9 @@ func (c *checkFlags) addFlags(flags *pflag.FlagSet) {
 // checks pairs each expression with the text behind it. The only text may also stand before the only expression, or alone.
 func (c *checkFlags) checks() (list []admit.Check, err error) {
 	given, described := c.given, false
+	if c.removesAll() {
+		return nil, nil
+	}
 	if len(given) == 1 && given[0].name == "message" {
 		return []admit.Check{{Message: given[0].value}}, nil
 	}
@@ -79,6 +88,9 @@ func (c *checkFlags) checks() (list []admit.Check, err error) {
 func (c *checkFlags) addTo(e edits, flags *pflag.FlagSet) error {
 	if flags.Changed("params") {
 		e["params"] = quote(c.params)
+	}
+	if c.removesAll() {
+		e["cel"] = nil
 	}
 	switch list, err := c.checks(); {
 	case err != nil || len(list) == 0:
@@ -108,35 +120,44 @@ func (r rule) allChecks() []admit.Check {
 	return r.Checks
 }
 
-// fit returns the edits of an upgrade for the rule that it changes. A rule with a schema and checks keeps the part that the
-// flags do not name, and its only expression keeps its message.
+// fit returns the edits of an upgrade for the rule that it changes. A schema and expressions do not replace each other: the
+// rule keeps the part that the flags do not name, and its only expression keeps its message.
 func (c *checkFlags) fit(wanted edits, flags *pflag.FlagSet, current []byte) (edits, error) {
 	var was rule
 	if err := json.Unmarshal(current, &was); err != nil {
 		return nil, err
 	}
 	e, had := maps.Clone(wanted), was.allChecks()
-	if len(had) == 0 || flags.Changed("builtin") || flags.Changed("module") {
+	if len(had) == 0 && was.Schema == nil || flags.Changed("builtin") || flags.Changed("module") {
 		return e, nil
 	}
-	if was.Schema != nil {
-		maps.DeleteFunc(e, func(key string, value json.RawMessage) bool { return value == nil && !flags.Changed(key) })
+	maps.DeleteFunc(e, func(key string, value json.RawMessage) bool { return value == nil && !flags.Changed(key) })
+	hasSchema := e["schema"] != nil || was.Schema != nil && !flags.Changed("schema")
+	if !hasSchema && !flags.Changed("defaults") {
+		e["defaults"] = nil
 	}
 	list, _ := c.checks() // addTo has checked them
 	switch {
-	case len(list) == 0:
+	case !hasSchema && (c.removesAll() || len(list)+len(had) == 0):
+		return nil, errors.New("the rule would check nothing: 'grove validator remove' removes it")
+	case c.removesAll():
+		maps.Copy(e, edits{"cel": nil, "message": nil, "checks": nil, "params": e["params"]})
 		return e, nil
+	case len(list) == 0 && was.CEL != "" && hasSchema:
+		list = had // beside a schema it needs the key checks
+	case len(list) == 0, len(had) == 0 && list[0].CEL == "":
+		return e, nil
+	case len(had) == 0:
 	case len(list) == 1 && len(had) > 1:
 		return nil, fmt.Errorf("the rule has %d expressions: name all with --cel, or replace the rule with install", len(had))
 	case list[0].CEL == "":
 		list[0].CEL, list[0].Warn = had[0].CEL, had[0].Warn
 	case len(c.given) == 1 && was.CEL != "" && !flags.Changed("schema"):
-		delete(e, "message")
 		return e, nil
 	case len(c.given) == 1:
 		list[0].Message, list[0].Warn = had[0].Message, had[0].Warn
 	}
-	maps.Copy(e, checkKeys(list, was.Schema != nil || flags.Changed("schema")))
+	maps.Copy(e, checkKeys(list, hasSchema))
 	return e, nil
 }
 

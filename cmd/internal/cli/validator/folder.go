@@ -90,6 +90,9 @@ func (r *fileRule) load(ctx context.Context, f *rulefolder.Rule, modules map[str
 	if err := json.Unmarshal(data, &r.Rule); err == nil && r.Kind() == "module" && r.module == nil {
 		return errors.New("the rule needs one of the keys schema, cel, checks, builtin and module")
 	}
+	if r.Schema != nil && r.CEL != "" {
+		return errors.New("beside a schema, write the expression as checks: [{cel: …, message: …}]")
+	}
 	parsed, err := admit.ParseRule(f.Name, data)
 	if err != nil {
 		return errors.New(oneLine(strings.TrimPrefix(err.Error(), "rule "+f.Name+": ")))
@@ -97,7 +100,12 @@ func (r *fileRule) load(ctx context.Context, f *rulefolder.Rule, modules map[str
 	r.rule = rule{Name: f.Name, Rule: *parsed}
 	r.weaknesses, _ = vet(&r.Rule, true) // check refuses them, and only in a rule that changes
 	if _, given := keys["strict"]; given {
-		r.Strict = parsed.Strict
+		if r.Strict = parsed.Strict; !r.Strict {
+			_, unlessStrict := r.Weaknesses()
+			for _, weakness := range unlessStrict {
+				r.weaknesses = append(r.weaknesses, weakness+", because of strict: false")
+			}
+		}
 	}
 	return nil
 }
@@ -106,6 +114,9 @@ func (r *fileRule) load(ctx context.Context, f *rulefolder.Rule, modules map[str
 func (r *fileRule) check(out *cli.Output, allowWeak bool) error {
 	if _, err := vet(new(r.Rule), allowWeak); err != nil {
 		return fmt.Errorf("%s: %w", r.file, weakError{err})
+	}
+	if strings.Contains(r.Message, "{{") && !allowWeak { // release 0.3.0 has given that key its meaning
+		return fmt.Errorf("%s: message: to quote values with {{ }}, write the expression as checks: [{cel: …, message: …}]", r.file)
 	}
 	for _, warning := range r.weaknesses {
 		fmt.Fprintf(out.Stderr, "warning: %s: %s\n", r.file, warning)

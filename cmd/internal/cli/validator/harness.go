@@ -25,7 +25,7 @@ type harness struct {
 // layer holds nodes by their paths, and the names of the children of each path.
 type layer struct {
 	nodes    map[string]sdk.Node
-	children map[string][]string
+	children map[string][]string // also for the ancestors of the nodes
 }
 
 func newLayer(tree map[string]string) layer {
@@ -38,8 +38,12 @@ func newLayer(tree map[string]string) layer {
 
 // add adds a node, unless the layer has one at its path.
 func (l layer) add(path string, node sdk.Node) {
-	if parent, name := sdk.SplitPath(path); !l.nodes[path].Present {
-		l.nodes[path], l.children[parent] = node, append(l.children[parent], name)
+	if l.nodes[path].Present {
+		return
+	}
+	for l.nodes[path] = node; len(path) > 1 && path[0] == '/'; {
+		parent, name := sdk.SplitPath(path)
+		l.children[parent], path = append(l.children[parent], name), parent
 	}
 }
 
@@ -71,8 +75,9 @@ func newHarness(ctx context.Context, r admit.Rule, m *module, tree map[string]st
 	h := &harness{engine: engine, module: m, shared: newLayer(tree)}
 	h.shared.add("/", sdk.Node{Present: true})
 	if m != nil {
-		h.shared.add(m.path(), sdk.Node{Present: true, Data: fmt.Appendf(nil, `{"size":%d,"chunks":1}`, len(m.code))})
-		h.shared.add(sdk.JoinPath(m.path(), "0000"), sdk.Node{Present: true, Data: m.code})
+		h.shared.nodes[m.path()] = sdk.Node{Present: true, Data: fmt.Appendf(nil, `{"size":%d,"chunks":1}`, len(m.code))}
+		h.shared.nodes[sdk.JoinPath(m.path(), "0000")] = sdk.Node{Present: true, Data: m.code}
+		h.shared.children[m.path()] = []string{"0000"}
 	}
 	h.admission = admit.New(admit.Config{Engine: engine, Nodes: h, Logger: logger})
 	if err := h.install(ctx, &r); err != nil {
@@ -109,12 +114,15 @@ func (h *harness) close() error {
 	return h.engine.Close()
 }
 
-// Get implements admit.Nodes.
+// Get implements admit.Nodes. As on a server, the ancestors of a node exist; they are empty unless a tree names them.
 func (h *harness) Get(path string) sdk.Node {
 	if node, ok := h.own.nodes[path]; ok {
 		return node
 	}
-	return h.shared.nodes[path]
+	if node, ok := h.shared.nodes[path]; ok {
+		return node
+	}
+	return sdk.Node{Present: len(h.shared.children[path])+len(h.own.children[path]) > 0}
 }
 
 // Children implements admit.Nodes.

@@ -54,11 +54,17 @@ func (s *source) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.settingsFile, "settings", "", "for --builtin and --module: `FILE` with settings")
 }
 
+// removesSchema reports whether the flags of an upgrade ask for a rule without a schema.
+func (s *source) removesSchema() bool {
+	return s.expressions.removable && s.flags.Changed("schema") && s.schemaFile == ""
+}
+
 // kind returns the name of the flag that selects the validator, or "" if there is none.
 func (s *source) kind() (kind string, err error) {
 	for _, name := range kindFlags {
 		switch {
 		case !s.flags.Changed(name):
+		case name == "schema" && s.removesSchema(), name == "cel" && s.expressions.removesAll():
 		case kind == "schema" && name == "cel": // its checks run after the schema
 		case kind != "":
 			return "", fmt.Errorf("--%s and --%s exclude each other: install a rule for each", kind, name)
@@ -86,6 +92,9 @@ func (s *source) read(ctx context.Context) (e edits, m *module, err error) {
 		if s.flags.Changed(name) {
 			e[name] = quote(text)
 		}
+	}
+	if s.removesSchema() {
+		e["schema"] = nil
 	}
 	if s.defaults {
 		e["defaults"] = json.RawMessage("true")

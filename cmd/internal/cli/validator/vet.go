@@ -1,6 +1,7 @@
 package validator
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -94,14 +95,32 @@ func (v *vetting) edit(wanted edits) func(succession, []byte) ([]byte, error) {
 		if err := v.check(&r); err != nil {
 			return nil, err
 		}
-		if was := new(admit.Rule); json.Unmarshal(current, was) == nil && was.Kind() != r.Kind() {
-			v.warnings = append(v.warnings, fmt.Sprintf("the key %s replaces the rule's %s", r.Kind(), was.Kind()))
+		if was := new(rule); json.Unmarshal(current, was) == nil {
+			v.warnings = append(v.warnings, surprises(*was, rule{Rule: r})...)
 		}
 		if next, err = (edits{"strict": trueOrNil(r.Strict)}).apply(next); err != nil {
 			return nil, err
 		}
 		return s.replace(current, next)
 	}
+}
+
+// surprises returns warnings about the parts that a change takes from a rule, and about settings that it leaves behind.
+func surprises(was, is rule) (warnings []string) {
+	had, has := len(was.allChecks()), len(is.allChecks())
+	if was.Kind() != is.Kind() && (was.Kind() != "cel" || has == 0) {
+		warnings = append(warnings, fmt.Sprintf("the key %s replaces the rule's %s", is.Kind(), was.Kind()))
+	}
+	if has < had && (has > 0 || was.Kind() != "cel") {
+		warnings = append(warnings, fmt.Sprintf("the rule loses %d of its %d expressions", had-has, had))
+	}
+	if was.Defaults && !is.Defaults {
+		warnings = append(warnings, "the rule no longer fills in defaults")
+	}
+	if was.Builtin != is.Builtin && is.Settings != nil && bytes.Equal(was.Settings, is.Settings) {
+		warnings = append(warnings, "the new validator gets the settings of the old one: --settings '' removes them")
+	}
+	return warnings
 }
 
 // run calls write, which vets a rule and stores it, and prints the warnings. If the cluster does not know the key strict, it
