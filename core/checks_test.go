@@ -180,6 +180,23 @@ func TestParametersComeFromTheNodeOfEachTeam(t *testing.T) {
 	})
 }
 
+func TestAReasonDoesNotQuoteAKeptValueToWhoeverMayOnlyWrite(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		login := []sdk.Identity{{Scheme: "digest", ID: "alice:hash"}}
+		stranger, alice := openKeys(t, n), openClient(t, n, sdk.Login{Identities: login})
+		for _, secret := range []sdk.Op{create("/etcd/judged", "4711"), create("/etcd/other", "4711")} {
+			secret.ACL = []sdk.ACL{{Perms: sdk.PermAll, Identity: login[0]}, {Perms: sdk.PermWrite, Identity: sdk.Anyone}}
+			alice.must(secret)
+		}
+		alice.mustPutRule("r", `{"paths": ["/etcd/judged"], "checks": [{"cel": "new < 10", "message": "it is {{ new }}"}]}`)
+		keep := func(key string) sdk.KeyStep { return sdk.KeyStep{Kind: sdk.KeyPut, Span: oneKey(key), KeepData: true} }
+		alice.expectReason(onKeys(keep("/judged")), "it is 4711")
+		stranger.expectReason(onKeys(keep("/judged")), "you may not read")
+		stranger.expectReason(onKeys(keep("/other"), putKey("/judged", "1")), "")
+	})
+}
+
 func TestNewExpressionsNeedLevel4(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := openNode(t, Config{ID: "n1"})

@@ -20,6 +20,7 @@ type trial struct {
 	op     *sdk.Op
 	writes []keys.Write
 	paths  []string // of the writes
+	unread []int    // the puts that keep a value which the client may not read
 }
 
 // try works out the trial of an sdk.OpKeys. The caller holds the state.
@@ -39,6 +40,9 @@ func try(state *fsm.State, who []sdk.Identity, op *sdk.Op) *trial {
 				e.refusal.Reason = why.Reason
 			}
 		case part.Kind == sdk.OpPut:
+			if write.Kept && !tree.Allows(state.Accounts, e.look(part.Path).acl, who, part.Path, sdk.PermRead) {
+				t.unread = append(t.unread, i)
+			}
 			e.put(&part)
 		default: // the node stays if a later put is below it
 			e.ops, e.origins = append(e.ops, part), append(e.origins, i)
@@ -50,6 +54,11 @@ func try(state *fsm.State, who []sdk.Identity, op *sdk.Op) *trial {
 
 // judge lets the validators judge the trial. The caller calls count if the verdict stands.
 func (t *trial) judge(ctx context.Context, door *admit.Door, session int64, who []sdk.Identity, pending footprint.Pending) (_ admit.Verdict, count func()) {
+	for _, i := range t.unread { // a reason could quote the value
+		if t.refusal == nil && door.Judges(&sdk.Op{Kind: sdk.OpSetData, Path: t.paths[i]}) {
+			t.refusal = &sdk.Rejection{Op: i, Code: sdk.CodeNoAuth, Reason: "a rule judges the value that the put keeps, and you may not read it"}
+		}
+	}
 	verdict, count := admit.Verdict{Refusal: t.refusal}, func() {}
 	if t.refusal == nil {
 		plain := &sdk.Op{Kind: sdk.OpMulti, Ops: t.ops}
