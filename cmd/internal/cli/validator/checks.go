@@ -120,7 +120,19 @@ func (r rule) allChecks() []admit.Check {
 	return r.Checks
 }
 
-// fit returns the edits of an upgrade for the rule that it changes. A schema and expressions do not replace each other: the
+// swaps reports whether an upgrade replaces a schema by one expression, or the reverse. Release 0.3.0 did that, so it still
+// holds if the rule has nothing that is newer.
+func (c *checkFlags) swaps(was rule, wanted edits) bool {
+	if was.Checks != nil || was.Params != "" || was.Defaults || was.Ratchet {
+		return false
+	}
+	if wanted["schema"] != nil {
+		return was.CEL != "" && len(c.given) == 0
+	}
+	return was.Schema != nil && wanted["cel"] != nil
+}
+
+// fit returns the edits of an upgrade for the rule that it changes. Unless the upgrade swaps a schema and an expression, the
 // rule keeps the part that the flags do not name, and its only expression keeps its message.
 func (c *checkFlags) fit(wanted edits, flags *pflag.FlagSet, current []byte) (edits, error) {
 	var was rule
@@ -128,7 +140,7 @@ func (c *checkFlags) fit(wanted edits, flags *pflag.FlagSet, current []byte) (ed
 		return nil, err
 	}
 	e, had := maps.Clone(wanted), was.allChecks()
-	if len(had) == 0 && was.Schema == nil || flags.Changed("builtin") || flags.Changed("module") {
+	if len(had) == 0 && was.Schema == nil || flags.Changed("builtin") || flags.Changed("module") || c.swaps(was, e) {
 		return e, nil
 	}
 	maps.DeleteFunc(e, func(key string, value json.RawMessage) bool { return value == nil && !flags.Changed(key) })
