@@ -98,7 +98,7 @@ func (Rules) Try(ctx context.Context, c http.Caller, r *http.Rule) (*http.Trial,
 		return nil, err
 	}
 	defer rehearsal.Close()
-	trial, source := &http.Trial{Findings: []http.RefusedNode{}}, &readable{session: session{caller: c}, private: make(map[string]bool)}
+	trial, source := &http.Trial{Findings: []http.RefusedNode{}}, &readable{session{caller: c}, map[string]bool{}, map[string]bool{}}
 	for _, root := range rootsOf(rule.Paths) {
 		var count rehearse.Count
 		count, err = rehearsal.Scan(ctx, source, root, func(f rehearse.Finding) error {
@@ -137,21 +137,29 @@ func rootsOf(patterns []string) (roots []string) {
 	return roots
 }
 
-// readable is a session for a scan. It hides the nodes that the caller may not read, and lists at most maxNodes.
+// readable is a session for a scan. It hides the nodes that the caller may not read, and visits at most maxNodes.
 type readable struct {
 	session
-	private map[string]bool
-	listed  int
+	visited, private map[string]bool
 }
 
 // Children implements rehearse.Source.
 func (r *readable) Children(ctx context.Context, path string) ([]string, sdk.Stat, error) {
-	if r.listed++; r.listed > maxNodes {
-		return nil, sdk.Stat{}, errLimit
+	return visit(ctx, r, path, r.session.Children)
+}
+
+// Get implements rehearse.Source.
+func (r *readable) Get(ctx context.Context, path string) ([]byte, sdk.Stat, error) {
+	return visit(ctx, r, path, r.session.Get)
+}
+
+func visit[T any](ctx context.Context, r *readable, path string, read func(context.Context, string) (T, sdk.Stat, error)) (none T, _ sdk.Stat, _ error) {
+	if r.visited[path] = true; len(r.visited) > maxNodes {
+		return none, sdk.Stat{}, errLimit
 	}
-	names, stat, err := r.session.Children(ctx, path)
+	value, stat, err := read(ctx, path)
 	if errors.Is(err, sdk.CodeNoAuth) {
 		r.private[path], err = true, sdk.CodeNoNode
 	}
-	return names, stat, err
+	return value, stat, err
 }
