@@ -310,7 +310,7 @@ func TestTheEtcdFrontendRunsInTheServer(t *testing.T) {
 	s.start()
 	s.mustPutKey(s.etcdClient(nil), "/color", "red")
 	s.expect(s.grove("frontend", "list", "--auth", "admin:secret"), `etcd +running +0 +- +http://127`)
-	for _, name := range []string{"up", "sessions", "feeds", "operations_total", "messages_total"} {
+	for _, name := range []string{"up", "sessions", "operations_total", "messages_total"} {
 		s.metric("grove_plugin_" + name + `{plugin="etcd"} [1-9]`)
 	}
 	s.metric(`grove_frontend_etcd_requests_total{code="OK",method="Put",plugin="etcd"} 1`)

@@ -132,7 +132,8 @@ func checkWeakRules(found *Findings, probes []Probe) {
 				continue
 			}
 			seen[rule.Name] = true
-			name, help := rule.describe()
+			name, _ := rule.describe()
+			var help string
 			switch {
 			case rule.Name == "" || strings.HasSuffix(rule.Name, ":"):
 				help = "grove validator status"

@@ -168,6 +168,8 @@ var routesOfShop = []struct {
 	{`POST /import {"data":"- path: /shop/item\n  data: x\n","overwrite":true,"dry_run":true}`, 403, "secret"},
 	{"GET /watches", 200, `"total":3`}, // before an observer adds some
 	{"GET /lease?lease=LEASE", 0, "secret"},
+	{"GET /leases", 0, "secret"},
+	{"GET /keys?prefix=/", 0, "-"},
 	{"GET /lock?path=/shop/leader", 403, "secret"},
 	{"GET /election?path=/shop/leader", 403, "secret"},
 	{"GET /election/observe?path=/shop/leader", 403, "secret"},
