@@ -19,7 +19,8 @@ def etcd(api: Api, route: str, body: dict[str, object]) -> Any:
 
 
 def put(api: Api, key: bytes, value: bytes, lease: int = 0) -> None:
-    etcd(api, "kv/put", {"key": base64.b64encode(key).decode(), "value": base64.b64encode(value).decode(), "lease": str(lease)})
+    encoded = {"key": base64.b64encode(key).decode(), "value": base64.b64encode(value).decode()}
+    etcd(api, "kv/put", {**encoded, "lease": str(lease)})
 
 
 def fill(api: Api) -> None:

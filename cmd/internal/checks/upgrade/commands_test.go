@@ -13,6 +13,9 @@ import (
 	"testing"
 )
 
+// raisedDefaults has the limits whose default has risen, with the old and the new one. upgrade.md names each.
+var raisedDefaults = map[string][2]string{"--etcd.max_history": {"256MiB", "2GiB"}}
+
 // Every command of the release is there with all its flags, and the flags have the same defaults.
 func TestCommandsAndFlags(t *testing.T) {
 	t.Parallel()
@@ -32,7 +35,7 @@ func TestCommandsAndFlags(t *testing.T) {
 		}
 		now := today.help(t, args...) // refuses a flag that it does not know, or whose value has another form
 		for name, value := range flags(now) {
-			if was, ok := before[name]; ok && was != value {
+			if was, ok := before[name]; ok && was != value && raisedDefaults[name] != [2]string{was, value} {
 				t.Errorf("grove %s: the default of %s is %q, and was %q", strings.Join(command, " "), name, value, was)
 			}
 		}
