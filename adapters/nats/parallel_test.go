@@ -6,10 +6,11 @@ import (
 	"testing"
 )
 
-// raiseParallelLimit lets all parallel tests start at once, unless the command line has -parallel. The tests of NATS
-// clusters mostly wait, because an election takes up to 9 seconds. Most others call Parallel, which has a limit.
+// raiseParallelLimit lets ten tests run at once, unless the command line has -parallel. The tests of NATS clusters mostly
+// wait, because an election takes up to 9 seconds. With all of them at once on a busy machine, their members miss heartbeats
+// and keep electing. Most others call Parallel, which has a lower limit.
 func raiseParallelLimit() {
-	if err := flag.Set("test.parallel", "1000"); err != nil {
+	if err := flag.Set("test.parallel", "10"); err != nil {
 		panic(err)
 	}
 }
