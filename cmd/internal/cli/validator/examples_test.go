@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -60,7 +61,8 @@ func TestUnexpectedCases(t *testing.T) {
 	if _, err := command(t, "validator", "test", file, file); err == nil || !strings.Contains(err.Error(), "not a WebAssembly module") {
 		t.Errorf("a file that is no module: %v", err)
 	}
-	if out, err := command(t, "validator", "bench", filepath.Join(modules, "immutable.wasm"), file); err != nil || strings.Count(out, "µs") != 3 {
+	out, err = command(t, "validator", "bench", filepath.Join(modules, "immutable.wasm"), file)
+	if times := regexp.MustCompile(`\d[nµm]?s `).FindAllString(out, -1); err != nil || len(times) != 3 {
 		t.Errorf("bench: %v\n%s", err, out)
 	}
 }
