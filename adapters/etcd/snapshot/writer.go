@@ -62,7 +62,7 @@ func (w *Writer) Key(k *sdk.Key) error {
 // State adds a part of a whole backup.
 func (w *Writer) State(part []byte) error { return w.frame(frameState, part, nil) }
 
-// End completes the file. As in etcd, the checksum is a part of its own.
+// End completes the file. As in etcd, the checksum is a separate part.
 func (w *Writer) End(private bool) error {
 	flag := []byte{0}
 	if private {

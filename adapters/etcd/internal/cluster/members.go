@@ -24,7 +24,7 @@ type Members struct {
 	pb.UnimplementedClusterServer
 	Monitor *Monitor
 	Store   *store.Store
-	URL     string // of this member, for etcd's clients; its host may stand for all interfaces
+	URL     string // of this member, for etcd's clients; its host may mean all interfaces
 }
 
 // Announce stores the URL of this member for the others, and removes those of former members. It returns the root.
@@ -148,7 +148,7 @@ func hostOf(address string) string {
 	return host
 }
 
-// isAny reports whether a host stands for all interfaces.
+// isAny reports whether a host means all interfaces.
 func isAny(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }
 
 // isLocal reports whether a host means something else on every machine.

@@ -43,7 +43,7 @@ type Hub struct {
 	mu          sync.RWMutex // guards the fields below, and those of all subscribers
 	revision    int64        // up to which the watchers were notified
 	recent      recent
-	moved       chan struct{} // closed when revision changes; nil while nobody waits for that
+	moved       chan struct{} // closed when revision changes; nil while no goroutine waits for that
 	subscribers map[*Subscriber]struct{}
 	watchers    index
 }
