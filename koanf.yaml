@@ -1,11 +1,12 @@
-# Every setting of `grove serve` with its default. The manual explains each of them: `grove manual configuration`.
+# Every setting of `grove serve` with its default. `grove manual configuration` says which ones you need first.
 #
 # The server reads this file as ./koanf.yaml, or by the name given with --config. Environment variables override the file
 # (GROVE_LISTEN__ZOOKEEPER: two underscores replace the dot), and flags override both (--listen.zookeeper). The server does
-# not start with an unknown key or a bad value.
+# not start with an unknown key or a bad value. A value counts as written, so 1.10 is not 1.1, but without blanks and quotes
+# around it. A variable or a flag gives oidc.providers and frontends as YAML in one line.
 
 node:
-  # Name of this server in its cluster. A data folder belongs to one server.
+  # Name of this server in its cluster: letters, digits, dots, dashes, underscores. A data folder belongs to one server.
   id: n1
 
 data:
@@ -28,6 +29,7 @@ memory:
   limit: ""
   # Memory for all that clients make the server hold: requests, replies that they have not read, watches. One client may take
   # half. Beyond that the server slows or disconnects the clients that hold most. Empty: a quarter of the limit, or 2GiB without.
+  # At least 16MiB.
   clients: ""
 
 listen:
@@ -41,7 +43,7 @@ listen:
   # The same with TLS; needs tls.certificate and tls.key. Empty: none.
   http_tls: ""
   # Address for /healthz, /readyz, /metrics, /status and /validators over HTTP. Anyone who can connect may read these
-  # pages. Only /feed needs the password of an identity in auth.super.
+  # pages. /feed and the paths of /top need the login of a superuser. off: none.
   admin: 127.0.0.1:9180
   # Address for the other members of the cluster.
   peer: 127.0.0.1:2888
@@ -56,7 +58,8 @@ cluster:
   join: []
   # With join: become an observer, which serves clients and has no vote.
   observer: false
-  # host:port where clients find this server, as shown in /zookeeper/config. Empty: listen.zookeeper.
+  # host:port where clients find this server, with or without TLS, as shown in /zookeeper/config. Empty: that node shows
+  # none, and clients keep the addresses that they have.
   clients: ""
   # Clients that may write /zookeeper/config can add and remove members. By default only those of auth.super may.
   reconfig: true
@@ -77,11 +80,12 @@ auth:
   # was ever set. The same on every member.
   close_root: false
   # Hash function of the passwords in ACLs of the scheme digest and in super, by its name in Java (ZooKeeper's digestAlg):
-  # MD5, SHA-1, SHA-256, SHA-512, SHA3-256 and others. The same on every member, and as the clients compute it.
+  # MD5, SHA-1, SHA-224, SHA-256, SHA-384, SHA-512, SHA-512/224, SHA-512/256, SHA3-224, SHA3-256, SHA3-384 or SHA3-512.
+  # The same on every member, or users lose access to their data at some of them; and as the clients compute it.
   digest: SHA-1
 
 session:
-  # Shortest and longest session time-out. A client that asks for less or more gets these.
+  # Shortest and longest session time-out. A client that asks for less or more gets these. min_timeout is the same on every member.
   min_timeout: 4s
   max_timeout: 40s
   # Unanswered requests of one session. At this number the server reads no more from the connection until it has answered
@@ -97,6 +101,7 @@ session:
 
 zookeeper:
   # Four-letter words that the server answers, or "*" for all. Empty: those that change nothing and print no long lists.
+  # With require, the default also leaves out cons and stat.
   four_letter_words: []
   # Client connections of the server, and from one address. 0: no limit.
   max_connections: 0
@@ -132,7 +137,7 @@ sasl:
 oidc:
   # OpenID Connect providers whose tokens log in, such as Dex, Keycloak or Kubernetes. The same on every member. Example:
   #   - name: corp                           # its users are called corp:USER
-  #     issuer: https://login.example.com
+  #     issuer: https://login.example.com      # http:// only on loopback; fetches follow HTTPS_PROXY and NO_PROXY
   #     audience: grove                      # the client id
   #     user_claim: email                    # sub if left out; email needs email_verified
   #     roles: {groups=ops: admin, groups=shop: [shop.owner]}   # CLAIM=VALUE; a user has no other roles
@@ -175,7 +180,7 @@ tls:
   peer_common_name: false
 
 sweep:
-  # How often the leader looks for empty containers and for nodes whose time to live is over.
+  # How often the leader looks for empty containers and for unused modules of validators.
   interval: 1m
 
 snapshot:
@@ -205,6 +210,7 @@ feed:
 #     config: {listen: 127.0.0.1:7000}     # settings of the program
 #     grant: ["read:/app/**", "write:/app/**"]   # what it may do; also feed, feed:/app/**, as:scheme:id, reconfig
 #     sha256: ""                           # checksum of the program; the server does not start a file with another one
+# Their sockets lie in TMPDIR. If that is unset or has over 45 bytes (macOS: 41), they lie in /tmp, or without one in data.dir.
 frontends: []
 
 nats:
@@ -214,7 +220,7 @@ nats:
   url: ""
   # Address of the embedded server.
   listen: 127.0.0.1:4222
-  # Folder of the embedded server. Empty: nats in data.dir.
+  # Folder of the embedded server, for one process at a time. Empty: nats in data.dir.
   store_dir: ""
   # The embedded servers of all members form one NATS cluster with one stream, so that a durable consumer continues at another
   # member when its server fails. auto: unless too few members have such a server. true: on every member, always. false: never.
@@ -236,7 +242,7 @@ nats:
   # cloudevents-binary (the data, with the attributes of a CloudEvent as headers).
   body: raw
   # Data that NATS clients can read: public, that of nodes that everybody may read; open, the same even if clients must log
-  # in; or all. Of the other nodes they learn only what happened to them.
+  # in; or all outside spaces. Of the other nodes they learn only what happened to them.
   data: public
   # Add the writer to the message of each change, and the previous data for a changed or deleted node. The same on every member.
   details: false
@@ -277,7 +283,8 @@ nats:
   tls_key: ""
 
 etcd:
-  # Address for etcd's clients, usually with port 2379. Empty: none. Whoever may connect can read and write all keys.
+  # Address for etcd's clients, usually with port 2379. Empty: none. Without logins, whoever may connect can read and
+  # write all keys.
   listen: ""
   # URL of that port in etcd's list of members, such as https://grove1:2379. Empty: made of listen.
   advertise: ""
@@ -306,5 +313,5 @@ log:
   format: text
   # File with a line of JSON for every write of a client of this server. Empty: there is none.
   audit: ""
-  # A client's write that takes longer is logged, with where the time went. 0s: none is.
+  # A client's request that takes longer is logged, with where the time went. 0s: none is.
   slow: 500ms

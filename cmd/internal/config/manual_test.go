@@ -1,50 +1,85 @@
 package config
 
 import (
-	"fmt"
 	"os"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
-
-	"github.com/knadh/koanf/parsers/yaml"
-	"github.com/knadh/koanf/providers/file"
-	"github.com/knadh/koanf/v2"
 )
 
-// settingRow matches a row in a table of the configuration page: a key and, unless it is empty, its default.
-var settingRow = regexp.MustCompile("(?m)^\\| `([a-z0-9_.]+)` \\| (?:`([^`]+)` )?\\| ")
+var (
+	// settingRow matches a row in a table of the configuration page: a key and, unless it is empty, its default.
+	settingRow = regexp.MustCompile("(?m)^\\| `([a-z0-9_.]+)` \\| (?:`([^`]+)` )?\\| ")
+	// namedKey matches a key in backquotes, or the beginning of several keys, as in `tls.peer_…`.
+	namedKey = regexp.MustCompile("`([a-z]+\\.[a-z0-9_]*…?|frontends)`")
+)
 
-// TestManualConfigurationHasEveryKey compares the configuration page of the manual with koanf.yaml: both have the same keys,
-// each with the same default.
-func TestManualConfigurationHasEveryKey(t *testing.T) {
+func configurationPage(t *testing.T) string {
+	t.Helper()
 	text, err := os.ReadFile("../../grove/manual/configuration.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	listed := make(map[string]string)
-	for _, row := range settingRow.FindAllStringSubmatch(string(text), -1) {
-		if _, twice := listed[row[1]]; twice {
-			t.Errorf("%s is listed twice", row[1])
+	return string(text)
+}
+
+// keysIn returns the keys that a text names, alone or by their beginning. It reports each name that fits no key.
+func keysIn(t *testing.T, text string) (keys []string) {
+	t.Helper()
+	for _, found := range namedKey.FindAllStringSubmatch(text, -1) {
+		start, several := strings.CutSuffix(found[1], "…")
+		before := len(keys)
+		for _, s := range settings {
+			if s.key == start || several && strings.HasPrefix(s.key, start) {
+				keys = append(keys, s.key)
+			}
 		}
-		listed[row[1]] = row[2]
-	}
-	shippedFile := koanf.New(".")
-	if err := shippedFile.Load(file.Provider(shipped), yaml.Parser()); err != nil {
-		t.Fatal(err)
-	}
-	for key, value := range shippedFile.All() {
-		want := fmt.Sprint(value)
-		if items, isList := value.([]any); isList && len(items) == 0 {
-			want = ""
+		if len(keys) == before && start != "zoo.cfg" {
+			t.Errorf("configuration.md names %s, which is no key", found[1])
 		}
-		if got, ok := listed[key]; !ok {
-			t.Errorf("%s is not listed", key)
-		} else if got != want {
-			t.Errorf("%s: the page says %q, koanf.yaml %q", key, got, want)
-		}
-		delete(listed, key)
 	}
-	for key := range listed {
-		t.Errorf("%s is no key of koanf.yaml", key)
+	return keys
+}
+
+func TestManualConfigurationHasTheDefaults(t *testing.T) {
+	rows := settingRow.FindAllStringSubmatch(configurationPage(t), -1)
+	if len(rows) < 10 {
+		t.Errorf("only %d keys in the tables", len(rows))
+	}
+	flags := Flags()
+	for _, row := range rows {
+		if flag := flags.Lookup(row[1]); flag == nil {
+			t.Errorf("%s is no key", row[1])
+		} else if row[2] != flag.DefValue {
+			t.Errorf("%s: the page says %q, and the default is %q", row[1], row[2], flag.DefValue)
+		}
+	}
+}
+
+// The page leaves most keys to 'grove serve --help', but leads to each group of them.
+func TestManualConfigurationLeadsToEveryKey(t *testing.T) {
+	group := func(key string) string { return strings.Split(key, ".")[0] }
+	named := keysIn(t, configurationPage(t))
+	for _, s := range settings {
+		if !slices.ContainsFunc(named, func(key string) bool { return group(key) == group(s.key) }) {
+			t.Errorf("configuration.md names no key of the group of %s", s.key)
+		}
+		if s.usage == "" {
+			t.Errorf("the help does not explain %s", s.key)
+		}
+	}
+}
+
+func TestManualConfigurationListsTheKeysOfAReload(t *testing.T) {
+	_, part, _ := strings.Cut(configurationPage(t), "\n## Reload\n")
+	part, _, _ = strings.Cut(part, "\n## ")
+	listed := keysIn(t, part)
+	running := Default()
+	running.TLS.PeerCertificate, running.Log.Audit = "peer.pem", "audit.log"
+	for _, s := range settings {
+		if got, want := slices.Contains(listed, s.key), running.canReload(s.key, &running); got != want {
+			t.Errorf("%s: the page lists it: %t; a reload applies it: %t", s.key, got, want)
+		}
 	}
 }
