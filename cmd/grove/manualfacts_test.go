@@ -21,23 +21,36 @@ import (
 	"github.com/grove-coordination/grove/plugins"
 )
 
-// TestMonitoringNamesEveryMetric: the page explains every metric of a server, and no other.
-func TestMonitoringNamesEveryMetric(t *testing.T) {
+// TestMonitoringNamesOnlyRealMetrics checks the metrics in the page's table, and all names of Grove's own in its text. A name
+// that ends with "…" stands for a family.
+func TestMonitoringNamesOnlyRealMetrics(t *testing.T) {
 	p, _ := readPage("monitoring")
-	exported, explained := metricNames(t), make(map[string]bool)
-	for _, cell := range firstCells(section(p.Text, "## Metrics")) {
-		for _, name := range quoted(cell) {
-			explained[name] = true
+	var named []string
+	for line := range strings.Lines(section(p.Text, "## Metrics")) {
+		if strings.HasPrefix(line, "| ") {
+			named = append(named, quoted(strings.Split(line, "|")[2])...)
 		}
 	}
-	for _, name := range exported {
-		if !explained[name] {
-			t.Errorf("monitoring.md does not explain %s", name)
+	if len(named) < 20 {
+		t.Errorf("only %d metrics in the table", len(named))
+	}
+	for _, found := range regexp.MustCompile("`(grove_\\w+[a-z])`").FindAllStringSubmatch(p.Text, -1) {
+		named = append(named, found[1])
+	}
+	exported := metricNames(t)
+	for _, name := range named {
+		start, family := strings.CutSuffix(name, "…")
+		if !slices.ContainsFunc(exported, func(m string) bool { return m == name || family && strings.HasPrefix(m, start) }) {
+			t.Errorf("monitoring.md names %s, which no server exports", name)
 		}
 	}
-	for name := range explained {
-		if !slices.Contains(exported, name) {
-			t.Errorf("monitoring.md explains %s, which no server exports", name)
+}
+
+// TestMonitoringHasHelpForEveryMetric checks the HELP lines, to which the page sends its reader.
+func TestMonitoringHasHelpForEveryMetric(t *testing.T) {
+	for name, help := range metricHelp(t) {
+		if len(strings.Fields(help)) < 2 || !strings.HasSuffix(help, ".") {
+			t.Errorf("the help of %s explains nothing, or lacks its full stop: %q", name, help)
 		}
 	}
 }
@@ -71,9 +84,15 @@ func TestQueriesNameMetrics(t *testing.T) {
 	}
 }
 
-// metricNames are the metrics of a server, except those that every Go program has.
-func metricNames(t *testing.T) (names []string) {
+func metricNames(t *testing.T) []string {
 	t.Helper()
+	return slices.Collect(maps.Keys(metricHelp(t)))
+}
+
+// metricHelp returns the help text of each metric of a server, except those that every Go program has.
+func metricHelp(t *testing.T) map[string]string {
+	t.Helper()
+	help := make(map[string]string)
 	all := metrics.New()
 	all.Observe(nil, nil, zookeeper.AdminServer{})
 	all.ObserveVitals(nil, "", nil)
@@ -86,15 +105,15 @@ func metricNames(t *testing.T) (names []string) {
 	plugins.New(nil, nil).Describe(described)
 	close(described)
 	for desc := range described {
-		found := regexp.MustCompile(`fqName: "([^"]+)"`).FindStringSubmatch(desc.String())
+		found := regexp.MustCompile(`fqName: "([^"]+)", help: "(.*)", constLabels`).FindStringSubmatch(desc.String())
 		if found == nil {
 			t.Fatalf("no name in %v", desc)
 		}
 		if name := found[1]; !strings.HasPrefix(name, "go_") && !strings.HasPrefix(name, "process_") {
-			names = append(names, name)
+			help[name] = found[2]
 		}
 	}
-	return names
+	return help
 }
 
 // TestManualQuotesMessages: the messages that these pages explain are messages of the program.

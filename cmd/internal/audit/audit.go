@@ -2,7 +2,25 @@
 // Fields and operations that Apache ZooKeeper's audit log also has keep their names.
 //
 // A line keeps the names that the server has verified apart from those that a client only claims. It has no data of a node,
-// no password and no hash of one.
+// no password and no hash of one. That is why it names the validator that has refused a write, but not its reason.
+//
+// The server also writes a line for each node that it deletes, or that loses its data with a lease. The end of a session
+// has the operation ephemeralZNodeDeletionOnSessionCloseOrExpire, and the others have a cause. The member that served the
+// client writes these lines, or else the leader. A line can come twice, with the same zxid, when a member fails at that
+// moment or runs release 0.3.0.
+//
+// An operator's request has the server's latest zxid, unless it was refused. Its operation says where it comes from:
+//
+//	reconfig     grove member add, promote and remove, and any client's reconfig
+//	join         a server with cluster.join; the leader writes the line, without a user
+//	raiseLevel   grove member upgrade, if the level can rise
+//	backup       the beginning of grove backup, each connection of its follow, and any step that fails
+//	migrate      grove migrate
+//	frontend     grove frontend list, restart and reload, at the member that the command connects to
+//	access       changes of accounts, roles, tokens and spaces, and refused lists; grove user recover is the user
+//	             server:recover, and auth.first_admin is server:auth.first_admin
+//	moveLeader   etcdctl move-leader
+//	endSession   the console and the HTTP API
 package audit
 
 import (

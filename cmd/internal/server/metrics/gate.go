@@ -10,9 +10,10 @@ import (
 
 var (
 	gateRequests = prometheus.NewDesc("grove_gate_request_seconds",
-		"Time from a request's arrival at the core to its reply.", []string{"frontend", "kind"}, nil)
+		"Time from a request's arrival at the core to its reply; 0 for a read that waits for nothing.", []string{"frontend", "kind"}, nil)
 	gateLimited = prometheus.NewDesc("grove_gate_limited_total",
-		"Requests that were refused or slowed, and clients that were disconnected.", []string{"frontend", "reason"}, nil)
+		"Requests that were refused (too_large, forbidden, no_room; refused: by a validator) or slowed (too_fast), and clients that "+
+			"were disconnected (stalled, unread, memory).", []string{"frontend", "reason"}, nil)
 	gateMemory = prometheus.NewDesc("grove_gate_memory_bytes", "Memory that clients make this server hold.", []string{"use"}, nil)
 	gateLimit  = prometheus.NewDesc("grove_gate_memory_limit_bytes", "Memory that all clients together may make it hold.", nil, nil)
 )
