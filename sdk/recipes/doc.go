@@ -15,8 +15,16 @@
 //
 // A recipe without an ACL gives its nodes that of their parent. Missing parents get the ACL of the recipe, or else that of
 // the node above. In these, a client that may create and read may also write and delete. The server hides the entries of
-// digest users from a client without the admin permission. If a node then cannot get its parent's ACL, slog gets a warning;
-// "ACLs of new nodes" in 'grove manual commands' has the cases.
+// digest users from a client without the admin permission, and all entries from one that may not read either. It copies
+// them to folders itself, except in ZooKeeper and below feature level 3. The recipes must work for the hidden users too, so
+// they open these nodes, and warn through slog:
+//
+//   - Every client that learns the random name of a contender's node can read it. The warning comes only if it has data.
+//   - Every client can read a member of a group, unless only administrators of the parent are hidden.
+//   - A new folder is open if the server cannot copy the ACL, if the client sees none of it, or if it lets a user create
+//     and read but not delete. Queues and counters also need write. An ACL that grants cdrw avoids the last case.
+//
+// Below a parent that lets everybody read and create, all these nodes are open.
 //
 // The nodes have the names that Apache Curator and kazoo use, where these have the same recipe, so that programs in Go,
 // Java and Python coordinate with each other. [Layout] chooses between the two where they differ.

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The limits of failed logins. The manual has them too.
+// The limits of failed logins. The manual has those that a user notices.
 const (
 	FailureDelay = 200 * time.Millisecond // before the answer to a failed login; kazoo needs it to report a refusal as such
 	Burst        = 10                     // failures of a user from an address before the right password waits too

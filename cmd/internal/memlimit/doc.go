@@ -1,4 +1,4 @@
 // Package memlimit finds the lowest memory limit of a server, and splits it between the tree, working memory and the
 // frontends' processes. [Watcher] keeps Go's garbage collector within the limit, and tells the node for how much data it
-// has room. The manual's limits.md has the shares, and core/DESIGN.md the reasons.
+// has room. core/DESIGN.md has the reasons.
 package memlimit
