@@ -105,7 +105,7 @@ func metricHelp(t *testing.T) map[string]string {
 	plugins.New(nil, nil).Describe(described)
 	close(described)
 	for desc := range described {
-		found := regexp.MustCompile(`fqName: "([^"]+)", help: "(.*)", constLabels`).FindStringSubmatch(desc.String())
+		found := regexp.MustCompile(`fqName: "([^"]+)", help: "(.*?)", \w+: `).FindStringSubmatch(desc.String())
 		if found == nil {
 			t.Fatalf("no name in %v", desc)
 		}
