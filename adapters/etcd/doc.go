@@ -15,6 +15,12 @@
 //
 // A program can run this frontend beside an embedded core, or as a plugin with [Grant]. The services are internal.
 //
+// # Users
+//
+// etcd's users have no other roles and no name in ACLs. They cannot log in at NATS or a plugin, nor at ZooKeeper's and
+// HTTP's ports if the server requires a login. Their ranges allow nothing on a whole subtree, such as its deletion.
+// Unlike in etcd, 'user passwd' also gives a password to a user that was added without one.
+//
 // # Goroutines
 //
 // Frontend.Serve starts one that follows the feed, one that polls the server's status, one that announces the member, and

@@ -4,6 +4,9 @@
 // streams on that server. [Disk] keeps the stream within the free disk space, and [StallDetector] tells when the server has
 // stopped storing messages and needs a restart. A goroutine of the server disconnects clients that leave too much unread.
 //
+// NATS does not check reply subjects, so a client can have JetStream's answers stored under the subjects of the stream or
+// the bucket. Package publisher skips them, and package kv repairs the bucket.
+//
 // A client that is none of the configured users may log in through [Accounts]. It then gets a [Room], which is a NATS
 // account of its login.
 //

@@ -15,7 +15,8 @@ import (
 
 // This is the encryption of nats-server with the cipher ChaCha, the only one that it uses for raft logs. Each asset and each
 // block has a random key, in a file that is encrypted with a key derived from the server's. Small files use
-// XChaCha20-Poly1305, and blocks use XChaCha20 without authentication.
+// XChaCha20-Poly1305, and blocks use XChaCha20 without authentication. Nats-server rewrites a block with the same key
+// stream, so two copies of its file from different times can reveal messages.
 
 const (
 	nonceBytes   = chacha20.NonceSizeX

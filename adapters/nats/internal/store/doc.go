@@ -10,7 +10,8 @@
 //     messages. The other members or the publisher supply the rest.
 //  4. If the key has changed, it writes all files anew with the present key, or without one (convert.go).
 //
-// While the server runs, [Store.Scrub] repeats the checks slowly, and asks for a restart when it finds damage.
+// While the server runs, [Store.Scrub] repeats the checks slowly, and asks for a restart when it finds damage. The last
+// server of a former NATS cluster loses its consumers if its list of streams is damaged.
 //
 // The formats (layout.go, cipher.go, block.go, place.go) are those of nats-server's filestore.go, and no public interface.
 // The tests let the real server write and read the files, so they fail when a new version changes a format.

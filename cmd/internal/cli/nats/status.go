@@ -35,8 +35,11 @@ func statusCommand(env *cli.Env) *cobra.Command {
 		Short: "Print the state of Grove's publishers to NATS, and how far they are behind",
 		Long: "Print the state of each Grove server that publishes to this NATS server, or waits to do so. LAG is the distance\n" +
 			"in zxids from the last published change to the last change, and BEHIND the time since that change was made.\n" +
-			"NOTE says why nothing is published, and which copies of the stream are behind. 'grove manual nats' explains the other columns.\n" +
-			"The command does not wake a server that rests.",
+			"NOTE says why nothing is published, and which copies of the stream are behind. The other columns count since\n" +
+			"the start: SKIPPED the changes that no message could hold, and STRAYS the messages of others in the stream.\n\n" +
+			"--json also has resting and filling, which say that the stream waits for its first client or is being filled,\n" +
+			"kv_unnamed for the nodes whose key would be too long for the bucket, and kv_why for why the bucket is behind.\n" +
+			"The command does not wake a server that rests. The request grove-service.status asks a single member.",
 		Args: cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return cli.Fail(printStatus(cmd.Context(), env, server))

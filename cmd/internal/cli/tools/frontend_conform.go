@@ -25,7 +25,18 @@ func frontendConformCommand(out *cli.Output) *cobra.Command {
 		Long: "Start a program together with a temporary Grove server, and check how it behaves: when clients come and go,\n" +
 			"when the server is slow, when the leader changes, when the program is killed, and more.\n\n" +
 			"The command prints one line for each check: ok, FAILED with the reason, or - if the program gives nothing to\n" +
-			"judge. The exit status is 1 if a check has failed. 'grove manual frontends' explains the checks.\n\n" +
+			"judge. The exit status is 1 if a check has failed. A panic always fails. The program must:\n\n" +
+			"  by hand               say what it is and fail, when a person starts it\n" +
+			"  handshake, ready      start, take its settings, and serve\n" +
+			"  life cycle            close the sessions of clients that have gone\n" +
+			"  order                 answer correctly when the server is slow (needs --client)\n" +
+			"  back-pressure         catch up after a pause, without 256 MiB more memory\n" +
+			"  resume, compaction    miss no change after an interruption, also when old changes are gone\n" +
+			"  leader change, crash  serve again after its sessions ended, and after a kill\n" +
+			"  drain                 close everything and exit in time\n" +
+			"  login                 survive a stranger where a login is required; with --client, serve only a user\n" +
+			"  noise                 print nothing to standard output\n" +
+			"  settings              refuse an unknown setting by name\n\n" +
 			"--client names a shell command that plays a client of the program, and fails if an answer is wrong. It finds\n" +
 			"the address in GROVE_ADDRESS (host:port) and in GROVE_WHERE (as the program says it). It runs many times, also\n" +
 			"several at the same time. It logs in if it finds GROVE_USER and GROVE_PASSWORD.",

@@ -23,7 +23,13 @@ func testCommand(out *cli.Output) *cobra.Command {
 		Short: "Test a validator with the writes in a file, or a folder of rules, without a server",
 		Long: "Let a validator judge the writes in a YAML file like a server, and compare the verdicts with those that the file\n" +
 			"expects. The validator is a module in a file, or one of --schema, --cel and --builtin. 'grove manual validators'\n" +
-			"explains the file.",
+			"has an example of the file, whose keys are:\n\n" +
+			"  rule   paths, kinds, mode, params, reads, fuel and settings; settings in YAML become JSON\n" +
+			"  tree   the data of the nodes that exist before each case, by path\n" +
+			"  cases  a list, each with one operation or a list of them in multi, and expect: admit, warn, deny or fail\n\n" +
+			"A case can also have a name, as (identities), tree (more nodes) and reason (a part of the reason or the warning).\n" +
+			"An operation is create, set, delete or acl with a path. It can also have data, version, ephemeral, sequential,\n" +
+			"grant (ACL entries such as \"rw digest:joe:HASH\") and stored (its data after the defaults).",
 	})
 	folder := cmd.Flags().StringP("folder", "f", "", "check all rules in `FOLDER` and run their cases, as apply does")
 	allowWeak := cmd.Flags().Bool("allow-weak", false, "for --folder: "+allowWeakUsage)
