@@ -21,8 +21,8 @@ import (
 	"github.com/grove-coordination/grove/plugins"
 )
 
-// TestMonitoringNamesOnlyRealMetrics checks the metrics in the page's table, and all names of Grove's own in its text. A name
-// that ends with "…" stands for a family.
+// TestMonitoringNamesOnlyRealMetrics checks the metrics in the page's table, and all names of Grove's own in its text.
+// A name that ends with "…" means all that begin so.
 func TestMonitoringNamesOnlyRealMetrics(t *testing.T) {
 	p, _ := readPage("monitoring")
 	var named []string
