@@ -69,6 +69,16 @@ cluster:
   # copies the data of the leader. 0s: never.
   compare: 10m
 
+# For the pods of a StatefulSet, in place of cluster.members and cluster.join: the members follow its replicas. Set all three
+# keys or none. node.id is the name of the pod.
+kubernetes:
+  # The headless service. Pod X is reached at X.SERVICE, on the port of listen.peer.
+  service: ""
+  # URL of the API server, such as https://kubernetes.default.svc.
+  api: ""
+  # Folder with the files token, namespace and ca.crt, such as /var/run/secrets/kubernetes.io/serviceaccount.
+  account: ""
+
 auth:
   # Identities that may do everything, as scheme:id, for example [digest:super:xQJmxLMiHGwaqBvst5y6rkB6HQs=]. The hash is
   # that of user and password: printf %s super:admin | openssl dgst -sha1 -binary | base64. Also x509:SUBJECT, sasl:USER.

@@ -35,6 +35,8 @@ type Config struct {
 	Clients  string           // host:port where clients find this node, for /zookeeper/config; "": none there
 	Serves   string           // host:port where this node listens for clients, told to those who ask for the members' state
 
+	Pods *cluster.StatefulSet // instead of Members and Join: the members follow this StatefulSet; may be nil
+
 	LeaveTime time.Duration // how long a member that this node removes as the leader still serves its sessions; default 0
 
 	OnShortage func(error) // called once when only a restart of the process helps, see replica.Config; nil: not called

@@ -53,6 +53,7 @@ type log interface {
 	Traffic(id string) *peer.Traffic
 	Levels(ctx context.Context) map[string]uint64
 	FoundingLevel() uint64
+	PrepareStop(ctx context.Context) (left bool)
 	Survey(ctx context.Context, within time.Duration) []membership.State
 	Link(ctx context.Context, id string) (net.Conn, error)
 	Clients(ctx context.Context, id string) ([]byte, error)
@@ -143,7 +144,7 @@ func Open(cfg Config) (*Node, error) {
 		LowSpace: cfg.MinFree, OtherShortage: n.room.stopsOlder, Pause: n.room.pause, SnapshotBytes: cfg.SnapshotBytes, LeaveTime: cfg.LeaveTime,
 		SnapshotThreshold: cfg.SnapshotEntries, SnapshotInterval: cfg.SnapshotInterval, TrailingLogs: cfg.SnapshotTrailing,
 		SegmentSize: cfg.SegmentSize, Disk: cfg.Disk, Now: cfg.Now, Stamp: n.store.ClockRecord, Answer: n.answer, Link: cfg.Link,
-		Mark: newMark, Decide: machine{n}.answerLeases,
+		Pods: cfg.Pods, Mark: newMark, Decide: machine{n}.answerLeases,
 		Clients: n.connections.tellClients, OnShortage: cfg.OnShortage, OnSync: cfg.Timings.Sync, OnSnapshot: cfg.Timings.Snapshot,
 		Denials: func() []byte { return encodeDenials(n.door) }, Frontends: n.frontends.Answer, Vitals: cfg.Vitals, Revisions: n.revisions.Answer,
 		OpenOthers: func(accepts func(string) bool) error { return n.openChanges(ctx, accepts) },

@@ -15,6 +15,10 @@ var _ sdk.Surveyor = (*Node)(nil)
 // surveyTime is how long a member may take to answer. Probes with a limit of one second wait for the answers.
 const surveyTime = 400 * time.Millisecond
 
+// PrepareStop returns when the node can close without taking the majority from a StatefulSet that shrinks, or has waited too
+// long for that. It reports whether the node has left the cluster. Without Config.Pods it does nothing.
+func (n *Node) PrepareStop(ctx context.Context) (left bool) { return n.log.PrepareStop(ctx) }
+
 // MemberStates implements sdk.Surveyor.
 func (n *Node) MemberStates(ctx context.Context) []sdk.MemberState {
 	answers := n.log.Survey(ctx, surveyTime)

@@ -39,6 +39,9 @@ type Config struct {
 	Observer bool            // with Join: without a vote. Otherwise the node gets one when it has copied the log
 	GiveUp   <-chan struct{} // nil: never
 
+	// Pods, in place of Members and Join, makes the members follow a StatefulSet in which this node is a pod. It may be nil.
+	Pods *cluster.StatefulSet
+
 	Level  uint64 // the feature level that this node tells others; see Log.Levels
 	Serves string // address where this node listens for clients, which it tells others; see Log.Survey
 
@@ -148,6 +151,11 @@ func (c *Config) applyDefaultsAndValidate() error {
 	if len(c.Join) > 0 && len(c.Members) > 1 {
 		return errors.New("the members of a new cluster and an address to join are both given: use one of them")
 	}
+	if c.Pods != nil {
+		if name, _, _ := cluster.SplitPodName(c.ID); name != c.Pods.Name || len(c.Members)+len(c.Join) > 0 {
+			return fmt.Errorf("node %s must be a pod of the StatefulSet %s, without members or an address to join", c.ID, c.Pods.Name)
+		}
+	}
 	c.HeartbeatTimeout = cmp.Or(c.HeartbeatTimeout, 500*time.Millisecond*slowdown)
 	c.ElectionTimeout = cmp.Or(c.ElectionTimeout, 500*time.Millisecond*slowdown)
 	c.LeaseTimeout = cmp.Or(c.LeaseTimeout, 450*time.Millisecond*slowdown)
@@ -182,6 +190,9 @@ func (c *Config) applyDefaultsAndValidate() error {
 
 // self is this node with the address by which the other nodes reach it. A single node has the address on which it listens.
 func (c *Config) self(listensAt string) cluster.Member {
+	if _, ordinal, _ := cluster.SplitPodName(c.ID); c.Pods != nil {
+		return c.Pods.Pod(ordinal)
+	}
 	for _, m := range c.Members {
 		if m.ID == c.ID {
 			return m

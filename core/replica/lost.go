@@ -198,6 +198,14 @@ func lacksEntries(store *disk.Store) error {
 	return nil
 }
 
+// cannotLead returns an error while the node lacks entries that it has lost, or its own admission.
+func cannotLead(store *disk.Store) error {
+	if store.LacksAdmission() {
+		return errors.New("this node has not copied the log up to its admission")
+	}
+	return lacksEntries(store)
+}
+
 // noOwnVote keeps a node that has lost entries from voting for itself. Raft then gives up its campaign.
 type noOwnVote struct {
 	raft.StableStore

@@ -39,6 +39,9 @@ func (l *Log) Remove(ctx context.Context, id string, after uint64) (index uint64
 	return l.members.Remove(ctx, id, after)
 }
 
+// PrepareStop waits for the removals that a scale-down needs; see membership.Node.PrepareStop.
+func (l *Log) PrepareStop(ctx context.Context) (left bool) { return l.members.PrepareStop(ctx) }
+
 // Levels asks every member for its Config.Level; see membership.Node.Levels.
 func (l *Log) Levels(ctx context.Context) map[string]uint64 { return l.members.Levels(ctx) }
 

@@ -27,7 +27,7 @@ func (r *raftNode) start(conf *raft.Config, fsm *fsm, store *disk.Store, transpo
 		}
 	}()
 	entries := &neededEntries{Store: store, end: r.end}
-	votes := noOwnVote{singleVotes{store}, transport.EncodePeer(conf.LocalID, transport.LocalAddr()), func() error { return lacksEntries(store) }}
+	votes := noOwnVote{singleVotes{store}, transport.EncodePeer(conf.LocalID, transport.LocalAddr()), func() error { return cannotLead(store) }}
 	r.Raft, err = raft.NewRaft(conf, fsm, entries, votes, store.Snapshots(), transport)
 	entries.raft.Store(r.Raft)
 	if err != nil && strings.Contains(err.Error(), "existing snapshots") {

@@ -27,6 +27,8 @@ type Config struct {
 	Members []Member // all members of a new cluster, including this server; empty for a single server
 	Cluster Cluster
 
+	Kubernetes Kubernetes
+
 	Super    []sdk.Identity // the identities of auth.super; see also Superusers
 	Digest   digest.Algorithm
 	SASL     SASL

@@ -179,7 +179,8 @@ func TestEveryKindOfValue(t *testing.T) {
 	values["oidc.providers"] = "[{name: corp, issuer: 'https://id.example', audience: grove, user_claim: email, ca_file: id.pem, token_file: token, " +
 		"console_scopes: [openid, email], roles: {groups=ops: admin, 'kubernetes.io.namespace=a:b=c': [team.app, b]}}]"
 	want.Keys.Command = datakey.Shell("cat a, b")
-	values["data.key_file"], values["data.key_command"] = "", "cat a, b" // they exclude each other: see TestKeySettings
+	values["data.key_file"], values["data.key_command"] = "", "cat a, b"                              // they exclude each other: see TestKeySettings
+	values["kubernetes.service"], values["kubernetes.api"], values["kubernetes.account"] = "", "", "" // see TestKubernetesSettings
 	for _, s := range settings {
 		if _, ok := values[s.key]; !ok {
 			t.Errorf("%s is not tried", s.key)

@@ -43,6 +43,9 @@ func (c *Config) conflict() (key string, err error) {
 	if key, err := c.etcdConflict(); err != nil {
 		return key, err
 	}
+	if key, err := c.kubernetesConflict(); err != nil {
+		return key, err
+	}
 	return c.clusterConflict()
 }
 

@@ -79,6 +79,13 @@ var settings = []setting{
 	{"cluster.compare", "10m", "how often the leader compares the data of all members; 0s: never",
 		into(func(c *Config) *time.Duration { return &c.Cluster.Compare }, parse.DurationOrZero)},
 
+	{"kubernetes.service", "", "headless service of the StatefulSet whose pods are the members; empty: none",
+		into(func(c *Config) *string { return &c.Kubernetes.Service }, parse.Text)},
+	{"kubernetes.api", "", "URL of the API server that tells the number of pods",
+		into(func(c *Config) *string { return &c.Kubernetes.API }, parse.Text)},
+	{"kubernetes.account", "", "folder with the token, namespace and ca.crt of the pod's service account",
+		into(func(c *Config) *string { return &c.Kubernetes.Account }, parse.Text)},
+
 	{"auth.super", "", "identities that may do everything: digest:USER:HASH, x509:SUBJECT or sasl:USER",
 		into(func(c *Config) *[]sdk.Identity { return &c.Super }, parseIdentities)},
 	{"auth.first_admin", "", "file with the name and the password's hash of the first administrator, as 'grove init' writes it",

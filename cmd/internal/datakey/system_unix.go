@@ -7,7 +7,7 @@ import (
 	"os/exec"
 	"syscall"
 
-	"github.com/grove-coordination/grove/core/replica/disk"
+	"github.com/grove-coordination/grove/cmd/internal/newfile"
 )
 
 // killChildrenToo makes the end of a command's context end its children as well.
@@ -26,4 +26,4 @@ func copyAccess(f *os.File, from os.FileInfo) error {
 }
 
 // syncDir makes the names in a folder durable.
-var syncDir = disk.SyncDir
+var syncDir = newfile.SyncDir

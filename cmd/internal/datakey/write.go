@@ -18,10 +18,13 @@ func Create(name string, content []byte) error {
 		return err
 	}
 	_, err = f.Write(content)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
+		err = syncDir(filepath.Dir(name))
+	}
+	if err != nil {
 		return errors.Join(err, os.Remove(name))
 	}
-	return syncDir(filepath.Dir(name))
+	return nil
 }
 
 // Update replaces the content of a key file by what change returns for it, and returns the new content. A crash leaves the
@@ -49,7 +52,10 @@ func Update(name string, change func(name string, content []byte) ([]byte, error
 	if err != nil {
 		return nil, errors.Join(err, os.Remove(next.Name()))
 	}
-	return content, syncDir(filepath.Dir(name))
+	if err := syncDir(filepath.Dir(name)); err != nil {
+		return nil, fmt.Errorf("%s has its new content, but a power cut may bring back the old one: %w", name, err)
+	}
+	return content, nil
 }
 
 // writeChanged makes next the changed copy of the named file.

@@ -10,6 +10,9 @@ import (
 // maxLag is the number of log entries that a member may lack without a warning.
 const maxLag = 1000
 
+// noData begins the problem of a voter that has lost its data folder.
+const noData = "it has no data"
+
 // CheckCluster checks a running cluster, from the report of one server and the probes of the members that run. Without
 // probes it says only what every client can learn from the four-letter word memb.
 func CheckCluster(found *Findings, report *zookeeper.ClusterReport, probes []Probe) {
@@ -18,6 +21,7 @@ func CheckCluster(found *Findings, report *zookeeper.ClusterReport, probes []Pro
 	} else {
 		found.ok("server", "%s serves clients", report.Node)
 	}
+	checkNumbers(found, report)
 	checkMembers(found, report)
 	checkLevel(found, report)
 	checkProbes(found, probes)
@@ -26,7 +30,7 @@ func CheckCluster(found *Findings, report *zookeeper.ClusterReport, probes []Pro
 // checkMembers checks whether the cluster has a leader, and how close it is to losing its quorum.
 func checkMembers(found *Findings, report *zookeeper.ClusterReport) {
 	const help = "grove member list"
-	voters, running, leader := 0, 0, ""
+	voters, running, empty, leader := 0, 0, 0, ""
 	for _, m := range report.Members {
 		if m.Leads {
 			leader = m.ID
@@ -41,13 +45,21 @@ func checkMembers(found *Findings, report *zookeeper.ClusterReport) {
 		case strings.HasSuffix(m.Problem, sdk.Paused):
 			found.warn("members", help, "%s has paused", m.ID)
 			checkShortages(found, &Probe{ID: m.ID, Vitals: Vitals{Warnings: []string{m.Problem}}})
+		case strings.HasPrefix(m.Problem, noData):
+			empty++
+			found.warn("members", "read its log if this lasts", "%s runs, but %s", m.ID, m.Problem)
 		case m.Problem != "":
 			found.warn("members", help, "%s is down: %s", m.ID, m.Problem)
+		case m.Observer && m.LastIndex == 0 && m.Behind > 0:
+			found.warn("members", "read its log and the leader's if this lasts", "%s has no data yet", m.ID)
 		case m.Behind > maxLag:
 			found.warn("lag", help, "%s is %d log entries behind", m.ID, m.Behind)
 		}
 	}
 	switch majority := voters/2 + 1; {
+	case leader == "" && empty > 0 && voters-empty < majority:
+		found.fail("quorum", "bring their data back, or restore the cluster: grove manual troubleshooting",
+			"%d of %d voters have no data, so no leader can be elected", empty, voters)
 	case leader == "" && running < majority:
 		found.fail("quorum", "start or repair the members that are down", "only %d of %d voters run, and the cluster needs %d", running, voters, majority)
 	case leader == "":
@@ -58,7 +70,22 @@ func checkMembers(found *Findings, report *zookeeper.ClusterReport) {
 		found.ok("quorum", "%s leads, and %d of %d voters run", leader, running, voters)
 	}
 	found.okIfNone("members", "all members run")
-	found.okIfNone("lag", "no member is far behind")
+	if leader != "" { // otherwise the longest log may be with a member that is down
+		found.okIfNone("lag", "no member is far behind")
+	}
+}
+
+// checkNumbers finds members whose names end with the same number, such as the first pods of two StatefulSets.
+func checkNumbers(found *Findings, report *zookeeper.ClusterReport) {
+	named := make(map[string]string)
+	for _, m := range report.Members {
+		number := m.ID[len(strings.TrimRight(m.ID, "0123456789")):]
+		if other := named[number]; other != "" && number != "" {
+			found.warn("members", "replace one by a member with another number",
+				"the names %s and %s end with the same number, so Java clients cannot read /zookeeper/config", other, m.ID)
+		}
+		named[number] = m.ID
+	}
 }
 
 // checkLevel checks whether the operator has confirmed an upgrade.

@@ -53,6 +53,9 @@ func New(dir, name, language string, grove Grove) ([]string, error) {
 		border, err = copyBorder(to)
 		made = append(made, border...)
 	}
+	if err != nil {
+		_ = os.RemoveAll(to) // a part of the files would stop the next try
+	}
 	return made, err
 }
 

@@ -11,9 +11,9 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/zkdata"
 	"github.com/grove-coordination/grove/cmd/internal/backupkey"
+	"github.com/grove-coordination/grove/cmd/internal/newfile"
 	"github.com/grove-coordination/grove/cmd/internal/offline"
 	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -73,7 +73,7 @@ func (g *Given) save(folder string, state *core.Detached) error {
 	if err := errors.Join(g.write(f, state), f.Sync(), f.Close()); err != nil {
 		return errors.Join(err, os.Remove(f.Name()))
 	}
-	return disk.Rename(f.Name(), g.Snapshot)
+	return newfile.Rename(f.Name(), g.Snapshot)
 }
 
 // write writes the state as a snapshot, and counts.

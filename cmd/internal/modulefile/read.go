@@ -69,7 +69,7 @@ func fetch(ctx context.Context, address *url.URL, digest string) ([]byte, error)
 	if err != nil {
 		return nil, err
 	}
-	response, err := network.HTTPClient(ctx, nil).Do(request)
+	response, err := network.DownloadClient(ctx).Do(request)
 	if err != nil {
 		return nil, err
 	}

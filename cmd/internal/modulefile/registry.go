@@ -30,7 +30,7 @@ func pull(ctx context.Context, address *url.URL, digest string) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	repository.Client = &auth.Client{Client: network.HTTPClient(ctx, nil), Cache: auth.NewCache(), Credential: dockerLogin}
+	repository.Client = &auth.Client{Client: network.DownloadClient(ctx), Cache: auth.NewCache(), Credential: dockerLogin}
 	code, err := pullFrom(ctx, repository, digest)
 	if errors.Is(err, http.ErrSchemeMismatch) && isLoopback(address.Hostname()) {
 		repository.PlainHTTP = true

@@ -13,6 +13,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/grove-coordination/grove/cmd/internal/backupkey"
+	"github.com/grove-coordination/grove/cmd/internal/newfile"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
@@ -71,7 +72,7 @@ func CreateChanges(name string, head ChangesHead, keys backupkey.Keys) (*Changes
 		err = c.write(c.z.EncodeAll(text, nil))
 	}
 	if err == nil {
-		err = disk.SyncDir(filepath.Dir(name))
+		err = newfile.SyncDir(filepath.Dir(name))
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close(), os.Remove(name))

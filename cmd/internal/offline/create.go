@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/newfile"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
@@ -49,7 +50,7 @@ func writeNew(name string, write func(io.Writer) error) (size int64, err error) 
 	if err != nil {
 		return 0, errors.Join(err, os.Remove(f.Name()))
 	}
-	return size, disk.Rename(f.Name(), name)
+	return size, newfile.Rename(f.Name(), name)
 }
 
 // removeAbandoned deletes what earlier attempts to write the same file have left behind.

@@ -75,7 +75,7 @@ func Create(dir, node string, members []cluster.Member, backup disk.Backup, ciph
 	}
 	err = disk.CreateEncrypted(dir, members, backup, cipher)
 	if err == nil {
-		err = os.WriteFile(filepath.Join(dir, "node.id"), []byte(node+"\n"), 0o600)
+		err = disk.WriteFile(filepath.Join(dir, "node.id"), node+"\n")
 	}
 	if err != nil {
 		err = errors.Join(err, empty(dir, missing != nil))

@@ -16,6 +16,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/audit"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/datakey"
+	"github.com/grove-coordination/grove/cmd/internal/kubernetes"
 	"github.com/grove-coordination/grove/cmd/internal/migration"
 	"github.com/grove-coordination/grove/cmd/internal/openid"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
@@ -87,6 +88,7 @@ func openBackend(ctx context.Context, cfg *config.Config, opts backendOptions) (
 	conf := coreConfig(cfg, opts.ports, b.log)
 	conf.FirstAdmin = opts.firstAdmin
 	conf.GiveUp = ctx.Done()
+	conf.Pods = kubernetes.StatefulSet(ctx, cfg)
 	conf.Frontends = opts.plugins.handle
 	conf.Vitals = opts.vitals
 	conf.Cipher = opts.keys.Cipher()

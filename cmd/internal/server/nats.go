@@ -120,7 +120,7 @@ func founders(cfg *config.Config) (ids []string) {
 	for _, member := range cfg.Members {
 		ids = append(ids, member.ID)
 	}
-	if len(ids) == 0 && len(cfg.Cluster.Join) == 0 {
+	if len(ids) == 0 && len(cfg.Cluster.Join) == 0 && cfg.Kubernetes.Service == "" {
 		return []string{cfg.NodeID}
 	}
 	return ids

@@ -17,6 +17,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
 	"github.com/grove-coordination/grove/cmd/internal/server/reloadsocket"
 	"github.com/grove-coordination/grove/cmd/internal/spool"
+	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
 )
 
@@ -97,7 +98,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	supervisor := plugins.New(log, meters.Registry)
 	control := &pluginControl{supervisor: supervisor}
 	checkup := &checkup{keyID: keys.KeyID()}
-	serving, stop := context.WithCancelCause(ctx)
+	serving, stop := context.WithCancelCause(context.WithoutCancel(ctx)) // see stopAfter
 	defer stop(nil)
 	backend, err := openBackend(ctx, &cfg, backendOptions{
 		ports: ports, memory: memory, pacer: pacer, metrics: meters, log: log, exit: stop, plugins: control, credentials: known,
@@ -145,10 +146,31 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 			return supervisor.Run(ctx, pluginHost{backend.node, frontGuard}, specs)
 		},
 		func(ctx context.Context) error { return reloader.run(ctx, opts.Hangups, socket) },
+		stopAfter(ctx, backend.node, stop),
 		func(ctx context.Context) error { providers.Run(ctx); return nil },
 		func(ctx context.Context) error { recovery.Serve(ctx, cfg.DataDir, backend.node, log); return nil },
 		func(ctx context.Context) error { banner.print(ctx, &cfg); return nil },
 	))
+}
+
+// stopAfter returns the task that calls stop when asked has ended. A pod first helps to finish a scale-down. If that removes
+// it, it keeps running while its clients move and its NATS server hands over.
+func stopAfter(asked context.Context, node *core.Node, stop context.CancelCauseFunc) task {
+	return func(ctx context.Context) error {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-asked.Done():
+		}
+		if node.PrepareStop(ctx) {
+			select {
+			case <-ctx.Done():
+			case <-time.After(leaveTime):
+			}
+		}
+		stop(context.Cause(asked))
+		return nil
+	}
 }
 
 // A task runs until its work is done or ctx ends. An error stops the server.

@@ -280,7 +280,7 @@ func (s standing) leads() bool { return s.Role == "leader" && s.Serving }
 
 // status asks a node how it is; one that does not answer is the zero standing.
 func (n *node) status() (s standing) {
-	answer, err := (&http.Client{Timeout: time.Second}).Get("http://" + n.admin + "/status")
+	answer, err := (&http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true}}).Get("http://" + n.admin + "/status")
 	if err != nil {
 		return standing{}
 	}

@@ -51,7 +51,7 @@ func (s *Store) readVote() error {
 		s.vote, refused = vote{term: older}, max(refused, older)
 	}
 	s.noVote.Store(refused)
-	return nil
+	return s.readAdmitted()
 }
 
 // setVoteTerm takes the term of the next vote. Raft names the candidate after it.

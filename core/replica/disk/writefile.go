@@ -2,8 +2,10 @@ package disk
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"syscall"
 )
 
 // WriteFile writes a small file so that a power cut leaves all of it or nothing.
@@ -27,13 +29,19 @@ func Rename(from, to string) error {
 	return SyncDir(filepath.Dir(to))
 }
 
+// ErrCannotSync is in the error of SyncDir when the file system has no such operation, as on some SMB and FUSE mounts.
+var ErrCannotSync = errors.New("this file system cannot sync a folder, so it is not safe for a data folder")
+
 // SyncDir makes the names of the files in a folder durable.
 func SyncDir(dir string) error {
 	f, err := os.Open(dir)
 	if err != nil {
 		return err
 	}
-	return errors.Join(f.Sync(), f.Close())
+	if err = f.Sync(); errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
+		err = fmt.Errorf("%w: %w", err, ErrCannotSync)
+	}
+	return errors.Join(err, f.Close())
 }
 
 // DropCached makes the next reads of a file come from the disk, where the kernel allows that.

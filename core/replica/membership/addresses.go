@@ -57,7 +57,7 @@ func (b *addressBook) planAddresses(inLog []cluster.Member, begunAs []cluster.ID
 	case list != noList && pending:
 		b.unsettled = slices.Clone(b.Members)
 		b.directory.prefer(b.Members)
-	case len(b.Join) > 0, len(inLog) == 1 && inLog[0].ID == b.Self.ID && !b.AnyPort && replaces(b.Self.Addr, inLog[0].Addr):
+	case len(b.Join) > 0, b.Pods != nil, len(inLog) == 1 && inLog[0].ID == b.Self.ID && !b.AnyPort && replaces(b.Self.Addr, inLog[0].Addr):
 		b.unsettled = []cluster.Member{b.Self}
 	}
 	return nil

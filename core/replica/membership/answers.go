@@ -44,6 +44,22 @@ func (a answers) decided() answers {
 	return slices.DeleteFunc(slices.Clone(a), func(s standing) bool { return s.stage < decided })
 }
 
+// emptyMajority returns the members without data, self among them, if the others cannot elect a leader without them. It
+// returns nil if the members have changed since the list was written, because the list then does not tell.
+func (a answers) emptyMajority(self string) []string {
+	empty := []string{self}
+	for _, s := range a {
+		if s.stage == undecided {
+			empty = append(empty, s.member)
+		}
+	}
+	if len(empty) <= len(a)/2 || slices.ContainsFunc(a, func(s standing) bool { return s.stage == withData && !s.sameVoters }) {
+		return nil
+	}
+	slices.Sort(empty)
+	return empty
+}
+
 // lowestLevel returns the feature level that all members support. All must have answered.
 func (a answers) lowestLevel(own uint64) uint64 {
 	for _, s := range a {

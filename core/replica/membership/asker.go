@@ -49,8 +49,13 @@ func (a *asker) askAt(ctx context.Context, m cluster.Member, r peer.Request) (pe
 }
 
 // findAndAskLeader sends a request to the leader, also when the leader does not reach this node.
-func (a *asker) findAndAskLeader(r peer.Request) (reply peer.Reply, err error) {
-	ctx, cancel := context.WithTimeout(a.ctx, peer.LeaderReply)
+func (a *asker) findAndAskLeader(r peer.Request) (peer.Reply, error) {
+	return a.findAndAskLeaderUntil(a.ctx, r)
+}
+
+// findAndAskLeaderUntil is findAndAskLeader, and gives up when ctx ends.
+func (a *asker) findAndAskLeaderUntil(ctx context.Context, r peer.Request) (reply peer.Reply, err error) {
+	ctx, cancel := context.WithTimeout(ctx, peer.LeaderReply)
 	defer cancel()
 	r.Cluster = a.Port.Cluster()
 	if reply = a.answer(ctx, r); reply.Kind == peer.NotLeader {

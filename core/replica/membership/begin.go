@@ -35,7 +35,12 @@ type joiner struct {
 // Begin finds out to which cluster this node belongs: the one of its log, the one that it joins, or a new one. A node
 // without data in a new cluster of several does not know that yet: its port keeps raft's connections out until becomeMember
 // knows.
-func (n *Node) Begin(conf *raft.Config) error { return n.joiner.begin(conf) }
+func (n *Node) Begin(conf *raft.Config) error {
+	if n.Pods != nil {
+		return n.pod.begin()
+	}
+	return n.joiner.begin(conf)
+}
 
 func (j *joiner) begin(conf *raft.Config) error {
 	id, hasLog, err := j.Store.Identity()

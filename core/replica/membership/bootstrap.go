@@ -32,10 +32,15 @@ const quietTime = time.Second
 // The log of a node that has only bootstrapped has one entry, of the first term. No node votes in that term.
 const firstIndex, firstTerm = 1, 1
 
-// prepareBootstrap is called before raft starts. A node that was killed while it bootstrapped has a term and no log; raft
-// would refuse to bootstrap it.
+// prepareBootstrap is called before raft starts.
 func (j *joiner) prepareBootstrap() error {
 	j.Port.SetCluster(listID(j.Members))
+	return j.resetFirstTerm()
+}
+
+// resetFirstTerm helps a node that was killed while it bootstrapped. It has a term and no log, so raft would refuse to
+// bootstrap it.
+func (j *joiner) resetFirstTerm() error {
 	term, err := j.Store.CurrentTerm()
 	if err == nil && term <= firstTerm {
 		err = j.Store.ResetTerm()
@@ -85,6 +90,10 @@ func (j *joiner) tryBootstrapOrRejoin() error {
 	others := j.askOthers()
 	if others.haveData() {
 		j.proposal.Store(uint64(others.decided()[0].id)) // for likelyCluster
+		if empty := others.emptyMajority(j.Self.ID); empty != nil {
+			return fmt.Errorf("this node has no data, and no leader can take it back: %d of %d voters have none (%s). %s",
+				len(empty), len(j.Members), joinNames(empty), restoreAdvice)
+		}
 		id, err := others.clusterToRejoin()
 		if err != nil {
 			return waitsForLeader(err)

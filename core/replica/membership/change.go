@@ -49,7 +49,7 @@ func (c *changer) answerAsLeader(ctx context.Context, r peer.Request) peer.Reply
 	case peer.RequestJoin:
 		return peer.Reply{Kind: peer.Done, Value: uint64(c.Port.Cluster())}
 	case peer.RequestRejoin:
-		return peer.Reply{Kind: peer.Done, Value: c.raft.CurrentTerm()}
+		return peer.Reply{Kind: peer.Done, Value: c.raft.CurrentTerm(), Text: fmt.Sprint(c.MembersIndex())}
 	}
 	return peer.Reply{Kind: peer.Done, Value: c.MembersIndex()}
 }

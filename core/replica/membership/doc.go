@@ -13,6 +13,7 @@
 //     a random id and bootstrap the cluster together (bootstrap.go). If one has, this node lost its data folder: it learns
 //     the id from the others, and the leader takes it back (rejoin.go).
 //   - With addresses to join, it asks those members to add it.
+//   - As a pod of a StatefulSet, it follows what the API server says (pod.go).
 //
 // A node that is added is an observer first and gets its vote when it has copied nearly all of the log. Otherwise a majority
 // could need a voter that is still copying, and nothing would be committed meanwhile.
@@ -23,12 +24,14 @@
 //	local        local.go      know the configuration and the member list, and answer questions about this node
 //	asker        asker.go      ask the other members, and find the leader
 //	joiner       begin.go      join, bootstrap or return, and get the vote
+//	pod          pod.go        the same for a pod of a StatefulSet
+//	scaler       scaler.go     remove the pods that a StatefulSet no longer has
 //	changer      change.go     on the leader: change the members, one change at a time
 //	leavers      leaving.go    on the leader: keep removed members up to date for a while
 //	addressBook  addresses.go  bring new addresses into the log
 //	leaderWatch  removed.go    find out why this node has no leader
 //
-// The joiner, the address book and the watch each have a goroutine from [Node.Start] until [Node.Stop] at the latest.
+// The joiner or the pod, the address book and the watch each have a goroutine from [Node.Start] until [Node.Stop] at the latest.
 //
 // This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 package membership

@@ -40,10 +40,15 @@ const levelBits = 0xFF
 // FoundingLevel returns the lowest feature level of the members that founded the cluster. It returns 0 unless this node was
 // one of them, and had a release after 0.3.0 then.
 func (n *Node) FoundingLevel() uint64 {
-	if stored := n.joiner.founding.Load(); stored&^levelBits == uint64(n.Cluster())&^levelBits {
-		return stored & levelBits
+	if n.joiner.hasFounded(n.Cluster()) {
+		return n.joiner.founding.Load() & levelBits
 	}
 	return 0
+}
+
+// hasFounded reports whether found was called for a cluster.
+func (j *joiner) hasFounded(id cluster.ID) bool {
+	return id != 0 && j.founding.Load()&^levelBits == uint64(id)&^levelBits
 }
 
 // found stores the id and the founding level of a new cluster. It is called before the log gets its first entry.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 
@@ -18,6 +19,8 @@ type local struct {
 	log  *slog.Logger    // for messages
 	raft *raft.Raft      // set by Node.Start, before any goroutine runs
 	ctx  context.Context // ends with Node.Stop
+
+	lastWanted atomic.Pointer[cluster.Wanted] // the last answer of the API server, see pod.go
 }
 
 // members implements Node.Members.
@@ -40,8 +43,9 @@ func (l *local) otherNodes() []cluster.Member {
 	if !l.Port.RaftAllowed() { // the log is empty
 		members = l.Members
 	}
-	for _, m := range members {
-		if m.ID != l.Self.ID {
+	for _, m := range slices.Concat(members, l.pods()) {
+		m.Observer = false // so that a pod equals its entry in the member list
+		if m.ID != l.Self.ID && !slices.Contains(nodes, m) {
 			nodes = append(nodes, m)
 		}
 	}

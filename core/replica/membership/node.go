@@ -23,6 +23,9 @@ type Config struct {
 	Level    uint64           // feature level of this node, see Levels
 	Serves   string           // address where this node listens for clients, for Survey; "": none
 
+	Pods *cluster.StatefulSet // in place of Members and Join, see pod.go; may be nil
+	Quit func(error)          // with Pods: ends the process, whose data belongs to another cluster than the recorded one
+
 	// AnyPort says that the system has chosen the port of Self. A single node then keeps the address in its log.
 	AnyPort bool
 
@@ -58,9 +61,10 @@ type Node struct {
 	leavers   *leavers
 	addresses *addressBook
 	watch     *leaderWatch
+	pod       *pod
 
 	stop    context.CancelFunc
-	running sync.WaitGroup // becomeMember, watchMembership and settleAddresses
+	running sync.WaitGroup // becomeMember or pod.run, watchMembership and settleAddresses
 }
 
 // New makes a node that does nothing yet. First comes Begin, then raft is started, then Start is called.
@@ -75,6 +79,7 @@ func New(cfg Config) *Node {
 	n.leavers = &leavers{local: n.local}
 	n.changer = &changer{local: n.local, ask: n.ask, leavers: n.leavers, turn: make(chan struct{}, 1)}
 	n.addresses = &addressBook{local: n.local, ask: n.ask, directory: directory{members: n.local.members}}
+	n.pod = &pod{local: n.local, ask: n.ask, joiner: n.joiner, watch: n.watch, scaler: &scaler{local: n.local, ask: n.ask}}
 	return n
 }
 
@@ -86,7 +91,11 @@ func (n *Node) Cluster() cluster.ID { return n.Port.Cluster() }
 func (n *Node) Start(r *raft.Raft) {
 	n.local.raft = r
 	n.Port.SetDirectory(&n.addresses.directory)
-	n.running.Go(n.joiner.becomeMember)
+	if n.Pods != nil {
+		n.running.Go(n.pod.run)
+	} else {
+		n.running.Go(n.joiner.becomeMember)
+	}
 	n.running.Go(n.watch.watchMembership)
 	n.running.Go(n.addresses.settleAddresses)
 }

@@ -47,6 +47,9 @@ func (w *leaderWatch) askAboutSelf(waited bool) {
 		w.setNoLeaderReason(fmt.Errorf("%w. %s", refused, sameMembersHint))
 	case err != nil || reply.Kind != peer.Done:
 		w.log.Debug("no leader answers whether this node is a member", "reply", reply.Text, "error", err)
+		w.countVoters(waited)
+	case reply.Value == 0 && w.Pods != nil:
+		w.setNoLeaderReason(errPodRemoved)
 	case reply.Value == 0:
 		w.setNoLeaderReason(ErrRemoved)
 	case waited && time.Since(w.raft.LastContact()) > leaderlessTime: // else this node is only busy, as with closing connections
@@ -54,6 +57,25 @@ func (w *leaderWatch) askAboutSelf(waited bool) {
 			"Can the other nodes connect to it, with the same TLS setting?", reply.Text, w.Self.Addr))
 	}
 }
+
+// countVoters finds out why there is no leader at all. A cause that lasts becomes the reason; others are only logged.
+func (w *leaderWatch) countVoters(waited bool) {
+	lasting, why := w.explainNoMajority(w.ask.survey(w.ctx, countTimeout))
+	switch was := w.noLeader.Load(); {
+	case w.ctx.Err() != nil:
+	case lasting:
+		w.setNoLeaderReason(noMajorityError{why})
+		return
+	case was != nil && errors.As(*was, new(noMajorityError)):
+		w.noLeader.Store(nil)
+	}
+	if why != nil && waited && w.ctx.Err() == nil {
+		w.Logger.WarnSometimes("no majority", why.Error())
+	}
+}
+
+// noMajorityError marks a reason that countVoters has found, and takes back.
+type noMajorityError struct{ error }
 
 func (w *leaderWatch) setNoLeaderReason(why error) {
 	if was := w.noLeader.Swap(&why); was == nil || (*was).Error() != why.Error() {

@@ -63,11 +63,16 @@ func (j *joiner) answerStanding(r peer.Request) peer.Reply {
 func (j *joiner) askOthers() answers {
 	members := slices.SortedFunc(slices.Values(j.Members), cluster.ByID)
 	members = slices.DeleteFunc(members, func(m cluster.Member) bool { return m.ID == j.Self.ID })
+	return askAll(members, j.askStanding)
+}
+
+// askAll puts a question to several members at once. The answers have the order of the members.
+func askAll(members []cluster.Member, ask func(cluster.Member) (standing, error)) answers {
 	all := make(answers, len(members))
 	var asking sync.WaitGroup
 	for i, m := range members {
 		asking.Go(func() {
-			s, err := j.askStanding(m)
+			s, err := ask(m)
 			if err != nil {
 				s = standing{err: explainOtherCluster(err)}
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -23,25 +24,34 @@ type State struct {
 }
 
 // Survey asks every member for its state, and waits for each answer as long as within. A cluster that has not begun has the
-// members of the configuration.
+// members of the configuration, or the pods.
 func (n *Node) Survey(ctx context.Context, within time.Duration) []State {
-	members := n.Members()
+	return n.ask.survey(ctx, within)
+}
+
+func (a *asker) survey(ctx context.Context, within time.Duration) []State {
+	members := a.members()
 	if len(members) == 0 {
-		members = n.Config.Members
+		members = slices.Concat(a.Members, a.pods())
 	}
 	states := make([]State, len(members))
-	n.ask.askStates(ctx, within, states, func(i int) (cluster.Member, bool) { return members[i], true })
+	a.askStates(ctx, within, states, func(i int) (cluster.Member, bool) { return members[i], true })
 	newest := uint64(0)
 	for _, s := range states {
 		newest = max(newest, s.LastIndex)
 	}
 	// The members did not answer at the same moment. A member that has less than another one is asked again: by
 	// then it has the rest, unless it is behind.
-	n.ask.askStates(ctx, within, states, func(i int) (cluster.Member, bool) {
+	a.askStates(ctx, within, states, func(i int) (cluster.Member, bool) {
 		return members[i], states[i].Err == nil && states[i].LastIndex < newest
 	})
+	begun := newest > firstIndex || a.wanted().Cluster != 0
 	for i := range states {
-		if s := &states[i]; s.Err == nil && s.LastIndex < newest {
+		switch s := &states[i]; {
+		case s.Err != nil:
+		case s.LastIndex == 0 && begun && !s.Observer:
+			s.Err = errNoData
+		case s.LastIndex < newest:
 			s.Behind = newest - s.LastIndex
 		}
 	}
@@ -70,6 +80,7 @@ func (a *asker) stateOf(ctx context.Context, m cluster.Member, within time.Durat
 	if err == nil {
 		err = errOfMember(reply)
 	}
+	err = withNextStep(err)
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		err = errno // without the address
 	}

@@ -18,6 +18,13 @@ type lostEntries interface {
 	LostEntries() (term, index uint64, lost bool)
 }
 
+// admission is the part of disk.Store that knows when a node without data was admitted. Such a node counts as one that has
+// lost the entries up to there.
+type admission interface {
+	BeforeAdmission(term, index uint64) bool
+	LacksAdmission() bool
+}
+
 // hadMore reports whether this node has lost entries, and had a log that was more up to date than one with the given end.
 func (l *local) hadMore(end position) bool {
 	store, ok := l.log.(lostEntries)
@@ -29,18 +36,30 @@ func (l *local) hadMore(end position) bool {
 }
 
 // hasLostEntries reports whether this node lacks entries that it had. The node is nil before Attach.
-func (l *local) hasLostEntries() bool { return l != nil && l.hadMore(position{}) }
+func (l *local) hasLostEntries() bool {
+	if l == nil {
+		return false
+	}
+	store, ok := l.log.(admission)
+	return l.hadMore(position{}) || ok && store.LacksAdmission()
+}
+
+// mayLack reports whether a candidate whose log has the given end may lack entries that this node knows of and does not have.
+func (l *local) mayLack(end position) bool {
+	store, ok := l.log.(admission)
+	return l.hadMore(end) || ok && store.BeforeAdmission(end.term, end.index)
+}
 
 // refuseAfterLoss answers a message that this node must refuse because it has lost entries, and reports whether it has.
 func (l *local) refuseAfterLoss(message *raft.RPC) bool {
 	switch req := message.Command.(type) {
 	case *raft.RequestVoteRequest:
-		if l.hadMore(position{req.LastLogIndex, req.LastLogTerm}) {
+		if l.mayLack(position{req.LastLogIndex, req.LastLogTerm}) {
 			message.Respond(&raft.RequestVoteResponse{Term: l.CurrentTerm()}, nil)
 			return true
 		}
 	case *raft.RequestPreVoteRequest:
-		if l.hadMore(position{req.LastLogIndex, req.LastLogTerm}) {
+		if l.mayLack(position{req.LastLogIndex, req.LastLogTerm}) {
 			message.Respond(&raft.RequestPreVoteResponse{Term: l.CurrentTerm()}, nil)
 			return true
 		}

@@ -97,7 +97,7 @@ func (p *Port) Cluster() cluster.ID { return cluster.ID(p.cluster.Load()) }
 // MayBelongTo reports whether this node belongs to a cluster, or has no data and may turn out to belong to it.
 func (p *Port) MayBelongTo(id cluster.ID) bool {
 	undecided := !p.RaftAllowed()
-	return id == p.Cluster() || undecided && id.Fits(p.Cluster())
+	return id == p.Cluster() || undecided && (p.Cluster() == 0 || id.Fits(p.Cluster()))
 }
 
 // Start accepts connections.

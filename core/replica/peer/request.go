@@ -35,7 +35,7 @@ const (
 	RequestSpaceLow RequestKind = 6  // the sender's disk has little space left; value: 1 if that is so for any voter, else 0
 	RequestSpaceOK  RequestKind = 7  // the sender's disk has enough space; value as for RequestSpaceLow
 	RequestIsMember RequestKind = 8  // value: 1 and the member's address as text, or 0
-	RequestRejoin   RequestKind = 9  // the sender is a member that lost its data: make it an observer; value: the leader's term
+	RequestRejoin   RequestKind = 9  // make the sender, which lost its data, an observer; value: the term; text: index of the member list
 	RequestHasData  RequestKind = 10 // value: 1 if the node with this id has a log or has voted, else 0
 	RequestLevel    RequestKind = 11 // value: the feature level of the node with this id. The release of level 1 refuses it
 	RequestAsk      RequestKind = 12 // the address is a question to the state machine of the node with this id; text: the answer

@@ -20,11 +20,16 @@ var scaffolds embed.FS
 var kitFolders = map[string]string{"rust": "grove-guest", "assemblyscript": ".", "c": "."}
 
 // scaffold writes the files of a new validator into the folder name below dir. That folder must not exist.
-func scaffold(dir, name, language string) error {
+func scaffold(dir, name, language string) (err error) {
 	dir = filepath.Join(dir, name)
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return err
 	}
+	defer func() {
+		if err != nil {
+			_ = os.RemoveAll(dir) // a part of the files would stop the next try
+		}
+	}()
 	for _, part := range []string{"all", language} {
 		if err := copyTemplate(dir, name, "scaffold/"+part); err != nil {
 			return err

@@ -133,6 +133,7 @@ func (e *Examiner) survey(ctx context.Context) zookeeper.ClusterReport {
 	for _, s := range states {
 		report.Members = append(report.Members, zookeeper.MemberReport{
 			ID: s.ID, Observer: s.Observer, Leads: s.Leads, Behind: s.Behind, Level: levels.Members[s.ID], Problem: s.Problem, Waits: s.Waits,
+			LastIndex: s.LastIndex,
 		})
 	}
 	return report

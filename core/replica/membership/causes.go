@@ -1,0 +1,78 @@
+package membership
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+)
+
+// errNoData is the state of a voter that answers and has no log, although its cluster has begun.
+var errNoData = errors.New("it has no data, and cannot vote until a leader takes it back")
+
+// restoreAdvice is the next step when a majority of the voters has no data.
+const restoreAdvice = "Bring their data folders back, or restore the cluster from a member with data: see \"A majority of the members is " +
+	"lost for good\" in 'grove manual troubleshooting'"
+
+// errPodRemoved is ErrRemoved with the next step for a pod.
+var errPodRemoved error = podRemovedError{}
+
+type podRemovedError struct{}
+
+func (podRemovedError) Error() string {
+	return "this node was removed from the cluster. It joins again by itself if the replicas of its StatefulSet include it"
+}
+
+func (podRemovedError) Unwrap() error { return ErrRemoved }
+
+// withNextStep adds to the error of a question to another member what the operator can do, where the cause does not say it.
+func withNextStep(err error) error {
+	dns, unresolved := errors.AsType[*net.DNSError](err)
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	switch {
+	case err == nil:
+		return nil
+	case unresolved:
+		return fmt.Errorf("its name %s does not resolve (%s): start it, or correct the name or the DNS", dns.Name, dns.Err)
+	case untrusted, strings.Contains(err.Error(), "tls: "), strings.Contains(err.Error(), "x509: "): // alerts have no exported type
+		return fmt.Errorf("%w: check tls.peer_certificate and tls.peer_ca on both members", err)
+	case isOtherCluster(err):
+		return fmt.Errorf("%w. Correct its address, or move its data folder away and let it join", err)
+	}
+	return err
+}
+
+// explainNoMajority returns why the voters in these states cannot elect a leader, or nil if enough of them take part. lasting
+// says that it does not help to wait, or to start the members that are down.
+func (l *local) explainNoMajority(states []State) (lasting bool, why error) {
+	var empty, surplus, absent []string
+	voters, replicas := 0, l.wanted().Replicas
+	for _, s := range states {
+		if s.Observer {
+			continue
+		}
+		voters++
+		if s.Err != nil {
+			absent = append(absent, fmt.Sprintf("%s: %v", s.ID, s.Err))
+		}
+		if errors.Is(s.Err, errNoData) {
+			empty = append(empty, s.ID)
+		} else if s.Err != nil && l.Pods != nil && l.Pods.IsSurplus(s.ID, replicas) {
+			surplus = append(surplus, s.ID)
+		}
+	}
+	switch spare := (voters - 1) / 2; {
+	case len(empty) > spare:
+		return true, fmt.Errorf("no leader can be elected: %d of %d voters have no data (%s). %s", len(empty), voters, joinNames(empty), restoreAdvice)
+	case len(surplus) > 0 && len(surplus)+len(empty) > spare:
+		return true, fmt.Errorf("no leader can be elected: the StatefulSet was scaled down to %d before the cluster could remove %s. Scale up "+
+			"again, wait until all pods are ready, and repeat the scale-down", replicas, joinNames(surplus))
+	case len(absent) > spare:
+		return false, fmt.Errorf("no leader can be elected while only %d of %d voters take part. Start or repair the others. %s",
+			voters-len(absent), voters, strings.Join(absent, "; "))
+	}
+	return false, nil
+}
+
+func joinNames(ids []string) string { return strings.Join(ids, ", ") }
