@@ -97,7 +97,8 @@ func TestEmptyPodsFoundNoSecondCluster(t *testing.T) {
 	})
 }
 
-// Without a record, as after a new installation over old volumes, an empty pod 0 founds nothing while a pod is silent or has data.
+// Without a record, as after a new installation over old volumes, an empty pod 0 founds nothing while a pod is silent or
+// has data.
 func TestPodsWithoutARecordKeepTheirCluster(t *testing.T) {
 	withPods(t, 3, 2, func(t *testing.T, p *testPods) {
 		p.scale(0)

@@ -50,10 +50,10 @@ func checkMembers(found *Findings, report *zookeeper.ClusterReport) {
 			found.warn("members", "read its log if this lasts", "%s runs, but %s", m.ID, m.Problem)
 		case m.Problem != "":
 			found.warn("members", help, "%s is down: %s", m.ID, m.Problem)
-		case m.Observer && m.LastIndex == 0 && m.Behind > 0:
-			found.warn("members", "read its log and the leader's if this lasts", "%s has no data yet", m.ID)
 		case m.Behind > maxLag:
 			found.warn("lag", help, "%s is %d log entries behind", m.ID, m.Behind)
+		case m.Observer && m.LastIndex == 0 && m.Behind > 0:
+			found.warn("members", "read its log and the leader's if this lasts", "%s has no data yet", m.ID)
 		}
 	}
 	switch majority := voters/2 + 1; {
@@ -70,7 +70,7 @@ func checkMembers(found *Findings, report *zookeeper.ClusterReport) {
 		found.ok("quorum", "%s leads, and %d of %d voters run", leader, running, voters)
 	}
 	found.okIfNone("members", "all members run")
-	if leader != "" { // otherwise the longest log may be with a member that is down
+	if empty == 0 {
 		found.okIfNone("lag", "no member is far behind")
 	}
 }

@@ -19,7 +19,8 @@ const (
 	getRecord = "GET /api/v1/namespaces/shop/configmaps/my-grove-cluster"
 )
 
-// setAt returns the StatefulSet of a pod whose API server has these replies, by the request and its body. It forbids all else.
+// setAt returns the StatefulSet of a pod whose API server has these replies, by the request and its body. It forbids all
+// else.
 func setAt(t *testing.T, replies map[string]string) *cluster.StatefulSet {
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)

@@ -10,7 +10,8 @@ import (
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
-// A file gets its name also in a folder that cannot be synced. When a sync fails, no file stays that would stop a second try.
+// A file gets its name also in a folder that cannot be synced. When a sync fails, no file stays that would stop a second
+// try.
 func TestRenameSucceedsOrLeavesNothing(t *testing.T) {
 	t.Cleanup(func() { syncDir = disk.SyncDir })
 	for syncErr, files := range map[error]int{nil: 1, fmt.Errorf("sync: %w", disk.ErrCannotSync): 1, syscall.EIO: 0} {

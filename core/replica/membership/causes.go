@@ -43,8 +43,8 @@ func withNextStep(err error) error {
 	return err
 }
 
-// explainNoMajority returns why the voters in these states cannot elect a leader, or nil if enough of them take part. lasting
-// says that it does not help to wait, or to start the members that are down.
+// explainNoMajority returns why the voters in these states cannot elect a leader, or nil if enough of them take part.
+// lasting says that it does not help to wait, or to start the members that are down.
 func (l *local) explainNoMajority(states []State) (lasting bool, why error) {
 	var empty, surplus, absent []string
 	voters, replicas := 0, l.wanted().Replicas

@@ -31,7 +31,8 @@
 //	addressBook  addresses.go  bring new addresses into the log
 //	leaderWatch  removed.go    find out why this node has no leader
 //
-// The joiner or the pod, the address book and the watch each have a goroutine from [Node.Start] until [Node.Stop] at the latest.
+// The joiner or the pod, the address book and the watch each have a goroutine from [Node.Start] until [Node.Stop] at the
+// latest.
 //
 // This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 package membership

@@ -11,9 +11,9 @@ import (
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
 
-// Kubernetes tells all surplus pods at once to stop, in the same way as for a restart, and they may be the majority. So a pod
-// that is told to stop first reads the number of replicas, and keeps running while the removals need its vote. The leader
-// refuses each removal that would leave no working majority.
+// Kubernetes tells all surplus pods at once to stop, in the same way as for a restart, and they may be the majority. So a
+// pod that is told to stop first reads the number of replicas, and keeps running while the removals need its vote. The
+// leader refuses each removal that would leave no working majority.
 
 // scaleDownTimeout is how long a pod that is told to stop waits for the removals.
 const scaleDownTimeout = 20 * time.Second

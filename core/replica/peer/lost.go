@@ -44,7 +44,8 @@ func (l *local) hasLostEntries() bool {
 	return l.hadMore(position{}) || ok && store.LacksAdmission()
 }
 
-// mayLack reports whether a candidate whose log has the given end may lack entries that this node knows of and does not have.
+// mayLack reports whether a candidate whose log has the given end may lack entries that this node knows of and does not
+// have.
 func (l *local) mayLack(end position) bool {
 	store, ok := l.log.(admission)
 	return l.hadMore(end) || ok && store.BeforeAdmission(end.term, end.index)
