@@ -1,6 +1,6 @@
 # Settings of the service. Without any, the server listens on this machine only.
 #
-#   grove manual configuration        all settings
+#   grove serve --help                all settings
 #   /usr/share/doc/grove/koanf.yaml   the same as a file, with the defaults
 #
 # The unit of the service sets data.dir to /var/lib/grove. Restart the service after a change: systemctl restart grove
