@@ -85,7 +85,19 @@ func claimed(who []sdk.Identity, plugin string, isSuper func(sdk.Identity) bool)
 // that has succeeded.
 func (audit auditor) write(t *txn.Txn, reply *sdk.Message) {
 	if audit != nil && isAudited(t.Op.Kind) && (t.Op.Kind != sdk.OpKeys || reply.Code != sdk.OK) {
-		audit(&Audited{Session: t.Session, Who: t.Identities, Op: withoutData(keys.Blamed(&t.Op, reply.Result.Path)), Reply: *reply})
+		a := &Audited{Session: t.Session, Who: t.Identities, Op: withoutData(keys.Blamed(&t.Op, reply.Result.Path)), Reply: *reply}
+		makePlain(&a.Op, &reply.Result.Stat)
+		for i := range reply.Result.Multi {
+			makePlain(&a.Op.Ops[i], &reply.Result.Multi[i].Stat)
+		}
+		audit(a)
+	}
+}
+
+// makePlain turns a write of ClickHouse Keeper into the ordinary create or delete, if the Stat of its result shows a change.
+func makePlain(op *sdk.Op, changed *sdk.Stat) {
+	if plain := op.Kind.Info().Plain; plain != 0 && *changed != (sdk.Stat{}) {
+		op.Kind = plain
 	}
 }
 

@@ -41,7 +41,7 @@ func keepFields[T any](t *testing.T, full T, set any, page ...string) (kept T) {
 // sampleRequest returns a request with all fields of a kind's row, in a multi if it cannot stand alone.
 func sampleRequest(t *testing.T, kind sdk.OpKind) sdk.Op {
 	part := sdk.Op{Kind: sdk.OpDelete, Path: "/part"}
-	if kind == sdk.OpMultiRead {
+	if kind.Info().Reads {
 		part.Kind = sdk.OpGetData
 	}
 	op := keepFields(t, sdk.Op{
@@ -49,6 +49,9 @@ func sampleRequest(t *testing.T, kind sdk.OpKind) sdk.Op {
 		Type: sdk.WatchRecursive, Scheme: "digest", Watches: &sdk.Watches{RelativeZxid: 5, Data: []string{"/w"}}, Ops: []sdk.Op{part},
 		Members: &sdk.Reshape{Leaving: "n9", Version: 6}, Sequence: 7, Zxid: 8, Lease: 9, Parents: sdk.ModeContainer,
 		Revisions: sdk.Revisions{Created: 10, Modified: 11, Writes: 12}, After: "b", Limit: 13,
+		Filter: sdk.EphemeralChildren, WithStats: true, WithData: true, Stat: &sdk.Stat{
+			Czxid: 1, Mzxid: 2, Ctime: 3, Mtime: 4, Version: 5, Cversion: 6, Aversion: 7, EphemeralOwner: 8, DataLength: 9, NumChildren: 10, Pzxid: -1,
+		},
 		Keys: &sdk.KeyTxn{Else: []sdk.KeyStep{{Kind: sdk.KeyPut, Span: sdk.KeySpan{Start: "k"}, Data: []byte("v")}}},
 	}, kind.Info().Request, "After", "Limit")
 	if op.Kind = kind; kind.InMulti() && !kind.Writes() {
@@ -68,7 +71,13 @@ func TestTheWireCarriesTheFieldsOfEachRow(t *testing.T) {
 			continue
 		}
 		if err == nil {
-			err = jute.DecodeRequest(sent.Kind, frame[12:], &got) // after the length, the xid and the kind
+			h, body, _ := jute.DecodeRequestHeader(frame[4:])
+			if err = jute.DecodeRequest(h.Kind, body, &got); kind.Info().Keeper {
+				if err == nil && got.Kind == kind {
+					t.Errorf("a client of ZooKeeper can send %v", kind)
+				}
+				err = jute.DecodeKeeperRequest(h.Kind, body, &got)
+			}
 		}
 		if err != nil || !reflect.DeepEqual(got, sent) {
 			t.Errorf("%v: sent %+v, got %+v, %v", kind, sent, got, err)
@@ -78,7 +87,7 @@ func TestTheWireCarriesTheFieldsOfEachRow(t *testing.T) {
 		reply.Result = keepFields(t, sdk.Result{
 			Path: "/a", Data: []byte("data"), ACL: sdk.OpenACL(), Children: []string{"b"}, Stat: sdk.Stat{Czxid: 1},
 			Attributes: &sdk.Attributes{TTL: 2}, Count: 3, Multi: []sdk.OpResult{{Kind: sdk.OpGetData, Data: []byte("part")}},
-			Who: []sdk.Identity{sdk.Anyone},
+			Who: []sdk.Identity{sdk.Anyone}, Details: &sdk.ChildDetails{Stats: []sdk.Stat{{Pzxid: 4}}, Data: [][]byte{nil}},
 		}, sent.Kind.Info().Reply, "Multi")
 		body := jute.AppendReply(nil, 1, &reply)[20:] // after the length, the xid, the zxid and the code
 		if err := jute.DecodeReply(jute.ReplyHeader{}, sent.Kind, body, &read); err != nil || !reflect.DeepEqual(read, reply) {
@@ -137,7 +146,7 @@ func TestTheTreeAsksForThePermissionOfEachRow(t *testing.T) {
 				}
 				owner.must(sdk.Op{Kind: sdk.OpSetACL, Path: decides, ACL: acl, Version: sdk.AnyVersion})
 
-				op := sdk.Op{Kind: kind, Path: "/p/a", ACL: sdk.OpenACL(), Revisions: sdk.Revisions{Modified: 5}}
+				op := sdk.Op{Kind: kind, Path: "/p/a", ACL: sdk.OpenACL(), Revisions: sdk.Revisions{Modified: 5}, Stat: new(sdk.Stat)}
 				switch kind {
 				case sdk.OpCreateTTL:
 					op.Mode, op.TTL = sdk.ModeTTL, 1000

@@ -83,7 +83,7 @@ func (c *sessionCore) Weigh(op *sdk.Op) (data, names int) {
 	case sdk.OpGetData, sdk.OpGetNode:
 		stat, _ := c.state.Tree.Stat(op.Path)
 		data = int(stat.DataLength)
-	case sdk.OpGetChildren, sdk.OpGetChildren2:
+	case sdk.OpGetChildren, sdk.OpGetChildren2, sdk.OpFilteredList:
 		stat, _ := c.state.Tree.Stat(op.Path)
 		names = int(stat.NumChildren)
 	case sdk.OpListChildren:
@@ -110,10 +110,20 @@ func (c *sessionCore) Read(s *session.Served, who []sdk.Identity, op *sdk.Op) (s
 	if code == sdk.CodeNoAuth {
 		result.Refusal = c.state.Accounts.Explain(c.state.Tree, who, op, &result, code)
 	}
+	c.setWatch(s, op, code)
+	if op.Kind == sdk.OpKeeperMultiRead {
+		for i := range result.Multi {
+			c.setWatch(s, &op.Ops[i], result.Multi[i].Code)
+		}
+	}
+	return result, code
+}
+
+// setWatch sets the watch that a read asks for, if its outcome allows that. The caller holds the state.
+func (c *sessionCore) setWatch(s *session.Served, op *sdk.Op, code sdk.Code) {
 	if op.Watch && op.Kind != sdk.OpGetLease && (code == sdk.OK || op.Kind == sdk.OpExists && code == sdk.CodeNoNode) {
 		c.connections.addWatch(s, watchKind(op.Kind), op.Path)
 	}
-	return result, code
 }
 
 // Watch implements session.Watcher.

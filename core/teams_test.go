@@ -133,6 +133,12 @@ func probes(path string) (ops []sdk.Op) {
 		if kind == sdk.OpCreateTTL {
 			op.Mode, op.TTL = sdk.ModeTTL, 3_600_000
 		}
+		if info.Request.Limit {
+			op.Limit = 3
+		}
+		if op.WithData = info.Request.WithData; info.Request.Stat {
+			op.Stat = new(sdk.Stat)
+		}
 		if info.Request.Type {
 			op.Type = sdk.WatchRecursive
 		}
@@ -141,6 +147,9 @@ func probes(path string) (ops []sdk.Op) {
 		}
 		if info.InMulti {
 			ops = append(ops, multiOf(op))
+		}
+		if info.InKeeperMultiRead {
+			ops = append(ops, sdk.Op{Kind: sdk.OpKeeperMultiRead, Ops: []sdk.Op{op}})
 		}
 		if info.InMultiRead {
 			ops = append(ops, sdk.Op{Kind: sdk.OpMultiRead, Ops: []sdk.Op{{Kind: kind, Path: path}}})

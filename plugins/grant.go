@@ -126,6 +126,8 @@ func (g Grant) op(op *sdk.Op) sdk.Code {
 		globs = g.write
 	}
 	switch has := &info.Request; {
+	case info.Keeper: // the protocol of plugins lacks their fields
+		return sdk.CodeUnimplemented
 	case has.Keys:
 		return g.keys(op)
 	case info.Subtree, op.Kind == sdk.OpAddWatch && op.Type == sdk.WatchRecursive:

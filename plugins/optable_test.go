@@ -15,10 +15,10 @@ func TestGrantsJudgeEachRowOfTheTableOfOperations(t *testing.T) {
 	reader := Grant{read: all.read}
 	for kind := sdk.OpCloseSession; kind < 1<<16; kind++ {
 		info, op := kind.Info(), &sdk.Op{Kind: kind, Path: "/a", Ops: []sdk.Op{{Kind: sdk.OpDelete, Path: "/a"}}}
-		if code := all.op(op); (code == sdk.OK) != (info.Name != "" && kind != sdk.OpError) {
+		if code := all.op(op); (code == sdk.OK) != (info.Name != "" && kind != sdk.OpError && !info.Keeper) {
 			t.Errorf("%d %v with every grant: %v", kind, kind, code)
 		}
-		if code := reader.op(op); (info.Modifies || info.Grows) && code != sdk.CodeNoAuth {
+		if code := reader.op(op); (info.Modifies || info.Grows) && !info.Keeper && code != sdk.CodeNoAuth {
 			t.Errorf("%v with the grant to read: %v", kind, code)
 		}
 	}

@@ -71,7 +71,8 @@ func (k OpKind) IsExtension() bool { return k >= OpGetNode && k.Info().Name != "
 // HasIgnoredFields reports whether a put or a deleteTree has a Version or a TTL. It would have no effect, so a server
 // answers CodeBadArguments. Use a check in a multi, or a lease.
 func (op *Op) HasIgnoredFields() bool {
-	return op.Kind.Info().Compound && (op.Version > 0 || op.TTL != 0)
+	info := op.Kind.Info()
+	return info.Compound && (op.Version > 0 && !info.Request.Version || op.TTL != 0)
 }
 
 // KeepLease as the Lease of a put leaves the node attached as it is.

@@ -24,8 +24,9 @@ type Result struct {
 	Who      []Identity // whoAmI; auth: the digest identity that it has proved, with its hash
 	Multi    []OpResult // multi, multiRead: one for each operation
 
-	Attributes *Attributes // getNode, and the operations on leases but revokeLease
-	Keys       *KeyResult  // keys
+	Attributes *Attributes   // getNode, and the operations on leases but revokeLease
+	Keys       *KeyResult    // keys
+	Details    *ChildDetails // listWithData
 
 	Refusal *Refusal // a write that a validator refused, also a multi: why. It is set although the code is not OK
 
@@ -43,6 +44,8 @@ type OpResult struct {
 
 	Data     []byte   // multiRead, getData
 	Children []string // multiRead, getChildren
+
+	Details *ChildDetails // keeperMultiRead, listWithData
 }
 
 // EventKind is the type of a watch event (org.apache.zookeeper.Watcher.Event.EventType).

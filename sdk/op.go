@@ -37,8 +37,8 @@ const (
 	OpError                OpKind = -1 // only as the kind of a failed result in a multi
 )
 
-// OpPut and the other operations that only Grove has are in extension.go and revision.go. Each operation has a row in
-// optable.go.
+// OpPut and the other operations that only Grove has are in extension.go and revision.go, and those of ClickHouse Keeper in
+// keeper.go. Each operation has a row in optable.go.
 
 // String is ZooKeeper's name of the operation, or "" for one Grove does not know.
 func (k OpKind) String() string { return k.Info().Name }
@@ -127,11 +127,16 @@ type Op struct {
 	Zxid     int64      // checkZxid, checkBelow
 	Lease    int64      // put, and the operations on leases
 	After    string     // listChildren
-	Limit    int32      // listChildren
+	Limit    int32      // listChildren, removeRecursive, listRecursive
 	Parents  CreateMode // put
 
 	Revisions Revisions // checkRevision, setRevision
 	Keys      *KeyTxn   // keys
+
+	// The comments at OpFilteredList and the other operations of ClickHouse Keeper explain these fields.
+	Stat                *Stat       // checkStat
+	Filter              ChildFilter // filteredList, listWithData
+	WithStats, WithData bool        // listWithData
 }
 
 // Reshape is a change of the cluster's members, in the words of ZooKeeper's reconfig: "server.ID=..." lines of those

@@ -15,12 +15,16 @@ type OpInfo struct {
 	InMultiRead bool
 	Level       int // the feature level that the log needs for it; 0 for any
 
+	InKeeperMultiRead bool
+	Keeper            bool // it is one of ClickHouse Keeper, which ZooKeeper's clients and plugins cannot send
+
 	// Its effects.
 	Reads      bool       // the server answers it from the tree, without the log
 	Lists      bool       // it reads the names of the children, and its watch is one for the children
 	Modifies   bool       // it may change nodes, their counters or their ACLs
 	Change     ChangeKind // what it does to the one node at Path, as validators and the feed see it; 0 for anything else
 	Compound   bool       // validators judge the creates, sets and deletes that result from it
+	Plain      OpKind     // of a compound write that may change nothing: what it amounts to otherwise
 	Subtree    bool       // it reads or affects nodes below Path too
 	Grows      bool       // it may add data, so a server that lacks room refuses it; a multi grows if one of its parts does
 	KeepsAlive bool       // a session or a lease ends if it does not get through
@@ -44,13 +48,14 @@ type requestFields struct {
 	Path, Data, ACL, Mode, TTL, Version, Watch, Type, Scheme, Watches, Ops, Members bool
 	Sequence, Zxid, Lease, Parents, Revisions, Keys                                 bool
 	Page                                                                            bool // After and Limit
+	Limit, Stat, Filter, WithStats, WithData                                        bool
 }
 
 // replyFields is a set of the fields of Result, in their order on the wire.
 type replyFields struct {
 	Path, Data, ACL, Children, Stat, Attributes, Count bool
 	Page                                               bool // Multi, as a page of children
-	Multi, Who                                         bool
+	Details, Multi, Who                                bool
 }
 
 // Info returns the row of the operation, which must not be changed. For an unknown kind all its fields are zero.
@@ -78,6 +83,7 @@ var (
 	pathType     = requestFields{Path: true, Type: true}
 	pathZxid     = requestFields{Path: true, Zxid: true}
 	pathRevision = requestFields{Path: true, Revisions: true}
+	pathLimit    = requestFields{Path: true, Limit: true}
 	newNode      = requestFields{Path: true, Data: true, ACL: true, Mode: true}
 
 	onlyStat   = replyFields{Stat: true}
@@ -142,14 +148,15 @@ var operations = [...]OpInfo{
 	{kind: OpGetLease, Name: "getLease", Reads: true, Perm: PermWrite, Costly: true, Heavy: true, Request: onlyLease, Reply: leaseState},
 
 	// Reads.
-	{kind: OpExists, Name: "exists", Reads: true, Perm: PermRead, Request: pathWatch, Reply: onlyStat},
-	{kind: OpGetData, Name: "getData", InMultiRead: true, Reads: true, Perm: PermRead, Request: pathWatch, Reply: dataStat},
+	{kind: OpExists, Name: "exists", InKeeperMultiRead: true, Reads: true, Perm: PermRead, Request: pathWatch, Reply: onlyStat},
+	{kind: OpGetData, Name: "getData", InMultiRead: true, InKeeperMultiRead: true, Reads: true, Perm: PermRead,
+		Request: pathWatch, Reply: dataStat},
 	{kind: OpGetACL, Name: "getACL", Reads: true, Perm: PermRead | PermAdmin, Request: onlyPath, Reply: replyFields{ACL: true, Stat: true}},
 	{kind: OpGetNode, Name: "getNode", Reads: true, Perm: PermRead,
 		Request: onlyPath, Reply: replyFields{Data: true, ACL: true, Stat: true, Attributes: true}},
-	{kind: OpGetChildren, Name: "getChildren", InMultiRead: true, Reads: true, Lists: true, Perm: PermRead, Costly: true,
-		Request: pathWatch, Reply: replyFields{Children: true}},
-	{kind: OpGetChildren2, Name: "getChildren2", Reads: true, Lists: true, Perm: PermRead, Costly: true,
+	{kind: OpGetChildren, Name: "getChildren", InMultiRead: true, InKeeperMultiRead: true, Reads: true, Lists: true,
+		Perm: PermRead, Costly: true, Request: pathWatch, Reply: replyFields{Children: true}},
+	{kind: OpGetChildren2, Name: "getChildren2", InKeeperMultiRead: true, Reads: true, Lists: true, Perm: PermRead, Costly: true,
 		Request: pathWatch, Reply: replyFields{Children: true, Stat: true}},
 	{kind: OpListChildren, Name: "listChildren", Reads: true, Lists: true, Subtree: true, Perm: PermRead, Costly: true,
 		Request: requestFields{Path: true, Page: true, Watch: true}, Reply: replyFields{Stat: true, Count: true, Page: true}},
@@ -157,6 +164,31 @@ var operations = [...]OpInfo{
 		Request: onlyPath, Reply: replyFields{Count: true}},
 	{kind: OpGetEphemerals, Name: "getEphemerals", Reads: true, Costly: true, Heavy: true, Request: onlyPath, Reply: replyFields{Children: true}},
 	{kind: OpMultiRead, Name: "multiRead", Reads: true, Costly: true, Heavy: true, Request: requestFields{Ops: true}, Reply: replyFields{Multi: true}},
+
+	// ClickHouse Keeper's writes, checks and reads.
+	{kind: OpCreateIfNotExists, Name: "createIfNotExists", Keeper: true, Writes: true, InMulti: true, Level: 4, Modifies: true,
+		Compound: true, Plain: OpCreate, Grows: true,
+		Audit: "createIfNotExists", Perm: PermCreate, OnParent: true, Request: newNode, Reply: replyFields{Path: true}},
+	{kind: OpTryRemove, Name: "tryRemove", Keeper: true, Writes: true, InMulti: true, Level: 4, Modifies: true,
+		Compound: true, Plain: OpDelete, Releases: true, Audit: "tryRemove", Perm: PermDelete, OnParent: true, Request: pathVersion},
+	{kind: OpRemoveRecursive, Name: "removeRecursive", Keeper: true, Writes: true, InMulti: true, Level: 4, Modifies: true,
+		Compound: true, Plain: OpDeleteTree, Subtree: true, Releases: true,
+		Audit: "removeRecursive", Perm: PermDelete, OnParent: true, Request: pathLimit},
+	{kind: OpCheckNotExists, Name: "checkNotExists", Keeper: true, Writes: true, InMulti: true, Level: 4,
+		Audit: "checkNotExists", Perm: PermRead, Request: pathVersion},
+	{kind: OpCheckStat, Name: "checkStat", Keeper: true, Writes: true, InMulti: true, Level: 4,
+		Audit: "checkStat", Perm: PermRead, Request: requestFields{Path: true, Version: true, Stat: true}},
+	{kind: OpFilteredList, Name: "filteredList", Keeper: true, InKeeperMultiRead: true, Reads: true, Lists: true, Subtree: true,
+		Perm: PermRead, Costly: true,
+		Request: requestFields{Path: true, Watch: true, Filter: true}, Reply: replyFields{Children: true, Stat: true}},
+	{kind: OpListWithData, Name: "listWithData", Keeper: true, InKeeperMultiRead: true, Reads: true, Lists: true, Subtree: true,
+		Perm: PermRead, Costly: true, Heavy: true,
+		Request: requestFields{Path: true, Watch: true, Filter: true, WithStats: true, WithData: true},
+		Reply:   replyFields{Children: true, Stat: true, Details: true}},
+	{kind: OpListRecursive, Name: "listRecursive", Keeper: true, InKeeperMultiRead: true, Reads: true, Subtree: true,
+		Perm: PermRead, Costly: true, Heavy: true, Request: pathLimit, Reply: replyFields{Children: true}},
+	{kind: OpKeeperMultiRead, Name: "keeperMultiRead", Keeper: true, Reads: true, Costly: true, Heavy: true,
+		Request: requestFields{Ops: true}, Reply: replyFields{Multi: true}},
 
 	// Watches.
 	{kind: OpAddWatch, Name: "addWatch", Request: pathType},

@@ -67,7 +67,7 @@ func TestNoRowContradictsItself(t *testing.T) {
 		logged, has := row.Writes || row.InMulti, row.Request
 		for rule, broken := range map[string]bool{
 			"a read is not in the log":                        row.Reads && logged,
-			"only a read lists or stands in a multiRead":      (row.Lists || row.InMultiRead) && !row.Reads,
+			"only a read lists or stands in a multiRead":      (row.Lists || row.InMultiRead || row.InKeeperMultiRead) && !row.Reads,
 			"only the log changes the state":                  (row.Modifies || row.Grows) && !logged,
 			"what validators judge modifies a node at Path":   (row.Change != 0 || row.Compound) && !(row.Modifies && has.Path),
 			"what modifies nodes has a line in the audit log": row.Modifies && row.Audit == "",
@@ -75,7 +75,8 @@ func TestNoRowContradictsItself(t *testing.T) {
 			"a permission is one on a node or a lease":        row.Perm != 0 && !has.Path && !has.Lease,
 			"a write that stores data or an ACL grows":        logged && (has.Data || has.ACL) && !row.Grows,
 			"renewals and releases need no room":              (row.KeepsAlive || row.Releases) && row.Grows,
-			"Grove's own records need a feature level":        (logged && row.kind.IsExtension()) != (row.Level > 0),
+			"Grove's own records need a feature level":        (logged && (row.kind.IsExtension() || row.Keeper)) != (row.Level > 0),
+			"only a compound write has a plain form":          row.Plain != 0 && !(row.Compound && row.Plain.Info().Perm == row.Perm),
 			"a heavy read is costly":                          row.Heavy && !row.Costly,
 		} {
 			if broken {

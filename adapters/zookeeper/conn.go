@@ -77,6 +77,8 @@ func (c *conn) serve(ctx context.Context, host sdk.Host) error {
 		return err
 	}
 	c.confirmer, _ = session.(sdk.Confirmer)
+	c.out.keeper.host, _ = host.(leveled)
+	c.out.keeper.readOnly = session.Info().ReadOnly
 	c.timeout = session.Info().Timeout
 	c.out.maxWait = c.timeout
 	letGo := sync.OnceFunc(func() {
@@ -154,7 +156,7 @@ func (c *conn) read(ctx context.Context, session sdk.Session) error {
 }
 
 // answerBatch writes the replies that the session has ready. Then it does what the last request of the batch asks for: it
-// waits for the outcome of a login, or reads no more requests.
+// waits for the reply, or reads no more requests.
 func (c *conn) answerBatch(ctx context.Context, batch int, clock uint64, next sequel) error {
 	c.stats.CountRequests(batch, clock)
 	c.server.cfg.Metrics.Received.Add(float64(batch))
@@ -165,6 +167,8 @@ func (c *conn) answerBatch(ctx context.Context, batch int, clock uint64, next se
 	switch next {
 	case awaitReply:
 		return c.awaitLogin(ctx)
+	case awaitKeeper:
+		return c.awaitKeeper(ctx)
 	case hangUp:
 		return c.ignore()
 	}

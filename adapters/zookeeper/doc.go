@@ -30,7 +30,7 @@
 // other request that failed and whose reply clients ignore, such as setWatches. It closes a connection without a reply in
 // these cases:
 //
-//   - a frame is too long or has no header; only a request that sets watches again may exceed Config.FrameLimit;
+//   - a frame is too long or has no header; setWatches and the requests of ClickHouse have higher limits;
 //   - the client has seen a later state than this server has;
 //   - the server does not serve clients;
 //   - the first frame does not arrive in time;

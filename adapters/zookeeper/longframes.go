@@ -21,9 +21,18 @@ const (
 )
 
 // errWatchesLate ends a connection whose long request has not arrived within the session timeout.
-var errWatchesLate = errors.New("a long request to set watches was not read within the session timeout")
+var errWatchesLate = errors.New("a long request was not read within the session timeout")
 
 func setsWatches(kind sdk.OpKind) bool { return kind == sdk.OpSetWatches || kind == sdk.OpSetWatches2 }
+
+// frameLimit returns the longest request of a kind that the connection carries out, unless it sets watches. ClickHouse reads
+// a whole block of keys in one multiRead, which it would read one by one from ZooKeeper.
+func (c *conn) frameLimit(kind sdk.OpKind) int {
+	if kind == sdk.OpMultiRead && c.out.keeper.on {
+		return max(c.server.cfg.FrameLimit, maxKeeperFrame)
+	}
+	return c.server.cfg.FrameLimit
+}
 
 // keptBuffer is the size up to which a connection keeps its buffer for requests. A larger request counts against the
 // budget.
@@ -56,7 +65,7 @@ func (c *conn) nextFrame(session sdk.Session) ([]byte, error) {
 }
 
 // limitOfLong reads the header of a frame that exceeds the usual limit. It returns a higher limit if the frame sets
-// watches, and the client has logged in as required.
+// watches or comes from ClickHouse, and the client has logged in as required.
 func (c *conn) limitOfLong(session sdk.Session, length, usual int) int {
 	if length < requestHeaderSize || !c.auth.lets(sdk.OpSetWatches) {
 		return usual
@@ -69,6 +78,9 @@ func (c *conn) limitOfLong(session sdk.Session, length, usual int) int {
 	h, _, _ := wire.DecodeRequestHeader(head) // it has the right length
 	if setsWatches(h.Kind) {
 		return maxWatchesFrame
+	}
+	if c.out.keeper.on && length <= maxKeeperFrame && (h.Kind == sdk.OpMultiRead || !c.server.cfg.CutOversized) {
+		return maxKeeperFrame
 	}
 	c.auditLarge(session, h.Kind, nil)
 	return usual

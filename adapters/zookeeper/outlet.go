@@ -33,6 +33,7 @@ type outlet struct {
 	timeout time.Duration
 	metrics *Metrics
 	stats   *stats.Conn
+	keeper  keeper
 
 	encoded, taken sdk.Hold           // of the large message that is being written, and of the others in its batch; the writer uses them
 	wanted         context.Context    // ends with the connection, and so ends a wait for the budget
@@ -155,6 +156,9 @@ func (o *outlet) write(b *batch, n int, flush func(*batch) error) error {
 	defer o.taken.Note(sdk.ForReply, 0)
 	for i := range b.messages[:n] {
 		size := encodedSize(b.messages[i : i+1])
+		if m := &b.messages[i]; m.Cookie&cookie.Keeper != 0 && !o.keeper.answer(m) {
+			continue
+		}
 		if left -= size; size > fullBatch { // the session no longer counts the messages
 			o.taken.Note(sdk.ForReply, left+len(b.out))
 			if err := o.await(o.encoded, sdk.ForReply, size); err != nil {
@@ -205,18 +209,29 @@ func encodedSize(messages []sdk.Message) (bytes int) {
 			bytes += text + len(name)
 		}
 	}
+	details := func(d *sdk.ChildDetails) {
+		if d == nil {
+			return
+		}
+		bytes += stat * len(d.Stats)
+		for _, data := range d.Data {
+			bytes += text + len(data)
+		}
+	}
 	for i := range messages {
 		r := &messages[i].Result
 		if bytes += frame + len(r.Path) + len(r.Data); messages[i].Event != nil {
 			bytes += len(messages[i].Event.Path)
 		}
 		names(r.Children)
+		details(r.Details)
 		for j := range r.ACL {
 			bytes += 3*text + len(r.ACL[j].Identity.Scheme) + len(r.ACL[j].Identity.ID)
 		}
 		for j := range r.Multi {
 			bytes += stat + len(r.Multi[j].Path) + len(r.Multi[j].Data)
 			names(r.Multi[j].Children)
+			details(r.Multi[j].Details)
 		}
 	}
 	return bytes

@@ -14,10 +14,11 @@ import (
 type sequel uint8
 
 const (
-	goOn       sequel = iota
-	awaitReply        // waits for the reply: what comes next may depend on it
-	hangUp            // takes nothing more: the connection is closed behind the reply
-	cutOff            // closes the connection without a reply, so that the client tries again; it would give up after AUTHFAILED
+	goOn        sequel = iota
+	awaitReply         // waits for the reply: what comes next may depend on it
+	awaitKeeper        // waits for the reply to a question about the features of ClickHouse Keeper
+	hangUp             // takes nothing more: the connection is closed behind the reply
+	cutOff             // closes the connection without a reply, so that the client tries again; it would give up after AUTHFAILED
 )
 
 // submit hands over one request. What cannot be decoded, or must not be carried out, is submitted as an error, so that
@@ -36,7 +37,7 @@ func (c *conn) submit(ctx context.Context, session sdk.Session, frame []byte, cl
 	case code == sdk.CodeBadArguments && len(frame) > c.server.cfg.FrameLimit:
 		c.auditLarge(session, h.Kind, body)
 	default:
-		auditRefusal(session, h.Kind, body, sdk.Rejection{Op: -1, Code: code})
+		c.auditRefusal(session, h.Kind, body, sdk.Rejection{Op: -1, Code: code})
 	}
 	if size := requestSize(frame, op); size > keptBuffer {
 		c.request.Note(sdk.ForWork, size)
@@ -44,6 +45,16 @@ func (c *conn) submit(ctx context.Context, session sdk.Session, frame []byte, cl
 	c.server.stats.Paths.Count(op)
 	if next == hangUp {
 		flags |= cookie.Last
+	}
+	q := c.out.keeper.notice(op)
+	if len(frame) > c.server.cfg.FrameLimit && next == goOn {
+		q = c.out.keeper.noticeLong(h.Kind, body)
+	}
+	if q != nil {
+		if err := c.askKeeper(ctx, session, q, clock); err != nil {
+			return hangUp, err
+		}
+		next, flags = awaitKeeper, cookie.Keeper
 	}
 	if h.Kind == sdk.OpPing {
 		h.Xid = wire.XidPing
@@ -65,15 +76,15 @@ func requestSize(frame []byte, op *sdk.Op) int {
 // auditLarge reports a request that the frontend has refused for its length. The session writes the line for the audit log,
 // because only the session knows all identities of the client.
 func (c *conn) auditLarge(session sdk.Session, kind sdk.OpKind, body []byte) {
-	auditRefusal(session, kind, body, *c.client.RefuseLarge(nil, &sdk.Op{Kind: sdk.OpError}))
+	c.auditRefusal(session, kind, body, *c.client.RefuseLarge(nil, &sdk.Op{Kind: sdk.OpError}))
 }
 
 // auditRefusal reports a write or an operator's request that the frontend has refused. If the body cannot be decoded, the
 // audit log gets only the kind.
-func auditRefusal(session sdk.Session, kind sdk.OpKind, body []byte, rejection sdk.Rejection) {
-	if auditor, ok := session.(sdk.Auditor); ok && kind.Writes() {
+func (c *conn) auditRefusal(session sdk.Session, kind sdk.OpKind, body []byte, rejection sdk.Rejection) {
+	if auditor, ok := session.(sdk.Auditor); ok && kind.Writes() && (c.out.keeper.on || !kind.Info().Keeper) {
 		var op sdk.Op
-		if wire.DecodeRequest(kind, body, &op) != nil {
+		if c.out.keeper.decode(kind, body, &op) != nil {
 			op = sdk.Op{Kind: kind}
 		}
 		auditor.AuditRefusal(&op, rejection)
@@ -82,7 +93,7 @@ func auditRefusal(session sdk.Session, kind sdk.OpKind, body []byte, rejection s
 
 // admit is decode for a request that may be made by this client and at this length; of any other it makes a refusal.
 func (c *conn) admit(ctx context.Context, kind sdk.OpKind, length int, body []byte, op *sdk.Op) (next sequel, flags uint64) {
-	switch tooLong := checkLength(kind, length, body, c.server.cfg.FrameLimit); {
+	switch tooLong := checkLength(kind, length, body, c.frameLimit(kind)); {
 	case !c.auth.lets(kind):
 		c.server.complain(ctx, c, "request refused", errAuthRequired)
 		refuse(op, sdk.CodeAuthRequired)
@@ -90,7 +101,7 @@ func (c *conn) admit(ctx context.Context, kind sdk.OpKind, length int, body []by
 	case tooLong != nil:
 		c.server.complain(ctx, c, "request refused", tooLong)
 		c.server.stats.Oversized.Add(1)
-		if limit := c.client.MaxWrite(); limit > 0 && kind.Writes() && wire.DecodeRequest(kind, body, op) == nil && op.Size() > limit {
+		if limit := c.client.MaxWrite(); limit > 0 && kind.Writes() && c.out.keeper.decode(kind, body, op) == nil && op.Size() > limit {
 			return goOn, 0 // the gate refuses it, with a reason that the client can read
 		}
 		refuse(op, sdk.CodeBadArguments)
@@ -104,7 +115,7 @@ func (c *conn) admit(ctx context.Context, kind sdk.OpKind, length int, body []by
 
 // decode makes of a request what is to be submitted, and the flags of its cookie.
 func (c *conn) decode(ctx context.Context, kind sdk.OpKind, body []byte, op *sdk.Op) (next sequel, flags uint64) {
-	if err := wire.DecodeRequest(kind, body, op); err != nil {
+	if err := c.out.keeper.decode(kind, body, op); err != nil {
 		code := codeOf(err)
 		refuse(op, code)
 		if code == sdk.CodeUnimplemented || unheeded(kind) {

@@ -31,6 +31,13 @@ func (s *Served) submitRead(ctx context.Context, cookie uint64, op *sdk.Op) erro
 	case op.Kind.Info().Lists:
 		s.core.Prepare(s.Identities(), op)
 		clock.prepared = Elapsed()
+	case op.Kind == sdk.OpKeeperMultiRead:
+		for i := range op.Ops {
+			if op.Ops[i].Kind.Info().Lists {
+				s.core.Prepare(s.Identities(), &op.Ops[i])
+			}
+		}
+		clock.prepared = Elapsed()
 	case op.Kind == sdk.OpSetWatches, op.Kind == sdk.OpSetWatches2:
 		return s.submitWatches(ctx, cookie, op, &clock)
 	case op.Kind == sdk.OpGetLease: // nothing of the session waits
@@ -153,7 +160,7 @@ func (s *Served) answerRead(cookie uint64, kind sdk.OpKind, op *sdk.Op, who []sd
 			s.refusals.add(&reply)
 		}
 	}
-	if op.Kind == sdk.OpMultiRead && int64(size(&reply)) > s.gate.MaxMemory() {
+	if (op.Kind == sdk.OpMultiRead || op.Kind.Info().Keeper && op.Kind.Info().Heavy) && int64(size(&reply)) > s.gate.MaxMemory() {
 		s.gate.Exceeds(sdk.ForWork)
 		reply.Result, reply.Code = sdk.Result{}, sdk.CodeMarshallingError
 	}

@@ -56,21 +56,29 @@ func (t *Tree) ChangedBelow(path string, zxid int64) (changed bool) {
 
 // deleteTree deletes a subtree with ordinary deletes. It needs the journal.
 func (w *write) deleteTree(op *sdk.Op) sdk.Code {
-	if sdk.ValidatePath(op.Path) != nil || reserved(op.Path) {
-		return sdk.CodeBadArguments
-	}
-	root := w.tree.nodes.find(op.Path)
-	switch {
-	case root == 0:
-		return sdk.CodeNoNode
-	case !w.may(w.tree.nodes.at(w.tree.nodes.at(root).parent), op.Path, sdk.PermDelete):
-		return sdk.CodeNoAuth
+	if _, code := w.subtreeToDelete(op.Path); code != sdk.OK {
+		return code
 	}
 	paths, code := w.tree.Subtree(op.Path, &w.budget)
 	for i := 0; i < len(paths) && code == sdk.OK; i++ {
 		code = w.delete(&sdk.Op{Path: paths[i], Version: sdk.AnyVersion})
 	}
 	return code
+}
+
+// subtreeToDelete finds the root of a subtree, and asks its parent for the permission to delete it.
+func (w *write) subtreeToDelete(path string) (number, sdk.Code) {
+	if sdk.ValidatePath(path) != nil || reserved(path) {
+		return 0, sdk.CodeBadArguments
+	}
+	root := w.tree.nodes.find(path)
+	switch {
+	case root == 0:
+		return 0, sdk.CodeNoNode
+	case !w.may(w.tree.nodes.at(w.tree.nodes.at(root).parent), path, sdk.PermDelete):
+		return 0, sdk.CodeNoAuth
+	}
+	return root, sdk.OK
 }
 
 // checkExactly does checkZxid, checkAbsent or checkBelow. It changes nothing.

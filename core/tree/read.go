@@ -9,12 +9,15 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Read answers exists, getData, getACL, getChildren, getChildren2, getAllChildrenNumber, multiRead or a read of Grove's own
+// Read answers exists, getData, getACL, getChildren, getChildren2, getAllChildrenNumber, multiRead or a read of Grove or Keeper
 // for a reader with these identities; any other kind gets CodeUnimplemented, getEphemerals too: see [Tree.EphemeralsBelow].
 // Paths are not validated: a bad one has no node, save that "" is the root, and that exists refuses a NUL. It does not
 // allocate for exists and getData, nor for a list of children that was asked for since it last changed.
 func (t *Tree) Read(who []sdk.Identity, op *sdk.Op) (sdk.Result, sdk.Code) {
 	r := reader{t, who}
+	if op.Kind.Info().Keeper {
+		return (&keeperRead{reader: r}).request(op)
+	}
 	switch op.Kind {
 	case sdk.OpMultiRead:
 		return r.multiRead(op.Ops)
@@ -46,7 +49,7 @@ func (r reader) multiRead(ops []sdk.Op) (sdk.Result, sdk.Code) {
 	size := 0
 	for i := range ops {
 		one, code := r.read(&ops[i])
-		if size += sizeOf(&one); size > maxMultiRead {
+		if size += sizeOf(&one, maxMultiRead); size > maxMultiRead {
 			return sdk.Result{}, sdk.CodeMarshallingError
 		}
 		results[i] = sdk.OpResult{Kind: ops[i].Kind, Stat: one.Stat, Data: one.Data, Children: one.Children}
@@ -57,11 +60,11 @@ func (r reader) multiRead(ops []sdk.Op) (sdk.Result, sdk.Code) {
 	return sdk.Result{Multi: results}, sdk.OK
 }
 
-// sizeOf is how long data and names are with their lengths before them, or at least too long for a multiRead.
-func sizeOf(r *sdk.Result) int {
+// sizeOf is how long data and names are with their lengths before them, or at least more than the limit.
+func sizeOf(r *sdk.Result, limit int) int {
 	size := 4 + len(r.Data)
 	for _, name := range r.Children {
-		if size += 4 + len(name); size > maxMultiRead {
+		if size += 4 + len(name); size > limit {
 			break
 		}
 	}
@@ -73,13 +76,25 @@ const maxListed = math.MaxInt32 - 128
 
 // read is Read of one op.
 func (r reader) read(op *sdk.Op) (sdk.Result, sdk.Code) {
+	at, code := r.find(op)
+	switch {
+	case code != sdk.OK:
+		return sdk.Result{}, code
+	case op.Kind == sdk.OpListChildren:
+		return r.page(at, op)
+	}
+	return r.answer(at, cmp.Or(op.Path, rootPath), op.Kind), sdk.OK
+}
+
+// find returns the node of a read, if the reader may have the answer.
+func (r reader) find(op *sdk.Op) (number, sdk.Code) {
 	t := r.tree
 	info := op.Kind.Info()
 	if !info.Reads || info.Perm == 0 {
-		return sdk.Result{}, sdk.CodeUnimplemented
+		return 0, sdk.CodeUnimplemented
 	}
 	if op.Kind == sdk.OpExists && strings.IndexByte(op.Path, 0) >= 0 {
-		return sdk.Result{}, sdk.CodeBadArguments
+		return 0, sdk.CodeBadArguments
 	}
 	path := cmp.Or(op.Path, rootPath)
 	most, least := t.roles.Rights(r.who, path)
@@ -91,19 +106,15 @@ func (r reader) read(op *sdk.Op) (sdk.Result, sdk.Code) {
 	}
 	at := t.nodes.find(op.Path)
 	if at == 0 && most != 0 { // a client without any right must not learn which nodes exist
-		return sdk.Result{}, sdk.CodeNoNode
+		return 0, sdk.CodeNoNode
 	}
 	if most == 0 || !allows(most, least, t.nodes.entries(t.nodes.at(at)), r.who, info.Perm) {
-		return sdk.Result{}, sdk.CodeNoAuth
+		return 0, sdk.CodeNoAuth
 	}
-	if f := t.nodes.at(at).family; f != 0 && (op.Kind == sdk.OpGetChildren || op.Kind == sdk.OpGetChildren2) &&
-		t.nodes.families.at(f).listed > maxListed {
-		return sdk.Result{}, sdk.CodeMarshallingError
+	if f := t.nodes.at(at).family; f != 0 && info.Lists && info.Reply.Children && t.nodes.families.at(f).listed > maxListed {
+		return 0, sdk.CodeMarshallingError
 	}
-	if op.Kind == sdk.OpListChildren {
-		return r.page(at, op)
-	}
-	return r.answer(at, path, op.Kind), sdk.OK
+	return at, sdk.OK
 }
 
 func (r reader) answer(at number, path string, kind sdk.OpKind) sdk.Result {
@@ -113,7 +124,7 @@ func (r reader) answer(at number, path string, kind sdk.OpKind) sdk.Result {
 	switch kind {
 	case sdk.OpGetData:
 		result.Data = v.data
-	case sdk.OpGetChildren, sdk.OpGetChildren2:
+	case sdk.OpGetChildren, sdk.OpGetChildren2, sdk.OpFilteredList, sdk.OpListWithData:
 		result.Children = r.visible(at, path)
 	case sdk.OpGetAllChildrenNumber:
 		result.Count = int32(min(r.descendants(at, path), math.MaxInt32))

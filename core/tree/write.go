@@ -104,6 +104,16 @@ func (w *write) apply(op *sdk.Op) (sdk.Result, sdk.Code) {
 		return w.put(op)
 	case sdk.OpDeleteTree:
 		return sdk.Result{}, w.deleteTree(op)
+	case sdk.OpCreateIfNotExists:
+		return w.createIfNotExists(op)
+	case sdk.OpTryRemove:
+		return w.tryRemove(op)
+	case sdk.OpRemoveRecursive:
+		return w.removeRecursive(op)
+	case sdk.OpCheckNotExists:
+		return sdk.Result{}, w.checkNotExists(op)
+	case sdk.OpCheckStat:
+		return sdk.Result{}, w.checkStat(op)
 	}
 	return sdk.Result{}, sdk.CodeUnimplemented
 }

@@ -160,6 +160,22 @@ func appendOp(dst []byte, op *sdk.Op) []byte {
 	if has.Keys {
 		dst = appendKeys(dst, op.Keys)
 	}
+	if has.Limit {
+		dst = binary.AppendVarint(dst, int64(op.Limit))
+	}
+	if has.Stat {
+		dst = appendStat(dst, op.Stat)
+	}
+	return dst
+}
+
+func appendStat(dst []byte, s *sdk.Stat) []byte {
+	for _, field := range [...]int64{
+		s.Czxid, s.Mzxid, s.Ctime, s.Mtime, int64(s.Version), int64(s.Cversion), int64(s.Aversion),
+		s.EphemeralOwner, int64(s.DataLength), int64(s.NumChildren), s.Pzxid,
+	} {
+		dst = binary.AppendVarint(dst, field)
+	}
 	return dst
 }
 

@@ -229,6 +229,15 @@ func readOp(r *reader) sdk.Op {
 	if has.Keys {
 		op.Keys = readKeys(r)
 	}
+	if has.Limit {
+		op.Limit = r.int32()
+	}
+	if has.Stat {
+		op.Stat = &sdk.Stat{
+			Czxid: r.varint(), Mzxid: r.varint(), Ctime: r.varint(), Mtime: r.varint(), Version: r.int32(), Cversion: r.int32(),
+			Aversion: r.int32(), EphemeralOwner: r.varint(), DataLength: r.int32(), NumChildren: r.int32(), Pzxid: r.varint(),
+		}
+	}
 	return op
 }
 

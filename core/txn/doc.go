@@ -63,7 +63,11 @@
 //	  grantLease          acl, ttl, lease
 //	  renewLease          lease; revokeLease too
 //	  checkRevision       path, revisions; setRevision too
-//	  keys                path, transaction; of feature level 4
+//	  keys                path, transaction; this kind and those below belong to feature level 4
+//	  createIfNotExists   as create
+//	  tryRemove           path, version; checkNotExists too
+//	  removeRecursive     path, limit as varint
+//	  checkStat           path, version, and the fields of an sdk.Stat in their order, as varints
 //	transaction         three counted lists: the comparisons, and the steps of each branch
 //	comparison          start, end, field and relation (1 byte each), number as varint, bytes
 //	step                kind (1 byte), then a transaction, or 1 byte of flags and the fields of the kind; see keys.go

@@ -158,16 +158,18 @@ func (g *Guard) Holds(stat *sdk.Stat, exists bool) bool {
 // Carries reports whether a Write can hold op: a kind that goes through the log and, in a multi, only kinds a multi may
 // have. Ask it before Append of any op that comes from a stranger.
 func Carries(op *sdk.Op) bool {
-	if op.Kind == sdk.OpReconfig && op.Members == nil || op.Kind == sdk.OpKeys && !op.Keys.Valid() {
+	if op.Kind == sdk.OpReconfig && op.Members == nil || op.Kind == sdk.OpKeys && !op.Keys.Valid() || lacksStat(op) {
 		return false
 	}
 	if op.Kind != sdk.OpMulti {
 		return op.Kind.Writes()
 	}
 	for i := range op.Ops {
-		if !op.Ops[i].Kind.InMulti() {
+		if !op.Ops[i].Kind.InMulti() || lacksStat(&op.Ops[i]) {
 			return false
 		}
 	}
 	return true
 }
+
+func lacksStat(op *sdk.Op) bool { return op.Kind == sdk.OpCheckStat && op.Stat == nil }

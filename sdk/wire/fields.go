@@ -1,6 +1,8 @@
 package wire
 
 import (
+	"cmp"
+
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -54,6 +56,18 @@ func appendFields(dst []byte, op *sdk.Op) []byte {
 	}
 	if has.Watch {
 		dst = appendBool(dst, op.Watch)
+	}
+	if has.Filter {
+		dst = append(dst, byte(op.Filter))
+	}
+	if has.WithData {
+		dst = appendBool(appendBool(dst, op.WithStats), op.WithData)
+	}
+	if has.Limit {
+		dst = appendInt(dst, op.Limit)
+	}
+	if has.Stat {
+		dst = appendStat(dst, cmp.Or(op.Stat, new(sdk.Stat)))
 	}
 	if has.Parents {
 		dst = appendInt(dst, int32(op.Parents))
@@ -116,6 +130,19 @@ func (d *decoder) fields(op *sdk.Op) {
 	}
 	if has.Watch {
 		op.Watch = d.bool()
+	}
+	if has.Filter {
+		op.Filter = sdk.ChildFilter(d.byte())
+	}
+	if has.WithData {
+		op.WithStats, op.WithData = d.bool(), d.bool()
+	}
+	if has.Limit {
+		op.Limit = d.limit()
+	}
+	if has.Stat {
+		op.Stat = new(sdk.Stat)
+		d.stat(op.Stat)
 	}
 	if has.Parents {
 		op.Parents = sdk.CreateMode(d.int())

@@ -42,6 +42,8 @@ func appendStrings(dst []byte, list []string) []byte {
 type decoder struct {
 	rest []byte
 	bad  bool
+
+	keeper bool // it accepts the requests of ClickHouse Keeper
 }
 
 func (d *decoder) fail() {

@@ -41,8 +41,11 @@ func appendMulti(dst []byte, op *sdk.Op) ([]byte, error) {
 
 // holds reports whether a multi or a multiRead may hold an operation of a kind.
 func holds(outer, kind sdk.OpKind) bool {
-	if outer == sdk.OpMulti {
+	switch outer {
+	case sdk.OpMulti:
 		return kind.Info().InMulti
+	case sdk.OpKeeperMultiRead:
+		return kind.Info().InKeeperMultiRead
 	}
 	return kind.Info().InMultiRead
 }
@@ -53,6 +56,9 @@ func (d *decoder) multi(op *sdk.Op) error {
 		h := d.multiHeader()
 		if d.bad || h.done {
 			return d.requestErr(op.Kind)
+		}
+		if op.Kind == sdk.OpKeeperMultiRead && len(op.Ops) == sdk.MaxKeeperReadNodes { // its frame may be very long
+			return fmt.Errorf("a multiRead of more than %d reads: %w", len(op.Ops), sdk.CodeMarshallingError)
 		}
 		inner := nextOp(&op.Ops)
 		*inner = sdk.Op{Kind: h.kind, ACL: reuse(inner.ACL)}
@@ -68,7 +74,7 @@ func (d *decoder) multi(op *sdk.Op) error {
 // inMulti reads one operation, and reports whether it is one that may be there. As ZooKeeper does, it refuses flags that no
 // create has already here, and not as the outcome of one operation.
 func (d *decoder) inMulti(outer sdk.OpKind, op *sdk.Op) bool {
-	if !holds(outer, op.Kind) {
+	if !holds(outer, op.Kind) || op.Kind.Info().Keeper && !d.keeper {
 		return false
 	}
 	d.fields(op)
@@ -101,15 +107,17 @@ func appendMultiResult(dst []byte, results []sdk.OpResult) []byte {
 		dst = appendMultiHeader(dst, multiHeader{kind: kind, code: r.Code})
 		if kind == sdk.OpError {
 			dst = appendInt(dst, int32(r.Code))
+		} else if r.Code != sdk.OK { // in Keeper's multiRead, an error has no body
+			continue
 		}
-		dst = appendResult(dst, kind, &sdk.Result{Path: r.Path, Data: r.Data, Children: r.Children, Stat: r.Stat})
+		dst = appendResult(dst, kind, &sdk.Result{Path: r.Path, Data: r.Data, Children: r.Children, Stat: r.Stat, Details: r.Details})
 	}
 	return appendMultiEnd(dst)
 }
 
 // multiResult reads results until the closing header. A container or a node with a TTL reads as create2: the kind that was
 // asked is not in the reply. ZooKeeper before 3.7.2 and 3.8.2 answers a create2 as a create, without a Stat.
-func (d *decoder) multiResult() (results []sdk.OpResult) {
+func (d *decoder) multiResult(outer sdk.OpKind) (results []sdk.OpResult) {
 	for {
 		h := d.multiHeader()
 		if d.bad || h.done {
@@ -119,11 +127,17 @@ func (d *decoder) multiResult() (results []sdk.OpResult) {
 		switch info := h.kind.Info(); {
 		case h.kind == sdk.OpError:
 			h.code = sdk.Code(d.int())
+		case info.InKeeperMultiRead && outer == sdk.OpKeeperMultiRead:
+			if h.code == sdk.OK {
+				d.result(h.kind, &r)
+			}
 		case info.InMultiRead, info.InMulti && resultKind(h.kind) == h.kind:
 			d.result(h.kind, &r)
 		default:
 			d.fail()
 		}
-		results = append(results, sdk.OpResult{Kind: h.kind, Code: h.code, Path: r.Path, Data: r.Data, Children: r.Children, Stat: r.Stat})
+		results = append(results, sdk.OpResult{
+			Kind: h.kind, Code: h.code, Path: r.Path, Data: r.Data, Children: r.Children, Stat: r.Stat, Details: r.Details,
+		})
 	}
 }

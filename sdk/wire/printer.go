@@ -24,6 +24,7 @@ type Printer struct {
 	open   int                    // how many those are
 	client bool                   // has sent its first frame
 	server bool                   // likewise
+	keeper bool                   // the client has asked for the features of ClickHouse Keeper
 }
 
 const (
@@ -46,10 +47,16 @@ func (p *Printer) Client(frame []byte) Line {
 	if err != nil {
 		return Line{Text: "> " + unread(err, frame, p.discreet)}
 	}
-	p.ask(h)
-	line := Line{Xid: h.Xid, Kind: h.Kind}
 	var op sdk.Op
-	if err := DecodeRequest(h.Kind, body, &op); err != nil {
+	if p.keeper {
+		err = DecodeKeeperRequest(h.Kind, body, &op)
+	} else {
+		err = DecodeRequest(h.Kind, body, &op)
+	}
+	p.keeper = p.keeper || op.Kind == sdk.OpGetData && (op.Path == KeeperFlagsPath || op.Path == KeeperVersionPath)
+	p.ask(RequestHeader{h.Xid, op.Kind})
+	line := Line{Xid: h.Xid, Kind: h.Kind}
+	if err != nil {
 		line.Text = fmt.Sprintf("> xid=%d %s", h.Xid, unread(err, body, p.discreet && !secret(h.Kind)))
 	} else {
 		line.Text = fmt.Sprintf("> %v xid=%d%s", h.Kind, h.Xid, p.op(&op))

@@ -51,6 +51,8 @@ func appendResult(dst []byte, kind sdk.OpKind, r *sdk.Result) []byte {
 	switch {
 	case has.Page:
 		return appendPage(dst, r.Multi)
+	case has.Details:
+		return appendDetails(dst, r.Details)
 	case has.Multi:
 		return appendMultiResult(dst, r.Multi)
 	case has.Who:
@@ -122,8 +124,10 @@ func (d *decoder) result(kind sdk.OpKind, r *sdk.Result) {
 	switch {
 	case has.Page:
 		r.Multi = d.page()
+	case has.Details:
+		r.Details = d.details()
 	case has.Multi:
-		r.Multi = d.multiResult()
+		r.Multi = d.multiResult(kind)
 	case has.Who:
 		r.Who = d.who()
 	case kind == sdk.OpAddWatch:

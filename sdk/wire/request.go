@@ -20,7 +20,7 @@ func AppendRequest(dst []byte, xid int32, op *sdk.Op) ([]byte, error) {
 		return dst, fmt.Errorf("request of kind %d: %w", op.Kind, sdk.CodeUnimplemented)
 	}
 	frame, at := begin(dst)
-	frame = appendRequestHeader(frame, xid, op.Kind)
+	frame = appendRequestHeader(frame, xid, opcode(op.Kind))
 	if !op.Kind.Info().Request.Ops {
 		return finish(appendFields(frame, op), at), nil
 	}
@@ -39,10 +39,14 @@ func AppendRequest(dst []byte, xid int32, op *sdk.Op) ([]byte, error) {
 // sdk.CodeMarshallingError for what does not fit its record, and for what no server lets a client do a code by kind
 // alone: see refuse.
 func DecodeRequest(kind sdk.OpKind, body []byte, op *sdk.Op) error {
-	*op = sdk.Op{Kind: kind, ACL: reuse(op.ACL), Ops: reuse(op.Ops)}
 	d := decoder{rest: body}
+	return d.request(kind, op)
+}
+
+func (d *decoder) request(kind sdk.OpKind, op *sdk.Op) error {
+	*op = sdk.Op{Kind: kind, ACL: reuse(op.ACL), Ops: reuse(op.Ops)}
 	switch info := kind.Info(); {
-	case !isRequest(kind), info.InMulti && !info.Writes:
+	case !isRequest(kind), info.InMulti && !info.Writes, info.Keeper && !d.keeper:
 		return refuse(kind)
 	case info.Request.Ops:
 		return d.multi(op)

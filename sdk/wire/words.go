@@ -33,7 +33,7 @@ func (w *words) op(op *sdk.Op) string {
 		return w.watches(op.Watches)
 	case sdk.OpSetWatches2:
 		return fmt.Sprintf("%s persistent=%q recursive=%q", w.watches(op.Watches), op.Watches.Persistent, op.Watches.Recursive)
-	case sdk.OpMulti, sdk.OpMultiRead:
+	case sdk.OpMulti, sdk.OpMultiRead, sdk.OpKeeperMultiRead:
 		var b strings.Builder
 		for i := range op.Ops {
 			fmt.Fprintf(&b, " {%v%s}", op.Ops[i].Kind, w.op(&op.Ops[i]))
@@ -46,7 +46,8 @@ func (w *words) op(op *sdk.Op) string {
 		field(has.Type, "type=%s", watchWords[op.Type]) + field(has.Sequence, "sequence=%d", op.Sequence) +
 		field(has.Zxid, "zxid=%s", w.zxid(op.Zxid)) + field(has.Revisions, "%+v", op.Revisions) +
 		field(has.Page, "after=%s limit=%d", word(op.After), op.Limit) + field(has.Watch, "watch=%t", op.Watch) +
-		field(has.Lease, "lease=%d", op.Lease)
+		field(has.Lease, "lease=%d", op.Lease) + field(has.Filter, "filter=%d", op.Filter) + field(has.Limit, "limit=%d", op.Limit) +
+		field(has.WithData, "stats=%t data=%t", op.WithStats, op.WithData) + field(has.Stat, "%+v", op.Stat)
 }
 
 // field returns a field in words with a space in front, or "" if the record does not have it.
@@ -92,9 +93,11 @@ func (w *words) multi(results []sdk.OpResult) string {
 	var b strings.Builder
 	for i := range results {
 		r := &results[i]
-		switch r.Kind {
-		case sdk.OpError:
+		if r.Kind == sdk.OpError || r.Code != sdk.OK {
 			fmt.Fprintf(&b, " {error %d}", r.Code)
+			continue
+		}
+		switch r.Kind {
 		case sdk.OpCreate:
 			fmt.Fprintf(&b, " {create %s}", word(r.Path))
 		case sdk.OpCreate2:
@@ -103,8 +106,8 @@ func (w *words) multi(results []sdk.OpResult) string {
 			fmt.Fprintf(&b, " {setData %s}", w.stat(&r.Stat))
 		case sdk.OpGetData:
 			fmt.Fprintf(&b, " {getData data=%s %s}", w.data(r.Data), w.stat(&r.Stat))
-		case sdk.OpGetChildren:
-			fmt.Fprintf(&b, " {getChildren %q}", r.Children)
+		case sdk.OpGetChildren, sdk.OpGetChildren2, sdk.OpFilteredList, sdk.OpListWithData, sdk.OpListRecursive:
+			fmt.Fprintf(&b, " {%v %q}", r.Kind, r.Children)
 		default:
 			fmt.Fprintf(&b, " {%v}", r.Kind)
 		}

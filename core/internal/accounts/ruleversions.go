@@ -48,7 +48,8 @@ func (t *Table) SameRules(version int64, op *sdk.Op) bool {
 		s = t.SpaceOfSetting(path)
 	}
 	if s == nil {
-		return op.Kind != sdk.OpDeleteTree && op.Kind != sdk.OpKeys || t.spaceBelow(path) == nil
+		info := op.Kind.Info()
+		return !(info.Compound && info.Subtree) || t.spaceBelow(path) == nil
 	}
 	return v.Spaces[s.Name] <= version
 }

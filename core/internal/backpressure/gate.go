@@ -133,6 +133,8 @@ func reaches(op *sdk.Op, filter *feed.Filter) bool {
 		return reaches(&sdk.Op{Kind: sdk.OpMulti, Ops: keys.Possible(op)}, filter)
 	case info.Compound && info.Subtree:
 		return true // the nodes below it are not known here
+	case info.Plain != 0:
+		return reaches(&sdk.Op{Kind: info.Plain, Path: op.Path}, filter)
 	case info.Compound:
 		return reaches(&sdk.Op{Kind: sdk.OpCreate, Path: op.Path, Mode: op.Mode}, filter) || reaches(&sdk.Op{Kind: sdk.OpSetData, Path: op.Path}, filter)
 	}

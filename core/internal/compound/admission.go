@@ -42,7 +42,9 @@ func (a Admission) mayJudge(op *sdk.Op) bool {
 	case sdk.OpKeys:
 		return a.Door.JudgesBelow(op.Path) &&
 			slices.ContainsFunc(keys.Possible(op), func(part sdk.Op) bool { return a.mayJudge(&part) || a.Door.Judges(&part) })
-	case sdk.OpDeleteTree:
+	case sdk.OpCreateIfNotExists, sdk.OpTryRemove:
+		return a.Door.Judges(&sdk.Op{Kind: op.Kind.Info().Plain, Path: op.Path})
+	case sdk.OpDeleteTree, sdk.OpRemoveRecursive:
 		return a.Door.JudgesDeletesBelow(op.Path)
 	case sdk.OpPut:
 		possible, all := tree.PutCreates(op, 0, nil, new(tree.Budget))

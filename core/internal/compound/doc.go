@@ -1,4 +1,4 @@
-// Package compound lets the validators judge put, deleteTree and transactions on keys.
+// Package compound lets the validators judge put, deleteTree, transactions on keys and the writes of ClickHouse Keeper.
 //
 // The log has these operations as the client sent them, and only Apply knows which creates, sets and deletes result.
 // So the server that admits such a write works those out from its own state, lets the validators judge them, and adds

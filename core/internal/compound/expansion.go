@@ -19,6 +19,7 @@ type expansion struct {
 	origins []int // for each of them, the index of its operation in the write
 	guards  []txn.Guard
 	refusal *sdk.Rejection // the write exceeds a limit
+	fails   bool           // Apply refuses the write while the guards hold, so there is nothing to judge
 
 	state    *fsm.State
 	origin   int
@@ -28,6 +29,7 @@ type expansion struct {
 	compared int
 	budget   tree.Budget
 	expires  []attachment
+	grown    map[string]growth // nil unless the write has a tryRemove
 }
 
 // node is what an expansion needs to know of a node.
@@ -53,17 +55,28 @@ func expand(state *fsm.State, write *sdk.Op) *expansion {
 	if write.Kind != sdk.OpMulti {
 		parts = []sdk.Op{*write}
 	}
-	for i := 0; i < len(parts) && e.refusal == nil; i++ {
+	if slices.ContainsFunc(parts, isTryRemove) {
+		e.grown = make(map[string]growth)
+	}
+	for i := 0; i < len(parts) && e.refusal == nil && !e.fails; i++ {
 		switch e.origin = i; parts[i].Kind {
 		case sdk.OpPut:
 			e.put(&parts[i])
 		case sdk.OpDeleteTree:
 			e.deleteTree(parts[i].Path)
+		case sdk.OpCreateIfNotExists:
+			e.createIfNotExists(parts[i])
+		case sdk.OpTryRemove:
+			e.tryRemove(parts[i])
+		case sdk.OpRemoveRecursive:
+			e.removeRecursive(&parts[i])
 		default:
 			e.add(parts[i])
 		}
 	}
-	e.finish()
+	if e.finish(); e.fails {
+		e.ops, e.origins = nil, nil
+	}
 	return e
 }
 
@@ -78,12 +91,13 @@ func (e *expansion) finish() {
 			e.add(sdk.Op{Kind: sdk.OpDelete, Path: a.path, Version: sdk.AnyVersion, Lease: a.lease, Parents: sdk.ModeContainer})
 		}
 	}
-	e.state, e.known = nil, nil
+	e.state, e.known, e.grown = nil, nil, nil
 }
 
 // add appends a plain operation, and notes what it creates or deletes.
 func (e *expansion) add(op sdk.Op) {
 	e.ops, e.origins = append(e.ops, op), append(e.origins, e.origin)
+	e.grow(&op)
 	switch op.Kind.Info().Change {
 	case sdk.Created:
 		if op.Mode.Sequential() {
@@ -126,13 +140,7 @@ func (e *expansion) put(op *sdk.Op) {
 		e.refusal = &sdk.Rejection{Op: e.origin, Code: sdk.CodeBadArguments}
 		return
 	}
-	if e.compared += len(e.prefixes); e.compared > maxCompared {
-		e.refusal = &sdk.Rejection{Op: e.origin, Code: sdk.CodeTooLarge}
-		return
-	}
-	if slices.ContainsFunc(e.prefixes, func(prefix string) bool { return mayName(prefix, op.Path) }) {
-		const reason = "a sequential create in this transaction may create a node that a later put needs: use two transactions"
-		e.refusal = &sdk.Rejection{Op: e.origin, Code: sdk.CodeBadArguments, Reason: reason}
+	if !e.canLook(op.Path) {
 		return
 	}
 	if !op.Mode.Sequential() && e.look(op.Path).exists {
@@ -161,6 +169,17 @@ func (e *expansion) put(op *sdk.Op) {
 	}
 }
 
+// canLook reports whether the expansion can know if a node exists. Otherwise it refuses the write.
+func (e *expansion) canLook(path string) bool {
+	if e.compared += len(e.prefixes); e.compared > maxCompared {
+		e.refusal = &sdk.Rejection{Op: e.origin, Code: sdk.CodeTooLarge}
+	} else if slices.ContainsFunc(e.prefixes, func(prefix string) bool { return mayName(prefix, path) }) {
+		const reason = "a sequential create in this transaction may create a node that a later operation needs: use two transactions"
+		e.refusal = &sdk.Rejection{Op: e.origin, Code: sdk.CodeBadArguments, Reason: reason}
+	}
+	return e.refusal == nil
+}
+
 // mayName reports whether a sequential create with a prefix may create the node at a path, or one of its parents.
 func mayName(prefix, path string) bool {
 	const digits = 10
@@ -172,6 +191,7 @@ func (e *expansion) set(op *sdk.Op) {
 	if op.Data == nil && tree.IsCounted(e.state.Tree, op.Path) { // it deletes the value, and the node stays only as a parent
 		e.expires = append(e.expires, attachment{op.Path, e.origin, 0})
 		e.markEmptied(op.Path, true)
+		e.grow(&sdk.Op{Kind: sdk.OpSetData, Path: op.Path})
 		return
 	}
 	e.add(sdk.Op{Kind: sdk.OpSetData, Path: op.Path, Data: op.Data, Version: sdk.AnyVersion})

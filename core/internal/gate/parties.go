@@ -89,7 +89,7 @@ func releasesLock(state *fsm.State, session int64, who []sdk.Identity, op *sdk.O
 	case sdk.OpRevokeLease:
 		_, code := state.Tree.Read(who, &sdk.Op{Kind: sdk.OpGetLease, Lease: op.Lease, Limit: -1})
 		return code == sdk.OK
-	case sdk.OpDelete:
+	case sdk.OpDelete, sdk.OpTryRemove:
 		stat, _ := state.Tree.Stat(op.Path)
 		return stat.EphemeralOwner == session
 	case sdk.OpMulti:

@@ -4,12 +4,13 @@ import "time"
 
 // The flags of a cookie.
 const (
-	Last = 1 << 32 // the server closes the connection after the reply
-	SASL = 1 << 33 // the request was a step of a SASL login that failed
+	Last   = 1 << 32 // the server closes the connection after the reply
+	SASL   = 1 << 33 // the request was a step of a SASL login that failed
+	Keeper = 1 << 34 // the outlet changes the reply for a client of ClickHouse Keeper
 )
 
 const (
-	clockShift = 34
+	clockShift = 35
 	clockMask  = 1<<(64-clockShift) - 1
 )
 

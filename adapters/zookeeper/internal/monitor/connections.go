@@ -78,4 +78,7 @@ var opNames = map[sdk.OpKind]string{
 	sdk.OpWhoAmI: "HOMI", sdk.OpCloseSession: "CLOS",
 	sdk.OpGetNode: "GETN", sdk.OpPut: "PUTN", sdk.OpDeleteTree: "DELT", sdk.OpListChildren: "LSTC", sdk.OpGrantLease: "GRNL",
 	sdk.OpRenewLease: "RENL", sdk.OpRevokeLease: "REVL", sdk.OpGetLease: "GETL", sdk.OpCountRevisions: "CNTR",
+	sdk.OpFilteredList: "GETC", sdk.OpListWithData: "GETC", sdk.OpListRecursive: "GETC", sdk.OpKeeperMultiRead: "MLTR",
+	sdk.OpCreateIfNotExists: "CREA", sdk.OpTryRemove: "DELE", sdk.OpRemoveRecursive: "DELT",
+	sdk.OpCheckNotExists: "CHEC", sdk.OpCheckStat: "CHEC",
 }
