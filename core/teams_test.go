@@ -137,7 +137,7 @@ func probes(path string) (ops []sdk.Op) {
 			op.Limit = 3
 		}
 		if op.WithData = info.Request.WithData; info.Request.Stat {
-			op.Stat = new(sdk.Stat)
+			op.Stat = &probedStat
 		}
 		if info.Request.Type {
 			op.Type = sdk.WatchRecursive
@@ -157,6 +157,9 @@ func probes(path string) (ops []sdk.Op) {
 	}
 	return ops
 }
+
+// probedStat is the Stat of every checkStat, because the text of an answer has its address.
+var probedStat sdk.Stat
 
 // An outsider tries every operation on and above a space, and on the nodes that copy its names and data. It gets the same
 // answers from a server on which the team has done nothing, and the team's nodes stay as they are.

@@ -62,7 +62,7 @@ class Cluster:
                 "listen.zookeeper": CLIENTS[i],
                 "listen.peer": PEERS[i],
                 "listen.admin": ADMINS[i],
-                "audit.file": str(FOLDER / f"n{i}.audit"),
+                "log.audit": str(FOLDER / f"n{i}.audit"),
                 "listen.http": "off",
                 "nats.enabled": "false",
             }

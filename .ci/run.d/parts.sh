@@ -4,7 +4,7 @@
 # The longest parts come first, so that no row has to wait long for the other.
 short_tier=(race tests manual simulation last-release lint short-oracle etcd-oracle builds)
 long_tier=(race tests etcd upgrade etcd-robust suites fuzz long-race long-tests measurements install oracle migration lint
-  console guests simulation manual nats-stories subscribers arm64 clients nats frontends soak model builds powercut registry)
+  console guests simulation manual nats-stories subscribers arm64 clients keeper nats frontends soak model builds powercut registry)
 export short_tier long_tier
 
 # once COMMAND...: runs a command that gets no second attempt.
@@ -105,6 +105,7 @@ part_frontends() { repeatable .ci/frontends; }
 part_fuzz() { once .ci/fuzz; }
 part_guests() { once .ci/guests; }
 part_install() { repeatable .ci/install; }
+part_keeper() { once .ci/keeper; }
 part_last-release() { once .ci/upgrade last; }
 part_manual() { once .ci/manual; }
 part_measurements() { once .ci/manual .ci/manual.d/measurements.md; }

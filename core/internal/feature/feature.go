@@ -53,7 +53,6 @@ const (
 	StrictRules  Feature = 4 // a rule can have the keys strict and ratchet
 	LeaderLeases Feature = 4 // the leader renews leases in memory, and decides when they end
 	RuleRemarks  Feature = 4 // a rule can warn and fill in defaults, and a module has calls for that and for what it reads
-	KeeperWrites Feature = 4 // the writes and checks of ClickHouse Keeper
 )
 
 // Has reports whether a cluster at this level uses a feature.
