@@ -109,8 +109,8 @@ func (k *keeper) notice(op *sdk.Op) *keeperQuestion {
 	return &keeperQuestion{value: value, answered: make(chan struct{})}
 }
 
-// noticeLong returns the question for a request that is too long, or nil. ClickHouse reports a bug of its own if a multi fails
-// and none of its operations does, so the reply must blame one.
+// noticeLong returns the question for a request that is too long, or nil. ClickHouse reports a bug of its own if a multi
+// fails and none of its operations does, so the reply must blame one.
 func (k *keeper) noticeLong(kind sdk.OpKind, body []byte) *keeperQuestion {
 	var multi sdk.Op
 	if !k.on || kind != sdk.OpMulti || k.decode(kind, body, &multi) != nil || len(multi.Ops) == 0 {

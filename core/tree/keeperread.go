@@ -98,8 +98,8 @@ func (k *keeperRead) eachChild(at number, path string, op *sdk.Op) (sdk.Result, 
 	return result, sdk.OK
 }
 
-// descend answers listRecursive. Siblings come in ascending order. Where the limit cuts a long list of them, it does not read
-// the rest, so it keeps any and not the first.
+// descend answers listRecursive. Siblings come in ascending order. Where the limit cuts a long list of them, it does not
+// read the rest, so it keeps any and not the first.
 func (k *keeperRead) descend(root number, path string, limit int) (sdk.Result, sdk.Code) {
 	type place struct {
 		at   number

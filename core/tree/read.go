@@ -9,7 +9,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Read answers exists, getData, getACL, getChildren, getChildren2, getAllChildrenNumber, multiRead or a read of Grove or Keeper
+// Read answers exists, getData, getACL, getChildren, getChildren2, getAllChildrenNumber, multiRead or an additional read
 // for a reader with these identities; any other kind gets CodeUnimplemented, getEphemerals too: see [Tree.EphemeralsBelow].
 // Paths are not validated: a bad one has no node, save that "" is the root, and that exists refuses a NUL. It does not
 // allocate for exists and getData, nor for a list of children that was asked for since it last changed.
