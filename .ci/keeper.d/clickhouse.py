@@ -74,7 +74,7 @@ class Cluster:
     def serves(self, i: int) -> bool:
         """Reports whether a member is ready."""
         assert self.members[i].poll() is None, f"member n{i} has ended"
-        return subprocess.run([GROVE, "ready", "--admin", ADMINS[i]], capture_output=True).returncode == 0
+        return subprocess.run([GROVE, "ready", "--admin", ADMINS[i]], check=False, capture_output=True).returncode == 0
 
     def kill(self, *which: int) -> None:
         """Kills members."""
@@ -148,7 +148,8 @@ def check_scan(db: ClickHouse) -> None:
     requests = db.requests() - before
     assert requests < 100, f"a scan of 40,000 keys takes {requests} requests"
     expect("present and missing keys", db.sql("SELECT sum(v) FROM d.wide WHERE k IN (3, 50000, 4, 60000)"), "7")
-    db.refuses("INSERT INTO d.wide SELECT number, 0 FROM numbers(40000, 20000)", "(Bad arguments)")  # too long a write
+    too_long = "INSERT INTO d.wide SELECT number, 0 FROM numbers(40000, 40000)"
+    db.refuses(too_long, "Bad arguments. (KEEPER_EXCEPTION)")
     db.create_map("brief", 1200)  # too many for one removeRecursive
     db.sql("DROP TABLE d.brief SYNC")
     expect("the maps after the drop", grove("ls", f"{ROOT}/maps"), "wide")
@@ -192,7 +193,7 @@ def check_kills(db: ClickHouse, cluster: Cluster) -> None:
                 batches += 1
                 rows = db.insist("SELECT v, count() FROM d.live GROUP BY v ORDER BY v")
                 expect("the batches", rows, "\n".join(f"{i}\t50" for i in range(max(batches - 10, 0), batches)))
-        except Exception as error:
+        except (AssertionError, RuntimeError) as error:
             failures.append(error)
 
     def await_progress() -> None:
@@ -238,8 +239,8 @@ status = 1
 try:
     main(running)
     status = 0
-except Exception:
-    traceback.print_exc()
 finally:
+    if status != 0:
+        traceback.print_exc()
     running.kill(*running.members)
     os._exit(status)  # ClickHouse would wait for the members
