@@ -53,6 +53,7 @@ type log interface {
 	Traffic(id string) *peer.Traffic
 	Levels(ctx context.Context) map[string]uint64
 	FoundingLevel() uint64
+	MemberWarnings() []string
 	PrepareStop(ctx context.Context) (left bool)
 	Survey(ctx context.Context, within time.Duration) []membership.State
 	Link(ctx context.Context, id string) (net.Conn, error)

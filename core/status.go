@@ -69,7 +69,7 @@ func (n *Node) Status(context.Context) (sdk.Status, error) {
 	default:
 		status.Serving = true
 	}
-	status.Warnings = n.shortage.warnings(n.log.Trouble(), log)
+	status.Warnings = append(n.shortage.warnings(n.log.Trouble(), log), n.log.MemberWarnings()...)
 	c, s := n.connections, n.connections.state
 	c.view(func() {
 		if why := s.Migration.Refusal(); why != nil && status.Serving {

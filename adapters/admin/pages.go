@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
@@ -55,6 +56,11 @@ func (s *Server) ready(host sdk.Host) http.HandlerFunc {
 		if s.cfg.Remarks != nil {
 			for _, remark := range s.cfg.Remarks() {
 				fmt.Fprintln(w, remark)
+			}
+		}
+		for _, warning := range status.Warnings {
+			if strings.HasPrefix(warning, "members: ") {
+				fmt.Fprintln(w, warning)
 			}
 		}
 		if len(status.Members) != 1 {

@@ -42,6 +42,9 @@ func (l *Log) Remove(ctx context.Context, id string, after uint64) (index uint64
 // PrepareStop waits for the removals that a scale-down needs; see membership.Node.PrepareStop.
 func (l *Log) PrepareStop(ctx context.Context) (left bool) { return l.members.PrepareStop(ctx) }
 
+// MemberWarnings returns what is wrong with the members; see membership.Node.Warnings.
+func (l *Log) MemberWarnings() []string { return l.members.Warnings() }
+
 // Levels asks every member for its Config.Level; see membership.Node.Levels.
 func (l *Log) Levels(ctx context.Context) map[string]uint64 { return l.members.Levels(ctx) }
 

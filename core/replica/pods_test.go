@@ -52,6 +52,10 @@ func TestPodsStayMembersWhenTheyStop(t *testing.T) {
 		p.api(func() { p.apiDown = true })
 		p.scale(3)
 		p.expectMembers(3)
+		pass(10 * time.Second)
+		if leader, _ := p.leader(); !strings.Contains(strings.Join(leader.log.MemberWarnings(), ""), "the API server is down") {
+			t.Errorf("the leader warns: %q", leader.log.MemberWarnings())
+		}
 		if after := p.nodes[0].log.Status().MembersIndex; after != before {
 			t.Errorf("the member lists are %q", p.nodes[0].lists())
 		}
@@ -209,6 +213,27 @@ func TestMembersSayThatAMajorityHasNoData(t *testing.T) {
 					t.Errorf("%s says about %s: %v", n.cfg.ID, s.ID, s.Err)
 				}
 			}
+		}
+	})
+}
+
+// A member loses its folder, and starts without a list. It begins a cluster of its own, and says that another one expects it.
+func TestALoneServerSaysThatAnotherClusterExpectsIt(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
+		n := c.nodes[2]
+		c.kill(n)
+		c.wipe(n)
+		n.cfg.Members = nil
+		c.start(n)
+		c.settle()
+		if got := n.log.MemberWarnings(); len(got) != 1 || !strings.Contains(got[0], "of another cluster counts this server as its member") {
+			t.Errorf("n3 warns: %q", got)
+		}
+		c.net.Cut("n1", "n3")
+		c.net.Cut("n2", "n3")
+		if pass(time.Minute); n.log.MemberWarnings() != nil {
+			t.Errorf("n3 still warns: %q", n.log.MemberWarnings())
 		}
 	})
 }

@@ -23,7 +23,9 @@ func CheckCluster(found *Findings, report *zookeeper.ClusterReport, probes []Pro
 	}
 	checkNumbers(found, report)
 	checkMembers(found, report)
-	checkLevel(found, report)
+	if report.Problem == "" { // otherwise the server may not have applied the level
+		checkLevel(found, report)
+	}
 	checkProbes(found, probes)
 }
 
@@ -69,10 +71,11 @@ func checkMembers(found *Findings, report *zookeeper.ClusterReport) {
 	default:
 		found.ok("quorum", "%s leads, and %d of %d voters run", leader, running, voters)
 	}
-	found.okIfNone("members", "all members run")
-	if empty == 0 {
-		found.okIfNone("lag", "no member is far behind")
+	if empty > 0 || leader == "" && report.Problem != "" && running == voters { // its list of members may be outdated
+		return
 	}
+	found.okIfNone("members", "all members run")
+	found.okIfNone("lag", "no member is far behind")
 }
 
 // checkNumbers finds members whose names end with the same number, such as the first pods of two StatefulSets.

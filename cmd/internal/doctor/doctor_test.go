@@ -34,6 +34,12 @@ func expect(t *testing.T, found Findings, want ...string) {
 	}
 }
 
+func TestDoctorNamesMembersThatJavaCannotRead(t *testing.T) {
+	var found Findings
+	checkNumbers(&found, &zookeeper.ClusterReport{Members: []zookeeper.MemberReport{{ID: "a"}, {ID: "b"}, {ID: "g-0"}, {ID: "g-10"}, {ID: "more-0"}}})
+	expect(t, found, "warning members the names g-0 and more-0 end with the same number, so Java clients cannot read /zookeeper/config")
+}
+
 func TestDoctorMembers(t *testing.T) {
 	leader, follower, down := zookeeper.MemberReport{ID: "n1", Leads: true}, zookeeper.MemberReport{ID: "n2"}, zookeeper.MemberReport{ID: "n3", Problem: "gone"}
 	for _, test := range []struct {
@@ -54,6 +60,13 @@ func TestDoctorMembers(t *testing.T) {
 		{[]zookeeper.MemberReport{leader, {ID: "o", Observer: true, Problem: replica.LittleMemory.Error()}}, []string{
 			"warning members o has paused", "problem memory o: little memory: " + sdk.Paused,
 			"ok quorum n1 leads, and 1 of 1 voters run", "ok lag no member is far behind",
+		}},
+		{[]zookeeper.MemberReport{{ID: "n1"}, {ID: "n2", Problem: "it has no data"}, {ID: "n3", Problem: "it has no data"}}, []string{
+			"warning members n2 runs, but it has no data", "warning members n3 runs, but it has no data",
+			"problem quorum 2 of 3 voters have no data, so no leader can be elected",
+		}},
+		{[]zookeeper.MemberReport{leader, {ID: "o", Observer: true, Behind: 5}}, []string{
+			"warning members o has no data yet", "ok quorum n1 leads, and 1 of 1 voters run", "ok lag no member is far behind",
 		}},
 		{[]zookeeper.MemberReport{follower}, []string{"problem quorum this server knows no leader", "ok members all members run", "ok lag no member is far behind"}},
 	} {

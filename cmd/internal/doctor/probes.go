@@ -65,7 +65,7 @@ func checkProbes(found *Findings, probes []Probe) {
 	checkAccounts(found, probes)
 }
 
-// checkShortages reports a lack of disk space or memory. It is a problem once the cluster refuses writes, or the member
+// checkShortages reports the warnings of a member. A lack of disk space or memory is a problem once the cluster refuses writes, or the member
 // pauses.
 func checkShortages(found *Findings, p *Probe) {
 	for _, warning := range p.Warnings {
@@ -73,7 +73,9 @@ func checkShortages(found *Findings, p *Probe) {
 		if strings.HasSuffix(warning, sdk.OnlyDeletes) || strings.HasSuffix(warning, sdk.Paused) {
 			report = found.fail
 		}
-		if strings.HasPrefix(warning, "little memory") {
+		if text, ok := strings.CutPrefix(warning, "members: "); ok {
+			report("members", "grove manual cluster", "%s: %s", p.ID, text)
+		} else if strings.HasPrefix(warning, "little memory") {
 			report("memory", "delete nodes or raise the limit, see 'grove manual limits'", "%s: %s", p.ID, warning)
 		} else {
 			report("disk", "free space, or see 'grove manual limits'", "%s: %s", p.ID, warning)

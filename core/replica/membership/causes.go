@@ -1,11 +1,13 @@
 package membership
 
 import (
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
 	"strings"
+	"time"
+
+	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
 // errNoData is the state of a voter that answers and has no log, although its cluster has begun.
@@ -29,18 +31,58 @@ func (podRemovedError) Unwrap() error { return ErrRemoved }
 // withNextStep adds to the error of a question to another member what the operator can do, where the cause does not say it.
 func withNextStep(err error) error {
 	dns, unresolved := errors.AsType[*net.DNSError](err)
-	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	switch {
 	case err == nil:
 		return nil
 	case unresolved:
 		return fmt.Errorf("its name %s does not resolve (%s): start it, or correct the name or the DNS", dns.Name, dns.Err)
-	case untrusted, strings.Contains(err.Error(), "tls: "), strings.Contains(err.Error(), "x509: "): // alerts have no exported type
+	case strings.Contains(err.Error(), "tls: "), strings.Contains(err.Error(), "x509: "): // alerts have no exported type
 		return fmt.Errorf("%w: check tls.peer_certificate and tls.peer_ca on both members", err)
 	case isOtherCluster(err):
 		return fmt.Errorf("%w. Correct its address, or move its data folder away and let it join", err)
 	}
 	return err
+}
+
+// withLocalAddress adds the likely cause to the error of a member if either it or the asker has an address in the member list
+// that leads every machine to itself.
+func withLocalAddress(err error, asked, asker cluster.Member) error {
+	if err == nil || asker.Addr == "" || isLocal(asked.Addr) == isLocal(asker.Addr) {
+		return err
+	}
+	local := asked
+	if isLocal(asker.Addr) {
+		local = asker
+	}
+	return fmt.Errorf("other machines cannot reach %s at %s: restart it with cluster.join, and its machine's address in listen.peer (%w)",
+		local.ID, local.Addr, err)
+}
+
+func isLocal(addr string) bool {
+	host, _, _ := net.SplitHostPort(addr)
+	ip := net.ParseIP(host)
+	return host == "" || host == "localhost" || ip.IsLoopback() || ip.IsUnspecified()
+}
+
+// warningTime is how long a warning lasts after its cause was last seen.
+const warningTime = 30 * time.Second
+
+// failure is an error with its time.
+type failure struct {
+	err error
+	at  time.Time
+}
+
+// Warnings returns what is wrong with the members although this node may serve. Each text begins with "members: ".
+func (n *Node) Warnings() (texts []string) {
+	if last := n.pod.failed.Load(); last != nil && time.Since(last.at) < warningTime {
+		texts = append(texts, fmt.Sprintf("members: they cannot follow the StatefulSet: %v", last.err))
+	}
+	if caller, at := n.Port.LastStranger(); time.Since(at) < warningTime {
+		texts = append(texts, fmt.Sprintf("members: %s of another cluster counts this server as its member. If it is one, empty its data folder "+
+			"and let it join; otherwise correct the address in that cluster", caller))
+	}
+	return texts
 }
 
 // explainNoMajority returns why the voters in these states cannot elect a leader, or nil if enough of them take part.

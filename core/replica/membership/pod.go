@@ -1,10 +1,10 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -29,7 +29,8 @@ type pod struct {
 	watch  *leaderWatch
 	scaler *scaler
 
-	stopping atomic.Bool // the process is about to end, so the pod asks for no place and no vote
+	failed   atomic.Pointer[failure] // the last attempt to follow the StatefulSet, unless it has succeeded
+	stopping atomic.Bool             // the process is about to end, so the pod asks for no place and no vote
 }
 
 // readWanted asks the API server, and keeps the answer for local.wanted.
@@ -126,9 +127,12 @@ func (p *pod) followStatefulSet() {
 			err = p.record(p.Port.Cluster(), wanted)
 		}
 		_, removeErr := p.scaler.removeSurplus(p.ctx, members, wanted.Replicas)
-		err = errors.Join(err, removeErr)
+		err = cmp.Or(err, removeErr)
 	}
-	if err != nil && p.ctx.Err() == nil {
+	if err == nil {
+		p.failed.Store(nil)
+	} else if p.ctx.Err() == nil {
+		p.failed.Store(&failure{err, time.Now()})
 		p.Logger.WarnSometimes("statefulset", "the members cannot follow the StatefulSet", "error", err)
 	}
 }
@@ -270,7 +274,7 @@ func (p *pod) explainWait(id cluster.ID, why error) error {
 	case errors.Is(why, ErrRefused), errors.Is(why, ErrNoMajority):
 		return fmt.Errorf("the leader does not admit it yet: %w", why)
 	case len(full) > 0:
-		return fmt.Errorf("waits for a leader to admit it. Pods with data: %s; /readyz there says why they have no leader. Pods without: %s",
+		return fmt.Errorf("waits for a leader to admit it. Pods with data: %s; if this lasts, see /readyz there. Pods without: %s",
 			joinNames(full), joinNames(empty))
 	case silent != nil:
 		return fmt.Errorf("waits for the pods that may have the data of cluster %v. Start them, or mend the connection: %w", id, silent)
@@ -281,8 +285,7 @@ func (p *pod) explainWait(id cluster.ID, why error) error {
 
 // surveyPods asks all pods whether they have data. silent has the reasons of those that do not answer.
 func (p *pod) surveyPods() (full, empty []string, silent error) {
-	pods := p.pods()
-	all := askAll(pods, func(m cluster.Member) (s standing, err error) {
+	all := askAll(p.pods(), func(m cluster.Member) (s standing, err error) {
 		request := peer.Request{Kind: peer.RequestHasData, Member: cluster.Member{ID: m.ID}}
 		reply := p.answerAboutSelf(p.ctx, peer.Request{Kind: peer.RequestHasData})
 		if m.ID != p.Self.ID {
@@ -296,10 +299,10 @@ func (p *pod) surveyPods() (full, empty []string, silent error) {
 		}
 		return s, err
 	})
-	for _, s := range slices.DeleteFunc(slices.Clone(all), func(s standing) bool { return s.err != nil }) {
+	for _, s := range all {
 		if s.stage == withData {
 			full = append(full, s.member)
-		} else {
+		} else if s.err == nil {
 			empty = append(empty, s.member)
 		}
 	}

@@ -2,7 +2,6 @@ package membership
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -83,7 +82,7 @@ func (s *scaler) removeSurplus(ctx context.Context, members []cluster.Member, re
 	for _, id := range ids {
 		_, refused := s.ask.findAndAskLeaderUntil(ctx, peer.Request{Kind: peer.RequestRemove, Member: cluster.Member{ID: id}})
 		if refused != nil {
-			err = errors.Join(err, fmt.Errorf("remove %s: %w", id, refused))
+			err = fmt.Errorf("remove %s: %w", id, refused)
 		}
 		left = left || refused == nil && id == s.Self.ID
 	}

@@ -45,10 +45,12 @@ func (a *asker) survey(ctx context.Context, within time.Duration) []State {
 	a.askStates(ctx, within, states, func(i int) (cluster.Member, bool) {
 		return members[i], states[i].Err == nil && states[i].LastIndex < newest
 	})
+	self, _ := a.find(a.Self.ID)
 	begun := newest > firstIndex || a.wanted().Cluster != 0
 	for i := range states {
 		switch s := &states[i]; {
 		case s.Err != nil:
+			s.Err = withLocalAddress(s.Err, s.Member, self)
 		case s.LastIndex == 0 && begun && !s.Observer:
 			s.Err = errNoData
 		case s.LastIndex < newest:
@@ -81,8 +83,8 @@ func (a *asker) stateOf(ctx context.Context, m cluster.Member, within time.Durat
 		err = errOfMember(reply)
 	}
 	err = withNextStep(err)
-	if errno, ok := errors.AsType[syscall.Errno](err); ok {
-		err = errno // without the address
+	if errno, ok := errors.AsType[syscall.Errno](err); ok && errno != syscall.ECONNRESET && errno != syscall.EPIPE {
+		err = errno // without the address. The other two come with a hint about TLS
 	}
 	if ctx.Err() != nil {
 		err = fmt.Errorf("no answer within %v", within)

@@ -109,6 +109,9 @@ func (p *Port) checkNames(conn net.Conn, kind byte, names Request) (refusal stri
 	switch self := p.self(); {
 	case !p.MayBelongTo(names.Cluster) && (kind != kindRequest || names.Cluster != 0):
 		p.warnOtherCluster(conn, names.Cluster)
+		if receiver == self && kind == kindRaft {
+			p.stranger.Store(&stranger{sender, time.Now()})
+		}
 		return fmt.Sprintf(otherClusterText+"%v, and not %v", p.Cluster(), names.Cluster)
 	case self != "" && receiver != self:
 		p.logger.WarnSometimes("meant for another", "a connection for another member was refused: its address leads to this node",
@@ -121,6 +124,20 @@ func (p *Port) checkNames(conn net.Conn, kind byte, names Request) (refusal stri
 		return unknownKindText
 	}
 	return ""
+}
+
+// stranger is a member of another cluster whose raft has connected to this node by its name.
+type stranger struct {
+	id string
+	at time.Time
+}
+
+// LastStranger returns which member of another cluster has last taken this node for one of its own, and when.
+func (p *Port) LastStranger() (id string, at time.Time) {
+	if s := p.stranger.Load(); s != nil {
+		return s.id, s.at
+	}
+	return "", time.Time{}
 }
 
 // warnWrongMember logs the error of a connection if it has reached another member than it was meant for.

@@ -61,6 +61,7 @@ type Port struct {
 	raftAllowed chan struct{}             // closed by AllowRaft
 	accepting   sync.Once                 // starts accept
 	onlyEntries atomic.Bool               // see ServeOnlyEntries
+	stranger    atomic.Pointer[stranger]  // see LastStranger
 	traffic     sync.Map                  // from the id of a member to *Traffic
 
 	ctx    context.Context // ends with Close
