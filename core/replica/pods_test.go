@@ -217,7 +217,8 @@ func TestMembersSayThatAMajorityHasNoData(t *testing.T) {
 	})
 }
 
-// A member loses its folder, and starts without a list. It begins a cluster of its own, and says that another one expects it.
+// A member loses its folder, and starts without a list. It begins a cluster of its own, and says that another one expects
+// it.
 func TestALoneServerSaysThatAnotherClusterExpectsIt(t *testing.T) {
 	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {

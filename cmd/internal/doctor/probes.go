@@ -65,8 +65,8 @@ func checkProbes(found *Findings, probes []Probe) {
 	checkAccounts(found, probes)
 }
 
-// checkShortages reports the warnings of a member. A lack of disk space or memory is a problem once the cluster refuses writes, or the member
-// pauses.
+// checkShortages reports the warnings of a member. A lack of disk space or memory is a problem once the cluster refuses
+// writes, or the member pauses.
 func checkShortages(found *Findings, p *Probe) {
 	for _, warning := range p.Warnings {
 		report := found.warn

@@ -44,8 +44,8 @@ func withNextStep(err error) error {
 	return err
 }
 
-// withLocalAddress adds the likely cause to the error of a member if either it or the asker has an address in the member list
-// that leads every machine to itself.
+// withLocalAddress adds the likely cause to the error of a member if either it or the asker has an address in the member
+// list that leads every machine to itself.
 func withLocalAddress(err error, asked, asker cluster.Member) error {
 	if err == nil || asker.Addr == "" || isLocal(asked.Addr) == isLocal(asker.Addr) {
 		return err
