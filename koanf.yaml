@@ -116,7 +116,7 @@ zookeeper:
   # Client connections of the server, and from one address. 0: no limit.
   max_connections: 0
   max_per_address: 60
-  # Longest request in bytes (jute.maxbuffer), from 1KiB to 8MiB. The server answers a request of up to twice this size with
+  # Longest request in bytes (jute.maxbuffer), from 1KiB to 64MiB. The server answers a request of up to twice this size with
   # BADARGUMENTS, and closes the connection on a longer one. With cut_oversized it closes on both, as ZooKeeper does.
   # With etcd.listen, the default becomes 2MiB, or more with etcd.max_request_bytes.
   max_frame: 1048575

@@ -50,6 +50,7 @@ func (n *Node) wireGate() {
 		Spaces: n.spaceShare, Use: n.spaceUse,
 		Store: n.store, Validators: n.door, Operators: n.control, Backpressure: n.backpressure, Contention: n.sessions.contention,
 		Logins: n.logins.checker, IsSuper: cfg.isSuper, HasSuper: func() bool { return cfg.hasSuper() || n.AccountCounts().Admins > 0 },
-		FileUser: cfg.FileUser, Shortage: n.shortage.reason, Sync: n.Sync, Audit: n.sessions.audit.refusal, Logger: n.logger,
+		SmallestMemory: n.memory.gate.SmallestLimit,
+		FileUser:       cfg.FileUser, Shortage: n.shortage.reason, Sync: n.Sync, Audit: n.sessions.audit.refusal, Logger: n.logger,
 	})
 }

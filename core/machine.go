@@ -126,6 +126,7 @@ func (n machine) stateReplaced(why error) {
 	n.door.UpdateFrom(state)
 	n.memory.applied(nil, state.Tree)
 	n.proposer.ForgetPending()
+	n.proposer.adoptLevel(state.Level)
 	n.revisions.AfterBatch(state)
 	n.changes.Adopt(state.Feed)
 	n.feeds.wake()
@@ -169,6 +170,7 @@ func (n machine) Notify(notice fsm.Notice) error {
 		n.chores.leases.Applied()
 		n.chores.lapsed.send()
 	case fsm.LevelRaised:
+		n.proposer.adoptLevel(state.Level)
 		n.chores.leases.TakeOver(n.leadership.OwnTerm(), state)
 	case fsm.CompareRequested:
 		n.chores.comparer.begin(notice.Index)

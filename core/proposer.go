@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/grove-coordination/grove/core/internal/capacity"
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -18,6 +19,7 @@ type proposer struct {
 	log    log
 	window *capacity.Window // limits the memory of records that are proposed and not applied yet
 	lost   atomic.Uint64    // see sdk.Measures
+	large  atomic.Bool      // the cluster has feature.LargeRecords
 }
 
 func (p *proposer) encode(record *txn.Txn) []byte {
@@ -56,6 +58,9 @@ func (p *proposer) ProposeInTerm(ctx context.Context, term uint64, record []byte
 // offer passes a record to the log unless the window or the log is full. Then it returns a channel that is closed when the
 // caller should try again.
 func (p *proposer) offer(term uint64, record []byte) (room <-chan struct{}, err error) {
+	if len(record) > replica.MaxRecord && !p.large.Load() {
+		return nil, fmt.Errorf("%w for a feature level below %d", replica.ErrTooLarge, feature.LargeRecords)
+	}
 	if room := p.window.Enter(record); room != nil {
 		return room, nil
 	}
@@ -80,6 +85,9 @@ func (p *proposer) try(record txn.Txn) error { return p.log.Propose(p.encode(&re
 func (p *proposer) TryInTerm(term uint64, record txn.Txn) error {
 	return p.log.ProposeIn(term, p.encode(&record))
 }
+
+// adoptLevel takes the feature level of the cluster.
+func (p *proposer) adoptLevel(level feature.Level) { p.large.Store(level.Has(feature.LargeRecords)) }
 
 // ForgetPending empties the window, because the records in it may be lost.
 func (p *proposer) ForgetPending() { p.window.Clear() }

@@ -20,7 +20,9 @@ const (
 	DefaultWriteTimeout     = 10 * time.Second
 )
 
-// MaxFrameLimit is the largest Config.FrameLimit: what fits into one entry of the log, with room for who wrote it.
+// MaxFrameLimit was the largest Config.FrameLimit up to release 0.3.0.
+//
+// Deprecated: Use wire.HighestFrameLimit.
 const MaxFrameLimit = 8 << 20
 
 // DefaultMaxPerAddress is ZooKeeper's limit (maxClientCnxns), for whoever fills in a Config; its zero value has none.
@@ -33,7 +35,7 @@ type Config struct {
 	Listener net.Listener // instead of Listen, already listening; Serve closes it
 	TLS      *tls.Config  // nil serves in the clear; see CertificateFiles
 
-	FrameLimit       int           // longest request carried out, in bytes; wire.DefaultFrameLimit, MaxFrameLimit at most
+	FrameLimit       int           // longest request carried out, in bytes; wire.DefaultFrameLimit, wire.HighestFrameLimit at most
 	CutOversized     bool          // close the connection on a longer one; otherwise one of up to twice the limit is answered BADARGUMENTS
 	HandshakeTimeout time.Duration // for the first frame to come, and again for the session to open
 	WriteTimeout     time.Duration // for one write to a client that does not read

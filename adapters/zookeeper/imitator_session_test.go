@@ -110,7 +110,7 @@ func TestImitator16Ping(t *testing.T) {
 // Four letters are a word and no length, and are answered at once.
 func TestImitator19FourLetterWords(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
-		address := serving(t, core.Config{}, zookeeper.Config{HandshakeTimeout: time.Hour, FrameLimit: zookeeper.MaxFrameLimit})
+		address := serving(t, core.Config{}, zookeeper.Config{HandshakeTimeout: time.Hour, FrameLimit: 8 << 20})
 		for word, want := range map[string]string{"ruok": "imok", "srvr": "Mode: standalone\n", "mntr": "zk_server_state\tstandalone\n", "isro": "rw"} {
 			if text := ask(t, address, word); !strings.Contains(text, want) {
 				t.Errorf("%s: %q", word, text)

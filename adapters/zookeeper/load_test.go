@@ -155,8 +155,8 @@ func (l *lineCounter) String() string {
 // TestLargestFrame: the largest limit there is leaves room for a node that fills it.
 func TestLargestFrame(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
-		c := connected(t, serving(t, core.Config{}, zookeeper.Config{FrameLimit: zookeeper.MaxFrameLimit}))
-		data := make([]byte, zookeeper.MaxFrameLimit-100)
+		c := connected(t, serving(t, core.Config{}, zookeeper.Config{FrameLimit: 8 << 20}))
+		data := make([]byte, 8<<20-100)
 		c.must(sdk.OK, sdk.Op{Kind: sdk.OpCreate, Path: "/a", Data: data, ACL: sdk.OpenACL()})
 		if got := c.must(sdk.OK, sdk.Op{Kind: sdk.OpGetData, Path: "/a"}).Result.Data; len(got) != len(data) {
 			t.Errorf("%d bytes come back", len(got))

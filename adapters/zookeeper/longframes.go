@@ -77,7 +77,7 @@ func (c *conn) limitOfLong(session sdk.Session, length, usual int) int {
 	}
 	h, _, _ := wire.DecodeRequestHeader(head) // it has the right length
 	if setsWatches(h.Kind) {
-		return maxWatchesFrame
+		return max(usual, maxWatchesFrame)
 	}
 	if c.out.keeper.on && length <= maxKeeperFrame && (h.Kind == sdk.OpMultiRead || !c.server.cfg.CutOversized) {
 		return maxKeeperFrame
@@ -89,7 +89,7 @@ func (c *conn) limitOfLong(session sdk.Session, length, usual int) int {
 // checkLength returns why a request is too long to be carried out, or nil.
 func checkLength(kind sdk.OpKind, length int, body []byte, limit int) error {
 	switch {
-	case length <= limit:
+	case length <= limit && (length <= maxWatchesFrame || !setsWatches(kind)):
 		return nil
 	case !setsWatches(kind):
 		return &wire.FrameError{Length: int32(length), Limit: limit}

@@ -255,11 +255,21 @@ func (o *outlet) flush(b *batch) error {
 	return err
 }
 
-// send is one write to the socket. A client that does not take it in time is given up.
+// longestWrite is the number of bytes that a client must take within Config.WriteTimeout.
+const longestWrite = 8 << 20
+
+// send writes frames to the socket.
 func (o *outlet) send(frames []byte) error {
-	if frames = o.sendNow(frames); len(frames) == 0 {
-		return nil
+	for part := range slices.Chunk(o.sendNow(frames), longestWrite) {
+		if err := o.sendPart(part); err != nil {
+			return err
+		}
 	}
+	return nil
+}
+
+// sendPart is one write to the socket. A client that does not take it in time is given up.
+func (o *outlet) sendPart(frames []byte) error {
 	if err := o.socket.SetWriteDeadline(time.Now().Add(o.timeout)); err != nil {
 		return err
 	}

@@ -11,7 +11,8 @@ type symptoms struct {
 	leader leaderInfo
 	absent bool // the node has halted, was removed or has lost its disk, and says so in its own way
 
-	diskStalls bool // a write is under way, and no write has begun or ended since the last look
+	diskStalls bool          // a write is under way, and no write has begun or ended since the last look
+	writeTime  time.Duration // that this write may take beyond hangTimeout
 	onlyVoter  bool
 	pause      Pause
 
@@ -71,7 +72,7 @@ func (d *diagnosis) next(now time.Time, s symptoms) verdict {
 	resetUnless(&d.serving, s.accepting)
 	cannotCommit := now.Sub(d.committed) >= commitTimeout+s.entryTime || d.lasts(CannotCommit, s.commitStalls)
 	switch {
-	case now.Sub(d.diskWorked) >= hangTimeout || d.lasts(DiskHangs, s.diskStalls):
+	case now.Sub(d.diskWorked) >= hangTimeout+s.writeTime || d.lasts(DiskHangs, s.diskStalls):
 		// No other node can take over from the only voter, so it keeps its clients a little longer.
 		d.last = verdict{DiskHangs, !s.onlyVoter || cannotCommit, peer.Condition{Silent: !s.onlyVoter, DiskHangs: true}}
 	case s.pause.Why != "":

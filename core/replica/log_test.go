@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/grove-coordination/grove/core/replica/batch"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
@@ -92,8 +93,8 @@ func TestLargeRecords(t *testing.T) {
 		if got := c.same(); !slices.Equal(got, []string{"small", large, "after"}) {
 			t.Errorf("%d records, want the three that were proposed", len(got))
 		}
-		if err := followers[0].log.Propose(make([]byte, MaxRecord+1)); !errors.Is(err, ErrTooLarge) {
-			t.Errorf("a record above MaxRecord: %v, want ErrTooLarge", err)
+		if err := followers[0].log.Propose(make([]byte, batch.MaxLargeRecord+1)); !errors.Is(err, ErrTooLarge) {
+			t.Errorf("a record above MaxLargeRecord: %v, want ErrTooLarge", err)
 		}
 	})
 }

@@ -14,11 +14,11 @@ var (
 	ErrNoLeader = peer.ErrNoLeader
 	// ErrBusy is returned when 64 MiB of records wait already. See Log.Room.
 	ErrBusy = peer.ErrBusy
-	// ErrTooLarge is returned for a record of more than MaxRecord bytes.
+	// ErrTooLarge is returned for a record of more than batch.MaxLargeRecord bytes.
 	ErrTooLarge = errors.New("record is too large")
 )
 
-// MaxRecord is the size of the largest record, and of the largest report, in bytes.
+// MaxRecord is the size in bytes of the largest report, and of the largest record that members of every release take.
 const MaxRecord = batch.MaxRecord
 
 // route is where the records of this node go: to raft while this node leads, to the leader otherwise. It belongs to one
@@ -61,7 +61,7 @@ func (p *proposals) current() route {
 func (l *Log) Propose(record []byte) error { return l.proposals.propose(record) }
 
 func (p *proposals) propose(record []byte) error {
-	if len(record) > MaxRecord {
+	if len(record) > batch.MaxLargeRecord {
 		return ErrTooLarge
 	}
 	r := p.current()
@@ -78,7 +78,7 @@ func (p *proposals) propose(record []byte) error {
 func (l *Log) ProposeIn(term uint64, record []byte) error { return l.proposals.proposeIn(term, record) }
 
 func (p *proposals) proposeIn(term uint64, record []byte) error {
-	if len(record) > MaxRecord {
+	if len(record) > batch.MaxLargeRecord {
 		return ErrTooLarge
 	}
 	if own, leads := p.current().(*proposer); leads && own.term == term {

@@ -123,7 +123,7 @@ func (p *proposer) accept(record []byte) error {
 	switch {
 	case p.cause != nil:
 		return ErrNoLeader
-	case p.queue.Size()+len(record) > batch.MaxQueued:
+	case !batch.Fits(p.queue.Size(), len(record)):
 		return ErrBusy
 	}
 	p.queue.Add(record)

@@ -20,6 +20,9 @@ const (
 	startTime     = 30 * time.Second // for which a node that has not served yet logs no trouble but that of its disk, and a pause
 )
 
+// slowestDisk is the speed below which a disk hangs, in bytes per second.
+const slowestDisk = 4 << 20
+
 // watchdog finds the troubles of a node, and acts on them. It waits neither for raft nor for the disk.
 type watchdog struct {
 	cfg        *Config
@@ -36,6 +39,7 @@ type watchdog struct {
 
 	current    atomic.Pointer[verdict]
 	entryBytes atomic.Int64 // of the last records that this node has appended
+	writeBytes atomic.Int64 // of all entries of its last append
 
 	mu        sync.Mutex // guards all below
 	diagnosis diagnosis
@@ -55,6 +59,11 @@ func (w *watchdog) verdict() verdict {
 
 // noteAppend is called before the node appends entries.
 func (w *watchdog) noteAppend(entries []*raft.Log) {
+	size := 0
+	for _, e := range entries {
+		size += len(e.Data)
+	}
+	w.writeBytes.Store(int64(size))
 	if last := entries[len(entries)-1]; last.Type == raft.LogCommand {
 		w.entryBytes.Store(int64(len(last.Data)))
 	}
@@ -113,7 +122,7 @@ func (w *watchdog) symptoms(now time.Time) symptoms {
 
 	writes, underWay := w.store.Writes()
 	commit, applied, p := w.raft.CommitIndex(), w.fsm.newest.Load(), w.leadership.proposer.Load()
-	s.diskStalls = underWay && writes == w.writes
+	s.diskStalls, s.writeTime = underWay && writes == w.writes, time.Duration(w.writeBytes.Load()/slowestDisk)*time.Second
 	uncommitted := s.leader.isSelf && (s.diskStalls || w.raft.LastIndex() > commit)
 	s.commitStalls = commit == w.commit && applied == w.applied && (uncommitted || p != nil && p.hasInFlight())
 	w.writes, w.commit, w.applied = writes, commit, applied

@@ -18,6 +18,7 @@ type gate interface {
 	HasRoom(op *sdk.Op, held, inLog int) bool
 	HasShare(inLog int) bool
 	Waits() bool
+	SlowLog() bool
 	TryTurn(who []sdk.Identity, op *sdk.Op) (end func(applied bool), waits bool)
 	AwaitTurn(ctx context.Context, who []sdk.Identity, op *sdk.Op) (end func(applied bool))
 	Pace(ctx context.Context, op *sdk.Op)
@@ -75,6 +76,7 @@ func (openGate) HasRoom(*sdk.Op, int, int) bool                                {
 func (openGate) HasShare(int) bool                                             { return true }
 func (openGate) TryTurn([]sdk.Identity, *sdk.Op) (func(bool), bool)            { return nil, false }
 func (openGate) AwaitTurn(context.Context, []sdk.Identity, *sdk.Op) func(bool) { return nil }
+func (openGate) SlowLog() bool                                                 { return false }
 func (openGate) Waits() bool                                                   { return false }
 func (openGate) Applied(sdk.OpKind, time.Duration, bool)                       {}
 func (openGate) Answered(sdk.OpKind, sdk.Code, *sdk.Refusal, time.Duration)    {}

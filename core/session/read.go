@@ -111,13 +111,13 @@ func (s *Served) idle() bool {
 // answerPings answers the pings that wait, if a write in front of them waits for its verdict. A ping is answered in its
 // turn, so that the client of a cluster that is stuck notices. But a verdict may take long in a healthy cluster, above all
 // that of a reconfiguration, and clients close a connection on which nothing arrives for two thirds of the session
-// time-out. They ping after one third.
+// time-out. They ping after one third. Any write may take that long behind the large ones of other clients, if they are allowed.
 func (s *Served) answerPings() {
 	s.core.RLock()
 	defer s.core.RUnlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.err != nil || s.waiting.count(unjudged) == 0 {
+	if s.err != nil || s.waiting.count(unjudged) == 0 && !s.gate.SlowLog() {
 		return
 	}
 	for p := range s.waiting.all() {

@@ -14,7 +14,7 @@ import (
 const (
 	defaultTimeout = 10 * time.Second
 	requestLimit   = wire.DefaultFrameLimit // a server hangs up on a longer one
-	replyLimit     = 64 << 20               // children of one node make the longest
+	replyLimit     = 65 << 20               // the largest value, with room for its Stat
 
 	minAttempt = time.Second // for one server
 	firstPause = 100 * time.Millisecond

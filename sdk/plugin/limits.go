@@ -6,7 +6,7 @@ import "time"
 const (
 	packetSize    = 1 << 20  // a packet is sent when it has reached this
 	maxPacket     = 4 << 20  // the limit of gRPC and of the socket, in both directions
-	maxFrame      = 64 << 20 // a frame larger than a packet is cut; this is what is put together again
+	maxFrame      = 96 << 20 // a frame larger than a packet is cut; this is what is put together again
 	maxQueued     = 2 << 20  // senders wait while more than this is on its way to the stream
 	messageWindow = 256 << 10
 	submitWindow  = 256 << 10

@@ -10,6 +10,9 @@ import (
 // inclusive. The length field itself does not count.
 const DefaultFrameLimit = 0xfffff
 
+// HighestFrameLimit is the longest request that a Grove server can be configured to take.
+const HighestFrameLimit = 64 << 20
+
 const (
 	lengthSize = 4
 	firstRead  = 512      // what a connection holds that has only had short frames

@@ -50,6 +50,9 @@ func holds(outer, kind sdk.OpKind) bool {
 	return kind.Info().InMultiRead
 }
 
+// maxParts limits the operations of a multi, each of which takes far more memory than its bytes. 8 MiB hold fewer.
+const maxParts = 600_000
+
 // multi reads the operations of a multi or a multiRead until the closing header.
 func (d *decoder) multi(op *sdk.Op) error {
 	for {
@@ -59,6 +62,9 @@ func (d *decoder) multi(op *sdk.Op) error {
 		}
 		if op.Kind == sdk.OpKeeperMultiRead && len(op.Ops) == sdk.MaxKeeperReadNodes { // its frame may be very long
 			return fmt.Errorf("a multiRead of more than %d reads: %w", len(op.Ops), sdk.CodeMarshallingError)
+		}
+		if op.Kind != sdk.OpKeeperMultiRead && len(op.Ops) == maxParts {
+			return fmt.Errorf("a %v has more than %d operations: %w", op.Kind, maxParts, sdk.CodeBadArguments)
 		}
 		inner := nextOp(&op.Ops)
 		*inner = sdk.Op{Kind: h.kind, ACL: reuse(inner.ACL)}

@@ -275,7 +275,7 @@ func TestErrorsNameKeyAndSource(t *testing.T) {
 			"with this key, cluster.members must be empty or name only this node"},
 		{parsed(t, "--sasl.users=hushhush"), "sasl.users (flag --sasl.users): user 1 is not of the form name:password"},
 		{parsed(t, "--zookeeper.require=world"), `zookeeper.require (flag --zookeeper.require): "world" is none of digest, sasl, x509`},
-		{parsed(t, "--zookeeper.max_frame=64MiB"), "zookeeper.max_frame (flag --zookeeper.max_frame): must be between 1KiB and 8MiB"},
+		{parsed(t, "--zookeeper.max_frame=65MiB"), "zookeeper.max_frame (flag --zookeeper.max_frame): must be between 1KiB and 64MiB"},
 		{parsed(t, "--auth.super=root"), "auth.super (flag --auth.super): must be digest:user:hash, x509:subject or sasl:user"},
 		{parsed(t, "--auth.digest=SHA-512/256", "--auth.super=digest:root:hush"), "auth.super (flag --auth.super): digest:USER:HASH needs the hash " +
 			"that 'printf %s USER:PASSWORD | openssl dgst -sha512-256 -binary | base64' prints, and not the password"},

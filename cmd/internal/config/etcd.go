@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/etcd"
-	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/sdk/textfile"
 )
@@ -34,7 +33,7 @@ type Etcd struct {
 
 // maxFrame replaces the default of zookeeper.max_frame, so that rollbacks and imports can write etcd's largest values.
 func (e *Etcd) maxFrame() int {
-	return min(max(e.MaxRequestBytes+512<<10, 2<<20), zookeeper.MaxFrameLimit)
+	return max(e.MaxRequestBytes+512<<10, 2<<20)
 }
 
 // AllClients returns the names of etcd.clients and of etcd.clients_file. It reads the file at each call.

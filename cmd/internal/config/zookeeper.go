@@ -8,6 +8,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/sdk/wire"
 )
 
 // parseFourLetterWords parses a list of the words that the ZooKeeper frontend knows.
@@ -36,8 +37,8 @@ func parseFrameSize(value any) (int, error) {
 	switch {
 	case err != nil:
 		return 0, err
-	case n < 1<<10 || n > zookeeper.MaxFrameLimit:
-		return 0, errors.New("must be between 1KiB and 8MiB")
+	case n < 1<<10 || n > wire.HighestFrameLimit:
+		return 0, errors.New("must be between 1KiB and 64MiB")
 	}
 	return int(n), nil
 }

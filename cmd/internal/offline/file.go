@@ -17,7 +17,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/grove-coordination/grove/cmd/internal/backupkey"
-	"github.com/grove-coordination/grove/core/replica"
+	"github.com/grove-coordination/grove/core/replica/batch"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
@@ -38,7 +38,7 @@ const (
 
 	frameHead, frameState, frameEntry, frameEnd = 1, 2, 3, 4
 
-	maxFrame  = replica.MaxRecord + 1<<20
+	maxFrame  = batch.MaxLargeRecord + 1<<20
 	maxWindow = 32 << 20
 	partSize  = 256 << 10
 )

@@ -175,7 +175,7 @@ func coreConfig(cfg *config.Config, ports *listeners, log *slog.Logger) core.Con
 		MaxData:         cfg.ZooKeeper.MaxFrame,
 		MaxDataOf:       maxDataOf(cfg),
 
-		MinFree:          uint64(cfg.MinFree),
+		MinFree:          uint64(max(cfg.MinFree, 3*int64(cfg.ZooKeeper.MaxFrame))), // an entry exceeds its file, and the next one follows
 		ScrubInterval:    cmp.Or(cfg.Scrub, -1),
 		Sweep:            cfg.Sweep,
 		SlowWrite:        cfg.Log.Slow,

@@ -7,9 +7,9 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/wire"
 )
 
 // Command writes a copy for a command of the program, and prints the outcome.
@@ -24,7 +24,7 @@ type Command struct {
 // Run opens a session, and writes or tries the copy. It returns an error unless the subtree is, or would be, equal to the
 // copy.
 func (c *Command) Run(ctx context.Context, env *cli.Env) error {
-	env.Conn.RequestLimit = zookeeper.MaxFrameLimit // the server knows its own limit
+	env.Conn.RequestLimit = wire.HighestFrameLimit // the server knows its own limit
 	config, err := env.Conn.ClientConfig()
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/sdk/wire"
 )
 
 const (
@@ -87,11 +88,11 @@ func (t *translation) frame() {
 	if !ok {
 		return
 	}
-	allowed := min(max(n, least), zookeeper.MaxFrameLimit)
+	allowed := min(max(n, least), wire.HighestFrameLimit)
 	if allowed != n {
 		e, _ := t.get("jute.maxbuffer")
 		t.note(e, "zookeeper.max_frame is %d bytes instead of %d, because it must be between %d and %d",
-			allowed, n, least, zookeeper.MaxFrameLimit)
+			allowed, n, least, wire.HighestFrameLimit)
 	}
 	t.set("zookeeper.max_frame", allowed, "jute.maxbuffer")
 }

@@ -11,6 +11,8 @@ import (
 
 const (
 	smallRecord = 256                    // bytes below which a record is not counted: sessions bound the number of records
+	shortRecord = 64 << 10               // bytes up to which a record does not wait for large ones
+	largeRecord = 8 << 20                // bytes above which a record is large
 	recordHead  = 128                    // bytes by which a record is recognized: they hold its session and its number
 	recordLife  = 30 * time.Second       // after which a record that has not come back no longer counts
 	placeLife   = 200 * time.Millisecond // for which a place is kept for a caller that has waited
@@ -26,6 +28,7 @@ type Window struct {
 	mu      sync.Mutex       // guards all below
 	places  map[uint64]place // by the key of the record
 	bytes   int64            // of all places
+	large   int64            // the part of bytes that large records take
 	waiting []waiter         // the oldest first; empty while bytes is below size
 }
 
@@ -66,7 +69,8 @@ func (w *Window) Enter(record []byte) (room <-chan struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	key := keyOf(record)
-	if _, kept := w.places[key]; !kept && w.isFull() {
+	passes := len(record) <= shortRecord && w.bytes-w.large < w.size.Load() // or its client's pings would wait unread
+	if _, kept := w.places[key]; !kept && w.isFull() && !passes {
 		room := make(chan struct{})
 		w.waiting = append(w.waiting, waiter{key, int64(len(record)), room})
 		return room
@@ -135,14 +139,19 @@ func (w *Window) take(key uint64, bytes int64, life time.Duration) {
 	if w.places == nil {
 		w.places = make(map[uint64]place)
 	}
-	w.bytes += bytes - w.places[key].bytes
+	w.free(key)
+	if w.bytes += bytes; bytes > largeRecord {
+		w.large += bytes
+	}
 	w.places[key] = place{bytes, time.Now().Add(life)}
 	w.used.Store(true)
 }
 
 func (w *Window) free(key uint64) {
 	if p, ok := w.places[key]; ok {
-		w.bytes -= p.bytes
+		if w.bytes -= p.bytes; p.bytes > largeRecord {
+			w.large -= p.bytes
+		}
 		delete(w.places, key)
 		w.used.Store(len(w.places) > 0)
 	}

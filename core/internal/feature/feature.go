@@ -52,6 +52,7 @@ const (
 	RuleChecks   Feature = 4 // a rule can have several expressions and parameters, and they can read other nodes
 	StrictRules  Feature = 4 // a rule can have the keys strict and ratchet
 	LeaderLeases Feature = 4 // the leader renews leases in memory, and decides when they end
+	LargeRecords Feature = 4 // a record can have more than 16 MiB
 	RuleRemarks  Feature = 4 // a rule can warn and fill in defaults, and a module has calls for that and for what it reads
 )
 

@@ -60,6 +60,8 @@ type Config struct {
 	HasSuper func() bool
 	// Shortage returns why the cluster has no room for more data, or "".
 	Shortage func() string
+	// SmallestMemory returns the smallest memory limit of a member in bytes, or 0 if none has a limit.
+	SmallestMemory func() int64
 	// Sync brings the store up to date; see sdk.Syncer.
 	Sync func(context.Context) error
 	// Audit reports a refused write.

@@ -22,6 +22,7 @@ import (
 var checks = [...]func(*Session, []sdk.Identity, *sdk.Op) *sdk.Rejection{
 	(*Session).checkReadOnly,
 	(*Session).checkSize,
+	(*Session).checkLarge,
 	(*Session).checkRoom,
 	(*Session).checkLevel,
 	(*Session).checkRoles,
@@ -66,7 +67,7 @@ func (s *Session) JudgeEagerly(ctx context.Context, who []sdk.Identity, op *sdk.
 
 // checkFilled repeats the checks that depend on the size, for a write with its defaults.
 func (s *Session) checkFilled(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
-	if refusal := s.checkSize(who, op); refusal != nil {
+	if refusal := cmp.Or(s.checkSize(who, op), s.checkLarge(who, op)); refusal != nil {
 		refusal.Reason += fmt.Sprintf(", and with the defaults of its rules it has %d", op.Size())
 		return refusal
 	}

@@ -235,7 +235,7 @@ func (c *copier) propose(kind txn.Kind) error {
 	c.encoded = txn.Append(c.encoded[:0], &txn.Txn{Kind: kind, Origin: c.ID, Foreign: &c.record})
 	switch err := c.Proposer.ProposeInTerm(c.ctx, c.term, c.encoded); {
 	case errors.Is(err, replica.ErrTooLarge):
-		return fmt.Errorf("%s: %w: it has %d bytes, and the limit is %d", c.describe(), err, len(c.encoded), replica.MaxRecord)
+		return fmt.Errorf("%s: %w: it has %d bytes", c.describe(), err, len(c.encoded))
 	case err != nil:
 		return err
 	}

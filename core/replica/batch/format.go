@@ -22,8 +22,11 @@ const (
 	headerSize = 1 + 8 + 8
 )
 
-// MaxRecord is the size of the largest record in bytes.
-const MaxRecord = 16 << 20
+// Sizes of the largest record in bytes.
+const (
+	MaxRecord      = 16 << 20 // that every release takes
+	MaxLargeRecord = 80 << 20 // that releases after 0.3.0 take: a request of 64 MiB, who wrote it, and its guards
+)
 
 var errDamaged = errors.New("batch of records is cut off or damaged")
 

@@ -6,6 +6,15 @@ const (
 	Resume    = MaxQueued / 2 // when less waits, refused callers try again
 )
 
+// smallRecord is the size up to which a record may wait beyond MaxQueued.
+const smallRecord = 64 << 10
+
+// Fits reports whether a queue with so many bytes takes a record. A queue that is half empty takes any. One large record can
+// then exceed MaxQueued, and must not keep out the small ones that open, resume and end sessions.
+func Fits(queued, record int) bool {
+	return queued < Resume || queued+record <= MaxQueued || record <= smallRecord && queued < Resume+MaxLargeRecord+MaxRecord
+}
+
 // Room tells callers whose record was refused when to try again. Its owner locks.
 type Room struct {
 	free chan struct{} // closed when there is room; nil: no caller waits

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/segment"
+	"github.com/hashicorp/raft-wal/types"
 
 	"github.com/grove-coordination/grove/core/replica/internal/entrysum"
 )
@@ -43,6 +44,9 @@ func (s *Store) readEntry(index uint64, entry *raft.Log) error {
 
 func (s *Store) tryRead(index uint64, entry *raft.Log) error {
 	err := guarded(func() error { return s.WAL.GetLog(index, entry) })
+	if errors.Is(err, types.ErrCorrupt) && s.readLarge(index, entry) {
+		err = nil
+	}
 	switch {
 	case errors.Is(err, raft.ErrLogNotFound), errors.Is(err, wal.ErrClosed), errors.Is(err, os.ErrClosed), IsShortage(err):
 		return err

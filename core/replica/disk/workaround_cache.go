@@ -8,7 +8,7 @@ import (
 
 // Workaround: raft reads every entry again right after it was written: the leader once for each follower, a follower to
 // apply it. raft.LogCache would keep a number of entries in memory, but has no limit in bytes, and one entry of Grove can
-// hold 16 MB.
+// hold 80 MiB.
 //
 // Without it every entry is read from the file again. No issue of hashicorp/raft is known. Delete this file when
 // raft.LogCache can be limited in bytes.

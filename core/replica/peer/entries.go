@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/grove-coordination/grove/core/replica/batch"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/internal/entrysum"
@@ -55,7 +56,7 @@ func (p *Port) EntriesAt(ctx context.Context, addr string, from, to uint64) (ent
 // readEntry returns the next entry, or nil at the end and at any error.
 func readEntry(r *bufio.Reader) *raft.Log {
 	head, err := r.Peek(4)
-	if err != nil || binary.BigEndian.Uint32(head) > maxStreamed {
+	if err != nil || binary.BigEndian.Uint32(head) > batch.MaxLargeRecord+1<<20 {
 		return nil
 	}
 	framed := make([]byte, len(head)+int(binary.BigEndian.Uint32(head))+entrysum.Size)

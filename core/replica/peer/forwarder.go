@@ -184,7 +184,7 @@ func (f *Forwarder) Propose(record []byte) error {
 	switch {
 	case !f.ready || f.cause != nil:
 		return ErrNoLeader
-	case len(f.queue)+len(record) > batch.MaxQueued:
+	case !batch.Fits(len(f.queue), len(record)):
 		return ErrBusy
 	}
 	f.used = true

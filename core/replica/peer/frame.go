@@ -85,7 +85,7 @@ func (f *frameReader) next() (kind FrameKind, payload []byte, err error) {
 		return 0, nil, io.ErrUnexpectedEOF
 	case err != nil:
 		return 0, nil, err
-	case length > batch.MaxRecord, kind != FrameRecord && kind != FrameReport:
+	case length > batch.MaxLargeRecord, kind != FrameRecord && kind != FrameReport:
 		return 0, nil, errFrame
 	}
 	if err := f.fill(int(length)); err != nil {

@@ -85,7 +85,7 @@ func TestDamagedFrames(t *testing.T) {
 	}{
 		"end between frames":     {"", io.EOF},
 		"unknown kind":           {"\x03\x00", errFrame},
-		"too large":              {"\x01\x81\x80\x80\x08", errFrame}, // one byte more than batch.MaxRecord
+		"too large":              {"\x01\x81\x80\x80\x28", errFrame}, // one byte more than batch.MaxLargeRecord
 		"no length":              {"\x01", io.ErrUnexpectedEOF},
 		"end within the length":  {"\x01\x80", io.ErrUnexpectedEOF},
 		"end within the payload": {"\x01\x80\x80\x80\x08" + strings.Repeat("x", 100_000), io.ErrUnexpectedEOF}, // the largest record

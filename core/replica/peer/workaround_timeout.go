@@ -7,7 +7,7 @@ import (
 )
 
 // Workaround: raft allows ten seconds for a message and its reply, whatever the size of the message. One entry of Grove can
-// have 16 MB.
+// have 80 MiB.
 //
 // Without it a follower behind a line of 1 MB/s never gets a large entry, and nothing that follows it. No issue of
 // hashicorp/raft is known. Delete this file when raft scales the time limit of every message with its size, as it does for

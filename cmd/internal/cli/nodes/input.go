@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/sdk/wire"
 )
 
 // nodeData holds the data that a command stores in a node: the argument DATA, or the content of the file that --file names.
@@ -43,7 +43,7 @@ func fileFlag(env *cli.Env, cmd *cobra.Command, required bool) *nodeData {
 			if err != nil {
 				return cli.Fail(fmt.Errorf("%s %s: %w", cmd.Name(), args[0], err))
 			}
-			d.data = data
+			d.data, env.Conn.RequestLimit = data, wire.HighestFrameLimit // the server knows its own limit
 		} else if len(args) > 1 {
 			d.data = []byte(args[1])
 			warnIfLiteral(env, args[1])
@@ -55,7 +55,7 @@ func fileFlag(env *cli.Env, cmd *cobra.Command, required bool) *nodeData {
 
 // readData reads the data of one node.
 func readData(ctx context.Context, env *cli.Env, name string) ([]byte, error) {
-	return readInput(ctx, env, name, zookeeper.MaxFrameLimit, "the data is longer than 8 MiB, the most that a server can accept")
+	return readInput(ctx, env, name, wire.HighestFrameLimit, "the data is longer than 64 MiB, the most that a server can accept")
 }
 
 // readInput reads a file, or standard input for the name "-", until it ends or ctx does. For more than limit bytes, it

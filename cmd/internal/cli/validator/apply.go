@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/wire"
 )
 
 // application holds the flags of 'grove validator apply'.
@@ -33,7 +33,7 @@ func applyCommand(env *cli.Env) *cobra.Command {
 			"folder's files NAME.rule.yaml. 'grove manual rules' explains the folder.",
 		Args: cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			env.Conn.RequestLimit = zookeeper.MaxFrameLimit // the server knows its own limit
+			env.Conn.RequestLimit = wire.HighestFrameLimit // the server knows its own limit
 			err := a.run(cmd.Context(), env)
 			if err != nil {
 				err = fmt.Errorf("validator apply: %w", err)

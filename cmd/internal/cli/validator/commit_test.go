@@ -6,12 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/clienttest"
 	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/wire"
 )
 
 // deployer applies folders to a server on virtual time.
@@ -25,7 +25,7 @@ func withDeployer(t *testing.T, story func(d deployer)) {
 	simtest.Run(t, func(t *testing.T) {
 		server := clienttest.Start(t)
 		config := server.Config("deployer")
-		config.RequestLimit = zookeeper.MaxFrameLimit
+		config.RequestLimit = wire.HighestFrameLimit
 		c, err := client.Dial(t.Context(), config)
 		if err != nil {
 			t.Fatal(err)
