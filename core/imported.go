@@ -43,6 +43,9 @@ func (i *Imported) CheckOrder(t *txn.Followed) error { return i.importer.CheckOr
 // paths. WriteTo deletes them too.
 func (i *Imported) DeleteOrphans() []string { return i.importer.DeleteOrphans() }
 
+// CloseWayBack gives new sessions random passwords, for data that does not come from ZooKeeper.
+func (i *Imported) CloseWayBack() { i.importer.Phase = fsm.PhaseClosed }
+
 // WriteTo writes the state as a snapshot, with which a cluster begins. It is the same on every machine.
 func (i *Imported) WriteTo(w io.Writer) (int64, error) {
 	if err := i.importer.Finish(); err != nil {

@@ -154,6 +154,9 @@ type sheet struct {
 // WriteAt implements types.WritableFile.
 func (s *sheet) WriteAt(p []byte, off int64) (int, error) {
 	probe.Count(probe.BufferedWrite)
+	if s.disk.process != nil {
+		s.disk.process.waitForBytes(len(p))
+	}
 	return s.write(p, off)
 }
 

@@ -20,6 +20,7 @@ type health struct {
 	paused bool
 	hung   [2]bool          // by file: no write ends
 	slow   [2]time.Duration // by file: a write takes up to this much longer
+	rate   int              // bytes a second that the disk writes to the log; 0: no limit
 }
 
 // process is one run of a node, from its start until it stops or its disk loses power.
@@ -109,6 +110,16 @@ func (p *process) waitForDisk(f file) {
 		}
 	}
 	p.await(nil, func(h health) bool { return h.paused || h.hung[f] })
+}
+
+// waitForBytes takes the time that the disk needs for so many bytes of the log.
+func (p *process) waitForBytes(bytes int) {
+	p.mu.Lock()
+	rate := p.health.rate
+	p.mu.Unlock()
+	if rate > 0 {
+		time.Sleep(time.Duration(bytes) * time.Second / time.Duration(rate))
+	}
 }
 
 // writeTime draws the time of a write. On a healthy disk one write in a hundred takes fifty times as long.

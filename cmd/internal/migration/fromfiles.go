@@ -43,21 +43,41 @@ func Restore(from Source, dir, node string, members []cluster.Member, cipher dis
 	if err != nil {
 		return taken, err
 	}
-	sum := sha256.New()
-	if _, err := state.WriteTo(sum); err != nil {
+	name, err := nameOf(state)
+	if err != nil {
 		return taken, fmt.Errorf("%s: %w", cmp.Or(taken.Snapshot, from.Data), err)
 	}
 	taken.Left = state.Left(wire.DefaultFrameLimit)
+	return taken, createNamed(state, name, dir, node, members, cipher)
+}
+
+// Create makes such a data folder from a state.
+func Create(state *core.Imported, dir, node string, members []cluster.Member, cipher disk.Cipher) error {
+	name, err := nameOf(state)
+	if err != nil {
+		return err
+	}
+	return createNamed(state, name, dir, node, members, cipher)
+}
+
+// nameOf returns a hash of the state, by which members with different data refuse each other.
+func nameOf(state *core.Imported) (string, error) {
+	sum := sha256.New()
+	_, err := state.WriteTo(sum)
+	return hex.EncodeToString(sum.Sum(nil)), err
+}
+
+func createNamed(state *core.Imported, name, dir, node string, members []cluster.Member, cipher disk.Cipher) error {
 	snapshot, w := io.Pipe()
 	go func() {
 		_, err := state.WriteTo(w)
 		w.CloseWithError(err)
 	}()
 	backup := disk.Backup{
-		Snapshot: snapshot, Index: 1, Term: 1, Name: hex.EncodeToString(sum.Sum(nil)),
+		Snapshot: snapshot, Index: 1, Term: 1, Name: name,
 		Entries: func(func(disk.Stored, error) bool) {},
 	}
-	return taken, errors.Join(offline.Create(dir, node, members, backup, cipher), snapshot.Close())
+	return errors.Join(offline.Create(dir, node, members, backup, cipher), snapshot.Close())
 }
 
 // read reads the newest snapshot that is whole, and the logs after it. Logs that begin with the first transaction need no

@@ -84,17 +84,37 @@ func (t *translation) clients() error {
 // frame is the longest request, within the limits of Grove.
 func (t *translation) frame() {
 	const least = 1 << 10
-	n, ok := t.property("jute.maxbuffer")
+	name := "jute.maxbuffer"
+	_, isProperty := t.get(name)
+	if e, inFile := t.get(prefix + name); !isProperty && inFile && !e.java {
+		name = e.name
+		t.note(e, "Grove takes it, although ZooKeeper reads it only from the command line of Java")
+	} else if !isProperty && t.isPulsar() {
+		t.set("zookeeper.max_frame", pulsarFrame, "Pulsar's scripts")
+		t.out.Notes = append(t.out.Notes, Note{Where: t.name, Text: "this looks like Pulsar's file, so zookeeper.max_frame is the 10 MiB that its scripts set"})
+	}
+	n, ok := t.property(name)
 	if !ok {
 		return
 	}
 	allowed := min(max(n, least), wire.HighestFrameLimit)
 	if allowed != n {
-		e, _ := t.get("jute.maxbuffer")
+		e, _ := t.get(name)
 		t.note(e, "zookeeper.max_frame is %d bytes instead of %d, because it must be between %d and %d",
 			allowed, n, least, wire.HighestFrameLimit)
 	}
 	t.set("zookeeper.max_frame", allowed, "jute.maxbuffer")
+}
+
+// pulsarFrame is the value of jute.maxbuffer with which Pulsar's scripts start ZooKeeper and its clients.
+const pulsarFrame = 10 << 20
+
+// isPulsar reports whether the file has two of the three marks of Pulsar's: its name, its data folder and its admin port.
+func (t *translation) isPulsar() bool {
+	dir, _ := t.get("dataDir")
+	port, _ := t.get(adminPort)
+	hasName, hasDir, hasPort := t.name == "zookeeper.conf", dir.value == "data/zookeeper", port.value == "9990"
+	return hasName && (hasDir || hasPort) || hasDir && hasPort
 }
 
 // words translates the list of four-letter words. ZooKeeper always answers srvr, and isro in read-only mode.

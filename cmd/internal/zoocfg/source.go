@@ -53,6 +53,9 @@ func readProperties(name string) ([]entry, error) {
 	if err != nil {
 		return nil, err
 	}
+	if strings.HasPrefix(strings.TrimSpace(text), "<") {
+		return nil, fmt.Errorf("%s is XML, and no file of ZooKeeper%s", name, keeperAdvice(text))
+	}
 	entries, err := parseProperties(filepath.Base(name), text)
 	for i := range entries {
 		entries[i].name = propertyOf(entries[i].key)

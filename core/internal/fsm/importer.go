@@ -10,9 +10,10 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Importer builds the state of a new cluster from the files of a ZooKeeper server. The result is in PhaseServing, so its
-// sessions keep their passwords.
+// Importer builds the state of a new cluster from the files of a ZooKeeper server.
 type Importer struct {
+	Phase Phase // of the result; at first PhaseServing, in which sessions keep their passwords
+
 	machine    *Machine
 	missingACL map[string]struct{} // the nodes that still need an ACL from a transaction
 	last       tree.Stamp          // of the latest known transaction
@@ -23,7 +24,7 @@ type Importer struct {
 func NewImporter(m *Machine, zxid int64) *Importer {
 	m.Level, m.Zxid, m.Migration.Phase = feature.Newest, zxid, PhaseCopying
 	m.adoptLevel()
-	return &Importer{machine: m, missingACL: make(map[string]struct{})}
+	return &Importer{Phase: PhaseServing, machine: m, missingACL: make(map[string]struct{})}
 }
 
 // AddSession adds a session of the copy.
@@ -102,9 +103,9 @@ func (i *Importer) Finish() error {
 			return fmt.Errorf("the ACL of the node %s is missing", path)
 		}
 	}
-	if m.Migration.Phase != PhaseServing {
+	if m.Migration.Phase != i.Phase {
 		i.DeleteOrphans()
-		m.Migration.Phase = PhaseServing
+		m.Migration.Phase = i.Phase
 		m.Time = max(i.last.Time, 1) // at 0 the clock would not run
 		m.Steady = m.Time
 		m.Feed, m.acls = feed.NewAfter(m.feedLimits, m.Zxid), aclLog{after: m.Zxid}

@@ -88,20 +88,21 @@ func snapshotVerifyCommand(env *cli.Env) *cobra.Command {
 
 func snapshotRestoreCommand(env *cli.Env) *cobra.Command {
 	out := env.Out
-	var dir, node, list string
+	var dir, node, list, keeper string
 	var members []cluster.Member
 	var from migration.Source
 	var keys *keyFlags
 	cmd := &cobra.Command{
-		Use: "restore FILE | --zookeeper FOLDER", Short: "Restore a saved file, or the files of a ZooKeeper server, into an empty data folder",
+		Use:   "restore FILE | --zookeeper FOLDER | --keeper HOST:PORT",
+		Short: "Restore a saved file, or the data of ZooKeeper or Keeper, into an empty data folder",
 		Long: "Restore a saved file into an empty data folder. The server that starts with the folder is a new cluster alone.\n\n" +
 			"To restore a cluster, restore the same file on each member, with the same --members, and start them with the\n" +
 			"same list in cluster.members.\n\n" +
 			"With --zookeeper, the data come from a stopped ZooKeeper server: nodes, sessions and quotas. 'grove manual migration'\n" +
-			"shows how to move an ensemble.",
+			"shows how to move an ensemble. With --keeper, they come from a running ClickHouse Keeper whose clients have stopped.",
 		Args: func(cmd *cobra.Command, args []string) error {
 			files := 1
-			if from.Data != "" {
+			if from.Data != "" || keeper != "" {
 				files = 0
 			}
 			return cli.RangeArgs(files, files)(cmd, args)
@@ -110,10 +111,16 @@ func snapshotRestoreCommand(env *cli.Env) *cobra.Command {
 			if from.Data == "" && from.Logs != "" {
 				return errors.New("restore: --zookeeper-logs needs --zookeeper")
 			}
+			if from.Data != "" && keeper != "" {
+				return errors.New("restore: --zookeeper and --keeper are both given: use one of them")
+			}
 			members, err = restoredMembers(node, list)
 			return err
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if keeper != "" {
+				return cli.Fail(restoreKeeper(cmd.Context(), env, keeper, dir, node, members, keys))
+			}
 			if from.Data != "" {
 				return cli.Fail(restoreZooKeeper(cmd.Context(), out, from, dir, node, members, keys))
 			}
@@ -122,6 +129,7 @@ func snapshotRestoreCommand(env *cli.Env) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&from.Data, "zookeeper", "", "`FOLDER` with the snapshots of a stopped ZooKeeper server (its dataDir)")
+	cmd.Flags().StringVar(&keeper, "keeper", "", "`HOST:PORT` for clients of a running ClickHouse Keeper; --auth and the TLS flags apply to it")
 	cmd.Flags().StringVar(&from.Logs, "zookeeper-logs", "", "`FOLDER` with its logs (dataLogDir), if that is another one")
 	restoreFlags(cmd, &dir, &node, &list)
 	keys = addKeyFlags(cmd).toRestore()

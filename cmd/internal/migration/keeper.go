@@ -1,0 +1,164 @@
+package migration
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/wire"
+)
+
+const (
+	// keeperRoot has the nodes with which ClickHouse Keeper describes itself. A copy of them would announce its features.
+	keeperRoot = "/keeper"
+	// containerOwner is the owner in the Stat of Keeper's containers.
+	containerOwner = math.MinInt64
+	// keeperReaders is the number of nodes that are read at a time.
+	keeperReaders = 64
+)
+
+// Copied says what was taken over from ClickHouse Keeper.
+type Copied struct {
+	Nodes      int         `json:"nodes"`
+	Ephemerals []string    `json:"ephemerals,omitempty"` // that are left out
+	Gaps       []string    `json:"gaps,omitempty"`       // nodes whose next sequential child may skip numbers
+	Left       []core.Left `json:"left,omitempty"`       // what clients cannot use as they could before
+}
+
+// keeperNode is a node as Keeper has shown it.
+type keeperNode struct {
+	path     string
+	data     []byte
+	acl      []sdk.ACL
+	stat     sdk.Stat
+	children []string
+	next     int32 // the number of its next sequential child
+	exact    bool  // otherwise next may be higher than Keeper's
+}
+
+// ReadKeeper copies the tree of a running ClickHouse Keeper, and changes nothing in it. Keeper shows no consistent view of
+// several nodes, so ReadKeeper looks at each one twice, and fails if one has changed. Copies of one tree are equal.
+func ReadKeeper(ctx context.Context, from *client.Client) (*core.Imported, Copied, error) {
+	nodes, err := walkKeeper(ctx, from)
+	if err == nil {
+		err = checkUnchanged(ctx, from, nodes)
+	}
+	if err != nil {
+		return nil, Copied{}, err
+	}
+	var zxid int64
+	for _, n := range nodes {
+		zxid = max(zxid, n.stat.Mzxid, n.stat.Pzxid)
+	}
+	state, copied := core.NewImported(zxid), Copied{}
+	state.CloseWayBack()
+	for _, n := range nodes {
+		node := txn.ForeignNode{Path: n.path, Data: n.data, ACL: n.acl, Stat: n.stat, Container: n.stat.EphemeralOwner == containerOwner}
+		if n.stat.EphemeralOwner != 0 && !node.Container {
+			copied.Ephemerals = append(copied.Ephemerals, n.path)
+			continue
+		}
+		if len(n.acl) == 0 { // Keeper stores no list for a node that is open to all
+			node.ACL = sdk.OpenACL()
+		}
+		node.Stat.EphemeralOwner, node.Stat.Cversion = 0, n.next
+		if err := state.Node(&node); err != nil {
+			return nil, Copied{}, err
+		}
+		if copied.Nodes++; !n.exact {
+			copied.Gaps = append(copied.Gaps, n.path)
+		}
+	}
+	copied.Left = state.Left(wire.DefaultFrameLimit)
+	return state, copied, nil
+}
+
+// walkKeeper reads all nodes, level by level. It leaves out Keeper's own, and those that Keeper has inherited from ZooKeeper.
+func walkKeeper(ctx context.Context, from *client.Client) ([]*keeperNode, error) {
+	nodes := []*keeperNode{{path: "/"}}
+	if err := from.Sync(ctx, "/"); err != nil {
+		return nil, err
+	}
+	for done := 0; done < len(nodes); {
+		level := nodes[done:]
+		if err := forEach(ctx, level, func(ctx context.Context, n *keeperNode) error { return n.read(ctx, from) }); err != nil {
+			return nil, err
+		}
+		done = len(nodes)
+		for _, n := range level {
+			slices.Sort(n.children)
+			for _, name := range n.children {
+				if path := sdk.JoinPath(n.path, name); path != keeperRoot && path != sdk.ZooKeeperRoot {
+					nodes = append(nodes, &keeperNode{path: path})
+				}
+			}
+			n.children = nil
+		}
+	}
+	return nodes, nil
+}
+
+// read fills in a node. It takes the Stat first, so that a later one shows every change of the rest.
+func (n *keeperNode) read(ctx context.Context, from *client.Client) (err error) {
+	if n.data, n.stat, err = from.Get(ctx, n.path); err != nil {
+		return err
+	}
+	if n.acl, _, err = from.GetACL(ctx, n.path); err != nil {
+		return err
+	}
+	if n.stat.NumChildren > 0 || n.path == "/" {
+		if n.children, _, err = from.Children(ctx, n.path); err != nil {
+			return err
+		}
+	}
+	n.next, n.exact, err = counter{from, n.path}.find(ctx, n.stat)
+	return err
+}
+
+var errChanged = errors.New("it has changed during the copy: stop all clients of Keeper, wait until their sessions have ended, and try again")
+
+// checkUnchanged returns an error if a node differs from what was read.
+func checkUnchanged(ctx context.Context, from *client.Client, nodes []*keeperNode) error {
+	if err := from.Sync(ctx, "/"); err != nil {
+		return err
+	}
+	return forEach(ctx, nodes, func(ctx context.Context, n *keeperNode) error {
+		stat, exists, err := from.Exists(ctx, n.path)
+		if err == nil && (!exists || stat != n.stat) {
+			return errChanged
+		}
+		return err
+	})
+}
+
+// forEach calls do for several nodes at a time. It returns the first error, with the path of its node.
+func forEach(ctx context.Context, nodes []*keeperNode, do func(context.Context, *keeperNode) error) error {
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(keeperReaders)
+	for _, n := range nodes {
+		group.Go(func() error {
+			err := ctx.Err()
+			if err == nil {
+				err = do(ctx, n)
+			}
+			switch {
+			case err == nil:
+				return nil
+			case errors.Is(err, sdk.CodeNoNode):
+				err = errChanged
+			case errors.Is(err, sdk.CodeNoAuth):
+				err = errors.New("its ACL forbids reading it: name ClickHouse's identity or Keeper's superuser with --auth")
+			}
+			return fmt.Errorf("the node %.200q: %w", n.path, err)
+		})
+	}
+	return group.Wait()
+}
