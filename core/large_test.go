@@ -26,7 +26,7 @@ func TestGateRefusesWhatTheClusterCannotTake(t *testing.T) {
 				t.Errorf("%v, %.200v, want %q", m.Code, m.Result.Refusal, why)
 			}
 		}
-		refuses(create("/a", long[2:]), "it needs members with 272 MiB of memory, and one has 256 MiB")
+		refuses(create("/a", long[100:]), "it needs members with 272 MiB of memory, and one has 256 MiB")
 		refuses(create("/"+long[:8<<20], ""), "its paths and ACLs have more than 8 MiB")
 
 		n.store.Update(func(m *fsm.Machine) { m.Level = feature.Level(feature.LargeRecords) - 1 })

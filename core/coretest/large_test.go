@@ -42,8 +42,8 @@ func neighbour(ctx context.Context, t *testing.T, c *Cluster, at int) {
 	}
 }
 
-// A client writes the largest value through a follower, and another one through the leader. Lines carry 10 MB a second, and
-// disks write 8 MB. The leader stays, and the other clients keep their connections.
+// A client writes 32 MiB through a follower, and then 17 MiB through the leader. Lines and disks take 5 MB a second. The
+// leader stays, and the other clients keep their connections.
 func TestLargeValuesDisturbNoSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := Open(t, 1, 3, func(cfg *core.Config) {
@@ -74,8 +74,8 @@ func TestLargeValuesDisturbNoSession(t *testing.T) {
 		ask(leader, create("/small"))
 		before := term()
 		for i := range 3 {
-			c.Limit(c.Name(i), 10e6)
-			c.processOf(i).change(func(h *health) { h.rate = 8e6 })
+			c.Limit(c.Name(i), 5e6)
+			c.processOf(i).change(func(h *health) { h.rate = 5e6 })
 		}
 		ctx, stop := context.WithCancel(t.Context())
 		var neighbours sync.WaitGroup
@@ -86,12 +86,12 @@ func TestLargeValuesDisturbNoSession(t *testing.T) {
 		}
 		time.Sleep(shortTimeout)
 
-		largest, other := create("/largest"), create("/other")
-		largest.Data = bytes.Repeat([]byte("0123456789abcdef"), 4<<20)[:64<<20-largest.Size()]
-		other.Data = largest.Data[:20<<20]
-		ask((leader+1)%3, largest)
+		large, other := create("/large"), create("/other")
+		large.Data = bytes.Repeat([]byte("0123456789abcdef"), 2<<20)
+		other.Data = large.Data[:17<<20]
+		ask((leader+1)%3, large)
 		ask(leader, other)
-		if got := ask((leader+2)%3, sdk.Op{Kind: sdk.OpGetData, Path: largest.Path}); !bytes.Equal(got.Result.Data, largest.Data) {
+		if got := ask((leader+2)%3, sdk.Op{Kind: sdk.OpGetData, Path: large.Path}); !bytes.Equal(got.Result.Data, large.Data) {
 			t.Error("the third member has other data")
 		}
 		if now := term(); now != before || leading(t, c) != leader {

@@ -47,7 +47,7 @@ func restoreKeeper(ctx context.Context, env *cli.Env, servers, dir, node string,
 	for _, l := range copied.Left {
 		fmt.Fprintf(out.Stderr, "does not carry over: %s: %d, such as %s\n", l.What, l.Count, l.Paths[0])
 	}
-	return out.Print(fmt.Sprintf("%s has %s of Keeper", dir, plural(copied.Nodes, "node")), copied)
+	return out.Print(fmt.Sprintf("%s has %s of Keeper", dir, plural(int64(copied.Nodes), "node")), copied)
 }
 
 // dialKeeper opens a session at Keeper, which knows only logins by digest.

@@ -20,6 +20,9 @@ import (
 // object, a list or a string of JSON must be JSON, so that a mistake in it does not pass as YAML.
 func Parser(format string) func(data []byte) (any, error) {
 	return func(data []byte) (value any, err error) {
+		if len(data) > maxSize {
+			return nil, fmt.Errorf("must have at most %d MiB, or a rule cannot parse it", maxSize>>20)
+		}
 		name := "JSON"
 		if format == "json" || format == "" && meantAsJSON(data) {
 			value, err = schema.ParseJSON(data)
@@ -36,6 +39,9 @@ func Parser(format string) func(data []byte) (any, error) {
 		return nil, fmt.Errorf("must be %s: %w", name, err)
 	}
 }
+
+// maxSize limits a document, whose values can take fifty times its bytes.
+const maxSize = 16 << 20
 
 func meantAsJSON(data []byte) bool {
 	text := bytes.TrimLeft(data, "\uFEFF \t\r\n")
