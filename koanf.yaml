@@ -13,7 +13,8 @@ data:
   # Folder for everything that this server keeps: log, snapshots, the streams of the embedded NATS server.
   dir: ./grove-data
   # Least free space on the disk of data.dir. A server that has less pauses. While no majority of the voters has that
-  # much, the cluster accepts only deletes. A node warns below twice this size. At least 80MiB.
+  # much, the cluster accepts only deletes. A node warns below twice this size. At least 80MiB; the server
+  # raises it to three times zookeeper.max_frame.
   min_free: 512MiB
   # How often the server reads its log and snapshots from the disk, to find and repair damage before they are needed. 0s: never.
   scrub: 1h

@@ -50,7 +50,11 @@ func readable(value string) string {
 // what it says, and where the source says it.
 var fixedLimits = []struct{ text, number, file, source string }{
 	{"first request", "8 KiB", "adapters/zookeeper/source.go", "maxGreeting = 8 << 10"},
-	{"request, and so", "8 MiB", "adapters/zookeeper/config.go", "MaxFrameLimit = 8 << 20"},
+	{"request, and so", "64 MiB", "sdk/wire/frame.go", "HighestFrameLimit = 64 << 20"},
+	{"of that, paths", "8 MiB", "core/internal/gate/large.go", "maxNames = 8 << 20"},
+	{"of that, paths", "600,000", "sdk/wire/multi.go", "maxParts = 600_000"},
+	{"write over 12 MiB", "16 times", "core/internal/gate/large.go", "copies = 16"},
+	{"checked document", "16 MiB", "core/internal/native/document/document.go", "maxSize = 16 << 20"},
 	{"unanswered requests", "16,384", "core/session/served.go", "MaxWindow = maxOutbox / 4"},
 	{"unanswered requests", "8 MiB", "core/session/served.go", "maxBytes = 8 << 20"},
 	{"unread events and replies", "65,536", "core/session/served.go", "maxOutbox = 1 << 16"},
@@ -194,7 +198,7 @@ var fixedLimits = []struct{ text, number, file, source string }{
 	{"reasons", "512 bytes", "wasm/config.go", "maxReason = 512"},
 	{"bytes of a policy", "256 more", "core/history/ledger.go", "entryCost = 256"},
 	{"packet", "4 MiB", "sdk/plugin/limits.go", "maxPacket = 4 << 20"},
-	{"packet", "64 MiB", "sdk/plugin/limits.go", "maxFrame = 64 << 20"},
+	{"packet", "96 MiB", "sdk/plugin/limits.go", "maxFrame = 96 << 20"},
 }
 
 // TestLimitsAreThoseOfTheSource: limits without a key are constants. A constant that has changed is wrong here and in

@@ -19,7 +19,7 @@ const (
 // checkLarge refuses a write that its frontend may send, and that the cluster cannot take.
 func (s *Session) checkLarge(_ []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 	size := op.Size()
-	if size <= maxNames {
+	if size <= maxNames || s.client.MaxWrite() == 0 { // a frontend without a limit has one of its own
 		return nil
 	}
 	var why string
