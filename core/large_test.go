@@ -11,7 +11,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// The limit of requests is 64 MiB, but the server has little memory, and then a feature level at which members may run 0.3.0.
+// The limit of requests is 64 MiB, but the server has little memory, and then the feature level of release 0.3.0.
 func TestGateRefusesWhatTheClusterCannotTake(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := openNode(t, Config{ID: "n1", MaxData: 64 << 20, ClientMemory: 1 << 30, Memory: func(int64) MemoryBudget {

@@ -111,7 +111,7 @@ func (s *Served) idle() bool {
 // answerPings answers the pings that wait, if a write in front of them waits for its verdict. A ping is answered in its
 // turn, so that the client of a cluster that is stuck notices. But a verdict may take long in a healthy cluster, above all
 // that of a reconfiguration, and clients close a connection on which nothing arrives for two thirds of the session
-// time-out. They ping after one third. Any write may take that long behind the large ones of other clients, if they are allowed.
+// time-out. They ping after one third. Where large writes are allowed, any write may take that long behind one.
 func (s *Served) answerPings() {
 	s.core.RLock()
 	defer s.core.RUnlock()

@@ -372,7 +372,7 @@ func TestHTTPWithoutPlainClients(t *testing.T) {
 func TestEtcdsValuesFitIntoARequest(t *testing.T) {
 	for text, want := range map[string]int{
 		"etcd: {listen: ':2379'}": 2 << 20, "etcd: {listen: ':2379'}\nzookeeper: {max_frame: 4096}": 4096, "etcd: {root: /keys}": 1<<20 - 1,
-		"etcd: {listen: ':2379', max_request_bytes: 4MiB}": 4608 << 10, "etcd: {listen: ':2379', max_request_bytes: 10MiB}": 8 << 20,
+		"etcd: {listen: ':2379', max_request_bytes: 4MiB}": 4608 << 10, "etcd: {listen: ':2379', max_request_bytes: 10MiB}": 10752 << 10,
 	} {
 		if got, err := Load(Sources{File: written(t, text)}); err != nil || got.ZooKeeper.MaxFrame != want {
 			t.Errorf("%s: zookeeper.max_frame is %d, want %d; %v", text, got.ZooKeeper.MaxFrame, want, err)

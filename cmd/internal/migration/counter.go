@@ -16,9 +16,9 @@ import (
 // That number grows with each created child, and no reply shows it. The cversion of the Stat also grows when a child is
 // deleted or set, and Keeper's converter starts both at ZooKeeper's counter. So the cversion is only an upper bound.
 //
-// But a multi shows it by the place at which it fails. The multi creates sequential children, and then children with the names
-// that those may have got: the first that exists already names the number. Two checks that contradict each other end the multi,
-// so Keeper always undoes it.
+// But a multi shows it by the place at which it fails. The multi creates sequential children, and then children with the
+// names that those may have got: the first that exists already names the number. Two checks that contradict each other end
+// the multi, so Keeper always undoes it.
 type counter struct {
 	from *client.Client
 	path string

@@ -81,7 +81,7 @@ func ReadKeeper(ctx context.Context, from *client.Client) (*core.Imported, Copie
 	return state, copied, nil
 }
 
-// walkKeeper reads all nodes, level by level. It leaves out Keeper's own, and those that Keeper has inherited from ZooKeeper.
+// walkKeeper reads all nodes, level by level. It leaves out Keeper's own, and those inherited from ZooKeeper.
 func walkKeeper(ctx context.Context, from *client.Client) ([]*keeperNode, error) {
 	nodes := []*keeperNode{{path: "/"}}
 	if err := from.Sync(ctx, "/"); err != nil {

@@ -2,7 +2,7 @@ package zoocfg
 
 import "strings"
 
-// keeperAdvice returns the rest of the message about an XML file, which names the next steps if the file is ClickHouse Keeper's.
+// keeperAdvice returns the next steps for an XML file of ClickHouse Keeper, and "" for any other.
 func keeperAdvice(text string) string {
 	if !strings.Contains(text, "<keeper_server") {
 		return ""

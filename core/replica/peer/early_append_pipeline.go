@@ -110,7 +110,7 @@ func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.Appe
 	limitMessage(req)
 	limitCommit(req)
 	p.settled, p.sent = settledAt(req), time.Now()
-	return p.AppendPipeline.AppendEntries(req, resp)
+	return p.AppendPipeline.AppendEntries(inPieces(req), resp)
 }
 
 // run notes the replies to the messages that were really sent, and passes them on.

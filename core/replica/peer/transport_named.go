@@ -32,7 +32,7 @@ func splitID(target raft.ServerAddress) cluster.Member {
 func (n namedTransport) AppendEntries(
 	id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
-	return n.inner.AppendEntries(id, withID(id, to), req, resp)
+	return n.inner.AppendEntries(id, withID(id, to), inPieces(req), resp)
 }
 
 func (n namedTransport) AppendEntriesPipeline(id raft.ServerID, to raft.ServerAddress) (raft.AppendPipeline, error) {
