@@ -20,7 +20,9 @@ func eachFieldAlone[T any]() (values []T) {
 			return
 		}
 		for i := range t.NumField() {
-			visit(t.Field(i).Type, append(path, i))
+			if crosses(t, i) {
+				visit(t.Field(i).Type, append(path, i))
+			}
 		}
 	}
 	visit(reflect.TypeFor[T](), nil)

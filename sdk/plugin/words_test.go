@@ -13,13 +13,25 @@ import (
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
 )
 
+// crosses reports whether the protocol has a field of a struct. It lacks those of ClickHouse Keeper's operations, which the
+// server refuses to plugins.
+func crosses(of reflect.Type, field int) bool {
+	switch of.Name() + "." + of.Field(field).Name {
+	case "Op.Stat", "Op.Filter", "Op.WithStats", "Op.WithData", "Result.Details", "OpResult.Details":
+		return false
+	}
+	return true
+}
+
 // fill sets every field of a struct, and whatever it refers to, to something that is not zero; so a field that is
 // added to the vocabulary and forgotten here fails the test.
 func fill(v reflect.Value, depth int) {
 	switch v.Kind() {
 	case reflect.Struct:
 		for i := range v.NumField() {
-			fill(v.Field(i), depth)
+			if crosses(v.Type(), i) {
+				fill(v.Field(i), depth)
+			}
 		}
 	case reflect.Pointer:
 		if nested := v.Type() == reflect.TypeFor[*sdk.KeyTxn]() || v.Type() == reflect.TypeFor[*sdk.KeyResult](); nested && depth > 1 {
