@@ -8,6 +8,7 @@ set -Eeuo pipefail
 
 work=$(mktemp -d)
 patience=120 # the seconds after which a wait counts as hanging
+pause=0.2    # the seconds between two attempts of a wait
 current='' passed=0
 last='' # the process that spawn has started last
 exec 3>&1 >>"$work/output" 2>&1
@@ -73,7 +74,7 @@ eventually() {
   local end=$((SECONDS + patience))
   until "$@" >"$work/attempt" 2>&1; do
     [ "$SECONDS" -lt "$end" ] || { cat "$work/attempt"; echo "waited in vain for: $*"; return 1; }
-    sleep 0.2
+    sleep "$pause"
   done
 }
 

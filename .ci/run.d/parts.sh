@@ -3,8 +3,8 @@
 
 # The longest parts come first, so that no row has to wait long for the other.
 short_tier=(race tests manual simulation last-release lint short-oracle etcd-oracle builds)
-long_tier=(race tests etcd upgrade etcd-robust suites fuzz long-race long-tests measurements install oracle migration lint
-  console guests simulation manual nats-stories subscribers arm64 clients keeper nats frontends soak model builds powercut registry)
+long_tier=(race tests etcd upgrade etcd-robust suites applications fuzz long-race long-tests measurements install oracle migration
+  lint console guests simulation manual nats-stories subscribers arm64 clients keeper nats frontends soak model builds powercut registry)
 export short_tier long_tier
 
 # once COMMAND...: runs a command that gets no second attempt.
@@ -98,6 +98,7 @@ part_arm64() {
   once env CGO_ENABLED=0 GOARCH=arm64 .ci/gotest -exec qemu-aarch64 -run 'Remainder|SameBehaviour' ./wasm ./wasm/fuel
 }
 
+part_applications() { once .ci/applications; }
 part_console() { repeatable .ci/console; }
 part_etcd() { once .ci/etcd judges; }
 part_etcd-robust() { once .ci/etcd-robust; }
