@@ -14,7 +14,7 @@ hostname localhost
 patience=300 pause=1 # a Java server starts slowly on a busy machine
 hosts=(127.0.0.11 127.0.0.12 127.0.0.13)
 servers=()  # the process of each member
-settings=() # the flags of the members besides their addresses; HOST stands for that of the member
+settings=() # the flags of the members besides their addresses; each member puts its own in place of HOST
 # shellcheck disable=SC2034 # the applications read both
 {
   zookeeper=${hosts[0]}:2181,${hosts[1]}:2181,${hosts[2]}:2181
