@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
@@ -37,4 +38,12 @@ func TestGateRefusesWhatTheClusterCannotTake(t *testing.T) {
 			t.Errorf("a record that release 0.3.0 cannot take: %v", err)
 		}
 	})
+}
+
+func TestLargeRequestsLengthenTheElectionTimeout(t *testing.T) {
+	for maxData, want := range map[int]time.Duration{0: 0, 10 << 20: 0, 32 << 20: time.Second, 64 << 20: 2 * time.Second, 1 << 30: 2 * time.Second} {
+		if got := allowedSilence(maxData); got != want {
+			t.Errorf("%d bytes: %v, want %v", maxData, got, want)
+		}
+	}
 }

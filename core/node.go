@@ -139,7 +139,9 @@ func Open(cfg Config) (*Node, error) {
 	n := wire(ctx, cfg)
 	n.dir, n.stop = dir, stop
 	n.lastBackup.Load()
+	silence := allowedSilence(cfg.MaxData)
 	opened, err := replica.Open(replica.Config{
+		HeartbeatTimeout: silence, ElectionTimeout: silence, LeaseTimeout: silence / 10 * 9,
 		ID: cfg.ID, Listen: cmp.Or(cfg.Peer, "127.0.0.1:0"), Listener: cfg.PeerListener, Dir: cfg.Dir, TLS: cfg.PeerTLS,
 		Members: cfg.Members, Join: cfg.Join, Observer: cfg.Observer, GiveUp: cfg.GiveUp, Level: FeatureLevel, Serves: cfg.Serves,
 		LowSpace: cfg.MinFree, OtherShortage: n.room.stopsOlder, Pause: n.room.pause, SnapshotBytes: cfg.SnapshotBytes, LeaveTime: cfg.LeaveTime,

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/grove-coordination/grove/core/internal/capacity"
 	"github.com/grove-coordination/grove/core/internal/feature"
@@ -91,3 +92,12 @@ func (p *proposer) adoptLevel(level feature.Level) { p.large.Store(level.Has(fea
 
 // ForgetPending empties the window, because the records in it may be lost.
 func (p *proposer) ForgetPending() { p.window.Clear() }
+
+// allowedSilence returns how long a member may be silent before an election begins, or 0 for the default. Go cannot
+// interrupt the copying of a large write, and its collector makes the whole process wait for that, heartbeats included.
+func allowedSilence(maxData int) time.Duration {
+	if maxData <= replica.MaxRecord {
+		return 0
+	}
+	return 500 * time.Millisecond * time.Duration(min(maxData, 4*replica.MaxRecord)) / replica.MaxRecord
+}
