@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -42,6 +43,9 @@ func backupCommand(env *cli.Env, version string) *cobra.Command {
 // pipeHelp explains how a command reads a backup from a pipe.
 const pipeHelp = "FILE can be a pipe, or - for standard input; the command then keeps the backup in memory."
 
+// maxListed limits the backups that an error names.
+const maxListed = 30
+
 // openSource opens the backup or folder that an argument names, with the keys of the flags.
 func openSource(ctx context.Context, env *cli.Env, name string, flags *keyFlags) (offline.Source, error) {
 	keys, err := flags.load(ctx, env.Out)
@@ -50,6 +54,11 @@ func openSource(ctx context.Context, env *cli.Env, name string, flags *keyFlags)
 	}
 	from, err := cli.UntilInterrupt(ctx, func() (offline.Source, error) { return offline.OpenSource(name, env.Stdin) })
 	from.Keys = keys
+	if errors.Is(err, os.ErrNotExist) { // a container has no other way to list its backups
+		if names, _ := backup.DatedFolder(filepath.Dir(name)).List(); len(names) > 0 {
+			err = fmt.Errorf("%w; the newest backups there are %s", err, strings.Join(names[max(0, len(names)-maxListed):], ", "))
+		}
+	}
 	return from, err
 }
 

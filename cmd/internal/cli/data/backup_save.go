@@ -20,6 +20,7 @@ import (
 func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
 	var dir string
 	var salvage bool
+	var keep int
 	var keys *keyFlags
 	cmd := &cobra.Command{
 		Use: "save FILE", Short: "Save the data of a running or stopped server into a new file or a pipe", Args: cli.RangeArgs(1, 1),
@@ -28,6 +29,7 @@ func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
 			"With --data, save the data folder of a stopped server instead. That fails if damage has cost data, unless --salvage\n" +
 			"is given: the backup then ends before the damage.\n\n" +
 			"--key-file, --key-command, --config or --recipient encrypt the backup. Encrypted data need one of them, or --clear-text.\n\n" +
+			"With --keep, FILE is a folder. The backup is named after the time, and when it is complete, the oldest ones are deleted.\n\n" +
 			"FILE can be a pipe, or - for standard output; messages then go to standard error.\n\n" + exitStatusHelp,
 		Example: "  grove backup save monday.grove --auth @admin.login\n  grove backup save - --data /var/lib/grove | ssh vault 'cat >stopped.grove'",
 		PreRunE: func(cmd *cobra.Command, _ []string) error {
@@ -36,6 +38,9 @@ func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
 			}
 			if salvage && dir == "" {
 				return errors.New("save: --salvage needs --data")
+			}
+			if cmd.Flags().Changed("keep") && (keep < 1 || dir != "") {
+				return errors.New("save: --keep must be at least 1, and is for a running server")
 			}
 			return nil
 		},
@@ -47,11 +52,15 @@ func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
 				}
 				return backupError(err, exitFile)
 			}
+			if keep > 0 {
+				return backupError(saveAndPrune(cmd.Context(), env, backup.DatedFolder(args[0]), keep, version, keys), exitFile)
+			}
 			return backupError(saveServer(cmd.Context(), env, args[0], version, keys), exitFile)
 		},
 	}
 	cmd.Flags().StringVar(&dir, "data", "", "save this data `FOLDER` of a stopped server")
 	cmd.Flags().BoolVar(&salvage, "salvage", false, "with --data: save what lies before the damage, and drop the later writes")
+	cmd.Flags().IntVar(&keep, "keep", 0, "save into a folder, and keep this `NUMBER` of backups there")
 	keys = addKeyFlags(cmd).toSave()
 	return cmd
 }
@@ -69,6 +78,21 @@ func saveServer(ctx context.Context, env *cli.Env, name, version string, flags *
 		})
 		return saved, err
 	})
+}
+
+// saveAndPrune saves the data of the server at --server into a folder, and then deletes the oldest backups there.
+func saveAndPrune(ctx context.Context, env *cli.Env, folder backup.DatedFolder, keep int, version string, flags *keyFlags) error {
+	if _, err := folder.List(); err != nil {
+		return fmt.Errorf("--keep needs a folder: %w", err)
+	}
+	name := folder.File(time.Now())
+	if err := saveServer(ctx, env, name, version, flags); err != nil {
+		return err
+	}
+	if err := folder.Prune(name, keep); err != nil {
+		return fmt.Errorf("the backup is saved, but older ones are not deleted: %w", err)
+	}
+	return nil
 }
 
 // saveFolder saves the data folder of a stopped server.
