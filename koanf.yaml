@@ -84,7 +84,7 @@ auth:
   # Identities that may do everything, as scheme:id, for example [digest:super:xQJmxLMiHGwaqBvst5y6rkB6HQs=]. The hash is
   # that of user and password: printf %s super:admin | openssl dgst -sha1 -binary | base64. Also x509:SUBJECT, sasl:USER.
   super: []
-  # File with the name and the password's hash of the first administrator, as 'grove init' writes it. The servers add that
+  # File with USER:PASSWORD of the first administrator, or with the hash that 'grove init' writes. The servers add that
   # account once, unless the cluster has ever had one. Without this key, 'grove user recover' makes an administrator.
   first_admin: ""
   # Before the server opens a session, it makes /, /grove and /zookeeper read-only for all but superusers, unless the ACL of /

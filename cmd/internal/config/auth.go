@@ -96,9 +96,17 @@ func (c *Config) ReadFirstAdmin() (*core.FirstAdmin, error) {
 	if err != nil {
 		return nil, fmt.Errorf("auth.first_admin: %w", err)
 	}
+	name, password, isLogin := strings.Cut(textfile.Trim(text), ":")
+	if isLogin && !strings.HasPrefix(name, "{") && access.CheckName(name) == nil && !strings.Contains(password, "\n") {
+		hash, err := access.HashPassword(name, password, true)
+		if err != nil {
+			return nil, fmt.Errorf("auth.first_admin: %s: %w", c.FirstAdmin, err)
+		}
+		return &core.FirstAdmin{Name: name, Password: *hash}, nil
+	}
 	admin := new(core.FirstAdmin)
 	if json.Unmarshal([]byte(text), admin) != nil || !admin.Valid() || access.CheckName(admin.Name) != nil {
-		return nil, fmt.Errorf("auth.first_admin: %s does not have a name and a hash, as 'grove init' writes them", c.FirstAdmin)
+		return nil, fmt.Errorf("auth.first_admin: %s has neither USER:PASSWORD nor a name and a hash, as 'grove init' writes them", c.FirstAdmin)
 	}
 	return admin, nil
 }

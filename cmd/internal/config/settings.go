@@ -88,7 +88,7 @@ var settings = []setting{
 
 	{"auth.super", "", "identities that may do everything: digest:USER:HASH, x509:SUBJECT or sasl:USER",
 		into(func(c *Config) *[]sdk.Identity { return &c.Super }, parseIdentities)},
-	{"auth.first_admin", "", "file with the name and the password's hash of the first administrator, as 'grove init' writes it",
+	{"auth.first_admin", "", "file with USER:PASSWORD of the first administrator, or with the hash that 'grove init' writes",
 		into(func(c *Config) *string { return &c.FirstAdmin }, parse.Text)},
 	{"auth.close_root", "false", "before the first session, make /, /grove and /zookeeper read-only for all but superusers",
 		into(func(c *Config) *bool { return &c.CloseRoot }, parse.Bool)},

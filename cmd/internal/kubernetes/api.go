@@ -1,5 +1,5 @@
 // Package kubernetes asks the API server about the StatefulSet to which a server belongs, and records the id of its cluster
-// in a ConfigMap. These are three requests, so it uses no client library.
+// in a ConfigMap. It also creates the secrets of a new cluster. These are four requests, so it uses no client library.
 package kubernetes
 
 import (
@@ -8,6 +8,7 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -24,6 +25,9 @@ import (
 
 // maxReply is more than the API server stores for one object.
 const maxReply = 4 << 20
+
+// errExists means that an object was not created, because another has its name.
+var errExists = errors.New("the object exists")
 
 // api calls the API server. It reads the files of the account for each call, because Kubernetes replaces them.
 type api struct {
@@ -97,7 +101,7 @@ func (a *api) call(ctx context.Context, method, group, object string, body []byt
 		return fmt.Errorf("kubernetes.api: %w", err)
 	}
 	request.Header.Set("Authorization", "Bearer "+token)
-	if body != nil {
+	if method == http.MethodPatch {
 		request.Header.Set("Content-Type", "application/merge-patch+json")
 	}
 	response, err := a.client(secure).Do(request)
@@ -105,7 +109,10 @@ func (a *api) call(ctx context.Context, method, group, object string, body []byt
 		return fmt.Errorf("the API server does not answer: check kubernetes.api and the network policies: %w", err)
 	}
 	defer func() { _ = response.Body.Close() }()
-	if response.StatusCode != http.StatusOK {
+	if method == http.MethodPost && response.StatusCode == http.StatusConflict {
+		return errExists
+	}
+	if response.StatusCode != http.StatusOK && response.StatusCode != http.StatusCreated {
 		return fmt.Errorf("the API server answers %s %s with %s%s", method, object, response.Status, nextSteps[response.StatusCode])
 	}
 	if err := json.NewDecoder(io.LimitReader(response.Body, maxReply)).Decode(reply); err != nil {

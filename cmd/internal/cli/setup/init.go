@@ -53,7 +53,7 @@ func Command(out *cli.Output) *cobra.Command {
 	cmd.PersistentFlags().StringVar(&in.dir, "dir", "grove-cluster", "the cluster's `FOLDER`")
 	in.addDaysFlag(cmd)
 	cmd.AddCommand(in.addMemberCommand(), in.removeMemberCommand(), in.addUserCommand(), in.removeUserCommand(),
-		in.addClientCommand(), in.renewCommand())
+		in.addClientCommand(), in.renewCommand(), secretsCommand(out))
 	return cmd
 }
 
