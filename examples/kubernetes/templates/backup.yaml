@@ -1,0 +1,49 @@
+{{- if .Values.backup.enabled -}}
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ .Release.Name }}-backup
+  labels: {{ include "grove.jobLabels" (list . "backup") }}
+spec:
+  schedule: {{ toJson .Values.backup.schedule }}
+  suspend: {{ ne .Values.restore "" }}
+  # A backup that hangs does not keep the next one from running.
+  concurrencyPolicy: Replace
+  jobTemplate:
+    metadata:
+      labels: {{ include "grove.jobLabels" (list . "backup") }}
+    spec:
+      backoffLimit: 3
+      template:
+        metadata:
+          labels: {{ include "grove.jobLabels" (list . "backup") }}
+        spec:
+          automountServiceAccountToken: false
+          restartPolicy: Never
+          {{- include "grove.pod" . | nindent 10 }}
+          containers:
+            - name: backup
+              {{- include "grove.jobContainer" . | nindent 14 }}
+              args:
+                - backup
+                - save
+                - /backups
+                - --keep={{ .Values.backup.keep }}
+                {{- include "grove.loginArgs" . | nindent 16 }}
+              volumeMounts:
+                - {name: backups, mountPath: /backups}
+                - {name: login, mountPath: /etc/grove-login, readOnly: true}
+          volumes:
+            - {name: backups, persistentVolumeClaim: {claimName: {{ include "grove.backupClaim" . }}}}
+            {{- include "grove.loginVolume" . | nindent 12 }}
+{{- if not .Values.backup.existingClaim }}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: {{ include "grove.backupClaim" . }}
+  annotations: {helm.sh/resource-policy: keep}
+spec:
+  {{- include "grove.claim" .Values.backup.storage | nindent 2 }}
+{{- end }}
+{{- end }}

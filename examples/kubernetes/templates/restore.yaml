@@ -1,0 +1,43 @@
+{{- if .Values.restore }}
+{{- $first := print .Release.Name "-0" -}}
+# The volume of the first member. The others copy its data when they start.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: data-{{ $first }}
+  labels: {{ include "grove.selector" . }}
+  annotations: {helm.sh/resource-policy: keep}
+spec:
+  {{- include "grove.claim" .Values.storage | nindent 2 }}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ .Release.Name }}-restore
+  labels: {{ include "grove.jobLabels" (list . "restore") }}
+spec:
+  backoffLimit: 0
+  template:
+    metadata:
+      labels: {{ include "grove.jobLabels" (list . "restore") }}
+    spec:
+      automountServiceAccountToken: false
+      restartPolicy: Never
+      {{- include "grove.pod" . | nindent 6 }}
+      containers:
+        - name: restore
+          {{- include "grove.jobContainer" . | nindent 10 }}
+          args:
+            - backup
+            - restore
+            - /backups/{{ .Values.restore }}
+            - --data=/var/lib/grove
+            - --node={{ $first }}
+            - --members={{ $first }}={{ $first }}.{{ .Release.Name }}-servers:2888
+          volumeMounts:
+            - {name: backups, mountPath: /backups, readOnly: true}
+            - {name: data, mountPath: /var/lib/grove}
+      volumes:
+        - {name: backups, persistentVolumeClaim: {claimName: {{ include "grove.backupClaim" . }}}}
+        - {name: data, persistentVolumeClaim: {claimName: data-{{ $first }}}}
+{{- end }}

@@ -1,0 +1,45 @@
+{{- if and (kindIs "map" .Values.rules) (not .Values.restore) -}}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ .Release.Name }}-rules
+data:
+  {{- range $file, $content := .Values.rules }}
+  {{- if not (kindIs "string" $content) }}{{ $content = toPrettyJson $content }}{{ end }}
+  {{ toJson $file }}: {{ toJson $content }}
+  {{- end }}
+---
+# Helm waits for this job, and fails if it does. A failed job stays, so that its log can name the cause.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ .Release.Name }}-rules
+  labels: {{ include "grove.jobLabels" (list . "rules") }}
+  annotations:
+    helm.sh/hook: post-install,post-upgrade,post-rollback
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  backoffLimit: 2
+  template:
+    metadata:
+      labels: {{ include "grove.jobLabels" (list . "rules") }}
+    spec:
+      automountServiceAccountToken: false
+      restartPolicy: Never
+      {{- include "grove.pod" . | nindent 6 }}
+      containers:
+        - name: rules
+          {{- include "grove.jobContainer" . | nindent 10 }}
+          args:
+            - validator
+            - apply
+            - --folder=/rules
+            - --force
+            {{- include "grove.loginArgs" . | nindent 12 }}
+          volumeMounts:
+            - {name: rules, mountPath: /rules, readOnly: true}
+            - {name: login, mountPath: /etc/grove-login, readOnly: true}
+      volumes:
+        - {name: rules, configMap: {name: {{ .Release.Name }}-rules}}
+        {{- include "grove.loginVolume" . | nindent 8 }}
+{{- end }}

@@ -1,0 +1,83 @@
+{{- define "grove.secretsPod" }}
+{{- $ownsBackups := and .Values.backup.enabled (not .Values.backup.existingClaim) -}}
+metadata:
+  labels: {{ include "grove.jobLabels" (list . "secrets") }}
+spec:
+  serviceAccountName: {{ .Release.Name }}-secrets
+  restartPolicy: OnFailure
+  {{- include "grove.pod" . | nindent 2 }}
+  containers:
+    - name: secrets
+      {{- include "grove.jobContainer" . | nindent 6 }}
+      env:
+        - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+      args:
+        - init
+        - secrets
+        - --api=https://kubernetes.default.svc
+        - --account=/var/run/secrets/kubernetes.io/serviceaccount
+        - --login={{ .Release.Name }}-super=super
+        {{- if not .Values.admin.existingSecret }}
+        - --login={{ .Release.Name }}-admin=admin
+        {{- end }}
+        {{- if not (or .Values.tls.existingSecret .Values.tls.issuerRef) }}
+        - --certificate={{ .Release.Name }}-tls
+        - --hosts={{ include "grove.certifiedNames" (list . "$(POD_NAMESPACE)") }}
+        {{- end }}
+  {{- if $ownsBackups }}
+      volumeMounts:
+        - {name: backups, mountPath: /backups, readOnly: true}
+  # Many storage classes make a volume only for its first pod. Without this one, 'helm --wait' would wait for the first backup.
+  volumes:
+    - {name: backups, persistentVolumeClaim: {claimName: {{ include "grove.backupClaim" . }}}}
+  {{- end }}
+{{- end }}
+{{- $pod := include "grove.secretsPod" . -}}
+# Makes the certificates and the passwords, unless their secrets exist. The servers wait for those.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  {{- /* Kubernetes cannot change a job, so each revision has its own. */}}
+  name: {{ .Release.Name }}-secrets-{{ print .Release.Revision $pod | sha256sum | trunc 8 }}
+  labels: {{ include "grove.jobLabels" (list . "secrets") }}
+spec:
+  {{- with .Values.secretsJobTTL }}
+  ttlSecondsAfterFinished: {{ . }}
+  {{- end }}
+  template:
+    {{- $pod | nindent 4 }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ .Release.Name }}-secrets
+---
+# The job can neither read nor change a secret.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: {{ .Release.Name }}-secrets
+rules:
+  - {apiGroups: [""], resources: [secrets], verbs: [create]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: {{ .Release.Name }}-secrets
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ .Release.Name }}-secrets}
+subjects:
+  - {kind: ServiceAccount, name: {{ .Release.Name }}-secrets}
+{{- with .Values.tls.issuerRef }}
+---
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  name: {{ quote $.Release.Name }}
+spec:
+  secretName: {{ include "grove.tlsSecret" $ }}
+  issuerRef: {{ toJson . }}
+  commonName: {{ quote $.Release.Name }}
+  dnsNames: {{ include "grove.certifiedNames" (list $ $.Release.Namespace) | splitList "," | toJson }}
+  usages: [digital signature, server auth, client auth]
+  privateKey: {algorithm: ECDSA, encoding: PKCS8}
+{{- end }}

@@ -1,0 +1,121 @@
+{{- $name := .Release.Name }}
+{{- $config := include "grove.config" . }}
+{{- $host := print "$(POD_NAME)." $name "-servers" -}}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ quote $name }}
+data:
+  {{- dict "koanf.yaml" (print $config "\n") | toYaml | nindent 2 }}
+---
+# Kubernetes moves the servers one after the other when it empties machines.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ quote $name }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{ include "grove.selector" . }}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ quote $name }}
+  labels: {{ include "grove.selector" . }}
+spec:
+  serviceName: {{ $name }}-servers
+  replicas: {{ if .Values.restore }}0{{ else }}{{ .Values.replicas }}{{ end }}
+  # A new cluster begins when all its servers run, and none of them is ready before.
+  podManagementPolicy: Parallel
+  # The service learns of a replaced server before the next one stops.
+  minReadySeconds: 5
+  selector:
+    matchLabels: {{ include "grove.selector" . }}
+  template:
+    metadata:
+      labels: {{ include "grove.selector" . }}
+      annotations:
+        {{- $annotations := dict "checksum/config" (sha256sum $config) }}
+        {{- if not .Values.monitoring.serviceMonitor }}
+          {{- $_ := merge $annotations (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9180") }}
+        {{- end }}
+        {{- mergeOverwrite $annotations .Values.podAnnotations | toYaml | nindent 8 }}
+    spec:
+      serviceAccountName: {{ quote $name }}
+      automountServiceAccountToken: true
+      # A server that stops waits until surplus members are removed, hands over if it leads, and closes its connections.
+      terminationGracePeriodSeconds: 60
+      {{- include "grove.pod" . | nindent 6 }}
+      {{- with .Values.affinity }}
+      affinity: {{ toJson . }}
+      {{- end }}
+      topologySpreadConstraints:
+        {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
+        - maxSkew: 1
+          topologyKey: {{ . }}
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{ include "grove.selector" $ }}
+        {{- end }}
+      containers:
+        - name: grove
+          {{- include "grove.container" . | nindent 10 }}
+          args: [serve, --config, /etc/grove/koanf.yaml]
+          env:
+            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: GROVE_NODE__ID, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            {{- if and .Values.etcd.enabled (not (dig "etcd" "advertise" "" .Values.config)) }}
+            - name: GROVE_ETCD__ADVERTISE
+              value: {{ ternary "https" "http" .Values.etcd.tls }}://{{ $host }}.$(POD_NAMESPACE).svc:2379
+            {{- end }}
+            {{- if and .Values.http.enabled (not .Values.http.tls) (not (dig "http" "hosts" "" .Values.config)) }}
+            - name: GROVE_HTTP__HOSTS
+              value: {{ include "grove.names" (list . $name "$(POD_NAMESPACE)") }},{{ include "grove.names" (list . $host "$(POD_NAMESPACE)") }}
+                {{- range .Values.tls.extraNames }},{{ . }}{{ end }}
+            {{- end }}
+          ports:
+            {{- range include "grove.clientPorts" . | fromJsonArray }}
+            - {name: {{ .name }}, containerPort: {{ .port }}}
+            {{- end }}
+            - {name: peer, containerPort: 2888}
+            - {name: admin, containerPort: 9180}
+          # A server answers only when it has loaded its data, which takes minutes for a large tree. It has up to 30 minutes, and
+          # the other probes begin afterwards.
+          startupProbe:
+            httpGet: {path: /healthz, port: admin}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 900
+          # Ready: the server serves clients, and counts for the majority, so that Kubernetes can stop the next one. Alive: its
+          # process answers, also when it has no leader.
+          readinessProbe:
+            httpGet: {path: "/readyz?vote", port: admin}
+            periodSeconds: 5
+            timeoutSeconds: 3
+          livenessProbe:
+            httpGet: {path: /healthz, port: admin}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          resources:
+            {{- toYaml .Values.resources | nindent 12 }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/grove}
+            - {name: config, mountPath: /etc/grove, readOnly: true}
+            - {name: tls, mountPath: /etc/grove-tls, readOnly: true}
+            - {name: admin, mountPath: /etc/grove-admin, readOnly: true}
+            - {name: super, mountPath: /etc/grove-super, readOnly: true}
+            - {name: tmp, mountPath: /tmp}
+      volumes:
+        - {name: config, configMap: {name: {{ quote $name }}}}
+        - {name: tls, secret: {secretName: {{ include "grove.tlsSecret" . }}, defaultMode: 0440}}
+        - {name: admin, secret: {secretName: {{ include "grove.adminSecret" . }}, defaultMode: 0440}}
+        - {name: super, secret: {secretName: {{ $name }}-super, defaultMode: 0440}}
+        - {name: tmp, emptyDir: {}}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        {{- include "grove.claim" .Values.storage | nindent 8 }}

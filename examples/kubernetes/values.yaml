@@ -1,0 +1,65 @@
+# All objects are named after the release. Below, that name is NAME.
+
+# The image in your registry: 'grove manual install' says how to build it.
+image: grove:VERSION
+imagePullSecrets: []  # as in a pod: [{name: registry}]
+
+# Members: 1, 3 or 5. Three survive the failure of one, and five that of two.
+replicas: 3
+
+# The volume of each member. Kubernetes refuses to change these later. An empty class is the default one.
+storage: {size: 10Gi, class: ""}
+
+# The server reads limits.memory from its cgroup: 'grove manual limits' says how much data fits.
+resources:
+  requests: {cpu: 500m, memory: 512Mi}
+  limits: {memory: 2Gi}
+
+# For all pods, as in Kubernetes. The members are spread over machines and zones where that is possible.
+nodeSelector: {}
+tolerations: []
+# For the members alone.
+affinity: {}
+podAnnotations: {}
+
+# The ports of the service NAME. ZooKeeper's clients always have 2281 with TLS, and with plaintext also 2181.
+zookeeper: {plaintext: true}
+etcd: {enabled: true, tls: true}  # 2379
+nats: {enabled: true, tls: true}  # 4222
+http: {enabled: true, tls: true}  # 4768: the console and the API
+
+# A job makes the secret NAME-tls, unless it exists or one of the first two keys is set. Every certificate of its authority
+# can act as a member, so use that authority for nothing else.
+tls:
+  existingSecret: ""  # with ca.crt, tls.crt and tls.key, for the names in README.md
+  issuerRef: {}       # of cert-manager, which must fill in ca.crt: {name: grove-authority, kind: Issuer}
+  extraNames: []      # more host names by which clients call the servers. A secret that exists does not change
+clusterDomain: cluster.local
+
+# The job also makes the secret NAME-admin. Its key login has USER:PASSWORD of the first administrator.
+admin: {existingSecret: ""}
+
+# Seconds after which Kubernetes deletes that job. With Helm leave it at 0, for never.
+secretsJobTTL: 0
+
+# More keys of koanf.yaml, in nested form. They override those of the chart. Example: {zookeeper: {max_frame: 10MiB}}
+config: {}
+
+# The files of a folder for 'grove validator apply', each as text or as YAML. After every install and upgrade, the cluster has
+# exactly these rules, besides those of spaces. So {} removes all, and null leaves them alone. Example:
+#   config.rule.yaml: {paths: [/config/*], builtin: typed}
+rules: null
+
+# Both need the Prometheus Operator. labels are those by which your Prometheus selects such objects.
+monitoring: {serviceMonitor: false, alerts: false, labels: {}}
+
+# A CronJob saves backups on the volume NAME-backups, or on existingClaim, and keeps the newest ones.
+backup:
+  enabled: true
+  schedule: "0 3 * * *"
+  keep: 14
+  storage: {size: 20Gi, class: ""}
+  existingClaim: ""
+
+# The name of a backup on that volume, to restore in place of starting the members. README.md has the steps.
+restore: ""
