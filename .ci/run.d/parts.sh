@@ -3,7 +3,7 @@
 
 # The longest parts come first, so that no row has to wait long for the other.
 short_tier=(race tests manual simulation last-release lint short-oracle etcd-oracle builds)
-long_tier=(race tests etcd upgrade etcd-robust suites applications fuzz long-race long-tests measurements install oracle migration
+long_tier=(race tests etcd upgrade etcd-robust kubernetes suites applications fuzz long-race long-tests measurements install oracle migration
   lint console guests simulation manual nats-stories subscribers arm64 clients keeper nats frontends soak model builds powercut registry)
 export short_tier long_tier
 
@@ -52,6 +52,7 @@ part_builds() {
   once .ci/packages prometheus
   once env -C examples/monitoring promtool check config prometheus.yaml
   once env -C examples/monitoring promtool test rules alerts_test.yaml
+  once cmp examples/monitoring/alerts.yaml examples/kubernetes/alerts.yaml # examples/kubernetes/generate copies it
 }
 
 part_short-oracle() {
@@ -107,6 +108,7 @@ part_fuzz() { once .ci/fuzz; }
 part_guests() { once .ci/guests; }
 part_install() { repeatable .ci/install; }
 part_keeper() { once .ci/keeper; }
+part_kubernetes() { once .ci/kubernetes; }
 part_last-release() { once .ci/upgrade last; }
 part_manual() { once .ci/manual; }
 part_measurements() { once .ci/manual .ci/manual.d/measurements.md; }

@@ -1,155 +1,103 @@
-// Command pods runs the StatefulSet of a file of Kubernetes manifests without Kubernetes: each pod in a network namespace,
-// with the image, the volumes, the user and the probes of the manifests. It needs root, and new namespaces:
+// Command pods stands in for the scheduler, the kubelet, the storage, the proxy and the name server of a Kubernetes cluster,
+// whose API server and controllers are real. It runs each pod in its own namespaces, with the image, volumes, user and probes
+// of its spec:
 //
-//	unshare --net --mount --pid --fork --kill-child pods MANIFESTS IMAGE
+//	pods FOLDER NAME=ARCHIVE...
 //
-// The story: the pods of a new cluster start one after the other, and their names resolve late. Then all are replaced, the
-// last one first, while a client writes. Each gets a new address. Then one is killed.
+// FOLDER has the files token and ca.crt for the API server at the gateway. The command writes there:
+//
+//	hosts           the names of services and pods, in the format of /etc/hosts
+//	pods/NAME/log   the output of all pods that had this name
+//	pods/NAME/exec  a script that runs its arguments in the container
+//
+// It needs root, the bridge of .ci/kubernetes.d/cluster.sh, and a process namespace whose end also ends the pods.
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
+	"log"
+	"maps"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
-	"syscall"
 	"time"
 
-	"github.com/google/go-containerregistry/pkg/v1/mutate"
-	"github.com/google/go-containerregistry/pkg/v1/tarball"
+	core "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 )
 
+// poll is the time between two looks at the API server.
+const poll = 500 * time.Millisecond
+
+// node is the only machine of the cluster. Its fields do not change while pods run.
+type node struct {
+	folder string
+	api    *api
+	images map[string]*image
+}
+
 func main() {
-	if len(os.Args) != 3 {
-		fmt.Fprintln(os.Stderr, "usage: pods MANIFESTS IMAGE")
+	if len(os.Args) < 3 {
+		fmt.Fprintln(os.Stderr, "usage: pods FOLDER NAME=ARCHIVE...")
 		os.Exit(2)
 	}
-	if err := run(os.Args[1], os.Args[2]); err != nil {
-		fmt.Fprintln(os.Stderr, "pods:", err)
-		os.Exit(1)
-	}
-}
-
-// cluster is all pods, and the addresses that their names resolve to.
-type cluster struct {
-	m      *manifests
-	pods   []*pod
-	health []*health
-	cancel []context.CancelFunc
-	probes sync.WaitGroup
-	next   netip.Addr
-
-	mu    sync.Mutex            // guards known
-	known map[string]netip.Addr // by the names of the pods
-}
-
-func run(file, archive string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
-	defer cancel()
-	m, err := readManifests(file)
+	n, err := newNode(os.Args[1], os.Args[2:])
 	if err != nil {
-		return err
+		log.Fatal(err)
 	}
-	work, err := os.MkdirTemp("", "grove-pods-")
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.RemoveAll(work) }()
-	c := &cluster{m: m, next: gateway, known: make(map[string]netip.Addr)}
-	if err := errors.Join(makeBridge(), c.unpack(work, archive)); err != nil {
-		return err
-	}
-	err = c.story(ctx)
-	for i := range c.pods {
-		c.end(i, syscall.SIGKILL)
-	}
-	c.probes.Wait()
-	if err != nil {
-		for _, p := range c.pods {
-			text, _ := os.ReadFile(p.log.Name())
-			fmt.Fprintf(os.Stderr, "--- log of %s\n%s", p.name, text)
+	s := &scheduler{node: n, workers: make(map[types.UID]*worker), latest: make(map[string]*worker), address: gateway}
+	names := &services{node: n, ready: make(map[int32][]string)}
+	for range time.Tick(poll) {
+		if err := errors.Join(s.sync(), names.sync()); err != nil {
+			log.Print(err)
 		}
 	}
-	return err
 }
 
-// unpack gives each pod a copy of the image and its volumes.
-func (c *cluster) unpack(work, archive string) error {
-	image, err := tarball.ImageFromPath(archive, nil)
-	if err != nil {
-		return err
-	}
-	config, err := image.ConfigFile()
-	if err != nil {
-		return err
-	}
-	var names []string
-	for i := range int(*c.m.set.Spec.Replicas) {
-		name := fmt.Sprintf("%s-%d", c.m.set.Name, i)
-		names = append(names, name+"."+c.m.set.Spec.ServiceName)
-		p := &pod{name: name, m: c.m, image: config, folder: filepath.Join(work, name)}
-		c.pods, c.health, c.cancel = append(c.pods, p), append(c.health, nil), append(c.cancel, nil)
-	}
-	secret, err := makeSecret(names)
-	if err != nil {
-		return err
-	}
-	for _, p := range c.pods {
-		if err := extract(mutate.Extract(image), p.root()); err != nil {
-			return err
-		}
-		if err := p.prepare(secret); err != nil {
-			return err
-		}
-		if p.log, err = os.Create(filepath.Join(p.folder, "log")); err != nil {
-			return err
+func newNode(folder string, images []string) (n *node, err error) {
+	n = &node{folder: folder, images: make(map[string]*image)}
+	for i, argument := range images {
+		name, archive, _ := strings.Cut(argument, "=")
+		if n.images[name], err = unpack(archive, filepath.Join(folder, fmt.Sprint("image-", i))); err != nil {
+			return nil, err
 		}
 	}
-	return nil
+	n.api, err = newAPI(folder)
+	return n, err
 }
 
-// begin starts a pod and its probes.
-func (c *cluster) begin(ctx context.Context, i int) error {
-	c.next = c.next.Next()
-	if err := c.pods[i].start(c.next); err != nil {
+// scheduler gives each new pod a worker, and tells the workers when their pods must end.
+type scheduler struct {
+	node    *node
+	workers map[types.UID]*worker
+	latest  map[string]*worker // by the pod's name
+	address netip.Addr         // of the last pod; none is used twice
+}
+
+func (s *scheduler) sync() error {
+	var list core.PodList
+	if err := s.node.api.get("/api/v1/pods", &list); err != nil {
 		return err
 	}
-	ctx, c.cancel[i] = context.WithCancel(ctx)
-	h := newHealth()
-	c.health[i] = h
-	c.probes.Go(func() { h.watch(ctx, c.pods[i]) })
-	return nil
-}
-
-func (c *cluster) end(i int, signal syscall.Signal) {
-	if c.cancel[i] == nil {
-		return
-	}
-	c.cancel[i]()
-	c.cancel[i] = nil
-	if err := c.pods[i].stop(signal); err != nil {
-		fmt.Fprintln(os.Stderr, "pods:", err)
-	}
-}
-
-// resolve has all pods find the present address of one, as the name server of Kubernetes does some time after its start.
-func (c *cluster) resolve(i int) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.known[c.pods[i].name] = c.pods[i].address
-	var hosts strings.Builder
-	hosts.WriteString("127.0.0.1 localhost\n")
-	for name, address := range c.known {
-		fmt.Fprintf(&hosts, "%s %s.%s\n", address, name, c.m.set.Spec.ServiceName)
-	}
-	for _, p := range c.pods {
-		if err := os.WriteFile(filepath.Join(p.root(), "etc/hosts"), []byte(hosts.String()), 0o644); err != nil {
-			return err
+	gone := maps.Clone(s.workers)
+	for _, pod := range list.Items {
+		delete(gone, pod.UID)
+		w := s.workers[pod.UID]
+		if w == nil {
+			s.address = s.address.Next()
+			w = newWorker(s.node, &pod, s.address)
+			go w.run(s.latest[pod.Name]) // until the pod ends
+			s.workers[pod.UID], s.latest[pod.Name] = w, w
 		}
+		if pod.DeletionTimestamp != nil {
+			w.terminate()
+		}
+	}
+	for uid, w := range gone {
+		w.kill()
+		delete(s.workers, uid)
 	}
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 
 const bridge = "pods"
 
-// gateway is the address from which the probes and the clients come.
+// gateway is the address of the API server, from which also the probes and the clients come.
 var gateway = netip.MustParseAddr("10.244.0.1")
 
 func ip(format string, args ...any) error {
@@ -27,10 +27,6 @@ func all(commands ...string) error {
 		}
 	}
 	return nil
-}
-
-func makeBridge() error {
-	return all("link set lo up", "link add "+bridge+" type bridge", fmt.Sprintf("addr add %s/16 dev %s", gateway, bridge), "link set "+bridge+" up")
 }
 
 // connect makes the network namespace of a pod.
