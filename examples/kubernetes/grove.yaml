@@ -308,8 +308,7 @@ metadata:
 spec:
   schedule: "0 3 * * *"
   suspend: false
-  # A backup that hangs does not keep the next one from running.
-  concurrencyPolicy: Replace
+  concurrencyPolicy: Forbid
   jobTemplate:
     metadata:
       labels: {app.kubernetes.io/instance: "grove", app.kubernetes.io/component: backup}

@@ -1,4 +1,4 @@
-// Command pods stands in for the scheduler, the kubelet, the storage, the proxy and the name server of a Kubernetes cluster,
+// Command pods replaces the scheduler, the kubelet, the storage, the proxy and the name server of a Kubernetes cluster,
 // whose API server and controllers are real. It runs each pod in its own namespaces, with the image, volumes, user and probes
 // of its spec:
 //

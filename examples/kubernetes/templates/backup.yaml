@@ -7,8 +7,7 @@ metadata:
 spec:
   schedule: {{ toJson .Values.backup.schedule }}
   suspend: {{ ne .Values.restore "" }}
-  # A backup that hangs does not keep the next one from running.
-  concurrencyPolicy: Replace
+  concurrencyPolicy: Forbid
   jobTemplate:
     metadata:
       labels: {{ include "grove.jobLabels" (list . "backup") }}
