@@ -29,7 +29,7 @@ metadata:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: "grove"
+  name: grove-config
 data:
   koanf.yaml: |
     auth:
@@ -238,7 +238,7 @@ spec:
             - {name: super, mountPath: /etc/grove-super, readOnly: true}
             - {name: tmp, mountPath: /tmp}
       volumes:
-        - {name: config, configMap: {name: "grove"}}
+        - {name: config, configMap: {name: grove-config}}
         - {name: tls, secret: {secretName: "grove-tls", defaultMode: 0440}}
         - {name: admin, secret: {secretName: "grove-admin", defaultMode: 0440}}
         - {name: super, secret: {secretName: grove-super, defaultMode: 0440}}
@@ -314,6 +314,8 @@ spec:
       labels: {app.kubernetes.io/instance: "grove", app.kubernetes.io/component: backup}
     spec:
       backoffLimit: 3
+      # A job that hangs, or whose pod cannot start, must not keep all later ones from running.
+      activeDeadlineSeconds: 72000
       template:
         metadata:
           labels: {app.kubernetes.io/instance: "grove", app.kubernetes.io/component: backup}

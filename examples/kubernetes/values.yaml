@@ -63,3 +63,5 @@ backup:
 
 # The name of a backup on that volume, to restore in place of starting the members. README.md has the steps.
 restore: ""
+# The name of a stopped member, whose volume a job saves as a backup. It is for 'helm template', as README.md shows.
+rescue: ""

@@ -13,6 +13,8 @@ spec:
       labels: {{ include "grove.jobLabels" (list . "backup") }}
     spec:
       backoffLimit: 3
+      # A job that hangs, or whose pod cannot start, must not keep all later ones from running.
+      activeDeadlineSeconds: 72000
       template:
         metadata:
           labels: {{ include "grove.jobLabels" (list . "backup") }}

@@ -4,7 +4,8 @@
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ quote $name }}
+  {{- /* The pods of release 0.3.0 read the ConfigMap NAME until they are replaced, and would refuse these keys. */}}
+  name: {{ $name }}-config
 data:
   {{- dict "koanf.yaml" (print $config "\n") | toYaml | nindent 2 }}
 ---
@@ -109,7 +110,7 @@ spec:
             - {name: super, mountPath: /etc/grove-super, readOnly: true}
             - {name: tmp, mountPath: /tmp}
       volumes:
-        - {name: config, configMap: {name: {{ quote $name }}}}
+        - {name: config, configMap: {name: {{ $name }}-config}}
         - {name: tls, secret: {secretName: {{ include "grove.tlsSecret" . }}, defaultMode: 0440}}
         - {name: admin, secret: {secretName: {{ include "grove.adminSecret" . }}, defaultMode: 0440}}
         - {name: super, secret: {secretName: {{ $name }}-super, defaultMode: 0440}}

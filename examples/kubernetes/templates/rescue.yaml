@@ -1,0 +1,31 @@
+{{- if .Values.rescue -}}
+# Saves the volume of a stopped member among the backups.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ .Release.Name }}-rescue
+  labels: {{ include "grove.jobLabels" (list . "rescue") }}
+spec:
+  backoffLimit: 0
+  template:
+    metadata:
+      labels: {{ include "grove.jobLabels" (list . "rescue") }}
+    spec:
+      automountServiceAccountToken: false
+      restartPolicy: Never
+      {{- include "grove.pod" . | nindent 6 }}
+      containers:
+        - name: rescue
+          {{- include "grove.jobContainer" . | nindent 10 }}
+          args:
+            - backup
+            - save
+            - /backups/{{ dateInZone "2006-01-02T150405" now "UTC" }}Z.grove
+            - --data=/var/lib/grove
+          volumeMounts:
+            - {name: backups, mountPath: /backups}
+            - {name: data, mountPath: /var/lib/grove}
+      volumes:
+        - {name: backups, persistentVolumeClaim: {claimName: {{ include "grove.backupClaim" . }}}}
+        - {name: data, persistentVolumeClaim: {claimName: data-{{ .Values.rescue }}}}
+{{- end }}
