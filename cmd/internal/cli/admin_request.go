@@ -65,7 +65,7 @@ func (a *AdminClient) GetJSON(ctx context.Context, address, path string, v any) 
 }
 
 func (a *AdminClient) get(ctx context.Context, address, path, authorization string) (*http.Response, error) {
-	client, url := network.HTTPClient(ctx, nil), "http://"+address+path
+	client, url := network.AdminClient(ctx), "http://"+address+path
 	if strings.HasPrefix(address, secureScheme) {
 		config, err := a.conn.TLSConfig()
 		if err != nil {
