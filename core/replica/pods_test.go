@@ -2,6 +2,8 @@ package replica
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -124,6 +126,23 @@ func TestEachPodReturnsWithoutItsVolume(t *testing.T) {
 			p.scale(3)
 			p.expectMembers(3)
 		}
+	})
+}
+
+// A pod cannot follow the usual advice for a damaged folder, so it gets its own.
+func TestAPodWithADamagedVolumeNamesTheNextStep(t *testing.T) {
+	withPods(t, 3, 1, func(t *testing.T, p *testPods) {
+		n := p.nodes[1]
+		p.kill(n)
+		if err := os.RemoveAll(filepath.Join(n.cfg.Dir, "wal")); err != nil {
+			t.Fatal(err)
+		}
+		if err := p.open(n); err == nil || !strings.HasSuffix(err.Error(), "delete its volume and the pod") {
+			t.Fatalf("the pod starts with %v", err)
+		}
+		p.loseVolumes(1)
+		p.scale(3)
+		p.expectMembers(3)
 	})
 }
 

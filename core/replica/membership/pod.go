@@ -85,8 +85,8 @@ func (p *pod) checkRecord(wanted cluster.Wanted) error {
 	if wanted.Cluster == 0 || wanted.Cluster == p.Port.Cluster() {
 		return nil
 	}
-	return fmt.Errorf("%w: its volume has cluster %v, and the ConfigMap %s names %v. Delete the volume and the pod; or, if you have "+
-		"restored a backup into this volume and emptied the others, run: %s",
+	return fmt.Errorf("%w: its volume has cluster %v, and the ConfigMap %s names %v. If this volume has the right data, "+
+		"as after a restore, empty the volumes of the other cluster and run: %s. Otherwise delete this volume and the pod",
 		ErrOtherCluster, p.Port.Cluster(), p.Pods.ConfigMap(), wanted.Cluster, p.forgetCommand())
 }
 
@@ -206,10 +206,12 @@ func (p *pod) enter() error {
 	}
 	switch full, _, silent := p.surveyPods(); {
 	case len(full) > 0:
-		return fmt.Errorf("waits until the leader of %s records its cluster in the ConfigMap %s: see /readyz and the log there",
+		return fmt.Errorf("waits until the leader of %s records its cluster in the ConfigMap %s: see /readyz and the log there. "+
+			"Release 0.3.0 records nothing: delete its pods one at a time, so that Kubernetes upgrades them",
 			joinNames(full), p.Pods.ConfigMap())
 	case silent != nil:
-		return fmt.Errorf("a new cluster starts when all %d pods answer: %w", wanted.Replicas, silent)
+		return fmt.Errorf("a new cluster starts when all %d pods answer. Delete those that are stuck with an earlier image or setting: %w",
+			wanted.Replicas, silent)
 	case p.Self.ID != p.Pods.Pod(0).ID:
 		return fmt.Errorf("waits until %s begins a new cluster: see /readyz and the log there", p.Pods.Pod(0).ID)
 	}
