@@ -190,6 +190,24 @@ func TestClickHouseNeedsNoRoleForTheFlags(t *testing.T) {
 	})
 }
 
+// The root is closed, and ClickHouse may write below /clickhouse. It makes sure of all ancestors of its nodes.
+func TestClickHouseWorksBelowAClosedRoot(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		_, address := keeperServer(t, core.Config{})
+		c := connected(t, address).asClickHouse()
+		readable := []sdk.ACL{{Perms: sdk.PermRead, Identity: sdk.OpenACL()[0].Identity}}
+		c.ends(sdk.OK, together(createIfMissing("/clickhouse", ""), createIfMissing("/theirs", ""), createIfMissing("/theirs/open", "")))
+		for _, path := range []string{"/", "/theirs"} {
+			c.ends(sdk.OK, sdk.Op{Kind: sdk.OpSetACL, Path: path, ACL: readable, Version: sdk.AnyVersion})
+		}
+		c.ends(sdk.OK, together(createIfMissing("/clickhouse", "new"), createIfMissing("/clickhouse/sessions", "")))
+		c.reads("/clickhouse", "")
+		for _, path := range []string{"/missing", "/theirs", "/theirs/open"} {
+			c.ends(sdk.CodeNoAuth, createIfMissing(path, ""))
+		}
+	})
+}
+
 func TestKeepersWritesAreOrdinaryCreatesAndDeletes(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		var mu sync.Mutex // guards audited

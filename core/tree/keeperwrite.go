@@ -9,10 +9,22 @@ func (w *write) createIfNotExists(op *sdk.Op) (sdk.Result, sdk.Code) {
 		return sdk.Result{}, sdk.CodeBadArguments
 	}
 	result, code := w.create(op)
-	if code == sdk.CodeNodeExists {
+	if code == sdk.CodeNodeExists || code == sdk.CodeNoAuth && w.ownsTopNode(op.Path) {
 		return sdk.Result{Path: op.Path}, sdk.OK
 	}
 	return result, code
+}
+
+// ownsTopNode reports whether a path names a child of the root below which the writer may create nodes. ClickHouse sends a
+// createIfNotExists for each ancestor of a new node, which it does not do without Keeper's operations. So with Keeper's own
+// rule, a ClickHouse that has worked below a closed root would no longer start.
+func (w *write) ownsTopNode(path string) bool {
+	parent, name := sdk.SplitPath(path)
+	if parent != rootPath || name == "" {
+		return false
+	}
+	at := w.tree.nodes.find(path)
+	return at != 0 && w.may(w.tree.nodes.at(at), sdk.JoinPath(path, "0"), sdk.PermCreate)
 }
 
 func (w *write) tryRemove(op *sdk.Op) (sdk.Result, sdk.Code) {
