@@ -78,8 +78,18 @@ func (s *standIn) settle(ctx context.Context) error {
 }
 
 // move creates one consumer. It gives the consumer up if the real server refuses it for good.
+//
+// A stream lacks a replica at first if a member was slow to join. A consumer that asks for all of them then gets as many as
+// the stream has, now and later, because its client counts on it already.
 func (s *standIn) move(ctx context.Context, conn *nats.Conn, c *consumer, request server.CreateConsumerRequest) error {
 	name, err := request.Config.Name, create(ctx, conn, request)
+	if wanted := request.Config.Replicas; isRefusal(err) && wanted > 1 {
+		request.Config.Replicas = 0
+		if err = create(ctx, conn, request); err == nil {
+			s.config.Log.Warn("a consumer asks for more replicas than the new stream has: it gets those of the stream, and its program must leave num_replicas out",
+				"consumer", name, "replicas", wanted)
+		}
+	}
 	if isRefusal(err) {
 		s.config.Log.Warn("NATS refuses a consumer that was accepted while the stream was filled; its client must create it again",
 			"consumer", name, "error", err)

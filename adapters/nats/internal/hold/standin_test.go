@@ -114,6 +114,23 @@ func TestStandInAnswersLikeTheFilledStream(t *testing.T) {
 	}
 }
 
+// The stand-in accepts a consumer with three replicas, and the stream gets fewer. The consumer goes on, and the log names it.
+func TestConsumerOutlivesAStreamWithFewerReplicas(t *testing.T) {
+	f := newFixture(t, nil)
+	config := jetstream.ConsumerConfig{Durable: "fixed", DeliverPolicy: jetstream.DeliverNewPolicy}
+	consumer := must(jetStream(f.connect("all")).CreateConsumer(t.Context(), "GROVE", config))
+	f.standIn.mu.Lock()
+	f.standIn.consumers["fixed"].declared.Config.Replicas = 3 // only the stand-in of a cluster accepts that
+	f.standIn.mu.Unlock()
+	f.finish()
+	if msg, err := consumer.Next(jetstream.FetchMaxWait(hangTimeout)); err != nil || string(msg.Data()) != "7" {
+		t.Errorf("the first change after the fill: %v, %v", msg, err)
+	}
+	if !f.hasLogged("must leave num_replicas out") {
+		t.Error("the log does not name the consumer")
+	}
+}
+
 // The stream gets the consumers as their clients have left them, also after a restart of the server.
 func TestReleaseCreatesWhatClientsHaveLeft(t *testing.T) {
 	f := newFixture(t, nil)
