@@ -35,6 +35,7 @@ type conn struct {
 	calls  []*call     // unanswered, in the order they were sent
 	pings  []time.Time // when the unanswered pings were sent
 	broken bool
+	ended  bool // the session's last request is in line
 }
 
 // newConn takes over a connection that has its session.
@@ -83,11 +84,17 @@ func (c *call) finish(err error) {
 	close(c.done)
 }
 
-// send puts an operation in line. It keeps nothing of it. The error is errBroken or says what is wrong with the
-// operation; either way nothing is sent.
+// send puts an operation in line. It keeps nothing of it. The error is errBroken or ErrClosed, or says what is wrong
+// with the operation; either way nothing is sent.
+//
+// No request follows the one that closes the session. The server hangs up after its reply, so a later write could fail and
+// break the connection before the reply is read.
 func (c *conn) send(op *sdk.Op, watch watcher) (*call, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.ended {
+		return nil, ErrClosed
+	}
 	if c.broken {
 		return nil, errBroken
 	}
@@ -100,7 +107,7 @@ func (c *conn) send(op *sdk.Op, watch watcher) (*call, error) {
 		return nil, fmt.Errorf("request of %d bytes, limit %d: %w", size, c.limit, sdk.CodeBadArguments)
 	}
 	call := &call{xid: next, kind: op.Kind, path: op.Path, watch: watch, sent: time.Now(), done: make(chan struct{})}
-	c.xid, c.out, c.calls = next, out, append(c.calls, call)
+	c.xid, c.out, c.calls, c.ended = next, out, append(c.calls, call), op.Kind == sdk.OpCloseSession
 	c.stir()
 	return call, nil
 }
@@ -109,6 +116,9 @@ func (c *conn) send(op *sdk.Op, watch watcher) (*call, error) {
 func (c *conn) prime(xid int32, op *sdk.Op) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.ended {
+		return
+	}
 	out, err := wire.AppendRequest(c.out, xid, op)
 	if err != nil {
 		panic(fmt.Sprintf("request of the client's own: %v", err))

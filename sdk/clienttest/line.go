@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"time"
 
 	"github.com/grove-coordination/grove/sdk/wire"
 )
@@ -85,6 +86,13 @@ func (l *line) Read(b []byte) (int, error) {
 	n := copy(b, l.rest)
 	l.rest = l.rest[n:]
 	return n, nil
+}
+
+// SetReadDeadline implements net.Conn. The simulated network refuses a deadline once the server has hung up. TCP does not,
+// and the client must still get the replies that the line has buffered.
+func (l *line) SetReadDeadline(t time.Time) error {
+	_ = l.Conn.SetReadDeadline(t) // after an error the next read of the network fails at once
+	return nil
 }
 
 func (l *line) loses(xid int32) bool {
