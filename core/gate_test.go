@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -250,8 +251,8 @@ func TestPipelineYieldsToSingleWrites(t *testing.T) {
 					ctx, stop := context.WithTimeout(t.Context(), 10*time.Millisecond)
 					defer stop()
 					most := pipelineWrites(ctx, bulk)
+					letPass(3 * time.Millisecond)
 					for _, op := range beside {
-						letPass(3 * time.Millisecond)
 						single.must(op)
 					}
 					letPass(50 * time.Millisecond)
@@ -269,7 +270,7 @@ func TestPipelineYieldsToSingleWrites(t *testing.T) {
 				if most := pipeline(); most < 1000 {
 					t.Errorf("after a write that met no pipeline, %d writes are in flight", most)
 				}
-				pipeline(set("/flood", "y"))
+				pipeline(slices.Repeat([]sdk.Op{set("/flood", "y")}, 3)...) // one alone may slip between two entries of the pipeline
 				if most := pipeline(); most > 500 {
 					t.Errorf("beside single writes, %d writes are in flight", most)
 				}
