@@ -2,7 +2,6 @@ package zookeeper
 
 import (
 	"context"
-	"slices"
 	"strconv"
 	"sync/atomic"
 
@@ -112,11 +111,12 @@ func (k *keeper) notice(op *sdk.Op) *keeperQuestion {
 // noticeLong returns the question for a request that is too long, or nil. ClickHouse reports a bug of its own if a multi
 // fails and none of its operations does, so the reply must blame one.
 func (k *keeper) noticeLong(kind sdk.OpKind, body []byte) *keeperQuestion {
-	var multi sdk.Op
-	if !k.on || kind != sdk.OpMulti || k.decode(kind, body, &multi) != nil || len(multi.Ops) == 0 {
-		return nil
+	if k.on && kind == sdk.OpMulti {
+		if parts := countParts(body); parts > 0 {
+			return &keeperQuestion{parts: parts, answered: make(chan struct{})}
+		}
 	}
-	return &keeperQuestion{parts: len(multi.Ops), answered: make(chan struct{})}
+	return nil
 }
 
 // askKeeper prepares the outlet for the reply to a question. Unless the client behaves like ClickHouse, it first submits a
@@ -145,18 +145,18 @@ func (c *conn) awaitKeeper(ctx context.Context) error {
 }
 
 // answer changes the reply to a question. A getData gets Keeper's value if the tree has no node there, or the client has no
-// role for it. answer reports false for the reply to the look for /keeper, which the client must not get.
-func (k *keeper) answer(m *sdk.Message) (send bool) {
+// role for it. answer reports false for the reply to the look for /keeper, which the client must not get. The outlet adds
+// the results of the skipped operations of a multi.
+func (k *keeper) answer(m *sdk.Message) (send bool, skipped int) {
 	q := k.asked.Load()
 	missing := m.Code == sdk.CodeNoNode || m.Result.Refusal != nil && m.Result.Refusal.NoRole
 	if m.Kind == sdk.OpExists {
 		q.ownRoot = !missing
-		return false
+		return false, 0
 	}
 	if q.parts > 0 && m.Code == sdk.CodeBadArguments {
-		results := slices.Repeat([]sdk.OpResult{{Kind: sdk.OpError, Code: sdk.CodeRuntimeInconsistency}}, q.parts)
-		results[0].Code = m.Code
-		m.Kind, m.Code, m.Result = sdk.OpMulti, sdk.OK, sdk.Result{Multi: results}
+		m.Kind, m.Code, m.Result = sdk.OpMulti, sdk.OK, sdk.Result{Multi: []sdk.OpResult{{Kind: sdk.OpError, Code: m.Code}}}
+		skipped = q.parts - 1
 	} else if q.parts == 0 && missing && !q.ownRoot {
 		m.Code, m.Result = sdk.CodeNoNode, sdk.Result{}
 		if q.told = q.value != nil; q.told {
@@ -164,5 +164,5 @@ func (k *keeper) answer(m *sdk.Message) (send bool) {
 		}
 	}
 	close(q.answered)
-	return true
+	return true, skipped
 }

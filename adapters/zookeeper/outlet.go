@@ -156,10 +156,14 @@ func (o *outlet) write(b *batch, n int, flush func(*batch) error) error {
 	defer o.taken.Note(sdk.ForReply, 0)
 	for i := range b.messages[:n] {
 		size := encodedSize(b.messages[i : i+1])
-		if m := &b.messages[i]; m.Cookie&cookie.Keeper != 0 && !o.keeper.answer(m) {
-			continue
+		left -= size
+		send, skipped := true, 0
+		if m := &b.messages[i]; m.Cookie&cookie.Keeper != 0 {
+			if send, skipped = o.keeper.answer(m); !send {
+				continue
+			}
 		}
-		if left -= size; size > fullBatch { // the session no longer counts the messages
+		if size += skipped * len(skippedPart); size > fullBatch { // the session no longer counts the messages
 			o.taken.Note(sdk.ForReply, left+len(b.out))
 			if err := o.await(o.encoded, sdk.ForReply, size); err != nil {
 				return err
@@ -168,7 +172,11 @@ func (o *outlet) write(b *batch, n int, flush func(*batch) error) error {
 		} else if len(b.out)+size >= fullBatch {
 			o.taken.Note(sdk.ForReply, left+len(b.out)+size)
 		}
+		start := len(b.out)
 		last := b.append(&b.messages[i])
+		if skipped > 0 {
+			b.out = addSkipped(b.out, start, skipped)
+		}
 		switch m := &b.messages[i]; {
 		case m.Event != nil:
 			o.told.Store(true)

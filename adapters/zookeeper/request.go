@@ -34,6 +34,8 @@ func (c *conn) submit(ctx context.Context, session sdk.Session, frame []byte, cl
 	}
 	switch code := sdk.Code(op.Version); {
 	case op.Kind != sdk.OpError:
+	case len(frame) > c.server.cfg.readLimit() && h.Kind.Writes(): // only ClickHouse gets this far; see keeperlong.go
+		c.auditLarge(session, h.Kind, nil)
 	case code == sdk.CodeBadArguments && len(frame) > c.server.cfg.FrameLimit:
 		c.auditLarge(session, h.Kind, body)
 	default:
@@ -101,7 +103,8 @@ func (c *conn) admit(ctx context.Context, kind sdk.OpKind, length int, body []by
 	case tooLong != nil:
 		c.server.complain(ctx, c, "request refused", tooLong)
 		c.server.stats.Oversized.Add(1)
-		if limit := c.client.MaxWrite(); limit > 0 && kind.Writes() && c.out.keeper.decode(kind, body, op) == nil && op.Size() > limit {
+		if limit := c.client.MaxWrite(); limit > 0 && kind.Writes() && length <= c.server.cfg.readLimit() &&
+			c.out.keeper.decode(kind, body, op) == nil && op.Size() > limit {
 			return goOn, 0 // the gate refuses it, with a reason that the client can read
 		}
 		refuse(op, sdk.CodeBadArguments)
