@@ -63,7 +63,9 @@ func expand(state *fsm.State, write *sdk.Op) *expansion {
 		case sdk.OpPut:
 			e.put(&parts[i])
 		case sdk.OpDeleteTree:
-			e.deleteTree(parts[i].Path)
+			if e.grown == nil || e.canLook(parts[i].Path) { // a tryRemove must know how many children are left
+				e.deleteTree(parts[i].Path)
+			}
 		case sdk.OpCreateIfNotExists:
 			e.createIfNotExists(parts[i])
 		case sdk.OpTryRemove:

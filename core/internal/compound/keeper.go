@@ -83,5 +83,5 @@ func (e *expansion) removeRecursive(op *sdk.Op) {
 	if e.deleteTree(op.Path); e.refusal != nil {
 		e.refusal.Code = sdk.CodeNotEmpty
 	}
-	e.fails = len(e.ops)-before > int(op.Limit)
+	e.fails = len(e.ops)-before > max(int(op.Limit), 0)
 }

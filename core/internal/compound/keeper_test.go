@@ -74,3 +74,25 @@ func TestValidatorsSeeExactlyWhatKeepersWritesChange(t *testing.T) {
 		t.Errorf("only %d writes have succeeded, and %d were known to fail", compared, doomed)
 	}
 }
+
+// Apply accepts both writes, so the validators must see their last operation, or the expansion must refuse them.
+func TestNoWriteOfKeeperHidesAChange(t *testing.T) {
+	for _, ops := range [][]sdk.Op{
+		{
+			{Kind: sdk.OpCreate, Path: "/a/n", Mode: sdk.ModePersistentSequential, ACL: sdk.OpenACL()},
+			{Kind: sdk.OpDeleteTree, Path: "/a/n0000000000"},
+			{Kind: sdk.OpTryRemove, Path: "/a", Version: -1},
+		},
+		{{Kind: sdk.OpRemoveRecursive, Path: "/missing", Limit: -1}, {Kind: sdk.OpDelete, Path: "/a", Version: -1}},
+	} {
+		s, write := &fsm.State{Tree: tree.New()}, &sdk.Op{Kind: sdk.OpMulti, Ops: ops}
+		apply(s, &sdk.Op{Kind: sdk.OpPut, Path: "/a"})
+		e := expand(s, write)
+		if _, ok := apply(s, write); !ok {
+			t.Fatalf("%+v fails", ops)
+		}
+		if e.refusal == nil && !slices.Contains(e.origins, len(ops)-1) {
+			t.Errorf("the validators do not see that /a is deleted after a %v", ops[len(ops)-2].Kind)
+		}
+	}
+}
