@@ -29,6 +29,9 @@ func TestGateRefusesWhatTheClusterCannotTake(t *testing.T) {
 		}
 		refuses(create("/a", long[100:]), "it needs members with 272 MiB of memory, and one has 256 MiB")
 		refuses(create("/"+long[:8<<20], ""), "its paths and ACLs have more than 8 MiB")
+		if r := c.ask(multiOf(create("/a", long[100:]), create("/b", ""))).Result.Multi; len(r) != 2 || r[0].Code != sdk.CodeBadArguments {
+			t.Errorf("a multi does not fail at its first operation: %+v", r)
+		}
 
 		n.store.Update(func(m *fsm.Machine) { m.Level = feature.Level(feature.LargeRecords) - 1 })
 		n.proposer.adoptLevel(n.store.Level())

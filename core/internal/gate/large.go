@@ -36,7 +36,8 @@ func (s *Session) checkLarge(_ []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 		return nil
 	}
 	s.client.frontend.limited[tooLarge].Add(1)
-	return &sdk.Rejection{Op: -1, Code: sdk.CodeBadArguments, Reason: sdk.ReasonTooLarge + ": " + why}
+	blamed := min(len(op.Ops), 1) - 1 // ClickHouse reports a bug of its own if a multi fails and none of its operations does
+	return &sdk.Rejection{Op: blamed, Code: sdk.CodeBadArguments, Reason: sdk.ReasonTooLarge + ": " + why}
 }
 
 // dataSize returns the bytes of the data of an operation and its parts.
