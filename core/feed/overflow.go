@@ -10,19 +10,29 @@ type overflow struct {
 	window *Window // nil keeps nothing
 	after  int64   // the reader needs the transactions after this zxid
 	limit  int64
-	bytes  int64 // of the transactions in window, of which each counts at most maxRetainedCost
+	bytes  int64 // of the transactions in window, as retainedCost measures them
 }
 
 // maxRetainedCost keeps one huge transaction, such as the end of a session with a million nodes, from pushing out all
 // others.
 const maxRetainedCost = 8 << 20
 
+// retainedCost returns how much a transaction counts in an overflow. Large values count with a third of their bytes: a reader
+// may be a few of them behind, but a dozen would exhaust the memory.
+func retainedCost(t sdk.Transaction) int64 {
+	var data int64
+	for i := range t.Changes {
+		data += int64(len(t.Changes[i].Data))
+	}
+	return max(min(cost(t), maxRetainedCost), data/3)
+}
+
 // dropOldest drops a transaction that was kept.
 func (o *overflow) dropOldest() {
-	before := o.window.bytes
+	var room [1]sdk.Change
+	o.bytes -= retainedCost(o.window.kept.at(0, room[:]))
 	o.window.floor = o.window.kept.head(0).zxid
 	o.window.dropOldest()
-	o.bytes -= min(before-o.window.bytes, maxRetainedCost)
 }
 
 // add takes the transaction that the window drops.
@@ -31,7 +41,7 @@ func (o *overflow) add(t sdk.Transaction) {
 	case o.window == nil:
 	case t.Zxid > o.after:
 		o.window.push(t)
-		for o.bytes += min(cost(t), maxRetainedCost); o.bytes > o.limit && o.window.kept.count > 1; {
+		for o.bytes += retainedCost(t); o.bytes > o.limit && o.window.kept.count > 1; {
 			o.dropOldest()
 		}
 	default:

@@ -43,3 +43,14 @@ func TestRetainedTransactionsAreRead(t *testing.T) {
 		t.Error("what the reader has read is not freed")
 	}
 }
+
+func TestFewLargeValuesAreRetained(t *testing.T) {
+	w, data := New(Default()), make([]byte, 64<<20)
+	w.Retain(0, 96<<20)
+	for zxid := range int64(20) {
+		w.Append(sdk.Transaction{Zxid: zxid + 1, Changes: []sdk.Change{{Kind: sdk.Changed, Path: "/a", Data: data}}})
+	}
+	if retained := w.Floor() - w.RetainedFloor(); retained != 4 {
+		t.Errorf("%d values of 64 MiB are retained, want 4", retained)
+	}
+}

@@ -35,6 +35,9 @@ type Keeper struct {
 	text     []byte             // of the entry written last, to be written over
 }
 
+// maxKeptText is the size up to which a keeper keeps its buffer for entries.
+const maxKeptText = 4 << 20
+
 // Load makes the keeper that of this tree, whose history it may not have written. It takes as long as there are entries.
 func (k *Keeper) Load(t Tree) {
 	*k = Keeper{Calendar: k.Calendar, CountsNames: k.CountsNames, Spaces: k.Spaces}
@@ -95,6 +98,9 @@ func (k *Keeper) Record(t Tree, at tree.Stamp, by tree.Actor, effects []tree.Eff
 	}
 	r.enter(effects)
 	r.trim()
+	if cap(k.text) > maxKeptText {
+		k.text = nil
+	}
 	return r.effects
 }
 

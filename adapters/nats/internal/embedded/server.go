@@ -17,7 +17,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// MaxPayload is the size limit of a message. It is larger than any node that the tree accepts, so that no body is truncated.
+// MaxPayload is the size limit of a message. The publisher truncates the data of a larger node.
 const MaxPayload = 8 << 20
 
 const (
