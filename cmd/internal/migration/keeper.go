@@ -77,8 +77,28 @@ func ReadKeeper(ctx context.Context, from *client.Client) (*core.Imported, Copie
 			copied.Gaps = append(copied.Gaps, n.path)
 		}
 	}
-	copied.Left = state.Left(wire.DefaultFrameLimit)
+	skipped, err := belowZooKeeper(ctx, from)
+	if err != nil {
+		return nil, Copied{}, fmt.Errorf("the node %q: %w", sdk.ZooKeeperRoot, err)
+	}
+	if copied.Left = state.Left(wire.DefaultFrameLimit); len(skipped) > 0 {
+		copied.Left = append(copied.Left, core.Left{What: "subtrees in /zookeeper, which Grove reserves", Count: len(skipped), Paths: skipped})
+	}
 	return state, copied, nil
+}
+
+// belowZooKeeper returns the children of /zookeeper that a client has made. For Keeper that path is an ordinary one.
+func belowZooKeeper(ctx context.Context, from *client.Client) (paths []string, err error) {
+	names, _, err := from.Children(ctx, sdk.ZooKeeperRoot)
+	if errors.Is(err, sdk.CodeNoNode) {
+		return nil, nil
+	}
+	for _, name := range slices.Sorted(slices.Values(names)) {
+		if name != "quota" && name != "config" {
+			paths = append(paths, sdk.JoinPath(sdk.ZooKeeperRoot, name))
+		}
+	}
+	return paths, err
 }
 
 // walkKeeper reads all nodes, level by level. It leaves out Keeper's own, and those inherited from ZooKeeper.

@@ -213,6 +213,7 @@ func TestCopyOfKeeperContinuesItsCounters(t *testing.T) {
 		k := newStandIn()
 		k.create("/new", "/grown", "/grown/a", "/grown/b", "/emptied", "/emptied/a", "/busy", "/busy/a", "/busy/b", "/converted", "/converted/a")
 		k.create("/closed", "/closed/a", "/closed/b", "/busy/active", "/box", "/zookeeper", "/zookeeper/quota", "/zookeeper/quota/new")
+		k.create("/zookeeper/tables")
 		k.remove("/emptied/a")
 		k.set("/busy/a", "kept", 41)
 		k.set("/busy/b", "gone", 700_003)
@@ -227,6 +228,9 @@ func TestCopyOfKeeperContinuesItsCounters(t *testing.T) {
 		state, copied, err := k.copy(t)
 		if err != nil || fmt.Sprint(copied.Ephemerals, copied.Gaps) != "[/busy/active] [/closed]" {
 			t.Fatalf("%+v, %v", copied, err)
+		}
+		if !slices.ContainsFunc(copied.Left, func(l core.Left) bool { return slices.Equal(l.Paths, []string{"/zookeeper/tables"}) }) {
+			t.Errorf("the copy does not say that it leaves out /zookeeper/tables: %+v", copied.Left)
 		}
 		if fmt.Sprint(k.nodes) != before {
 			t.Error("the copy has changed Keeper")
