@@ -17,8 +17,8 @@ type overflow struct {
 // others.
 const maxRetainedCost = 8 << 20
 
-// retainedCost returns how much a transaction counts in an overflow. Large values count with a third of their bytes: a reader
-// may be a few of them behind, but a dozen would exhaust the memory.
+// retainedCost returns how much a transaction counts in an overflow. Large values count with a third of their bytes: a
+// reader may be a few of them behind, but a dozen would exhaust the memory.
 func retainedCost(t sdk.Transaction) int64 {
 	var data int64
 	for i := range t.Changes {

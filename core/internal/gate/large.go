@@ -36,7 +36,7 @@ func (s *Session) checkLarge(_ []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 		return nil
 	}
 	s.client.frontend.limited[tooLarge].Add(1)
-	blamed := min(len(op.Ops), 1) - 1 // ClickHouse reports a bug of its own if a multi fails and none of its operations does
+	blamed := min(len(op.Ops), 1) - 1 // ClickHouse expects that a multi fails at one of its operations
 	return &sdk.Rejection{Op: blamed, Code: sdk.CodeBadArguments, Reason: sdk.ReasonTooLarge + ": " + why}
 }
 
