@@ -15,6 +15,14 @@ func (s *Store) SetAdmitted(term, index uint64) error {
 	return errors.Join(s.setNumber(keyAdmittedIndex, index), s.setNumber(keyAdmittedTerm, term))
 }
 
+// ForgetAdmission lets a node that was admitted, but has got no entry, vote in a new cluster.
+func (s *Store) ForgetAdmission() error {
+	if s.admitted.Swap(nil) == nil && s.noVote.Load() == 0 {
+		return nil
+	}
+	return errors.Join(s.RefuseVotes(0), s.setNumber(keyAdmittedTerm, 0))
+}
+
 // readAdmitted is called when the store is opened.
 func (s *Store) readAdmitted() error {
 	term, err := s.number(keyAdmittedTerm)

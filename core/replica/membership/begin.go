@@ -92,13 +92,14 @@ func (j *joiner) join(hasLog bool) error {
 	var reasons error // of the last attempt that the end of ctx did not cut short
 	for warned := (time.Time{}); ; {
 		reply, err := j.ask.askAny(ctx, j.joinTargets(), request)
+		if reply.Kind == peer.Done && j.Port.Cluster() == 0 {
+			err = j.enterAsObserver(ctx, cluster.ID(reply.Value))
+		}
 		if reasons == nil || ctx.Err() == nil {
 			reasons = err
 		}
 		switch {
-		case reply.Kind == peer.Done && j.Port.Cluster() == 0:
-			return j.setCluster(cluster.ID(reply.Value))
-		case reply.Kind == peer.Done:
+		case reply.Kind == peer.Done && err == nil:
 			return nil
 		case reply.Kind == peer.Refused:
 			return fmt.Errorf("join the cluster: %w", errOf(reply))

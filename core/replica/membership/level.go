@@ -53,6 +53,9 @@ func (j *joiner) hasFounded(id cluster.ID) bool {
 
 // found stores the id and the founding level of a new cluster. It is called before the log gets its first entry.
 func (j *joiner) found(id cluster.ID, level uint64) error {
+	if err := j.Store.ForgetAdmission(); err != nil {
+		return err
+	}
 	stored := uint64(id)&^levelBits | min(level, levelBits)
 	if err := j.Store.SetUint64(keyFounding, stored); err != nil {
 		return fmt.Errorf("log: write %s: %w", keyFounding, err)

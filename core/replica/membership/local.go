@@ -39,9 +39,9 @@ func (l *local) find(id string) (m cluster.Member, isMember bool) {
 // otherNodes lists the nodes that may know the leader.
 func (l *local) otherNodes() []cluster.Member {
 	nodes := l.joinTargets()
-	members := l.members()
-	if !l.Port.RaftAllowed() { // the log is empty
-		members = l.Members
+	members := l.Members
+	if l.raft != nil && l.Port.RaftAllowed() { // otherwise the log is empty
+		members = l.members()
 	}
 	for _, m := range slices.Concat(members, l.pods()) {
 		m.Observer = false // so that a pod equals its entry in the member list

@@ -247,27 +247,14 @@ func (p *pod) bootstrap(id cluster.ID) error {
 
 // askForAdmission has the leader make this pod an observer, whether it is new or has lost its volume; see rejoin.go.
 func (p *pod) askForAdmission(id cluster.ID) error {
-	ask := func(kind peer.RequestKind) (peer.Reply, error) {
-		reply, err := p.ask.askAny(p.ctx, p.otherNodes(), peer.Request{Kind: kind, Cluster: id, Member: p.Self})
-		if err == nil {
-			err = errOf(reply)
-		}
-		return reply, err
-	}
-	if _, err := ask(peer.RequestJoin); err != nil { // it changes nothing for a member
+	if _, err := p.joiner.askAsMemberOf(p.ctx, id, peer.RequestJoin); err != nil { // it changes nothing for a member
 		return err
 	}
-	reply, err := ask(peer.RequestRejoin)
-	if err != nil {
-		return err
-	}
-	var index uint64
-	_, _ = fmt.Sscan(reply.Text, &index) // releases up to 0.3.0 send none
-	if err := errors.Join(p.Store.RefuseVotes(reply.Value), p.Store.SetAdmitted(reply.Value, index)); err != nil {
+	if err := p.joiner.enterAsObserver(p.ctx, id); err != nil {
 		return err
 	}
 	p.log.Info("the leader has admitted this node without data: it votes when it has copied the log")
-	return p.joiner.setCluster(id)
+	return nil
 }
 
 // explainWait adds the next step to the reason why no leader has admitted this pod.

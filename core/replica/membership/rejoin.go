@@ -2,7 +2,9 @@ package membership
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strconv"
 
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
@@ -14,17 +16,7 @@ import (
 
 // rejoin asks the leader of a cluster to take this node back, and then for its vote.
 func (j *joiner) rejoin(id cluster.ID) error {
-	request := peer.Request{Kind: peer.RequestRejoin, Cluster: id, Member: j.Self}
-	reply, err := j.ask.askAny(j.ctx, j.otherNodes(), request)
-	if err == nil {
-		err = explainOtherCluster(errOf(reply))
-	}
-	if err == nil {
-		err = j.Store.RefuseVotes(reply.Value)
-	}
-	if err == nil {
-		err = j.setCluster(id)
-	}
+	err := explainOtherCluster(j.enterAsObserver(j.ctx, id))
 	if err == nil {
 		err = j.noteFirstList()
 	}
@@ -38,6 +30,40 @@ func (j *joiner) rejoin(id cluster.ID) error {
 	j.takePart()
 	j.awaitVote()
 	return nil
+}
+
+// enterAsObserver has the leader confirm that this member, which has no data, is an observer. It notes the admission (see
+// disk/admission.go), and then the cluster.
+func (j *joiner) enterAsObserver(ctx context.Context, id cluster.ID) error {
+	admitted, err := j.askAsMemberOf(ctx, id, peer.RequestRejoin)
+	if err != nil {
+		return err
+	}
+	index, err := strconv.ParseUint(admitted.Text, 10, 64)
+	if err != nil { // a leader of a release up to 0.3.0 tells the index only when it adds the observer once more
+		added, err := j.askAsMemberOf(ctx, id, peer.RequestAdd)
+		if err != nil {
+			return err
+		}
+		index = added.Value
+	}
+	if err := errors.Join(j.Store.RefuseVotes(admitted.Value), j.Store.SetAdmitted(admitted.Value, index)); err != nil {
+		return err
+	}
+	if err := j.Store.SetCluster(id); err != nil {
+		return err
+	}
+	j.Port.SetCluster(id) // last, so that the next attempt repeats a write that has failed
+	return nil
+}
+
+// askAsMemberOf sends a request about this node to the leader of a cluster. A refusal is an error.
+func (j *joiner) askAsMemberOf(ctx context.Context, id cluster.ID, kind peer.RequestKind) (peer.Reply, error) {
+	reply, err := j.ask.askAny(ctx, j.otherNodes(), peer.Request{Kind: kind, Cluster: id, Member: j.Self})
+	if err == nil {
+		err = errOf(reply)
+	}
+	return reply, err
 }
 
 func waitsForLeader(why error) error {
