@@ -6,6 +6,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/health"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
@@ -32,7 +33,7 @@ func (f *Frontend) Warning() string {
 func (f *Frontend) startMonitor(ctx context.Context, host sdk.Host, b *broker) (stop func()) {
 	source := streamSource{Observer: &publisher.Observer{Host: host, Filter: f.filter, JetStream: b.js, Name: f.settings.Stream, Signer: b.signer}}
 	if b.cluster != nil {
-		source.server = b.server
+		source.server, source.cluster = b.server, b.cluster
 	}
 	return f.monitor.Start(ctx, health.Config{Source: source, Timeout: f.healthTimeout, Log: f.log})
 }
@@ -40,7 +41,16 @@ func (f *Frontend) startMonitor(ctx context.Context, host sdk.Host, b *broker) (
 // streamSource implements health.Source.
 type streamSource struct {
 	*publisher.Observer
-	server *embedded.Server // nil unless it is part of a NATS cluster
+	server  *embedded.Server // nil unless it is part of a NATS cluster
+	cluster *cluster.Cluster // likewise
+}
+
+// Servers implements health.Source.
+func (s streamSource) Servers(ctx context.Context) []string {
+	if s.cluster == nil {
+		return nil
+	}
+	return s.cluster.Servers(ctx)
 }
 
 // LocalCopy implements health.Source.

@@ -78,6 +78,16 @@ func (c *Cluster) connected(members []string) []string {
 	})
 }
 
+// Servers returns this member, and the others to whose servers it has a route. It returns none if this server is no member.
+func (c *Cluster) Servers(ctx context.Context) []string {
+	status, _ := c.host.Status(ctx) // without one, no member is known
+	others, ok := otherMembers(status)
+	if !ok {
+		return nil
+	}
+	return append(c.connected(others), c.self)
+}
+
 // callRoll calls the roll of the connected members.
 func (c *Cluster) callRoll(ctx context.Context) attendance {
 	status, _ := c.host.Status(ctx) // without one, no other member is known

@@ -7,7 +7,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/restore"
 )
 
 // maxLag is how many entries of NATS's log a copy may lack although it catches up.
@@ -17,7 +20,11 @@ const maxLag = 10_000
 const (
 	keyLocal   = " local"
 	keyMissing = " missing"
+	keyLeftOut = " left out: " // and the names
 )
+
+// joinTime is how long the server of a member may be connected without a copy. A new one needs some seconds.
+const joinTime = time.Minute
 
 // copies finds the copies of a stream that stay behind. Under load every copy is a little behind at most moments, so a copy
 // counts only while it gains no ground.
@@ -34,10 +41,11 @@ type fault struct {
 }
 
 // update records one check. Local is the last sequence number of this member's copy, if hasLocal is true.
+// Servers is the result of [Source.Servers].
 //
 // The leader knows only which entries of its log a replica has. A replica that has them and cannot store their messages
 // looks current, so each member also checks its own copy.
-func (c *copies) update(info *jetstream.StreamInfo, local uint64, hasLocal bool) {
+func (c *copies) update(info *jetstream.StreamInfo, local uint64, hasLocal bool, servers []string) {
 	before := c.faults
 	c.faults = make(map[string]fault)
 	add := func(key string, lag uint64, format string, args ...any) {
@@ -60,6 +68,10 @@ func (c *copies) update(info *jetstream.StreamInfo, local uint64, hasLocal bool)
 	if have := len(info.Cluster.Replicas) + 1; have < info.Config.Replicas {
 		add(keyMissing, 0, "the stream has only %d of its %d copies", have, info.Config.Replicas)
 	}
+	if names := leftOut(info, servers); names != "" {
+		add(keyLeftOut+names, 0, "the stream has no copy on %s: NATS takes a removed member back only 5 minutes after its removal. "+
+			"Keep the other members running until then; if this lasts longer, see the log of %[1]s", names)
+	}
 	for _, replica := range info.Cluster.Replicas {
 		switch {
 		case replica.Offline:
@@ -70,11 +82,26 @@ func (c *copies) update(info *jetstream.StreamInfo, local uint64, hasLocal bool)
 	}
 }
 
-// behind describes the faults that have lasted for the timeout. It returns "" if there are none.
+// leftOut names the servers that lack a copy although the stream could have more. A stream that is being moved gets its
+// copies afterwards.
+func leftOut(info *jetstream.StreamInfo, servers []string) string {
+	if info.Config.Replicas >= min(len(servers), server.StreamMaxReplicas) || !restore.Complete(info) {
+		return ""
+	}
+	return strings.Join(slices.DeleteFunc(slices.Sorted(slices.Values(servers)), func(name string) bool {
+		return name == info.Cluster.Leader || slices.ContainsFunc(info.Cluster.Replicas, func(p *jetstream.PeerInfo) bool { return p.Name == name })
+	}), ", ")
+}
+
+// behind describes the faults that have lasted for the timeout, or for joinTime. It returns "" if there are none.
 func (c *copies) behind(timeout time.Duration) string {
 	var texts []string
 	for _, key := range slices.Sorted(maps.Keys(c.faults)) {
-		if f := c.faults[key]; time.Since(f.since) >= timeout {
+		wait := timeout
+		if strings.HasPrefix(key, keyLeftOut) {
+			wait = joinTime
+		}
+		if f := c.faults[key]; time.Since(f.since) >= wait {
 			texts = append(texts, f.text)
 		}
 	}

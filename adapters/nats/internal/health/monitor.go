@@ -34,6 +34,9 @@ type Source interface {
 	// LocalCopy returns the last sequence number in this member's copy of the stream. It reports false if there is no such
 	// copy, or if the NATS server is not embedded.
 	LocalCopy() (last uint64, ok bool)
+	// Servers returns the members whose embedded servers run and reach this one, itself included. It returns none outside a
+	// cluster of embedded servers.
+	Servers(ctx context.Context) []string
 }
 
 // Report holds the result of the latest check.
@@ -41,7 +44,7 @@ type Report struct {
 	Zxid    int64                 // of the stream's last message, when the stream could last be read
 	Waiting publisher.Unpublished // the first change that waits while the stream does not grow; zero if there is none
 	Stalled error                 // why nothing is published; nil if all is well
-	Copies  string                // which copies of the stream are behind; "" if none is
+	Copies  string                // which copies of the stream are behind or missing; "" if none is
 }
 
 // Monitor checks a stream at intervals. The zero Monitor is ready for use, and any goroutine may call Report.
@@ -123,7 +126,7 @@ func (c *checker) check(ctx context.Context) (r Report) {
 	}
 	if err == nil {
 		local, ok := c.Source.LocalCopy()
-		c.copies.update(info, local, ok)
+		c.copies.update(info, local, ok, c.Source.Servers(ctx))
 	}
 	r.Copies = c.copies.behind(c.Timeout)
 	return r

@@ -20,6 +20,7 @@ type state struct {
 	last, local uint64 // sequence numbers at the leader and in this member's copy
 	replica     jetstream.PeerInfo
 	copies      int
+	servers     []string
 	waiting     int64
 	err         error
 }
@@ -39,7 +40,7 @@ func (s *source) Stream(context.Context) (*jetstream.StreamInfo, publisher.End, 
 	replica.Name = "n3"
 	return &jetstream.StreamInfo{
 		Config: jetstream.StreamConfig{Replicas: s.now.copies}, State: jetstream.StreamState{LastSeq: s.now.last},
-		Cluster: &jetstream.ClusterInfo{Replicas: []*jetstream.PeerInfo{{Name: "n2", Current: true}, &replica}},
+		Cluster: &jetstream.ClusterInfo{Leader: "n1", Replicas: []*jetstream.PeerInfo{{Name: "n2", Current: true}, &replica}},
 	}, publisher.End{Sequence: s.now.last}, s.now.err
 }
 
@@ -48,6 +49,8 @@ func (s *source) Waiting(context.Context, publisher.End) (publisher.Unpublished,
 }
 
 func (s *source) LocalCopy() (uint64, bool) { return s.now.local, true }
+
+func (s *source) Servers(context.Context) []string { return s.now.servers }
 
 // The monitor reports a fault when it has lasted for the timeout, and takes the report back when the fault is gone.
 func TestMonitor(t *testing.T) {
@@ -94,6 +97,44 @@ func TestMonitor(t *testing.T) {
 				s.mu.Unlock()
 				if got := after(Timeout / checksPerTimeout); got != "" {
 					t.Errorf("after the repair: %s", got)
+				}
+			})
+		})
+	}
+}
+
+// The stream has copies on n1, n2 and n3. The monitor names the members that run NATS and stay without one.
+func TestMonitorNamesMembersWithoutACopy(t *testing.T) {
+	for name, test := range map[string]struct {
+		servers string
+		copies  int
+		lasts   time.Duration
+		want    string
+	}{
+		"two removed members return": {"n5 n1 n2 n3 n4", 3, 5 * time.Minute, "no copy on n4, n5: NATS takes a removed member back"},
+		"a new member is slow":       {"n1 n2 n3 n4", 3, 50 * time.Second, ""},
+		"other members run no NATS":  {"n1 n2 n3", 3, time.Hour, ""},
+		"the server is external":     {"", 3, time.Hour, ""},
+		"NATS keeps no more copies":  {"n1 n2 n3 n4 n5 n6", 5, time.Hour, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var m Monitor
+				end := time.Now().Add(test.lasts)
+				s := &source{now: state{replica: jetstream.PeerInfo{Current: true}, copies: test.copies}, step: func(s *state) {
+					if s.servers = strings.Fields(test.servers); time.Now().After(end) {
+						s.servers = nil
+					}
+				}}
+				defer m.Start(t.Context(), Config{Source: s, Timeout: Timeout, Log: slog.New(slog.DiscardHandler)})()
+				time.Sleep(test.lasts)
+				synctest.Wait()
+				if got := m.Report().Copies; !strings.Contains(got, test.want) || test.want == "" && strings.Contains(got, "no copy") {
+					t.Errorf("got %q, want %q", got, test.want)
+				}
+				time.Sleep(Timeout)
+				if got := m.Report().Copies; strings.Contains(got, "no copy") {
+					t.Errorf("afterwards: %s", got)
 				}
 			})
 		})
