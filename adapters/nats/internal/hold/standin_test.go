@@ -114,7 +114,7 @@ func TestStandInAnswersLikeTheFilledStream(t *testing.T) {
 	}
 }
 
-// The stand-in accepts a consumer with three replicas, and the stream gets fewer. The consumer goes on, and the log names it.
+// The stand-in accepts a consumer with three replicas, and the stream gets fewer. The consumer goes on; the log names it.
 func TestConsumerOutlivesAStreamWithFewerReplicas(t *testing.T) {
 	f := newFixture(t, nil)
 	config := jetstream.ConsumerConfig{Durable: "fixed", DeliverPolicy: jetstream.DeliverNewPolicy}
