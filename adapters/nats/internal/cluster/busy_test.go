@@ -27,3 +27,24 @@ func TestAMemberThatFillsTheStreamMayMissARollCall(t *testing.T) {
 		}
 	}
 }
+
+// Several members have a stream, and n1 misses roll calls. Its consumers lose their places if the others begin without it.
+func TestAnOwnerMayMissRollCalls(t *testing.T) {
+	var a absence
+	n1, now := []string{"n1"}, time.Now()
+	call := func(after time.Duration, complete bool) {
+		now = now.Add(after)
+		a.note(complete, now)
+	}
+	call(0, false)
+	call(time.Hour, true)
+	if call(time.Second, false); a.givesUp(n1, nil, now) {
+		t.Error("the others give n1 up after one missed call")
+	}
+	if call(quietWait, false); a.givesUp(n1, n1, now) || !a.givesUp(n1, nil, now) {
+		t.Error("now they must wait for n1 only if it is connected")
+	}
+	if call(formTimeout, false); !a.givesUp(n1, n1, now) {
+		t.Error("they wait for ever for an owner that hangs")
+	}
+}

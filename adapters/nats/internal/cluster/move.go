@@ -63,7 +63,9 @@ func openOwnStreams(ctx context.Context, config embedded.Config, c *Cluster, cha
 				return
 			}
 			text, _ := json.Marshal(o.places[string(request.Data)]) // cannot fail
-			_ = request.Respond(text)                               // otherwise this member adds its consumers later
+			if request.Respond(text) != nil {
+				_ = request.Respond([]byte("{}")) // the list is too long, so this member adds its consumers later
+			}
 		})
 	}
 	if err != nil {
@@ -154,7 +156,11 @@ func (o *ownStreams) restore(ctx context.Context, source jetstream.Stream, to *n
 		if owner.ID == o.cluster.self {
 			continue
 		}
-		if list, err := askPlaces(ctx, to, owner.ID, config.Name); err == nil && list.Mark != "" {
+		list, err := askPlaces(ctx, to, owner.ID, config.Name)
+		if err != nil { // the next roll call shows whether the owner is gone
+			return waiting{fmt.Errorf("%s has not told its consumers: %w", owner.ID, err)}
+		}
+		if list.Mark != "" {
 			marks, places = append(marks, list.Mark), append(places, list.Places...)
 		}
 	}

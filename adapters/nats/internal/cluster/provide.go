@@ -55,6 +55,26 @@ func (b *busyMember) holds(all attendance, connected []string, now time.Time) bo
 	return now.Sub(b.heard) < silenceTimeout
 }
 
+// absence measures for how long members have missed the roll calls. One missed call says little: the member may be busy.
+type absence struct{ since time.Time }
+
+// note takes the result of a roll call.
+func (a *absence) note(complete bool, now time.Time) {
+	if complete {
+		a.since = time.Time{}
+	} else if a.since.IsZero() {
+		a.since = now
+	}
+}
+
+// givesUp reports whether the stream is made without the consumers of absent owners. It waits longer for connected ones.
+func (a *absence) givesUp(owners, connected []string, now time.Time) bool {
+	if slices.ContainsFunc(owners, func(id string) bool { return slices.Contains(connected, id) }) {
+		return now.Sub(a.since) >= formTimeout
+	}
+	return now.Sub(a.since) >= quietWait
+}
+
 // provider gives the NATS cluster its stream. One goroutine uses it.
 type provider struct {
 	*Member
@@ -63,6 +83,7 @@ type provider struct {
 	began      time.Time
 	leaderless time.Time // when awaitLeaders last saw an election
 	busy       busyMember
+	absence    absence
 	own        *ownStreams // nil unless this member has standalone streams, and has opened them
 }
 
@@ -151,6 +172,7 @@ func (p *provider) ensureStream(ctx context.Context) error {
 	}
 	connected := p.cluster.connected(others)
 	all := p.cluster.roll.call(ctx, connected)
+	p.absence.note(len(all) > len(others), time.Now())
 	if p.busy.holds(all, connected, time.Now()) {
 		p.config.Lobby.StandIn(!all.any(func(other presence) bool { return other.Own }))
 		return errBusy
@@ -165,7 +187,7 @@ func (p *provider) ensureStream(ctx context.Context) error {
 	}
 	owners := slices.DeleteFunc(slices.Clone(all), func(other presence) bool { return !other.Own })
 	if len(all) <= len(others) {
-		if err := p.awaitAbsent(ctx, status, all, len(owners) > 0); err != nil {
+		if err := p.awaitAbsent(ctx, status, all, connected, len(owners) > 0); err != nil {
 			p.config.Lobby.StandIn(false)
 			return err
 		}
@@ -212,9 +234,8 @@ func (p *provider) deleteIncomplete(ctx context.Context) error {
 
 // awaitAbsent returns an error while a member that does not answer may bring a stream. If one that answers has a stream too,
 // the wait is limited.
-func (p *provider) awaitAbsent(ctx context.Context, status sdk.Status, all attendance, hasOwner bool) error {
-	waited := p.waited(status)
-	if waited < absentTimeout {
+func (p *provider) awaitAbsent(ctx context.Context, status sdk.Status, all attendance, connected []string, hasOwner bool) error {
+	if p.waited(status) < absentTimeout {
 		return waiting{errors.New("some members do not answer")}
 	}
 	if isMigrating(status) {
@@ -228,7 +249,7 @@ func (p *provider) awaitAbsent(ctx context.Context, status sdk.Status, all atten
 	}
 	defer session.Close(ctx)
 	tree, err := p.registry.read(ctx, session, status)
-	if absent := slices.DeleteFunc(tree.owners, all.has); len(absent) > 0 && (!hasOwner || waited < quietWait) {
+	if absent := slices.DeleteFunc(tree.owners, all.has); len(absent) > 0 && (!hasOwner || !p.absence.givesUp(absent, connected, time.Now())) {
 		err = waiting{fmt.Errorf("%s has the stream and has not moved it into the cluster yet", strings.Join(absent, ", "))}
 	}
 	return err
