@@ -10,9 +10,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/grove-coordination/grove/sdk"
 )
 
-// An author who has only frontend.proto finds every number of package sdk in it, under the same name.
+// An author who has only frontend.proto finds every number of package sdk in it, under the same name. The operations of
+// ClickHouse Keeper are left out, because plugins cannot send them.
 func TestNumbersAreThoseOfTheSDK(t *testing.T) {
 	scope := sdkScope(t)
 	for typeName, prefix := range map[string]string{
@@ -24,6 +27,7 @@ func TestNumbersAreThoseOfTheSDK(t *testing.T) {
 				want[strings.ToUpper(strings.TrimPrefix(name, prefix))], _ = constant.Int64Val(c.Val())
 			}
 		}
+		maps.DeleteFunc(want, func(_ string, number int64) bool { return typeName == "OpKind" && sdk.OpKind(number).Info().Keeper })
 		for i := range File_frontend_proto.Enums().Len() {
 			enum := File_frontend_proto.Enums().Get(i)
 			for j := 0; string(enum.Name()) == typeName && j < enum.Values().Len(); j++ {
