@@ -154,11 +154,21 @@ func TestClusterIsEncryptedAndRepaired(t *testing.T) {
 	c.write("a", 10)
 	conn, consumer := durable(t, c.url(0), "mine")
 	same(t, "in clear text", take(t, consumer, 5), written("a", 0, 5))
-	conn.Close()
+	js, err := jetstream.New(conn)
+	if err != nil {
+		t.Fatal(err)
+	}
 	blocks := func(i int) []string {
 		return filesWith(filepath.Join(c.stores[i], "cluster/jetstream/$G/streams"), "grove.created.a9")
 	}
 	until(t, "three copies", func() bool { return len(blocks(0)) > 0 && len(blocks(1)) > 0 && len(blocks(2)) > 0 })
+	until(t, "the stream has all its replicas", func() bool { // otherwise the damage would hit one of only two
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		stream, err := js.Stream(ctx, "GROVE")
+		return err == nil && c.holds(3, stream.CachedInfo().Cluster)
+	})
+	conn.Close()
 	for i := range c.adapters {
 		c.stop(i)
 	}

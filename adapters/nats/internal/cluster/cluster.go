@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -25,10 +26,15 @@ type Cluster struct {
 	departures departures
 	host       sdk.Host
 	log        *slog.Logger
+
+	firstLack func() time.Time // returns when NATS first lacked servers for a stream: the time of its first call
 }
 
 func newCluster(c Config, self string, others []string) *Cluster {
-	return &Cluster{self: self, others: others, routes: newRoutes(self, c.Relay, c.Host, c.Log), host: c.Host, log: c.Log}
+	return &Cluster{
+		self: self, others: others, routes: newRoutes(self, c.Relay, c.Host, c.Log), host: c.Host, log: c.Log,
+		firstLack: sync.OnceValue(time.Now),
+	}
 }
 
 // start starts the server and its routes, and answers roll calls.

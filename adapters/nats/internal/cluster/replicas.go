@@ -13,14 +13,16 @@ import (
 )
 
 const (
-	maxReplicas = 5               // NATS keeps no more replicas of a stream
-	joinDelay   = 3 * time.Second // how long the other servers may take to learn that a server has started
+	maxReplicas = 5                // NATS keeps no more replicas of a stream
+	joinDelay   = 3 * time.Second  // how long one call of ChooseReplicas waits for servers
+	joinTimeout = 15 * time.Second // how long the other servers may take to learn that a server has started
 
 	errCodeNoPeers jetstream.ErrorCode = 10005 // the NATS cluster has fewer servers than the stream needs
 )
 
 // ChooseReplicas calls create to make a stream with a replica on every connected member. If NATS still lacks servers after
-// joinDelay, it tries fewer replicas, down to a majority. [Cluster.MaintainReplicas] adds the others later.
+// joinDelay, it fails, and the caller tries again. After joinTimeout it tries fewer replicas, down to a majority.
+// [Cluster.MaintainReplicas] adds the others later, but a stream that still grows survives fewer failures.
 func (c *Cluster) ChooseReplicas(ctx context.Context, create func(replicas int) error) (err error) {
 	status, err := c.host.Status(ctx)
 	if err != nil {
@@ -38,6 +40,9 @@ func (c *Cluster) ChooseReplicas(ctx context.Context, create func(replicas int) 
 		}
 		select {
 		case <-time.After(time.Until(deadline)):
+			if time.Since(c.firstLack()) < joinTimeout-joinDelay {
+				return waiting{err}
+			}
 			replicas--
 		case <-time.After(jsapi.MinRetryDelay):
 		case <-ctx.Done():
