@@ -108,7 +108,7 @@ func (k *keeper) notice(op *sdk.Op) *keeperQuestion {
 	return &keeperQuestion{value: value, answered: make(chan struct{})}
 }
 
-// noticeLong returns the question for a request that is too long, or nil. ClickHouse reports a bug of its own if a multi
+// noticeLong returns the question for a request that is too long, or nil. ClickHouse reports a logical error if a multi
 // fails and none of its operations does, so the reply must blame one.
 func (k *keeper) noticeLong(kind sdk.OpKind, body []byte) *keeperQuestion {
 	if k.on && kind == sdk.OpMulti {
