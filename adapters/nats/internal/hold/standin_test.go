@@ -119,9 +119,10 @@ func TestConsumerOutlivesAStreamWithFewerReplicas(t *testing.T) {
 	f := newFixture(t, nil)
 	config := jetstream.ConsumerConfig{Durable: "fixed", DeliverPolicy: jetstream.DeliverNewPolicy}
 	consumer := must(jetStream(f.connect("all")).CreateConsumer(t.Context(), "GROVE", config))
-	f.standIn.mu.Lock()
-	f.standIn.consumers["fixed"].declared.Config.Replicas = 3 // only the stand-in of a cluster accepts that
-	f.standIn.mu.Unlock()
+	standIn := f.standInOf()
+	standIn.mu.Lock()
+	standIn.consumers["fixed"].declared.Config.Replicas = 3 // only the stand-in of a cluster accepts that
+	standIn.mu.Unlock()
 	f.finish()
 	if msg, err := consumer.Next(jetstream.FetchMaxWait(hangTimeout)); err != nil || string(msg.Data()) != "7" {
 		t.Errorf("the first change after the fill: %v, %v", msg, err)
