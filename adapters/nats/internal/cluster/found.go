@@ -2,15 +2,13 @@ package cluster
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
-
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/relay"
 )
 
@@ -172,8 +170,7 @@ func (f *founding) forgetAbsent(connected []string) error {
 	}
 	defer conn.Close()
 	for _, id := range absent {
-		text, _ := json.Marshal(server.ServerInfo{Name: id}) // cannot fail
-		err = errors.Join(err, conn.Publish("$SYS.SERVER."+peerID(id)+".SHUTDOWN", text))
+		err = errors.Join(err, embedded.MarkAbsent(conn, id))
 	}
 	return errors.Join(fmt.Errorf("NATS still counts %s", strings.Join(absent, ", ")), err, conn.Flush())
 }

@@ -108,6 +108,7 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 			return nil, err
 		}
 	}
+	options.Cluster.Permissions = routePermissions()
 	lock := io.Closer(io.NopCloser(nil)) // without JetStream the server stores nothing
 	if c.JetStream {
 		if lock, err = lockDir(c.StoreDir); err != nil {

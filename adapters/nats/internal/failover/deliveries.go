@@ -3,6 +3,7 @@ package failover
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -32,6 +33,7 @@ type mark struct {
 type recovery struct {
 	began    time.Time
 	elected  time.Time // the requests up to this time are lost; zero if none is left
+	starting bool      // the new leader may not hear acknowledgements yet
 	measured bool      // from and to are set
 	from, to uint64    // the messages after from, up to to, may be lost
 	floor    uint64    // all messages up to it are acknowledged
@@ -43,6 +45,7 @@ type deliveries struct {
 	server *server.Server
 	conn   *nats.Conn
 	pulls  *pulls
+	inbox  string // starts the subjects of the answers to probes; the stream and the consumer follow
 
 	marks      map[consumerName][]mark // of the local consumers, the oldest first
 	acks       map[consumerName][]*nats.Msg
@@ -89,14 +92,31 @@ func (d *deliveries) keepAck(msg *nats.Msg) {
 // forgetAcks drops the kept acknowledgements.
 func (d *deliveries) forgetAcks() { d.acks, d.ackCount = map[consumerName][]*nats.Msg{}, 0 }
 
-// elect begins the recovery of a consumer whose leader this server has just become.
+// elect begins the recovery of a consumer whose leader this server has just become. Nats-server announces a leader before
+// that subscribes to the acknowledgements, so the recovery waits for the answer to a probe.
 func (d *deliveries) elect(c consumerName, now time.Time) {
+	r := d.begin(c, now)
+	r.elected, r.starting = now, true
+	d.probe(c)
+}
+
+// probe asks a consumer for more time for a message that does not exist. That changes nothing, but the consumer confirms it.
+func (d *deliveries) probe(c consumerName) {
+	_ = d.conn.PublishRequest(ackSubject(c, math.MaxInt64, 1), d.inbox+c.subject("%s.%s"), server.AckProgress) // fails only when the server stops
+}
+
+// repeatAcks sends the kept acknowledgements to a new leader that has answered a probe.
+func (d *deliveries) repeatAcks(c consumerName, now time.Time) {
+	r := d.recoveries[c]
+	if r == nil || !r.starting {
+		return
+	}
+	r.starting, r.moved = false, now
 	for _, ack := range d.acks[c] {
-		_ = d.conn.PublishRequest(ack.Subject, ack.Reply, ack.Data) // fails only when the server stops
+		_ = d.conn.PublishMsg(ack) // fails only when the server stops
 	}
 	d.ackCount -= len(d.acks[c])
 	delete(d.acks, c)
-	d.begin(c, now).elected = now
 }
 
 // begin begins or prolongs the recovery of a consumer.
@@ -135,6 +155,10 @@ func (d *deliveries) recover(local map[consumerName]*server.ConsumerInfo, doubtS
 			delete(d.recoveries, c)
 			continue
 		}
+		if r.starting = r.starting && info.Config.AckPolicy != server.AckNone; r.starting {
+			d.probe(c)
+			continue
+		}
 		if !r.measured {
 			r.from, r.to = d.doubtful(c, info, doubtSince)
 			r.measured = true
@@ -159,7 +183,12 @@ func (d *deliveries) recover(local map[consumerName]*server.ConsumerInfo, doubtS
 // redeliver has the messages after from, up to to, delivered again. JetStream passes over those that are acknowledged.
 func (d *deliveries) redeliver(info *server.ConsumerInfo, from, to uint64) {
 	for sequence := max(from, to-min(to, maxRedelivered)) + 1; sequence <= to; sequence++ {
-		subject := fmt.Sprintf("%s%s.%s.1.%d.%d.0.0", ackPrefix, info.Stream, info.Name, sequence, info.Delivered.Consumer)
+		subject := ackSubject(consumerName{info.Stream, info.Name}, sequence, info.Delivered.Consumer)
 		_ = d.conn.Publish(subject, server.AckNak) // fails only when the server stops
 	}
+}
+
+// ackSubject returns the subject for the acknowledgement of a message, by its numbers in the stream and in the consumer.
+func ackSubject(c consumerName, inStream, inConsumer uint64) string {
+	return fmt.Sprintf("%s%s.%s.1.%d.%d.0.0", ackPrefix, c.stream, c.name, inStream, inConsumer)
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 )
 
 func orderedConfig(name string) jetstream.ConsumerConfig {
@@ -71,6 +73,52 @@ func TestOrderedConsumerOfAKilledServerIsCreatedAgain(t *testing.T) {
 		config := orderedConfig(fmt.Sprint("new", i))
 		config.MemoryStorage = false // so that no watcher repeats the request
 		create(t, others, config)
+	}
+}
+
+// A route can come back just when a server marks its other end as absent. That end must not believe it, nor any third server.
+func TestMarkOfAnAbsentServerStaysLocal(t *testing.T) {
+	nodes := startServers(t)
+	var systems []*nats.Conn
+	var heard []*nats.Subscription
+	for _, n := range nodes {
+		n.unwatch()
+		system, err := n.ConnectAsSystem()
+		must(t, err)
+		t.Cleanup(system.Close)
+		systems, heard = append(systems, system), append(heard, subscribe(t, system, "$SYS.SERVER.*.*"))
+	}
+	until(t, func(context.Context) error {
+		if nodes[0].SystemAccount().Interest("$SYS.SERVER.x.LAST") < len(nodes) {
+			return errors.New("the subscriptions have not arrived")
+		}
+		return nil
+	})
+	isMark := func(msg *nats.Msg) bool { return bytes.Contains(msg.Data, []byte(`"name":"gone"`)) }
+	must(t, embedded.MarkAbsent(systems[0], "gone"))
+	must(t, systems[0].Publish("$SYS.SERVER.x.LAST", []byte("last")))
+	for i := range nodes {
+		first := expect(t, heard[i], func(msg *nats.Msg) bool { return isMark(msg) || data("last")(msg) })
+		if isMark(first) != (i == 0) {
+			t.Errorf("server %d first hears %s", i, first.Subject)
+		}
+	}
+}
+
+// Nats-server announces the new leader of a consumer before that listens. The acknowledgements wait until it does.
+func TestAcknowledgementsWaitUntilTheNewLeaderListens(t *testing.T) {
+	conn := startServers(t)[0].jetStream(t).Conn()
+	c, now := consumerName{"S", "late"}, time.Now()
+	d := deliveries{conn: conn, inbox: "probes.", marks: map[consumerName][]mark{c: {{}}}, recoveries: map[consumerName]*recovery{}}
+	d.forgetAcks()
+	d.keepAck(&nats.Msg{Subject: ackSubject(c, 1, 1), Data: server.AckAck})
+	d.elect(c, now)
+
+	leader := subscribe(t, conn, ackPrefix+"S.late.>")
+	d.repeatAcks(c, now)
+	must(t, conn.Publish(ackPrefix+"S.late.end", []byte("end")))
+	if got := expect(t, leader, anything); !bytes.Equal(got.Data, server.AckAck) {
+		t.Errorf("the leader first hears %q", got.Data)
 	}
 }
 

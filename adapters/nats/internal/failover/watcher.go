@@ -72,7 +72,7 @@ func Watch(ctx context.Context, s *embedded.Server, routeClosed <-chan struct{},
 	w := &watcher{server: s.Server, conn: conn, log: log, acks: make(chan *nats.Msg, queueSize), leaving: map[string]time.Time{}}
 	w.neighbours = neighbours{server: s.Server, system: system, absent: map[string]neighbour{}}
 	w.pulls = pulls{server: s.Server, answerer: answerer{pipe}}
-	w.deliveries = deliveries{server: s.Server, conn: conn, pulls: &w.pulls, recoveries: map[consumerName]*recovery{}}
+	w.deliveries = deliveries{server: s.Server, conn: conn, pulls: &w.pulls, inbox: conn.NewInbox() + ".", recoveries: map[consumerName]*recovery{}}
 	w.ordered = ordered{
 		server: s.Server, conn: conn, pulls: &w.pulls, inbox: conn.NewInbox() + ".",
 		hosted: map[string][]server.CreateConsumerRequest{}, orphans: map[consumerName]*orphan{},
@@ -82,6 +82,7 @@ func Watch(ctx context.Context, s *embedded.Server, routeClosed <-chan struct{},
 	for _, subject := range []string{
 		pullPrefix + "*.*", createPrefix + "*.>", createdPrefix + "*.*", deletedPrefix + "*.*", electedPrefix + "*.*",
 		leavingSubject + "*", orderedSubject + "*", pullsSubject + "*", w.ordered.inbox + ">", w.missing.inbox + ">",
+		w.deliveries.inbox + ">",
 	} {
 		if _, err := conn.ChanSubscribe(subject, heard); err != nil {
 			return err
@@ -129,6 +130,8 @@ func (w *watcher) hear(msg *nats.Msg, now time.Time) {
 		w.notePull(msg, now)
 	case is(w.missing.inbox):
 		w.missing.noteAnswer(msg)
+	case is(w.deliveries.inbox):
+		w.noteListening(msg, now)
 	case is(deletedPrefix):
 		delete(w.deliveries.marks, nameAfter(deletedPrefix, msg.Subject))
 	case is(createPrefix):
@@ -164,13 +167,20 @@ func (w *watcher) notePull(msg *nats.Msg, now time.Time) {
 
 // noteElected begins the recovery of a consumer if its new leader is this server.
 func (w *watcher) noteElected(c consumerName, now time.Time) {
-	if !leads(w.server, c) {
+	if leads(w.server, c) {
+		w.deliveries.elect(c, now)
+	}
+}
+
+// noteListening handles the answer to a probe, with which a new leader shows that it hears acknowledgements.
+func (w *watcher) noteListening(answer *nats.Msg, now time.Time) {
+	if answer.Header.Get("Status") == statusNobody {
 		return
 	}
 	for len(w.acks) > 0 {
 		w.deliveries.keepAck(<-w.acks)
 	}
-	w.deliveries.elect(c, now)
+	w.deliveries.repeatAcks(nameAfter(w.deliveries.inbox, answer.Subject), now)
 }
 
 // beginFailover begins or prolongs the time in which acknowledgements are kept and lost requests are repeated.
@@ -189,7 +199,7 @@ func (w *watcher) beginFailover(doubt time.Duration, now time.Time) {
 // look compares the routes and the consumers with what they were, and takes the steps that are due.
 func (w *watcher) look(now time.Time) {
 	gone, come := w.neighbours.look(now)
-	justAnnounced := w.neighbours.announce(now)
+	justMarked := w.neighbours.mark(now)
 	local := localConsumers(w.server)
 	for _, other := range gone {
 		w.lose(other, local, now)
@@ -201,7 +211,7 @@ func (w *watcher) look(now time.Time) {
 	}
 	w.deliveries.recover(local, w.doubtSince, now)
 	w.deliveries.sample(local, now)
-	if !justAnnounced {
+	if !justMarked {
 		w.ordered.replace(local, w.hearsAcks != nil, now)
 	}
 	if come {
