@@ -26,6 +26,16 @@ func (c *Config) Superusers(users []sasl.User) []sdk.Identity {
 	return c.Super
 }
 
+// lacksSuperuser reports whether the configuration is known to name no superuser. A server that cannot read sasl.users_file
+// reports that when it reads its credentials.
+func (c *Config) lacksSuperuser() bool {
+	if len(c.Super) > 0 || c.FirstAdmin != "" {
+		return false
+	}
+	users, err := c.SASL.AllUsers()
+	return err == nil && len(c.Superusers(users)) == 0
+}
+
 // parseIdentities parses a list of SCHEME:ID. An item with a comma needs quotes.
 func parseIdentities(value any) ([]sdk.Identity, error) {
 	items, err := parse.List(value)

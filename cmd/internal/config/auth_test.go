@@ -34,6 +34,25 @@ func TestTheSASLUserSuperIsASuperuser(t *testing.T) {
 	}
 }
 
+func TestAClosedRootNeedsASuperuserOfAnyKind(t *testing.T) {
+	for _, test := range []struct {
+		key, value string
+		refused    bool
+	}{
+		{"auth.super", "sasl:alice", false},
+		{"auth.first_admin", "first.json", false},
+		{"sasl.users", "super:secret", false},
+		{"sasl.users_file", written(t, "alice:secret\nsuper:secret\n"), false},
+		{"sasl.users", "alice:secret", true},
+		{"sasl.users_file", written(t, "alice:secret\n"), true},
+	} {
+		_, err := Load(parsed(t, "--auth.close_root", "--"+test.key, test.value))
+		if (err != nil) != test.refused || err != nil && !strings.Contains(err.Error(), "a SASL user named super") {
+			t.Errorf("%s %s: %v", test.key, test.value, err)
+		}
+	}
+}
+
 func TestAPasswordInPlaceOfAHashIsRefused(t *testing.T) {
 	for value, refused := range map[string]bool{
 		"digest:admin:secret": true,

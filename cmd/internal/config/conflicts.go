@@ -34,8 +34,8 @@ func (c *Config) conflict() (key string, err error) {
 	if c.TLS.Admin == "need" && c.TLS.ClientCA == "" {
 		return "tls.admin", errors.New("needs tls.client_ca, the file with the authorities that sign the clients' certificates")
 	}
-	if c.CloseRoot && len(c.Super) == 0 && c.FirstAdmin == "" {
-		return "auth.close_root", errors.New("needs auth.super or auth.first_admin, or no client could create a node")
+	if c.CloseRoot && c.lacksSuperuser() {
+		return "auth.close_root", errors.New("needs auth.super, auth.first_admin or a SASL user named super, or no client could create a node")
 	}
 	if err := checkHashes(c.Super, c.Digest); err != nil {
 		return "auth.super", err
