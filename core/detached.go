@@ -63,8 +63,7 @@ func (d *Detached) EphemeralLeases() int64 { return int64(d.machine.Tree.Ephemer
 // Copying reports whether the cluster was still copying a ZooKeeper ensemble, so that it has only a part of the data.
 func (d *Detached) Copying() bool { return d.machine.Migration.Phase == fsm.PhaseCopying }
 
-// Left lists what clients cannot use as they could in a ZooKeeper ensemble, if they can read and write so many bytes
-// of data.
+// Left lists what clients cannot use as they could in a ZooKeeper ensemble, if they can write so many bytes of data.
 func (d *Detached) Left(maxData int) []Left {
 	image := d.machine.Tree.Capture()
 	defer image.Release()

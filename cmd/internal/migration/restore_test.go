@@ -194,6 +194,20 @@ func TestTargets(t *testing.T) {
 	}
 }
 
+// A node beyond the default of zookeeper.max_frame is copied, and the report names that key.
+func TestALargeNodeIsCopied(t *testing.T) {
+	const size = 2 << 20
+	source, node := t.TempDir(), filepath.Join(t.TempDir(), "node")
+	snapshotAt(t, source, 5, nil, zkdata.Node{Path: "/"}, zkdata.Node{Path: "/large", Data: make([]byte, size)})
+	taken, err := Restore(Source{Data: source}, node, "n1", alone, nil)
+	if err != nil || len(taken.Left) != 1 || taken.Left[0].Paths[0] != "/large" || !strings.Contains(taken.Left[0].Advice, "zookeeper.max_frame") {
+		t.Fatalf("%+v, %v", taken.Left, err)
+	}
+	if given, err := Export(node, t.TempDir(), backupkey.Keys{}); err != nil || given.Buffer < size {
+		t.Errorf("the folder lacks the data: %+v, %v", given, err)
+	}
+}
+
 // TestMembers restores the members of a cluster, each from the files of another server. Those with the same contents
 // belong to the same cluster.
 func TestMembers(t *testing.T) {

@@ -75,4 +75,7 @@ type Left struct {
 	What  string   `json:"what"`
 	Count int      `json:"count"`
 	Paths []string `json:"paths"` // the first of them
+
+	// Advice says how clients can use the nodes again. It is empty for what the migration loses.
+	Advice string `json:"advice,omitempty"`
 }

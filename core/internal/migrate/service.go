@@ -40,7 +40,7 @@ type Proposer interface {
 type Config struct {
 	ID       string   // of the server
 	Ensemble Ensemble // nil refuses every migration
-	MaxData  int      // the most data that a client can read or write, for the report; 0: no limit
+	MaxData  int      // the most data that a client can write, for the report; 0: no limit
 
 	Log      Log
 	Proposer Proposer

@@ -20,7 +20,10 @@ var knownSchemes = []string{"world", "auth", "digest", "ip", "x509", "sasl", "su
 // ACL, and those with more than maxData bytes, unless that is 0.
 func FindUnusable(ctx context.Context, walk *tree.Walk, maxData int) []control.Left {
 	schemes := make(map[string]*control.Left)
-	large := control.Left{What: fmt.Sprintf("nodes with more data than a client can read or write here (%d bytes)", maxData)}
+	large := control.Left{
+		What:   fmt.Sprintf("nodes with more than %d bytes", maxData),
+		Advice: "they are copied, but a client can write that much only with a higher zookeeper.max_frame (at most 64 MiB)",
+	}
 	batch := make([]tree.Node, 256)
 	for got := walk.Next(batch); got > 0 && ctx.Err() == nil; got = walk.Next(batch) {
 		for i := range batch[:got] {

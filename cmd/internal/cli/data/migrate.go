@@ -234,12 +234,21 @@ func describeMigration(r core.MigrationReply) string {
 	}
 	line("%s, %s", plural(r.Nodes, "node"), plural(int64(r.Sessions), "session"))
 	for _, left := range r.Left {
-		line("does not carry over: %s: %d", left.What, left.Count)
+		line("%s", describeLeft(left, ""))
 		for _, path := range left.Paths {
 			line("  %s", path)
 		}
 	}
 	return b.String()
+}
+
+// describeLeft returns one line about nodes that clients cannot use as before. The example follows their number.
+func describeLeft(left core.Left, example string) string {
+	nodes := fmt.Sprintf("%s: %d%s", left.What, left.Count, example)
+	if left.Advice != "" {
+		return nodes + "; " + left.Advice
+	}
+	return "does not carry over: " + nodes
 }
 
 // lag returns how many transactions the cluster lacks. Each epoch numbers its transactions from 1.

@@ -15,9 +15,12 @@ func TestDescribeMigration(t *testing.T) {
 			Phase: "copying", From: "zk1:2888", Nodes: 1, Link: &link,
 		},
 		"following zk1:2888\nleader of the ensemble: zk2:2888\nbehind: 2 transactions, 0.2 s\n5 nodes, 1 session\n" +
-			"does not carry over: large nodes: 2\n  /a\n  /b\n": {
+			"does not carry over: odd permissions: 2\n  /a\n  /b\nlarge nodes: 1; raise the limit\n  /c\n": {
 			Phase: "following", From: "zk1:2888", Zxid: 7<<32 | 10, Nodes: 5, Sessions: 1, Link: &link,
-			Left: []core.Left{{What: "large nodes", Count: 2, Paths: []string{"/a", "/b"}}},
+			Left: []core.Left{
+				{What: "odd permissions", Count: 2, Paths: []string{"/a", "/b"}},
+				{What: "large nodes", Count: 1, Paths: []string{"/c"}, Advice: "raise the limit"},
+			},
 		},
 		"following zk1:2888\nnot connected: a; b\nbehind: 3.0 s\n5 nodes, 0 sessions\n": {
 			Phase: "following", From: "zk1:2888", Nodes: 5, Link: &core.LinkStatus{Problem: "a\nb", Seconds: 3},

@@ -45,7 +45,7 @@ func restoreKeeper(ctx context.Context, env *cli.Env, servers, dir, node string,
 			len(paths), paths[0])
 	}
 	for _, l := range copied.Left {
-		fmt.Fprintf(out.Stderr, "does not carry over: %s: %d, such as %s\n", l.What, l.Count, l.Paths[0])
+		fmt.Fprintln(out.Stderr, describeLeft(l, ", such as "+l.Paths[0]))
 	}
 	return out.Print(fmt.Sprintf("%s has %s of Keeper", dir, plural(int64(copied.Nodes), "node")), copied)
 }

@@ -35,7 +35,7 @@ func restoreZooKeeper(ctx context.Context, out *cli.Output, from migration.Sourc
 		fmt.Fprintf(out.Stderr, "ephemeral nodes without a session are deleted, as ZooKeeper does: %d, such as %s\n", len(orphans), orphans[0])
 	}
 	for _, l := range restored.Left {
-		fmt.Fprintf(out.Stderr, "does not carry over: %s: %d, such as %s\n", l.What, l.Count, l.Paths[0])
+		fmt.Fprintln(out.Stderr, describeLeft(l, ", such as "+l.Paths[0]))
 	}
 	source := fmt.Sprintf("those of %s, and %d transactions after it", restored.Snapshot, restored.Transactions)
 	if restored.Snapshot == "" {
