@@ -40,7 +40,7 @@ func createCommand(env *cli.Env) *cobra.Command {
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			path, err := opts.create(ctx, env, c, args[0], data.data)
 			if err != nil {
-				return err
+				return data.explain(err)
 			}
 			err = env.Out.Print(path, struct {
 				Path string `json:"path"`

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -18,6 +19,15 @@ import (
 type nodeData struct {
 	file string // "" for DATA, "-" for standard input
 	data []byte // nil means no data
+}
+
+// explain adds the likely cause to the error of a write. A server closes the connection on a request far beyond its limit,
+// so it cannot tell the reason.
+func (d *nodeData) explain(err error) error {
+	if len(d.data) > wire.DefaultFrameLimit && errors.Is(err, sdk.CodeConnectionLoss) {
+		return fmt.Errorf("%w; check that the server's zookeeper.max_frame allows %d bytes of data", err, len(d.data))
+	}
+	return err
 }
 
 // fileFlag adds --file to a command whose second argument is DATA. The command reads the data before it connects, so that
