@@ -66,6 +66,8 @@ def main() -> None:
         with server(grove, folder / "keys", "--etcd.listen=127.0.0.1:0") as api:
             view_keys.fill(api)
             run(view_keys.CHECKS, page, api)
+        with server(grove, folder / "huge", "--zookeeper.max_frame=9MiB") as api:
+            run([view_nodes.cuts_huge_data], page, api)
         run_secured(grove, folder, page)
         page.leave()
         assert not (unused := page.shown - page.used), f"no check uses these controls: {sorted(unused)}"

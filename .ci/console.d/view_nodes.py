@@ -73,6 +73,15 @@ def shows_data(page: Page, api: Api) -> None:
     assert page.count("#edit:disabled") == 1
 
 
+def cuts_huge_data(page: Page, api: Api) -> None:
+    """The console offers neither to show nor to edit all of a value that would stall the browser."""
+    api.create("/huge", "begins" + "x" * (8 << 20))
+    page.load(api.url, "/huge")
+    page.sees(".data", "beginsxxx")
+    page.sees(".node", "This is only the beginning")
+    assert page.count("#edit:disabled") == 1
+
+
 def keeps_bytes(page: Page, api: Api) -> None:
     """Opening and saving writes nothing, and an edit changes only what was typed."""
     texts = [CONFIG, '{"a": [1, 2e3], "a": {}}\n', '\ufeff{\r\n\t"a" :1\r\n}', "", None]

@@ -4,10 +4,15 @@ import { indent } from "./json.js";
 
 const most = 1 << 18; // bytes that are shown at first
 
+/** Reports whether data is too large for a browser to show all of it, or to edit or compare it. */
+export const isHuge = (data) => data?.length > 8 << 20;
+
 /** Decodes the data of an answer into bytes; null if the node has none. */
 export function bytesOf(answer) {
-  if (answer.data_base64 !== undefined) return Uint8Array.from(atob(answer.data_base64), (letter) => letter.charCodeAt(0));
-  return answer.data === null ? null : new TextEncoder().encode(answer.data);
+  if (answer.data_base64 === undefined) return answer.data === null ? null : new TextEncoder().encode(answer.data);
+  const letters = atob(answer.data_base64), data = new Uint8Array(letters.length);
+  for (let i = 0; i < data.length; i++) data[i] = letters.charCodeAt(i); // Uint8Array.from would first make a list of all letters
+  return data;
 }
 
 /** Decodes bytes as text; null if they are none, or have control characters that an editor would lose. */

@@ -1,7 +1,7 @@
 // The history of a node, with differences and the way back.
 
 import * as api from "./api.js";
-import { bytesOf, textOf } from "./data.js";
+import { bytesOf, isHuge, textOf } from "./data.js";
 import { difference } from "./diff.js";
 import { ago, button, bytes, element, fill, table } from "./dom.js";
 
@@ -21,6 +21,7 @@ export async function history(path, present, restore) {
       const both = await Promise.all(pair.map(async ({ version, number }) => bytesOf(await api.get("version", { path, version, number })) ?? new Uint8Array()));
       const texts = both.map(textOf), equal = both[0].length === both[1].length && both[0].every((byte, i) => byte === both[1][i]);
       if (equal) fill(shown, element("p", {}, `Versions ${from} and ${to} have the same data.`));
+      else if (both.some(isHuge)) fill(shown, element("p", {}, `Versions ${from} and ${to} differ, and are too large to show how.`));
       else if (texts.includes(null)) fill(shown, element("p", {}, `Versions ${from} and ${to} differ, and are not both text.`));
       else fill(shown, element("p", {}, `From version ${from} to ${to}:`), difference(...texts));
       shown.scrollIntoView({ block: "nearest" });

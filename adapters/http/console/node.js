@@ -2,7 +2,7 @@
 
 import { createChild, editPermissions } from "./acl.js";
 import * as api from "./api.js";
-import { bytesOf, show, textOf } from "./data.js";
+import { bytesOf, isHuge, show, textOf } from "./data.js";
 import { ask } from "./dialog.js";
 import { ago, button, bytes, count, element, fill, join, link, nodeLink, parentOf, say, table } from "./dom.js";
 import { mayDrop } from "./drafts.js";
@@ -80,13 +80,14 @@ export class NodeView {
 
   draw() {
     const { stat, path } = this.node, caller = this.account.caller, text = this.data ? textOf(this.data) : "";
+    const huge = isHuge(this.data), obstacle = huge ? "The data is too large" : text === null ? "The data is not text" : "";
     const has = (letter) => this.letters?.includes(letter) ?? may(caller, letter === "d" ? this.above : this.acl, letter);
     const goTo = (made) => { if (made) location.hash = link(made); };
     const action = (label, run, properties) => button(label, () => this.change(run), properties);
     this.content = element("div");
     this.past = element("div", {}, say("quiet", "…"));
     this.actions = element("div", { class: "buttons" },
-      has("w") && button("Edit", () => this.edit(text), { disabled: text === null, title: text === null ? "The data is not text" : "e", id: "edit" }),
+      has("w") && button("Edit", () => this.edit(text), { disabled: obstacle !== "", title: obstacle || "e", id: "edit" }),
       has("c") && stat.ephemeralOwner === "0x0" && action("New child", () => createChild(path).then(goTo)),
       has("a") && action("Permissions", () => editPermissions(path, caller)),
       path !== "/" && action("Copy", () => copyTree(path).then(goTo)), action("Export", () => exportTree(path)),
@@ -97,7 +98,7 @@ export class NodeView {
         stat.ephemeralOwner !== "0x0" && [", ephemeral of session ", element("a", { href: "#sessions" }, stat.ephemeralOwner)]),
       this.actions, this.content, element("h2", {}, "History"), this.past, element("h2", {}, "Permissions"), this.permissions(),
       element("h2", {}, "Stat"), this.stat());
-    this.showData(this.form || (text === null ? "hex" : isDocument(text) ? "json" : "text"));
+    this.showData(this.form || (text === null ? "hex" : !huge && isDocument(text) ? "json" : "text"));
     this.showHistory(has("w"));
   }
 
@@ -108,7 +109,8 @@ export class NodeView {
     const tab = (name, label) => button(label, () => { this.form = name; this.showData(name); }, { "aria-pressed": String(form === name) });
     fill(this.content, element("div", { class: "buttons tabs" }, tab("text", "Text"), tab("json", "JSON"), tab("hex", "Hex")),
       element("pre", { class: shown.json ? "data numbered" : "data", tabindex: "0" }, shown.json ? lines(shown.text, true) : shown.text),
-      shown.cut && button(`Show all ${bytes(this.data.length)}`, () => this.showData(form, true)));
+      isHuge(this.data) ? say("quiet", "This is only the beginning. Use “grove get” for all the data.") :
+        shown.cut && button(`Show all ${bytes(this.data.length)}`, () => this.showData(form, true)));
   }
 
   async showHistory(restores) {
