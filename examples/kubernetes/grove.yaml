@@ -167,12 +167,13 @@ spec:
       terminationGracePeriodSeconds: 60
       enableServiceLinks: false
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -255,7 +256,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: grove-secrets-75a0d8bb
+  name: grove-secrets-749bae97
   labels: {app.kubernetes.io/instance: "grove", app.kubernetes.io/component: secrets}
 spec:
   ttlSecondsAfterFinished: 30
@@ -267,12 +268,13 @@ spec:
       restartPolicy: OnFailure
       enableServiceLinks: false
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
       containers:
         - name: secrets
           image: "grove:VERSION"
@@ -324,12 +326,13 @@ spec:
           restartPolicy: Never
           enableServiceLinks: false
           securityContext:
-            runAsNonRoot: true
-            runAsUser: 65532
-            runAsGroup: 65532
             fsGroup: 65532
             fsGroupChangePolicy: OnRootMismatch
-            seccompProfile: {type: RuntimeDefault}
+            runAsGroup: 65532
+            runAsNonRoot: true
+            runAsUser: 65532
+            seccompProfile:
+              type: RuntimeDefault
           containers:
             - name: backup
               image: "grove:VERSION"

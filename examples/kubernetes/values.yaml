@@ -18,9 +18,19 @@ resources:
 # For all pods, as in Kubernetes. The members are spread over machines and zones where that is possible.
 nodeSelector: {}
 tolerations: []
+# On OpenShift, which chooses the ids itself, set this to null. Elsewhere the pods need fsGroup to read their secrets.
+podSecurityContext: {runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532}
 # For the members alone.
 affinity: {}
 podAnnotations: {}
+
+# For the members, and for the jobs that save, restore and rescue. This example encrypts the data and the backups:
+#   extraEnv: [{name: GROVE_DATA__KEY_FILE, value: /etc/grove-key/data.key}]
+#   extraVolumes: [{name: key, secret: {secretName: grove-key, defaultMode: 0440}}]
+#   extraVolumeMounts: [{name: key, mountPath: /etc/grove-key}]
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
 
 # The ports of the service NAME. ZooKeeper's clients always have 2281 with TLS, and with plaintext also 2181.
 zookeeper: {plaintext: true}
@@ -33,7 +43,7 @@ http: {enabled: true, tls: true}  # 4768: the console and the API
 tls:
   existingSecret: ""  # with ca.crt, tls.crt and tls.key, for the names in README.md
   issuerRef: {}       # of cert-manager, which must fill in ca.crt: {name: grove-authority, kind: Issuer}
-  extraNames: []      # more host names by which clients call the servers. A secret that exists does not change
+  extraNames: []      # more host names or IPv4 addresses of the servers. The job changes no secret that exists
 clusterDomain: cluster.local
 
 # The job also makes the secret NAME-admin. Its key login has USER:PASSWORD of the first administrator.
@@ -43,6 +53,7 @@ admin: {existingSecret: ""}
 secretsJobTTL: 0
 
 # More keys of koanf.yaml, in nested form. They override those of the chart. Example: {zookeeper: {max_frame: 10MiB}}
+# Here and in rules, quote the words on, off, yes, no, y and n: Helm turns them into true and false, also as keys.
 config: {}
 
 # The files of a folder for 'grove validator apply', each as text or as YAML. After every install and upgrade, the cluster has

@@ -40,12 +40,11 @@ OpenSSL ignores a wildcard before a single label, so the short names of the pods
 {{- define "grove.pod" -}}
 enableServiceLinks: false
 securityContext:
-  runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
-  fsGroup: 65532
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: {type: RuntimeDefault}
+  {{- $context := dict "runAsNonRoot" true "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
+  {{- range $key, $value := .Values.podSecurityContext }}
+    {{- if not (kindIs "invalid" $value) }}{{ $_ := set $context $key $value }}{{ end }}
+  {{- end }}
+  {{- toYaml $context | nindent 2 }}
 {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" }}
 {{- with get $.Values $key }}
 {{ $key }}: {{ toJson . }}
@@ -66,9 +65,14 @@ securityContext:
 {{ include "grove.container" . }}
 resources:
   requests: {cpu: 100m, memory: 64Mi}
-  {{- with .Values.resources.limits }}
+  {{- with (.Values.resources).limits }}
   limits: {{ toJson . }}
   {{- end }}
+{{- end }}
+
+{{/* Continues a list with the items of a value such as extraEnv. Takes the list: value, indentation. */}}
+{{- define "grove.items" }}
+  {{- range first . }}{{ print "- " (toJson .) | nindent (last $) }}{{ end }}
 {{- end }}
 
 {{/* The labels of a job and its pods. Takes the list: chart, task. */}}
@@ -121,5 +125,5 @@ resources:
       "sasl" (dict "users_file" "/etc/grove-super/login")
       "tls" (dict "certificate" $certificate "key" $key "peer_certificate" $certificate "peer_key" $key "peer_ca" "/etc/grove-tls/ca.crt") }}
   {{- if $v.etcd.enabled }}{{ $_ = set $config "etcd" (dict "listen" "0.0.0.0:2379" "tls" (ternary "on" "off" $v.etcd.tls)) }}{{ end }}
-  {{- toYaml (mergeOverwrite $config $v.config) }}
+  {{- toYaml (mergeOverwrite $config ($v.config | default dict)) }}
 {{- end }}

@@ -6,7 +6,7 @@ metadata:
   labels: {{ include "grove.jobLabels" (list . "backup") }}
 spec:
   schedule: {{ toJson .Values.backup.schedule }}
-  suspend: {{ ne .Values.restore "" }}
+  suspend: {{ not (empty .Values.restore) }}
   concurrencyPolicy: Forbid
   jobTemplate:
     metadata:
@@ -25,6 +25,9 @@ spec:
           containers:
             - name: backup
               {{- include "grove.jobContainer" . | nindent 14 }}
+              {{- with .Values.extraEnv }}
+              env: {{ toJson . }}
+              {{- end }}
               args:
                 - backup
                 - save
@@ -34,9 +37,11 @@ spec:
               volumeMounts:
                 - {name: backups, mountPath: /backups}
                 - {name: login, mountPath: /etc/grove-login, readOnly: true}
+                {{- include "grove.items" (list .Values.extraVolumeMounts 16) }}
           volumes:
             - {name: backups, persistentVolumeClaim: {claimName: {{ include "grove.backupClaim" . }}}}
             {{- include "grove.loginVolume" . | nindent 12 }}
+            {{- include "grove.items" (list .Values.extraVolumes 12) }}
 {{- if not .Values.backup.existingClaim }}
 ---
 apiVersion: v1

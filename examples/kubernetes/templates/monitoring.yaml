@@ -24,7 +24,12 @@ metadata:
   name: {{ quote .Release.Name }}
   labels: {{ toJson .Values.monitoring.labels }}
 spec:
-  {{- .Files.Get "alerts.yaml" | replace `job="grove"` (printf "job=%q" $job)
+  {{- $alerts := .Files.Get "alerts.yaml" | replace `job="grove"` (printf "job=%q" $job)
     | replace "'journalctl -u grove', and start it with 'systemctl start grove'" "'kubectl logs {{ $labels.pod }}', and at 'kubectl describe pod {{ $labels.pod }}'"
-    | fromYaml | toYaml | nindent 2 }}
+    | fromYaml }}
+  {{- /* Other releases have the same metrics, and ZooKeeper has some of them. */}}
+  {{- range $alerts.groups }}
+    {{- range .rules }}{{ $_ := set . "expr" (printf "(%s) and on (job) up{job=%q}" .expr $job) }}{{ end }}
+  {{- end }}
+  {{- toYaml $alerts | nindent 2 }}
 {{- end }}

@@ -17,6 +17,9 @@ spec:
       containers:
         - name: rescue
           {{- include "grove.jobContainer" . | nindent 10 }}
+          {{- with .Values.extraEnv }}
+          env: {{ toJson . }}
+          {{- end }}
           args:
             - backup
             - save
@@ -25,7 +28,9 @@ spec:
           volumeMounts:
             - {name: backups, mountPath: /backups}
             - {name: data, mountPath: /var/lib/grove}
+            {{- include "grove.items" (list .Values.extraVolumeMounts 12) }}
       volumes:
         - {name: backups, persistentVolumeClaim: {claimName: {{ include "grove.backupClaim" . }}}}
         - {name: data, persistentVolumeClaim: {claimName: data-{{ .Values.rescue }}}}
+        {{- include "grove.items" (list .Values.extraVolumes 8) }}
 {{- end }}

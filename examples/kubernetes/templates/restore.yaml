@@ -27,6 +27,9 @@ spec:
       containers:
         - name: restore
           {{- include "grove.jobContainer" . | nindent 10 }}
+          {{- with .Values.extraEnv }}
+          env: {{ toJson . }}
+          {{- end }}
           args:
             - backup
             - restore
@@ -37,7 +40,9 @@ spec:
           volumeMounts:
             - {name: backups, mountPath: /backups, readOnly: true}
             - {name: data, mountPath: /var/lib/grove}
+            {{- include "grove.items" (list .Values.extraVolumeMounts 12) }}
       volumes:
         - {name: backups, persistentVolumeClaim: {claimName: {{ include "grove.backupClaim" . }}}}
         - {name: data, persistentVolumeClaim: {claimName: data-{{ $first }}}}
+        {{- include "grove.items" (list .Values.extraVolumes 8) }}
 {{- end }}

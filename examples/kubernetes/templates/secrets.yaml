@@ -77,7 +77,17 @@ spec:
   secretName: {{ include "grove.tlsSecret" $ }}
   issuerRef: {{ toJson . }}
   commonName: {{ quote $.Release.Name }}
-  dnsNames: {{ include "grove.certifiedNames" (list $ $.Release.Namespace) | splitList "," | toJson }}
+  {{- $names := include "grove.certifiedNames" (list $ $.Release.Namespace) | splitList "," }}
+  {{- $addresses := list }}
+  {{- range $.Values.tls.extraNames }}
+    {{- if regexMatch "^[0-9.]+$" . }}{{ $names = without $names . }}{{ $addresses = append $addresses . }}{{ end }}
+  {{- end }}
+  dnsNames: {{ toJson $names }}
+  {{- with $addresses }}
+  ipAddresses: {{ toJson . }}
+  {{- end }}
+  # 40 days, because an alert fires at 30, where cert-manager would renew by default.
+  renewBefore: 960h
   usages: [digital signature, server auth, client auth]
   privateKey: {algorithm: ECDSA, encoding: PKCS8}
 {{- end }}

@@ -1,5 +1,6 @@
 {{- $name := .Release.Name }}
 {{- $config := include "grove.config" . }}
+{{- $keys := .Values.config | default dict }}
 {{- $host := print "$(POD_NAME)." $name "-servers" -}}
 apiVersion: v1
 kind: ConfigMap
@@ -41,7 +42,7 @@ spec:
         {{- if not .Values.monitoring.serviceMonitor }}
           {{- $_ := merge $annotations (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9180") }}
         {{- end }}
-        {{- mergeOverwrite $annotations .Values.podAnnotations | toYaml | nindent 8 }}
+        {{- mergeOverwrite $annotations (.Values.podAnnotations | default dict) | toYaml | nindent 8 }}
     spec:
       serviceAccountName: {{ quote $name }}
       automountServiceAccountToken: true
@@ -67,15 +68,16 @@ spec:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
             - {name: GROVE_NODE__ID, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            {{- if and .Values.etcd.enabled (not (dig "etcd" "advertise" "" .Values.config)) }}
+            {{- if and .Values.etcd.enabled (not (dig "etcd" "advertise" "" $keys)) }}
             - name: GROVE_ETCD__ADVERTISE
               value: {{ ternary "https" "http" .Values.etcd.tls }}://{{ $host }}.$(POD_NAMESPACE).svc:2379
             {{- end }}
-            {{- if and .Values.http.enabled (not .Values.http.tls) (not (dig "http" "hosts" "" .Values.config)) }}
+            {{- if and .Values.http.enabled (not .Values.http.tls) (not (dig "http" "hosts" "" $keys)) }}
             - name: GROVE_HTTP__HOSTS
               value: {{ include "grove.names" (list . $name "$(POD_NAMESPACE)") }},{{ include "grove.names" (list . $host "$(POD_NAMESPACE)") }}
                 {{- range .Values.tls.extraNames }},{{ . }}{{ end }}
             {{- end }}
+            {{- include "grove.items" (list .Values.extraEnv 12) }}
           ports:
             {{- range include "grove.clientPorts" . | fromJsonArray }}
             - {name: {{ .name }}, containerPort: {{ .port }}}
@@ -101,7 +103,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           resources:
-            {{- toYaml .Values.resources | nindent 12 }}
+            {{- .Values.resources | default dict | toYaml | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/grove}
             - {name: config, mountPath: /etc/grove, readOnly: true}
@@ -109,12 +111,14 @@ spec:
             - {name: admin, mountPath: /etc/grove-admin, readOnly: true}
             - {name: super, mountPath: /etc/grove-super, readOnly: true}
             - {name: tmp, mountPath: /tmp}
+            {{- include "grove.items" (list .Values.extraVolumeMounts 12) }}
       volumes:
         - {name: config, configMap: {name: {{ $name }}-config}}
         - {name: tls, secret: {secretName: {{ include "grove.tlsSecret" . }}, defaultMode: 0440}}
         - {name: admin, secret: {secretName: {{ include "grove.adminSecret" . }}, defaultMode: 0440}}
         - {name: super, secret: {secretName: {{ $name }}-super, defaultMode: 0440}}
         - {name: tmp, emptyDir: {}}
+        {{- include "grove.items" (list .Values.extraVolumes 8) }}
   volumeClaimTemplates:
     - metadata:
         name: data
