@@ -21,6 +21,8 @@ type place struct {
 	Config   server.ConsumerConfig `json:"config"`
 	Position message.Position      `json:"position"`
 	Unread   bool                  `json:"unread"` // the consumer goes on at the position; otherwise after it
+
+	created bool // addConsumer has asked for the consumer, perhaps in an attempt that failed before it had its place
 }
 
 // readPlaces returns the consumers of a stream, except ordered ones, whose clients know their own place.
@@ -80,7 +82,8 @@ func locate(ctx context.Context, stream jetstream.Stream, places []place) (consu
 // another one lacks changes, the log names it and the stream gets a gap.
 func addConsumers(ctx context.Context, js jetstream.JetStream, target jetstream.Stream, places []place, log *slog.Logger) error {
 	name, owed := target.CachedInfo().Config.Name, false
-	for _, p := range places {
+	for i := range places {
+		p := &places[i]
 		lacks, err := addConsumer(ctx, js.Conn(), target, p)
 		if err != nil {
 			return fmt.Errorf("consumer %s: %w", p.Config.Name, err)
@@ -98,7 +101,7 @@ func addConsumers(ctx context.Context, js jetstream.JetStream, target jetstream.
 
 // addConsumer creates a consumer unless the stream has one with its name, and moves it to its place. One that the stream had
 // is only moved back. Lacks reports whether the consumer stays beyond the place.
-func addConsumer(ctx context.Context, conn *nats.Conn, target jetstream.Stream, p place) (lacks bool, err error) {
+func addConsumer(ctx context.Context, conn *nats.Conn, target jetstream.Stream, p *place) (lacks bool, err error) {
 	next, err := p.sequenceIn(ctx, target)
 	if err != nil {
 		return false, err
@@ -108,9 +111,8 @@ func addConsumer(ctx context.Context, conn *nats.Conn, target jetstream.Stream, 
 	stream, name := target.CachedInfo().Config.Name, p.Config.Name
 	var info server.JSApiConsumerInfoResponse
 	err = requestJSON(ctx, conn, fmt.Sprintf(server.JSApiConsumerInfoT, stream, name), nil, &info, &info.ApiResponse)
-	created := errors.Is(err, jetstream.ErrConsumerNotFound)
-	if created {
-		info = server.JSApiConsumerInfoResponse{}
+	if errors.Is(err, jetstream.ErrConsumerNotFound) {
+		p.created, info = true, server.JSApiConsumerInfoResponse{}
 		request := server.CreateConsumerRequest{Stream: stream, Config: p.Config, Action: server.ActionCreate}
 		err = requestJSON(ctx, conn, fmt.Sprintf(server.JSApiConsumerCreateT, stream)+"."+name, request, &info, &info.ApiResponse)
 	}
@@ -124,7 +126,7 @@ func addConsumer(ctx context.Context, conn *nats.Conn, target jetstream.Stream, 
 	if info.NumAckPending > 0 {
 		at = info.AckFloor.Stream + 1
 	}
-	if at == next || at < next && !created {
+	if at == next || at < next && !p.created {
 		return false, nil
 	}
 	_, err = target.ResetConsumerToSequence(ctx, name, next)

@@ -7,8 +7,8 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// absentSubject has the form of the subject on which a server tells the others that it stops. No route carries it: a server
-// that hears of its own stop counts itself as offline until it restarts, and then calls a stream that only it has offline too.
+// absentSubject has the form of the subject on which a server tells the others that it stops. No route carries it: a
+// server that hears of its own stop counts itself as offline until it restarts, and also the streams that only it has.
 const absentSubject = "$SYS.SERVER.absent.SHUTDOWN"
 
 // routePermissions returns the permissions that keep absentSubject off the routes.

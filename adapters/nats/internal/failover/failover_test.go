@@ -76,7 +76,7 @@ func TestOrderedConsumerOfAKilledServerIsCreatedAgain(t *testing.T) {
 	}
 }
 
-// A route can come back just when a server marks its other end as absent. That end must not believe it, nor any third server.
+// A route can come back just when a server marks its other end as absent. No other server may hear of that.
 func TestMarkOfAnAbsentServerStaysLocal(t *testing.T) {
 	nodes := startServers(t)
 	var systems []*nats.Conn

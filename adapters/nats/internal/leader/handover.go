@@ -27,7 +27,8 @@ type hole struct {
 func byLast(a, b call) int { return cmp.Compare(a.Last, b.Last) }
 
 // watchReach hands the stream over whenever this member lacks a transaction that another one had a check ago. That happens
-// if its Grove server is slow, suspended, paused or cut off. It returns when the term ends.
+// if its Grove server is slow, suspended, paused or cut off. It ends a term whose majority is outdated, and returns
+// when the term ends.
 func (t *Term) watchReach() {
 	tick := time.NewTicker(lagLimit)
 	defer tick.Stop()
@@ -42,7 +43,7 @@ func (t *Term) watchReach() {
 			own = status.Last
 		}
 		answers := t.member.askAll(t.life, askReach, call{}, t.peers, lagLimit/2)
-		if t.needed < min(t.majority(), len(answers)+1) { // the next term relies on more members
+		if t.needed < min(t.majority(), len(answers)+1) || t.hasOtherPeers() {
 			t.end(ErrChanged)
 		}
 		if len(answers) == 0 {

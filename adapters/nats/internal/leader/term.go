@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/nats-io/nats.go/jetstream"
+
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 )
@@ -108,20 +110,36 @@ func (t *Term) claim(ctx context.Context) error {
 
 func (t *Term) majority() int { return (len(t.peers)+1)/2 + 1 }
 
-// findPeers reads the peers, and returns from how many of them the stream has heard within a time.
-func (t *Term) findPeers(ctx context.Context, within time.Duration) (alive int, err error) {
+// replicas returns the other copies of the stream, or ErrChanged if this member does not lead it.
+func (t *Term) replicas(ctx context.Context) ([]*jetstream.PeerInfo, error) {
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
 	stream, err := t.member.JetStream.Stream(ctx, t.member.Stream)
 	if err != nil {
-		return 0, fmt.Errorf("stream %s: %w", t.member.Stream, err)
+		return nil, fmt.Errorf("stream %s: %w", t.member.Stream, err)
 	}
 	group := stream.CachedInfo().Cluster
 	if group == nil || group.Leader != t.member.Self {
-		return 0, ErrChanged
+		return nil, ErrChanged
+	}
+	return group.Replicas, nil
+}
+
+// hasOtherPeers reports whether the stream is known to have gained or lost a copy since the claim.
+func (t *Term) hasOtherPeers() bool {
+	replicas, err := t.replicas(t.life)
+	isNew := func(peer *jetstream.PeerInfo) bool { return !slices.Contains(t.peers, peer.Name) }
+	return err == nil && (len(replicas) != len(t.peers) || slices.ContainsFunc(replicas, isNew))
+}
+
+// findPeers reads the peers, and returns from how many of them the stream has heard within a time.
+func (t *Term) findPeers(ctx context.Context, within time.Duration) (alive int, err error) {
+	replicas, err := t.replicas(ctx)
+	if err != nil {
+		return 0, err
 	}
 	t.peers = nil
-	for _, peer := range group.Replicas {
+	for _, peer := range replicas {
 		if t.peers = append(t.peers, peer.Name); !peer.Offline && peer.Active > 0 && peer.Active < within {
 			alive++
 		}

@@ -24,6 +24,7 @@ type crew struct {
 	members map[string]*Member
 	leaders map[string]*atomic.Bool
 	silent  atomic.Bool // the stream hears from no replica
+	alone   atomic.Bool // the stream has no replica
 }
 
 // seat is the server, the stream and the tree as one member sees them.
@@ -47,7 +48,7 @@ func (s seat) JetStreamIsStreamAssigned(_, _ string) bool { return true }
 func (s seat) Stream(context.Context, string) (jetstream.Stream, error) {
 	group := &jetstream.ClusterInfo{Leader: s.id}
 	for id := range s.crew.leaders {
-		if id != s.id {
+		if id != s.id && !s.crew.alone.Load() {
 			group.Replicas = append(group.Replicas, &jetstream.PeerInfo{Name: id, Active: time.Millisecond, Offline: s.crew.silent.Load()})
 		}
 	}
@@ -142,6 +143,24 @@ func TestSuccessorContinuesAfterTheLastBatch(t *testing.T) {
 		c.kill("a")
 		beginsWith(t, c.lead(successor), 7, 1)
 	}
+}
+
+// The cluster shrinks to the leader, which must not go on asking the former members.
+func TestTermEndsWhenTheStreamLosesItsReplicas(t *testing.T) {
+	c := newCrew(t, "a", "b", "c")
+	first := c.lead("a")
+	c.announce(first, change(7, 0).At)
+	c.kill("b")
+	c.kill("c")
+	c.alone.Store(true)
+	select {
+	case <-first.Life().Done():
+	case <-time.After(time.Minute):
+		t.Fatal("the term goes on")
+	}
+	second := c.lead("a")
+	beginsWith(t, second, 7, 1)
+	c.announce(second, change(8, 0).At)
 }
 
 func TestLeaderTurnsToAnotherMemberForItsNotes(t *testing.T) {
