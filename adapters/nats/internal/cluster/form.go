@@ -51,7 +51,8 @@ func (f *formation) step(ctx context.Context, now time.Time) (join bool, err err
 		return false, err
 	}
 	if !f.config.Form {
-		return true, f.registry.setClaim(ctx, true)
+		err := f.registry.setClaim(ctx, true) // without the claim, the others make a new stream if this member misses a roll call
+		return err == nil, err
 	}
 	if err := relay.MayForm(ctx, f.config.Relay); err != nil {
 		return false, err

@@ -113,3 +113,24 @@ func TestServerWithAStreamWaitsForOthers(t *testing.T) {
 	expect("the third", n3, 0, true)
 	expect("all three", n1, time.Hour, true)
 }
+
+// withoutSessions is a host that has lost its leader.
+type withoutSessions struct{ sdk.Host }
+
+func (withoutSessions) Open(context.Context, sdk.Login) (sdk.Session, error) {
+	return nil, sdk.CodeConnectionLoss
+}
+
+// Settings that forbid a standalone server make it join at once, but not before the others can learn of its stream.
+func TestServerJoinsOnlyAfterItsClaim(t *testing.T) {
+	joins := func(tree sdk.Host) bool {
+		m := NewMember(Config{Host: asMember{tree, "n1", []string{"n1", "n2", "n3"}}, TreeDir: testDir, Log: quiet})
+		join, _ := (&formation{Member: m}).step(t.Context(), time.Now())
+		return join
+	}
+	tree := openTree(t)
+	if joins(withoutSessions{tree}) {
+		t.Error("it joins without a claim")
+	}
+	until(t, "it joins", func() bool { return joins(tree) })
+}
