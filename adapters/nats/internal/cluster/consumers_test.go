@@ -14,7 +14,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 )
 
-// The zxids that stand for a deleted message, and for one that is no change.
+// These zxids mark a deleted message, and one that is no change.
 const hole, stray = -1, 0
 
 // startStreams starts a server. Fill creates a stream there, with a message for each zxid.

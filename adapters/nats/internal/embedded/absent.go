@@ -8,7 +8,7 @@ import (
 )
 
 // absentSubject has the form of the subject on which a server tells the others that it stops. No route carries it: a
-// server that hears of its own stop counts itself as offline until it restarts, and also the streams that only it has.
+// server that receives its own name there counts as offline until it restarts, and so does a stream with no other copy.
 const absentSubject = "$SYS.SERVER.absent.SHUTDOWN"
 
 // routePermissions returns the permissions that keep absentSubject off the routes.
@@ -16,7 +16,7 @@ func routePermissions() *server.RoutePermissions {
 	return &server.RoutePermissions{Export: &server.SubjectPermission{Deny: []string{absentSubject}}}
 }
 
-// MarkAbsent makes a server count another one as stopped, until that one's next route or statistics arrive. System must come
+// MarkAbsent makes a server count another one as stopped, until a new route or statistics come from it. System must come
 // from [Server.ConnectAsSystem]. The other servers learn nothing, and the mark takes effect a moment later.
 func MarkAbsent(system *nats.Conn, name string) error {
 	text, err := json.Marshal(server.ServerInfo{Name: name})

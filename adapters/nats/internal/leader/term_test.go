@@ -145,7 +145,7 @@ func TestSuccessorContinuesAfterTheLastBatch(t *testing.T) {
 	}
 }
 
-// The cluster shrinks to the leader, which must not go on asking the former members.
+// The cluster shrinks to the leader, which must stop asking the former members.
 func TestTermEndsWhenTheStreamLosesItsReplicas(t *testing.T) {
 	c := newCrew(t, "a", "b", "c")
 	first := c.lead("a")
