@@ -21,8 +21,6 @@ type place struct {
 	Config   server.ConsumerConfig `json:"config"`
 	Position message.Position      `json:"position"`
 	Unread   bool                  `json:"unread"` // the consumer goes on at the position; otherwise after it
-
-	created bool // addConsumer has asked for the consumer, perhaps in an attempt that failed before it had its place
 }
 
 // readPlaces returns the consumers of a stream, except ordered ones, whose clients know their own place.
@@ -82,8 +80,7 @@ func locate(ctx context.Context, stream jetstream.Stream, places []place) (consu
 // another one lacks changes, the log names it and the stream gets a gap.
 func addConsumers(ctx context.Context, js jetstream.JetStream, target jetstream.Stream, places []place, log *slog.Logger) error {
 	name, owed := target.CachedInfo().Config.Name, false
-	for i := range places {
-		p := &places[i]
+	for _, p := range places {
 		lacks, err := addConsumer(ctx, js.Conn(), target, p)
 		if err != nil {
 			return fmt.Errorf("consumer %s: %w", p.Config.Name, err)
@@ -100,8 +97,9 @@ func addConsumers(ctx context.Context, js jetstream.JetStream, target jetstream.
 }
 
 // addConsumer creates a consumer unless the stream has one with its name, and moves it to its place. One that the stream had
-// is only moved back. Lacks reports whether the consumer stays beyond the place.
-func addConsumer(ctx context.Context, conn *nats.Conn, target jetstream.Stream, p *place) (lacks bool, err error) {
+// is only moved back, because another member may rely on its place. Lacks reports whether the consumer stays beyond the
+// place.
+func addConsumer(ctx context.Context, conn *nats.Conn, target jetstream.Stream, p place) (lacks bool, err error) {
 	next, err := p.sequenceIn(ctx, target)
 	if err != nil {
 		return false, err
@@ -111,8 +109,9 @@ func addConsumer(ctx context.Context, conn *nats.Conn, target jetstream.Stream, 
 	stream, name := target.CachedInfo().Config.Name, p.Config.Name
 	var info server.JSApiConsumerInfoResponse
 	err = requestJSON(ctx, conn, fmt.Sprintf(server.JSApiConsumerInfoT, stream, name), nil, &info, &info.ApiResponse)
-	if errors.Is(err, jetstream.ErrConsumerNotFound) {
-		p.created, info = true, server.JSApiConsumerInfoResponse{}
+	created := errors.Is(err, jetstream.ErrConsumerNotFound)
+	if created {
+		info = server.JSApiConsumerInfoResponse{}
 		request := server.CreateConsumerRequest{Stream: stream, Config: p.Config, Action: server.ActionCreate}
 		err = requestJSON(ctx, conn, fmt.Sprintf(server.JSApiConsumerCreateT, stream)+"."+name, request, &info, &info.ApiResponse)
 	}
@@ -126,7 +125,7 @@ func addConsumer(ctx context.Context, conn *nats.Conn, target jetstream.Stream, 
 	if info.NumAckPending > 0 {
 		at = info.AckFloor.Stream + 1
 	}
-	if at == next || at < next && !p.created {
+	if at == next || at < next && !created {
 		return false, nil
 	}
 	_, err = target.ResetConsumerToSequence(ctx, name, next)
