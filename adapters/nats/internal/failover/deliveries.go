@@ -92,6 +92,12 @@ func (d *deliveries) keepAck(msg *nats.Msg) {
 // forgetAcks drops the kept acknowledgements.
 func (d *deliveries) forgetAcks() { d.acks, d.ackCount = map[consumerName][]*nats.Msg{}, 0 }
 
+// dropAcks drops the kept acknowledgements of one consumer.
+func (d *deliveries) dropAcks(c consumerName) {
+	d.ackCount -= len(d.acks[c])
+	delete(d.acks, c)
+}
+
 // elect begins the recovery of a consumer whose leader this server has just become. Nats-server announces a leader before
 // that subscribes to the acknowledgements, so the recovery waits for the answer to a probe.
 func (d *deliveries) elect(c consumerName, now time.Time) {
@@ -115,8 +121,7 @@ func (d *deliveries) repeatAcks(c consumerName, now time.Time) {
 	for _, ack := range d.acks[c] {
 		_ = d.conn.PublishMsg(ack) // fails only when the server stops
 	}
-	d.ackCount -= len(d.acks[c])
-	delete(d.acks, c)
+	d.dropAcks(c)
 }
 
 // begin begins or prolongs the recovery of a consumer.
@@ -155,7 +160,8 @@ func (d *deliveries) recover(local map[consumerName]*server.ConsumerInfo, doubtS
 			delete(d.recoveries, c)
 			continue
 		}
-		if r.starting = r.starting && info.Config.AckPolicy != server.AckNone; r.starting {
+		hearsAcks := info.Config.AckPolicy == server.AckExplicit || info.Config.AckPolicy == server.AckAll
+		if r.starting = r.starting && hearsAcks; r.starting {
 			d.probe(c)
 			continue
 		}

@@ -122,6 +122,23 @@ func TestAcknowledgementsWaitUntilTheNewLeaderListens(t *testing.T) {
 	}
 }
 
+// A consumer starts over during a failover. Its earlier acknowledgements must not count for the messages that it gets again.
+func TestAcknowledgementsEndWithTheirConsumer(t *testing.T) {
+	c, other := consumerName{"S", "d"}, consumerName{"S", "other"}
+	for _, prefix := range []string{deletedPrefix, resetPrefix} {
+		w := watcher{acks: make(chan *nats.Msg, 1), missing: missing{inbox: "missing."}}
+		w.deliveries = deliveries{inbox: "probes.", marks: map[consumerName][]mark{c: {{}}, other: {{}}}}
+		w.deliveries.forgetAcks()
+		w.deliveries.keepAck(&nats.Msg{Subject: ackSubject(c, 1, 1)})
+		w.deliveries.keepAck(&nats.Msg{Subject: ackSubject(other, 1, 1)})
+		w.acks <- &nats.Msg{Subject: ackSubject(c, 2, 2)}
+		w.hear(&nats.Msg{Subject: prefix + "S.d"}, time.Now())
+		if d := w.deliveries; len(d.acks[c])+len(w.acks) > 0 || len(d.acks[other]) != 1 || d.ackCount != 1 {
+			t.Errorf("after %s the watcher keeps %v", prefix, d.acks)
+		}
+	}
+}
+
 func TestRequestForAnOrderedConsumerOutlastsAnElection(t *testing.T) {
 	nodes := startServers(t)
 	awaitLook(nodes)

@@ -32,6 +32,7 @@ const (
 	createdPrefix = server.JSAdvisoryConsumerCreatedPre + "."
 	deletedPrefix = server.JSAdvisoryConsumerDeletedPre + "."
 	electedPrefix = server.JSAdvisoryConsumerLeaderElectedPre + "."
+	resetPrefix   = "$JS.API.CONSUMER.RESET."
 )
 
 // watcher is the state of Watch.
@@ -82,7 +83,7 @@ func Watch(ctx context.Context, s *embedded.Server, routeClosed <-chan struct{},
 	for _, subject := range []string{
 		pullPrefix + "*.*", createPrefix + "*.>", createdPrefix + "*.*", deletedPrefix + "*.*", electedPrefix + "*.*",
 		leavingSubject + "*", orderedSubject + "*", pullsSubject + "*", w.ordered.inbox + ">", w.missing.inbox + ">",
-		w.deliveries.inbox + ">",
+		w.deliveries.inbox + ">", resetPrefix + "*.*",
 	} {
 		if _, err := conn.ChanSubscribe(subject, heard); err != nil {
 			return err
@@ -133,7 +134,9 @@ func (w *watcher) hear(msg *nats.Msg, now time.Time) {
 	case is(w.deliveries.inbox):
 		w.noteListening(msg, now)
 	case is(deletedPrefix):
-		delete(w.deliveries.marks, nameAfter(deletedPrefix, msg.Subject))
+		w.noteRewound(nameAfter(deletedPrefix, msg.Subject))
+	case is(resetPrefix):
+		w.noteRewound(nameAfter(resetPrefix, msg.Subject))
 	case is(createPrefix):
 		w.ordered.noteCreate(msg, now)
 	case is(createdPrefix):
@@ -177,10 +180,22 @@ func (w *watcher) noteListening(answer *nats.Msg, now time.Time) {
 	if answer.Header.Get("Status") == statusNobody {
 		return
 	}
+	w.takeAcks()
+	w.deliveries.repeatAcks(nameAfter(w.deliveries.inbox, answer.Subject), now)
+}
+
+// noteRewound forgets a consumer that was deleted or reset. Its acknowledgements must not count for later deliveries.
+func (w *watcher) noteRewound(c consumerName) {
+	w.takeAcks()
+	w.deliveries.dropAcks(c)
+	delete(w.deliveries.marks, c)
+}
+
+// takeAcks keeps the acknowledgements that have arrived.
+func (w *watcher) takeAcks() {
 	for len(w.acks) > 0 {
 		w.deliveries.keepAck(<-w.acks)
 	}
-	w.deliveries.repeatAcks(nameAfter(w.deliveries.inbox, answer.Subject), now)
 }
 
 // beginFailover begins or prolongs the time in which acknowledgements are kept and lost requests are repeated.
