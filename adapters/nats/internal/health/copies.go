@@ -20,7 +20,7 @@ const maxLag = 10_000
 const (
 	keyLocal   = " local"
 	keyMissing = " missing"
-	keyLeftOut = " left out: " // and the names
+	keyLeftOut = " left out: " // and the name
 )
 
 // joinTime is how long the server of a member may be connected without a copy. A new one needs some seconds.
@@ -68,9 +68,8 @@ func (c *copies) update(info *jetstream.StreamInfo, local uint64, hasLocal bool,
 	if have := len(info.Cluster.Replicas) + 1; have < info.Config.Replicas {
 		add(keyMissing, 0, "the stream has only %d of its %d copies", have, info.Config.Replicas)
 	}
-	if names := leftOut(info, servers); names != "" {
-		add(keyLeftOut+names, 0, "the stream has no copy on %s: NATS takes a removed member back only 5 minutes after its removal. "+
-			"Keep the other members running until then; if this lasts longer, see the log of %[1]s", names)
+	for _, name := range leftOut(info, servers) {
+		add(keyLeftOut+name, 0, "%s", name)
 	}
 	for _, replica := range info.Cluster.Replicas {
 		switch {
@@ -84,26 +83,29 @@ func (c *copies) update(info *jetstream.StreamInfo, local uint64, hasLocal bool,
 
 // leftOut names the servers that lack a copy although the stream could have more. A stream that is being moved gets its
 // copies afterwards.
-func leftOut(info *jetstream.StreamInfo, servers []string) string {
+func leftOut(info *jetstream.StreamInfo, servers []string) []string {
 	if info.Config.Replicas >= min(len(servers), server.StreamMaxReplicas) || !restore.Complete(info) {
-		return ""
+		return nil
 	}
-	return strings.Join(slices.DeleteFunc(slices.Sorted(slices.Values(servers)), func(name string) bool {
+	return slices.DeleteFunc(slices.Clone(servers), func(name string) bool {
 		return name == info.Cluster.Leader || slices.ContainsFunc(info.Cluster.Replicas, func(p *jetstream.PeerInfo) bool { return p.Name == name })
-	}), ", ")
+	})
 }
 
 // behind describes the faults that have lasted for the timeout, or for joinTime. It returns "" if there are none.
 func (c *copies) behind(timeout time.Duration) string {
-	var texts []string
+	var texts, without []string
 	for _, key := range slices.Sorted(maps.Keys(c.faults)) {
-		wait := timeout
-		if strings.HasPrefix(key, keyLeftOut) {
-			wait = joinTime
-		}
-		if f := c.faults[key]; time.Since(f.since) >= wait {
+		switch f, isLeftOut := c.faults[key], strings.HasPrefix(key, keyLeftOut); {
+		case isLeftOut && time.Since(f.since) >= joinTime:
+			without = append(without, f.text)
+		case !isLeftOut && time.Since(f.since) >= timeout:
 			texts = append(texts, f.text)
 		}
+	}
+	if len(without) > 0 {
+		texts = append(texts, fmt.Sprintf("the stream has no copy on %s: NATS takes a removed member back only 5 minutes after its removal. "+
+			"Keep the other members running until then; if this lasts longer, see the log of %[1]s", strings.Join(without, ", ")))
 	}
 	return strings.Join(texts, "; ")
 }

@@ -140,3 +140,18 @@ func TestMonitorNamesMembersWithoutACopy(t *testing.T) {
 		})
 	}
 }
+
+// One member stays without a copy while another comes and goes. That does not delay the report of the first.
+func TestEachMemberWithoutACopyHasItsOwnTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c copies
+		info := &jetstream.StreamInfo{Config: jetstream.StreamConfig{Replicas: 1}, Cluster: &jetstream.ClusterInfo{Leader: "n1"}}
+		for _, servers := range []string{"n1 n2", "n1 n2 n3", "n1 n2", "n1 n2 n3"} {
+			c.update(info, 0, false, strings.Fields(servers))
+			time.Sleep(joinTime / 3)
+		}
+		if got := c.behind(Timeout); !strings.Contains(got, "no copy on n2:") {
+			t.Errorf("got %q", got)
+		}
+	})
+}
