@@ -23,6 +23,7 @@ check() {
   folders=$(go env GOROOT && cut -d@ -f1 <<<"$modules" | xargs go list -m -f '{{.Dir}}')
   while read -r folder; do
     for file in "$folder"/{LICEN,COPYING,NOTICE}*; do
+      [[ $file != */go-digest@v1.0.0/LICENSE.docs ]] || continue # covers only documents, which no release has
       [[ ! -f $file || $texts == *"$(<"$file")"* ]] || { echo "FAILED: the $1 lacks the text of $file"; exit 1; }
     done
   done <<<"$folders"
