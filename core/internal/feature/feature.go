@@ -13,7 +13,7 @@ const (
 	First = 1
 	// Newest is the newest level that this release supports. A release that adds a kind of record, or changes the format of
 	// snapshots, needs a new one.
-	Newest = 4
+	Newest = 5
 )
 
 // Feature is a behaviour that all members of a cluster must share. Its value is the level that introduced it.
@@ -44,7 +44,7 @@ const (
 	Restores    Feature = 3 // the log of a restored cluster says where the backup has ended
 )
 
-// The features of level 4.
+// The features of level 4, which release 0.4.0 introduced.
 const (
 	StoredBytes  Feature = 4 // quotas, the history and leases limit names and ACLs, and a superuser's quota is read-only
 	Accounts     Feature = 4 // accounts, roles, tokens and spaces
