@@ -56,5 +56,10 @@ const (
 	RuleRemarks  Feature = 4 // a rule can warn and fill in defaults, and a module has calls for that and for what it reads
 )
 
+// The features of level 5.
+const (
+	SuspendedCredentials Feature = 5 // the wall clock suspends tokens and old passwords, and the steady clock deletes them
+)
+
 // Has reports whether a cluster at this level uses a feature.
 func (l Level) Has(f Feature) bool { return l >= Level(f) }
