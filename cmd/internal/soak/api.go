@@ -43,7 +43,7 @@ func (a *api) call(ctx context.Context, method, address string, body object, int
 	if body != nil {
 		text, _ = json.Marshal(body) // texts and numbers always marshal
 	}
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+a.nodes[rand.IntN(len(a.nodes))].http+"/v1"+address, bytes.NewReader(text))
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+a.nodes[rand.IntN(len(a.nodes))].HTTP+"/v1"+address, bytes.NewReader(text))
 	if err != nil {
 		return err
 	}

@@ -2,9 +2,7 @@ package soak
 
 import (
 	"errors"
-	"io"
 	"net"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -33,48 +31,6 @@ func connect(t *testing.T, address string, at net.Listener) (opened, accepted ne
 	}
 	t.Cleanup(func() { opened.Close(); accepted.Close() })
 	return opened, accepted
-}
-
-// receive returns the error of reading one byte within a time.
-func receive(conn net.Conn, within time.Duration) error {
-	_ = conn.SetReadDeadline(time.Now().Add(within))
-	_, err := conn.Read(make([]byte, 1))
-	return err
-}
-
-// This process is node 0 of three. Its link to node 1 works one way for a while, and then the address leads to node 2.
-func TestRelayHoldsOneDirectionAndLeadsElsewhere(t *testing.T) {
-	ports := []net.Listener{listen(t), listen(t), listen(t)}
-	c := &cluster{net: loopback(3), cfg: &Config{asked: linkFaults}}
-	for i, port := range ports {
-		c.nodes = append(c.nodes, &node{index: i, peer: port.Addr().String()})
-	}
-	c.nodes[0].pid.Store(int64(os.Getpid()))
-	if err := checkRelay(); err != nil {
-		t.Fatal(err)
-	}
-	if err := c.startRelay(); err != nil {
-		t.Fatal(err)
-	}
-	defer c.relay.close()
-	opened, accepted := connect(t, c.nodes[1].advertised, ports[1])
-
-	c.relay.set(linkRules{holds: func(_ route, sender int) bool { return sender == 0 }})
-	_, _ = opened.Write([]byte{1})
-	_, _ = accepted.Write([]byte{2})
-	if back, forth := receive(opened, patience), receive(accepted, 100*time.Millisecond); back != nil || !errors.Is(forth, os.ErrDeadlineExceeded) {
-		t.Fatalf("the direction that works: %v; the one that is held: %v", back, forth)
-	}
-	c.relay.set(linkRules{})
-	if err := receive(accepted, patience); err != nil {
-		t.Fatalf("the byte that was held: %v", err)
-	}
-
-	c.relay.set(linkRules{leads: func(_, _ int) int { return 2 }})
-	if err := receive(opened, patience); !errors.Is(err, io.EOF) {
-		t.Fatalf("the connection to the earlier owner of the address: %v", err)
-	}
-	connect(t, c.nodes[1].advertised, ports[2])
 }
 
 // A client believes while its connection is silent. If the server closes it, the belief ends before that, however late the

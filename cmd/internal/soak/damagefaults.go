@@ -28,11 +28,11 @@ func needsOwnRelease(f fault) bool { return f.ownRelease }
 // bytes.
 var damagedFiles = []string{
 	"wal/*.wal", "wal/*.wal", "wal/*.wal", "wal/wal-meta.db", "wal/wal-meta.copy", "wal/wal-end",
-	"snapshots/*/state.bin", "snapshots/*/meta.json", "cluster.id", "node.id",
+	"snapshots/*/state.bin", "snapshots/*/meta.json", "cluster.id", "node.ID",
 }
 
 func (c *cluster) damageStopped(n *node) error {
-	if err := n.kill(); err != nil {
+	if err := n.crash(); err != nil {
 		return err
 	}
 	return c.damage(n)
@@ -40,9 +40,7 @@ func (c *cluster) damageStopped(n *node) error {
 
 // reopen kills a node and starts it with the same release, which then meets the damage that no scrub has repaired.
 func (c *cluster) reopen(n *node) error {
-	if err := n.kill(); err != nil {
-		return err
-	}
+	n.Kill() // it may have exited, because it needed a damaged entry
 	return c.start(n)
 }
 
@@ -50,7 +48,7 @@ func (c *cluster) reopen(n *node) error {
 func (c *cluster) damage(n *node) error {
 	c.missed = true
 	for _, kind := range c.random.Perm(len(damagedFiles)) {
-		names, err := filepath.Glob(filepath.Join(n.dir, damagedFiles[kind]))
+		names, err := filepath.Glob(filepath.Join(n.Dir, damagedFiles[kind]))
 		if err != nil || n.previous.Load() {
 			return err
 		}
@@ -61,7 +59,7 @@ func (c *cluster) damage(n *node) error {
 		at, err := c.flipBit(name)
 		if err == nil {
 			c.missed = false
-			fmt.Fprintf(c.cfg.Out, "%s  %s: byte %d of %s is changed\n", time.Now().Format("15:04:05"), n.id, at, name)
+			fmt.Fprintf(c.cfg.Out, "%s  %s: byte %d of %s is changed\n", time.Now().Format("15:04:05"), n.ID, at, name)
 		}
 		if !errors.Is(err, os.ErrNotExist) {
 			return err

@@ -39,8 +39,8 @@ func delayLog(delay durations) func(*cluster, *node) error {
 func delayTerm(delay durations) func(*cluster, *node) error {
 	return func(c *cluster, n *node) error {
 		leader := c.leader()
-		term := leader.status().Term
-		file, err := filepath.EvalSymlinks(filepath.Join(n.dir, "wal", termFile))
+		term := leader.Status().Term
+		file, err := filepath.EvalSymlinks(filepath.Join(n.Dir, "wal", termFile))
 		if err != nil {
 			return err
 		}
@@ -49,7 +49,7 @@ func delayTerm(delay durations) func(*cluster, *node) error {
 		}
 		c.isolate(leader)
 		eventually(sessionTime, func() bool {
-			return c.tracer.saw(termFile+">") || slices.ContainsFunc(c.nodes, func(n *node) bool { return n.status().Term > term })
+			return c.tracer.saw(termFile+">") || slices.ContainsFunc(c.nodes, func(n *node) bool { return n.Status().Term > term })
 		})
 		return c.heal(leader)
 	}

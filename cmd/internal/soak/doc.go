@@ -2,10 +2,8 @@
 // are lost or reordered, and whether two clients hold a lock at once.
 //
 //	Run        runs cluster, clients and faults for a given time and returns a Summary
-//	cluster    the processes: started, killed, paused, and stopped as an operator would
+//	cluster    the servers of package testcluster, with the settings of this run
 //	schedule   the order of the faults
-//	network    a network namespace for each node, so that nodes can be separated while clients still reach them
-//	relay      carries the connections between nodes, to make one-way links and addresses that lead to another member
 //	tracer     delays the disk writes of a node with strace
 //	members    removes and adds members
 //	register   clients that write and read a few nodes at once; porcupine checks that their history is linearizable

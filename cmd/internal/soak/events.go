@@ -40,7 +40,7 @@ func newEvents(c *cluster) *events {
 	}
 	var urls []string
 	for _, n := range c.nodes {
-		urls = append(urls, "nats://"+n.nats)
+		urls = append(urls, "nats://"+n.NATS)
 	}
 	return &events{servers: strings.Join(urls, ","), loaded: c.cfg.Load}
 }

@@ -28,23 +28,23 @@ func needsMembers(f fault) bool { return f.members }
 
 // restart starts a node again, and with the other release if there are two.
 func restart(c *cluster, n *node) error {
-	n.binary = c.other(n)
+	n.Program = c.other(n)
 	return c.start(n)
 }
 
-func (c *cluster) suspend(n *node) error { return n.signal(signalStop) }
-func (c *cluster) resume(n *node) error  { return n.signal(signalContinue) }
+func (c *cluster) suspend(n *node) error { return n.Pause() }
+func (c *cluster) resume(n *node) error  { return n.Resume() }
 
 // faults are those that need nothing of the system.
 var faults = []fault{
-	{name: "kill -9", do: func(_ *cluster, n *node) error { return n.kill() }, undo: restart},
-	{name: "stop", do: func(_ *cluster, n *node) error { return n.end() }, undo: restart},
+	{name: "kill -9", do: func(_ *cluster, n *node) error { return n.crash() }, undo: restart},
+	{name: "stop", do: func(_ *cluster, n *node) error { return n.Stop() }, undo: restart},
 	{name: "pause", do: (*cluster).suspend, undo: (*cluster).resume},
 }
 
 // natsFaults are those of a cluster with NATS. The server starts the process again.
 var natsFaults = []fault{
-	{name: "kill -9 of NATS", do: func(_ *cluster, n *node) error { return n.killFrontends() }, undo: func(*cluster, *node) error { return nil }},
+	{name: "kill -9 of NATS", do: func(_ *cluster, n *node) error { return n.KillFrontends() }, undo: func(*cluster, *node) error { return nil }},
 }
 
 // partings are those that need a network namespace for each node.
@@ -58,10 +58,10 @@ var partings = []fault{
 // separate cuts the network between a node and others, also the way through the relay if there is one.
 func (c *cluster) separate(n *node, others []int) (err error) {
 	for _, other := range others {
-		err = errors.Join(err, c.net.part(n.index, other))
+		err = errors.Join(err, c.Separate(n.Index, other))
 	}
-	if c.relay != nil {
-		c.relay.set(linkRules{holds: func(r route, _ int) bool { return r.has(n.index) && slices.ContainsFunc(others, r.has) }})
+	if c.Relay != nil {
+		c.Relay.Set(linkRules{Holds: func(r route, _ int) bool { return r.Has(n.Index) && slices.ContainsFunc(others, r.Has) }})
 	}
 	return err
 }
@@ -69,10 +69,10 @@ func (c *cluster) separate(n *node, others []int) (err error) {
 // reunite undoes separate.
 func (c *cluster) reunite(n *node, others []int) (err error) {
 	for _, other := range others {
-		err = errors.Join(err, c.net.join(n.index, other))
+		err = errors.Join(err, c.Reunite(n.Index, other))
 	}
-	if c.relay != nil {
-		c.relay.set(linkRules{})
+	if c.Relay != nil {
+		c.Relay.Set(linkRules{})
 	}
 	return err
 }
@@ -81,13 +81,13 @@ func (c *cluster) reunite(n *node, others []int) (err error) {
 func (c *cluster) others(n *node) (indexes []int) {
 	for _, other := range c.nodes {
 		if other != n {
-			indexes = append(indexes, other.index)
+			indexes = append(indexes, other.Index)
 		}
 	}
 	return indexes
 }
 
-func (c *cluster) next(n *node) int { return (n.index + 1) % len(c.nodes) }
+func (c *cluster) next(n *node) int { return (n.Index + 1) % len(c.nodes) }
 
 // anyBut returns a random node of the others.
 func (c *cluster) anyBut(n *node) *node {
@@ -130,9 +130,9 @@ func (t *trial) torment(ctx context.Context, until time.Time) error {
 			break
 		}
 		n, lasts := t.aim(kind)
-		fmt.Fprintf(t.cfg.Out, "%s  %s: %s for %v\n", time.Now().Format("15:04:05"), n.id, kind.label(), lasts.Round(time.Millisecond))
+		fmt.Fprintf(t.cfg.Out, "%s  %s: %s for %v\n", time.Now().Format("15:04:05"), n.ID, kind.label(), lasts.Round(time.Millisecond))
 		if err := t.suffer(ctx, kind, n, lasts); err != nil {
-			return fmt.Errorf("%s: %s: %w", n.id, kind.label(), err)
+			return fmt.Errorf("%s: %s: %w", n.ID, kind.label(), err)
 		}
 	}
 	return nil
@@ -143,7 +143,7 @@ func (t *trial) aim(kind fault) (n *node, lasts time.Duration) {
 	n = t.nodes[t.order.IntN(len(t.nodes))]
 	leads := t.order.IntN(2) == 0
 	if kind.at != atAny {
-		eventually(patience, func() bool { return t.leader().status().leads() })
+		eventually(patience, func() bool { return t.leader().Status().Leads() })
 	}
 	if kind.lasts == pastSessions { // the fault should meet the holders of locks
 		eventually(2*sessionTime, func() bool {
@@ -176,7 +176,7 @@ func (t *trial) suffer(ctx context.Context, kind fault, n *node, lasts time.Dura
 	pause(ctx, lasts)
 	err := kind.undo(t.cluster, n)
 	if t.missed {
-		fmt.Fprintf(t.cfg.Out, "%s  %s: %s had no effect, and does not count\n", time.Now().Format("15:04:05"), n.id, kind.label())
+		fmt.Fprintf(t.cfg.Out, "%s  %s: %s had no effect, and does not count\n", time.Now().Format("15:04:05"), n.ID, kind.label())
 	} else {
 		t.faults[kind.label()]++
 		t.previous.count(atPrevious, previousLeads)

@@ -18,7 +18,7 @@ var fullDisk = fault{name: "full disk of NATS",
 	undo: func(_ *cluster, n *node) error { return os.Remove(n.filler()) }}
 
 // store is the folder of the embedded NATS server.
-func (n *node) store() string { return n.dir + ".nats" }
+func (n *node) store() string { return n.Dir + ".nats" }
 
 func (n *node) filler() string { return filepath.Join(n.store(), "filler") }
 

@@ -49,10 +49,10 @@ type contender struct {
 func (l *locks) start(ctx context.Context, clients *sync.WaitGroup, seed uint64) {
 	for i := range 4 * len(l.nodes) {
 		home, writes, rival := l.nodes[i/4], i&1 != 0, i&2 != 0
-		c := &contender{locks: l, guarded: fmt.Sprintf("/soak-%s-pings", home.id), home: home, holds: residentHolds, writes: writes,
+		c := &contender{locks: l, guarded: fmt.Sprintf("/soak-%s-pings", home.ID), home: home, holds: residentHolds, writes: writes,
 			random: rand.New(rand.NewPCG(seed, uint64(100+i)))}
 		if writes {
-			c.guarded = fmt.Sprintf("/soak-%s-writes", home.id)
+			c.guarded = fmt.Sprintf("/soak-%s-writes", home.ID)
 		}
 		if rival {
 			c.home, c.holds = nil, rivalHolds
@@ -75,7 +75,7 @@ func (c *contender) compete(ctx context.Context) {
 	if at == nil {
 		at = c.anyNode()
 	}
-	s, err := openLockSession(at.zookeeper, nil)
+	s, err := openLockSession(at.ZooKeeper, nil)
 	if err != nil {
 		return
 	}
@@ -111,7 +111,7 @@ func (c *contender) move(ctx context.Context, lost *lockSession, h *hold) {
 	}
 	for range 2 * len(c.nodes) {
 		at := c.anyNode()
-		s, err := openLockSession(at.zookeeper, lost)
+		s, err := openLockSession(at.ZooKeeper, lost)
 		if err == nil {
 			defer s.close()
 			_ = c.keep(ctx, s, at, h, rivalHolds.pick(c.random), false) // the hold ends either way
@@ -152,7 +152,7 @@ func (c *contender) acquire(ctx context.Context, s *lockSession) (*hold, error) 
 // that it held the lock. Only the first connection of a hold writes, so that no write with an unknown outcome comes between.
 func (c *contender) keep(ctx context.Context, s *lockSession, at *node, h *hold, lasts time.Duration, first bool) (err error) {
 	until := time.Now().Add(lasts)
-	b := belief{from: time.Now(), node: at.id, previous: at.previous.Load()}
+	b := belief{from: time.Now(), node: at.ID, previous: at.previous.Load()}
 	every := pingEvery.pick(c.random)
 	if first {
 		err = c.write(s, h)

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 )
 
 // memberFaults change the members as an operator does. Afterwards the cluster has its first members again.
@@ -30,18 +32,18 @@ const (
 
 // remove takes a node out of the cluster. Its process keeps running, and so do its clients.
 func (c *cluster) remove(n *node) error {
-	return c.changeMember("remove", n, func(members []member) bool {
-		return !slices.ContainsFunc(members, func(m member) bool { return m.ID == n.id })
+	return c.changeMember("remove", n, func(members []testcluster.Member) bool {
+		return !slices.ContainsFunc(members, func(m testcluster.Member) bool { return m.ID == n.ID })
 	})
 }
 
 // rejoin restarts a removed node as a new member, with its data folder or without it.
 func (c *cluster) rejoin(n *node) error {
-	if err := n.end(); err != nil {
+	if err := n.Stop(); err != nil {
 		return err
 	}
 	if c.random.IntN(2) == 0 {
-		if err := os.RemoveAll(n.dir); err != nil {
+		if err := os.RemoveAll(n.Dir); err != nil {
 			return err
 		}
 	}
@@ -60,20 +62,20 @@ func (c *cluster) join(n *node) error {
 	var others []string
 	for _, other := range c.nodes {
 		if other != n {
-			others = append(others, other.advertised)
+			others = append(others, other.Advertised)
 		}
 	}
-	if err := c.launch(n, "--cluster.members="+n.id+"="+n.advertised, "--cluster.join="+strings.Join(others, ",")); err != nil {
+	if err := c.launch(n, "--cluster.members="+n.ID+"="+n.Advertised, "--cluster.join="+strings.Join(others, ",")); err != nil {
 		return err
 	}
-	return c.changeMember("promote", n, func(members []member) bool { return slices.Contains(members, member{ID: n.id}) })
+	return c.changeMember("promote", n, func(members []testcluster.Member) bool { return slices.Contains(members, testcluster.Member{ID: n.ID}) })
 }
 
 // grow adds the spare node as a voting member; shrink removes it again.
 func (c *cluster) grow(*node) error { return c.join(c.spare) }
 
 func (c *cluster) shrink(*node) error {
-	return errors.Join(c.remove(c.spare), c.spare.end(), os.RemoveAll(c.spare.dir))
+	return errors.Join(c.remove(c.spare), c.spare.Stop(), os.RemoveAll(c.spare.Dir))
 }
 
 // memberList is a text that every member list in the log has.
@@ -97,9 +99,9 @@ func (c *cluster) killInRemoval(n *node) error {
 	}
 	begun := eventually(5*sessionTime, func() bool { return tracer.saw(memberList) })
 	time.Sleep(durations{delay / 4, delay * 5 / 4}.pick(c.random))
-	err = leader.signal(os.Kill)
+	err = leader.Signal(os.Kill)
 	tracer.stop() // the end of a traced process is reported to strace first
-	_ = leader.kill()
+	leader.Kill()
 	cancel()
 	_ = removal.Wait() // the removal has failed, or it has not
 	c.missed = !begun
@@ -107,14 +109,14 @@ func (c *cluster) killInRemoval(n *node) error {
 }
 
 // changeMember repeats a command of "grove member" until the leader has the wanted members.
-func (c *cluster) changeMember(command string, n *node, wanted func([]member) bool) error {
+func (c *cluster) changeMember(command string, n *node, wanted func([]testcluster.Member) bool) error {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	said := []byte("no member leads")
 	for pause(ctx, 100*time.Millisecond) {
 		for _, leader := range c.all() {
-			s := leader.status()
-			if !s.leads() {
+			s := leader.Status()
+			if !s.Leads() {
 				continue
 			}
 			if wanted(s.Members) {
@@ -125,9 +127,9 @@ func (c *cluster) changeMember(command string, n *node, wanted func([]member) bo
 			}
 		}
 	}
-	return fmt.Errorf("grove member %s %s has not succeeded within %v: %s", command, n.id, patience, said)
+	return fmt.Errorf("grove member %s %s has not succeeded within %v: %s", command, n.ID, patience, said)
 }
 
 func (c *cluster) memberCommand(ctx context.Context, at *node, command string, n *node) *exec.Cmd {
-	return exec.CommandContext(ctx, c.cfg.Binary, "--server", at.zookeeper, "--auth", superLogin, "member", command, n.id)
+	return exec.CommandContext(ctx, c.cfg.Binary, "--server", at.ZooKeeper, "--auth", superLogin, "member", command, n.ID)
 }

@@ -17,13 +17,13 @@ var restores = []fault{
 
 // save makes a backup of one node, as an operator does: it stops it for that. The others go on.
 func (c *cluster) save(n *node) error {
-	if err := n.end(); err != nil {
+	if err := n.Stop(); err != nil {
 		return err
 	}
 	if err := os.RemoveAll(c.backup()); err != nil {
 		return err
 	}
-	if err := c.snapshot("save", "--data", n.dir, c.backup()); err != nil {
+	if err := c.snapshot("save", "--data", n.Dir, c.backup()); err != nil {
 		return err
 	}
 	if err := c.start(n); err != nil {
@@ -37,7 +37,7 @@ func (c *cluster) backup() string { return filepath.Join(c.cfg.Dir, "backup.grov
 // restore stops all nodes and starts them with the data of the backup. The streams of NATS are in other folders, and stay.
 func (c *cluster) restore(*node) error {
 	for _, n := range c.nodes {
-		if err := n.end(); err != nil {
+		if err := n.Stop(); err != nil {
 			return err
 		}
 	}
@@ -46,8 +46,8 @@ func (c *cluster) restore(*node) error {
 		c.restored()
 	}
 	for _, n := range c.nodes {
-		err := errors.Join(os.RemoveAll(n.dir),
-			c.snapshot("restore", c.backup(), "--data", n.dir, "--node", n.id, "--members", c.members))
+		err := errors.Join(os.RemoveAll(n.Dir),
+			c.snapshot("restore", c.backup(), "--data", n.Dir, "--node", n.ID, "--members", c.members))
 		if err != nil {
 			return err
 		}
@@ -63,9 +63,9 @@ func (c *cluster) restore(*node) error {
 // lose ends a node and deletes all that it has. A restored cluster does not take back a member without data, so there the
 // node loses only the streams of NATS.
 func (c *cluster) lose(n *node) error {
-	err := errors.Join(n.kill(), emptyFolder(n.store()))
+	err := errors.Join(n.crash(), emptyFolder(n.store()))
 	if !c.isRestored {
-		err = errors.Join(err, os.RemoveAll(n.dir))
+		err = errors.Join(err, os.RemoveAll(n.Dir))
 	}
 	return err
 }

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os/exec"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
@@ -22,18 +22,13 @@ func Run(ctx context.Context, cfg Config) (Summary, error) {
 	if err := cfg.applyDefaultsAndValidate(); err != nil {
 		return Summary{}, err
 	}
-	if err := cfg.require(needsRelay, checkRelay); err != nil {
+	if err := cfg.require(needsRelay, testcluster.CheckRelay); err != nil {
 		return Summary{}, err
 	}
 	if err := cfg.require(needsStrace, func() error { _, err := exec.LookPath("strace"); return err }); err != nil {
 		return Summary{}, err
 	}
-	net, err := newNetwork(&cfg)
-	if err != nil {
-		return Summary{}, err
-	}
-	defer net.close()
-	c, err := startCluster(ctx, &cfg, net)
+	c, err := startCluster(ctx, &cfg)
 	if c != nil {
 		defer c.close()
 	}
@@ -41,17 +36,6 @@ func Run(ctx context.Context, cfg Config) (Summary, error) {
 		return Summary{}, err
 	}
 	return newTrial(c).run(ctx)
-}
-
-func newNetwork(cfg *Config) (*network, error) {
-	hosts := cfg.Nodes
-	if slices.ContainsFunc(cfg.asked, needsMembers) {
-		hosts++ // for the spare node
-	}
-	if cfg.Part {
-		return namespaces(hosts)
-	}
-	return loopback(hosts), nil
 }
 
 // trial is a cluster and the clients that try it.
@@ -92,7 +76,7 @@ func newTrial(c *cluster) *trial {
 	if c.cfg.PreviousNodes > 0 {
 		t.previous = &PreviousSummary{}
 		for _, n := range c.nodes[:c.cfg.PreviousNodes] {
-			t.previous.Nodes = append(t.previous.Nodes, n.id)
+			t.previous.Nodes = append(t.previous.Nodes, n.ID)
 		}
 	}
 	c.restored = func() {
@@ -257,17 +241,17 @@ func (t *trial) differ(ctx context.Context) (string, error) {
 	first := ""
 	for i, n := range t.nodes {
 		var have string
-		err := readAtEnd(ctx, []string{n.zookeeper}, func(k *client.Client) (err error) {
+		err := readAtEnd(ctx, []string{n.ZooKeeper}, func(k *client.Client) (err error) {
 			have, err = contents(ctx, k)
 			return err
 		})
 		switch {
 		case err != nil:
-			return "", fmt.Errorf("%s cannot be read after the test: %w", n.id, err)
+			return "", fmt.Errorf("%s cannot be read after the test: %w", n.ID, err)
 		case i == 0:
 			first = have
 		case have != first:
-			return fmt.Sprintf("%s and %s have different data", t.nodes[0].id, n.id), nil
+			return fmt.Sprintf("%s and %s have different data", t.nodes[0].ID, n.ID), nil
 		}
 	}
 	return "", nil

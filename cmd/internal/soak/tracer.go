@@ -25,15 +25,15 @@ type tracer struct {
 // startTracer delays each write and sync of a node, until stop is called. With a file name it delays only the calls
 // for that file.
 func startTracer(n *node, delay time.Duration, file string) (*tracer, error) {
-	if n.process == nil {
-		return nil, fmt.Errorf("%s does not run", n.id)
+	if !n.Running() {
+		return nil, fmt.Errorf("%s does not run", n.ID)
 	}
-	args := []string{"-f", "-y", "-s", "8192", "-p", strconv.Itoa(n.process.Process.Pid), "-e", "signal=none", "-e", "trace=" + diskCalls,
+	args := []string{"-f", "-y", "-s", "8192", "-p", strconv.Itoa(n.Pid()), "-e", "signal=none", "-e", "trace=" + diskCalls,
 		"-e", fmt.Sprintf("inject=%s:delay_enter=%d", diskCalls, delay.Microseconds())}
 	if file != "" {
 		args = append(args, "-P", file)
 	}
-	output, err := os.Create(n.dir + ".strace")
+	output, err := os.Create(n.Dir + ".strace")
 	if err != nil {
 		return nil, err
 	}

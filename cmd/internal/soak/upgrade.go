@@ -20,12 +20,12 @@ func (t *trial) upgradeAndBack(ctx context.Context) error {
 		for _, n := range append(nodes, leader) {
 			t.gap.next()
 			if err := t.change(ctx, n, step.binary); err != nil {
-				return fmt.Errorf("%s: %s: %w", n.id, step.name, err)
+				return fmt.Errorf("%s: %s: %w", n.ID, step.name, err)
 			}
 			goOn := pause(ctx, t.cfg.Every/2)
 			gap := t.gap.next()
 			fmt.Fprintf(t.cfg.Out, "%s  %s: %s, at most %v without an acknowledged write\n",
-				time.Now().Format("15:04:05"), n.id, step.name, gap.Round(time.Millisecond))
+				time.Now().Format("15:04:05"), n.ID, step.name, gap.Round(time.Millisecond))
 			t.faults[step.name]++
 			t.longestGap = max(t.longestGap, gap)
 			if !goOn {
@@ -38,23 +38,23 @@ func (t *trial) upgradeAndBack(ctx context.Context) error {
 
 // change stops a node, starts it with another program, and waits until a client can open a session there.
 func (c *cluster) change(ctx context.Context, n *node, binary string) error {
-	if err := n.end(); err != nil {
+	if err := n.Stop(); err != nil {
 		return err
 	}
-	n.binary = binary
+	n.Program = binary
 	if err := c.start(n); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
 	defer cancel()
 	for {
-		k, err := client.Dial(ctx, client.Config{Servers: []string{n.zookeeper}, Timeout: sessionTime})
+		k, err := client.Dial(ctx, client.Config{Servers: []string{n.ZooKeeper}, Timeout: sessionTime})
 		if err == nil {
 			_ = k.Close() // the session ends, now or by its time-out
 			return nil
 		}
 		if !pause(ctx, 20*time.Millisecond) {
-			return errors.Join(fmt.Errorf("clients cannot open a session: see %s.log", n.dir), err)
+			return errors.Join(fmt.Errorf("clients cannot open a session: see %s.log", n.Dir), err)
 		}
 	}
 }
@@ -62,9 +62,9 @@ func (c *cluster) change(ctx context.Context, n *node, binary string) error {
 // other is the program with which a fault restarts a node: that of the other release, if the nodes change between two.
 func (c *cluster) other(n *node) string {
 	if c.cfg.PreviousNodes > 0 {
-		return n.binary
+		return n.Program
 	}
-	if c.cfg.Previous != "" && n.binary == c.cfg.Binary {
+	if c.cfg.Previous != "" && n.Program == c.cfg.Binary {
 		return c.cfg.Previous
 	}
 	return c.cfg.Binary

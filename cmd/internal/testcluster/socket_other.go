@@ -1,6 +1,6 @@
 //go:build !linux
 
-package soak
+package testcluster
 
 import (
 	"errors"

@@ -1,25 +1,29 @@
-package soak
+package testcluster
 
 import (
 	"net"
 	"sync"
+	"time"
 )
 
-// route names a connection between two nodes by their indexes.
-type route struct{ opener, acceptor int }
+// Route names a connection between two nodes by their indexes.
+type Route struct{ Opener, Acceptor int }
 
-// linkRules say what is wrong with the network between the nodes. The zero value is a healthy network.
-type linkRules struct {
-	// holds reports whether the relay keeps back what sender writes on a connection. The bytes arrive when the rule ends, as
+// Has reports whether a node is at one end of the connection.
+func (r Route) Has(node int) bool { return r.Opener == node || r.Acceptor == node }
+
+// LinkRules say what is wrong with the network between the nodes. The zero value is a healthy network.
+type LinkRules struct {
+	// Holds reports whether the relay keeps back what sender writes on a connection. The bytes arrive when the rule ends, as
 	// they do when TCP has sent them again.
-	holds func(r route, sender int) bool
+	Holds func(r Route, sender int) bool
 
-	// leads returns the node that opener reaches at the address of another one.
-	leads func(opener, addressed int) int
+	// Leads returns the node that opener reaches at the address of another one.
+	Leads func(opener, addressed int) int
 }
 
-// relay carries all connections between the nodes: the member list has its addresses in place of the peer ports.
-type relay struct {
+// Relay carries all connections between the nodes: the member list has its addresses in place of the peer ports.
+type Relay struct {
 	listeners []net.Listener                        // one for each node
 	ports     []string                              // the peer port of each node
 	opener    func(net.Conn) (node int, found bool) // finds the node that has opened a connection
@@ -27,20 +31,20 @@ type relay struct {
 
 	mu      sync.Mutex // guards what follows
 	changed *sync.Cond // tells of new rules and of closed connections
-	rules   linkRules
+	rules   LinkRules
 	open    map[*relayed]struct{} // nil after close
 }
 
 // relayed is one connection through the relay.
 type relayed struct {
-	route
+	Route
 	addressed int // the node that the opener wanted to reach
 	near, far net.Conn
 }
 
 // newRelay listens on host, once for each of the peer ports.
-func newRelay(host string, ports []string, opener func(net.Conn) (int, bool)) (*relay, error) {
-	r := &relay{ports: ports, opener: opener, open: make(map[*relayed]struct{})}
+func newRelay(host string, ports []string, opener func(net.Conn) (int, bool)) (*Relay, error) {
+	r := &Relay{ports: ports, opener: opener, open: make(map[*relayed]struct{})}
 	r.changed = sync.NewCond(&r.mu)
 	for node := range ports {
 		listener, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
@@ -55,15 +59,15 @@ func newRelay(host string, ports []string, opener func(net.Conn) (int, bool)) (*
 }
 
 // address returns the address at which the other nodes reach a node.
-func (r *relay) address(node int) string { return r.listeners[node].Addr().String() }
+func (r *Relay) address(node int) string { return r.listeners[node].Addr().String() }
 
-// set replaces the rules, and closes the connections whose address now leads to another node.
-func (r *relay) set(rules linkRules) {
+// Set replaces the rules, and closes the connections whose address now leads to another node.
+func (r *Relay) Set(rules LinkRules) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.rules = rules
 	for c := range r.open {
-		if c.acceptor != r.target(c.opener, c.addressed) {
+		if c.Acceptor != r.target(c.Opener, c.addressed) {
 			r.drop(c)
 		}
 	}
@@ -71,21 +75,21 @@ func (r *relay) set(rules linkRules) {
 }
 
 // target returns the node to which an address leads. The caller holds mu.
-func (r *relay) target(opener, addressed int) int {
-	if r.rules.leads == nil {
+func (r *Relay) target(opener, addressed int) int {
+	if r.rules.Leads == nil {
 		return addressed
 	}
-	return r.rules.leads(opener, addressed)
+	return r.rules.Leads(opener, addressed)
 }
 
 // drop closes a connection. The caller holds mu.
-func (r *relay) drop(c *relayed) {
+func (r *Relay) drop(c *relayed) {
 	delete(r.open, c)
 	_, _ = c.near.Close(), c.far.Close() // they may be closed already
 	r.changed.Broadcast()
 }
 
-func (r *relay) accept(listener net.Listener, addressed int) {
+func (r *Relay) accept(listener net.Listener, addressed int) {
 	for {
 		near, err := listener.Accept()
 		if err != nil {
@@ -96,17 +100,17 @@ func (r *relay) accept(listener net.Listener, addressed int) {
 }
 
 // serve carries one connection until it ends.
-func (r *relay) serve(near net.Conn, addressed int) {
+func (r *Relay) serve(near net.Conn, addressed int) {
 	defer near.Close()
 	opener, found := r.opener(near)
 	if !found {
 		return // the opener has closed the connection already
 	}
 	r.mu.Lock()
-	c := &relayed{route: route{opener, r.target(opener, addressed)}, addressed: addressed, near: near}
+	c := &relayed{Route: Route{opener, r.target(opener, addressed)}, addressed: addressed, near: near}
 	r.mu.Unlock()
 	var err error
-	if c.far, err = net.DialTimeout("tcp", r.ports[c.acceptor], callTime); err != nil {
+	if c.far, err = net.DialTimeout("tcp", r.ports[c.Acceptor], 4*time.Second); err != nil {
 		return // the node does not run
 	}
 	defer c.far.Close()
@@ -114,16 +118,16 @@ func (r *relay) serve(near net.Conn, addressed int) {
 		return
 	}
 	var back sync.WaitGroup
-	back.Go(func() { r.carry(c, c.acceptor, c.far, c.near) })
-	r.carry(c, c.opener, c.near, c.far)
+	back.Go(func() { r.carry(c, c.Acceptor, c.far, c.near) })
+	r.carry(c, c.Opener, c.near, c.far)
 	back.Wait()
 }
 
 // add registers a connection, unless the relay was closed or the address has changed while it was made.
-func (r *relay) add(c *relayed) bool {
+func (r *Relay) add(c *relayed) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.open == nil || c.acceptor != r.target(c.opener, c.addressed) {
+	if r.open == nil || c.Acceptor != r.target(c.Opener, c.addressed) {
 		return false
 	}
 	r.open[c] = struct{}{}
@@ -131,7 +135,7 @@ func (r *relay) add(c *relayed) bool {
 }
 
 // carry copies one direction of a connection. The rules keep back the end of the connection as they do its bytes.
-func (r *relay) carry(c *relayed, sender int, from, to net.Conn) {
+func (r *Relay) carry(c *relayed, sender int, from, to net.Conn) {
 	buffer := make([]byte, 32<<10)
 	for {
 		n, err := from.Read(buffer)
@@ -147,11 +151,11 @@ func (r *relay) carry(c *relayed, sender int, from, to net.Conn) {
 }
 
 // pass waits while the rules keep back what sender writes on an open connection.
-func (r *relay) pass(c *relayed, sender int) {
+func (r *Relay) pass(c *relayed, sender int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for {
-		if _, open := r.open[c]; !open || r.rules.holds == nil || !r.rules.holds(c.route, sender) {
+		if _, open := r.open[c]; !open || r.rules.Holds == nil || !r.rules.Holds(c.Route, sender) {
 			return
 		}
 		r.changed.Wait()
@@ -159,7 +163,7 @@ func (r *relay) pass(c *relayed, sender int) {
 }
 
 // close ends all connections, and waits for the goroutines of the relay.
-func (r *relay) close() {
+func (r *Relay) close() {
 	for _, listener := range r.listeners {
 		_ = listener.Close() // nothing is lost with it
 	}

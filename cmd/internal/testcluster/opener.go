@@ -1,4 +1,4 @@
-package soak
+package testcluster
 
 import (
 	"errors"
@@ -10,7 +10,7 @@ import (
 
 // opener returns the index of the node that has opened a connection to the relay. In a network namespace a node has an
 // address of its own. On loopback it is the process that has the other end of the connection.
-func (c *cluster) opener(conn net.Conn) (index int, found bool) {
+func (c *Cluster) opener(conn net.Conn) (index int, found bool) {
 	if c.net.name != "" {
 		index = slices.Index(c.net.hosts, conn.RemoteAddr().(*net.TCPAddr).IP.String())
 		return index, index >= 0
@@ -19,7 +19,7 @@ func (c *cluster) opener(conn net.Conn) (index int, found bool) {
 	if err != nil {
 		return 0, false
 	}
-	index = slices.IndexFunc(c.all(), func(n *node) bool { return hasFile(n.pid.Load(), socket) })
+	index = slices.IndexFunc(c.Servers, func(s *Server) bool { return hasFile(s.Pid(), socket) })
 	return index, index >= 0
 }
 
@@ -30,7 +30,7 @@ func otherEnd(conn net.Conn) (string, error) {
 }
 
 // hasFile reports whether a process has a file open.
-func hasFile(pid int64, name string) bool {
+func hasFile(pid int, name string) bool {
 	dir := fmt.Sprintf("/proc/%d/fd/", pid)
 	files, _ := os.ReadDir(dir) // a process that has ended has none
 	return slices.ContainsFunc(files, func(file os.DirEntry) bool {
@@ -39,8 +39,8 @@ func hasFile(pid int64, name string) bool {
 	})
 }
 
-// checkRelay returns an error if the relay cannot tell the nodes apart on this machine. It tries a connection of its own.
-func checkRelay() error {
+// CheckRelay returns an error if the relay cannot tell the nodes apart on this machine. It tries a connection of its own.
+func CheckRelay() error {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return err
@@ -57,7 +57,7 @@ func checkRelay() error {
 	}
 	defer accepted.Close()
 	socket, err := otherEnd(accepted)
-	if err == nil && !hasFile(int64(os.Getpid()), socket) {
+	if err == nil && !hasFile(os.Getpid(), socket) {
 		err = errors.New("/proc does not list its socket")
 	}
 	if err != nil {

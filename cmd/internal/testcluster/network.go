@@ -1,4 +1,4 @@
-package soak
+package testcluster
 
 import (
 	"errors"
@@ -17,7 +17,8 @@ type network struct {
 	name   string           // of the namespaces, as far as they are the same; "" for loopback without any
 	hosts  []string         // one for each node
 	own    string           // the address at which the nodes reach this process
-	claims []net.PacketConn // one for each port of freePort
+	claims []net.PacketConn // one for each port of reserve
+	given  int              // how many ports reserve has returned in namespaces
 }
 
 // loopback is a network whose nodes cannot be separated.
@@ -30,12 +31,12 @@ func loopback(nodes int) *network {
 }
 
 // namespaces makes a namespace for each node, on a bridge that this process reaches too. close takes them away.
-func namespaces(nodes int) (n *network, err error) {
+func namespaces(nodes int) (_ *network, err error) {
 	if os.Geteuid() != 0 {
 		return nil, errors.New("--partitions needs root, because it creates network namespaces")
 	}
 	id := os.Getpid() % 200
-	n = &network{name: fmt.Sprintf("grv%d", id), own: fmt.Sprintf("10.213.%d.254", id)}
+	n := &network{name: fmt.Sprintf("grv%d", id), own: fmt.Sprintf("10.213.%d.254", id)}
 	defer func() {
 		if err != nil {
 			n.close()
@@ -115,13 +116,14 @@ func (n *network) close() {
 	_ = ip("link del %s", n.name)
 }
 
-// freePort returns a port that was free a moment ago, outside the range from which the system chooses ports itself. A node
-// with a separate namespace can use every port.
+// reserve returns an address whose port was free a moment ago, outside the range from which the system chooses ports itself.
+// A node with a separate namespace can use every port.
 //
 // The network holds the UDP port of the same number, so that no run picks the port again while its node is down.
-func (n *network) freePort(node int) (string, error) {
+func (n *network) reserve(node int) (string, error) {
 	if n.name != "" {
-		return "0", nil
+		n.given++
+		return net.JoinHostPort(n.hosts[node], strconv.Itoa(2000+n.given)), nil
 	}
 	for {
 		port := strconv.Itoa(20_000 + rand.IntN(12_000))
@@ -131,7 +133,7 @@ func (n *network) freePort(node int) (string, error) {
 			var l net.Listener
 			if l, err = net.Listen("tcp", address); err == nil {
 				n.claims = append(n.claims, claim)
-				return port, l.Close()
+				return address, l.Close()
 			}
 			_ = claim.Close()
 		}

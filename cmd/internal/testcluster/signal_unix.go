@@ -1,6 +1,6 @@
 //go:build !windows
 
-package soak
+package testcluster
 
 import "syscall"
 
