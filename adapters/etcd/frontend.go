@@ -3,7 +3,6 @@ package etcd
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"log/slog"
 	"net"
@@ -34,7 +33,7 @@ type Frontend struct {
 	settings Settings
 	guard    sdk.LoginGuard                 // may be nil
 	subject  func(rawSubject []byte) string // may be nil
-	tls      atomic.Pointer[tls.Config]
+	tls      atomic.Pointer[tlsSource]
 	requests metrics.Calls
 	log      *slog.Logger   // nil for the default
 	budget   *budget.Budget // the server's; nil if Serve makes one
@@ -93,7 +92,7 @@ func (f *Frontend) Reconfigure(text []byte) error {
 	}
 	config, err := readTLS(&settings, f.logger())
 	if err == nil {
-		f.tls.Store(config)
+		f.tls.Store(&config)
 	}
 	return err
 }

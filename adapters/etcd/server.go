@@ -126,7 +126,7 @@ func (s *server) port() port.Port {
 	p := port.Port{GRPC: rpc, HTTP: http.NewCrossOriginProtection().Handler(mux), Bad: s.reportHandshake, Log: s.frontend.logger(), Clients: clients}
 	if s.frontend.settings.TLSCert != "" {
 		p.Subject = s.frontend.subject
-		p.TLS = s.frontend.tls.Load
+		p.TLS = s.frontend.currentTLS
 	}
 	return p
 }

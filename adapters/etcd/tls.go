@@ -11,8 +11,11 @@ import (
 	"github.com/grove-coordination/grove/sdk/pemfile"
 )
 
-// readTLS returns the configuration for handshakes, or nil without TLS. It reads a changed certificate again.
-func readTLS(s *Settings, log *slog.Logger) (*tls.Config, error) {
+// tlsSource returns the configuration for the next handshake.
+type tlsSource func() *tls.Config
+
+// readTLS returns the source for the settings, or nil without TLS. It reads changed files again.
+func readTLS(s *Settings, log *slog.Logger) (tlsSource, error) {
 	if s.TLSCert == "" {
 		return nil, nil
 	}
@@ -25,9 +28,10 @@ func readTLS(s *Settings, log *slog.Logger) (*tls.Config, error) {
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return pair.Certificate(), nil },
 	}
 	if s.TLSCA == "" {
-		return config, nil
+		return config.Clone, nil
 	}
-	if config.ClientCAs, err = pemfile.Authorities(s.TLSCA); err != nil {
+	authorities, err := pemfile.NewAuthorityReloader(s.TLSCA, log)
+	if err != nil {
 		return nil, fmt.Errorf("tls_ca: %w", err)
 	}
 	config.ClientAuth = tls.RequireAndVerifyClientCert
@@ -38,5 +42,8 @@ func readTLS(s *Settings, log *slog.Logger) (*tls.Config, error) {
 		}
 		return nil
 	}
-	return config, nil
+	return func() *tls.Config { return authorities.ForClient(config) }, nil
 }
+
+// currentTLS returns the configuration for the next handshake of a frontend with TLS.
+func (f *Frontend) currentTLS() *tls.Config { return (*f.tls.Load())() }

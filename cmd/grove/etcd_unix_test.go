@@ -196,12 +196,13 @@ func TestOnlyListedCertificatesReadPrivateEtcdKeys(t *testing.T) {
 	s.expect(vitals, `(?s)"tls.certificate".*"tls.client_ca"`)
 
 	s.write("ca.pem", annText+bobText+eveText)
+	expectAccepted("ann eve") // authorities need no reload
 	s.write("clients", "# nobody\n")
 	s.reload("the old settings stay.*etcd.clients_file: clients has no names")
 	s.write("clients", "bob\neve\n")
 	s.write("koanf.yaml", withEtcd+secured+"nats.users_file: missing")
 	s.reload("the old settings stay.*missing")
-	expectAccepted("ann")
+	expectAccepted("ann eve")
 
 	s.write("koanf.yaml", withEtcd+secured)
 	s.reload("level=INFO.*the configuration was reloaded")

@@ -176,6 +176,12 @@ func TestHangupReloadsAuthorities(t *testing.T) {
 		s.metric(`grove_login_failures_total{frontend="` + frontend + `",mechanism="certificate"} 1`)
 	}
 
+	s.write("ca.pem", benText)
+	expect("ann, without a reload", ann, false)
+	expect("ben, without a reload", ben, true)
+	s.write("ca.pem", annText)
+	expect("ann again", ann, true)
+
 	configure("renewed.pem", "no certificate")
 	s.reload("the old settings stay.*tls.client_ca")
 	expect("ann", ann, true)

@@ -29,11 +29,15 @@ func Authorities(file string) (*x509.CertPool, error) {
 	if err != nil {
 		return nil, err
 	}
+	return poolOf(certificates), nil
+}
+
+func poolOf(certificates []*x509.Certificate) *x509.CertPool {
 	pool := x509.NewCertPool()
 	for _, certificate := range certificates {
 		pool.AddCert(certificate)
 	}
-	return pool, nil
+	return pool
 }
 
 // Certificates is Authorities with the result as a list, in the order of the file.

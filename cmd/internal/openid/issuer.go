@@ -77,7 +77,13 @@ func (i *issuer) RoundTrip(request *http.Request) (*http.Response, error) {
 		request = request.Clone(request.Context())
 		request.Header.Set("Authorization", "Bearer "+token)
 	}
-	response, err := i.transport.RoundTrip(request)
+	transport := i.transport.Clone() // it keeps no connections
+	if i.settings.CAFile != "" {     // the file may be renewed
+		if transport.TLSClientConfig.RootCAs, err = pemfile.Authorities(i.settings.CAFile); err != nil {
+			return nil, fmt.Errorf("ca_file: %w", err)
+		}
+	}
+	response, err := transport.RoundTrip(request)
 	if err != nil {
 		return nil, err
 	}

@@ -269,6 +269,12 @@ func TestAuthorityAndBearerToken(t *testing.T) {
 		v.Replace(read(t, settings))
 		fails("status 403")
 
+		authority, _ := os.ReadFile(settings.CAFile)
+		write(t, settings.CAFile, []byte("half of a renewal"))
+		time.Sleep(6 * time.Second)
+		fails("ca_file")
+
+		write(t, settings.CAFile, authority)
 		write(t, settings.TokenFile, []byte("second\n"))
 		time.Sleep(6 * time.Second)
 		v.accepts(i.token(key, nil), "corp:ann []")

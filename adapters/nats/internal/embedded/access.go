@@ -22,7 +22,8 @@ type Access struct {
 // rules holds one reading of the users and the TLS files. It does not change.
 type rules struct {
 	logins
-	tls *tls.Config // nil without TLS
+	tls          func() *tls.Config // nil without TLS
+	certificates bool               // clients need one
 }
 
 // NewAccess reads the users and the TLS files of c.
@@ -34,7 +35,7 @@ func NewAccess(c Config) (*Access, error) {
 // Reload reads the users and the TLS files of c, and changes nothing after an error. The running server disconnects the
 // clients whose user is gone or has another password or other permissions, as nats-server does.
 func (a *Access) Reload(c Config) (err error) {
-	next := new(rules)
+	next := &rules{certificates: c.TLSCert != "" && c.TLSCA != ""}
 	if next.logins, err = c.logins(); err != nil {
 		return err
 	}
@@ -77,7 +78,7 @@ type greeting struct{ anonymous, open, tls, certificates bool }
 func (r *rules) greeting() greeting {
 	return greeting{
 		anonymous: r.anonymous != nil, open: r.anonymous != nil && r.anonymous.Permissions == nil,
-		tls: r.tls != nil, certificates: r.tls != nil && r.tls.ClientCAs != nil,
+		tls: r.tls != nil, certificates: r.certificates,
 	}
 }
 
@@ -165,7 +166,10 @@ func (s *Server) applyAccess(c Config, o *server.Options) {
 	if s.greeting.tls {
 		o.TLS, o.TLSVerify = true, s.greeting.certificates
 		o.TLSConfig = &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-			return s.access.current().tls, nil // with nil, the handshake fails for lack of a certificate
+			if config := s.access.current().tls; config != nil {
+				return config(), nil
+			}
+			return nil, nil // the handshake fails for lack of a certificate
 		}}
 		if s.greeting.certificates {
 			o.TLSConfig.ClientAuth = tls.RequireAndVerifyClientCert // nats-server announces what it finds here

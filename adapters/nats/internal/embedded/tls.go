@@ -3,36 +3,30 @@ package embedded
 import (
 	"crypto/tls"
 	"fmt"
-	"sync/atomic"
+	"log/slog"
 
 	"github.com/grove-coordination/grove/sdk/pemfile"
 )
 
-// tlsConfig returns the server's TLS configuration. The server reads its certificate again for each connection, and keeps
-// the last good one while that fails. It reads the authorities only here.
-func (c Config) tlsConfig() (*tls.Config, error) {
-	first, err := pemfile.KeyPair(c.TLSCert, c.TLSKey)
+// tlsConfig returns a function that gives the server's TLS configuration for a connection. It reads the certificate and the
+// authorities again each time, and keeps the last good ones while that fails.
+func (c Config) tlsConfig() (func() *tls.Config, error) {
+	quiet := slog.New(slog.DiscardHandler) // the adapter has no log yet when it is configured
+	pair, err := pemfile.NewReloader(c.TLSCert, c.TLSKey, quiet)
 	if err != nil {
 		return nil, fmt.Errorf("tls_cert, tls_key: %w", err)
 	}
-	var last atomic.Pointer[tls.Certificate]
-	last.Store(&first)
 	config := &tls.Config{
-		MinVersion: tls.VersionTLS12,
-		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-			if pair, err := pemfile.KeyPair(c.TLSCert, c.TLSKey); err == nil {
-				last.Store(&pair)
-			}
-			return last.Load(), nil
-		},
+		MinVersion:     tls.VersionTLS12,
+		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return pair.Certificate(), nil },
 	}
 	if c.TLSCA == "" {
-		return config, nil
+		return config.Clone, nil
 	}
-	authorities, err := pemfile.Authorities(c.TLSCA)
+	authorities, err := pemfile.NewAuthorityReloader(c.TLSCA, quiet)
 	if err != nil {
 		return nil, fmt.Errorf("tls_ca: %w", err)
 	}
-	config.ClientCAs, config.ClientAuth = authorities, tls.RequireAndVerifyClientCert
-	return config, nil
+	config.ClientAuth = tls.RequireAndVerifyClientCert
+	return func() *tls.Config { return authorities.ForClient(config) }, nil
 }

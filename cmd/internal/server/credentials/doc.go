@@ -3,5 +3,6 @@
 //
 // [Read] reads and checks all of it into a [Set], which does not change. A [Store] holds the set that is in force, and the
 // parts of the server ask it at each login and each handshake. So a reload replaces everything at once, or nothing.
+// Only the certificates and authorities of a set also follow their files between reloads.
 // [Set.Lost] says which of the open connections must end then.
 package credentials

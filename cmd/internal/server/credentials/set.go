@@ -2,7 +2,6 @@ package credentials
 
 import (
 	"crypto/subtle"
-	"crypto/tls"
 	"log/slog"
 	"slices"
 	"strings"
@@ -23,7 +22,7 @@ type Set struct {
 	super     []sdk.Identity
 	digest    digest.Algorithm
 	sasl      config.SASL
-	clients   *tls.Config // nil if no port for clients has TLS
+	clients   *portConfig // nil if no port for clients has TLS
 	peers     *peerConfig // nil if the members use no TLS
 	edition   uint64      // see Store.Edition
 }

@@ -107,3 +107,24 @@ func TestPeersFollowAReload(t *testing.T) {
 		}
 	}
 }
+
+// The files of a mounted secret can keep their size and their time when they are renewed.
+func TestPeersFollowTheirFiles(t *testing.T) {
+	member := func(file string) *tls.Config {
+		return NewStore(read(config.Config{TLS: config.TLS{PeerCertificate: file, PeerKey: file, PeerCA: file}})).PeerTLS()
+	}
+	old, renewed, mounted := selfSigned(t, "1", "host"), selfSigned(t, "2", "host"), filepath.Join(t.TempDir(), "secret.pem")
+	mount := func(text []byte) {
+		if err := errors.Join(os.WriteFile(mounted, text, 0o600), os.Chtimes(mounted, time.Time{}, time.Unix(1, 0))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	mount(must(os.ReadFile(old)))
+	running := member(mounted)
+	for _, text := range [][]byte{must(os.ReadFile(renewed)), []byte("half of the next renewal")} {
+		mount(text)
+		if err := errors.Join(handshake(running, member(renewed), "host"), handshake(member(renewed), running, "host")); err != nil {
+			t.Error(err)
+		}
+	}
+}

@@ -16,7 +16,7 @@ import (
 // need; protocols are those that the port offers by ALPN.
 func (s *Store) ClientTLS(clientAuth string, protocols ...string) *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-		conf := s.Current().clients.Clone()
+		conf := s.Current().clients.current()
 		conf.NextProtos = protocols
 		switch clientAuth {
 		case "want":
@@ -36,18 +36,27 @@ func (s *Store) PeerTLS() *tls.Config {
 	}
 	return &tls.Config{
 		MinVersion:         tls.VersionTLS13,
-		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return s.Current().peers.incoming, nil },
+		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return s.Current().peers.incoming.current(), nil },
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			return s.Current().peers.incoming.GetCertificate(nil)
+			return s.Current().peers.incoming.base.GetCertificate(nil)
 		},
 		InsecureSkipVerify: true, // RootCAs could not change, so VerifyConnection checks instead
 		VerifyConnection:   func(state tls.ConnectionState) error { return s.Current().peers.verify(state) },
 	}
 }
 
+// portConfig is the TLS configuration of a port. It follows the files of its certificate and its authorities.
+type portConfig struct {
+	base        *tls.Config
+	authorities *pemfile.AuthorityReloader // nil if no client is asked for a certificate
+}
+
+// current returns a new configuration for one handshake.
+func (p *portConfig) current() *tls.Config { return p.authorities.ForClient(p.base) }
+
 // peerConfig holds one reading of the keys tls.peer_*.
 type peerConfig struct {
-	incoming *tls.Config
+	incoming portConfig
 	verify   func(tls.ConnectionState) error // checks the certificate of a member to which this one connects
 }
 
@@ -56,7 +65,7 @@ func readPeerTLS(c config.TLS, log *slog.Logger) (*peerConfig, error) {
 	if err != nil {
 		return nil, fmt.Errorf("tls.peer_certificate, tls.peer_key: %w", err)
 	}
-	authorities, err := readAuthorities("tls.peer_ca", c.PeerCA)
+	authorities, err := readAuthorities("tls.peer_ca", c.PeerCA, log)
 	if err != nil {
 		return nil, err
 	}
@@ -65,31 +74,35 @@ func readPeerTLS(c config.TLS, log *slog.Logger) (*peerConfig, error) {
 		checkHost = commonname.VerifyHost
 	}
 	return &peerConfig{
-		incoming: &tls.Config{
-			MinVersion: tls.VersionTLS13, ClientCAs: authorities, ClientAuth: tls.RequireAndVerifyClientCert, GetCertificate: certificate,
+		incoming: portConfig{
+			base:        &tls.Config{MinVersion: tls.VersionTLS13, ClientAuth: tls.RequireAndVerifyClientCert, GetCertificate: certificate},
+			authorities: authorities,
 		},
-		verify: commonname.Verifier(authorities, checkHost),
+		verify: func(state tls.ConnectionState) error {
+			return commonname.Verifier(authorities.Pool(), checkHost)(state)
+		},
 	}, nil
 }
 
 // readAuthorities reads the certificates of a PEM file. Its error names key, the setting that has the file.
-func readAuthorities(key, file string) (*x509.CertPool, error) {
-	pool, err := pemfile.Authorities(file)
+func readAuthorities(key, file string, log *slog.Logger) (*pemfile.AuthorityReloader, error) {
+	authorities, err := pemfile.NewAuthorityReloader(file, log)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", key, err)
 	}
-	return pool, nil
+	return authorities, nil
 }
 
 // readClientTLS reads the server's certificate for clients and, if a port asks for client certificates, tls.client_ca.
-func readClientTLS(c config.TLS, log *slog.Logger) (*tls.Config, error) {
+func readClientTLS(c config.TLS, log *slog.Logger) (*portConfig, error) {
 	certificate, err := zookeeper.CertificateFiles(c.Certificate, c.Key, log)
 	if err != nil {
 		return nil, fmt.Errorf("tls.certificate, tls.key: %w", err)
 	}
 	conf := &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: certificate, ClientCAs: x509.NewCertPool()} // nil would trust the system's
+	port := &portConfig{base: conf}
 	if c.ClientAuth != "none" || c.Admin == "need" {
-		conf.ClientCAs, err = readAuthorities("tls.client_ca", c.ClientCA)
+		port.authorities, err = readAuthorities("tls.client_ca", c.ClientCA, log)
 	}
-	return conf, err
+	return port, err
 }

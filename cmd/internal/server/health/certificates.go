@@ -2,7 +2,6 @@ package health
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -13,9 +12,8 @@ import (
 	"github.com/grove-coordination/grove/sdk/pemfile"
 )
 
-// Certificates knows the certificates and the authorities that a server uses. Like the ports, it follows the files of a
-// certificate by itself, and keeps the authorities that it has loaded. The zero value knows none. Many goroutines may use
-// it.
+// Certificates knows the certificates and the authorities that a server uses. Like the ports, it follows their files.
+// The zero value knows none. Many goroutines may use it.
 type Certificates struct {
 	sources atomic.Pointer[[]certificateSource]
 }
@@ -23,7 +21,7 @@ type Certificates struct {
 // A certificateSource describes the certificates of one setting.
 type certificateSource func() (doctor.Certificate, error)
 
-// Load reads the files of a configuration. The server calls it whenever its ports have loaded their authorities. It skips a
+// Load reads the files of a configuration. The server calls it at the start and after each reload. It skips a
 // file that it cannot read, because the part that needs the file reports that.
 func (c *Certificates) Load(cfg *config.Config) {
 	var sources []certificateSource
@@ -40,17 +38,9 @@ func openSource(f doctor.CertificateFile) (certificateSource, error) {
 		current, err := zookeeper.CertificateFiles(f.File, f.Key, slog.New(slog.DiscardHandler))
 		return func() (doctor.Certificate, error) { return describePair(f.Setting, current) }, err
 	}
-	read := func() ([]*x509.Certificate, error) { return pemfile.Certificates(f.File) }
-	loaded, err := read()
-	if f.Setting != "nats.tls_ca" { // the NATS process reads that file when it starts or connects, which the server does not see
-		read = func() ([]*x509.Certificate, error) { return loaded, nil }
-	}
+	authorities, err := pemfile.NewAuthorityReloader(f.File, slog.New(slog.DiscardHandler))
 	return func() (doctor.Certificate, error) {
-		list, err := read()
-		if err != nil {
-			list = loaded
-		}
-		return doctor.Authorities(f.Setting, list, time.Now()), nil
+		return doctor.Authorities(f.Setting, authorities.List(), time.Now()), nil
 	}, err
 }
 
