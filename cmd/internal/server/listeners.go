@@ -8,9 +8,11 @@ import (
 	"log/slog"
 	"net"
 	"syscall"
+	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/network"
+	"github.com/grove-coordination/grove/core/replica/peer"
 )
 
 // listeners holds the open ports of a server. Each of them but peer is nil if its port is switched off.
@@ -23,7 +25,7 @@ type listeners struct {
 
 // listen opens all ports, or none. The only exception is the default HTTP port: if it is in use, the server
 // starts without it, because the user did not ask for that port.
-func listen(ctx context.Context, addresses config.Listen, log *slog.Logger) (*listeners, error) {
+func listen(ctx context.Context, addresses config.Listen, dataDir string, log *slog.Logger) (*listeners, error) {
 	l := &listeners{}
 	for _, port := range []struct {
 		key, address string
@@ -39,7 +41,7 @@ func listen(ctx context.Context, addresses config.Listen, log *slog.Logger) (*li
 		if port.address == "" {
 			continue
 		}
-		listener, err := network.Listen(ctx, port.address)
+		listener, err := listenAt(ctx, port.address, dataDir, log)
 		switch {
 		case err == nil:
 			*port.into = listener
@@ -52,6 +54,30 @@ func listen(ctx context.Context, addresses config.Listen, log *slog.Logger) (*li
 		}
 	}
 	return l, nil
+}
+
+// lookupPatience is how long a port waits for DNS if the data folder has the last address of its host name.
+const lookupPatience = time.Second
+
+// listenAt opens a port. If the address has the host name of a member and DNS fails, it uses the last address of that name.
+func listenAt(ctx context.Context, address, dataDir string, log *slog.Logger) (net.Listener, error) {
+	host, port, _ := net.SplitHostPort(address) // network.Listen reports a wrong address
+	last := peer.LastAddresses(dataDir, host)
+	if len(last) == 0 {
+		return network.Listen(ctx, address)
+	}
+	brief, cancel := context.WithTimeout(ctx, lookupPatience)
+	defer cancel()
+	listener, cause := network.Listen(brief, address)
+	if _, unresolved := errors.AsType[*net.DNSError](cause); !unresolved {
+		return listener, cause
+	}
+	listener, err := network.Listen(ctx, net.JoinHostPort(last[0].String(), port))
+	if err != nil { // the machine may have another address now, which only DNS knows
+		return network.Listen(ctx, address)
+	}
+	log.Warn("a host name does not resolve, so the server listens on its last address", "address", listener.Addr(), "error", cause)
+	return listener, nil
 }
 
 // listenError names the key whose port could not be opened.

@@ -3,6 +3,8 @@ package server
 import (
 	"bytes"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -23,7 +25,7 @@ func TestTakenHTTPPort(t *testing.T) {
 		var out bytes.Buffer
 		log := slog.New(slog.NewTextHandler(&out, nil))
 		addresses := config.Listen{ZooKeeper: "127.0.0.1:0", Peer: "127.0.0.1:0", HTTP: config.DefaultHTTP}
-		l, err := listen(ctx, addresses, log)
+		l, err := listen(ctx, addresses, t.TempDir(), log)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -31,7 +33,7 @@ func TestTakenHTTPPort(t *testing.T) {
 			t.Errorf("%v is open, and the log has %s", l.http, &out)
 		}
 		addresses.HTTP = l.zookeeper.Addr().String()
-		_, err = listen(ctx, addresses, log)
+		_, err = listen(ctx, addresses, t.TempDir(), log)
 		if err == nil || !strings.HasPrefix(err.Error(), "listen.http: ") {
 			t.Errorf("at a chosen port: %v", err)
 		}
@@ -41,7 +43,7 @@ func TestTakenHTTPPort(t *testing.T) {
 
 // A server that serves only TLS opens no plain port for ZooKeeper clients.
 func TestListenWithTLSOnly(t *testing.T) {
-	listeners, err := listen(t.Context(), config.Listen{Admin: "127.0.0.1:0", Peer: "127.0.0.1:0", ZooKeeperTLS: "127.0.0.1:0"}, slog.New(slog.DiscardHandler))
+	listeners, err := listen(t.Context(), config.Listen{Admin: "127.0.0.1:0", Peer: "127.0.0.1:0", ZooKeeperTLS: "127.0.0.1:0"}, t.TempDir(), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,4 +51,21 @@ func TestListenWithTLSOnly(t *testing.T) {
 	if listeners.zookeeper != nil || listeners.zookeeperTLS == nil {
 		t.Errorf("%+v", listeners)
 	}
+}
+
+func TestListenOnANameThatNoLongerResolves(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		ctx, dir, addresses, log := networktest.Context(t), t.TempDir(), config.Listen{Peer: "n1.test:2888"}, slog.New(slog.DiscardHandler)
+		if _, err := listen(ctx, addresses, dir, log); err == nil {
+			t.Fatal("the server listens on an unknown name")
+		}
+		if err := os.WriteFile(filepath.Join(dir, "member-hosts"), []byte(`{"n1.test":["127.0.0.1"]}`+"\n713b3d8d\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		l, err := listen(ctx, addresses, dir, log)
+		if err != nil || addressOf(l.peer) != "127.0.0.1:2888" {
+			t.Fatal(l, err)
+		}
+		l.close()
+	})
 }

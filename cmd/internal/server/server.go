@@ -83,7 +83,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	guard := newLoginGuard(known, log)
 
 	// The ports come first: if one is in use, the server exits before it changes anything on disk.
-	ports, err := listen(ctx, cfg.Listen, log)
+	ports, err := listen(ctx, cfg.Listen, cfg.DataDir, log)
 	if err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ func (p *Port) dial(ctx context.Context, kind byte, to cluster.Member, timeout t
 
 // dialFirst dials the first address, and the others when that fails or is slow. It returns the connection that is ready
 // first. Its goroutines have ended when it returns.
-func dialFirst(ctx context.Context, addrs []string, dial func(context.Context, string) (net.Conn, error)) (net.Conn, error) {
+func dialFirst[A any](ctx context.Context, addrs []A, dial func(context.Context, A) (net.Conn, error)) (net.Conn, error) {
 	if len(addrs) == 1 {
 		return dial(ctx, addrs[0])
 	}
@@ -92,9 +92,9 @@ func (p *Port) dialAt(ctx context.Context, kind byte, to cluster.Member, timeout
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errNoReply)
 	defer cancel()
 	if to.ID == "" || planted.Is("unnamed-connections") {
-		return p.connect(ctx, to.Addr, func(conn net.Conn) error { return p.sendKind(conn, kind) })
+		return p.connect(ctx, to, func(conn net.Conn) error { return p.sendKind(conn, kind) })
 	}
-	conn, err := p.connect(ctx, to.Addr, func(conn net.Conn) error { return p.sendNames(conn, kind, to) })
+	conn, err := p.connect(ctx, to, func(conn net.Conn) error { return p.sendNames(conn, kind, to) })
 	if errors.Is(err, errUnnamed) {
 		conn, err = p.connectUnnamed(ctx, kind, to)
 	}
@@ -108,23 +108,15 @@ func (p *Port) sendKind(conn net.Conn, kind byte) error {
 	return err
 }
 
-// connect connects to an address, does the TLS handshake if there is TLS, and calls greet. It gives up when ctx ends or the
-// port is closed.
-func (p *Port) connect(ctx context.Context, addr string, greet func(net.Conn) error) (net.Conn, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(p.ctx, cancel)()
-	dialed, err := p.dialer.DialContext(ctx, "tcp", addr)
-	if err != nil {
-		return nil, err
-	}
+// open does the TLS handshake for addr on a new connection if there is TLS, and calls greet. It gives up when ctx ends.
+func (p *Port) open(ctx context.Context, dialed net.Conn, addr string, greet func(net.Conn) error) (net.Conn, error) {
 	raw := p.track(dialed)
 	conn := net.Conn(raw)
 	if p.tls != nil {
 		conn = tls.Client(raw, p.tlsFor(addr)) // the first write does the handshake
 	}
 	keep := context.AfterFunc(ctx, func() { _ = raw.Close() })
-	err = greet(conn)
+	err := greet(conn)
 	if keep() && err == nil {
 		return conn, nil
 	}

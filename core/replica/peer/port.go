@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/internal/hosts"
 	"github.com/grove-coordination/grove/core/replica/raftlog"
 )
 
@@ -50,7 +51,8 @@ type Handlers struct {
 type Port struct {
 	listener net.Listener
 	dialer   Dialer
-	tls      *tls.Config // nil: plain
+	hosts    *hosts.Cache // nil if the listener is the dialer, which has its own names
+	tls      *tls.Config  // nil: plain
 	handlers Handlers
 	logger   *raftlog.Logger
 
@@ -70,7 +72,7 @@ type Port struct {
 	mu    sync.Mutex // guards conns
 	conns map[*portConn]struct{}
 
-	running sync.WaitGroup // accept, and one for each connection until raft takes it
+	running sync.WaitGroup // accept, that of KeepHosts, and one for each connection until raft takes it
 }
 
 // NewPort makes a port that sends requests, and accepts nothing before Start. Close closes the listener.
@@ -82,6 +84,8 @@ func NewPort(listener net.Listener, config *tls.Config, handlers Handlers, logge
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	if d, ok := listener.(Dialer); ok {
 		p.dialer = d
+	} else {
+		p.hosts = hosts.New(p.ctx, hosts.System)
 	}
 	return p
 }
@@ -178,5 +182,8 @@ func (p *Port) Close() error {
 	clear(p.conns)
 	p.mu.Unlock()
 	p.running.Wait()
+	if p.hosts != nil {
+		p.hosts.Wait()
+	}
 	return err
 }

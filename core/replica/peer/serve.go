@@ -40,6 +40,7 @@ func (p *Port) serveRequestOrNames(conn net.Conn) {
 	default:
 		if kind, ok := p.acceptNames(conn, r); ok {
 			p.countFor(r.Member.Addr, conn)
+			p.noteCaller(r.Member.Addr, conn)
 			p.handOver(conn, kind)
 			return
 		}

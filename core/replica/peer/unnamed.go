@@ -26,7 +26,7 @@ func (p *Port) connectUnnamed(ctx context.Context, kind byte, to cluster.Member)
 	if kind == kindAppends || kind == kindReports {
 		return nil, errUnnamed
 	}
-	return p.connect(ctx, to.Addr, func(conn net.Conn) error {
+	return p.connect(ctx, to, func(conn net.Conn) error {
 		if err := p.sendKind(conn, kind); err != nil || kind != kindRaft {
 			return err
 		}
@@ -127,7 +127,7 @@ func (p *Port) votersToCheck() []cluster.Member {
 func (p *Port) leadsHere(m cluster.Member) bool {
 	ctx, cancel := context.WithTimeout(p.ctx, greetTimeout)
 	defer cancel()
-	conn, err := p.connect(ctx, m.Addr, func(conn net.Conn) error { return p.sendNames(conn, kindRequest, m) })
+	conn, err := p.connect(ctx, cluster.Member{Addr: m.Addr}, func(conn net.Conn) error { return p.sendNames(conn, kindRequest, m) })
 	if err == nil {
 		_ = conn.Close()
 	}
