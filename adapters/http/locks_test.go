@@ -314,3 +314,20 @@ func TestWaiterStepsAsideForAReaderOfKazoo(t *testing.T) {
 		}
 	})
 }
+
+func TestRepetitionThatGivesUpLeavesTheWaiterItsPlace(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		node := open(t, core.Config{})
+		a, b := serve(t, node, http.Config{}), serve(t, node, http.Config{})
+		first, ben := a.take(a.lease()), a.lease()
+		answer, _ := a.wait(ben)
+		a.awaitWaiting(1)
+		a.wait(a.lease())
+		a.awaitWaiting(2)
+		b.fails("POST", "/v1/lock", once(ben), 409, "Taken")
+		a.ask("DELETE", first.release(), "", nil)
+		if got := <-answer; got.Lease != ben {
+			t.Errorf("%+v", got)
+		}
+	})
+}

@@ -4,6 +4,7 @@ package contest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -39,11 +40,12 @@ type place struct {
 func prefixOf(name []byte) string { return string(name) + "/" }
 
 // win creates or updates the key of a contender, and waits until it is the oldest. If the client gives up, win deletes the
-// key.
+// key. If the member sends the client away, the key keeps its place for the request that the client repeats elsewhere.
 func (q *Queue) win(ctx context.Context, name []byte, lease int64, value []byte) (place, *pb.ResponseHeader, error) {
 	if err := client.CallOf(ctx).Linger(); err != nil {
 		return place{}, nil, err
 	}
+	repeatable := lease != 0
 	if lease == 0 {
 		granted, err := q.Leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: defaultTTL})
 		if err != nil {
@@ -51,46 +53,37 @@ func (q *Queue) win(ctx context.Context, name []byte, lease int64, value []byte)
 		}
 		lease = granted.GetID()
 	}
-	p := place{key: fmt.Sprintf("%s%x", prefixOf(name), lease), lease: lease}
-	put, err := q.KV.Put(ctx, &pb.PutRequest{Key: []byte(p.key), Value: value, Lease: lease, PrevKv: true})
-	if err != nil {
-		return place{}, nil, err
+	for {
+		r := request{Queue: q, place: place{key: fmt.Sprintf("%s%x", prefixOf(name), lease), lease: lease}, contenders: sdk.KeyPrefix(prefixOf(name))}
+		if err := r.enter(ctx, value); err != nil {
+			return place{}, nil, err
+		}
+		revision, err := r.await(ctx)
+		switch {
+		case errors.Is(err, errOvertaken):
+			continue
+		case err == nil, repeatable && errors.Is(context.Cause(ctx), sdk.ErrNotServing):
+		default:
+			_ = r.withdraw(context.WithoutCancel(ctx)) // otherwise the key goes with its lease
+		}
+		return r.place, q.Cluster.Header(revision), err
 	}
-	if p.created = put.GetHeader().GetRevision(); put.GetPrevKv() != nil {
-		p.created = put.GetPrevKv().GetCreateRevision()
-	}
-	revision, err := q.await(ctx, sdk.KeyPrefix(prefixOf(name)), p)
-	if err != nil && put.GetPrevKv() == nil { // an older key belongs to another request, which may have won
-		_, _ = q.leave(context.WithoutCancel(ctx), p) // otherwise the key goes with its lease
-	}
-	return p, q.Cluster.Header(revision), err
 }
 
-// await waits until a key is the oldest of a span, and returns a revision at which it was.
-func (q *Queue) await(ctx context.Context, span sdk.KeySpan, p place) (revision int64, err error) {
-	for current := false; ; {
-		found, err := q.Store.ReadKeys(ctx, 0, &sdk.KeyTxn{Then: []sdk.KeyStep{
-			{Span: sdk.KeySpan{Start: p.key}},
-			{Span: span, Query: sdk.KeyQuery{MaxCreated: p.created - 1, SortBy: sdk.KeyCreated, Descending: true, Limit: 1}},
-		}})
-		if err != nil {
-			return 0, store.Failure(err)
-		}
-		revision = found.Revision
-		switch own, ahead := found.Steps[0].Keys, found.Steps[1].Keys; {
-		case len(own) == 0 || own[0].Created != p.created:
-			return revision, errExpired
-		case len(ahead) > 0:
-			err = q.awaitChange(ctx, revision, ahead[0].Key, p.key)
-		case current:
-			return revision, nil
-		default: // this member may be cut off, and the own key long gone
-			err, current = q.Store.Barrier(ctx), true
-		}
-		if err != nil {
-			return revision, err
-		}
+// latest returns a key as the cluster has it while the client still waits, or the zero value. A write that depends on the
+// result does no harm if it is late, when the client has repeated its request at another member and has used the key again.
+func (q *Queue) latest(ctx context.Context, key string) (sdk.Key, error) {
+	if err := q.Store.Barrier(ctx); err != nil {
+		return sdk.Key{}, err
 	}
+	found, err := q.Store.ReadKeys(ctx, 0, &sdk.KeyTxn{Then: []sdk.KeyStep{{Span: sdk.KeySpan{Start: key}}}})
+	if err == nil {
+		err = context.Cause(ctx)
+	}
+	if err != nil || len(found.Steps[0].Keys) == 0 {
+		return sdk.Key{}, store.Failure(err)
+	}
+	return found.Steps[0].Keys[0], nil
 }
 
 // awaitChange waits until one of some keys may have changed after a revision.
@@ -120,13 +113,23 @@ func nextBatch(ctx context.Context, subscriber *events.Subscriber) (events.Batch
 	}
 }
 
-// ifHeld returns a transaction that does something only while the key of a contender is the same.
-func ifHeld(p place, op *pb.RequestOp) *pb.TxnRequest {
-	same := &pb.Compare{Key: []byte(p.key), Target: pb.Compare_CREATE, TargetUnion: &pb.Compare_CreateRevision{CreateRevision: p.created}}
-	return &pb.TxnRequest{Compare: []*pb.Compare{same}, Success: []*pb.RequestOp{op}}
+// when returns a transaction that does something only if all conditions hold.
+func when(op *pb.RequestOp, conditions ...*pb.Compare) *pb.TxnRequest {
+	return &pb.TxnRequest{Compare: conditions, Success: []*pb.RequestOp{op}}
 }
 
-func (q *Queue) leave(ctx context.Context, p place) (*pb.TxnResponse, error) {
-	remove := &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: &pb.DeleteRangeRequest{Key: []byte(p.key)}}
-	return q.KV.Txn(ctx, ifHeld(p, &pb.RequestOp{Request: remove}))
+func createdAt(p place) *pb.Compare {
+	return &pb.Compare{Key: []byte(p.key), Target: pb.Compare_CREATE, TargetUnion: &pb.Compare_CreateRevision{CreateRevision: p.created}}
+}
+
+func modifiedAt(key string, revision int64) *pb.Compare {
+	return &pb.Compare{Key: []byte(key), Target: pb.Compare_MOD, TargetUnion: &pb.Compare_ModRevision{ModRevision: revision}}
+}
+
+func putOp(put *pb.PutRequest) *pb.RequestOp {
+	return &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: put}}
+}
+
+func deleteOp(key string) *pb.RequestOp {
+	return &pb.RequestOp{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: &pb.DeleteRangeRequest{Key: []byte(key)}}}
 }

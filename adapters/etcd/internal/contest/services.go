@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/grove-coordination/grove/adapters/etcd/internal/auth"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/kv"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/sdk"
@@ -41,7 +42,16 @@ func (l Locks) Lock(ctx context.Context, r *v3lockpb.LockRequest) (*v3lockpb.Loc
 
 // Unlock implements v3lockpb.LockServer.
 func (l Locks) Unlock(ctx context.Context, r *v3lockpb.UnlockRequest) (*v3lockpb.UnlockResponse, error) {
-	deleted, err := l.KV.DeleteRange(ctx, &pb.DeleteRangeRequest{Key: r.GetKey()})
+	key := string(r.GetKey())
+	unlock := when(deleteOp(key))
+	if key != "" && auth.CallerOf(ctx).Rights().Allow(sdk.KeySpan{Start: key}, sdk.PermRead) { // whoever locks may read
+		held, err := l.latest(ctx, key)
+		if err != nil {
+			return nil, err
+		}
+		unlock = when(deleteOp(key), createdAt(place{key: key, created: held.Created}))
+	}
+	deleted, err := l.KV.Txn(ctx, unlock)
 	if err != nil {
 		return nil, err
 	}
@@ -77,15 +87,23 @@ func (e Elections) Proclaim(ctx context.Context, r *v3electionpb.ProclaimRequest
 	if p.created <= 0 { // the compare would hold for a missing key
 		return nil, errNotLeader
 	}
-	put := &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte(p.key), Value: r.GetValue(), IgnoreLease: true}}
-	done, err := e.KV.Txn(ctx, ifHeld(p, &pb.RequestOp{Request: put}))
-	switch {
-	case err != nil:
-		return nil, err
-	case !done.GetSucceeded():
-		return nil, errNotLeader
+	put := putOp(&pb.PutRequest{Key: []byte(p.key), Value: r.GetValue(), IgnoreLease: true})
+	for {
+		held, err := e.latest(ctx, p.key)
+		if err != nil {
+			return nil, err
+		}
+		if held.Created != p.created {
+			return nil, errNotLeader
+		}
+		done, err := e.KV.Txn(ctx, when(put, modifiedAt(p.key, held.Modified)))
+		if err != nil {
+			return nil, err
+		}
+		if done.GetSucceeded() {
+			return &v3electionpb.ProclaimResponse{Header: done.GetHeader()}, nil
+		}
 	}
-	return &v3electionpb.ProclaimResponse{Header: done.GetHeader()}, nil
 }
 
 // Resign implements v3electionpb.ElectionServer.
@@ -93,7 +111,8 @@ func (e Elections) Resign(ctx context.Context, r *v3electionpb.ResignRequest) (*
 	if r.GetLeader() == nil {
 		return nil, errNoLeaderKey
 	}
-	done, err := e.leave(ctx, placeOf(r.GetLeader()))
+	p := placeOf(r.GetLeader())
+	done, err := e.KV.Txn(ctx, when(deleteOp(p.key), createdAt(p)))
 	if err != nil {
 		return nil, err
 	}

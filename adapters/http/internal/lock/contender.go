@@ -26,6 +26,7 @@ type Contender struct {
 // The data of a ticket is one of these words, a blank, and the id of the request that may withdraw the contender, if any.
 const (
 	stateWaiting = "waiting"
+	stateLeaving = "leaving" // that request withdraws it soon, unless another one signs the ticket
 	stateHeld    = "held"
 )
 
@@ -37,6 +38,7 @@ type standing struct {
 
 	ticket  sdk.Stat // zero if it has none; Czxid is the token
 	held    bool     // a request may have reported the lock as held
+	leaving bool     // see stateLeaving
 	request string   // the request that may withdraw the contender
 }
 
@@ -59,7 +61,7 @@ func (c Contender) look(ctx context.Context, s Session) (*standing, error) {
 	}
 	queue, ticket, id := result.Multi[0], result.Multi[1], idOf(c.Lease)
 	state, request, _ := strings.Cut(string(ticket.Data), " ")
-	now := &standing{Contender: c, ticket: ticket.Stat, held: state == stateHeld, request: request}
+	now := &standing{Contender: c, ticket: ticket.Stat, held: state == stateHeld, leaving: state == stateLeaving, request: request}
 	for _, p := range placesOf(queue.Children) {
 		if p.id == id {
 			now.own = append(now.own, p)

@@ -11,7 +11,8 @@
 // Several requests for one contender can run at once, at different members. They agree through one more node, the ticket,
 // which has no number. A request queues only if there is no ticket. Each request writes the ticket before it waits, and
 // again before it reports the lock as held. A request that fails removes the contender only if the ticket still names it,
-// which proves that no other request waits for the lock or has reported it.
+// which proves that no other request has reported the lock. If it has taken the ticket over, an earlier request may still
+// wait. So it first marks the ticket as leaving, and gives that request time to write it again.
 //
 // The package has no goroutines, and keeps nothing between requests.
 package lock

@@ -13,6 +13,9 @@ import (
 // readerPatience is how long a request stays in the queue behind a reader of kazoo.
 const readerPatience = 2 * time.Second
 
+// claimTime is how long a failed request waits for others to take over a contender that they share.
+const claimTime = time.Second
+
 // Request is one attempt of a contender to get a lock. One goroutine uses it.
 type Request struct {
 	Contender
@@ -21,6 +24,7 @@ type Request struct {
 	id    string
 
 	queued bool // it has put the contender into the queue, or has taken it over
+	shared bool // it has taken the contender over
 	wrote  bool // it has sent a write, so the ticket may name it
 }
 
@@ -45,7 +49,7 @@ func (r *Request) Acquire(ctx context.Context, s Session) (node string, token in
 			if err = r.sign(ctx, s, now, true); err == nil {
 				return r.child(now.own[0].name), now.ticket.Czxid, nil
 			}
-		case !r.queued:
+		case !r.queued || now.leaving:
 			err = r.sign(ctx, s, now, now.held)
 		default:
 			err = r.await(ctx, s, now)
@@ -59,6 +63,11 @@ func (r *Request) Acquire(ctx context.Context, s Session) (node string, token in
 
 // Withdraw removes the contender, unless another request has taken it over or may have reported the lock as held.
 func (r *Request) Withdraw(ctx context.Context, s Session) error {
+	if r.shared {
+		if err := r.offer(ctx, s); err != nil {
+			return err
+		}
+	}
 	_, err := r.change(ctx, s, func(now *standing) ([]sdk.Op, error) {
 		if now.request != r.id {
 			return nil, nil
@@ -66,6 +75,27 @@ func (r *Request) Withdraw(ctx context.Context, s Session) error {
 		return now.removal(), nil
 	})
 	return err
+}
+
+// offer marks the ticket as leaving if it still names this request, and waits for another request to sign it.
+func (r *Request) offer(ctx context.Context, s Session) error {
+	marked, err := r.change(ctx, s, func(now *standing) ([]sdk.Op, error) {
+		if now.request != r.id {
+			return nil, nil
+		}
+		return append(now.unchanged(), r.put(ticketOf(r.Lease), []byte(stateLeaving+" "+r.id), sdk.ModePersistent)), nil
+	})
+	if !marked {
+		return err
+	}
+	now, err := r.look(ctx, s)
+	if err != nil || now.request != r.id {
+		return err
+	}
+	if err := now.awaitChange(ctx, s, time.Now().Add(claimTime), r.ticketPath()); !errors.Is(err, ErrTaken) {
+		return err
+	}
+	return nil
 }
 
 // Wrote reports whether the request has sent a write. Otherwise it has nothing to withdraw.
@@ -82,6 +112,7 @@ func (r *Request) enqueue(ctx context.Context, s Session, now *standing) error {
 
 // sign takes the contender over from other requests. As a write, it also proves that the nodes and the lease still exist.
 func (r *Request) sign(ctx context.Context, s Session, now *standing, held bool) error {
+	r.shared = r.shared || now.request != r.id
 	state := stateWaiting + " " + r.id
 	switch {
 	case now.held && now.request != r.id: // from now on, no request knows that the caller was not told
@@ -116,27 +147,28 @@ func (r *Request) await(ctx context.Context, s Session, now *standing) error {
 	next := r.child(now.ahead[len(now.ahead)-1].name)
 	reader := slices.IndexFunc(now.ahead, place.isKazooReader)
 	if reader < 0 || time.Until(r.until) <= readerPatience {
-		return awaitChange(ctx, s, r.until, next, r.ticketPath())
+		return now.awaitChange(ctx, s, r.until, next, r.ticketPath())
 	}
-	if err := awaitChange(ctx, s, time.Now().Add(readerPatience), next, r.ticketPath()); !errors.Is(err, ErrTaken) {
+	if err := now.awaitChange(ctx, s, time.Now().Add(readerPatience), next, r.ticketPath()); !errors.Is(err, ErrTaken) {
 		return err
 	}
 	r.queued = false
 	if err := r.Withdraw(ctx, s); err != nil {
 		return err
 	}
-	return awaitChange(ctx, s, r.until, r.child(now.ahead[reader].name))
+	return now.awaitChange(ctx, s, r.until, r.child(now.ahead[reader].name))
 }
 
 // awaitChange waits until one of the nodes is changed or gone. It returns ErrTaken when the time is over.
-func awaitChange(ctx context.Context, s Session, until time.Time, paths ...string) error {
+func (n *standing) awaitChange(ctx context.Context, s Session, until time.Time, paths ...string) error {
 	if !time.Now().Before(until) {
 		return ErrTaken
 	}
 	alarm := newAlarm(s)
 	defer alarm.stop()
 	for _, path := range paths {
-		if _, err := alarm.read(ctx, sdk.OpGetData, path); errors.Is(err, sdk.CodeNoNode) {
+		node, err := alarm.read(ctx, sdk.OpGetData, path)
+		if errors.Is(err, sdk.CodeNoNode) || err == nil && path == n.ticketPath() && node.Stat.Mzxid != n.ticket.Mzxid {
 			return nil
 		} else if err != nil {
 			return err

@@ -1,0 +1,166 @@
+package contest
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Several requests for one key can run at once, at different members, because clients repeat requests. One that fails must
+// not delete a key for which another waits, or which another has reported as the winner. They agree through the version of
+// the key, which is all that the key has room for:
+//
+//   - At an odd version, the request that wrote it may delete the key if it is unchanged. Any other request first claims the
+//     key: it writes it again, which makes the version even.
+//   - At an even version nobody deletes the key. A request that fails makes the version odd, but only while an older key proves
+//     that nobody has won with this one. It deletes the key if no other request claims it within claimTime.
+//
+// So a request that is not repeated writes once, and deletes its key at once when it fails.
+
+// claimTime is how long a failed request waits for others to claim a key that they share.
+const claimTime = time.Second
+
+// request is one Lock or Campaign call. One goroutine uses it.
+type request struct {
+	*Queue
+	place
+	contenders sdk.KeySpan
+	wrote      int64 // the revision of its last write, or 0
+}
+
+// standing is what a member has of a contender at a revision.
+type standing struct {
+	revision int64
+	own      sdk.Key
+	ahead    *place // the key right before it, or nil
+}
+
+// enter creates the key, or gives an existing one the value.
+func (r *request) enter(ctx context.Context, value []byte) error {
+	key := []byte(r.key)
+	put := putOp(&pb.PutRequest{Key: key, Value: value, Lease: r.lease})
+	get := &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: key}}}
+	for modified := int64(0); ; {
+		if ctx.Err() != nil {
+			return store.Failure(context.Cause(ctx))
+		}
+		txn := when(put, modifiedAt(r.key, modified))
+		txn.Failure = []*pb.RequestOp{get}
+		done, err := r.KV.Txn(context.WithoutCancel(ctx), txn) // only a known outcome can be undone
+		if err != nil {
+			return err
+		}
+		if done.GetSucceeded() {
+			r.wrote = done.GetHeader().GetRevision()
+			r.created = cmp.Or(r.created, r.wrote)
+			return nil
+		}
+		r.created, modified = 0, 0
+		for _, found := range done.GetResponses()[0].GetResponseRange().GetKvs() {
+			r.created, modified = found.GetCreateRevision(), found.GetModRevision()
+			if found.GetLease() == r.lease && bytes.Equal(found.GetValue(), value) {
+				return nil
+			}
+		}
+	}
+}
+
+// look reads the own key and the one before it. It returns errExpired if the own key is gone.
+func (r *request) look(ctx context.Context) (standing, error) {
+	found, err := r.Store.ReadKeys(ctx, 0, &sdk.KeyTxn{Then: []sdk.KeyStep{
+		{Span: sdk.KeySpan{Start: r.key}},
+		{Span: r.contenders, Query: sdk.KeyQuery{MaxCreated: r.created - 1, SortBy: sdk.KeyCreated, Descending: true, Limit: 1}},
+	}})
+	if err != nil {
+		return standing{}, store.Failure(err)
+	}
+	own, ahead := found.Steps[0].Keys, found.Steps[1].Keys
+	if len(own) == 0 || own[0].Created != r.created {
+		return standing{}, errExpired
+	}
+	now := standing{revision: found.Revision, own: own[0]}
+	if len(ahead) > 0 {
+		now.ahead = &place{key: ahead[0].Key, created: ahead[0].Created}
+	}
+	return now, nil
+}
+
+// await waits until the key is the oldest, and returns a revision at which it was. It returns errOvertaken if the key was
+// deleted before the request could claim it.
+func (r *request) await(ctx context.Context) (revision int64, err error) {
+	for current, queued := false, r.wrote != 0; ctx.Err() == nil; {
+		now, err := r.look(ctx)
+		switch {
+		case errors.Is(err, errExpired) && !queued:
+			err = errOvertaken
+		case err != nil:
+		case now.own.Writes%2 == 1 && now.own.Modified != r.wrote:
+			queued, err = r.rewrite(ctx, &now.own)
+		case now.ahead != nil:
+			queued, err = true, r.awaitChange(ctx, now.revision, now.ahead.key, r.key)
+		case current:
+			return now.revision, nil
+		default: // this member may be cut off, and the own key long gone
+			queued, current, err = true, true, r.Store.Barrier(ctx)
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
+	return 0, store.Failure(context.Cause(ctx))
+}
+
+var errOvertaken = errors.New("another request has deleted the key")
+
+// rewrite raises the version of the key if it is unchanged and some conditions hold, and reports whether it did.
+func (r *request) rewrite(ctx context.Context, own *sdk.Key, conditions ...*pb.Compare) (bool, error) {
+	put := putOp(&pb.PutRequest{Key: []byte(r.key), Value: own.Data, IgnoreLease: true})
+	done, err := r.KV.Txn(context.WithoutCancel(ctx), when(put, append(conditions, modifiedAt(r.key, own.Modified))...))
+	if done.GetSucceeded() {
+		r.wrote = done.GetHeader().GetRevision()
+	}
+	return done.GetSucceeded(), err
+}
+
+// withdraw deletes the key, unless another request waits for it or may have won with it.
+func (r *request) withdraw(ctx context.Context) error {
+	if r.wrote == r.created {
+		if done, err := r.KV.Txn(ctx, when(deleteOp(r.key), modifiedAt(r.key, r.wrote))); err != nil || done.GetSucceeded() {
+			return err
+		}
+	}
+	for {
+		now, err := r.look(ctx)
+		switch {
+		case err != nil || now.ahead == nil:
+			return err
+		case now.own.Writes%2 == 1 && now.own.Modified != r.wrote: // the writer of that version decides
+			return nil
+		}
+		written, err := r.rewrite(ctx, &now.own, createdAt(*now.ahead))
+		if err != nil {
+			return err
+		}
+		if written && now.own.Writes%2 == 0 {
+			return r.deleteUnclaimed(ctx)
+		}
+	}
+}
+
+// deleteUnclaimed deletes the key unless it changes within claimTime after the last write of the request.
+func (r *request) deleteUnclaimed(ctx context.Context) error {
+	brief, cancel := context.WithTimeout(ctx, claimTime)
+	defer cancel()
+	if err := r.awaitChange(brief, r.wrote, r.key); err != nil && brief.Err() == nil {
+		return err
+	}
+	_, err := r.KV.Txn(ctx, when(deleteOp(r.key), modifiedAt(r.key, r.wrote)))
+	return err
+}
