@@ -112,9 +112,9 @@ func (e *accountEditor) warnOfFileUser(request *access.Request, reply *access.Re
 	}
 }
 
-// record puts the token of a provider into the log.
-func (e *accountEditor) record(ctx context.Context, token *accounts.External) error {
-	reply := e.propose(ctx, sdk.Operator{}, &accounts.Change{External: token}).Reply
+// record puts a change that a login causes into the log.
+func (e *accountEditor) record(ctx context.Context, change *accounts.Change) error {
+	reply := e.propose(ctx, sdk.Operator{}, change).Reply
 	if reply.Code == sdk.CodeConnectionLoss || reply.Code == sdk.CodeNotReadOnly {
 		return fmt.Errorf("%w: %s", sdk.ErrNotServing, reply.Error)
 	}
@@ -190,10 +190,13 @@ func (e *accountEditor) failAll() {
 	}
 }
 
-// expire lets the leader propose to remove the passwords and tokens whose time is over. Apply checks that time again.
+// expire lets the leader propose to suspend, resume or delete passwords and tokens. Apply checks their times again.
 func (e *accountEditor) expire(now time.Time) {
 	term := e.leadership.OwnTerm()
-	if term != 0 && store.Get(e.store, func(s *fsm.State) bool { return s.Accounts.NextExpiry() <= now.UnixMilli() && !s.Migration.Follows() }) {
+	due := func(s *fsm.State) bool {
+		return s.Accounts.Schedule().Due(now.UnixMilli(), e.store.SteadyNow()) && !s.Migration.Follows()
+	}
+	if term != 0 && store.Get(e.store, due) {
 		_ = e.proposer.TryInTerm(term, txn.Txn{Kind: txn.Access, Access: (&accounts.Change{Expire: true}).Encode()}) // or at the next tick
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 const year = 365 * 24 * time.Hour
@@ -148,6 +149,49 @@ func TestClockOfTheFirstRelease(t *testing.T) {
 		}
 		if s, _ := n.Status(t.Context()); s.Sessions != 1 || s.Ephemerals != 1 {
 			t.Errorf("%d sessions, %d ephemerals", s.Sessions, s.Ephemerals)
+		}
+	})
+}
+
+// A clock that is ahead ends the connections of a token and an old password, and both work at once when it is corrected. A
+// token that was made meanwhile lasts no longer than it should.
+func TestCredentialsSurviveAWrongClock(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		clock := new(wallClock)
+		n := openNode(t, Config{ID: "n1", Now: clock.now})
+		token := withTeam(t, n)
+		mustAccess(t, n, access.Request{Do: access.ChangeAccount, Name: "ann", Password: hashed(t, "ann", "second"), KeepOld: 3_600_000})
+		for _, secret := range []string{token, "ann:first"} {
+			before := loggedInWith(t, n, secret)
+			clock.set(year)
+			before.isRevokedWithin(2 * time.Second)
+			short, _ := newTokenOf(t, n, "ben", access.Request{TTL: 2000})
+			clock.set(0)
+			loggedInWith(t, n, secret).must(get("/"))
+			loggedInWith(t, n, short).isRevokedWithin(4 * time.Second)
+		}
+	})
+}
+
+func TestChangesOnDiskAgeOnTheSteadyClock(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		clock, cfg := new(wallClock), withFiles(t)
+		cfg.Now, cfg.FeedDiskAge = clock.now, time.Minute
+		n := openNode(t, cfg)
+		awaitLevel(t, n)
+		fill(t, n, "/a", 200)
+		floor := floorOf(t, n)
+		clock.set(year)
+		ahead := openClient(t, n, sdk.Login{}).must(create("/ahead", "")).Zxid
+		fill(t, n, "/b", 200)
+		time.Sleep(20 * time.Second)
+		if floorOf(t, n) != floor {
+			t.Error("the clock that is ahead has deleted changes")
+		}
+		clock.set(0)
+		time.Sleep(time.Minute)
+		if floorOf(t, n) < ahead {
+			t.Error("the changes with a time in the future stay")
 		}
 	})
 }

@@ -63,7 +63,7 @@ func (n *Node) SASLSecrets(user string) (secrets []SASLSecret, exists bool) {
 	var passwords []accounts.Password
 	n.store.View(func(s *fsm.State) { passwords, exists = s.Accounts.Passwords(user) })
 	for _, p := range passwords {
-		if p.SASL != nil && (p.Expires == 0 || p.Expires > n.cfg.now().UnixMilli()) {
+		if p.SASL != nil && p.Suspended == 0 && (p.Expires == 0 || p.Expires > n.cfg.now().UnixMilli()) {
 			secrets = append(secrets, SASLSecret{p.SASL, sdk.Identity{Scheme: sdk.SchemeCredential, ID: p.Credential}})
 		}
 	}

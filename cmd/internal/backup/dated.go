@@ -23,7 +23,8 @@ func (f DatedFolder) File(now time.Time) string {
 func (f DatedFolder) List() ([]string, error) { return f.find(isDated) }
 
 // Prune deletes the oldest backups until keep are left, and the incomplete files of earlier runs. It keeps saved, the backup
-// that was just made, even if a wrong clock has made it look old.
+// that was just made, even if a wrong clock has made it look old. It counts the backups with later names separately,
+// because either their clock or the present one is wrong.
 func (f DatedFolder) Prune(saved string, keep int) error {
 	saved = filepath.Base(saved)
 	others, err := f.find(func(name string) bool { return isDated(name) && name != saved })
@@ -36,7 +37,9 @@ func (f DatedFolder) Prune(saved string, keep int) error {
 	if err != nil {
 		return err
 	}
-	for _, name := range slices.Concat(others[:max(0, len(others)+1-keep)], incomplete) {
+	later, _ := slices.BinarySearch(others, saved)
+	surplus := func(names []string) []string { return names[:max(0, len(names)+1-keep)] }
+	for _, name := range slices.Concat(surplus(others[:later]), surplus(others[later:]), incomplete) {
 		if err := os.Remove(filepath.Join(string(f), name)); err != nil {
 			return err
 		}

@@ -21,7 +21,8 @@ func TestPruneDeletesOnlyTheOldestBackups(t *testing.T) {
 		{3, 5, []string{first, second, third}},
 		{3, 2, []string{second, third}},
 		{3, 1, []string{third}},
-		{1, 2, []string{first, third}}, // the clock was set back
+		{1, 2, []string{first, third}},         // the clock was set back
+		{2, 2, []string{first, second, third}}, // the third is from a clock that was ahead, and must not displace the first
 	} {
 		dir := t.TempDir()
 		for _, name := range append([]string{first, second, third, "2025-12-31T030000Z.grove.5.partial"}, foreign...) {

@@ -49,7 +49,7 @@ func Follow(ctx context.Context, cfg Following) (err error) {
 		return fmt.Errorf("%s: %w", cfg.Dir, err)
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
-	f := &follower{Following: cfg}
+	f := &follower{Following: cfg, started: time.Now()}
 	defer func() { err = errors.Join(err, f.closeChanges()) }()
 	if err := f.resume(); err != nil {
 		return err
@@ -81,6 +81,7 @@ func sleep(ctx context.Context, d time.Duration) {
 // follower writes the folder. One goroutine uses it; another fetches a base.
 type follower struct {
 	Following
+	started time.Time
 	changes *offline.Changes // that grow; nil: there are none, or some are missing behind them
 	number  int              // of these changes; 0: none yet
 	based   bool             // there is a base of this number

@@ -74,6 +74,12 @@ func (f *follower) refuseClearText(bases []int) error {
 	return nil
 }
 
+// age returns the age of a base by the clock that says least: the server's, this machine's, or this machine's without its
+// jumps since the command started.
+func (f *follower) age(base, newest *offline.Head) time.Duration {
+	return min(newest.Time.Sub(base.Time), time.Since(base.Saved), f.started.Sub(base.Saved)+time.Since(f.started))
+}
+
 // prune deletes the bases that are not needed any more, and the changes behind them.
 func (f *follower) prune() error {
 	bases, changes, err := offline.Series(f.Dir)
@@ -84,9 +90,10 @@ func (f *follower) prune() error {
 		return fmt.Errorf("the bases in %s were deleted", f.Dir)
 	}
 	first := max(len(bases)-max(f.Keep, 1), 0)
+	newest, _ := offline.ReadHead(offline.BaseName(f.Dir, bases[len(bases)-1])) // without its time no base is old
 	for ; first > 0 && f.KeepFor > 0; first-- {
 		head, err := offline.ReadHead(offline.BaseName(f.Dir, bases[first]))
-		if err == nil && time.Since(head.Time) > f.KeepFor {
+		if err == nil && f.age(&head, &newest) > f.KeepFor {
 			break
 		}
 	}

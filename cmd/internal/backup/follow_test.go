@@ -338,3 +338,18 @@ func TestFollowReportsItsBackup(t *testing.T) {
 		}
 	})
 }
+
+func TestOneWrongClockDoesNotAgeABase(t *testing.T) {
+	const year = 365 * 24 * time.Hour
+	now := time.Now()
+	f, made := follower{started: now}, now.Add(-time.Hour).UTC()
+	for what, heads := range map[string][2]offline.Head{
+		"the server was behind": {{Time: made.Add(-year), Saved: made}, {Time: now}},
+		"the server is ahead":   {{Time: made, Saved: made}, {Time: now.Add(year)}},
+		"this machine is ahead": {{Time: made.Add(-year), Saved: made.Add(-year)}, {Time: now.Add(-year)}},
+	} {
+		if age := f.age(&heads[0], &heads[1]); age.Round(time.Hour) != time.Hour {
+			t.Errorf("%s: the age is %v", what, age)
+		}
+	}
+}

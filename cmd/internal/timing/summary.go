@@ -59,7 +59,7 @@ func (s *Summary) Totals() (count int64, sum time.Duration) {
 // current is the histogram to count in. When its window is over, the other one is emptied and used.
 func (s *Summary) current() int32 {
 	i, now, began := s.inUse.Load(), s.now().UnixNano(), s.began.Load()
-	if now-began < int64(window) || !s.began.CompareAndSwap(began, now) {
+	if time.Duration(now-began).Abs() < window || !s.began.CompareAndSwap(began, now) {
 		return i
 	}
 	next := 1 - i

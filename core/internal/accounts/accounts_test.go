@@ -171,7 +171,7 @@ func TestTokenCannotOutlastItself(t *testing.T) {
 	if s.apply(nil, Change{Expire: true}); !s.table.Valid(free) || s.table.Valid(bound) {
 		t.Errorf("after a new password, the token holds: %v, and the bound one: %v", s.table.Valid(free), s.table.Valid(bound))
 	}
-	s.at.Time = s.table.NextExpiry() - 1000
+	s.at.Time = s.table.schedule.suspend - 1000
 	if s.apply(nil, Change{Expire: true}); s.table.Valid(free) {
 		t.Error("the token has not expired")
 	}
@@ -295,7 +295,7 @@ func TestSavedTableIsStableAndLoads(t *testing.T) {
 		return a.account == b.account && a.old == b.old && reflect.DeepEqual(a.token, b.token)
 	}
 	if !maps.EqualFunc(loaded.credentials, s.table.credentials, sameLogin) || !reflect.DeepEqual(loaded.links, s.table.links) ||
-		loaded.Counts() != s.table.Counts() || loaded.NextExpiry() != s.table.NextExpiry() {
+		loaded.Counts() != s.table.Counts() || loaded.Schedule() != s.table.Schedule() {
 		t.Errorf("loaded %+v\nwant   %+v", loaded, s.table)
 	}
 	if s.table = loaded; !bytes.Equal(s.saved(), saved) {

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"math"
-	"slices"
 
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
@@ -16,7 +14,7 @@ import (
 type Change struct {
 	Request  *access.Request `json:"request,omitempty"`
 	External *External       `json:"external,omitempty"`
-	Expire   bool            `json:"expire,omitempty"` // removes the passwords and tokens whose time is over
+	Expire   bool            `json:"expire,omitempty"` // see expiry.go
 }
 
 // External is a token of an OpenID Connect provider that a member has verified.
@@ -36,7 +34,8 @@ func (c *Change) Encode() []byte {
 // Place is where in the log a change is applied.
 type Place struct {
 	tree.Stamp
-	Nodes *tree.Tree // the change only reads it
+	Steady int64      // the time on the steady clock; 0 below feature.SuspendedCredentials
+	Nodes  *tree.Tree // the change only reads it
 
 	// RulesEndedBy returns the rules that would no longer judge the writes below a path if it became a space. It may be nil.
 	RulesEndedBy func(path string) []string
@@ -125,32 +124,6 @@ func (e *edit) carryOut(r *access.Request) *access.Error {
 		return e.removeSpace(r)
 	}
 	return invalid("%.40q is no change", r.Do)
-}
-
-// expire removes the passwords and tokens whose time is over, and reports whether there were any.
-func (e *edit) expire() bool {
-	e.nextExpiry = math.MaxInt64
-	over := func(expires int64) bool {
-		if expires > e.at.Time {
-			e.nextExpiry = min(e.nextExpiry, expires)
-		}
-		return expires != 0 && expires <= e.at.Time
-	}
-	for id, k := range e.tokens {
-		if over(k.Expires) {
-			e.dropToken(id)
-			e.Logins = true
-		}
-	}
-	for _, a := range e.accounts {
-		if last := len(a.Passwords) - 1; last > 0 && over(a.Passwords[last].Expires) {
-			changed := *a
-			changed.Passwords = slices.Clip(a.Passwords[:last])
-			e.Table.putAccount(&changed)
-			e.Logins = true
-		}
-	}
-	return e.Logins
 }
 
 // Failure returns the reply for an error.

@@ -80,7 +80,7 @@ func (e *edit) setPasswords(a *account, r *access.Request) *access.Error {
 		return invalid("an old password can be kept for 10 years at most")
 	case r.KeepOld > 0 && (r.Password == nil || r.DropOld || len(a.Passwords) == 0):
 		return invalid("only a password that is replaced can be kept")
-	case r.KeepOld > 0 && len(a.Passwords) > 1:
+	case r.KeepOld > 0 && len(a.usablePasswords()) > 1:
 		return invalid("%s has two passwords already: drop the old one first", a.Name)
 	case r.NoPassword:
 		a.Passwords = nil
@@ -88,7 +88,7 @@ func (e *edit) setPasswords(a *account, r *access.Request) *access.Error {
 		passwords := []Password{{Password: *r.Password, Credential: e.newCredential(a.Name, "password", 0), Created: e.at.Time}}
 		if r.KeepOld > 0 {
 			passwords = append(passwords, a.Passwords[0])
-			passwords[1].Expires = e.at.Time + r.KeepOld
+			passwords[1].Expires, passwords[1].lifetime = e.at.Time+r.KeepOld, e.at.lasting(r.KeepOld)
 		}
 		if len(a.Passwords) > 0 && a.Passwords[0].SASL != nil && r.Password.SASL == nil {
 			e.Reply.Warning = "the old password worked with SASL, and the new one does not"
@@ -188,7 +188,7 @@ func (a *account) shownTo(c *access.Caller) access.Account {
 	for _, l := range a.Links {
 		shown.Identities = append(shown.Identities, l.Identity)
 	}
-	for _, p := range a.Passwords {
+	for _, p := range a.usablePasswords() {
 		shown.Passwords = append(shown.Passwords, access.PasswordInfo{Created: p.Created, Expires: p.Expires, SASL: p.SASL != nil})
 	}
 	return shown

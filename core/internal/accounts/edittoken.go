@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/sha256"
+	"maps"
 	"slices"
 	"strings"
 
@@ -16,7 +17,7 @@ func (e *edit) addToken(r *access.Request) *access.Error {
 	k := &token{Hash: r.TokenHash, Token: access.Token{
 		ID: access.TokenID(r.TokenHash), Account: name, Comment: r.Comment, Bound: r.Bound,
 		Created: e.at.Time, Expires: e.at.Time + cmp.Or(r.TTL, access.DefaultTTL),
-	}}
+	}, lifetime: e.at.lasting(cmp.Or(r.TTL, access.DefaultTTL))}
 	switch {
 	case err != nil:
 		return err
@@ -58,10 +59,13 @@ func (e *edit) parentFor(name string) string {
 }
 
 // store adds a token. Logins make bound and external tokens by themselves, so at the limit one replaces the oldest of
-// these.
+// these. A suspended token makes room before any other.
 func (e *edit) store(k *token) *access.Error {
+	own := e.tokensOf[k.Account]
+	full := len(e.tokens) >= access.MaxTokens || len(e.tokens) >= access.MaxTokens/2 && IsOfKeys(k.Account)
 	switch {
-	case len(e.tokensOf[k.Account]) >= access.MaxAccountTokens:
+	case len(own) >= access.MaxAccountTokens && e.dropSuspended(maps.Keys(own)):
+	case len(own) >= access.MaxAccountTokens:
 		var oldest *token
 		for id := range e.tokensOf[k.Account] {
 			other := e.tokens[id]
@@ -75,6 +79,7 @@ func (e *edit) store(k *token) *access.Error {
 		}
 		e.dropToken(oldest.ID)
 		e.Logins = true
+	case full && e.dropSuspended(maps.Keys(e.tokens)):
 	case len(e.tokens) >= access.MaxTokens/2 && IsOfKeys(k.Account):
 		return invalid("the cluster has %d tokens, which is the limit for the users of keys", access.MaxTokens/2)
 	case len(e.tokens) >= access.MaxTokens:

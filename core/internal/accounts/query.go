@@ -135,7 +135,7 @@ func (q *query) listTokens() (err *access.Error) {
 	}
 	q.Request = &access.Request{After: q.After}
 	q.reply.Tokens, err = page(q, "token", tokens, func(k *token) (access.Token, bool) {
-		return k.Token, own == nil || own.Limit == nil || own.ID == k.ID
+		return k.Token, k.Suspended == 0 && (own == nil || own.Limit == nil || own.ID == k.ID)
 	})
 	return err
 }
@@ -182,7 +182,7 @@ func (q *query) identitiesOf(name string) []sdk.Identity {
 	}
 	var newest *token
 	for id := range q.tokensOf[name] {
-		if k := q.tokens[id]; !k.Revoked && (newest == nil || k.Created > newest.Created) {
+		if k := q.tokens[id]; !k.Revoked && k.Suspended == 0 && (newest == nil || k.Created > newest.Created) {
 			newest = k
 		}
 	}

@@ -1,7 +1,6 @@
 package accounts
 
 import (
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,7 +24,7 @@ type Table struct {
 	keyAccounts  int                            // those with an access.KeyName
 	admins       int                            // accounts for which account.isLastingAdmin holds
 	rolesVersion uint64                         // grows when roles, spaces or the roles of an account change
-	nextExpiry   int64                          // no password or token expires before
+	schedule     Schedule
 
 	reserved []string // see Reserve
 }
@@ -54,6 +53,7 @@ type Password struct {
 	Credential string `json:"credential"`
 	Created    int64  `json:"created"`
 	Expires    int64  `json:"expires,omitempty"`
+	lifetime
 }
 
 // link lets a certificate or a Kerberos name log in to an account.
@@ -66,6 +66,7 @@ type token struct {
 	access.Token
 	Hash   []byte `json:"hash"`
 	Parent string `json:"parent,omitempty"` // the credential with which a bound token ends
+	lifetime
 }
 
 // credential is one way to log in to an account. Its ID is ACCOUNT/KIND-NUMBER.
@@ -81,7 +82,7 @@ func New() *Table {
 	return &Table{
 		accounts: map[string]*account{}, roles: map[string]*access.Role{}, tokens: map[string]*token{}, spaces: newSpaceTable(),
 		credentials: map[string]credential{}, links: map[sdk.Identity]link{}, tokensOf: map[string]map[string]struct{}{},
-		nextExpiry: math.MaxInt64,
+		schedule: emptySchedule,
 	}
 }
 
@@ -97,8 +98,8 @@ func (t *Table) Counts() Counts {
 	return Counts{len(t.accounts) - t.keyAccounts, t.admins, len(t.roles), len(t.tokens), len(t.spaces.byName), t.keyAccounts}
 }
 
-// NextExpiry returns a time before which no password or token expires.
-func (t *Table) NextExpiry() int64 { return t.nextExpiry }
+// Schedule returns when passwords and tokens expire.
+func (t *Table) Schedule() Schedule { return t.schedule }
 
 // newCredential returns the ID for a password or a link that the current change adds. Index tells several apart.
 func (t *Table) newCredential(account, kind string, index int) string {
@@ -134,7 +135,7 @@ func (t *Table) putAccount(a *account) {
 		c := newLogin(a.Name, nil)
 		c.old = p.Expires != 0
 		if t.credentials[p.Credential] = c; c.old {
-			t.nextExpiry = min(t.nextExpiry, p.Expires)
+			t.schedule.add(p.lifetime, p.Expires)
 		}
 	}
 	for _, l := range a.Links {
@@ -143,6 +144,11 @@ func (t *Table) putAccount(a *account) {
 	for id := range t.tokensOf[a.Name] {
 		if _, lasts := t.credentials[t.tokens[id].Parent]; t.tokens[id].Bound && !lasts {
 			t.dropToken(id)
+		}
+	}
+	for _, p := range a.Passwords {
+		if p.Suspended != 0 { // its tokens stay, and are suspended with it
+			delete(t.credentials, p.Credential)
 		}
 	}
 }
@@ -178,12 +184,13 @@ func (t *Table) unindex(name string) {
 
 // putToken adds or replaces a token.
 func (t *Table) putToken(k *token) {
-	t.tokens[k.ID], t.nextExpiry = k, min(t.nextExpiry, k.Expires)
+	t.tokens[k.ID] = k
+	t.schedule.add(k.lifetime, k.date(t.accounts[k.Account]))
 	if t.tokensOf[k.Account] == nil {
 		t.tokensOf[k.Account] = map[string]struct{}{}
 	}
 	t.tokensOf[k.Account][k.ID] = struct{}{}
-	if t.credentials[k.credential()] = newLogin(k.Account, k); k.Revoked {
+	if t.credentials[k.credential()] = newLogin(k.Account, k); k.Revoked || k.Suspended != 0 {
 		delete(t.credentials, k.credential())
 	}
 }

@@ -81,11 +81,14 @@ func (c *Chooser) Write(line Line) {
 func (c *Chooser) Offer(line Line) {
 	if c.cfg.Leadership.OwnTerm() != 0 {
 		line.due = time.Now().Add(patience)
-	} else if c.cfg.Leadership.LeaderTerm() != 0 || line.Time <= c.cfg.Started.UnixMilli() {
+	} else if c.cfg.Leadership.LeaderTerm() != 0 || line.Time <= c.started() {
 		return
 	}
 	c.keep(line)
 }
+
+// started returns the time of the start by the present clock, which may have been corrected since.
+func (c *Chooser) started() int64 { return time.Now().Add(-time.Since(c.cfg.Started)).UnixMilli() }
 
 func (c *Chooser) keep(line Line) {
 	c.mu.Lock()

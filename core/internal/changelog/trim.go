@@ -1,9 +1,12 @@
 package changelog
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"slices"
+
+	"github.com/grove-coordination/grove/core/internal/fsm"
 )
 
 // trim drops the oldest files while the others reach far enough, while they are too old, or while the disk is short.
@@ -12,12 +15,11 @@ func (w *writer) trim() {
 	if w.space.Measure() == nil { // the replicated log reports a failure
 		w.room = (int64(w.space.Free()) + measure(blocks).stored - int64(w.cfg.MinFree)) / 2
 	}
-	oldest := w.cfg.Now().Add(-w.cfg.Age).UnixMilli()
 	var through *block
 	for len(blocks) > 0 {
 		first := firstFile(blocks)
 		last := first[len(first)-1]
-		if measure(blocks[len(first):]).weight < w.cfg.Bytes && (w.cfg.Age == 0 || last.time >= oldest) {
+		if measure(blocks[len(first):]).weight < w.cfg.Bytes && !w.isOld(last) {
 			if measure(blocks).stored <= w.room {
 				break
 			}
@@ -34,6 +36,20 @@ func (w *writer) trim() {
 	case w.room <= 0: // no state has been loaded yet, perhaps for lack of space
 		w.index.blocks, w.torn, w.untidy = nil, nil, true
 	}
+}
+
+// isOld reports whether a block is older than Config.Age on the steady clock. None is before the state is loaded.
+func (w *writer) isOld(b *block) (old bool) {
+	if w.cfg.Age == 0 {
+		return false
+	}
+	w.cfg.Store.View(func(s *fsm.State) {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		now := cmp.Or(w.cfg.Store.SteadyNow(), w.cfg.Now().UnixMilli()) // feature level 1 has only the wall clock
+		old = w.window == s.Feed && now-s.Calendar.Steady(b.last.zxid, b.time) > w.cfg.Age.Milliseconds()
+	})
+	return old
 }
 
 // tidy makes the files match the index: it deletes files, cuts the end of the last, and the start of the first.

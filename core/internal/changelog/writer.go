@@ -179,7 +179,7 @@ func (w *writer) take(s *fsm.State) int {
 
 // spansLong reports whether the time between two transactions is more than one file should cover.
 func (w *writer) spansLong(first, last int64) bool {
-	return w.cfg.Age > 0 && last-first > (w.cfg.Age/parts).Milliseconds()
+	return w.cfg.Age > 0 && max(last-first, first-last) > (w.cfg.Age/parts).Milliseconds()
 }
 
 // write appends the collected block. Without room on the disk it only moves on.

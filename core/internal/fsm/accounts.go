@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -18,6 +19,9 @@ func (m *Machine) applyAccess(t *txn.Txn) {
 		outcome.Reply = access.Reply{Code: sdk.CodeNotReadOnly, Error: why.Error()}
 	} else {
 		at := accounts.Place{Stamp: tree.Stamp{Zxid: m.Zxid + 1, Time: m.Time}, Nodes: m.Tree, RulesEndedBy: m.rulesEndedBy}
+		if m.Level.Has(feature.SuspendedCredentials) {
+			at.Steady = m.Steady
+		}
 		outcome = m.Accounts.Apply(at, t.Identities, t.Access)
 	}
 	if m.Accounts.Version() != before {

@@ -31,8 +31,8 @@ type Config struct {
 	Now   func() time.Time
 	// CatchUp applies what the cluster has committed.
 	CatchUp func()
-	// Record puts the token of a provider into the log, and waits until it is applied.
-	Record func(ctx context.Context, token *accounts.External) error
+	// Record puts a change into the log, and waits until it is applied.
+	Record func(ctx context.Context, change *accounts.Change) error
 
 	// LoginRequired says that ZooKeeper's and HTTP's clients must log in.
 	LoginRequired bool
@@ -109,7 +109,7 @@ func (c *Checker) admitsKeyUser(account string, given *sdk.Credentials) bool {
 func (c *Checker) checkSecret(ctx context.Context, given *sdk.Credentials) ([]sdk.Identity, error) {
 	switch {
 	case access.IsToken(given.Secret):
-		return c.checkToken(given)
+		return c.checkToken(ctx, given)
 	case given.User == "":
 		return c.checkProviderToken(ctx, given.Secret)
 	}
@@ -132,7 +132,7 @@ func (c *Checker) checkSecret(ctx context.Context, given *sdk.Credentials) ([]sd
 		if right, err := c.hashes.matches(ctx, &p.Password, given); err != nil {
 			return nil, err
 		} else if right {
-			return accounts.Proves(p.Credential), nil
+			return c.prove(ctx, p.Credential)
 		}
 	}
 	return nil, sdk.ErrWrongLogin
@@ -145,7 +145,7 @@ func (c *Checker) findToken(hash []byte) (token *access.Token, credential string
 	return token, credential
 }
 
-func (c *Checker) checkToken(given *sdk.Credentials) ([]sdk.Identity, error) {
+func (c *Checker) checkToken(ctx context.Context, given *sdk.Credentials) ([]sdk.Identity, error) {
 	hash := access.HashToken(given.Secret)
 	switch token, credential := c.findToken(hash); {
 	case token == nil || c.expired(token.Expires):
@@ -153,8 +153,25 @@ func (c *Checker) checkToken(given *sdk.Credentials) ([]sdk.Identity, error) {
 	case given.User != "" && given.User != token.Account:
 		return nil, wrong{fmt.Errorf("the token %s belongs to another account", token.ID)}
 	default:
-		return accounts.Proves(credential), nil
+		return c.prove(ctx, credential)
 	}
+}
+
+// prove returns the identities for a credential whose secret and date are right. If it is suspended, the clock may just have
+// been corrected, so prove first has the cluster check the date again.
+func (c *Checker) prove(ctx context.Context, credential string) ([]sdk.Identity, error) {
+	who := accounts.Proves(credential)
+	valid := func(s *fsm.State) bool { return s.Accounts.Valid(who) }
+	due := func(s *fsm.State) bool { return !valid(s) && s.Accounts.Schedule().Due(c.cfg.Now().UnixMilli(), 0) }
+	if store.Get(c.cfg.Store, due) {
+		if err := c.cfg.Record(ctx, &accounts.Change{Expire: true}); err != nil {
+			return nil, err
+		}
+	}
+	if !store.Get(c.cfg.Store, valid) {
+		return nil, wrong{errors.New("the password or token was revoked, or has expired by the leader's clock")}
+	}
+	return who, nil
 }
 
 // wrong is sdk.ErrWrongLogin with a cause for the log.
@@ -188,7 +205,7 @@ func (c *Checker) checkProviderToken(ctx context.Context, secret string) ([]sdk.
 	}
 	token, credential := c.findToken(want.Hash)
 	if token == nil || !token.Revoked && (token.Account != want.Name || !slices.Equal(token.Roles, want.Roles)) {
-		if err := c.cfg.Record(ctx, want); errors.Is(err, sdk.ErrNotServing) || ctx.Err() != nil && err != nil {
+		if err := c.cfg.Record(ctx, &accounts.Change{External: want}); errors.Is(err, sdk.ErrNotServing) || ctx.Err() != nil && err != nil {
 			return nil, err
 		} else if err != nil {
 			return nil, wrong{fmt.Errorf("%w: %w", errTokenRefused, err)}

@@ -79,7 +79,8 @@ func sleep(ctx context.Context, d time.Duration) bool {
 
 // replays reports whether a log entry is older than the start. No client waits for it.
 func (k *Keeper) replays(entryTime int64) bool {
-	return 0 < entryTime && entryTime < k.cfg.Started.UnixMilli()
+	return 0 < entryTime && entryTime < k.cfg.Started.UnixMilli() &&
+		time.Since(time.UnixMilli(entryTime)) > time.Since(k.cfg.Started) // the clock may have been ahead at the start
 }
 
 // Relieve writes the full blocks if many wait while the server applies its log again, which can be faster than the disk. The

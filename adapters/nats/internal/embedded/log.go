@@ -85,7 +85,7 @@ func harmless(text string) bool {
 // mayWarn allows one warning a second, so that clients cannot flood the log.
 func (l *serverLog) mayWarn(now time.Time) bool {
 	last := l.lastWarning.Load()
-	return now.UnixNano()-last >= int64(time.Second) && l.lastWarning.CompareAndSwap(last, now.UnixNano())
+	return time.Duration(now.UnixNano()-last).Abs() >= time.Second && l.lastWarning.CompareAndSwap(last, now.UnixNano())
 }
 
 func (l *serverLog) Noticef(format string, v ...any) { l.write(slog.LevelDebug, format, v) }

@@ -154,6 +154,8 @@ func zxidOf(msg *jetstream.RawStreamMsg) (int64, bool) {
 // record notes the last entry of a key, which was stored at the given time.
 func (b *bucket) record(key string, e entry, stored time.Time) {
 	if !e.exists && b.entries[key].sequence != e.sequence {
+		now := time.Now()
+		stored = now.Add(min(stored.Sub(now), 0)) // the marker ages on the monotonic clock, also if its time is in the future
 		b.markers = append(b.markers, marker{key: key, sequence: e.sequence, stored: stored})
 	}
 	b.entries[key] = e

@@ -42,6 +42,8 @@ type notes struct {
 
 // Ledger holds the notes of this member. It outlasts the restarts of the embedded server, and any goroutine may use it.
 type Ledger struct {
+	started time.Time // notes.Since with a reading of the monotonic clock
+
 	mu    sync.Mutex // guards the fields below
 	notes notes      // of the terms before the last
 	term  string     // the id of the last term; "" before the first
@@ -49,7 +51,7 @@ type Ledger struct {
 }
 
 // NewLedger returns the ledger of an adapter that starts now.
-func NewLedger() *Ledger { return &Ledger{notes: notes{Since: time.Now().UnixMilli()}} }
+func NewLedger() *Ledger { return &Ledger{started: time.Now()} }
 
 // claim returns the notes, and makes the ledger refuse those of other terms.
 func (l *Ledger) claim(term string) notes {
@@ -59,6 +61,8 @@ func (l *Ledger) claim(term string) notes {
 		l.notes.Sent = l.sent
 	}
 	l.term, l.sent = term, mark{}
+	now := time.Now()
+	l.notes.Since = now.Add(l.started.Sub(now)).UnixMilli() // the clock may have been corrected since the start
 	return l.notes
 }
 

@@ -84,7 +84,7 @@ func (c *crew) start(id string, zxid int64) {
 	conn, s := must(c.server.ConnectAsPublisher()), seat{crew: c, id: id}
 	c.t.Cleanup(conn.Close)
 	c.members[id] = must(Join(Config{
-		Self: id, Server: s, Conn: conn, JetStream: s, Stream: "GROVE", Ledger: &Ledger{notes: notes{Since: zxid}}, Host: s, LockHost: s,
+		Self: id, Server: s, Conn: conn, JetStream: s, Stream: "GROVE", Ledger: &Ledger{started: time.UnixMilli(zxid)}, Host: s, LockHost: s,
 		StandBy: func(string) {}, Log: slog.New(slog.DiscardHandler),
 	}))
 	must(conn.RTT())
