@@ -6,6 +6,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/batch"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/txn"
@@ -14,7 +15,8 @@ import (
 // MarkRestored returns a backup whose log ends with entries that make the new cluster skip revisions and terms, which
 // clients may know from the time after the backup. The entries depend only on the backup, so all members get the same.
 // Earlier releases must be able to read the folder, so a backup of feature level 2 skips only terms, and one of level 1
-// nothing.
+// nothing. The numbers that differ between two restores come from the first leader; see fsm.FirstRecords. From level 5 on
+// only that leader skips revisions, so that repeated restores do not take them ahead of the clock.
 func MarkRestored(backup disk.Backup) (disk.Backup, error) {
 	level, marked := feature.Level(feature.First), backup
 	if backup.Snapshot != nil {
@@ -31,11 +33,12 @@ func MarkRestored(backup disk.Backup) (disk.Backup, error) {
 			if !yield(s, err) || err != nil {
 				return
 			}
-			if index, term = s.Index, s.Term; !level.Has(feature.Restores) {
+			index, term = s.Index, s.Term
+			if !level.Has(feature.RestoredRevisions) {
 				level = max(level, raisedLevel(s))
 			}
 		}
-		if level.Has(feature.Restores) {
+		if level.Has(feature.Restores) && !level.Has(feature.RestoredRevisions) {
 			index++
 			data := batch.AppendRecord(batch.New(0, term), txn.Append(nil, &txn.Txn{Kind: txn.Restore}))
 			if !yield(disk.Stored{Index: index, Term: term, Kind: disk.KindRecords, Data: data}, nil) {
@@ -58,4 +61,16 @@ func raisedLevel(s disk.Stored) (level feature.Level) {
 		}
 	}
 	return level
+}
+
+var _ replica.Opener = machine{}
+
+// FirstRecords implements replica.Opener.
+func (n machine) FirstRecords(term uint64, now int64) (records [][]byte) {
+	n.store.View(func(s *fsm.State) {
+		for _, t := range fsm.FirstRecords(s, term, now) {
+			records = append(records, txn.Append(nil, &t))
+		}
+	})
+	return records
 }

@@ -35,6 +35,8 @@ func TestBackupsGetTheEntriesThatTheirLevelKnows(t *testing.T) {
 		"level 1":               {snapshot: snapshotAt(1)},
 		"level 2":               {snapshot: snapshotAt(2), added: 1},
 		"level 3":               {snapshot: snapshotAt(3), added: 2},
+		"level 5":               {snapshot: snapshotAt(5), added: 1},
+		"raised from 4 to 5":    {snapshot: snapshotAt(4), log: []disk.Stored{raise(2, 2, 5)}, added: 1},
 		"raised to 2":           {log: []disk.Stored{raise(1, 2, 2)}, added: 1},
 		"raised to 3":           {log: []disk.Stored{raise(1, 2, 3), raise(2, 2, 2)}, added: 2},
 		"raised after snapshot": {snapshot: snapshotAt(2), log: []disk.Stored{raise(2, 2, 3)}, added: 2},

@@ -137,7 +137,7 @@ func TestOtherClusterGetsNoVote(t *testing.T) {
 		await(t, "n4 answers a survey in time", func() bool {
 			states := c.nodes[leader].MemberStates(within(t))
 			got = states[len(states)-1]
-			return strings.Contains(got.Problem, "this node belongs to another cluster")
+			return strings.Contains(got.Problem, "it belongs to another cluster")
 		})
 		if !got.Observer || !got.Waits {
 			t.Errorf("n4 is %+v", got)

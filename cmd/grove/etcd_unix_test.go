@@ -266,7 +266,7 @@ func TestEarlierDataGetsNewEtcdRevisions(t *testing.T) {
 	restored.start()
 	kv = restored.etcdClient(nil)
 	after := restored.expectKey(kv, "/color", "red")
-	if after.Header.Revision != saved+1_000_000_000 || after.Kvs[0].ModRevision != saved || after.Header.RaftTerm < before.Header.RaftTerm+1000 {
+	if after.Header.Revision < saved+1_000_000_000 || after.Kvs[0].ModRevision != saved || after.Header.RaftTerm < before.Header.RaftTerm+1000 {
 		t.Errorf("saved at revision %d of term %d, and restored as %v", saved, before.Header.RaftTerm, after)
 	}
 	_, err = restored.getKey(kv, "/color", lost)

@@ -149,7 +149,7 @@ func TestMemberOfAClusterThatWasReplaced(t *testing.T) {
 		}
 		c.settle()
 		why := c.nodes[2].log.Status().NoLeader
-		if !errors.Is(why, membership.ErrOtherCluster) || !strings.Contains(why.Error(), "cluster.members must be the same") {
+		if !errors.Is(why, membership.ErrOtherCluster) || !strings.Contains(why.Error(), "than n1, n2") {
 			t.Errorf("the reason is %v, want ErrOtherCluster and advice", why)
 		}
 	})

@@ -102,7 +102,7 @@ func checkConfiguredMembers(t *testing.T, c *testNodes, n *testNode) {
 	c.settle()
 	c.stop(n)
 	n.cfg.Members = append(slices.Clone(n.cfg.Members), memberAt("y", "y"))
-	if err := c.open(n); err == nil || !strings.Contains(err.Error(), "y=y:2888]. cluster.members must be the same") {
+	if err := c.open(n); err == nil || !strings.Contains(err.Error(), "y=y:2888]. cluster.members cannot add") {
 		t.Errorf("started with a list that the cluster never had: %v", err)
 	}
 }

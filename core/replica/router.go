@@ -175,7 +175,7 @@ func (r *router) leaveAfterDiskFailure(cause error) {
 
 // startLeading makes this node's proposer the route, once everything committed before the term is applied here.
 func (r *router) startLeading(now leaderInfo) {
-	if err := r.raft.Barrier(0).Error(); err != nil || r.fsm.halt.err() != nil || r.raft.currentLeader() != now {
+	if !r.openTerm(now) {
 		time.AfterFunc(retryLead, r.changed.send)
 		return
 	}

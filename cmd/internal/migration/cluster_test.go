@@ -113,7 +113,7 @@ func TestRestoredStranger(t *testing.T) {
 		for _, n := range nodes[:2] {
 			await(t, "a client has its session", func() bool { return resume(n) == nil })
 		}
-		await(t, "the stranger says why it is alone", func() bool { return logs[2].has("a node of another cluster was refused") })
+		await(t, "the stranger says why it is alone", func() bool { return logs[2].has("was restored from another backup") })
 		if err := resume(nodes[2]); err == nil {
 			t.Error("a member with other data serves clients")
 		}

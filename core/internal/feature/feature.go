@@ -59,6 +59,7 @@ const (
 // The features of level 5.
 const (
 	SuspendedCredentials Feature = 5 // the wall clock suspends tokens and old passwords, and the steady clock deletes them
+	RestoredRevisions    Feature = 5 // the first entry after a restore moves the revisions to the clock
 )
 
 // Has reports whether a cluster at this level uses a feature.

@@ -28,11 +28,19 @@ func (s *State) advanceClocks(wall, steady int64) {
 		s.Steady = s.Time
 	case steady > 0: // otherwise the leader proposed the entry before it knew the new level
 		s.Steady = max(s.Steady, steady)
-		offset := s.Calendar.Ahead(s.Zxid + 1)
-		if now := wall - s.Steady; now < offset-clockTolerance || now > offset+clockTolerance {
-			offset = now
+		offset := s.clockOffset(wall, s.Steady)
+		if offset != s.Calendar.Ahead(s.Zxid+1) {
 			s.Calendar.Correct(s.Zxid, offset)
 		}
 		s.Time = s.Steady + offset
 	}
+}
+
+// clockOffset returns how far the time that clients see is ahead of the steady clock, in the next entry with these times.
+func (s *State) clockOffset(wall, steady int64) int64 {
+	offset := s.Calendar.Ahead(s.Zxid + 1)
+	if now := wall - steady; now < offset-clockTolerance || now > offset+clockTolerance {
+		return now
+	}
+	return offset
 }

@@ -49,8 +49,8 @@ func (s *State) beginEpoch(seen int64) {
 	s.Zxid = begin
 }
 
-// RestoreTerms is the number of terms that a restored cluster skips. Patroni distrusts a server with a lower term than it
-// has seen. The number is part of the log's format.
+// RestoreTerms is the number of terms that a restored cluster skips at least. Patroni distrusts a server with a lower term
+// than it has seen. The number is part of the log's format.
 const RestoreTerms = 1_000_000
 
 // enterTerm begins an epoch at the first record of a leader's term. After a restore the feed begins anew, so that every
@@ -59,10 +59,14 @@ func (s *State) enterTerm(term uint64) {
 	if s.InTerm(term) {
 		return
 	}
-	restored := term >= s.Term+RestoreTerms
+	restored := s.followsRestore(term)
 	s.Term = term
-	if s.beginEpoch(0); restored {
+	s.beginEpoch(0)
+	if restored {
 		s.Feed.Forget(s.Zxid)
+	}
+	if restored && s.Level.Has(feature.RestoredRevisions) {
+		s.leapRevisions()
 	}
 }
 

@@ -36,13 +36,16 @@ func NewID(members []Member) ID {
 const listBits ID = 1<<24 - 1
 
 // RandomID returns an id for a new cluster whose member list has the given hash.
-func RandomID(list ID) ID { return NewID(nil)&^listBits | list&listBits }
+func RandomID(list ID) ID { return NewID(nil).WithList(list) }
+
+// WithList returns an id that begins like this one, and fits the member list that has the given hash.
+func (id ID) WithList(list ID) ID { return id&^listBits | list&listBits }
 
 // Fits reports whether a cluster with this id has begun with the member list that has the given hash.
 func (id ID) Fits(list ID) bool { return id != 0 && id&listBits == list&listBits }
 
-// RestoredID makes the id of a cluster that is restored from a backup. Members that restore the same backup, named by its
-// checksum, compute the same id, and it differs from that of the cluster that was saved.
+// RestoredID returns the id of a restored folder. Members that restore the same backup, named by its checksum, compute the
+// same id. Releases up to 0.4.0 keep it as the id of the cluster; later ones agree on a RandomID at their first start.
 func RestoredID(members []Member, backup string) ID {
 	if len(members) < 2 {
 		return NewID(members)

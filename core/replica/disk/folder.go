@@ -46,6 +46,9 @@ func OpenFolder(dir string) (*Folder, error) { return OpenEncryptedFolder(dir, n
 
 // OpenEncryptedFolder is OpenFolder for a folder that may be encrypted. The cipher may be nil.
 func OpenEncryptedFolder(dir string, cipher Cipher) (_ *Folder, err error) {
+	if err := refuseUnfinished(dir); err != nil {
+		return nil, err
+	}
 	f := new(Folder)
 	if f.meta, err = loadMeta(logDir(dir), nil); err != nil {
 		return nil, err

@@ -35,7 +35,7 @@ const (
 
 // Create makes the log and the snapshot of one node of a cluster that is restored from a backup. All members vote. The node
 // finds the backup there when it starts, followed by an entry with the members. Create does not touch a folder that already
-// has a log. After an error the folder may be incomplete.
+// has a log. After an error the folder may be incomplete, and Open refuses it.
 func Create(dir string, members []cluster.Member, backup Backup) error {
 	return CreateEncrypted(dir, members, backup, nil)
 }
@@ -47,7 +47,11 @@ func CreateEncrypted(dir string, members []cluster.Member, backup Backup, cipher
 			return fmt.Errorf("%s already has a log: %w", dir, errors.Join(err, os.ErrExist))
 		}
 	}
-	s, err := Open(Config{
+	return whileUnfinished(dir, func() error { return createStore(dir, members, backup, cipher) })
+}
+
+func createStore(dir string, members []cluster.Member, backup Backup, cipher Cipher) error {
+	s, err := openFinishedOrNot(Config{
 		Dir: dir, SegmentSize: defaultSegmentSize, SnapshotRetain: 1, Cipher: cipher, Logger: raftlog.New(slog.Default()),
 	})
 	if err != nil {
@@ -59,6 +63,29 @@ func CreateEncrypted(dir string, members []cluster.Member, backup Backup, cipher
 		s.setNumber(keyRestored, uint64(cluster.NewID(members))),
 		s.Close(),
 	)
+}
+
+// RestoredMembers returns the sorted members of a folder that Create has made, until the folder has a marker. For any other
+// folder it returns none.
+func (s *Store) RestoredMembers() ([]cluster.Member, error) {
+	from, err := s.RestoredFrom()
+	if err != nil || from == 0 || s.marked != 0 || s.vote.term != 0 {
+		return nil, err
+	}
+	last, err := s.LastIndex()
+	if err != nil || last == 0 {
+		return nil, err
+	}
+	var entry raft.Log
+	if err := s.GetLog(last, &entry); err != nil || entry.Type != raft.LogConfiguration {
+		return nil, err
+	}
+	return cluster.Members(raft.DecodeConfiguration(entry.Data)), nil
+}
+
+// SetCurrentTerm sets the term with which raft will start.
+func (s *Store) SetCurrentTerm(term uint64) error {
+	return errors.Join(s.setNumber(keyCurrentTerm, term), s.Err())
 }
 
 // write writes the snapshot, the entries behind it, and an entry with the members.

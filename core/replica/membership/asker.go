@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -16,11 +17,16 @@ type asker struct {
 	likelyCluster func() cluster.ID                              // see joiner.likelyCluster
 }
 
-// askAny asks one node after the other until one leads to an answer. The error has the reason for every node.
+// askAny asks one node after the other until one leads to an answer. The error has the reason for every node. The
+// refusal by another cluster is the answer only if no node of this one is reached.
 func (a *asker) askAny(ctx context.Context, nodes []cluster.Member, r peer.Request) (peer.Reply, error) {
 	var all error
+	var stranger peer.Reply
 	for _, m := range nodes {
 		reply, err := a.askAt(ctx, m, r)
+		if refused := errOf(reply); err == nil && isOtherCluster(refused) {
+			stranger, err = reply, fmt.Errorf("%s answers: %s", m.Addr, reply.Text)
+		}
 		if err == nil {
 			return reply, nil
 		}
@@ -29,6 +35,9 @@ func (a *asker) askAny(ctx context.Context, nodes []cluster.Member, r peer.Reque
 		} else {
 			all = fmt.Errorf("%w; %w", all, err)
 		}
+	}
+	if stranger.Kind == peer.Refused && !errors.Is(all, peer.ErrNoLeader) {
+		return stranger, nil
 	}
 	if all == nil {
 		all = peer.ErrNoLeader
@@ -98,6 +107,8 @@ func (a *asker) askLevel(ctx context.Context, m cluster.Member) (uint64, error) 
 		return 0, err
 	case reply.Kind == peer.Done:
 		return reply.Value, nil
+	case isOtherCluster(errOf(reply)):
+		return 0, errOf(reply)
 	}
 	return firstLevel, nil
 }

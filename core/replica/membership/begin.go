@@ -34,8 +34,11 @@ type joiner struct {
 
 // Begin finds out to which cluster this node belongs: the one of its log, the one that it joins, or a new one. A node
 // without data in a new cluster of several does not know that yet: its port keeps raft's connections out until becomeMember
-// knows.
+// knows. The same holds for a newly restored one.
 func (n *Node) Begin(conf *raft.Config) error {
+	if waits, err := n.founder.begin(); waits || err != nil {
+		return err
+	}
 	if n.Pods != nil {
 		return n.pod.begin()
 	}
@@ -117,9 +120,9 @@ func (j *joiner) join(hasLog bool) error {
 	}
 }
 
-// sameMembersHint is added to errors that a wrong list of members can cause.
-const sameMembersHint = "cluster.members must be the same, to the letter, on every node. A node that has never served starts anew, with the " +
-	"right list, when its data folder is deleted"
+// otherListAdvice is the next step when cluster.members has other names than the log. The log may be the only copy.
+const otherListAdvice = "cluster.members cannot add or remove members: keep the data folder, and start this node with the members of its " +
+	"log. Then start each new member with cluster.join, or run 'grove member remove'; see 'grove manual cluster'"
 
 // CheckConfiguration compares cluster.members with the members in the log. Nodes of the same names that believe in
 // different clusters would overwrite each other's logs. The configuration may still have the list with which the cluster
@@ -147,7 +150,7 @@ func checkConfiguration(configured, inLog []cluster.Member, joined bool, knownLi
 	case len(configured) > 1 && (namesMembers(configured, inLog) || anyFits(knownLists, cluster.NewID(configured))):
 	case len(configured) == 1 && len(inLog) == 1 && configured[0].ID == inLog[0].ID:
 	default:
-		return fmt.Errorf("the log has the members %v, and cluster.members is %v. %s", inLog, configured, sameMembersHint)
+		return fmt.Errorf("the log has the members %v, and cluster.members is %v. %s", inLog, configured, otherListAdvice)
 	}
 	return nil
 }

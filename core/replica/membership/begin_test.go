@@ -41,7 +41,7 @@ func TestConfiguredMembersMustFitTheLog(t *testing.T) {
 		if (err == nil) != test.ok {
 			t.Errorf("%s: %v, want it to be accepted: %v", name, err, test.ok)
 		}
-		if err != nil && !strings.Contains(err.Error(), "cluster.members must be the same") {
+		if err != nil && !strings.Contains(err.Error(), "keep the data folder") {
 			t.Errorf("%s: %v, want advice", name, err)
 		}
 	}

@@ -124,8 +124,8 @@ func (j *joiner) likelyCluster() cluster.ID {
 // explainOtherCluster adds to the refusal by another cluster what the operator of a node without data can do.
 func explainOtherCluster(err error) error {
 	if isOtherCluster(err) {
-		return fmt.Errorf("%w. cluster.members must be the list with which the cluster began, the same, to the letter, on every node. A node "+
-			"that has lost its data folder can also be removed and join again", err)
+		return fmt.Errorf("%w. cluster.members must be the list with which the cluster began, the same, to the letter, on every node. A new "+
+			"member of a running cluster needs cluster.join instead. One that has lost its data folder can be removed and join again", err)
 	}
 	return err
 }

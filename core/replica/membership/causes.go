@@ -28,6 +28,20 @@ func (podRemovedError) Error() string {
 
 func (podRemovedError) Unwrap() error { return ErrRemoved }
 
+// strangerAdvice is the next step when members belong to different clusters. No member can tell which one has the right data.
+const strangerAdvice = "Either an address is wrong, or a restore has left out a member. Find out which cluster has the data that you " +
+	"need. Only then move the data folders of the other one away, and restart their servers"
+
+// strangerError is the refusal of a member that belongs to another cluster than the asker.
+type strangerError struct{ refusal error }
+
+func (e strangerError) Error() string {
+	_, ids, _ := strings.Cut(e.refusal.Error(), otherClusterText)
+	return "it belongs to another cluster: " + ids + ". " + strangerAdvice
+}
+
+func (e strangerError) Unwrap() error { return e.refusal }
+
 // withNextStep adds to the error of a question to another member what the operator can do, where the cause does not say it.
 func withNextStep(err error) error {
 	dns, unresolved := errors.AsType[*net.DNSError](err)
@@ -39,7 +53,7 @@ func withNextStep(err error) error {
 	case strings.Contains(err.Error(), "tls: "), strings.Contains(err.Error(), "x509: "): // alerts have no exported type
 		return fmt.Errorf("%w: check tls.peer_certificate and tls.peer_ca on both members", err)
 	case isOtherCluster(err):
-		return fmt.Errorf("%w. Correct its address, or move its data folder away and let it join", err)
+		return strangerError{err}
 	}
 	return err
 }
@@ -79,8 +93,7 @@ func (n *Node) Warnings() (texts []string) {
 		texts = append(texts, fmt.Sprintf("members: they cannot follow the StatefulSet: %v", last.err))
 	}
 	if caller, at := n.Port.LastStranger(); time.Since(at) < warningTime {
-		texts = append(texts, fmt.Sprintf("members: %s of another cluster counts this server as its member. If it is one, empty its data folder "+
-			"and let it join; otherwise correct the address in that cluster", caller))
+		texts = append(texts, fmt.Sprintf("members: %s of another cluster counts this server as its member. %s", caller, strangerAdvice))
 	}
 	return texts
 }
@@ -88,7 +101,7 @@ func (n *Node) Warnings() (texts []string) {
 // explainNoMajority returns why the voters in these states cannot elect a leader, or nil if enough of them take part.
 // lasting says that it does not help to wait, or to start the members that are down.
 func (l *local) explainNoMajority(states []State) (lasting bool, why error) {
-	var empty, surplus, absent []string
+	var empty, surplus, strangers, absent []string
 	voters, replicas := 0, l.wanted().Replicas
 	for _, s := range states {
 		if s.Observer {
@@ -100,6 +113,8 @@ func (l *local) explainNoMajority(states []State) (lasting bool, why error) {
 		}
 		if errors.Is(s.Err, errNoData) {
 			empty = append(empty, s.ID)
+		} else if isOtherCluster(s.Err) {
+			strangers = append(strangers, s.ID)
 		} else if s.Err != nil && l.Pods != nil && l.Pods.IsSurplus(s.ID, replicas) {
 			surplus = append(surplus, s.ID)
 		}
@@ -107,6 +122,8 @@ func (l *local) explainNoMajority(states []State) (lasting bool, why error) {
 	switch spare := (voters - 1) / 2; {
 	case len(empty) > spare:
 		return true, fmt.Errorf("no leader can be elected: %d of %d voters have no data (%s). %s", len(empty), voters, joinNames(empty), restoreAdvice)
+	case len(strangers) > spare:
+		return true, fmt.Errorf("%w than %s: its data is of cluster %v. %s", ErrOtherCluster, joinNames(strangers), l.Port.Cluster(), strangerAdvice)
 	case len(surplus) > 0 && len(surplus)+len(empty) > spare:
 		return true, fmt.Errorf("no leader can be elected: the StatefulSet was scaled down to %d before the cluster could remove %s. Scale up "+
 			"again, wait until all pods are ready, and repeat the scale-down", replicas, joinNames(surplus))

@@ -17,7 +17,7 @@ func TestErrorsOfMembersNameTheNextStep(t *testing.T) {
 	for want, err := range map[string]error{
 		"its name h does not resolve (no such host): start it": withNextStep(fmt.Errorf("dial: %w", &net.DNSError{Name: "h", Err: "no such host"})),
 		"remote error: tls: bad certificate: check tls.peer_":  withNextStep(errors.New("remote error: tls: bad certificate")),
-		"this node belongs to another cluster. Correct its":    withNextStep(ErrOtherCluster),
+		"it belongs to another cluster: 0000000000000003, and": withNextStep(errOf(refuseOtherCluster(1, 3))),
 		"other machines cannot reach n1 at [::]:2888":          withLocalAddress(refused, remote, wildcard),
 		"other machines cannot reach n2 at 127.0.0.1:2888":     withLocalAddress(refused, loopback, remote),
 		"refused": withLocalAddress(refused, loopback, wildcard),

@@ -8,6 +8,7 @@
 // How a node comes into the cluster depends on its data folder and its configuration ([Node.Begin]):
 //
 //   - With a log, it continues as the member that it was, perhaps at a new address (addresses.go).
+//   - With a log that a restore has just written, it founds a new cluster with the other restored members (restored.go).
 //   - Without a log and alone, it bootstraps a cluster of one.
 //   - Without a log and with a list of members, it asks all of them whether they have data. If none has, they agree on
 //     a random id and bootstrap the cluster together (bootstrap.go). If one has, this node lost its data folder: it learns
@@ -24,6 +25,7 @@
 //	local        local.go      know the configuration and the member list, and answer questions about this node
 //	asker        asker.go      ask the other members, and find the leader
 //	joiner       begin.go      join, bootstrap or return, and get the vote
+//	founder      restored.go   agree with the other restored members on a new cluster
 //	pod          pod.go        the same for a pod of a StatefulSet
 //	scaler       scaler.go     remove the pods that a StatefulSet no longer has
 //	changer      change.go     on the leader: change the members, one change at a time

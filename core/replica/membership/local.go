@@ -40,7 +40,7 @@ func (l *local) find(id string) (m cluster.Member, isMember bool) {
 func (l *local) otherNodes() []cluster.Member {
 	nodes := l.joinTargets()
 	members := l.Members
-	if l.raft != nil && l.Port.RaftAllowed() { // otherwise the log is empty
+	if l.raft != nil && (l.Port.RaftAllowed() || l.awaitsFounding()) { // otherwise the log is empty
 		members = l.members()
 	}
 	for _, m := range slices.Concat(members, l.pods()) {
@@ -113,7 +113,7 @@ func (l *local) answerProgress() peer.Reply {
 	if err := l.Store.Err(); err != nil {
 		return refusef("its disk has failed: %v", err)
 	}
-	if l.DiskHangs != nil && l.DiskHangs() {
+	if l.DiskHangs != nil && l.DiskHangs() || l.awaitsFounding() {
 		return peer.Reply{Kind: peer.Done} // like a member without any entry, it runs and counts for no majority
 	}
 	return peer.Reply{Kind: peer.Done, Value: l.raft.LastIndex()}
@@ -122,6 +122,11 @@ func (l *local) answerProgress() peer.Reply {
 // hasData reports whether this node has more than the first configuration, or may have voted.
 func (l *local) hasData() bool {
 	return l.raft.LastIndex() > firstIndex || l.raft.CurrentTerm() > firstTerm
+}
+
+// awaitsFounding reports whether this node has the log of a backup, and no cluster yet; see restored.go.
+func (l *local) awaitsFounding() bool {
+	return l.raft.LastIndex() > firstIndex && !l.Port.RaftAllowed()
 }
 
 // haltedMark begins the text of a reply to peer.RequestState when the text says why the node applies nothing. No address
@@ -135,7 +140,9 @@ func (l *local) answerState() peer.Reply {
 		return reply
 	}
 	reply.Text = l.Serves
-	if err := l.Halted(); err != nil {
+	if l.awaitsFounding() {
+		reply.Text = haltedMark + "it was restored from a backup, and has no cluster yet: see /readyz there"
+	} else if err := l.Halted(); err != nil {
 		reply.Text = haltedMark + err.Error()
 	}
 	return reply

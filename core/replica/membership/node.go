@@ -57,6 +57,7 @@ type Node struct {
 	local     *local
 	ask       *asker
 	joiner    *joiner
+	founder   *founder
 	changer   *changer
 	leavers   *leavers
 	addresses *addressBook
@@ -64,7 +65,7 @@ type Node struct {
 	pod       *pod
 
 	stop    context.CancelFunc
-	running sync.WaitGroup // becomeMember or pod.run, watchMembership and settleAddresses
+	running sync.WaitGroup // enter, watchMembership and settleAddresses
 }
 
 // New makes a node that does nothing yet. First comes Begin, then raft is started, then Start is called.
@@ -76,6 +77,7 @@ func New(cfg Config) *Node {
 	n.watch = &leaderWatch{local: n.local, ask: n.ask}
 	n.joiner = &joiner{local: n.local, ask: n.ask, watch: n.watch, promote: n.Promote}
 	n.ask.likelyCluster = n.joiner.likelyCluster
+	n.founder = &founder{local: n.local, joiner: n.joiner, watch: n.watch}
 	n.leavers = &leavers{local: n.local}
 	n.changer = &changer{local: n.local, ask: n.ask, leavers: n.leavers, turn: make(chan struct{}, 1)}
 	n.addresses = &addressBook{local: n.local, ask: n.ask, directory: directory{members: n.local.members}}
@@ -91,13 +93,21 @@ func (n *Node) Cluster() cluster.ID { return n.Port.Cluster() }
 func (n *Node) Start(r *raft.Raft) {
 	n.local.raft = r
 	n.Port.SetDirectory(&n.addresses.directory)
-	if n.Pods != nil {
-		n.running.Go(n.pod.run)
-	} else {
-		n.running.Go(n.joiner.becomeMember)
-	}
+	n.running.Go(n.enter)
 	n.running.Go(n.watch.watchMembership)
 	n.running.Go(n.addresses.settleAddresses)
+}
+
+// enter brings this node into its cluster, and to its vote.
+func (n *Node) enter() {
+	if !n.founder.awaitCluster() {
+		return
+	}
+	if n.Pods != nil {
+		n.pod.run()
+	} else {
+		n.joiner.becomeMember()
+	}
 }
 
 // Stop ends the goroutines and waits for them, except for those that tell removed members of their removal.
@@ -130,6 +140,8 @@ func (n *Node) Answer(ctx context.Context, r peer.Request) peer.Reply {
 		return n.local.answerAboutSelf(ctx, r)
 	case peer.RequestStanding:
 		return n.joiner.answerStanding(r)
+	case peer.RequestCharter:
+		return n.founder.answer(r)
 	case peer.RequestAddress:
 		return peer.Reply{Kind: peer.Done, Text: n.Self.Addr}
 	}

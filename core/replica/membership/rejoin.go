@@ -16,20 +16,29 @@ import (
 
 // rejoin asks the leader of a cluster to take this node back, and then for its vote.
 func (j *joiner) rejoin(id cluster.ID) error {
-	err := explainOtherCluster(j.enterAsObserver(j.ctx, id))
-	if err == nil {
-		err = j.noteFirstList()
-	}
-	if err == nil {
-		err = j.Store.SetVotePending(true)
-	}
-	if err != nil {
-		return waitsForLeader(err)
+	if err := j.askToReturn(id); err != nil {
+		return waitsForLeader(explainOtherCluster(err))
 	}
 	j.log.Info("the leader has taken this node back without data: it votes again when it has copied the log")
 	j.takePart()
 	j.awaitVote()
 	return nil
+}
+
+// askToReturn has the leader of a cluster make this member an observer, and notes that it is to vote again.
+func (j *joiner) askToReturn(id cluster.ID) error {
+	before := j.Port.Cluster()
+	if !j.Port.MayBelongTo(id) { // the port would refuse the leader's question
+		j.Port.SetCluster(id)
+	}
+	if err := j.enterAsObserver(j.ctx, id); err != nil {
+		j.Port.SetCluster(before)
+		return err
+	}
+	if err := j.noteFirstList(); err != nil {
+		return err
+	}
+	return j.Store.SetVotePending(true)
 }
 
 // enterAsObserver has the leader confirm that this member, which has no data, is an observer. It notes the admission (see

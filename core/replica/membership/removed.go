@@ -42,9 +42,7 @@ func (w *leaderWatch) watchMembership() {
 func (w *leaderWatch) askAboutSelf(waited bool) {
 	request := peer.Request{Kind: peer.RequestIsMember, Cluster: w.Port.Cluster(), Member: cluster.Member{ID: w.Self.ID}}
 	reply, err := w.ask.askAny(w.ctx, w.otherNodes(), request)
-	switch refused := errOf(reply); {
-	case err == nil && errors.Is(refused, ErrOtherCluster):
-		w.setNoLeaderReason(fmt.Errorf("%w. %s", refused, sameMembersHint))
+	switch {
 	case err != nil || reply.Kind != peer.Done:
 		w.log.Debug("no leader answers whether this node is a member", "reply", reply.Text, "error", err)
 		w.countVoters(waited)
@@ -76,6 +74,8 @@ func (w *leaderWatch) countVoters(waited bool) {
 
 // noMajorityError marks a reason that countVoters has found, and takes back.
 type noMajorityError struct{ error }
+
+func (e noMajorityError) Unwrap() error { return e.error }
 
 func (w *leaderWatch) setNoLeaderReason(why error) {
 	if was := w.noLeader.Swap(&why); was == nil || (*was).Error() != why.Error() {

@@ -42,19 +42,20 @@ func (s standing) String() string { return fmt.Sprintf("%s has %v", s.member, s.
 func (j *joiner) answerStanding(r peer.Request) peer.Reply {
 	list, asker := cluster.ID(r.After), r.Member.Addr
 	stage, id := undecided, cluster.ID(j.proposal.Load())
-	if j.Port.RaftAllowed() {
+	if j.awaitsFounding() || j.Port.RaftAllowed() {
 		stage, id = decided, j.Port.Cluster()
 		if j.hasData() {
 			stage = withData
 		}
 	}
-	if !j.Port.Cluster().Fits(list) {
+	members := j.members()
+	// The id does not fit if release 0.4.0 has restored the cluster, or if the list has the members after a change.
+	if !j.Port.Cluster().Fits(list) && (stage != withData || listID(members) != list) {
 		return refuseOtherCluster(list, j.Port.Cluster())
 	}
 	if reply, refused := j.refuseOtherNode(r.Member.ID); refused {
 		return reply
 	}
-	members := j.members()
 	sameVoters := listID(members) == list && !slices.ContainsFunc(members, func(m cluster.Member) bool { return m.Observer && m.ID != asker })
 	return peer.Reply{Kind: peer.Done, Value: uint64(id), Text: fmt.Sprintf(standingFormat, stage, j.Level, sameVoters)}
 }
