@@ -49,7 +49,7 @@ func (l *leadership) awaitLeader(ctx context.Context, stopped <-chan struct{}, e
 	changed := l.servingChanged.wait() // first, so that no change is missed
 	var within time.Duration
 	switch why := l.serving.Load(); {
-	case !errors.Is(err, sdk.ErrNotServing), why == &errStopping:
+	case !errors.Is(err, sdk.ErrNotServing), why == &errStopping, l.hopeless() != nil:
 		return false
 	case !l.hadLeader.Load(): // it starts: the members of a new cluster have not told yet where clients find them
 		return false

@@ -18,10 +18,11 @@ var _ sdk.Feed = (*feedReader)(nil)
 
 // feedReaders holds what all readers of the feed share.
 type feedReaders struct {
-	share *gate.Share
-	store *store.Store
-	files *changelog.Log
-	grown change // a reader begins to wait while it holds the state, so it misses no batch
+	share  *gate.Share
+	store  *store.Store
+	files  *changelog.Log
+	outage *sdk.OutageSignal
+	grown  change // a reader begins to wait while it holds the state, so it misses no batch
 }
 
 // wake wakes the readers that wait for the feed to grow. The caller holds the state.
@@ -37,6 +38,7 @@ type feedReader struct {
 	atEnd  bool             // that was the newest one; a block of the files can end earlier
 	login  *readerLogin     // it shows only what this may read; nil: everything
 
+	patient  bool // see sdk.Following
 	linger   linger
 	pressure *backpressure.Reader // nil without sdk.Following.Backpressure
 }
@@ -57,7 +59,7 @@ func (n *Node) follow(login *readerLogin, want sdk.Following) (sdk.Feed, error) 
 		return nil, fmt.Errorf("follow: %w", err)
 	}
 	r := &feedReader{all: n.feeds, login: login, filter: filter, kinds: want.Kinds, last: want.From, plain: !want.Details}
-	r.linger.base = want.Linger
+	r.linger.base, r.patient = want.Linger, want.Patient
 	if want.Backpressure {
 		r.pressure = n.backpressure.Add(want)
 	}
@@ -90,12 +92,29 @@ func (r *feedReader) Next(ctx context.Context, dst []sdk.Transaction) (int, erro
 		if moved == nil && ctx.Err() == nil && len(dst) > 0 {
 			continue
 		}
-		select {
-		case <-moved:
-		case <-ctx.Done():
-			return 0, ctx.Err()
+		if err := r.await(ctx, moved); err != nil {
+			return 0, err
 		}
 	}
+}
+
+// await waits until the feed has grown or the state of the member changes. It fails after a moment of an outage, so a
+// frontend that follows again at once does not spin. A frontend's own feed outlasts a slow start.
+func (r *feedReader) await(ctx context.Context, grown <-chan struct{}) error {
+	outage, changed := r.all.outage.Current()
+	var failed <-chan time.Time
+	if outage != sdk.NoOutage && !r.patient && (outage != sdk.OutageStarting || r.login != nil) {
+		failed = time.After(outageInterval)
+	}
+	select {
+	case <-grown:
+	case <-changed:
+	case <-failed:
+		return outage
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	return nil
 }
 
 // locate returns an error if the reader cannot go on, and its place in the files if it continues there. The caller holds the

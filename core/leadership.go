@@ -21,6 +21,8 @@ type leadership struct {
 	lastTerm        atomic.Uint64             // of the last leader that this node had
 	changes         atomic.Uint64             // of lastTerm
 
+	outage sdk.OutageSignal // see outages
+
 	onElection func(time.Duration) // Timings.Election
 }
 
@@ -52,7 +54,18 @@ func (l *leadership) NotServing() error {
 }
 
 // stop ends serving for good.
-func (l *leadership) stop() { l.serving.Store(&errStopping) }
+func (l *leadership) stop() {
+	l.serving.Store(&errStopping)
+	l.outage.Set(sdk.OutageStopping)
+}
+
+// hopeless returns the outage for which requests should not wait for a leader, or nil.
+func (l *leadership) hopeless() error {
+	if outage, _ := l.outage.Current(); outage != sdk.NoOutage && outage != sdk.OutageStarting && l.serving.Load() != nil {
+		return outage
+	}
+	return nil
+}
 
 // refuse stops serving: no session is opened until serving is resumed.
 func (l *leadership) refuse(why error) { l.become(&why) }
@@ -77,11 +90,10 @@ func (l *leadership) noteLeader(term uint64) {
 	}
 }
 
-// loseLeader notes that this server has no leader, and stops serving.
+// loseLeader notes that this server has no leader.
 func (l *leadership) loseLeader() {
 	l.leaderTerm.Store(0)
 	l.noteLeaderless()
-	l.refuse(errNoLeader)
 }
 
 // noteLeaderless notes when this node lost its leader.

@@ -51,6 +51,7 @@ func (n machine) Apply(batch []replica.Entry) error {
 				return
 			}
 			records = records[len(own):]
+			n.proposer.handover.Applied(entry.Records)
 		}
 		n.memory.applied(batch, m.Tree)
 		n.chores.expirer.batchApplied()
@@ -68,6 +69,7 @@ func (n machine) Members(members []cluster.Member) {
 		was := m.IsMember(n.cfg.ID)
 		if m.ApplyMembers(sdkMembers(members)); was && !m.IsMember(n.cfg.ID) {
 			n.opener.wasRemoved.Store(true)
+			n.leadership.servingChanged.signal()
 		}
 	})
 }
@@ -198,6 +200,7 @@ func (n machine) Notify(notice fsm.Notice) error {
 // Lead implements replica.Machine. Every session and lease gets its full time afresh: nothing expires because of an
 // election.
 func (n machine) Lead(term uint64) {
+	n.proposer.handover.LeaderFound()
 	n.store.Update(func(m *fsm.Machine) {
 		n.chores.expirer.tracker.Reset()
 		n.leadership.ownTerm.Store(term)
@@ -210,20 +213,26 @@ func (n machine) Lead(term uint64) {
 	n.leaderElected(term)
 }
 
-// Follow implements replica.Machine. Without a leader this node has no quorum, so it ends the sessions: their clients look
-// for another server.
+// Follow implements replica.Machine.
 func (n machine) Follow(leader string, term uint64) {
 	n.leadership.ownTerm.Store(0)
 	n.chores.leases.Stop()
 	n.migration.Wake()
 	n.chores.expirer.tracker.Reset()
 	if leader != "" {
+		n.proposer.handover.LeaderFound()
 		n.store.Update(func(m *fsm.Machine) { n.resumeServing(&m.State) })
 		n.leaderElected(term)
 		n.logger.Info("serving clients as a follower", "leader", leader, "term", term)
 		return
 	}
 	n.leadership.loseLeader()
+	n.proposer.handover.LeaderLost(n.stopServing)
+}
+
+// stopServing ends the sessions of a node that has no leader, and so no quorum. Their clients look for another server.
+func (n machine) stopServing() {
+	n.leadership.refuse(errNoLeader)
 	n.accounts.failAll()
 	n.opener.pending.failAll(fmt.Errorf("%w: %w", sdk.ErrNotServing, errNoLeader))
 	why := fmt.Errorf("%w: %w", sdk.ErrSessionClosed, errNoLeader)
@@ -259,7 +268,9 @@ func (n machine) Lost(err error) {
 	err = fmt.Errorf("%w: %w", sdk.ErrSessionClosed, err)
 	n.proposer.ForgetPending()
 	n.proposer.lost.Add(n.proposedWrites())
-	n.opener.pending.failAll(fmt.Errorf("%w: %w: %w", sdk.ErrNotServing, errNoLeader, err))
+	if !n.proposer.handover.Quiet() {
+		n.opener.pending.failAll(fmt.Errorf("%w: %w: %w", sdk.ErrNotServing, errNoLeader, err))
+	}
 	n.connections.endEach(func(s *session.Served) { s.EndWaiting(err) })
 }
 

@@ -114,7 +114,8 @@ func (n *Node) moveLeader(ctx context.Context, to string) error {
 	if to == n.cfg.ID {
 		return nil
 	}
-	if err := n.log.HandOverTo(ctx, to); errors.Is(err, replica.ErrNoVoter) {
+	transfer := func(ctx context.Context) error { return n.log.HandOverTo(ctx, to) }
+	if err := n.proposer.handover.Run(ctx, term, transfer); errors.Is(err, replica.ErrNoVoter) {
 		return fmt.Errorf("%w: %w", sdk.CodeBadArguments, err)
 	} else if err != nil {
 		return err

@@ -87,6 +87,7 @@ type Node struct {
 	memory     *memoryGuard
 	room       *roomWatcher
 	shortage   shortage
+	outages    outages
 	door       *admit.Door
 	counts     counts
 
@@ -147,7 +148,7 @@ func Open(cfg Config) (*Node, error) {
 		LowSpace: cfg.MinFree, OtherShortage: n.room.stopsOlder, Pause: n.room.pause, SnapshotBytes: cfg.SnapshotBytes, LeaveTime: cfg.LeaveTime,
 		SnapshotThreshold: cfg.SnapshotEntries, SnapshotInterval: cfg.SnapshotInterval, TrailingLogs: cfg.SnapshotTrailing,
 		SegmentSize: cfg.SegmentSize, Disk: cfg.Disk, Now: cfg.Now, Stamp: n.store.ClockRecord, Answer: n.answer, Link: cfg.Link,
-		Pods: cfg.Pods, Mark: newMark, Decide: machine{n}.answerLeases,
+		Pods: cfg.Pods, Mark: newMark, Decide: machine{n}.answerLeases, Outage: n.leadership.hopeless,
 		Clients: n.connections.tellClients, OnShortage: cfg.OnShortage, OnSync: cfg.Timings.Sync, OnSnapshot: cfg.Timings.Snapshot,
 		Denials: func() []byte { return encodeDenials(n.door) }, Frontends: n.frontends.Answer, Vitals: cfg.Vitals, Revisions: n.revisions.Answer,
 		OpenOthers: func(accepts func(string) bool) error { return n.openChanges(ctx, accepts) },
@@ -180,7 +181,7 @@ func (n *Node) openChanges(ctx context.Context, accepts func(key string) bool) e
 func (n *Node) start(ctx context.Context) {
 	for _, run := range []func(context.Context){
 		n.opener.leases.Run, n.chores.run, n.levels.raiseNewCluster, n.migration.Run, n.reconfig.GiveVotes, n.room.run,
-		n.gate.Run, n.backpressure.Run, n.natsNodes.Run, n.lastBackup.Run, n.ends.chooser.Run, n.revisions.Fetch,
+		n.gate.Run, n.backpressure.Run, n.natsNodes.Run, n.lastBackup.Run, n.ends.chooser.Run, n.revisions.Fetch, n.outages.run,
 	} {
 		n.background.Go(func() { run(ctx) })
 	}
@@ -194,6 +195,7 @@ func (n *Node) Close() error {
 	n.background.Wait()
 	n.resume.HandOff()
 	err := n.log.Close()
+	n.proposer.handover.Cancel()
 	n.chores.comparer.digesting.Wait()
 	for _, s := range n.connections.list() {
 		s.End(sdk.ErrSessionClosed)
@@ -228,6 +230,8 @@ func (n *Node) answer(ctx context.Context, text string) string {
 		n.share.Receive()
 	case question.Demands:
 		n.spaceShare.Receive(body)
+	case question.HandOver:
+		return n.proposer.handover.Answer(ctx, body)
 	case question.Room:
 		return n.room.answer(body)
 	}

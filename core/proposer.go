@@ -9,6 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/capacity"
 	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/handover"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -16,11 +17,12 @@ import (
 
 // proposer puts the records of this server into the log.
 type proposer struct {
-	id     string // the origin of the records
-	log    log
-	window *capacity.Window // limits the memory of records that are proposed and not applied yet
-	lost   atomic.Uint64    // see sdk.Measures
-	large  atomic.Bool      // the cluster has feature.LargeRecords
+	id       string // the origin of the records
+	log      log
+	handover *handover.Service
+	window   *capacity.Window // limits the memory of records that are proposed and not applied yet
+	lost     atomic.Uint64    // see sdk.Measures
+	large    atomic.Bool      // the cluster has feature.LargeRecords
 }
 
 func (p *proposer) encode(record *txn.Txn) []byte {
@@ -56,8 +58,8 @@ func (p *proposer) ProposeInTerm(ctx context.Context, term uint64, record []byte
 	}
 }
 
-// offer passes a record to the log unless the window or the log is full. Then it returns a channel that is closed when the
-// caller should try again.
+// offer passes a record to the log unless the window or the log is full, or the leader hands over. Then it returns a channel
+// that is closed when the caller should try again.
 func (p *proposer) offer(term uint64, record []byte) (room <-chan struct{}, err error) {
 	if len(record) > replica.MaxRecord && !p.large.Load() {
 		return nil, fmt.Errorf("%w for a feature level below %d", replica.ErrTooLarge, feature.LargeRecords)
@@ -66,17 +68,17 @@ func (p *proposer) offer(term uint64, record []byte) (room <-chan struct{}, err 
 		return room, nil
 	}
 	if term == 0 {
-		err = p.log.Propose(record)
+		room, err = p.handover.Propose(record)
 	} else {
 		err = p.log.ProposeIn(term, record)
 	}
-	if err != nil {
+	if err != nil || room != nil {
 		p.window.Leave(record)
 	}
 	if errors.Is(err, replica.ErrBusy) {
 		return p.log.Room(), nil
 	}
-	return nil, err
+	return room, err
 }
 
 // try proposes a small record of the server itself. It bypasses the window, and fails if the log is full.

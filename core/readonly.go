@@ -3,7 +3,6 @@ package core
 import (
 	"crypto/rand"
 	"encoding/binary"
-	"errors"
 	"fmt"
 
 	"github.com/grove-coordination/grove/core/internal/fsm"
@@ -30,8 +29,9 @@ func (o *opener) openReader(login sdk.Login, why error) (s sdk.Session, err erro
 
 // readerInfo checks the login of a read-only client, and returns its session. The caller holds the state.
 func (o *opener) readerInfo(state *fsm.State, login sdk.Login, why error) (info sdk.SessionInfo, err error) {
+	outage, _ := o.leadership.outage.Current()
 	switch notServing := o.leadership.NotServing(); {
-	case errors.Is(notServing, errStopping):
+	case refusesReaders(outage):
 		return info, why
 	case notServing == nil && !state.Migration.Follows(): // meanwhile: the client comes again, and gets a session
 		return info, fmt.Errorf("%w: %w", sdk.ErrNotServing, errServesAgain)

@@ -15,9 +15,19 @@ var _ sdk.Surveyor = (*Node)(nil)
 // surveyTime is how long a member may take to answer. Probes with a limit of one second wait for the answers.
 const surveyTime = 400 * time.Millisecond
 
-// PrepareStop returns when the node can close without taking the majority from a StatefulSet that shrinks, or has waited too
-// long for that. It reports whether the node has left the cluster. Without Config.Pods it does nothing.
-func (n *Node) PrepareStop(ctx context.Context) (left bool) { return n.log.PrepareStop(ctx) }
+// PrepareStop lets the node close without failing a request. A pod waits until that takes no majority from a StatefulSet that
+// shrinks, and reports whether it has left the cluster for that. Otherwise a leader hands over, and the node signals
+// sdk.OutageStopping. The caller then ends the frontends, and calls Close.
+func (n *Node) PrepareStop(ctx context.Context) (left bool) {
+	if n.log.PrepareStop(ctx) {
+		return true
+	}
+	if term := n.leadership.OwnTerm(); term != 0 && len(n.store.OtherMembers(n.cfg.ID)) > 0 {
+		_ = n.proposer.handover.Run(ctx, term, n.log.HandOver) // Close tries again, and logs the failure
+	}
+	n.outages.drain(ctx)
+	return false
+}
 
 // MemberStates implements sdk.Surveyor.
 func (n *Node) MemberStates(ctx context.Context) []sdk.MemberState {

@@ -15,6 +15,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/handover"
 	"github.com/grove-coordination/grove/core/internal/lease"
 	"github.com/grove-coordination/grove/core/internal/leasetime"
 	"github.com/grove-coordination/grove/core/internal/login"
@@ -39,6 +40,9 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.memory = newMemoryGuard(&n.cfg, n.store, n.logger)
 	n.room = newRoomWatcher(cfg.ID, n.log, n.memory, n.leadership, n.logger)
 	n.proposer = &proposer{id: cfg.ID, log: n.log, window: &n.memory.window}
+	n.proposer.handover = &handover.Service{
+		Log: n.log, Others: func() []string { return n.store.OtherMembers(cfg.ID) }, LeaderTerm: n.leadership.LeaderTerm, NewMark: newMark,
+	}
 	n.door = admit.New(admit.Config{Engine: cfg.Engine, Nodes: nodes{n.store}, Frontends: plugins, Logger: cfg.Logger.With("room", "admit")})
 	n.connections = newConnections(n.store, cfg.MaxWatches)
 	n.resume = resume.New(ctx, resume.Config{ID: cfg.ID, Peers: n.log, Store: n.store, WithConnection: n.connections.with})
@@ -46,7 +50,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.wireChanges()
 	n.keys = newKeyReader(n.store, n.revisions)
 	n.wireShares()
-	n.feeds, n.subtrees = &feedReaders{store: n.store, files: n.changes, share: n.share}, newSubtrees(n.store)
+	n.feeds, n.subtrees = &feedReaders{store: n.store, files: n.changes, share: n.share, outage: &n.leadership.outage}, newSubtrees(n.store)
 	n.shortage = shortage{log: n.log, memory: n.memory, minFree: cfg.MinFree}
 	n.wireAccounts(ctx)
 	n.wireOperators(ctx)
@@ -64,6 +68,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 		stopwatch: newStopwatch(cfg.SlowWrite, n.log, n.leadership, n.logger), pending: newPendingOpens(), plugins: plugins,
 		gate: n.gate,
 	}
+	n.outages = outages{leadership: n.leadership, opener: n.opener, shortage: n.shortage, log: n.log}
 	if cfg.FirstAdmin != nil {
 		n.opener.firstAdmin = &firstAdminAdder{
 			admin: cfg.FirstAdmin, store: n.store, log: n.log, control: n.control, logger: n.logger, turn: make(chan struct{}, 1),

@@ -88,6 +88,11 @@ func (l *limited) limit(session sdk.Session, check func(*sdk.Op) sdk.Code) sdk.S
 	return &limitedSession{Session: session, check: check, logins: l.logins, traffic: l.traffic, closed: count(&l.traffic.sessions)}
 }
 
+// AwaitOutage implements sdk.OutageReporter. It needs no grant.
+func (l *limited) AwaitOutage(ctx context.Context, known sdk.Outage) (sdk.Outage, error) {
+	return sdk.AwaitOutage(ctx, l.Host, known)
+}
+
 // Admit implements sdk.Gate. A plugin's clients appear under its name.
 func (l *limited) Admit(frontend, address string, disconnect func(why error)) sdk.Client {
 	return limitedClient{sdk.Admit(l.Host, cmp.Or(l.name, frontend), address, disconnect), l.name, l.grant, l.logins}

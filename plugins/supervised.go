@@ -46,7 +46,7 @@ func (p *supervised) start(ctx context.Context, host sdk.Host) {
 }
 
 // keep serves the plugin again and again until ctx ends.
-func (p *supervised) keep(ctx context.Context, host sdk.Host) {
+func (p *supervised) keep(ctx context.Context, host *limited) {
 	defer p.noteStop()
 	var pause backoff
 	for {
@@ -58,12 +58,28 @@ func (p *supervised) keep(ctx context.Context, host sdk.Host) {
 		wait := pause.next(time.Since(began))
 		err = p.noteEnd(err)
 		p.log.Warn("plugin ended", "plugin", p.spec.Name, "error", err, "restart_in", wait)
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		awaitRestart(ctx, host.Host, wait)
+		if ctx.Err() != nil {
 			return
 		}
 	}
+}
+
+// awaitRestart waits for a time, or until the end of an outage that it sees meanwhile. A plugin that ends with its feed
+// would otherwise be in a crash loop, and return long after its member.
+func awaitRestart(ctx context.Context, host sdk.Host, wait time.Duration) {
+	waiting, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	if reporter, ok := host.(sdk.OutageReporter); ok {
+		outage, err := reporter.AwaitOutage(waiting, sdk.NoOutage)
+		for err == nil && outage != sdk.OutageStarting {
+			if outage == sdk.NoOutage {
+				return
+			}
+			outage, err = reporter.AwaitOutage(ctx, outage)
+		}
+	}
+	<-waiting.Done()
 }
 
 func (p *supervised) noteStart() time.Time {

@@ -42,12 +42,17 @@ type Following struct {
 	// Backpressure slows down the writes that pass the filter when this reader nears the end of the change log, so that it
 	// misses none. A reader that stalls for a second slows nothing. For a plugin, plugins.Spec must allow it.
 	Backpressure bool
+
+	// Patient makes Feed.Next wait through an [Outage]. It suits a feed that serves no client, and a frontend that follows an
+	// [OutageSignal].
+	Patient bool
 }
 
 // Feed is one follower's place in the change log. It is used by one goroutine at a time.
 type Feed interface {
 	// Next waits until there is something and fills dst with whole transactions. A follower that was too slow gets
-	// a *CompactedError, once the transactions it has not seen are no longer kept.
+	// a *CompactedError, once the transactions it has not seen are no longer kept. During an [Outage] it fails with
+	// ErrNotServing instead of waiting, so that no client watches a member that hears of no change; see Following.Patient.
 	Next(ctx context.Context, dst []Transaction) (int, error)
 	// Close ends the feed; it costs the core nothing to forget it.
 	Close() error

@@ -161,7 +161,7 @@ func (f *Frontend) serve(ctx context.Context, host sdk.Host, keys *store.Store, 
 	}
 	f.setState(s, nil)
 	defer f.setState(nil, errNotLoaded)
-	return s.run(ctx)
+	return s.run(ctx, host)
 }
 
 func pause(ctx context.Context, interval time.Duration) {

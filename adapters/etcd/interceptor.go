@@ -2,21 +2,17 @@ package etcd
 
 import (
 	"context"
-	"slices"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/metadata"
 
-	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/metrics"
 )
 
-// interceptor counts the requests, and ends those that require a leader while this member has none.
+// interceptor counts the requests, and passes them to the redirector.
 type interceptor struct {
-	monitor *cluster.Monitor
-	counts  *metrics.Calls
+	next   redirector
+	counts *metrics.Calls
 }
 
 // announce gives each method of a server its series before the first call.
@@ -28,35 +24,16 @@ func (i interceptor) announce(server *grpc.Server) {
 	}
 }
 
-func requiresLeader(ctx context.Context) bool {
-	return slices.Contains(metadata.ValueFromIncomingContext(ctx, rpctypes.MetadataRequireLeaderKey), rpctypes.MetadataHasLeader)
-}
-
 func (i interceptor) unary(ctx context.Context, request any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (response any, err error) {
 	method := i.counts.Of(info.FullMethod, false, false)
 	defer func(began time.Duration) { method.End(began, err) }(method.Begin())
-	if !i.monitor.HasLeader() && requiresLeader(ctx) {
-		return nil, rpctypes.ErrGRPCNoLeader
-	}
-	return handle(ctx, request)
+	return i.next.unary(ctx, request, info, handle)
 }
 
 func (i interceptor) stream(service any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) (err error) {
 	method := i.counts.Of(info.FullMethod, info.IsClientStream, true)
 	defer func(began time.Duration) { method.End(began, err) }(method.Begin())
-	if !requiresLeader(stream.Context()) {
-		return handle(service, stream)
-	}
-	// A stream may begin during an election: the watches of a leader that has died arrive just then, and their client gives
-	// up on this error.
-	led := i.monitor.Led()
-	if led.Err() != nil {
-		return rpctypes.ErrGRPCNoLeader
-	}
-	ctx, cancel := context.WithCancelCause(stream.Context())
-	defer cancel(nil)
-	defer context.AfterFunc(led, func() { cancel(rpctypes.ErrGRPCNoLeader) })()
-	return handle(service, streamWithContext{stream, ctx})
+	return i.next.stream(service, stream, info, handle)
 }
 
 type streamWithContext struct {

@@ -35,7 +35,8 @@ func TestStreamsThatRequireALeaderOutlastAnElection(t *testing.T) {
 			t.Fatal(err)
 		}
 		go monitor.Run(t.Context())
-		calls := interceptor{monitor: monitor, counts: new(metrics.Calls)}
+		go monitor.Outages.Follow(t.Context(), host)
+		calls := interceptor{next: redirector{&monitor.Outages, monitor.HasLeader}, counts: new(metrics.Calls)}
 		ctx := metadata.NewIncomingContext(t.Context(), metadata.Pairs(rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader))
 		begin := func() <-chan error {
 			ended := make(chan error, 1)

@@ -85,45 +85,63 @@ func (s *server) scheme() string {
 	return "http://"
 }
 
-// run serves until ctx ends or the feed fails.
-func (s *server) run(ctx context.Context) error {
+// run serves until the feed fails, or until asked has ended and the port has answered what it has read.
+func (s *server) run(asked context.Context, host sdk.Host) error {
 	defer s.guard.Close()
 	var running sync.WaitGroup
 	defer running.Wait()
-	ctx, stop := context.WithCancel(ctx)
+	asked, leave := context.WithCancel(asked)
+	defer leave()
+	ctx, stop := context.WithCancel(context.WithoutCancel(asked))
 	defer stop()
+	probes := health.NewServer()
+	running.Go(func() { s.monitor.Outages.Follow(asked, host) })
+	running.Go(func() { reportHealth(ctx, &s.monitor.Outages, probes) })
 	running.Go(func() {
 		s.guard.Run(ctx)
 		stop()
 	})
 	running.Go(func() { s.monitor.Run(ctx) })
 	running.Go(func() { s.lookAfterRoot(ctx) })
-	running.Go(func() { s.port().Serve(ctx, s.listener) })
+	running.Go(func() {
+		s.port(probes).Serve(ctx, s.listener)
+		<-asked.Done()
+		stop()
+	})
 	return s.keys.Follow(ctx)
 }
 
-func (s *server) port() port.Port {
-	calls := interceptor{monitor: s.monitor, counts: &s.frontend.requests}
+func (s *server) port(probes *health.Server) port.Port {
+	calls := interceptor{next: redirector{&s.monitor.Outages, s.monitor.HasLeader}, counts: &s.frontend.requests}
 	unary, stream := chainUnary(calls.unary, client.CatchUnary(s.guard.Unary)), chainStream(calls.stream, client.CatchStream(s.guard.Stream))
 	clients, tooLarge := s.frontend.clients, func() { s.keys.RefuseLarge("") }
 	maxMessage := s.frontend.settings.MaxRequestBytes + messageOverhead
 	maxCopied := max(maxMessage, minCopied)
-	rpc := grpc.NewServer(append(clients.ServerOptions(maxCopied), grpc.WaitForHandlers(true), grpc.MaxSendMsgSize(math.MaxInt32),
-		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minPingInterval, PermitWithoutStream: true}))...)
-	counted := client.Registrar{Server: rpc, Unary: unary, Stream: stream, MaxMessage: maxMessage, TooLarge: tooLarge}
-	grpc_health_v1.RegisterHealthServer(counted, health.NewServer())
-	roomy := counted
-	roomy.MaxMessage = maxCopied
-	kv.RegisterReceiver(roomy, s.keys)
+	register := s.services()
+	options := append(clients.ServerOptions(maxCopied), grpc.WaitForHandlers(true), grpc.MaxSendMsgSize(math.MaxInt32),
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minPingInterval, PermitWithoutStream: true}))
+	newRPC := func(more ...grpc.ServerOption) *grpc.Server {
+		rpc := grpc.NewServer(append(more, options...)...)
+		counted := client.Registrar{Server: rpc, Unary: unary, Stream: stream, MaxMessage: maxMessage, TooLarge: tooLarge}
+		grpc_health_v1.RegisterHealthServer(counted, probes)
+		roomy := counted
+		roomy.MaxMessage = maxCopied
+		kv.RegisterReceiver(roomy, s.keys)
+		register(counted)
+		calls.announce(rpc)
+		return rpc
+	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /version", serveVersion)
 	for _, path := range []string{"/health", "/readyz", "/livez"} {
 		mux.HandleFunc("GET "+path, s.operators.ServeHealth)
 	}
 	mux.Handle("GET /metrics", s.metrics.Handler())
-	s.register(counted, &gateway.Gateway{Mux: mux, Unary: unary, Stream: stream, MaxMessage: 2 * maxMessage, TooLarge: tooLarge})
-	calls.announce(rpc)
-	p := port.Port{GRPC: rpc, HTTP: http.NewCrossOriginProtection().Handler(mux), Bad: s.reportHandshake, Log: s.frontend.logger(), Clients: clients}
+	register(&gateway.Gateway{Mux: mux, Unary: unary, Stream: stream, MaxMessage: 2 * maxMessage, TooLarge: tooLarge})
+	p := port.Port{
+		GRPC: newRPC, HTTP: http.NewCrossOriginProtection().Handler(mux), Bad: s.reportHandshake, Log: s.frontend.logger(),
+		Clients: clients, Outages: &s.monitor.Outages,
+	}
 	if s.frontend.settings.TLSCert != "" {
 		p.Subject = s.frontend.subject
 		p.TLS = s.frontend.currentTLS
@@ -131,14 +149,15 @@ func (s *server) port() port.Port {
 	return p
 }
 
-func (s *server) register(servers ...grpc.ServiceRegistrar) {
+// services creates the services, and returns the function that registers them with a server.
+func (s *server) services() func(grpc.ServiceRegistrar) {
 	settings := &s.frontend.settings
 	limits := kv.Limits{MaxRequestBytes: settings.MaxRequestBytes, MaxTxnOps: settings.MaxTxnOps}
 	values, leases := kv.New(s.keys, s.monitor, limits), &lease.Service{Store: s.keys, Cluster: s.monitor}
 	watches := &watch.Service{Hub: s.keys.Hub, Cluster: s.monitor, Progress: settings.progress, FragmentBytes: limits.MaxRequestBytes}
 	queue := &contest.Queue{KV: values, Leases: leases, Store: s.keys, Cluster: s.monitor}
 	logins := auth.NewService(s.guard)
-	for _, to := range servers {
+	return func(to grpc.ServiceRegistrar) {
 		pb.RegisterKVServer(to, values)
 		pb.RegisterWatchServer(to, watches)
 		pb.RegisterLeaseServer(to, leases)

@@ -26,7 +26,7 @@ type call struct {
 	query    query
 	body     []byte // all of it has arrived before a handler gets the call
 	account  *account
-	stopped  context.Context // ends when the server stops
+	outages  *sdk.OutageSignal
 	warnings *warnings
 }
 
@@ -37,11 +37,9 @@ func (c *call) until(ctx context.Context) *call {
 	return &longer
 }
 
-// lasting returns a context that ends when the client leaves or the server stops.
+// lasting returns a context that ends when the client leaves or an outage begins.
 func (c *call) lasting() (context.Context, context.CancelFunc) {
-	ctx, leave := context.WithCancel(c.r.Context())
-	forget := context.AfterFunc(c.stopped, leave)
-	return ctx, func() { forget(); leave() }
+	return c.outages.WhileServing(c.r.Context())
 }
 
 // mostSessionsTried is how many sessions one request uses, beside those that the host ends for a change of the login.

@@ -117,6 +117,14 @@ var (
 		"the request needs feature level 3, which 'grove member upgrade' turns on"}
 )
 
+// sentAway returns the failure of a request whose context from call.lasting has ended.
+func sentAway(lasting context.Context) *failure {
+	if outage, ok := errors.AsType[sdk.Outage](context.Cause(lasting)); ok && outage != sdk.OutageStopping {
+		return errStopping.saying("%v", outage)
+	}
+	return errStopping
+}
+
 // explained is any error as a failure. Faults of the server, which the caller cannot help, are said to be such.
 func explained(err error) *failure {
 	var code sdk.Code

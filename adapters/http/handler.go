@@ -26,8 +26,8 @@ type router struct {
 }
 
 // newRouter gives each handler its part of the configuration. The sessions end with serving, and the requests that last with
-// stopping.
-func newRouter(cfg *Config, log *slog.Logger, host sdk.Host, serving, stopping context.Context) *router {
+// each outage.
+func newRouter(cfg *Config, log *slog.Logger, host sdk.Host, serving context.Context, outages *sdk.OutageSignal) *router {
 	logins := newLogins(cfg, host)
 	sessions := &sessions{host: host, showAddresses: cfg.ShowAddresses, listing: places.New(1)}
 	snapshots, shared := places.New(maxSnapshots), newCallers(serving, host, cfg.MaxData, false)
@@ -48,7 +48,7 @@ func newRouter(cfg *Config, log *slog.Logger, host sdk.Host, serving, stopping c
 			plain: shared, renewing: newCallers(serving, host, cfg.MaxData, true), releasing: newCallers(serving, host, cfg.MaxData, true),
 		},
 		maxBody: 2*cfg.MaxData + 64<<10, // data in base64 takes a third more, and escaped text can take more than that
-		blank:   call{log: log, callers: shared, stopped: stopping},
+		blank:   call{log: log, callers: shared, outages: outages},
 
 		providers: cfg.Providers,
 	}
@@ -68,6 +68,9 @@ func (h *router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	header.Set("Cache-Control", "no-store")
 	header.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'; sandbox")
 	header.Set("Referrer-Policy", "no-referrer")
+	if outage, _ := h.blank.outages.Current(); outage != sdk.NoOutage {
+		header.Set("Connection", "close") // a balancer can then choose another member
+	}
 	account := openAccount(h.blank.callers.host, w, r)
 	defer account.close()
 	ctx, cancel := context.WithTimeout(account.ctx, answerTimeout)

@@ -68,7 +68,7 @@ func (l locks) observe(c *call, path string) (any, error) {
 		})
 	})
 	if ctx.Err() != nil {
-		err = errStopping
+		err = sentAway(ctx)
 	}
 	if last == nil {
 		return nil, err

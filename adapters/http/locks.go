@@ -157,8 +157,8 @@ func (l locks) acquire(c *call, body *campaign) (any, error) {
 		}
 		return err
 	})
-	if lasting.Err() != nil { // the caller has gone, or the server stops
-		err = errStopping
+	if lasting.Err() != nil { // the caller has gone, or must go to another member
+		err = sentAway(lasting)
 	}
 	if err != nil {
 		return nil, withdraw(c, request, err)

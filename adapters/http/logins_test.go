@@ -21,7 +21,7 @@ func BenchmarkLogin(b *testing.B) {
 	node, token := openCrowded(b)
 	server := httptest.NewUnstartedServer(nil)
 	cfg := Config{}.withDefaults()
-	router := newRouter(&cfg, slog.New(slog.DiscardHandler), node, b.Context(), b.Context())
+	router := newRouter(&cfg, slog.New(slog.DiscardHandler), node, b.Context(), new(sdk.OutageSignal))
 	server.Config.Handler = router
 	server.Start()
 	defer router.close()

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // TestRoutesAreDescribed: the server answers exactly the addresses and methods that openapi.json has.
@@ -19,7 +21,7 @@ func TestRoutesAreDescribed(t *testing.T) {
 			described = append(described, strings.ToUpper(method)+" "+path)
 		}
 	}
-	for _, route := range newRouter(&Config{}, nil, nil, t.Context(), t.Context()).routes {
+	for _, route := range newRouter(&Config{}, nil, nil, t.Context(), new(sdk.OutageSignal)).routes {
 		served = append(served, route.address)
 	}
 	slices.Sort(described)

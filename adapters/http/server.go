@@ -57,11 +57,15 @@ func (s *Server) listens(where string) {
 
 // Serve implements sdk.Frontend. It is called once.
 func (s *Server) Serve(ctx context.Context, host sdk.Host) error {
-	stopping, stop := context.WithCancel(ctx) // ends the watches, which would hold up the end
+	stopping, stop := context.WithCancel(ctx)
+	var following sync.WaitGroup
+	defer following.Wait()
 	defer stop()
+	outages := new(sdk.OutageSignal)
+	following.Go(func() { outages.Follow(stopping, host) })
 	serving, end := context.WithCancel(context.WithoutCancel(ctx)) // the requests that wait for locks need sessions to leave
 	defer end()
-	router := newRouter(&s.cfg, s.log, host, serving, stopping)
+	router := newRouter(&s.cfg, s.log, host, serving, outages)
 	server := &http.Server{
 		Handler:           router,
 		TLSConfig:         s.cfg.TLS,

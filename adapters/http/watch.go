@@ -58,7 +58,7 @@ type changeSeen struct {
 	shown
 }
 
-// watch answers with the changes of nodes, until the client leaves.
+// watch answers with the changes of nodes, until the client leaves or an outage begins.
 func (h watches) watch(c *call) (any, error) {
 	for _, pattern := range c.query.Values["pattern"] {
 		if _, err := sdk.ParseGlob(pattern); err != nil {
@@ -87,7 +87,10 @@ func (h watches) watch(c *call) (any, error) {
 	defer leave()
 	w := &watching{
 		call: c, host: h.host, ctx: ctx, data: data, proved: proved,
-		want: sdk.Following{From: since, Paths: c.query.Values["pattern"]},
+		want: sdk.Following{From: since, Paths: c.query.Values["pattern"], Patient: true},
+	}
+	if ctx.Err() != nil {
+		return nil, sentAway(ctx)
 	}
 	c.beginEvents()
 	if err := w.run(newest); err != nil && ctx.Err() == nil {

@@ -45,6 +45,8 @@ type Frontend struct {
 	lobby      *lobby              // nil unless an embedded server has JetStream; set by Serve
 	own        *treeclient.OwnHost // for the adapters' own nodes; set by Serve
 
+	outages *sdk.OutageSignal // set by Serve
+
 	// Only tests change these.
 	progressInterval time.Duration
 	stallTimeout     time.Duration
@@ -142,6 +144,7 @@ func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 	if f.visibility, err = f.settings.visibility(ctx, host); err != nil {
 		return nil // ctx has ended
 	}
+	defer f.followOutages(ctx)()
 	f.own = treeclient.NewOwnHost(ctx, host, f.log)
 	defer f.own.Close()
 	if f.lobby = f.openLobby(host); f.lobby != nil {

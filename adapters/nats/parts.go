@@ -29,7 +29,7 @@ func (s Settings) embeddedConfig() embedded.Config {
 
 func (f *Frontend) serverConfig() embedded.Config {
 	c := f.settings.embeddedConfig()
-	c.Access, c.Guard, c.Accounts = f.access, f.guard, f.newViews
+	c.Access, c.Guard, c.Accounts, c.Outages = f.access, f.guard, f.newViews, f.outages
 	if f.lobby != nil {
 		c.Hold, c.LoggedIn, c.Rest = true, f.lobby.arrive, !cluster.HasStandaloneStreams(c.StoreDir)
 	}
@@ -178,7 +178,7 @@ func (f *Frontend) startService(ctx context.Context, host sdk.Host, conn *nats.C
 		return func() {}, nil
 	}
 	return service.Start(ctx, conn, service.Config{
-		Prefix: s.Service, Requests: s.Requests, Host: host, Visibility: f.visibility,
+		Prefix: s.Service, Requests: s.Requests, Host: host, Visibility: f.visibility, Outages: f.outages,
 		Metadata: map[string]string{"cluster": s.Cluster, "subject": s.Subject, "stream": s.Stream},
 		Status:   func(ctx context.Context) any { return f.metrics(ctx, host) },
 	})

@@ -3,7 +3,7 @@ package nats
 import (
 	"context"
 	"errors"
-	"strings"
+	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
@@ -13,14 +13,26 @@ import (
 // The adapter stops while its Grove server pauses for lack of disk space or memory. Its copy of the stream would otherwise
 // fill the disk, and it would get requests that it cannot answer. To the other members it is a server that was stopped.
 
-// pauseInterval is how often the adapter asks whether its server has paused.
+// pauseInterval is how often the adapter asks whether its server has room again.
 const pauseInterval = time.Second
 
 var errPaused = errors.New("the Grove server has paused for lack of disk space or memory")
 
+// followOutages gives the adapter a signal that follows its server, until stop is called.
+func (f *Frontend) followOutages(ctx context.Context) (stop func()) {
+	f.outages = new(sdk.OutageSignal)
+	ctx, cancel := context.WithCancel(ctx)
+	var following sync.WaitGroup
+	following.Go(func() { f.outages.Follow(ctx, f.whole) })
+	return func() {
+		cancel()
+		following.Wait()
+	}
+}
+
 // serveUntilPause waits for the end of a pause, and calls serve. It returns errPaused when the next pause has ended serve.
 func (f *Frontend) serveUntilPause(ctx context.Context, host sdk.Host, member *cluster.Member) error {
-	if status, err := host.Status(ctx); err == nil && isPaused(status) {
+	if outage, _ := f.outages.Current(); isPaused(outage) {
 		f.setReady("", errPaused)
 		if !awaitStatus(ctx, host, hasRoom) {
 			return context.Cause(ctx)
@@ -30,7 +42,7 @@ func (f *Frontend) serveUntilPause(ctx context.Context, host sdk.Host, member *c
 	watched := make(chan struct{})
 	go func() { // ends with serving
 		defer close(watched)
-		if awaitStatus(serving, host, isPaused) {
+		if _, err := f.outages.Await(serving, isPaused); err == nil {
 			stop(errPaused)
 		}
 	}()
@@ -57,7 +69,7 @@ func awaitStatus(ctx context.Context, host sdk.Host, wanted func(sdk.Status) boo
 	}
 }
 
-func isPaused(status sdk.Status) bool { return strings.HasSuffix(status.Why, sdk.Paused) }
+func isPaused(outage sdk.Outage) bool { return outage == sdk.OutagePaused }
 
 // hasRoom reports whether a pause is over. A server that only helps with deletes needs its last space for the log.
 func hasRoom(status sdk.Status) bool { return status.Serving && status.Shortage() == "" }

@@ -18,6 +18,7 @@ func (f *Frontend) startSnapshots(ctx context.Context, host sdk.Host, b *broker)
 		return func() {}, nil
 	}
 	c := f.snapshotConfig(host, f.visibility)
+	c.Outages = f.outages
 	if s.JetStream {
 		js, err := jetstream.New(b.serviceConn)
 		if err != nil {

@@ -3,9 +3,11 @@ package zookeeper
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -38,6 +40,9 @@ type conn struct {
 	givenUp atomic.Pointer[error] // see giveUp
 	ended   atomic.Bool           // the reader has read the end of the connection
 
+	greeted   atomic.Bool // the client has asked for a session
+	interrupt sync.Once   // wakes the reader when the server drains
+
 	unconfirmed *sasl.Exchange // a login that is on its way to the session; see confirmSASL
 
 	confirmer sdk.Confirmer // the session, or nil
@@ -55,7 +60,7 @@ func newConn(s *Server, socket net.Conn) *conn {
 		auth:    newAuthentication(&s.cfg, &s.accounts, from),
 		out: outlet{
 			socket: socket, atOnce: withoutWaiting(socket), timeout: s.cfg.WriteTimeout, metrics: &s.cfg.Metrics, stats: counters,
-			logins: make(chan loginOutcome, 1), gone: make(chan struct{}),
+			logins: make(chan loginOutcome, 1), gone: make(chan struct{}), drained: make(chan struct{}),
 		},
 		stats: counters,
 	}
@@ -130,7 +135,13 @@ func (c *conn) read(ctx context.Context, session sdk.Session) error {
 	var op sdk.Op
 	var clock uint64 // when the batch came
 	for batch := 1; ; batch++ {
+		if c.server.draining.Load() && !c.frames.Buffered() {
+			return c.sayGoodbye(ctx, session)
+		}
 		frame, err := c.nextFrame(session)
+		if err != nil && c.server.draining.Load() && errors.Is(err, os.ErrDeadlineExceeded) {
+			return c.sayGoodbye(ctx, session)
+		}
 		if err != nil {
 			return err
 		}
@@ -178,6 +189,10 @@ func (c *conn) answerBatch(ctx context.Context, batch int, clock uint64, next se
 // ignore reads on after the last request, so that the client's end is noticed and the last reply is not lost to
 // requests that nobody read. The writer ends it by closing the socket.
 func (c *conn) ignore() error {
+	c.interrupt.Do(func() {}) // the last reply must get out also while the server drains
+	if c.server.draining.Load() {
+		_ = c.socket.SetReadDeadline(time.Now().Add(drainTime)) // if that fails, so does the read
+	}
 	if _, err := io.Copy(io.Discard, c.socket); err != nil {
 		return err
 	}

@@ -24,6 +24,10 @@ func (c *conn) handshake(ctx context.Context, host sdk.Host) (sdk.Session, error
 	if err != nil {
 		return nil, fmt.Errorf("handshake: %w", c.explainTLS(err))
 	}
+	c.greeted.Store(true)
+	if c.server.draining.Load() {
+		return nil, errHungUp
+	}
 	c.resumed = request.SessionID != 0 && request.LastZxidSeen > 0
 	response := wire.ConnectResponse{Short: request.Short}
 	session, err := c.open(ctx, host, c.login(request))

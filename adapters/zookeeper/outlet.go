@@ -46,8 +46,9 @@ type outlet struct {
 	writer    func()      // the goroutine that startWriter starts
 	hasWriter atomic.Bool // it was started
 
-	logins chan loginOutcome // of capacity one: outcomes of logins, for the reader that waits for each
-	gone   chan struct{}     // closed when the writer has ended
+	logins  chan loginOutcome // of capacity one: outcomes of logins, for the reader that waits for each
+	gone    chan struct{}     // closed when the writer has ended
+	drained chan struct{}     // closed when the reply to cookie.Drained has come
 
 	mu    sync.Mutex // makes polling and writing one step; guards what is below
 	ended error      // why nothing more is written
@@ -157,6 +158,13 @@ func (o *outlet) write(b *batch, n int, flush func(*batch) error) error {
 	for i := range b.messages[:n] {
 		size := encodedSize(b.messages[i : i+1])
 		left -= size
+		if b.messages[i].Cookie == cookie.Drained {
+			if err := flush(b); err != nil {
+				return err
+			}
+			close(o.drained)
+			continue
+		}
 		send, skipped := true, 0
 		if m := &b.messages[i]; m.Cookie&cookie.Keeper != 0 {
 			if send, skipped = o.keeper.answer(m); !send {

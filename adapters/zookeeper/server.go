@@ -37,6 +37,7 @@ type Server struct {
 	writers    sharedWriters
 	opening    atomic.Int64  // clients that wait for their sessions
 	closing    chan struct{} // see paceClose
+	draining   atomic.Bool   // see drain
 	complaints complaints
 	stats      stats.Port
 
@@ -78,14 +79,19 @@ func (s *Server) Serve(ctx context.Context, host sdk.Host) error {
 	if err != nil {
 		return fmt.Errorf("zookeeper: %w", err)
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	asked, cancel := context.WithCancel(ctx)
+	ctx, end := context.WithCancel(context.WithoutCancel(ctx))
 	var running sync.WaitGroup
 	s.writers.start(ctx, &running)
 	running.Go(func() {
-		<-ctx.Done()
+		if awaitStop(asked, host) {
+			s.drain()
+		}
+		<-asked.Done()
+		end()
 		s.hangUp(listener)
 	})
-	err = s.accept(ctx, listener, func(socket net.Conn) {
+	err = s.accept(asked, listener, func(socket net.Conn) {
 		running.Go(func() { s.serve(ctx, host, socket) })
 	})
 	cancel()
@@ -171,7 +177,7 @@ func (s *Server) enter(c *conn) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch most, each := s.cfg.MaxConnections, s.cfg.MaxPerAddress; {
-	case s.conns == nil:
+	case s.conns == nil, s.draining.Load():
 		return errHungUp
 	case most > 0 && len(s.conns) >= most:
 		return fmt.Errorf("%w: %d in all", errTooManyInAll, most)

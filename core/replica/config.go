@@ -62,6 +62,9 @@ type Config struct {
 	// entries, also while Open runs, and must not wait. Nil: the node never pauses.
 	Pause func() Pause
 
+	// Outage returns an error if Log.Sync should wait no longer for a leader. Nil: it always waits.
+	Outage func() error
+
 	// OnSync and OnSnapshot are called with the time that a sync of the log took, or the writing of a snapshot. Nil: not
 	// called.
 	OnSync, OnSnapshot func(time.Duration)
@@ -169,6 +172,9 @@ func (c *Config) applyDefaultsAndValidate() error {
 	c.SegmentSize = cmp.Or(c.SegmentSize, 64<<20)
 	c.MaxEntry = cmp.Or(c.MaxEntry, 512<<10)
 	c.LowSpace = cmp.Or(c.LowSpace, disk.DefaultLowSpace(c.SegmentSize))
+	if c.Outage == nil {
+		c.Outage = func() error { return nil }
+	}
 	if c.OnShortage == nil {
 		c.OnShortage = func(error) {}
 	}

@@ -65,7 +65,7 @@ type round struct {
 }
 
 // Sync returns when this node has applied every entry that any node had applied before the call. It waits through elections
-// until ctx ends. Its other errors say that the node has halted or is closed.
+// until ctx ends. Its other errors say that the node has halted, has an outage or is closed.
 func (l *Log) Sync(ctx context.Context) error { return l.reads.sync(ctx) }
 
 // AskLeader returns what Config.Decide of the leader answers. The leader has led after the call began, and has applied all
@@ -165,7 +165,7 @@ func (r *reads) catchUp(ctx context.Context) error {
 		if route := r.route.Load(); route != nil && r.catchUpWith(route) == nil {
 			return nil
 		}
-		if err := r.fsm.halt.err(); err != nil {
+		if err := cmp.Or(r.fsm.halt.err(), r.cfg.Outage()); err != nil {
 			return err
 		}
 		if !peer.Sleep(ctx, pause) {

@@ -64,6 +64,13 @@ func (s *Served) EndWaiting(why error) {
 	}
 }
 
+// Busy reports whether the frontend has yet to take the reply to an operation.
+func (s *Served) Busy() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.err == nil && (s.unanswered > 0 || s.waitsForNode.Load())
+}
+
 // Proposed returns the number of writes that wait for the log.
 func (s *Served) Proposed() int {
 	s.mu.Lock()

@@ -24,6 +24,7 @@ type Client struct {
 	conn    *conn         // nil while there is none
 	changed chan struct{} // closed, and made anew, whenever conn or closing changes
 	closing bool
+	moving  bool  // the last server has said goodbye, and there is no new connection yet
 	err     error // why the session is over, set before done is closed
 
 	tasks   sync.WaitGroup // see background
@@ -77,6 +78,7 @@ func (c *Client) run(ctx context.Context, conn *conn) {
 func (c *Client) attach(conn *conn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.moving = conn == nil && c.conn != nil && c.conn.frames.SaidGoodbye()
 	c.conn = conn
 	c.wake()
 }
@@ -140,6 +142,10 @@ func (c *Client) do(ctx context.Context, op *sdk.Op, watch watcher) (sdk.Message
 		}
 		question := c.askForWarnings(conn, op, call)
 		m, err := call.wait(ctx)
+		if errors.Is(err, errBroken) {
+			c.lost(ctx, conn)
+			continue
+		}
 		if question != nil && err == nil {
 			m.Result.Warnings = c.takeWarnings(ctx, question)
 		}
@@ -201,12 +207,11 @@ func (c *Client) Err() error {
 // the server did not confirm it; then the session ends by its time-out. A closed client stays closed: closing it
 // again does nothing.
 func (c *Client) Close() error {
-	conn, first := c.shut()
-	if !first {
+	if !c.shut() {
 		<-c.done
 		return nil
 	}
-	err := c.closeSession(conn)
+	err := c.closeSession()
 	c.stop()
 	<-c.done
 	c.tasks.Wait()
@@ -214,7 +219,7 @@ func (c *Client) Close() error {
 }
 
 // shut refuses further calls.
-func (c *Client) shut() (conn *conn, first bool) {
+func (c *Client) shut() (first bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	first = !c.closing && c.err == nil
@@ -222,7 +227,7 @@ func (c *Client) shut() (conn *conn, first bool) {
 		c.closing = true
 		c.wake()
 	}
-	return c.conn, first
+	return first
 }
 
 // background runs a task on a goroutine of its own, unless the session is over. The task ends with the session:
@@ -235,16 +240,27 @@ func (c *Client) background(task func()) {
 	}
 }
 
-func (c *Client) closeSession(conn *conn) error {
+// closeSession ends the session at the server. It waits for another connection only after a server has said goodbye.
+func (c *Client) closeSession() error {
 	op := &sdk.Op{Kind: sdk.OpCloseSession}
-	if conn == nil {
-		return failure(op, sdk.CodeConnectionLoss)
-	}
 	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
 	defer cancel()
-	call, err := conn.send(op, nil)
-	if err == nil {
-		_, err = call.wait(ctx)
+	for ctx.Err() == nil {
+		c.mu.Lock()
+		conn, moving := c.conn, c.moving && len(c.dialer.config.Servers) > 1
+		c.mu.Unlock()
+		if conn != nil {
+			call, err := conn.send(op, nil)
+			if err == nil {
+				_, err = call.wait(ctx)
+			}
+			if !errors.Is(err, errBroken) {
+				return failure(op, err)
+			}
+		} else if !moving {
+			break
+		}
+		c.lost(ctx, conn)
 	}
-	return failure(op, err)
+	return failure(op, sdk.CodeConnectionLoss)
 }

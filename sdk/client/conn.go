@@ -154,7 +154,10 @@ func (c *conn) serve(ctx context.Context, memory *memory) error {
 }
 
 // fail breaks the connection: what is unanswered is lost.
-func (c *conn) fail() {
+func (c *conn) fail() { c.failWith(sdk.CodeConnectionLoss) }
+
+// failWith breaks the connection, and gives the unanswered calls an error.
+func (c *conn) failWith(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.broken {
@@ -164,7 +167,7 @@ func (c *conn) fail() {
 	c.nc.Close()
 	close(c.dead)
 	for _, call := range c.calls {
-		call.finish(sdk.CodeConnectionLoss)
+		call.finish(err)
 	}
 	c.calls = nil
 }
@@ -203,6 +206,9 @@ func (c *conn) read(memory *memory) error {
 		frame, err := c.frames.Next()
 		if err != nil {
 			c.refuseLongReply(err)
+			if c.frames.SaidGoodbye() {
+				c.failWith(errBroken)
+			}
 			return err
 		}
 		h, body, err := wire.DecodeReplyHeader(frame)

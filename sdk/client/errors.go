@@ -24,7 +24,7 @@ func (e unknownOutcome) Unwrap() []error { return []error{e.error, ErrUnknownOut
 // repeatable reports whether an operation may be sent again when it is not known whether the server has done it.
 func repeatable(kind sdk.OpKind) bool { return !kind.Writes() || kind == sdk.OpSync }
 
-// errBroken is returned by conn.send when the connection was already gone: nothing has been sent.
+// errBroken says that a request had no effect: the connection was already gone, or the server has stopped before it.
 var errBroken = errors.New("connection is broken")
 
 // words are the operations as callers know them.

@@ -90,6 +90,9 @@ func (b *border) handle(ctx context.Context, d delivery) error {
 			return b.snapshot(ctx, s, string(body.Snapshot.GetPath()), body.Snapshot.GetReader())
 		})
 	case *pluginpb.Frame_StatusRequest:
+		if known := body.StatusRequest.KnownOutage; known != nil {
+			return b.begin(ctx, id, 1, func(ctx context.Context, s *served) error { return b.outage(ctx, s, sdk.Outage(*known)) })
+		}
 		return b.begin(ctx, id, 1, b.status)
 	case *pluginpb.Frame_LogIn:
 		return b.answer(ctx, d, func(ctx context.Context) (*pluginpb.Frame, error) { return answerLogIn(ctx, b.host, body.LogIn) })
@@ -223,4 +226,12 @@ func (b *border) status(ctx context.Context, s *served) error {
 	answer := status(now)
 	answer.HasLogins, answer.HasKeys = true, true
 	return b.tell(ctx, s, &pluginpb.Frame{Body: &pluginpb.Frame_Status{Status: answer}})
+}
+
+func (b *border) outage(ctx context.Context, s *served, known sdk.Outage) error {
+	now, err := sdk.AwaitOutage(ctx, b.host, known)
+	if err != nil {
+		return err
+	}
+	return b.tell(ctx, s, &pluginpb.Frame{Body: &pluginpb.Frame_Status{Status: &pluginpb.Status{Outage: new(string(now))}}})
 }

@@ -39,7 +39,7 @@ func (b *border) openFeed(ctx context.Context, want sdk.Following, reader *plugi
 }
 
 func following(f *pluginpb.Follow) sdk.Following {
-	want := sdk.Following{From: f.GetFrom(), Details: f.GetDetails(), Backpressure: f.GetBackpressure()}
+	want := sdk.Following{From: f.GetFrom(), Details: f.GetDetails(), Backpressure: f.GetBackpressure(), Patient: f.GetPatient()}
 	for _, path := range f.GetPaths() {
 		want.Paths = append(want.Paths, string(path))
 	}

@@ -76,6 +76,7 @@ var errIgnoresReader = fmt.Errorf("the server cannot limit a feed or a snapshot 
 
 func (r *remote) follow(ctx context.Context, reader *pluginpb.Reader, want sdk.Following) (sdk.Feed, error) {
 	follow := &pluginpb.Follow{Reader: reader, From: want.From, Window: feedWindow, Details: want.Details, Backpressure: want.Backpressure}
+	follow.Patient = want.Patient
 	for _, path := range want.Paths {
 		follow.Paths = append(follow.Paths, []byte(path))
 	}
@@ -135,6 +136,16 @@ func (r *remote) Status(ctx context.Context) (sdk.Status, error) {
 func (r *remote) status(ctx context.Context) (*pluginpb.Status, error) {
 	request := &pluginpb.Frame_StatusRequest{StatusRequest: &pluginpb.StatusRequest{}}
 	return askOnce(ctx, r, &pluginpb.Frame{Body: request}, (*pluginpb.Frame).GetStatus)
+}
+
+// AwaitOutage implements sdk.OutageReporter.
+func (r *remote) AwaitOutage(ctx context.Context, known sdk.Outage) (sdk.Outage, error) {
+	request := &pluginpb.Frame_StatusRequest{StatusRequest: &pluginpb.StatusRequest{KnownOutage: new(string(known))}}
+	now, err := askOnce(ctx, r, &pluginpb.Frame{Body: request}, (*pluginpb.Frame).GetStatus)
+	if err == nil && now.Outage == nil {
+		err = sdk.CodeUnimplemented
+	}
+	return sdk.Outage(now.GetOutage()), err
 }
 
 // askOnce sends a request that has one answer, and returns the body that get finds in it.

@@ -26,6 +26,7 @@ const (
 	Audited            Kind = 9  // for which of some transactions the member has written lines of the audit log; see package auditonce
 	SingleWrites       Kind = 10 // the member has clients that send one write at a time; see package gate
 	Demands            Kind = 11 // how much the spaces want to write through the member; see package gate
+	HandOver           Kind = 20 // a step in a planned change of the leader; see package handover
 )
 
 // Timeout limits the wait for one answer. A test may make it longer.

@@ -110,10 +110,10 @@ func (g *Guard) admit(ctx context.Context, method string) (context.Context, *Cal
 	if err != nil {
 		return nil, nil, err
 	}
-	switch {
+	switch outage, _ := g.monitor.Outages.Current(); {
 	case isAboutCluster(method): // it shows no key, so no later check follows
 		err = c.CatchUp(ctx)
-	case g.anonymous.Rights().Limited() && g.monitor.Led().Err() != nil: // a member that is cut off hears of no revocation
+	case g.anonymous.Rights().Limited() && outage.Leaderless(): // a member that is cut off hears of no revocation
 		err = rpctypes.ErrGRPCNoLeader
 	}
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/peer"
@@ -20,6 +21,8 @@ type Call struct {
 	*Client
 	method string
 	urgent bool // it may use the client's reserve
+
+	Wrote atomic.Bool // a write of the call has reached a session, and so may have been applied
 
 	mu       sync.Mutex // guards the fields below
 	kept     int        // its part of the client's

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,12 +15,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-const (
-	pollInterval = 250 * time.Millisecond
-	// leaderlessTime is how long a member must be without a leader before it ends the streams that require one. So an ordinary
-	// election ends none.
-	leaderlessTime = 3 * time.Second
-)
+const pollInterval = 250 * time.Millisecond
 
 // Monitor follows the state of this member.
 type Monitor struct {
@@ -30,9 +24,7 @@ type Monitor struct {
 	term                 atomic.Uint64
 	serving, hasAccounts atomic.Bool
 
-	mu   sync.Mutex         // guards the fields below
-	led  context.Context    // see Led
-	lose context.CancelFunc // ends led
+	Outages sdk.OutageSignal // the caller makes it follow the host
 }
 
 // NewMonitor returns a monitor for the keys below a root with the given Stat. The id of the cluster is the same on all
@@ -43,7 +35,6 @@ func NewMonitor(ctx context.Context, host sdk.Host, root sdk.Stat) (*Monitor, er
 		return nil, err
 	}
 	m := &Monitor{host: host, clusterID: ID(fmt.Sprint(root.Czxid, root.Ctime)), memberID: ID(status.NodeID)}
-	m.led, m.lose = context.WithCancel(context.Background())
 	m.term.Store(status.Term)
 	m.serving.Store(status.Serving)
 	m.hasAccounts.Store(status.HasAccounts)
@@ -74,22 +65,19 @@ func ID(name string) uint64 {
 func (m *Monitor) Run(ctx context.Context) {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
-	for served := time.Now(); ; {
+	for {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
 			return
 		}
-		if m.poll(ctx) {
-			served = time.Now()
-		}
-		m.setLed(time.Since(served) < leaderlessTime)
+		m.poll(ctx)
 	}
 }
 
-// poll reports whether the server serves. One that does not answer is not serving.
-func (m *Monitor) poll(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, leaderlessTime)
+// poll reads the status. A server that does not answer is not serving.
+func (m *Monitor) poll(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, sdk.OutageDelay)
 	defer cancel()
 	status, err := m.host.Status(ctx)
 	if err == nil {
@@ -97,17 +85,6 @@ func (m *Monitor) poll(ctx context.Context) bool {
 		m.hasAccounts.Store(status.HasAccounts)
 	}
 	m.serving.Store(err == nil && status.Serving)
-	return m.serving.Load()
-}
-
-func (m *Monitor) setLed(led bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if !led {
-		m.lose()
-	} else if m.led.Err() != nil {
-		m.led, m.lose = context.WithCancel(context.Background())
-	}
 }
 
 // HasLeader reports whether this member had a leader a moment ago.
@@ -115,13 +92,6 @@ func (m *Monitor) HasLeader() bool { return m.serving.Load() }
 
 // HasAccounts reports whether the cluster had accounts a moment ago.
 func (m *Monitor) HasAccounts() bool { return m.hasAccounts.Load() }
-
-// Led returns a context that ends when this member has had no leader for some seconds.
-func (m *Monitor) Led() context.Context {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.led
-}
 
 // Header returns the header of a response.
 func (m *Monitor) Header(revision int64) *pb.ResponseHeader {

@@ -126,6 +126,9 @@ func (s *Service) whyUnhealthy(r *http.Request) string {
 		}
 	}
 	if err == nil && query.Get("serializable") != "true" && !slices.Contains(query["exclude"], "linearizable_read") {
+		if outage, _ := s.Monitor.Outages.Current(); outage != sdk.NoOutage {
+			return outage.Error()
+		}
 		_, err = s.Store.Sync(ctx)
 	}
 	return status.Convert(err).Message()

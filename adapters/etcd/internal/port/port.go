@@ -24,11 +24,13 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 const (
 	handshakeTimeout = 10 * time.Second
 	acceptPause      = 50 * time.Millisecond // after a failed accept, as when the process has no file descriptor left
+	drainTime        = 2 * time.Second       // for each step of drain
 )
 
 // Protocols lists what a TLS configuration must offer, in the order of preference.
@@ -36,7 +38,7 @@ var Protocols = []string{"h2", "http/1.1"}
 
 // Port has the servers of one address.
 type Port struct {
-	GRPC *grpc.Server
+	GRPC func(...grpc.ServerOption) *grpc.Server // returns a new server with further options
 	HTTP http.Handler
 	TLS  func() *tls.Config           // returns the configuration for the next handshake; nil for no TLS
 	Bad  func(from net.Addr, _ error) // is told of each TLS handshake that fails
@@ -45,39 +47,75 @@ type Port struct {
 	Subject func(raw []byte) string // names the subject of a client's certificate; nil ignores it
 
 	Clients *client.Clients // admits each connection
+	Outages *sdk.OutageSignal
 }
 
-// Serve accepts connections until ctx ends. It then closes the listener and all connections.
+// Serve accepts connections until the member stops, and then answers the requests that it has read. When ctx ends, it closes
+// the listener and all connections at once.
 func (p Port) Serve(ctx context.Context, listener net.Listener) {
-	var running sync.WaitGroup
-	forGRPC, forHTTP := newQueue(listener.Addr()), newQueue(listener.Addr())
+	ctx, cancel := context.WithCancel(ctx)
+	var running, accepting sync.WaitGroup
+	forGRPC, forHTTP := &rpcServers{life: ctx, create: p.GRPC, addr: listener.Addr()}, newQueue(listener.Addr())
+	forGRPC.renew(false)
 	web := newWeb(p.HTTP, p.Log)
-	running.Go(func() { _ = p.GRPC.Serve(forGRPC) }) // ends with Stop
-	running.Go(func() { _ = web.Serve(forHTTP) })    // ends with Close
-	running.Go(func() {
-		for {
-			conn, err := listener.Accept()
-			if errors.Is(err, net.ErrClosed) {
-				return
-			}
-			if err != nil {
-				p.Log.Warn("cannot accept a connection", "error", err)
-				<-time.After(acceptPause)
-				continue
-			}
-			running.Go(func() { p.dispatch(ctx, conn, forGRPC, forHTTP) })
-		}
+	running.Go(func() { _ = web.Serve(forHTTP) }) // ends with Close
+	accepting.Go(func() {
+		p.accept(listener, func(conn net.Conn) { accepting.Go(func() { p.dispatch(ctx, conn, forGRPC, forHTTP) }) })
 	})
-	<-ctx.Done()
-	_ = errors.Join(listener.Close(), web.Close()) // nothing is lost
-	web.cancel()                                   // not earlier: a client that is told "canceled" does not try another member
-	p.GRPC.Stop()
+	p.followOutages(ctx, forGRPC, web)
+
+	_ = listener.Close()         // nothing is lost
+	drain := func(step func()) { // the goroutine ends with cancel at the latest
+		limited, done := context.WithTimeout(ctx, drainTime)
+		running.Go(func() {
+			defer done()
+			step()
+		})
+		<-limited.Done()
+	}
+	forGRPC.renew(true) // its clients leave now; the new server is for the last arrivals
+	drain(accepting.Wait)
+	drain(func() { _ = web.Shutdown(ctx) })
+	forGRPC.replace(nil)
+	drain(forGRPC.running.Wait)
+
+	_ = web.Close()
+	web.cancel() // not earlier: a client that is told "canceled" does not try another member
+	cancel()
 	running.Wait()
 	web.wait()
 }
 
+// accept passes on connections until the listener is closed.
+func (p Port) accept(listener net.Listener, take func(net.Conn)) {
+	for {
+		switch conn, err := listener.Accept(); {
+		case errors.Is(err, net.ErrClosed):
+			return
+		case err != nil:
+			p.Log.Warn("cannot accept a connection", "error", err)
+			<-time.After(acceptPause)
+		default:
+			take(conn)
+		}
+	}
+}
+
+// followOutages keeps no connection for long during an outage. It returns when the member stops or ctx ends.
+func (p Port) followOutages(ctx context.Context, forGRPC *rpcServers, web *web) {
+	for serving := true; ; {
+		outage, err := p.Outages.Await(ctx, func(o sdk.Outage) bool { return o == sdk.OutageStopping || serving != (o == sdk.NoOutage) })
+		if err != nil || outage == sdk.OutageStopping {
+			return
+		}
+		serving = !serving
+		forGRPC.renew(!serving)
+		web.SetKeepAlivesEnabled(serving)
+	}
+}
+
 // dispatch hands a connection to the server of its protocol.
-func (p Port) dispatch(ctx context.Context, raw net.Conn, forGRPC, forHTTP *queue) {
+func (p Port) dispatch(ctx context.Context, raw net.Conn, forGRPC *rpcServers, forHTTP *queue) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	keep := context.AfterFunc(ctx, func() { _ = raw.Close() })
@@ -130,10 +168,12 @@ func newQueue(addr net.Addr) *queue {
 	return q
 }
 
-// put hands a connection to the server, or closes it if ctx ends first.
+// put hands a connection to the server, or closes it if ctx or the server ends first.
 func (q *queue) put(ctx context.Context, conn net.Conn) {
 	select {
 	case q.conns <- conn:
+	case <-q.closed:
+		_ = conn.Close()
 	case <-ctx.Done():
 		_ = conn.Close()
 	}

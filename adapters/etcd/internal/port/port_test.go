@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/budget"
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
@@ -32,7 +33,7 @@ func TestAStopClosesConnectionsBeforeItCancelsTheirRequests(t *testing.T) {
 		listener := simtest.Listen(t)
 		ctx, stop := context.WithCancel(t.Context())
 		requests, stopped, answer := make(chan context.Context, 1), make(chan struct{}), make(chan []byte, 1)
-		p := Port{GRPC: grpc.NewServer(), Log: slog.Default(), Clients: client.New(budget.New(1<<30), slog.Default()), HTTP: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		p := Port{GRPC: grpc.NewServer, Outages: new(sdk.OutageSignal), Log: slog.Default(), Clients: client.New(budget.New(1<<30), slog.Default()), HTTP: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			requests <- r.Context()
 			stop()
 			close(stopped)

@@ -28,7 +28,7 @@ const (
 // with JSON. That server's own ServeHTTP would buffer requests without a limit.
 type relay struct {
 	net.Conn
-	grpc      *queue
+	grpc      *rpcServers
 	transport http.Transport
 	life      context.Context // ends the pipes
 	end       context.CancelFunc
@@ -36,7 +36,7 @@ type relay struct {
 
 type relayKey struct{}
 
-func newRelay(conn net.Conn, grpc *queue) *relay {
+func newRelay(conn net.Conn, grpc *rpcServers) *relay {
 	r := &relay{Conn: conn, grpc: grpc}
 	r.life, r.end = context.WithCancel(context.Background())
 	r.transport.DialContext, r.transport.DisableCompression, r.transport.MaxConnsPerHost = r.dial, true, 1

@@ -52,7 +52,7 @@ func (k *Keys) Events(ctx context.Context, span sdk.KeySpan, from int64) (sdk.Ke
 
 // Feed returns a feed of the changes after a zxid.
 func (k *Keys) Feed(ctx context.Context, zxid int64) (sdk.Feed, error) {
-	return k.host.Follow(ctx, sdk.Following{From: zxid, Paths: []string{string(k.root) + "/**"}})
+	return k.host.Follow(ctx, sdk.Following{From: zxid, Paths: []string{string(k.root) + "/**"}, Patient: true})
 }
 
 // Revision returns the newest revision at this member, or 0 if the root is gone.

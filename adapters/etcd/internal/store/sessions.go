@@ -65,6 +65,9 @@ func call(ctx context.Context, sessions *sdk.ReopeningCaller, ops []sdk.Op, repe
 			return nil, Failure(err)
 		}
 		replies, err := caller.CallAll(ctx, ops...)
+		if c := client.CallOf(ctx); c != nil && !repeatable && !errors.Is(err, sdk.ErrNotSent) {
+			c.Wrote.Store(true)
+		}
 		if !errors.Is(err, sdk.ErrSessionClosed) || try == sessionTries || !repeatable && !errors.Is(err, sdk.ErrNotSent) {
 			return replies, Failure(err)
 		}

@@ -44,6 +44,9 @@ func (a authenticator) Check(c server.ClientAuthentication) bool {
 		c.RegisterUser(own)
 		return true
 	}
+	if a.turnsAway(c) {
+		return false
+	}
 	admitted := a.diversion.awaitStart() && a.admitClient(c)
 	if admitted {
 		a.noteLogin(c)

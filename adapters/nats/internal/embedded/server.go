@@ -1,6 +1,7 @@
 package embedded
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,6 +53,8 @@ type Config struct {
 	Access *Access        // what was read from the users and the TLS files; if it is nil, Start reads them
 	Guard  sdk.LoginGuard // logs, counts and slows down failed logins; may be nil
 
+	Outages *sdk.OutageSignal // says when the server must send its clients away; may be nil
+
 	Accounts func(*Server) Accounts // is called once, before the server accepts clients; nil if none has an account
 }
 
@@ -64,6 +67,7 @@ type Server struct {
 	guard        sdk.LoginGuard // may be nil
 	accounts     Accounts       // may be nil
 	rooms        rooms
+	outages      *sdk.OutageSignal
 	diversion    *Diversion
 	life         context.Context // ends with Stop
 	denied       forbidden
@@ -75,7 +79,7 @@ type Server struct {
 	awake        chan struct{} // see Awake
 	outdated     chan struct{} // see Outdated
 	outdate      func()        // closes it
-	stopWatching func()        // ends the goroutine of limitUnread
+	stopWatching func()        // ends the goroutines of limitUnread and dismissClients
 	lock         io.Closer     // holds the lock of StoreDir
 }
 
@@ -95,7 +99,7 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	rules := c.Access.current()
 	s := &Server{
 		keys: keys, access: c.Access, guard: c.Guard, denied: deniedToClients(c), greeting: rules.greeting(), outdated: make(chan struct{}),
-		loggedIn: c.LoggedIn, awake: make(chan struct{}),
+		loggedIn: c.LoggedIn, awake: make(chan struct{}), outages: cmp.Or(c.Outages, new(sdk.OutageSignal)),
 	}
 	if !c.Rest {
 		close(s.awake)
@@ -129,6 +133,7 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	var watching sync.WaitGroup
 	life, end := context.WithCancel(context.Background())
 	watching.Go(func() { s.limitUnread(life) })
+	watching.Go(func() { s.dismissClients(life) })
 	s.rooms.plain, s.rooms.withJetStream = sharedSubjects(c, s.diversion.pass)
 	if s.life = life; c.Accounts != nil {
 		s.accounts = c.Accounts(s)

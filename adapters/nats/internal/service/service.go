@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -38,6 +39,7 @@ type Config struct {
 	Requests   bool // enables get, list, set, delete and multi
 	Host       sdk.Host
 	Visibility message.Visibility
+	Outages    *sdk.OutageSignal // says when other members must get these requests; may be nil
 
 	// OneLogin makes a small service for the clients of one login, which Host adds to the sessions. It leaves the status and
 	// $SRV to the service of all clients.
@@ -97,13 +99,18 @@ func Start(ctx context.Context, conn *nats.Conn, c Config) (stop func(), err err
 		handlers, err = s.directory.handlers()
 		keep(conn.QueueSubscribe(c.Prefix+".status", micro.DefaultQueueGroup, s.statusReceiver(status)))
 	}
+	var leaves []func()
 	for name, answer := range endpoints {
-		keep(conn.QueueSubscribe(c.Prefix+"."+name, micro.DefaultQueueGroup, s.receiver(ctx, name, answer)))
+		leave, failed := queue.Subscribe(conn, c.Outages, c.Prefix+"."+name, micro.DefaultQueueGroup, s.receiver(ctx, name, answer))
+		leaves, err = append(leaves, leave), cmp.Or(err, failed)
 	}
 	for subject, handler := range handlers {
 		keep(conn.Subscribe(subject, handler))
 	}
 	stop = func() {
+		for _, leave := range leaves {
+			leave()
+		}
 		for _, subscription := range subscriptions {
 			_ = subscription.Unsubscribe() // fails only for nil, and on a closed connection
 		}

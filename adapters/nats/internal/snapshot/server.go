@@ -41,6 +41,8 @@ type Config struct {
 	Visibility message.Visibility
 	OneLogin   bool // the clients have one login, and may keep only one snapshot open, so that other logins get theirs
 
+	Outages *sdk.OutageSignal // says when other members must get the requests; may be nil
+
 	// StreamEnd returns the last sequence number of the stream named Stream, and the zxid there. It is nil without JetStream.
 	StreamEnd func(ctx context.Context) (sequence uint64, zxid int64, err error)
 	Stream    string
@@ -75,10 +77,11 @@ func Start(ctx context.Context, conn *nats.Conn, c Config) (stop func(), err err
 	}
 	var running sync.WaitGroup
 	running.Go(func() { s.run(ctx, requests) })
-	firstPages, err := conn.QueueSubscribe(c.Subject, micro.DefaultQueueGroup, receive)
+	leave, err := queue.Subscribe(conn, c.Outages, c.Subject, micro.DefaultQueueGroup, receive)
 	nextPages, nextErr := conn.Subscribe(s.pages+"*", receive)
 	stop = func() {
-		_, _ = firstPages.Unsubscribe(), nextPages.Unsubscribe() // these fail only for nil, and on a closed connection
+		leave()
+		_ = nextPages.Unsubscribe() // fails only for nil, and on a closed connection
 		cancel()
 		waiting.Close()
 		running.Wait()

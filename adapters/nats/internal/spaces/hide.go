@@ -17,6 +17,7 @@ func inSpace(c sdk.Change) bool { return c.InSpace }
 
 // Follow implements sdk.Host.
 func (o outside) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
+	want.Patient = true // the adapter follows the outages itself
 	all, err := o.Host.Follow(ctx, want)
 	if err != nil {
 		return nil, err

@@ -52,6 +52,7 @@ func (h *loginHost) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, e
 	if !ok {
 		return nil, errNoAccounts
 	}
+	want.Patient = true // the embedded server disconnects the clients in an outage
 	return host.FollowAs(ctx, h.who, want)
 }
 

@@ -9,6 +9,9 @@ const (
 	Keeper = 1 << 34 // the outlet changes the reply for a client of ClickHouse Keeper
 )
 
+// Drained is the cookie of the operation that follows the last request when the server stops. No request has all flags.
+const Drained = Last | SASL | Keeper
+
 const (
 	clockShift = 35
 	clockMask  = 1<<(64-clockShift) - 1

@@ -1,0 +1,92 @@
+package zookeeper
+
+import (
+	"context"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/grove-coordination/grove/adapters/zookeeper/internal/cookie"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/wire"
+)
+
+// In an outage the core ends the sessions, and so the connections. Only a member that stops leaves that to the frontend:
+// each connection stops reading, answers what it has read, and ends with wire.Goodbye.
+
+const (
+	drainTime     = 2 * time.Second // for all that
+	drainInterval = 5 * time.Millisecond
+)
+
+// awaitStop reports whether the member stops. It returns false if ctx ends first, or the host cannot tell.
+func awaitStop(ctx context.Context, host sdk.Host) bool {
+	reporter, ok := host.(sdk.OutageReporter)
+	for outage := sdk.NoOutage; ok && outage != sdk.OutageStopping; {
+		var err error
+		outage, err = reporter.AwaitOutage(ctx, outage)
+		ok = err == nil
+	}
+	return ok
+}
+
+// drain refuses new connections, and waits until those with sessions have ended.
+func (s *Server) drain() {
+	s.draining.Store(true)
+	for _, c := range s.withSessions() {
+		c.interrupt.Do(func() { _ = c.socket.SetReadDeadline(time.Now()) }) // fails only if it is closed
+	}
+	for began := time.Now(); len(s.withSessions()) > 0 && time.Since(began) < drainTime; {
+		pause(context.Background(), drainInterval)
+	}
+}
+
+// withSessions returns the connections that have a session, or are opening one.
+func (s *Server) withSessions() []*conn {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.DeleteFunc(slices.Collect(maps.Keys(s.conns)), func(c *conn) bool { return !c.greeted.Load() })
+}
+
+// sayGoodbye ends the connection after the last reply. It returns io.EOF if the client has closed its side too.
+func (c *conn) sayGoodbye(ctx context.Context, session sdk.Session) error {
+	c.interrupt.Do(func() {}) // from now on drain leaves the deadline alone
+	if err := c.awaitReplies(ctx, session); err != nil {
+		return err
+	}
+	if c.out.closed.Swap(true) || !c.out.intact() {
+		return errHungUp
+	}
+	_ = c.socket.SetDeadline(time.Now().Add(stopTime)) // if that fails, so does the write
+	if _, err := io.WriteString(c.socket, wire.Goodbye); err != nil {
+		return err
+	}
+	if err := closeWrite(c.socket); err != nil {
+		return err
+	}
+	if _, err := io.Copy(io.Discard, c.socket); err != nil { // unread bytes would cause a reset, which can destroy replies
+		return err
+	}
+	return io.EOF
+}
+
+// awaitReplies returns when the replies to all submitted requests are written.
+func (c *conn) awaitReplies(ctx context.Context, session sdk.Session) error {
+	var last sdk.Op
+	refuse(&last, sdk.CodeConnectionLoss)
+	if err := session.Submit(ctx, cookie.Drained, &last); err != nil {
+		return err
+	}
+	if err := c.out.writeReplies(); err != nil {
+		return err
+	}
+	select {
+	case <-c.out.drained:
+		return c.out.writeReplies() // waits for a writer that is still busy
+	case <-c.out.gone:
+		return sdk.ErrSessionClosed
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
