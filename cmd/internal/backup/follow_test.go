@@ -353,3 +353,25 @@ func TestOneWrongClockDoesNotAgeABase(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoreByTimeWarnsOfAClockThatWasAhead(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		var ahead atomic.Int64
+		dir := t.TempDir()
+		s := openSource(t, core.Config{Dir: t.TempDir(), Now: func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }})
+		f := follow(t, s, Following{Dir: dir, MaxSize: 1 << 30})
+		var moments []time.Time
+		for _, by := range []time.Duration{0, time.Hour, 0} {
+			time.Sleep(50 * time.Millisecond)
+			ahead.Store(int64(by))
+			s.write("")
+			moments = append(moments, time.Now())
+		}
+		f.end()
+		for i, want := range []int{0, 0, 1} {
+			if _, reached, err := (offline.Source{Name: dir}).StateAt(offline.Moment{Time: moments[i]}); err != nil || len(reached.Warnings) != want {
+				t.Errorf("moment %d: %v, %v", i, reached.Warnings, err)
+			}
+		}
+	})
+}

@@ -2,6 +2,7 @@ package offline
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/grove-coordination/grove/core"
@@ -60,7 +61,7 @@ func reachInSeries(from Source, until Moment) (Reached, error) {
 	if IsDamage(err) && r.reached.Zxid > 0 {
 		err = fmt.Errorf("%w; --until %#x restores the last state before that, of %s", err, r.reached.Zxid, r.reached.Time.Format(timeLayout))
 	}
-	r.reached.base, r.reached.Warnings = s.number, append(s.warnings(), warnings...)
+	r.reached.base, r.reached.Warnings = s.number, slices.Concat(s.warnings(), warnings, r.reached.Warnings)
 	return r.reached, err
 }
 
@@ -84,7 +85,14 @@ func (r *replay) run(p point) error {
 	if !r.until.has(r.reached.Zxid, r.reached.Time) {
 		return errBeforeStart(r.name, r.reached.Time, r.reached.Zxid)
 	}
+	jumped := false // the entry after the moment is so much later that its clock may have been wrong
 	for s, err := range p.entries() {
+		if jumped {
+			if err != nil || r.warnOfEarlier(s) { // damage after the moment does not matter
+				return nil
+			}
+			continue
+		}
 		if err != nil {
 			return err
 		}
@@ -93,11 +101,29 @@ func (r *replay) run(p point) error {
 			return fmt.Errorf("%s: %w", r.name, err)
 		case !more && r.reached.Time.UnixMilli() == 0: // the log begins with the cluster
 			return fmt.Errorf("%s begins after that moment, at %s", r.name, time.UnixMilli(r.latest).UTC().Format(timeLayout))
+		case !more && !r.until.Time.IsZero() && time.UnixMilli(r.latest).Sub(r.until.Time) > suspectJump:
+			jumped = true
 		case !more:
 			return nil
 		}
 	}
 	return nil
+}
+
+// suspectJump is more than the clocks of two leaders should differ.
+const suspectJump = time.Minute
+
+// warnOfEarlier warns if an entry that the replay leaves out has a time before the moment, and reports whether it has. Only
+// the operator knows which of the two clocks was right.
+func (r *replay) warnOfEarlier(s disk.Stored) bool {
+	e, err := s.Entry()
+	if err != nil || e.Time == 0 || !r.until.has(0, time.UnixMilli(e.Time)) {
+		return false
+	}
+	r.reached.Warnings = []string{fmt.Sprintf("the cluster's clock reached %s and was then set back to %s: "+
+		"the changes since are left out; give --until a zxid to get them",
+		time.UnixMilli(r.latest).UTC().Format(timeLayout), time.UnixMilli(e.Time).UTC().Format(timeLayout))}
+	return true
 }
 
 // apply applies an entry record by record, because a moment can be within it. It reports whether all of it belongs to
