@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"os/exec"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
@@ -34,8 +34,8 @@ type ensemble struct {
 // serverProcess is one of them. Its addresses stay the same over restarts.
 type serverProcess struct {
 	id, zookeeper, admin, peer string
-	process                    *exec.Cmd // nil for a simulated server
-	kill                       func()    // nil while the server does not run
+	process                    *testcluster.Process // nil for a simulated server
+	kill                       func()               // nil while the server does not run
 	http                       *http.Client
 	log                        *logBuffer
 	flags                      []string // more flags of "grove serve"
@@ -89,8 +89,7 @@ func (e *ensemble) open(flags func(id string) []string) *ensemble {
 	return e
 }
 
-// freeAddress is one that nobody listened on a moment ago, and that this does not give twice. Its port is none of those that
-// the system gives to whoever asks for any, which may be somebody else's before it is used.
+// freeAddress returns an address that no other test gets until this one ends.
 func freeAddress(t testing.TB) string {
 	t.Helper()
 	if isSimulated(t) {
@@ -98,20 +97,12 @@ func freeAddress(t testing.TB) string {
 		defer l.Close()
 		return l.Addr().String()
 	}
-	for range 1000 {
-		address := fmt.Sprintf("127.0.0.1:%d", 4_800+rand.IntN(2_200)) // see .ci/ports
-		claim, err := net.ListenPacket("udp", address)                 // keeps other tests away, also those of another process
-		if err != nil {
-			continue
-		}
-		t.Cleanup(func() { _ = claim.Close() })
-		if l, err := net.Listen("tcp", address); err == nil {
-			l.Close()
-			return address
-		}
+	address, claim, err := testcluster.ReserveLoopback()
+	if err != nil {
+		t.Fatal(err)
 	}
-	t.Fatal("no address is free")
-	return ""
+	t.Cleanup(func() { _ = claim.Close() })
+	return address
 }
 
 func (e *ensemble) start(s *serverProcess) {
@@ -124,16 +115,16 @@ func (e *ensemble) start(s *serverProcess) {
 		s.kill = startSimulated(e.t, args, s.log)
 		return
 	}
-	s.process = exec.Command("grove", args...)
-	s.process.Dir = e.dir
+	cmd := exec.Command("grove", args...)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = e.dir, s.log, s.log
 	if e.steady {
-		s.process.Env = append(s.process.Environ(), steadyVariable+"=1")
+		cmd.Env = append(cmd.Environ(), steadyVariable+"=1")
 	}
-	s.process.Stdout, s.process.Stderr = s.log, s.log
-	if err := s.process.Start(); err != nil {
+	process, err := testcluster.StartProcess(cmd)
+	if err != nil {
 		e.t.Fatal(err)
 	}
-	s.kill = func() { _, _ = s.process.Process.Kill(), s.process.Wait() } // Wait says that it was killed
+	s.process, s.kill = process, process.Kill
 }
 
 // kill ends a server as a power cut of the process would.

@@ -25,6 +25,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -80,7 +81,8 @@ func (s *reloadable) start(flags ...string) {
 	if s.stderr != nil {
 		s.cmd.Stderr = s.stderr
 	}
-	s.must(s.cmd.Start())
+	process, err := testcluster.StartProcess(s.cmd)
+	s.must(err)
 	var reading sync.WaitGroup
 	reading.Go(func() {
 		for lines := bufio.NewScanner(output); lines.Scan(); {
@@ -90,9 +92,9 @@ func (s *reloadable) start(flags ...string) {
 		}
 	})
 	s.t.Cleanup(func() {
-		_ = s.cmd.Process.Signal(syscall.SIGTERM)
-		defer time.AfterFunc(hangLimit, func() { _ = s.cmd.Process.Kill() }).Stop()
-		if err := s.cmd.Wait(); err != nil {
+		_ = process.Signal(syscall.SIGTERM) // it may have ended
+		if err := process.Wait(); err != nil {
+			process.Kill()
 			s.t.Errorf("the server has ended with %v:\n%s", err, s.logged())
 		}
 		_ = output.Close()

@@ -1,82 +1,77 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"net/http"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
-	"strings"
-	"syscall"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 )
 
 const (
-	portsOfMember = 4
-	superuser     = "super:admin"
-	superDigest   = "digest:super:xQJmxLMiHGwaqBvst5y6rkB6HQs="
+	superuser   = "super:admin"
+	superDigest = "digest:super:xQJmxLMiHGwaqBvst5y6rkB6HQs="
 )
 
-// member is one server. Its addresses stay the same from one process to the next.
+// member is one server.
 type member struct {
-	name, dir                    string
-	etcd, zookeeper, admin, peer string
-	process                      *exec.Cmd // nil while it does not run
+	*testcluster.Server
+	started bool // stays true after a crash, so that recover does not hide one
 }
 
-func (m *member) String() string { return m.name }
+func (m *member) String() string { return m.ID }
 
 // cluster is the servers. Only the main goroutine starts and ends them.
 type cluster struct {
+	*testcluster.Cluster
 	grove, feed string
 	members     []*member
-	relay       *relay
 }
 
-// startCluster starts servers without data, and waits until they serve. The cluster must be closed, also after an error.
-func startCluster(ctx context.Context, o options) (*cluster, error) {
-	c := &cluster{grove: o.grove, feed: o.feed}
-	for i := range o.members {
-		m := &member{name: fmt.Sprint("member", i+1)} // long enough for the relay to find it among other bytes
-		m.dir = filepath.Join(o.dir, m.name)
-		for j, address := range []*string{&m.etcd, &m.zookeeper, &m.admin, &m.peer} {
-			*address = "127.0.0.1:" + o.ports[portsOfMember*i+j]
-		}
-		c.members = append(c.members, m)
+// newCluster returns servers without data, which reach each other through a relay. The caller must call Close.
+func newCluster(o options) (*cluster, error) {
+	if err := testcluster.CheckRelay(); err != nil {
+		return nil, err
 	}
-	c.relay = newRelay(c.members)
-	if err := errors.Join(os.MkdirAll(o.dir, 0o700), c.relay.listen()); err != nil {
-		return c, err
+	servers, err := testcluster.New(testcluster.Options{Program: cmp.Or(o.release, o.grove), Dir: o.dir, Servers: o.members, Relay: true})
+	if err != nil {
+		return nil, err
 	}
-	if o.release != "" {
-		c.grove = o.release
-		if err := c.recover(ctx); err != nil {
-			return c, err
-		}
-		for _, m := range c.members {
+	c := &cluster{Cluster: servers, grove: o.grove, feed: o.feed}
+	for _, s := range c.Servers {
+		c.members = append(c.members, &member{Server: s})
+	}
+	return c, nil
+}
+
+// bootstrap starts the servers, and waits until they serve. If they run an earlier release, it then replaces that.
+func (c *cluster) bootstrap(ctx context.Context) error {
+	if err := c.recover(ctx); err != nil {
+		return err
+	}
+	for _, m := range c.members {
+		if m.Program != c.grove {
 			m.kill()
+			m.Program = c.grove
 		}
-		c.grove = o.grove
 	}
-	return c, c.recover(ctx)
+	return c.recover(ctx)
 }
 
 // recover starts the servers that do not run, and waits until every member answers a linearizable read.
 func (c *cluster) recover(ctx context.Context) error {
 	for _, m := range c.members {
-		if m.process == nil {
+		if !m.started {
 			if err := c.start(m); err != nil {
 				return err
 			}
 		}
 	}
 	for _, m := range c.members {
-		healthy := func() bool { return get("http://"+m.etcd+"/health", new(any)) }
-		if err := until(ctx, m.name+" serves etcd's clients", healthy); err != nil {
+		if err := until(ctx, m.ID+" serves etcd's clients", m.healthy); err != nil {
 			return err
 		}
 	}
@@ -85,49 +80,27 @@ func (c *cluster) recover(ctx context.Context) error {
 
 // start starts a server, which takes many snapshots. Its output goes to a file beside its data.
 func (c *cluster) start(m *member) error {
-	log, err := os.OpenFile(m.dir+".log", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	defer log.Close() // the process has its own
-	var list []string
-	for _, other := range c.members {
-		list = append(list, other.name+"="+c.relay.address(other))
-	}
-	cmd := exec.Command(c.grove, "serve", "--node.id="+m.name, "--data.dir="+m.dir, "--cluster.members="+strings.Join(list, ","),
-		"--listen.peer="+m.peer, "--listen.zookeeper="+m.zookeeper, "--listen.admin="+m.admin, "--listen.http=off",
-		"--nats.enabled=false", "--etcd.listen="+m.etcd, "--etcd.progress=100ms", "--snapshot.entries=200", "--snapshot.interval=1s",
-		"--auth.super="+superDigest, "--log.level=debug") // only then does it log that it has installed a snapshot
+	flags := []string{"--cluster.members=" + testcluster.Members(c.Servers), "--listen.http=off",
+		"--nats.enabled=false", "--etcd.listen=" + m.Etcd, "--etcd.progress=100ms", "--snapshot.entries=200", "--snapshot.interval=1s",
+		"--auth.super=" + superDigest, "--log.level=debug"} // only then does it log that it has installed a snapshot
 	if c.feed != "" {
-		cmd.Args = append(cmd.Args, "--feed.max_bytes="+c.feed)
+		flags = append(flags, "--feed.max_bytes="+c.feed)
 	}
-	cmd.Dir = filepath.Dir(m.dir) // which has no koanf.yaml
-	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	m.process = cmd
-	return nil
+	m.started = true
+	return m.Start(flags...)
 }
 
 // kill ends the server as a crash does.
 func (m *member) kill() {
-	if m.process != nil {
-		_ = m.process.Process.Kill() // fails only if it has ended
-		_ = m.process.Wait()         // says that it was killed
-		m.process = nil
-	}
+	m.Kill()
+	m.started = false
 }
 
 // leader waits until a member leads, and returns it.
 func (c *cluster) leader(ctx context.Context) (*member, error) {
 	index := -1
 	err := until(ctx, "a member leads", func() bool {
-		index = slices.IndexFunc(c.members, func(m *member) bool {
-			var status struct{ Role string }
-			return get("http://"+m.admin+"/status", &status) && status.Role == "leader"
-		})
+		index = slices.IndexFunc(c.members, func(m *member) bool { return m.Status().Role == "leader" })
 		return index >= 0
 	})
 	if err != nil {
@@ -136,22 +109,14 @@ func (c *cluster) leader(ctx context.Context) (*member, error) {
 	return c.members[index], nil
 }
 
-// close ends the servers and the relay.
-func (c *cluster) close() {
-	for _, m := range c.members {
-		m.kill()
-	}
-	c.relay.close()
-}
-
 var web = &http.Client{Timeout: 10 * time.Second, Transport: new(http.Transport)} // without a proxy
 
-// get reports whether a URL answers with success and JSON.
-func get(url string, into any) bool {
-	response, err := web.Get(url)
+// healthy reports whether the page /health of etcd's port answers with success and JSON.
+func (m *member) healthy() bool {
+	response, err := web.Get("http://" + m.Etcd + "/health")
 	if err != nil {
 		return false
 	}
 	defer response.Body.Close()
-	return json.NewDecoder(response.Body).Decode(into) == nil && response.StatusCode == http.StatusOK
+	return json.NewDecoder(response.Body).Decode(new(any)) == nil && response.StatusCode == http.StatusOK
 }

@@ -8,8 +8,10 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
-	"syscall"
+	"sync/atomic"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 )
 
 // A fault lasts at least for a time between these. The longer one outlasts an election, and the streams that need a leader.
@@ -115,7 +117,7 @@ func killServers(_ *cluster, victims []*member) (func() error, error) {
 }
 
 func restartFrontends(c *cluster, victims []*member) (func() error, error) {
-	said, err := exec.Command(c.grove, "--server", victims[0].zookeeper, "--auth", superuser, "--timeout", patience.String(),
+	said, err := exec.Command(c.grove, "--server", victims[0].ZooKeeper, "--auth", superuser, "--timeout", patience.String(),
 		"frontend", "restart", "etcd").CombinedOutput()
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s", err, said)
@@ -124,8 +126,7 @@ func restartFrontends(c *cluster, victims []*member) (func() error, error) {
 }
 
 func pauseServer(_ *cluster, victims []*member) (func() error, error) {
-	process := victims[0].process.Process
-	return func() error { return process.Signal(syscall.SIGCONT) }, process.Signal(syscall.SIGSTOP)
+	return victims[0].Resume, victims[0].Pause()
 }
 
 func isolate(c *cluster, victims []*member) (func() error, error) {
@@ -146,11 +147,11 @@ func flap(c *cluster, victims []*member) (func() error, error) {
 	go func() { // the end of the fault ends it
 		held := 0
 		for more := true; more; more = pause(ctx, well) {
-			c.relay.set(func(_, to *member) bool { return to == victims[0] })
+			release := c.hold(func(_, to *member) bool { return to == victims[0] })
 			pause(ctx, deaf)
-			c.relay.reset(victims[0])
+			c.Relay.Disconnect(victims[0].Index)
 			pause(ctx, deaf/2) // so that it notices the reset before the answers arrive
-			held += c.relay.set(nil)
+			held += release()
 		}
 		dropped <- held
 	}()
@@ -165,8 +166,31 @@ func cutLink(c *cluster, victims []*member) (func() error, error) {
 }
 
 func cutLinks(c *cluster, links cut) (func() error, error) {
-	c.relay.set(links)
-	return func() error { return checkHeld(c.relay.set(nil)) }, nil
+	release := c.hold(links)
+	return func() error { return checkHeld(release()) }, nil
+}
+
+// cut reports whether the bytes of one member do not reach another.
+type cut func(from, to *member) bool
+
+// hold lets the relay keep back the bytes of some links until release, which returns how often it has done so.
+func (c *cluster) hold(links cut) (release func() int) {
+	var held atomic.Int64
+	c.Relay.Set(testcluster.LinkRules{Holds: func(route testcluster.Route, sender int) bool {
+		receiver := route.Acceptor
+		if sender == route.Acceptor {
+			receiver = route.Opener
+		}
+		holds := links(c.members[sender], c.members[receiver])
+		if holds {
+			held.Add(1)
+		}
+		return holds
+	}})
+	return func() int {
+		c.Relay.Set(testcluster.LinkRules{})
+		return int(held.Load())
+	}
 }
 
 func checkHeld(held int) error {

@@ -22,12 +22,12 @@ var incidents = []incident{
 func checkLogs(members []*member, expected string) error {
 	var all []byte
 	for _, m := range members {
-		log, err := os.ReadFile(m.dir + ".log")
+		log, err := os.ReadFile(m.LogFile())
 		if err != nil {
 			return err
 		}
 		if bytes.Contains(log, []byte("panic")) || bytes.Contains(log, []byte("fatal error")) {
-			return fmt.Errorf("%s.log tells of a crash", m.dir)
+			return fmt.Errorf("%s tells of a crash", m.LogFile())
 		}
 		all = append(all, log...)
 	}

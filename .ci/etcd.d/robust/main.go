@@ -5,8 +5,7 @@
 // traffic.
 //
 //	cluster.go    the server processes
-//	relay.go      the links between them
-//	faults.go     what happens to both
+//	faults.go     what happens to them and to their links
 //	traffic.go    etcd's clients; zookeeper.go has the other one
 //	renewals.go   clients that renew leases, and the judge of those
 //	witness.go    watches of all keys, which take the place of etcd's log
@@ -43,7 +42,6 @@ var errRefused = errors.New("the history is refused")
 type options struct {
 	grove, dir, traffic, faults string
 	feed, expect, release       string
-	ports                       []string
 	members                     int
 	revisions, during, keep     int64
 	seed                        uint64
@@ -66,7 +64,6 @@ func main() {
 	flag.DurationVar(&o.judgeLimit, "judge-limit", 5*time.Minute, "after which the model gives up, which fails the run")
 	flag.Uint64Var(&o.seed, "seed", 1, "of the faults")
 	flag.Parse()
-	o.ports = flag.Args()
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	ctx, cancel := context.WithTimeout(ctx, runLimit)
@@ -96,13 +93,16 @@ func record(ctx context.Context, o options) (*history, error) {
 		return nil, fmt.Errorf("-traffic: %q is neither etcd nor kubernetes", o.traffic)
 	case o.members < 1 || len(chosen) > 0 && o.members < 3:
 		return nil, errors.New("-members: a run needs one member, and three for faults")
-	case o.dir == "" || len(o.ports) < portsOfMember*o.members:
-		return nil, fmt.Errorf("usage: robust -dir FOLDER [flags] PORT..., with %d free ports for each member", portsOfMember)
+	case o.dir == "":
+		return nil, errors.New("usage: robust -dir FOLDER [flags]")
 	}
 	fmt.Printf("members: %d, traffic: %s, seed: %d, program: %s\n", o.members, o.traffic, o.seed, filepath.Base(o.grove))
-	c, err := startCluster(ctx, o)
-	defer c.close()
+	c, err := newCluster(o)
 	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	if err := c.bootstrap(ctx); err != nil {
 		return nil, err
 	}
 	t, err := startTraffic(ctx, c, o)

@@ -73,13 +73,13 @@ func startTraffic(ctx context.Context, c *cluster, o options) (*load, error) {
 	writing, l.stopWriting = context.WithCancel(ctx)
 	var servers []string
 	for _, m := range c.members {
-		l.endpoints, servers = append(l.endpoints, m.etcd), append(servers, m.zookeeper)
-		watcher, err := l.clients.NewClient([]string{m.etcd})
+		l.endpoints, servers = append(l.endpoints, m.Etcd), append(servers, m.ZooKeeper)
+		watcher, err := l.clients.NewClient([]string{m.Etcd})
 		if err != nil {
 			return l, err
 		}
 		l.direct[m] = watcher
-		l.watching.Go(func() { l.witness.follow(watching, m.name, watcher) })
+		l.watching.Go(func() { l.witness.follow(watching, m.ID, watcher) })
 	}
 	first, err := l.clients.NewClient(l.endpoints)
 	if err == nil {
@@ -90,7 +90,7 @@ func startTraffic(ctx context.Context, c *cluster, o options) (*load, error) {
 	}
 	l.writing.Go(func() { l.compact(writing, first, o.keep) })
 	for _, m := range c.members {
-		reader, err := l.clients.NewClient([]string{m.etcd})
+		reader, err := l.clients.NewClient([]string{m.Etcd})
 		if err != nil {
 			return l, err
 		}
@@ -172,7 +172,7 @@ func (l *load) elapsed() time.Duration { return time.Since(l.clients.BaseTime())
 
 // writeAt puts a key at a member until that succeeds, and returns the revision.
 func (l *load) writeAt(ctx context.Context, m *member) (revision int64, err error) {
-	err = until(ctx, "a write succeeds at "+m.name, func() bool {
+	err = until(ctx, "a write succeeds at "+m.ID, func() bool {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
 		put, err := l.direct[m].Put(ctx, "probe", strconv.Itoa(l.clients.IdentityProvider().NewRequestID()))
@@ -204,7 +204,7 @@ func (l *load) finish(ctx context.Context) (*history, error) {
 		return nil, err
 	}
 	for _, m := range l.members {
-		if err := l.witness.awaitAt(ctx, m.name, last); err != nil {
+		if err := l.witness.awaitAt(ctx, m.ID, last); err != nil {
 			return nil, err
 		}
 	}

@@ -2,6 +2,7 @@
 //
 //	Cluster  gives each server a folder and addresses, and ends all processes
 //	Server   one server: started, stopped, killed, paused, and asked for its status and its memory
+//	Process  one run of a server
 //	Relay    carries the connections between the servers, to hold them back or lead them to another member
 //	network  loopback, or a network namespace for each server, so that servers can be separated while clients reach them
 //

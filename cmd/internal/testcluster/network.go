@@ -3,6 +3,7 @@ package testcluster
 import (
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -14,11 +15,11 @@ import (
 
 // network gives every node an address to listen on, and separates nodes that have a network namespace each.
 type network struct {
-	name   string           // of the namespaces, as far as they are the same; "" for loopback without any
-	hosts  []string         // one for each node
-	own    string           // the address at which the nodes reach this process
-	claims []net.PacketConn // one for each port of reserve
-	given  int              // how many ports reserve has returned in namespaces
+	name   string      // of the namespaces, as far as they are the same; "" for loopback without any
+	hosts  []string    // one for each node
+	own    string      // the address at which the nodes reach this process
+	claims []io.Closer // one for each port of reserve
+	given  int         // how many ports reserve has returned in namespaces
 }
 
 // loopback is a network whose nodes cannot be separated.
@@ -116,29 +117,35 @@ func (n *network) close() {
 	_ = ip("link del %s", n.name)
 }
 
-// reserve returns an address whose port was free a moment ago, outside the range from which the system chooses ports itself.
-// A node with a separate namespace can use every port.
-//
-// The network holds the UDP port of the same number, so that no run picks the port again while its node is down.
+// reserve returns an address for a node. A node with a separate namespace can use every port.
 func (n *network) reserve(node int) (string, error) {
 	if n.name != "" {
 		n.given++
 		return net.JoinHostPort(n.hosts[node], strconv.Itoa(2000+n.given)), nil
 	}
+	address, claim, err := ReserveLoopback()
+	if err == nil {
+		n.claims = append(n.claims, claim)
+	}
+	return address, err
+}
+
+// ReserveLoopback returns an address that was free a moment ago, outside the range from which the system chooses ports.
+//
+// It holds the UDP port of the same number until the caller closes it, so that no run picks it while its server is down.
+func ReserveLoopback() (string, io.Closer, error) {
 	for {
-		port := strconv.Itoa(20_000 + rand.IntN(12_000))
-		address := net.JoinHostPort(n.hosts[node], port)
+		address := fmt.Sprint("127.0.0.1:", 20_000+rand.IntN(12_000)) // see .ci/ports
 		claim, err := net.ListenPacket("udp", address)
 		if err == nil {
 			var l net.Listener
 			if l, err = net.Listen("tcp", address); err == nil {
-				n.claims = append(n.claims, claim)
-				return address, l.Close()
+				return address, claim, l.Close()
 			}
 			_ = claim.Close()
 		}
 		if !errors.Is(err, syscall.EADDRINUSE) {
-			return "", err
+			return "", nil, err
 		}
 	}
 }

@@ -74,6 +74,17 @@ func (r *Relay) Set(rules LinkRules) {
 	r.changed.Broadcast()
 }
 
+// Disconnect closes the connections that a node has opened. The bytes that the relay keeps back on them are lost.
+func (r *Relay) Disconnect(opener int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for c := range r.open {
+		if c.Opener == opener {
+			r.drop(c)
+		}
+	}
+}
+
 // target returns the node to which an address leads. The caller holds mu.
 func (r *Relay) target(opener, addressed int) int {
 	if r.rules.Leads == nil {

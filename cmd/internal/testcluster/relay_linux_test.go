@@ -48,7 +48,7 @@ func TestRelayHoldsOneDirectionAndLeadsElsewhere(t *testing.T) {
 	for i, port := range ports {
 		c.Servers = append(c.Servers, &Server{Index: i, Peer: port.Addr().String()})
 	}
-	c.Servers[0].latest.Store(&process{Process: &os.Process{Pid: os.Getpid()}})
+	c.Servers[0].latest.Store(&Process{Process: &os.Process{Pid: os.Getpid()}})
 	if err := CheckRelay(); err != nil {
 		t.Fatal(err)
 	}
@@ -73,5 +73,16 @@ func TestRelayHoldsOneDirectionAndLeadsElsewhere(t *testing.T) {
 	if err := receive(opened, Timeout); !errors.Is(err, io.EOF) {
 		t.Fatalf("the connection to the earlier owner of the address: %v", err)
 	}
-	connect(t, c.Servers[1].Advertised, ports[2])
+	opened, accepted = connect(t, c.Servers[1].Advertised, ports[2])
+
+	for _, node := range []int{2, 0} { // only node 0 has opened a connection
+		_, _ = accepted.Write([]byte{3})
+		if err := receive(opened, Timeout); err != nil {
+			t.Fatalf("before node %d is disconnected: %v", node, err)
+		}
+		c.Relay.Disconnect(node)
+	}
+	if err := receive(opened, Timeout); !errors.Is(err, io.EOF) {
+		t.Fatalf("after its opener was disconnected: %v", err)
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"sync/atomic"
 	"syscall"
@@ -24,17 +25,11 @@ type Server struct {
 
 	Program  string             // of the next process
 	Env      []string           // added to the environment of the next process
+	Prepare  func(*exec.Cmd)    // may change the command of the next process, such as its output; may be nil
 	AdminTLS func() *tls.Config // returns the settings for the admin port; nil if that port has no TLS
 
 	net    *network
-	latest atomic.Pointer[process]
-}
-
-// process is one run of a server.
-type process struct {
-	*os.Process
-	ended chan struct{}
-	err   error // of its exit; set before ended is closed
+	latest atomic.Pointer[Process]
 }
 
 // ReserveAddress returns one more address on which the server can listen. It is reserved until the cluster is closed.
@@ -66,15 +61,14 @@ func (s *Server) Run(args ...string) error {
 	cmd := s.net.command(s.Index, s.Program, args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = filepath.Dir(s.Dir), log, log
 	cmd.Env = append(cmd.Environ(), s.Env...)
-	if err := cmd.Start(); err != nil {
+	if s.Prepare != nil {
+		s.Prepare(cmd)
+	}
+	p, err := StartProcess(cmd)
+	if err != nil {
 		return fmt.Errorf("start %s: %w", s.ID, err)
 	}
-	p := &process{Process: cmd.Process, ended: make(chan struct{})}
 	s.latest.Store(p)
-	go func() { // ends with the process
-		p.err = cmd.Wait()
-		close(p.ended)
-	}()
 	return nil
 }
 
@@ -84,15 +78,10 @@ func (s *Server) Running() bool { return s.Pid() != 0 }
 // Pid returns the ID of the server's process, or 0 if none runs.
 func (s *Server) Pid() int {
 	p := s.latest.Load()
-	if p == nil {
+	if p == nil || !p.Running() {
 		return 0
 	}
-	select {
-	case <-p.ended:
-		return 0
-	default:
-		return p.Pid
-	}
+	return p.Pid
 }
 
 // Signal sends a signal to the server's process.
@@ -115,18 +104,18 @@ func (s *Server) Wait() error {
 	if p == nil {
 		return nil
 	}
-	select {
-	case <-p.ended:
-		return p.err
-	case <-time.After(Timeout):
-		return fmt.Errorf("%s has not exited within %v: see %s", s.ID, Timeout, s.LogFile())
+	err := p.Wait()
+	if p.Running() {
+		return fmt.Errorf("%s: %w: see %s", s.ID, err, s.LogFile())
 	}
+	return err
 }
 
 // Kill ends the server as a crash would, and waits until it is gone. It does nothing if the server does not run.
 func (s *Server) Kill() {
-	_ = s.Signal(os.Kill)
-	_ = s.Wait() // says that it was killed
+	if p := s.latest.Load(); p != nil {
+		p.Kill()
+	}
 }
 
 // Stop ends the server as an operator does, and returns an error unless it exits with status 0.

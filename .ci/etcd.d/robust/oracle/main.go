@@ -28,7 +28,6 @@ import (
 // options are the flags.
 type options struct {
 	grove, release, etcd, dir, replay string
-	ports                             []string
 	members, steps, more              int
 	auth                              bool
 	first, seeds                      uint64
@@ -58,9 +57,8 @@ func main() {
 	flag.DurationVar(&o.shrink, "shrink", time.Minute, "how long to look for fewer steps that show a difference")
 	flag.IntVar(&o.more, "more", 0, "how many differences of a seed to print and pass, before one ends it")
 	flag.Parse()
-	o.ports = flag.Args()
-	if o.dir == "" || o.members < 1 || len(o.ports) < portsOfMember*(o.members+1) {
-		fmt.Fprintf(os.Stderr, "usage: oracle -dir FOLDER [flags] PORT..., with %d free ports for each member and for etcd\n", portsOfMember)
+	if o.dir == "" || o.members < 1 {
+		fmt.Fprintln(os.Stderr, "usage: oracle -dir FOLDER [flags]")
 		os.Exit(2)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

@@ -7,12 +7,13 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"syscall"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 )
 
 // run is a new cluster of Grove and a new etcd, and what they have done.
@@ -34,9 +35,14 @@ func play(ctx context.Context, o options, next func(state) (step, bool)) (r *run
 	if r.dir, err = os.MkdirTemp(o.dir, "run"); err != nil {
 		return r, err
 	}
-	r.reference, r.cluster = newEtcd(filepath.Join(r.dir, "etcd"), o.ports), newGrove(r.dir, o.members, o.ports[portsOfMember:])
+	all, err := testcluster.New(testcluster.Options{Dir: r.dir, Servers: o.members + 1})
+	if err != nil {
+		return r, err
+	}
+	defer all.Close()
+	r.reference, r.cluster = newEtcd("etcd", all.Servers[o.members]), newGrove(all.Servers[:o.members])
 	if o.grove == "" {
-		r.cluster, r.grove = []*server{newEtcd(filepath.Join(r.dir, "other"), o.ports[portsOfMember:])}, o.etcd
+		r.cluster, r.grove = []*server{newEtcd("other", all.Servers[0])}, o.etcd
 	}
 	patiently := func(f func(context.Context) error) error {
 		ctx, cancel := context.WithTimeout(ctx, o.patience)
@@ -72,9 +78,9 @@ func (r *run) servers() []*server { return append([]*server{r.reference}, r.clus
 // start starts the servers that do not run, those of Grove with a program, and waits until all serve.
 func (r *run) start(ctx context.Context, program string) (err error) {
 	for _, s := range r.servers() {
-		if s == r.reference && s.process == nil {
+		if s == r.reference && !s.started {
 			err = errors.Join(err, s.start(r.etcd))
-		} else if s.process == nil {
+		} else if !s.started {
 			err = errors.Join(err, s.start(program))
 		}
 	}
@@ -99,7 +105,7 @@ func (r *run) closeWatches(s *server) {
 }
 
 // outdated reports whether a member runs the release.
-func (r *run) outdated(s *server) bool { return s.process.Args[0] == r.release }
+func (r *run) outdated(s *server) bool { return s.Program == r.release }
 
 func (r *run) take(ctx context.Context, s step) error {
 	member := r.cluster[s.member%len(r.cluster)]
@@ -181,7 +187,7 @@ func (r *run) raise(ctx context.Context) error {
 	}
 	r.raised = true
 	return until(ctx, "the level rises", func() error {
-		said, err := exec.CommandContext(ctx, r.grove, "--server", r.cluster[0].zookeeper, "--auth", superuser, "member", "upgrade").CombinedOutput()
+		said, err := exec.CommandContext(ctx, r.grove, "--server", r.cluster[0].ZooKeeper, "--auth", superuser, "member", "upgrade").CombinedOutput()
 		if err != nil {
 			return fmt.Errorf("%w: %s", err, said)
 		}

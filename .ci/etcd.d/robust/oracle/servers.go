@@ -6,10 +6,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"math"
-	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"time"
 
@@ -17,87 +14,70 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 )
 
-const (
-	portsOfMember = 3
-	superuser     = "super:secret"
-)
+const superuser = "super:secret"
 
 // server is one member of Grove, or an etcd.
 type server struct {
-	dir, address, zookeeper string
-	args                    []string
-	process                 *exec.Cmd         // nil while it does not run
-	tokens                  map[string]string // by the user; "" if it has got none
-	conn                    *grpc.ClientConn
+	*testcluster.Server
+	launch  func(args ...string) error // Start for Grove, Run for etcd
+	args    []string
+	started bool              // stays true after a crash, so that no restart hides one
+	tokens  map[string]string // by the user; "" if it has got none
+	conn    *grpc.ClientConn
 }
 
-func loopback(port string) string { return "127.0.0.1:" + port }
-
-func newEtcd(dir string, ports []string) *server {
-	client, peer := "http://"+loopback(ports[0]), "http://"+loopback(ports[1])
-	return &server{dir: dir, address: loopback(ports[0]), args: []string{
-		"--data-dir=" + dir, "--listen-client-urls=" + client, "--advertise-client-urls=" + client, "--listen-peer-urls=" + peer,
+func newEtcd(name string, s *testcluster.Server) *server {
+	s.ID, s.Dir = name, filepath.Join(filepath.Dir(s.Dir), name)
+	client, peer := "http://"+s.Etcd, "http://"+s.Peer
+	return &server{Server: s, launch: s.Run, args: []string{
+		"--data-dir=" + s.Dir, "--listen-client-urls=" + client, "--advertise-client-urls=" + client, "--listen-peer-urls=" + peer,
 		"--initial-advertise-peer-urls=" + peer, "--initial-cluster=default=" + peer, "--unsafe-no-fsync", "--bcrypt-cost=4",
 		"--heartbeat-interval=10", "--election-timeout=100", // it starts sooner
 	}}
 }
 
 // newGrove returns the members of a cluster, which take many snapshots.
-func newGrove(dir string, count int, ports []string) (members []*server) {
-	var peers []string
-	for i := range count {
-		peers = append(peers, fmt.Sprintf("n%d=%s", i, loopback(ports[portsOfMember*i+1])))
-	}
+func newGrove(servers []*testcluster.Server) (members []*server) {
 	hash := sha1.Sum([]byte(superuser))
-	for i := range count {
-		name, own := fmt.Sprint("n", i), ports[portsOfMember*i:]
-		s := &server{dir: filepath.Join(dir, name), address: loopback(own[0]), zookeeper: loopback(own[2])}
-		s.args = []string{
-			"serve", "--node.id=" + name, "--data.dir=" + s.dir, "--cluster.members=" + strings.Join(peers, ","), "--etcd.listen=" + s.address,
-			"--listen.peer=" + loopback(own[1]), "--listen.zookeeper=" + s.zookeeper, "--listen.admin=" + loopback("0"), "--listen.http=off",
+	for _, s := range servers {
+		args := []string{
+			"--cluster.members=" + testcluster.Members(servers), "--etcd.listen=" + s.Etcd, "--listen.http=off",
 			"--nats.enabled=false", "--snapshot.entries=100", "--snapshot.interval=1s",
 			"--auth.super=digest:super:" + base64.StdEncoding.EncodeToString(hash[:]),
 		}
-		members = append(members, s)
+		members = append(members, &server{Server: s, launch: s.Start, args: args})
 	}
 	return members
 }
 
 // start starts a program on the server's data. Its output goes to a file beside that.
 func (s *server) start(program string) error {
-	log, err := os.OpenFile(s.dir+".log", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	s.Program, s.Env = program, []string{"TMPDIR=" + filepath.Dir(s.Dir)}
+	err := s.launch(s.args...)
 	if err != nil {
 		return err
 	}
-	defer log.Close() // the process has its own
-	cmd := exec.Command(program, s.args...)
-	cmd.Dir = filepath.Dir(s.dir) // which has no koanf.yaml
-	cmd.Env = append(os.Environ(), "TMPDIR="+filepath.Dir(s.dir))
-	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	s.process, s.tokens = cmd, map[string]string{}
+	s.started, s.tokens = true, map[string]string{}
 	again := backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1, MaxDelay: 20 * time.Millisecond}
-	s.conn, err = grpc.NewClient(s.address, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(),
+	s.conn, err = grpc.NewClient(s.Etcd, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(),
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: again, MinConnectTimeout: time.Minute}),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)))
 	return err
 }
 
-// stop ends the server with a signal, and then any plugin that it has left.
+// stop ends the server with a signal.
 func (s *server) stop(signal syscall.Signal) {
-	if s.process == nil {
+	if !s.started {
 		return
 	}
 	_ = s.conn.Close()
-	_ = s.process.Process.Signal(signal) // fails only if it has ended
-	_ = s.process.Wait()                 // may say that it was killed
-	_ = syscall.Kill(-s.process.Process.Pid, syscall.SIGKILL)
-	s.process = nil
+	_ = s.Signal(signal) // fails only if it has ended
+	_ = s.Wait()         // may say that it was killed; if it still runs, the next start fails
+	s.started = false
 }
 
 // catchUp returns the revision of a linearizable read.
@@ -108,7 +88,7 @@ func (s *server) catchUp(ctx context.Context) (int64, error) {
 
 // await waits until the server answers a linearizable read.
 func (s *server) await(ctx context.Context) error {
-	return until(ctx, filepath.Base(s.dir)+" serves", func() error {
+	return until(ctx, s.ID+" serves", func() error {
 		_, err := s.catchUp(ctx)
 		return err
 	})

@@ -16,7 +16,7 @@ func (s *server) diskAlone(during time.Duration) {
 	if s.err != nil {
 		return
 	}
-	file, err := os.Create(filepath.Join(s.dir, "probe"))
+	file, err := os.Create(filepath.Join(s.work, "probe"))
 	if s.err = err; err != nil {
 		return
 	}

@@ -94,7 +94,7 @@ func watches(s *server, n int) {
 	reconnect := func(as func([]string) sdk.Watches) error {
 		const batch = 8192 // about the 128 KiB that the Java client sends at a time
 		seen := c.header.Zxid
-		err := errors.Join(c.conn.Close(), c.connect(s.client))
+		err := errors.Join(c.conn.Close(), c.connect(s.ZooKeeper))
 		for i := 0; i < n && err == nil; {
 			var paths []string
 			for ; i < n && len(paths) < batch; i++ {
@@ -207,11 +207,11 @@ func (s *server) install(name string, flags ...string) {
 	}
 	accept := wasmtest.Guest(wasmtest.I64(0))
 	accept.Pages = 128 // room for the largest request
-	module := filepath.Join(s.dir, "accept.wasm")
+	module := filepath.Join(s.work, "accept.wasm")
 	if s.err = os.WriteFile(module, accept.Encode(), 0o600); s.err != nil {
 		return
 	}
-	args := append([]string{"validator", "install", name, "--module", module, "--server", s.client, "--admin", s.admin}, flags...)
+	args := append([]string{"validator", "install", name, "--module", module, "--server", s.ZooKeeper, "--admin", s.Admin}, flags...)
 	if out, err := exec.Command(*program, args...).CombinedOutput(); err != nil {
 		s.err = fmt.Errorf("install the rule %s: %w: %s", name, err, out)
 	}

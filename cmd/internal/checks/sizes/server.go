@@ -3,11 +3,12 @@ package sizes
 import (
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 )
 
 // patience bounds every wait for the server.
@@ -15,11 +16,9 @@ const patience = 5 * time.Minute
 
 // server is a process of grove serve with the default settings, without NATS.
 type server struct {
-	dir                 string
-	client, peer, admin string // addresses
-	process             *os.Process
-	ended               chan struct{} // closed when the process has ended
-	err                 error         // the first failure
+	*testcluster.Server
+	work string // holds the data folder and the files of the loads
+	err  error  // the first failure
 }
 
 // withServer runs a server in a temporary folder until use returns.
@@ -29,53 +28,35 @@ func withServer(use func(*server)) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	s := &server{dir: dir}
-	if err := freePorts(&s.client, &s.peer, &s.admin); err != nil {
+	path, err := exec.LookPath(*program)
+	if err == nil {
+		path, err = filepath.Abs(path) // the server runs in dir
+	}
+	if err != nil {
 		return err
 	}
-	defer s.kill()
+	cluster, err := testcluster.New(testcluster.Options{Program: path, Dir: dir, Servers: 1})
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+	s := &server{Server: cluster.Servers[0], work: dir}
+	s.Prepare = func(cmd *exec.Cmd) { cmd.Stderr = os.Stderr }
 	if s.err = s.start(); s.err == nil {
 		use(s)
 	}
 	return s.err
 }
 
-func freePorts(addresses ...*string) error {
-	for _, address := range addresses {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return err
-		}
-		defer l.Close()
-		*address = l.Addr().String()
-	}
-	return nil
-}
-
 // start returns when the server has opened a session.
 func (s *server) start() error {
-	cmd := exec.Command(*program, "serve", "--data.dir="+filepath.Join(s.dir, "data"), "--nats.enabled=false", "--log.level=error",
-		"--listen.zookeeper="+s.client, "--listen.peer="+s.peer, "--listen.admin="+s.admin, "--listen.http=")
-	cmd.Stderr = os.Stderr
-	if err := cmd.Start(); err != nil {
+	if err := s.Start("--nats.enabled=false", "--log.level=error", "--listen.http="); err != nil {
 		return err
 	}
-	s.process, s.ended = cmd.Process, make(chan struct{})
-	go func() {
-		_ = cmd.Wait() // the server prints why it has ended
-		close(s.ended)
-	}()
 	return s.await("a session", func() bool {
 		c := &session{}
-		return c.connect(s.client) == nil && c.conn.Close() == nil
+		return c.connect(s.ZooKeeper) == nil && c.conn.Close() == nil
 	})
-}
-
-func (s *server) kill() {
-	if s.process != nil {
-		_ = s.process.Kill() // it may have ended
-		<-s.ended
-	}
 }
 
 // restart measures the time from kill -9 to the next session.
@@ -83,7 +64,7 @@ func (s *server) restart(name string, items int) {
 	if s.err != nil {
 		return
 	}
-	s.kill()
+	s.Kill()
 	began := time.Now()
 	if s.err = s.start(); s.err == nil {
 		s.print(name, items, time.Since(began), s.processorTime(), "")
@@ -96,17 +77,16 @@ func (s *server) await(what string, holds func() bool) error {
 		if time.Now().After(deadline) {
 			return fmt.Errorf("waited %v for %s", patience, what)
 		}
-		select {
-		case <-s.ended:
+		if !s.Running() {
 			return errors.New("the server has ended")
-		case <-time.After(20 * time.Millisecond):
 		}
+		time.Sleep(20 * time.Millisecond)
 	}
 	return nil
 }
 
 func (s *server) writesSnapshot() bool {
-	names, _ := filepath.Glob(filepath.Join(s.dir, "data", "snapshots", "*.tmp"))
+	names, _ := filepath.Glob(filepath.Join(s.Dir, "snapshots", "*.tmp"))
 	return len(names) > 0
 }
 
@@ -123,7 +103,7 @@ func (s *server) awaitSnapshot() error {
 
 // processorTime is the sum over the threads of the server.
 func (s *server) processorTime() (sum time.Duration) {
-	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", s.process.Pid))
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", s.Pid()))
 	for _, name := range threads {
 		nanoseconds, _ := twoNumbers(name)
 		sum += time.Duration(nanoseconds)
@@ -133,7 +113,7 @@ func (s *server) processorTime() (sum time.Duration) {
 
 // resident is the memory of the server, in bytes.
 func (s *server) resident() int64 {
-	_, pages := twoNumbers(fmt.Sprintf("/proc/%d/statm", s.process.Pid))
+	_, pages := twoNumbers(fmt.Sprintf("/proc/%d/statm", s.Pid()))
 	return pages * int64(os.Getpagesize())
 }
 

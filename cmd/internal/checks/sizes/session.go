@@ -24,7 +24,7 @@ type session struct {
 func (s *server) dial() *session {
 	c := &session{}
 	if s.err == nil {
-		s.err = c.connect(s.client)
+		s.err = c.connect(s.ZooKeeper)
 	}
 	return c
 }

@@ -18,6 +18,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 )
 
 var (
@@ -51,67 +53,49 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// reserveAddress returns an address that the system gives to nobody else during the test, because a connection uses its
-// port.
-func reserveAddress(t *testing.T) string {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	defer listener.Close()
-	keep := func(conn net.Conn, err error) {
-		must(t, err)
-		t.Cleanup(func() { _ = conn.Close() })
-	}
-	keep(net.Dial("tcp", listener.Addr().String()))
-	keep(listener.Accept())
-	return listener.Addr().String()
-}
+// mostServers is the number of servers that the longest story needs.
+const mostServers = 5
 
 // member is one server.
 type member struct {
-	id                  string
-	peer, clients, nats string
-	joins               []string  // the flags that name its cluster
-	process             *exec.Cmd // nil while it does not run
+	*testcluster.Server
+	joins []string // the flags that name its cluster
 }
 
 // cluster runs servers. Only the test's goroutine changes it.
 type cluster struct {
-	t          *testing.T
-	grove      string
-	data, logs string
+	t      *testing.T
+	grove  string
+	unused []*testcluster.Server // have never been members
 
 	mu      sync.Mutex // guards members against the writer
 	members []*member
-	count   int // of the members that it has ever had
 }
 
 // newCluster starts a cluster, and returns when the servers have opened their ports for NATS.
 func newCluster(t *testing.T, size int) *cluster {
-	c := &cluster{t: t, grove: *groveFlag, data: t.TempDir()}
-	if c.logs = c.data; *logsFlag != "" {
-		c.logs = filepath.Join(*logsFlag, t.Name())
-		must(t, errors.Join(os.RemoveAll(c.logs), os.MkdirAll(c.logs, 0o700)))
-	}
+	c, dir := &cluster{t: t, grove: *groveFlag}, t.TempDir()
 	if c.grove == "" {
-		c.grove = filepath.Join(c.data, "grove")
+		c.grove = filepath.Join(dir, "grove")
 		if out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", c.grove, "../../../grove").CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s", err, out)
 		}
 	}
-	var founders []string
+	all, err := testcluster.New(testcluster.Options{Program: c.grove, Dir: dir, Servers: mostServers})
+	must(t, err)
+	t.Cleanup(all.Close)
+	c.unused = all.Servers
+	keepLogs(t, all.Servers)
 	for range size {
 		m := c.newMember()
-		founders = append(founders, m.id+"="+m.peer)
-	}
-	for _, m := range c.members {
 		if size > 1 {
-			m.joins = []string{"--cluster.members", strings.Join(founders, ",")}
+			m.joins = []string{"--cluster.members", testcluster.Members(all.Servers[:size])}
 		}
 		c.start(m)
 	}
 	for _, m := range c.members {
 		until(t, func() error {
-			conn, err := net.Dial("tcp", m.nats)
+			conn, err := net.Dial("tcp", m.NATS)
 			if err == nil {
 				_ = conn.Close()
 			}
@@ -121,42 +105,46 @@ func newCluster(t *testing.T, size int) *cluster {
 	return c
 }
 
-func (c *cluster) newMember() *member {
-	c.count++
-	m := &member{id: fmt.Sprint("n", c.count), peer: reserveAddress(c.t), clients: reserveAddress(c.t), nats: reserveAddress(c.t)}
-	c.t.Cleanup(func() {
-		c.stop(m, syscall.SIGKILL)
-		if text, err := os.ReadFile(filepath.Join(c.logs, m.id+".log")); err == nil && c.t.Failed() && *logsFlag == "" {
-			c.t.Logf("the log of %s ends with:\n%s", m.id, text[max(0, len(text)-4096):])
+// keepLogs lets the servers log to the folder of -logs. Without that flag, a test that fails prints the end of each log.
+func keepLogs(t *testing.T, servers []*testcluster.Server) {
+	if *logsFlag != "" {
+		logs, err := filepath.Abs(filepath.Join(*logsFlag, t.Name()))
+		must(t, err)
+		must(t, errors.Join(os.RemoveAll(logs), os.MkdirAll(logs, 0o700)))
+		for _, s := range servers {
+			must(t, os.Symlink(filepath.Join(logs, s.ID+".log"), s.LogFile()))
+		}
+		return
+	}
+	t.Cleanup(func() {
+		for _, s := range servers {
+			if text, err := os.ReadFile(s.LogFile()); err == nil && t.Failed() {
+				t.Logf("the log of %s ends with:\n%s", s.ID, text[max(0, len(text)-4096):])
+			}
 		}
 	})
+}
+
+func (c *cluster) newMember() *member {
+	m := &member{Server: c.unused[0]}
+	c.unused = c.unused[1:]
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.members = append(c.members, m)
 	return m
 }
 
-// start starts the server of a member in a process group, which its plugins share.
 func (c *cluster) start(m *member) {
-	log, err := os.OpenFile(filepath.Join(c.logs, m.id+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	must(c.t, err)
-	defer log.Close()
-	m.process = exec.Command(c.grove, append([]string{
-		"serve", "--node.id", m.id, "--data.dir", filepath.Join(c.data, m.id), "--listen.peer", m.peer, "--listen.zookeeper", m.clients,
-		"--listen.admin", "127.0.0.1:0", "--listen.http", "off", "--nats.listen", m.nats,
-		"--auth.super", "digest:super:lK75jTNcA+U9vtVEw5vB51mj/w4=",
-	}, m.joins...)...)
-	m.process.Stdout, m.process.Stderr, m.process.SysProcAttr = log, log, &syscall.SysProcAttr{Setpgid: true}
-	m.process.Dir = c.data // which has no koanf.yaml
-	must(c.t, m.process.Start())
+	flags := []string{"--listen.http=off", "--nats.listen=" + m.NATS, "--auth.super=digest:super:lK75jTNcA+U9vtVEw5vB51mj/w4="}
+	must(c.t, m.Start(append(flags, m.joins...)...))
 }
 
 // stop sends a signal to a server, and waits for its end.
 func (c *cluster) stop(m *member, signal syscall.Signal) {
-	if m.process != nil {
-		_ = syscall.Kill(-m.process.Process.Pid, signal) // it may have ended
-		_ = m.process.Wait()                             // the signal is its error
-		m.process = nil
+	_ = m.Signal(signal) // a removed member may have ended
+	err := m.Wait()
+	if m.Running() {
+		c.t.Fatal(err)
 	}
 }
 
@@ -164,9 +152,9 @@ func (c *cluster) stop(m *member, signal syscall.Signal) {
 func (c *cluster) grow(size int) {
 	for len(c.members) < size {
 		m := c.newMember()
-		m.joins = []string{"--cluster.join", c.members[0].peer}
+		m.joins = []string{"--cluster.join", c.members[0].Peer}
 		c.start(m)
-		c.command("member", "promote", m.id)
+		c.command("member", "promote", m.ID)
 	}
 }
 
@@ -175,7 +163,7 @@ func (c *cluster) remove(m *member) {
 	c.mu.Lock()
 	c.members = slices.DeleteFunc(c.members, func(other *member) bool { return other == m })
 	c.mu.Unlock()
-	c.command("member", "remove", m.id)
+	c.command("member", "remove", m.ID)
 }
 
 // command runs the program as the superuser, again and again until it succeeds.
@@ -190,8 +178,8 @@ func (c *cluster) command(args ...string) {
 	})
 }
 
-func clientsOf(m *member) string { return m.clients }
-func natsOf(m *member) string    { return "nats://" + m.nats }
+func clientsOf(m *member) string { return m.ZooKeeper }
+func natsOf(m *member) string    { return "nats://" + m.NATS }
 
 // addresses returns one address of each member.
 func (c *cluster) addresses(of func(*member) string) (addresses []string) {
@@ -242,7 +230,7 @@ func (c *cluster) awaitCopies() {
 		}
 		if group == nil || len(group.Replicas) != len(c.members)-1 || slices.ContainsFunc(group.Replicas, func(p *jetstream.PeerInfo) bool {
 			return !p.Current && (p.Lag == 0 || p.Lag > 10) || p.Offline || p.Active > 2*time.Second
-		}) || !slices.ContainsFunc(c.members, func(m *member) bool { return m.id == group.Leader || len(c.members) == 1 }) {
+		}) || !slices.ContainsFunc(c.members, func(m *member) bool { return m.ID == group.Leader || len(c.members) == 1 }) {
 			return fmt.Errorf("%s is not current at all %d members", name, len(c.members))
 		}
 		done[name] = true

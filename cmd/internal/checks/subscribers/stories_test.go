@@ -121,9 +121,9 @@ func (s *story) measure(fault string, m *member, do func()) {
 	led := map[string]bool{}
 	until(s.t, func() error {
 		return s.ask(func(stream *jetstream.StreamInfo, durables []*jetstream.ConsumerInfo) error {
-			led["stream"] = stream.Cluster.Leader == m.id
+			led["stream"] = stream.Cluster.Leader == m.ID
 			for _, info := range durables {
-				led[info.Name] = info.Cluster.Leader == m.id
+				led[info.Name] = info.Cluster.Leader == m.ID
 			}
 			return nil
 		})
@@ -138,7 +138,7 @@ func (s *story) measure(fault string, m *member, do func()) {
 	s.writer.await(20)
 	s.audience.awaitEvents(false)
 	var line strings.Builder
-	fmt.Fprintf(&line, "%s %s (leads the stream: %t): writer %.1f", fault, m.id, led["stream"], s.writer.pauses.take().Seconds())
+	fmt.Fprintf(&line, "%s %s (leads the stream: %t): writer %.1f", fault, m.ID, led["stream"], s.writer.pauses.take().Seconds())
 	_ = s.audience.each(func(name string, s *subscriber) error {
 		if !isPlain(name) {
 			fmt.Fprintf(&line, ", %s %.1f%s", name, s.pauses.take().Seconds(), strings.Repeat("*", min(s.losses, 1)))
