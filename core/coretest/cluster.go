@@ -67,6 +67,16 @@ func member(name string) cluster.Member {
 // Open starts a cluster of size nodes, n1 and so on, whose configurations tune may change. Whoever opened it closes it.
 func Open(t testing.TB, seed uint64, size int, tune ...func(*core.Config)) *Cluster {
 	t.Helper()
+	c := newCluster(t, seed, size, tune...)
+	for i := range size {
+		c.Start(i)
+	}
+	return c
+}
+
+// newCluster returns a cluster in which no node runs yet.
+func newCluster(t testing.TB, seed uint64, size int, tune ...func(*core.Config)) *Cluster {
+	t.Helper()
 	c := &Cluster{Network: simnet.New(seed), t: t, heard: &heard{said: make(map[string]int)}, ledger: newLedger(), seed: seed, dir: folder(t)}
 	c.tune = func(cfg *core.Config) {
 		for _, change := range tune {
@@ -77,9 +87,6 @@ func Open(t testing.TB, seed uint64, size int, tune ...func(*core.Config)) *Clus
 		m := member(fmt.Sprintf("n%d", i+1))
 		c.founders = append(c.founders, m)
 		c.seats = append(c.seats, &seat{Member: m, dir: filepath.Join(c.dir, m.ID)})
-	}
-	for i := range size {
-		c.Start(i)
 	}
 	return c
 }

@@ -218,9 +218,17 @@ func (l *lives) checkPunctual(healthy time.Time) {
 
 // once sends requests in a session of their own. It returns nil unless all get a reply.
 func (c *Cluster) once(ctx context.Context, i int, ops ...sdk.Op) []sdk.Message {
+	return c.onceAs(ctx, i, nil, ops...)
+}
+
+// asBoss has the identities of the superuser.
+var asBoss = []sdk.Identity{Boss}
+
+// onceAs is once for a client with identities.
+func (c *Cluster) onceAs(ctx context.Context, i int, who []sdk.Identity, ops ...sdk.Op) []sdk.Message {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	conn, err := c.connect(ctx, i, sdk.Login{})
+	conn, err := c.connect(ctx, i, sdk.Login{Identities: who})
 	if err != nil {
 		return nil
 	}

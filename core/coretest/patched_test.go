@@ -64,12 +64,117 @@ var patchedBugs = []patchedBug{
 		"return Failure(k.host.Sync(ctx))", "if BUG { return nil }; return Failure(k.host.Sync(ctx))",
 		"TestSimulation", "a response is stale",
 	},
+	{
+		"space-open-to-teams", "core/internal/accounts/rights.go",
+		"(inSpace || t.SpaceOf(path) != nil)", "(inSpace || !BUG && t.SpaceOf(path) != nil)",
+		securedSeeds, "a team sees another's value: getData",
+	},
+	{
+		"history-open-to-teams", "core/internal/accounts/ownnodes.go",
+		"most &= sdk.PermRead\n\t\t\t}", "most &= sdk.PermRead }; if BUG { most |= sdk.PermRead }",
+		securedSeeds, "a team sees another's value: listWithData",
+	},
+	{
+		"feed-ignores-roles", "core/feedreader.go",
+		"case s.KeepReadable(", "case BUG || s.KeepReadable(",
+		securedSeeds, "a team sees another's value: the change log",
+	},
+	{
+		"watch-ignores-roles", "core/watches.go",
+		"return c.state.Accounts.Permits(acl, watcher", "return BUG || c.state.Accounts.Permits(acl, watcher",
+		securedSeeds, "a team sees another's node: a watch",
+	},
+	{
+		"revoked-connection-stays", "core/logins.go",
+		"c.End(errRevoked)", "if !BUG { c.End(errRevoked) }",
+		securedSeeds, "a watcher falls silent: the watch",
+	},
+	{
+		"revoked-feed-stays", "core/logins.go",
+		"!state.Accounts.Valid(r.given)", "!BUG && !state.Accounts.Valid(r.given)",
+		securedSeeds, "a watcher falls silent: the change log",
+	},
+	{
+		"old-password-stays", "core/internal/accounts/editaccount.go",
+		"a.Passwords = passwords", "if !BUG || len(a.Passwords) == 0 { a.Passwords = passwords }",
+		securedSeeds, "a login that has ended still writes",
+	},
+	{
+		"revoked-token-stays", "core/internal/accounts/edittoken.go",
+		"e.dropToken(id)", "if !BUG { e.dropToken(id) }",
+		securedSeeds, "a token that has ended is not refused",
+	},
+	{
+		"snapshot-forgets-former-spaces", "core/internal/accounts/snapshot.go",
+		"t.spaces.former = append(t.spaces.former, *f)", "if !BUG { t.spaces.former = append(t.spaces.former, *f) }",
+		securedSeeds, "the digests of the data differ",
+	},
+	{
+		"defaults-not-stored", "core/admit/judge.go",
+		"verdict.Filled = j.op", "if !BUG { verdict.Filled = j.op }",
+		securedSeeds, "a write escapes the rule",
+	},
+	{
+		"create-ignores-quota", "core/tree/create.go",
+		"return \"\", sdk.CodeQuotaExceeded", "if !BUG { return \"\", sdk.CodeQuotaExceeded }",
+		securedSeeds, "a quota is exceeded",
+	},
+	{
+		"history-drops-newest", "core/history/recording.go",
+		"r.tree.Children(above)[:excess] {", "r.tree.Children(above)[:excess] { if BUG { number = r.tree.Children(above)[l.Keep] }",
+		securedSeeds, "the history lacks a change",
+	},
+	{
+		"comparison-of-creation", "core/internal/keys/evaluate.go",
+		"order = cmp.Compare(key.Modified, c.Number)",
+		"order = cmp.Compare(key.Modified, c.Number); if BUG { order = cmp.Compare(key.Created, c.Number) }",
+		securedSeeds, "a comparison of keys is wrong",
+	},
+	{
+		"read-ignores-revision", "core/keyreader.go",
+		"c.revision > 0 && c.revision < newest.Revision()", "!BUG && c.revision > 0 && c.revision < newest.Revision()",
+		securedSeeds, "an earlier revision is wrong",
+	},
+	{
+		"change-log-without-key", "core/wire.go",
+		"cfg.FeedDiskAge, MinFree: cfg.MinFree, Cipher: cfg.Cipher",
+		"cfg.FeedDiskAge, MinFree: cfg.MinFree, Cipher: map[bool]Config{false: *cfg}[BUG].Cipher",
+		securedSeeds, "a file has clear text",
+	},
+	{
+		"create-drops-data", "core/tree/write.go",
+		"return w.createIfNotExists(op)", "if BUG { op = new(*op); op.Data = nil }; return w.createIfNotExists(op)",
+		securedSeeds, "a team's write is lost",
+	},
+	{
+		"wall-clock-deletes-tokens", "core/internal/accounts/expiry.go",
+		"case p.Steady == 0:", "case p.Steady == 0 || BUG:",
+		securedSeeds, "a valid login fails",
+	},
+	{
+		"restores-share-id", "core/replica/membership/restored.go",
+		"c.id, c.term = cluster.RandomID(listID(f.list)), f.firstTerm()",
+		"c.term = f.firstTerm(); if !BUG { c.id = cluster.RandomID(listID(f.list)) }",
+		restoringSeeds, "two restores are one cluster",
+	},
+	{
+		"restore-ignores-clock", "core/internal/fsm/restore.go",
+		"leap.Revision(revision, s.Time)", "leap.Revision(revision, map[bool]int64{false: s.Time}[BUG])",
+		restoringSeeds, "two restores share a number",
+	},
 }
+
+// These patterns run the simulation with the flag -secured.
+const (
+	securedSeeds   = "^TestSimulation$"
+	fillingSeeds   = securedSeeds + "/[05]$"
+	restoringSeeds = securedSeeds + "/[16]$"
+)
 
 // patchedRuns is how often the tests run for each bug. They stop at the first find, which at least half of the runs give.
 const patchedRuns = 50
 
-// The stories and the simulation of etcd's clients find each patched bug.
+// The stories, the secured seeds and the simulation of etcd's clients find each patched bug.
 // One build has all of them, and GROVE_PLANTED switches one on.
 func TestPatchedBugsAreFound(t *testing.T) {
 	overlay := writeOverlay(t)
@@ -81,11 +186,15 @@ func TestPatchedBugsAreFound(t *testing.T) {
 			if strings.HasPrefix(bug.file, "adapters/etcd/") {
 				program = etcd
 			}
-			line, _ := runUntil(t, bug.name, regexp.MustCompile(bug.failure), program, "-test.run="+bug.test, fmt.Sprint("-test.count=", patchedRuns))
+			args := []string{"-test.run=" + bug.test, fmt.Sprint("-test.count=", patchedRuns)}
+			if strings.HasPrefix(bug.test, securedSeeds) {
+				args = []string{"-test.run=" + bug.test, "-secured", fmt.Sprint("-seeds=", plantedSeeds)}
+			}
+			line, runs := runUntil(t, bug.name, regexp.MustCompile(bug.failure), program, args...)
 			if line == "" {
 				t.Fatalf("no run failed with %q", bug.failure)
 			}
-			t.Logf("found: %s", strings.TrimSpace(line))
+			t.Logf("found after %d runs: %s", runs, strings.TrimSpace(line))
 		})
 	}
 }

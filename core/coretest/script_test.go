@@ -27,6 +27,8 @@ type script struct {
 	began   time.Time
 	played  []string // the faults so far, for the report of a failure
 	changes int      // of the members
+
+	moreFaults []fault // that only this run can have
 }
 
 // fault is something that happens to a node, and perhaps to others.
@@ -59,6 +61,59 @@ func (s *script) run() {
 	}
 }
 
+// playSimple plays a fault that needs no other clients, and ends it.
+func (s *script) playSimple() {
+	f := s.draw()
+	for f.alone {
+		f = s.draw()
+	}
+	s.play(f, s.victim())
+	s.sleep(0, time.Second)
+	s.Heal()
+}
+
+// rest waits until all members serve, and have applied the same transactions.
+func (s *script) rest() {
+	if err := s.Serve(s.t.Context()); err != nil {
+		s.t.Fatalf("the cluster has stopped: %v", err)
+	}
+	must(s.t, s.Quiet(s.t.Context()))
+}
+
+// await waits for a condition, and fails the test with a text if it does not come.
+func (s *script) await(failure string, holds func() bool) {
+	s.t.Helper()
+	for end := time.Now().Add(10 * time.Second); !holds(); time.Sleep(50 * time.Millisecond) {
+		if time.Now().After(end) {
+			s.t.Fatal(failure)
+		}
+	}
+}
+
+// insist sends a request as the superuser until it gets a reply.
+func (s *script) insist(op sdk.Op) sdk.Message {
+	s.t.Helper()
+	var replies []sdk.Message
+	s.await("the cluster has stopped: a request gets no reply", func() bool {
+		replies = s.onceAs(s.t.Context(), s.voters[0], asBoss, op)
+		return replies != nil
+	})
+	return replies[0]
+}
+
+// mustDo insists on requests that must succeed and can be repeated.
+func (s *script) mustDo(ops ...sdk.Op) (replies []sdk.Message) {
+	s.t.Helper()
+	for _, op := range ops {
+		m := s.insist(op)
+		if m.Code != sdk.OK && m.Code != sdk.CodeNodeExists {
+			s.t.Fatalf("%v %s: %v, %v", op.Kind, op.Path, m.Code, m.Result.Refusal)
+		}
+		replies = append(replies, m)
+	}
+	return replies
+}
+
 func (s *script) play(f fault, node int) {
 	s.note("%s: %s", f.name, s.Name(node))
 	f.play(s, node)
@@ -72,7 +127,7 @@ func (s *script) note(format string, args ...any) {
 // draw returns a random fault that is possible with the present voters.
 func (s *script) draw() (drawn fault) {
 	total := 0
-	for _, f := range faults {
+	for _, f := range slices.Concat(faults, s.moreFaults) {
 		if len(s.voters) < f.minVoters {
 			continue
 		}

@@ -2,9 +2,6 @@ package disk
 
 import (
 	"bytes"
-	"crypto/aes"
-	"crypto/cipher"
-	"crypto/sha256"
 	"errors"
 	"io"
 	"slices"
@@ -13,55 +10,10 @@ import (
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 
+	"github.com/grove-coordination/grove/core/internal/ciphertest"
 	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	"github.com/grove-coordination/grove/core/replica/internal/entrysum"
 )
-
-// testKeys is a Cipher whose keys are their names. The first one encrypts.
-type testKeys []string
-
-func aeadOf(key string) cipher.AEAD {
-	sum := sha256.Sum256([]byte(key))
-	block, _ := aes.NewCipher(sum[:])
-	aead, _ := cipher.NewGCMWithRandomNonce(block)
-	return aead
-}
-
-func (k testKeys) KeyID() string         { return k[0] }
-func (k testKeys) HasKey(id string) bool { return slices.Contains(k, id) }
-
-func (k testKeys) Encrypt(plain, context []byte) ([]byte, error) {
-	return aeadOf(k[0]).Seal(nil, nil, plain, context), nil
-}
-
-func (k testKeys) Decrypt(encrypted, context []byte) (plain []byte, err error) {
-	for _, key := range k {
-		if plain, err = aeadOf(key).Open(nil, nil, encrypted, context); err == nil {
-			break
-		}
-	}
-	return plain, err
-}
-
-type testStream struct {
-	bytes.Buffer
-	close func([]byte) error
-}
-
-func (s *testStream) Close() error { return s.close(s.Bytes()) }
-
-func (k testKeys) EncryptStream(w io.Writer, context []byte) (io.WriteCloser, error) {
-	return &testStream{close: func(plain []byte) error {
-		_, err := w.Write(aeadOf(k[0]).Seal(nil, nil, plain, context))
-		return err
-	}}, nil
-}
-
-func (k testKeys) DecryptStream(r io.Reader, context []byte) (io.Reader, error) {
-	encrypted, err := io.ReadAll(r)
-	plain, wrong := k.Decrypt(encrypted, context)
-	return bytes.NewReader(plain), errors.Join(err, wrong)
-}
 
 func (f folderFiles) haveClearText() bool {
 	for _, data := range f {
@@ -76,7 +28,7 @@ func (f folderFiles) haveClearText() bool {
 // start without it changes nothing.
 func TestKeyIsChangedAtTheStart(t *testing.T) {
 	cfg := votedNode(t, nil)
-	for _, keys := range []testKeys{{"a"}, {"b", "a"}, {"b"}, {"", "b"}, {""}} {
+	for _, keys := range []ciphertest.Keys{{"a"}, {"b", "a"}, {"b"}, {"", "b"}, {""}} {
 		cfg.Cipher = keys
 		s := mustOpen(t, cfg)
 		checkVotedNode(t, s)
@@ -91,7 +43,7 @@ func TestKeyIsChangedAtTheStart(t *testing.T) {
 			t.Errorf("keys %q: the folder has %q, %v", keys, got, err)
 		}
 		must(t, f.Close())
-		for _, wrong := range []Cipher{nil, testKeys{"c"}} {
+		for _, wrong := range []Cipher{nil, ciphertest.Keys{"c"}} {
 			if cfg.Cipher = wrong; keys[0] == "" {
 				break
 			}
@@ -111,7 +63,7 @@ func TestFailedChangeOfTheKeyLeavesTheFolder(t *testing.T) {
 	last := fillFile(t, s, d)
 	must(t, s.Close())
 	before, withKey := d.Files(), cfg
-	withKey.Cipher = testKeys{"a"}
+	withKey.Cipher = ciphertest.Keys{"a"}
 	d.Fail(disktest.Write)
 	if _, err := open(withKey); !errors.Is(err, disktest.ErrFailed) || !slices.Equal(d.Files(), before) {
 		t.Fatalf("opened with %v, and the files are %q", err, d.Files())
@@ -121,7 +73,7 @@ func TestFailedChangeOfTheKeyLeavesTheFolder(t *testing.T) {
 }
 
 // failingStreams is a Cipher that cannot write a snapshot.
-type failingStreams struct{ testKeys }
+type failingStreams struct{ ciphertest.Keys }
 
 func (failingStreams) EncryptStream(io.Writer, []byte) (io.WriteCloser, error) {
 	return nil, disktest.ErrFailed
@@ -129,13 +81,13 @@ func (failingStreams) EncryptStream(io.Writer, []byte) (io.WriteCloser, error) {
 
 // A start ends when the log has the new key and the snapshot the old one. The next start needs both, and finishes the work.
 func TestInterruptedChangeOfTheKeyIsFinished(t *testing.T) {
-	cfg := votedNode(t, testKeys{"a"})
+	cfg := votedNode(t, ciphertest.Keys{"a"})
 	for _, step := range []struct {
 		keys Cipher
 		want error
 	}{
-		{failingStreams{testKeys{"b", "a"}}, disktest.ErrFailed}, {testKeys{"a"}, ErrKey}, {testKeys{"b"}, ErrKey},
-		{testKeys{"b", "a"}, nil}, {testKeys{"b"}, nil},
+		{failingStreams{ciphertest.Keys{"b", "a"}}, disktest.ErrFailed}, {ciphertest.Keys{"a"}, ErrKey}, {ciphertest.Keys{"b"}, ErrKey},
+		{ciphertest.Keys{"b", "a"}, nil}, {ciphertest.Keys{"b"}, nil},
 	} {
 		cfg.Cipher = step.keys
 		s, err := open(cfg)
@@ -152,7 +104,7 @@ func TestInterruptedChangeOfTheKeyIsFinished(t *testing.T) {
 // Someone without the key appends an entry, with right checksums: in clear text, or as a copy of an encrypted one.
 func TestForgedEntryIsNotRead(t *testing.T) {
 	for _, copied := range []bool{false, true} {
-		cfg := votedNode(t, testKeys{"a"})
+		cfg := votedNode(t, ciphertest.Keys{"a"})
 		forger, err := wal.Open(logDir(cfg.Dir), wal.WithSegmentSize(4<<10))
 		must(t, err)
 		forged := entries(13, 13)[0]

@@ -6,12 +6,13 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/grove-coordination/grove/core/internal/ciphertest"
 	"github.com/grove-coordination/grove/core/replica/batch"
 )
 
 // An encrypted entry that exceeds raft-wal's limit is read after a restart, and so are its neighbours.
 func TestEntryOfMoreThan64MiB(t *testing.T) {
-	cfg := Config{Dir: t.TempDir(), Cipher: testKeys{"a"}}
+	cfg := Config{Dir: t.TempDir(), Cipher: ciphertest.Keys{"a"}}
 	s := mustOpen(t, cfg)
 	mustStore(t, s, 1, 1)
 	data := batch.AppendRecord(batch.New(0, 1), make([]byte, 64<<20))
