@@ -147,14 +147,14 @@ func (c *clients) goOn() {
 	event, ok := <-watch.Event()
 	c.want("the watch fires", ok && event.Path == "/watched", event)
 	c.server.awaitStream(1)
-	out, err := exec.CommandContext(ctx, c.release.program("nats-worker"), "-url", "nats://"+c.server.nats(), "-n", "1", "grove.changed.watched").Output()
+	out, err := exec.CommandContext(ctx, c.release.program("nats-worker"), "-url", "nats://"+c.server.NATS, "-n", "1", "grove.changed.watched").Output()
 	c.want("the subscriber gets what it has not had", err == nil && strings.HasSuffix(string(out), fmt.Sprintf("%q\n", fmt.Sprint(c.rounds))), string(out), err)
 }
 
 func (c *clients) want(what string, holds bool, got ...any) {
 	c.t.Helper()
 	if !holds {
-		c.t.Errorf("%s, round %d: not so: %s: %v", c.server.id, c.rounds, what, fmt.Sprint(got...))
+		c.t.Errorf("%s, round %d: not so: %s: %v", c.server.ID, c.rounds, what, fmt.Sprint(got...))
 	}
 }
 

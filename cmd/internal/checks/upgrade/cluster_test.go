@@ -55,7 +55,7 @@ func TestMixedCluster(t *testing.T) {
 	voters, guest := nodes[:3], nodes[3]
 	var members []string
 	for _, s := range voters {
-		members = append(members, s.id+"="+s.peer())
+		members = append(members, s.ID+"="+s.Peer)
 	}
 	for i, s := range voters {
 		s.settings = append(s.settings, "--nats.enabled=false", "--cluster.members="+strings.Join(members, ","))
@@ -64,7 +64,7 @@ func TestMixedCluster(t *testing.T) {
 	for _, s := range voters {
 		s.await()
 	}
-	guest.settings = append(guest.settings, "--cluster.join="+voters[0].peer()+","+voters[1].peer())
+	guest.settings = append(guest.settings, "--cluster.join="+voters[0].Peer+","+voters[1].Peer)
 	guest.start(today)
 	validator := filepath.Join(release.source, "sdk", "guest", "testdata", "probe.c.wasm") // small, as four servers compile it
 	c := openSessions(t, guest, release, today, validator)
@@ -77,7 +77,7 @@ func TestMixedCluster(t *testing.T) {
 		guest.restart(others)
 		checkIdle := idleSession(t, guest)
 		loseData(t, followers[0], followers[1], guest, others)
-		eventually(t, followers[0].id+" votes again", func() bool { return votes(leader, followers[0].id) })
+		eventually(t, followers[0].ID+" votes again", func() bool { return votes(leader, followers[0].ID) })
 		c.goOn()
 		followers[1].restart(others)
 		c.keepLevel(nodes)
@@ -113,7 +113,7 @@ func compareTrees(t *testing.T, leader *server, nodes []*server) {
 		return maps.Equal(want, read(leader))
 	})
 	for _, s := range nodes {
-		sameTree(t, fmt.Sprintf("%s behind %s", s.id, leader.id), trees[s], want)
+		sameTree(t, fmt.Sprintf("%s behind %s", s.ID, leader.ID), trees[s], want)
 	}
 }
 
@@ -122,16 +122,16 @@ func compareTrees(t *testing.T, leader *server, nodes []*server) {
 func loseData(t *testing.T, lost, another, guest *server, v *version) {
 	t.Helper()
 	lost.stop()
-	change := sdk.Reshape{Leaving: strings.TrimPrefix(another.id, "n"), Version: -1}
+	change := sdk.Reshape{Leaving: strings.TrimPrefix(another.ID, "n"), Version: -1}
 	operator := guest.dial(super)
 	err := answered(t, func() error {
 		_, _, err := operator.Reconfig(t.Context(), change)
 		return err
 	})
 	if !errors.Is(err, sdk.CodeNewConfigNoQuorum) {
-		t.Errorf("%s is removed while %s is down: %v, want %v", another.id, lost.id, err, sdk.CodeNewConfigNoQuorum)
+		t.Errorf("%s is removed while %s is down: %v, want %v", another.ID, lost.ID, err, sdk.CodeNewConfigNoQuorum)
 	}
-	if err := os.RemoveAll(lost.dir); err != nil {
+	if err := os.RemoveAll(lost.Dir); err != nil {
 		t.Fatal(err)
 	}
 	lost.start(v)
@@ -141,7 +141,7 @@ func loseData(t *testing.T, lost, another, guest *server, v *version) {
 func idleSession(t *testing.T, s *server) (check func()) {
 	t.Helper()
 	const timeout = 5 * time.Second
-	k, err := client.Dial(t.Context(), client.Config{Servers: []string{s.zookeeper()}, Timeout: timeout})
+	k, err := client.Dial(t.Context(), client.Config{Servers: []string{s.ZooKeeper}, Timeout: timeout})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -150,7 +150,7 @@ func idleSession(t *testing.T, s *server) (check func()) {
 		t.Helper()
 		eventually(t, "the time-out has passed twice", func() bool { return time.Since(opened) > 2*timeout })
 		if _, _, err := k.Exists(t.Context(), "/"); err != nil {
-			t.Errorf("%s: an idle session is over after %v: %v", s.id, time.Since(opened), err)
+			t.Errorf("%s: an idle session is over after %v: %v", s.ID, time.Since(opened), err)
 		}
 		_ = k.Close() // the server may have ended
 	}
@@ -183,9 +183,7 @@ func encrypt(t *testing.T, nodes []*server) {
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "nodes"}, NotAfter: time.Now().Add(24 * time.Hour),
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign,
-	}
-	for _, s := range nodes {
-		template.IPAddresses = append(template.IPAddresses, net.ParseIP(s.host))
+		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
 	}
 	certificate, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {

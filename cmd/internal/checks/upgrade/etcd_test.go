@@ -35,15 +35,15 @@ type etcdState struct {
 
 func newEtcdServer(t *testing.T, id string) *server {
 	s := newServer(t, id)
-	s.settings = []string{"--etcd.listen=" + s.etcd()}
+	s.settings = []string{"--etcd.listen=" + s.Etcd}
 	return s
 }
 
 // askEtcd repeats a request to the etcd port until it succeeds.
 func (s *server) askEtcd(what string, request func(context.Context, *grpc.ClientConn) error) {
 	s.t.Helper()
-	succeeds(s.t, s.id+" "+what, func(ctx context.Context) error {
-		conn, err := grpc.NewClient(s.etcd(), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	succeeds(s.t, s.ID+" "+what, func(ctx context.Context) error {
+		conn, err := grpc.NewClient(s.Etcd, grpc.WithTransportCredentials(insecure.NewCredentials()))
 		must(s.t, err)
 		defer conn.Close()
 		return request(ctx, conn)
@@ -54,15 +54,21 @@ func describeKey(kv *mvccpb.KeyValue) string {
 	return fmt.Sprintf("%q=%q created %d changed %d version %d lease %d", kv.Key, kv.Value, kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease)
 }
 
+// stateOf describes the keys in a reply, which may be nil.
+func stateOf(reply *pb.RangeResponse) etcdState {
+	state := etcdState{revision: reply.GetHeader().GetRevision()}
+	for _, kv := range reply.GetKvs() {
+		state.keys = append(state.keys, describeKey(kv))
+	}
+	return state
+}
+
 // readKeys reads all keys at a revision, or at the latest for 0. The result has the latest revision.
 func (s *server) readKeys(revision int64) (state etcdState) {
 	s.t.Helper()
 	s.askEtcd(fmt.Sprint("reads the keys at revision ", revision), func(ctx context.Context, conn *grpc.ClientConn) error {
 		reply, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, Revision: revision})
-		state.revision = reply.GetHeader().GetRevision()
-		for _, kv := range reply.GetKvs() {
-			state.keys = append(state.keys, describeKey(kv))
-		}
+		state = stateOf(reply)
 		return err
 	})
 	return state
@@ -108,24 +114,24 @@ func (k *etcdKeys) write(s *server) {
 	s.putKey(counterKey, 0, before)
 	k.states = append(k.states, s.readKeys(0))
 	if got := k.latest().revision; got != before+1 {
-		s.t.Fatalf("%s: revision %d follows %d", s.id, got, before)
+		s.t.Fatalf("%s: revision %d follows %d", s.ID, got, before)
 	}
 }
 
 // check reads the keys at each revision and the lease, and has a watcher return that has missed all changes.
 func (k *etcdKeys) check(s *server) {
 	if got := s.readKeys(0).revision; got != k.latest().revision {
-		s.t.Fatalf("%s is at revision %d, want %d", s.id, got, k.latest().revision)
+		s.t.Fatalf("%s is at revision %d, want %d", s.ID, got, k.latest().revision)
 	}
 	for _, want := range k.states {
 		if got := s.readKeys(want.revision); !slices.Equal(got.keys, want.keys) {
-			s.t.Fatalf("%s, revision %d:\ngot  %v\nwant %v", s.id, want.revision, got.keys, want.keys)
+			s.t.Fatalf("%s, revision %d:\ngot  %v\nwant %v", s.ID, want.revision, got.keys, want.keys)
 		}
 	}
 	s.askEtcd("reads the lease", func(ctx context.Context, conn *grpc.ClientConn) error {
 		lease, err := pb.NewLeaseClient(conn).LeaseTimeToLive(ctx, &pb.LeaseTimeToLiveRequest{ID: etcdLease, Keys: true})
 		if err == nil && (lease.GrantedTTL != int64(leaseTime.Seconds()) || len(lease.Keys) != 1 || string(lease.Keys[0]) != leasedKey) {
-			s.t.Errorf("%s: the lease is %v, want %v with %s", s.id, lease, leaseTime, leasedKey)
+			s.t.Errorf("%s: the lease is %v, want %v with %s", s.ID, lease, leaseTime, leasedKey)
 		}
 		return err
 	})
@@ -141,7 +147,7 @@ func (k *etcdKeys) check(s *server) {
 			reply, err = watch.Recv()
 			for _, event := range reply.GetEvents() {
 				if len(missed) == 0 || !slices.Contains(missed[0].keys, describeKey(event.Kv)) {
-					s.t.Fatalf("%s: the watcher gets %v, want the changes to %v", s.id, event, missed)
+					s.t.Fatalf("%s: the watcher gets %v, want the changes to %v", s.ID, event, missed)
 				}
 				missed = missed[1:]
 			}

@@ -16,7 +16,7 @@ func TestDataFolder(t *testing.T) {
 	t.Parallel()
 	release, today := programs(t)
 	s := newServer(t, "n1", "--snapshot.entries=20", "--snapshot.interval=1s", "--zookeeper.four_letter_words=*")
-	s.settings = append(s.settings, "--cluster.clients="+s.zookeeper()) // without it, releases differ in /zookeeper/config
+	s.settings = append(s.settings, "--cluster.clients="+s.ZooKeeper) // without it, releases differ in /zookeeper/config
 	s.start(release)
 	c := openSessions(t, s, release, today, release.program("size.wasm"))
 	s.awaitSnapshots()
@@ -53,7 +53,7 @@ func TestDataFolder(t *testing.T) {
 func (s *server) awaitSnapshots() {
 	s.t.Helper()
 	before, k := s.snapshots(), s.dial()
-	eventually(s.t, s.id+" writes snapshots", func() bool {
+	eventually(s.t, s.ID+" writes snapshots", func() bool {
 		must(s.t, set(s.t, k, "/", nil, sdk.AnyVersion))
 		now := s.snapshots()
 		return len(now) > 0 && !slices.ContainsFunc(now, func(name string) bool { return slices.Contains(before, name) })
@@ -62,7 +62,7 @@ func (s *server) awaitSnapshots() {
 
 // snapshots names those in the data folder.
 func (s *server) snapshots() []string {
-	names, _ := filepath.Glob(filepath.Join(s.dir, "snapshots", "*"))
+	names, _ := filepath.Glob(filepath.Join(s.Dir, "snapshots", "*"))
 	return slices.DeleteFunc(names, func(name string) bool { return filepath.Ext(name) == ".tmp" })
 }
 
@@ -71,11 +71,11 @@ func (s *server) snapshots() []string {
 func restoreBackup(t *testing.T, s *server, restores, joins *version, want map[string]string) {
 	t.Helper()
 	first, second := newServer(t, "n1", "--nats.enabled=false"), newServer(t, "n2", "--nats.enabled=false", "--cluster.observer")
-	second.settings = append(second.settings, "--cluster.join="+first.peer())
+	second.settings = append(second.settings, "--cluster.join="+first.Peer)
 	file := filepath.Join(t.TempDir(), "backup")
-	s.command(s.version, "snapshot", "save", file, "--data", s.dir)
+	s.command(s.version, "snapshot", "save", file, "--data", s.Dir)
 	s.command(restores, "snapshot", "verify", file)
-	s.command(restores, "snapshot", "restore", file, "--data", first.dir, "--members", "n1="+first.peer())
+	s.command(restores, "snapshot", "restore", file, "--data", first.Dir, "--members", "n1="+first.Peer)
 	first.start(restores)
 	second.start(joins)
 	if len(second.snapshots()) == 0 {
@@ -84,7 +84,7 @@ func restoreBackup(t *testing.T, s *server, restores, joins *version, want map[s
 	for _, restored := range []*server{first, second} {
 		got := tree(t, restored.dial(super))
 		got["/zookeeper/config"] = want["/zookeeper/config"] // has other addresses
-		sameTree(t, restored.id+" of a backup by "+s.version.name, got, want)
+		sameTree(t, restored.ID+" of a backup by "+s.version.name, got, want)
 	}
 	second.stop()
 	first.stop()

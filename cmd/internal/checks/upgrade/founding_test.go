@@ -14,7 +14,7 @@ func found(t *testing.T, versions ...*version) (nodes []*server) {
 	var members []string
 	for i := range versions {
 		s := newServer(t, fmt.Sprint("n", i+1), "--nats.enabled=false")
-		nodes, members = append(nodes, s), append(members, s.id+"="+s.peer())
+		nodes, members = append(nodes, s), append(members, s.ID+"="+s.Peer)
 	}
 	for i, s := range nodes {
 		s.settings = append(s.settings, "--cluster.members="+strings.Join(members, ","))

@@ -26,7 +26,7 @@ func TestLevel3ClusterGrowsUnderItsConsumers(t *testing.T) {
 			first, later := nodes[:c.size], nodes[c.size:]
 			var members []string
 			for _, s := range first {
-				members = append(members, s.id+"="+s.peer())
+				members = append(members, s.ID+"="+s.Peer)
 			}
 			for _, s := range first {
 				s.settings = append(s.settings, "--cluster.members="+strings.Join(members, ","))
@@ -43,7 +43,7 @@ func TestLevel3ClusterGrowsUnderItsConsumers(t *testing.T) {
 				}
 			}
 			for _, s := range later {
-				s.settings = append(s.settings, "--cluster.join="+first[0].peer())
+				s.settings = append(s.settings, "--cluster.join="+first[0].Peer)
 				s.start(today)
 			}
 			for _, r := range subscribers {

@@ -48,17 +48,7 @@ func TestLevel3Cluster(t *testing.T) {
 	t.Parallel()
 	release, today := programs(t)
 	nodes := []*server{newEtcdServer(t, "n1"), newEtcdServer(t, "n2"), newEtcdServer(t, "n3")}
-	var members []string
-	for _, s := range nodes {
-		members = append(members, s.id+"="+s.peer())
-	}
-	for _, s := range nodes {
-		s.settings = append(s.settings, "--cluster.members="+strings.Join(members, ","))
-		s.launch(release)
-	}
-	for _, s := range nodes {
-		s.await()
-	}
+	startCluster(nodes, release)
 	data := writeLevel3(nodes[0])
 	// When 0.3.0 merges the members' streams, it changes their consumers so that no client can declare them again.
 	for _, s := range nodes {
@@ -100,10 +90,7 @@ func put(path, data string, lease int64) sdk.Op {
 // writeLevel3 stores a lease, a rule of each kind and etcd's keys at a server that runs the release.
 func writeLevel3(s *server) *level3 {
 	t := s.t
-	// A new cluster stays at level 1 if a member answers late.
-	eventually(t, "the cluster has the level of the release", func() bool {
-		return errorOf(s.try(s.version, "member", "upgrade")) == nil
-	})
+	s.awaitReleaseLevel()
 	ann := s.dial(annsLogin)
 	must(t, do(t, ann, sdk.Op{Kind: sdk.OpGrantLease, Lease: annsLease, TTL: leaseTime.Milliseconds()}, sdk.CodeNodeExists))
 	must(t, do(t, ann, put("/leased/0", "of ann", annsLease)))
@@ -120,7 +107,7 @@ func writeLevel3(s *server) *level3 {
 // goOn checks that a server knows all that the clients have stored, and stores more.
 func (d *level3) goOn(s *server) {
 	d.rounds++
-	d.t.Logf("round %d: %s runs %s", d.rounds, s.id, s.version.name)
+	d.t.Logf("round %d: %s runs %s", d.rounds, s.ID, s.version.name)
 	ann, bob := s.dial(annsLogin), s.dial()
 	catchUp(d.t, ann)
 	if got := s.level(); got != fmt.Sprint(*levelOfRelease) {
@@ -172,7 +159,7 @@ func (d *level3) restore(s *server, v *version) {
 	file, restored := filepath.Join(d.t.TempDir(), "backup"), newEtcdServer(d.t, "n1")
 	s.command(s.version, "backup", "save", file)
 	s.command(v, "backup", "verify", file)
-	s.command(v, "backup", "restore", file, "--data", restored.dir, "--members", "n1="+restored.peer())
+	s.command(v, "backup", "restore", file, "--data", restored.Dir, "--members", "n1="+restored.Peer)
 	restored.start(v)
 	copied := &level3{t: d.t, keys: d.keys.afterRestore(restored), rounds: d.rounds}
 	copied.goOn(restored)

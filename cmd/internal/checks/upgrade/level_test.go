@@ -4,7 +4,6 @@ package upgrade
 
 import (
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"testing"
@@ -23,9 +22,16 @@ func (s *server) level() string {
 	s.t.Helper()
 	m := featureLevel.FindStringSubmatch(s.word("conf"))
 	if m == nil {
-		s.t.Fatalf("%s does not tell the feature level", s.id)
+		s.t.Fatalf("%s does not tell the feature level", s.ID)
 	}
 	return m[1]
+}
+
+// awaitReleaseLevel raises a new cluster of the release to its level. It stays at level 1 if a member has answered late.
+func (s *server) awaitReleaseLevel() {
+	eventually(s.t, "the cluster has the level of the release", func() bool {
+		return errorOf(s.try(s.version, "member", "upgrade")) == nil
+	})
 }
 
 // keepLevel tries to confirm the upgrade while members run the release, which changes nothing.
@@ -53,7 +59,7 @@ func (c *clients) confirm(nodes []*server, follower *server) {
 		c.t.Fatalf("the feature level is %s after the confirmation", after)
 	} else if after != before {
 		// The follower's log must have the record that the release cannot read.
-		eventually(c.t, follower.id+" has the new level", func() bool { return follower.level() == after })
+		eventually(c.t, follower.ID+" has the new level", func() bool { return follower.level() == after })
 		follower.stop()
 		follower.refuses(c.release, newRecord)
 		c.goOn()
@@ -91,16 +97,8 @@ func TestConfirmedUpgrade(t *testing.T) {
 // end by itself.
 func (s *server) refuses(v *version, reason string) {
 	s.t.Helper()
-	read := func() string {
-		text, err := os.ReadFile(s.log())
-		if err != nil {
-			s.t.Fatal(err)
-		}
-		return string(text)
-	}
-	before := len(read())
+	before := len(s.readLog())
 	s.launch(v)
-	eventually(s.t, v.name+" says: "+reason, func() bool { return regexp.MustCompile(reason).MatchString(read()[before:]) })
-	_ = s.process.Process.Kill() // it may have ended
-	_ = s.wait()                 // with a status that means nothing then
+	eventually(s.t, v.name+" says: "+reason, func() bool { return regexp.MustCompile(reason).MatchString(s.readLog()[before:]) })
+	s.Kill()
 }

@@ -36,7 +36,7 @@ func TestFrontends(t *testing.T) {
 	t.Parallel()
 	release, today := programs(t)
 	s := newServer(t, "n1", "--nats.enabled=false")
-	lines, redis := s.host+":7000", s.host+":6379"
+	lines, redis := s.reserve(), s.reserve()
 	s.start(today, fmt.Sprintf(`--frontends=[{name: lines, command: %q, config: {listen: %q}, grant: [read, write]}, `+
 		`{name: redis, command: %q, config: {listen: %q}, grant: [feed, read, write]}]`,
 		release.program("frontend-lines"), lines, release.program("frontend-redis"), redis))

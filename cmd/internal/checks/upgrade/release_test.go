@@ -32,6 +32,9 @@ func notApplicable() (tests []string) {
 	if *levelOfRelease < 3 {
 		tests = append(tests, "^TestLevel3")
 	}
+	if *levelOfRelease < 4 {
+		tests = append(tests, "^TestLevel4")
+	}
 	if *levelOfRelease == core.FeatureLevel {
 		tests = append(tests, "^TestConfirmedUpgrade$")
 	}

@@ -8,17 +8,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/digest"
@@ -32,64 +31,50 @@ const sessionTime = 20 * time.Minute
 
 // server is a node of a cluster. Any version of the program can run it; addresses and data folder stay the same.
 type server struct {
+	*testcluster.Server
 	t        *testing.T
-	id       string
-	host     string // on loopback, and of no other server
-	dir      string
-	settings []string   // flags
-	version  *version   // that runs it, or ran it last
-	process  *exec.Cmd  // nil while it does not run
-	ended    chan error // gets the outcome of the process
+	settings []string // flags
+	version  *version // that runs it, or ran it last
 }
 
 // The user that may do everything.
 var super = client.Credential{Scheme: "digest", Secret: []byte("super:secret")}
 
 func newServer(t *testing.T, id string, settings ...string) *server {
-	s := &server{
-		t: t, id: id, dir: filepath.Join(t.TempDir(), id), settings: settings,
-		host: fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(250), rand.IntN(250), 1+rand.IntN(250)),
-	}
+	cluster, err := testcluster.New(testcluster.Options{Dir: t.TempDir(), Servers: 1})
+	must(t, err)
+	s := &server{Server: cluster.Servers[0], t: t, settings: settings}
+	s.ID = id
 	t.Cleanup(func() {
-		if s.process != nil {
-			_ = s.process.Process.Kill()
-			<-s.ended
-		}
-		if log, err := os.ReadFile(s.log()); t.Failed() && err == nil {
-			t.Logf("--- %s\n%s", id, log)
+		cluster.Close()
+		if t.Failed() && s.version != nil {
+			t.Logf("--- %s\n%s", id, s.readLog())
 		}
 	})
 	return s
 }
 
-func (s *server) log() string       { return s.dir + ".log" }
-func (s *server) zookeeper() string { return s.host + ":2181" }
-func (s *server) admin() string     { return s.host + ":9180" }
-func (s *server) peer() string      { return s.host + ":2888" }
-func (s *server) nats() string      { return s.host + ":4222" }
-func (s *server) etcd() string      { return s.host + ":2379" }
+// reserve returns one more address on which the server can listen.
+func (s *server) reserve() string {
+	address, err := s.ReserveAddress()
+	must(s.t, err)
+	return address
+}
+
+// readLog returns what all processes of the server have printed.
+func (s *server) readLog() string {
+	text, err := os.ReadFile(s.LogFile())
+	must(s.t, err)
+	return string(text)
+}
 
 // launch starts the server with a program. It may not serve yet.
 func (s *server) launch(v *version, more ...string) {
 	s.t.Helper()
-	log, err := os.OpenFile(s.log(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	defer log.Close() // the process has its own
-	fmt.Fprintf(log, "--- %s starts with %s\n", s.id, v.name)
-	s.version = v
-	s.process = exec.Command(v.grove(), append([]string{"serve", "--node.id=" + s.id, "--data.dir=" + s.dir,
-		"--listen.zookeeper=" + s.zookeeper(), "--listen.admin=" + s.admin(), "--listen.peer=" + s.peer(), "--nats.listen=" + s.nats(),
-		"--session.max_timeout=" + sessionTime.String(), "--auth.super=digest:" + digest.Identity(super.Secret).ID}, slices.Concat(s.settings, v.flags, more)...)...)
-	s.process.Dir, s.process.Stdout, s.process.Stderr = filepath.Dir(s.dir), log, log
-	if err := s.process.Start(); err != nil {
-		s.process = nil
-		s.t.Fatal(err)
-	}
-	process, ended := s.process, make(chan error, 1)
-	s.ended = ended
-	go func() { ended <- process.Wait() }()
+	s.t.Logf("%s: %s starts with %s", time.Now().Format("15:04:05.000"), s.ID, v.name)
+	s.version, s.Program = v, v.grove()
+	common := []string{"--nats.listen=" + s.NATS, "--session.max_timeout=" + sessionTime.String(), "--auth.super=digest:" + digest.Identity(super.Secret).ID}
+	must(s.t, s.Start(slices.Concat(common, v.flags, s.settings, more)...))
 }
 
 // start starts the server and waits until clients can open sessions.
@@ -99,18 +84,30 @@ func (s *server) start(v *version, more ...string) {
 	s.await()
 }
 
+// startCluster starts servers as the founders of a cluster, with more settings.
+func startCluster(nodes []*server, v *version, settings ...string) {
+	var members []string
+	for _, s := range nodes {
+		members = append(members, s.ID+"="+s.Peer)
+	}
+	for _, s := range nodes {
+		s.settings = slices.Concat(s.settings, settings, []string{"--cluster.members=" + strings.Join(members, ",")})
+		s.launch(v)
+	}
+	for _, s := range nodes {
+		s.await()
+	}
+}
+
 func (s *server) await() {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
 	defer cancel()
-	eventually(s.t, s.id+" serves clients", func() bool {
-		select {
-		case err := <-s.ended:
-			s.process = nil
-			s.t.Fatalf("%s ends with %v", s.id, err)
-		default:
+	eventually(s.t, s.ID+" serves clients", func() bool {
+		if !s.Running() {
+			s.t.Fatalf("%s ends with %v", s.ID, s.Wait())
 		}
-		k, err := client.Dial(ctx, client.Config{Servers: []string{s.zookeeper()}})
+		k, err := client.Dial(ctx, client.Config{Servers: []string{s.ZooKeeper}})
 		return err == nil && k.Close() == nil
 	})
 }
@@ -118,19 +115,7 @@ func (s *server) await() {
 // stop stops the server as an operator does.
 func (s *server) stop() {
 	s.t.Helper()
-	if err := s.process.Process.Signal(syscall.SIGTERM); err != nil {
-		s.t.Fatal(err)
-	}
-	if err := s.wait(); err != nil {
-		s.t.Fatalf("%s ends with %v", s.id, err)
-	}
-}
-
-// wait returns when the process has ended.
-func (s *server) wait() error {
-	err := <-s.ended
-	s.process = nil
-	return err
+	must(s.t, s.Stop())
 }
 
 // restart changes the program that runs the server.
@@ -143,11 +128,18 @@ func (s *server) restart(v *version) {
 // dial opens a session that lasts until the test ends.
 func (s *server) dial(as ...client.Credential) *client.Client {
 	s.t.Helper()
+	return s.dialWith(client.Config{Auth: as})
+}
+
+// dialWith is dial with other settings than the address and the timeout.
+func (s *server) dialWith(config client.Config) *client.Client {
+	s.t.Helper()
+	config.Servers, config.Timeout = []string{s.ZooKeeper}, sessionTime
 	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
 	defer cancel()
-	k, err := client.Dial(ctx, client.Config{Servers: []string{s.zookeeper()}, Timeout: sessionTime, Auth: as})
+	k, err := client.Dial(ctx, config)
 	if err != nil {
-		s.t.Fatalf("%s: %v", s.id, err)
+		s.t.Fatalf("%s: %v", s.ID, err)
 	}
 	s.t.Cleanup(func() { _ = k.Close() }) // the server may have ended
 	return k
@@ -156,7 +148,7 @@ func (s *server) dial(as ...client.Credential) *client.Client {
 // page is the text of an address of the admin port.
 func (s *server) page(path string) string {
 	s.t.Helper()
-	request, err := http.NewRequestWithContext(s.t.Context(), http.MethodGet, "http://"+s.admin()+path, nil)
+	request, err := http.NewRequestWithContext(s.t.Context(), http.MethodGet, "http://"+s.Admin+path, nil)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -169,7 +161,7 @@ func (s *server) page(path string) string {
 	defer answer.Body.Close()
 	text, err := io.ReadAll(answer.Body)
 	if err != nil || answer.StatusCode != http.StatusOK {
-		s.t.Fatalf("%s%s: %s %v", s.id, path, answer.Status, err)
+		s.t.Fatalf("%s%s: %s %v", s.ID, path, answer.Status, err)
 	}
 	return string(text)
 }
@@ -203,9 +195,9 @@ func (s *server) command(v *version, args ...string) (out string) {
 func (s *server) try(v *version, args ...string) (string, error) {
 	s.t.Helper()
 	var out, errs strings.Builder
-	c := exec.CommandContext(s.t.Context(), v.grove(), append([]string{"--server=" + s.zookeeper(), "--admin=" + s.admin(),
+	c := exec.CommandContext(s.t.Context(), v.grove(), append([]string{"--server=" + s.ZooKeeper, "--admin=" + s.Admin,
 		"--auth=" + string(super.Secret), "--timeout=1m"}, args...)...)
-	c.Dir, c.Stdout, c.Stderr = filepath.Dir(s.dir), &out, &errs
+	c.Dir, c.Stdout, c.Stderr = filepath.Dir(s.Dir), &out, &errs
 	if err := c.Run(); err != nil {
 		return out.String(), fmt.Errorf("%w: %s", err, errs.String())
 	}

@@ -31,8 +31,8 @@ type subscriber struct {
 // askNATS repeats a request to the embedded NATS server until it succeeds.
 func (s *server) askNATS(what string, request func(context.Context, *nats.Conn, jetstream.Stream) error) {
 	s.t.Helper()
-	succeeds(s.t, s.id+" "+what, func(ctx context.Context) error {
-		conn, err := nats.Connect(s.nats(), nats.NoReconnect())
+	succeeds(s.t, s.ID+" "+what, func(ctx context.Context) error {
+		conn, err := nats.Connect(s.NATS, nats.NoReconnect())
 		if err != nil {
 			return err
 		}
@@ -106,7 +106,7 @@ func (r *subscriber) read(s *server) {
 		return err
 	})
 	if got := string(msg.Data()); got != fmt.Sprint(len(r.handled)) {
-		s.t.Fatalf("%s, %s: the consumer continues with change %s, want %d", s.id, s.version.name, got, len(r.handled))
+		s.t.Fatalf("%s, %s: the consumer continues with change %s, want %d", s.ID, s.version.name, got, len(r.handled))
 	}
 	r.handled = append(r.handled, msg)
 	s.askNATS("stores the consumer's place", func(ctx context.Context, conn *nats.Conn, stream jetstream.Stream) error {
@@ -140,7 +140,7 @@ func (r *subscriber) checkStream(s *server) {
 		})
 		id := want.Headers().Get(nats.MsgIdHdr)
 		if !got.Time.Equal(place.Timestamp) || got.Header.Get(nats.MsgIdHdr) != id || !slices.Equal(got.Data, want.Data()) {
-			s.t.Errorf("%s, %s: the stream has %+v, want %s of %v with %q", s.id, s.version.name, got, id, place.Timestamp, want.Data())
+			s.t.Errorf("%s, %s: the stream has %+v, want %s of %v with %q", s.ID, s.version.name, got, id, place.Timestamp, want.Data())
 		}
 	}
 }

@@ -38,7 +38,7 @@ func (c *clients) surface() surface {
 	for _, word := range []string{"conf", "cons", "dirs", "dump", "envi", "isro", "mntr", "ruok", "srvr", "stat", "wchc", "wchp", "wchs"} {
 		all.addLines(word, s.word(word))
 	}
-	url := "nats://" + s.nats()
+	url := "nats://" + s.NATS
 	for _, command := range append(readers, "nats status --url "+url, "nats tail -n 5 --from all --url "+url) {
 		name, _, _ := strings.Cut(command, " --url")
 		all.addJSON(c.t, "grove "+name, s.command(s.version, append(strings.Fields(command), "--json")...))
@@ -126,7 +126,7 @@ func (all surface) addLines(from, text string) {
 // word sends a four-letter word.
 func (s *server) word(word string) string {
 	s.t.Helper()
-	conn, err := net.DialTimeout("tcp", s.zookeeper(), patience)
+	conn, err := net.DialTimeout("tcp", s.ZooKeeper, patience)
 	if err != nil {
 		s.t.Fatal(err)
 	}
