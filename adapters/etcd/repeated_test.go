@@ -22,6 +22,19 @@ import (
 type stallingMember struct {
 	*core.Node
 	stalls atomic.Bool
+	frozen atomic.Bool // its next status takes two seconds, as if the process stood still
+	outage sdk.OutageSignal
+}
+
+func (m *stallingMember) Status(ctx context.Context) (sdk.Status, error) {
+	if m.frozen.Swap(false) {
+		time.Sleep(2 * time.Second)
+	}
+	return m.Node.Status(ctx)
+}
+
+func (m *stallingMember) AwaitOutage(ctx context.Context, known sdk.Outage) (sdk.Outage, error) {
+	return m.outage.Await(ctx, func(now sdk.Outage) bool { return now != known })
 }
 
 func (m *stallingMember) ReadKeys(ctx context.Context, root sdk.KeyRoot, revision int64, txn *sdk.KeyTxn) (*sdk.KeyResult, error) {
@@ -72,10 +85,11 @@ func (s *lockStory) take(lease int64) {
 	expect(s, "taking the lock", <-answer, nil)
 }
 
-func (s *lockStory) unlock(at *frontend, lease int64) {
-	s.send(func(ctx context.Context) error {
+func (s *lockStory) unlock(at *frontend, lease int64) (hangUp func()) {
+	_, hangUp = s.send(func(ctx context.Context) error {
 		return errOf(v3lockpb.NewLockClient(at.conn).Unlock(ctx, &v3lockpb.UnlockRequest{Key: lockKey(lease)}))
 	})
+	return hangUp
 }
 
 // place returns the revision that created the key of a lease, or 0, after all requests have had time to end.
@@ -161,5 +175,29 @@ func TestRepeatedRequestsOfALeader(t *testing.T) {
 		must(fast.Campaign(ctx, campaign))
 		must(slow.Resign(ctx, &v3electionpb.ResignRequest{Leader: leader}))
 		expect(s, "after the repeated resignation", value(), "first")
+	})
+}
+
+// A member wakes up, reads the Unlock of an earlier hold, and learns a moment later that its client has hung up.
+func TestUnlockFromBeforeAStallIsDropped(t *testing.T) {
+	runLockStory(t, func(s *lockStory) {
+		s.member.frozen.Store(true)
+		time.Sleep(time.Second)
+		hangUp := s.unlock(s.slow, s.ann)
+		hangUp()
+		expect(s, "ann's place", s.place(s.ann), 2)
+		s.unlock(s.slow, s.ann)
+		expect(s, "the keys right after an ordinary Unlock", s.fast.all(0), "")
+	})
+}
+
+func TestWaiterThatIsSentAwayKeepsItsPlace(t *testing.T) {
+	runLockStory(t, func(s *lockStory) {
+		s.lock(s.slow, s.ben)
+		s.member.outage.Set(sdk.OutageCutOff)
+		time.Sleep(5 * time.Second)
+		s.unlock(s.fast, s.ann)
+		s.take(s.ben)
+		expect(s, "ben's place", s.place(s.ben), 3)
 	})
 }

@@ -25,6 +25,7 @@ type Monitor struct {
 	serving, hasAccounts atomic.Bool
 
 	Outages sdk.OutageSignal // the caller makes it follow the host
+	Stalls  Stalls
 }
 
 // NewMonitor returns a monitor for the keys below a root with the given Stat. The id of the cluster is the same on all
@@ -66,6 +67,7 @@ func (m *Monitor) Run(ctx context.Context) {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for {
+		m.Stalls.note()
 		select {
 		case <-tick.C:
 		case <-ctx.Done():

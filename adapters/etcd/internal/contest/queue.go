@@ -78,7 +78,7 @@ func (q *Queue) latest(ctx context.Context, key string) (sdk.Key, error) {
 	}
 	found, err := q.Store.ReadKeys(ctx, 0, &sdk.KeyTxn{Then: []sdk.KeyStep{{Span: sdk.KeySpan{Start: key}}}})
 	if err == nil {
-		err = context.Cause(ctx)
+		err = q.Cluster.Stalls.Abandoned(ctx)
 	}
 	if err != nil || len(found.Steps[0].Keys) == 0 {
 		return sdk.Key{}, store.Failure(err)

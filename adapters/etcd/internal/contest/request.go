@@ -48,8 +48,8 @@ func (r *request) enter(ctx context.Context, value []byte) error {
 	put := putOp(&pb.PutRequest{Key: key, Value: value, Lease: r.lease})
 	get := &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: key}}}
 	for modified := int64(0); ; {
-		if ctx.Err() != nil {
-			return store.Failure(context.Cause(ctx))
+		if err := r.Cluster.Stalls.Abandoned(ctx); err != nil {
+			return store.Failure(err)
 		}
 		txn := when(put, modifiedAt(r.key, modified))
 		txn.Failure = []*pb.RequestOp{get}
