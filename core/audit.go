@@ -42,6 +42,8 @@ type Audited struct {
 	// has failed if Reason is set.
 	Operation string
 	Request   string // what exactly the operator asked for
+
+	packed packedNodes
 }
 
 // auditor reports to Config.Audit, which may be nil.
@@ -104,22 +106,20 @@ func makePlain(op *sdk.Op, changed *sdk.Stat) {
 // keys reports the puts and deletes that have taken effect in a transaction on keys, and several of them as a multi.
 func (audit auditor) keys(t *txn.Txn, zxid int64, effects []tree.Effect) {
 	a := &Audited{Session: t.Session, Who: t.Identities, Op: sdk.Op{Kind: sdk.OpMulti}, Reply: sdk.Message{Zxid: zxid}}
-	for i := range effects {
-		switch e := &effects[i]; {
+	for e := range tree.All(effects) {
+		switch {
 		case e.Counted == nil: // a parent
 		case e.Data == nil:
-			a.Op.Ops = append(a.Op.Ops, sdk.Op{Kind: sdk.OpDelete, Path: e.Path})
+			a.add(keyDeleted, e.Path, 0)
 		default:
-			a.Op.Ops = append(a.Op.Ops, sdk.Op{Kind: sdk.OpPut, Path: e.Path, Lease: e.Counted.After.Lease})
+			a.add(keyPut, e.Path, e.Counted.After.Lease)
 		}
 	}
-	switch len(a.Op.Ops) {
-	case 0:
+	if len(a.Op.Ops) == 0 {
 		return
-	case 1:
-		a.Op = a.Op.Ops[0]
-	default:
-		a.Reply.Result.Multi = make([]sdk.OpResult, len(a.Op.Ops))
+	}
+	if len(a.Op.Ops) == 1 && a.PackedBytes() == 0 {
+		a.Op, a.Reply.Result.Multi = a.Op.Ops[0], nil
 	}
 	audit(a)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/auditonce"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -25,9 +26,13 @@ func (e *endAuditor) session(id int64) {
 	if e.audit == nil || e.state.Migration.Follows() { // the sessions belong to the ensemble, which audits them
 		return
 	}
-	if paths := e.state.Tree.Ephemerals(id); len(paths) > 0 {
-		who, known := e.connections.client(id)
-		e.report(&Audited{Session: id, Who: who, Ended: paths}, known)
+	a, known := &Audited{Session: id}, false
+	for path := range tree.EachEphemeral(e.state.Tree, id) {
+		a.add(nodeEnded, path, 0)
+	}
+	if len(a.Ended) > 0 {
+		a.Who, known = e.connections.client(id)
+		e.report(a, known)
 	}
 }
 
@@ -48,13 +53,13 @@ func (e *endAuditor) nodes(notice fsm.Notice) {
 		a.Cause = "leaseExpired"
 		a.Op.Lease, _ = strconv.ParseInt(name, 10, 64) // the name of a lease is its id
 	}
-	for i := range notice.Effects {
-		switch effect := &notice.Effects[i]; {
+	for effect := range tree.All(notice.Effects) {
+		switch {
 		case sdk.Below(effect.Path, sdk.LeasesRoot):
 		case effect.Kind == sdk.Deleted:
-			a.Deleted = append(a.Deleted, strings.Clone(effect.Path))
+			a.add(nodeDeleted, strings.Clone(effect.Path), 0)
 		case effect.Kind == sdk.Changed:
-			a.Cleared = append(a.Cleared, strings.Clone(effect.Path))
+			a.add(nodeCleared, strings.Clone(effect.Path), 0)
 		}
 	}
 	if len(a.Deleted)+len(a.Cleared) > 0 {

@@ -15,6 +15,7 @@ type chores struct {
 	expirer   *expirer
 	announcer *announcer
 	sweeper   *sweeper
+	trimmer   *trimmer
 	comparer  *comparer
 	leases    *leasetime.Timer
 	lapsed    signal              // its last record is applied
@@ -72,6 +73,7 @@ func (c *chores) run(ctx context.Context) {
 		case <-soon.C:
 			c.leases.Decide()
 			c.sweeper.sweepSoon()
+			c.trimmer.trim()
 		case <-c.lapsed:
 			c.leases.Decide()
 		case <-c.sweeper.more:

@@ -49,6 +49,8 @@ type Config struct {
 	// Audit is called with every write and every operator's request of a client of this node, and when the server deletes
 	// nodes; for those, one member of the cluster calls it as a rule. It must not wait. Nil: not called.
 	Audit func(*Audited)
+	// AuditReadsParts says that Audit uses Audited.Parts, which saves memory. Otherwise it is called once for each part.
+	AuditReadsParts bool
 
 	SlowWrite time.Duration // a client's write or read that takes longer is logged; 0: none is
 

@@ -201,6 +201,7 @@ type aclFinder = func(zxid int64, index int) []sdk.ACL
 // pass applies the reader's rights and the marks of privacy to transactions, and moves the reader behind those that it may
 // have. It returns their number. The caller holds the state.
 func (r *feedReader) pass(s *fsm.State, got []sdk.Transaction, aclOf aclFinder) (count int, err error) {
+	got = limitChanges(got)
 	if count = len(got); r.login != nil {
 		count, err = r.keepReadable(s, got, aclOf)
 	}
@@ -212,6 +213,19 @@ func (r *feedReader) pass(s *fsm.State, got []sdk.Transaction, aclOf aclFinder) 
 		}
 	}
 	return count, err
+}
+
+// limitChanges ends a batch with the transaction that passes 1024 changes beyond the first of each, because a reader may copy
+// all their lists.
+func limitChanges(got []sdk.Transaction) []sdk.Transaction {
+	for i, left := 0, 1024; i < len(got); i++ {
+		left -= max(len(got[i].Changes)-1, 0)
+		if left < 0 {
+			clear(got[i+1:])
+			return got[:i+1]
+		}
+	}
+	return got
 }
 
 // keepReadable removes what the reader's identities may not read. It returns the number of transactions before the first

@@ -3,6 +3,7 @@ package core
 import (
 	"cmp"
 
+	"github.com/grove-coordination/grove/core/internal/compound"
 	"github.com/grove-coordination/grove/core/internal/gate"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/sdk"
@@ -51,6 +52,7 @@ func (n *Node) wireGate() {
 		Store: n.store, Validators: n.door, Operators: n.control, Backpressure: n.backpressure, Contention: n.sessions.contention,
 		Logins: n.logins.checker, IsSuper: cfg.isSuper, HasSuper: func() bool { return cfg.hasSuper() || n.AccountCounts().Admins > 0 },
 		SmallestMemory: n.memory.gate.SmallestLimit,
+		LargeDeletes:   compound.NewLarge(n.cfg.Feed),
 		FileUser:       cfg.FileUser, Shortage: n.shortage.reason, Sync: n.Sync, Audit: n.sessions.audit.refusal, Logger: n.logger,
 	})
 }

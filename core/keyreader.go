@@ -25,6 +25,11 @@ func (n *Node) KeyEvents(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan
 	return n.revisions.Events(ctx, root, span, from)
 }
 
+// KeyEventPage implements sdk.KeyEventPager.
+func (n *Node) KeyEventPage(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from, offset int64) (sdk.KeyEventPage, error) {
+	return n.revisions.EventPage(ctx, root, span, from, offset)
+}
+
 // KeyStatus implements sdk.KeyReader.
 func (n *Node) KeyStatus(_ context.Context, root sdk.KeyRoot) (sdk.KeyStatus, error) {
 	return n.keys.status(root)

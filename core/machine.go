@@ -13,6 +13,7 @@ import (
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/session"
+	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -147,6 +148,9 @@ func (n machine) Notify(notice fsm.Notice) error {
 		}
 	case fsm.ValuesChanged:
 		n.revisions.Record(state, notice.Effects)
+	case fsm.FeedRestarted:
+		n.logger.Warn("a transaction has deleted more nodes than the change log has memory for: its readers get a gap",
+			"zxid", state.Zxid, "nodes", tree.Count(notice.Effects))
 	case fsm.SessionExpired:
 		if served := n.connections.served[notice.Record.Session]; served != nil {
 			served.End(fmt.Errorf("%w: it expired, because its client was silent for the time-out", sdk.ErrSessionClosed))

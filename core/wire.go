@@ -33,7 +33,10 @@ import (
 // server stops.
 func wire(ctx context.Context, cfg Config) *Node {
 	plugins := new(frontends.Names)
-	cfg.Audit = auditor(cfg.Audit).naming(plugins, cfg.isSuper)
+	cfg.Audit = auditor(cfg.Audit).unpacking(cfg.AuditReadsParts).naming(plugins, cfg.isSuper)
+	if cfg.Memory != nil {
+		cfg.Feed.Capacity = cfg.Memory(0).Steady
+	}
 	n := &Node{cfg: cfg, logger: cfg.Logger.With("room", "core"), log: new(lateLog), store: store.New(cfg.Feed)}
 	n.leadership = newLeadership(cfg.Timings.Election)
 	n.store.Leads = func() bool { return n.leadership.OwnTerm() != 0 }
@@ -95,7 +98,8 @@ func (n *Node) wireChanges() {
 		Retain: func(w *feed.Window) { n.backpressure.BeforeBatch(w) },
 	})
 	n.revisions = revisions.New(revisions.Config{
-		Dir: cfg.Dir, Bytes: cfg.KeyHistoryBytes, MinFree: cfg.MinFree, Cipher: cfg.Cipher, Disk: cfg.Disk, Started: cfg.now(),
+		Capacity: n.cfg.Feed.Capacity,
+		Dir:      cfg.Dir, Bytes: cfg.KeyHistoryBytes, MinFree: cfg.MinFree, Cipher: cfg.Cipher, Disk: cfg.Disk, Started: cfg.now(),
 		ScrubInterval: cmp.Or(cfg.ScrubInterval, time.Hour), Store: n.store, Peers: n.log, ID: cfg.ID, Logger: n.logger,
 	})
 	n.backpressure = backpressure.New(backpressure.Config{
@@ -177,6 +181,7 @@ func (n *Node) wireChores(ctx context.Context) {
 		expirer:   &expirer{choreBase: shared, tick: n.cfg.Tick, tracker: session.NewTracker()},
 		announcer: &announcer{choreBase: shared, address: n.cfg.Clients},
 		sweeper:   &sweeper{choreBase: shared, interval: n.cfg.Sweep, more: make(signal, 1)},
+		trimmer:   &trimmer{choreBase: shared, gate: &n.memory.gate},
 		comparer:  &comparer{choreBase: shared, ctx: ctx},
 		eachTick: func(now time.Time) {
 			n.opener.confirmPasswords()

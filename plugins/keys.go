@@ -48,6 +48,15 @@ func (l *limited) KeyEvents(ctx context.Context, root sdk.KeyRoot, span sdk.KeyS
 	return host.KeyEvents(ctx, root, span, from)
 }
 
+// KeyEventPage implements sdk.KeyEventPager.
+func (l *limited) KeyEventPage(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from, offset int64) (sdk.KeyEventPage, error) {
+	host, err := l.keysOf(ctx, root)
+	if err != nil {
+		return sdk.KeyEventPage{}, err
+	}
+	return sdk.ReadKeyEventPage(ctx, host, root, span, from, offset)
+}
+
 // KeyStatus implements sdk.KeyReader.
 func (l *limited) KeyStatus(ctx context.Context, root sdk.KeyRoot) (sdk.KeyStatus, error) {
 	host, err := l.keysOf(ctx, root)

@@ -9,6 +9,8 @@
 // *sdk.CompactedError. The same happens when a slow reader has not read a transaction before it was dropped. So no change
 // is missing without an error.
 //
+// A delete of more nodes than a server has memory to list does not enter its window, which then begins after it; see [Room].
+//
 // A window also knows where the zxids of the cluster continue at a higher number, the epochs. A reader that asks for
 // changes after a zxid that was left out there has read it from a history that was replaced, and gets the same error.
 //

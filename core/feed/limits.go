@@ -1,6 +1,7 @@
 package feed
 
 import (
+	"math"
 	"time"
 
 	"github.com/grove-coordination/grove/core/tree"
@@ -16,6 +17,28 @@ type Limits struct {
 	// Details makes the server give the window the writer of each transaction and the previous data of each change. They count
 	// toward Bytes. Save leaves them out.
 	Details bool
+	// Capacity is the bytes of data for which the server has memory. It may differ between servers; see [Room].
+	Capacity int64
+}
+
+// leastRoom is the least result of Room.
+const leastRoom = 4 << 20
+
+// Room returns how large one transaction may be, by [Weight], beside so many bytes of data. Its readers take about twice as
+// much again.
+func Room(l Limits, data int64) int64 {
+	if l.Capacity <= 0 {
+		return math.MaxInt64
+	}
+	return max(l.Capacity/6+max(l.Capacity-data, 0)/2, leastRoom)
+}
+
+// Weight returns the memory of a change without its data, which has other limits.
+func Weight(c *sdk.Change) int64 {
+	if c.Counted != nil {
+		return changeCost + countedCost + previousOverhead + int64(len(c.Path))
+	}
+	return changeCost + int64(len(c.Path))
 }
 
 // Default is 64 MiB and one hour.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"math"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -19,7 +20,7 @@ var ErrCorrupt = errors.New("the change log in the snapshot is damaged, or has a
 func Load(in io.Reader, l Limits) (*Window, error) { return load(in, l, 0) }
 
 // LoadNewest is Load, and drops the oldest transactions while it reads when they take over a MiB more than the limits allow.
-// So a small server can load the window of a large one.
+// So a small server can load the window of a large one. The window begins after a transaction that exceeds [Room].
 func LoadNewest(in io.Reader, l Limits) (*Window, error) {
 	if l.Bytes <= 0 {
 		return Load(in, l)
@@ -29,7 +30,10 @@ func LoadNewest(in io.Reader, l Limits) (*Window, error) {
 
 // load keeps at most so many bytes, or with 0 all.
 func load(in io.Reader, l Limits, most int64) (*Window, error) {
-	d := decoder{in: in}
+	d := decoder{in: in, room: math.MaxInt64}
+	if most > 0 {
+		d.room = Room(l, 0)
+	}
 	w, count := d.header(l)
 	for i := uint64(0); i < count && d.err == nil; i++ {
 		d.transaction(w)
@@ -50,6 +54,7 @@ type decoder struct {
 	in    io.Reader
 	sum   uint32 // CRC-32C of what was read
 	err   error
+	room  int64                 // for one transaction
 	marks bool                  // private changes are marked
 	fixed [transactionSize]byte // where the parts of fixed length are read into
 }
@@ -107,10 +112,19 @@ func (d *decoder) transaction(w *Window) {
 	if d.err == nil && t.Zxid <= w.Last() {
 		d.corrupt("the next zxid is %#x", t.Zxid)
 	}
+	room := d.room
 	for i := uint32(0); i < changes && d.err == nil; i++ {
-		t.Changes = append(t.Changes, d.change())
+		c := d.change()
+		room -= Weight(&c)
+		if room >= 0 {
+			t.Changes = append(t.Changes, c)
+		}
 	}
-	if d.err == nil {
+	switch {
+	case d.err != nil:
+	case room < 0:
+		w.Forget(t.Zxid)
+	default:
 		w.push(t)
 	}
 }

@@ -11,6 +11,8 @@ type overflow struct {
 	after  int64   // the reader needs the transactions after this zxid
 	limit  int64
 	bytes  int64 // of the transactions in window, as retainedCost measures them
+
+	weight, maxWeight int64 // of their changes, by Weight
 }
 
 // maxRetainedCost keeps one huge transaction, such as the end of a session with a million nodes, from pushing out all
@@ -27,10 +29,19 @@ func retainedCost(t sdk.Transaction) int64 {
 	return max(min(cost(t), maxRetainedCost), data/3)
 }
 
+// weightOf returns the Weight of all changes of a transaction.
+func weightOf(t sdk.Transaction) (weight int64) {
+	for i := range t.Changes {
+		weight += Weight(&t.Changes[i])
+	}
+	return weight
+}
+
 // dropOldest drops a transaction that was kept.
 func (o *overflow) dropOldest() {
 	var room [1]sdk.Change
-	o.bytes -= retainedCost(o.window.kept.at(0, room[:]))
+	oldest := o.window.kept.at(0, room[:])
+	o.bytes, o.weight = o.bytes-retainedCost(oldest), o.weight-weightOf(oldest)
 	o.window.floor = o.window.kept.head(0).zxid
 	o.window.dropOldest()
 }
@@ -41,7 +52,8 @@ func (o *overflow) add(t sdk.Transaction) {
 	case o.window == nil:
 	case t.Zxid > o.after:
 		o.window.push(t)
-		for o.bytes += retainedCost(t); o.bytes > o.limit && o.window.kept.count > 1; {
+		o.bytes, o.weight = o.bytes+retainedCost(t), o.weight+weightOf(t)
+		for (o.bytes > o.limit || o.weight > o.maxWeight) && o.window.kept.count > 1 {
 			o.dropOldest()
 		}
 	default:
@@ -61,6 +73,7 @@ func (w *Window) Retain(after, bytes int64) {
 	}
 	kept := w.overflow.window
 	w.overflow.after, w.overflow.limit = after, bytes
+	w.overflow.maxWeight = Room(w.limits, w.limits.Capacity/2)
 	for kept.kept.count > 0 && kept.kept.head(0).zxid <= after {
 		w.overflow.dropOldest()
 	}

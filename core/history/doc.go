@@ -31,6 +31,11 @@
 // in proportion to the entries that move from or to another policy. The time of any other write below [Root] does not depend
 // on the amount of history.
 //
+// From feature level 5 on, a transaction also deletes as many entries as it adds, and the leader has the rest deleted by
+// [Trim]. The deletes of one transaction add no more than their policy keeps, or 1000 entries. They also take at most half
+// of the room below [Keeper.Ceiling], plus half of the data that they delete. So a delete in a full store makes room. A node
+// whose delete gets no entry loses its history.
+//
 // # Permissions
 //
 // A client that may not read a node may not read its history. An entry may be read by the identities that could read the

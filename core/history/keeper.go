@@ -30,6 +30,15 @@ type Keeper struct {
 		Quota(path string) (root string, nodes, bytes int64)
 	}
 
+	// Frugal limits what deletes add to the history, from feature level 5 on; see the package comment.
+	Frugal bool
+	// Ceiling is the tree.Size that the entries of deletes must not make the tree pass; 0: none.
+	Ceiling int64
+
+	// Overflow takes the effects on the history whenever a transaction has many. The keeper does not return these, and reuses
+	// the list. It may be nil.
+	Overflow func([]tree.Effect)
+
 	policies map[string]*ledger // by the path they are for
 	orphans  ledger             // entries that no policy is for any more; it keeps nothing
 	text     []byte             // of the entry written last, to be written over
@@ -40,7 +49,7 @@ const maxKeptText = 4 << 20
 
 // Load makes the keeper that of this tree, whose history it may not have written. It takes as long as there are entries.
 func (k *Keeper) Load(t Tree) {
-	*k = Keeper{Calendar: k.Calendar, CountsNames: k.CountsNames, Spaces: k.Spaces}
+	k.policies, k.orphans, k.text = nil, ledger{}, nil
 	for _, name := range t.Children(PoliciesRoot) {
 		if path, policy, ok := parsePolicyNode(t, name); ok {
 			k.set(path, policy)
@@ -92,7 +101,7 @@ func (k *Keeper) Record(t Tree, at tree.Stamp, by tree.Actor, effects []tree.Eff
 	if !own && k.idle() {
 		return effects
 	}
-	r := recording{Keeper: k, tree: t, at: at, by: by, effects: effects}
+	r := recording{Keeper: k, tree: t, at: at, by: by, effects: effects, given: len(effects)}
 	if own {
 		r.heed(effects)
 	}

@@ -14,6 +14,9 @@ const (
 	nodeRemovals = 100
 )
 
+// maxEffects is the number of effects on the history at which they go to Keeper.Overflow.
+const maxEffects = 4096
+
 // server is who writes history.
 var server = tree.Actor{Identities: []sdk.Identity{sdk.Super}}
 
@@ -24,36 +27,51 @@ type recording struct {
 	at      tree.Stamp
 	by      tree.Actor
 	effects []tree.Effect
+	given   int // the number of effects that the transaction had without the history
+	room    room
 	touched []grown // ledgers, each once
 }
 
 // grown is a ledger, and how many lines it had before.
 type grown struct {
 	*ledger
-	before int
+	before  int
+	deleted int64 // the bytes of the entries that deletes have added
 }
 
 // write does one op as the server, whom no quota stops.
 func (r *recording) write(op sdk.Op) (code sdk.Code) {
+	if len(r.effects) >= r.given+maxEffects && r.Overflow != nil {
+		r.Overflow(r.effects[r.given:])
+		clear(r.effects[r.given:])
+		r.effects = r.effects[:r.given]
+	}
 	_, code, r.effects = r.tree.Write(r.at, server, &op, r.effects)
 	return code
 }
 
 // enter writes an entry for every effect below a policy.
 func (r *recording) enter(effects []tree.Effect) {
-	for i := range effects {
-		e := &effects[i]
-		if l := r.ledger(e.Path); l != &r.orphans {
-			r.touch(l)
+	for e := range tree.All(effects) {
+		l := r.ledger(e.Path)
+		if l == &r.orphans {
+			continue
+		}
+		if r.affords(r.touch(l), e) {
 			r.note(l, e)
+		} else {
+			r.forget(l, e.Path)
 		}
 	}
 }
 
-func (r *recording) touch(l *ledger) {
-	if !slices.ContainsFunc(r.touched, func(g grown) bool { return g.ledger == l }) {
-		r.touched = append(r.touched, grown{l, len(l.lines)})
+// touch returns the entry of a ledger in touched, which it adds if need be.
+func (r *recording) touch(l *ledger) *grown {
+	i := slices.IndexFunc(r.touched, func(g grown) bool { return g.ledger == l })
+	if i < 0 {
+		i, r.touched = len(r.touched), append(r.touched, grown{ledger: l, before: len(l.lines)})
 	}
+	return &r.touched[i]
 }
 
 // note writes the entry of one effect, behind that of what the node held before if it had none: that would be lost with
@@ -71,11 +89,10 @@ func (r *recording) note(l *ledger, e *tree.Effect) {
 func (r *recording) put(l *ledger, above string, may []sdk.ACL, entry Entry) {
 	r.text = entry.append(r.text[:0])
 	op := sdk.Op{Kind: sdk.OpCreate, Path: above + "/", Data: r.text, ACL: may, Mode: sdk.ModePersistentSequential}
-	made := len(r.effects)
 	if r.create(op) != sdk.OK {
 		return
 	}
-	path := r.effects[made].Path
+	path := r.effects[len(r.effects)-1].Path
 	stat, _ := r.tree.Stat(path)
 	l.enter(lineOf(path, stat), r.sizeAt(r.tree, path))
 }
@@ -143,7 +160,7 @@ func (r *recording) trim() {
 	}
 	for _, l := range r.touched {
 		bytes, inSpace := r.bound(l.ledger)
-		if inSpace { // or a team could add entries faster than they go
+		if inSpace || r.Frugal { // or a client could add entries faster than they go
 			left += max(len(l.lines)-l.before, 0)
 		}
 		l.sort(r.tree, min(l.before, len(l.lines)))

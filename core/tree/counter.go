@@ -40,6 +40,13 @@ func (c *counterTable) set(at number, entry sdk.Revisions) {
 	c.pages[page][at%pageItems] = entry
 }
 
+// forget clears the entry of a deleted node.
+func (c *counterTable) forget(at number) {
+	if c.of(at).Writes > 0 {
+		c.set(at, sdk.Revisions{})
+	}
+}
+
 // rootOf returns the root of the counted subtree that has a path, or 0.
 func (c *counterTable) rootOf(path string) number {
 	for _, root := range c.roots {

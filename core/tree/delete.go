@@ -36,6 +36,10 @@ func (w *write) delete(op *sdk.Op) sdk.Code {
 
 // remove takes a childless node out of the tree.
 func (w *write) remove(path string, at number) {
+	if d := deletesFor(w, path, at); d != nil {
+		d.remove(w, path, at)
+		return
+	}
 	t, n := w.tree, w.tree.nodes.at(at)
 	l, leased := t.leases.of(at)
 	family := t.nodes.household(t.nodes.at(n.parent))
@@ -49,6 +53,17 @@ func (w *write) remove(path string, at number) {
 	last := t.nodes.held(n)
 	w.tell(sdk.Change{Kind: sdk.Deleted, Path: path, Version: last.Number}, n, last)
 	w.track(at, holder)
+}
+
+// clearValue takes the data and the lease from a node that stays as a parent.
+func (w *write) clearValue(path string, at number) {
+	if d := deletesFor(w, path, at); d != nil {
+		d.clearValue(at, w.at)
+		return
+	}
+	t, n := w.tree, w.tree.nodes.at(at)
+	w.rewrite(at, path, nil, t.nodes.revision(n), t.nodes.held(n))
+	t.hold(at, 0)
 }
 
 // reserved reports whether the node belongs to the tree itself and can never be deleted.

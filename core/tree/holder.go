@@ -13,6 +13,7 @@ import (
 type holderTable struct {
 	byNode  map[number]int64
 	byLease map[int64]map[number]struct{}
+	left    int // the deleted nodes that byNode still has
 }
 
 // of returns the lease to which a node is attached, or 0.
@@ -41,6 +42,29 @@ func (h *holderTable) set(node number, id int64) {
 		h.byLease[id] = make(map[number]struct{})
 	}
 	h.byNode[node], h.byLease[id][node] = id, struct{}{}
+}
+
+// leave takes a deleted node from its lease. The node still knows the lease until forget is called.
+func (h *holderTable) leave(node number) {
+	id := h.of(node)
+	if id == 0 {
+		return
+	}
+	h.left++
+	delete(h.byLease[id], node)
+	if len(h.byLease[id]) == 0 {
+		delete(h.byLease, id)
+	}
+}
+
+// forget drops and returns the lease that a deleted node has left, or 0.
+func (h *holderTable) forget(node number) int64 {
+	id := h.of(node)
+	if id != 0 {
+		h.left--
+		delete(h.byNode, node)
+	}
+	return id
 }
 
 // attached returns the paths of the nodes of a lease in ascending order.
@@ -153,11 +177,9 @@ func (w *write) useLease(op *sdk.Op) (sdk.Result, sdk.Code) {
 func (w *write) endLease(id int64, at number) {
 	t := w.tree
 	w.tally.ended = id
-	for _, path := range slices.Backward(t.holders.attached(&t.nodes, id)) {
-		node := t.nodes.find(path)
-		if n := t.nodes.at(node); t.nodes.children(n) > 0 {
-			w.rewrite(node, path, nil, t.nodes.revision(n), t.nodes.held(n))
-			t.hold(node, 0)
+	for _, node := range slices.Backward(t.nodes.sortedByPath(t.holders.byLease[id])) {
+		if path := t.nodes.path(node); t.nodes.children(t.nodes.at(node)) > 0 {
+			w.clearValue(path, node)
 		} else {
 			w.remove(path, node)
 		}

@@ -23,22 +23,23 @@ func (w *write) keys(op *sdk.Op) (sdk.Result, sdk.Code) {
 	if err != nil {
 		return sdk.Result{}, err.(sdk.Code)
 	}
-	paths := make([]string, 0, 1)
-	for i := range writes {
-		paths = append(paths, root.Path(writes[i].Key))
-	}
-	var sorted []string
-	if len(writes) > 1 && slices.ContainsFunc(writes, func(each keys.Write) bool { return each.Data == nil }) {
-		sorted = slices.Clone(paths)
-		slices.Sort(sorted)
+	var puts []string // their keys in ascending order, if the transaction also deletes
+	if slices.ContainsFunc(writes, func(each keys.Write) bool { return each.Data == nil }) {
+		for i := range writes {
+			if writes[i].Data != nil {
+				puts = append(puts, writes[i].Key)
+			}
+		}
+		slices.Sort(puts)
 	}
 	w.budget.ForKeys, w.journal, w.effects = true, make([]undo, 0, len(writes)), slices.Grow(w.effects, len(writes))
-	for i, path := range paths {
+	for rest := keys.NewCursor(view, writes); rest.Next(); { // the view lists the deleted keys until the transaction settles
 		var code sdk.Code
-		if each := (sdk.Op{Kind: sdk.OpPut, Path: path, Data: writes[i].Data, Lease: writes[i].Lease, Parents: sdk.ModeContainer}); w.hidden(&each) {
+		path := root.Path(rest.Key)
+		if each := (sdk.Op{Kind: sdk.OpPut, Path: path, Data: rest.Data, Lease: rest.Lease, Parents: sdk.ModeContainer}); w.hidden(&each) {
 			code = sdk.CodeNoAuth
 		} else if each.Data == nil {
-			code = w.deleteKey(path, isAbove(path, sorted))
+			code = w.deleteKey(view, rest.Key, path, isAbove(rest.Key, puts))
 		} else {
 			_, code = w.put(&each)
 		}
@@ -66,27 +67,26 @@ func (u leaseUser) CheckLease(id int64) sdk.Code {
 	return code
 }
 
-// isAbove reports whether a node is above one of some sorted paths.
-func isAbove(path string, sorted []string) bool {
+// isAbove reports whether the node of a key is above that of one of some sorted keys.
+func isAbove(key string, sorted []string) bool {
 	if len(sorted) == 0 {
 		return false
 	}
-	path += "/"
-	i, _ := slices.BinarySearch(sorted, path)
-	return i < len(sorted) && strings.HasPrefix(sorted[i], path)
+	key += "/"
+	i, _ := slices.BinarySearch(sorted, key)
+	return i < len(sorted) && strings.HasPrefix(sorted[i], key)
 }
 
 // deleteKey deletes the value of a node. A node that has children, or is above another write of the transaction, only loses
 // its data, and goes with its last child.
-func (w *write) deleteKey(path string, above bool) sdk.Code {
+func (w *write) deleteKey(before *KeyView, key, path string, abovePut bool) sdk.Code {
 	t := w.tree
 	at := t.nodes.find(path)
 	switch n := t.nodes.at(at); {
 	case !w.may(t.nodes.at(n.parent), path, sdk.PermDelete):
 		return sdk.CodeNoAuth
-	case above || t.nodes.children(n) > 0:
-		w.rewrite(at, path, nil, t.nodes.revision(n), t.nodes.held(n))
-		t.hold(at, 0)
+	case abovePut, t.nodes.children(n) > 0, n.family != 0 && before.Count(sdk.KeyPrefix(key+"/")) > 0:
+		w.clearValue(path, at)
 	default:
 		w.remove(path, at)
 	}

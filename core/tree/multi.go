@@ -12,6 +12,7 @@ func (w *write) multi(ops []sdk.Op) (sdk.Result, sdk.Code) {
 		if !ops[i].Kind.InMulti() {
 			return sdk.Result{}, sdk.CodeMarshallingError
 		}
+		w.repeats = w.repeats || ops[i].Kind.Info().Grows
 	}
 	w.keep, w.journal, w.effects = true, make([]undo, 0, len(ops)), slices.Grow(w.effects, len(ops))
 	results := make([]sdk.OpResult, len(ops))
@@ -72,11 +73,15 @@ type undo struct {
 	data   []byte
 	holder int64 // deleted, changed: the lease to which it was attached
 
-	creations int64 // counterRaised: of the node before
+	creations int64    // counterRaised: of the node before
+	many      *deletes // manyDeleted
 }
 
 // counterRaised is the kind of an undo for raiseSequence, which has no effect that clients are told of.
 const counterRaised sdk.ChangeKind = 0
+
+// manyDeleted is the kind of an undo for a list of deletes.
+const manyDeleted sdk.ChangeKind = 0xff
 
 // note enters into the journal what is about to be changed, if one is kept.
 func (w *write) note(u undo) {
@@ -90,6 +95,8 @@ func (w *write) commit() {
 	for i := range w.journal {
 		if u := &w.journal[i]; u.kind == sdk.Deleted {
 			w.tree.limbo = append(w.tree.limbo, u.node)
+		} else if u.kind == manyDeleted {
+			u.many.commit()
 		}
 	}
 }
@@ -115,6 +122,8 @@ func (w *write) rollBack() {
 		case sdk.Changed:
 			t.setData(u.node, u.data, u.before)
 			t.hold(u.node, u.holder)
+		case manyDeleted:
+			u.many.rollBack()
 		case counterRaised:
 			t.nodes.household(n).creations = u.creations
 		}

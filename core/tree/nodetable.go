@@ -1,6 +1,8 @@
 package tree
 
 import (
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -70,23 +72,44 @@ func (t *nodeTable) held(n *node) Version {
 // name is that of a node, shared.
 func (t *nodeTable) name(n *node) string { return t.records.name(n.record) }
 
-// path is where a node stands. It is written from its end, in one piece: a node may stand very deep.
+// path returns where a node stands.
 func (t *nodeTable) path(at number) string {
 	if at == t.root {
 		return rootPath
 	}
+	return lent(t.spell(nil, at))
+}
+
+// spell writes the path of a node other than the root over room, which it may grow. It begins at the end, because a node may
+// stand very deep.
+func (t *nodeTable) spell(room []byte, at number) []byte {
 	length := 0
 	for n := t.at(at); n != t.at(t.root); n = t.at(n.parent) {
 		length += 1 + len(t.name(n))
 	}
-	path := make([]byte, length)
+	path := slices.Grow(room[:0], length)[:length]
 	for n := t.at(at); length > 0; n = t.at(n.parent) {
 		name := t.name(n)
 		copy(path[length-len(name):], name)
 		length -= 1 + len(name)
 		path[length] = '/'
 	}
-	return string(path)
+	return path
+}
+
+// sortedByPath returns a set of nodes in ascending order of their paths. It never holds more than two paths.
+func (t *nodeTable) sortedByPath(set map[number]struct{}) []number {
+	nodes := slices.AppendSeq(make([]number, 0, len(set)), maps.Keys(set))
+	slices.Sort(nodes) // nodes are often created in the order of their paths
+	var x, y []byte
+	slices.SortFunc(nodes, func(a, b number) int {
+		if m, n := t.at(a), t.at(b); m.parent == n.parent {
+			return strings.Compare(t.name(m), t.name(n))
+		}
+		x, y = t.spell(x, a), t.spell(y, b)
+		return strings.Compare(lent(x), lent(y))
+	})
+	return nodes
 }
 
 // stamp gives a node the numbers of another one, except its revision.

@@ -119,8 +119,8 @@ func (t *quotaTable) settle(effects []Effect, set func(at number, data []byte, r
 		return
 	}
 	touched := map[string]struct{}{}
-	for i := range effects {
-		path := effects[i].Path
+	for e := range All(effects) {
+		path := e.Path
 		if governed, ok := quotaNode(path); ok {
 			path = governed // whatever was written into its stats does not stay
 		}

@@ -136,10 +136,12 @@ func (w *write) spaceMayCount(path string) bool {
 
 // mayEndLease reports whether the writer's roles and token let it delete every node of a lease.
 func (w *write) mayEndLease(id int64) bool {
-	return !slices.ContainsFunc(w.tree.holders.attached(&w.tree.nodes, id), func(path string) bool {
-		most, _ := w.tree.roles.Rights(w.who.Identities, path)
-		return most&sdk.PermDelete == 0
-	})
+	for node := range w.tree.holders.byLease[id] {
+		if most, _ := w.tree.roles.Rights(w.who.Identities, w.tree.nodes.path(node)); most&sdk.PermDelete == 0 {
+			return false
+		}
+	}
+	return true
 }
 
 // spaceAffords reports whether the quota of a path's space has room for a growth.

@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"iter"
 	"slices"
 	"strings"
 )
@@ -8,8 +9,8 @@ import (
 // EndSession deletes the ephemerals of a session, in ascending order of their paths, and appends what it did to dst.
 func (t *Tree) EndSession(at Stamp, session int64, dst []Effect) []Effect {
 	w := begin(t, at, Actor{}, dst)
-	for _, path := range t.Ephemerals(session) {
-		w.remove(path, t.nodes.find(path))
+	for _, node := range t.nodes.sortedByPath(t.owners.of(session)) {
+		w.remove(t.nodes.path(node), node)
 	}
 	return w.settle()
 }
@@ -23,6 +24,17 @@ func (t *Tree) Ephemerals(session int64) []string {
 	paths := t.OwnedPaths(make([]string, 0, len(owned)), session, owned)
 	slices.Sort(paths)
 	return paths
+}
+
+// EachEphemeral yields the paths of Ephemerals one at a time.
+func EachEphemeral(t *Tree, session int64) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for _, node := range t.nodes.sortedByPath(t.owners.of(session)) {
+			if !yield(t.nodes.path(node)) {
+				return
+			}
+		}
+	}
 }
 
 // Owned is a node that was an ephemeral of a session when it was asked for.

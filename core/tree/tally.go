@@ -63,22 +63,30 @@ func (w *write) setRevision(op *sdk.Op) sdk.Code {
 // prune deletes the nodes that have lost their values and were kept only as parents, if the transaction has left them
 // without children. The transaction has succeeded.
 func (w *write) prune() {
-	t, y := w.tree, &w.tally
+	y := &w.tally
 	for w.keep = false; y.pruned < len(y.changes); y.pruned++ {
 		e := &w.effects[y.changes[y.pruned].effect]
-		path := e.Path
-		if e.Kind == sdk.Deleted {
-			path, _ = sdk.SplitPath(path)
-		} else if e.Kind == sdk.Created || e.Data != nil {
-			continue
+		switch {
+		case e.many != nil:
+			e.many.prune(w)
+		case e.Kind == sdk.Deleted:
+			parent, _ := sdk.SplitPath(e.Path)
+			w.pruneAt(parent)
+		case e.Kind != sdk.Created && e.Data == nil:
+			w.pruneAt(e.Path)
 		}
-		at := t.nodes.find(path)
-		if at == 0 || !IsCounted(t, path) {
-			continue
-		}
-		if v := t.view(at); v.data == nil && v.version != 0 && v.creations > 0 && v.children == 0 && v.holder == 0 {
-			w.remove(path, at)
-		}
+	}
+}
+
+// pruneAt deletes the node at a path if it is such a former parent.
+func (w *write) pruneAt(path string) {
+	t := w.tree
+	at := t.nodes.find(path)
+	if at == 0 || !IsCounted(t, path) {
+		return
+	}
+	if v := t.view(at); v.data == nil && v.version != 0 && v.creations > 0 && v.children == 0 && v.holder == 0 {
+		w.remove(path, at)
 	}
 }
 
@@ -90,6 +98,8 @@ func (y *tally) settle(t *Tree, effects []Effect) {
 		e, counter := &effects[change.effect], c.of(change.root).Modified
 		switch {
 		case counter == 0: // the transaction has deleted the root
+		case e.many != nil:
+			e.many.settle(y)
 		case change.node != change.root:
 			e.Counted = y.count(t, change, e)
 		case e.Kind == sdk.Deleted:

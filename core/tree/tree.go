@@ -21,6 +21,8 @@ type Effect struct {
 	ParentACL []sdk.ACL
 	Before    Version
 	FormerACL []sdk.ACL // only of a change of the ACL
+
+	many *deletes // instead of all the above; see Condense
 }
 
 // Version is the data that a node had, and the transaction that gave it to it.
@@ -41,6 +43,9 @@ type Tree struct {
 	roles    Roles
 	layers   layers   // what images need
 	limbo    []number // nodes that are unlinked for good and not let go of yet: an image may want them
+
+	condenses bool // see Condense
+	pinned    int  // so many nodes at the start of limbo stay until Release
 }
 
 // The nodes every tree is born with; they cannot be deleted.
@@ -93,12 +98,17 @@ func (t *Tree) link(at number, path string, back bool) {
 // unlink is the opposite of link, of a node without children, and ends its lease and its attachment. The node keeps
 // everything else it has, so that it can be linked again; when that is out of the question it goes to limbo.
 func (t *Tree) unlink(at number, path string) {
+	t.unlinkAttached(at, path)
+	t.hold(at, 0)
+}
+
+// unlinkAttached works like unlink, and leaves the attachment to the caller.
+func (t *Tree) unlinkAttached(at number, path string) {
 	n := t.nodes.at(at)
 	t.layers.leaving(t, at)
 	t.nodes.grow(n, t.nodes.size(n).negated())
 	t.nodes.disinherit(at, len(path))
 	t.leases.end(at)
-	t.hold(at, 0)
 	t.owners.disown(n.owner, at)
 }
 
@@ -153,9 +163,11 @@ func (t *Tree) bury(limit int) {
 	if t.layers.oldest != nil {
 		return
 	}
-	for ; limit > 0 && len(t.limbo) > 0; limit-- {
+	for ; limit > 0 && len(t.limbo) > t.pinned; limit-- {
 		last := len(t.limbo) - 1
 		t.owners.release(t.nodes.at(t.limbo[last]).owner)
+		t.holders.forget(t.limbo[last])
+		t.counters.forget(t.limbo[last])
 		t.nodes.forget(t.limbo[last])
 		t.limbo = t.limbo[:last]
 	}

@@ -44,6 +44,7 @@ type write struct {
 	inherits bool // the create at hand has the ACL of its parent, which needs no check
 	parental bool // the create at hand makes the parent of a key, which needs no role
 	keep     bool // the journal is kept: this is a multi
+	repeats  bool // it may write a key twice, so the deletes of keys are not condensed
 	journal  []undo
 	tally    tally
 }
@@ -59,6 +60,9 @@ func (w *write) settle() []Effect {
 	w.prune()
 	t, done := w.tree, w.effects[w.told:]
 	w.tally.settle(t, w.effects)
+	if Condensed(done) {
+		t.pinned = len(t.limbo)
+	}
 	t.bury(buryAtOnce + 2*len(done))
 	if len(done) > 0 {
 		t.quotas.passed += w.passed

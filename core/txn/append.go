@@ -52,6 +52,8 @@ func Append(dst []byte, t *Txn) []byte {
 		return appendReshape(dst, t.Op.Members)
 	case Hold:
 		return binary.AppendVarint(dst, t.Timeout)
+	case Trim:
+		return binary.AppendVarint(dst, t.Ceiling)
 	case Lapse:
 		dst = binary.AppendUvarint(binary.AppendVarint(dst, t.Steady), uint64(len(t.Leases)))
 		for _, l := range t.Leases {

@@ -94,6 +94,8 @@ func (t *Txn) read(r *reader) {
 		t.Op.Members = readReshape(r)
 	case Hold:
 		t.Timeout = r.varint()
+	case Trim:
+		t.Ceiling = r.varint()
 	case Lapse:
 		t.Steady = r.varint()
 		t.Leases = readList(r, minLease, func(r *reader) Lease { return Lease{r.varint(), r.varint(), r.varint()} })

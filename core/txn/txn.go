@@ -28,6 +28,7 @@ const (
 	Restore                  // the cluster has gone back to a backup, and counted subtrees skip revisions; of level 3
 	Access                   // a change of the accounts, roles, tokens or spaces; of level 4
 	Lapse                    // the leader ends leases, or notes when they end; of level 4
+	Trim                     // the leader says how much room the history has, and lets it delete old entries; of level 5
 )
 
 // String is the kind in one word, for logs.
@@ -75,6 +76,8 @@ func (k Kind) String() string {
 		return "access"
 	case Lapse:
 		return "lapse"
+	case Trim:
+		return "trim"
 	}
 	return "unknown"
 }
@@ -102,6 +105,7 @@ type Txn struct {
 	Above      int64          // Continue: a zxid that clients may have seen; 0 for none but those of this cluster
 	Access     []byte         // Access: the change, as core/internal/accounts encodes it
 	Leases     []Lease        // Lapse
+	Ceiling    int64          // Trim: see history.Keeper
 	Foreign    *Foreign       // Migrate, Import, Follow
 	Op         sdk.Op         // Write; of a Sweep and a Discard only the path, which is the node's; of an Invite only the members
 }

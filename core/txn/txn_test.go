@@ -53,6 +53,7 @@ func samples() map[string]Txn {
 		"compare":  {Kind: Compare, Origin: "n1"},
 		"digest":   {Kind: Digest, Origin: "n2", Index: 300, Sum: math.MaxUint64 - 1},
 		"restore":  {Kind: Restore},
+		"trim":     {Kind: Trim, Ceiling: 7},
 		"lapse":    {Kind: Lapse, Steady: 3, Leases: []Lease{{ID: 1, Mzxid: 2}, {ID: 4, Mzxid: 5, End: 6}}},
 		"access":   {Kind: Access, Origin: "n1", Request: 5, Identities: []sdk.Identity{sdk.Super}, Access: []byte("{}")},
 		"clock":    {Kind: Clock, Steady: 300},

@@ -106,7 +106,7 @@ func (l *Log) Add(a *core.Audited) {
 // sizeOf returns about how many bytes a client can add to an entry by its request, or by the nodes that end with it.
 func sizeOf(a *core.Audited) int {
 	const part = 256
-	size := a.Op.Size() + part*len(a.Op.Ops)
+	size := a.Op.Size() + part*len(a.Op.Ops) + a.PackedBytes()
 	for _, identity := range a.Who {
 		size += len(identity.ID)
 	}
@@ -191,7 +191,9 @@ func (l *Log) run() {
 func (l *Log) write(batch []entry) {
 	out := chunks{write: func(text []byte) (int, error) { return l.file.append(text, &l.gauge) }}
 	for i := 0; i < len(batch) && out.err == nil; i++ {
-		writeLines(batch[i], l.namer, out.add)
+		for part := range batch[i].Parts() {
+			writeLines(entry{batch[i].at, part}, l.namer, out.add)
+		}
 		out.endEntry()
 	}
 	if l.missing > 0 {

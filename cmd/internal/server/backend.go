@@ -217,7 +217,7 @@ func (b *backend) openAuditLog(conf *core.Config, file string) error {
 		b.log.Warn("the tags of logins in the audit log will change at the next start", "error", err)
 	}
 	b.closeLater("audit log", auditLog)
-	b.audit, conf.Audit = auditLog, auditLog.Add
+	b.audit, conf.Audit, conf.AuditReadsParts = auditLog, auditLog.Add, true
 	return nil
 }
 

@@ -18,6 +18,7 @@ import (
 type Admission struct {
 	Door  *admit.Door
 	Store *store.Store
+	Large *Large
 	Sync  func(context.Context) error // brings the store up to date; see sdk.Syncer
 
 	// NoRoom is set while the server lacks room. It returns the refusal of a transaction on keys that would put.
@@ -86,6 +87,17 @@ func isCompound(op *sdk.Op) bool {
 func (a Admission) judgeExpanded(ctx context.Context, session int64, who []sdk.Identity, op *sdk.Op, pending footprint.Pending) (admit.Verdict, bool) {
 	if pending != nil && pending.Changes(footprint.Key{Aspect: footprint.Anything}) {
 		return admit.Verdict{Early: true}, true
+	}
+	var size int64
+	var refusal *sdk.Rejection
+	a.Store.View(func(s *fsm.State) { size, refusal = a.Large.measureSubtrees(s, op) })
+	if refusal == nil && size > partBytes {
+		if refusal = a.Large.begin(ctx); refusal == nil {
+			defer a.Large.end()
+		}
+	}
+	if refusal != nil {
+		return admit.Verdict{Refusal: refusal}, true
 	}
 	e := store.Get(a.Store, func(s *fsm.State) *expansion { return expand(s, op) })
 	if e.refusal != nil {

@@ -23,10 +23,10 @@ type trial struct {
 	unread []int    // the puts that keep a value which the client may not read
 }
 
-// try works out the trial of an sdk.OpKeys. The caller holds the state.
-func try(state *fsm.State, who []sdk.Identity, op *sdk.Op) *trial {
+// try works out the trial of some writes of an sdk.OpKeys. The caller holds the state.
+func try(state *fsm.State, who []sdk.Identity, op *sdk.Op, writes []keys.Write) *trial {
 	e := &expansion{state: state, known: make(map[string]node), budget: tree.Budget{ForKeys: true}}
-	t := &trial{expansion: e, op: op, writes: state.KeyWrites(op)}
+	t := &trial{expansion: e, op: op, writes: writes}
 	for i := 0; i < len(t.writes) && e.refusal == nil; i++ {
 		write := &t.writes[i]
 		part := sdk.Op{Kind: sdk.OpDelete, Path: sdk.KeyRoot(op.Path).Path(write.Key), Version: sdk.AnyVersion}
@@ -90,7 +90,7 @@ func (t *trial) guard(read []txn.Guard) []txn.Guard {
 	if read = slices.DeleteFunc(read, func(g txn.Guard) bool { return g.Kind == txn.GuardNode && deleted[g.Path] }); len(read) < all {
 		first.Kind = txn.GuardKeys
 	}
-	first.Path = keys.Digest(t.writes, first.Kind == txn.GuardKeys)
+	first.Path = keys.Digest(nil, t.writes, first.Kind == txn.GuardKeys) // they have no ranges
 	return slices.Concat([]txn.Guard{first}, read, t.guards)
 }
 
@@ -101,16 +101,29 @@ func (a Admission) judgeKeys(ctx context.Context, session int64, who []sdk.Ident
 		if pending != nil && pending.Changes(footprint.Key{Aspect: footprint.Anything}) {
 			return admit.Verdict{Early: true}
 		}
-		t := store.Get(a.Store, func(s *fsm.State) *trial { return try(s, who, op) })
-		if a.NoRoom != nil && keys.HasPut(t.writes) {
+		var writes []keys.Write
+		t := store.Get(a.Store, func(s *fsm.State) *trial {
+			writes = s.KeyWrites(op)
+			return tryAll(s, who, op, writes)
+		})
+		if a.NoRoom != nil && keys.HasPut(writes) {
 			return admit.Verdict{Refusal: a.NoRoom()}
 		}
-		verdict, count := t.judge(ctx, a.Door, session, who, pending)
+		var verdict admit.Verdict
+		var count func()
+		if t != nil {
+			verdict, count = t.judge(ctx, a.Door, session, who, pending)
+		} else {
+			verdict, count = a.judgeLarge(ctx, session, who, op, writes, pending)
+		}
 		if verdict.Early {
 			return admit.Verdict{Early: true}
 		}
 		if verdict.Refusal != nil && looks == 0 && a.Sync(ctx) != nil {
 			return admit.Verdict{Refusal: &sdk.Rejection{Op: -1, Code: sdk.CodeOperationTimeout}}
+		}
+		if verdict.Refusal != nil && t == nil && looks == 0 { // it has no guards that could tell whether it stands
+			continue
 		}
 		if verdict.Refusal == nil || store.Get(a.Store, func(s *fsm.State) bool { return stands(s, op, verdict.Guards, looks) }) {
 			count()

@@ -60,6 +60,7 @@ const (
 const (
 	SuspendedCredentials Feature = 5 // the wall clock suspends tokens and old passwords, and the steady clock deletes them
 	RestoredRevisions    Feature = 5 // the first entry after a restore moves the revisions to the clock
+	HistoryRoom          Feature = 5 // deletes add only the history that fits, and the leader trims the history
 )
 
 // Has reports whether a cluster at this level uses a feature.

@@ -19,7 +19,7 @@ func (m *Machine) dropWhileFollowing(t *txn.Txn) bool {
 	case txn.Open, txn.Resume:
 		m.clients.Opened(t, t.Session, nil)
 		return true
-	case txn.Write, txn.Expire, txn.Sweep, txn.Lapse, txn.Discard, txn.Continue:
+	case txn.Write, txn.Expire, txn.Sweep, txn.Lapse, txn.Trim, txn.Discard, txn.Continue:
 		return true
 	}
 	return false
@@ -137,6 +137,7 @@ func (m *Machine) applyFollowed(t *txn.Followed) {
 	if m.Migration.Phase != PhaseCopying {
 		m.broadcast(t.Time, t.Session, details{}, m.effects) // the record names no writer, and the copy may be newer
 	}
+	tree.Release(m.Tree)
 }
 
 // takeOver ends the following: from now on the cluster serves clients and uses its own zxids.

@@ -90,6 +90,7 @@ func (i *Importer) DeleteOrphans() (paths []string) {
 		paths = append(paths, m.Tree.Ephemerals(id)...)
 		at := tree.Stamp{Zxid: max(m.Zxid, i.last.Zxid), Time: i.last.Time}
 		m.effects = m.Tree.Follow(at, id, []sdk.Op{{Kind: sdk.OpCloseSession}}, m.effects[:0])
+		tree.Release(m.Tree)
 	}
 	return paths
 }

@@ -25,5 +25,5 @@ func (s *State) Unjudged(op *sdk.Op, guards []txn.Guard) (rest []txn.Guard, othe
 	if len(writes) == 0 {
 		return nil, false
 	}
-	return guards[1:], guards[0].Path != keys.Digest(writes, guards[0].Kind == txn.GuardKeys)
+	return guards[1:], guards[0].Path != keys.Digest(tree.Keys(s.Tree, sdk.KeyRoot(op.Path)), writes, guards[0].Kind == txn.GuardKeys)
 }

@@ -45,9 +45,11 @@ func (m *Machine) Replace(s *State) {
 	m.resetClosings()
 	m.Tree.SetCalendar(m.Calendar)
 	tree.SetRoles(m.Tree, m.Accounts)
+	tree.Condense(m.Tree)
 	m.Feed.SetCalendar(m.Calendar)
 	m.Roster.SetLevel(uint64(m.Level))
 	m.history.Calendar, m.history.Spaces = m.Calendar, m.Accounts
+	m.keeper, m.history.Overflow = &m.history, m.tellClients
 	m.reserveRules()
 	m.adoptLevel()
 }
@@ -57,6 +59,7 @@ func (m *Machine) adoptLevel() {
 	if m.history.CountsNames = m.Level.Has(feature.StoredBytes); m.history.CountsNames {
 		tree.CountEverything(m.Tree)
 	}
+	m.history.Frugal, m.history.Ceiling = m.Level.Has(feature.HistoryRoom), m.HistoryCeiling
 	m.history.Load(m.Tree)
 }
 
@@ -107,6 +110,8 @@ func (m *Machine) applyRecord(index uint64, t *txn.Txn) error {
 		m.applySweep(t)
 	case txn.Lapse:
 		m.applyLapse(t)
+	case txn.Trim:
+		m.applyTrim(t.Ceiling)
 	case txn.Discard:
 		m.applyDiscard(t)
 	case txn.Announce:

@@ -38,7 +38,7 @@ type Notice struct {
 	Record *txn.Txn // for the kinds that name it
 	Index  uint64   // for CompareRequested: of the log entry
 
-	Effects []tree.Effect // for NodeSwept, LeaseRevoked and KeysWritten: of the transaction
+	Effects []tree.Effect // for NodeSwept, LeaseRevoked and KeysWritten: of the transaction; read them with tree.All
 
 	Access *accounts.Outcome // for AccessApplied
 }
@@ -64,6 +64,7 @@ const (
 	KeysWritten                             // the transaction on keys in Record has succeeded
 	LapseApplied                            // the Lapse in Record was applied
 	LevelRaised                             // the cluster has a higher feature level
+	FeedRestarted                           // Effects are too many for the feed, which now begins after their transaction
 )
 
 // unobserved implements Clients and Server for a Machine without a server.

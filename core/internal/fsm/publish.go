@@ -9,7 +9,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// maxReusedEffects limits the buffer of effects that the machine keeps. The end of a session can have a million effects.
+// maxReusedEffects limits the buffer of effects that the machine keeps.
 const maxReusedEffects = 1 << 16
 
 // publish records the effects of a transaction in the history of their nodes, and then broadcasts them.
@@ -37,15 +37,41 @@ func (m *Machine) recordHistory(by tree.Actor, effects []tree.Effect) []tree.Eff
 	return append(m.history.Record(m.Tree, m.stamp(), by, effects[:end]), ofLeases...)
 }
 
+// tellClients reports effects on the history, which the feed leaves out.
+func (m *Machine) tellClients(effects []tree.Effect) {
+	for i := range effects {
+		m.clients.Changed(&effects[i])
+	}
+}
+
+// roomFor returns the number of changes for which broadcast makes a list. It reports false if they do not fit the memory.
+func (m *Machine) roomFor(effects []tree.Effect) (count int, fits bool) {
+	if !tree.Condensed(effects) {
+		return len(effects), true
+	}
+	data, weight := m.Tree.Footprint(), int64(0)
+	for e := range tree.All(effects) {
+		data, weight = data+tree.DeletedSize(e), weight+feed.Weight(&e.Change)
+		if weight > feed.Room(m.feedLimits, data) {
+			return 0, false
+		}
+	}
+	return tree.Count(effects), true
+}
+
 // broadcast reports the effects of a transaction to the clients, appends them to the feed, and clears them.
 func (m *Machine) broadcast(time, session int64, known details, effects []tree.Effect) {
-	changes := slices.Grow(make([]sdk.Change, 0, 1), len(effects)) // a single change stays on the stack
+	count, fits := m.roomFor(effects)
+	if !fits {
+		m.Feed.Forget(m.Zxid)
+		_ = m.server.Notify(Notice{Kind: FeedRestarted, Effects: effects})
+	}
+	changes := slices.Grow(make([]sdk.Change, 0, 1), count) // a single change stays on the stack
 	rulesChanged, modulesChanged, counted := false, false, false
-	for i := range effects {
-		e := &effects[i]
+	for e := range tree.All(effects) {
 		e.Private = IsPrivate(e.ACL)
 		m.clients.Changed(e)
-		if !feed.Skip(e.Path) {
+		if fits && !feed.Skip(e.Path) {
 			if e.Private {
 				m.acls.note(m.Zxid, len(changes), readersOf(e), m.Feed.RetainedFloor())
 				if e.Kind == sdk.ACLChanged {
@@ -73,4 +99,5 @@ func (m *Machine) broadcast(time, session int64, known details, effects []tree.E
 		m.notify(ModulesChanged, nil)
 	}
 	clear(effects) // the buffer must not keep data alive
+	tree.Release(m.Tree)
 }

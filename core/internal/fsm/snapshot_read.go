@@ -94,6 +94,9 @@ func (s *State) readLevelAndClocks(r io.Reader) error {
 	if !s.Calendar.SetNumbers(numbers) {
 		return errDamagedTimes
 	}
+	if s.Level.Has(feature.HistoryRoom) {
+		return binary.Read(r, binary.BigEndian, &s.HistoryCeiling)
+	}
 	return nil
 }
 

@@ -23,6 +23,7 @@ import (
 //	8 8 8   Zxid, Time, Rules
 //	8 8 8   only in version 3: Level, Term, HeldUntil
 //	8 8 …   only in version 3: Steady, and the Calendar as a count and that many numbers of 8 bytes
+//	8       from feature level 5 on: HistoryCeiling
 //	…       Tree, Sessions and Roster, each in its own versioned format
 //	…       only in version 3: Migration, and when each session was opened
 //	…       only in version 4: Accounts
@@ -89,7 +90,11 @@ func (s *State) snapshotHead() []byte {
 	}
 	head, calendar := binary.BigEndian.AppendUint32([]byte(snapshotMagic), version), s.Calendar.Numbers()
 	head = appendNumbers(head, s.Zxid, s.Time, s.Rules, int64(s.Level), int64(s.Term), s.HeldUntil, s.Steady, int64(len(calendar)))
-	return appendNumbers(head, calendar...)
+	head = appendNumbers(head, calendar...)
+	if s.Level.Has(feature.HistoryRoom) {
+		head = appendNumbers(head, s.HistoryCeiling)
+	}
+	return head
 }
 
 // Locker keeps the machine from changing the tree while Image.Encode reads a part of it.

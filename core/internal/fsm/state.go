@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/history"
 	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/sessiontable"
@@ -30,6 +31,9 @@ type State struct {
 	HeldUntil int64  // the steady time until which a reconfiguration holds back the member list, or 0; see members.go
 	Migration Migration
 
+	HistoryCeiling int64 // see history.Keeper.Ceiling
+
+	keeper   *history.Keeper // of the machine
 	closings closingLog
 	acls     aclLog
 	loaded   int64 // the zxid at which the machine got this state

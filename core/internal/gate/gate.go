@@ -28,6 +28,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/core/internal/backpressure"
+	"github.com/grove-coordination/grove/core/internal/compound"
 	"github.com/grove-coordination/grove/core/internal/contention"
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/login"
@@ -62,6 +63,7 @@ type Config struct {
 	Shortage func() string
 	// SmallestMemory returns the smallest memory limit of a member in bytes, or 0 if none has a limit.
 	SmallestMemory func() int64
+	LargeDeletes   *compound.Large
 	// Sync brings the store up to date; see sdk.Syncer.
 	Sync func(context.Context) error
 	// Audit reports a refused write.

@@ -95,7 +95,7 @@ func (s *Session) Pace(ctx context.Context, op *sdk.Op) {
 }
 
 func (s *Session) validators() compound.Admission {
-	return compound.Admission{Door: s.cfg.Validators, Store: s.cfg.Store, Sync: s.cfg.Sync}
+	return compound.Admission{Door: s.cfg.Validators, Store: s.cfg.Store, Large: s.cfg.LargeDeletes, Sync: s.cfg.Sync}
 }
 
 // checkReadOnly refuses the writes of a session that can only read. It lets the operators' requests pass that need no

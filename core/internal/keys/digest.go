@@ -3,6 +3,7 @@ package keys
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"hash"
 	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -21,23 +22,41 @@ func HasPut(writes []Write) bool {
 
 // Digest identifies the writes that validators have judged. With exact, it also covers the revisions of the deleted keys.
 // The log has such digests, so the format cannot change. A client must not find two equal ones, or it could avoid a rule.
-func Digest(writes []Write, exact bool) string {
-	sum := sha256.New()
-	var head []byte
-	for i := range writes {
-		w, size, number := &writes[i], int64(len(writes[i].Data)), writes[i].Lease
-		if w.Data == nil {
-			if size = -1; exact {
-				number = w.Modified
-			}
-		}
-		head = append(binary.AppendUvarint(head[:0], uint64(len(w.Key))), w.Key...)
-		head = binary.AppendVarint(binary.AppendVarint(head, size), number)
-		sum.Write(head)
-		sum.Write(w.Data)
+func Digest(view View, writes []Write, exact bool) string {
+	d := NewDigester(exact)
+	for w := NewCursor(view, writes); w.Next(); {
+		d.Add(&w.Write)
 	}
-	return string(sum.Sum(nil))
+	return d.Sum()
 }
+
+// Digester computes a [Digest] from the writes of single keys.
+type Digester struct {
+	exact bool
+	sum   hash.Hash
+	head  []byte // a buffer
+}
+
+// NewDigester returns a digester without writes.
+func NewDigester(exact bool) *Digester { return &Digester{exact: exact, sum: sha256.New()} }
+
+// Add takes the next write.
+func (d *Digester) Add(w *Write) {
+	size, number := int64(len(w.Data)), w.Lease
+	if w.Data == nil {
+		size = -1
+		if d.exact {
+			number = w.Modified
+		}
+	}
+	d.head = append(binary.AppendUvarint(d.head[:0], uint64(len(w.Key))), w.Key...)
+	d.head = binary.AppendVarint(binary.AppendVarint(d.head, size), number)
+	d.sum.Write(d.head)
+	d.sum.Write(w.Data)
+}
+
+// Sum returns the digest of the writes so far.
+func (d *Digester) Sum() string { return string(d.sum.Sum(nil)) }
 
 // Wrote reports whether a transaction that had this result has written a key.
 func Wrote(txn *sdk.KeyTxn, result *sdk.KeyResult) bool {

@@ -35,9 +35,10 @@ type Options struct {
 	NoResult bool
 }
 
-// Write is the put or the delete of one key.
+// Write is the put or the delete of one key, or the delete of a range. A [Cursor] expands ranges.
 type Write struct {
 	Key      string
+	Last     string // unless it is "", the write deletes all keys from Key up to this one
 	Data     []byte // nil for a delete
 	Lease    int64  // or sdk.KeepLease
 	Modified int64  // of the key before a delete
@@ -65,6 +66,7 @@ type evaluation struct {
 
 	writes   []Write
 	written  map[string]int // the index of each key's write; it covers writes[:len(written)]
+	deleted  deletedRanges
 	order    writeOrder
 	selected int64 // the keys that the gets so far may return
 	err      error
@@ -196,7 +198,7 @@ func (e *evaluation) putsIn(span sdk.KeySpan) (puts []int) {
 func (e *evaluation) put(step *sdk.KeyStep) (done sdk.KeyStepResult) {
 	write := Write{Key: step.Span.Start, Data: step.Data, Lease: step.Lease, Kept: step.KeepData}
 	old, exists := sdk.Key{}, false
-	if step.KeepData || step.KeepLease || step.Previous && !e.NoResult {
+	if step.KeepData || step.KeepLease || step.Previous && !e.NoResult || len(e.deleted) > 0 {
 		old, exists = e.view.Get(write.Key)
 	}
 	if step.KeepData {
@@ -207,7 +209,7 @@ func (e *evaluation) put(step *sdk.KeyStep) (done sdk.KeyStepResult) {
 	}
 	e.index()
 	switch _, again := e.written[write.Key]; {
-	case again || write.Key == "":
+	case again || write.Key == "" || exists && e.deleted.has(write.Key):
 		e.err = sdk.CodeBadArguments
 	case step.KeepLease:
 		write.Lease = sdk.KeepLease
@@ -230,20 +232,35 @@ func (e *evaluation) delete(step *sdk.KeyStep) sdk.KeyStepResult {
 		e.err = sdk.CodeBadArguments
 		return sdk.KeyStepResult{}
 	}
-	writes, written, keeps := e.writes, e.written, step.Previous && !e.NoResult
-	var previous []sdk.Key
+	writes, before, keeps := e.writes, overlay{written: e.written, deleted: e.deleted}, step.Previous && !e.NoResult
+	var done sdk.KeyStepResult
+	if keeps && len(writes) == 0 && !step.Span.Single() && !step.Span.Empty() {
+		done.Keys = slices.Grow(done.Keys, int(e.view.Count(step.Span)))
+	}
+	adjacent := false // the last write deletes the key before this one
 	ascend(e.view, step.Span, func(key sdk.Key) bool {
-		if _, gone := written[key.Key]; gone {
+		switch {
+		case before.changed(key.Key):
+			adjacent = false
 			return true
+		case adjacent && len(writes) > plainDeletes:
+			writes[len(writes)-1].Last = key.Key
+		default:
+			writes, adjacent = append(writes, Write{Key: key.Key, Modified: key.Modified}), true
 		}
-		if writes = append(writes, Write{Key: key.Key, Modified: key.Modified}); keeps {
-			previous = append(previous, key)
+		done.Count++
+		if keeps {
+			done.Keys = append(done.Keys, key)
 		}
 		return true
 	})
-	count := len(writes) - len(e.writes)
+	for i := len(e.writes); i < len(writes); i++ {
+		if writes[i].Last != "" {
+			e.deleted = e.deleted.with(&writes[i])
+		}
+	}
 	e.writes = writes
-	return sdk.KeyStepResult{Keys: previous, Count: int64(count)}
+	return done
 }
 
 func (e *evaluation) get(step *sdk.KeyStep) (done sdk.KeyStepResult) {
@@ -268,7 +285,7 @@ func (e *evaluation) get(step *sdk.KeyStep) (done sdk.KeyStepResult) {
 	}
 	if q.Revision <= 0 && len(e.writes) > 0 && e.changes(step.Span) {
 		all := e.current(step.Span)
-		return selectKeys(all, step.Span, q, int64(len(all)))
+		return selectKeys(all, step.Span, q, all.count(step.Span))
 	}
 	return selectKeys(view, step.Span, q, count)
 }
@@ -288,8 +305,11 @@ func (e *evaluation) reserve(view View, q *sdk.KeyQuery, count int64) {
 	}
 }
 
-// changes reports whether a write so far lies in a span.
+// changes reports whether a write so far may lie in a span.
 func (e *evaluation) changes(span sdk.KeySpan) bool {
+	if e.deleted.overlaps(span) {
+		return true
+	}
 	if e.index(); span.Single() {
 		_, written := e.written[span.Start]
 		return written
@@ -301,15 +321,9 @@ func (e *evaluation) changes(span sdk.KeySpan) bool {
 }
 
 // current returns the keys of a span after the writes so far.
-func (e *evaluation) current(span sdk.KeySpan) (all list) {
-	puts, written := e.putsIn(span), e.written
-	ascend(e.view, span, func(key sdk.Key) bool {
-		if _, changed := written[key.Key]; !changed {
-			all = append(all, key)
-		}
-		return true
-	})
-	for _, i := range puts {
+func (e *evaluation) current(span sdk.KeySpan) *overlay {
+	var all []sdk.Key
+	for _, i := range e.putsIn(span) {
 		write := &e.writes[i]
 		key, _ := e.view.Get(write.Key)
 		key.Key, key.Data = strings.Clone(write.Key), bytes.Clone(write.Data) // the transaction is only lent
@@ -320,5 +334,5 @@ func (e *evaluation) current(span sdk.KeySpan) (all list) {
 		all = append(all, key)
 	}
 	slices.SortFunc(all, orderOf(sdk.KeyName))
-	return all
+	return &overlay{view: e.view, written: e.written, deleted: e.deleted, puts: all}
 }

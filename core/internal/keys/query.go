@@ -14,20 +14,6 @@ type source interface {
 	Ascend(span sdk.KeySpan, yield func(sdk.Key) bool)
 }
 
-// list has exactly the keys of the span that a query asks for, in ascending order.
-type list []sdk.Key
-
-// Get implements source.
-func (l list) Get(string) (sdk.Key, bool) {
-	if len(l) == 0 {
-		return sdk.Key{}, false
-	}
-	return l[0], true
-}
-
-// Ascend implements source.
-func (l list) Ascend(_ sdk.KeySpan, yield func(sdk.Key) bool) { slices.Values(l)(yield) }
-
 // selectKeys answers a query. Unless the span is single, count is the number of its keys.
 func selectKeys(from source, span sdk.KeySpan, q *sdk.KeyQuery, count int64) (done sdk.KeyStepResult) {
 	if span.Single() {
@@ -55,29 +41,43 @@ func gather(from source, span sdk.KeySpan, q *sdk.KeyQuery, count int64) (keys [
 	if inOrder(q) && q.Limit > 0 && q.Limit < count {
 		count = q.Limit + 1
 	}
+	room := count // the keys that it holds at a time
+	if q.Limit > 0 && q.Limit < count {
+		room = min(count, 2*q.Limit+sortedTogether)
+	}
 	if !filters(q) {
-		keys = make([]sdk.Key, 0, count)
+		keys = make([]sdk.Key, 0, room)
 	}
 	from.Ascend(span, func(key sdk.Key) bool {
 		if selects(q, &key) {
 			keys = append(keys, key)
 		}
+		if room < count && int64(len(keys)) == room {
+			sortKeys(keys, q)
+			keys = keys[:q.Limit+1]
+		}
 		return int64(len(keys)) < count
 	})
-	switch order := orderOf(q.SortBy); {
-	case inOrder(q):
+	if inOrder(q) {
 		return keys
-	case q.SortBy == sdk.KeyName:
-		slices.Reverse(keys)
-	case q.Descending:
-		slices.SortFunc(keys, func(a, b sdk.Key) int { return cmp.Or(order(b, a), cmp.Compare(a.Key, b.Key)) })
-	default:
-		slices.SortFunc(keys, func(a, b sdk.Key) int { return cmp.Or(order(a, b), cmp.Compare(a.Key, b.Key)) })
 	}
+	sortKeys(keys, q)
 	if q.Limit > 0 && q.Limit < int64(len(keys)) {
 		return slices.Clone(keys[:q.Limit+1]) // the result must not keep the others alive
 	}
 	return keys
+}
+
+// sortedTogether is the least number of keys that a query with a limit gathers before it drops those beyond the limit.
+const sortedTogether = 32
+
+// sortKeys puts keys in the order of a query.
+func sortKeys(keys []sdk.Key, q *sdk.KeyQuery) {
+	order, sign := orderOf(q.SortBy), 1
+	if q.Descending {
+		sign = -1
+	}
+	slices.SortFunc(keys, func(a, b sdk.Key) int { return cmp.Or(sign*order(a, b), cmp.Compare(a.Key, b.Key)) })
 }
 
 func selects(q *sdk.KeyQuery, key *sdk.Key) bool {

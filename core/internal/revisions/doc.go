@@ -2,9 +2,9 @@
 // events of each revision with the values that they have replaced. The keys at a revision are the tree with all later events
 // undone, so the package holds no key in memory.
 //
-// Apply appends the events to a block in memory, and never waits for the disk. Each full block becomes a file. The files are
-// synced only for a snapshot, because raft's log rebuilds what follows. They belong to one member, decide no write, and are
-// in no backup.
+// Apply appends the events to a block in memory, and waits for the disk only within a large delete (large.go). Each full
+// block becomes a file. The files are synced only for a snapshot, because raft's log rebuilds what follows. They belong
+// to one member, decide no write, and are in no backup.
 //
 // Whenever the state is replaced, at a start too, the keeper keeps the blocks whose zxids belong to that state. It fills a
 // gap from the change log in memory, or else from another member. All members have the same events in the same order, but
@@ -13,7 +13,7 @@
 // # Goroutines and locks
 //
 // [Keeper.Run] writes, deletes and checks the files, and [Keeper.Fetch] asks the other members. The lock of the state is
-// taken before Keeper.mu, and neither is held during I/O.
+// taken before Keeper.mu, and neither is held during I/O, except the state in a large delete.
 //
 // # Format
 //

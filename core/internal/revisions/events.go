@@ -58,9 +58,19 @@ func (k *Keeper) Status(root sdk.KeyRoot, revision int64) (floor, bytes int64) {
 }
 
 // Events implements the method KeyEvents of sdk.KeyReader. The caller must not hold the state.
-func (k *Keeper) Events(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from int64) (batch sdk.KeyEvents, err error) {
+func (k *Keeper) Events(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from int64) (sdk.KeyEvents, error) {
+	page, err := k.events(ctx, root, span, from, 0, false)
+	return page.KeyEvents, err
+}
+
+// EventPage implements sdk.KeyEventPager. The caller must not hold the state.
+func (k *Keeper) EventPage(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from, offset int64) (sdk.KeyEventPage, error) {
+	return k.events(ctx, root, span, from, max(offset, 0), true)
+}
+
+func (k *Keeper) events(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from, offset int64, splits bool) (batch sdk.KeyEventPage, err error) {
 	from = max(from, 1)
-	for start := (position{max(from-1, 1), 0}); err == nil; {
+	for start := (position{max(from-1, 1), offset}); err == nil; {
 		var x extent
 		k.cfg.Store.View(func(s *fsm.State) {
 			if view := tree.Keys(s.Tree, root); view != nil {
@@ -68,7 +78,7 @@ func (k *Keeper) Events(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan,
 			} else {
 				err = sdk.CodeNoNode
 			}
-			batch = sdk.KeyEvents{Revision: x.revision, Zxid: s.Zxid}
+			batch.KeyEvents = sdk.KeyEvents{Revision: x.revision, Zxid: s.Zxid}
 		})
 		switch {
 		case err != nil:
@@ -80,22 +90,25 @@ func (k *Keeper) Events(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan,
 			err = x.await(ctx)
 		default:
 			s := scan{keeper: k, history: x.history, at: start, probe: probeOf(span)}
-			if batch.Events, err = s.collect(ctx, span, &x); err == nil {
-				batch.Revision = s.at.revision
+			if batch.Events, err = s.collect(ctx, span, &x, splits); err == nil {
+				batch.Revision, batch.Offset = s.at.revision, s.at.part
 				return batch, nil
 			} else if errors.Is(err, errGap) {
 				err = nil
 			}
 		}
 	}
-	return sdk.KeyEvents{}, err
+	return sdk.KeyEventPage{}, err
 }
 
-// collect returns the next batch of the events in a span.
-func (s *scan) collect(ctx context.Context, span sdk.KeySpan, x *extent) (events []sdk.KeyEvent, err error) {
+// collect returns the next batch of the events in a span. With splits, it ends within a revision at twice the limits.
+func (s *scan) collect(ctx context.Context, span sdk.KeySpan, x *extent, splits bool) (events []sdk.KeyEvent, err error) {
 	bytes, scanned := 0, 0
 	err = s.run(ctx, x.revision, func(e *event) bool {
 		if e.at.part == 0 && (bytes >= batchBytes || len(events) >= batchEvents || scanned >= batchScanned) {
+			return false
+		}
+		if splits && (bytes >= 2*batchBytes || len(events) >= 2*batchEvents) {
 			return false
 		}
 		if scanned += 1 + len(e.after.Data)>>10; !span.Has(e.after.Key) {

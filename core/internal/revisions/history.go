@@ -104,22 +104,29 @@ const hugeTransaction = 16
 
 // add appends the events of a revision, and reports whether it has filled a block.
 func (h *history) add(revision, zxid int64, events []sdk.KeyEvent, blockSize int) (filled bool) {
-	at, size := position{revision - 1, 0}, 0
+	return h.addPart(position{revision - 1, 0}, zxid, events, true, blockSize)
+}
+
+// addPart works like add for those events of a revision that begin at a position, and may be its last ones.
+func (h *history) addPart(at position, zxid int64, events []sdk.KeyEvent, last bool, blockSize int) (filled bool) {
+	size := 0
 	for done := false; !done; {
 		b := h.openBlock(at, zxid, blockSize)
 		b.excess = size > hugeTransaction*blockSize
 		size -= len(b.page.content)
-		for ; int(at.part) < len(events) && len(b.page.content) < blockSize; at.part++ {
-			b.page.add(at, &events[at.part])
+		for ; len(events) > 0 && len(b.page.content) < blockSize; at.part++ {
+			b.page.add(at, &events[0])
+			events = events[1:]
 		}
-		if done = int(at.part) == len(events); done {
-			at = position{revision, 0}
+		done = len(events) == 0
+		if done && last {
+			at = position{at.revision + 1, 0}
 		}
 		size += len(b.page.content)
 		b.last, b.lastZxid, b.dirty, b.open = at, zxid, true, len(b.page.content) < blockSize
 		filled = filled || !b.open
 	}
-	h.revision, h.bytes = revision, h.bytes+int64(size)
+	h.revision, h.bytes = at.revision, h.bytes+int64(size)
 	return filled
 }
 

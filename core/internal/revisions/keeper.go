@@ -33,6 +33,8 @@ type Config struct {
 	Bytes   int64  // that the files may take
 	MinFree uint64 // the files take at most half of the disk space above this
 
+	Capacity int64 // the bytes of data for which the server has memory; 0: no limit
+
 	Cipher        disk.Cipher     // nil: clear text
 	ScrubInterval time.Duration   // between two checks of all files; 0 or less: none
 	Disk          disk.FileSystem // optional: a simulated disk that tells the free space
@@ -136,7 +138,9 @@ func (k *Keeper) Record(s *fsm.State, effects []tree.Effect) {
 	}
 	for path := range tree.CountedRoots(s.Tree) {
 		root := sdk.KeyRoot(path)
-		if revision, events := root.Events(&sdk.Transaction{Changes: changes}); revision > 0 {
+		if many := tree.KeyEffects(effects, root); many != nil {
+			(&largeRevision{keeper: k, state: s, root: root}).record(many)
+		} else if revision, events := root.Events(&sdk.Transaction{Changes: changes}); revision > 0 {
 			k.follow(s, root, revision-1) // the root may be new in this batch
 			if h := k.roots[root]; h != nil && h.revision < revision && h.add(revision, s.Zxid, events, k.blockSize) {
 				k.limitBacklog(h, s.Time)

@@ -3,6 +3,7 @@ package revisions
 import (
 	"bytes"
 	"context"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -43,14 +44,29 @@ type past struct {
 	allData  bool // it ignores maxPastData
 	undos    btree.Map[string, *undo]
 
+	// A past that outgrows its room keeps only the first keys.
+	cut    string // it has no undos from this key on; "" if it has all
+	beyond int64  // how many more keys there were from cut on than where the scan is
+
 	data, bytes int // that the undos keep, and take in all
 	used        time.Time
 }
 
-// covers reports whether the past has all changed keys of a span.
+// pastRoom returns the bytes that one past may take.
+func (k *Keeper) pastRoom() int {
+	if k.cfg.Capacity <= 0 {
+		return math.MaxInt / 4
+	}
+	return int(min(k.cfg.Capacity/4, math.MaxInt/4))
+}
+
+// covers reports whether the past can count the keys of a span, and has the first of them.
 func (p *past) covers(span sdk.KeySpan) bool {
 	if p.span.Single() || span.Single() {
 		return p.span == span
+	}
+	if p.cut != "" && (span.End != p.span.End || span.Start >= p.cut) {
+		return false
 	}
 	return p.span.Start <= span.Start && (p.span.End == noEnd || span.End != noEnd && span.End <= p.span.End)
 }
@@ -66,13 +82,30 @@ func (p *past) advance(ctx context.Context, until int64) error {
 		if !p.span.Has(e.after.Key) {
 			return true
 		}
+		if p.cut != "" && e.after.Key >= p.cut {
+			p.beyond += min(e.before.Writes, 1) - min(e.after.Writes, 1)
+			return true
+		}
 		u, known := p.undos.Get(e.after.Key)
 		if !known {
 			u = p.add(e)
 		}
 		u.exists = e.after.Writes > 0
+		p.shrink()
 		return !p.settled()
 	})
+}
+
+// shrink drops the last undos while the past exceeds its room.
+func (p *past) shrink() {
+	for p.bytes > p.keeper.pastRoom() && p.undos.Len() > 1 {
+		key, u, _ := p.undos.PopMax()
+		p.cut, p.beyond = key, p.beyond+min(u.Writes, 1)
+		if u.exists {
+			p.beyond--
+		}
+		p.data, p.bytes = p.data-len(u.Data), p.bytes-undoOverhead-len(key)-len(u.Data)
+	}
 }
 
 func (p *past) settled() bool { return p.span.Single() && p.undos.Len() > 0 }
@@ -91,7 +124,7 @@ func (p *past) add(e *event) *undo {
 
 // count returns the number of keys that a span had. The past has been advanced to exactly the revision of newest.
 func (p *past) count(newest keys.View, span sdk.KeySpan) int64 {
-	n := newest.Count(span)
+	n := newest.Count(span) + p.beyond
 	p.undos.Ascend(span.Start, func(key string, u *undo) bool {
 		if !span.Has(key) {
 			return false
@@ -104,8 +137,11 @@ func (p *past) count(newest keys.View, span sdk.KeySpan) int64 {
 	return n
 }
 
-// ascend yields the keys that a span had.
-func (p *past) ascend(newest keys.View, span sdk.KeySpan, yield func(sdk.Key) bool) {
+// ascend yields the keys that a span had before the cut, and reports whether yield wants more.
+func (p *past) ascend(newest keys.View, span sdk.KeySpan, yield func(sdk.Key) bool) bool {
+	if p.cut != "" {
+		span.End = p.cut
+	}
 	undos, wanted := p.undos.Iter(), true
 	more := undos.Seek(span.Start)
 	// yieldUpTo yields the undos up to a key, or with "" the rest. It reports whether that key has one.
@@ -123,6 +159,7 @@ func (p *past) ascend(newest keys.View, span sdk.KeySpan, yield func(sdk.Key) bo
 		return wanted
 	})
 	yieldUpTo("")
+	return wanted
 }
 
 // takePast removes a past from those that wait, and returns it. It returns nil if none fits.

@@ -89,11 +89,22 @@ func (r *Reading) past(revision int64, span sdk.KeySpan) *past {
 		r.pasts = append(r.pasts, p)
 	}
 	near := r.ctx != nil || p.settled() || r.revision-p.at.revision <= maxLocked
-	if !near || p.advance(ctx, r.revision) != nil || r.ctx == nil && p.undos.Len() > maxLocked {
+	if !near || p.advance(ctx, r.revision) != nil || !p.covers(span) || r.exceedsRoom() || r.ctx == nil && p.undos.Len() > maxLocked {
 		r.missed = true
 		return nil
 	}
 	return p
+}
+
+// exceedsRoom reports whether the pasts of ranges take too much memory. A page of a list can need two full ones.
+func (r *Reading) exceedsRoom() bool {
+	room := r.keeper.pastRoom() / 2 * 5
+	for _, p := range r.pasts {
+		if !p.span.Single() {
+			room -= p.bytes
+		}
+	}
+	return room < 0
 }
 
 // ErrAgain says that an attempt has failed, and that the next one has what it lacked.
@@ -117,7 +128,7 @@ func (r *Reading) Finish(ctx context.Context, result *sdk.KeyResult, err error) 
 	return err
 }
 
-// load brings all pasts to the revision of the attempt.
+// load brings all pasts to the revision of the attempt. It fails if together they take too much memory.
 func (r *Reading) load(ctx context.Context) error {
 	for _, p := range r.pasts {
 		if p.revision < r.floor { // the next attempt says so
@@ -128,6 +139,9 @@ func (r *Reading) load(ctx context.Context) error {
 		}
 		if err := p.advance(ctx, r.revision); err != nil {
 			return err
+		}
+		if r.exceedsRoom() {
+			return sdk.CodeTooLarge
 		}
 	}
 	return ctx.Err()
@@ -206,7 +220,11 @@ func (v *view) Count(span sdk.KeySpan) int64 {
 
 // Ascend implements keys.View.
 func (v *view) Ascend(span sdk.KeySpan, yield func(sdk.Key) bool) {
-	if p := v.reading.past(v.revision, span); p != nil {
-		p.ascend(v.newest, span, yield)
+	for {
+		p := v.reading.past(v.revision, span)
+		if p == nil || !p.ascend(v.newest, span, yield) || p.cut == "" {
+			return
+		}
+		span.Start = p.cut
 	}
 }

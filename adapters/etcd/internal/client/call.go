@@ -166,6 +166,19 @@ func (c *Call) TryReserve(size int) bool {
 	return c.reply != nil
 }
 
+// TryReserveInShare works like TryReserve, and also fails for more than half of one client's memory.
+func (c *Call) TryReserveInShare(size int) bool {
+	return int64(size) <= c.all.budget.ClientLimit()/2 && c.TryReserve(size)
+}
+
+// Unreserve frees what is reserved, if no reply has used it.
+func (c *Call) Unreserve() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.reply.free()
+	c.reply, c.reserved = nil, 0
+}
+
 // Reserve waits until there is room for a reply.
 func (c *Call) Reserve(ctx context.Context, size int) error {
 	if c.TryReserve(size) {
@@ -187,8 +200,11 @@ func (c *Call) Reserve(ctx context.Context, size int) error {
 
 // checkReply refuses a reply that is larger than all keys together can be, by default. A transaction can ask for them many
 // times.
-func (c *Call) checkReply(size int) error {
-	if limit := 2 * c.all.budget.Limit(); int64(size) > limit {
+func (c *Call) checkReply(size int) error { return c.CheckReplyBeside(size, 0) }
+
+// CheckReplyBeside works like checkReply, with a limit that is lower by some bytes.
+func (c *Call) CheckReplyBeside(size int, taken int64) error {
+	if limit := max(2*c.all.budget.Limit()-taken, c.all.budget.Limit()/4*3); int64(size) > limit {
 		return status.Errorf(codes.ResourceExhausted, "etcdserver: the reply would take %d MiB, and the limit is %d MiB", size>>20, limit>>20)
 	}
 	return nil

@@ -19,6 +19,8 @@ import (
 const (
 	// feedBatch is the number of transactions that the hub asks for at once.
 	feedBatch = 512
+	// maxChanges is the size of a transaction beyond which the hub leaves its events to the history.
+	maxChanges = 16384
 	// restTime is the time between two looks at the root while the hub has no subscriber.
 	restTime = 250 * time.Millisecond
 )
@@ -30,7 +32,7 @@ var ErrStopped = errors.New("the hub has stopped")
 type Source interface {
 	Status(context.Context) (sdk.KeyStatus, error)
 	Feed(ctx context.Context, zxid int64) (sdk.Feed, error)
-	Events(ctx context.Context, span sdk.KeySpan, from int64) (sdk.KeyEvents, error)
+	Events(ctx context.Context, span sdk.KeySpan, from, offset int64) (sdk.KeyEventPage, error)
 }
 
 // Hub follows the keys of a root for its subscribers.
@@ -103,7 +105,8 @@ func (h *Hub) skipTo(revision int64) bool {
 	return len(h.subscribers) > 0
 }
 
-// follow passes on the transactions after a zxid. It returns nil when the hub has no subscriber, or the root may be gone.
+// follow passes on the transactions after a zxid. It returns nil when the hub has no subscriber, the root may be gone,
+// or a transaction is too large.
 func (h *Hub) follow(ctx context.Context, zxid int64) error {
 	feed, err := h.source.Feed(ctx, zxid)
 	if err != nil {
@@ -117,7 +120,7 @@ func (h *Hub) follow(ctx context.Context, zxid int64) error {
 			return err
 		}
 		for i := range batch[:n] {
-			if h.deletesRoot(&batch[i]) {
+			if len(batch[i].Changes) > maxChanges || h.deletesRoot(&batch[i]) {
 				return nil
 			}
 			if number, events := h.root.Events(&batch[i]); number != 0 {

@@ -48,11 +48,11 @@ func (s *source) Status(context.Context) (sdk.KeyStatus, error) {
 	return sdk.KeyStatus{Revision: s.revision(), Zxid: s.revision()}, nil
 }
 
-func (s *source) Events(_ context.Context, span sdk.KeySpan, from int64) (sdk.KeyEvents, error) {
+func (s *source) Events(_ context.Context, span sdk.KeySpan, from, _ int64) (sdk.KeyEventPage, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.histories++; from < s.floor {
-		return sdk.KeyEvents{}, &sdk.KeysCompactedError{Floor: s.floor}
+		return sdk.KeyEventPage{}, &sdk.KeysCompactedError{Floor: s.floor}
 	}
 	batch := sdk.KeyEvents{Revision: min(from+9, s.revision())}
 	for _, t := range s.log[max(from, 2)-2 : batch.Revision-1] {
@@ -63,7 +63,7 @@ func (s *source) Events(_ context.Context, span sdk.KeySpan, from int64) (sdk.Ke
 			}
 		}
 	}
-	return batch, nil
+	return sdk.KeyEventPage{KeyEvents: batch}, nil
 }
 
 type feed struct {

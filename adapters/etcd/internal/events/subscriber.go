@@ -34,6 +34,7 @@ type Batch struct {
 	Events    []sdk.KeyEvent
 	Revision  int64
 	Compacted int64
+	Offset    int64 // unless it is 0, Revision has more events, which Subscriber.Rest returns
 }
 
 // Subscribe returns a subscriber, which must be closed.
@@ -106,15 +107,15 @@ func signal(wake chan<- struct{}) {
 	}
 }
 
-// Next returns a batch, possibly without events, for the watcher that has waited longest. It never splits a revision. The
-// caller must cancel a watcher whose batch is compacted, and close the subscriber after an error.
+// Next returns a batch, possibly without events, for the watcher that has waited longest. The caller must read the rest of
+// its revision, cancel a watcher whose batch is compacted, and close the subscriber after an error.
 func (s *Subscriber) Next(ctx context.Context) (Batch, error) {
 	batch, from := s.nextRecent()
 	if from == 0 {
 		return batch, nil
 	}
 	w := batch.Watcher
-	history, err := s.hub.source.Events(ctx, w.span, from)
+	history, err := s.hub.source.Events(ctx, w.span, from, 0)
 	if compacted, ok := errors.AsType[*sdk.KeysCompactedError](err); ok {
 		batch.Compacted = compacted.Floor
 		return batch, nil
@@ -125,9 +126,32 @@ func (s *Subscriber) Next(ctx context.Context) (Batch, error) {
 	s.hub.mu.RLock()
 	defer s.hub.mu.RUnlock()
 	batch.Revision = min(history.Revision, s.hub.revision) // the hub brings the later ones
-	batch.Events = history.Events[:sort.Search(len(history.Events), func(i int) bool { return history.Events[i].Key.Modified > batch.Revision })]
+	if history.Offset > 0 && batch.Revision < s.hub.revision {
+		batch.Revision, batch.Offset = batch.Revision+1, history.Offset
+	}
+	batch.Events = upTo(history.Events, batch.Revision)
 	s.advance(w, batch.Revision)
 	return batch, nil
+}
+
+// Rest returns the next events of the revision within which a batch has ended.
+func (s *Subscriber) Rest(ctx context.Context, before Batch) (Batch, error) {
+	batch := Batch{Watcher: before.Watcher, Revision: before.Revision}
+	history, err := s.hub.source.Events(ctx, batch.Watcher.span, batch.Revision, before.Offset)
+	if compacted, ok := errors.AsType[*sdk.KeysCompactedError](err); ok {
+		batch.Compacted = compacted.Floor
+		return batch, nil
+	}
+	if history.Revision < batch.Revision {
+		batch.Offset = history.Offset
+	}
+	batch.Events = upTo(history.Events, batch.Revision)
+	return batch, err
+}
+
+// upTo returns the events up to a revision.
+func upTo(events []sdk.KeyEvent, revision int64) []sdk.KeyEvent {
+	return events[:sort.Search(len(events), func(i int) bool { return events[i].Key.Modified > revision })]
 }
 
 // nextRecent works like Next if the hub has the events. Otherwise it returns the revision from which to read the history.

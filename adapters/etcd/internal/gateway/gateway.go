@@ -3,6 +3,7 @@
 package gateway
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"io"
@@ -26,6 +27,9 @@ import (
 
 // jsonGrowth is about how many times its size in gRPC a message takes while it is encoded.
 const jsonGrowth = 3
+
+// maxEncoded is about the largest part of a message that is encoded at once, which is one value.
+const maxEncoded = 2 << 20
 
 var (
 	encoding = protojson.MarshalOptions{UseProtoNames: true}
@@ -105,11 +109,19 @@ func (g *Gateway) handle(method string, handler http.HandlerFunc) {
 
 // write waits until there is room for the JSON of a message, and writes it between two texts.
 func write(ctx context.Context, w io.Writer, before string, message any, after string) error {
-	sent, err := client.CallOf(ctx).Reply(ctx, proto.Size(message.(proto.Message))*jsonGrowth)
+	size := proto.Size(message.(proto.Message))
+	sent, err := client.CallOf(ctx).Reply(ctx, size+min(size, maxEncoded)*(jsonGrowth-1))
 	if err != nil {
 		return err
 	}
 	defer sent()
+	if size > largeMessage {
+		buffered := bufio.NewWriterSize(w, client.Small)
+		_, _ = buffered.WriteString(before) // Flush returns the error
+		writeLarge(buffered, message.(proto.Message).ProtoReflect())
+		_, _ = buffered.WriteString(after)
+		return buffered.Flush()
+	}
 	_, err = (&net.Buffers{[]byte(before), encode(message), []byte(after)}).WriteTo(w)
 	return err
 }

@@ -12,6 +12,8 @@ import (
 const (
 	// keyBytes is about the memory that a key takes in a result and a reply, beside its name and its value.
 	keyBytes = 240
+	// storedBytes is by how much each key of the store lowers the largest reply.
+	storedBytes = 80
 	// fewKeys is the number of keys that a step may return before its call has reserved memory for them.
 	fewKeys = client.Small / keyBytes
 )
@@ -25,6 +27,10 @@ func read(ctx context.Context, keys *store.Store, txn *sdk.KeyTxn, linearizable 
 	}
 	call := client.CallOf(ctx)
 	size, err := leastSize(ctx, keys, txn)
+	if err == nil && size > client.Small {
+		status, _ := keys.Status(ctx) // the read reports a failure
+		err = call.CheckReplyBeside(size, storedBytes*status.Keys)
+	}
 	for err == nil {
 		if err = call.Reserve(ctx, size); err != nil { // a call that waits holds nothing
 			break
@@ -65,6 +71,9 @@ func leastSize(ctx context.Context, keys *store.Store, txn *sdk.KeyTxn) (bytes i
 			counts.Then = append(counts.Then, sdk.KeyStep{Span: step.Span, Query: sdk.KeyQuery{CountOnly: true, Limit: step.Query.Limit}})
 		}
 	})
+	if len(txn.If) == 0 && len(txn.Then) == 1 { // otherwise the step may not run, and its revision need not exist
+		counts.Then[0].Query.Revision = txn.Then[0].Query.Revision
+	}
 	result, err := keys.ReadKeys(ctx, 0, &counts)
 	if err != nil {
 		return 0, err

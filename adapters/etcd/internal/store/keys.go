@@ -45,9 +45,9 @@ func (k *Keys) Status(ctx context.Context) (sdk.KeyStatus, error) {
 	return status, err
 }
 
-// Events works like KeyEvents of sdk.KeyReader.
-func (k *Keys) Events(ctx context.Context, span sdk.KeySpan, from int64) (sdk.KeyEvents, error) {
-	return k.host.KeyEvents(ctx, k.root, span, from)
+// Events works like KeyEventPage of sdk.KeyEventPager.
+func (k *Keys) Events(ctx context.Context, span sdk.KeySpan, from, offset int64) (sdk.KeyEventPage, error) {
+	return sdk.ReadKeyEventPage(ctx, k.host, k.root, span, from, offset)
 }
 
 // Feed returns a feed of the changes after a zxid.
@@ -62,18 +62,57 @@ func (k *Keys) Revision() int64 {
 }
 
 // RevisionAfter returns the revision that the keys had after the write with a zxid, which this member has applied. They had
-// the revision since at the earlier zxid from.
+// the revision since at the earlier zxid from. If the change log no longer has the write, it returns the newest revision.
 func (k *Keys) RevisionAfter(ctx context.Context, zxid, since, from int64) (int64, error) {
 	now, err := k.Status(ctx)
 	if err != nil || now.Revision == since || now.Zxid == zxid {
 		return now.Revision, err
 	}
+	if now.Revision-since > fewRevisions {
+		if revision := k.revisionOf(ctx, zxid); revision > 0 {
+			return revision, nil
+		}
+	}
+	revision, err := k.searchRevision(ctx, zxid, since, from, now.Revision)
+	if errors.Is(err, sdk.ErrCompacted) {
+		return now.Revision, nil
+	}
+	return revision, err
+}
+
+// fewRevisions is the number of revisions that RevisionAfter reads without looking at the write itself first.
+const fewRevisions = 4
+
+// revisionOf returns the revision of the write with a zxid, or 0 if it has none or the change log cannot tell.
+func (k *Keys) revisionOf(ctx context.Context, zxid int64) (revision int64) {
+	if status, err := k.host.Status(ctx); err != nil || status.Last < zxid { // the feed would wait
+		return 0
+	}
+	feed, err := k.Feed(ctx, zxid-1)
+	if err != nil {
+		return 0
+	}
+	defer feed.Close()
+	var next [1]sdk.Transaction
+	if _, err := feed.Next(ctx, next[:]); err != nil || next[0].Zxid != zxid {
+		return 0
+	}
+	for _, c := range next[0].Changes {
+		if c.Counted != nil {
+			revision = max(revision, c.Counted.Revision)
+		}
+	}
+	return revision
+}
+
+// searchRevision reads the result of RevisionAfter from the change log.
+func (k *Keys) searchRevision(ctx context.Context, zxid, since, from, newest int64) (int64, error) {
 	feed, err := k.Feed(ctx, from)
 	if err != nil {
 		return 0, err
 	}
 	defer feed.Close()
-	for batch := make([]sdk.Transaction, feedBatch); since < now.Revision; {
+	for batch := make([]sdk.Transaction, feedBatch); since < newest; {
 		n, err := feed.Next(ctx, batch)
 		if err != nil {
 			return 0, err

@@ -21,6 +21,8 @@ import (
 const (
 	// watcherBytes is about the memory that a watcher takes beside its keys.
 	watcherBytes = 640
+	// eventBytes is about the memory that an event of a response takes beside its keys and values.
+	eventBytes = 400
 	// noID is the id in a response for the whole stream, and for a watcher that was refused.
 	noID = -1
 )
@@ -163,16 +165,44 @@ func (s *stream) deliver(ctx context.Context) error {
 	if w == nil { // it has just lost its right
 		return nil
 	}
-	response := &pb.WatchResponse{Header: s.Cluster.Header(batch.Revision), WatchId: w.id}
+	return s.sendBatch(ctx, w, batch)
+}
+
+// sendBatch sends a batch and the rest of its revision. If the client has no memory for one response, it gets fragments even
+// if it has not asked for them.
+func (s *stream) sendBatch(ctx context.Context, w *watcher, batch events.Batch) (err error) {
+	header, fragments, size := s.Cluster.Header(batch.Revision), w.request.GetFragment(), 0
+	pending := w.messages(batch.Events)
+	if batch.Offset > 0 {
+		defer s.call.Unreserve()
+	}
+	for batch.Offset > 0 {
+		if batch, err = s.subscriber.Rest(ctx, batch); err != nil {
+			return store.Failure(err)
+		}
+		more := w.messages(batch.Events)
+		for _, event := range more {
+			size += eventBytes + 2*proto.Size(event)
+		}
+		fragments = fragments || !s.call.TryReserveInShare(size)
+		if fragments && len(more) > 0 {
+			if err := s.sendFragments(&pb.WatchResponse{Header: header, WatchId: w.id, Events: pending, Fragment: true}); err != nil {
+				return err
+			}
+			pending = nil
+		}
+		pending = append(pending, more...)
+	}
 	if batch.Compacted != 0 {
 		s.remove(w.id)
-		response.Canceled, response.CompactRevision = true, batch.Compacted
-		return s.send(response)
+		return s.send(&pb.WatchResponse{Header: header, WatchId: w.id, Canceled: true, CompactRevision: batch.Compacted})
 	}
-	if response.Events = w.messages(batch.Events); len(response.Events) == 0 {
+	if len(pending) == 0 {
 		return nil
 	}
-	if w.active = true; w.request.GetFragment() {
+	w.active = true
+	response := &pb.WatchResponse{Header: header, WatchId: w.id, Events: pending}
+	if fragments {
 		return s.sendFragments(response)
 	}
 	return s.send(response)
@@ -205,7 +235,8 @@ func (s *stream) sendFragments(whole *pb.WatchResponse) error {
 				break
 			}
 		}
-		part := &pb.WatchResponse{Header: whole.GetHeader(), WatchId: whole.GetWatchId(), Events: rest[:n], Fragment: n < len(rest)}
+		part := &pb.WatchResponse{Header: whole.GetHeader(), WatchId: whole.GetWatchId(), Events: rest[:n]}
+		part.Fragment = n < len(rest) || whole.GetFragment()
 		if err := s.send(part); err != nil {
 			return err
 		}

@@ -1,0 +1,96 @@
+package fsm
+
+import (
+	"bytes"
+	"fmt"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+func liveHeap() int64 {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&stats)
+	return int64(stats.HeapAlloc)
+}
+
+// heapGauge measures the heap when a transaction has reported a number of changes.
+type heapGauge struct {
+	unobserved
+	left int
+	heap int64
+}
+
+func (g *heapGauge) Changed(*tree.Effect) {
+	g.left--
+	if g.left == 0 {
+		g.heap = liveHeap()
+	}
+}
+
+const manyKeys = 10_000
+
+var longFolder = "/keys/" + strings.Repeat("f", 300)
+
+// withManyKeys returns a machine whose keys were made by an operation, and a function that writes to it.
+func withManyKeys(t *testing.T, limits feed.Limits, each sdk.Op) (*Machine, func(sdk.Op)) {
+	m := New(limits)
+	m.applyRaise(feature.Level(feature.Keys))
+	write := func(op sdk.Op) {
+		if code := m.perform(&txn.Txn{Session: 1, Op: op}).Code; code != sdk.OK {
+			t.Fatal(op.Kind, code)
+		}
+	}
+	write(sdk.Op{Kind: sdk.OpPut, Path: longFolder})
+	write(sdk.Op{Kind: sdk.OpCountRevisions, Path: "/keys"})
+	write(sdk.Op{Kind: sdk.OpGrantLease, Lease: 7, TTL: 5000})
+	for i := range manyKeys {
+		each.Path, each.Data = fmt.Sprintf("%s/%05d", longFolder, i), []byte("v")
+		write(each)
+	}
+	return m, write
+}
+
+// A delete takes less memory for a node than the node did, also with a long path and during a snapshot.
+func TestALargeDeleteTakesLittleMemory(t *testing.T) {
+	leased, all := sdk.Op{Kind: sdk.OpPut, Lease: 7}, []sdk.KeyStep{{Kind: sdk.KeyDelete, Span: sdk.KeyPrefix("")}}
+	for _, c := range []struct{ create, delete sdk.Op }{
+		{leased, sdk.Op{Kind: sdk.OpKeys, Path: "/keys", Keys: &sdk.KeyTxn{Then: all}}},
+		{leased, sdk.Op{Kind: sdk.OpRevokeLease, Lease: 7}},
+		{leased, sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{{Kind: sdk.OpRemoveRecursive, Path: longFolder, Limit: 2 * manyKeys}}}},
+		{sdk.Op{Kind: sdk.OpCreate, Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()}, sdk.Op{Kind: sdk.OpCloseSession}},
+	} {
+		m, write := withManyKeys(t, feed.Limits{Bytes: 1, Capacity: 1 << 20}, c.create)
+		gauge, image := &heapGauge{left: manyKeys}, m.Tree.Capture()
+		m.Observe(gauge, gauge)
+		before := liveHeap()
+		write(c.delete)
+		image.Release()
+		if each := (gauge.heap - before) / manyKeys; gauge.left > 0 || each > 50 {
+			t.Errorf("%v takes %d bytes for each node, and has not reported %d", c.delete.Kind, each, gauge.left)
+		}
+		if m.Feed.Floor() != m.Zxid {
+			t.Errorf("%v leaves the readers of the feed without a gap", c.delete.Kind)
+		}
+	}
+}
+
+func TestOnlyAServerWithRoomKeepsALargeDeleteInItsFeed(t *testing.T) {
+	m, write := withManyKeys(t, feed.Limits{Bytes: 1, Capacity: 16 << 20}, sdk.Op{Kind: sdk.OpPut, Lease: 7})
+	write(sdk.Op{Kind: sdk.OpRevokeLease, Lease: 7})
+	if kept, _ := m.Feed.At(m.Zxid); len(kept.Changes) != manyKeys {
+		t.Errorf("the feed has %d changes", len(kept.Changes))
+	}
+	var saved bytes.Buffer
+	_ = m.Feed.Save(&saved)
+	if small, err := feed.LoadNewest(&saved, feed.Limits{Bytes: 1, Capacity: 1 << 20}); err != nil || small.Floor() != m.Zxid {
+		t.Errorf("a small server does not begin after the delete: %v", err)
+	}
+}

@@ -1,0 +1,80 @@
+package revisions
+
+import (
+	"context"
+	"iter"
+
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+const (
+	// partBytes is about the memory of the events that a large revision holds at a time.
+	partBytes = 128 << 10
+	// largeBacklog is the size of the unwritten blocks at which a large revision waits for the disk.
+	largeBacklog = 4 << 20
+)
+
+// largeRevision records a transaction with condensed effects in parts. Its events can be larger than all data, so it writes
+// them to disk as it goes. The caller holds the write lock of the state and Keeper.mu.
+type largeRevision struct {
+	keeper *Keeper
+	state  *fsm.State
+	root   sdk.KeyRoot
+
+	history *history // nil before the first effect
+	at      position // of the first of the events
+	events  []sdk.KeyEvent
+	bytes   int  // of these
+	failed  bool // the disk did not take the blocks
+}
+
+// record adds the events of the effects.
+func (r *largeRevision) record(effects iter.Seq[*tree.Effect]) {
+	one, previous := sdk.Transaction{Changes: make([]sdk.Change, 1)}, new(sdk.Previous)
+	for e := range effects {
+		if r.history == nil && !r.begin(e.Counted.Revision) {
+			return
+		}
+		one.Changes[0], previous.Data = e.Change, e.Before.Data
+		one.Changes[0].Previous = previous
+		_, events := r.root.Events(&one)
+		if len(events) == 0 {
+			continue
+		}
+		if r.bytes >= partBytes {
+			r.addPart(false)
+		}
+		const eventBytes = 160
+		r.events, r.bytes = append(r.events, events[0]), r.bytes+eventBytes+len(e.Path)+len(e.Data)+len(e.Before.Data)
+	}
+	if r.history != nil {
+		r.addPart(true)
+	}
+}
+
+// begin finds the history, and reports whether that lacks the revision.
+func (r *largeRevision) begin(revision int64) bool {
+	r.keeper.follow(r.state, r.root, revision-1)
+	r.history, r.at = r.keeper.roots[r.root], position{revision - 1, 0}
+	return r.history != nil && r.history.revision < revision
+}
+
+// addPart moves the events into blocks. It releases Keeper.mu while it writes these.
+func (r *largeRevision) addPart(last bool) {
+	k := r.keeper
+	filled := r.history.addPart(r.at, r.state.Zxid, r.events, last, k.blockSize)
+	r.at.part += int64(len(r.events))
+	r.events, r.bytes = r.events[:0], 0
+	if !filled {
+		return
+	}
+	_, size := r.history.backlog()
+	if size >= min(largeBacklog, maxBacklog/4*k.blockSize) && !r.failed && k.health.Failure == "" {
+		k.mu.Unlock()
+		r.failed = !k.flush(context.Background(), false)
+		k.mu.Lock()
+	}
+	k.limitBacklog(r.history, r.state.Time)
+}
