@@ -269,6 +269,9 @@ func TestEarlierDataGetsNewEtcdRevisions(t *testing.T) {
 	if after.Header.Revision < saved+1_000_000_000 || after.Kvs[0].ModRevision != saved || after.Header.RaftTerm < before.Header.RaftTerm+1000 {
 		t.Errorf("saved at revision %d of term %d, and restored as %v", saved, before.Header.RaftTerm, after)
 	}
+	if after.Header.ClusterId == before.Header.ClusterId {
+		t.Error("the restored cluster has the ID of the saved one")
+	}
 	_, err = restored.getKey(kv, "/color", lost)
 	s.expect(status.Convert(err).Message(), "has been compacted")
 }

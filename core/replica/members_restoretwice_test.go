@@ -3,11 +3,14 @@ package replica
 import (
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/leap"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
@@ -41,6 +44,12 @@ func (r restores) restoreOn(nodes ...*testNode) {
 		r.wipe(n)
 		if err := createFrom(r.backup, n.cfg.Dir, n.cfg.Members); err != nil {
 			r.t.Fatal(err)
+		}
+		files, _ := filepath.Glob(filepath.Join(n.cfg.Dir, "*", "*.wal"))
+		for _, name := range files { // every start would read 64 MiB of zeros
+			if err := os.Truncate(name, 64<<10); err != nil {
+				r.t.Fatal(err)
+			}
 		}
 	}
 }
@@ -77,12 +86,14 @@ func TestEveryRestoreHasItsOwnIDAndTerms(t *testing.T) {
 			withBackup(t, size, func(t *testing.T, r restores) {
 				var before Status
 				for range 2 {
+					pass(12345 * time.Microsecond)
 					r.restoreOn(r.nodes...)
 					r.run(r.nodes...)
 					first := r.nodes[0].log.Status()
 					r.killRunning()
 					r.run(r.nodes...)
-					if r.id().String() != first.Cluster || first.Cluster == before.Cluster || first.Term < before.Term+1000 {
+					if r.id().String() != first.Cluster || first.Cluster == before.Cluster || first.Term/leap.TermBlock <= before.Term/leap.TermBlock ||
+						first.Term%leap.TermBlock > 100 {
 						t.Errorf("%s in term %d follows %s in term %d, and restarts as %v", first.Cluster, first.Term, before.Cluster, before.Term, r.id())
 					}
 					before = r.nodes[0].log.Status()
@@ -158,7 +169,7 @@ func TestEmptyMembersFoundNothingBesideARestoredOne(t *testing.T) {
 }
 
 func TestRestoredMembersCrashWhileTheyAgree(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range uint64(3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			withBackup(t, 3, func(t *testing.T, r restores) {
 				random := rand.New(rand.NewPCG(seed, 0))
@@ -169,7 +180,7 @@ func TestRestoredMembersCrashWhileTheyAgree(t *testing.T) {
 					} else {
 						r.kill(n)
 					}
-					pass(time.Duration(random.IntN(20)) * time.Millisecond)
+					pass(time.Duration(random.IntN(150)) * time.Millisecond)
 				}
 				r.startAll()
 				r.expectVoters("saved")

@@ -8,13 +8,16 @@ package leap
 const (
 	// firstTerm is below the terms of a restored cluster, and above those of any other.
 	firstTerm = 1 << 40
-	// termStep is 13 days in microseconds.
-	termStep = 1 << 40
+	// termStep is 12 days in microseconds.
+	termStep = 1_000_000_000_000
+	// TermBlock divides the first term of a restored cluster. So all terms of the cluster have the same quotient, which tells
+	// it from other restores. The etcd frontend derives its cluster ID from that.
+	TermBlock = 100_000
 )
 
 // Term returns the first term of a restored cluster, given the last term of its log and the Unix time in microseconds.
 func Term(last uint64, micros int64) uint64 {
-	return uint64(above(int64(max(last, firstTerm)), micros, termStep))
+	return uint64(above(int64(max(last, firstTerm)), micros-micros%TermBlock, termStep))
 }
 
 // IsRestored reports whether a term belongs to a cluster that has begun with a result of Term.

@@ -28,7 +28,7 @@ func (podRemovedError) Error() string {
 
 func (podRemovedError) Unwrap() error { return ErrRemoved }
 
-// strangerAdvice is the next step when members belong to different clusters. No member can tell which one has the right data.
+// strangerAdvice is the next step when members belong to different clusters. None can tell which has the right data.
 const strangerAdvice = "Either an address is wrong, or a restore has left out a member. Find out which cluster has the data that you " +
 	"need. Only then move the data folders of the other one away, and restart their servers"
 

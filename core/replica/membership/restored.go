@@ -84,12 +84,14 @@ func (f *founder) drawTicket() error {
 	return f.store(own, true)
 }
 
-// firstTerm returns a term above those of the saved cluster, and of all earlier restores.
+// firstTerm returns a term above those of the saved cluster, and of all earlier restores. It waits for the next block of
+// terms, because another restore may have the present one.
 func (f *founder) firstTerm() uint64 {
 	last, _ := f.Store.End()
 	if ahead := time.Until(time.UnixMicro(int64(last) + 1)); ahead > 0 && ahead < clockWait {
 		peer.Sleep(f.ctx, ahead)
 	}
+	peer.Sleep(f.ctx, leap.TermBlock*time.Microsecond)
 	return leap.Term(last, time.Now().UnixMicro())
 }
 

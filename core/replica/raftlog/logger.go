@@ -16,12 +16,13 @@ var _ hclog.Logger = (*Logger)(nil)
 // entry; a new leader finds out what each follower has; a single node starts with an election; a removed node reports that
 // itself; a member that stops may hang up before it has a response, and one that keeps running logs the failure itself.
 var harmless = map[string]bool{
-	"failed to flush response":                            true,
-	"failed to get previous log":                          true,
-	"appendEntries rejected, sending older logs":          true,
-	"heartbeat timeout reached, starting election":        true,
-	"no known peers, aborting election":                   true,
-	"not part of stable configuration, aborting election": true,
+	"rejecting vote request since our last term is greater": true,
+	"failed to flush response":                              true,
+	"failed to get previous log":                            true,
+	"appendEntries rejected, sending older logs":            true,
+	"heartbeat timeout reached, starting election":          true,
+	"no known peers, aborting election":                     true,
+	"not part of stable configuration, aborting election":   true,
 	"heartbeat timeout reached, not part of a stable configuration or a non-voter, not triggering a leader election": true,
 }
 

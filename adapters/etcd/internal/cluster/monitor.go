@@ -5,7 +5,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"fmt"
 	"hash/fnv"
 	"sync/atomic"
 	"time"
@@ -29,13 +28,13 @@ type Monitor struct {
 }
 
 // NewMonitor returns a monitor for the keys below a root with the given Stat. The id of the cluster is the same on all
-// members, and changes only with the root.
+// members, and changes only with the root or a restore.
 func NewMonitor(ctx context.Context, host sdk.Host, root sdk.Stat) (*Monitor, error) {
 	status, err := host.Status(ctx)
 	if err != nil {
 		return nil, err
 	}
-	m := &Monitor{host: host, clusterID: ID(fmt.Sprint(root.Czxid, root.Ctime)), memberID: ID(status.NodeID)}
+	m := &Monitor{host: host, clusterID: clusterID(root, status.Term), memberID: ID(status.NodeID)}
 	m.term.Store(status.Term)
 	m.serving.Store(status.Serving)
 	m.hasAccounts.Store(status.HasAccounts)
