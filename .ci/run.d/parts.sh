@@ -2,8 +2,8 @@
 # The parts of .ci/run. Each is a function, and installs what it needs.
 
 # The longest parts come first, so that no row has to wait long for the other.
-short_tier=(race tests manual simulation last-release lint short-oracle etcd-oracle builds)
-long_tier=(race tests etcd upgrade etcd-robust kubernetes suites applications fuzz long-race long-tests measurements install oracle migration
+short_tier=(race tests manual simulation last-release whole-soak lint short-oracle etcd-oracle builds)
+long_tier=(race tests whole-soak-long etcd upgrade etcd-robust kubernetes suites applications fuzz long-race long-tests measurements install oracle migration
   lint console guests simulation manual nats-stories subscribers arm64 clients keeper nats frontends soak model builds powercut registry)
 export short_tier long_tier
 
@@ -40,7 +40,7 @@ part_long-race() { once .ci/race ./cmd/internal/checks/{faults,httplocks,roundtr
 part_lint() {
   once sh -c '! gofmt -l . | grep .'
   once go vet ./...
-  once go vet -tags planted,powercut ./core/...
+  once go vet -tags planted,powercut ./core/... ./cmd/internal/checks/faults
   once go vet -tags guests,oracle,registry,upgrade ./sdk/guest ./cmd/internal/modulefile ./adapters/zookeeper/oracle ./cmd/internal/migration ./cmd/internal/checks/upgrade
   once go -C examples/benchmark vet .
   repeatable .ci/lint
@@ -97,6 +97,17 @@ part_clients() {
 part_arm64() {
   once .ci/packages qemu-user
   once env CGO_ENABLED=0 GOARCH=arm64 .ci/gotest -exec qemu-aarch64 -run 'Remainder|SameBehaviour' ./wasm ./wasm/fuel
+}
+
+part_whole-soak() {
+  once "$CI_BIN/grove" soak --whole --duration 1ms --every 500ms --writers 2 --seed "$RANDOM" \
+    --faults kill,new-account,new-space,new-member-ca,no-dns,clock-ahead@leader,delete-prefix,restore-twice
+}
+
+part_whole-soak-long() {
+  once .ci/packages strace
+  once "$CI_BIN/grove" soak --whole --duration 5m --every 1s --seed "$RANDOM"
+  once .ci/gotest -tags planted -count=1 -timeout 30m -run TestWholeSoak ./cmd/internal/checks/faults
 }
 
 part_applications() { once .ci/applications; }

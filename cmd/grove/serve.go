@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/signal"
 	"runtime"
@@ -15,12 +16,13 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/server"
 	"github.com/grove-coordination/grove/cmd/internal/server/reloadsocket"
+	"github.com/grove-coordination/grove/cmd/internal/soak/machine"
 )
 
 const serveName = "serve"
 
 func serveCommand(out *cli.Output) *cobra.Command {
-	var file string
+	var file, machineFile string
 	flags := config.Flags()
 	cmd := &cobra.Command{
 		Use:   serveName,
@@ -50,14 +52,24 @@ func serveCommand(out *cli.Output) *cobra.Command {
 				return err
 			}
 			build := version()
-			return cli.Fail(server.Run(cmd.Context(), cfg, server.Options{
+			options := server.Options{
 				Out: out.Stdout, Log: out.Stderr, Version: build.Version, Built: build.built, Reload: load, Hangups: hangups,
 				ReloadSocket: reloadsocket.Path(os.Getpid()), OwnsProcess: out.Stderr == os.Stderr,
-			}))
+			}
+			if machineFile != "" {
+				faulty, err := machine.Follow(cmd.Context(), machineFile)
+				if err != nil {
+					return err
+				}
+				options.Now, net.DefaultResolver = faulty.Now, faulty.Resolver()
+			}
+			return cli.Fail(server.Run(cmd.Context(), cfg, options))
 		},
 	}
 	cmd.Flags().SortFlags = false
 	cmd.Flags().StringVar(&file, "config", "", "read settings from this `FILE`")
+	cmd.Flags().StringVar(&machineFile, machine.Flag, "", "take the clock and the name service from this `FILE` of 'grove soak'")
+	cmd.Flags().Lookup(machine.Flag).Hidden = true
 	cmd.Flags().AddFlagSet(flags)
 	cmd.SetHelpFunc(func(cmd *cobra.Command, args []string) {
 		for _, name := range config.ClientFlags {

@@ -61,7 +61,8 @@ type backendOptions struct {
 	log     *slog.Logger
 	exit    func(cause error) // stops the server
 	plugins *pluginControl
-	vitals  func() []byte // see core.Config
+	vitals  func() []byte    // see core.Config
+	now     func() time.Time // likewise
 
 	damagedModules interface{ Add() }
 
@@ -90,6 +91,7 @@ func openBackend(ctx context.Context, cfg *config.Config, opts backendOptions) (
 	conf.GiveUp = ctx.Done()
 	conf.Pods = kubernetes.StatefulSet(ctx, cfg)
 	conf.Frontends = opts.plugins.handle
+	conf.Now = opts.now
 	conf.Vitals = opts.vitals
 	conf.Cipher = opts.keys.Cipher()
 	conf.OnShortage = func(err error) { opts.exit(fmt.Errorf("exits to be restarted: %w", err)) }

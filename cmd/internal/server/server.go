@@ -28,6 +28,9 @@ type Options struct {
 	Version string    // the program's version, which the four-letter words report
 	Built   time.Time // the time of the program's revision, or zero if it is unknown
 
+	// Now returns the time of the core's wall clock. Nil: time.Now.
+	Now func() time.Time
+
 	// OwnsProcess says that the server is all that its process does. What libraries log then goes to Log too.
 	OwnsProcess bool
 
@@ -103,7 +106,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	backend, err := openBackend(ctx, &cfg, backendOptions{
 		ports: ports, memory: memory, pacer: pacer, metrics: meters, log: log, exit: stop, plugins: control, credentials: known,
 		vitals: checkup.reporter.Encode, keys: keys, damagedModules: &checkup.modules, logins: guard, providers: providers,
-		firstAdmin: firstAdmin,
+		firstAdmin: firstAdmin, now: opts.Now,
 	})
 	if err != nil {
 		return err

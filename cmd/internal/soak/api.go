@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"sync"
 	"time"
@@ -22,7 +23,10 @@ type api struct {
 }
 
 func newAPI(nodes []*node) *api {
-	return &api{nodes: nodes, client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 16}}}
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		return nodes[0].dial(ctx, network, address)
+	} // adds TLS
+	return &api{nodes: nodes, client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 16, DialContext: dial}}}
 }
 
 // apiError is the name of an error that a server has answered.

@@ -134,7 +134,7 @@ func TestRegistersAreCheckedInPieces(t *testing.T) {
 
 // After its time a run continues with the faults that were asked for and not made, and gives up on one that never works.
 func TestScheduleMakesEveryFaultOnce(t *testing.T) {
-	asked, err := choose([]string{"hung-log", "kill", "hung-log@leader"}, 3)
+	asked, err := choose([]string{"hung-log", "kill", "hung-log@leader"}, 3, false)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -47,10 +47,10 @@ func (f fault) word() string { return strings.Fields(f.name)[0] }
 // choosable are the faults that Config.Faults can name.
 var choosable = slices.Concat(faults,
 	atBoth(fault{name: "long-pause", do: (*cluster).suspend, undo: (*cluster).resume, lasts: pastSessions}),
-	diskFaults, damageFaults, linkFaults, memberFaults)
+	diskFaults, damageFaults, linkFaults, memberFaults, wholeFaults)
 
 // choose returns the faults of the names that a cluster of that size can have. Each name must stand for at least one.
-func choose(names []string, nodes int) ([]fault, error) {
+func choose(names []string, nodes int, whole bool) ([]fault, error) {
 	var chosen []fault
 	for _, name := range names {
 		known, possible := false, false
@@ -59,7 +59,10 @@ func choose(names []string, nodes int) ([]fault, error) {
 				continue
 			}
 			known = true
-			if nodes < f.nodes {
+			if f.whole && !whole && name != "all" {
+				return nil, fmt.Errorf("--faults: %s needs --whole", name)
+			}
+			if nodes < f.nodes || f.whole && !whole {
 				continue
 			}
 			possible = true

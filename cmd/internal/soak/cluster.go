@@ -3,14 +3,18 @@ package soak
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"os"
 	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/soak/teams"
 	"github.com/grove-coordination/grove/cmd/internal/testcluster"
+	"github.com/grove-coordination/grove/sdk/client"
 )
 
 // cluster is the server processes. One goroutine at a time does something to them.
@@ -20,6 +24,7 @@ type cluster struct {
 	nodes   []*node
 	spare   *node // is a member only during a fault; nil if no fault changes the members
 	members string
+	whole   *whole     // nil without Config.Whole
 	random  *rand.Rand // for the details of faults
 
 	tracer *tracer // of the disk fault that lasts at the moment
@@ -41,7 +46,7 @@ type node struct {
 // startCluster starts all nodes and waits until they serve. The caller closes a cluster that is not nil.
 func startCluster(ctx context.Context, cfg *Config) (*cluster, error) {
 	options := testcluster.Options{Program: cfg.Binary, Dir: cfg.Dir, Servers: cfg.Nodes,
-		Namespaces: cfg.Part, Relay: slices.ContainsFunc(cfg.asked, needsRelay)}
+		Namespaces: cfg.Part, Relay: cfg.Whole || slices.ContainsFunc(cfg.asked, needsRelay)}
 	if slices.ContainsFunc(cfg.asked, needsMembers) {
 		options.Servers++ // for the spare node
 	}
@@ -60,6 +65,11 @@ func startCluster(ctx context.Context, cfg *Config) (*cluster, error) {
 			c.spare = &node{Server: server}
 		}
 	}
+	if cfg.Whole {
+		if c.whole, err = newWhole(c); err != nil {
+			return c, err
+		}
+	}
 	c.members = testcluster.Members(c.Servers[:cfg.Nodes])
 	if cfg.NATS && !cfg.Load { // a load needs a larger stream than these disks hold
 		if err := c.mountDisks(); err != nil {
@@ -73,6 +83,11 @@ func startCluster(ctx context.Context, cfg *Config) (*cluster, error) {
 	}
 	if err := c.await(ctx); err != nil {
 		return c, err
+	}
+	if cfg.Whole {
+		if err := c.whole.setUp(ctx, c); err != nil {
+			return c, err
+		}
 	}
 	return c, cfg.require(needsStrace, c.checkTracer)
 }
@@ -98,11 +113,15 @@ func (c *cluster) launch(n *node, membership ...string) error {
 	if n.Program == c.cfg.Binary && slices.ContainsFunc(c.cfg.asked, needsOwnRelease) {
 		args = append(args, "--data.scrub="+scrubInterval.String())
 	}
-	if c.spare != nil {
+	published := eventsPath + "," + loadRoot + "/**"
+	if c.whole != nil {
+		args = append(args, c.whole.flags(n)...)
+		published += "," + teams.Root + "/*/values/*," + teams.Root + "/*/bulk/*," + teams.Root + "/*/marker"
+	} else if c.spare != nil {
 		args = append(args, "--auth.super="+superHash)
 	}
 	if c.cfg.NATS {
-		args = append(args, "--nats.listen="+n.NATS, "--nats.store_dir="+n.store(), "--nats.paths="+eventsPath+","+loadRoot+"/**")
+		args = append(args, "--nats.listen="+n.NATS, "--nats.store_dir="+n.store(), "--nats.paths="+published)
 	} else {
 		args = append(args, "--nats.enabled=false")
 	}
@@ -122,6 +141,9 @@ func (c *cluster) close() {
 	if c.tracer != nil {
 		c.tracer.stop()
 	}
+	if c.whole != nil {
+		c.whole.memory.stop()
+	}
 	c.Close()
 	c.unmountDisks()
 }
@@ -139,6 +161,14 @@ func (c *cluster) await(ctx context.Context) error {
 	return nil
 }
 
+// awaitRecovery waits until every node serves, and all clients of the teams work.
+func (c *cluster) awaitRecovery(ctx context.Context) error {
+	if err := c.await(context.WithoutCancel(ctx)); err != nil || c.whole == nil {
+		return err
+	}
+	return c.whole.teams.AwaitProgress(ctx)
+}
+
 // leader is the node that says it leads, or any when none does.
 func (c *cluster) leader() *node {
 	for _, n := range c.nodes {
@@ -149,15 +179,23 @@ func (c *cluster) leader() *node {
 	return c.nodes[0]
 }
 
-// clients are all addresses for clients, the node's own first.
-func (c *cluster) clients(first int) []string {
+// clients returns the settings of a client with all addresses, those of one node first.
+func (c *cluster) clients(first int) client.Config {
 	list := []string{c.nodes[first%len(c.nodes)].ZooKeeper}
 	for _, n := range c.nodes {
 		if n.ZooKeeper != list[0] {
 			list = append(list, n.ZooKeeper)
 		}
 	}
-	return list
+	return client.Config{Servers: list, Timeout: sessionTime, Dial: c.nodes[0].dial}
+}
+
+// dial connects to a port of any node. If the nodes have TLS, it uses the present certificate of soakUser.
+func (n *node) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if n.AdminTLS == nil {
+		return new(net.Dialer).DialContext(ctx, network, address)
+	}
+	return (&tls.Dialer{Config: n.AdminTLS()}).DialContext(ctx, network, address)
 }
 
 // eventually waits until a condition is true, and returns false if that takes longer than limit.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -36,6 +37,11 @@ type Config struct {
 	// Load adds a full write load, of which durable and ordered consumers must receive every acknowledged write. It needs NATS.
 	Load bool
 
+	// Whole runs the cluster on the files of "grove init", with a data key and six teams. It implies NATS, and all faults
+	// unless Faults names some.
+	Whole       bool
+	MemoryLimit int64 // with Whole: bytes of each server with its frontends; default 256 MiB
+
 	Nodes    int           // default 3
 	Writers  int           // clients of each kind; default 4
 	Duration time.Duration // default 1m
@@ -49,6 +55,9 @@ type Config struct {
 // Check refuses settings that a run does not support, and makes paths absolute.
 func (c *Config) Check() (err error) {
 	nodes := cmp.Or(c.Nodes, defaultNodes)
+	if err := c.checkWhole(); err != nil {
+		return err
+	}
 	switch {
 	case c.Nodes < 0 || c.Nodes > 9:
 		return errors.New("--nodes must be from 1 to 9")
@@ -65,13 +74,38 @@ func (c *Config) Check() (err error) {
 	case c.Every < 0 || c.Every > 0 && c.Every < time.Millisecond:
 		return errors.New("--every must be at least 1ms")
 	}
-	if c.asked, err = choose(c.Faults, nodes); err != nil {
+	if c.asked, err = choose(c.Faults, nodes, c.Whole); err != nil {
 		return err
 	}
 	return c.resolve()
 }
 
-const defaultNodes = 3
+// checkWhole refuses what Whole does not support, and sets what it implies.
+func (c *Config) checkWhole() error {
+	switch {
+	case !c.Whole && c.MemoryLimit != 0:
+		return errors.New("--memory-limit needs --whole")
+	case !c.Whole:
+		return nil
+	case runtime.GOOS != "linux":
+		return errors.New("--whole needs Linux, to measure the memory of the servers")
+	case c.Previous != "":
+		return errors.New("--whole cannot be used with --previous: the soak cannot set the clock of an earlier release")
+	case c.MemoryLimit != 0 && c.MemoryLimit < minMemoryLimit:
+		return fmt.Errorf("--memory-limit must be at least %dMiB", minMemoryLimit>>20)
+	}
+	c.NATS, c.MemoryLimit = true, cmp.Or(c.MemoryLimit, defaultMemoryLimit)
+	if len(c.Faults) == 0 {
+		c.Faults = []string{"all"}
+	}
+	return nil
+}
+
+const (
+	defaultNodes       = 3
+	defaultMemoryLimit = 256 << 20
+	minMemoryLimit     = 128 << 20
+)
 
 // require runs a check of the machine if a fault that was asked for has a need. The error names these faults.
 func (c *Config) require(need func(fault) bool, check func() error) error {

@@ -44,7 +44,7 @@ func TestBeliefEndsBeforeTheConnectionDoes(t *testing.T) {
 	}
 	closed := time.Now()
 	accepted.Close()
-	if err := s.idle(patience); err == nil || isQuiet(s.conn) || s.believed.After(closed) {
+	if err := s.idle(patience); err == nil || isQuiet(s.socket) || s.believed.After(closed) {
 		t.Errorf("the client believes for %v after the end; error %v", s.believed.Sub(closed), err)
 	}
 }

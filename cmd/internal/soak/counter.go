@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"sync/atomic"
+	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -20,16 +21,17 @@ type counter struct {
 	era    *atomic.Int64 // how often older data were restored
 	writes atomic.Int64
 	reads  atomic.Int64
+	think  time.Duration // between two calls of a client
 	gap    *writeGap
 }
 
-func newCounter(id int, gap *writeGap, era *atomic.Int64) *counter {
-	return &counter{path: fmt.Sprintf("/soak/counter-%d", id), gap: gap, era: era}
+func newCounter(id int, think time.Duration, gap *writeGap, era *atomic.Int64) *counter {
+	return &counter{path: fmt.Sprintf("/soak/counter-%d", id), think: think, gap: gap, era: era}
 }
 
-// count counts up without a pause until ctx ends. Each write hides the loss of earlier ones from a reader, so count checks
+// count counts up until ctx ends. Each write hides the loss of earlier ones from a reader, so count checks
 // that the version of the node has grown.
-func (c *counter) count(ctx context.Context, servers []string) {
+func (c *counter) count(ctx context.Context, servers client.Config) {
 	link := &link{servers: servers}
 	defer link.close()
 	var version int32 // after the last acknowledged write
@@ -57,12 +59,13 @@ func (c *counter) count(ctx context.Context, servers []string) {
 			c.gap.acknowledged()
 		}
 		link.check(err)
+		time.Sleep(c.think)
 	}
 }
 
 // watch reads the counter again and again until ctx ends. One client never sees it go back, over whatever nodes it is
 // moved, as long as its session lives: servers that have seen less than it refuse it.
-func (c *counter) watch(ctx context.Context, servers []string) {
+func (c *counter) watch(ctx context.Context, servers client.Config) {
 	link := &link{servers: servers}
 	defer link.close()
 	var of *client.Client
@@ -84,6 +87,7 @@ func (c *counter) watch(ctx context.Context, servers []string) {
 			seen = now
 		}
 		link.check(err)
+		time.Sleep(c.think)
 	}
 }
 
@@ -106,7 +110,7 @@ func (c *counter) read(ctx context.Context, k *client.Client) (int64, error) {
 }
 
 // lost reports whether a number that was acknowledged is gone, now that nobody counts any more.
-func (c *counter) lost(ctx context.Context, servers []string) (bool, error) {
+func (c *counter) lost(ctx context.Context, servers client.Config) (bool, error) {
 	var now int64
 	err := readAtEnd(ctx, servers, func(k *client.Client) (err error) {
 		if err = k.Sync(ctx, c.path); err == nil {

@@ -2,8 +2,10 @@ package soak
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -25,9 +27,10 @@ var eventsSubjects = []string{"grove.*.soak.events", "grove.gap"}
 // events is a node that one client changes, and a durable NATS consumer that must see each change. The versions of the node
 // number the changes.
 type events struct {
-	servers string // URLs of the embedded NATS servers
-	loaded  bool   // a load runs beside it
-	plain   rising // what the plain subscriber has received
+	servers string        // URLs of the embedded NATS servers
+	loaded  bool          // a load runs beside it
+	login   []nats.Option // none for an open cluster
+	plain   rising        // what the plain subscriber has received
 
 	mu   sync.Mutex // guards what follows
 	seen ordered    // by the consumer
@@ -42,11 +45,16 @@ func newEvents(c *cluster) *events {
 	for _, n := range c.nodes {
 		urls = append(urls, "nats://"+n.NATS)
 	}
-	return &events{servers: strings.Join(urls, ","), loaded: c.cfg.Load}
+	e := &events{servers: strings.Join(urls, ","), loaded: c.cfg.Load}
+	if c.whole != nil {
+		authorities := func() (*x509.CertPool, error) { return c.whole.tls.Load().RootCAs, nil }
+		e.login = []nats.Option{nats.UserInfo(c.whole.natsLogin()), nats.Secure(c.whole.tls.Load()), nats.ClientTLSConfig(nil, authorities)}
+	}
+	return e
 }
 
 // change changes the node until ctx ends.
-func (e *events) change(ctx context.Context, servers []string) {
+func (e *events) change(ctx context.Context, servers client.Config) {
 	link := &link{servers: servers}
 	defer link.close()
 	for pause(ctx, eventsPause) {
@@ -122,7 +130,7 @@ func (e *events) connect(options ...nats.Option) (*nats.Conn, error) {
 		nats.Timeout(callTime), nats.MaxReconnects(-1), nats.ReconnectWait(100 * time.Millisecond),
 		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}), // each kill breaks connections
 	}
-	return nats.Connect(e.servers, append(defaults, options...)...)
+	return nats.Connect(e.servers, slices.Concat(defaults, e.login, options)...)
 }
 
 // open connects to one of the servers, and returns the stream.
@@ -152,7 +160,7 @@ func (e *events) see(header nats.Header) error {
 }
 
 // finish waits until the consumer has seen the last change, and then compares the stream with the node.
-func (e *events) finish(ctx context.Context, servers []string, s *Summary) error {
+func (e *events) finish(ctx context.Context, servers client.Config, s *Summary) error {
 	var stat sdk.Stat
 	err := readAtEnd(ctx, servers, func(k *client.Client) (err error) {
 		_, stat, err = k.Get(ctx, eventsPath)

@@ -20,6 +20,7 @@ type fault struct {
 	nodes                  int
 	strace, relay, members bool
 	ownRelease             bool // the node must run this release
+	whole                  bool // Config.Whole
 }
 
 func needsStrace(f fault) bool  { return f.strace }
@@ -44,7 +45,7 @@ var faults = []fault{
 
 // natsFaults are those of a cluster with NATS. The server starts the process again.
 var natsFaults = []fault{
-	{name: "kill -9 of NATS", do: func(_ *cluster, n *node) error { return n.KillFrontends() }, undo: func(*cluster, *node) error { return nil }},
+	{name: "kill -9 of NATS", do: func(_ *cluster, n *node) error { return n.KillFrontends() }, undo: nothing},
 }
 
 // partings are those that need a network namespace for each node.
@@ -126,7 +127,7 @@ func (t *trial) torment(ctx context.Context, until time.Time) error {
 	}
 	for pause(ctx, t.cfg.Every/2) {
 		kind, more := plan.next(time.Now())
-		if !more {
+		if !more || t.whole != nil && t.whole.report.Failed() {
 			break
 		}
 		n, lasts := t.aim(kind)
@@ -182,7 +183,7 @@ func (t *trial) suffer(ctx context.Context, kind fault, n *node, lasts time.Dura
 		t.previous.count(atPrevious, previousLeads)
 	}
 	if err == nil {
-		err = t.await(context.WithoutCancel(ctx))
+		err = t.awaitRecovery(ctx)
 	}
 	t.waits[kind.label()] = max(t.waits[kind.label()], t.gap.next())
 	return err

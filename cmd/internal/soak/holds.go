@@ -47,6 +47,7 @@ type LockSummary struct {
 	Holds  int // times that a client took a lock
 	Shared int // of them the shared lock
 	HTTP   int // of those over HTTP
+	Etcd   int `json:",omitempty"` // of all holds, those of etcd's Lock service
 
 	// Overlaps describes each hold whose client still believed in it when a later one had the lock. PreviousOverlaps has those
 	// whose client was served by a node of the earlier release, in a cluster that also runs this one.
@@ -70,6 +71,9 @@ func checkHolds(holds []*hold, mixed bool) LockSummary {
 		}
 		if h.queued && h.beliefs[0].node == overHTTP {
 			s.HTTP++
+		}
+		if h.lock == etcdLockName {
+			s.Etcd++
 		}
 		byLock[key{h.lock, h.era}] = append(byLock[key{h.lock, h.era}], h)
 	}

@@ -44,11 +44,13 @@ func (l *leases) start(ctx context.Context, clients *sync.WaitGroup, seed uint64
 		random := rand.New(rand.NewPCG(seed, uint64(200+i)))
 		clients.Go(func() {
 			for pause(ctx, lookEvery.pick(random)) {
-				l.follow(ctx, fmt.Sprint("/soak-leases-", i), random)
+				l.follow(ctx, leasesPath(i), random)
 			}
 		})
 	}
 }
+
+func leasesPath(client int) string { return fmt.Sprint("/soak-leases-", client) }
 
 // follow grants a lease with nodes below a parent, and looks at them until they are gone.
 func (l *leases) follow(ctx context.Context, parent string, random *rand.Rand) {

@@ -14,7 +14,7 @@ const sessionTime = 4 * time.Second
 
 // link is one client's way to the cluster: a session, and another one when that is over.
 type link struct {
-	servers []string
+	servers client.Config
 	open    *client.Client
 }
 
@@ -25,7 +25,7 @@ func (l *link) client(ctx context.Context) (*client.Client, error) {
 	}
 	opening, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
-	k, err := client.Dial(opening, client.Config{Servers: l.servers, Timeout: sessionTime})
+	k, err := client.Dial(opening, l.servers)
 	if err != nil {
 		pause(ctx, 50*time.Millisecond) // nobody listens, perhaps
 		return nil, err
@@ -58,7 +58,7 @@ func (l *link) close() {
 
 // readAtEnd calls read with a new session, and again if the session does not open or is lost, until ctx ends. A busy
 // machine causes elections also after the last fault.
-func readAtEnd(ctx context.Context, servers []string, read func(*client.Client) error) error {
+func readAtEnd(ctx context.Context, servers client.Config, read func(*client.Client) error) error {
 	link := &link{servers: servers}
 	for {
 		k, err := link.client(ctx)

@@ -68,7 +68,7 @@ func newLoad(cfg *Config, e *events) *load {
 }
 
 // write keeps loadDepth writes of one session in flight until ctx ends.
-func (l *load) write(ctx context.Context, session int, servers []string) {
+func (l *load) write(ctx context.Context, session int, servers client.Config) {
 	link := &link{servers: servers}
 	defer link.close()
 	share := session % loadConsumers

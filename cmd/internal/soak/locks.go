@@ -49,11 +49,8 @@ type contender struct {
 func (l *locks) start(ctx context.Context, clients *sync.WaitGroup, seed uint64) {
 	for i := range 4 * len(l.nodes) {
 		home, writes, rival := l.nodes[i/4], i&1 != 0, i&2 != 0
-		c := &contender{locks: l, guarded: fmt.Sprintf("/soak-%s-pings", home.ID), home: home, holds: residentHolds, writes: writes,
+		c := &contender{locks: l, guarded: guardedPath(home, writes), home: home, holds: residentHolds, writes: writes,
 			random: rand.New(rand.NewPCG(seed, uint64(100+i)))}
-		if writes {
-			c.guarded = fmt.Sprintf("/soak-%s-writes", home.ID)
-		}
 		if rival {
 			c.home, c.holds = nil, rivalHolds
 		}
@@ -63,6 +60,14 @@ func (l *locks) start(ctx context.Context, clients *sync.WaitGroup, seed uint64)
 			}
 		})
 	}
+}
+
+// guardedPath returns the node that one of the two locks of a server guards.
+func guardedPath(home *node, writes bool) string {
+	if writes {
+		return fmt.Sprintf("/soak-%s-writes", home.ID)
+	}
+	return fmt.Sprintf("/soak-%s-pings", home.ID)
 }
 
 func (c *contender) lock() string { return c.guarded + "/lock" }
@@ -75,7 +80,7 @@ func (c *contender) compete(ctx context.Context) {
 	if at == nil {
 		at = c.anyNode()
 	}
-	s, err := openLockSession(at.ZooKeeper, nil)
+	s, err := openLockSession(at, nil)
 	if err != nil {
 		return
 	}
@@ -111,7 +116,7 @@ func (c *contender) move(ctx context.Context, lost *lockSession, h *hold) {
 	}
 	for range 2 * len(c.nodes) {
 		at := c.anyNode()
-		s, err := openLockSession(at.ZooKeeper, lost)
+		s, err := openLockSession(at, lost)
 		if err == nil {
 			defer s.close()
 			_ = c.keep(ctx, s, at, h, rivalHolds.pick(c.random), false) // the hold ends either way

@@ -2,6 +2,8 @@ package soak
 
 import (
 	"bufio"
+	"context"
+	"crypto/tls"
 	"errors"
 	"net"
 	"os"
@@ -29,7 +31,8 @@ var errSilent = errors.New("the server is silent")
 // answered, and those before the kernel said that the connection was open and had nothing to read. A starved client
 // believes for a shorter time than a real one, and never for a longer one.
 type lockSession struct {
-	conn   *net.TCPConn
+	conn   net.Conn
+	socket *net.TCPConn // below conn, if that has TLS
 	input  *bufio.Reader
 	frames *wire.Reader
 	ticket wire.ConnectResponse
@@ -41,18 +44,24 @@ type lockSession struct {
 	promised time.Time // silenceLimit after the last answered request was sent, as Client.AliveUntil of the SDK
 }
 
-func newLockSession(conn *net.TCPConn) *lockSession {
+func newLockSession(conn net.Conn) *lockSession {
+	socket := conn
+	if secured, ok := conn.(*tls.Conn); ok {
+		socket = secured.NetConn()
+	}
 	input := bufio.NewReader(conn)
-	return &lockSession{conn: conn, input: input, frames: wire.NewReader(input, wire.DefaultFrameLimit), heard: time.Now()}
+	return &lockSession{conn: conn, socket: socket.(*net.TCPConn), input: input, frames: wire.NewReader(input, wire.DefaultFrameLimit), heard: time.Now()}
 }
 
 // openLockSession connects to a server. It continues the session of an earlier connection, if there is one.
-func openLockSession(server string, earlier *lockSession) (*lockSession, error) {
-	conn, err := net.DialTimeout("tcp", server, silenceLimit)
+func openLockSession(at *node, earlier *lockSession) (*lockSession, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), silenceLimit)
+	defer cancel()
+	conn, err := at.dial(ctx, "tcp", at.ZooKeeper)
 	if err != nil {
 		return nil, err
 	}
-	s := newLockSession(conn.(*net.TCPConn))
+	s := newLockSession(conn)
 	if earlier != nil {
 		s.ticket, s.zxid = earlier.ticket, earlier.zxid
 	}
@@ -145,7 +154,7 @@ func (s *lockSession) watch(until time.Time) bool {
 		if _, err := s.input.Peek(1); !errors.Is(err, os.ErrDeadlineExceeded) {
 			return true
 		}
-		if now := time.Now(); isQuiet(s.conn) {
+		if now := time.Now(); isQuiet(s.socket) {
 			s.believe(now)
 		}
 	}

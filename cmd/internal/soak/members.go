@@ -81,6 +81,12 @@ func (c *cluster) shrink(*node) error {
 // memberList is a text that every member list in the log has.
 const memberList = "Suffrage"
 
+// memberChanges returns how often a node has logged, at the level debug, that it is about to write a member list.
+func (n *node) memberChanges() int {
+	log, _ := os.ReadFile(n.LogFile()) // without it the fault counts as missed
+	return bytes.Count(log, []byte("updating configuration"))
+}
+
 // killInRemoval kills and restarts the leader while it removes a follower. The disk of the leader is slow, and the kill
 // comes just before or after the leader has written the new member list.
 func (c *cluster) killInRemoval(n *node) error {
@@ -92,12 +98,15 @@ func (c *cluster) killInRemoval(n *node) error {
 	if err != nil {
 		return err
 	}
+	changes := leader.memberChanges()
 	removal := c.memberCommand(ctx, leader, "remove", n)
 	if err := removal.Start(); err != nil {
 		tracer.stop()
 		return err
 	}
-	begun := eventually(5*sessionTime, func() bool { return tracer.saw(memberList) })
+	begun := eventually(5*sessionTime, func() bool {
+		return tracer.saw(memberList) || c.whole != nil && leader.memberChanges() > changes // a data key hides the list from strace
+	})
 	time.Sleep(durations{delay / 4, delay * 5 / 4}.pick(c.random))
 	err = leader.Signal(os.Kill)
 	tracer.stop() // the end of a traced process is reported to strace first
@@ -131,5 +140,9 @@ func (c *cluster) changeMember(command string, n *node, wanted func([]testcluste
 }
 
 func (c *cluster) memberCommand(ctx context.Context, at *node, command string, n *node) *exec.Cmd {
-	return exec.CommandContext(ctx, c.cfg.Binary, "--server", at.ZooKeeper, "--auth", superLogin, "member", command, n.ID)
+	login := []string{"--auth", superLogin}
+	if c.whole != nil {
+		login = c.whole.adminFlags()
+	}
+	return exec.CommandContext(ctx, c.cfg.Binary, append(login, "--server", at.ZooKeeper, "member", command, n.ID)...)
 }

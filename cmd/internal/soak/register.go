@@ -100,7 +100,7 @@ func (r *registers) close() {
 }
 
 // play is one client until ctx ends. It always goes on: what it cannot know it notes as such.
-func (r *registers) play(ctx context.Context, id int, servers []string) {
+func (r *registers) play(ctx context.Context, id int, servers client.Config) {
 	random := rand.New(rand.NewPCG(uint64(id), 2))
 	link := &link{servers: servers}
 	defer link.close()

@@ -36,6 +36,14 @@ func (c *cluster) backup() string { return filepath.Join(c.cfg.Dir, "backup.grov
 
 // restore stops all nodes and starts them with the data of the backup. The streams of NATS are in other folders, and stay.
 func (c *cluster) restore(*node) error {
+	if err := c.stopForRestore(); err != nil {
+		return err
+	}
+	return c.restoreNodes(c.nodes...)
+}
+
+// stopForRestore stops all nodes, and tells the clients that older data will come back.
+func (c *cluster) stopForRestore() error {
 	for _, n := range c.nodes {
 		if err := n.Stop(); err != nil {
 			return err
@@ -45,14 +53,19 @@ func (c *cluster) restore(*node) error {
 	if c.restored != nil {
 		c.restored()
 	}
-	for _, n := range c.nodes {
+	return nil
+}
+
+// restoreNodes gives stopped nodes the data of the backup, and starts them.
+func (c *cluster) restoreNodes(nodes ...*node) error {
+	for _, n := range nodes {
 		err := errors.Join(os.RemoveAll(n.Dir),
 			c.snapshot("restore", c.backup(), "--data", n.Dir, "--node", n.ID, "--members", c.members))
 		if err != nil {
 			return err
 		}
 	}
-	for _, n := range c.nodes {
+	for _, n := range nodes {
 		if err := c.start(n); err != nil {
 			return err
 		}
@@ -79,6 +92,9 @@ func emptyFolder(dir string) error {
 }
 
 func (c *cluster) snapshot(args ...string) error {
+	if c.whole != nil {
+		args = append(args, "--key-file", c.whole.keyFile())
+	}
 	out, err := exec.Command(c.cfg.Binary, append([]string{"snapshot"}, args...)...).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("grove snapshot %s: %w: %s", args[0], err, out)

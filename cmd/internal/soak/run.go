@@ -63,9 +63,13 @@ func newTrial(c *cluster) *trial {
 	if len(c.cfg.asked) > 0 {
 		think = 0
 	}
+	var counterThink time.Duration
+	if c.cfg.Whole { // the teams need their part of the machine
+		think, counterThink = 40*time.Millisecond, 40*time.Millisecond
+	}
 	t.registers = newRegisters(c.cfg.Writers, think, &t.era)
 	for i := range c.cfg.Writers {
-		t.counters = append(t.counters, newCounter(i, &t.gap, &t.era))
+		t.counters = append(t.counters, newCounter(i, counterThink, &t.gap, &t.era))
 	}
 	t.locks = &locks{nodes: c.nodes, era: &t.era}
 	if c.cfg.Previous == "" {
@@ -81,6 +85,9 @@ func newTrial(c *cluster) *trial {
 	}
 	c.restored = func() {
 		t.era.Add(1)
+		if c.whole != nil {
+			c.whole.teams.Restored()
+		}
 		for _, counter := range t.counters {
 			counter.told.Store(0)
 		}
@@ -105,6 +112,10 @@ func (t *trial) run(ctx context.Context) (Summary, error) {
 		defer t.leases.api.client.CloseIdleConnections()
 		t.leases.start(loaded, &clients, t.cfg.Seed)
 		(&sharedLock{locks: t.locks, api: t.leases.api, servers: t.clients(0)}).start(loaded, &clients, t.cfg.Seed)
+	}
+	if t.whole != nil {
+		t.whole.teams.Start(loaded, &clients)
+		etcdLock{t.locks}.start(loaded, &clients)
 	}
 	if t.events != nil {
 		consuming, done := context.WithCancel(ctx) // until the data is looked at
@@ -135,6 +146,9 @@ func (t *trial) run(ctx context.Context) (Summary, error) {
 	}
 	if err == nil {
 		err = t.look(context.WithoutCancel(ctx), &s)
+	}
+	if t.whole != nil {
+		t.whole.summarize(&s, len(t.nodes))
 	}
 	if err != nil {
 		s.NotChecked = append(s.NotChecked, "the data at the end, because the run has failed")
@@ -174,6 +188,12 @@ func (t *trial) disturb(ctx context.Context, until time.Time) error {
 		if err := t.upgradeAndBack(ctx); err != nil {
 			return err
 		}
+	}
+	if t.whole != nil {
+		if err := t.awaitRecovery(ctx); err != nil {
+			return err
+		}
+		t.whole.teams.CheckDurableConsumer(ctx)
 	}
 	return t.torment(ctx, until)
 }
@@ -241,7 +261,7 @@ func (t *trial) differ(ctx context.Context) (string, error) {
 	first := ""
 	for i, n := range t.nodes {
 		var have string
-		err := readAtEnd(ctx, []string{n.ZooKeeper}, func(k *client.Client) (err error) {
+		err := readAtEnd(ctx, client.Config{Servers: []string{n.ZooKeeper}, Timeout: sessionTime, Dial: n.dial}, func(k *client.Client) (err error) {
 			have, err = contents(ctx, k)
 			return err
 		})

@@ -28,7 +28,7 @@ const (
 type sharedLock struct {
 	locks   *locks // keeps the holds
 	api     *api
-	servers []string
+	servers client.Config
 }
 
 // start starts the clients, which run until ctx ends.

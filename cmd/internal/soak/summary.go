@@ -36,6 +36,7 @@ type Summary struct {
 	Leases     *LeaseSummary            `json:",omitempty"` // nil with an earlier release, which has no leases
 	Plain      *OrderSummary            `json:",omitempty"` // of the plain NATS subscriber; nil without NATS
 	Load       *LoadSummary             `json:",omitempty"` // nil without Config.Load
+	Whole      *WholeSummary            `json:",omitempty"` // nil without Config.Whole
 	Waits      map[string]time.Duration // longest time without an acknowledged write, by kind of fault; it is not judged
 	Previous   *PreviousSummary         // nil unless some nodes kept the earlier release
 	NotChecked []string                 // what the run should have checked and has not, beside Undecided
@@ -74,6 +75,8 @@ func (s *Summary) Err() error {
 		return ErrGap
 	case !s.lostData() && (s.Plain.wentBack() || s.Load != nil && s.Load.Ordered.wentBack()):
 		return ErrWentBack
+	case s.Whole.err() != nil:
+		return s.Whole.err()
 	case s.Undecided > 0 || len(s.NotChecked) > 0:
 		return ErrNotChecked
 	}
@@ -82,7 +85,7 @@ func (s *Summary) Err() error {
 
 // lostData reports whether a fault has taken data from the cluster or from NATS. Only that excuses gaps and repeats.
 func (s *Summary) lostData() bool {
-	return slices.ContainsFunc(slices.Concat(restores, damageFaults, []fault{fullDisk}), func(f fault) bool { return s.Faults[f.label()] > 0 })
+	return slices.ContainsFunc(slices.Concat(restores, damageFaults, []fault{fullDisk, restoreTwice}), func(f fault) bool { return s.Faults[f.label()] > 0 })
 }
 
 // wentBack reports whether a subscriber has seen zxids go back. O may be nil.
@@ -165,6 +168,10 @@ func (s *Summary) String() string {
 		if l.Example != "" {
 			fmt.Fprintf(&out, "                %s\n", l.Example)
 		}
+	}
+	if s.Whole != nil {
+		fmt.Fprintf(&out, "etcd lock     %d of the holders used etcd's Lock service, and sent each request twice\n", s.Locks.Etcd)
+		s.Whole.print(&out)
 	}
 	if s.Inequality != "" {
 		fmt.Fprintf(&out, "data          %s\n", s.Inequality)

@@ -11,12 +11,13 @@ import (
 
 const source = "../../../.."
 
-// build compiles the program with these build tags, and returns its path.
-func build(t *testing.T, tags string) string {
+// build compiles the program with these build tags and flags, and returns its path.
+func build(t *testing.T, tags string, flags ...string) string {
 	t.Helper()
 	dependOnSource()
 	program := filepath.Join(t.TempDir(), "grove")
-	if out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-tags", tags, "-o", program, source+"/cmd/grove").CombinedOutput(); err != nil {
+	args := append([]string{"build", "-buildvcs=false", "-ldflags=-s -w", "-tags", tags, "-o", program}, flags...)
+	if out, err := exec.Command("go", append(args, source+"/cmd/grove")...).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	return program

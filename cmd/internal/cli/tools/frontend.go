@@ -12,6 +12,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/etcdport"
 	"github.com/grove-coordination/grove/cmd/internal/logins"
 	"github.com/grove-coordination/grove/cmd/internal/server/gcpacer"
+	"github.com/grove-coordination/grove/cmd/internal/soak/teams"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/plugin"
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
@@ -24,7 +25,7 @@ func frontendCommand(env *cli.Env) *cobra.Command {
 		&cobra.Command{Use: "frontend", Short: "Run, write and check frontends for other protocols"},
 		frontendListCommand(env), frontendRestartCommand(env), frontendReloadCommand(env),
 		frontendNewCommand(env.Out), frontendConformCommand(env.Out), frontendProtoCommand(env.Out), frontendHostCommand(env.Out),
-		frontendNATSCommand(), frontendEtcdCommand(),
+		frontendNATSCommand(), frontendEtcdCommand(), frontendSoakCommand(),
 	)
 }
 
@@ -78,5 +79,12 @@ func frontendEtcdCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "etcd", Short: "Serve etcd's clients as a plugin; etcd.listen does so in the server", Args: cli.RangeArgs(0, 0), Hidden: true,
 		Run: func(*cobra.Command, []string) { plugin.Serve(etcdport.New(slog.Default)) }, // does not return
+	}
+}
+
+func frontendSoakCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "soak", Short: "Serve the teams of 'grove soak --whole' as a plugin", Args: cli.RangeArgs(0, 0), Hidden: true,
+		Run: func(*cobra.Command, []string) { plugin.Serve(new(teams.Plugin)) }, // does not return
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/cmd/internal/soak"
 )
 
@@ -36,6 +37,20 @@ a name with * to make the fault only there. The run lasts until each fault was m
 
 The faults of disks, links and addresses need Linux. Those of disks and kill-in-removal also need strace, and the
 right to attach it to a process. The command fails at the start if the machine cannot make a fault.
+
+--whole runs the cluster on the files of 'grove init', with a data key and a memory limit. Six teams use every protocol
+in their spaces, under rules, a history and quotas. The run also fails if a team sees another's value, a watcher falls
+silent, members differ, or a server passes the limit. It implies --nats and --faults all, and has these faults too:
+
+  new-password, new-token, new-account, new-space    end one of a team, and make another
+  new-certificates, new-member-ca, new-client-ca     replace these files without a reload, and restart the leader
+  new-key                                            replace the data key, and restart one node after the other
+  delete-prefix, delete-keeper, delete-http          fill a subtree, and delete it with one request
+  delete-lease, delete-session                       end a lease or a session that has many nodes
+  no-dns, hung-dns                                   let no name resolve, and kill the leader (3 nodes or more)
+  clock-ahead *, clock-behind *                      move the clock of a node by 400 days, and back
+  cut-off *                                          separate a node from the others for 25 s (3 nodes or more)
+  restore-twice                                      restore a backup twice, while one node keeps the first restore
 
 --previous names the program of an earlier release. The cluster then starts with that release. The command upgrades
 and downgrades all nodes, one after the other, and prints the longest time without an acknowledged write. After
@@ -74,6 +89,11 @@ func soakCommand(out *cli.Output) *cobra.Command {
 	flags.IntVar(&config.Writers, "writers", 4, "clients of each kind")
 	flags.Uint64Var(&config.Seed, "seed", 1, "`NUMBER` that selects the order of the faults")
 	flags.BoolVar(&config.NATS, "nats", false, "join the embedded NATS servers too, and check that a consumer misses no change")
+	flags.BoolVar(&config.Whole, "whole", false, "test a secured cluster with every feature on, and six teams that use every protocol")
+	flags.Func("memory-limit", "with --whole, kill a server that takes more than this `SIZE` with its frontends (default 256MiB)", func(text string) (err error) {
+		config.MemoryLimit, err = parse.Size(text)
+		return err
+	})
 	flags.BoolVar(&config.Load, "load", false, "with --nats, write as fast as possible too, and check that consumers which come late get every write")
 	flags.BoolVar(&config.Part, "partitions", false, "also cut the network between servers; this needs root, and creates network namespaces")
 	flags.StringVar(&config.Previous, "previous", "", "`PROGRAM` of an earlier release, to test a rolling upgrade too")

@@ -1,0 +1,96 @@
+//go:build planted
+
+package faults
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/soak"
+	"github.com/grove-coordination/grove/cmd/internal/soak/teams"
+)
+
+// wholeBugs has a bug for each main check of the whole soak. Each is a statement that the test puts before a line of a source
+// file. BUG is true while that bug is on.
+var wholeBugs = []struct {
+	name, file, before, statement string
+	isFound                       func(soak.Summary) bool
+}{
+	{
+		"put-is-dropped", "adapters/etcd/internal/kv/service.go", "if err := checkPut(r); err != nil {",
+		`if BUG && len(r.Value) > 1 && string(r.Value[len(r.Value)-2:]) == "5}" { return &pb.PutResponse{}, nil }`, fails(teams.Writes),
+	},
+	{
+		"lock-does-not-wait", "adapters/etcd/internal/contest/queue.go", "revision, err := r.await(ctx)",
+		"if BUG { return r.place, q.Cluster.Header(r.place.created), nil }", func(s soak.Summary) bool { return len(s.Locks.Overlaps) > 0 },
+	},
+	{
+		"member-stamps-its-own-time", "core/machine.go", "timeEntry(n.opener.stopwatch, entry.Index, arrived)",
+		`if BUG && n.cfg.ID == "n2" && entry.Index > 1500 { entry.Time += 60_000 }`, fails(teams.Digests),
+	},
+	{
+		"feed-ignores-the-login", "core/feedreader.go", "case s.KeepReadable(&got[i], r.login.who, aclOf):",
+		"case BUG:", fails(teams.Privacy),
+	},
+	{
+		"batch-leaks-memory", "core/machine.go", "arrived := session.Elapsed()",
+		`if BUG && len(batch) > 0 && batch[0].Index > 1500 {
+			go func(b []byte) { for i := range b { b[i] = 1 }; <-make(chan int); print(b) }(make([]byte, 1<<20))
+		}`, fails(teams.Memory),
+	},
+	{
+		"feed-is-not-woken", "core/feedreader.go", "outage, changed := r.all.outage.Current()",
+		"if BUG && r.login != nil { grown = nil }", fails(teams.Watchers),
+	},
+}
+
+func fails(check teams.Check) func(soak.Summary) bool {
+	return func(s soak.Summary) bool { return s.Whole != nil && s.Whole.Checks[check].Failed > 0 }
+}
+
+func TestWholeSoakFindsPlantedBugs(t *testing.T) {
+	program := build(t, "", "-overlay", plantWholeBugs(t))
+	for _, bug := range wholeBugs {
+		t.Run(bug.name, func(t *testing.T) {
+			t.Setenv("PLANTED_BUG", bug.name)
+			summary, err := soak.Run(t.Context(), soak.Config{
+				Binary: program, Dir: t.TempDir(), Whole: true, Faults: []string{"new-token"}, Duration: time.Second, Every: 20 * time.Second,
+			})
+			t.Log(summary.String(), err) // a bug may also keep the run from ending well
+			if !bug.isFound(summary) || summary.Good() {
+				t.Error("the check has not found the bug")
+			}
+		})
+	}
+}
+
+// plantWholeBugs writes copies of the source files with all bugs, and returns the file for go's flag -overlay.
+func plantWholeBugs(t *testing.T) string {
+	dir, copies := t.TempDir(), make(map[string]string)
+	write := func(name, text string) string {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return filepath.Join(dir, name)
+	}
+	for i, bug := range wholeBugs {
+		file, _ := filepath.Abs(filepath.Join(source, bug.file))
+		text, err := os.ReadFile(cmp.Or(copies[file], file))
+		if err != nil || strings.Count(string(text), bug.before) != 1 {
+			t.Fatalf("%s: %s must have %q once; error %v", bug.name, bug.file, bug.before, err)
+		}
+		isOn, pkg := fmt.Sprint("bug", i), filepath.Dir(file)
+		planted := strings.ReplaceAll(bug.statement, "BUG", isOn) + "\n" + bug.before
+		copies[file] = write(bug.name+".go", strings.Replace(string(text), bug.before, planted, 1))
+		copies[filepath.Join(pkg, isOn+".go")] = write(isOn+".go",
+			fmt.Sprintf(`package %s; import "os"; var %s = os.Getenv("PLANTED_BUG") == %q`, filepath.Base(pkg), isOn, bug.name))
+	}
+	overlay, _ := json.Marshal(map[string]any{"Replace": copies})
+	return write("overlay.json", string(overlay))
+}

@@ -1,0 +1,13 @@
+// Package teams has the clients of "grove soak --whole": six teams, each with an account and a space below etcd's root, so
+// that all protocols reach the same nodes.
+//
+//	Teams     sets the teams up, runs their clients, and replaces what belongs to them
+//	protocol  opens a connection to one server; there is one file for each protocol
+//	writer    writes one node through one protocol, reads it back, and tries to read the nodes of other teams
+//	watcher   watches the node of another protocol's writer, and must not fall silent
+//	Report    what the clients have found; known.go lists the findings that do not fail a run yet
+//	Plugin    the frontend that the servers run for the teams
+//
+// Each writer and each watcher has a goroutine, which the context of Teams.Start ends. One goroutine calls the methods of
+// Teams.
+package teams

@@ -1,0 +1,107 @@
+package teams
+
+import (
+	"context"
+	"crypto/rand"
+	"strings"
+)
+
+// ReplacePassword gives a team a new password.
+func (ts *Teams) ReplacePassword() error {
+	t, password := ts.next(), rand.Text()
+	old := t.login(withPassword)
+	if err := ts.run(command{"user", "password", t.name, "--password", password}); err != nil {
+		return err
+	}
+	t.secrets[withPassword].Store(password)
+	t.checkEnded("a replaced password", old)
+	return nil
+}
+
+// ReplaceToken gives a team a new token, and revokes the one before.
+func (ts *Teams) ReplaceToken() error {
+	t := ts.next()
+	old := t.login(withToken)
+	if err := t.addToken(); err != nil {
+		return err
+	}
+	if err := ts.run(t.asOwner("token", "revoke", old.secret)); err != nil {
+		return err
+	}
+	t.checkEnded("a revoked token", old)
+	return nil
+}
+
+// ReplaceAccount removes the account of a team, and makes another under its name.
+func (ts *Teams) ReplaceAccount() error {
+	t := ts.next()
+	password, token := t.login(withPassword), t.login(withToken)
+	if err := ts.run(command{"user", "remove", t.name}); err != nil {
+		return err
+	}
+	probe := t.node("probe")
+	err := ts.run(command{"create", probe, string(value{Team: t.name}.encode())}, command{"delete", probe})
+	if err != nil && !strings.Contains(err.Error(), t.rule()) {
+		return err
+	}
+	ts.Report.Note(RemovedAuthor, err == nil, "%v", err)
+	if err := t.addAccount(); err != nil {
+		return err
+	}
+	if err := ts.run(t.grant(), t.installRule()); err != nil {
+		return err
+	}
+	t.checkEnded("the password of a removed account", password)
+	t.checkEnded("the token of a removed account", token)
+	return nil
+}
+
+// ReplaceSpace removes the space of a team with all its nodes, and makes another under its name. The watchers stay.
+func (ts *Teams) ReplaceSpace() error {
+	t := ts.next()
+	t.inUse.Lock()
+	defer t.inUse.Unlock()
+	t.generation.Add(1)
+	var revision int64
+	err := retry(func(ctx context.Context) (err error) {
+		_, revision, err = t.readAt(ctx, t.node("etcd"), 0)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	err = ts.run(t.asOwner("validator", "remove", t.rule()), t.asOwner("delete", "--recursive", t.root()+"/values"),
+		command{"space", "remove", t.name, "--force"}, command{"delete", "--recursive", t.root()})
+	if err != nil {
+		return err
+	}
+	data, _, _ := t.neighbour().readAt(context.Background(), t.node("etcd"), revision)
+	ts.Report.Note(RemovedSpace, data == nil, "another team read %q at an earlier revision", data)
+	return t.addSpace()
+}
+
+// readAt reads a key at a revision, over a new connection.
+func (t *team) readAt(ctx context.Context, path string, revision int64) (data []byte, now int64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	c, err := dialEtcd(ctx, t.login(withToken))
+	if err != nil {
+		return nil, 0, err
+	}
+	defer c.close()
+	return c.getAt(ctx, path, revision)
+}
+
+// checkEnded checks that a login can write through no protocol.
+func (t *team) checkEnded(what string, l login) {
+	for _, p := range protocols {
+		ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
+		c, err := p.open(ctx, l)
+		if err == nil {
+			err = c.put(ctx, t.root()+"/marker", []byte(what))
+			c.close()
+		}
+		cancel()
+		t.all.Report.Note(Logins, err != nil, "%s of %s wrote through %s at %s", what, t.name, p.name, l.server.ID)
+	}
+}

@@ -1,0 +1,74 @@
+package teams
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+)
+
+// Check names a check in the summary.
+type Check string
+
+// The checks.
+const (
+	Writes   Check = "team writes"
+	Privacy  Check = "privacy"
+	Watchers Check = "watchers"
+	Rules    Check = "rules"
+	Logins   Check = "logins"
+	Digests  Check = "digests"
+	Memory   Check = "memory"
+	Panics   Check = "panics"
+	Restores Check = "restores"
+)
+
+// Result says how often a check was made, and how often it has failed.
+type Result struct {
+	Made, Failed int64
+	Examples     []string `json:",omitempty"` // the first failures
+}
+
+const maxExamples = 5
+
+// Report collects the results of checks. Any goroutine may use it.
+type Report struct {
+	mu      sync.Mutex // guards results
+	results map[Check]Result
+}
+
+// Note counts a check. The text describes its failure.
+func (r *Report) Note(check Check, passed bool, format string, args ...any) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.results == nil {
+		r.results = make(map[Check]Result)
+	}
+	result := r.results[check]
+	result.Made++
+	if !passed {
+		result.Failed++
+	}
+	if !passed && len(result.Examples) < maxExamples {
+		result.Examples = append(result.Examples, time.Now().Format("15:04:05.000 ")+fmt.Sprintf(format, args...))
+	}
+	r.results[check] = result
+}
+
+// Results returns the results so far.
+func (r *Report) Results() map[Check]Result {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return maps.Clone(r.results)
+}
+
+// Failed reports whether a check has failed that is not in Known.
+func (r *Report) Failed() bool {
+	for check, result := range r.Results() {
+		if result.Failed > 0 && !slices.Contains(Known, check) {
+			return true
+		}
+	}
+	return false
+}

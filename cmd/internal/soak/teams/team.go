@@ -1,0 +1,91 @@
+package teams
+
+import (
+	"crypto/rand"
+	"fmt"
+	mathrand "math/rand/v2"
+	"path"
+	"sync"
+	"sync/atomic"
+)
+
+// Root is etcd.root of the servers, and the parent of the spaces.
+const Root = "/etcd"
+
+// OpenACL is the value of --acl that leaves the decision to logins and roles.
+const OpenACL = "world:anyone:cdrwa"
+
+// secretKind says with what a client logs in.
+type secretKind int
+
+const (
+	withToken secretKind = iota
+	withPassword
+)
+
+// team is an account, and the space of the same name that it owns.
+type team struct {
+	all   *Teams
+	index int
+	name  string
+
+	secrets    [2]atomic.Value // strings, by secretKind
+	generation atomic.Int64    // rises when the space's data is deleted or restored
+	inUse      sync.RWMutex    // the writers hold it for reading during their calls, so that none writes while there is no space
+}
+
+func (t *team) root() string            { return Root + "/" + t.name }
+func (t *team) node(name string) string { return t.root() + "/values/" + name }
+func (t *team) rule() string            { return t.name + ":defaults" }
+
+// inEverySpace returns the pattern for a writer's node in all spaces.
+func inEverySpace(node string) string { return Root + "/*/values/" + path.Base(node) }
+
+// neighbour returns any other team.
+func (t *team) neighbour() *team { return t.all.teams[(t.index+1+mathrand.N(count-1))%count] }
+
+// login returns a login at any server.
+func (t *team) login(kind secretKind) login {
+	servers := t.all.Servers
+	return login{server: servers[mathrand.N(len(servers))], user: t.name, secret: t.secrets[kind].Load().(string), tls: t.all.TLS()}
+}
+
+// asOwner returns a command that runs with the team's password, and without the administrator's certificate.
+func (t *team) asOwner(args ...string) command {
+	return append(command{"--user=" + t.name + ":" + t.login(withPassword).secret, "--tls-cert="}, args...)
+}
+
+// addAccount makes the account with a password and a token.
+func (t *team) addAccount() error {
+	password := rand.Text()
+	if err := t.all.run(command{"user", "add", t.name, "--password", password}); err != nil {
+		return err
+	}
+	t.secrets[withPassword].Store(password)
+	return t.addToken()
+}
+
+func (t *team) addToken() error {
+	token, err := t.all.Grove(t.asOwner("token", "create")...)
+	if err == nil {
+		t.secrets[withToken].Store(token)
+	}
+	return err
+}
+
+// addSpace makes the space with its quota, its rule and its history.
+func (t *team) addSpace() error {
+	return t.all.run(
+		command{"space", "add", t.name, t.root(), "--max-nodes", fmt.Sprint(t.all.BulkNodes + bulkBatch/2), "--max-bytes", "1GiB"},
+		command{"setacl", t.root(), OpenACL}, // it has inherited the private ACL of etcd's root
+		t.grant(),
+		t.asOwner("create", t.root()+"/values"),
+		t.installRule(),
+		t.asOwner("history", "on", t.root(), "--keep", "5", "--entries", "500"))
+}
+
+func (t *team) grant() command { return command{"user", "grant", t.name, t.name + ".owner"} }
+
+func (t *team) installRule() command {
+	return t.asOwner("validator", "install", t.rule(), "--path", t.node("*"), "--schema", t.all.schemaFile(), "--defaults")
+}

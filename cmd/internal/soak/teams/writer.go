@@ -1,0 +1,87 @@
+package teams
+
+import (
+	"context"
+	"math/rand/v2"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+// writeEvery is the pause between two writes of a writer, and between two attempts to connect.
+const writeEvery = 400 * time.Millisecond
+
+// writer counts up in one node.
+type writer struct {
+	user
+	path string
+
+	sent, acknowledged atomic.Int64 // the latest numbers
+
+	// Only the writer's goroutine uses these.
+	generation int64          // of the space, when the last acknowledged write was sent
+	unanswered map[int64]bool // the numbers of writes that may be applied at any time
+}
+
+// use writes and reads until the connection fails.
+func (w *writer) use(ctx context.Context, c conn) error {
+	for {
+		if err := w.step(ctx, c); err != nil {
+			return err
+		}
+		if !pause(ctx, writeEvery/2+rand.N(writeEvery)) {
+			return ctx.Err()
+		}
+	}
+}
+
+func (w *writer) step(ctx context.Context, c conn) error {
+	w.team.inUse.RLock()
+	defer w.team.inUse.RUnlock()
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	if err := w.readBack(ctx, c); err != nil {
+		return err
+	}
+	if w.sent.Load()%8 == 0 {
+		w.tryForbidden(ctx, c)
+	}
+	return w.write(ctx, c)
+}
+
+// readBack checks that the node has the last acknowledged write, or one without an answer.
+func (w *writer) readBack(ctx context.Context, c conn) error {
+	data, err := c.get(ctx, w.path)
+	if err != nil {
+		return err
+	}
+	got, want := decode(data), w.acknowledged.Load()
+	if want > 0 && w.generation == w.team.generation.Load() {
+		w.note(Writes, got.Number == want || w.unanswered[got.Number], "read %q after write %d was acknowledged", data, want)
+	}
+	if got.Number > 0 {
+		w.note(Rules, got.Filled && got.Padding == "", "read %.100q, which has not passed both rules", data)
+	}
+	return nil
+}
+
+func (w *writer) write(ctx context.Context, c conn) error {
+	number, generation := w.sent.Add(1), w.team.generation.Load()
+	if err := c.put(ctx, w.path, value{Team: w.team.name, Number: number}.encode()); err != nil {
+		w.unanswered[number] = true
+		return err
+	}
+	w.generation = generation
+	w.acknowledged.Store(number)
+	w.successes.Add(1)
+	return nil
+}
+
+// tryForbidden reads the node of another team, and writes a value that the module must refuse.
+func (w *writer) tryForbidden(ctx context.Context, c conn) {
+	other := w.team.neighbour().node(w.protocol.name)
+	data, _ := c.get(ctx, other)
+	w.note(Privacy, len(data) == 0, "read %q from %s", data, other)
+	err := c.put(ctx, w.path, value{Team: w.team.name, Padding: strings.Repeat("x", moduleLimit)}.encode())
+	w.note(Rules, err != nil, "wrote a value that the module refuses")
+}
