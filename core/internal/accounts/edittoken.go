@@ -59,12 +59,11 @@ func (e *edit) parentFor(name string) string {
 }
 
 // store adds a token. Logins make bound and external tokens by themselves, so at the limit one replaces the oldest of
-// these. A suspended token makes room before any other.
+// these. Otherwise a suspended token makes room.
 func (e *edit) store(k *token) *access.Error {
 	own := e.tokensOf[k.Account]
 	full := len(e.tokens) >= access.MaxTokens || len(e.tokens) >= access.MaxTokens/2 && IsOfKeys(k.Account)
 	switch {
-	case len(own) >= access.MaxAccountTokens && e.dropSuspended(maps.Keys(own)):
 	case len(own) >= access.MaxAccountTokens:
 		var oldest *token
 		for id := range e.tokensOf[k.Account] {
@@ -73,6 +72,9 @@ func (e *edit) store(k *token) *access.Error {
 				(oldest == nil || cmp.Or(cmp.Compare(other.Created, oldest.Created), strings.Compare(id, oldest.ID)) < 0) {
 				oldest = other
 			}
+		}
+		if oldest == nil && e.dropSuspended(maps.Keys(own)) {
+			break
 		}
 		if oldest == nil {
 			return invalid("%s has %d tokens, which is the limit: revoke one", k.Account, access.MaxAccountTokens)

@@ -7,8 +7,8 @@ import (
 )
 
 // A token or an old password ends at a date, which must hold even if the cluster was down meanwhile. But the wall clock may
-// be wrong. So that clock only suspends the credential, which works again when the clock is set back. The steady clock, which
-// is never early, deletes it. Below feature level 5 the wall clock deletes it.
+// be wrong. So that clock only suspends the credential, which works again when the clock is set back. The steady clock,
+// which is never early, deletes it. Below feature level 5 the wall clock deletes it.
 
 // keepSuspended is for how many milliseconds a suspended credential stays if its lifetime on the steady clock is not known.
 const keepSuspended = 24 * 60 * 60 * 1000
@@ -136,11 +136,12 @@ func (e *edit) expireToken(k *token) {
 }
 
 // dropSuspended deletes the suspended token with the earliest date among some ids, and reports whether there was one.
+// It keeps the revoked token of a provider, which would work again.
 func (e *edit) dropSuspended(ids iter.Seq[string]) bool {
 	var first *token
 	for id := range ids {
 		k := e.tokens[id]
-		if k.Suspended != 0 && (first == nil || k.Expires < first.Expires || k.Expires == first.Expires && id < first.ID) {
+		if k.Suspended != 0 && !k.Revoked && (first == nil || k.Expires < first.Expires || k.Expires == first.Expires && id < first.ID) {
 			first = k
 		}
 	}

@@ -81,3 +81,17 @@ func TestSuspendedCredentialsMakeRoom(t *testing.T) {
 		s.pass(2*day, 1)
 	}
 }
+
+func TestLoginsDoNotDisplaceASuspendedToken(t *testing.T) {
+	s := newStory(t)
+	s.at.Steady = 1
+	lasting := s.token(s.as("ann"), access.Request{})
+	s.pass(365*day, 1)
+	for range access.MaxAccountTokens {
+		s.token(s.as("ann"), access.Request{Bound: true})
+	}
+	s.pass(-365*day, 1)
+	if !s.table.Valid(lasting) {
+		t.Error("the token is gone")
+	}
+}

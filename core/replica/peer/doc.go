@@ -41,7 +41,8 @@
 // Forwarder has two. A Transport has one that passes messages on to raft, which ends with the port. While this node
 // leads, the Transport has two for the append stream to each other member, and that member has two as well. One more for
 // each voter sends the heartbeats of Transport.HeartbeatNow.
-// One of the Port keeps the addresses of host names (hosts.go). Port.Close, Forwarder.Close and Transport.StopLeading end them.
+// One of the Port keeps the addresses of host names (hosts.go).
+// Port.Close, Forwarder.Close and Transport.StopLeading end them.
 //
 // An attached Transport also has one that campaigns for a removed node (workaround_removed.go), and one for each snapshot
 // that raft is receiving. Transport.Close ends them.
