@@ -215,8 +215,8 @@ func (r *feedReader) pass(s *fsm.State, got []sdk.Transaction, aclOf aclFinder) 
 	return count, err
 }
 
-// limitChanges ends a batch with the transaction that passes 1024 changes beyond the first of each, because a reader may copy
-// all their lists.
+// limitChanges ends a batch with the transaction that passes 1024 changes beyond the first of each, because a reader may
+// copy all their lists.
 func limitChanges(got []sdk.Transaction) []sdk.Transaction {
 	for i, left := 0, 1024; i < len(got); i++ {
 		left -= max(len(got[i].Changes)-1, 0)

@@ -57,10 +57,11 @@ func (r *recording) enter(effects []tree.Effect) {
 		if l == &r.orphans {
 			continue
 		}
-		if r.affords(r.touch(l), e) {
-			r.note(l, e)
+		own := *e // affords reads the effects too, which overwrites a condensed one
+		if r.affords(r.touch(l), &own) {
+			r.note(l, &own)
 		} else {
-			r.forget(l, e.Path)
+			r.forget(l, own.Path)
 		}
 	}
 }

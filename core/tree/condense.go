@@ -38,7 +38,8 @@ func Count(effects []Effect) (count int) {
 	return count
 }
 
-// All yields the effects in their order, and expands the condensed ones. It may reuse an Effect, but not what that refers to.
+// All yields the effects in their order, and expands the condensed ones. It may reuse an Effect, also in another call, but
+// not what that refers to.
 func All(effects []Effect) iter.Seq[*Effect] {
 	return func(yield func(*Effect) bool) {
 		for i := range effects {

@@ -67,14 +67,18 @@ func (h *holderTable) forget(node number) int64 {
 	return id
 }
 
-// attached returns the paths of the nodes of a lease in ascending order.
-func (h *holderTable) attached(nodes *nodeTable, id int64) []string {
+// attached returns the paths of the nodes of a lease in ascending order. It reports false if they exceed some bytes.
+func (h *holderTable) attached(nodes *nodeTable, id, bytes int64) ([]string, bool) {
 	paths := make([]string, 0, len(h.byLease[id]))
 	for node := range h.byLease[id] {
 		paths = append(paths, nodes.path(node))
+		bytes -= int64(len(paths[len(paths)-1]))
+		if bytes < 0 {
+			return nil, false
+		}
 	}
 	slices.Sort(paths)
-	return paths
+	return paths, true
 }
 
 func leasePath(id int64) string { return sdk.LeasesRoot + "/" + strconv.FormatInt(id, 10) }

@@ -12,7 +12,7 @@ func (w *write) multi(ops []sdk.Op) (sdk.Result, sdk.Code) {
 		if !ops[i].Kind.InMulti() {
 			return sdk.Result{}, sdk.CodeMarshallingError
 		}
-		w.repeats = w.repeats || ops[i].Kind.Info().Grows
+		w.repeats = w.repeats || ops[i].Kind.Info().Grows && w.tree.counters.rootOf(ops[i].Path) != 0
 	}
 	w.keep, w.journal, w.effects = true, make([]undo, 0, len(ops)), slices.Grow(w.effects, len(ops))
 	results := make([]sdk.OpResult, len(ops))

@@ -165,6 +165,9 @@ func (r reader) page(at number, op *sdk.Op) (sdk.Result, sdk.Code) {
 	return sdk.Result{Stat: t.stat(at), Multi: page, Count: int32(min(len(names)-len(page), math.MaxInt32))}, sdk.OK
 }
 
+// leastLeasePaths is the bytes of paths that getLease may return in a small tree. Long paths can exceed all data.
+const leastLeasePaths = 32 << 20
+
 // lease answers getLease.
 func (r reader) lease(id int64, withNodes bool) (sdk.Result, sdk.Code) {
 	t := r.tree
@@ -176,7 +179,11 @@ func (r reader) lease(id int64, withNodes bool) (sdk.Result, sdk.Code) {
 	if !withNodes {
 		return result, sdk.OK
 	}
-	result.Children = slices.DeleteFunc(t.holders.attached(&t.nodes, id), func(path string) bool {
+	paths, ok := t.holders.attached(&t.nodes, id, max(leastLeasePaths, t.Footprint()))
+	if !ok {
+		return sdk.Result{}, sdk.CodeTooLarge
+	}
+	result.Children = slices.DeleteFunc(paths, func(path string) bool {
 		most, _ := t.roles.Rights(r.who, path)
 		return most == 0
 	})

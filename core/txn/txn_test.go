@@ -139,6 +139,7 @@ func TestFormatIsPinned(t *testing.T) {
 		"digest":    "010a026e32ac02fffffffffffffffe",
 		"restore":   "011300",
 		"lapse":     "0115000602020400080a0c",
+		"trim":      "0116000e",
 		"access":    "0114026e31050105737570657200027b7d",
 		"clock":     "011200d804",
 		"continue":  "010b026e31feffffffffffffffff01",

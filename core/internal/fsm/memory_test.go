@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/history"
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
@@ -64,7 +65,7 @@ func TestALargeDeleteTakesLittleMemory(t *testing.T) {
 	for _, c := range []struct{ create, delete sdk.Op }{
 		{leased, sdk.Op{Kind: sdk.OpKeys, Path: "/keys", Keys: &sdk.KeyTxn{Then: all}}},
 		{leased, sdk.Op{Kind: sdk.OpRevokeLease, Lease: 7}},
-		{leased, sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{{Kind: sdk.OpRemoveRecursive, Path: longFolder, Limit: 2 * manyKeys}}}},
+		{leased, sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{{Kind: sdk.OpRemoveRecursive, Path: longFolder, Limit: 2 * manyKeys}, {Kind: sdk.OpPut, Path: "/done"}}}},
 		{sdk.Op{Kind: sdk.OpCreate, Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()}, sdk.Op{Kind: sdk.OpCloseSession}},
 	} {
 		m, write := withManyKeys(t, feed.Limits{Bytes: 1, Capacity: 1 << 20}, c.create)
@@ -92,5 +93,18 @@ func TestOnlyAServerWithRoomKeepsALargeDeleteInItsFeed(t *testing.T) {
 	_ = m.Feed.Save(&saved)
 	if small, err := feed.LoadNewest(&saved, feed.Limits{Bytes: 1, Capacity: 1 << 20}); err != nil || small.Floor() != m.Zxid {
 		t.Errorf("a small server does not begin after the delete: %v", err)
+	}
+}
+
+// The history measures its room in the middle of a condensed delete, and still records the right node.
+func TestALargeDeleteRecordsTheNodesOfAPolicy(t *testing.T) {
+	m, write := withManyKeys(t, feed.Limits{Bytes: 1}, sdk.Op{Kind: sdk.OpPut, Lease: 7})
+	m.applyRaise(feature.Newest)
+	m.applyTrim(1 << 30)
+	path := longFolder + "/05000"
+	write(sdk.Op{Kind: sdk.OpPut, Path: history.PolicyPath(path), Data: []byte(`{"keep":5}`)})
+	write(sdk.Op{Kind: sdk.OpRevokeLease, Lease: 7})
+	if got := m.Tree.Children(history.EntriesRoot); len(got) != 1 || got[0] != history.Name(path) {
+		t.Errorf("these nodes have a history: %q", got)
 	}
 }
