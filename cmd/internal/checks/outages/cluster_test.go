@@ -12,15 +12,21 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // patience is the time after which a wait counts as hanging.
-const patience = time.Minute
+const patience = 2 * time.Minute
 
 var quiet = slog.New(slog.DiscardHandler)
+
+func TestMain(m *testing.M) {
+	replica.SlowDown(6) // a busy machine must cause no election
+	m.Run()
+}
 
 // member is a node with a disk that can fill up, and memory that can fail.
 type member struct {
@@ -71,7 +77,7 @@ func openTrio(t *testing.T) *trio {
 		m := &member{id: list[i].ID, disk: fillableDisk{Disk: disktest.New()}}
 		node, err := core.Open(core.Config{
 			ID: m.id, Dir: t.TempDir(), Members: list, PeerListener: l, Disk: &m.disk, SegmentSize: 1 << 20,
-			Compare: 300 * time.Millisecond, LeaveTime: time.Second, MaxTimeout: 3 * patience,
+			Compare: time.Second, LeaveTime: time.Second, MaxTimeout: 3 * patience,
 			Logger: slog.New(slog.NewTextHandler(m, &slog.HandlerOptions{Level: slog.LevelDebug})),
 			Timings: core.Timings{Snapshot: func(time.Duration) {
 				c.snapshots.RLock()

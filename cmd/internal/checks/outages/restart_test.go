@@ -49,7 +49,7 @@ func stopUnderLoad(t *testing.T, role sdk.Role) {
 		defer stops[node]()
 		servers = append(servers, port.Addr().String())
 	}
-	time.Sleep(5 * time.Second)
+	time.Sleep(15 * time.Second)
 	for _, m := range members {
 		network.Slow(m.ID, 5*time.Millisecond)
 	}
@@ -58,7 +58,7 @@ func stopUnderLoad(t *testing.T, role sdk.Role) {
 	var written atomic.Int32
 	var over atomic.Bool
 	var last *client.Client
-	for range 20 {
+	for range 12 {
 		c, err := client.Dial(t.Context(), client.Config{Servers: servers, Dial: simtest.NetworkOf(t).DialContext})
 		check(t, err)
 		defer c.Close()

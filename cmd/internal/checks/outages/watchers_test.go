@@ -35,6 +35,7 @@ type ports struct {
 	zookeeper, http, etcd, nats string
 	grpc                        *grpc.ClientConn
 	plugin                      sdk.Host // behind the border
+	leases                      *sdk.ReopeningCaller
 	stopNATS                    func()
 }
 
@@ -64,6 +65,8 @@ func openPorts(t *testing.T, host sdk.Host) *ports {
 		nats:      serve(forNATS, nats.New(), `{"listen": "127.0.0.1:0", "jetstream": false}`),
 		stopNATS:  stopNATS,
 	}
+	p.leases = sdk.NewReopeningCaller(host, sdk.Login{})
+	t.Cleanup(p.leases.Close)
 	grant, err := plugins.ParseGrant([]string{"feed"})
 	check(t, err)
 	near, far := net.Pipe()
@@ -112,7 +115,7 @@ var watchers = map[string]watcher{
 		lease, err := pb.NewLeaseClient(p.grpc).LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: 3600})
 		return func() error {
 			_, err := v3lockpb.NewLockClient(p.grpc).Lock(ctx, &v3lockpb.LockRequest{Name: []byte("lock"), Lease: lease.GetID()})
-			if status.Code(err) != codes.Unavailable {
+			if code := status.Code(err); code != codes.Unavailable && code != codes.ResourceExhausted { // the disk can be full first
 				return fmt.Errorf("the wait ends with %v", err)
 			}
 			return nil
@@ -126,6 +129,24 @@ var watchers = map[string]watcher{
 	},
 	"HTTP election": func(ctx context.Context, p *ports) (func() error, error) {
 		return stream(ctx, "GET", p.http+"/v1/election/observe?path=/election", "")
+	},
+	"HTTP lock": func(ctx context.Context, p *ports) (func() error, error) {
+		holder, first := p.leases.Do(ctx, sdk.Op{Kind: sdk.OpGrantLease, TTL: 3600_000})
+		waiter, second := p.leases.Do(ctx, sdk.Op{Kind: sdk.OpGrantLease, TTL: 3600_000})
+		if err := errors.Join(first, second); err != nil {
+			return nil, err
+		}
+		held := holder.Attributes.Lease
+		lock := func(lease int64) error {
+			_, err := stream(ctx, "POST", p.http+"/v1/lock", fmt.Sprintf(`{"path": "/%d", "lease": "%d", "wait": 3600000}`, held, lease))
+			return err
+		}
+		return func() error {
+			if err := lock(waiter.Attributes.Lease); !strings.HasPrefix(fmt.Sprint(err), "503") {
+				return fmt.Errorf("the wait ends with %v", err)
+			}
+			return nil
+		}, lock(held)
 	},
 	"NATS": func(ctx context.Context, p *ports) (func() error, error) {
 		closed := make(chan error, 1)
@@ -163,6 +184,7 @@ func stream(ctx context.Context, method, url, body string) (end func() error, er
 	if err != nil {
 		return nil, err
 	}
+	request.Header.Set("Content-Type", "application/json")
 	response, err := new(http.Transport).RoundTrip(request)
 	if err != nil {
 		return nil, err
