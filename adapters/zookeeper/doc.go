@@ -19,7 +19,8 @@
 //
 // The reader ends when the socket or the session ends. It closes the session, which ends the writer. The writer ends with
 // the session or after the last reply. It closes the socket, which ends the reader. When the context of Serve ends,
-// another goroutine closes the listener and every socket. Serve returns when all goroutines have ended.
+// another goroutine closes the listener and every socket; if the member stops, it first drains them (drain.go).
+// Serve returns when all goroutines have ended.
 //
 // If the client was told of events, the server finds out at the end of the connection which of them it has read (confirm.go
 // and cover.go). Then the reader closes the socket, after the client has closed its side or a short time has passed.

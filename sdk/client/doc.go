@@ -8,7 +8,8 @@
 // A call that waits for a connection has not been sent. If the connection breaks before the reply arrives, the client
 // sends a read again on the next connection, until the context of the call ends. It sends a write once: the call returns
 // an error that wraps [ErrUnknownOutcome], and the caller has to find out whether the write took effect.
-// [Client.CreateProtected] does that for the creation of a node.
+// [Client.CreateProtected] does that for the creation of a node. A Grove server that stops says which requests it has not
+// carried out, and the client sends those to the next server, in any order.
 //
 // [Client.State] tells whether the session has a connection, [Client.Await] waits for it, and [Client.AliveUntil] is the
 // time until which the session cannot expire. When the session has expired or was closed, the client ends with it: every
