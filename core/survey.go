@@ -15,8 +15,8 @@ var _ sdk.Surveyor = (*Node)(nil)
 // surveyTime is how long a member may take to answer. Probes with a limit of one second wait for the answers.
 const surveyTime = 400 * time.Millisecond
 
-// PrepareStop lets the node close without failing a request. A pod waits until that takes no majority from a StatefulSet that
-// shrinks, and reports whether it has left the cluster for that. Otherwise a leader hands over, and the node signals
+// PrepareStop lets the node close without failing a request. A pod waits until that takes no majority from a StatefulSet
+// that shrinks, and reports whether it has left the cluster for that. Otherwise a leader hands over, and the node signals
 // sdk.OutageStopping. The caller then ends the frontends, and calls Close.
 func (n *Node) PrepareStop(ctx context.Context) (left bool) {
 	if n.log.PrepareStop(ctx) {

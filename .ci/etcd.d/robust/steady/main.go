@@ -1,5 +1,6 @@
 // Steady loads a cluster through etcd's Go client until SIGTERM, and exits at the first request that fails. It checks that
-// each put is applied and watched once. Its arguments are the endpoints, and it reads etcdctl's variables for TLS and a login.
+// each put is applied and watched once. Its arguments are the endpoints, and it reads etcdctl's variables for TLS and a
+// login.
 package main
 
 import (
