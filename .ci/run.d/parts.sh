@@ -101,7 +101,7 @@ part_arm64() {
 
 part_whole-soak() {
   once "$CI_BIN/grove" soak --whole --duration 1ms --every 500ms --writers 2 --seed "$RANDOM" \
-    --faults kill,new-account,new-space,new-member-ca,no-dns,clock-ahead@leader,delete-prefix,restore-twice
+    --faults kill,new-account,new-space,new-member-ca,no-dns,clock-ahead@leader,delete-lease,restore-twice
 }
 
 part_whole-soak-long() {

@@ -76,7 +76,7 @@ func (b *bulk) fill() error {
 	}
 	nodes := b.team.all.BulkNodes
 	if b.way != ByPrefix {
-		nodes = min(nodes/2, sdk.MaxTransactionNodes-1)
+		nodes = min(nodes/4, sdk.MaxTransactionNodes-1)
 	}
 	for first := 0; first+bulkBatch <= nodes; first += bulkBatch {
 		if err := b.retry(func(ctx context.Context) error { return b.add(ctx, first, bulkBatch) }); err != nil {
