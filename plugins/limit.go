@@ -33,8 +33,9 @@ type limited struct {
 	grant Grant
 	pace  feedPace
 
-	strangers *strangers
-	traffic   *traffic
+	strangers  *strangers
+	feedMemory *feedMemory // nil for no limit
+	traffic    *traffic
 }
 
 // feedPace holds the fields of sdk.Following that the operator decides on.
@@ -120,7 +121,7 @@ func (c limitedClient) RefuseLarge(who []sdk.Identity, op *sdk.Op) *sdk.Rejectio
 
 // Follow implements sdk.Host.
 func (l *limited) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
-	return l.follow(want, func(want sdk.Following) (sdk.Feed, error) { return l.Host.Follow(ctx, want) })
+	return l.follow(want, false, func(want sdk.Following) (sdk.Feed, error) { return l.Host.Follow(ctx, want) })
 }
 
 // FollowAs implements sdk.IdentityReader. The identities need no grant, because they only hide changes. A credential
@@ -134,11 +135,11 @@ func (l *limited) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Fol
 		if err := l.strangers.check(ctx, l.grant, c); err != nil {
 			return nil, err
 		}
-		return l.follow(want, func(want sdk.Following) (sdk.Feed, error) { return host.FollowAs(ctx, c.who, want) })
+		return l.follow(want, true, func(want sdk.Following) (sdk.Feed, error) { return host.FollowAs(ctx, c.who, want) })
 	})
 }
 
-func (l *limited) follow(want sdk.Following, open func(sdk.Following) (sdk.Feed, error)) (sdk.Feed, error) {
+func (l *limited) follow(want sdk.Following, ofClient bool, open func(sdk.Following) (sdk.Feed, error)) (sdk.Feed, error) {
 	if len(l.grant.feed) == 0 {
 		return nil, fmt.Errorf("feed is not granted to this plugin: %w", sdk.CodeNoAuth)
 	}
@@ -149,7 +150,10 @@ func (l *limited) follow(want sdk.Following, open func(sdk.Following) (sdk.Feed,
 	}
 	granted := &limitedFeed{Feed: feed, grant: l.grant, traffic: l.traffic}
 	l.traffic.feeds.Store(granted, nil)
-	return granted, nil
+	if l.feedMemory == nil {
+		return granted, nil
+	}
+	return &boundedFeed{Feed: granted, memory: l.feedMemory, ofClient: ofClient}, nil
 }
 
 // Snapshot implements sdk.Snapshotter: of what may be followed, all of it.

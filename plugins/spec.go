@@ -28,6 +28,10 @@ type Spec struct {
 	Linger       time.Duration
 	Backpressure bool
 
+	// FeedMemory limits the bytes that large transactions take on their way to the plugin, in all its feeds together. A feed
+	// ends with a [sdk.CompactedError] at a transaction that does not fit. 0 means no limit.
+	FeedMemory int64
+
 	// DigestLogin says that every identity of the scheme digest counts as the login that the server requires.
 	DigestLogin bool
 

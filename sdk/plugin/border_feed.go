@@ -20,7 +20,7 @@ func (b *border) feed(ctx context.Context, s *served, want sdk.Following, reader
 	defer b.traffic.feeds.Add(-1)
 	err = b.tell(ctx, s, &pluginpb.Frame{Body: &pluginpb.Frame_Followed{Followed: &pluginpb.Followed{ForReader: reader != nil}}})
 	if err == nil {
-		err = forwardAll(ctx, b, s, feed.Next, cargo[sdk.Transaction]{transactionSize, encodeTransactions, func(cost int, list []sdk.Transaction) {
+		err = forwardAll(ctx, b, s, feed.Next, cargo[sdk.Transaction]{transactionSize, encodeOrGap, func(cost int, list []sdk.Transaction) {
 			b.traffic.transactions.Add(int64(len(list)))
 			s.unused.add(cost, list)
 		}})
@@ -47,6 +47,15 @@ func following(f *pluginpb.Follow) sdk.Following {
 		want.Kinds = append(want.Kinds, sdk.ChangeKind(kind))
 	}
 	return want
+}
+
+// encodeOrGap reports transactions that no frame can hold as a gap. After another error, the plugin would ask for them again.
+func encodeOrGap(id uint64, list []sdk.Transaction) ([]byte, error) {
+	encoded, err := encodeTransactions(id, list)
+	if err != nil {
+		return nil, fmt.Errorf("%v: %w", err, &sdk.CompactedError{Floor: list[len(list)-1].Zxid})
+	}
+	return encoded, nil
 }
 
 func encodeTransactions(id uint64, list []sdk.Transaction) ([]byte, error) {

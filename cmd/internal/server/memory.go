@@ -44,3 +44,9 @@ func (m memoryBudget) fitCore(conf *core.Config) {
 		conf.Feed.Bytes = fitted
 	}
 }
+
+// ofFeeds returns plugins.Spec.FeedMemory for a frontend that runs in its own process.
+func (m memoryBudget) ofFeeds() int64 {
+	limit, _ := m.watcher.Limit()
+	return limit / 10
+}

@@ -21,7 +21,7 @@ func pluginSpecs(cfg *config.Config, relay *nats.Relay, keys *datakey.Keyring, n
 		if err != nil {
 			return nil, err
 		}
-		spec.Folder = cfg.DataDir
+		spec.Folder, spec.FeedMemory = cfg.DataDir, memory.ofFeeds()
 		specs = append(specs, spec)
 	}
 	if cfg.Etcd.Listen != "" {
@@ -31,13 +31,13 @@ func pluginSpecs(cfg *config.Config, relay *nats.Relay, keys *datakey.Keyring, n
 		}
 		specs = append(specs, spec)
 	}
-	return appendSpecs(specs, cfg.Frontends, cfg)
+	return appendSpecs(specs, cfg.Frontends, cfg, memory)
 }
 
 // reloadSpecs is pluginSpecs with the frontends of now. All other keys keep the values of cfg, and the built-in frontends
 // keep their specs, which are the first of initial.
-func reloadSpecs(cfg *config.Config, initial []plugins.Spec, now *config.Config) ([]plugins.Spec, error) {
-	return appendSpecs(slices.Clone(initial[:len(initial)-len(cfg.Frontends)]), now.Frontends, cfg)
+func reloadSpecs(cfg *config.Config, initial []plugins.Spec, now *config.Config, memory memoryBudget) ([]plugins.Spec, error) {
+	return appendSpecs(slices.Clone(initial[:len(initial)-len(cfg.Frontends)]), now.Frontends, cfg, memory)
 }
 
 // settingsOf returns the settings of the plugin with a name, or nil.
@@ -48,12 +48,13 @@ func settingsOf(specs []plugins.Spec, name string) []byte {
 	return nil
 }
 
-func appendSpecs(specs []plugins.Spec, frontends []config.Frontend, cfg *config.Config) ([]plugins.Spec, error) {
+func appendSpecs(specs []plugins.Spec, frontends []config.Frontend, cfg *config.Config, memory memoryBudget) ([]plugins.Spec, error) {
 	for _, f := range frontends {
 		spec, err := pluginSpec(withAnonymous(withNATSIdentity(f)))
 		if err != nil {
 			return nil, fmt.Errorf("frontends: %s: %w", f.Name, err)
 		}
+		spec.FeedMemory = memory.ofFeeds()
 		spec.Folder, spec.DigestLogin = cfg.DataDir, slices.Contains(cfg.ZooKeeper.Require, sdk.SchemeDigest)
 		specs = append(specs, spec)
 	}

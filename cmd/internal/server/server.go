@@ -119,7 +119,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 		return err
 	}
 	meters.Registry.MustRegister(followEtcd(specs))
-	specsOf := func(now *config.Config) ([]plugins.Spec, error) { return reloadSpecs(&cfg, specs, now) }
+	specsOf := func(now *config.Config) ([]plugins.Spec, error) { return reloadSpecs(&cfg, specs, now, memory) }
 	control.readSpecs.Store(new(func() ([]plugins.Spec, error) {
 		now, err := opts.Reload()
 		if err != nil {

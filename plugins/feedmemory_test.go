@@ -1,0 +1,43 @@
+package plugins
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// deletesFeed returns a small transaction, and then one with so many changes.
+type deletesFeed int
+
+func (f deletesFeed) Next(_ context.Context, dst []sdk.Transaction) (int, error) {
+	return copy(dst, []sdk.Transaction{{Zxid: 1, Changes: make([]sdk.Change, 1)}, {Zxid: 2, Changes: make([]sdk.Change, f)}}), nil
+}
+
+func (deletesFeed) Close() error { return nil }
+
+// A plugin has memory for one copy of a large delete, and the feed that has it stalls for a while.
+func TestFeedsTakeALargeTransactionInTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		memory := newFeedMemory(3000 * changeMemory)
+		read := func(who string, changes int, ofClient, wantGap bool) sdk.Feed {
+			feed := &boundedFeed{Feed: deletesFeed(changes), memory: memory, ofClient: ofClient}
+			n, err := feed.Next(t.Context(), make([]sdk.Transaction, 2))
+			gap, isGap := errors.AsType[*sdk.CompactedError](err)
+			if isGap != wantGap || isGap && (n != 1 || gap.Floor != 2) || !isGap && n != 2 {
+				t.Errorf("%s gets %d transactions, and the error %v", who, n, err)
+			}
+			return feed
+		}
+		read("a feed of a delete that never fits", 3001, false, true)
+		stalled := read("the first client", 2000, true, false)
+		read("a client behind the stalled one", 2000, true, true)
+		read("the plugin itself", 2000, false, false)
+		go read("a client whose turn comes in time", 2000, true, false)
+		synctest.Wait()
+		_ = stalled.Close()
+		synctest.Wait()
+	})
+}
