@@ -119,7 +119,8 @@ func (w *teamWatcher) follow(ctx context.Context, i int, l *teamLogin, s *stay) 
 	})
 }
 
-// poll lets a function receive for one watchPause after the other, until it fails. The last pause begins after ctx has ended.
+// poll lets a function receive for one watchPause after the other, until it fails. The last pause begins after ctx has
+// ended.
 func (w *teamWatcher) poll(ctx context.Context, l *teamLogin, receive func(context.Context) error) error {
 	for w.team.login.Load().root == l.root {
 		last := ctx.Err() != nil

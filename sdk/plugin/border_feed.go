@@ -49,7 +49,8 @@ func following(f *pluginpb.Follow) sdk.Following {
 	return want
 }
 
-// encodeOrGap reports transactions that no frame can hold as a gap. After another error, the plugin would ask for them again.
+// encodeOrGap reports transactions that no frame can hold as a gap. After another error, the plugin would ask for them
+// again.
 func encodeOrGap(id uint64, list []sdk.Transaction) ([]byte, error) {
 	encoded, err := encodeTransactions(id, list)
 	if err != nil {

@@ -195,7 +195,8 @@ func (r *run) raise(ctx context.Context) error {
 	})
 }
 
-// expire lets a lease with keys end in Grove. In etcd it revokes the lease, so that the speed of the machine does not matter.
+// expire lets a lease with keys end in Grove. In etcd it revokes the lease, so that the speed of the machine does not
+// matter.
 func (r *run) expire(ctx context.Context, member *server, txn proto.Message) error {
 	if granted := member.call(ctx, root, "Lease.LeaseGrant", &pb.LeaseGrantRequest{ID: shortLease, TTL: 2}); granted.err != nil {
 		return granted.err

@@ -16,8 +16,8 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/soak/teams"
 )
 
-// wholeBugs has a bug for each main check of the whole soak. Each is a statement that the test puts before a line of a source
-// file. BUG is true while that bug is on.
+// wholeBugs has a bug for each main check of the whole soak. Each is a statement that the test puts before a line of a
+// source file. BUG is true while that bug is on.
 var wholeBugs = []struct {
 	name, file, before, statement string
 	isFound                       func(soak.Summary) bool

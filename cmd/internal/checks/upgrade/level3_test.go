@@ -42,8 +42,8 @@ func TestLevel3Folder(t *testing.T) {
 	data.revoke(s)
 }
 
-// Three members with one NATS stream change their program one by one, and go back. After each change, the clients continue at
-// the member that has changed, and all members have the same data.
+// Three members with one NATS stream change their program one by one, and go back. After each change, the clients
+// continue at the member that has changed, and all members have the same data.
 func TestLevel3Cluster(t *testing.T) {
 	t.Parallel()
 	release, today := programs(t)

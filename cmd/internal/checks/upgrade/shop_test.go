@@ -81,7 +81,8 @@ func openShop(s *server) shop {
 	return d
 }
 
-// listAccess describes all accounts, roles, tokens and spaces, without the use of the spaces and the tokens of etcd's logins.
+// listAccess describes all accounts, roles, tokens and spaces, without the use of the spaces and the tokens of etcd's
+// logins.
 func listAccess(t *testing.T, admin *client.Client) string {
 	catchUp(t, admin)
 	var lists []access.Reply
