@@ -124,8 +124,24 @@ func (d *Door) JudgesBelow(path string) bool {
 func (r *active) reaches(path string) bool {
 	return r.Mode != Off && slices.ContainsFunc(r.Paths, func(pattern string) bool {
 		fixed, _, _ := strings.Cut(pattern, "*")
-		return strings.HasPrefix(fixed, path) || strings.HasPrefix(path, fixed)
+		return (strings.HasPrefix(fixed, path) || strings.HasPrefix(path, fixed)) && !branchesOff(pattern, path)
 	})
+}
+
+// branchesOff reports whether a path has another name than a pattern at some depth, as /a/b/c has for /a/*/d/*.
+func branchesOff(pattern, path string) bool {
+	for pattern != "" && path != "" {
+		var wanted, name string
+		wanted, pattern, _ = strings.Cut(pattern, "/")
+		name, path, _ = strings.Cut(path, "/")
+		switch {
+		case strings.Contains(wanted, "**"):
+			return false
+		case !strings.Contains(wanted, "*") && wanted != name:
+			return true
+		}
+	}
+	return false
 }
 
 // Version returns the version of the rules in force, and whether there are any.

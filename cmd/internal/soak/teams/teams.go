@@ -126,9 +126,13 @@ func (ts *Teams) next() *team {
 func retry(attempt func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	for {
-		if err := attempt(ctx); err == nil || !pause(ctx, writeEvery) {
-			return err
-		}
+	err := attempt(ctx)
+	first := err
+	for err != nil && pause(ctx, writeEvery) {
+		err = attempt(ctx)
 	}
+	if err != nil {
+		return fmt.Errorf("%w; after %v: %w", first, timeout, err)
+	}
+	return nil
 }
