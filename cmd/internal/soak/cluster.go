@@ -32,8 +32,6 @@ type cluster struct {
 
 	mounted  []string // small disks
 	restored func()   // called when all nodes have stopped and older data are about to come back
-
-	isRestored bool
 }
 
 // node is one server.

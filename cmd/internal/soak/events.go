@@ -28,7 +28,7 @@ var eventsSubjects = []string{"grove.*.soak.events", "grove.gap"}
 // number the changes.
 type events struct {
 	servers string        // URLs of the embedded NATS servers
-	loaded  bool          // a load runs beside it
+	loaded  bool          // a load or the teams fill the stream too
 	login   []nats.Option // none for an open cluster
 	plain   rising        // what the plain subscriber has received
 
@@ -45,7 +45,7 @@ func newEvents(c *cluster) *events {
 	for _, n := range c.nodes {
 		urls = append(urls, "nats://"+n.NATS)
 	}
-	e := &events{servers: strings.Join(urls, ","), loaded: c.cfg.Load}
+	e := &events{servers: strings.Join(urls, ","), loaded: c.cfg.Load || c.cfg.Whole}
 	if c.whole != nil {
 		authorities := func() (*x509.CertPool, error) { return c.whole.tls.Load().RootCAs, nil }
 		e.login = []nats.Option{nats.UserInfo(c.whole.natsLogin()), nats.Secure(c.whole.tls.Load()), nats.ClientTLSConfig(nil, authorities)}

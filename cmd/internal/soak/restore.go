@@ -49,7 +49,6 @@ func (c *cluster) stopForRestore() error {
 			return err
 		}
 	}
-	c.isRestored = true
 	if c.restored != nil {
 		c.restored()
 	}
@@ -73,14 +72,9 @@ func (c *cluster) restoreNodes(nodes ...*node) error {
 	return nil
 }
 
-// lose ends a node and deletes all that it has. A restored cluster does not take back a member without data, so there the
-// node loses only the streams of NATS.
+// lose ends a node and deletes all that it has.
 func (c *cluster) lose(n *node) error {
-	err := errors.Join(n.crash(), emptyFolder(n.store()))
-	if !c.isRestored {
-		err = errors.Join(err, os.RemoveAll(n.Dir))
-	}
-	return err
+	return errors.Join(n.crash(), emptyFolder(n.store()), os.RemoveAll(n.Dir))
 }
 
 func emptyFolder(dir string) error {

@@ -18,7 +18,7 @@ var wholeFaults = slices.Concat(
 	[]fault{
 		ofTeams("new-password", (*teams.Teams).ReplacePassword), ofTeams("new-token", (*teams.Teams).ReplaceToken),
 		ofTeams("new-account", (*teams.Teams).ReplaceAccount), ofTeams("new-space", (*teams.Teams).ReplaceSpace),
-		deletion(teams.ByPrefix), deletion(teams.ByKeeper), deletion(teams.ByHTTP), deletion(teams.ByLease), deletion(teams.BySession),
+		largestDelete, deletion(teams.ByKeeper), deletion(teams.ByHTTP), deletion(teams.ByLease), deletion(teams.BySession),
 		renewal("new-certificates", ""), renewal("new-member-ca", "members"), renewal("new-client-ca", "clients"),
 		{name: "new-key", do: rotateKey, undo: restartAll, whole: true},
 		dnsFault("no-dns", machine.State{}), dnsFault("hung-dns", machine.State{DNSHangs: true}),
@@ -27,6 +27,9 @@ var wholeFaults = slices.Concat(
 	atBoth(clockJump("clock-ahead", 400*24*time.Hour)), atBoth(clockJump("clock-behind", -400*24*time.Hour)),
 	atBoth(fault{name: "cut-off", do: cutOff, undo: (*cluster).heal, nodes: 3, relay: true, whole: true, lasts: pastSilence}),
 )
+
+// largestDelete has more changes than NATS has memory for, so it causes a gap.
+var largestDelete = deletion(teams.ByPrefix)
 
 func nothing(*cluster, *node) error { return nil }
 
