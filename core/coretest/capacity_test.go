@@ -20,7 +20,7 @@ func (x *secured) fillAndDelete(s *script) {
 	const lease = 1
 	replies := s.mustDo(put(fillRoot, ""), sdk.Op{Kind: sdk.OpCountRevisions, Path: fillRoot},
 		sdk.Op{Kind: sdk.OpGrantLease, Lease: lease, TTL: time.Hour.Milliseconds()})
-	s.mustDo(keepRevisions(fillRoot, replies[0].Result.Stat.Czxid))
+	s.mustDo(keepRevisions(fillRoot, replies[0].Result.Stat.Czxid), keepHistory(fillRoot))
 	keys := s.fill(lease)
 	full := s.Node(s.voters[0]).MemoryUse().Data
 	x.counts.add(fullStores, 1)

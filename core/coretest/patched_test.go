@@ -152,6 +152,11 @@ var patchedBugs = []patchedBug{
 		securedSeeds, "a valid login fails",
 	},
 	{
+		"delete-fills-history", "core/internal/fsm/machine.go",
+		"m.Level.Has(feature.HistoryRoom)", "!BUG && m.Level.Has(feature.HistoryRoom)",
+		fillingSeeds, "a delete makes no room",
+	},
+	{
 		"restores-share-id", "core/replica/membership/restored.go",
 		"c.id, c.term = cluster.RandomID(listID(f.list)), f.firstTerm()",
 		"c.term = f.firstTerm(); if !BUG { c.id = cluster.RandomID(listID(f.list)) }",
