@@ -16,6 +16,12 @@ import (
 // raisedDefaults has the limits whose default has risen, with the old and the new one. upgrade.md names each.
 var raisedDefaults = map[string][2]string{"--etcd.max_history": {"256MiB", "2GiB"}}
 
+// samples has a value for each flag that has no default, and refuses unset.
+var samples = map[string]string{
+	"--ttl": "1", "-t": "1", "--data": "1", "--nodes": "1", "--max-bytes": "1", "--max-nodes": "1", "--weight": "1",
+	"--keep-old": "1h", "--total": "1",
+}
+
 // Every command of the release is there with all its flags, and the flags have the same defaults.
 func TestCommandsAndFlags(t *testing.T) {
 	t.Parallel()
@@ -23,17 +29,26 @@ func TestCommandsAndFlags(t *testing.T) {
 	commands := 0
 	for command, text := range release.commands(t) {
 		commands++
-		args, before := slices.Clone(command), flags(text)
+		long, short, before := slices.Clone(command), slices.Clone(command), flags(text)
 		for name, value := range before {
 			switch {
 			case value == "[]": // an empty map, which a user cannot type
 				value = "key=value"
-			case value == unset && (name == "--ttl" || name == "-t"): // a time to live must be positive
-				value = "1"
+			case name == "--identity" && command[0] == "user": // elsewhere it is a switch or a file
+				value = "x509:CN=ann"
+			case value == unset && samples[name] != "":
+				value = samples[name]
 			}
-			args = append(args, name+"="+value)
+			if strings.HasPrefix(name, "--") {
+				long = append(long, name+"="+value)
+			} else {
+				short = append(short, name+"="+value)
+			}
 		}
-		now := today.help(t, args...) // refuses a flag that it does not know, or whose value has another form
+		if len(short) > len(command) { // some flags may be given only once
+			today.help(t, short...)
+		}
+		now := today.help(t, long...) // refuses a flag that it does not know, or whose value has another form
 		for name, value := range flags(now) {
 			if was, ok := before[name]; ok && was != value && raisedDefaults[name] != [2]string{was, value} {
 				t.Errorf("grove %s: the default of %s is %q, and was %q", strings.Join(command, " "), name, value, was)

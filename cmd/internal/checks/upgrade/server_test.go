@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -115,7 +116,11 @@ func (s *server) await() {
 // stop stops the server as an operator does.
 func (s *server) stop() {
 	s.t.Helper()
-	must(s.t, s.Stop())
+	must(s.t, s.Signal(syscall.SIGTERM))
+	eventually(s.t, s.ID+" exits", func() bool { return !s.Running() }) // a busy machine needs longer than Stop waits
+	if err := s.Wait(); err != nil {
+		s.t.Fatalf("%s ends with %v", s.ID, err)
+	}
 }
 
 // restart changes the program that runs the server.
