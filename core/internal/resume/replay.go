@@ -23,10 +23,11 @@ const (
 )
 
 // Replay holds the events that a client's watches have missed, in order. It has only events of nodes that the client may
-// read now, because the feed does not know who could read them then. If the feed does not reach back far enough, it has the
-// rest.
+// read now, because the feed does not know who could read them then. If the feed does not reach back far enough, it begins
+// with the events of a [gap].
 type Replay struct {
 	who     []sdk.Identity
+	paths   sdk.Watches
 	watches *watch.Lasting
 	since   int64 // the zxid up to which the feed has been searched
 	batch   [transactionBatch]sdk.Transaction
@@ -38,7 +39,7 @@ type Replay struct {
 // Prepare searches the feed for the events that a returning client has missed. That may take a while, and the caller holds
 // no lock. The search stops early when ctx or the connection ends.
 func (s *Service) Prepare(ctx context.Context, connection *session.Served, who []sdk.Identity, w *sdk.Watches) *Replay {
-	r := &Replay{who: who, watches: watch.NewLasting(w.Persistent, w.Recursive)}
+	r := &Replay{who: who, paths: *w, watches: watch.NewLasting(w.Persistent, w.Recursive)}
 	read := s.lookUp(ctx, connection)
 	r.since = r.watches.Skip(read.local, max(read.position.zxid, w.RelativeZxid))
 	r.search(s.cfg.Store, func() bool { return ctx.Err() != nil || connection.Ended() })
@@ -74,19 +75,22 @@ func (r *Replay) Deliver(state *fsm.State, send func(*sdk.Event)) {
 		for i := range batch {
 			r.match(&batch[i])
 		}
-		for len(r.unchecked) > 0 {
-			r.checkPermissions(state)
-		}
+		r.checkAll(state)
 	}
 	for i := range r.events {
 		send(&r.events[i])
 	}
 }
 
-// nextBatch returns the next transactions of the feed. If the feed has dropped them, it continues with the oldest that are
-// left.
+// nextBatch returns the next transactions of the feed. If the feed has dropped them, it adds the events of the gap, and
+// continues with the oldest that are left.
 func (r *Replay) nextBatch(state *fsm.State) []sdk.Transaction {
-	r.since = max(r.since, state.Feed.Floor())
+	if floor := state.Feed.Floor(); r.since < floor {
+		dropped := gap{tree: state.Tree, after: r.since, last: floor}
+		r.unchecked = append(r.unchecked, dropped.derive(r.paths.Persistent, r.paths.Recursive)...)
+		r.checkAll(state)
+		r.since = floor
+	}
 	if begin, replaced := state.Feed.Replaced(r.since); replaced {
 		r.since = begin
 	}
@@ -100,6 +104,13 @@ func (r *Replay) nextBatch(state *fsm.State) []sdk.Transaction {
 // match adds the events that a transaction causes for the watches.
 func (r *Replay) match(t *sdk.Transaction) {
 	r.watches.Missed(t, func(e sdk.Event) { r.unchecked = append(r.unchecked, e) })
+}
+
+// checkAll checks the permissions of all events that are left.
+func (r *Replay) checkAll(state *fsm.State) {
+	for len(r.unchecked) > 0 {
+		r.checkPermissions(state)
+	}
 }
 
 // checkPermissions checks one batch of events, and keeps those that the client may see.
