@@ -28,6 +28,7 @@ var checks = [...]func(*Session, []sdk.Identity, *sdk.Op) *sdk.Rejection{
 	(*Session).checkRoles,
 	(*Session).checkSystemNodes,
 	(*Session).checkQuotas,
+	(*Session).checkHistory,
 }
 
 // JudgeEagerly decides whether a write enters the log. The earlier writes of the session may still be pending. It may take

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -51,3 +52,12 @@ func dataSize(op *sdk.Op) int {
 
 // SlowLog reports whether clients may send writes that occupy the log for seconds.
 func (s *Session) SlowLog() bool { return s.cfg.MaxWrite > maxNames }
+
+// checkHistory refuses a write whose deletes would add more history than fits the memory.
+func (s *Session) checkHistory(who []sdk.Identity, op *sdk.Op) (refusal *sdk.Rejection) {
+	switch op.Kind {
+	case sdk.OpMulti, sdk.OpKeys, sdk.OpDeleteTree, sdk.OpRemoveRecursive, sdk.OpRevokeLease:
+		s.cfg.Store.View(func(state *fsm.State) { refusal = s.cfg.LargeDeletes.CheckHistory(state, who, op) })
+	}
+	return refusal
+}
