@@ -2,7 +2,6 @@ package tools
 
 import (
 	"log/slog"
-	"runtime/debug"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -47,7 +46,7 @@ func frontendNATSCommand() *cobra.Command {
 		Hidden: true,
 		Run: func(*cobra.Command, []string) {
 			if memory > 0 {
-				debug.SetMemoryLimit(memory)
+				gcpacer.Limit(memory)
 			}
 			gcpacer.MakeRoom()
 			plugin.Serve(newGuardedNATS()) // does not return
