@@ -14,8 +14,8 @@ import (
 // serverless lists the commands that open no connection, with all commands below them.
 var serverless = []string{
 	"backup verify", "completion", "config", "frontend conform", "frontend etcd", "frontend host", "frontend nats", "frontend new",
-	"frontend proto", "help", "init", "key", "log", "manual", "nats asyncapi", "reload", "snapshot", "soak", "user recover",
-	"validator bench", "validator new", "validator test", "version",
+	"frontend proto", "frontend soak", "help", "init", "key", "log", "manual", "nats asyncapi", "reload", "snapshot", "soak",
+	"user recover", "validator bench", "validator new", "validator test", "version",
 }
 
 // whyServerless returns why a command has no server to wait for, or "" if it has one.
