@@ -18,7 +18,7 @@ func TestSpecsSayWhoMustLogIn(t *testing.T) {
 	for _, scheme := range []string{"sasl", "digest"} {
 		var cfg config.Config
 		cfg.ZooKeeper.Require = []string{scheme}
-		specs, err := appendSpecs(nil, frontends, &cfg)
+		specs, err := appendSpecs(nil, frontends, &cfg, memoryBudget{})
 		if err != nil {
 			t.Fatal(err)
 		}

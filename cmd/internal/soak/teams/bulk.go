@@ -79,6 +79,9 @@ func (b *bulk) fill() error {
 		nodes = min(nodes/4, sdk.MaxTransactionNodes-1)
 	}
 	for first := 0; first+bulkBatch <= nodes; first += bulkBatch {
+		if b.team.all.stopped() {
+			return nil
+		}
 		if err := b.retry(func(ctx context.Context) error { return b.add(ctx, first, bulkBatch) }); err != nil {
 			return err
 		}

@@ -33,9 +33,10 @@ type Config struct {
 // Teams are all teams and their clients.
 type Teams struct {
 	Config
-	teams []*team
-	users []*user
-	turn  int // chooses the team of the next fault
+	teams   []*team
+	users   []*user
+	stopped func() bool // reports whether the clients have been stopped; Start sets it
+	turn    int         // chooses the team of the next fault
 }
 
 // command has the arguments of grove.
@@ -79,6 +80,7 @@ func (ts *Teams) run(commands ...command) error {
 
 // Start starts a writer and a watcher for each team and protocol. Across the teams, every protocol watches every other.
 func (ts *Teams) Start(ctx context.Context, clients *sync.WaitGroup) {
+	ts.stopped = func() bool { return ctx.Err() != nil }
 	for _, t := range ts.teams {
 		for i, p := range protocols {
 			secret := secretKind((t.index + i) % 2)
@@ -92,7 +94,7 @@ func (ts *Teams) Start(ctx context.Context, clients *sync.WaitGroup) {
 }
 
 // AwaitProgress waits until every writer has written again, and every watcher has heard of a write. It returns nil early
-// if ctx ends or a check has failed.
+// if ctx ends, the clients are stopped, or a check has failed.
 func (ts *Teams) AwaitProgress(ctx context.Context) error {
 	before := make([]int64, len(ts.users))
 	for i, u := range ts.users {
@@ -100,7 +102,7 @@ func (ts *Teams) AwaitProgress(ctx context.Context) error {
 	}
 	end := time.Now().Add(timeout)
 	for i, u := range ts.users {
-		for u.successes.Load() == before[i] && !ts.Report.Failed() && pause(ctx, 50*time.Millisecond) {
+		for u.successes.Load() == before[i] && !ts.Report.Failed() && !ts.stopped() && pause(ctx, 50*time.Millisecond) {
 			if time.Now().After(end) {
 				return fmt.Errorf("%s has not worked for %v; its last error: %v", u.name(), timeout, u.lastError.Load())
 			}
