@@ -16,6 +16,9 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 )
 
+// errCopyBehind means that a consumer must be created again.
+var errCopyBehind = waiting{errors.New("its server has not copied the stream yet")}
+
 // place describes a consumer in terms that hold in every stream of the same changes.
 type place struct {
 	Config   server.ConsumerConfig `json:"config"`
@@ -127,6 +130,11 @@ func addConsumer(ctx context.Context, conn *nats.Conn, target jetstream.Stream, 
 	}
 	if at == next || at < next && !created {
 		return false, nil
+	}
+	if created && p.Config.DeliverPolicy == server.DeliverNew && at < next && next <= target.CachedInfo().State.LastSeq {
+		// NATS starts it at the end of its leader's copy, and the copy of a server that has just joined may be empty. It would
+		// get old changes again. The next attempt owes a gap, which also serves a member that has seen the consumer meanwhile.
+		return false, errors.Join(errCopyBehind, target.DeleteConsumer(ctx, name))
 	}
 	_, err = target.ResetConsumerToSequence(ctx, name, next)
 	if refusal, ok := errors.AsType[*jetstream.APIError](err); ok && refusal.ErrorCode == jetstream.ErrorCode(server.JSConsumerInvalidResetErr) {

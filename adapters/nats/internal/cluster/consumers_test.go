@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"context"
+	"errors"
 	"strconv"
 	"testing"
 	"time"
@@ -12,8 +14,11 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 )
 
-// A consumer keeps its place when the eraser has left holes in both streams, and clients have left strays.
-func TestSequenceIsTranslatedAcrossHoles(t *testing.T) {
+// In a list of zxids, these stand for a deleted message and for one without a position.
+const hole, stray = -1, 0
+
+// startStreams starts a server. Fill makes a stream there with a message for each zxid.
+func startStreams(t *testing.T) (_ *nats.Conn, fill func(name string, zxids ...int) jetstream.Stream) {
 	ns, err := server.NewServer(&server.Options{DontListen: true, JetStream: true, StoreDir: t.TempDir(), NoSigs: true, NoLog: true})
 	check := func(err error) {
 		t.Helper()
@@ -27,11 +32,10 @@ func TestSequenceIsTranslatedAcrossHoles(t *testing.T) {
 	until(t, "NATS is ready", func() bool { return ns.ReadyForConnections(time.Second) })
 	conn, err := nats.Connect("", nats.InProcessServer(ns), nats.Timeout(time.Minute))
 	check(err)
-	defer conn.Close()
+	t.Cleanup(conn.Close)
 	js, err := jetstream.New(conn, jetstream.WithDefaultTimeout(time.Minute))
 	check(err)
-	const hole, stray = -1, 0
-	fill := func(name string, zxids ...int) jetstream.Stream {
+	return conn, func(name string, zxids ...int) jetstream.Stream {
 		stream, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: name})
 		check(err)
 		for _, zxid := range zxids {
@@ -49,13 +53,55 @@ func TestSequenceIsTranslatedAcrossHoles(t *testing.T) {
 		check(err)
 		return stream
 	}
+}
+
+// A consumer keeps its place when the eraser has left holes in both streams, and clients have left strays.
+func TestSequenceIsTranslatedAcrossHoles(t *testing.T) {
+	_, fill := startStreams(t)
 	source := fill("source", 10, hole, 30, stray, 40, hole, stray)
 	target := fill("target", 5, 10, hole, stray, 30, 40, 50, hole)
 	for sequence, want := range map[uint64]uint64{1: 2, 2: 3, 3: 3, 4: 6, 5: 6, 6: 7, 8: 7} {
 		p, err := placeAt(t.Context(), source, sequence)
-		check(err)
+		if err != nil {
+			t.Fatal(err)
+		}
 		if got, err := p.sequenceIn(t.Context(), target); got != want || err != nil {
 			t.Errorf("message %d of the source: %d, %v; want %d", sequence, got, err, want)
 		}
+	}
+}
+
+// laggingCopy is a stream whose consumers start on one copy, while its leader answers from another.
+type laggingCopy struct {
+	jetstream.Stream
+	leader jetstream.Stream
+}
+
+func (l laggingCopy) CachedInfo() *jetstream.StreamInfo {
+	return &jetstream.StreamInfo{Config: l.Stream.CachedInfo().Config, State: l.leader.CachedInfo().State}
+}
+
+func (l laggingCopy) Info(context.Context, ...jetstream.StreamInfoOpt) (*jetstream.StreamInfo, error) {
+	return l.CachedInfo(), nil
+}
+
+func (l laggingCopy) GetMsg(ctx context.Context, sequence uint64, options ...jetstream.GetMsgOpt) (*jetstream.RawStreamMsg, error) {
+	return l.leader.GetMsg(ctx, sequence, options...)
+}
+
+// A consumer of new messages starts on a server whose copy is still empty. It gets a gap, and not the whole stream again.
+func TestConsumerOnAnEmptyCopyIsCreatedAgain(t *testing.T) {
+	conn, fill := startStreams(t)
+	target := laggingCopy{Stream: fill("copy"), leader: fill("leader", 10, 20, 30, 40)}
+	late := place{
+		Config:   server.ConsumerConfig{Name: "late", Durable: "late", DeliverPolicy: server.DeliverNew, AckPolicy: server.AckExplicit},
+		Position: message.Position{Zxid: 20},
+	}
+	if lacks, err := addConsumer(t.Context(), conn, target, late); !errors.Is(err, errCopyBehind) {
+		t.Errorf("on the empty copy: gap %v, %v; want %v", lacks, err, errCopyBehind)
+	}
+	fill("copy", 10, 20, 30, 40)
+	if lacks, err := addConsumer(t.Context(), conn, target, late); !lacks || err != nil {
+		t.Errorf("on the full copy: gap %v, %v; want a gap", lacks, err)
 	}
 }
