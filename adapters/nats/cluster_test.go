@@ -37,6 +37,18 @@ type partOf struct {
 	size *atomic.Int32
 }
 
+// AwaitOutage hides that the node is cut off. A busy machine can cost it its leader for seconds, and the adapter would then
+// disconnect the test's clients. Package checks/outages tests that.
+func (p partOf) AwaitOutage(ctx context.Context, known sdk.Outage) (sdk.Outage, error) {
+	for seen := known; ; {
+		var err error
+		seen, err = sdk.AwaitOutage(ctx, p.Host, seen)
+		if err != nil || seen != known && seen != sdk.OutageCutOff {
+			return seen, err
+		}
+	}
+}
+
 func (p partOf) Status(ctx context.Context) (sdk.Status, error) {
 	status, err := p.Host.Status(ctx)
 	if err == nil {

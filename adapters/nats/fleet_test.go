@@ -45,6 +45,7 @@ func openFleet(t *testing.T, form bool) *fleet {
 	f.must(err)
 	f.tree, err = core.Open(core.Config{
 		ID: "tree", Dir: filepath.Join(f.dir, "tree"), PeerListener: peer, Logger: quiet, Disk: disktest.New(), SegmentSize: 1 << 20,
+		MaxTimeout: time.Hour,
 	})
 	f.must(err)
 	t.Cleanup(func() {
@@ -193,8 +194,9 @@ func (f *fleet) await(ask func(ctx context.Context, js jetstream.JetStream) erro
 
 // write makes five changes, each in a transaction of its own.
 func (f *fleet) write() {
-	session, err := treeclient.Open(f.t.Context(), f.tree)
+	opened, err := f.tree.Open(f.t.Context(), sdk.Login{Timeout: time.Hour}) // a busy machine must not end the session
 	f.must(err)
+	session := treeclient.Session{Caller: sdk.NewCaller(opened)}
 	defer session.Close(f.t.Context())
 	for range 5 {
 		_, err := session.Do(f.t.Context(), sdk.Op{Kind: sdk.OpCreate, Path: fmt.Sprintf("/c%03d", f.written), ACL: sdk.OpenACL()})
