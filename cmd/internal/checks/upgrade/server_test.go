@@ -117,7 +117,7 @@ func (s *server) await() {
 func (s *server) stop() {
 	s.t.Helper()
 	must(s.t, s.Signal(syscall.SIGTERM))
-	eventually(s.t, s.ID+" exits", func() bool { return !s.Running() }) // a busy machine needs longer than Stop waits
+	eventually(s.t, s.ID+" exits", func() bool { return !s.Running() }) // it may compile a validator for longer than Stop waits
 	if err := s.Wait(); err != nil {
 		s.t.Fatalf("%s ends with %v", s.ID, err)
 	}
