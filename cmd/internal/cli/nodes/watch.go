@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -55,6 +56,11 @@ func (w *watcher) run(ctx context.Context) error {
 	if _, err := fmt.Fprintln(w.out.Stderr, "watching", w.path); err != nil {
 		return err
 	}
+	var reporting sync.WaitGroup
+	defer reporting.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	reporting.Go(func() { w.reportOutages(ctx) })
 	for {
 		if err := w.wait(ctx); err != nil {
 			return err
@@ -69,6 +75,20 @@ func (w *watcher) run(ctx context.Context) error {
 			}
 		}
 		w.last = now
+	}
+}
+
+// reportOutages says when the client has lost its connection and when it has one again, until ctx or the session ends.
+func (w *watcher) reportOutages(ctx context.Context) {
+	for {
+		if _, err := w.client.Await(ctx, client.StateDisconnected); err != nil {
+			return
+		}
+		fmt.Fprintln(w.out.Stderr, "warning: connection lost: no change is printed until a server accepts this client again")
+		if _, err := w.client.Await(ctx, client.StateConnected); err != nil {
+			return
+		}
+		fmt.Fprintln(w.out.Stderr, "connected again")
 	}
 }
 

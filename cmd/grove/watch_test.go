@@ -1,0 +1,33 @@
+package main
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/network/networktest"
+)
+
+// The only server of a watch is away for a while. The command says so, and does not seem to watch.
+func TestWatchSaysWhenItHasNoServer(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		e := newEnsemble(t)
+		server := e.leader()
+		ctx, interrupt := context.WithCancel(networktest.Context(t))
+		var out, said strings.Builder
+		status := make(chan int)
+		go func() {
+			status <- run(ctx, []string{"watch", "/w", "--server", server.zookeeper}, nil, &out, &said)
+		}()
+		time.Sleep(time.Second)
+		e.kill(server)
+		time.Sleep(time.Second)
+		e.start(server)
+		time.Sleep(10 * time.Second)
+		interrupt()
+		if got := <-status; got != 0 || !strings.Contains(said.String(), "connection lost") || !strings.HasSuffix(said.String(), "connected again\n") {
+			t.Errorf("status %d, and it has said:\n%s", got, &said)
+		}
+	})
+}
