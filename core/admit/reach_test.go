@@ -16,8 +16,7 @@ func TestARuleReachesOnlyThePathsOfItsPattern(t *testing.T) {
 		{"/teams/**/config", "/teams/a/jobs", true},
 		{"/teams/a*/config", "/teams/ab/config", true},
 	} {
-		r := new(active)
-		r.Paths = []string{test.pattern}
+		r := &active{Rule: &Rule{Paths: []string{test.pattern}}}
 		if got := r.reaches(test.path); got != test.want {
 			t.Errorf("%+v: got %v", test, got)
 		}
