@@ -77,7 +77,7 @@ func New(cfg Config) *Node {
 	n.watch = &leaderWatch{local: n.local, ask: n.ask}
 	n.joiner = &joiner{local: n.local, ask: n.ask, watch: n.watch, promote: n.Promote}
 	n.ask.likelyCluster = n.joiner.likelyCluster
-	n.founder = &founder{local: n.local, joiner: n.joiner, watch: n.watch}
+	n.founder = &founder{local: n.local, joiner: n.joiner, watch: n.watch, lock: make(chan struct{}, 1)}
 	n.leavers = &leavers{local: n.local}
 	n.changer = &changer{local: n.local, ask: n.ask, leavers: n.leavers, turn: make(chan struct{}, 1)}
 	n.addresses = &addressBook{local: n.local, ask: n.ask, directory: directory{members: n.local.members}}

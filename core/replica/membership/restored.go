@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/leap"
@@ -40,9 +39,10 @@ type founder struct {
 	place         int              // of this node in list
 	majoritySince time.Time        // since when a majority has been ready; zero: none is
 
-	mu         sync.Mutex // guards the fields below
-	charter    charter    // as it is on disk; awaitCluster, its only writer, reads it without the lock
-	yieldUntil time.Time  // see yieldTime
+	// lock guards the fields below. It is held during a write of the disk, and a wait for a mutex would stop simulated time.
+	lock       chan struct{}
+	charter    charter   // as it is on disk; awaitCluster, its only writer, reads it without the lock
+	yieldUntil time.Time // see yieldTime
 }
 
 // begin is called before raft starts. It reports whether this node needs the other members to learn its cluster.
@@ -100,8 +100,8 @@ var errYields = errors.New("it waits until a member whose name comes first begin
 
 // store writes a charter to the disk, and only then shows it to the others. isOwn says that this node has made it.
 func (f *founder) store(c charter, isOwn bool) error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	f.lock <- struct{}{}
+	defer func() { <-f.lock }()
 	if isOwn && time.Now().Before(f.yieldUntil) {
 		return errYields
 	}
@@ -114,8 +114,8 @@ func (f *founder) store(c charter, isOwn bool) error {
 
 // answer answers peer.RequestCharter.
 func (f *founder) answer(r peer.Request) peer.Reply {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	f.lock <- struct{}{}
+	defer func() { <-f.lock }()
 	told := f.charter
 	if cluster.ID(r.After) == told.backup && r.Member.Addr < f.Self.ID {
 		f.yieldUntil = time.Now().Add(yieldTime)
