@@ -60,6 +60,9 @@ func restoreAgain(c *cluster, late *node) error {
 	if err := restoreWithLateNode(c, late); err != nil {
 		return err
 	}
+	if err := c.await(ctx); err != nil {
+		return err
+	}
 	second, err := c.position(ctx)
 	if err != nil {
 		return err

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 )
 
+const maxBackoff = 5 * writeEvery
+
 // user is what writers and watchers share: it keeps a connection of one protocol to any server.
 type user struct {
 	team     *team
@@ -22,9 +24,11 @@ func (u *user) name() string {
 	return fmt.Sprintf("the %s %s of %s", u.protocol.name, u.role, u.team.name)
 }
 
-// run connects and calls use, again and again until ctx ends.
+// run connects and calls use, again and again until ctx ends. It backs off while nothing succeeds, because the handshakes
+// of all clients would starve servers that start.
 func (u *user) run(ctx context.Context, use func(context.Context, conn) error) {
-	for pause(ctx, writeEvery) {
+	for wait := writeEvery; pause(ctx, wait); {
+		before := u.successes.Load()
 		l := u.team.login(u.secret)
 		u.server = l.server.ID
 		opening, cancel := context.WithTimeout(ctx, callTimeout)
@@ -35,6 +39,10 @@ func (u *user) run(ctx context.Context, use func(context.Context, conn) error) {
 			c.close()
 		}
 		u.lastError.Store(fmt.Sprintf("%s: %v", u.server, err))
+		wait = min(2*wait, maxBackoff)
+		if u.successes.Load() > before {
+			wait = writeEvery
+		}
 	}
 }
 

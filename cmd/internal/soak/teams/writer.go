@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// writeEvery is the pause between two writes of a writer, and between two attempts to connect.
+// writeEvery is the pause between two writes of a writer, and the shortest between two attempts to connect.
 const writeEvery = 400 * time.Millisecond
 
 // writer counts up in one node.
