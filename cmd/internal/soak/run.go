@@ -233,8 +233,8 @@ func (t *trial) summarize(took time.Duration, v verdict) Summary {
 // look checks the data after all nodes run again and all clients have stopped.
 func (t *trial) look(ctx context.Context, s *Summary) (err error) {
 	limit := 3 * patience // for the consumer, for the stream, and for the rest
-	if errors.Is(s.Err(), ErrLost) {
-		limit = 2 * callTime // a node whose data differ may never serve again
+	if errors.Is(s.Err(), ErrLost) || t.whole != nil && t.whole.report.Failed() {
+		limit = 2 * callTime // a node whose data differ, or that has passed its memory limit, may never serve again
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

@@ -17,7 +17,7 @@ import (
 )
 
 // wholeBugs has a bug for each main check of the whole soak. Each is a statement that the test puts before a line of a
-// source file. BUG is true while that bug is on.
+// source file. BUG is true while that bug is on, and BUGAt if one of some records also has a text.
 var wholeBugs = []struct {
 	name, file, before, statement string
 	isFound                       func(soak.Summary) bool
@@ -32,7 +32,7 @@ var wholeBugs = []struct {
 	},
 	{
 		"member-stamps-its-own-time", "core/machine.go", "timeEntry(n.opener.stopwatch, entry.Index, arrived)",
-		`if BUG && n.cfg.ID == "n2" && entry.Index > 1500 { entry.Time += 60_000 }`, fails(teams.Digests),
+		`if n.cfg.ID == "n2" && BUGAt(entry.Records, "\"number\":1,") { entry.Time += 60_000 }`, fails(teams.Digests),
 	},
 	{
 		"feed-ignores-the-login", "core/feedreader.go", "case s.KeepReadable(&got[i], r.login.who, aclOf):",
@@ -40,8 +40,8 @@ var wholeBugs = []struct {
 	},
 	{
 		"batch-leaks-memory", "core/machine.go", "arrived := session.Elapsed()",
-		`if BUG && len(batch) > 0 && batch[0].Index > 1500 {
-			go func(b []byte) { for i := range b { b[i] = 1 }; <-make(chan int); print(b) }(make([]byte, 1<<20))
+		`if len(batch) > 0 && BUGAt(batch[0].Records, "\"number\":") {
+			go func(b []byte) { for i := range b { b[i] = 1 }; <-make(chan int); print(b) }(make([]byte, 4<<20))
 		}`, fails(teams.Memory),
 	},
 	{
@@ -70,6 +70,11 @@ func TestWholeSoakFindsPlantedBugs(t *testing.T) {
 	}
 }
 
+const bugSwitch = `package %s
+import ("bytes"; "os")
+var %s = os.Getenv("PLANTED_BUG") == %q
+func %[2]sAt(records [][]byte, text string) bool { return %[2]s && bytes.Contains(bytes.Join(records, nil), []byte(text)) }`
+
 // plantWholeBugs writes copies of the source files with all bugs, and returns the file for go's flag -overlay.
 func plantWholeBugs(t *testing.T) string {
 	dir, copies := t.TempDir(), make(map[string]string)
@@ -89,7 +94,7 @@ func plantWholeBugs(t *testing.T) string {
 		planted := strings.ReplaceAll(bug.statement, "BUG", isOn) + "\n" + bug.before
 		copies[file] = write(bug.name+".go", strings.Replace(string(text), bug.before, planted, 1))
 		copies[filepath.Join(pkg, isOn+".go")] = write(isOn+".go",
-			fmt.Sprintf(`package %s; import "os"; var %s = os.Getenv("PLANTED_BUG") == %q`, filepath.Base(pkg), isOn, bug.name))
+			fmt.Sprintf(bugSwitch, filepath.Base(pkg), isOn, bug.name))
 	}
 	overlay, _ := json.Marshal(map[string]any{"Replace": copies})
 	return write("overlay.json", string(overlay))
