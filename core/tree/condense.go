@@ -73,13 +73,40 @@ func KeyEffects(effects []Effect, root sdk.KeyRoot) iter.Seq[*Effect] {
 	if first < 0 {
 		return nil
 	}
-	all := All(effects)
+	all := oncePerKey(effects)
 	if d := effects[first].many; d.ended != 0 {
 		all = sortedByKey(effects, d.index)
 	}
 	return func(yield func(*Effect) bool) {
 		for e := range all {
 			if e.Counted != nil && e.Path != string(root) && sdk.Below(e.Path, string(root)) && !yield(e) {
+				return
+			}
+		}
+	}
+}
+
+// oncePerKey works like All, but joins the effects on one value in the place of the first. The last of several is never
+// condensed: it writes the value, or deletes a node that the transaction has written.
+func oncePerKey(effects []Effect) iter.Seq[*Effect] {
+	return func(yield func(*Effect) bool) {
+		lasts := map[string]*Effect{} // by path; nil after it was joined
+		for i := range effects {
+			if e := &effects[i]; e.Counted != nil {
+				lasts[e.Path] = e
+			}
+		}
+		for e := range All(effects) {
+			if last, ok := lasts[e.Path]; ok && e.Counted != nil && last != e {
+				if last == nil {
+					continue
+				}
+				joined := *last
+				joined.Before = e.Before
+				joined.Counted = &sdk.Counted{Revision: e.Counted.Revision, Before: e.Counted.Before, After: last.Counted.After}
+				lasts[e.Path], e = nil, &joined
+			}
+			if !yield(e) {
 				return
 			}
 		}

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"testing"
 
@@ -128,21 +127,52 @@ func (p *purge) run() {
 }
 
 func (p *purge) noteEffects(effects []tree.Effect) {
-	var changes []sdk.Change
 	for e := range tree.All(effects) {
 		p.note(e.Kind, e.Path, e.Data, e.Change.Version, e.Owner, e.Counted, len(e.ACL), len(e.ParentACL), e.Before)
-		changes = append(changes, e.Change)
 	}
-	_, events := purgedRoot.Events(&sdk.Transaction{Changes: changes})
+	if tree.KeyEffects(effects, purgedRoot) != nil {
+		p.condensed++
+	}
+	for _, e := range keyEvents(effects) {
+		if e.Previous != nil {
+			e.Previous.Data = nil // the checksum of release 0.4.0 lacks it
+		}
+		p.note(e.Key, e.Previous)
+	}
+}
+
+// keyEvents returns the events that etcd's watchers get.
+func keyEvents(effects []tree.Effect) (events []sdk.KeyEvent) {
+	change := func(e *tree.Effect) sdk.Change {
+		c := e.Change
+		c.Previous = &sdk.Previous{Data: e.Before.Data}
+		return c
+	}
 	if each := tree.KeyEffects(effects, purgedRoot); each != nil {
-		events, p.condensed = nil, p.condensed+1
 		for e := range each {
-			_, one := purgedRoot.Events(&sdk.Transaction{Changes: []sdk.Change{e.Change}})
+			_, one := purgedRoot.Events(&sdk.Transaction{Changes: []sdk.Change{change(e)}})
 			events = append(events, one...)
 		}
+		return events
 	}
-	for _, e := range events {
-		p.note(e.Key, e.Previous)
+	var whole sdk.Transaction
+	for e := range tree.All(effects) {
+		whole.Changes = append(whole.Changes, change(e))
+	}
+	_, events = purgedRoot.Events(&whole)
+	return events
+}
+
+// wantSame compares the notes with those of a plain tree, and expects a least number of condensed transactions.
+func (p *purge) wantSame(plain *purge, condensed int) {
+	p.t.Helper()
+	for i := range min(len(plain.lines), len(p.lines)) {
+		if plain.lines[i] != p.lines[i] {
+			p.t.Fatalf("line %d:\n got %s\nwant %s", i, p.lines[i], plain.lines[i])
+		}
+	}
+	if len(plain.lines) != len(p.lines) || p.condensed < condensed {
+		p.t.Errorf("the tree has %d of %d lines, and %d condensed transactions", len(p.lines), len(plain.lines), p.condensed)
 	}
 }
 
@@ -155,17 +185,49 @@ func TestCondensedDeletes(t *testing.T) {
 		tree.Condense(small.Tree)
 		plain.run()
 		small.run()
-		for i := range min(len(plain.lines), len(small.lines)) {
-			if plain.lines[i] != small.lines[i] {
-				t.Fatalf("seed %d, line %d:\n got %s\nwant %s", seed, i, small.lines[i], plain.lines[i])
-			}
-		}
-		if !slices.Equal(plain.lines, small.lines) || small.condensed < 3 {
-			t.Errorf("seed %d has %d of %d lines, and %d condensed transactions", seed, len(small.lines), len(plain.lines), small.condensed)
-		}
+		small.wantSame(&plain, 3)
 		fmt.Fprint(sum, plain.lines)
 	}
 	if got, want := fmt.Sprintf("%.8x", sum.Sum(nil)), "9f00eb0ff2c7f287"; got != want {
 		t.Errorf("the results have the checksum %s, and in release 0.4.0 %s", got, want)
 	}
+}
+
+// A multi writes keys before, between and after two deletes of their subtree. Its deletes are condensed all the same.
+func TestCondensedDeletesAmongWrites(t *testing.T) {
+	put := func(path, data string, lease int64) sdk.Op {
+		return sdk.Op{Kind: sdk.OpPut, Path: path, Data: append([]byte(nil), data...), Lease: lease, Parents: sdk.ModeContainer}
+	}
+	drop := func(path string) sdk.Op { return sdk.Op{Kind: sdk.OpDeleteTree, Path: path} }
+	next := sdk.Op{Kind: sdk.OpPut, Path: "/r/a/queue/", Data: []byte("next"), Mode: sdk.ModePersistentSequential}
+	ops := []sdk.Op{
+		put("/r/a/0/k", "before", 7), put("/r/a/brief", "before", 7), put("/r/other", "first", 0), drop("/r/a"),
+		put("/r/a/1/k", "between", 7), put("/r/a/2/k", "between", 0), drop("/r/a"),
+		put("/r/a/1/k", "after", 0), put("/r/other", "second", 7), next,
+		// The tree prunes these two new parents, in the order in which their old children were deleted.
+		put("/r/a/3/k", "", 0), put("/r/a/3", "", 0), drop("/r/a/3/k"), put("/r/a/4/k", "", 0), put("/r/a/4", "", 0), drop("/r/a/4/k"),
+	}
+	plain, small := &purge{Tree: tree.New(), t: t}, &purge{Tree: tree.New(), t: t}
+	tree.Condense(small.Tree)
+	for _, p := range []*purge{plain, small} {
+		p.write(put("/r", "", 0))
+		p.write(sdk.Op{Kind: sdk.OpCountRevisions, Path: "/r"})
+		p.write(sdk.Op{Kind: sdk.OpGrantLease, Lease: 7, TTL: 5000})
+		p.write(next)
+		for i := range 70 {
+			p.write(put(fmt.Sprint("/r/a/z", i), "old", 0))
+			p.write(put(fmt.Sprintf("/r/a/%d/k", i%6), "old", 7))
+		}
+		for _, last := range []sdk.Op{drop("/missing"), put("/done", "", 0)} {
+			effects := p.write(sdk.Op{Kind: sdk.OpMulti, Ops: append(ops, last)})
+			p.noteEffects(effects)
+			for _, e := range keyEvents(effects) {
+				p.note(e.Previous)
+			}
+			tree.Release(p.Tree)
+			p.Reclaim(1 << 20)
+			p.note(p.Hash(), p.Footprint())
+		}
+	}
+	small.wantSame(plain, 1)
 }

@@ -55,7 +55,7 @@ func deletesFor(w *write, path string, at number) *deletes {
 		return nil
 	}
 	root := t.counters.rootOf(path)
-	if root == at || root != 0 && w.repeats {
+	if root == at || w.repeats && t.nodes.held(t.nodes.at(at)).Zxid == w.at.Zxid { // see oncePerKey
 		return nil
 	}
 	if d := w.effects[last].many; d != nil && d.root == root && len(d.steps) < maxSteps {
@@ -139,7 +139,8 @@ func (d *deletes) prune(w *write) {
 		if d.steps[i].cleared == 0 {
 			at = nodes.at(at).parent
 		}
-		if n := nodes.at(at); nodes.children(n) == 0 && nodes.data(n) == nil && nodes.revision(n).version != 0 {
+		// If the transaction repeats a key, another node may have the path by now.
+		if n := nodes.at(at); w.repeats || nodes.children(n) == 0 && nodes.data(n) == nil && nodes.revision(n).version != 0 {
 			w.pruneAt(nodes.path(at))
 		}
 	}

@@ -44,7 +44,7 @@ type write struct {
 	inherits bool // the create at hand has the ACL of its parent, which needs no check
 	parental bool // the create at hand makes the parent of a key, which needs no role
 	keep     bool // the journal is kept: this is a multi
-	repeats  bool // it may write a key twice, so the deletes of keys are not condensed
+	repeats  bool // it may write a key twice
 	journal  []undo
 	tally    tally
 }

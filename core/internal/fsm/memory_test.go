@@ -65,7 +65,7 @@ func TestALargeDeleteTakesLittleMemory(t *testing.T) {
 	for _, c := range []struct{ create, delete sdk.Op }{
 		{leased, sdk.Op{Kind: sdk.OpKeys, Path: "/keys", Keys: &sdk.KeyTxn{Then: all}}},
 		{leased, sdk.Op{Kind: sdk.OpRevokeLease, Lease: 7}},
-		{leased, sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{{Kind: sdk.OpRemoveRecursive, Path: longFolder, Limit: 2 * manyKeys}, {Kind: sdk.OpPut, Path: "/done"}}}},
+		{leased, sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{{Kind: sdk.OpRemoveRecursive, Path: longFolder, Limit: 2 * manyKeys}, {Kind: sdk.OpPut, Path: "/keys/done", Data: []byte("v")}}}},
 		{sdk.Op{Kind: sdk.OpCreate, Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()}, sdk.Op{Kind: sdk.OpCloseSession}},
 	} {
 		m, write := withManyKeys(t, feed.Limits{Bytes: 1, Capacity: 1 << 20}, c.create)
