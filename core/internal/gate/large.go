@@ -1,8 +1,10 @@
 package gate
 
 import (
+	"cmp"
 	"fmt"
 
+	"github.com/grove-coordination/grove/core/history"
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/sdk"
@@ -53,11 +55,18 @@ func dataSize(op *sdk.Op) int {
 // SlowLog reports whether clients may send writes that occupy the log for seconds.
 func (s *Session) SlowLog() bool { return s.cfg.MaxWrite > maxNames }
 
-// checkHistory refuses a write whose deletes would add more history than fits the memory.
+// checkHistory refuses a write that would add more history than fits the memory, by its deletes or by a later end of a
+// session or lease.
 func (s *Session) checkHistory(who []sdk.Identity, op *sdk.Op) (refusal *sdk.Rejection) {
 	switch op.Kind {
 	case sdk.OpMulti, sdk.OpKeys, sdk.OpDeleteTree, sdk.OpRemoveRecursive, sdk.OpRevokeLease:
-		s.cfg.Store.View(func(state *fsm.State) { refusal = s.cfg.LargeDeletes.CheckHistory(state, who, op) })
+	default:
+		if !op.Mode.Ephemeral() && op.Lease <= 0 && !sdk.Below(op.Path, history.PoliciesRoot) {
+			return nil
+		}
 	}
+	s.cfg.Store.View(func(state *fsm.State) {
+		refusal = cmp.Or(s.cfg.LargeDeletes.CheckHistory(state, who, op), s.cfg.LargeDeletes.CheckEnds(state, s.id, op))
+	})
 	return refusal
 }
