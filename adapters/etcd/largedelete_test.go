@@ -1,11 +1,16 @@
 package etcd_test
 
 import (
+	"context"
 	"fmt"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
@@ -43,5 +48,44 @@ func TestAWatcherGetsALargeRevision(t *testing.T) {
 			expect(t, "fragments", responses > 1, fragments)
 			expect(t, "later events", len(stream.until(next)), 1)
 		}
+	})
+}
+
+// crowdedHost reports 100,000 keys, and takes 8 s to write keys or to end a lease.
+type crowdedHost struct{ *core.Node }
+
+type crowdedSession struct{ sdk.Session }
+
+func (h crowdedHost) KeyStatus(ctx context.Context, root sdk.KeyRoot) (sdk.KeyStatus, error) {
+	status, err := h.Node.KeyStatus(ctx, root)
+	status.Keys = 100_000
+	return status, err
+}
+
+func (h crowdedHost) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
+	session, err := h.Node.Open(ctx, login)
+	return crowdedSession{session}, err
+}
+
+func (s crowdedSession) Submit(ctx context.Context, cookie uint64, op *sdk.Op) error {
+	if op.Kind == sdk.OpKeys || op.Kind == sdk.OpRevokeLease {
+		select {
+		case <-time.After(8 * time.Second):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return s.Session.Submit(ctx, cookie, op)
+}
+
+func TestOnlyADeleteOfManyKeysGetsMoreTime(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		f := serve(t, crowdedHost{openNode(t)}, nil)
+		_, err := f.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: allKeys, RangeEnd: allKeys})
+		expect(t, "the error of a range", err, nil)
+		_, err = f.LeaseRevoke(t.Context(), &pb.LeaseRevokeRequest{ID: f.grant()})
+		expect(t, "the error of a lease", err, nil)
+		_, err = f.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: []byte("one")})
+		expect(t, "the error of one key", rpctypes.Error(err), rpctypes.ErrTimeout)
 	})
 }

@@ -24,7 +24,11 @@ type writer struct {
 
 // write carries out a transaction whose request had a size in bytes.
 func (w *writer) write(ctx context.Context, txn *sdk.KeyTxn, size int) (*sdk.KeyResult, error) {
-	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
+	timeout := store.Timeout
+	if hasStep(txn, deletesRange) {
+		timeout = w.store.DeleteTimeout(ctx)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	own := client.CallOf(ctx).Client
 	done, err := awaitBytes(ctx, own, size)
@@ -70,6 +74,8 @@ func (w *writer) clusterEvaluates(ctx context.Context) bool {
 	}
 	return w.evaluates.Load()
 }
+
+func deletesRange(step *sdk.KeyStep) bool { return step.Kind == sdk.KeyDelete && !step.Span.Single() }
 
 func isEarlier(step *sdk.KeyStep) bool { return step.Kind == sdk.KeyGet && step.Query.Revision > 0 }
 

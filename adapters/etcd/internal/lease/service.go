@@ -74,7 +74,11 @@ func (s *Service) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest) (*p
 
 // write carries out an operation, and returns its reply and a header with the revision right after it.
 func (s *Service) write(ctx context.Context, op sdk.Op) (reply sdk.Message, header *pb.ResponseHeader, err error) {
-	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
+	timeout := store.Timeout
+	if op.Kind == sdk.OpRevokeLease {
+		timeout = s.Store.DeleteTimeout(ctx)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	before, err := s.Store.Status(ctx)
 	if err != nil {
