@@ -74,3 +74,19 @@ func TestIdentitiesReachTheCore(t *testing.T) {
 		t.Errorf("a core without the interface: %v", err)
 	}
 }
+
+// A plugin learns where to go on after transactions that no frame can hold.
+func TestTransactionsBeyondAFrameBecomeAGap(t *testing.T) {
+	change := sdk.Change{Kind: sdk.Changed, Path: "/a", Data: make([]byte, 1<<20)}
+	list := []sdk.Transaction{
+		{Zxid: 7, Changes: []sdk.Change{change}},
+		{Zxid: 9, Changes: slices.Repeat([]sdk.Change{change}, maxFrame/len(change.Data))},
+	}
+	if encoded, err := encodeOrGap(1, list[:1]); err != nil || len(encoded) < len(change.Data) {
+		t.Errorf("a transaction that fits gets %d bytes and the error %v", len(encoded), err)
+	}
+	var gap *sdk.CompactedError
+	if _, err := encodeOrGap(1, list); !errors.As(err, &gap) || gap.Floor != 9 {
+		t.Errorf("the plugin gets the error %v", err)
+	}
+}
