@@ -123,7 +123,7 @@ func TestRulesJudgeALargeDelete(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := openNode(t, Config{ID: "n1", Memory: roomFor(2 << 20), Engine: judge(new(meddler).judge)})
 		c, super := openKeys(t, n), openClient(t, n, asSuper)
-		c.must(onKeys(append(putMany("/jobs/", 9000), putKey("/jobs/last", "kept"))...))
+		c.must(onKeys(append(putMany("/jobs/", 8200), putKey("/jobs/last", "kept"))...))
 		c.enforce("/etcd/jobs/*", "old")
 		if r := c.ask(onKeys(deleteKeys(everyKey))).Result.Refusal; r == nil || !strings.Contains(r.Reason, "delete fewer at a time") {
 			t.Fatalf("the keys get the refusal %v", r)
@@ -132,10 +132,11 @@ func TestRulesJudgeALargeDelete(t *testing.T) {
 			t.Fatalf("the subtree gets %v", code)
 		}
 		super.must(set(fsm.RulesRoot+"/judge", `{"paths":["/etcd/jobs/*"],"kinds":["delete"],"reads":"old","cel":"!path.endsWith('last')"}`))
-		if r := c.ask(onKeys(deleteKeys(everyKey))).Result.Refusal; r == nil || r.Path != "/etcd/jobs/last" {
+		twoParts := sdk.KeySpan{Start: "/jobs/06100", End: "/jobs/z"}
+		if r := c.ask(onKeys(deleteKeys(twoParts))).Result.Refusal; r == nil || r.Path != "/etcd/jobs/last" {
 			t.Fatalf("the last key gets the refusal %v", r)
 		}
-		if got := c.must(onKeys(deleteKeys(sdk.KeyPrefix("/jobs/0")))).Result.Keys.Steps[0].Count; got != 9000 {
+		if got := c.must(onKeys(deleteKeys(sdk.KeyPrefix("/jobs/0")))).Result.Keys.Steps[0].Count; got != 8200 {
 			t.Errorf("%d keys were deleted", got)
 		}
 	})

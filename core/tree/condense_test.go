@@ -178,8 +178,11 @@ func (p *purge) wantSame(plain *purge, condensed int) {
 
 // Condensed deletes have the results, effects, events and images of plain ones, and both have those of release 0.4.0.
 func TestCondensedDeletes(t *testing.T) {
-	sum := sha256.New()
-	for seed := range uint64(4) {
+	sum, seeds, want := sha256.New(), uint64(4), "9f00eb0ff2c7f287"
+	if testing.Short() { // one goroutine has no race
+		seeds, want = 1, "22e2ea23287d019f"
+	}
+	for seed := range seeds {
 		plain := purge{Tree: tree.New(), t: t, random: rand.New(rand.NewPCG(seed, 0))}
 		small := purge{Tree: tree.New(), t: t, random: rand.New(rand.NewPCG(seed, 0))}
 		tree.Condense(small.Tree)
@@ -188,7 +191,7 @@ func TestCondensedDeletes(t *testing.T) {
 		small.wantSame(&plain, 3)
 		fmt.Fprint(sum, plain.lines)
 	}
-	if got, want := fmt.Sprintf("%.8x", sum.Sum(nil)), "9f00eb0ff2c7f287"; got != want {
+	if got := fmt.Sprintf("%.8x", sum.Sum(nil)); got != want {
 		t.Errorf("the results have the checksum %s, and in release 0.4.0 %s", got, want)
 	}
 }

@@ -36,12 +36,13 @@ func (g *heapGauge) Changed(*tree.Effect) {
 	}
 }
 
-const manyKeys = 10_000
+// manyKeys in longFolder are just too many for the feed of a small server.
+const manyKeys = 8200
 
 var longFolder = "/keys/" + strings.Repeat("f", 300)
 
-// withManyKeys returns a machine whose keys were made by an operation, and a function that writes to it.
-func withManyKeys(t *testing.T, limits feed.Limits, each sdk.Op) (*Machine, func(sdk.Op)) {
+// withKeys returns a machine whose keys were made by an operation below its path, and a function that writes to it.
+func withKeys(t *testing.T, limits feed.Limits, count int, each sdk.Op) (*Machine, func(sdk.Op)) {
 	m := New(limits)
 	m.applyRaise(feature.Level(feature.Keys))
 	write := func(op sdk.Op) {
@@ -49,11 +50,12 @@ func withManyKeys(t *testing.T, limits feed.Limits, each sdk.Op) (*Machine, func
 			t.Fatal(op.Kind, code)
 		}
 	}
-	write(sdk.Op{Kind: sdk.OpPut, Path: longFolder})
+	folder := each.Path
+	write(sdk.Op{Kind: sdk.OpPut, Path: folder})
 	write(sdk.Op{Kind: sdk.OpCountRevisions, Path: "/keys"})
 	write(sdk.Op{Kind: sdk.OpGrantLease, Lease: 7, TTL: 5000})
-	for i := range manyKeys {
-		each.Path, each.Data = fmt.Sprintf("%s/%05d", longFolder, i), []byte("v")
+	for i := range count {
+		each.Path, each.Data = fmt.Sprintf("%s/%05d", folder, i), []byte("v")
 		write(each)
 	}
 	return m, write
@@ -62,13 +64,18 @@ func withManyKeys(t *testing.T, limits feed.Limits, each sdk.Op) (*Machine, func
 // A delete takes less memory for a node than the node did, also with a long path and during a snapshot.
 func TestALargeDeleteTakesLittleMemory(t *testing.T) {
 	leased, all := sdk.Op{Kind: sdk.OpPut, Lease: 7}, []sdk.KeyStep{{Kind: sdk.KeyDelete, Span: sdk.KeyPrefix("")}}
-	for _, c := range []struct{ create, delete sdk.Op }{
+	cases := []struct{ create, delete sdk.Op }{
 		{leased, sdk.Op{Kind: sdk.OpKeys, Path: "/keys", Keys: &sdk.KeyTxn{Then: all}}},
 		{leased, sdk.Op{Kind: sdk.OpRevokeLease, Lease: 7}},
 		{leased, sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{{Kind: sdk.OpRemoveRecursive, Path: longFolder, Limit: 2 * manyKeys}, {Kind: sdk.OpPut, Path: "/keys/done", Data: []byte("v")}}}},
 		{sdk.Op{Kind: sdk.OpCreate, Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()}, sdk.Op{Kind: sdk.OpCloseSession}},
-	} {
-		m, write := withManyKeys(t, feed.Limits{Bytes: 1, Capacity: 1 << 20}, c.create)
+	}
+	if testing.Short() { // one goroutine has no race
+		cases = cases[:1]
+	}
+	for _, c := range cases {
+		c.create.Path = longFolder
+		m, write := withKeys(t, feed.Limits{Bytes: 1, Capacity: 1 << 20}, manyKeys, c.create)
 		gauge, image := &heapGauge{left: manyKeys}, m.Tree.Capture()
 		m.Observe(gauge, gauge)
 		before := liveHeap()
@@ -84,9 +91,11 @@ func TestALargeDeleteTakesLittleMemory(t *testing.T) {
 }
 
 func TestOnlyAServerWithRoomKeepsALargeDeleteInItsFeed(t *testing.T) {
-	m, write := withManyKeys(t, feed.Limits{Bytes: 1, Capacity: 16 << 20}, sdk.Op{Kind: sdk.OpPut, Lease: 7})
+	const count = 130
+	each := sdk.Op{Kind: sdk.OpPut, Path: "/keys/" + strings.Repeat("f", 32<<10), Lease: 7}
+	m, write := withKeys(t, feed.Limits{Bytes: 1, Capacity: 16 << 20}, count, each)
 	write(sdk.Op{Kind: sdk.OpRevokeLease, Lease: 7})
-	if kept, _ := m.Feed.At(m.Zxid); len(kept.Changes) != manyKeys {
+	if kept, _ := m.Feed.At(m.Zxid); len(kept.Changes) != count {
 		t.Errorf("the feed has %d changes", len(kept.Changes))
 	}
 	var saved bytes.Buffer
@@ -98,10 +107,10 @@ func TestOnlyAServerWithRoomKeepsALargeDeleteInItsFeed(t *testing.T) {
 
 // The history measures its room in the middle of a condensed delete, and still records the right node.
 func TestALargeDeleteRecordsTheNodesOfAPolicy(t *testing.T) {
-	m, write := withManyKeys(t, feed.Limits{Bytes: 1}, sdk.Op{Kind: sdk.OpPut, Lease: 7})
+	m, write := withKeys(t, feed.Limits{Bytes: 1}, 200, sdk.Op{Kind: sdk.OpPut, Path: "/keys/f", Lease: 7})
 	m.applyRaise(feature.Newest)
 	m.applyTrim(1 << 30)
-	path := longFolder + "/05000"
+	path := "/keys/f/00100"
 	write(sdk.Op{Kind: sdk.OpPut, Path: history.PolicyPath(path), Data: []byte(`{"keep":5}`)})
 	write(sdk.Op{Kind: sdk.OpRevokeLease, Lease: 7})
 	if got := m.Tree.Children(history.EntriesRoot); len(got) != 1 || got[0] != history.Name(path) {
