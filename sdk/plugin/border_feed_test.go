@@ -77,6 +77,9 @@ func TestIdentitiesReachTheCore(t *testing.T) {
 
 // A plugin learns where to go on after transactions that no frame can hold.
 func TestTransactionsBeyondAFrameBecomeAGap(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it encodes 97 MiB")
+	}
 	change := sdk.Change{Kind: sdk.Changed, Path: "/a", Data: make([]byte, 1<<20)}
 	list := []sdk.Transaction{
 		{Zxid: 7, Changes: []sdk.Change{change}},

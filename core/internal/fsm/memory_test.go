@@ -63,17 +63,16 @@ func withKeys(t *testing.T, limits feed.Limits, count int, each sdk.Op) (*Machin
 
 // A delete takes less memory for a node than the node did, also with a long path and during a snapshot.
 func TestALargeDeleteTakesLittleMemory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it measures the memory of one goroutine")
+	}
 	leased, all := sdk.Op{Kind: sdk.OpPut, Lease: 7}, []sdk.KeyStep{{Kind: sdk.KeyDelete, Span: sdk.KeyPrefix("")}}
-	cases := []struct{ create, delete sdk.Op }{
+	for _, c := range []struct{ create, delete sdk.Op }{
 		{leased, sdk.Op{Kind: sdk.OpKeys, Path: "/keys", Keys: &sdk.KeyTxn{Then: all}}},
 		{leased, sdk.Op{Kind: sdk.OpRevokeLease, Lease: 7}},
 		{leased, sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{{Kind: sdk.OpRemoveRecursive, Path: longFolder, Limit: 2 * manyKeys}, {Kind: sdk.OpPut, Path: "/keys/done", Data: []byte("v")}}}},
 		{sdk.Op{Kind: sdk.OpCreate, Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()}, sdk.Op{Kind: sdk.OpCloseSession}},
-	}
-	if testing.Short() { // one goroutine has no race
-		cases = cases[:1]
-	}
-	for _, c := range cases {
+	} {
 		c.create.Path = longFolder
 		m, write := withKeys(t, feed.Limits{Bytes: 1, Capacity: 1 << 20}, manyKeys, c.create)
 		gauge, image := &heapGauge{left: manyKeys}, m.Tree.Capture()
