@@ -29,6 +29,7 @@ var eventsSubjects = []string{"grove.*.soak.events", "grove.gap"}
 type events struct {
 	servers string        // URLs of the embedded NATS servers
 	loaded  bool          // a load or the teams fill the stream too
+	every   time.Duration // between two changes
 	login   []nats.Option // none for an open cluster
 	plain   rising        // what the plain subscriber has received
 
@@ -45,7 +46,7 @@ func newEvents(c *cluster) *events {
 	for _, n := range c.nodes {
 		urls = append(urls, "nats://"+n.NATS)
 	}
-	e := &events{servers: strings.Join(urls, ","), loaded: c.cfg.Load || c.cfg.Whole}
+	e := &events{servers: strings.Join(urls, ","), loaded: c.cfg.Load || c.cfg.Whole, every: eventsPause + c.cfg.extraPause()}
 	if c.whole != nil {
 		authorities := func() (*x509.CertPool, error) { return c.whole.tls.Load().RootCAs, nil }
 		e.login = []nats.Option{nats.UserInfo(c.whole.natsLogin()), nats.Secure(c.whole.tls.Load()), nats.ClientTLSConfig(nil, authorities)}
@@ -57,7 +58,7 @@ func newEvents(c *cluster) *events {
 func (e *events) change(ctx context.Context, servers client.Config) {
 	link := &link{servers: servers}
 	defer link.close()
-	for pause(ctx, eventsPause) {
+	for pause(ctx, e.every) {
 		k, err := link.client(ctx)
 		if err != nil {
 			continue

@@ -19,8 +19,9 @@ import (
 // meets a holder. One of these holders only pings, and the other one writes. A rival at any server takes the lock whenever
 // it is free.
 type locks struct {
-	nodes []*node
-	era   *atomic.Int64 // how often older data were restored
+	extraPause time.Duration // see Config.extraPause
+	nodes      []*node
+	era        *atomic.Int64 // how often older data were restored
 
 	mu    sync.Mutex // guards holds
 	holds []*hold
@@ -55,7 +56,7 @@ func (l *locks) start(ctx context.Context, clients *sync.WaitGroup, seed uint64)
 			c.home, c.holds = nil, rivalHolds
 		}
 		clients.Go(func() {
-			for pause(ctx, lookEvery.pick(c.random)) {
+			for pause(ctx, lookEvery.pick(c.random)+2*c.extraPause) {
 				c.compete(ctx)
 			}
 		})
@@ -122,7 +123,7 @@ func (c *contender) move(ctx context.Context, lost *lockSession, h *hold) {
 			_ = c.keep(ctx, s, at, h, rivalHolds.pick(c.random), false) // the hold ends either way
 			return
 		}
-		if errors.Is(err, sdk.CodeSessionExpired) || !pause(ctx, lookEvery.pick(c.random)) {
+		if errors.Is(err, sdk.CodeSessionExpired) || !pause(ctx, lookEvery.pick(c.random)+2*c.extraPause) {
 			return
 		}
 	}
@@ -144,7 +145,7 @@ func (c *contender) acquire(ctx context.Context, s *lockSession) (*hold, error) 
 			_, err = s.call(sdk.Op{Kind: sdk.OpCreate2, Path: c.guarded, Mode: sdk.ModePersistent, ACL: sdk.OpenACL()})
 		}
 		if err == nil || errors.Is(err, sdk.CodeNodeExists) {
-			err = s.idle(lookEvery.pick(c.random))
+			err = s.idle(lookEvery.pick(c.random) + 2*c.extraPause)
 		}
 		if err != nil {
 			return nil, err
@@ -164,7 +165,7 @@ func (c *contender) keep(ctx context.Context, s *lockSession, at *node, h *hold,
 	}
 	writes := first && c.writes
 	if writes {
-		every = writeEvery.pick(c.random)
+		every = writeEvery.pick(c.random) + c.extraPause
 	}
 	for err == nil && ctx.Err() == nil && time.Now().Before(until) {
 		switch err = s.idle(min(every, time.Until(until))); {

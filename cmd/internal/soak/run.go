@@ -63,15 +63,11 @@ func newTrial(c *cluster) *trial {
 	if len(c.cfg.asked) > 0 {
 		think = 0
 	}
-	var counterThink time.Duration
-	if c.cfg.Whole { // the teams need their part of the machine
-		think, counterThink = 40*time.Millisecond, 40*time.Millisecond
-	}
-	t.registers = newRegisters(c.cfg.Writers, think, &t.era)
+	t.registers = newRegisters(c.cfg.Writers, think+c.cfg.extraPause(), &t.era)
 	for i := range c.cfg.Writers {
-		t.counters = append(t.counters, newCounter(i, counterThink, &t.gap, &t.era))
+		t.counters = append(t.counters, newCounter(i, c.cfg.extraPause(), &t.gap, &t.era))
 	}
-	t.locks = &locks{nodes: c.nodes, era: &t.era}
+	t.locks = &locks{nodes: c.nodes, extraPause: c.cfg.extraPause(), era: &t.era}
 	if c.cfg.Previous == "" {
 		t.leases = &leases{api: newAPI(c.nodes), era: &t.era}
 	}

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/soak/machine"
 	"github.com/grove-coordination/grove/cmd/internal/soak/teams"
@@ -128,4 +129,13 @@ func (w *whole) readLogs() error {
 		}
 	}
 	return nil
+}
+
+// extraPause returns how much longer the clients beside the teams wait between two calls. With Config.Whole every write wakes
+// three processes of each member, and five members must fit on two cores.
+func (c *Config) extraPause() time.Duration {
+	if !c.Whole {
+		return 0
+	}
+	return time.Duration(c.Nodes) * 50 * time.Millisecond
 }

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 )
 
-const maxBackoff = 5 * writeEvery
+const maxBackoff = 3 * writeEvery
 
 // user is what writers and watchers share: it keeps a connection of one protocol to any server.
 type user struct {

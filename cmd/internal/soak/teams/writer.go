@@ -9,7 +9,7 @@ import (
 )
 
 // writeEvery is the pause between two writes of a writer, and the shortest between two attempts to connect.
-const writeEvery = 400 * time.Millisecond
+const writeEvery = time.Second
 
 // writer counts up in one node.
 type writer struct {
