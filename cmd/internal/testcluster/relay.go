@@ -1,7 +1,9 @@
 package testcluster
 
 import (
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"time"
 )
@@ -32,8 +34,13 @@ type Relay struct {
 	mu      sync.Mutex // guards what follows
 	changed *sync.Cond // tells of new rules and of closed connections
 	rules   LinkRules
+	strict  bool                  // a new connection needs its opener at once
 	open    map[*relayed]struct{} // nil after close
 }
+
+// unknown is the opener of a connection on a healthy network. The search for the opener is slow, and on a busy machine a new
+// leader would lose its lease before it has reached the others.
+const unknown = -1
 
 // relayed is one connection through the relay.
 type relayed struct {
@@ -62,10 +69,12 @@ func newRelay(host string, ports []string, opener func(net.Conn) (int, bool)) (*
 func (r *Relay) address(node int) string { return r.listeners[node].Addr().String() }
 
 // Set replaces the rules, and closes the connections whose address now leads to another node.
+// Only one goroutine calls Set and Disconnect.
 func (r *Relay) Set(rules LinkRules) {
+	r.findOpeners()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.rules = rules
+	r.rules, r.strict = rules, rules.Holds != nil || rules.Leads != nil
 	for c := range r.open {
 		if c.Acceptor != r.target(c.Opener, c.addressed) {
 			r.drop(c)
@@ -76,6 +85,7 @@ func (r *Relay) Set(rules LinkRules) {
 
 // Disconnect closes the connections that a node has opened. The bytes that the relay keeps back on them are lost.
 func (r *Relay) Disconnect(opener int) {
+	r.findOpeners()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for c := range r.open {
@@ -83,6 +93,49 @@ func (r *Relay) Disconnect(opener int) {
 			r.drop(c)
 		}
 	}
+}
+
+// findOpeners gives all open connections their opener, and all new ones until the next Set.
+func (r *Relay) findOpeners() {
+	r.mu.Lock()
+	r.strict = true
+	open := slices.DeleteFunc(slices.Collect(maps.Keys(r.open)), func(c *relayed) bool { return c.Opener != unknown })
+	r.mu.Unlock()
+	for _, c := range open {
+		r.identify(c)
+	}
+}
+
+// identify finds the opener of a connection. If the opener has closed it, identify drops it and returns false.
+func (r *Relay) identify(c *relayed) bool {
+	opener, found := r.opener(c.near)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if found {
+		c.Opener = opener
+	} else {
+		r.drop(c)
+	}
+	return found
+}
+
+// route returns a new connection with its route, or nil if the opener has closed it already.
+func (r *Relay) route(near net.Conn, addressed int) *relayed {
+	c := &relayed{Route: Route{unknown, addressed}, addressed: addressed, near: near}
+	r.mu.Lock()
+	strict := r.strict
+	r.mu.Unlock()
+	if !strict {
+		return c
+	}
+	opener, found := r.opener(near)
+	if !found {
+		return nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	c.Route = Route{opener, r.target(opener, addressed)}
+	return c
 }
 
 // target returns the node to which an address leads. The caller holds mu.
@@ -113,32 +166,29 @@ func (r *Relay) accept(listener net.Listener, addressed int) {
 // serve carries one connection until it ends.
 func (r *Relay) serve(near net.Conn, addressed int) {
 	defer near.Close()
-	opener, found := r.opener(near)
-	if !found {
-		return // the opener has closed the connection already
+	c := r.route(near, addressed)
+	if c == nil {
+		return
 	}
-	r.mu.Lock()
-	c := &relayed{Route: Route{opener, r.target(opener, addressed)}, addressed: addressed, near: near}
-	r.mu.Unlock()
 	var err error
 	if c.far, err = net.DialTimeout("tcp", r.ports[c.Acceptor], 4*time.Second); err != nil {
 		return // the node does not run
 	}
 	defer c.far.Close()
-	if !r.add(c) {
+	if !r.add(c) && (!r.identify(c) || !r.add(c)) { // rules may have come during the dial
 		return
 	}
 	var back sync.WaitGroup
-	back.Go(func() { r.carry(c, c.Acceptor, c.far, c.near) })
-	r.carry(c, c.Opener, c.near, c.far)
+	back.Go(func() { r.carry(c, c.far, c.near) })
+	r.carry(c, c.near, c.far)
 	back.Wait()
 }
 
-// add registers a connection, unless the relay was closed or the address has changed while it was made.
+// add registers a connection, unless the relay was closed or the rules have changed while it was made.
 func (r *Relay) add(c *relayed) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.open == nil || c.Acceptor != r.target(c.Opener, c.addressed) {
+	if r.open == nil || r.strict && c.Opener == unknown || c.Acceptor != r.target(c.Opener, c.addressed) {
 		return false
 	}
 	r.open[c] = struct{}{}
@@ -146,11 +196,11 @@ func (r *Relay) add(c *relayed) bool {
 }
 
 // carry copies one direction of a connection. The rules keep back the end of the connection as they do its bytes.
-func (r *Relay) carry(c *relayed, sender int, from, to net.Conn) {
+func (r *Relay) carry(c *relayed, from, to net.Conn) {
 	buffer := make([]byte, 32<<10)
 	for {
 		n, err := from.Read(buffer)
-		r.pass(c, sender)
+		r.pass(c, from)
 		if err != nil {
 			break
 		}
@@ -161,11 +211,15 @@ func (r *Relay) carry(c *relayed, sender int, from, to net.Conn) {
 	r.drop(c)
 }
 
-// pass waits while the rules keep back what sender writes on an open connection.
-func (r *Relay) pass(c *relayed, sender int) {
+// pass waits while the rules keep back what arrives at one end of an open connection.
+func (r *Relay) pass(c *relayed, from net.Conn) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for {
+		sender := c.Acceptor
+		if from == c.near {
+			sender = c.Opener
+		}
 		if _, open := r.open[c]; !open || r.rules.Holds == nil || !r.rules.Holds(c.Route, sender) {
 			return
 		}
