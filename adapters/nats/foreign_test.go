@@ -104,7 +104,7 @@ func TestStraysArePassedOver(t *testing.T) {
 	Parallel(t)
 	for name, publish := range map[string]func(*testing.T, jetstream.JetStream, *fakeTree){
 		"one":  func(t *testing.T, js jetstream.JetStream, _ *fakeTree) { stray(t, js, "grove.hello") },
-		"many": func(t *testing.T, js jetstream.JetStream, _ *fakeTree) { flood(t, js, 3000) },
+		"many": func(t *testing.T, js jetstream.JetStream, _ *fakeTree) { flood(t, js, 1200) }, // more than two of the largest ranges
 		"a zxid to come": func(t *testing.T, js jetstream.JetStream, tree *fakeTree) {
 			forge(t, js, tree.last()+3)
 			forge(t, js, tree.last()+1)
