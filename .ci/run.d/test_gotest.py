@@ -47,6 +47,9 @@ class GoTests(unittest.TestCase):
                 self.assertIn(want_text, text)
                 self.assertNotIn("a detail", text)
 
+    def test_the_first_error_follows_the_name_of_its_test(self):
+        self.assertRegex(self.command(CI / "gotest", "-run", "Fails")[1], "--- FAIL: TestFails.*\n.*a wrong answer")
+
     def test_the_census_finds_a_test_behind_a_build_tag(self):
         test = 'package p\n\nimport "testing"\n\nfunc Test%s(*testing.T) {}\n'
         (self.folder / "p_test.go").write_text(test % "Plain")
