@@ -18,7 +18,7 @@ need_java() { once .ci/packages default-jdk-headless maven zookeeper; }
 part_tests() {
   once .ci/packages nats-server redis-tools strace python3-kazoo python3-pytest python3-pytest-timeout
   once grep -qx '    go test \./\.\.\.' README.md
-  once .ci/gotest -count=1 ./...
+  once .ci/gotest -count=1 -vet=off -timeout 20m ./... # the part lint runs vet
   once env -C examples/benchmark ../../.ci/gotest -count=1 .
   once /usr/bin/python3 -B -m unittest discover .ci/run.d
 }
