@@ -3,7 +3,7 @@ package sdk
 // A counted subtree numbers the transactions that change its values. A value is the data of a node below the subtree's root;
 // a node with null data has no value. The subtree starts at revision 1. Each transaction in which a value appears, is
 // written or goes takes the next revision, whoever writes it. Unlike zxids, revisions are small and consecutive. Restoring
-// a whole backup raises the counter by a billion, without a change in the feed.
+// a whole backup raises the counter to a number taken from the clock, so that no two restores continue at the same one.
 //
 // The root holds the counter, and is no value itself. Deleting the root ends the counting. [OpGetNode] returns the counter
 // as Attributes.Revision of the root, and the feed and snapshots have [Change.Counted].

@@ -109,7 +109,7 @@ func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 		running.Go(func() { memory.Run(ctx) })
 	}
 	f.clients = client.New(memory, f.logger())
-	config := store.Config{Root: sdk.KeyRoot(f.settings.Root), Private: f.settings.Private}
+	config := store.Config{Root: sdk.KeyRoot(f.settings.Root), Private: f.settings.Private, Log: f.logger()}
 	for address := f.settings.Listen; ctx.Err() == nil; {
 		keys := f.open(ctx, host, config)
 		if keys == nil {
@@ -119,6 +119,7 @@ func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 		if keys.Close(); ctx.Err() == nil && !errors.Is(err, store.ErrStale) {
 			return err
 		}
+		config.Reopened = true
 		if ctx.Err() == nil {
 			f.logger().Warn("etcd's clients are disconnected for a moment", "reason", err)
 		}

@@ -24,6 +24,8 @@ func prepareRoot(ctx context.Context, host sdk.Host, config Config) (sdk.Stat, e
 		switch {
 		case errors.Is(err, sdk.CodeNoNode):
 			err = createRoot(ctx, super, config)
+		case err == nil && node.Attributes.Revision == 1 && !config.Reopened:
+			return node.Stat, skipRevisions(ctx, host, super, config)
 		case err == nil && node.Attributes.Revision > 0:
 			return node.Stat, nil
 		case err == nil:

@@ -1,0 +1,66 @@
+package store
+
+import (
+	"context"
+	"fmt"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// The server gives each restored cluster a block of terms that no other restore has: they begin at the Unix time in
+// microseconds. It moves the revisions of the backup's roots to the same clock. See core/internal/leap.
+const (
+	firstRestoredTerm  = 1 << 40
+	termsOfRestore     = 100_000
+	restoresBefore2020 = 1_577_836_800_000_000 / termsOfRestore
+	revisionsOfRestore = 10_000 // by which the clock of revisions advances with each block
+)
+
+// RestoreOf returns the number of the restore that has begun the cluster with a term, or 0 if none has.
+func RestoreOf(term uint64) int64 {
+	if term <= firstRestoredTerm {
+		return 0
+	}
+	return int64(term / termsOfRestore)
+}
+
+// firstRevision returns the revision at which a restore would have continued an empty root.
+func firstRevision(restore int64) int64 {
+	if restore > restoresBefore2020 { // otherwise the clock was not set
+		restore -= restoresBefore2020
+	}
+	return restore * revisionsOfRestore
+}
+
+// skipRevisions raises a root at revision 1 to firstRevision, if the cluster was restored. The backup did not have that
+// root, but the old cluster or another restore may have had it. Every frontend calls it before it serves, and one succeeds.
+func skipRevisions(ctx context.Context, host sdk.Host, super *sdk.ReopeningCaller, config Config) error {
+	member, err := host.Status(ctx)
+	if err != nil || RestoreOf(member.Term) == 0 {
+		return err
+	}
+	root, revision := string(config.Root), firstRevision(RestoreOf(member.Term))
+	marker := fmt.Sprintf("%s/%%restore-%d", root, revision) // no key has such a node; only a write takes a revision
+	replies, err := call(ctx, super, []sdk.Op{{Kind: sdk.OpMulti, Ops: []sdk.Op{
+		{Kind: sdk.OpCheckRevision, Path: root, Revisions: sdk.Revisions{Modified: 1}},
+		{Kind: sdk.OpSetRevision, Path: root, Revisions: sdk.Revisions{Modified: revision}},
+		{Kind: sdk.OpPut, Path: marker, Data: []byte{}},
+		{Kind: sdk.OpDelete, Path: marker, Version: sdk.AnyVersion},
+	}}}, true)
+	if err != nil {
+		return err
+	}
+	code, _ := Outcome(&replies[0])
+	refusal := Refusal(&replies[0])
+	if status.Code(refusal) == codes.Unavailable {
+		return refusal
+	}
+	if refusal != nil && code != sdk.CodeBadVersion {
+		config.Log.Warn("etcd's revisions begin at 1, and can repeat those from before the restore: a write was refused",
+			"path", marker, "reason", status.Convert(refusal).Message())
+	}
+	return nil
+}

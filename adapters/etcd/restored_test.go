@@ -1,0 +1,41 @@
+package etcd_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
+)
+
+// This file runs on the virtual time of testing/synctest.
+
+// restoredMember has the terms of a cluster that was restored some time after the year 2020 began.
+type restoredMember struct {
+	*core.Node
+	after time.Duration
+}
+
+func (m restoredMember) Status(ctx context.Context) (sdk.Status, error) {
+	status, err := m.Node.Status(ctx)
+	status.Term += uint64(time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC).Add(m.after).UnixMicro())
+	return status, err
+}
+
+func TestRootThatTheBackupLacksBeginsAtTheTimeOfTheRestore(t *testing.T) {
+	for _, after := range []time.Duration{time.Hour, time.Hour + time.Second} {
+		simtest.Run(t, func(t *testing.T) {
+			member, first := restoredMember{openNode(t), after}, 100*after.Milliseconds()
+			f := serve(t, member, nil)
+			expect(t, "the keys", f.all(0), "")
+			expect(t, "the first write", f.put("/a", "", 0), first+1)
+			expect(t, "the next, at a member that starts late", serve(t, member, nil).put("/a", "", 0), first+2)
+
+			must(openSession(t, member.Node, sdk.Super).Do(t.Context(), sdk.Op{Kind: sdk.OpDeleteTree, Path: "/etcd"}))
+			time.Sleep(5 * time.Second)
+			expect(t, "the revision of a root that was deleted for a copy", must(member.KeyStatus(t.Context(), "/etcd")).Revision, 1)
+		})
+	}
+}
