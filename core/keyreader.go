@@ -60,6 +60,7 @@ func (r *keyReader) status(root sdk.KeyRoot) (sdk.KeyStatus, error) {
 	status := view.Status()
 	status.Floor, status.HistoryBytes = r.revisions.Status(root, status.Revision)
 	status.Zxid, status.Evaluates, status.Accounts = state.Zxid, state.Level.Has(feature.Keys), state.Accounts.Version()
+	status.FeatureLevel = int(state.Level)
 	return status, nil
 }
 

@@ -79,6 +79,8 @@ type KeyStatus struct {
 
 	Keys, Bytes  int64 // at the newest revision; the bytes are those of the keys and their data
 	HistoryBytes int64 // of the earlier revisions
+
+	FeatureLevel int // of the cluster; 0 from releases up to 0.4.0
 }
 
 // KeysCompactedError says that a revision can no longer be read. Floor is the oldest one with which the same call works.

@@ -24,6 +24,6 @@
 // # Goroutines
 //
 // Frontend.Serve starts one that follows the feed, one that polls the server's status, one that announces the member, and
-// those of the port and the guard. They end before it returns. If the root is deleted, Serve closes all
+// those of the port, the guard and contest.Sweeper. They end before it returns. If the root is deleted, Serve closes all
 // connections and starts over, and the clients resume their watches.
 package etcd

@@ -37,7 +37,7 @@ type withoutOpKeys struct{ *core.Node }
 
 func (h withoutOpKeys) KeyStatus(ctx context.Context, root sdk.KeyRoot) (sdk.KeyStatus, error) {
 	status, err := h.Node.KeyStatus(ctx, root)
-	status.Evaluates = false
+	status.Evaluates, status.FeatureLevel = false, 3
 	return status, err
 }
 

@@ -24,6 +24,15 @@ type stallingMember struct {
 	stalls atomic.Bool
 	frozen atomic.Bool // its next status takes two seconds, as if the process stood still
 	outage sdk.OutageSignal
+	mixed  atomic.Bool // the cluster has feature level 4, so other members may run 0.4.0
+}
+
+func (m *stallingMember) KeyStatus(ctx context.Context, root sdk.KeyRoot) (sdk.KeyStatus, error) {
+	status, err := m.Node.KeyStatus(ctx, root)
+	if m.mixed.Load() {
+		status.FeatureLevel = 4
+	}
+	return status, err
 }
 
 func (m *stallingMember) Status(ctx context.Context) (sdk.Status, error) {
@@ -95,7 +104,7 @@ func (s *lockStory) unlock(at *frontend, lease int64) (hangUp func()) {
 // place returns the revision that created the key of a lease, or 0, after all requests have had time to end.
 func (s *lockStory) place(lease int64) int64 {
 	time.Sleep(8 * time.Second)
-	for _, kv := range must(s.fast.Range(s.Context(), &pb.RangeRequest{Key: lockKey(lease)})).Kvs {
+	for _, kv := range must(s.fast.Range(s.Context(), &pb.RangeRequest{Key: lockKey(lease), RangeEnd: append(lockKey(lease), '.')})).Kvs {
 		return kv.CreateRevision
 	}
 	return 0
@@ -200,4 +209,69 @@ func TestWaiterThatIsSentAwayKeepsItsPlace(t *testing.T) {
 		s.take(s.ben)
 		expect(s, "ben's place", s.place(s.ben), 3)
 	})
+}
+
+// hold takes the lock, and returns the answer.
+func (s *lockStory) hold(at *frontend, lease int64) *v3lockpb.LockResponse {
+	ctx, cancel := context.WithTimeout(s.Context(), time.Minute)
+	defer cancel()
+	return must(v3lockpb.NewLockClient(at.conn).Lock(ctx, &v3lockpb.LockRequest{Name: []byte("/l"), Lease: lease}))
+}
+
+// The network delivers a copy of an Unlock when its lease has the lock again, and nothing shows that the copy is old.
+func TestUnlockEndsOnlyItsOwnHold(t *testing.T) {
+	runLockStory(t, func(s *lockStory) {
+		first, repeated := s.hold(s.fast, s.ann), s.hold(s.slow, s.ann)
+		expect(s, "the key of a repetition", string(repeated.Key), string(first.Key))
+		expect(s, "the revision after a further repetition", repeated.Header.Revision, first.Header.Revision)
+		unlock := &v3lockpb.UnlockRequest{Key: first.Key}
+		must(v3lockpb.NewLockClient(s.fast.conn).Unlock(s.Context(), unlock))
+		second := s.hold(s.fast, s.ann)
+		must(v3lockpb.NewLockClient(s.slow.conn).Unlock(s.Context(), unlock))
+		expect(s, "the keys", s.fast.all(0), string(second.Key)+"=@5/5/1*")
+	})
+}
+
+func TestLockLeavesAKeyThatResemblesAHold(t *testing.T) {
+	runLockStory(t, func(s *lockStory) {
+		other := string(lockKey(s.ben)) + "-hold-/1"
+		s.fast.put(other, "v", 0)
+		s.lock(s.fast, s.ben)
+		s.unlock(s.fast, s.ben)
+		s.unlock(s.fast, s.ann)
+		expect(s, "the keys", s.fast.all(0), other+"=v@3/3/1")
+	})
+}
+
+// A member of 0.4.0 knows only the key NAME/LEASE, and wins with it without a claim.
+func TestLocksBeforeTheUpgrade(t *testing.T) {
+	runLockStory(t, func(s *lockStory) {
+		s.member.mixed.Store(true)
+		expect(s, "ann's key at a member that lags", string(s.hold(s.slow, s.ann).Key), string(s.hold(s.fast, s.ann).Key))
+		s.lock(s.slow, s.ben)
+		s.slow.stop()
+		s.unlock(s.fast, s.ann)
+		expect(s, "ben's key", string(s.hold(s.fast, s.ben).Key), string(lockKey(s.ben)))
+	})
+}
+
+func TestWaiterThatIsSentAwayLeavesUnlessItReturns(t *testing.T) {
+	for _, outage := range []sdk.Outage{sdk.OutageCutOff, sdk.OutageStopping} {
+		runLockStory(t, func(s *lockStory) {
+			cat, dan := s.fast.grant(), s.fast.grant()
+			for _, lease := range []int64{s.ben, cat, dan, dan} {
+				s.lock(s.slow, lease)
+			}
+			s.member.outage.Set(outage)
+			s.unlock(s.fast, s.ann)
+			s.take(s.ben)
+			if outage == sdk.OutageStopping {
+				s.slow.stop()
+			}
+			s.member.outage.Set(sdk.NoOutage)
+			expect(s, "the place of ben, who has returned", s.place(s.ben), 3)
+			expect(s, "cat's place", s.place(cat), 0)
+			expect(s, "the place of dan, who has asked twice", s.place(dan), 0)
+		})
+	}
 }

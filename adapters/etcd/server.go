@@ -57,6 +57,7 @@ type server struct {
 	operators *maintenance.Service
 	metrics   *metrics.Collector
 	guard     *auth.Guard
+	sweeper   *contest.Sweeper
 	warning   atomic.Pointer[string]
 }
 
@@ -94,6 +95,7 @@ func (s *server) run(asked context.Context, host sdk.Host) error {
 	defer leave()
 	ctx, stop := context.WithCancel(context.WithoutCancel(asked))
 	defer stop()
+	s.sweeper = contest.NewSweeper(ctx, &s.monitor.Outages)
 	probes := health.NewServer()
 	running.Go(func() { s.monitor.Outages.Follow(asked, host) })
 	running.Go(func() { reportHealth(ctx, &s.monitor.Outages, probes) })
@@ -105,6 +107,7 @@ func (s *server) run(asked context.Context, host sdk.Host) error {
 	running.Go(func() { s.lookAfterRoot(ctx) })
 	running.Go(func() {
 		s.port(probes).Serve(ctx, s.listener)
+		s.sweeper.Close()
 		<-asked.Done()
 		stop()
 	})
@@ -155,7 +158,7 @@ func (s *server) services() func(grpc.ServiceRegistrar) {
 	limits := kv.Limits{MaxRequestBytes: settings.MaxRequestBytes, MaxTxnOps: settings.MaxTxnOps}
 	values, leases := kv.New(s.keys, s.monitor, limits), &lease.Service{Store: s.keys, Cluster: s.monitor}
 	watches := &watch.Service{Hub: s.keys.Hub, Cluster: s.monitor, Progress: settings.progress, FragmentBytes: limits.MaxRequestBytes}
-	queue := &contest.Queue{KV: values, Leases: leases, Store: s.keys, Cluster: s.monitor}
+	queue := &contest.Queue{KV: values, Leases: leases, Store: s.keys, Cluster: s.monitor, Sweeper: s.sweeper}
 	logins := auth.NewService(s.guard)
 	return func(to grpc.ServiceRegistrar) {
 		pb.RegisterKVServer(to, values)

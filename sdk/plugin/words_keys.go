@@ -126,6 +126,7 @@ func keyStatus(s sdk.KeyStatus) *pluginpb.KeyStatus {
 	return &pluginpb.KeyStatus{
 		Revision: s.Revision, Floor: s.Floor, Zxid: s.Zxid, Stat: stat(s.Stat), Data: s.Data, Acl: each(s.ACL, acl),
 		Keys: s.Keys, Bytes: s.Bytes, HistoryBytes: s.HistoryBytes, Evaluates: s.Evaluates, Accounts: s.Accounts,
+		FeatureLevel: int32(s.FeatureLevel),
 	}
 }
 
@@ -133,7 +134,7 @@ func keyStatusOf(s *pluginpb.KeyStatus) sdk.KeyStatus {
 	return sdk.KeyStatus{
 		Revision: s.GetRevision(), Floor: s.GetFloor(), Zxid: s.GetZxid(), Stat: statOf(s.GetStat()), Data: s.GetData(),
 		ACL: each(s.GetAcl(), aclOf), Keys: s.GetKeys(), Bytes: s.GetBytes(), HistoryBytes: s.GetHistoryBytes(),
-		Evaluates: s.GetEvaluates(), Accounts: s.GetAccounts(),
+		Evaluates: s.GetEvaluates(), Accounts: s.GetAccounts(), FeatureLevel: int(s.GetFeatureLevel()),
 	}
 }
 

@@ -191,6 +191,16 @@ func (g *Guard) makeRoomFor(account sdk.Identity) bool {
 	return count < MaxAccountCallers
 }
 
+// Retain keeps the sessions of a caller open for work that outlasts its call, until release is called or the login ends.
+func (c *Caller) Retain() (release func()) {
+	if c != c.guard.anonymous {
+		c.guard.mu.Lock()
+		defer c.guard.mu.Unlock()
+		c.calls++
+	}
+	return func() { c.guard.leave(c, nil) }
+}
+
 // leave ends a call with its error.
 func (g *Guard) leave(c *Caller, err error) {
 	if c == g.anonymous {

@@ -1,11 +1,10 @@
-// Package contest is etcd's Lock and Election services. They use the keys that etcd's Go client uses, so the two exclude
-// each other: a contender has the key NAME/LEASE, and the oldest key wins.
+// Package contest is etcd's Lock and Election services. They queue as etcd's Go client does, so the two exclude each other:
+// a contender has a key that begins with NAME/LEASE, and the oldest key wins. Only the Sweeper starts goroutines.
 package contest
 
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/codes"
@@ -21,6 +20,9 @@ import (
 // defaultTTL is the time in seconds for which a contender without a lease keeps its key.
 const defaultTTL = 60
 
+// repeatsLevel is the feature level at which every member finds the key of a hold, and claims a key before it wins with it.
+const repeatsLevel = 5
+
 var errExpired = status.Error(codes.Unknown, "mutex: session is expired")
 
 // Queue lets contenders wait for their turn.
@@ -29,6 +31,7 @@ type Queue struct {
 	Leases  pb.LeaseServer
 	Store   *store.Store
 	Cluster *cluster.Monitor
+	Sweeper *Sweeper
 }
 
 // place is the key of a contender.
@@ -39,13 +42,24 @@ type place struct {
 
 func prefixOf(name []byte) string { return string(name) + "/" }
 
+// contender is what a Lock or Campaign call asks for.
+type contender struct {
+	name, value []byte
+	lease       int64
+	unlocks     bool // it ends its hold with Unlock, which names only the key
+}
+
 // win creates or updates the key of a contender, and waits until it is the oldest. If the client gives up, win deletes the
-// key. If the member sends the client away, the key keeps its place for the request that the client repeats elsewhere.
-func (q *Queue) win(ctx context.Context, name []byte, lease int64, value []byte) (place, *pb.ResponseHeader, error) {
+// key. If the member sends the client away, the key keeps its place for a while, for the request that the client repeats.
+func (q *Queue) win(ctx context.Context, c contender) (place, *pb.ResponseHeader, error) {
 	if err := client.CallOf(ctx).Linger(); err != nil {
 		return place{}, nil, err
 	}
-	repeatable := lease != 0
+	member, err := q.Store.Status(ctx)
+	if err != nil {
+		return place{}, nil, store.Failure(err)
+	}
+	lease, repeatable, upgraded := c.lease, c.lease != 0, member.FeatureLevel >= repeatsLevel
 	if lease == 0 {
 		granted, err := q.Leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: defaultTTL})
 		if err != nil {
@@ -53,37 +67,48 @@ func (q *Queue) win(ctx context.Context, name []byte, lease int64, value []byte)
 		}
 		lease = granted.GetID()
 	}
+	names := keyNames{base: baseKey(c.name, lease), findsHolds: member.Evaluates, createsHolds: c.unlocks && repeatable && upgraded}
 	for {
-		r := request{Queue: q, place: place{key: fmt.Sprintf("%s%x", prefixOf(name), lease), lease: lease}, contenders: sdk.KeyPrefix(prefixOf(name))}
-		if err := r.enter(ctx, value); err != nil {
+		r := request{Queue: q, place: place{lease: lease}, contenders: sdk.KeyPrefix(prefixOf(c.name))}
+		if err := r.enter(ctx, names, c.value); err != nil {
 			return place{}, nil, err
 		}
 		revision, err := r.await(ctx)
+		stays := false
 		switch {
 		case errors.Is(err, errOvertaken):
 			continue
-		case err == nil, repeatable && errors.Is(context.Cause(ctx), sdk.ErrNotServing):
+		case err == nil:
+		case repeatable && errors.Is(context.Cause(ctx), sdk.ErrNotServing):
+			stays = true
 		default:
-			_ = r.withdraw(context.WithoutCancel(ctx)) // otherwise the key goes with its lease
+			failure := r.withdraw(context.WithoutCancel(ctx))
+			stays = status.Code(failure) == codes.Unavailable
+		}
+		if stays && upgraded { // otherwise the key goes with its lease
+			q.Sweeper.add(ctx, r.withdrawLate)
 		}
 		return r.place, q.Cluster.Header(revision), err
 	}
 }
 
-// latest returns a key as the cluster has it while the client still waits, or the zero value. A write that depends on the
+// latest returns the keys of some reads as the cluster has them while the client still waits. A write that depends on the
 // result does no harm if it is late, when the client has repeated its request at another member and has used the key again.
-func (q *Queue) latest(ctx context.Context, key string) (sdk.Key, error) {
+func (q *Queue) latest(ctx context.Context, reads ...sdk.KeyStep) (keys []sdk.Key, _ error) {
 	if err := q.Store.Barrier(ctx); err != nil {
-		return sdk.Key{}, err
+		return nil, err
 	}
-	found, err := q.Store.ReadKeys(ctx, 0, &sdk.KeyTxn{Then: []sdk.KeyStep{{Span: sdk.KeySpan{Start: key}}}})
+	found, err := q.Store.ReadKeys(ctx, 0, &sdk.KeyTxn{Then: reads})
 	if err == nil {
 		err = q.Cluster.Stalls.Abandoned(ctx)
 	}
-	if err != nil || len(found.Steps[0].Keys) == 0 {
-		return sdk.Key{}, store.Failure(err)
+	if err != nil {
+		return nil, store.Failure(err)
 	}
-	return found.Steps[0].Keys[0], nil
+	for _, step := range found.Steps {
+		keys = append(keys, step.Keys...)
+	}
+	return keys, nil
 }
 
 // awaitChange waits until one of some keys may have changed after a revision.
@@ -120,6 +145,13 @@ func when(op *pb.RequestOp, conditions ...*pb.Compare) *pb.TxnRequest {
 
 func createdAt(p place) *pb.Compare {
 	return &pb.Compare{Key: []byte(p.key), Target: pb.Compare_CREATE, TargetUnion: &pb.Compare_CreateRevision{CreateRevision: p.created}}
+}
+
+// createdBefore returns the condition that all keys of a span are older than a revision.
+func createdBefore(span sdk.KeySpan, revision int64) *pb.Compare {
+	condition := createdAt(place{key: span.Start, created: revision})
+	condition.RangeEnd, condition.Result = []byte(span.End), pb.Compare_LESS
+	return condition
 }
 
 func modifiedAt(key string, revision int64) *pb.Compare {

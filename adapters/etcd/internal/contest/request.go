@@ -42,16 +42,17 @@ type standing struct {
 	ahead    *place // the key right before it, or nil
 }
 
-// enter creates the key, or gives an existing one the value.
-func (r *request) enter(ctx context.Context, value []byte) error {
-	key := []byte(r.key)
-	put := putOp(&pb.PutRequest{Key: key, Value: value, Lease: r.lease})
-	get := &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: key}}}
-	for modified := int64(0); ; {
+// enter creates a key for the lease, or gives its existing one the value.
+func (r *request) enter(ctx context.Context, names keyNames, value []byte) error {
+	span := names.span()
+	search := &pb.RangeRequest{Key: []byte(span.Start), RangeEnd: []byte(span.End), Limit: searchedKeys}
+	get := &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: search}}
+	r.key = names.next()
+	for unchanged := createdBefore(span, 1); ; {
 		if err := r.Cluster.Stalls.Abandoned(ctx); err != nil {
 			return store.Failure(err)
 		}
-		txn := when(put, modifiedAt(r.key, modified))
+		txn := when(putOp(&pb.PutRequest{Key: []byte(r.key), Value: value, Lease: r.lease}), unchanged)
 		txn.Failure = []*pb.RequestOp{get}
 		done, err := r.KV.Txn(context.WithoutCancel(ctx), txn) // only a known outcome can be undone
 		if err != nil {
@@ -62,13 +63,16 @@ func (r *request) enter(ctx context.Context, value []byte) error {
 			r.created = cmp.Or(r.created, r.wrote)
 			return nil
 		}
-		r.created, modified = 0, 0
-		for _, found := range done.GetResponses()[0].GetResponseRange().GetKvs() {
-			r.created, modified = found.GetCreateRevision(), found.GetModRevision()
-			if found.GetLease() == r.lease && bytes.Equal(found.GetValue(), value) {
-				return nil
-			}
+		found := names.oldest(done.GetResponses()[0].GetResponseRange().GetKvs())
+		if found == nil {
+			r.key, r.created, unchanged = names.next(), 0, createdBefore(span, done.GetHeader().GetRevision()+1)
+			continue
 		}
+		r.key, r.created = string(found.GetKey()), found.GetCreateRevision()
+		if found.GetLease() == r.lease && bytes.Equal(found.GetValue(), value) {
+			return nil
+		}
+		unchanged = modifiedAt(r.key, found.GetModRevision())
 	}
 }
 
@@ -152,6 +156,17 @@ func (r *request) withdraw(ctx context.Context) error {
 			return r.deleteUnclaimed(ctx)
 		}
 	}
+}
+
+// withdrawLate works like withdraw for a request that has had its answer, and that the client may be about to repeat.
+func (r *request) withdrawLate(ctx context.Context) error {
+	if err := r.Store.Barrier(ctx); err != nil {
+		return err
+	}
+	if r.wrote == r.created { // a request that claims the key also withdraws it
+		return r.deleteUnclaimed(ctx)
+	}
+	return r.withdraw(ctx)
 }
 
 // deleteUnclaimed deletes the key unless it changes within claimTime after the last write of the request.

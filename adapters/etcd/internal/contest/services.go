@@ -33,7 +33,7 @@ type Locks struct {
 
 // Lock implements v3lockpb.LockServer.
 func (l Locks) Lock(ctx context.Context, r *v3lockpb.LockRequest) (*v3lockpb.LockResponse, error) {
-	p, header, err := l.win(ctx, r.GetName(), r.GetLease(), nil)
+	p, header, err := l.win(ctx, contender{name: r.GetName(), lease: r.GetLease(), unlocks: true})
 	if err != nil {
 		return nil, err
 	}
@@ -42,20 +42,34 @@ func (l Locks) Lock(ctx context.Context, r *v3lockpb.LockRequest) (*v3lockpb.Loc
 
 // Unlock implements v3lockpb.LockServer.
 func (l Locks) Unlock(ctx context.Context, r *v3lockpb.UnlockRequest) (*v3lockpb.UnlockResponse, error) {
-	key := string(r.GetKey())
-	unlock := when(deleteOp(key))
-	if key != "" && auth.CallerOf(ctx).Rights().Allow(sdk.KeySpan{Start: key}, sdk.PermRead) { // whoever locks may read
-		held, err := l.latest(ctx, key)
-		if err != nil {
-			return nil, err
-		}
-		unlock = when(deleteOp(key), createdAt(place{key: key, created: held.Created}))
+	held, err := l.holdOf(ctx, string(r.GetKey()))
+	if err != nil {
+		return nil, err
+	}
+	unlock := when(deleteOp(held.key))
+	if auth.CallerOf(ctx).Rights().Allow(sdk.KeySpan{Start: held.key}, sdk.PermRead) { // whoever locks may read
+		unlock = when(deleteOp(held.key), createdAt(held))
 	}
 	deleted, err := l.KV.Txn(ctx, unlock)
 	if err != nil {
 		return nil, err
 	}
 	return &v3lockpb.UnlockResponse{Header: deleted.GetHeader()}, nil
+}
+
+// holdOf returns the key that an Unlock means. A client that puts NAME/LEASE together itself means the lease's present hold.
+func (l Locks) holdOf(ctx context.Context, key string) (place, error) {
+	if key == "" {
+		return place{}, rpctypes.ErrGRPCEmptyKey
+	}
+	holds := sdk.KeyStep{Span: sdk.KeyPrefix(key + holdMark), Query: sdk.KeyQuery{Limit: searchedKeys, NoData: true}}
+	found, err := l.latest(ctx, sdk.KeyStep{Span: sdk.KeySpan{Start: key}}, holds)
+	for _, held := range found {
+		if belongsTo(held.Key, key) && auth.CallerOf(ctx).Rights().Allow(sdk.KeySpan{Start: held.Key}, sdk.PermDelete) {
+			return place{key: held.Key, created: held.Created}, nil
+		}
+	}
+	return place{key: key}, err
 }
 
 // Elections implements v3electionpb.ElectionServer.
@@ -66,7 +80,7 @@ type Elections struct {
 
 // Campaign implements v3electionpb.ElectionServer.
 func (e Elections) Campaign(ctx context.Context, r *v3electionpb.CampaignRequest) (*v3electionpb.CampaignResponse, error) {
-	p, header, err := e.win(ctx, r.GetName(), r.GetLease(), r.GetValue())
+	p, header, err := e.win(ctx, contender{name: r.GetName(), value: r.GetValue(), lease: r.GetLease()})
 	if err != nil {
 		return nil, err
 	}
@@ -89,14 +103,14 @@ func (e Elections) Proclaim(ctx context.Context, r *v3electionpb.ProclaimRequest
 	}
 	put := putOp(&pb.PutRequest{Key: []byte(p.key), Value: r.GetValue(), IgnoreLease: true})
 	for {
-		held, err := e.latest(ctx, p.key)
+		held, err := e.latest(ctx, sdk.KeyStep{Span: sdk.KeySpan{Start: p.key}})
 		if err != nil {
 			return nil, err
 		}
-		if held.Created != p.created {
+		if len(held) == 0 || held[0].Created != p.created {
 			return nil, errNotLeader
 		}
-		done, err := e.KV.Txn(ctx, when(put, modifiedAt(p.key, held.Modified)))
+		done, err := e.KV.Txn(ctx, when(put, modifiedAt(p.key, held[0].Modified)))
 		if err != nil {
 			return nil, err
 		}
