@@ -81,12 +81,15 @@ func listen(t *testing.T, url string) func(n int) []string {
 }
 
 // caughtUp waits until a node has applied all that cell.write has written.
-func (c *cell) caughtUp(i int) {
+func (c *cell) caughtUp(i int) { c.caughtUpWith(2, i) }
+
+// caughtUpWith waits until node i has applied all that another node has.
+func (c *cell) caughtUpWith(other, i int) {
 	c.t.Helper()
 	var want sdk.Status
 	until(c.t, "the node has caught up", func() bool {
 		if !want.Serving {
-			want, _ = c.host(2).Status(c.t.Context())
+			want, _ = c.host(other).Status(c.t.Context())
 		}
 		got, err := c.host(i).Status(c.t.Context())
 		return err == nil && want.Serving && got.Serving && got.Zxid >= want.Zxid
@@ -331,5 +334,15 @@ func TestLateConsumersGoOnOrGetAGap(t *testing.T) {
 	c.rest(2)
 	until(t, "the third server joined", func() bool { return c.joined(2) })
 	same(t, "all", take(t, declare(t, c.url(1), configs[0]), 2), written("a", 2, 4))
-	same(t, "new", take(t, declare(t, c.url(1), configs[1]), 1), []string{"grove.gap"})
+
+	// NATS starts this one at the end of its leader's copy. That may be the new server's, with two or three changes so far.
+	late := declare(t, c.url(1), configs[1])
+	switch first := take(t, late, 1); first[0] {
+	case "grove.created.a2":
+		same(t, "new, at its place", take(t, late, 1), written("a", 3, 4))
+	case "grove.created.a3":
+		same(t, "new, past its place", take(t, late, 1), []string{"grove.gap"})
+	default:
+		same(t, "new", first, []string{"grove.gap"})
+	}
 }

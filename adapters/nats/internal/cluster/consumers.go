@@ -24,6 +24,8 @@ type place struct {
 	Config   server.ConsumerConfig `json:"config"`
 	Position message.Position      `json:"position"`
 	Unread   bool                  `json:"unread"` // the consumer goes on at the position; otherwise after it
+
+	unchecked bool // this member has asked NATS to create the consumer, and has not accepted its start yet
 }
 
 // readPlaces returns the consumers of a stream, except ordered ones, whose clients know their own place.
@@ -83,7 +85,8 @@ func locate(ctx context.Context, stream jetstream.Stream, places []place) (consu
 // another one lacks changes, the log names it and the stream gets a gap.
 func addConsumers(ctx context.Context, js jetstream.JetStream, target jetstream.Stream, places []place, log *slog.Logger) error {
 	name, owed := target.CachedInfo().Config.Name, false
-	for _, p := range places {
+	for i := range places {
+		p := &places[i]
 		lacks, err := addConsumer(ctx, js.Conn(), target, p)
 		if err != nil {
 			return fmt.Errorf("consumer %s: %w", p.Config.Name, err)
@@ -102,7 +105,7 @@ func addConsumers(ctx context.Context, js jetstream.JetStream, target jetstream.
 // addConsumer creates a consumer unless the stream has one with its name, and moves it to its place. One that the stream had
 // is only moved back, because another member may rely on its place. Lacks reports whether the consumer stays beyond the
 // place.
-func addConsumer(ctx context.Context, conn *nats.Conn, target jetstream.Stream, p place) (lacks bool, err error) {
+func addConsumer(ctx context.Context, conn *nats.Conn, target jetstream.Stream, p *place) (lacks bool, err error) {
 	next, err := p.sequenceIn(ctx, target)
 	if err != nil {
 		return false, err
@@ -114,6 +117,7 @@ func addConsumer(ctx context.Context, conn *nats.Conn, target jetstream.Stream, 
 	err = requestJSON(ctx, conn, fmt.Sprintf(server.JSApiConsumerInfoT, stream, name), nil, &info, &info.ApiResponse)
 	created := errors.Is(err, jetstream.ErrConsumerNotFound)
 	if created {
+		p.unchecked = true // the reply may be lost, or name no leader
 		info = server.JSApiConsumerInfoResponse{}
 		request := server.CreateConsumerRequest{Stream: stream, Config: p.Config, Action: server.ActionCreate}
 		err = requestJSON(ctx, conn, fmt.Sprintf(server.JSApiConsumerCreateT, stream)+"."+name, request, &info, &info.ApiResponse)
@@ -128,13 +132,14 @@ func addConsumer(ctx context.Context, conn *nats.Conn, target jetstream.Stream, 
 	if info.NumAckPending > 0 {
 		at = info.AckFloor.Stream + 1
 	}
-	if at == next || at < next && !created {
-		return false, nil
-	}
-	if created && p.Config.DeliverPolicy == server.DeliverNew && at < next && next <= target.CachedInfo().State.LastSeq {
+	if p.unchecked && p.Config.DeliverPolicy == server.DeliverNew && at < next && next <= target.CachedInfo().State.LastSeq {
 		// NATS starts it at the end of its leader's copy, and the copy of a server that has just joined may be empty. It would
 		// get old changes again. The next attempt owes a gap, which also serves a member that has seen the consumer meanwhile.
 		return false, errors.Join(errCopyBehind, target.DeleteConsumer(ctx, name))
+	}
+	p.unchecked = false
+	if at == next || at < next && !created {
+		return false, nil
 	}
 	_, err = target.ResetConsumerToSequence(ctx, name, next)
 	if refusal, ok := errors.AsType[*jetstream.APIError](err); ok && refusal.ErrorCode == jetstream.ErrorCode(server.JSConsumerInvalidResetErr) {

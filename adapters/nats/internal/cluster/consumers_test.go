@@ -89,13 +89,21 @@ func (l laggingCopy) GetMsg(ctx context.Context, sequence uint64, options ...jet
 	return l.leader.GetMsg(ctx, sequence, options...)
 }
 
+// busyStream does not answer a request to delete a consumer.
+type busyStream struct{ jetstream.Stream }
+
+func (busyStream) DeleteConsumer(context.Context, string) error { return nats.ErrTimeout }
+
 // A consumer of new messages starts on a server whose copy is still empty. It gets a gap, and not the whole stream again.
 func TestConsumerOnAnEmptyCopyIsCreatedAgain(t *testing.T) {
 	conn, fill := startStreams(t)
 	target := laggingCopy{Stream: fill("copy"), leader: fill("leader", 10, 20, 30, 40)}
-	late := place{
+	late := &place{
 		Config:   server.ConsumerConfig{Name: "late", Durable: "late", DeliverPolicy: server.DeliverNew, AckPolicy: server.AckExplicit},
 		Position: message.Position{Zxid: 20},
+	}
+	if _, err := addConsumer(t.Context(), conn, busyStream{target}, late); !errors.Is(err, nats.ErrTimeout) {
+		t.Errorf("an attempt that ends early: %v", err)
 	}
 	if lacks, err := addConsumer(t.Context(), conn, target, late); !errors.Is(err, errCopyBehind) {
 		t.Errorf("on the empty copy: gap %v, %v; want %v", lacks, err, errCopyBehind)
