@@ -17,14 +17,29 @@ import (
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
+// steadyNode reports no outage until the test expects one. A busy machine can cost a node its leader for seconds.
+type steadyNode struct {
+	*core.Node
+	outageExpected <-chan struct{}
+}
+
+func (n steadyNode) AwaitOutage(ctx context.Context, known sdk.Outage) (sdk.Outage, error) {
+	select {
+	case <-n.outageExpected:
+		return n.Node.AwaitOutage(ctx, known)
+	case <-ctx.Done():
+		return known, ctx.Err()
+	}
+}
+
 // In a NATS cluster, the members' rooms stay apart, a client continues at another member, a revocation reaches all members,
 // and a member without a leader lets its clients go.
 func TestAccountsAtThreeMembers(t *testing.T) {
 	t.Parallel()
-	c := openCell(t)
+	c, outageExpected := openCell(t), make(chan struct{})
 	serve := func(i int) {
 		settings := map[string]any{"relay": c.relays[i].Setting(), "store_dir": c.stores[i], "listen": ReserveAddress(t)}
-		c.adapters[i] = run(t, configured(t, settings), c.nodes[i])
+		c.adapters[i] = run(t, configured(t, settings), steadyNode{c.nodes[i], outageExpected})
 	}
 	for i := range c.nodes {
 		serve(i)
@@ -62,6 +77,8 @@ func TestAccountsAtThreeMembers(t *testing.T) {
 		do(access.Request{Do: access.AddToken, Name: team, TokenHash: hash})
 		tokens[team] = token
 	}
+	c.caughtUpWith(0, 1) // or a subscriber there could hear of /blue
+	c.caughtUpWith(0, 2)
 	subscribe := func(team string, i int) (conn *nats.Conn, sub *nats.Subscription) {
 		until(t, "login", func() bool { // the member may not have the token yet
 			var err error
@@ -121,6 +138,7 @@ func TestAccountsAtThreeMembers(t *testing.T) {
 		c.stop(i)
 		c.close(i)
 	}
+	close(outageExpected)
 	until(t, "the last member lets its clients go", cutOff.IsClosed)
 }
 

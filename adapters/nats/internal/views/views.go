@@ -21,12 +21,10 @@ const (
 	maxOfAccount = 64   // of these for the passwords and tokens of one account
 
 	checkInterval = time.Second // between two looks for unused views
-	cutOffChecks  = 3           // after so many of them without a leader, the member may have missed a revocation
 )
 
 var (
 	errUnused  = errors.New("the last client of the login has gone")
-	errCutOff  = errors.New("this member does not serve")
 	errStopped = errors.New("the NATS server stops")
 )
 
@@ -157,28 +155,22 @@ func (v *Views) remove(login string, w *view) {
 	}
 }
 
-// check ends the views without clients, and all views of a member that is cut off. It returns when none is left.
+// check ends the views without clients. It returns when none is left.
 func (v *Views) check() {
-	for failed := 0; ; {
+	for {
 		select {
 		case <-time.After(checkInterval):
 		case <-v.life.Done():
 			return
 		}
-		ctx, cancel := context.WithTimeout(v.life, checkInterval)
-		if status, err := v.config.Host.Status(ctx); err == nil && status.Serving {
-			failed = 0
-		} else if err == nil { // a busy member answers late, and still applies revocations
-			failed++
-		}
-		if cancel(); !v.endUnused(failed >= cutOffChecks) {
+		if !v.endUnused() {
 			return
 		}
 	}
 }
 
 // endUnused does one round of check, and reports whether another is needed.
-func (v *Views) endUnused(cutOff bool) bool {
+func (v *Views) endUnused() bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for client, w := range v.byClient {
@@ -190,8 +182,6 @@ func (v *Views) endUnused(cutOff bool) bool {
 	for _, w := range v.byLogin {
 		if len(w.clients) == 0 {
 			w.end(errUnused)
-		} else if cutOff {
-			w.end(errCutOff)
 		}
 	}
 	v.checking = len(v.byLogin) > 0
