@@ -29,6 +29,9 @@ type Command struct {
 	SHA256   []byte       // what the executable must have, nil for anything
 	Log      *slog.Logger // nil for the default
 	Folder   string       // for the socket, if the system has no folder for temporary files; "" for none
+
+	// HealthTimeout is how long the process may take to answer a health check; 0 means 2 s. Three failures in a row end it.
+	HealthTimeout time.Duration
 }
 
 // Client is the host's end of a plugin: a frontend whose Serve runs a process. Serve may be called again after it
@@ -165,7 +168,7 @@ func (c *Client) attach(ctx context.Context, running *running, host sdk.Host) er
 		return fmt.Errorf("attach: %w", plain(err))
 	}
 	defer context.AfterFunc(ctx, func() { running.drain(life, end) })()
-	go running.watchHealth(life, end)
+	go running.watchHealth(life, end, cmp.Or(c.command.HealthTimeout, healthTimeout))
 	monitoring.Go(func() {
 		if err := c.monitor.watch(life, running.monitor, host); err != nil {
 			end(err)

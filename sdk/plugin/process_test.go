@@ -450,7 +450,11 @@ func TestDeafProcessIsTakenForDead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		health := &deaf{answers: []bool{true, false, false, true, false, false, false}}
 		life, end := context.WithCancelCause(t.Context())
-		(&running{health: health}).watchHealth(life, end)
+		began := time.Now()
+		(&running{health: health}).watchHealth(life, end, time.Minute)
+		if took := time.Since(began); took < 5*time.Minute {
+			t.Errorf("five checks without an answer took %v", took)
+		}
 		if err := context.Cause(life); err == nil || !strings.Contains(err.Error(), "health") {
 			t.Errorf("life ended with %v", err)
 		}

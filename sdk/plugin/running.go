@@ -139,7 +139,7 @@ func (r *running) drain(life context.Context, end context.CancelCauseFunc) {
 
 // watchHealth ends a stream whose process does not answer any more: it is stopped or stuck as a whole. It returns
 // when life ends.
-func (r *running) watchHealth(life context.Context, end context.CancelCauseFunc) {
+func (r *running) watchHealth(life context.Context, end context.CancelCauseFunc, timeout time.Duration) {
 	tick := time.NewTicker(healthInterval)
 	defer tick.Stop()
 	for misses := 0; misses < healthMisses; {
@@ -148,17 +148,17 @@ func (r *running) watchHealth(life context.Context, end context.CancelCauseFunc)
 		case <-life.Done():
 			return
 		}
-		if err := r.checkHealth(life); err != nil {
+		if err := r.checkHealth(life, timeout); err != nil {
 			misses++
 		} else {
 			misses = 0
 		}
 	}
-	end(fmt.Errorf("process does not answer health checks for %v", healthMisses*healthInterval))
+	end(fmt.Errorf("process does not answer health checks for %v", healthMisses*max(healthInterval, timeout)))
 }
 
-func (r *running) checkHealth(life context.Context) error {
-	ctx, cancel := context.WithTimeout(life, healthTimeout)
+func (r *running) checkHealth(life context.Context, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(life, timeout)
 	defer cancel()
 	_, err := r.health.Check(ctx, &grpc_health_v1.HealthCheckRequest{Service: "plugin"})
 	return err

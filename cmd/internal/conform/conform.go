@@ -161,6 +161,9 @@ func openCoreWith(ctx context.Context, users map[string]string) (node *core.Node
 // patience is how long a program may take for what it should do soon. Tests make it longer.
 var patience = 15 * time.Second
 
+// healthTimeout is plugin.Command.HealthTimeout. Only tests set it, because they run dozens of programs at once.
+var healthTimeout time.Duration
+
 var errPatience = errors.New("it took too long")
 
 // until asks again and again, until the answer is yes.

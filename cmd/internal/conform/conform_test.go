@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 2 && os.Args[1] == "program" {
 		program(os.Args[2])
 	}
-	patience = time.Minute
+	patience, healthTimeout = time.Minute, time.Minute
 	replica.SlowDown(6)
 	if err := flag.Set("test.parallel", "32"); err != nil { // the tests mostly wait; -parallel overrides this
 		panic(err)

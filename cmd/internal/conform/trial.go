@@ -46,6 +46,7 @@ func (t *trial) start(ctx context.Context, settings []byte) *run {
 	ctx, cancel := context.WithCancel(ctx)
 	r := &run{cancel: cancel, ended: make(chan struct{}), client: plugin.New(plugin.Command{
 		Name: "conform", Path: t.subject.Path, Args: t.subject.Args, Env: t.subject.Env, Settings: settings, Log: slog.New(t.said),
+		HealthTimeout: healthTimeout,
 	})}
 	go func() { // ended by stop, or by the program
 		defer close(r.ended)
