@@ -13,6 +13,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/gate"
 	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -164,8 +165,8 @@ func (e *accountEditor) propose(ctx context.Context, by sdk.Operator, change *ac
 var unknownOutcome = access.Reply{Code: sdk.CodeConnectionLoss, Error: "the cluster has not confirmed the change, which may still take effect"}
 
 // applied gives a change of this server its outcome. It returns the session that waits for it, or 0. That session ends
-// after its reply if its login is out of date. The caller holds the state.
-func (e *accountEditor) applied(state *fsm.State, t *txn.Txn, outcome *accounts.Outcome, hidden []sdk.Identity) (session int64) {
+// after its reply if its login is out of date, or a watch is silenced. The caller holds the state.
+func (e *accountEditor) applied(state *fsm.State, t *txn.Txn, outcome *accounts.Outcome, hidden []sdk.Identity, silenced []*session.Served) int64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	w, waits := e.waiting[t.Request]
@@ -173,7 +174,8 @@ func (e *accountEditor) applied(state *fsm.State, t *txn.Txn, outcome *accounts.
 		return 0
 	}
 	delete(e.waiting, t.Request)
-	outdated := !state.Accounts.Current(w.by.Identities) || len(hidden) > 0 && slices.Contains(w.by.Identities, hidden[0])
+	outdated := !state.Accounts.Current(w.by.Identities) || len(hidden) > 0 && slices.Contains(w.by.Identities, hidden[0]) ||
+		slices.ContainsFunc(silenced, func(s *session.Served) bool { return s.Info().ID == w.by.Session })
 	if w.result <- (control.AccessResult{Reply: outcome.Reply, Outdated: outdated}); !outdated {
 		return 0
 	}

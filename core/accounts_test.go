@@ -236,9 +236,17 @@ func TestWatchAndFeedLoseARoleAtOnce(t *testing.T) {
 			t.Errorf("with the role: the feed has %v, and the rights are %v", got, rights)
 		}
 
+		ben.must(sdk.Op{Kind: sdk.OpPing})
+		if len(ben.events) != 1 || ben.events[0].Path != "/team/app" {
+			t.Errorf("with the role, the watch has told %+v", ben.events)
+		}
+
 		if reply := ann.manage(access.Request{Do: access.ChangeAccount, Name: "ben", RemoveRoles: []string{"team.reader"}}); reply.Error != "" {
 			t.Fatal(reply.Error)
 		}
+		ben.isRevokedWithin(time.Second)
+		ben = loggedInWith(t, n, token)
+		ben.must(sdk.Op{Kind: sdk.OpAddWatch, Path: "/", Type: sdk.WatchRecursive})
 		ann.must(set("/team/app", "hidden"))
 		ann.must(create("/public", ""))
 		rights, _ = n.AwaitRights(within(t), who, rights.Version)
@@ -246,7 +254,7 @@ func TestWatchAndFeedLoseARoleAtOnce(t *testing.T) {
 			t.Errorf("without the role: the feed has %v, and the rights are %v", got, rights)
 		}
 		ben.must(sdk.Op{Kind: sdk.OpPing})
-		if len(ben.events) != 2 || ben.events[0].Path != "/team/app" || ben.events[1].Path != "/public" {
+		if len(ben.events) != 1 || ben.events[0].Path != "/public" {
 			t.Errorf("the watch has told %+v", ben.events)
 		}
 

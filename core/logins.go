@@ -10,6 +10,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/login"
 	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -101,6 +102,7 @@ type logins struct {
 	store       *store.Store
 	checker     *login.Checker
 	connections *connections
+	watchers    watchRights
 	endSessions func(ids []int64) // does not wait
 	changed     change            // the accounts have changed, or an identity was revoked
 
@@ -135,7 +137,12 @@ func (l *logins) hiddenBy(outcome *accounts.Outcome) []sdk.Identity {
 }
 
 // applied acts on a change of the accounts. It spares one session, which waits for its reply. The caller holds the state.
-func (l *logins) applied(state *fsm.State, outcome *accounts.Outcome, hidden []sdk.Identity, spared int64) {
+func (l *logins) applied(state *fsm.State, outcome *accounts.Outcome, hidden []sdk.Identity, silenced []*session.Served, spared int64) {
+	for _, s := range silenced {
+		if s.Info().ID != spared {
+			s.End(errRevoked)
+		}
+	}
 	if outcome.OtherRights {
 		l.rightsVersion++
 	}

@@ -164,10 +164,13 @@ func (n machine) Notify(notice fsm.Notice) error {
 		if _, left := n.connections.owners[notice.Record.Session]; n.sessions.audit != nil && (left || n.connections.writer(notice.Record) != nil) {
 			n.sessions.audit.keys(notice.Record, state.Zxid, notice.Effects)
 		}
+	case fsm.AccessBegins:
+		n.logins.watchers.record(n.connections)
 	case fsm.AccessApplied:
-		hidden := n.logins.hiddenBy(notice.Access)
-		if spared := n.accounts.applied(state, notice.Record, notice.Access, hidden); notice.Access.Reply.Error == "" {
-			n.logins.applied(state, notice.Access, hidden, spared)
+		hidden, silenced := n.logins.hiddenBy(notice.Access), n.logins.watchers.silenced(n.connections, notice.Access)
+		spared := n.accounts.applied(state, notice.Record, notice.Access, hidden, silenced)
+		if notice.Access.Reply.Error == "" {
+			n.logins.applied(state, notice.Access, hidden, silenced, spared)
 			n.spaceUse.Prune(state)
 		}
 	case fsm.SweepApplied:

@@ -23,6 +23,20 @@ func (t *Table) Some(from, count int, each func(id ID, kind Kind, path string)) 
 	return end
 }
 
+// Any reports whether a watch of id matches.
+func (t *Table) Any(id ID, match func(kind Kind, path string) bool) bool {
+	who := t.byID[id]
+	if who == 0 {
+		return false
+	}
+	for i := t.watchers.at(who).watches.first; i != 0; i = t.watches.at(i).near[ofWatcher].next {
+		if place := t.places.at(t.watches.at(i).place); match(place.kind, place.path) {
+			return true
+		}
+	}
+	return false
+}
+
 // elsewhere reports whether a path is watched in a way other than kind.
 func (t *Table) elsewhere(kind Kind, path string) bool {
 	for i := range t.byPath {

@@ -14,6 +14,7 @@ import (
 // applyAccess changes the accounts, roles, tokens or spaces. A change that succeeds takes a zxid, so a client that has seen
 // it is not served by a member that lacks it.
 func (m *Machine) applyAccess(t *txn.Txn) {
+	_ = m.server.Notify(Notice{Kind: AccessBegins, Record: t})
 	outcome, before := accounts.Outcome{}, m.Accounts.Version()
 	if why := m.Migration.Refusal(); why != nil { // the ensemble gives out the zxids
 		outcome.Reply = access.Reply{Code: sdk.CodeNotReadOnly, Error: why.Error()}

@@ -60,6 +60,7 @@ const (
 	MigrationCopies                         // a migration has replaced the state by an empty one
 	MigrationFinished                       // the cluster no longer follows the ensemble, and serves clients
 	LeaseRevoked                            // the write in Record has ended a lease
+	AccessBegins                            // Record may change the accounts; AccessApplied follows
 	AccessApplied                           // Record has changed the accounts, or was refused
 	KeysWritten                             // the transaction on keys in Record has succeeded
 	LapseApplied                            // the Lapse in Record was applied
