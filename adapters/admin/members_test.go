@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"testing"
+	"time"
 
 	"github.com/grove-coordination/grove/adapters/admin"
 	"github.com/grove-coordination/grove/sdk"
@@ -60,6 +61,49 @@ func TestReadinessWithVote(t *testing.T) {
 			if code, body := get(t, url+"/readyz?vote"); code != want {
 				t.Errorf("%s with ?vote: %d %s, want %d", role, code, body, want)
 			}
+		}
+	})
+}
+
+// copying is a host that has the leader's data from a certain time on.
+type copying struct {
+	host
+	until time.Time
+}
+
+func (c copying) Sync(ctx context.Context) error {
+	select {
+	case <-time.After(time.Until(c.until)):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func TestAMemberIsReadyOnceItHasCaughtUp(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		status := func() (sdk.Status, error) { return sdk.Status{Serving: true, Role: sdk.RoleFollower}, nil }
+		url, _ := serve(t, admin.Config{}, copying{host{status: status}, time.Now().Add(4 * time.Second)})
+		for _, want := range []int{http.StatusServiceUnavailable, http.StatusOK} {
+			if code, body := get(t, url+"/readyz"); code != want {
+				t.Errorf("%d %q, want %d", code, body, want)
+			}
+		}
+	})
+}
+
+func TestReadinessGivesEachAdviceOnce(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		const advice = ". Look first. Then act"
+		status := func() (sdk.Status, error) {
+			return sdk.Status{Why: "left out" + advice, Warnings: []string{"members: n2 calls" + advice}}, nil
+		}
+		url, _ := serve(t, admin.Config{}, surveyed{host{status: status}, []sdk.MemberState{
+			{Member: sdk.Member{ID: "n2"}, Problem: "a stranger" + advice}, {Member: sdk.Member{ID: "n3"}, Problem: "a stranger" + advice},
+		}})
+		want := "left out" + advice + "\nmembers: n2 calls\nmember n2 is down: a stranger\nmember n3 is down: a stranger\n"
+		if _, body := get(t, url+"/readyz"); body != want {
+			t.Errorf("%q, want %q", body, want)
 		}
 	})
 }

@@ -5,10 +5,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
@@ -19,7 +17,7 @@ import (
 func (s *Server) pages(host sdk.Host) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
-	mux.HandleFunc("GET /readyz", s.ready(host))
+	mux.HandleFunc("GET /readyz", (&readiness{host: host, remarks: s.cfg.Remarks}).serve)
 	mux.Handle("GET /metrics", promhttp.HandlerFor(s.cfg.Metrics, promhttp.HandlerOpts{}))
 	mux.HandleFunc("GET /status", s.status(host))
 	if s.cfg.Vitals != nil {
@@ -37,62 +35,6 @@ func (s *Server) pages(host sdk.Host) http.Handler {
 	mux.HandleFunc("GET /commands", s.listCommands)
 	mux.HandleFunc("GET /commands/{name}", s.command(host))
 	return mux
-}
-
-func (s *Server) ready(host sdk.Host) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		status, err := host.Status(r.Context())
-		switch {
-		case err != nil:
-			http.Error(w, err.Error(), http.StatusServiceUnavailable)
-			return
-		case !status.Serving:
-			http.Error(w, status.Why, http.StatusServiceUnavailable)
-		case r.URL.Query().Has("vote") && status.Role == sdk.RoleObserver:
-			http.Error(w, "this member serves clients, and has no vote", http.StatusServiceUnavailable)
-		default:
-			fmt.Fprintln(w, "ok")
-		}
-		if s.cfg.Remarks != nil {
-			for _, remark := range s.cfg.Remarks() {
-				fmt.Fprintln(w, remark)
-			}
-		}
-		for _, warning := range status.Warnings {
-			if strings.HasPrefix(warning, "members: ") {
-				fmt.Fprintln(w, warning)
-			}
-		}
-		if len(status.Members) != 1 {
-			tellMembers(r.Context(), w, host)
-		}
-	}
-}
-
-// tellMembers writes a line for each member that is down, lacks a part of the log, or waits for its vote.
-func tellMembers(ctx context.Context, w io.Writer, host sdk.Host) {
-	surveyor, ok := host.(sdk.Surveyor)
-	if !ok {
-		return
-	}
-	for _, m := range surveyor.MemberStates(ctx) {
-		switch {
-		case m.Waits:
-			fmt.Fprintf(w, "member %s waits for its vote%s\n", m.ID, after(": ", m.Problem))
-		case m.Problem != "":
-			fmt.Fprintf(w, "member %s is down: %s\n", m.ID, m.Problem)
-		case m.Behind > 0:
-			fmt.Fprintf(w, "member %s is %d log entries behind\n", m.ID, m.Behind)
-		}
-	}
-}
-
-// after is a text behind a separator; "" without a text.
-func after(separator, text string) string {
-	if text == "" {
-		return ""
-	}
-	return separator + text
 }
 
 // overview is the sdk.Status of a node and its frontends.

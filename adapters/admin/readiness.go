@@ -1,0 +1,106 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// catchUpTimeout is how long a request waits for a member that has just started to catch up.
+const catchUpTimeout = 3 * time.Second
+
+// readiness answers /readyz.
+type readiness struct {
+	host     sdk.Host
+	remarks  func() []string // Config.Remarks
+	caughtUp atomic.Bool     // once since the start; the status tells of a member that falls behind later
+}
+
+func (p *readiness) serve(w http.ResponseWriter, r *http.Request) {
+	status, err := p.status(r.Context())
+	said := sentences{}
+	switch {
+	case err != nil:
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	case !status.Serving:
+		http.Error(w, said.shorten(status.Why), http.StatusServiceUnavailable)
+	case r.URL.Query().Has("vote") && status.Role == sdk.RoleObserver:
+		http.Error(w, "this member serves clients, and has no vote", http.StatusServiceUnavailable)
+	default:
+		fmt.Fprintln(w, "ok")
+	}
+	if p.remarks != nil {
+		for _, remark := range p.remarks() {
+			fmt.Fprintln(w, remark)
+		}
+	}
+	for _, warning := range status.Warnings {
+		if strings.HasPrefix(warning, "members: ") {
+			fmt.Fprintln(w, said.shorten(warning))
+		}
+	}
+	if surveyor, ok := p.host.(sdk.Surveyor); ok && len(status.Members) != 1 {
+		for _, m := range surveyor.MemberStates(r.Context()) {
+			if problem := memberProblem(m); problem != "" {
+				fmt.Fprintln(w, "member", m.ID, said.shorten(problem))
+			}
+		}
+	}
+}
+
+// status returns the status of the host. A follower counts as serving only after it has caught up with a leader.
+func (p *readiness) status(ctx context.Context) (sdk.Status, error) {
+	status, err := p.host.Status(ctx)
+	syncer, ok := p.host.(sdk.Syncer)
+	if err != nil || !ok || !status.Serving || status.Role == sdk.RoleLeader || p.caughtUp.Load() {
+		return status, err
+	}
+	syncing, cancel := context.WithTimeout(context.WithoutCancel(ctx), catchUpTimeout) // if this probe gives up, the next one profits
+	defer cancel()
+	err = syncer.Sync(syncing)
+	if err == nil || errors.Is(err, sdk.CodeUnimplemented) {
+		p.caughtUp.Store(true)
+	}
+	status, err = p.host.Status(ctx)
+	if status.Serving && !p.caughtUp.Load() {
+		status.Serving, status.Why = false, "this member has not caught up with the leader yet"
+	}
+	return status, err
+}
+
+// memberProblem says whether a member is down, lacks a part of the log, or waits for its vote. Otherwise it returns "".
+func memberProblem(m sdk.MemberState) string {
+	switch {
+	case m.Waits && m.Problem == "":
+		return "waits for its vote"
+	case m.Waits:
+		return "waits for its vote: " + m.Problem
+	case m.Problem != "":
+		return "is down: " + m.Problem
+	case m.Behind > 0:
+		return fmt.Sprintf("is %d log entries behind", m.Behind)
+	}
+	return ""
+}
+
+// sentences holds those that a page has shown, so that it gives each advice once.
+type sentences map[string]bool
+
+// shorten returns the first sentence of a line, and those of the others that are new.
+func (s sentences) shorten(line string) string {
+	var kept []string
+	for i, sentence := range strings.Split(line, ". ") {
+		if i == 0 || !s[sentence] {
+			kept = append(kept, sentence)
+		}
+		s[sentence] = true
+	}
+	return strings.Join(kept, ". ")
+}
