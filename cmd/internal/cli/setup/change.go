@@ -143,7 +143,11 @@ func (in *initializer) renewCommand() *cobra.Command {
 			if err != nil {
 				return "", err
 			}
-			return reloadAdvice + " Give the users their files.", f.Renew()
+			advice = "Copy the members' files to their hosts: the servers use them for new connections. Give the users their files."
+			if authority != "" {
+				advice += "\nAfter a theft, also restart the members, which ends the thief's connections."
+			}
+			return advice, f.Renew()
 		}),
 	}
 	cmd.Flags().StringVar(&authority, "new-authority", "", "first replace the authority of this `GROUP`: members or clients")
