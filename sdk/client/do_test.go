@@ -19,6 +19,7 @@ func TestDoLeavesTheSessionAlone(t *testing.T) {
 		defer c.Close()
 		for _, op := range []sdk.Op{
 			{Kind: sdk.OpGetData, Path: "/", Watch: true}, {Kind: sdk.OpAddWatch, Path: "/"}, {Kind: sdk.OpAuth}, {Kind: sdk.OpCloseSession},
+			{Kind: sdk.OpKeeperMultiRead, Ops: []sdk.Op{{Kind: sdk.OpGetData, Path: "/", Watch: true}}},
 		} {
 			if _, err := c.Do(t.Context(), op); !errors.Is(err, sdk.CodeUnimplemented) {
 				t.Errorf("%v: %v", op.Kind, err)

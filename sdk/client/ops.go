@@ -189,8 +189,10 @@ func (c *Client) Sync(ctx context.Context, path string) error {
 // Do carries out one read or write that is given as an [sdk.Op], as [sdk.Caller.Do] does in a frontend. So code such as
 // sdk/history works over both. A multi that fails is no error: its codes are in the result. Do refuses watches and
 // operations on the session with [sdk.CodeUnimplemented], because the Client must keep track of those itself.
+// A server accepts the reads of ClickHouse Keeper only on a connection that has read /keeper/feature_flags.
 func (c *Client) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
-	if op.Watch || !slices.Contains(plainKinds, op.Kind) && !op.Kind.IsExtension() {
+	watches := op.Watch || op.Kind == sdk.OpKeeperMultiRead && slices.ContainsFunc(op.Ops, func(read sdk.Op) bool { return read.Watch })
+	if watches || !slices.Contains(plainKinds, op.Kind) && !op.Kind.IsExtension() {
 		return sdk.Result{}, fmt.Errorf("%v: Do sends only reads and writes without a watch: %w", op.Kind, sdk.CodeUnimplemented)
 	}
 	m, err := c.do(ctx, &op, nil)
@@ -201,4 +203,5 @@ func (c *Client) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
 var plainKinds = []sdk.OpKind{
 	sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL, sdk.OpDelete, sdk.OpExists, sdk.OpGetData, sdk.OpSetData,
 	sdk.OpGetACL, sdk.OpSetACL, sdk.OpGetChildren, sdk.OpGetChildren2, sdk.OpSync, sdk.OpMulti, sdk.OpWhoAmI,
+	sdk.OpFilteredList, sdk.OpListWithData, sdk.OpListRecursive, sdk.OpKeeperMultiRead,
 }

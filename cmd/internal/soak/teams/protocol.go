@@ -43,6 +43,12 @@ type conn interface {
 	close()
 }
 
+// searcher is a conn with more ways to read than get.
+type searcher interface {
+	// search returns the names of the reads that show a node or its data.
+	search(ctx context.Context, path string) ([]string, error)
+}
+
 // protocol opens connections.
 type protocol struct {
 	name string

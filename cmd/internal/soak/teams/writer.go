@@ -82,6 +82,10 @@ func (w *writer) tryForbidden(ctx context.Context, c conn) {
 	other := w.team.neighbour().node(w.protocol.name)
 	data, _ := c.get(ctx, other)
 	w.note(Privacy, len(data) == 0, "read %q from %s", data, other)
+	if s, ok := c.(searcher); ok {
+		found, _ := s.search(ctx, other)
+		w.note(Privacy, len(found) == 0, "found %s with %v", other, found)
+	}
 	err := c.put(ctx, w.path, value{Team: w.team.name, Padding: strings.Repeat("x", moduleLimit)}.encode())
 	w.note(Rules, err != nil, "wrote a value that the module refuses")
 }
