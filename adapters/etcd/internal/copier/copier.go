@@ -69,10 +69,7 @@ func (c *Copy) Run(ctx context.Context) (result Result, err error) {
 			err = cmp.Or(context.Cause(ctx), err)
 		}
 	}()
-	if c.revision, err = c.to.revision(ctx); err != nil {
-		return result, err
-	}
-	if err := c.send(ctx, nil); err != nil {
+	if err := c.announce(ctx); err != nil {
 		return result, err
 	}
 	if c.Users { // so that the end takes little time, and a user that cannot be copied is found early
@@ -106,6 +103,19 @@ func (c *Copy) Run(ctx context.Context) (result Result, err error) {
 	stopLeases()
 	err = c.users.finish(ctx, &result)
 	return result, err
+}
+
+// announce tells Grove that a copy begins, and learns its revision. A Grove that goes back to revision 1 for the copy is
+// unavailable for a moment.
+func (c *Copy) announce(ctx context.Context) (err error) {
+	for began := time.Now(); ; {
+		if c.revision, err = c.to.revision(ctx); err != nil {
+			return err
+		}
+		if err := c.send(ctx, nil); !retry(ctx, err, began) {
+			return err
+		}
+	}
 }
 
 // begin copies the keys of one revision into an empty Grove. Otherwise it compares both stores at Grove's revision.

@@ -17,6 +17,7 @@ import (
 //
 // The request is a WatchResponse. Its header has the revision at which the store must be, and its events are in ascending
 // order of their revisions. An event without a key only takes its revision. The response is a ResponseHeader.
+// A request without events begins a copy; see store.Store.RewindUnused.
 const ReceiveMethod = "/grove.etcd.Copy/Receive"
 
 // ErrOtherRevision is the error of ReceiveMethod if the store is not at the revision in the request.
@@ -45,6 +46,11 @@ type receiver struct{ planner }
 
 // receive sends one multi for each revision, all at once. Each checks that the one before it was applied.
 func (r *receiver) receive(ctx context.Context, revision int64, events []*mvccpb.Event) (*pb.ResponseHeader, error) {
+	if len(events) == 0 {
+		if err := r.store.RewindUnused(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if revision < 1 {
 		return nil, ErrOtherRevision
 	}

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -63,4 +64,38 @@ func skipRevisions(ctx context.Context, host sdk.Host, super *sdk.ReopeningCalle
 			"path", marker, "reason", status.Convert(refusal).Message())
 	}
 	return nil
+}
+
+var errRewound = status.Error(codes.Unavailable, "the unused root begins again at revision 1: copy again")
+
+// RewindUnused undoes skipRevisions for a copy of another etcd, unless a client has written below the root. A counter never
+// goes back, so it replaces the root with one that has the same ACL. Then it fails with Unavailable, as do all later calls,
+// and every frontend opens a new store.
+func (s *Store) RewindUnused(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+	if err := s.Barrier(ctx); err != nil {
+		return err
+	}
+	keys, err := s.Status(ctx)
+	if err != nil {
+		return Failure(err)
+	}
+	member, err := s.upkeep.host.Status(ctx)
+	if err != nil || keys.Revision != firstRevision(RestoreOf(member.Term)) || keys.Stat.NumChildren > 0 {
+		return Failure(err)
+	}
+	root := string(s.Root)
+	replies, err := call(ctx, s.upkeep.super, []sdk.Op{{Kind: sdk.OpMulti, Ops: []sdk.Op{ // the parent may be closed
+		{Kind: sdk.OpCheckRevision, Path: root, Revisions: sdk.Revisions{Modified: keys.Revision}},
+		{Kind: sdk.OpDelete, Path: root, Version: sdk.AnyVersion},
+		{Kind: sdk.OpPut, Path: root, ACL: keys.ACL},
+	}}}, false)
+	if err != nil {
+		return err
+	}
+	if code, _ := Outcome(&replies[0]); code == sdk.CodeBadVersion || code == sdk.CodeNotEmpty { // a client was quicker
+		return nil
+	}
+	return cmp.Or(Refusal(&replies[0]), errRewound)
 }
