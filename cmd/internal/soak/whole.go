@@ -131,7 +131,7 @@ func (w *whole) readLogs() error {
 	return nil
 }
 
-// extraPause returns how much longer the clients beside the teams wait between two calls. With Config.Whole every write wakes
+// extraPause returns how much longer the clients beside the teams wait between calls. With Config.Whole every write wakes
 // three processes of each member, and five members must fit on two cores.
 func (c *Config) extraPause() time.Duration {
 	if !c.Whole {
