@@ -65,10 +65,10 @@ func TestACopyRewindsAnUnusedRootOfARestoredCluster(t *testing.T) {
 func TestACopyLeavesAUsedRootOfARestoredCluster(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		from, to := serve(t, openNode(t), nil), serve(t, restoredMember{openNode(t), time.Hour}, nil)
-		written := to.put("a", "v", 0)
-		must(to.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: []byte("a")}))
+		written := to.put("/a", "v", 0)
+		must(to.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: []byte("/a")}))
 		_, err := etcd.Copy(t.Context(), from.conn, to.conn, nil, func(string) {})
 		expect(t, "the copy is refused", strings.Contains(fmt.Sprint(err), "no copy of this etcd"), true)
-		expect(t, "the next revision", to.put("a", "", 0), written+2)
+		expect(t, "the next revision", to.put("/a", "", 0), written+2)
 	})
 }
