@@ -123,9 +123,19 @@ func (c *checker) fill(info types.SegmentInfo) error {
 		return err
 	}
 	defer f.Close()
-	c.buf.Grow(int(info.SizeLimit+info.SizeLimit/16) + bytes.MinRead) // the last batch and the index of a full file exceed its size
+	// The last batch and the index of a full file exceed its size. A file that is too short needs less.
+	room := int(info.SizeLimit+info.SizeLimit/16) + bytes.MinRead
+	if c.buf.Cap() < room && hasSize(f, int64(info.SizeLimit)) {
+		c.buf = *bytes.NewBuffer(make([]byte, 0, room)) // Grow would write to every page
+	}
 	_, err = c.buf.ReadFrom(io.NewSectionReader(f, 0, math.MaxInt64))
 	return err
+}
+
+// hasSize reports whether a file has so many bytes or more.
+func hasSize(f io.ReaderAt, size int64) bool {
+	n, _ := f.ReadAt(make([]byte, 1), max(size-1, 0)) // the read of the whole file reports an error
+	return n == 1
 }
 
 func (c *checker) path(info types.SegmentInfo) string {
