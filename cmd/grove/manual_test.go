@@ -52,6 +52,9 @@ var (
 
 // TestManualLinks: what a page, or a README of any folder, links to is there, file and heading.
 func TestManualLinks(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it only reads text, which has no race")
+	}
 	for _, file := range markdown(t, "../..") {
 		for _, target := range links(prose(t, file)) {
 			if strings.Contains(target, "://") || strings.HasPrefix(target, "mailto:") {

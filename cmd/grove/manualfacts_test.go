@@ -118,6 +118,9 @@ func metricHelp(t *testing.T) map[string]string {
 
 // TestManualQuotesMessages: the messages that these pages explain are messages of the program.
 func TestManualQuotesMessages(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it only reads text, which has no race")
+	}
 	monitoring, _ := readPage("monitoring")
 	troubleshooting, _ := readPage("troubleshooting")
 	messages := literals(t)
