@@ -48,7 +48,7 @@ func memoryOf(t *sdk.Transaction) (bytes int64) {
 type boundedFeed struct {
 	sdk.Feed
 	memory   *feedMemory
-	ofClient bool  // the plugin's own feeds are few, so one that has waited in vain goes on without a gap
+	ofClient bool  // the plugin's own feeds are few, so one that has waited in vain continues without a gap
 	held     int64 // until the next call of Next, which comes when the plugin has taken the last result
 	gap      error
 }
@@ -70,7 +70,7 @@ func (f *boundedFeed) Next(ctx context.Context, dst []sdk.Transaction) (int, err
 	return n, err
 }
 
-// acquire waits for memory, and reports whether the feed may go on.
+// acquire waits for memory, and reports whether the feed may continue.
 func (f *boundedFeed) acquire(ctx context.Context, need int64) bool {
 	if need > f.memory.size {
 		return false

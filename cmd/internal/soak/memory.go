@@ -19,7 +19,7 @@ const (
 	listEvery    = 25 // measurements between two looks for new frontends
 )
 
-// memoryGuard stands in for a cgroup: it kills a server that passes the limit together with its frontends.
+// memoryGuard does the job of a cgroup: it kills a server that passes the limit together with its frontends.
 type memoryGuard struct {
 	limit   int64
 	report  *teams.Report

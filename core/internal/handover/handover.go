@@ -28,7 +28,7 @@ const (
 
 // The steps. The numbers never change.
 const (
-	stepProbe   = 1 // finds the members that answer, so that nobody holds while the leader waits for a dead one
+	stepProbe   = 1 // finds the members that answer, so that no member holds while the leader waits for a dead one
 	stepHold    = 2
 	stepRelease = 3 // the transfer has failed
 )

@@ -49,7 +49,7 @@ const (
 	RequestStanding RequestKind = 30 // a node without data asks for the cluster's id; see membership/standing.go. Not up to 0.3.0
 	RequestLogEnd   RequestKind = 31 // value: the index of the node's last entry; text: its term, and whether the node leads
 
-	RequestCharter RequestKind = 40 // a restored node asks who founds its cluster; see membership/rollcall.go. Not up to 0.4.0
+	RequestCharter RequestKind = 40 // a restored node asks for its founders; see membership/rollcall.go. Not up to 0.4.0
 )
 
 // Request is a question to another node.

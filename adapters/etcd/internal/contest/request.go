@@ -19,8 +19,8 @@ import (
 //
 //   - At an odd version, the request that wrote it may delete the key if it is unchanged. Any other request first claims the
 //     key: it writes it again, which makes the version even.
-//   - At an even version nobody deletes the key. A request that fails makes the version odd, but only while an older key
-//     proves that nobody has won with this one. It deletes the key if no other request claims it within claimTime.
+//   - At an even version no request deletes the key. One that fails makes the version odd, but only while an older key
+//     proves that no request has won with this one. It deletes the key if no other request claims it within claimTime.
 //
 // So a request that is not repeated writes once, and deletes its key at once when it fails.
 

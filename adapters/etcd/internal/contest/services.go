@@ -47,7 +47,7 @@ func (l Locks) Unlock(ctx context.Context, r *v3lockpb.UnlockRequest) (*v3lockpb
 		return nil, err
 	}
 	unlock := when(deleteOp(held.key))
-	if auth.CallerOf(ctx).Rights().Allow(sdk.KeySpan{Start: held.key}, sdk.PermRead) { // whoever locks may read
+	if auth.CallerOf(ctx).Rights().Allow(sdk.KeySpan{Start: held.key}, sdk.PermRead) { // a client that locks may read
 		unlock = when(deleteOp(held.key), createdAt(held))
 	}
 	deleted, err := l.KV.Txn(ctx, unlock)
