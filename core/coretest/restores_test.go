@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/grove-coordination/grove/core"
@@ -153,9 +154,21 @@ func (r *restores) gives(number string) {
 	r.given[number] = r.clusters
 }
 
+// awaitVotes waits until a member that came late has its vote. That changes the member list, which is part of a digest.
+func (s *script) awaitVotes() {
+	for _, i := range s.Running() {
+		s.await("a late member gets no vote", func() bool {
+			status, err := s.Node(i).Status(s.t.Context())
+			return err == nil && !slices.ContainsFunc(status.Members, func(m sdk.Member) bool { return m.Observer })
+		})
+	}
+	s.rest()
+}
+
 // verify checks that all members have the data and the accounts of the backup, and only the keys of their own cluster.
 func (r *restores) verify(s *script, keys int) {
 	s.rest()
+	s.awaitVotes()
 	ctx, digests := s.t.Context(), make(map[string]bool)
 	count := &sdk.KeyTxn{Then: []sdk.KeyStep{{Span: sdk.KeyPrefix("/")}, {Span: sdk.KeyPrefix(fmt.Sprint("/", r.clusters, "/"))}}}
 	for _, i := range s.Running() {
