@@ -1,7 +1,7 @@
 package core
 
 import (
-	"slices"
+	"fmt"
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/session"
@@ -32,36 +32,82 @@ func (w *watchRights) record(c *connections) {
 
 // silenced returns the connections that watch nodes which the change has hidden from them, and forgets the grants.
 func (w *watchRights) silenced(c *connections, change *accounts.Outcome) (list []*session.Served) {
+	defer func() {
+		clear(w.before)
+		w.before = w.before[:0]
+	}()
+	if !change.OtherRights {
+		return nil
+	}
+	byLogin := make(map[string]*hiddenTrees)
 	for _, watcher := range w.before {
-		if change.OtherRights && watcher.losesWatch(c, change.NewSpace) {
-			list = append(list, c.byID[watcher.id].Served)
+		conn := c.byID[watcher.id]
+		who := conn.Identities()
+		login := fmt.Sprintf("%#v", who)
+		if byLogin[login] == nil {
+			byLogin[login] = newHiddenTrees(c.state.Accounts, who, watcher.grants, change.NewSpace)
+		}
+		if hidden := byLogin[login]; len(hidden.roots) > 0 && c.watch.Any(watcher.id, hidden.silence) {
+			list = append(list, conn.Served)
 		}
 	}
-	clear(w.before)
-	w.before = w.before[:0]
 	return list
 }
 
-// losesWatch reports whether a watch covers a subtree whose grant is gone, or lies in a new space without a grant.
-func (w watcherGrants) losesWatch(c *connections, newSpace string) bool {
-	who := c.byID[w.id].Identities()
-	lost := w.grants.LostReads(accounts.GrantsOf(c.state.Accounts, who))
-	hidden := func(path string) bool {
-		most, _ := c.state.Accounts.Rights(who, path)
-		return most&sdk.PermRead == 0
+// hiddenTrees are the subtrees in which a change may have hidden nodes from one login.
+type hiddenTrees struct {
+	table *accounts.Table
+	who   []sdk.Identity
+	roots map[string]bool // of lost grants, of the spaces below them, and of a new space
+	above map[string]bool // the ancestors of the roots, except those of a new space, which would end all watches of "/"
+}
+
+func newHiddenTrees(table *accounts.Table, who []sdk.Identity, before accounts.Grants, newSpace string) *hiddenTrees {
+	h := &hiddenTrees{table: table, who: who, roots: make(map[string]bool), above: make(map[string]bool)}
+	lost := make(map[string]bool)
+	for _, root := range before.LostReads(accounts.GrantsOf(table, who)) {
+		lost[root] = true
+		h.addIfHidden(root)
 	}
-	lost = slices.DeleteFunc(lost, func(root string) bool { return !hidden(root) })
-	if len(lost) == 0 && newSpace == "" {
-		return false
-	}
-	return c.watch.Any(w.id, func(kind watch.Kind, path string) bool {
-		inside := newSpace != "" && sdk.Below(path, newSpace)
-		for _, root := range lost {
-			if kind == watch.Recursive && sdk.Below(root, path) {
-				return true
+	if len(lost) > len(h.roots) { // a grant above a space hides only the space
+		for _, space := range table.Spaces() {
+			if belowAny(space.Path, lost) {
+				h.addIfHidden(space.Path)
 			}
-			inside = inside || sdk.Below(path, root)
 		}
-		return inside && hidden(path)
-	})
+	}
+	if newSpace != "" {
+		h.roots[newSpace] = true
+	}
+	return h
+}
+
+func (h *hiddenTrees) addIfHidden(root string) {
+	if !h.hides(root) {
+		return
+	}
+	h.roots[root] = true
+	for at := root; at != ""; at, _ = sdk.SplitPath(at) {
+		h.above[at] = true
+	}
+}
+
+func (h *hiddenTrees) hides(path string) bool {
+	most, _ := h.table.Rights(h.who, path)
+	return most&sdk.PermRead == 0
+}
+
+// silence reports whether a watch loses events.
+func (h *hiddenTrees) silence(kind watch.Kind, path string) bool {
+	return kind == watch.Recursive && h.above[path] || belowAny(path, h.roots) && h.hides(path)
+}
+
+// belowAny reports whether a path or one of its ancestors is among the roots.
+func belowAny(path string, roots map[string]bool) bool {
+	for ; path != ""; path, _ = sdk.SplitPath(path) {
+		if roots[path] {
+			return true
+		}
+	}
+	return false
 }

@@ -14,6 +14,7 @@ func TestOnlyAWatcherThatLosesItsRightIsDisconnected(t *testing.T) {
 		n := openNode(t, Config{ID: "n1"})
 		token := withTeam(t, n)
 		mustAccess(t, n, access.Request{Do: access.AddRole, Name: "team.all", Grants: grantOn("/team", sdk.PermRead)})
+		mustAccess(t, n, access.Request{Do: access.AddRole, Name: "auditor", Grants: grantOn("/", sdk.PermRead)})
 		reader, all := []string{"team.reader"}, []string{"team.all"}
 		swap := func(from, to []string) access.Request {
 			return access.Request{Do: access.ChangeAccount, Name: "ben", RemoveRoles: from, Roles: to}
@@ -28,6 +29,8 @@ func TestOnlyAWatcherThatLosesItsRightIsDisconnected(t *testing.T) {
 			{"a new space", access.Request{Do: access.AddSpace, Name: "new", Path: "/new"}, "/team/hidden-before", "/new/x"},
 			{"a removed role", access.Request{Do: access.RemoveRole, Name: "team.reader"}, "/", "/team/app"},
 			{"a first role", swap(nil, all), "/new/x", ""},
+			{"a role above the spaces", swap(nil, []string{"auditor"}), "/new/x", ""},
+			{"the loss of that role", swap([]string{"auditor"}, nil), "/team/app", "/new/x"},
 			{"a removed space", access.Request{Do: access.RemoveSpace, Name: "team", Force: true}, "/team/app", ""},
 		} {
 			watchers := map[string]*client{}
