@@ -69,6 +69,9 @@ func (c *Copy) Run(ctx context.Context) (result Result, err error) {
 			err = cmp.Or(context.Cause(ctx), err)
 		}
 	}()
+	if _, err := c.from.revision(ctx); err != nil { // before Grove goes back to revision 1
+		return result, err
+	}
 	if err := c.announce(ctx); err != nil {
 		return result, err
 	}
