@@ -65,10 +65,13 @@ func (l etcdLock) compete(ctx context.Context, conn etcdConn) error {
 		return err
 	}
 	key, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: held.Key, Revision: held.Header.Revision})
-	if err != nil || len(key.Kvs) == 0 {
+	if err != nil {
 		return err
 	}
-	h.token, h.got = key.Kvs[0].CreateRevision, time.Now()
+	h.got = time.Now()
+	if len(key.Kvs) > 0 { // a lock without its key has the token 0, and fails the check of fencing
+		h.token = key.Kvs[0].CreateRevision
+	}
 	pause(ctx, rand.N(time.Second))
 	h.beliefs, h.released = []belief{{promised: h.asked.Add(etcdLeaseTTL), node: overEtcd}}, time.Now()
 	l.locks.record(h)

@@ -21,6 +21,7 @@ type writer struct {
 	// Only the writer's goroutine uses these.
 	generation int64          // of the space, when the last acknowledged write was sent
 	unanswered map[int64]bool // the numbers of writes that may be applied at any time
+	lastRead   int64
 }
 
 // use writes and reads until the connection fails.
@@ -56,6 +57,7 @@ func (w *writer) readBack(ctx context.Context, c conn) error {
 		return err
 	}
 	got, want := decode(data), w.acknowledged.Load()
+	w.lastRead = got.Number
 	if want > 0 && w.generation == w.team.generation.Load() {
 		w.note(Writes, got.Number == want || w.unanswered[got.Number], "read %q after write %d was acknowledged", data, want)
 	}
@@ -72,6 +74,7 @@ func (w *writer) write(ctx context.Context, c conn) error {
 		return err
 	}
 	w.generation = generation
+	delete(w.unanswered, w.lastRead) // that write was applied before this one
 	w.acknowledged.Store(number)
 	w.successes.Add(1)
 	return nil
