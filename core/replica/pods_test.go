@@ -247,7 +247,7 @@ func TestALoneServerSaysThatAnotherClusterExpectsIt(t *testing.T) {
 		n.cfg.Members = nil
 		c.start(n)
 		c.settle()
-		if got := n.log.MemberWarnings(); len(got) != 1 || !strings.Contains(got[0], "of another cluster counts this server as its member") {
+		if got := n.log.MemberWarnings(); len(got) != 1 || !strings.Contains(got[0], "counts this server as its member, or did in the last 30s") {
 			t.Errorf("n3 warns: %q", got)
 		}
 		c.net.Cut("n1", "n3")

@@ -93,7 +93,8 @@ func (n *Node) Warnings() (texts []string) {
 		texts = append(texts, fmt.Sprintf("members: they cannot follow the StatefulSet: %v", last.err))
 	}
 	if caller, at := n.Port.LastStranger(); time.Since(at) < warningTime {
-		texts = append(texts, fmt.Sprintf("members: %s of another cluster counts this server as its member. %s", caller, strangerAdvice))
+		texts = append(texts, fmt.Sprintf("members: %s of another cluster counts this server as its member, or did in the last %v. %s",
+			caller, warningTime, strangerAdvice))
 	}
 	return texts
 }

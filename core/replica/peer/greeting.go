@@ -87,5 +87,5 @@ func (p *Port) warnUnknown(conn net.Conn, err error) {
 // warnOtherCluster logs that a node of another cluster connected: an address, or a data folder, is wrong somewhere.
 func (p *Port) warnOtherCluster(conn net.Conn, id cluster.ID) {
 	p.logger.WarnSometimes("other cluster", "a node of another cluster was refused", "from", conn.RemoteAddr(), "its_cluster", id,
-		"this_cluster", p.Cluster(), "hint", "is cluster.members the same on every node?")
+		"this_cluster", p.Cluster(), "hint", "an address or cluster.members is wrong, or a restore has left out a member")
 }
