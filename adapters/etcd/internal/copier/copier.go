@@ -69,7 +69,7 @@ func (c *Copy) Run(ctx context.Context) (result Result, err error) {
 			err = cmp.Or(context.Cause(ctx), err)
 		}
 	}()
-	if _, err := c.from.revision(ctx); err != nil { // before Grove goes back to revision 1
+	if err := c.checkSource(ctx); err != nil { // before Grove goes back to revision 1
 		return result, err
 	}
 	if err := c.announce(ctx); err != nil {
@@ -106,6 +106,17 @@ func (c *Copy) Run(ctx context.Context) (result Result, err error) {
 	stopLeases()
 	err = c.users.finish(ctx, &result)
 	return result, err
+}
+
+// checkSource returns an error if etcd does not answer, or refuses what the copy must read.
+func (c *Copy) checkSource(ctx context.Context) error {
+	if c.Users {
+		if _, err := c.from.directory(ctx); err != nil {
+			return err
+		}
+	}
+	_, err := c.from.revision(ctx)
+	return err
 }
 
 // announce tells Grove that a copy begins, and learns its revision. A Grove that goes back to revision 1 for the copy is
