@@ -132,6 +132,7 @@ func (r *routes) backOff(why error) {
 // forward passes each connection that nats-server opens to a listener on to a member. Nats-server itself retries after a
 // failure.
 func (r *routes) forward(listener net.Listener, member string) {
+	turn := &redial{self: r.self, other: member}
 	for {
 		conn, err := listener.Accept()
 		if r.ctx.Err() != nil {
@@ -151,6 +152,7 @@ func (r *routes) forward(listener net.Listener, member string) {
 				r.backOff(fmt.Errorf("%s is not a member", member))
 				return
 			}
+			turn.await(r.ctx)
 			other, err := relay.Dial(r.ctx, r.relay, member)
 			if err == nil {
 				_, err = fmt.Fprintln(other, r.self, r.password)
@@ -159,7 +161,9 @@ func (r *routes) forward(listener net.Listener, member string) {
 				r.backOff(fmt.Errorf("%s: %w", member, err)) // before nats-server tries again
 				return
 			}
+			began := time.Now()
 			r.splice(conn, other, member)
+			turn.ended(time.Since(began))
 		})
 	}
 }
