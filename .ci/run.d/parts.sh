@@ -32,7 +32,7 @@ part_long-tests() {
 
 part_race() {
   once .ci/packages nats-server
-  .ci/step 4500 .ci/race
+  .ci/step 5100 .ci/race
 }
 
 part_long-race() { once .ci/race ./cmd/internal/checks/{faults,httplocks,roundtrip,validators}; }

@@ -12,6 +12,7 @@ import (
 // TestDeterminism applies the same random ops to two trees, one of which is saved and loaded again and again: outcomes,
 // effects and hashes stay the same. A write that failed, of whichever kind, leaves the tree as it was.
 func TestDeterminism(t *testing.T) {
+	skipIfShort(t)
 	const writes = 4000
 	one, other := New(), New()
 	r, s := rand.New(rand.NewPCG(3, 4)), rand.New(rand.NewPCG(3, 4))
@@ -171,4 +172,12 @@ func checkQuotas(t *testing.T, tree *Tree) (quotas, stats int) {
 		stats++
 	}
 	return len(tree.quotas.byPath), stats
+}
+
+// skipIfShort keeps a long test with one goroutine out of the run with the race detector.
+func skipIfShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("one goroutine has no race")
+	}
 }

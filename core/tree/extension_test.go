@@ -92,6 +92,7 @@ func TestPutCreatesOrSets(t *testing.T) {
 }
 
 func TestDeleteTreeIsAllOrNothing(t *testing.T) {
+	skipIfShort(t)
 	g := newGrove(t)
 	g.write(sdk.OK, allOf(putOp("/a/b/c", 0), putOp("/a/b-c/d", 0), putOp("/ab", 0)))
 	g.write(sdk.OK, sdk.Op{Kind: sdk.OpSetACL, Path: "/a/b-c", ACL: []sdk.ACL{readable}, Version: -1})

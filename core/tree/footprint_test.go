@@ -22,6 +22,7 @@ var filler = Actor{Session: 1, Identities: []sdk.Identity{sdk.Super}}
 
 // For each kind of node, the footprint is within a quarter of the heap that the tree takes, and a snapshot keeps it.
 func TestFootprintIsCloseToTheHeap(t *testing.T) {
+	skipIfShort(t)
 	for name, kind := range map[string]struct {
 		count int
 		shape func(i int, op *sdk.Op)

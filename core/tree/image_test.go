@@ -64,6 +64,7 @@ func TestImageStandsStill(t *testing.T) {
 // TestManyImages captures images between random writes, walks and saves them in pieces while writes go on, and releases
 // them in no order: each is the tree as it was when it was captured, at every path.
 func TestManyImages(t *testing.T) {
+	skipIfShort(t)
 	for seed := range uint64(30) {
 		r := rand.New(rand.NewPCG(seed, 10))
 		tree, zxid := New(), int64(0)

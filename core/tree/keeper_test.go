@@ -21,6 +21,7 @@ func withChildren(t *testing.T, children int, data []byte) *Tree {
 
 // ClickHouse deletes in portions after CodeNotEmpty, so that is also the code for Grove's own limit.
 func TestRemoveRecursiveStopsAtTheLimitOfATransaction(t *testing.T) {
+	skipIfShort(t)
 	tree := withChildren(t, sdk.MaxTransactionNodes, nil)
 	remove := func(path string) (sdk.Code, int) {
 		_, code, effects := tree.Write(Stamp{Zxid: 2}, Actor{}, &sdk.Op{Kind: sdk.OpRemoveRecursive, Path: path, Limit: 1 << 30}, nil)

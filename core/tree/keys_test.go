@@ -243,6 +243,7 @@ func (d keyDice) txn(depth int) *sdk.KeyTxn {
 
 // A second tree builds no results, and is loaded from a snapshot now and then. It must stay equal to the first.
 func TestTransactionsOnKeysAgreeWithAMap(t *testing.T) {
+	skipIfShort(t)
 	for seed := range uint64(4) {
 		k, follower, model := newKeyTree(t), newKeyTree(t), &keyModel{keys: map[string]sdk.Key{}, revision: 1}
 		dice := keyDice{Rand: rand.New(rand.NewPCG(seed, 0))}
@@ -446,6 +447,7 @@ func TestRolesDecideAboutKeysAndACLsAlsoAboutTheirParents(t *testing.T) {
 }
 
 func TestKeysHaveNoLimitsOfOtherWrites(t *testing.T) {
+	skipIfShort(t)
 	k := newKeyTree(t)
 	deep := keyPut(strings.Repeat("/abc", 2*sdk.MaxPutParents), "v")
 	deep.Lease = 1
