@@ -235,12 +235,10 @@ func declare(t *testing.T, url string, config jetstream.ConsumerConfig) (consume
 }
 
 // Programs declare their consumers again after servers have joined, and continue at their places under every deliver
-// policy.
+// policy. It runs alone, because a merge goes on without a member that misses the roll calls, and publishes a gap.
 func TestConsumersKeepTheirSettingsAndPlaces(t *testing.T) {
-	t.Parallel()
 	for name, owners := range map[string]int{"one server grows to three": 1, "three streams of an earlier release merge": 3} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			c, start := openCell(t), time.Now().Add(-time.Hour).UTC().Truncate(time.Second)
 			c.size.Store(int32(owners))
 			c.old.Store(true)
