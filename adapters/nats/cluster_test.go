@@ -275,8 +275,8 @@ func TestConsumerContinuesAtAnotherMember(t *testing.T) {
 }
 
 // Servers that were alone bring their streams: nothing is lost, and their durable consumers continue where they were.
+// It runs alone, because the merge has timeouts.
 func TestStreamsMoveIntoTheGroup(t *testing.T) {
-	t.Parallel()
 	c := openCell(t)
 	for i := range c.adapters {
 		c.run(i, false)

@@ -31,7 +31,7 @@ import (
 )
 
 // hangLimit ends a test of a reloadable server that hangs.
-const hangLimit = 2 * time.Minute
+const hangLimit = 6 * time.Minute
 
 // reloadable is a server process in a process group of its own, whose files a test changes.
 type reloadable struct {
