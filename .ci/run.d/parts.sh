@@ -41,7 +41,7 @@ part_lint() {
   once sh -c '! gofmt -l . | grep .'
   once go vet ./...
   once go vet -tags planted,powercut ./core/... ./cmd/internal/checks/faults
-  once go vet -tags guests,oracle,registry,upgrade ./sdk/guest ./cmd/internal/modulefile ./adapters/zookeeper/oracle ./cmd/internal/migration ./cmd/internal/checks/upgrade
+  once go vet -tags guests,oracle,registry,upgrade ./sdk/guest ./cmd/internal/rules/modulefile ./adapters/zookeeper/oracle ./cmd/internal/data/migration ./cmd/internal/checks/upgrade
   once go -C examples/benchmark vet .
   repeatable .ci/lint
 }
@@ -68,7 +68,7 @@ part_etcd-oracle() {
 
 part_oracle() {
   need_java
-  once .ci/gotest -tags oracle -count=1 -timeout 20m -parallel 4 ./adapters/zookeeper/oracle ./cmd/internal/migration
+  once .ci/gotest -tags oracle -count=1 -timeout 20m -parallel 4 ./adapters/zookeeper/oracle ./cmd/internal/data/migration
 }
 
 part_migration() {
@@ -128,7 +128,7 @@ part_nats() { once .ci/nats; }
 part_powercut() { once .ci/powercut; }
 part_registry() {
   once .ci/packages docker-registry
-  once .ci/gotest -tags registry -count=1 -run TestRealRegistry ./cmd/internal/modulefile
+  once .ci/gotest -tags registry -count=1 -run TestRealRegistry ./cmd/internal/rules/modulefile
 }
 part_simulation() { once .ci/simulation; }
 part_soak() { once .ci/soak; }

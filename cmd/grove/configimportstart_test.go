@@ -15,8 +15,8 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
 	"github.com/grove-coordination/grove/cmd/internal/cli/data"
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/cmd/internal/network"
-	"github.com/grove-coordination/grove/cmd/internal/network/networktest"
+	"github.com/grove-coordination/grove/cmd/internal/system/network"
+	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )

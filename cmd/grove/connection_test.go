@@ -23,8 +23,8 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/cmd/internal/network/networktest"
 	"github.com/grove-coordination/grove/cmd/internal/server"
+	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
 )
 
 // pair writes a certificate for 127.0.0.1, which is its own authority, and its key.

@@ -12,7 +12,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/cli/data"
 	"github.com/grove-coordination/grove/cmd/internal/cli/nodes"
-	"github.com/grove-coordination/grove/cmd/internal/spool"
+	"github.com/grove-coordination/grove/cmd/internal/system/spool"
 )
 
 func main() {

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/network"
+	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/simtest"
 	"github.com/grove-coordination/grove/sdk/wire"

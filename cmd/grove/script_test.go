@@ -19,9 +19,9 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/cmd/internal/network"
 	"github.com/grove-coordination/grove/cmd/internal/server"
 	"github.com/grove-coordination/grove/cmd/internal/server/servertest"
+	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk/plugin"
 )

@@ -16,7 +16,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/server"
 	"github.com/grove-coordination/grove/cmd/internal/server/reloadsocket"
-	"github.com/grove-coordination/grove/cmd/internal/soak/machine"
+	"github.com/grove-coordination/grove/cmd/internal/tools/soak/machine"
 )
 
 const serveName = "serve"

@@ -17,8 +17,8 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
-	"github.com/grove-coordination/grove/cmd/internal/network"
-	"github.com/grove-coordination/grove/cmd/internal/network/networktest"
+	"github.com/grove-coordination/grove/cmd/internal/system/network"
+	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
 )
 
 // sampleArgs has the arguments of the commands for which those in the usage line do not do. ADDRESS stands for the server.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/cmd/internal/network/networktest"
+	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
 

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/grove-coordination/grove/cmd/internal/network"
-	"github.com/grove-coordination/grove/cmd/internal/network/networktest"
+	"github.com/grove-coordination/grove/cmd/internal/system/network"
+	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/network/networktest"
+	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
 )
 
 // The only server of a watch is away for a while. The command says so, and does not seem to watch.

@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
-	"github.com/grove-coordination/grove/cmd/internal/network"
+	"github.com/grove-coordination/grove/cmd/internal/system/network"
 )
 
 // secureScheme starts the address of an admin port that speaks TLS. The address of a plain one is only HOST:PORT.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
-	"github.com/grove-coordination/grove/cmd/internal/network"
+	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 

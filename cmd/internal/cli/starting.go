@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/network"
+	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 

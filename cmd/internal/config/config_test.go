@@ -14,7 +14,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/kerberos"
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
-	"github.com/grove-coordination/grove/cmd/internal/datakey"
+	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/digest"
 )

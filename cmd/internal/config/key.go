@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
-	"github.com/grove-coordination/grove/cmd/internal/datakey"
+	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
 )
 
 func parseKeyFile(value any) (string, error) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/grove-coordination/grove/cmd/internal/datakey"
+	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
 )
 
 func TestKeySettings(t *testing.T) {

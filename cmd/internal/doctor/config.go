@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/nats"
+	"github.com/grove-coordination/grove/cmd/internal/access/identity"
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/cmd/internal/identity"
 	"github.com/grove-coordination/grove/sdk/pemfile"
 )
 

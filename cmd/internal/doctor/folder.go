@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/cmd/internal/offline"
+	"github.com/grove-coordination/grove/cmd/internal/data/offline"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 

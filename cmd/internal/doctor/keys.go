@@ -7,8 +7,8 @@ import (
 	"runtime"
 	"strings"
 
-	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
 )
 
 // Encryption holds what a server says about its encryption at rest.

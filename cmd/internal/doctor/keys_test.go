@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/grove-coordination/grove/cmd/internal/datakey"
+	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
 )
 
 func TestDoctorChecksTheKeyFile(t *testing.T) {

@@ -3,7 +3,7 @@ package doctor
 import (
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/spool"
+	"github.com/grove-coordination/grove/cmd/internal/system/spool"
 )
 
 // recentDrop is how long a dropped line causes a warning.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/spool"
+	"github.com/grove-coordination/grove/cmd/internal/system/spool"
 )
 
 // A log causes a warning while it cannot be written, and for an hour after it has dropped a line.

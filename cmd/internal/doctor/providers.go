@@ -1,8 +1,8 @@
 package doctor
 
 import (
+	"github.com/grove-coordination/grove/cmd/internal/access/openid"
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/cmd/internal/openid"
 )
 
 // checkProviders reports the OpenID Connect providers whose keys a member cannot get. It serves all other clients,

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/openid"
+	"github.com/grove-coordination/grove/cmd/internal/access/openid"
 	"github.com/grove-coordination/grove/plugins"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/etcd"
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/cmd/internal/etcdport"
+	"github.com/grove-coordination/grove/cmd/internal/server/etcdport"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 )

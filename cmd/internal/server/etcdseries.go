@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/grove-coordination/grove/cmd/internal/etcdport"
+	"github.com/grove-coordination/grove/cmd/internal/server/etcdport"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 )

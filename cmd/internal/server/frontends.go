@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/cmd/internal/access/openid"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
-	"github.com/grove-coordination/grove/cmd/internal/openid"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 	"github.com/grove-coordination/grove/cmd/internal/server/health"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"

@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/network"
-	"github.com/grove-coordination/grove/cmd/internal/network/networktest"
 	"github.com/grove-coordination/grove/cmd/internal/server"
 	"github.com/grove-coordination/grove/cmd/internal/server/servertest"
+	"github.com/grove-coordination/grove/cmd/internal/system/network"
+	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/simtest"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/cmd/internal/datakey"
+	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
 )
 
 // loadKeys returns the keys of the data folder, or nil if the configuration names none.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/cmd/internal/network"
+	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/cmd/internal/network/networktest"
+	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
 

@@ -8,10 +8,10 @@ import (
 
 	"google.golang.org/grpc/grpclog"
 
-	"github.com/grove-coordination/grove/cmd/internal/audit"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
-	"github.com/grove-coordination/grove/cmd/internal/spool"
+	"github.com/grove-coordination/grove/cmd/internal/server/audit"
+	"github.com/grove-coordination/grove/cmd/internal/system/spool"
 )
 
 // levelOf returns the level of c. It panics on an invalid level, which package config never returns.

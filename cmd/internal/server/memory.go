@@ -5,7 +5,7 @@ import (
 	"os"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/cmd/internal/memlimit"
+	"github.com/grove-coordination/grove/cmd/internal/system/memlimit"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk/budget"

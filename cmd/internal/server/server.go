@@ -9,14 +9,14 @@ import (
 	"sync"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/access/openid"
+	"github.com/grove-coordination/grove/cmd/internal/access/recovery"
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/cmd/internal/openid"
-	"github.com/grove-coordination/grove/cmd/internal/recovery"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 	"github.com/grove-coordination/grove/cmd/internal/server/gcpacer"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
 	"github.com/grove-coordination/grove/cmd/internal/server/reloadsocket"
-	"github.com/grove-coordination/grove/cmd/internal/spool"
+	"github.com/grove-coordination/grove/cmd/internal/system/spool"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
 )

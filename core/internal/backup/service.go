@@ -2,8 +2,8 @@
 // the entries of the log. It also remembers when the last backup was stored.
 //
 // Package control passes it the requests of operators, after it has checked their permission. The snapshot comes from
-// package store, and the entries from core/replica. On the other end, cmd/internal/backup sends the requests, and
-// cmd/internal/offline writes and restores the files.
+// package store, and the entries from core/replica. On the other end, cmd/internal/data/backup sends the requests, and
+// cmd/internal/data/offline writes and restores the files.
 package backup
 
 import (

@@ -2,7 +2,7 @@
 // and proposes the ensemble's data and transactions as records of the log, until the operator finishes the migration.
 //
 // Package control passes it the operators' steps, after it has checked their permission. Package fsm applies the records,
-// and holds the phase. An [Ensemble] speaks ZooKeeper's quorum protocol; cmd/internal/migration has the implementation.
+// and holds the phase. An [Ensemble] speaks ZooKeeper's quorum protocol; cmd/internal/data/migration has the implementation.
 package migrate
 
 import (

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/soak"
+	"github.com/grove-coordination/grove/cmd/internal/tools/soak"
 )
 
 // long selects the long form of the tests.

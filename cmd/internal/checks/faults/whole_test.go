@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/soak"
-	"github.com/grove-coordination/grove/cmd/internal/soak/teams"
+	"github.com/grove-coordination/grove/cmd/internal/tools/soak"
+	"github.com/grove-coordination/grove/cmd/internal/tools/soak/teams"
 )
 
 // wholeBugs has a bug for each main check of the whole soak. Each is a statement that the test puts before a line of a

@@ -21,7 +21,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/soak"
+	"github.com/grove-coordination/grove/cmd/internal/tools/soak"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )

@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/grove-coordination/grove/cmd/internal/backup"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/offline"
+	"github.com/grove-coordination/grove/cmd/internal/data/backup"
+	"github.com/grove-coordination/grove/cmd/internal/data/offline"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
 )

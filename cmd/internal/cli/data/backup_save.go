@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/grove-coordination/grove/cmd/internal/backup"
-	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/offline"
+	"github.com/grove-coordination/grove/cmd/internal/data/backup"
+	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
+	"github.com/grove-coordination/grove/cmd/internal/data/offline"
 )
 
 func backupSaveCommand(env *cli.Env, version string) *cobra.Command {

@@ -4,7 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/offline"
+	"github.com/grove-coordination/grove/cmd/internal/data/offline"
 )
 
 func backupVerifyCommand(env *cli.Env) *cobra.Command {

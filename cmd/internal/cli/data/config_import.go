@@ -11,7 +11,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/cmd/internal/zoocfg"
+	"github.com/grove-coordination/grove/cmd/internal/setup/zoocfg"
 )
 
 func configCommand(out *cli.Output) *cobra.Command {

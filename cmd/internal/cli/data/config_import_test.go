@@ -11,7 +11,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/cmd/internal/zoocfg"
+	"github.com/grove-coordination/grove/cmd/internal/setup/zoocfg"
 )
 
 // fullZooCfg has every setting that Grove translates, except the properties that only Java's command line can set.

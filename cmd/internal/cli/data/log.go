@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/offline"
+	"github.com/grove-coordination/grove/cmd/internal/data/offline"
 )
 
 func logCommand(out *cli.Output) *cobra.Command {

@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/datakey"
+	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
+	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
 )
 
 // standardStream means standard input and standard output in place of a file.

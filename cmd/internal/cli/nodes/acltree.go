@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/subtree"
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/core/history"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"

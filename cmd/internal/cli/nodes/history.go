@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/historypolicy"
+	"github.com/grove-coordination/grove/cmd/internal/data/historypolicy"
 	core "github.com/grove-coordination/grove/core/history"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"

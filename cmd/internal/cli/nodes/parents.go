@@ -7,7 +7,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/grove-coordination/grove/cmd/internal/subtree"
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/supervisor"
+	"github.com/grove-coordination/grove/cmd/internal/system/supervisor"
 )
 
 // healthCheck runs the shell command of --check, one run at a time.

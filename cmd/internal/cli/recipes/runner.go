@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/supervisor"
+	"github.com/grove-coordination/grove/cmd/internal/system/supervisor"
 )
 
 // These commands exit with the status of the user's command, with cli.ExitLost, or with one of the following.

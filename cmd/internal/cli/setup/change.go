@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/clusterdir"
+	"github.com/grove-coordination/grove/cmd/internal/setup/clusterdir"
 )
 
 const reloadAdvice = "Copy the members' files to their hosts, and send the servers SIGHUP."

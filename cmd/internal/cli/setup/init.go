@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/clusterdir"
+	"github.com/grove-coordination/grove/cmd/internal/setup/clusterdir"
 )
 
 // maxDays limits --days to less than the lifetime of an authority.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/grove-coordination/grove/cmd/internal/access/recovery"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/cmd/internal/recovery"
 )
 
 // RecoverCommand returns the subcommand recover of the command user.

@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/grove-coordination/grove/cmd/internal/authority"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/cmd/internal/kubernetes"
+	"github.com/grove-coordination/grove/cmd/internal/setup/authority"
+	"github.com/grove-coordination/grove/cmd/internal/setup/kubernetes"
 	"github.com/grove-coordination/grove/sdk/access"
 )
 

@@ -8,10 +8,10 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/etcdport"
 	"github.com/grove-coordination/grove/cmd/internal/logins"
+	"github.com/grove-coordination/grove/cmd/internal/server/etcdport"
 	"github.com/grove-coordination/grove/cmd/internal/server/gcpacer"
-	"github.com/grove-coordination/grove/cmd/internal/soak/teams"
+	"github.com/grove-coordination/grove/cmd/internal/tools/soak/teams"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/plugin"
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"

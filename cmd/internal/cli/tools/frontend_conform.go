@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/conform"
+	"github.com/grove-coordination/grove/cmd/internal/tools/conform"
 	"github.com/grove-coordination/grove/plugins"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/frontendkit"
+	"github.com/grove-coordination/grove/cmd/internal/tools/frontendkit"
 )
 
 func frontendNewCommand(out *cli.Output) *cobra.Command {

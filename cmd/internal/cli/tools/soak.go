@@ -10,7 +10,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
-	"github.com/grove-coordination/grove/cmd/internal/soak"
+	"github.com/grove-coordination/grove/cmd/internal/tools/soak"
 )
 
 const soakHelp = `Start a cluster of this program on free ports, and clients that read, write, and take locks and leases. Kill, stop and

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/trace"
+	"github.com/grove-coordination/grove/cmd/internal/tools/trace"
 )
 
 func traceCommand(env *cli.Env) *cobra.Command {

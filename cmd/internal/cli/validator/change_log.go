@@ -8,7 +8,7 @@ import (
 	"net/http"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/rehearse"
+	"github.com/grove-coordination/grove/cmd/internal/rules/rehearse"
 )
 
 // recentChanges is the number of bytes of the change log that the command keeps without --from.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/grove-coordination/grove/cmd/internal/access/own"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/own"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/wire"

@@ -11,7 +11,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
-	"github.com/grove-coordination/grove/cmd/internal/rulefolder"
+	"github.com/grove-coordination/grove/cmd/internal/rules/rulefolder"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 

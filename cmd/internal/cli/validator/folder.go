@@ -10,10 +10,10 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/grove-coordination/grove/cmd/internal/bundle"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/modulefile"
-	"github.com/grove-coordination/grove/cmd/internal/rulefolder"
+	"github.com/grove-coordination/grove/cmd/internal/rules/bundle"
+	"github.com/grove-coordination/grove/cmd/internal/rules/modulefile"
+	"github.com/grove-coordination/grove/cmd/internal/rules/rulefolder"
 	"github.com/grove-coordination/grove/core/admit"
 )
 

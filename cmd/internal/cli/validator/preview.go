@@ -12,8 +12,8 @@ import (
 	"github.com/rogpeppe/go-internal/diff"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/rehearse"
-	"github.com/grove-coordination/grove/cmd/internal/rulefolder"
+	"github.com/grove-coordination/grove/cmd/internal/rules/rehearse"
+	"github.com/grove-coordination/grove/cmd/internal/rules/rulefolder"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/wasm"
 )

@@ -10,8 +10,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/grove-coordination/grove/cmd/internal/access/own"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/own"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )

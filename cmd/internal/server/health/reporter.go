@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/access/openid"
+	"github.com/grove-coordination/grove/cmd/internal/access/own"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
-	"github.com/grove-coordination/grove/cmd/internal/openid"
-	"github.com/grove-coordination/grove/cmd/internal/own"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/plugins"

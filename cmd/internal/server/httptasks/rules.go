@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/adapters/http"
+	"github.com/grove-coordination/grove/cmd/internal/access/own"
 	"github.com/grove-coordination/grove/cmd/internal/cli/validator"
-	"github.com/grove-coordination/grove/cmd/internal/own"
-	"github.com/grove-coordination/grove/cmd/internal/rehearse"
+	"github.com/grove-coordination/grove/cmd/internal/rules/rehearse"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
 )

@@ -5,7 +5,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/grove-coordination/grove/adapters/http"
-	"github.com/grove-coordination/grove/cmd/internal/subtree"
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 )
 
 // maxCompared limits the bytes of old and new data in the answer to a dry run.

@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
-	"github.com/grove-coordination/grove/cmd/internal/timing"
+	"github.com/grove-coordination/grove/cmd/internal/server/timing"
 )
 
 // connectionMetrics registers the metrics that the ZooKeeper frontends update. The plain port and the TLS port share them.

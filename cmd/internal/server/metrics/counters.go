@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/http"
-	"github.com/grove-coordination/grove/cmd/internal/timing"
+	"github.com/grove-coordination/grove/cmd/internal/server/timing"
 	"github.com/grove-coordination/grove/core"
 )
 

@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
-	"github.com/grove-coordination/grove/cmd/internal/spool"
+	"github.com/grove-coordination/grove/cmd/internal/system/spool"
 )
 
 // ObserveLogs registers the metrics of the server's log and of the audit log. It must be called only once.

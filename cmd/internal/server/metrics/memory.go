@@ -3,7 +3,7 @@ package metrics
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/grove-coordination/grove/cmd/internal/memlimit"
+	"github.com/grove-coordination/grove/cmd/internal/system/memlimit"
 	"github.com/grove-coordination/grove/core"
 )
 

@@ -5,8 +5,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
-	"github.com/grove-coordination/grove/cmd/internal/memlimit"
-	"github.com/grove-coordination/grove/cmd/internal/timing"
+	"github.com/grove-coordination/grove/cmd/internal/server/timing"
+	"github.com/grove-coordination/grove/cmd/internal/system/memlimit"
 	"github.com/grove-coordination/grove/core"
 )
 

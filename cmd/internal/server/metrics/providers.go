@@ -3,7 +3,7 @@ package metrics
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/grove-coordination/grove/cmd/internal/openid"
+	"github.com/grove-coordination/grove/cmd/internal/access/openid"
 )
 
 // ObserveProviders registers the metric of the OpenID Connect providers. It must be called only once.

@@ -1,0 +1,274 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
+	"github.com/grove-coordination/grove/cmd/internal/data/offline"
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/core/replica/disk"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Following says how a cluster is backed up continuously.
+type Following struct {
+	Dir     string
+	Release string
+	Keys    backupkey.Keys
+	Connect func(ctx context.Context, body func(Server) error) error // its error is that of body, or has ErrServer
+
+	Pause   time.Duration // between two questions for changes, when there were none
+	MaxSize int64         // of the changes behind a base, in bytes, before there is a new base
+	Keep    int           // so many bases at least
+	KeepFor time.Duration // so long ago is the oldest moment that can be brought back, at least
+
+	Note func(format string, args ...any) // for people
+}
+
+// retry is the pause after a lost connection.
+const retry = time.Second
+
+// reportInterval is the time between two reports to the server that the folder is up to date.
+const reportInterval = time.Minute
+
+// finishTimeout limits the time in which Follow fetches the last changes, after its context has ended.
+const finishTimeout = 2 * time.Second
+
+// Follow keeps a base and all changes since in a folder, until ctx ends. It continues what an earlier call has begun. An
+// error of the server or the connection does not end it. It fails if it ends before the changes have a base.
+func Follow(ctx context.Context, cfg Following) (err error) {
+	if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
+		return err
+	}
+	lock, err := disk.Lock(cfg.Dir, os.O_CREATE)
+	if err != nil {
+		return fmt.Errorf("%s: %w", cfg.Dir, err)
+	}
+	defer func() { err = errors.Join(err, lock.Close()) }()
+	f := &follower{Following: cfg, started: time.Now()}
+	defer func() { err = errors.Join(err, f.closeChanges()) }()
+	if err := f.resume(); err != nil {
+		return err
+	}
+	for told := ""; ; {
+		err := cfg.Connect(ctx, func(s Server) error { return f.run(ctx, s, func() { told = "" }) })
+		switch {
+		case ctx.Err() != nil && (errors.Is(err, ErrServer) || errors.Is(err, ctx.Err())):
+			return f.finish(ctx)
+		case errors.Is(err, errGap):
+			continue
+		case !errors.Is(err, ErrServer), errors.Is(err, sdk.CodeNoAuth):
+			return err
+		case told != err.Error():
+			told = err.Error()
+			cfg.Note("no connection: %s", told)
+		}
+		sleep(ctx, retry)
+	}
+}
+
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
+
+// follower writes the folder. One goroutine uses it; another fetches a base.
+type follower struct {
+	Following
+	started time.Time
+	changes *offline.Changes // that grow; nil: there are none, or some are missing behind them
+	number  int              // of these changes; 0: none yet
+	based   bool             // there is a base of this number
+	rooted  bool             // the changes follow on a base without a gap
+	next    *core.BackupReply
+	fetched chan error // the outcome of fetching next; nil while no base is fetched
+
+	wantsSaved bool      // see core.BackupReply
+	reported   time.Time // of the last call of reportSaved
+}
+
+// finish fetches the changes up to now, so that the folder covers the whole time in which Follow ran.
+func (f *follower) finish(ctx context.Context) error {
+	if !f.rooted || f.changes == nil {
+		return fmt.Errorf("%w: the command has ended before %s had a new base", ErrServer, f.Dir)
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTimeout)
+	defer cancel()
+	err := f.Connect(ctx, func(server Server) (err error) { // the new session puts the time into the log, as a sync does
+		for more := true; more && err == nil; {
+			more, err = f.fetchChanges(ctx, server)
+		}
+		return err
+	})
+	if errors.Is(err, ErrServer) {
+		f.Note("the last changes may be missing: %v", err)
+		return nil
+	}
+	return err
+}
+
+func (f *follower) closeChanges() error {
+	if f.changes == nil {
+		return nil
+	}
+	err := f.changes.Close()
+	f.changes = nil
+	return err
+}
+
+// run asks a server for bases and changes. It calls well when the server has answered.
+func (f *follower) run(ctx context.Context, server Server, well func()) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer f.abandon()
+	defer cancel()
+	for {
+		if f.fetched == nil && (f.changes == nil || !f.based || f.changes.Size > f.MaxSize) {
+			if err := f.beginBase(ctx, server); err != nil {
+				return err
+			}
+		}
+		more, err := f.fetchChanges(ctx, server)
+		if err != nil {
+			return err
+		}
+		well()
+		select {
+		case err := <-f.fetched:
+			f.fetched = nil
+			if err == nil {
+				err = f.endBase()
+			}
+			if err != nil {
+				return err
+			}
+		default:
+		}
+		if f.rooted && f.wantsSaved && time.Since(f.reported) >= reportInterval {
+			f.reported = time.Now()
+			reportSaved(ctx, server)
+		}
+		if !more {
+			sleep(ctx, f.Pause)
+			_, _ = server(ctx, core.BackupRequest{Do: Sync}) // a fault shows in the next request too
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+	}
+}
+
+// beginBase has the server capture its data, and fetches them while the changes are followed.
+func (f *follower) beginBase(ctx context.Context, server Server) error {
+	reply, err := begin(ctx, server, f.Keys)
+	if err != nil {
+		return err
+	}
+	if f.changes != nil && f.changes.Cluster == reply.Cluster && reply.Index < f.changes.Index {
+		return fmt.Errorf("%w: the server is behind the changes that are here already", ErrServer)
+	}
+	f.next = &reply
+	if f.changes == nil {
+		f.rooted = false
+		if err := f.turn(); err != nil {
+			return err
+		}
+	}
+	done, name := make(chan error, 1), offline.BaseName(f.Dir, f.numberOfNext())
+	f.fetched = done
+	go func() {
+		_, err := fetch(ctx, server, &reply, offline.Target{Name: name, Keys: f.Keys}, f.Release, nil)
+		done <- err
+	}()
+	return nil
+}
+
+// numberOfNext is that of the base that is fetched.
+func (f *follower) numberOfNext() int {
+	if f.next == nil {
+		return f.number
+	}
+	return f.number + 1
+}
+
+// turn begins the changes behind the next base.
+func (f *follower) turn() error {
+	return f.turnAt(offline.ChangesHead{Cluster: f.next.Cluster, Index: f.next.Index, Term: f.next.Term})
+}
+
+// turnAt begins the changes of the next number, behind an entry.
+func (f *follower) turnAt(head offline.ChangesHead) error {
+	err := f.closeChanges()
+	if err != nil {
+		return err
+	}
+	f.changes, err = offline.CreateChanges(offline.ChangesName(f.Dir, f.number+1), head, f.Keys)
+	if err == nil {
+		f.number, f.next, f.based = f.number+1, nil, false
+	}
+	return err
+}
+
+// endBase notes that a base is complete, and deletes old ones.
+func (f *follower) endBase() error {
+	if f.next != nil { // the changes are not as far
+		f.fetched = make(chan error, 1)
+		f.fetched <- nil
+		return nil
+	}
+	f.based, f.rooted = true, true
+	f.Note("base %s is complete", offline.BaseName(f.Dir, f.number))
+	return f.prune()
+}
+
+// abandon waits for the base that is fetched, after the connection has ended.
+func (f *follower) abandon() {
+	if f.fetched != nil && <-f.fetched == nil {
+		if f.based = f.next == nil; !f.based {
+			_ = os.Remove(offline.BaseName(f.Dir, f.numberOfNext())) // otherwise resume does it
+		}
+		f.rooted = f.rooted || f.based
+	}
+	f.fetched, f.next = nil, nil
+}
+
+// fetchChanges writes the next changes to disk. It reports whether there were any.
+func (f *follower) fetchChanges(ctx context.Context, server Server) (more bool, err error) {
+	last := f.changes.ChangesHead
+	reply, err := server(ctx, core.BackupRequest{Do: "changes", Cluster: last.Cluster, Index: last.Index, Term: last.Term, Decided: f.Keys.Decided()})
+	if err == nil && reply.Gap {
+		f.Note("changes are missing: %s: a new base follows", reply.Error)
+		return true, errors.Join(f.closeChanges(), fmt.Errorf("%w: %s", errGap, reply.Error))
+	}
+	if err := failure(err, &reply); err != nil {
+		return false, err
+	}
+	f.wantsSaved = reply.WantsSaved
+	var entries []disk.Stored
+	for rest := reply.Data; len(rest) > 0; {
+		var e disk.Stored
+		if e, rest, err = disk.DecodeFramed(rest); err != nil {
+			return false, fmt.Errorf("%w: %w", ErrServer, err)
+		}
+		entries = append(entries, e)
+	}
+	if f.next != nil && f.next.Index <= last.Index+uint64(len(entries)) {
+		before := int(f.next.Index - last.Index)
+		if err := f.changes.Append(entries[:before]); err != nil {
+			return false, err
+		}
+		if err := f.turn(); err != nil {
+			return false, err
+		}
+		entries = entries[before:]
+	}
+	return len(reply.Data) > 0, f.changes.Append(entries)
+}
+
+// errGap is the error of run after a gap. The next run begins with a base.
+var errGap = fmt.Errorf("%w: changes are missing", ErrServer)

@@ -1,0 +1,114 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
+	"github.com/grove-coordination/grove/cmd/internal/data/offline"
+)
+
+// resume continues the newest changes in the folder. If they or their base are damaged, a new base follows.
+func (f *follower) resume() error {
+	bases, changes, err := offline.Series(f.Dir)
+	if err != nil {
+		return err
+	}
+	if err := f.refuseClearText(bases); err != nil {
+		return err
+	}
+	f.number = slices.Max(slices.Concat(bases, changes, []int{0}))
+	if len(changes) == 0 {
+		return nil
+	}
+	newest := slices.Max(changes)
+	f.changes, err = offline.ContinueChanges(offline.ChangesName(f.Dir, newest), f.Keys)
+	if offline.IsDamage(err) {
+		f.Note("%v: a new base follows", err)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if f.changes.Encrypted && !f.Keys.Decided() {
+		return backupkey.Refusal(offline.ChangesName(f.Dir, newest))
+	}
+	if f.number > newest { // the newest base has no changes
+		base, err := offline.CheckFile(offline.BaseName(f.Dir, f.number))
+		if err == nil && (f.number > newest+1 || base.Index <= f.changes.Index || base.Cluster != f.changes.Cluster) {
+			f.Note("%s is missing: a new base follows", offline.ChangesName(f.Dir, f.number))
+			return f.closeChanges()
+		}
+		if err := os.Remove(offline.BaseName(f.Dir, f.number)); err != nil { // the changes had not come as far
+			return err
+		}
+		f.number = newest
+	}
+	base, err := offline.CheckFile(offline.BaseName(f.Dir, newest))
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		f.Note("%v: a new base follows", err)
+	}
+	f.based, f.rooted = err == nil, err == nil
+	if f.based && base.Encrypted != f.Keys.Name() {
+		f.based = false
+		f.Note("the encryption has changed: a new base follows, and the older files stay as they are")
+	}
+	if f.changes.Encrypted != (f.Keys.Name() != "") { // no file has both encrypted and clear blocks
+		return f.turnAt(f.changes.ChangesHead)
+	}
+	return nil
+}
+
+// refuseClearText returns an error if the newest base is encrypted, and the operator has named no key.
+func (f *follower) refuseClearText(bases []int) error {
+	if len(bases) == 0 || f.Keys.Decided() {
+		return nil
+	}
+	name := offline.BaseName(f.Dir, slices.Max(bases))
+	if head, err := offline.ReadHead(name); err == nil && head.Encrypted != "" {
+		return backupkey.Refusal(name)
+	}
+	return nil
+}
+
+// age returns the age of a base by the clock that says least: the server's, this machine's, or this machine's without its
+// jumps since the command started.
+func (f *follower) age(base, newest *offline.Head) time.Duration {
+	return min(newest.Time.Sub(base.Time), time.Since(base.Saved), f.started.Sub(base.Saved)+time.Since(f.started))
+}
+
+// prune deletes the bases that are not needed any more, and the changes behind them.
+func (f *follower) prune() error {
+	bases, changes, err := offline.Series(f.Dir)
+	if err != nil {
+		return err
+	}
+	if len(bases) == 0 {
+		return fmt.Errorf("the bases in %s were deleted", f.Dir)
+	}
+	first := max(len(bases)-max(f.Keep, 1), 0)
+	newest, _ := offline.ReadHead(offline.BaseName(f.Dir, bases[len(bases)-1])) // without its time no base is old
+	for ; first > 0 && f.KeepFor > 0; first-- {
+		head, err := offline.ReadHead(offline.BaseName(f.Dir, bases[first]))
+		if err == nil && f.age(&head, &newest) > f.KeepFor {
+			break
+		}
+	}
+	for ; first > 0; first-- { // a restore needs the base before a damaged one
+		if _, err := offline.CheckFile(offline.BaseName(f.Dir, bases[first])); err == nil {
+			break
+		}
+	}
+	for _, number := range bases[:first] {
+		err = errors.Join(err, os.Remove(offline.BaseName(f.Dir, number)))
+	}
+	for _, number := range changes {
+		if number < bases[first] {
+			err = errors.Join(err, os.Remove(offline.ChangesName(f.Dir, number)))
+		}
+	}
+	return err
+}

@@ -1,0 +1,134 @@
+package offline
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/mattn/go-isatty"
+
+	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
+)
+
+// standardStream means standard input or standard output in place of a file name.
+const standardStream = "-"
+
+// Source names what a command reads: a saved file, a folder, or a backup that came through a pipe.
+type Source struct {
+	Name string
+	Keys backupkey.Keys
+
+	piped []byte // the whole backup, because readers go through it several times; nil for a file or a folder
+}
+
+// OpenSource returns the source of a name. It reads a pipe to its end, and stdin for the name "-".
+func OpenSource(name string, stdin io.Reader) (Source, error) {
+	if name == standardStream {
+		return readPipe("standard input", stdin)
+	}
+	info, err := os.Stat(name)
+	if err != nil || info.IsDir() || info.Mode().IsRegular() {
+		return Source{Name: name}, err
+	}
+	if isSameFile(stdin, info) { // a socket cannot be opened by its name
+		return readPipe(name, stdin)
+	}
+	pipe, err := os.Open(name)
+	if err != nil {
+		return Source{Name: name}, err
+	}
+	defer pipe.Close()
+	return readPipe(name, pipe)
+}
+
+// readPipe reads a backup into memory. It stops after the first bytes if they are not those of a backup.
+func readPipe(name string, pipe io.Reader) (Source, error) {
+	if isTerminal(pipe) {
+		return Source{Name: name}, fmt.Errorf("%s is a terminal: name a file, or pipe the backup in", name)
+	}
+	content := bytes.NewBuffer([]byte{})
+	_, err := io.CopyN(content, pipe, boltBegin)
+	if bytes.HasPrefix(content.Bytes(), []byte(fileMagic)) || isFromEtcdctl(content.Bytes()) {
+		_, err = content.ReadFrom(pipe)
+	}
+	if err != nil && !errors.Is(err, io.EOF) {
+		return Source{Name: name}, fmt.Errorf("%s: %w", name, err)
+	}
+	return Source{Name: name, piped: content.Bytes()}, nil
+}
+
+func isTerminal(stream any) bool {
+	f, ok := stream.(*os.File)
+	return ok && isatty.IsTerminal(f.Fd())
+}
+
+// isSameFile reports whether a standard stream is the file of info.
+func isSameFile(stream any, info os.FileInfo) bool {
+	f, ok := stream.(*os.File)
+	if !ok {
+		return false
+	}
+	own, err := f.Stat()
+	return err == nil && os.SameFile(own, info)
+}
+
+// IsFolder reports whether the source is a folder.
+func (s Source) IsFolder() bool {
+	if s.piped != nil {
+		return false
+	}
+	info, err := os.Stat(s.Name)
+	return err == nil && info.IsDir()
+}
+
+// content opens the bytes of a source that is no folder.
+func (s Source) content() (*io.SectionReader, io.Closer, error) {
+	if s.piped != nil {
+		return io.NewSectionReader(bytes.NewReader(s.piped), 0, int64(len(s.piped))), io.NopCloser(nil), nil
+	}
+	f, err := os.Open(s.Name)
+	if err != nil {
+		return nil, nil, err
+	}
+	info, err := f.Stat()
+	if err != nil {
+		return nil, nil, errors.Join(err, f.Close())
+	}
+	return io.NewSectionReader(f, 0, info.Size()), f, nil
+}
+
+// openFile opens a saved file, and compares its checksum.
+func (s Source) openFile() (*file, error) {
+	content, closer, err := s.content()
+	if err != nil {
+		return nil, err
+	}
+	p, err := readFile(content, content.Size(), s.Keys)
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("%s: %w", s.Name, err), closer.Close())
+	}
+	if p.head.Encrypted == "" {
+		noteClearText(s.Keys, s.Name)
+	}
+	p.closer = closer
+	return p, nil
+}
+
+func noteClearText(keys backupkey.Keys, file string) {
+	if keys.OnClearText != nil {
+		keys.OnClearText(file)
+	}
+}
+
+// base returns the base of a number in a folder of 'grove backup follow'.
+func (s Source) base(number int) Source { return Source{Name: BaseName(s.Name, number), Keys: s.Keys} }
+
+// open opens a data folder, or a saved file.
+func (s Source) open() (point, error) {
+	if s.IsFolder() {
+		return openFolder(s.Name, s.Keys)
+	}
+	return s.openFile()
+}

@@ -1,0 +1,84 @@
+package soak
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/cmd/internal/tools/soak/teams"
+)
+
+// WholeSummary has the results of the checks that Config.Whole adds.
+type WholeSummary struct {
+	Checks                  map[teams.Check]teams.Result
+	PeakMemory, MemoryLimit int64 // bytes of one server with its frontends
+}
+
+// wholeChecks describes the checks, in the order of the summary.
+var wholeChecks = []struct {
+	name    teams.Check
+	failure string // follows "1 of 2"
+	always  bool   // a run fails if it has never made the check
+}{
+	{teams.Writes, "reads lacked the last acknowledged write", true},
+	{teams.Privacy, "reads and events showed the value of another team", true},
+	{teams.Watchers, "waits for a change ended in silence", true},
+	{teams.Rules, "writes and values evaded the module, the defaults or a quota", true},
+	{teams.Logins, "ended passwords and tokens could still write", false},
+	{teams.Restores, "checks of a second restore found numbers or a member of the first", false},
+	{teams.Digests, "comparisons found members with different data", false},
+	{teams.Panics, "logs have a panic", true},
+	{teams.Memory, "measurements found a server above its memory limit", true},
+	{teams.RemovedSpace, "removed spaces showed their earlier values", false},
+	{teams.RemovedAuthor, "rules refused a valid write after their author was removed", false},
+	{teams.DurableConsumer, "durable consumers of a space stayed empty", false},
+}
+
+// summarize adds the results to the summary of a run on so many nodes.
+func (w *whole) summarize(s *Summary, nodes int) {
+	if err := w.readLogs(); err != nil {
+		s.NotChecked = append(s.NotChecked, fmt.Sprintf("the logs: %v", err))
+	}
+	s.Whole = &WholeSummary{Checks: w.report.Results(), PeakMemory: w.memory.peak.Load(), MemoryLimit: w.memory.limit}
+	for _, check := range wholeChecks {
+		if (check.always || check.name == teams.Digests && nodes > 1) && s.Whole.Checks[check.name].Made == 0 {
+			s.NotChecked = append(s.NotChecked, string(check.name))
+		}
+	}
+	if s.Locks.Etcd == 0 && s.Took >= leasesNeed {
+		s.NotChecked = append(s.NotChecked, "etcd's locks, because no client got one")
+	}
+}
+
+// err names the first check that has failed, and is not known to fail. W may be nil.
+func (w *WholeSummary) err() error {
+	if w == nil {
+		return nil
+	}
+	for _, check := range wholeChecks {
+		if result := w.Checks[check.name]; result.Failed > 0 && !slices.Contains(teams.Known, check.name) {
+			return fmt.Errorf("%d of %d %s", result.Failed, result.Made, check.failure)
+		}
+	}
+	return nil
+}
+
+// print writes a line for each check that was made.
+func (w *WholeSummary) print(out *strings.Builder) {
+	for _, check := range wholeChecks {
+		result := w.Checks[check.name]
+		if result.Made == 0 {
+			continue
+		}
+		fmt.Fprintf(out, "%-13s %d of %d %s", check.name, result.Failed, result.Made, check.failure)
+		switch {
+		case check.name == teams.Memory:
+			fmt.Fprintf(out, "; the peak was %d of %d MiB", w.PeakMemory>>20, w.MemoryLimit>>20)
+		case result.Failed > 0 && slices.Contains(teams.Known, check.name):
+			out.WriteString("; this fault is known, and does not fail the run")
+			result.Examples = result.Examples[:1]
+		}
+		out.WriteByte('\n')
+		printFindings(out, result.Examples)
+	}
+}
