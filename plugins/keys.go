@@ -13,21 +13,18 @@ var (
 	_ sdk.Syncer    = (*limited)(nil)
 )
 
-// keysOf returns the host's reader of keys, if the plugin may follow the whole subtree. These reads name no client. So where
+// keysOf returns the host, if the plugin may follow the whole subtree. These reads name no client. So where
 // a login is required, they are only for a plugin that is trusted with the users of the keys.
-func (l *limited) keysOf(ctx context.Context, root sdk.KeyRoot) (sdk.KeyReader, error) {
-	host, ok := l.Host.(sdk.KeyReader)
+func (l *limited) keysOf(ctx context.Context, root sdk.KeyRoot) (none sdk.CompleteHost, _ error) {
 	switch {
-	case !ok:
-		return nil, fmt.Errorf("keys: %w", sdk.CodeUnimplemented)
 	case allowBelow(l.grant.feed, string(root)) != sdk.OK:
-		return nil, fmt.Errorf("the keys of %s are not granted to this plugin: %w", root, sdk.CodeNoAuth)
+		return none, fmt.Errorf("the keys of %s are not granted to this plugin: %w", root, sdk.CodeNoAuth)
 	case !l.grant.mayBe(access.KeysFrontend(root)):
 		if err := l.strangers.check(ctx, l.grant, claim{}); err != nil {
-			return nil, fmt.Errorf("the keys of %s need the grant as:keys: %w", root, err)
+			return none, fmt.Errorf("the keys of %s need the grant as:keys: %w", root, err)
 		}
 	}
-	return host, nil
+	return sdk.Complete(l.Host), nil
 }
 
 // ReadKeys implements sdk.KeyReader.
@@ -54,7 +51,7 @@ func (l *limited) KeyEventPage(ctx context.Context, root sdk.KeyRoot, span sdk.K
 	if err != nil {
 		return sdk.KeyEventPage{}, err
 	}
-	return sdk.ReadKeyEventPage(ctx, host, root, span, from, offset)
+	return host.KeyEventPage(ctx, root, span, from, offset)
 }
 
 // KeyStatus implements sdk.KeyReader.
@@ -68,8 +65,5 @@ func (l *limited) KeyStatus(ctx context.Context, root sdk.KeyRoot) (sdk.KeyStatu
 
 // Sync implements sdk.Syncer. It shows nothing, so it needs no grant.
 func (l *limited) Sync(ctx context.Context) error {
-	if host, ok := l.Host.(sdk.Syncer); ok {
-		return host.Sync(ctx)
-	}
-	return fmt.Errorf("sync: %w", sdk.CodeUnimplemented)
+	return sdk.Complete(l.Host).Sync(ctx)
 }

@@ -72,10 +72,7 @@ func (op *Op) Size() int {
 
 // Admit calls [Gate.Admit] of a host. For a host without a gate it returns a client that has no limits.
 func Admit(host Host, frontend, address string, disconnect func(why error)) Client {
-	if gate, ok := host.(Gate); ok {
-		return gate.Admit(frontend, address, disconnect)
-	}
-	return unlimited{}
+	return Complete(host).Admit(frontend, address, disconnect)
 }
 
 // unlimited is the client of a host without a gate, and its hold.

@@ -8,6 +8,8 @@ import (
 )
 
 // Host is what the core offers to frontends. All of it may be called at any time by many goroutines.
+//
+// Optional interfaces such as [Snapshotter] describe further capabilities. Call them through [Complete].
 type Host interface {
 	// Open makes or resumes a session. It is replicated before Open returns. Errors: ErrNoSession, ErrAhead,
 	// ErrNotServing, or what ctx says.

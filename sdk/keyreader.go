@@ -23,7 +23,7 @@ type KeyReader interface {
 }
 
 // KeyEventPager is a KeyReader that can return the events of a large revision in pages. The host of a plugin in another
-// process is none.
+// process is none, so [CompleteHost] returns whole revisions there.
 type KeyEventPager interface {
 	// KeyEventPage works like KeyEvents. It begins at an offset within the first revision: 0, or that of the page before.
 	KeyEventPage(ctx context.Context, root KeyRoot, span KeySpan, from, offset int64) (KeyEventPage, error)
@@ -33,15 +33,6 @@ type KeyEventPager interface {
 type KeyEventPage struct {
 	KeyEvents
 	Offset int64 // unless it is 0, the page ends at this place within Revision + 1
-}
-
-// ReadKeyEventPage calls KeyEventPage if a reader has that method, and otherwise returns whole revisions.
-func ReadKeyEventPage(ctx context.Context, r KeyReader, root KeyRoot, span KeySpan, from, offset int64) (KeyEventPage, error) {
-	if pager, ok := r.(KeyEventPager); ok {
-		return pager.KeyEventPage(ctx, root, span, from, offset)
-	}
-	events, err := r.KeyEvents(ctx, root, span, from)
-	return KeyEventPage{KeyEvents: events}, err
 }
 
 // Syncer is a Host that can bring its member up to date without a write to the log.

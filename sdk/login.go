@@ -63,13 +63,7 @@ type Authenticator interface {
 
 // LogIn calls [Authenticator.LogIn] of a host. A host without accounts knows no user.
 func LogIn(ctx context.Context, host Host, c Credentials) ([]Identity, error) {
-	if accounts, ok := host.(Authenticator); ok {
-		return accounts.LogIn(ctx, c)
-	}
-	if c.AccountsOnly && c.User != "" {
-		return nil, ErrNoAccount
-	}
-	return nil, ErrWrongLogin
+	return Complete(host).LogIn(ctx, c)
 }
 
 // Rights are the most that roles and the limit of a token allow a client. ACLs may allow less.

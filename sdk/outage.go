@@ -45,10 +45,8 @@ type OutageReporter interface {
 // AwaitOutage calls [OutageReporter.AwaitOutage]. It polls the status of a host that lacks the method, as releases up to
 // 0.4.0 do, and then tells only whether the member is paused or cut off. It fails only when ctx ends.
 func AwaitOutage(ctx context.Context, host Host, known Outage) (Outage, error) {
-	if reporter, ok := host.(OutageReporter); ok {
-		if outage, err := reporter.AwaitOutage(ctx, known); err == nil {
-			return outage, nil
-		}
+	if outage, err := Complete(host).AwaitOutage(ctx, known); err == nil {
+		return outage, nil
 	}
 	const interval = 250 * time.Millisecond
 	for served := time.Now(); ; {

@@ -10,16 +10,9 @@ import (
 // feedBatch is the number of transactions that RevisionAfter asks for at once.
 const feedBatch = 64
 
-// keyHost is what the store needs of the server.
-type keyHost interface {
-	sdk.Host
-	sdk.KeyReader
-	sdk.Syncer
-}
-
 // Keys reads the keys of one root at this member. Failure converts its errors.
 type Keys struct {
-	host  keyHost
+	host  sdk.CompleteHost
 	root  sdk.KeyRoot
 	czxid int64
 }
@@ -47,7 +40,7 @@ func (k *Keys) Status(ctx context.Context) (sdk.KeyStatus, error) {
 
 // Events works like KeyEventPage of sdk.KeyEventPager.
 func (k *Keys) Events(ctx context.Context, span sdk.KeySpan, from, offset int64) (sdk.KeyEventPage, error) {
-	return sdk.ReadKeyEventPage(ctx, k.host, k.root, span, from, offset)
+	return k.host.KeyEventPage(ctx, k.root, span, from, offset)
 }
 
 // Feed returns a feed of the changes after a zxid.
