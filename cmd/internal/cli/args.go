@@ -27,6 +27,3 @@ func Parent(cmd *cobra.Command, subcommands ...*cobra.Command) *cobra.Command {
 	cmd.AddCommand(subcommands...)
 	return cmd
 }
-
-// PermLetters lists the letters that users type for the permissions of an ACL. The letter at index i sets bit i.
-const PermLetters = "rwcda"

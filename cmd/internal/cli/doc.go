@@ -12,5 +12,6 @@
 // The error of a command decides the exit status. An error that has passed through [Fail], or an [ExitError], means that the
 // operation failed. Any other error means that the command line is wrong.
 //
-// [WithTimeout] implements --timeout as a timer that a command can pause, for example while it walks a large subtree.
+// The server must not import this package, so code that it shares with commands lives elsewhere: cmd/internal/system/timeout
+// implements --timeout.
 package cli

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
@@ -29,7 +30,7 @@ func NewEnv(stdin io.Reader, stdout, stderr io.Writer) *Env {
 // failed operation, and gets the validator's reason if a validator refused a write.
 func (e *Env) Action(body func(ctx context.Context, c *client.Client, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
-		ctx, cancel := WithTimeout(cmd.Context(), e.Conn.Timeout)
+		ctx, cancel := timeout.With(cmd.Context(), e.Conn.Timeout)
 		defer cancel()
 		return Fail(e.WithClient(ctx, func(c *client.Client) error {
 			return e.Admin.ExplainDenial(ctx, c, body(ctx, c, args))

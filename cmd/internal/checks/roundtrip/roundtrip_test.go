@@ -18,6 +18,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
 	"github.com/grove-coordination/grove/cmd/internal/cli/data"
 	"github.com/grove-coordination/grove/cmd/internal/cli/nodes"
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/cmd/internal/server"
 	"github.com/grove-coordination/grove/cmd/internal/server/servertest"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
@@ -147,13 +148,13 @@ func (s *tripServer) must(op sdk.Op) sdk.Result {
 }
 
 func (s *tripServer) deleteTree(root string) {
-	if err := cli.DeleteTree(s.t.Context(), s.super, root); err != nil {
+	if err := subtree.DeleteTree(s.t.Context(), s.super, root); err != nil {
 		s.t.Fatal(err)
 	}
 }
 
 func (s *tripServer) read(root string) map[string]tripNode {
-	paths, _ := cli.ListTree(s.t.Context(), s.super, root) // none if the root is missing
+	paths, _ := subtree.ListTree(s.t.Context(), s.super, root) // none if the root is missing
 	nodes := make(map[string]tripNode)
 	for _, path := range paths {
 		r := s.must(sdk.Op{Kind: sdk.OpGetNode, Path: path})

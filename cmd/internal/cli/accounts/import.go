@@ -13,6 +13,8 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/system/retry"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -84,7 +86,7 @@ func (m *userImport) run(ctx context.Context, c *client.Client) error {
 		return err
 	}
 	if !m.dryRun {
-		defer cli.PauseTimeout(ctx)()
+		defer timeout.Pause(ctx)()
 		workers, ctx := errgroup.WithContext(ctx)
 		workers.SetLimit(runtime.GOMAXPROCS(0) + 1) // one hashes while another waits for the server
 		for i := 0; i < len(plan) && ctx.Err() == nil; i++ {
@@ -139,8 +141,8 @@ func (m *userImport) add(ctx context.Context, c *client.Client, entry *imported,
 		return err
 	}
 	attempts := 0
-	err = cli.RunStep(ctx, func(ctx context.Context) error {
-		return cli.Retry(ctx, func() error {
+	err = timeout.Step(ctx, func(ctx context.Context) error {
+		return retry.IfLost(ctx, func() error {
 			attempts++
 			_, err := access.Do(ctx, c, access.Request{Do: access.AddAccount, Name: entry.Name, Password: hash, Roles: entry.Roles})
 			return err

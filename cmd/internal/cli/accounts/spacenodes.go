@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -35,11 +36,11 @@ func warnOfNodes(ctx context.Context, out *cli.Output, c *client.Client, s acces
 
 // closedNodes returns the nodes of a subtree whose ACLs do not give everybody all permissions.
 func closedNodes(ctx context.Context, c *client.Client, root string) ([]string, error) {
-	paths, err := cli.ListTree(ctx, c, root)
+	paths, err := subtree.ListTree(ctx, c, root)
 	if err != nil {
 		return nil, err
 	}
-	closed, err := cli.Parallel(ctx, paths, func(ctx context.Context, path string) (string, error) {
+	closed, err := subtree.Parallel(ctx, paths, func(ctx context.Context, path string) (string, error) {
 		acl, _, err := c.GetACL(ctx, path)
 		if errors.Is(err, sdk.CodeNoNode) || slices.Contains(acl, sdk.OpenACL()[0]) {
 			return "", nil

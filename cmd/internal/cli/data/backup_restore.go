@@ -138,13 +138,14 @@ func restoreSubtree(ctx context.Context, env *cli.Env, name string, until offlin
 		return explainDamage(from, err)
 	}
 	printWarnings(env.Out, reached.Warnings)
-	write, err := backup.Subtree(state, flags.path)
+	copied, err := backup.Subtree(state, flags.path)
 	if root := from.OnlyKeys(); err == nil && root != "" {
-		err = backup.KeepAllButKeys(write, root)
+		err = backup.KeepAllButKeys(copied, root)
 	}
 	if err != nil {
 		return cli.Fail(err)
 	}
-	write.Delete, write.DryRun = flags.remove, flags.dryRun
+	copied.Delete = flags.remove
+	write := cli.SubtreeWriter{Copy: *copied, DryRun: flags.dryRun}
 	return cli.Fail(write.Run(ctx, env))
 }

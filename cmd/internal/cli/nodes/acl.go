@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/grove-coordination/grove/cmd/internal/access/acltext"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -35,9 +36,9 @@ func getACLCommand(env *cli.Env) *cobra.Command {
 					Path string   `json:"path"`
 					ACL  []string `json:"acl"`
 					Stat statJSON `json:"stat"`
-				}{args[0], cli.FormatACL(acl), statJSON(stat)})
+				}{args[0], acltext.Format(acl), statJSON(stat)})
 			}
-			if _, err := fmt.Fprintln(env.Out.Stdout, strings.Join(cli.FormatACL(acl), "\n")); err != nil || !withStat {
+			if _, err := fmt.Fprintln(env.Out.Stdout, strings.Join(acltext.Format(acl), "\n")); err != nil || !withStat {
 				return err
 			}
 			return printStat(env.Out.Stdout, stat)
@@ -62,7 +63,7 @@ func setACLCommand(env *cli.Env) *cobra.Command {
 			if recursive && version != sdk.AnyVersion {
 				return errors.New("setacl: --recursive and --version cannot be used together")
 			}
-			acl, err = cli.ParseNewACL(args[1])
+			acl, err = acltext.ParseNew(args[1])
 			return err
 		},
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
+	"github.com/grove-coordination/grove/cmd/internal/system/retry"
 	"github.com/grove-coordination/grove/core/history"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -56,7 +57,7 @@ func (a aclChange) run(ctx context.Context, root string) error {
 		return all[0].refusal()
 	}
 	refused := slices.DeleteFunc(slices.Clone(all), func(t *aclTarget) bool { return t.refusal() == nil })
-	slices.SortFunc(refused, func(x, y *aclTarget) int { return cli.ComparePaths(x.path, y.path) })
+	slices.SortFunc(refused, func(x, y *aclTarget) int { return subtree.ComparePaths(x.path, y.path) })
 	for _, t := range refused {
 		fmt.Fprintln(a.notes, "grove:", t.refusal())
 	}
@@ -70,7 +71,7 @@ func (a aclChange) run(ctx context.Context, root string) error {
 // child unseen. It returns the nodes by depth.
 func (a aclChange) descend(ctx context.Context, root string) (byDepth [][]*aclTarget, _ error) {
 	for level := []*aclTarget{{path: root}}; len(level) > 0; {
-		below, err := cli.Parallel(ctx, level, func(ctx context.Context, t *aclTarget) ([]*aclTarget, error) {
+		below, err := subtree.Parallel(ctx, level, func(ctx context.Context, t *aclTarget) ([]*aclTarget, error) {
 			children, err := a.setAndList(ctx, t)
 			if errors.Is(err, sdk.CodeNoNode) && t.path != root { // another client deleted it
 				t.unset, err = nil, nil
@@ -92,7 +93,7 @@ func (a aclChange) descend(ctx context.Context, root string) (byDepth [][]*aclTa
 // that did not get the working ACL, because a validator may have refused only the added entry.
 func (a aclChange) finish(ctx context.Context, byDepth [][]*aclTarget) error {
 	for _, level := range slices.Backward(byDepth) {
-		_, err := cli.Parallel(ctx, level, func(ctx context.Context, t *aclTarget) (none struct{}, err error) {
+		_, err := subtree.Parallel(ctx, level, func(ctx context.Context, t *aclTarget) (none struct{}, err error) {
 			switch _, err = a.set(ctx, t.path, a.acl); {
 			case err == nil, errors.Is(err, sdk.CodeNoNode):
 				t.unset, err = nil, nil
@@ -109,7 +110,7 @@ func (a aclChange) finish(ctx context.Context, byDepth [][]*aclTarget) error {
 }
 
 func (a aclChange) set(ctx context.Context, path string, acl []sdk.ACL) (stat sdk.Stat, err error) {
-	err = cli.Retry(ctx, func() (err error) {
+	err = retry.IfLost(ctx, func() (err error) {
 		stat, err = a.client.SetACL(ctx, path, acl, sdk.AnyVersion)
 		return err
 	})
@@ -126,7 +127,7 @@ func (a aclChange) setAndList(ctx context.Context, t *aclTarget) (children []*ac
 		return nil, err
 	}
 	var names []string
-	err = cli.Retry(ctx, func() (err error) {
+	err = retry.IfLost(ctx, func() (err error) {
 		names, _, err = a.client.Children(ctx, t.path)
 		return err
 	})

@@ -12,7 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/grove-coordination/grove/cmd/internal/access/acltext"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -86,7 +88,7 @@ func (opts *createOptions) check() (err error) {
 		return errors.New("create: --container cannot be used with --ephemeral, --sequential or --ttl")
 	}
 	if opts.aclText != "" {
-		opts.acl, err = cli.ParseNewACL(opts.aclText)
+		opts.acl, err = acltext.ParseNew(opts.aclText)
 	}
 	return err
 }
@@ -178,7 +180,7 @@ func (l *ttlFlag) Set(typed string) error {
 // holdEphemeral pauses the timeout and waits. It returns nil when the command is interrupted, and an error when the
 // ephemeral node is gone.
 func holdEphemeral(ctx context.Context, c *client.Client, path string) error {
-	defer cli.PauseTimeout(ctx)()
+	defer timeout.Pause(ctx)()
 	for {
 		_, exists, w, err := c.ExistsW(ctx, path)
 		if err == nil && exists {

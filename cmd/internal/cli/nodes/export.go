@@ -10,6 +10,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
@@ -41,7 +42,7 @@ func exportCommand(env *cli.Env) *cobra.Command {
 
 // exportTree reads a subtree, without its ephemeral nodes. It tells notes what the file will lack.
 func exportTree(ctx context.Context, c *client.Client, root string, withoutACL bool, notes io.Writer) (*subtree.Export, error) {
-	defer cli.PauseTimeout(ctx)()
+	defer timeout.Pause(ctx)()
 	cluster, err := subtree.Open(ctx, c, nil)
 	if err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/grove-coordination/grove/cmd/internal/access/acltext"
 	"github.com/grove-coordination/grove/cmd/internal/access/identity"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
@@ -34,7 +35,7 @@ func importCommand(env *cli.Env) *cobra.Command {
 		Args:    cli.RangeArgs(1, 1),
 		PreRunE: func(*cobra.Command, []string) (err error) {
 			if aclText != "" {
-				acl, err = cli.ParseNewACL(aclText)
+				acl, err = acltext.ParseNew(aclText)
 			}
 			return err
 		},
@@ -48,7 +49,8 @@ func importCommand(env *cli.Env) *cobra.Command {
 				return cli.Fail(fmt.Errorf("import: %w", err))
 			}
 			warnOfUselessEntries(env.Out.Stderr, nodes)
-			write := subtree.Command{Options: subtree.Options{OnlyNew: !overwrite, FromFile: true, ACL: acl}, Nodes: nodes, DryRun: dryRun, Quiet: true}
+			options := subtree.Options{OnlyNew: !overwrite, FromFile: true, ACL: acl}
+			write := cli.SubtreeWriter{Copy: subtree.Copy{Options: options, Nodes: nodes}, DryRun: dryRun, Quiet: true}
 			err = write.Run(cmd.Context(), env)
 			if _, exists := errors.AsType[subtree.ExistsError](err); exists {
 				err = fmt.Errorf("%w, so nothing is written; --overwrite replaces the data of existing nodes", err)

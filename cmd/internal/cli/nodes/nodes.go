@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -97,7 +98,7 @@ func deleteCommand(env *cli.Env) *cobra.Command {
 		},
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			if recursive {
-				return cli.DeleteTree(ctx, c, args[0])
+				return subtree.DeleteTree(ctx, c, args[0])
 			}
 			return c.Delete(ctx, args[0], version)
 		}),
@@ -136,7 +137,7 @@ func lsCommand(env *cli.Env) *cobra.Command {
 		Args:  cli.RangeArgs(1, 1),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			if recursive {
-				paths, err := cli.ListTree(ctx, c, args[0])
+				paths, err := subtree.ListTree(ctx, c, args[0])
 				if err != nil {
 					return err
 				}

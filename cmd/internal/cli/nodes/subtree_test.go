@@ -15,6 +15,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/clienttest"
@@ -23,7 +24,7 @@ import (
 // A command may take longer than --timeout for a subtree, as long as the server answers.
 func TestSubtreeOutlastsTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const children, timeout = 4 * cli.MaxInFlight, 2 * cli.MaxInFlight * time.Millisecond
+		const children, limit = 4 * subtree.MaxInFlight, 2 * subtree.MaxInFlight * time.Millisecond
 		server := clienttest.Start(t)
 		k, err := client.Dial(t.Context(), server.Config("a"))
 		if err != nil {
@@ -41,10 +42,10 @@ func TestSubtreeOutlastsTimeout(t *testing.T) {
 			return clienttest.NoFault
 		})
 		command := func(name string, want int, do func(ctx context.Context) (int, error)) {
-			ctx, cancel := cli.WithTimeout(t.Context(), timeout)
+			ctx, cancel := timeout.With(t.Context(), limit)
 			defer cancel()
 			start := time.Now()
-			if count, err := do(ctx); err != nil || count != want || time.Since(start) <= timeout {
+			if count, err := do(ctx); err != nil || count != want || time.Since(start) <= limit {
 				t.Fatalf("%s: %d nodes, want %d; after %v: %v", name, count, want, time.Since(start), err)
 			}
 		}
@@ -56,7 +57,7 @@ func TestSubtreeOutlastsTimeout(t *testing.T) {
 			nodes = append(nodes, subtree.Node{Path: fmt.Sprintf("/big/%04d", i)})
 		}
 		command("import", 0, func(ctx context.Context) (int, error) {
-			defer cli.PauseTimeout(ctx)()
+			defer timeout.Pause(ctx)()
 			cluster, err := subtree.Open(ctx, k, nil)
 			if err != nil {
 				return 0, err
@@ -84,7 +85,7 @@ func TestSubtreeOutlastsTimeout(t *testing.T) {
 		command("setacl", 0, func(ctx context.Context) (int, error) {
 			return 0, aclChange{client: k, acl: sdk.OpenACL(), working: sdk.OpenACL()}.run(ctx, "/big")
 		})
-		command("delete", 0, func(ctx context.Context) (int, error) { return 0, cli.DeleteTree(ctx, k, "/big") })
+		command("delete", 0, func(ctx context.Context) (int, error) { return 0, subtree.DeleteTree(ctx, k, "/big") })
 		if _, there, err := k.Exists(t.Context(), "/big"); there || err != nil {
 			t.Errorf("after the delete: exists %v, %v", there, err)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/grove-coordination/grove/cmd/internal/access/acltext"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/system/supervisor"
 	"github.com/grove-coordination/grove/sdk"
@@ -58,7 +59,7 @@ func (h *holder) addFlags(cmd *cobra.Command) {
 func (h *holder) checkArgs(cmd *cobra.Command, args []string) error {
 	if h.aclText != "" {
 		var err error
-		if h.acl, err = cli.ParseNewACL(h.aclText); err != nil {
+		if h.acl, err = acltext.ParseNew(h.aclText); err != nil {
 			return err
 		}
 	}

@@ -16,6 +16,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/recipes"
@@ -65,9 +67,9 @@ func listMembers(ctx context.Context, c *client.Client, path string) ([]recipes.
 	if err != nil && !errors.Is(err, sdk.CodeNoNode) {
 		return nil, err
 	}
-	defer cli.PauseTimeout(ctx)()
+	defer timeout.Pause(ctx)()
 	slices.Sort(names)
-	members, err := cli.Parallel(ctx, names, func(ctx context.Context, name string) (recipes.Member, error) {
+	members, err := subtree.Parallel(ctx, names, func(ctx context.Context, name string) (recipes.Member, error) {
 		data, stat, err := c.Get(ctx, sdk.JoinPath(path, name))
 		if errors.Is(err, sdk.CodeNoNode) { // the member has just left
 			return recipes.Member{}, nil

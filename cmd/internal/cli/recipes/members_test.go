@@ -6,7 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/clienttest"
@@ -15,7 +16,7 @@ import (
 // The command may take longer than --timeout for a large group, as long as the server answers.
 func TestMembersOutlastTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const size, timeout = 4 * cli.MaxInFlight, 2 * cli.MaxInFlight * time.Millisecond
+		const size, limit = 4 * subtree.MaxInFlight, 2 * subtree.MaxInFlight * time.Millisecond
 		server := clienttest.Start(t)
 		c, err := client.Dial(t.Context(), server.Config("a"))
 		if err != nil {
@@ -33,10 +34,10 @@ func TestMembersOutlastTimeout(t *testing.T) {
 			time.Sleep(time.Millisecond)
 			return clienttest.NoFault
 		})
-		ctx, cancel := cli.WithTimeout(t.Context(), timeout)
+		ctx, cancel := timeout.With(t.Context(), limit)
 		defer cancel()
 		start := time.Now()
-		if members, err := listMembers(ctx, c, "/big"); err != nil || len(members) != size || time.Since(start) <= timeout {
+		if members, err := listMembers(ctx, c, "/big"); err != nil || len(members) != size || time.Since(start) <= limit {
 			t.Errorf("%d members, want %d; after %v: %v", len(members), size, time.Since(start), err)
 		}
 	})

@@ -6,6 +6,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
@@ -20,14 +21,14 @@ func runSessions(ctx context.Context, env *cli.Env, sessionTimeout time.Duration
 		return cli.Fail(err)
 	}
 	config.Timeout = sessionTimeout
-	connecting, cancel := cli.WithTimeout(ctx, env.Conn.Timeout)
+	connecting, cancel := timeout.With(ctx, env.Conn.Timeout)
 	defer cancel()
 	served := false
 	err = env.Conn.AwaitStart(connecting, func(err error) bool { return !served && cli.IsDown(err) }, func() error {
 		return client.Run(connecting, network.WithDialer(ctx, config), func(ctx context.Context, c *client.Client) error {
 			if !served {
 				served = true
-				cli.PauseTimeout(ctx) // the timeout never resumes
+				timeout.Pause(ctx) // the timeout never resumes
 			}
 			return serve(ctx, c)
 		})

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
@@ -83,7 +84,7 @@ func frontendRequestCommand(env *cli.Env, show memberPrinter, cmd *cobra.Command
 
 func askFrontends(ctx context.Context, c *client.Client, request core.FrontendRequest) (reply core.FrontendReply, err error) {
 	if request.Do != "list" {
-		defer cli.PauseTimeout(ctx)() // the server limits the time for each member
+		defer timeout.Pause(ctx)() // the server limits the time for each member
 	}
 	text, _, err := c.Reconfig(ctx, request.Reshape())
 	switch {

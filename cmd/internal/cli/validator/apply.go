@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
@@ -62,7 +63,7 @@ func (a *application) run(ctx context.Context, env *cli.Env) error {
 	if len(rules) == 0 && !a.force {
 		return fmt.Errorf("%s: %w; --force removes all rules", a.folder, errNoRules)
 	}
-	ctx, cancel := cli.WithTimeout(ctx, env.Conn.Timeout)
+	ctx, cancel := timeout.With(ctx, env.Conn.Timeout)
 	defer cancel()
 	return env.WithClient(ctx, func(c *client.Client) error {
 		p, err := a.plan(ctx, c, rules)

@@ -12,7 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/access/acltext"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
@@ -190,11 +190,11 @@ func parseGrants(entries []string) (acl []sdk.ACL, err error) {
 	for _, text := range entries {
 		letters, identity, ok := strings.Cut(text, " ")
 		scheme, id, named := strings.Cut(identity, ":")
-		if !ok || !named || strings.Trim(letters, cli.PermLetters) != "" {
-			return nil, fmt.Errorf("grant: %q does not have the form PERMISSIONS SCHEME:ID, with permissions from %s", text, cli.PermLetters)
+		if !ok || !named || strings.Trim(letters, acltext.PermLetters) != "" {
+			return nil, fmt.Errorf("grant: %q does not have the form PERMISSIONS SCHEME:ID, with permissions from %s", text, acltext.PermLetters)
 		}
 		entry := sdk.ACL{Identity: sdk.Identity{Scheme: scheme, ID: id}}
-		for i, letter := range cli.PermLetters {
+		for i, letter := range acltext.PermLetters {
 			if strings.ContainsRune(letters, letter) {
 				entry.Perms |= 1 << i
 			}

@@ -12,6 +12,8 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/cmd/internal/system/retry"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -39,7 +41,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 				return v.edit(fitted)(s, current)
 			}
 			return v.run(env.Out, func() error {
-				return cli.Retry(ctx, func() error {
+				return retry.IfLost(ctx, func() error {
 					return withModule(ctx, c, name, m, func() (rule, error) { return changeRule(ctx, c, name, change) })
 				})
 			})
@@ -76,7 +78,7 @@ func modeCommand(env *cli.Env) *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
-				return cli.Retry(ctx, func() error { return SetMode(ctx, c, name, args[1]) })
+				return retry.IfLost(ctx, func() error { return SetMode(ctx, c, name, args[1]) })
 			})(cmd, args)
 		},
 	}
@@ -166,7 +168,7 @@ func formatSettings(settings json.RawMessage) string {
 // the rule.
 func ruleAction(env *cli.Env, body func(ctx context.Context, c *client.Client, name string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
-		ctx, cancel := cli.WithTimeout(cmd.Context(), env.Conn.Timeout)
+		ctx, cancel := timeout.With(cmd.Context(), env.Conn.Timeout)
 		defer cancel()
 		err := env.WithClient(ctx, func(c *client.Client) error {
 			name, err := fullName(ctx, c, args[0])

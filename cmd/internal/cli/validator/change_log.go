@@ -9,6 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/rules/rehearse"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 )
 
 // recentChanges is the number of bytes of the change log that the command keeps without --from.
@@ -31,7 +32,7 @@ type liveReader struct {
 func (r liveReader) Read(p []byte) (int, error) {
 	n, err := r.Reader.Read(p)
 	if n > 0 {
-		cli.PauseTimeout(r.ctx)()
+		timeout.Pause(r.ctx)()
 	}
 	return n, err
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
@@ -29,7 +30,7 @@ func TestReplayReadsMemoryUnlessToldAndWaitsWhileDataArrives(t *testing.T) {
 		{from: 10, pause: time.Minute, err: context.DeadlineExceeded.Error()},
 	} {
 		simtest.Run(t, func(t *testing.T) {
-			ctx, cancel := cli.WithTimeout(networktest.Context(t), 10*time.Second)
+			ctx, cancel := timeout.With(networktest.Context(t), 10*time.Second)
 			defer cancel()
 			env := cli.NewEnv(nil, io.Discard, io.Discard)
 			env.Admin.Address = networktest.ServeHTTP(t, func(w http.ResponseWriter, r *http.Request) {

@@ -9,7 +9,8 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/access/own"
-	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/system/retry"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/wire"
@@ -33,7 +34,7 @@ type commit struct {
 
 // run uploads the modules, writes the rules, and deletes the modules that no rule needs any more.
 func (c *commit) run(ctx context.Context) error {
-	defer cli.PauseTimeout(ctx)()
+	defer timeout.Pause(ctx)()
 	staged, err := c.stage(ctx)
 	if err == nil {
 		err = c.writeAll(ctx)
@@ -48,7 +49,7 @@ func (c *commit) run(ctx context.Context) error {
 	}
 	slices.Sort(staged)
 	for _, digest := range slices.Compact(staged) {
-		_ = cli.RunStep(ctx, func(ctx context.Context) error { // if this fails, the leader deletes the module after an hour
+		_ = timeout.Step(ctx, func(ctx context.Context) error { // if this fails, the leader deletes the module after an hour
 			return deleteUnusedModule(ctx, c.c, c.from.space, digest)
 		})
 	}
@@ -58,7 +59,7 @@ func (c *commit) run(ctx context.Context) error {
 // stage creates the parent of the rules, uploads the modules of the rules that change, and returns their digests.
 func (c *commit) stage(ctx context.Context) (digests []string, err error) {
 	step := func(do func(ctx context.Context) error) error {
-		return cli.Retry(ctx, func() error { return cli.RunStep(ctx, do) })
+		return retry.IfLost(ctx, func() error { return timeout.Step(ctx, do) })
 	}
 	err = step(func(ctx context.Context) error {
 		_, exists, err := c.c.Exists(ctx, rulesRoot)

@@ -12,6 +12,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/cmd/internal/rules/rulefolder"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
@@ -37,7 +38,7 @@ func export(ctx context.Context, out *cli.Output, c *client.Client, space, folde
 	if err != nil {
 		return err
 	}
-	defer cli.PauseTimeout(ctx)()
+	defer timeout.Pause(ctx)()
 	in, err := readInstalled(ctx, c, space)
 	if err != nil {
 		return err
@@ -68,7 +69,7 @@ func exportRule(ctx context.Context, c *client.Client, space, name string, data 
 	}
 	var code []byte
 	if r.Module != "" {
-		if err := cli.RunStep(ctx, func(ctx context.Context) error {
+		if err := timeout.Step(ctx, func(ctx context.Context) error {
 			code, err = downloadModule(ctx, c, space, r.Module)
 			return err
 		}); err != nil {

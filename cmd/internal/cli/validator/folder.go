@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/rules/bundle"
 	"github.com/grove-coordination/grove/cmd/internal/rules/modulefile"
 	"github.com/grove-coordination/grove/cmd/internal/rules/rulefolder"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/core/admit"
 )
 
@@ -127,7 +128,7 @@ func (r *fileRule) check(out *cli.Output, allowWeak bool) error {
 // testFolder runs the cases of all rules, and returns their number. It checks the rules for which isNew reports true as
 // install and a server would. So a rule that an earlier release has accepted can stay as it is.
 func testFolder(ctx context.Context, out *cli.Output, rules []*fileRule, isNew func(*fileRule) bool, allowWeak bool) (int, error) {
-	defer cli.PauseTimeout(ctx)()
+	defer timeout.Pause(ctx)()
 	cases, mismatches := 0, 0
 	for _, r := range rules {
 		list := r.cases

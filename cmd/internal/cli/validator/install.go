@@ -11,6 +11,8 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/cmd/internal/system/retry"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -39,7 +41,7 @@ func installCommand(env *cli.Env) *cobra.Command {
 			if err := in.check(); err != nil {
 				return fmt.Errorf("validator install %s: %w", in.Name, err)
 			}
-			ctx, cancel := cli.WithTimeout(cmd.Context(), env.Conn.Timeout)
+			ctx, cancel := timeout.With(cmd.Context(), env.Conn.Timeout)
 			defer cancel()
 			err := install(ctx, env, in)
 			if err != nil {
@@ -118,7 +120,7 @@ func install(ctx context.Context, env *cli.Env, in installation) error {
 		// A new cluster raises its feature level a moment after it opens the first sessions.
 		if err := env.Conn.AwaitStart(ctx, needsLevel, func() error {
 			return in.vetting.run(env.Out, func() error {
-				return cli.Retry(ctx, func() error { return in.install(ctx, c, m) })
+				return retry.IfLost(ctx, func() error { return in.install(ctx, c, m) })
 			})
 		}); err != nil {
 			return explainRule(ctx, env.Admin, c, err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -42,10 +43,10 @@ func chooseSpace(ctx context.Context, c *client.Client, flag string) (string, er
 }
 
 func readInstalled(ctx context.Context, c *client.Client, space string) (*installed, error) {
-	defer cli.PauseTimeout(ctx)()
+	defer timeout.Pause(ctx)()
 	in := &installed{space: space, nodes: map[string]ruleNode{}}
 	var names []string
-	err := cli.RunStep(ctx, func(ctx context.Context) (err error) {
+	err := timeout.Step(ctx, func(ctx context.Context) (err error) {
 		if err = c.Sync(ctx, "/"); err == nil {
 			in.zxid = c.LastZxid()
 			names, _, err = c.Children(ctx, rulesRoot)
@@ -60,7 +61,7 @@ func readInstalled(ctx context.Context, c *client.Client, space string) (*instal
 			in.others++
 			continue
 		}
-		err := cli.RunStep(ctx, func(ctx context.Context) error {
+		err := timeout.Step(ctx, func(ctx context.Context) error {
 			data, stat, err := c.Get(ctx, rule{Name: name}.path())
 			if err == nil {
 				in.nodes[name[len(space):]] = ruleNode{data, stat}

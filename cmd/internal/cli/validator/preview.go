@@ -11,9 +11,9 @@ import (
 
 	"github.com/rogpeppe/go-internal/diff"
 
-	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/rules/rehearse"
 	"github.com/grove-coordination/grove/cmd/internal/rules/rulefolder"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/wasm"
 )
@@ -38,7 +38,7 @@ type ruleScan struct {
 }
 
 func newPreview(ctx context.Context, nodes rehearse.Source, p *plan) (*preview, error) {
-	defer cli.PauseTimeout(ctx)()
+	defer timeout.Pause(ctx)()
 	engine, err := wasm.New(wasm.Config{Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return nil, err

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/access/own"
-	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -118,7 +118,7 @@ const compileTimeout = 11 * time.Minute
 
 // whileCompiling returns the context for a request that makes the server compile a module. It pauses --timeout.
 func whileCompiling(ctx context.Context) (context.Context, context.CancelFunc) {
-	resume := cli.PauseTimeout(ctx)
+	resume := timeout.Pause(ctx)
 	ctx, cancel := context.WithTimeout(ctx, compileTimeout)
 	return ctx, func() {
 		cancel()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -69,7 +70,7 @@ func TestRollbackReturnsToTheRuleBefore(t *testing.T) {
 // The time of a command does not pass while a module is compiled, and begins again afterwards.
 func TestCompilingTakesNoTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := cli.WithTimeout(t.Context(), 10*time.Second)
+		ctx, cancel := timeout.With(t.Context(), 10*time.Second)
 		defer cancel()
 		time.Sleep(9 * time.Second)
 		compiling, compiled := whileCompiling(ctx)
@@ -92,7 +93,7 @@ func TestCompilingTakesNoTime(t *testing.T) {
 // The command gives up if the server never finishes compiling.
 func TestCompilingEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := cli.WithTimeout(t.Context(), time.Second)
+		ctx, cancel := timeout.With(t.Context(), time.Second)
 		defer cancel()
 		compiling, compiled := whileCompiling(ctx)
 		defer compiled()

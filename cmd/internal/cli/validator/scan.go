@@ -13,6 +13,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/rules/modulefile"
 	"github.com/grove-coordination/grove/cmd/internal/rules/rehearse"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/wasm"
@@ -67,7 +68,7 @@ func (tr *dryRun) run(ctx context.Context, c *client.Client, fileOrRule string, 
 	if err != nil {
 		return err
 	}
-	defer cli.PauseTimeout(ctx)()
+	defer timeout.Pause(ctx)()
 	engine, err := wasm.New(wasm.Config{Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return err

@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/cmd/internal/rules/bundle"
 	"github.com/grove-coordination/grove/cmd/internal/rules/modulefile"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk/textfile"
 )
@@ -114,7 +114,7 @@ func (s *source) read(ctx context.Context) (e edits, m *module, err error) {
 		e["schema"], err = readSchema(s.schemaFile)
 	case "module":
 		var code []byte
-		resume := cli.PauseTimeout(ctx) // a download has its own limit
+		resume := timeout.Pause(ctx) // a download has its own limit
 		code, err = modulefile.Read(ctx, s.moduleFile)
 		resume()
 		m = new(newModule(code))

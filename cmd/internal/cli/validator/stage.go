@@ -11,7 +11,7 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/cmd/internal/access/own"
-	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -65,7 +65,7 @@ func (m module) upload(ctx context.Context, c *client.Client) error {
 		i++
 	}
 	for _, stray := range names {
-		if err := cli.DeleteTree(ctx, c, sdk.JoinPath(m.path(), stray)); err != nil {
+		if err := subtree.DeleteTree(ctx, c, sdk.JoinPath(m.path(), stray)); err != nil {
 			return err
 		}
 	}
@@ -99,7 +99,7 @@ func deleteUnusedModule(ctx context.Context, c *client.Client, space, digest str
 	if slices.ContainsFunc(rules, func(r rule) bool { return r.usesModule(digest) && spacePrefix(r.Name) == space }) {
 		return nil
 	}
-	err = cli.DeleteTree(ctx, c, sdk.JoinPath(modulesRoot, space+digest))
+	err = subtree.DeleteTree(ctx, c, sdk.JoinPath(modulesRoot, space+digest))
 	if errors.Is(err, sdk.CodeNoNode) {
 		return nil
 	}

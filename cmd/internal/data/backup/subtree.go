@@ -16,8 +16,8 @@ var reserved = []string{sdk.ZooKeeperRoot, history.Root}
 
 func isBelow(path, root string) bool { return root == "/" || sdk.Below(path, root) }
 
-// Subtree returns the command that makes the nodes at and below root equal to those of a backup.
-func Subtree(state *core.Detached, root string) (*subtree.Command, error) {
+// Subtree returns the copy that makes the nodes at and below root equal to those of a backup.
+func Subtree(state *core.Detached, root string) (*subtree.Copy, error) {
 	if err := sdk.ValidatePath(root); err != nil {
 		return nil, err
 	}
@@ -26,7 +26,7 @@ func Subtree(state *core.Detached, root string) (*subtree.Command, error) {
 			return nil, fmt.Errorf("%s cannot be restored: the nodes below %s belong to the running cluster", root, own)
 		}
 	}
-	c, found := &subtree.Command{Options: subtree.Options{Exact: true, Root: root, Skip: reserved}}, false
+	c, found := &subtree.Copy{Options: subtree.Options{Exact: true, Root: root, Skip: reserved}}, false
 	err := state.Export(func(n *txn.ForeignNode) error {
 		above := n.Path != root && isBelow(root, n.Path)
 		if !above && !isBelow(n.Path, root) || slices.ContainsFunc(reserved, func(own string) bool { return isBelow(n.Path, own) }) {
@@ -54,9 +54,9 @@ func Subtree(state *core.Detached, root string) (*subtree.Command, error) {
 	return c, err
 }
 
-// KeepAllButKeys changes a command for a backup that has only the keys below a root. What such a backup lacks stays
+// KeepAllButKeys changes the copy from a backup that has only the keys below a root. What such a backup lacks stays
 // as it is: the ACLs and kinds of the nodes, the data of the root, and everything beside it.
-func KeepAllButKeys(c *subtree.Command, root string) error {
+func KeepAllButKeys(c *subtree.Copy, root string) error {
 	if !sdk.Below(c.Root, root) {
 		return fmt.Errorf("the backup has only etcd's keys: name %s, or a node below it", root)
 	}

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -21,8 +21,6 @@ const (
 	keeperRoot = "/keeper"
 	// containerOwner is the owner in the Stat of Keeper's containers.
 	containerOwner = math.MinInt64
-	// keeperReaders is the number of nodes that are read at a time.
-	keeperReaders = 64
 )
 
 // Copied says what was taken over from ClickHouse Keeper.
@@ -35,13 +33,12 @@ type Copied struct {
 
 // keeperNode is a node as Keeper has shown it.
 type keeperNode struct {
-	path     string
-	data     []byte
-	acl      []sdk.ACL
-	stat     sdk.Stat
-	children []string
-	next     int32 // the number of its next sequential child
-	exact    bool  // otherwise next may be higher than Keeper's
+	path  string
+	data  []byte
+	acl   []sdk.ACL
+	stat  sdk.Stat
+	next  int32 // the number of its next sequential child
+	exact bool  // otherwise next may be higher than Keeper's
 }
 
 // ReadKeeper copies the tree of a running ClickHouse Keeper, and changes nothing in it. Keeper shows no consistent view of
@@ -102,45 +99,53 @@ func belowZooKeeper(ctx context.Context, from *client.Client) (paths []string, e
 }
 
 // walkKeeper reads all nodes, level by level. It leaves out Keeper's own, and those inherited from ZooKeeper.
-func walkKeeper(ctx context.Context, from *client.Client) ([]*keeperNode, error) {
-	nodes := []*keeperNode{{path: "/"}}
+func walkKeeper(ctx context.Context, from *client.Client) (nodes []*keeperNode, err error) {
 	if err := from.Sync(ctx, "/"); err != nil {
 		return nil, err
 	}
-	for done := 0; done < len(nodes); {
-		level := nodes[done:]
-		if err := forEach(ctx, level, func(ctx context.Context, n *keeperNode) error { return n.read(ctx, from) }); err != nil {
-			return nil, err
-		}
-		done = len(nodes)
-		for _, n := range level {
-			slices.Sort(n.children)
-			for _, name := range n.children {
-				if path := sdk.JoinPath(n.path, name); path != keeperRoot && path != sdk.ZooKeeperRoot {
-					nodes = append(nodes, &keeperNode{path: path})
-				}
-			}
-			n.children = nil
-		}
+	reader := &keeperReader{from: from, nodes: map[string]*keeperNode{}}
+	levels, err := subtree.ListByDepth(ctx, reader, "/", keeperRoot, sdk.ZooKeeperRoot)
+	for _, path := range slices.Concat(levels...) {
+		nodes = append(nodes, reader.nodes[path])
 	}
-	return nodes, nil
+	return nodes, err
 }
 
-// read fills in a node. It takes the Stat first, so that a later one shows every change of the rest.
-func (n *keeperNode) read(ctx context.Context, from *client.Client) (err error) {
+// keeperReader reads each node whose children a walk asks for. A walk that listed the paths first would miss a child that a
+// client creates before its parent is read.
+type keeperReader struct {
+	from *client.Client
+
+	mu    sync.Mutex // guards nodes
+	nodes map[string]*keeperNode
+}
+
+// Children implements subtree.ChildLister.
+func (r *keeperReader) Children(ctx context.Context, path string) ([]string, sdk.Stat, error) {
+	n := &keeperNode{path: path}
+	children, err := n.read(ctx, r.from)
+	slices.Sort(children)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.nodes[path] = n
+	return children, n.stat, n.explain(err)
+}
+
+// read fills in a node, and returns its children. It takes the Stat first, so that a later one shows every change of the rest.
+func (n *keeperNode) read(ctx context.Context, from *client.Client) (children []string, err error) {
 	if n.data, n.stat, err = from.Get(ctx, n.path); err != nil {
-		return err
+		return nil, err
 	}
 	if n.acl, _, err = from.GetACL(ctx, n.path); err != nil {
-		return err
+		return nil, err
 	}
 	if n.stat.NumChildren > 0 || n.path == "/" {
-		if n.children, _, err = from.Children(ctx, n.path); err != nil {
-			return err
+		if children, _, err = from.Children(ctx, n.path); err != nil {
+			return nil, err
 		}
 	}
 	n.next, n.exact, err = counter{from, n.path}.find(ctx, n.stat)
-	return err
+	return children, err
 }
 
 var errChanged = errors.New("it has changed during the copy: stop all clients of Keeper, wait until their sessions have ended, and try again")
@@ -150,35 +155,25 @@ func checkUnchanged(ctx context.Context, from *client.Client, nodes []*keeperNod
 	if err := from.Sync(ctx, "/"); err != nil {
 		return err
 	}
-	return forEach(ctx, nodes, func(ctx context.Context, n *keeperNode) error {
+	_, err := subtree.Parallel(ctx, nodes, func(ctx context.Context, n *keeperNode) (none struct{}, _ error) {
 		stat, exists, err := from.Exists(ctx, n.path)
 		if err == nil && (!exists || stat != n.stat) {
-			return errChanged
+			err = errChanged
 		}
-		return err
+		return none, n.explain(err)
 	})
+	return err
 }
 
-// forEach calls do for several nodes at a time. It returns the first error, with the path of its node.
-func forEach(ctx context.Context, nodes []*keeperNode, do func(context.Context, *keeperNode) error) error {
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(keeperReaders)
-	for _, n := range nodes {
-		group.Go(func() error {
-			err := ctx.Err()
-			if err == nil {
-				err = do(ctx, n)
-			}
-			switch {
-			case err == nil:
-				return nil
-			case errors.Is(err, sdk.CodeNoNode):
-				err = errChanged
-			case errors.Is(err, sdk.CodeNoAuth):
-				err = errors.New("its ACL forbids reading it: name ClickHouse's identity or Keeper's superuser with --auth")
-			}
-			return fmt.Errorf("the node %.200q: %w", n.path, err)
-		})
+// explain adds the node's path to an error, and says what the user can do. It returns nil for nil.
+func (n *keeperNode) explain(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, sdk.CodeNoNode):
+		err = errChanged
+	case errors.Is(err, sdk.CodeNoAuth):
+		err = errors.New("its ACL forbids reading it: name ClickHouse's identity or Keeper's superuser with --auth")
 	}
-	return group.Wait()
+	return fmt.Errorf("the node %.200q: %w", n.path, err)
 }

@@ -4,14 +4,15 @@ import (
 	"context"
 	"errors"
 
-	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/system/retry"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
 // Session makes the requests of a Cluster, with the errors of [client.Client], which implements it.
 type Session interface {
-	cli.ChildLister
+	ChildLister
 	Do(ctx context.Context, op sdk.Op) (sdk.Result, error)
 	Multi(ctx context.Context, ops ...sdk.Op) ([]sdk.OpResult, error)
 	Exists(ctx context.Context, path string) (sdk.Stat, bool, error)
@@ -43,7 +44,7 @@ func (c *Cluster) TellsKinds() bool { return c.kinds }
 // optional sends a read that the server may not know. Such a server closes the connection, so optional waits for the next
 // one, lest a write is sent on the old one.
 func (c *Cluster) optional(ctx context.Context, op sdk.Op) (result sdk.Result, err error) {
-	err = cli.RunStep(ctx, func(ctx context.Context) error {
+	err = timeout.Step(ctx, func(ctx context.Context) error {
 		if result, err = c.client.Do(ctx, op); errors.Is(err, sdk.CodeUnimplemented) {
 			if _, _, lost := c.client.Exists(ctx, "/"); lost != nil && !errors.Is(lost, sdk.CodeNoAuth) {
 				return lost
@@ -99,8 +100,8 @@ func (c *Cluster) raisesSequences(ctx context.Context, path string) (has bool, e
 	if !c.kinds {
 		return false, nil
 	}
-	err = cli.RunStep(ctx, func(ctx context.Context) error {
-		return cli.Retry(ctx, func() error {
+	err = timeout.Step(ctx, func(ctx context.Context) error {
+		return retry.IfLost(ctx, func() error {
 			r, err := c.client.Do(ctx, sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{{Kind: sdk.OpRaiseSequence, Path: path}}})
 			has = err == nil && len(r.Multi) == 1 && r.Multi[0].Code != sdk.CodeUnimplemented
 			return err
@@ -122,7 +123,7 @@ func (c *Cluster) send(ctx context.Context, ops []sdk.Op, slow bool) (results []
 	if slow {
 		err = write(ctx)
 	} else {
-		err = cli.RunStep(ctx, write)
+		err = timeout.Step(ctx, write)
 	}
 	return results, err
 }

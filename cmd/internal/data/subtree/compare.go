@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -107,7 +106,7 @@ func (c *comparison) read(ctx context.Context, cluster *Cluster) error {
 }
 
 func readPairs(ctx context.Context, cluster *Cluster, pairs []*pair) error {
-	_, err := cli.Parallel(ctx, pairs, func(ctx context.Context, p *pair) (none struct{}, err error) {
+	_, err := Parallel(ctx, pairs, func(ctx context.Context, p *pair) (none struct{}, err error) {
 		if p.live, err = cluster.Get(ctx, p.path); errors.Is(err, sdk.CodeNoAuth) && p.copied != nil && p.copied.Above {
 			if _, explained := errors.AsType[*sdk.Refusal](err); explained { // a client with a role below may see the ACL
 				p.hiddenACL, _, _ = cluster.client.GetACL(ctx, p.path)
@@ -127,7 +126,7 @@ func (c *comparison) readOthers(ctx context.Context, cluster *Cluster) error {
 	if root := c.byPath[c.Root]; root == nil || root.live == nil {
 		return nil
 	}
-	paths, err := cli.ListTree(ctx, cluster.client, c.Root, c.Skip...)
+	paths, err := ListTree(ctx, cluster.client, c.Root, c.Skip...)
 	if err != nil {
 		return err
 	}

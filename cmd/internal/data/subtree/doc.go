@@ -5,4 +5,6 @@
 // [Cluster.Plan] compares the copy with the cluster, and lists the writes. [Plan.Write] makes them, and [Plan.Try] lets the
 // server judge them without applying them. Both use ordinary writes, so permissions, validators and quotas apply. The
 // cluster may also be ZooKeeper, or Grove below feature level 3.
+//
+// [ListTree] and [DeleteTree] walk a subtree. They keep many requests in flight with [Parallel].
 package subtree

@@ -9,7 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/access/acltext"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -31,14 +32,14 @@ func (e HiddenACLError) Error() string {
 
 // Export reads a subtree, one node after the other. Of the root / it leaves out that node, /grove and /zookeeper.
 func (c *Cluster) Export(ctx context.Context, root string, withoutACL bool) (*Export, error) {
-	paths, err := cli.ListTree(ctx, c.client, root, sdk.GroveRoot, sdk.ZooKeeperRoot)
+	paths, err := ListTree(ctx, c.client, root, sdk.GroveRoot, sdk.ZooKeeperRoot)
 	if err != nil {
 		return nil, err
 	}
 	if root == "/" {
 		paths = paths[1:]
 	}
-	live, err := cli.Parallel(ctx, paths, c.Get)
+	live, err := Parallel(ctx, paths, c.Get)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +73,7 @@ func (c *Cluster) openNodes(ctx context.Context, root string, paths []string, li
 	for i, n := range live {
 		open[paths[i]] = n != nil && isOpen(n.ACL)
 	}
-	return open, cli.RunStep(ctx, func(ctx context.Context) error {
+	return open, timeout.Step(ctx, func(ctx context.Context) error {
 		acl, _, err := c.client.GetACL(ctx, above)
 		if open[above] = isOpen(acl); errors.Is(err, sdk.CodeNoAuth) || errors.Is(err, sdk.CodeNoNode) {
 			return nil
@@ -141,6 +142,6 @@ func exported(path string, live *Live, withoutACL bool, impliedSequence int64) (
 	if HidesHashes(live.ACL) {
 		return n, HiddenACLError(path)
 	}
-	n.ACL = cli.FormatACL(live.ACL)
+	n.ACL = acltext.Format(live.ACL)
 	return n, nil
 }

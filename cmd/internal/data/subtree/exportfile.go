@@ -17,7 +17,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/access/acltext"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -98,7 +98,7 @@ func (n *exportedNode) decode() (node Node, err error) {
 		}
 	}
 	for _, entry := range n.ACL {
-		acl, err := cli.ParseACL(entry)
+		acl, err := acltext.Parse(entry)
 		if err != nil {
 			return node, err
 		}

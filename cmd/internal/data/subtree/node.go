@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -112,6 +111,13 @@ func WithParents(nodes []Node, limit int) ([]Node, error) {
 			}
 		}
 	}
-	slices.SortFunc(nodes, func(a, b Node) int { return cli.ComparePaths(a.Path, b.Path) })
+	slices.SortFunc(nodes, func(a, b Node) int { return ComparePaths(a.Path, b.Path) })
 	return nodes, nil
+}
+
+// Copy holds the nodes of a subtree, and how to write them.
+type Copy struct {
+	Options
+	Nodes      []Node
+	Ephemerals []string // that the original has, and Nodes has not
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/access/acltext"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -38,5 +38,5 @@ func maskedACL(acl []sdk.ACL) string {
 	for i, entry := range acl {
 		masked[i] = sdk.ACL{Perms: entry.Perms, Identity: entry.Masked()}
 	}
-	return strings.Join(cli.FormatACL(masked), ",")
+	return strings.Join(acltext.Format(masked), ",")
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/clienttest"
@@ -74,9 +73,9 @@ func (s scene) plan(options Options, nodes ...Node) *Plan {
 // write tries a plan and writes it. Both must have the same outcome, which it returns.
 func (s scene) write(plan *Plan) error {
 	s.t.Helper()
-	before, _ := cli.ListTree(s.t.Context(), s.client, "/")
+	before, _ := ListTree(s.t.Context(), s.client, "/")
 	predicted := plan.Try(s.t.Context())
-	if after, _ := cli.ListTree(s.t.Context(), s.client, "/"); !slices.Equal(before, after) {
+	if after, _ := ListTree(s.t.Context(), s.client, "/"); !slices.Equal(before, after) {
 		s.t.Errorf("the trial has changed %q to %q", before, after)
 	}
 	err := plan.Write(s.t.Context())

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
@@ -54,7 +53,7 @@ func (p *Plan) Try(ctx context.Context) error {
 func (p *Plan) tryACLs(ctx context.Context) error {
 	existing := slices.DeleteFunc(slices.Clone(p.closing), func(s Step) bool { return s.node.isNew() || s.node.change == remove })
 	p.Untried += len(p.closing) - len(existing)
-	_, err := cli.Parallel(ctx, slices.Concat(p.opening, existing), func(ctx context.Context, s Step) (none struct{}, err error) {
+	_, err := Parallel(ctx, slices.Concat(p.opening, existing), func(ctx context.Context, s Step) (none struct{}, err error) {
 		op := s.ops[0]
 		op.Version = (s.node.live.Stat.Aversion ^ wrongVersion) & (1<<31 - 1)
 		if _, err = p.cluster.client.Do(ctx, op); errors.Is(err, sdk.CodeBadVersion) {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/system/retry"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/wire"
@@ -55,7 +55,7 @@ type writer struct {
 
 // setACLs makes steps concurrently, because a transaction cannot change an ACL.
 func (w *writer) setACLs(ctx context.Context, steps []Step) error {
-	_, err := cli.Parallel(ctx, steps, func(ctx context.Context, s Step) (sdk.Result, error) {
+	_, err := Parallel(ctx, steps, func(ctx context.Context, s Step) (sdk.Result, error) {
 		result, err := w.cluster.client.Do(ctx, s.ops[0])
 		if err == nil {
 			w.done.Add(1)
@@ -82,13 +82,13 @@ func closingOp(s *Step) (op sdk.Op, ok bool) {
 
 // closeACLs takes back the permissions that the client has given itself. It skips the nodes that are deleted.
 func (w *writer) closeACLs(ctx context.Context, steps []Step) error {
-	_, err := cli.Parallel(ctx, steps, func(ctx context.Context, s Step) (none struct{}, err error) {
+	_, err := Parallel(ctx, steps, func(ctx context.Context, s Step) (none struct{}, err error) {
 		op, ok := closingOp(&s)
 		if !ok {
 			return none, nil
 		}
 		attempts := 0
-		err = cli.Retry(ctx, func() error {
+		err = retry.IfLost(ctx, func() error {
 			attempts++
 			_, err := w.cluster.client.Do(ctx, op)
 			return err
@@ -162,7 +162,7 @@ const maxResends = 4
 // to the real transaction.
 func (c *Cluster) chooseFallbacks(ctx context.Context, steps []Step) {
 	parents := slices.DeleteFunc(slices.Clone(steps), func(s Step) bool { return !s.hasFallback() })
-	_, _ = cli.Parallel(ctx, parents, func(ctx context.Context, s Step) (none struct{}, _ error) {
+	_, _ = Parallel(ctx, parents, func(ctx context.Context, s Step) (none struct{}, _ error) {
 		results, err := c.client.Multi(ctx, slices.Concat(s.ops, stop.ops)...)
 		if errors.Is(err, sdk.CodeBadArguments) && failedOp(results) < len(s.ops) {
 			s.useFallback() // the copy of the step shares its operations

@@ -1,4 +1,5 @@
-package cli
+// Package acltext reads and writes ACLs in the syntax of the commands and of exported files.
+package acltext
 
 import (
 	"fmt"
@@ -9,11 +10,14 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
+// PermLetters lists the letters that users type for the permissions of an ACL. The letter at index i sets bit i.
+const PermLetters = "rwcda"
+
 // aclEntry matches one complete entry. An ID can contain commas and colons, as in x509:CN=alice,O=org:r.
 var aclEntry = regexp.MustCompile(`^([^:]+):(.*):([cdrwa]*)$`)
 
-// ParseACL parses entries of the form SCHEME:ID:PERMISSIONS, separated by commas.
-func ParseACL(typed string) (acl []sdk.ACL, err error) {
+// Parse parses entries of the form SCHEME:ID:PERMISSIONS, separated by commas.
+func Parse(typed string) (acl []sdk.ACL, err error) {
 	start, end, colons := 0, -1, 0 // of the entry so far
 	for part := range strings.SplitSeq(typed, ",") {
 		end, colons = end+1+len(part), colons+strings.Count(part, ":")
@@ -36,10 +40,10 @@ func ParseACL(typed string) (acl []sdk.ACL, err error) {
 	return acl, nil
 }
 
-// ParseNewACL is ParseACL for an ACL that the user has typed. It also refuses an entry that matches no client, because such
+// ParseNew is Parse for an ACL that the user has typed. It also refuses an entry that matches no client, because such
 // an entry can leave a node that only a superuser can use.
-func ParseNewACL(typed string) ([]sdk.ACL, error) {
-	acl, err := ParseACL(typed)
+func ParseNew(typed string) ([]sdk.ACL, error) {
+	acl, err := Parse(typed)
 	for i := 0; err == nil && i < len(acl); i++ {
 		err = identity.Check(acl[i].Identity)
 	}
@@ -57,8 +61,8 @@ func formatPerms(perms sdk.Perm) string {
 	return s.String()
 }
 
-// FormatACL returns the entries of an ACL in the syntax of ParseACL.
-func FormatACL(acl []sdk.ACL) (texts []string) {
+// Format returns the entries of an ACL in the syntax of Parse.
+func Format(acl []sdk.ACL) (texts []string) {
 	for _, a := range acl {
 		texts = append(texts, a.Scheme+":"+a.ID+":"+formatPerms(a.Perms))
 	}

@@ -1,4 +1,4 @@
-package cli
+package acltext
 
 import (
 	"runtime"
@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-func TestParseACL(t *testing.T) {
-	acl, err := ParseACL("x509:CN=a,O=b:r,digest:u:hash:cd,auth::")
-	if want := []string{"x509:CN=a,O=b:r", "digest:u:hash:cd", "auth::"}; err != nil || !slices.Equal(FormatACL(acl), want) {
+func TestParse(t *testing.T) {
+	acl, err := Parse("x509:CN=a,O=b:r,digest:u:hash:cd,auth::")
+	if want := []string{"x509:CN=a,O=b:r", "digest:u:hash:cd", "auth::"}; err != nil || !slices.Equal(Format(acl), want) {
 		t.Errorf("got %v, %v", acl, err)
 	}
 	for _, start := range []string{"x:", ":"} {
@@ -17,7 +17,7 @@ func TestParseACL(t *testing.T) {
 			typed := start + strings.Repeat(part, 5000)
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
-			_, err := ParseACL(typed)
+			_, err := Parse(typed)
 			runtime.ReadMemStats(&after)
 			if used := after.TotalAlloc - before.TotalAlloc; err == nil || used > 200*uint64(len(typed)) {
 				t.Errorf("%q: %d bytes are allocated for a text of %d", start+part, used, len(typed))

@@ -1,15 +1,14 @@
-package cli
+// Package timeout implements --timeout as a timer that a command can pause, for example while it walks a large subtree.
+// The timer travels in a context. Without one, as in a server, [Pause], [Step] and [Renew] set no limit.
+package timeout
 
 import (
 	"context"
 	"sync"
 	"time"
-
-	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// timeoutContext ends when its timer fires or its parent ends. [PauseTimeout] stops the timer.
+// timeoutContext ends when its timer fires or its parent ends. [Pause] stops the timer.
 type timeoutContext struct {
 	context.Context // the parent
 	timeout         time.Duration
@@ -23,9 +22,9 @@ type timeoutContext struct {
 
 type timeoutKey struct{}
 
-// WithTimeout works like [context.WithTimeout], but returns a context whose timeout [PauseTimeout] can stop. A command
+// With works like [context.WithTimeout], but returns a context whose timeout [Pause] can stop. A command
 // pauses it while it waits for a compiler, runs a validator, or walks a subtree.
-func WithTimeout(parent context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+func With(parent context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
 	t := &timeoutContext{Context: parent, timeout: timeout, done: make(chan struct{})}
 	t.timer = time.AfterFunc(timeout, func() { t.cancel(context.DeadlineExceeded) })
 	detach := context.AfterFunc(parent, func() { t.cancel(parent.Err()) })
@@ -63,9 +62,9 @@ func (t *timeoutContext) Value(key any) any {
 	return t.Context.Value(key)
 }
 
-// PauseTimeout stops the timeout of a context from [WithTimeout] until the caller calls resume. The timeout then starts
+// Pause stops the timeout of a context from [With] until the caller calls resume. The timeout then starts
 // again at its full length. Pauses may be nested.
-func PauseTimeout(ctx context.Context) (resume func()) {
+func Pause(ctx context.Context) (resume func()) {
 	t, ok := ctx.Value(timeoutKey{}).(*timeoutContext)
 	if !ok {
 		return func() {}
@@ -83,9 +82,9 @@ func PauseTimeout(ctx context.Context) (resume func()) {
 	})
 }
 
-// RunStep calls one step of a long command, and gives that step the full timeout. The caller has paused the command's
+// Step calls one step of a long command, and gives that step the full timeout. The caller has paused the command's
 // timeout.
-func RunStep(ctx context.Context, step func(ctx context.Context) error) error {
+func Step(ctx context.Context, step func(ctx context.Context) error) error {
 	if t, ok := ctx.Value(timeoutKey{}).(*timeoutContext); ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, t.timeout)
@@ -94,29 +93,10 @@ func RunStep(ctx context.Context, step func(ctx context.Context) error) error {
 	return step(ctx)
 }
 
-// NodeReader reads nodes for a command that has paused its timeout. It limits the time of each read instead.
-type NodeReader struct {
-	*client.Client
-	Timeout time.Duration
-}
-
-// Get returns the data of a node.
-func (r NodeReader) Get(ctx context.Context, path string) ([]byte, sdk.Stat, error) {
-	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
-	defer cancel()
-	return r.Client.Get(ctx, path)
-}
-
-// Children returns the names of a node's children.
-func (r NodeReader) Children(ctx context.Context, path string) ([]string, sdk.Stat, error) {
-	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
-	defer cancel()
-	return r.Client.Children(ctx, path)
-}
-
-// GetACL returns the ACL of a node.
-func (r NodeReader) GetACL(ctx context.Context, path string) ([]sdk.ACL, sdk.Stat, error) {
-	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
-	defer cancel()
-	return r.Client.GetACL(ctx, path)
+// Renew returns a context with a second timer of the same length, which runs although the caller has paused the first.
+func Renew(ctx context.Context) (context.Context, context.CancelFunc) {
+	if t, ok := ctx.Value(timeoutKey{}).(*timeoutContext); ok {
+		return With(ctx, t.timeout)
+	}
+	return ctx, func() {}
 }
