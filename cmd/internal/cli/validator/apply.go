@@ -9,7 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
+	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
@@ -56,30 +59,31 @@ func applyCommand(env *cli.Env) *cobra.Command {
 }
 
 func (a *application) run(ctx context.Context, env *cli.Env) error {
-	rules, err := readFolder(ctx, a.folder)
+	folder, err := readFolder(ctx, a.folder)
 	if err != nil {
 		return err
 	}
-	if len(rules) == 0 && !a.force {
+	if len(folder) == 0 && !a.force {
 		return fmt.Errorf("%s: %w; --force removes all rules", a.folder, errNoRules)
 	}
 	ctx, cancel := timeout.With(ctx, env.Conn.Timeout)
 	defer cancel()
 	return env.WithClient(ctx, func(c *client.Client) error {
-		p, err := a.plan(ctx, c, rules)
+		p, err := a.plan(ctx, c, folder)
 		if err != nil {
 			return err
 		}
-		result := outcome{plan: p, DryRun: a.dryRun}
-		if result.Cases, err = testFolder(ctx, env.Out, rules, p.writes, a.allowWeak); err != nil {
+		isNew := func(r *fileRule) bool { return p.Written(r.Name) != nil }
+		result := outcome{Plan: p, DryRun: a.dryRun}
+		if result.Cases, err = testFolder(ctx, env.Out, folder, isNew, a.allowWeak); err != nil {
 			return err
 		}
-		p.from.noteOthers(env.Out)
+		noteOthers(env.Out, p.From)
 		a.warn(env.Out, p)
 		switch {
 		case a.dryRun:
-			result.Preview, err = newPreview(ctx, cli.NodeReader{Client: c, Timeout: env.Conn.Timeout}, p)
-		case !p.isEmpty():
+			result.Preview, err = newPreview(ctx, cli.NodeReader{Client: c, Timeout: env.Conn.Timeout}, p, folder)
+		case !p.IsEmpty():
 			err = a.commit(ctx, env, c, p)
 		}
 		if err != nil {
@@ -92,17 +96,21 @@ func (a *application) run(ctx context.Context, env *cli.Env) error {
 	})
 }
 
-func (a *application) plan(ctx context.Context, c *client.Client, rules []*fileRule) (*plan, error) {
+func (a *application) plan(ctx context.Context, c *client.Client, folder []*fileRule) (*rules.Plan, error) {
 	space, err := chooseSpace(ctx, c, a.space)
 	if err != nil {
 		return nil, err
 	}
-	from, err := readInstalled(ctx, c, space)
+	from, err := rules.ReadInstalled(ctx, c, space)
 	if err != nil {
 		return nil, err
 	}
-	p, err := newPlan(from, rules)
-	if err == nil && p.removesAll() && !a.force {
+	wanted := make([]rules.Wanted, len(folder))
+	for i, r := range folder {
+		wanted[i] = r.Wanted
+	}
+	p, err := rules.NewPlan(from, wanted)
+	if err == nil && p.RemovesAll() && !a.force {
 		return nil, fmt.Errorf("%s has none of the installed rules (%.200s): check the folder and --space, or add --force to remove them",
 			a.folder, strings.Join(p.Removed, ", "))
 	}
@@ -110,38 +118,38 @@ func (a *application) plan(ctx context.Context, c *client.Client, rules []*fileR
 }
 
 // warn prints what the size of the rules will cost the user.
-func (a *application) warn(out *cli.Output, p *plan) {
+func (a *application) warn(out *cli.Output, p *rules.Plan) {
 	for _, name := range p.Changed {
-		if !p.keepsPast(name) {
+		if !p.KeepsPast(name) {
 			fmt.Fprintf(out.Stderr, "warning: the rule %s cannot be rolled back afterwards: its node has no room for both versions\n", name)
 		}
 	}
-	if size := p.size(slices.Concat(p.Added, p.Changed)); size > usualRequest && a.dryRun && !a.split {
+	if size := p.Size(slices.Concat(p.Added, p.Changed)); size > rules.UsualRequest && a.dryRun && !a.split {
 		fmt.Fprintf(out.Stderr, "warning: the change has %d bytes: it needs --split, or more than the default of zookeeper.max_frame\n", size)
 	}
 }
 
-func (a *application) commit(ctx context.Context, env *cli.Env, c *client.Client, p *plan) error {
+func (a *application) commit(ctx context.Context, env *cli.Env, c *client.Client, p *rules.Plan) error {
 	// A new cluster raises its feature level a moment after it opens the first sessions.
-	err := env.Conn.AwaitStart(ctx, needsLevel, func() error { return (&commit{plan: p, c: c, split: a.split}).run(ctx) })
+	err := env.Conn.AwaitStart(ctx, rules.NeedsLevel, func() error { return p.Apply(ctx, c, a.split) })
 	switch {
 	case err != nil && strings.Contains(err.Error(), "json: unknown field"):
 		return explainRule(ctx, env.Admin, c, err)
-	case needsLevel(err) && strings.Contains(err.Error(), "the key strict"):
+	case rules.NeedsLevel(err) && strings.Contains(err.Error(), "the key strict"):
 		return fmt.Errorf("%w; with 'strict: false' in its file, the rule checks as in release 0.3.0", err)
-	case err != nil || p.from.space != "": // roles protect the rules of a space, and no ACL
+	case err != nil || p.From.Space != "": // roles protect the rules of a space, and no ACL
 		return err
 	}
-	paths := []string{rulesRoot}
+	paths := []string{admit.RulesRoot}
 	for _, name := range slices.Concat(p.Added, p.Changed) {
-		paths = append(paths, p.from.path(name))
+		paths = append(paths, p.From.Path(name))
 	}
 	return cli.WarnIfOpen(ctx, env.Out, c, paths...)
 }
 
 // outcome holds what apply prints.
 type outcome struct {
-	*plan
+	*rules.Plan
 	Cases   int      `json:"cases"`
 	DryRun  bool     `json:"dry_run"`
 	Preview *preview `json:"preview,omitempty"`
@@ -151,10 +159,28 @@ func (o outcome) lines() (lines []string) {
 	if o.Cases > 0 {
 		lines = append(lines, fmt.Sprintf("%d cases as expected", o.Cases))
 	}
-	lines = append(lines, o.plan.lines()...)
+	lines = append(lines, o.Plan.Lines()...)
 	summary := "%d added, %d changed, %d removed, %d unchanged"
 	if o.DryRun {
 		lines, summary = append(lines, o.Preview.lines()...), "dry run: %d to add, %d to change, %d to remove, %d unchanged"
 	}
 	return append(lines, fmt.Sprintf(summary, len(o.Added), len(o.Changed), len(o.Removed), len(o.Unchanged)))
+}
+
+// chooseSpace returns the prefix of a command's rules: that of --space, or of the one space that the user owns.
+func chooseSpace(ctx context.Context, c *client.Client, flag string) (string, error) {
+	if flag == "" {
+		return rules.FullName(ctx, c, "")
+	}
+	if _, err := parse.Name(flag); err != nil {
+		return "", cli.UsageError(fmt.Errorf("--space: %w", err))
+	}
+	return flag + admit.SpaceMark, nil
+}
+
+// noteOthers tells the user that the command leaves some rules out.
+func noteOthers(out *cli.Output, in *rules.Installed) {
+	if in.Space == "" && in.Others > 0 {
+		fmt.Fprintf(out.Stderr, "note: the %d rules of spaces are left out: each space has its own folder, with --space NAME\n", in.Others)
+	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/cmd/internal/system/retry"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/core/admit"
@@ -33,17 +34,15 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 			case len(wanted) == 0 && !v.strict:
 				return errors.New("name what changes: --schema, --cel, --message, --format, --builtin, --module or --settings")
 			}
-			change := func(s succession, current []byte) ([]byte, error) {
+			change := func(s rules.Succession, current []byte) ([]byte, error) {
 				fitted, err := from.expressions.fit(wanted, from.flags, current)
 				if err != nil {
 					return nil, err
 				}
-				return v.edit(fitted)(s, current)
+				return v.Edit(fitted)(s, current)
 			}
 			return v.run(env.Out, func() error {
-				return retry.IfLost(ctx, func() error {
-					return withModule(ctx, c, name, m, func() (rule, error) { return changeRule(ctx, c, name, change) })
-				})
+				return retry.IfLost(ctx, func() error { return rules.Upgrade(ctx, c, name, m, change) })
 			})
 		}),
 	}
@@ -59,8 +58,7 @@ func rollbackCommand(env *cli.Env) *cobra.Command {
 		Short: "Return to the rule as it was before the last install, upgrade or rollback",
 		Args:  cli.RangeArgs(1, 1),
 		RunE: ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
-			_, err := changeRule(ctx, c, name, succession.back)
-			return err
+			return rules.Edit(ctx, c, name, rules.Rollback)
 		}),
 	}
 }
@@ -78,7 +76,7 @@ func modeCommand(env *cli.Env) *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
-				return retry.IfLost(ctx, func() error { return SetMode(ctx, c, name, args[1]) })
+				return retry.IfLost(ctx, func() error { return rules.SetMode(ctx, c, name, args[1]) })
 			})(cmd, args)
 		},
 	}
@@ -90,7 +88,7 @@ func showCommand(env *cli.Env) *cobra.Command {
 		Short: "Print a rule, and its state on the server at --admin",
 		Args:  cli.RangeArgs(1, 1),
 		RunE: ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
-			r, err := readRule(ctx, c, name)
+			r, err := rules.Read(ctx, c, name)
 			if err != nil {
 				return err
 			}
@@ -101,7 +99,7 @@ func showCommand(env *cli.Env) *cobra.Command {
 			for i := range status {
 				r.Reads = status[i].Reads // a validator can need more than its rule says
 			}
-			lines := r.fields()
+			lines := ruleFields(r)
 			for i := range status {
 				lines = append(lines, statusFields(&status[i])...)
 			}
@@ -112,13 +110,13 @@ func showCommand(env *cli.Env) *cobra.Command {
 
 // ruleDetails holds a rule and, if the admin port answered, its status.
 type ruleDetails struct {
-	rule
+	rules.Named
 	Status []admit.RuleStatus `json:"status,omitempty"`
 }
 
-// fields returns the values of a rule for printing, with the server's defaults filled in.
-func (r rule) fields() []field {
-	r = r.withDefaults()
+// ruleFields returns the values of a rule for printing, with the server's defaults filled in.
+func ruleFields(r rules.Named) []field {
+	r = withDefaults(r)
 	lines := []field{{"name", r.Name}}
 	for _, key := range []field{
 		{"module", r.Module}, {"builtin", r.Builtin}, {"schema", string(r.Schema)}, {"format", r.Format},
@@ -127,15 +125,15 @@ func (r rule) fields() []field {
 			lines = append(lines, key)
 		}
 	}
-	lines = append(lines, r.checkFields()...)
+	lines = append(lines, checkFields(r)...)
 	for _, key := range []field{{"defaults", r.Defaults}, {"ratchet", r.Ratchet}, {"strict", r.Strict}} {
 		if key.value == true {
 			lines = append(lines, key)
 		}
 	}
-	var before rule
+	var before rules.Named
 	if r.Previous == "" && json.Unmarshal(r.Before, &before) == nil {
-		r.Previous = before.validator()
+		r.Previous = validatorOf(before)
 	}
 	return append(lines, []field{
 		{"previous", cmp.Or(r.Previous, "none")},
@@ -171,7 +169,7 @@ func ruleAction(env *cli.Env, body func(ctx context.Context, c *client.Client, n
 		ctx, cancel := timeout.With(cmd.Context(), env.Conn.Timeout)
 		defer cancel()
 		err := env.WithClient(ctx, func(c *client.Client) error {
-			name, err := fullName(ctx, c, args[0])
+			name, err := rules.FullName(ctx, c, args[0])
 			if err != nil {
 				return err
 			}
@@ -182,4 +180,23 @@ func ruleAction(env *cli.Env, body func(ctx context.Context, c *client.Client, n
 		}
 		return cli.Fail(err)
 	}
+}
+
+// validatorOf describes in a few words what judges the writes.
+func validatorOf(r rules.Named) string {
+	switch kind := r.Kind(); kind {
+	case "module":
+		return fmt.Sprintf("%.12s", r.Module)
+	case "builtin":
+		return kind + " " + r.Builtin
+	default:
+		return kind
+	}
+}
+
+// withDefaults returns the rule with the server's defaults for the values that it leaves out.
+func withDefaults(r rules.Named) rules.Named {
+	r.Mode, r.OnError = cmp.Or(r.Mode, admit.Enforce), cmp.Or(r.OnError, "deny")
+	r.Reads, r.Super = cmp.Or(r.Reads, admit.ReadsNone), cmp.Or(r.Super, admit.SuperJudged)
+	return r
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/core/admit"
 )
 
@@ -85,9 +86,9 @@ func (c *checkFlags) checks() (list []admit.Check, err error) {
 }
 
 // addTo adds the keys that the flags set.
-func (c *checkFlags) addTo(e edits, flags *pflag.FlagSet) error {
+func (c *checkFlags) addTo(e rules.Edits, flags *pflag.FlagSet) error {
 	if flags.Changed("params") {
-		e["params"] = quote(c.params)
+		e["params"] = rules.Quote(c.params)
 	}
 	if c.removesAll() {
 		e["cel"] = nil
@@ -96,7 +97,7 @@ func (c *checkFlags) addTo(e edits, flags *pflag.FlagSet) error {
 	case err != nil || len(list) == 0:
 		return err
 	case list[0].CEL == "":
-		e["message"] = quote(list[0].Message)
+		e["message"] = rules.Quote(list[0].Message)
 	default:
 		maps.Copy(e, checkKeys(list, flags.Changed("schema")))
 	}
@@ -104,25 +105,17 @@ func (c *checkFlags) addTo(e edits, flags *pflag.FlagSet) error {
 }
 
 // checkKeys returns the keys of a rule with these checks. It uses those of release 0.3.0 if they mean the same.
-func checkKeys(list []admit.Check, besideSchema bool) edits {
+func checkKeys(list []admit.Check, besideSchema bool) rules.Edits {
 	if first := list[0]; len(list) == 1 && !besideSchema && !first.Warn && !strings.Contains(first.Message, "{{") {
-		return edits{"cel": quote(first.CEL), "message": quote(first.Message), "checks": nil}
+		return rules.Edits{"cel": rules.Quote(first.CEL), "message": rules.Quote(first.Message), "checks": nil}
 	}
 	checks, _ := json.Marshal(list) // texts cannot fail
-	return edits{"cel": nil, "message": nil, "checks": checks}
-}
-
-// allChecks returns the expressions of a rule, under whichever key it has them.
-func (r rule) allChecks() []admit.Check {
-	if r.CEL != "" {
-		return []admit.Check{{CEL: r.CEL, Message: r.Message}}
-	}
-	return r.Checks
+	return rules.Edits{"cel": nil, "message": nil, "checks": checks}
 }
 
 // swaps reports whether an upgrade replaces a schema by one expression, or the reverse. Release 0.3.0 did that, so it still
 // holds if the rule has nothing that is newer.
-func (c *checkFlags) swaps(was rule, wanted edits) bool {
+func (c *checkFlags) swaps(was rules.Named, wanted rules.Edits) bool {
 	if was.Checks != nil || was.Params != "" || was.Defaults || was.Ratchet {
 		return false
 	}
@@ -134,12 +127,12 @@ func (c *checkFlags) swaps(was rule, wanted edits) bool {
 
 // fit returns the edits of an upgrade for the rule that it changes. Unless the upgrade swaps a schema and an expression, the
 // rule keeps the part that the flags do not name, and its only expression keeps its message.
-func (c *checkFlags) fit(wanted edits, flags *pflag.FlagSet, current []byte) (edits, error) {
-	var was rule
+func (c *checkFlags) fit(wanted rules.Edits, flags *pflag.FlagSet, current []byte) (rules.Edits, error) {
+	var was rules.Named
 	if err := json.Unmarshal(current, &was); err != nil {
 		return nil, err
 	}
-	e, had := maps.Clone(wanted), was.allChecks()
+	e, had := maps.Clone(wanted), was.AllChecks()
 	if len(had) == 0 && was.Schema == nil || flags.Changed("builtin") || flags.Changed("module") || c.swaps(was, e) {
 		return e, nil
 	}
@@ -153,7 +146,7 @@ func (c *checkFlags) fit(wanted edits, flags *pflag.FlagSet, current []byte) (ed
 	case !hasSchema && (c.removesAll() || len(list)+len(had) == 0):
 		return nil, errors.New("the rule would check nothing: 'grove validator remove' removes it")
 	case c.removesAll():
-		maps.Copy(e, edits{"cel": nil, "message": nil, "checks": nil, "params": e["params"]})
+		maps.Copy(e, rules.Edits{"cel": nil, "message": nil, "checks": nil, "params": e["params"]})
 		return e, nil
 	case len(list) == 0 && was.CEL != "" && hasSchema:
 		list = had // beside a schema it needs the key checks
@@ -174,8 +167,8 @@ func (c *checkFlags) fit(wanted edits, flags *pflag.FlagSet, current []byte) (ed
 }
 
 // checkFields returns the expressions and the parameters of a rule for printing.
-func (r rule) checkFields() (lines []field) {
-	for _, check := range r.allChecks() {
+func checkFields(r rules.Named) (lines []field) {
+	for _, check := range r.AllChecks() {
 		lines = append(lines, field{"cel", check.CEL})
 		if check.Warn {
 			lines = append(lines, field{"warning", cmp.Or(check.Message, "the expression")})

@@ -2,14 +2,13 @@ package validator
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
@@ -31,17 +30,17 @@ func listCommand(env *cli.Env) *cobra.Command {
 		Short: "Print all rules, in the order in which they run",
 		Args:  cli.RangeArgs(0, 0),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
-			rules, err := readRules(ctx, c)
+			all, err := rules.ReadAll(ctx, c)
 			switch {
 			case err != nil:
 				return err
 			case env.Out.JSON:
-				return env.Out.PrintJSON(append([]rule{}, rules...))
+				return env.Out.PrintJSON(append([]rules.Named{}, all...))
 			}
 			return env.Out.PrintTable("NAME\tMODE\tON ERROR\tPATHS\tKINDS\tMODULE", func(row func(...any)) {
-				for _, r := range rules {
-					r = r.withDefaults()
-					row(r.Name, r.Mode, r.OnError, strings.Join(r.Paths, " "), formatKinds(r.Kinds), r.validator())
+				for _, r := range all {
+					r = withDefaults(r)
+					row(r.Name, r.Mode, r.OnError, strings.Join(r.Paths, " "), formatKinds(r.Kinds), validatorOf(r))
 				}
 			})
 		}),
@@ -61,17 +60,9 @@ func removeCommand(env *cli.Env) *cobra.Command {
 		Short: "Remove a rule, and its modules if no other rule uses them",
 		Args:  cli.RangeArgs(1, 1),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
-			var r rule
-			name, err := fullName(ctx, c, args[0])
+			name, err := rules.FullName(ctx, c, args[0])
 			if err == nil {
-				r, err = readRule(ctx, c, name)
-			}
-			if err == nil {
-				err = c.Delete(ctx, r.path(), sdk.AnyVersion)
-			}
-			if err == nil {
-				space := spacePrefix(name)
-				err = errors.Join(deleteUnusedModule(ctx, c, space, r.Module), deleteUnusedModule(ctx, c, space, r.Previous))
+				err = rules.Remove(ctx, c, name)
 			}
 			if err != nil {
 				return fmt.Errorf("validator remove %s: %w", args[0], err)

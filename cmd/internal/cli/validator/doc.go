@@ -1,6 +1,6 @@
 // Package validator implements the command grove validator. Its subcommands have three jobs:
 //
-//   - install, upgrade, rollback, mode, remove and apply write rules and modules as nodes below /grove.
+//   - install, upgrade, rollback, mode, remove and apply write rules and modules with cmd/internal/rules.
 //   - list, show, export, status and denials read the rules from the tree, and their counters from the admin port.
 //   - new, test, bench, scan and replay help to write a validator. All but new run its module in this process.
 //

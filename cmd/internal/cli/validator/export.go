@@ -11,6 +11,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/cmd/internal/rules/rulefolder"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -39,13 +40,13 @@ func export(ctx context.Context, out *cli.Output, c *client.Client, space, folde
 		return err
 	}
 	defer timeout.Pause(ctx)()
-	in, err := readInstalled(ctx, c, space)
+	in, err := rules.ReadInstalled(ctx, c, space)
 	if err != nil {
 		return err
 	}
 	all := map[string][]byte{}
-	for _, name := range in.names() {
-		files, err := exportRule(ctx, c, space, name, in.nodes[name].data)
+	for _, name := range in.Names() {
+		files, err := exportRule(ctx, c, space, name, in.Data(name))
 		if err != nil {
 			return fmt.Errorf("rule %s: %w", space+name, err)
 		}
@@ -54,8 +55,8 @@ func export(ctx context.Context, out *cli.Output, c *client.Client, space, folde
 	if err := rulefolder.Write(folder, all); err != nil {
 		return err
 	}
-	in.noteOthers(out)
-	return out.Print(fmt.Sprintf("%d rules exported", len(in.nodes)), map[string][]string{"exported": append([]string{}, in.names()...)})
+	noteOthers(out, in)
+	return out.Print(fmt.Sprintf("%d rules exported", len(in.Names())), map[string][]string{"exported": append([]string{}, in.Names()...)})
 }
 
 // exportRule returns the files of a rule by their names.
@@ -63,26 +64,26 @@ func exportRule(ctx context.Context, c *client.Client, space, name string, data 
 	if _, err := parse.Name(name); err != nil {
 		return nil, fmt.Errorf("%w: install the rule under another name", err)
 	}
-	var r rule
+	var r rules.Named
 	if err := json.Unmarshal(data, &r); err != nil {
 		return nil, err
 	}
 	var code []byte
 	if r.Module != "" {
 		if err := timeout.Step(ctx, func(ctx context.Context) error {
-			code, err = downloadModule(ctx, c, space, r.Module)
+			code, err = rules.Download(ctx, c, space, r.Module)
 			return err
 		}); err != nil {
 			return nil, err
 		}
 	}
 	// The file has the key strict only if apply would choose otherwise, as for a rule of an earlier release.
-	strict, usual := edits{"strict": nil}, r.Rule
+	strict, usual := rules.Edits{"strict": nil}, r.Rule
 	usual.Strict = false
-	if _, _ = vet(&usual, true); usual.Strict != r.Strict {
+	if _, _ = rules.Vet(&usual, true); usual.Strict != r.Strict {
 		strict["strict"] = json.RawMessage(strconv.FormatBool(r.Strict))
 	}
-	if data, err = strict.apply(data); err != nil {
+	if data, err = strict.Apply(data); err != nil {
 		return nil, err
 	}
 	return rulefolder.Render(name, data, code)

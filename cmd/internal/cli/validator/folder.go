@@ -1,7 +1,6 @@
 package validator
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/cmd/internal/rules/bundle"
 	"github.com/grove-coordination/grove/cmd/internal/rules/modulefile"
 	"github.com/grove-coordination/grove/cmd/internal/rules/rulefolder"
@@ -20,9 +20,8 @@ import (
 
 // fileRule holds a rule from a folder, with the contents of the files that it names.
 type fileRule struct {
-	rule
+	rules.Wanted
 	file       string
-	module     *module   // nil: the rule has none
 	cases      *caseFile // nil: the rule has none
 	casesFile  string
 	weaknesses []string // how it checks less than it seems to
@@ -34,13 +33,14 @@ func readFolder(ctx context.Context, folder string) ([]*fileRule, error) {
 	if err != nil {
 		return nil, err
 	}
-	rules, modules := make([]*fileRule, len(found)), map[string]*module{}
+	all, modules := make([]*fileRule, len(found)), map[string]*rules.Module{}
 	for i, f := range found {
 		r := &fileRule{file: f.File, casesFile: f.Cases}
 		if err := r.load(ctx, f, modules); err != nil {
 			return nil, fmt.Errorf("%s: %w", f.File, err)
 		}
-		if rules[i] = r; f.Cases == "" {
+		all[i] = r
+		if f.Cases == "" {
 			continue
 		}
 		if r.cases, err = readCases(f.Cases); err != nil {
@@ -50,12 +50,12 @@ func readFolder(ctx context.Context, folder string) ([]*fileRule, error) {
 			return nil, fmt.Errorf("%s: remove the key rule: the cases run under the rule in %s", f.Cases, f.File)
 		}
 	}
-	return rules, nil
+	return all, nil
 }
 
 // load reads the files that a rule names. Modules has those that other rules have read, by their files or addresses.
-func (r *fileRule) load(ctx context.Context, f *rulefolder.Rule, modules map[string]*module) (err error) {
-	keys := edits(maps.Clone(f.Keys))
+func (r *fileRule) load(ctx context.Context, f *rulefolder.Rule, modules map[string]*rules.Module) (err error) {
+	keys := rules.Edits(maps.Clone(f.Keys))
 	if file, named := f.Files["schema"]; named {
 		keys["schema"], err = readSchema(file)
 	} else if inline := keys["schema"]; inline != nil {
@@ -80,15 +80,15 @@ func (r *fileRule) load(ctx context.Context, f *rulefolder.Rule, modules map[str
 			if err != nil {
 				return err
 			}
-			modules[from] = new(newModule(code))
+			modules[from] = rules.NewModule(code)
 		}
-		r.module, keys["module"] = modules[from], quote(modules[from].digest)
+		r.Code, keys["module"] = modules[from], rules.Quote(modules[from].Digest)
 	}
-	data, err := keys.apply([]byte("{}"))
+	data, err := keys.Apply([]byte("{}"))
 	if err != nil {
 		return err
 	}
-	if err := json.Unmarshal(data, &r.Rule); err == nil && r.Kind() == "module" && r.module == nil {
+	if err := json.Unmarshal(data, &r.Rule); err == nil && r.Kind() == "module" && r.Code == nil {
 		return errors.New("the rule needs one of the keys schema, cel, checks, builtin and module")
 	}
 	if r.Schema != nil && r.CEL != "" {
@@ -98,8 +98,8 @@ func (r *fileRule) load(ctx context.Context, f *rulefolder.Rule, modules map[str
 	if err != nil {
 		return errors.New(oneLine(strings.TrimPrefix(err.Error(), "rule "+f.Name+": ")))
 	}
-	r.rule = rule{Name: f.Name, Rule: *parsed}
-	r.weaknesses, _ = vet(&r.Rule, true) // check refuses them, and only in a rule that changes
+	r.Named = rules.Named{Name: f.Name, Rule: *parsed}
+	r.weaknesses, _ = rules.Vet(&r.Rule, true) // check refuses them, and only in a rule that changes
 	if _, given := keys["strict"]; given {
 		if r.Strict = parsed.Strict; !r.Strict {
 			_, unlessStrict := r.Weaknesses()
@@ -113,7 +113,7 @@ func (r *fileRule) load(ctx context.Context, f *rulefolder.Rule, modules map[str
 
 // check returns an error if install would refuse the rule.
 func (r *fileRule) check(out *cli.Output, allowWeak bool) error {
-	if _, err := vet(new(r.Rule), allowWeak); err != nil {
+	if _, err := rules.Vet(new(r.Rule), allowWeak); err != nil {
 		return fmt.Errorf("%s: %w", r.file, weakError{err})
 	}
 	if strings.Contains(r.Message, "{{") && !allowWeak { // release 0.3.0 has given that key its meaning
@@ -127,10 +127,10 @@ func (r *fileRule) check(out *cli.Output, allowWeak bool) error {
 
 // testFolder runs the cases of all rules, and returns their number. It checks the rules for which isNew reports true as
 // install and a server would. So a rule that an earlier release has accepted can stay as it is.
-func testFolder(ctx context.Context, out *cli.Output, rules []*fileRule, isNew func(*fileRule) bool, allowWeak bool) (int, error) {
+func testFolder(ctx context.Context, out *cli.Output, all []*fileRule, isNew func(*fileRule) bool, allowWeak bool) (int, error) {
 	defer timeout.Pause(ctx)()
 	cases, mismatches := 0, 0
-	for _, r := range rules {
+	for _, r := range all {
 		list := r.cases
 		if isNew(r) {
 			if err := r.check(out, allowWeak); err != nil {
@@ -142,7 +142,7 @@ func testFolder(ctx context.Context, out *cli.Output, rules []*fileRule, isNew f
 		if list == nil {
 			list = new(caseFile)
 		}
-		h, err := newHarness(ctx, r.Rule, r.module, list.Tree)
+		h, err := newHarness(ctx, r.Rule, r.Code, list.Tree)
 		if err != nil {
 			return 0, fmt.Errorf("%s: %w", r.file, err)
 		}
@@ -163,26 +163,3 @@ func testFolder(ctx context.Context, out *cli.Output, rules []*fileRule, isNew f
 
 // errNoRules reports a folder that is empty, or is probably the wrong one.
 var errNoRules = errors.New("the folder has no file NAME" + rulefolder.Suffix)
-
-// meaning returns the JSON of a rule in one form for all ways to write it, and without its past. It returns a node that is
-// no rule of this release as it is.
-func meaning(data []byte) []byte {
-	r, err := admit.ParseRule("", data)
-	if err != nil {
-		return data
-	}
-	r.Before, r.Previous = nil, ""
-	var text string
-	if json.Unmarshal(r.Settings, &text) == nil { // a validator gets the text, which a file cannot tell from JSON
-		if r.Settings = quote(text); json.Valid([]byte(text)) {
-			r.Settings = json.RawMessage(text)
-		}
-	}
-	var schema any
-	decoder := json.NewDecoder(bytes.NewReader(r.Schema))
-	if decoder.UseNumber(); decoder.Decode(&schema) == nil {
-		r.Schema, _ = json.Marshal(schema) // with sorted keys
-	}
-	data, _ = json.Marshal(r) // all parts were JSON
-	return data
-}

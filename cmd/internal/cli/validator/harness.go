@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/wasm"
@@ -18,8 +19,8 @@ import (
 type harness struct {
 	engine      *wasm.Engine
 	admission   *admit.Door
-	module      *module // nil: the rule has none
-	shared, own layer   // the nodes of all cases, and those that the current one adds or replaces
+	module      *rules.Module // nil: the rule has none
+	shared, own layer         // the nodes of all cases, and those that the current one adds or replaces
 }
 
 // layer holds nodes by their paths, and the names of the children of each path.
@@ -63,7 +64,7 @@ func openHarness(ctx context.Context, from *source, c *caseFile) (*harness, erro
 }
 
 // newHarness installs a rule beside a tree. The rule judges even if its mode is audit or off.
-func newHarness(ctx context.Context, r admit.Rule, m *module, tree map[string]string) (*harness, error) {
+func newHarness(ctx context.Context, r admit.Rule, m *rules.Module, tree map[string]string) (*harness, error) {
 	if r.OnError = "deny"; r.Mode == admit.Audit || r.Mode == admit.Off {
 		r.Mode = admit.Enforce
 	}
@@ -75,9 +76,10 @@ func newHarness(ctx context.Context, r admit.Rule, m *module, tree map[string]st
 	h := &harness{engine: engine, module: m, shared: newLayer(tree)}
 	h.shared.add("/", sdk.Node{Present: true})
 	if m != nil {
-		h.shared.nodes[m.path()] = sdk.Node{Present: true, Data: fmt.Appendf(nil, `{"size":%d,"chunks":1}`, len(m.code))}
-		h.shared.nodes[sdk.JoinPath(m.path(), "0000")] = sdk.Node{Present: true, Data: m.code}
-		h.shared.children[m.path()] = []string{"0000"}
+		path := sdk.JoinPath(admit.ModuleRoot, m.Digest)
+		h.shared.nodes[path] = sdk.Node{Present: true, Data: fmt.Appendf(nil, `{"size":%d,"chunks":1}`, len(m.Code))}
+		h.shared.nodes[sdk.JoinPath(path, "0000")] = sdk.Node{Present: true, Data: m.Code}
+		h.shared.children[path] = []string{"0000"}
 	}
 	h.admission = admit.New(admit.Config{Engine: engine, Nodes: h, Logger: logger})
 	if err := h.install(ctx, &r); err != nil {
@@ -91,7 +93,7 @@ func (h *harness) install(ctx context.Context, r *admit.Rule) error {
 	if err != nil {
 		return err
 	}
-	op := &sdk.Op{Kind: sdk.OpCreate, Path: sdk.JoinPath(rulesRoot, "test"), Data: rule}
+	op := &sdk.Op{Kind: sdk.OpCreate, Path: sdk.JoinPath(admit.RulesRoot, "test"), Data: rule}
 	if verdict := h.admission.Judge(ctx, 0, nil, op); verdict.Refusal != nil {
 		return errors.New(strings.TrimPrefix(verdict.Refusal.Reason, "rule test: "))
 	}

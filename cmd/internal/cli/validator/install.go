@@ -11,15 +11,17 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/cmd/internal/system/retry"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
+	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
 // installation holds the flags and arguments of 'grove validator install'.
 type installation struct {
-	rule
+	rules.Named
 	source  source
 	vetting vetting
 }
@@ -70,7 +72,7 @@ func installCommand(env *cli.Env) *cobra.Command {
 
 // check validates the flags that need no server.
 func (in *installation) check() error {
-	err := CheckName(in.Name)
+	err := rules.CheckName(in.Name)
 	kind, kindErr := in.source.kind()
 	if kind == "" {
 		kindErr = cmp.Or(kindErr, errNoValidator)
@@ -114,21 +116,21 @@ func install(ctx context.Context, env *cli.Env, in installation) error {
 		return err
 	}
 	return env.WithClient(ctx, func(c *client.Client) error {
-		if in.Name, err = fullName(ctx, c, in.Name); err != nil {
+		if in.Name, err = rules.FullName(ctx, c, in.Name); err != nil {
 			return err
 		}
 		// A new cluster raises its feature level a moment after it opens the first sessions.
-		if err := env.Conn.AwaitStart(ctx, needsLevel, func() error {
+		if err := env.Conn.AwaitStart(ctx, rules.NeedsLevel, func() error {
 			return in.vetting.run(env.Out, func() error {
 				return retry.IfLost(ctx, func() error { return in.install(ctx, c, m) })
 			})
 		}); err != nil {
 			return explainRule(ctx, env.Admin, c, err)
 		}
-		if spacePrefix(in.Name) != "" { // roles protect it, and no ACL
+		if rules.SpacePrefix(in.Name) != "" { // roles protect it, and no ACL
 			return nil
 		}
-		return cli.WarnIfOpen(ctx, env.Out, c, in.path(), rulesRoot)
+		return cli.WarnIfOpen(ctx, env.Out, c, in.Path(), admit.RulesRoot)
 	})
 }
 
@@ -148,29 +150,9 @@ func explainRule(ctx context.Context, admin *cli.AdminClient, c *client.Client, 
 	return err
 }
 
-func (in *installation) install(ctx context.Context, c *client.Client, m *module) error {
-	if err := in.vetting.check(&in.Rule); err != nil {
+func (in *installation) install(ctx context.Context, c *client.Client, m *rules.Module) error {
+	if err := in.vetting.Check(&in.Rule); err != nil {
 		return err
 	}
-	return withModule(ctx, c, in.Name, m, func() (rule, error) { return in.write(ctx, c) })
-}
-
-// withModule uploads a module, unless it is nil, and calls write, which changes a rule and returns it as it was. It then
-// deletes the modules that no rule uses any more: those of the replaced rule, or the new one if the write has failed.
-func withModule(ctx context.Context, c *client.Client, name string, m *module, write func() (rule, error)) error {
-	space := spacePrefix(name)
-	if m != nil {
-		m.space = space
-		if err := m.upload(ctx, c); err != nil {
-			return err
-		}
-	}
-	was, err := write()
-	switch {
-	case err == nil:
-		return errors.Join(deleteUnusedModule(ctx, c, space, was.Module), deleteUnusedModule(ctx, c, space, was.Previous))
-	case m != nil && !errors.Is(err, client.ErrUnknownOutcome):
-		_ = deleteUnusedModule(ctx, c, space, m.digest) // if this fails, the leader deletes the module after an hour
-	}
-	return err
+	return rules.Install(ctx, c, in.Named, m)
 }

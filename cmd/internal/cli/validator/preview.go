@@ -11,6 +11,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/diff"
 
+	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/cmd/internal/rules/rehearse"
 	"github.com/grove-coordination/grove/cmd/internal/rules/rulefolder"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
@@ -37,7 +38,7 @@ type ruleScan struct {
 	Findings []rehearse.Finding `json:"findings"`
 }
 
-func newPreview(ctx context.Context, nodes rehearse.Source, p *plan) (*preview, error) {
+func newPreview(ctx context.Context, nodes rehearse.Source, p *rules.Plan, folder []*fileRule) (*preview, error) {
 	defer timeout.Pause(ctx)()
 	engine, err := wasm.New(wasm.Config{Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
@@ -45,13 +46,13 @@ func newPreview(ctx context.Context, nodes rehearse.Source, p *plan) (*preview, 
 	}
 	v := &preview{Scans: []ruleScan{}}
 	for _, name := range slices.Concat(p.Added, p.Changed, p.Removed) {
-		v.Diff += difference(name, p.from.nodes[name].data, p.written[name])
+		v.Diff += difference(name, p.From.Data(name), p.Written(name))
 	}
-	for _, r := range p.rules {
-		if !p.writes(r) || r.Mode == admit.Off {
+	for _, r := range folder {
+		if p.Written(r.Name) == nil || r.Mode == admit.Off {
 			continue
 		}
-		s := ruleScan{Rule: p.from.space + r.Name, Mode: r.Mode, Findings: []rehearse.Finding{}}
+		s := ruleScan{Rule: p.From.Space + r.Name, Mode: r.Mode, Findings: []rehearse.Finding{}}
 		if err := s.run(ctx, engine, nodes, r); err != nil {
 			v.err = cmp.Or(v.err, fmt.Errorf("%s: cannot check all existing nodes: %w", r.file, err))
 		}
@@ -63,8 +64,8 @@ func newPreview(ctx context.Context, nodes rehearse.Source, p *plan) (*preview, 
 // difference returns the lines in which the files of two rules differ. If one of them is nil, it leaves out the schema and
 // the settings of the other.
 func difference(name string, before, after []byte) string {
-	was, _ := rulefolder.Render(name, meaning(before), nil) // what is no JSON has no files
-	is, _ := rulefolder.Render(name, meaning(after), nil)
+	was, _ := rulefolder.Render(name, rules.Meaning(before), nil) // what is no JSON has no files
+	is, _ := rulefolder.Render(name, rules.Meaning(after), nil)
 	files := []string{name + rulefolder.Suffix}
 	if before != nil && after != nil {
 		files = slices.AppendSeq(slices.Collect(maps.Keys(was)), maps.Keys(is))
@@ -80,8 +81,8 @@ func difference(name string, before, after []byte) string {
 
 func (s *ruleScan) run(ctx context.Context, engine *wasm.Engine, nodes rehearse.Source, r *fileRule) error {
 	var code []byte
-	if r.module != nil {
-		code = r.module.code
+	if r.Code != nil {
+		code = r.Code.Code
 	}
 	rehearsal, err := rehearse.Open(ctx, engine, r.Rule, code)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/cmd/internal/rules/modulefile"
 	"github.com/grove-coordination/grove/cmd/internal/rules/rehearse"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
@@ -21,7 +22,7 @@ import (
 
 // dryRun holds a rule that scan and replay run locally: one that the flags describe, or an installed one.
 type dryRun struct {
-	rule
+	rules.Named
 	source source
 }
 
@@ -82,7 +83,7 @@ func (tr *dryRun) run(ctx context.Context, c *client.Client, fileOrRule string, 
 	return errors.Join(err, engine.Close())
 }
 
-func (tr *dryRun) load(ctx context.Context, c *client.Client, fileOrRule string) (r rule, code []byte, err error) {
+func (tr *dryRun) load(ctx context.Context, c *client.Client, fileOrRule string) (r rules.Named, code []byte, err error) {
 	if fileOrRule != "" {
 		if _, err := os.Stat(fileOrRule); errors.Is(err, os.ErrNotExist) && !modulefile.IsAddress(fileOrRule) {
 			return loadInstalled(ctx, c, fileOrRule)
@@ -96,24 +97,24 @@ func (tr *dryRun) load(ctx context.Context, c *client.Client, fileOrRule string)
 	}
 	m, err := tr.source.addTo(ctx, &tr.Rule)
 	if m != nil {
-		code = m.code
+		code = m.Code
 	}
-	return tr.rule, code, err
+	return tr.Named, code, err
 }
 
-func loadInstalled(ctx context.Context, c *client.Client, name string) (rule, []byte, error) {
-	name, err := fullName(ctx, c, name)
+func loadInstalled(ctx context.Context, c *client.Client, name string) (rules.Named, []byte, error) {
+	name, err := rules.FullName(ctx, c, name)
 	if err != nil {
-		return rule{}, nil, err
+		return rules.Named{}, nil, err
 	}
-	r, err := readRule(ctx, c, name)
+	r, err := rules.Read(ctx, c, name)
 	if errors.Is(err, sdk.CodeNoNode) {
 		return r, nil, errors.New("there is neither a file nor a rule with this name")
 	}
 	if err != nil || r.Module == "" {
 		return r, nil, err
 	}
-	code, err := downloadModule(ctx, c, spacePrefix(name), r.Module)
+	code, err := rules.Download(ctx, c, rules.SpacePrefix(name), r.Module)
 	return r, code, err
 }
 

@@ -12,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/cmd/internal/rules/bundle"
 	"github.com/grove-coordination/grove/cmd/internal/rules/modulefile"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
@@ -31,14 +32,6 @@ type source struct {
 
 // kindFlags each select a kind of validator.
 var kindFlags = []string{"schema", "cel", "builtin", "module"}
-
-// foreignKeys lists for each kind of validator the keys that its rule cannot have.
-var foreignKeys = map[string][]string{
-	"schema":  {"cel", "checks", "params", "builtin", "module", "message", "settings", "memory"},
-	"cel":     {"schema", "builtin", "module", "settings", "memory", "defaults"},
-	"builtin": {"ratchet", "schema", "cel", "checks", "params", "module", "message", "format", "fuel", "memory", "defaults"},
-	"module":  {"ratchet", "schema", "cel", "checks", "builtin", "message", "format"},
-}
 
 var errNoValidator = errors.New("name the validator with one of --schema, --cel, --builtin and --module")
 
@@ -79,18 +72,18 @@ func (s *source) kind() (kind string, err error) {
 
 // read returns the keys of the rule that the given flags set, and the module if there is one. If the flags select a
 // validator, the edits remove the keys of other kinds.
-func (s *source) read(ctx context.Context) (e edits, m *module, err error) {
+func (s *source) read(ctx context.Context) (e rules.Edits, m *rules.Module, err error) {
 	kind, err := s.kind()
 	if err != nil {
 		return nil, nil, err
 	}
-	e = edits{}
+	e = rules.Edits{}
 	if err := s.expressions.addTo(e, s.flags); err != nil {
 		return nil, nil, err
 	}
 	for name, text := range map[string]string{"builtin": s.builtin, "format": s.format} {
 		if s.flags.Changed(name) {
-			e[name] = quote(text)
+			e[name] = rules.Quote(text)
 		}
 	}
 	if s.removesSchema() {
@@ -102,7 +95,7 @@ func (s *source) read(ctx context.Context) (e edits, m *module, err error) {
 		e["defaults"] = nil
 	}
 	if s.flags.Changed("ratchet") {
-		e["ratchet"] = trueOrNil(s.ratchet)
+		e["ratchet"] = rules.TrueOrNil(s.ratchet)
 	}
 	if s.flags.Changed("settings") {
 		if e["settings"], err = readSettings(s.settingsFile); err != nil {
@@ -117,10 +110,10 @@ func (s *source) read(ctx context.Context) (e edits, m *module, err error) {
 		resume := timeout.Pause(ctx) // a download has its own limit
 		code, err = modulefile.Read(ctx, s.moduleFile)
 		resume()
-		m = new(newModule(code))
-		e["module"] = quote(m.digest)
+		m = rules.NewModule(code)
+		e["module"] = rules.Quote(m.Digest)
 	}
-	for _, key := range foreignKeys[kind] {
+	for _, key := range rules.ForeignKeys[kind] {
 		if _, given := e[key]; !given {
 			e[key] = nil
 		}
@@ -129,19 +122,19 @@ func (s *source) read(ctx context.Context) (e edits, m *module, err error) {
 }
 
 // addTo sets the keys of a rule that the flags describe, and returns the module if there is one.
-func (s *source) addTo(ctx context.Context, r *admit.Rule) (*module, error) {
+func (s *source) addTo(ctx context.Context, r *admit.Rule) (*rules.Module, error) {
 	e, m, err := s.read(ctx)
 	if err != nil {
 		return nil, err
 	}
-	data, err := e.apply([]byte("{}"))
+	data, err := e.Apply([]byte("{}"))
 	if err != nil {
 		return nil, err
 	}
 	if err := json.Unmarshal(data, r); err != nil {
 		return nil, err
 	}
-	_, err = vet(r, true)
+	_, err = rules.Vet(r, true)
 	return m, err
 }
 

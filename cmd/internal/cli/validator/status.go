@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -23,17 +24,17 @@ func statusCommand(env *cli.Env) *cobra.Command {
 			"and FUEL are those of all calls together, SLOWEST and MOST those of a single call.",
 		Args: cli.RangeArgs(0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			rules, err := fetchRules(cmd.Context(), env, args...)
+			all, err := fetchRules(cmd.Context(), env, args...)
 			switch {
 			case err != nil:
 				return cli.Fail(err)
 			case env.Out.JSON:
-				return cli.Fail(env.Out.PrintJSON(rules))
+				return cli.Fail(env.Out.PrintJSON(all))
 			case len(args) == 1:
-				return cli.Fail(printFields(env.Out, statusFields(&rules[0])))
+				return cli.Fail(printFields(env.Out, statusFields(&all[0])))
 			}
 			return cli.Fail(env.Out.PrintTable("NAME\tMODE\tCALLS\tDENIED\tAUDITED\tFAILED\tTIME\tSLOWEST\tFUEL\tMOST\tSTATE", func(row func(...any)) {
-				for _, r := range rules {
+				for _, r := range all {
 					row(r.Name, r.Mode, r.Calls, r.Denied, r.Audited, r.Failed, roundNanos(r.Nanos), roundNanos(r.MaxNanos), r.Fuel, r.MaxFuel, formatState(r))
 				}
 			}))
@@ -45,19 +46,19 @@ func statusCommand(env *cli.Env) *cobra.Command {
 func fetchRules(ctx context.Context, env *cli.Env, name ...string) ([]admit.RuleStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()
-	rules := []admit.RuleStatus{}
-	err := env.Admin.Await(ctx, func(address string) error { return env.Admin.GetJSONWithLogin(ctx, address, "/validators", &rules) })
+	all := []admit.RuleStatus{}
+	err := env.Admin.Await(ctx, func(address string) error { return env.Admin.GetJSONWithLogin(ctx, address, "/validators", &all) })
 	if err != nil || len(name) == 0 {
-		return rules, err
+		return all, err
 	}
-	exact := slices.ContainsFunc(rules, func(r admit.RuleStatus) bool { return r.Name == name[0] })
-	rules = slices.DeleteFunc(rules, func(r admit.RuleStatus) bool {
-		return r.Name != name[0] && (exact || r.Name != spacePrefix(r.Name)+name[0])
+	exact := slices.ContainsFunc(all, func(r admit.RuleStatus) bool { return r.Name == name[0] })
+	all = slices.DeleteFunc(all, func(r admit.RuleStatus) bool {
+		return r.Name != name[0] && (exact || r.Name != rules.SpacePrefix(r.Name)+name[0])
 	})
-	if len(rules) == 0 {
+	if len(all) == 0 {
 		return nil, fmt.Errorf("validator status %s: the server at --admin has no such rule", name[0])
 	}
-	return rules, nil
+	return all, nil
 }
 
 // field holds a name and a value that are printed on one line.

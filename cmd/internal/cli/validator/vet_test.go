@@ -9,6 +9,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -21,9 +22,9 @@ func TestAClusterWithoutTheKeyStrict(t *testing.T) {
 			allowWeak, strict, installed bool
 		}{{typed, false, false, true}, {typed, false, true, false}, {schema, false, false, false}, {schema, true, false, true}} {
 			var stderr strings.Builder
-			v := vetting{allowWeak: test.allowWeak, strict: test.strict}
+			v := vetting{Vetting: rules.Vetting{AllowWeak: test.allowWeak}, strict: test.strict}
 			err := v.run(&cli.Output{Stderr: &stderr}, func() error {
-				if err := v.check(&test.rule); err != nil || !test.rule.Strict {
+				if err := v.Check(&test.rule); err != nil || !test.rule.Strict {
 					return err
 				}
 				return &sdk.Refusal{Reason: reason}

@@ -131,7 +131,7 @@ func (r *keeperReader) Children(ctx context.Context, path string) ([]string, sdk
 	return children, n.stat, n.explain(err)
 }
 
-// read fills in a node, and returns its children. It takes the Stat first, so that a later one shows every change of the rest.
+// read fills in a node, and returns its children. It takes the Stat first, so that a later one shows every other change.
 func (n *keeperNode) read(ctx context.Context, from *client.Client) (children []string, err error) {
 	if n.data, n.stat, err = from.Get(ctx, n.path); err != nil {
 		return nil, err

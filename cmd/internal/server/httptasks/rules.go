@@ -1,7 +1,6 @@
 package httptasks
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,8 +9,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/adapters/http"
-	"github.com/grove-coordination/grove/cmd/internal/access/own"
-	"github.com/grove-coordination/grove/cmd/internal/cli/validator"
+	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/cmd/internal/rules/rehearse"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
@@ -44,7 +42,7 @@ func ruleOf(r *http.Rule) (admit.Rule, error) {
 }
 
 func checkName(name string) error {
-	if err := validator.CheckName(name); err != nil {
+	if err := rules.CheckName(name); err != nil {
 		return fmt.Errorf("name: %w", err)
 	}
 	return nil
@@ -56,14 +54,13 @@ func (Rules) Install(ctx context.Context, c http.Caller, r *http.Rule) error {
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(checkName(r.Name), validator.Vet(&rule)); err != nil {
+	if err := checkName(r.Name); err != nil {
 		return err
 	}
-	data, err := json.Marshal(rule)
-	if err != nil {
+	if _, err := rules.Vet(&rule, false); err != nil {
 		return err
 	}
-	return own.Create(ctx, &session{caller: c}, sdk.JoinPath(admit.RulesRoot, r.Name), data)
+	return rules.Add(ctx, &session{caller: c}, rules.Named{Name: r.Name, Rule: rule})
 }
 
 // Rewrite implements http.Rules.
@@ -75,7 +72,7 @@ func (Rules) Rewrite(ctx context.Context, c http.Caller, r *http.Rule) error {
 	if err := checkName(r.Name); err != nil {
 		return err
 	}
-	return validator.Rewrite(ctx, &session{caller: c}, r.Name, &rule)
+	return rules.Rewrite(ctx, &session{caller: c}, r.Name, &rule)
 }
 
 // SetMode implements http.Rules.
@@ -83,7 +80,7 @@ func (Rules) SetMode(ctx context.Context, c http.Caller, name, mode string) erro
 	if err := checkName(name); err != nil {
 		return err
 	}
-	return validator.SetMode(ctx, &session{caller: c}, name, mode)
+	return rules.SetMode(ctx, &session{caller: c}, name, mode)
 }
 
 // Try implements http.Rules. It judges the nodes as 'grove validator scan' does.
@@ -92,7 +89,7 @@ func (Rules) Try(ctx context.Context, c http.Caller, r *http.Rule) (*http.Trial,
 	if err != nil {
 		return nil, err
 	}
-	_ = validator.Vet(&rule) // it sets the key strict; a weak rule can be tried
+	_, _ = rules.Vet(&rule, true) // it sets the key strict; a weak rule can be tried
 	rehearsal, err := rehearse.Open(ctx, nil, rule, nil)
 	if err != nil {
 		return nil, err

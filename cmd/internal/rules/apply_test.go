@@ -1,4 +1,4 @@
-package validator
+package rules
 
 import (
 	"errors"
@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
+	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/clienttest"
@@ -14,7 +14,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
-// deployer applies folders to a server on virtual time.
+// deployer applies rules to a server on virtual time.
 type deployer struct {
 	*testing.T
 	server *clienttest.Server
@@ -35,18 +35,25 @@ func withDeployer(t *testing.T, story func(d deployer)) {
 	})
 }
 
-// prepare plans a folder in which the named rules have the same text.
-func (d deployer) prepare(text string, names ...string) *commit {
+// prepare plans a space in which the named rules have the same keys.
+func (d deployer) prepare(keys string, names ...string) *Plan {
 	d.Helper()
-	folder := d.TempDir()
+	var wanted []Wanted
 	for _, name := range names {
-		clitest.WriteFile(d.T, folder, name+".rule.yaml", "paths: [/a]\n"+text)
+		wanted = append(wanted, Wanted{Named: d.rule(name, keys)})
 	}
-	rules, err := readFolder(d.Context(), folder)
+	from, err := ReadInstalled(d.Context(), d.c, "")
 	d.must(err)
-	p, err := (&application{force: true}).plan(d.Context(), d.c, rules)
+	p, err := NewPlan(from, wanted)
 	d.must(err)
-	return &commit{plan: p, c: d.c}
+	return p
+}
+
+func (d deployer) rule(name, keys string) Named {
+	d.Helper()
+	r, err := admit.ParseRule(name, []byte(`{"paths": ["/a"], `+keys+"}"))
+	d.must(err)
+	return Named{Name: name, Rule: *r}
 }
 
 func (d deployer) must(err error) {
@@ -59,8 +66,8 @@ func (d deployer) must(err error) {
 // has fails the test unless the named rules, and no others, are installed with this text.
 func (d deployer) has(text string, names ...string) {
 	d.Helper()
-	if p := d.prepare(text, names...); !p.isEmpty() {
-		d.Fatalf("it remains to %v", p.lines())
+	if p := d.prepare(text, names...); !p.IsEmpty() {
+		d.Fatalf("it remains to %v", p.Lines())
 	}
 }
 
@@ -71,16 +78,16 @@ func numbered(n int) (names []string) {
 	return names
 }
 
-const positive, negative = "cel: new > 0", "cel: new < 0"
+const positive, negative = `"cel": "new > 0"`, `"cel": "new < 0"`
 
 // TestConcurrentChangeStopsApply lets a rival change the rules between the plan and its transaction.
 func TestConcurrentChangeStopsApply(t *testing.T) {
 	for _, rival := range [][]string{{positive, "a", "b", "rival"}, {positive, "a"}, {negative, "a", "b"}} {
 		withDeployer(t, func(d deployer) {
-			d.must(d.prepare(positive, "a", "b").run(d.Context()))
+			d.must(d.prepare(positive, "a", "b").Apply(d.Context(), d.c, false))
 			late := d.prepare(positive, "a", "b", "late")
-			d.must(d.prepare(rival[0], rival[1:]...).run(d.Context()))
-			if err := late.run(d.Context()); !errors.Is(err, errChangedMeanwhile) {
+			d.must(d.prepare(rival[0], rival[1:]...).Apply(d.Context(), d.c, false))
+			if err := late.Apply(d.Context(), d.c, false); !errors.Is(err, errChangedMeanwhile) {
 				d.Errorf("after %v: %v", rival, err)
 			}
 			d.has(rival[0], rival[1:]...)
@@ -91,9 +98,9 @@ func TestConcurrentChangeStopsApply(t *testing.T) {
 func TestChangeInAnotherSpaceDoesNotStopApply(t *testing.T) {
 	withDeployer(t, func(d deployer) {
 		mine, theirs := d.prepare(positive, "a"), d.prepare(positive, "b")
-		theirs.from.space = "team:"
-		d.must(theirs.run(d.Context()))
-		d.must(mine.run(d.Context()))
+		theirs.From.Space = "team:"
+		d.must(theirs.Apply(d.Context(), d.c, false))
+		d.must(mine.Apply(d.Context(), d.c, false))
 		d.has(positive, "a")
 	})
 }
@@ -101,16 +108,16 @@ func TestChangeInAnotherSpaceDoesNotStopApply(t *testing.T) {
 func TestApplySurvivesALostReply(t *testing.T) {
 	withDeployer(t, func(d deployer) {
 		d.server.LoseReplies("deployer", sdk.OpMulti)
-		d.must(d.prepare(positive, "a", "b").run(d.Context()))
+		d.must(d.prepare(positive, "a", "b").Apply(d.Context(), d.c, false))
 		d.has(positive, "a", "b")
 	})
 }
 
 func TestRuleIsRenamedAtTheLimit(t *testing.T) {
 	withDeployer(t, func(d deployer) {
-		d.must(d.prepare(positive, numbered(64)...).run(d.Context()))
-		d.must(d.prepare(positive, append(numbered(63), "other")...).run(d.Context()))
-		if err := d.prepare(positive, numbered(65)...).run(d.Context()); err == nil || !strings.Contains(err.Error(), "the limit") {
+		d.must(d.prepare(positive, numbered(64)...).Apply(d.Context(), d.c, false))
+		d.must(d.prepare(positive, append(numbered(63), "other")...).Apply(d.Context(), d.c, false))
+		if err := d.prepare(positive, numbered(65)...).Apply(d.Context(), d.c, false); err == nil || !strings.Contains(err.Error(), "the limit") {
 			d.Error(err)
 		}
 		d.has(positive, append(numbered(63), "other")...)
@@ -121,16 +128,14 @@ func TestRuleIsRenamedAtTheLimit(t *testing.T) {
 func TestLargeChangeNeedsSplit(t *testing.T) {
 	withDeployer(t, func(d deployer) {
 		for _, letter := range []string{"a", "b"} {
-			text := "schema: {type: object, description: " + strings.Repeat(letter, 30<<10) + "}"
+			text := `"schema": {"type": "object", "description": "` + strings.Repeat(letter, 30<<10) + `"}`
 			c := d.prepare(text, numbered(50)...)
-			if err := c.run(d.Context()); err == nil || !strings.Contains(err.Error(), "add --split") {
+			if err := c.Apply(d.Context(), d.c, false); err == nil || !strings.Contains(err.Error(), "add --split") {
 				d.Fatal(err)
 			}
-			c.split = true
-			d.must(c.run(d.Context()))
+			d.must(c.Apply(d.Context(), d.c, true))
 			d.has(text, numbered(50)...)
 		}
-		_, err := changeRule(d.Context(), d.c, "r49", succession.back)
-		d.must(err)
+		d.must(Edit(d.Context(), d.c, "r49", Rollback))
 	})
 }

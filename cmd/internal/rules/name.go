@@ -1,4 +1,4 @@
-package validator
+package rules
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 
 // CheckName returns an error unless a text is the name of a rule: NAME, or SPACE:NAME.
 func CheckName(name string) error {
-	space := spacePrefix(name)
+	space := SpacePrefix(name)
 	if space == admit.SpaceMark || strings.Contains(space, "/") {
 		space = ""
 	}
@@ -22,12 +22,12 @@ func CheckName(name string) error {
 	return err
 }
 
-// spacePrefix returns the start of the name of a space's rule, which its modules share. It returns "" for other rules.
-func spacePrefix(name string) string { return name[:strings.Index(name, admit.SpaceMark)+1] }
+// SpacePrefix returns the start of the name of a space's rule, which its modules share. It returns "" for other rules.
+func SpacePrefix(name string) string { return name[:strings.Index(name, admit.SpaceMark)+1] }
 
-// fullName adds the space to the name of a rule, for a user who owns one space and may write no other rules.
-func fullName(ctx context.Context, c *client.Client, name string) (string, error) {
-	if spacePrefix(name) != "" {
+// FullName adds the space to the name of a rule, for a user who owns one space and may write no other rules.
+func FullName(ctx context.Context, c *client.Client, name string) (string, error) {
+	if SpacePrefix(name) != "" {
 		return name, nil
 	}
 	me, err := c.Do(ctx, sdk.Op{Kind: sdk.OpWhoAmI})

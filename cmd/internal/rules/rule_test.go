@@ -1,15 +1,13 @@
-package validator
+package rules
 
 import (
 	"context"
 	"encoding/json"
 	"errors"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
@@ -19,20 +17,20 @@ import (
 func TestEditsLeaveTheRest(t *testing.T) {
 	for _, test := range []struct {
 		object string
-		edits  edits
+		edits  Edits
 		want   string
 	}{
-		{`{"module":"a","paths":["/x"]}`, edits{"mode": quote("off")}, `{"mode":"off","module":"a","paths":["/x"]}`},
-		{`{"module":"a","mode":"off"}`, edits{"mode": quote("audit")}, `{"mode":"audit","module":"a"}`},
-		{`{"module":"a","later":{"b":[1e400, 9007199254740993]}}`, edits{"module": quote("b"), "previous": quote("a")},
+		{`{"module":"a","paths":["/x"]}`, Edits{"mode": Quote("off")}, `{"mode":"off","module":"a","paths":["/x"]}`},
+		{`{"module":"a","mode":"off"}`, Edits{"mode": Quote("audit")}, `{"mode":"audit","module":"a"}`},
+		{`{"module":"a","later":{"b":[1e400, 9007199254740993]}}`, Edits{"module": Quote("b"), "previous": Quote("a")},
 			`{"later":{"b":[1e400,9007199254740993]},"module":"b","previous":"a"}`},
 		{`{"module":"a"}`, nil, `{"module":"a"}`},
 	} {
-		if got, err := test.edits.apply([]byte(test.object)); string(got) != test.want || err != nil {
+		if got, err := test.edits.Apply([]byte(test.object)); string(got) != test.want || err != nil {
 			t.Errorf("%v in %s: %s, %v, want %s", test.edits, test.object, got, err, test.want)
 		}
 	}
-	if got, err := (edits{"mode": quote("off")}).apply([]byte(`["module"]`)); err == nil {
+	if got, err := (Edits{"mode": Quote("off")}).Apply([]byte(`["module"]`)); err == nil {
 		t.Errorf("a list became %s", got)
 	}
 }
@@ -47,22 +45,22 @@ func TestRollbackReturnsToTheRuleBefore(t *testing.T) {
 	}
 	is := func(node []byte, want string) {
 		t.Helper()
-		if got := string(step(edits{"before": nil}.apply(node))); got != want {
+		if got := string(step(Edits{"before": nil}.Apply(node))); got != want {
 			t.Fatalf("%s, want %s", got, want)
 		}
 	}
-	s, first, second := succession{wholeRules: true}, []byte(`{"module":"a","settings":"1"}`), []byte(`{"cel":"true"}`)
+	s, first, second := Succession{wholeRules: true}, []byte(`{"module":"a","settings":"1"}`), []byte(`{"cel":"true"}`)
 	node := step(s.replace(first, second))
 	node = step(s.replace(node, second)) // installing the same rule again must not forget the one before
-	node = step(s.back(step(withMode(node, "audit"))))
+	node = step(Rollback(s, step(withMode(node, "audit"))))
 	is(node, `{"mode":"audit","module":"a","settings":"1"}`)
-	is(step(s.back(node)), `{"cel":"true","mode":"audit","previous":"a"}`)
+	is(step(Rollback(s, node)), `{"cel":"true","mode":"audit","previous":"a"}`)
 
 	// The command of release 0.2.0 has upgraded from b to c, and left the key before as it was.
-	is(step(s.back([]byte(`{"before":{"module":"a"},"module":"c","previous":"b"}`))), `{"module":"b","previous":"c"}`)
+	is(step(Rollback(s, []byte(`{"before":{"module":"a"},"module":"c","previous":"b"}`))), `{"module":"b","previous":"c"}`)
 
 	// Below feature level 3 a rule has only the keys of the releases.
-	if got := step(succession{}.replace(first, []byte(`{"module":"b"}`))); string(got) != `{"module":"b","previous":"a"}` {
+	if got := step(Succession{}.replace(first, []byte(`{"module":"b"}`))); string(got) != `{"module":"b","previous":"a"}` {
 		t.Error(string(got))
 	}
 }
@@ -84,7 +82,7 @@ func TestCompilingTakesNoTime(t *testing.T) {
 			t.Errorf("over after %v", ctx.Err())
 		}
 		time.Sleep(2 * time.Second)
-		if err := cli.Fail(ctx.Err()); err == nil || !strings.Contains(err.Error(), "no answer in time (--timeout)") {
+		if err := ctx.Err(); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("%v", err)
 		}
 	})
@@ -104,8 +102,11 @@ func TestCompilingEnds(t *testing.T) {
 	})
 }
 
-// oneNode is a Store with the node of one rule.
-type oneNode struct{ data []byte }
+// oneNode is a Session with the node of one rule.
+type oneNode struct {
+	Session
+	data []byte
+}
 
 func (n *oneNode) Get(context.Context, string) ([]byte, sdk.Stat, error) {
 	return n.data, sdk.Stat{}, nil
@@ -117,12 +118,12 @@ func (n *oneNode) Set(_ context.Context, _ string, data []byte, _ int32) (sdk.St
 }
 
 func TestRewriteKeepsChecksThatTheClientDoesNotName(t *testing.T) {
-	node := &oneNode{[]byte(`{"paths":["/a"],"schema":{"type":"number"},"checks":[{"cel":"new < params"}],"params":"/p"}`)}
+	node := &oneNode{data: []byte(`{"paths":["/a"],"schema":{"type":"number"},"checks":[{"cel":"new < params"}],"params":"/p"}`)}
 	for _, step := range []struct {
 		checks       []admit.Check
 		params, want string
 	}{{nil, "", "new < params"}, {[]admit.Check{{CEL: "new > params"}}, "/p", "new > params"}} {
-		var got rule
+		var got Named
 		err := Rewrite(t.Context(), node, "r", &admit.Rule{Paths: []string{"/b"}, Schema: []byte(`{"type":"integer"}`), Checks: step.checks, Params: step.params})
 		if err != nil || json.Unmarshal(node.data, &got) != nil || len(got.Checks) != 1 || got.Checks[0].CEL != step.want || got.Params != "/p" {
 			t.Errorf("%v, %s", err, node.data)
