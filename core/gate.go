@@ -53,6 +53,7 @@ func (n *Node) wireGate() {
 		Logins: n.logins.checker, IsSuper: cfg.isSuper, HasSuper: func() bool { return cfg.hasSuper() || n.AccountCounts().Admins > 0 },
 		SmallestMemory: n.memory.gate.SmallestLimit,
 		LargeDeletes:   compound.NewLarge(n.cfg.Feed),
-		FileUser:       cfg.FileUser, Shortage: n.shortage.reason, Sync: n.Sync, Audit: n.sessions.audit.refusal, Logger: n.logger,
+		Revocations:    n.logins.revocations,
+		Shortage:       n.shortage.reason, Sync: n.Sync, Audit: n.sessions.audit.refusal, Logger: n.logger,
 	})
 }

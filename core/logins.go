@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/fsm"
@@ -36,7 +35,8 @@ func (n *Node) AwaitRights(ctx context.Context, who []sdk.Identity, known uint64
 	for reader := n.logins.newReader(who); ; {
 		changed := n.logins.changed.wait()
 		n.store.View(func(s *fsm.State) {
-			if err = reader.refresh(s); err == nil && (rights.Version == 0 || version != n.logins.rightsVersion) {
+			err = reader.refresh(s)
+			if err == nil && (rights.Version == 0 || version != n.logins.rightsVersion) {
 				rights, version = s.Accounts.AllRights(reader.who), n.logins.rightsVersion
 			}
 		})
@@ -82,15 +82,10 @@ func (n *Node) Revoke(identities []sdk.Identity) {
 }
 
 // Revocations returns the number of the last revocation of one of these identities, or 0, and that of the last of all.
-// Whoever keeps a login without a credential compares them to learn that it has ended.
+// Only a program that checks passwords itself needs them: the identities from LogIn stop working after their revocation.
 func (n *Node) Revocations(who []sdk.Identity) (theirs, all uint64) {
-	n.store.View(func(*fsm.State) {
-		for _, id := range who {
-			theirs = max(theirs, n.logins.revokedAt[id])
-		}
-		all = n.logins.revocations
-	})
-	return theirs, all
+	theirs = n.logins.revocations.LastAfter(0, who)
+	return theirs, n.logins.revocations.Count()
 }
 
 var errRevoked = fmt.Errorf("%w: %w", sdk.ErrSessionClosed, sdk.ErrRevoked)
@@ -101,29 +96,29 @@ type logins struct {
 	cfg         *Config
 	store       *store.Store
 	checker     *login.Checker
+	revocations *login.Revocations // changes only under the lock of the state
 	connections *connections
 	watchers    watchRights
 	endSessions func(ids []int64) // does not wait
 	changed     change            // the accounts have changed, or an identity was revoked
 
 	rightsVersion uint64 // grows when the rights of a client may have changed; the lock of the state guards it
-
-	// The lock of the state guards these. They are for the identities that no credential of an account backs.
-	revocations uint64
-	revokedAt   map[sdk.Identity]uint64 // the value of revocations after the last one of the identity
 }
 
-// complete returns the identities of a client with all that follows from them.
+// complete returns the identities of a client with all that follows from them, and none if this member has revoked its login.
 func (l *logins) complete(who []sdk.Identity) []sdk.Identity {
-	return store.Get(l.store, func(s *fsm.State) []sdk.Identity { return s.Accounts.Complete(who, l.cfg.isSuper) })
+	if !l.revocations.Holds(who) {
+		return nil
+	}
+	return store.Get(l.store, func(s *fsm.State) []sdk.Identity { return s.Accounts.Complete(login.WithoutLocal(who), l.cfg.isSuper) })
 }
 
-// revoke makes the readers fail that have one of these identities now. The caller holds the state.
+// revoke ends the logins that have one of these identities now, and wakes those who wait for rights. The caller holds the
+// state.
 func (l *logins) revoke(identities []sdk.Identity) {
-	l.revocations++
-	for _, id := range identities {
+	if len(identities) > 0 {
+		l.revocations.Revoke(identities)
 		l.rightsVersion++ // the configuration may have other superusers
-		l.revokedAt[sdk.Identity{Scheme: id.Scheme, ID: strings.Clone(id.ID)}] = l.revocations
 	}
 	l.changed.signal()
 }
@@ -146,7 +141,8 @@ func (l *logins) applied(state *fsm.State, outcome *accounts.Outcome, hidden []s
 	if outcome.OtherRights {
 		l.rightsVersion++
 	}
-	if l.revoke(hidden); outcome.Logins || len(hidden) > 0 {
+	l.revoke(hidden)
+	if outcome.Logins || len(hidden) > 0 {
 		l.disconnect(state, spared, hidden)
 	}
 	if outcome.Removed != "" { // its clients could otherwise return without a login, and keep their locks
@@ -175,26 +171,27 @@ func (l *logins) disconnect(state *fsm.State, spared int64, identities []sdk.Ide
 type readerLogin struct {
 	all   *logins
 	given []sdk.Identity
+	since uint64         // the number of revocations when the reader began
 	who   []sdk.Identity // given, and all that follows from it now; never nil after refresh
-	since uint64         // logins.revocations when the reader began
-	seen  [2]uint64      // that number and the version of the accounts at the last refresh
+	seen  [2]uint64      // the number of revocations and the version of the accounts at the last refresh
 }
 
 // newReader returns the login of a reader. It drops a super identity that rests on a role, and finds it again each time.
 func (l *logins) newReader(who []sdk.Identity) *readerLogin {
 	given := slices.DeleteFunc(slices.Clone(who), func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeSuper && id != sdk.Super })
-	return &readerLogin{all: l, given: given, since: store.Get(l.store, func(*fsm.State) uint64 { return l.revocations })}
+	return &readerLogin{all: l, given: given, since: l.revocations.Count()}
 }
 
 // refresh updates the reader's identities, and returns sdk.ErrRevoked if its login has ended. The caller holds the state.
 func (r *readerLogin) refresh(state *fsm.State) error {
-	now := [2]uint64{r.all.revocations, state.Accounts.Version()}
+	now := [2]uint64{r.all.revocations.Count(), state.Accounts.Version()}
 	if r.who != nil && now == r.seen {
 		return nil
 	}
-	if !state.Accounts.Valid(r.given) || slices.ContainsFunc(r.given, func(id sdk.Identity) bool { return r.all.revokedAt[id] > r.since }) {
+	who := login.WithoutLocal(r.given)
+	if !state.Accounts.Valid(who) || !r.all.revocations.Holds(r.given) || r.all.revocations.LastAfter(r.since, who) > 0 {
 		return sdk.ErrRevoked
 	}
-	r.who, r.seen = append([]sdk.Identity{}, state.Accounts.Complete(r.given, r.all.cfg.isSuper)...), now
+	r.who, r.seen = append([]sdk.Identity{}, state.Accounts.Complete(who, r.all.cfg.isSuper)...), now
 	return nil
 }

@@ -85,6 +85,9 @@ func (n *Node) LeaseTTLs(context.Context) (map[int64]int64, error) {
 
 // KeyUsers implements sdk.Maintainer.
 func (n *Node) KeyUsers(_ context.Context, root sdk.KeyRoot, who []sdk.Identity) (list [][]byte, _ error) {
+	if !n.logins.revocations.Holds(who) {
+		return nil, sdk.ErrRevoked
+	}
 	who = append(slices.Clip(n.logins.complete(who)), access.KeysFrontend(root))
 	for _, request := range store.Get(n.store, func(s *fsm.State) []access.Request { return s.Accounts.ExportKeys(who, root) }) {
 		text, _ := json.Marshal(request) // texts and numbers cannot fail
@@ -95,6 +98,9 @@ func (n *Node) KeyUsers(_ context.Context, root sdk.KeyRoot, who []sdk.Identity)
 
 // MoveLeader implements sdk.Maintainer.
 func (n *Node) MoveLeader(ctx context.Context, by sdk.Operator, member string) error {
+	if !n.logins.revocations.Holds(by.Identities) {
+		return sdk.ErrRevoked
+	}
 	by.Identities = n.logins.complete(by.Identities)
 	_, err := n.control.Handle(ctx, by, control.MoveLeader{To: member})
 	return err

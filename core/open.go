@@ -55,7 +55,7 @@ func (o *opener) open(ctx context.Context, login sdk.Login) (sdk.Session, error)
 		return nil, err
 	}
 	defer o.endTurn()
-	if !store.Get(o.store, func(s *fsm.State) bool { return s.Accounts.Valid(login.Identities) }) {
+	if !o.gate.LoginHolds(login.Identities) {
 		return nil, fmt.Errorf("%w: %w", sdk.CodeAuthFailed, sdk.ErrRevoked)
 	}
 	for {
@@ -85,7 +85,8 @@ func (o *opener) tryOpen(ctx context.Context, login sdk.Login) (sdk.Session, err
 		return nil, err
 	}
 	if login.LastZxid > o.store.Zxid() {
-		if o.sessions.CatchUp(true); login.LastZxid > o.store.Zxid() {
+		o.sessions.CatchUp(true)
+		if login.LastZxid > o.store.Zxid() {
 			o.noteAhead(&login)
 			return nil, sdk.ErrAhead
 		}
@@ -174,11 +175,14 @@ func (o *opener) complete(request uint64, id int64, registered *session.Registra
 func (o *opener) serve(login *sdk.Login, info sdk.SessionInfo, epoch uint32) *session.Served {
 	gated := o.gate.Open(login, info)
 	who, valid := gated.Identify(login.Identities)
+	gated.Welcome(login.Identities, who)
+	info.Guarded = !login.Require.Admits(nil)
 	s := o.connections.add(gated, func(watcher uint64) *session.Served {
 		return session.NewServed(gatedCore{o.sessions, gated}, info, epoch, watcher, o.cfg.MaxUnanswered, who)
 	})
 	s.Time(o.stopwatch)
-	if gated.OnGiveUp(s.End); !valid {
+	gated.OnGiveUp(s.End)
+	if !valid {
 		s.End(errRevoked)
 	}
 	return s

@@ -36,6 +36,9 @@ func (n *Node) Snapshot(_ context.Context, path string) (sdk.Snapshot, error) {
 
 // SnapshotAs implements sdk.IdentityReader.
 func (n *Node) SnapshotAs(_ context.Context, who []sdk.Identity, path string) (sdk.Snapshot, error) {
+	if !n.logins.revocations.Holds(who) {
+		return nil, sdk.ErrRevoked
+	}
 	return n.subtrees.show(n.logins.newReader(who), path, &n.subtrees.filtered)
 }
 

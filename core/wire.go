@@ -114,12 +114,14 @@ func (n *Node) wireAccounts(ctx context.Context) {
 		cfg: cfg, store: n.store, proposer: n.proposer, leadership: n.leadership, catchUp: func(wait bool) { n.log.CatchUp(wait) },
 		use: n.spaceUse, shortage: n.shortage.reason, waiting: make(map[uint64]changeWaiter), request: uint64(time.Now().UnixNano()),
 	}
+	revocations := login.NewRevocations()
 	n.logins = &logins{
-		cfg: cfg, store: n.store, connections: n.connections, revokedAt: make(map[sdk.Identity]uint64),
+		cfg: cfg, store: n.store, connections: n.connections, revocations: revocations,
 		endSessions: func(ids []int64) { n.sessions.Go(func() { n.opener.endSessions(ctx, ids) }) },
 		checker: login.New(login.Config{
 			Store: n.store, Now: cfg.now, CatchUp: func() { n.log.CatchUp(true) }, Record: n.accounts.record,
 			Guard: cfg.Logins, FileUser: cfg.FileUser, VerifyToken: cfg.VerifyToken, LoginRequired: cfg.LoginRequired,
+			Revocations: revocations,
 		}),
 	}
 }

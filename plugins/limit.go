@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -28,10 +27,10 @@ func newLimited(host sdk.Host, name string, grant Grant, pace feedPace) *limited
 // limited is a host that does only what is granted.
 type limited struct {
 	sdk.Host
-	*logins
-	name  string // of the plugin
-	grant Grant
-	pace  feedPace
+	logins *logins
+	name   string // of the plugin
+	grant  Grant
+	pace   feedPace
 
 	strangers  *strangers
 	feedMemory *feedMemory // nil for no limit
@@ -46,21 +45,22 @@ type feedPace struct {
 
 // Open implements sdk.Host.
 func (l *limited) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
-	return openAs(l.logins, login.Identities, func(c claim) (sdk.Session, error) {
-		if err := l.grant.login(c.who, c.proved); err != nil {
-			return nil, err
-		}
-		refused, err := l.strangers.refused(ctx)
-		if err != nil {
-			return nil, err
-		}
-		login.Identities = c.who
-		return l.open(ctx, login, refused && !l.strangers.loggedIn(l.grant, c))
-	})
+	c, err := l.logins.resolve(login.Identities)
+	if err != nil {
+		return nil, err
+	}
+	if err := l.grant.login(c.who, c.proved); err != nil {
+		return nil, err
+	}
+	mustLogIn, err := l.strangers.mustLogIn(ctx, l.grant, c)
+	if err != nil {
+		return nil, err
+	}
+	return l.open(ctx, login, mustLogIn)
 }
 
 func (l *limited) open(ctx context.Context, login sdk.Login, mustLogIn bool) (sdk.Session, error) {
-	login.Frontend = l.name
+	login.Frontend, login.AnyKeyUser = l.name, login.AnyKeyUser && l.name == ""
 	if client, ok := login.Client.(limitedClient); ok {
 		login.Client = client.Client // the core needs its own
 	}
@@ -69,16 +69,18 @@ func (l *limited) open(ctx context.Context, login sdk.Login, mustLogIn bool) (sd
 			return l.openOwn(ctx, login, id)
 		}
 	}
+	if mustLogIn {
+		login.Require.Named, login.Require.AnyDigest = true, l.strangers.digest
+	}
 	session, err := l.Host.Open(ctx, login)
 	if err != nil {
 		return nil, err
 	}
-	if !mustLogIn {
+	if !mustLogIn || session.Info().Guarded {
 		return l.limit(session, l.grant.op), nil
 	}
-	lobby := &lobby{strangers: l.strangers, session: session}
-	return l.limit(session, func(op *sdk.Op) sdk.Code {
-		if !lobby.admits(op) {
+	return l.limit(session, func(op *sdk.Op) sdk.Code { // this host would serve the stranger, and cannot tell when it has logged in
+		if op.Kind.NeedsLogin() {
 			return sdk.CodeAuthRequired
 		}
 		return l.grant.op(op)
@@ -86,7 +88,19 @@ func (l *limited) open(ctx context.Context, login sdk.Login, mustLogIn bool) (sd
 }
 
 func (l *limited) limit(session sdk.Session, check func(*sdk.Op) sdk.Code) sdk.Session {
-	return &limitedSession{Session: session, check: check, logins: l.logins, traffic: l.traffic, closed: count(&l.traffic.sessions)}
+	return &limitedSession{
+		Session: session, check: check, logins: l.logins, strangers: l.strangers, traffic: l.traffic, closed: count(&l.traffic.sessions),
+	}
+}
+
+// checkReader returns an error unless the plugin may read for a client without a session. The identities need no grant,
+// because they only hide data. A credential needs its login, and so does the client if the server requires one.
+func (l *limited) checkReader(ctx context.Context, who []sdk.Identity) error {
+	c, err := l.logins.resolve(who)
+	if err != nil {
+		return err
+	}
+	return l.strangers.check(ctx, l.grant, c)
 }
 
 // AwaitOutage implements sdk.OutageReporter. It needs no grant.
@@ -124,19 +138,16 @@ func (l *limited) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, err
 	return l.follow(want, false, func(want sdk.Following) (sdk.Feed, error) { return l.Host.Follow(ctx, want) })
 }
 
-// FollowAs implements sdk.IdentityReader. The identities need no grant, because they only hide changes. A credential
-// needs its login, and so does the client if the server requires one.
+// FollowAs implements sdk.IdentityReader.
 func (l *limited) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
 	host, ok := l.Host.(sdk.IdentityReader)
 	if !ok {
 		return nil, fmt.Errorf("feed for an identity: %w", sdk.CodeUnimplemented)
 	}
-	return openAs(l.logins, who, func(c claim) (sdk.Feed, error) {
-		if err := l.strangers.check(ctx, l.grant, c); err != nil {
-			return nil, err
-		}
-		return l.follow(want, true, func(want sdk.Following) (sdk.Feed, error) { return host.FollowAs(ctx, c.who, want) })
-	})
+	if err := l.checkReader(ctx, who); err != nil {
+		return nil, err
+	}
+	return l.follow(want, true, func(want sdk.Following) (sdk.Feed, error) { return host.FollowAs(ctx, who, want) })
 }
 
 func (l *limited) follow(want sdk.Following, ofClient bool, open func(sdk.Following) (sdk.Feed, error)) (sdk.Feed, error) {
@@ -171,12 +182,10 @@ func (l *limited) SnapshotAs(ctx context.Context, who []sdk.Identity, path strin
 	if err := l.checkSnapshot(ok, path); err != nil {
 		return nil, err
 	}
-	return openAs(l.logins, who, func(c claim) (sdk.Snapshot, error) {
-		if err := l.strangers.check(ctx, l.grant, c); err != nil {
-			return nil, err
-		}
-		return l.traffic.countSnapshot(host.SnapshotAs(ctx, c.who, path))
-	})
+	if err := l.checkReader(ctx, who); err != nil {
+		return nil, err
+	}
+	return l.traffic.countSnapshot(host.SnapshotAs(ctx, who, path))
 }
 
 func (l *limited) checkSnapshot(hostCan bool, path string) error {
@@ -245,15 +254,12 @@ func (g Grant) changes(all []sdk.Change) []sdk.Change {
 // limitedSession is a session that does only what is granted.
 type limitedSession struct {
 	sdk.Session
-	check  func(*sdk.Op) sdk.Code // returns OK for an operation that is granted
-	logins *logins
+	check     func(*sdk.Op) sdk.Code // returns OK for an operation that is granted
+	logins    *logins
+	strangers *strangers
 
 	traffic *traffic
 	closed  func() // takes the session off the count
-
-	mu      sync.Mutex // guards the fields below
-	waiting int        // OpAuths without a reply
-	before  uint64     // the number of all revocations when the first of them was submitted
 }
 
 // Close implements sdk.Session.
@@ -262,35 +268,16 @@ func (s *limitedSession) Close() error {
 	return s.Session.Close()
 }
 
-// beginLogin counts an OpAuth before the server checks its password.
-func (s *limitedSession) beginLogin() {
-	_, now := s.logins.revocations(nil)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.waiting++; s.waiting == 1 {
-		s.before = now
-	}
-}
-
-// endLogin ends an OpAuth, and returns a number of revocations from before its check.
-func (s *limitedSession) endLogin() uint64 {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.waiting--
-	return s.before
-}
-
 // Next implements sdk.Session. The plugin may use the identities in the reply to an OpAuth like those of LogIn.
 func (s *limitedSession) Next(ctx context.Context, dst []sdk.Message) (int, error) {
 	n, err := s.Session.Next(ctx, dst)
 	s.traffic.messages.Add(int64(n))
 	for i := range dst[:n] {
-		m := &dst[i]
-		if m.Kind != sdk.OpAuth {
-			continue
-		}
-		if before := s.endLogin(); slices.ContainsFunc(m.Result.Who, isVerified) {
-			m.Result.Who = s.logins.remember(before, m.Result.Who)
+		switch m := &dst[i]; {
+		case m.Code == sdk.CodeAuthRequired:
+			s.strangers.note()
+		case m.Kind == sdk.OpAuth && slices.ContainsFunc(m.Result.Who, isVerified):
+			s.logins.remember(m.Result.Who)
 		}
 	}
 	return n, err
@@ -313,15 +300,7 @@ func (s *limitedSession) Submit(ctx context.Context, cookie uint64, op *sdk.Op) 
 		}
 		op = &sdk.Op{Kind: sdk.OpError, Version: int32(code)}
 	}
-	if op.Kind != sdk.OpAuth {
-		return s.Session.Submit(ctx, cookie, op)
-	}
-	s.beginLogin()
-	err := s.Session.Submit(ctx, cookie, op)
-	if err != nil {
-		s.endLogin()
-	}
-	return err
+	return s.Session.Submit(ctx, cookie, op)
 }
 
 // LogIn implements sdk.Authenticator.
@@ -334,12 +313,8 @@ func (l *limited) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity,
 
 // AwaitRights implements sdk.Authenticator. A client that must log in first has no rights.
 func (l *limited) AwaitRights(ctx context.Context, who []sdk.Identity, known uint64) (sdk.Rights, error) {
-	c, err := l.logins.resolve(who)
-	if err == nil {
-		err = l.strangers.check(ctx, l.grant, c)
-	}
-	if err != nil {
+	if err := l.checkReader(ctx, who); err != nil {
 		return sdk.Rights{}, err
 	}
-	return l.logins.AwaitRights(ctx, who, known)
+	return sdk.Complete(l.Host).AwaitRights(ctx, who, known)
 }

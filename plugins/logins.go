@@ -1,15 +1,10 @@
 package plugins
 
 import (
-	"cmp"
 	"context"
-	"crypto/sha256"
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -24,171 +19,89 @@ type revoker interface {
 	Revocations(who []sdk.Identity) (theirs, all uint64)
 }
 
-// logins is the sdk.Authenticator of one plugin. It remembers the identities that it has given to the plugin, which may then
-// claim them together with their credential. A user of the configuration has no credential, so it gets one that only the
-// plugin sees.
+// logins remembers the identities that logins have given to one plugin. The plugin may then claim them together with their
+// credential. The host decides whether that credential still holds.
 type logins struct {
 	host   sdk.Host
 	plugin string
 
-	mu           sync.Mutex       // guards the maps
-	newer, older map[string]proof // by credential; when newer is full, it replaces older
-}
-
-// proof is what a login has proved.
-type proof struct {
-	who        []sdk.Identity // never changed
-	ofFile     bool           // the user is one of the configuration
-	revocation uint64         // the last one of such a user before the login
+	mu           sync.Mutex                      // guards the maps; the lists in them never change
+	newer, older map[sdk.Identity][]sdk.Identity // what a credential proves; when newer is full, it replaces older
 }
 
 // claim is a list of identities that a plugin has sent.
 type claim struct {
-	who       []sdk.Identity // without the credentials that the host does not know
-	proved    []sdk.Identity // by the logins of all its credentials
-	fileUsers []proof
+	who    []sdk.Identity
+	proved []sdk.Identity // by the logins of all its credentials
 }
 
-// LogIn implements sdk.Authenticator.
+// LogIn works like sdk.Authenticator.LogIn.
 func (l *logins) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, error) {
-	c.Frontend = cmp.Or(l.plugin, c.Frontend)
-	for {
-		_, before := l.revocations(nil)
-		who, err := sdk.LogIn(ctx, l.host, c)
-		if err != nil {
-			return nil, err
-		}
-		if last, _ := l.revocations(who); last <= before { // otherwise the password may have changed during the check
-			return l.rememberAfter(last, who), nil
-		}
+	if l.plugin != "" {
+		c.Frontend, c.AnyKeyUser = l.plugin, false
 	}
-}
-
-// AwaitRights implements sdk.Authenticator.
-func (l *logins) AwaitRights(ctx context.Context, who []sdk.Identity, known uint64) (sdk.Rights, error) {
-	host, ok := l.host.(sdk.Authenticator)
-	if !ok {
-		return sdk.Rights{}, fmt.Errorf("rights: %w", sdk.CodeUnimplemented)
-	}
-	c, err := l.resolve(who)
+	who, err := sdk.LogIn(ctx, l.host, c)
 	if err != nil {
-		return sdk.Rights{}, err
+		return nil, err
 	}
-	if c.fileUsers == nil {
-		return host.AwaitRights(ctx, c.who, known)
-	}
-	// The host misses a revocation that comes before it has begun to wait, so look once more.
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer time.AfterFunc(time.Second/2, func() {
-		if l.revoked(c) {
-			cancel()
-		}
-	}).Stop()
-	rights, err := host.AwaitRights(ctx, c.who, known)
-	if l.revoked(c) {
-		return sdk.Rights{}, sdk.ErrRevoked
-	}
-	return rights, err
+	l.remember(who)
+	return who, nil
 }
 
-// openAs opens a session, a feed or a snapshot for identities that a plugin has sent. Once that is open, the host ends it
-// when its login ends.
-func openAs[T io.Closer](l *logins, who []sdk.Identity, open func(claim) (T, error)) (none T, err error) {
-	c, err := l.resolve(who)
-	if err != nil {
-		return none, err
-	}
-	opened, err := open(c)
-	if err == nil && l.revoked(c) {
-		return none, errors.Join(sdk.ErrRevoked, opened.Close())
-	}
-	return opened, err
-}
+func isCredential(id sdk.Identity) bool { return id.Scheme == sdk.SchemeCredential }
 
-// remember records a login that has succeeded, and returns its identities for the plugin. It takes the number of all
-// revocations before the check began: a later one of the user ends the login.
-func (l *logins) remember(before uint64, who []sdk.Identity) []sdk.Identity {
-	last, _ := l.revocations(who)
-	return l.rememberAfter(min(last, before), who)
-}
-
-func (l *logins) rememberAfter(revocation uint64, who []sdk.Identity) []sdk.Identity {
-	p := proof{who: slices.Clone(who)}
-	at := slices.IndexFunc(who, func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeCredential })
-	if at < 0 {
-		p.ofFile, p.revocation, at = true, revocation, len(who)
-		sum := sha256.Sum256(fmt.Appendf(nil, "%d %q", revocation, who))
-		who = append(slices.Clip(who), sdk.Identity{Scheme: sdk.SchemeCredential, ID: fmt.Sprintf("file-%x", sum[:16])})
-	}
+// remember records a login that has succeeded. Another host than Grove's core may give no credential. The identities then
+// prove themselves, unless the host can revoke them, which nobody would notice.
+func (l *logins) remember(who []sdk.Identity) {
+	_, revokes := sdk.Capability[revoker](l.host)
+	byName := !revokes && !slices.ContainsFunc(who, isCredential)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	earlier, _ := l.find(who[at].ID)
-	for _, id := range earlier.who { // the scheme digest proves one identity more
-		if !slices.Contains(p.who, id) {
-			p.who = append(p.who, id)
+	for _, key := range who {
+		if !byName && !isCredential(key) {
+			continue
 		}
+		proved := slices.Clone(l.find(key)) // the scheme digest proves one identity more
+		for _, id := range who {
+			if !slices.Contains(proved, id) {
+				proved = append(proved, id)
+			}
+		}
+		l.put(key, proved)
 	}
-	l.put(who[at].ID, p)
-	return who
 }
 
 // resolve finds the logins behind the credentials among some identities. The error wraps sdk.ErrRevoked.
-func (l *logins) resolve(who []sdk.Identity) (c claim, err error) {
+func (l *logins) resolve(who []sdk.Identity) (claim, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	c := claim{who: who}
 	for _, id := range who {
-		if id.Scheme != sdk.SchemeCredential {
-			c.who = append(c.who, id)
-			continue
-		}
-		l.mu.Lock()
-		p, known := l.find(id.ID)
-		l.mu.Unlock()
-		switch {
-		case !known:
+		proved := l.find(id)
+		if proved == nil && isCredential(id) {
 			return claim{}, errNotLoggedIn
-		case p.ofFile:
-			c.fileUsers = append(c.fileUsers, p)
-		default:
-			c.who = append(c.who, id)
 		}
-		c.proved = append(c.proved, p.who...)
-	}
-	if l.revoked(c) {
-		return claim{}, sdk.ErrRevoked
+		c.proved = append(c.proved, proved...)
 	}
 	return c, nil
 }
 
-// revoked reports whether a user of the configuration was revoked after its login. The host checks accounts itself.
-func (l *logins) revoked(c claim) bool {
-	return slices.ContainsFunc(c.fileUsers, func(p proof) bool {
-		last, _ := l.revocations(p.who)
-		return last != p.revocation
-	})
-}
-
-func (l *logins) revocations(who []sdk.Identity) (theirs, all uint64) {
-	if host, ok := l.host.(revoker); ok {
-		return host.Revocations(who)
+// find returns what a credential proves, or nil, and counts that as a use. The caller holds mu.
+func (l *logins) find(credential sdk.Identity) []sdk.Identity {
+	if proved := l.newer[credential]; proved != nil {
+		return proved
 	}
-	return 0, 0
-}
-
-// find returns the proof of a credential, and counts that as a use. The caller holds mu.
-func (l *logins) find(credential string) (proof, bool) {
-	p, ok := l.newer[credential]
-	if !ok {
-		if p, ok = l.older[credential]; ok {
-			l.put(credential, p)
-		}
+	proved := l.older[credential]
+	if proved != nil {
+		l.put(credential, proved)
 	}
-	return p, ok
+	return proved
 }
 
-// put stores a proof. The caller holds mu.
-func (l *logins) put(credential string, p proof) {
+// put stores what a credential proves. The caller holds mu.
+func (l *logins) put(credential sdk.Identity, proved []sdk.Identity) {
 	if l.newer == nil || len(l.newer) >= maxLogins {
-		l.older, l.newer = l.newer, make(map[string]proof)
+		l.older, l.newer = l.newer, make(map[sdk.Identity][]sdk.Identity)
 	}
-	l.newer[credential] = p
+	l.newer[credential] = proved
 }

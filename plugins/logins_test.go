@@ -266,10 +266,10 @@ func TestRevocationJustBeforeAWaitEndsIt(t *testing.T) {
 }
 
 func TestServerForgetsTheLoginsThatWereUsedLeast(t *testing.T) {
-	l := &logins{}
+	l := &logins{host: struct{ sdk.Host }{}}
 	login := func(i int) []sdk.Identity { return []sdk.Identity{{Scheme: sdk.SchemeCredential, ID: fmt.Sprint(i)}} }
 	for i := range 3 * maxLogins {
-		l.remember(0, login(i))
+		l.remember(login(i))
 		if _, err := l.resolve(login(0)); err != nil {
 			t.Fatalf("a login in use is gone after %d others: %v", i, err)
 		}

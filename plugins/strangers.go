@@ -10,8 +10,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// strangers keeps the clients that have not logged in away from the data, if the server requires a login. The grant
-// as:world:anyone exempts a plugin.
+// strangers finds out whether a plugin's client has yet to log in, if the server requires a login. The grant as:world:anyone
+// exempts a plugin. The host's gate then refuses the operations of that client's session.
 type strangers struct {
 	host   sdk.Host
 	exempt bool
@@ -38,20 +38,23 @@ func (s *strangers) refused(ctx context.Context) (bool, error) {
 	return status.LoginRequired, nil
 }
 
-// vouchesFor reports whether a plugin says who a client is when it claims an identity. Every client has an address.
-func vouchesFor(id sdk.Identity) bool { return id.Scheme != sdk.Anyone.Scheme && id.Scheme != "ip" }
-
-// loggedIn reports whether a login has proved one of the identities of a claim, or the grant lets the plugin vouch for one.
+// loggedIn reports whether a login has proved who the client of a claim is, or the grant lets the plugin vouch for that.
 func (s *strangers) loggedIn(grant Grant, c claim) bool {
-	return slices.ContainsFunc(c.who, func(id sdk.Identity) bool {
-		return vouchesFor(id) && (grant.mayBe(id) || slices.Contains(c.proved, id)) || s.digest && id.Scheme == sdk.SchemeDigest
+	trusted := slices.DeleteFunc(slices.Clone(c.who), func(id sdk.Identity) bool {
+		return !grant.mayBe(id) && !slices.Contains(c.proved, id) && (!s.digest || id.Scheme != sdk.SchemeDigest)
 	})
+	return sdk.Requirement{Named: true, AnyDigest: true}.Admits(trusted)
 }
 
-// check returns an error if a claim is that of a stranger whom the server refuses.
-func (s *strangers) check(ctx context.Context, grant Grant, c claim) error {
+// mustLogIn reports whether a claim is that of a stranger whom the server refuses.
+func (s *strangers) mustLogIn(ctx context.Context, grant Grant, c claim) (bool, error) {
 	refused, err := s.refused(ctx)
-	if err != nil || !refused || s.loggedIn(grant, c) {
+	return refused && !s.loggedIn(grant, c), err
+}
+
+// check refuses a stranger's call that needs no session.
+func (s *strangers) check(ctx context.Context, grant Grant, c claim) error {
+	if must, err := s.mustLogIn(ctx, grant, c); err != nil || !must {
 		return err
 	}
 	s.note()
@@ -66,34 +69,4 @@ func (s *strangers) note() {
 				"a plugin that acts only for itself needs the grant as:world:anyone, with which its clients need no login either")
 		})
 	}
-}
-
-// identified is a session that tells the identities of its client. They include those of every login that Submit has
-// accepted, although its reply may still be on the way.
-type identified interface {
-	Identities() []sdk.Identity
-}
-
-// lobby is the state of a session that began without a login, at a server that requires one. Only its submitter uses it.
-type lobby struct {
-	strangers *strangers
-	session   sdk.Session
-	passed    bool
-}
-
-// admits reports whether the session may submit an operation. It may always log in, stay alive and end.
-func (l *lobby) admits(op *sdk.Op) bool {
-	switch op.Kind {
-	case sdk.OpAuth, sdk.OpSASL, sdk.OpPing, sdk.OpCloseSession:
-		return true
-	}
-	if session, ok := l.session.(identified); ok && !l.passed {
-		l.passed = slices.ContainsFunc(session.Identities(), func(id sdk.Identity) bool {
-			return vouchesFor(id) && (isVerified(id) || l.strangers.digest)
-		})
-	}
-	if !l.passed {
-		l.strangers.note()
-	}
-	return l.passed
 }

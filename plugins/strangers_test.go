@@ -1,10 +1,13 @@
 package plugins
 
 import (
+	"context"
 	"errors"
 	"testing"
 
+	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 var (
@@ -89,6 +92,100 @@ func TestPluginActsForItselfAtServerThatRequiresLogin(t *testing.T) {
 		}
 		if _, err := host.KeyStatus(t.Context(), "/etcd"); errors.Is(err, sdk.CodeAuthRequired) {
 			t.Errorf("keys: %v", err)
+		}
+	})
+}
+
+// wrappingHost hides all optional methods of its sessions, as the host of a real server does.
+type wrappingHost struct {
+	*core.Node
+	ignoresRequire bool
+}
+
+func (h wrappingHost) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
+	if h.ignoresRequire {
+		login.Require = sdk.Requirement{}
+	}
+	session, err := h.Node.Open(ctx, login)
+	return struct{ sdk.Session }{session}, err
+}
+
+// A host that ignores sdk.Login.Require must not serve strangers, so nobody can log in within its sessions.
+func TestLoginCountsBehindAWrapper(t *testing.T) {
+	withServer(t, true, func(t *testing.T, r *team) {
+		for ignores, want := range map[bool]sdk.Code{false: sdk.OK, true: sdk.CodeAuthRequired} {
+			session, err := Limit(wrappingHost{r.node, ignores}, grant(t, "read")).Open(t.Context(), sdk.Login{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			caller := sdk.NewCaller(session)
+			login := sdk.Op{Kind: sdk.OpAuth, Scheme: sdk.SchemeAccount, Data: []byte("alice:secret")}
+			replies, err := caller.CallAll(t.Context(), readRoot, login, readRoot)
+			if err != nil || replies[0].Code != sdk.CodeAuthRequired || replies[2].Code != want {
+				t.Errorf("ignores %v: %+v, %v", ignores, replies, err)
+			}
+			_ = caller.Close(t.Context())
+		}
+	})
+}
+
+func TestRevokedCredentialAloneIsNoLogin(t *testing.T) {
+	withServer(t, true, func(t *testing.T, r *team) {
+		host := r.plugin("feed", "read")
+		credential := r.logIn(host, "fred", "old")[1:]
+		r.node.Revoke([]sdk.Identity{fileUser})
+		r.expectEverywhere(host, credential, sdk.ErrRevoked)
+	})
+}
+
+// ownUsers is a host that checks passwords itself, and gives no credential.
+type ownUsers struct{ sdk.Host }
+
+func (ownUsers) LogIn(context.Context, sdk.Credentials) ([]sdk.Identity, error) {
+	return []sdk.Identity{fileUser}, nil
+}
+
+func (ownUsers) AwaitRights(context.Context, []sdk.Identity, uint64) (sdk.Rights, error) {
+	return sdk.Rights{Version: 1}, nil
+}
+
+// revokingUsers could revoke such a user, and the plugin's host would miss that.
+type revokingUsers struct{ ownUsers }
+
+func (revokingUsers) Revocations([]sdk.Identity) (theirs, all uint64) { return 0, 0 }
+
+func TestLoginWithoutACredentialCountsOnlyIfItCannotEnd(t *testing.T) {
+	withServer(t, true, func(t *testing.T, r *team) {
+		for inner, want := range map[sdk.Host]error{ownUsers{r.node}: nil, revokingUsers{ownUsers{r.node}}: sdk.CodeNoAuth} {
+			host := Limit(inner, grant(t, "read"))
+			_, before := r.do(host, []sdk.Identity{fileUser}, readRoot)
+			_, after := r.do(host, r.logIn(host, "fred", "any"), readRoot)
+			if !errors.Is(before, sdk.CodeNoAuth) || !errors.Is(after, want) {
+				t.Errorf("%T: %v before the login, and %v after it", inner, before, after)
+			}
+		}
+	})
+}
+
+// Anybody may have added a user of keys, so neither a plugin's name nor its wish lets one in.
+func TestPluginCannotAdmitUsersOfKeys(t *testing.T) {
+	withTeam(t, func(t *testing.T, r *team) {
+		password, _ := access.HashPassword("app", "secret", false)
+		by := sdk.Operator{Identities: []sdk.Identity{sdk.Super, access.KeysFrontend("/etcd")}}
+		if _, err := r.node.Access(t.Context(), by, access.Request{Do: access.AddAccount, Keys: "/etcd", Name: "etcd/app", Password: password}); err != nil {
+			t.Fatal(err)
+		}
+		given := sdk.Credentials{User: "etcd/app", Secret: "secret", AnyKeyUser: true}
+		if _, err := r.node.LogIn(t.Context(), given); err != nil {
+			t.Fatal(err)
+		}
+		host := newLimited(r.node, "http", Grant{}, feedPace{})
+		_, direct := host.LogIn(t.Context(), given)
+		caller := sdk.NewReopeningCaller(host, sdk.Login{AnyKeyUser: true})
+		defer caller.Close()
+		_, inSession := caller.Do(t.Context(), sdk.Op{Kind: sdk.OpAuth, Scheme: sdk.SchemeAccount, Data: []byte("etcd/app:secret")})
+		if !errors.Is(direct, sdk.ErrWrongLogin) || !errors.Is(inSession, sdk.CodeAuthFailed) {
+			t.Errorf("%v; %v", direct, inSession)
 		}
 	})
 }

@@ -11,7 +11,8 @@ const (
 	// SchemeSASL is the scheme of a name that the server has verified. The account NAME proves sasl:NAME.
 	SchemeSASL = "sasl"
 	// SchemeCredential is the scheme of the identity that says with which password, token or certificate a client has logged
-	// in to an account. It carries the account's roles, and ends with that credential. No ACL can name it.
+	// in to an account. It carries the account's roles, and ends with that credential. No ACL can name it. A login that rests
+	// on the server's configuration gets one too, which means something only at the member that has checked it.
 	SchemeCredential = "grove-credential"
 	// SchemeKeys is the scheme of the users that the clients of a frontend for keys manage themselves; see access.KeyUser.
 	// No ACL can name it.
@@ -46,6 +47,10 @@ type Credentials struct {
 
 	// Keys is the root of a frontend for keys. User is then a user of that root, or else any other account.
 	Keys KeyRoot
+
+	// AnyKeyUser lets the users of all roots log in by their full names, unless the server requires a login. Anybody may have
+	// added such a user, so it is only for a frontend that otherwise serves clients without a login. A plugin cannot set it.
+	AnyKeyUser bool
 }
 
 // Authenticator is a Host that has accounts.

@@ -41,6 +41,13 @@ type Login struct {
 	// Client, from [Admit], is charged with the memory of the session. The session ends when the gate gives the client up. Nil:
 	// the session is a client of its own. It does not cross the border of a plugin.
 	Client Client
+
+	// Require makes the host answer with CodeAuthRequired until the client has proved enough; see [OpKind.NeedsLogin]. It does
+	// not cross the border of a plugin, and another host may ignore it, so rely on it only with SessionInfo.Guarded.
+	Require Requirement
+
+	// AnyKeyUser is Credentials.AnyKeyUser for the logins in the session.
+	AnyKeyUser bool
 }
 
 // SessionInfo is what a client is told about its session. Timeout is the one that was agreed. A session that is ReadOnly
@@ -51,6 +58,7 @@ type SessionInfo struct {
 	Password [PasswordLen]byte
 	Timeout  time.Duration
 	ReadOnly bool
+	Guarded  bool // Login.Require asks for something, and the host enforces it
 }
 
 // Session is one client's session as served by one node. One goroutine may submit while one other receives.

@@ -43,11 +43,11 @@ func TestRangesHoldThroughOtherFrontends(t *testing.T) {
 		node := openNode(t)
 		s := withUsers(t, serve(t, node, nil))
 		s.must("root: put /app", "root: put /app/a/k", "root: put /app/secret")
-		for _, frontend := range []string{"nats", "admin", "redis"} {
+		for _, frontend := range []string{"nats", "admin", "redis", "http"} {
 			_, err := node.LogIn(t.Context(), sdk.Credentials{User: "etcd/root", Secret: "top", Frontend: frontend})
 			expectError(t, "a login at "+frontend, err, sdk.ErrWrongLogin)
 		}
-		app := openSession(t, node, must(node.LogIn(t.Context(), sdk.Credentials{User: "etcd/app", Secret: "pass", Frontend: "zookeeper"}))...)
+		app := openSession(t, node, must(node.LogIn(t.Context(), sdk.Credentials{User: "etcd/app", Secret: "pass", AnyKeyUser: true}))...)
 		for _, test := range []struct {
 			op      sdk.Op
 			allowed bool

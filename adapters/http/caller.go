@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
+	"github.com/grove-coordination/grove/adapters/internal/bylogin"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -15,14 +15,10 @@ const sessionCost = 32 << 10
 
 // caller is the session of one login, which all its requests share.
 type caller struct {
-	login   login
-	proof   proof           // only until the session is open, because it can have a password
-	maxData int             // see Config.MaxData; 0 once the gate is known to allow no more
-	ctx     context.Context // ends when the session is to be closed
-	stop    context.CancelFunc
-
-	users int  // requests that use it; guarded by callers.mu
-	used  bool // since idle was last asked; likewise
+	entry   *bylogin.Entry[login, *caller] // ends when the session is to be closed
+	address string                         // of the client
+	proof   proof                          // only until the session is open, because it can have a password
+	maxData int                            // see Config.MaxData; 0 once the gate is known to allow no more
 
 	waiters waiters
 
@@ -32,49 +28,36 @@ type caller struct {
 	proved  []sdk.Identity // likewise: as ACLs name them, without what the host derives from them
 }
 
-func newCaller(ctx context.Context, l login, p proof, maxData int) *caller {
-	ctx, stop := context.WithCancel(ctx)
-	return &caller{login: l, proof: p, maxData: maxData, ctx: ctx, stop: stop, ready: make(chan struct{})}
-}
-
-// run opens the session and passes on its events. It closes the session after a while without requests, or when
-// the server stops.
-func (c *caller) run(p *callers) {
-	defer c.stop()
-	client := sdk.Admit(p.host, frontend, c.login.address, func(error) { p.forget(c); c.stop() })
+// run opens the session and passes on its events. It closes the session when its entry ends.
+func (c *caller) run(host sdk.Host, require sdk.Requirement) {
+	client := sdk.Admit(host, frontend, c.address, func(error) { c.entry.End() })
 	defer client.Close()
-	if c.failed = c.start(p.host, client); c.failed != nil {
-		p.forget(c) // before others are told, so that they do not meet it again
+	c.failed = c.start(host, client, require)
+	if c.failed != nil {
+		c.entry.End() // before others are told, so that they do not meet it again
 		close(c.ready)
 		return
 	}
 	close(c.ready)
 	defer c.waiters.end()
-	tick := time.NewTicker(c.session.Info().Timeout / 3)
-	defer tick.Stop()
 	for {
 		select {
 		case <-c.session.Done(): // as when the node has lost its leader
 			return
 		case event := <-c.session.Events():
 			c.waiters.wake(event.Path)
-		case <-c.ctx.Done():
+		case <-c.entry.Context().Done():
 			c.end()
 			return
-		case <-tick.C:
-			if p.idle(c) {
-				c.end()
-				return
-			}
 		}
 	}
 }
 
 // start opens the session and logs in.
-func (c *caller) start(host sdk.Host, client sdk.Client) error {
+func (c *caller) start(host sdk.Host, client sdk.Client, require sdk.Requirement) error {
 	p := c.proof
 	c.proof = proof{}
-	ctx, cancel := context.WithTimeout(c.ctx, openTimeout)
+	ctx, cancel := context.WithTimeout(c.entry.Context(), openTimeout)
 	defer cancel()
 	if err := client.Hold().Set(ctx, sdk.ForState, sessionCost+len(p.user)); err != nil {
 		return err
@@ -82,7 +65,7 @@ func (c *caller) start(host sdk.Host, client sdk.Client) error {
 	if most := client.MaxWrite(); most > 0 && most <= c.maxData {
 		c.maxData = 0
 	}
-	session, err := host.Open(ctx, sdk.Login{Timeout: sessionTimeout, Identities: p.who, Client: client})
+	session, err := host.Open(ctx, sdk.Login{Timeout: sessionTimeout, Identities: p.who, Client: client, Require: require, AnyKeyUser: true})
 	if err != nil {
 		return err
 	}

@@ -67,13 +67,13 @@ func TestIdleSessions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		host := &echo{}
-		p := newCallers(ctx, host, 0, false)
+		p := newCallers(ctx, host, &Config{}, false)
 		use := func() {
 			c, err := p.enter(t.Context(), login{address: "a"}, &proof{})
 			if err != nil {
 				t.Fatal(err)
 			}
-			p.leave(c)
+			c.entry.Leave()
 		}
 		for range 20 {
 			use()
@@ -88,7 +88,7 @@ func TestIdleSessions(t *testing.T) {
 		if host.opened != 1 || host.closed != 0 {
 			t.Errorf("%d opened and %d closed while it is used", host.opened, host.closed)
 		}
-		p.leave(long)
+		long.entry.Leave()
 		time.Sleep(sessionTimeout)
 		synctest.Wait()
 		if host.closed != 1 {
@@ -96,7 +96,7 @@ func TestIdleSessions(t *testing.T) {
 		}
 		use()
 		stop()
-		p.close()
+		p.table.Close()
 		if host.opened != 2 || host.closed != 2 {
 			t.Errorf("%d opened and %d closed after the end", host.opened, host.closed)
 		}
@@ -109,7 +109,7 @@ func TestIdleSessions(t *testing.T) {
 // TestFailureToOpen: the next request tries again.
 func TestFailureToOpen(t *testing.T) {
 	host := &echo{fails: sdk.ErrNotServing}
-	p := newCallers(t.Context(), host, 0, false)
+	p := newCallers(t.Context(), host, &Config{}, false)
 	if _, err := p.enter(t.Context(), login{}, &proof{}); !errors.Is(err, sdk.ErrNotServing) {
 		t.Errorf("%v", err)
 	}
@@ -118,6 +118,6 @@ func TestFailureToOpen(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.leave(c)
-	p.close()
+	c.entry.Leave()
+	p.table.Close()
 }

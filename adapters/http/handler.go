@@ -30,7 +30,7 @@ type router struct {
 func newRouter(cfg *Config, log *slog.Logger, host sdk.Host, serving context.Context, outages *sdk.OutageSignal) *router {
 	logins := newLogins(cfg, host)
 	sessions := &sessions{host: host, showAddresses: cfg.ShowAddresses, listing: places.New(1)}
-	snapshots, shared := places.New(maxSnapshots), newCallers(serving, host, cfg.MaxData, false)
+	snapshots, shared := places.New(maxSnapshots), newCallers(serving, host, cfg, false)
 	return &router{
 		sites: cfg.Hosts, logins: logins,
 		routes: slices.Concat(
@@ -45,7 +45,7 @@ func newRouter(cfg *Config, log *slog.Logger, host sdk.Host, serving context.Con
 			streaming: places.New(maxWatches), waiting: places.New(maxWaits), snapshotted: snapshots, working: places.New(1),
 		},
 		callers: map[class]*callers{
-			plain: shared, renewing: newCallers(serving, host, cfg.MaxData, true), releasing: newCallers(serving, host, cfg.MaxData, true),
+			plain: shared, renewing: newCallers(serving, host, cfg, true), releasing: newCallers(serving, host, cfg, true),
 		},
 		maxBody: 2*cfg.MaxData + 64<<10, // data in base64 takes a third more, and escaped text can take more than that
 		blank:   call{log: log, callers: shared, outages: outages},
@@ -57,7 +57,7 @@ func newRouter(cfg *Config, log *slog.Logger, host sdk.Host, serving context.Con
 // close waits until the sessions are closed.
 func (h *router) close() {
 	for _, callers := range h.callers {
-		callers.close()
+		callers.table.Close()
 	}
 }
 

@@ -26,7 +26,7 @@ var (
 type login struct {
 	address    string            // without the port
 	subject    string            // of the client certificate; "" for none
-	credential string            // names the password or the token of an account; "" for none
+	credential string            // names the password or the token of an account, with any local credential; "" for none
 	password   [sha256.Size]byte // a salted hash of a user and a password that belong to no account
 	edition    uint64            // see Config.Edition
 }
@@ -38,11 +38,11 @@ type proof struct {
 	digest         bool // the next two are set. A login to an account has no digest, which would put a fast hash into the log
 	user, password string
 
-	holds func(context.Context) error // repeats the login of a user of the configuration or of a provider; nil for others
+	holds func(context.Context) error // repeats the login of a user of Config.Login; nil for others
 }
 
-// confirm returns errRevoked if a reload or a new account has ended the login of a user of the configuration or of a
-// provider. The host ends only the sessions, feeds and snapshots that are open at that moment, so call confirm after
+// confirm returns errRevoked if a reload or a new account has ended the login of a user of Config.Login. The host has not
+// checked that password, so it ends only the sessions, feeds and snapshots that are open at that moment. Call confirm after
 // opening one.
 func (p *proof) confirm(ctx context.Context) error {
 	if p.holds == nil {
@@ -56,7 +56,7 @@ type logins struct {
 	host sdk.Host
 	salt string // of login.password
 
-	require       []string
+	require       sdk.Requirement
 	subject       func(rawSubject []byte) string
 	login         func(user, password string) []sdk.Identity
 	wrongPassword func(mechanism, user, password string) bool
@@ -65,7 +65,7 @@ type logins struct {
 }
 
 func newLogins(cfg *Config, host sdk.Host) *logins {
-	return &logins{host, rand.Text(), cfg.Require, cfg.Subject, cfg.Login, cfg.WrongPassword, cfg.Edition, cfg.Logins}
+	return &logins{host, rand.Text(), sdk.Requirement{Schemes: cfg.Require}, cfg.Subject, cfg.Login, cfg.WrongPassword, cfg.Edition, cfg.Logins}
 }
 
 func (g *logins) routes() []route { return []route{{"GET /v1/whoami", "path", plain, g.whoAmI}} }
@@ -122,27 +122,19 @@ func (g *logins) logInToAccount(c *call, user, secret string) error {
 	case err != nil:
 		return err
 	}
-	c.proof.who, c.login.credential = append(c.proof.who, who...), credentialIn(who)
-	if address := c.login.address; user == "" && !access.IsToken(secret) { // a provider's credential outlasts the provider
-		c.proof.holds = func(ctx context.Context) error { return g.repeatToken(ctx, address, secret, who) }
+	c.proof.who = append(c.proof.who, who...)
+	for _, id := range who {
+		if id.Scheme == sdk.SchemeCredential {
+			c.login.credential += id.ID
+		}
 	}
 	return g.admit(c)
 }
 
-// repeatToken returns errRevoked if a token no longer proves the same identities.
-func (g *logins) repeatToken(ctx context.Context, address, token string, proved []sdk.Identity) error {
-	switch who, err := g.ask(ctx, address, "", token); {
-	case errors.Is(err, sdk.ErrTooManyLogins):
-		return errTooManyLogins
-	case errors.Is(err, sdk.ErrWrongLogin), err == nil && !slices.Equal(who, proved):
-		return errRevoked
-	default:
-		return err
-	}
-}
-
 func (g *logins) ask(ctx context.Context, address, user, secret string) ([]sdk.Identity, error) {
-	return sdk.LogIn(ctx, g.host, sdk.Credentials{User: user, Secret: secret, Frontend: frontend, Address: address, AccountsOnly: true})
+	return sdk.LogIn(ctx, g.host, sdk.Credentials{
+		User: user, Secret: secret, Frontend: frontend, Address: address, AccountsOnly: true, AnyKeyUser: true,
+	})
 }
 
 // credentialIn returns the ID of the first credential of an account among some identities, or "".
@@ -171,27 +163,25 @@ func (g *logins) acceptPassword(c *call, user, password string) {
 	}
 }
 
-// admit refuses a caller that has not proved what Config.Require asks for.
+// admit refuses a caller that has not proved what Config.Require asks for. The host's gate would refuse its session, but a
+// stranger must neither open one, nor send a body, nor use the routes that need none.
 func (g *logins) admit(c *call) error {
-	proved := func(scheme string) bool {
-		return scheme == sdk.SchemeDigest && (c.proof.digest || c.login.credential != "") ||
-			slices.ContainsFunc(c.proof.who, func(id sdk.Identity) bool { return id.Scheme == scheme })
-	}
-	if len(g.require) == 0 || slices.ContainsFunc(g.require, proved) {
+	if g.require.Admits(c.proof.who) || c.proof.digest && g.require.Admits([]sdk.Identity{{Scheme: sdk.SchemeDigest}}) {
 		return nil
 	}
-	if c.login.subject != "" && slices.Contains(g.require, sdk.SchemeSASL) { // only a session learns of a link to an account
+	if c.login.subject != "" && slices.Contains(g.require.Schemes, sdk.SchemeSASL) { // only a session learns of a link to an account
 		who, err := c.identities()
-		if err != nil {
+		if err != nil && !errors.Is(err, sdk.CodeAuthRequired) {
 			return err
 		}
-		if c.login.credential = credentialIn(who); c.login.credential != "" { // a request that lasts then ends with the link
+		c.login.credential = credentialIn(who)
+		if c.login.credential != "" { // a request that lasts then ends with the link
 			c.proof.who = withCredentials(c.proof.who, who)
 			return nil
 		}
 	}
 	return &failure{http.StatusUnauthorized, "AuthRequired", "this server serves only callers that prove an identity of the scheme " +
-		strings.Join(g.require, " or ")}
+		strings.Join(g.require.Schemes, " or ")}
 }
 
 // guardLogin passes a password that belongs to no account through Config.Logins. refusal is why the server does not serve
@@ -225,7 +215,7 @@ func (g *logins) isWrong(p *proof) bool {
 func (g *logins) mentionPassword(c *call, f *failure) *failure {
 	switch {
 	case !c.proof.digest || slices.ContainsFunc(c.proof.who, func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeSASL }):
-	case f.name == "AuthRequired" && slices.Contains(g.require, sdk.SchemeSASL):
+	case f.name == "AuthRequired" && slices.Contains(g.require.Schemes, sdk.SchemeSASL):
 		return f.saying("the user %q is unknown, or the password is wrong; %s", c.proof.user, f.message)
 	case f.name == "NoAuth" && g.isWrong(&c.proof):
 		return f.saying("%s; the password of %q is wrong", f.message, c.proof.user)

@@ -25,8 +25,8 @@ var errAuthRequired = errors.New("the client did not authenticate")
 
 // authentication has what a connection has to prove before it is served, and its login by SASL. The reader alone uses it.
 type authentication struct {
-	require []string // schemes, of which one is enough; none: nothing has to be proved
-	proved  bool
+	require sdk.Requirement
+	proved  bool // the client has met it
 	lenient bool // a login by SASL that failed is as none
 	begin   func(token []byte) exchange
 	login   exchange // nil before the first token
@@ -39,8 +39,9 @@ type exchange interface {
 }
 
 func newAuthentication(cfg *Config, known *atomic.Pointer[accounts], address string) authentication {
+	require := sdk.Requirement{Schemes: cfg.Require}
 	return authentication{
-		require: cfg.Require, proved: len(cfg.Require) == 0, lenient: cfg.AllowFailedSASL && len(cfg.Require) == 0,
+		require: require, proved: require.Admits(nil), lenient: cfg.AllowFailedSASL && len(cfg.Require) == 0,
 		begin: func(token []byte) exchange { return mechanism(known.Load(), cfg.Accounts, address, token) },
 	}
 }
@@ -64,22 +65,18 @@ type refusal struct{ why error }
 
 func (r refusal) Step([]byte) ([]byte, string, error) { return nil, "", r.why }
 
-// prove takes note that the connection has an identity of a scheme.
-func (a *authentication) prove(scheme string) {
-	a.proved = a.proved || slices.Contains(a.require, scheme)
-}
-
-// accept takes note of the identities that an OpAuth has proved.
-func (a *authentication) accept(who []sdk.Identity) {
+// accept takes note of identities that the client has proved.
+func (a *authentication) accept(who ...sdk.Identity) {
+	a.proved = a.proved || a.require.Admits(who)
 	for _, id := range who {
 		if id.Scheme == schemeSASL {
-			a.prove(schemeSASL)
 			a.user = id.ID
 		}
 	}
 }
 
-// lets reports whether a request of this kind is served now. Logging in always is.
+// lets reports whether the reader decodes a request of this kind now. The host's gate would refuse a stranger too, but
+// ZooKeeper also closes the connection, even for a ping, and reads no long frame.
 func (a *authentication) lets(kind sdk.OpKind) bool {
 	return a.proved || kind == sdk.OpAuth || kind == sdk.OpSASL
 }
@@ -99,11 +96,10 @@ func (a *authentication) step(op *sdk.Op) error {
 		if password, ok := a.login.(*sasl.Exchange); ok && password.Credential() != "" {
 			op.Who = sdk.Identity{Scheme: sdk.SchemeCredential, ID: password.Credential()} // the session adds the name
 		}
-		a.prove(schemeSASL)
-		a.user = user
+		a.accept(sdk.Identity{Scheme: schemeSASL, ID: user})
 	case a.lenient:
 		*op = sdk.Op{Kind: sdk.OpSASL}
-	case slices.Contains(a.require, schemeSASL):
+	case slices.Contains(a.require.Schemes, schemeSASL):
 		refuse(op, sdk.CodeAuthRequired)
 	default:
 		refuse(op, sdk.CodeAuthFailed)

@@ -73,6 +73,8 @@ func (c *conn) login(r *wire.ConnectRequest) sdk.Login {
 		Identities: c.identities(),
 		Client:     c.client,
 		ReadOnly:   r.ReadOnly,
+		Require:    c.auth.require,
+		AnyKeyUser: true,
 	}
 }
 

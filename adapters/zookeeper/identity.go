@@ -19,8 +19,9 @@ func (c *conn) identities() []sdk.Identity {
 		return who
 	}
 	if name := Subject(chains[0][0].RawSubject); name != "" {
-		c.auth.prove(schemeX509)
-		who = append(who, sdk.Identity{Scheme: schemeX509, ID: name})
+		subject := sdk.Identity{Scheme: schemeX509, ID: name}
+		c.auth.accept(subject)
+		who = append(who, subject)
 	}
 	return who
 }

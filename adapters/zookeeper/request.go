@@ -133,7 +133,6 @@ func (c *conn) decode(ctx context.Context, kind sdk.OpKind, body []byte, op *sdk
 		if !c.admitDigest(ctx, op) {
 			return cutOff, 0
 		}
-		c.scheme = knownScheme(op.Scheme)
 		return awaitReply, 0
 	case sdk.OpSASL:
 		return c.logIn(ctx, op)
@@ -154,7 +153,6 @@ func unheeded(kind sdk.OpKind) bool {
 
 // logIn carries a login by SASL on.
 func (c *conn) logIn(ctx context.Context, op *sdk.Op) (next sequel, flags uint64) {
-	c.scheme = ""
 	err := c.auth.step(op)
 	if over := err != nil || op.Who != (sdk.Identity{}); over && !c.admitSASL(ctx, err) {
 		return cutOff, 0
@@ -168,14 +166,6 @@ func (c *conn) logIn(ctx context.Context, op *sdk.Op) (next sequel, flags uint64
 	return awaitReply, 0
 }
 
-// knownScheme returns the scheme that an accepted OpAuth proves at least, or "". Any password counts for digest.
-func knownScheme(scheme string) string {
-	if scheme == schemeDigest || scheme == sdk.SchemeAccount {
-		return schemeDigest
-	}
-	return ""
-}
-
 // awaitLogin waits until a login is answered. After a login that has failed, the server takes no more requests of the
 // client.
 func (c *conn) awaitLogin(ctx context.Context) error {
@@ -184,8 +174,7 @@ func (c *conn) awaitLogin(ctx context.Context) error {
 		if outcome.code != sdk.OK {
 			return c.ignore()
 		}
-		c.auth.prove(c.scheme)
-		c.auth.accept(outcome.who)
+		c.auth.accept(outcome.who...)
 		return c.confirmSASL()
 	case <-c.out.gone:
 		return sdk.ErrSessionClosed

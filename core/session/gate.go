@@ -14,6 +14,8 @@ import (
 type gate interface {
 	LogIn(ctx context.Context, op *sdk.Op) ([]sdk.Identity, error)
 	Identify(who []sdk.Identity) ([]sdk.Identity, bool)
+	Welcome(given, who []sdk.Identity)
+	CheckStranger(op *sdk.Op) *sdk.Rejection
 	Delay(op *sdk.Op) time.Duration
 	HasRoom(op *sdk.Op, held, inLog int) bool
 	HasShare(inLog int) bool
@@ -71,6 +73,8 @@ func (g openGate) Identify(who []sdk.Identity) ([]sdk.Identity, bool) {
 }
 
 func (openGate) LogIn(context.Context, *sdk.Op) ([]sdk.Identity, error)        { return nil, nil }
+func (openGate) Welcome(_, _ []sdk.Identity)                                   {}
+func (openGate) CheckStranger(*sdk.Op) *sdk.Rejection                          { return nil }
 func (openGate) Delay(*sdk.Op) time.Duration                                   { return 0 }
 func (openGate) HasRoom(*sdk.Op, int, int) bool                                { return true }
 func (openGate) HasShare(int) bool                                             { return true }

@@ -83,20 +83,21 @@ func (l *login) vouch(op *sdk.Op) sdk.Code {
 
 // identify adds what the connection has proved to be, and what comes with it.
 func (l *login) identify(proved ...sdk.Identity) sdk.Code {
-	who := slices.Clip(l.who)
+	given := slices.Clip(l.who)
 	for _, identity := range proved {
-		if !slices.Contains(who, identity) {
-			who = append(who, identity)
+		if !slices.Contains(given, identity) {
+			given = append(given, identity)
 		}
 	}
-	if len(who) == len(l.who) {
+	if len(given) == len(l.who) {
 		return sdk.OK
 	}
-	who, ok := l.gate.Identify(who)
+	who, ok := l.gate.Identify(given)
 	if !ok || len(who) > maxIdentities {
 		return sdk.CodeAuthFailed
 	}
 	l.who = who
+	l.gate.Welcome(given, who)
 	return sdk.OK
 }
 

@@ -121,6 +121,10 @@ func (s *Served) HearAgain() { s.heard.Store(true) }
 
 // Submit implements sdk.Session.
 func (s *Served) Submit(ctx context.Context, cookie uint64, op *sdk.Op) error {
+	if refusal := s.gate.CheckStranger(op); refusal != nil {
+		s.AuditRefusal(op, *refusal)
+		op = &sdk.Op{Kind: sdk.OpError, Version: int32(refusal.Code)} // it is answered in its turn
+	}
 	if err := s.await(ctx, op); err != nil {
 		return err
 	}

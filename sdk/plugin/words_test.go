@@ -106,7 +106,8 @@ func TestEveryFieldCrosses(t *testing.T) {
 	event.Result = sdk.Result{}
 	across(t, event, messageAcross)
 	asked := full[sdk.Login]()
-	asked.Frontend = "" // the server sets it, so that a plugin cannot claim the name of another
+	asked.Frontend = ""                                        // the server sets it, so that a plugin cannot claim the name of another
+	asked.Require, asked.AnyKeyUser = sdk.Requirement{}, false // the server decides who must and who may log in
 	across(t, asked, func(t *testing.T, in sdk.Login) sdk.Login {
 		return loginOf(overWire(t, login(in), new(pluginpb.Open)))
 	})

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/login"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/budget"
 )
@@ -94,7 +95,10 @@ func (c *Client) RefuseLarge(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 	if len(who) > 0 && who[0].Scheme == sdk.SchemeFrontend {
 		plugin, who = who[0].ID, who[1:]
 	}
-	c.gate.cfg.Audit(0, plugin, who, op, refusal)
+	if !c.gate.cfg.Revocations.Holds(who) {
+		who = nil
+	}
+	c.gate.cfg.Audit(0, plugin, login.WithoutLocal(who), op, refusal)
 	return refusal
 }
 

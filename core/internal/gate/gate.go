@@ -4,6 +4,7 @@
 // rules, in this order:
 //
 //  1. Identity (login.go): a password or a token logs in to an account, and the names of a client have a largest size.
+//     A session whose frontend requires a login is refused until it has one.
 //  2. Rate and share (session.go, share.go): a write waits while its session is too fast, or has more than its share of the
 //     writes in flight. While spaces compete, it waits for a turn of its space instead (turns.go, spaceshare.go).
 //     Any request waits while its session holds too much memory.
@@ -49,7 +50,7 @@ type Config struct {
 	Use          *SpaceUse
 	Store        *store.Store
 	Logins       *login.Checker
-	FileUser     func(user, password string) []sdk.Identity // the one that Logins uses
+	Revocations  *login.Revocations
 	Validators   *admit.Door
 	Operators    *control.Controller
 	Backpressure *backpressure.Service

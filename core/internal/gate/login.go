@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/grove-coordination/grove/core/internal/accounts"
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/login"
+	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
@@ -17,7 +19,9 @@ import (
 // error sdk.ErrWrongLogin refuses the login. Any other ends the connection, so that the client tries again.
 func (s *Session) LogIn(ctx context.Context, op *sdk.Op) ([]sdk.Identity, error) {
 	user, secret, hasUser := strings.Cut(string(op.Data), ":")
-	given := sdk.Credentials{User: user, Secret: secret, Frontend: s.client.frontend.name, Address: s.client.address}
+	given := sdk.Credentials{
+		User: user, Secret: secret, Frontend: s.client.frontend.name, Address: s.client.address, AnyKeyUser: s.anyKeyUser,
+	}
 	switch {
 	case op.Scheme == sdk.SchemeAccount && !hasUser:
 		given.User, given.Secret = "", user
@@ -28,9 +32,6 @@ func (s *Session) LogIn(ctx context.Context, op *sdk.Op) ([]sdk.Identity, error)
 		given.AccountsOnly = true
 	}
 	who, err := s.cfg.Logins.LogIn(ctx, given)
-	if s.fileLogin = nil; err == nil && !accounts.LoggedIn(who, given.User) && given.User != "" {
-		s.fileLogin = &fileLogin{given.User, given.Secret, who}
-	}
 	switch {
 	case errors.Is(err, sdk.ErrNoAccount), given.AccountsOnly && !access.IsToken(secret) && errors.Is(err, sdk.ErrWrongLogin):
 		return nil, nil
@@ -47,22 +48,31 @@ func (s *Session) noAccounts() bool {
 	return state.Accounts.Version() == 0
 }
 
-// Identify returns the identities of a connection with all that follows from them. It reports false if they are too long,
-// or if a credential has been revoked. The caller holds the state.
-func (s *Session) Identify(who []sdk.Identity) ([]sdk.Identity, bool) {
-	state, _ := s.cfg.Store.Shared()
-	who = slices.Clip(state.Accounts.Complete(who, s.cfg.IsSuper))
-	if login := s.fileLogin; login != nil { // a reload or a new account may have come since LogIn, and has missed this session
-		s.fileLogin = nil
-		if _, hidden := state.Accounts.Passwords(login.user); hidden || !slices.Equal(s.cfg.FileUser(login.user, login.password), login.proved) {
-			return who, false
-		}
-	}
-	return who, fit(who) && state.Accounts.Valid(who)
+// LoginHolds reports whether no credential among some identities has been revoked. The caller holds no lock.
+func (g *Gate) LoginHolds(who []sdk.Identity) bool {
+	return g.cfg.Revocations.Holds(who) && store.Get(g.cfg.Store, func(s *fsm.State) bool { return s.Accounts.Valid(login.WithoutLocal(who)) })
 }
 
-// fileLogin is the login of a user of the configuration, between LogIn and Identify.
-type fileLogin struct {
-	user, password string
-	proved         []sdk.Identity
+// Identify returns the identities of a connection with all that follows from them, and without local credentials. It reports
+// false if they are too long, or if a credential has been revoked. The caller holds the state, so every later revocation
+// finds the connection.
+func (s *Session) Identify(given []sdk.Identity) ([]sdk.Identity, bool) {
+	state, _ := s.cfg.Store.Shared()
+	who := slices.Clip(state.Accounts.Complete(login.WithoutLocal(given), s.cfg.IsSuper))
+	return who, fit(who) && state.Accounts.Valid(who) && s.cfg.Revocations.Holds(given)
+}
+
+// Welcome takes note that a connection has got the identities who, which Identify has returned for given.
+func (s *Session) Welcome(given, who []sdk.Identity) {
+	if s.stranger.Load() && s.require.Admits(slices.Concat(given, who)) {
+		s.stranger.Store(false)
+	}
+}
+
+// CheckStranger returns the refusal of an operation whose client must log in first, or nil.
+func (s *Session) CheckStranger(op *sdk.Op) *sdk.Rejection {
+	if !s.stranger.Load() || !op.Kind.NeedsLogin() {
+		return nil
+	}
+	return &sdk.Rejection{Op: -1, Code: sdk.CodeAuthRequired, Reason: "the client has not logged in"}
 }

@@ -35,8 +35,11 @@ type Session struct {
 	readOnly bool
 	end      func(why error)
 
+	require    sdk.Requirement
+	anyKeyUser bool // see sdk.Login
+
 	nextWrite time.Time    // by the rate limit; only the goroutine that submits uses it
-	fileLogin *fileLogin   // likewise; nil for none
+	stranger  atomic.Bool  // the client has not met require yet
 	throttled atomic.Bool  // its last write had to wait for a turn of its space
 	releases  atomic.Int32 // of locks, in flight without a turn
 	watches   *budget.Hold // the lock of the watch table guards it
@@ -78,10 +81,13 @@ func (g *Gate) Open(login *sdk.Login, info sdk.SessionInfo) *Session {
 		}
 		c = g.Admit(cmp.Or(login.Frontend, "server"), address, nil)
 	}
-	return &Session{
+	s := &Session{
 		cfg: &g.cfg, client: c, own: !given, id: info.ID, plugin: login.Frontend, readOnly: info.ReadOnly,
 		work: c.account.Hold(), replies: c.account.Hold(), watches: c.account.Hold(),
+		require: login.Require, anyKeyUser: login.AnyKeyUser,
 	}
+	s.stranger.Store(!s.require.Admits(nil))
+	return s
 }
 
 // OnGiveUp sets the function that ends the session when the budget gives its client up, which may have happened already.

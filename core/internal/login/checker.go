@@ -1,4 +1,5 @@
-// Package login checks the passwords and tokens of all frontends against the accounts of the cluster.
+// Package login checks the passwords and tokens of all frontends against the accounts of the cluster and the users of the
+// configuration. It also records which logins a change of the configuration has ended; see [Revocations].
 //
 // It has no goroutines: a login waits in the goroutine of its own connection.
 package login
@@ -34,8 +35,8 @@ type Config struct {
 	// Record puts a change into the log, and waits until it is applied.
 	Record func(ctx context.Context, change *accounts.Change) error
 
-	// LoginRequired says that ZooKeeper's and HTTP's clients must log in.
-	LoginRequired bool
+	Revocations   *Revocations
+	LoginRequired bool // the server serves no client without a login
 
 	// core.Config describes these three. Each may be nil.
 	Guard       sdk.LoginGuard
@@ -57,7 +58,8 @@ func (c *Checker) LogIn(ctx context.Context, given sdk.Credentials) ([]sdk.Ident
 	who, err := c.check(ctx, &given)
 	if err != nil && !errors.Is(err, errTokenRefused) { // the account may be a moment old, and have come through another member
 		version := c.version()
-		if c.cfg.CatchUp(); c.version() != version {
+		c.cfg.CatchUp()
+		if c.version() != version {
 			who, err = c.check(ctx, &given)
 		}
 	}
@@ -103,15 +105,20 @@ func (c *Checker) check(ctx context.Context, given *sdk.Credentials) ([]sdk.Iden
 // frontend of its keys only those take it that also serve clients without a login.
 func (c *Checker) admitsKeyUser(account string, given *sdk.Credentials) bool {
 	root, _, _ := access.SplitKeyName(account)
-	return given.Keys == root || !c.cfg.LoginRequired && (given.Frontend == "zookeeper" || given.Frontend == "http")
+	return given.Keys == root || given.AnyKeyUser && !c.cfg.LoginRequired
 }
 
 func (c *Checker) checkSecret(ctx context.Context, given *sdk.Credentials) ([]sdk.Identity, error) {
+	revocations := c.cfg.Revocations.Count() // before the check, which a reload or a new account may overtake
 	switch {
 	case access.IsToken(given.Secret):
 		return c.checkToken(ctx, given)
 	case given.User == "":
-		return c.checkProviderToken(ctx, given.Secret)
+		who, err := c.checkProviderToken(ctx, given.Secret)
+		if err != nil {
+			return nil, err
+		}
+		return withLocal(who, revocations), nil // the token's own credential outlasts its provider
 	}
 	var passwords []accounts.Password
 	var exists bool
@@ -121,7 +128,7 @@ func (c *Checker) checkSecret(ctx context.Context, given *sdk.Credentials) ([]sd
 		return nil, sdk.ErrNoAccount
 	case !exists && c.cfg.FileUser != nil:
 		if who := c.cfg.FileUser(given.User, given.Secret); len(who) > 0 {
-			return who, nil
+			return withLocal(who, revocations), nil
 		}
 	}
 	for i := range passwords {

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
+	"github.com/grove-coordination/grove/adapters/internal/bylogin"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -21,9 +21,10 @@ var errEnded = status.Error(codes.Unavailable, "etcdserver: the login has ended;
 // Caller is all clients with the same token or certificate, or those with neither.
 type Caller struct {
 	guard    *Guard
-	proved   []sdk.Identity  // by the token or the certificate
-	sessions *store.Sessions // nil without a login
-	life     context.Context // ends with the login
+	proved   []sdk.Identity                 // by the token or the certificate
+	sessions *store.Sessions                // nil without a login
+	entry    *bylogin.Entry[login, *Caller] // likewise
+	life     context.Context                // ends with the login
 	end      context.CancelFunc
 	rights   atomic.Pointer[Rights]
 	asOf     atomic.Uint64 // the rights are at least as new as this sdk.KeyStatus.Accounts
@@ -31,9 +32,6 @@ type Caller struct {
 
 	turn    sync.Mutex    // guards replace, and lets one refresh run at a time
 	replace chan struct{} // is Replaced of the rights
-
-	calls int       // in flight; Guard.mu guards this and used
-	used  time.Time // when the last one ended
 }
 
 type callerKey struct{}
@@ -118,7 +116,8 @@ func (c *Caller) refresh(ctx context.Context) error {
 	rights, replaced := newRights(c.guard.store.Root, now), c.replace
 	c.replace = make(chan struct{})
 	rights.Replaced, rights.admitted = c.replace, rights.admitted || c.proved != nil
-	if c.rights.Store(rights); replaced != nil {
+	c.rights.Store(rights)
+	if replaced != nil {
 		close(replaced)
 	}
 	return nil
@@ -141,7 +140,8 @@ func (c *Caller) follow() {
 		if err == nil || ctx.Err() != nil || errors.Is(err, sdk.ErrRevoked) { // a new account revokes its name once
 			err = c.refresh(c.life)
 		}
-		if stop(); err != nil {
+		stop()
+		if err != nil {
 			return
 		}
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
+	"github.com/grove-coordination/grove/adapters/internal/bylogin"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
@@ -63,8 +64,8 @@ func (g *Guard) enter(ctx context.Context) (*Caller, error) {
 	if key == (login{}) || open && !g.monitor.HasAccounts() {
 		return g.anonymous, nil
 	}
-	if c, _ := g.join(key, nil); c != nil {
-		return c, nil
+	if entry := g.callers.Join(key); entry != nil {
+		return entry.Value, nil
 	}
 	var proved []sdk.Identity
 	if subject := key.certificate.Subject; subject != "" {
@@ -78,8 +79,8 @@ func (g *Guard) enter(ctx context.Context) (*Caller, error) {
 
 // enterByToken is enter for a token. While the keys are open it remembers a wrong one, which clients go on sending.
 func (g *Guard) enterByToken(ctx context.Context, key login, token string, open bool) (*Caller, error) {
-	if c, _ := g.join(key, nil); c != nil {
-		return c, nil
+	if entry := g.callers.Join(key); entry != nil {
+		return entry.Value, nil
 	}
 	if open && g.wrong.has(key) {
 		return nil, rpctypes.ErrGRPCInvalidAuthToken
@@ -108,7 +109,29 @@ func (g *Guard) add(ctx context.Context, key login, proved []sdk.Identity) (*Cal
 	if err := fresh.refresh(ctx); err != nil {
 		return nil, store.Failure(err)
 	}
-	return g.join(key, fresh)
+	entry, err := g.callers.Add(key, proved[0].Scheme+":"+proved[0].ID, fresh.occupy, (*Caller).run)
+	switch {
+	case errors.Is(err, bylogin.ErrGroupFull):
+		return nil, errManyTokens
+	case errors.Is(err, bylogin.ErrFull):
+		return nil, errManyCallers
+	case err != nil:
+		return nil, errEnded
+	}
+	return entry.Value, nil
+}
+
+// occupy makes a new caller the one of an entry, and returns it.
+func (c *Caller) occupy(entry *bylogin.Entry[login, *Caller]) *Caller {
+	c.entry, c.life, c.end = entry, entry.Context(), entry.End
+	c.sessions = c.guard.store.NewSessions(c.Identities())
+	return c
+}
+
+// run follows the rights until the login ends, and then closes the sessions.
+func (c *Caller) run() {
+	c.follow()
+	c.sessions.Close()
 }
 
 // loginSet has up to MaxCallers logins. When it is full, it starts again.
@@ -143,60 +166,10 @@ func loginFailure(err, ifWrong error) error {
 	return store.Failure(err)
 }
 
-// join adds a call to the caller of a login. If there is none, fresh becomes that caller, unless it is nil.
-func (g *Guard) join(key login, fresh *Caller) (*Caller, error) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if c := g.callers[key]; c != nil && c.life.Err() == nil {
-		c.calls++
-		return c, nil
-	}
-	if fresh == nil {
-		return nil, nil
-	}
-	if !g.makeRoomFor(fresh.proved[0]) {
-		return nil, errManyTokens
-	}
-	if len(g.callers) >= MaxCallers {
-		if g.dropIdle(0); len(g.callers) >= MaxCallers {
-			return nil, errManyCallers
-		}
-	}
-	fresh.life, fresh.end = context.WithCancel(g.life)
-	fresh.calls, fresh.sessions, g.callers[key] = 1, g.store.NewSessions(fresh.Identities()), fresh
-	g.running.Go(func() {
-		fresh.follow()
-		fresh.sessions.Close()
-	})
-	return fresh, nil
-}
-
-// makeRoomFor reports whether an account may have another caller. At the limit, it ends one that has no call. The caller
-// holds mu.
-func (g *Guard) makeRoomFor(account sdk.Identity) bool {
-	var count int
-	var idle *Caller
-	for _, c := range g.callers {
-		if c.proved[0] != account || c.life.Err() != nil {
-			continue
-		}
-		if count++; c.calls == 0 {
-			idle = c
-		}
-	}
-	if count >= MaxAccountCallers && idle != nil {
-		idle.end()
-		count--
-	}
-	return count < MaxAccountCallers
-}
-
 // Retain keeps the sessions of a caller open for work that outlasts its call, until release is called or the login ends.
 func (c *Caller) Retain() (release func()) {
 	if c != c.guard.anonymous {
-		c.guard.mu.Lock()
-		defer c.guard.mu.Unlock()
-		c.calls++
+		c.entry.Retain()
 	}
 	return func() { c.guard.leave(c, nil) }
 }
@@ -209,17 +182,5 @@ func (g *Guard) leave(c *Caller, err error) {
 	if errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) { // the server has revoked or forgotten the login
 		c.end()
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	c.calls, c.used = c.calls-1, time.Now()
-}
-
-// dropIdle ends the callers that have had no call for some time. The caller holds mu.
-func (g *Guard) dropIdle(limit time.Duration) {
-	for key, c := range g.callers {
-		if c.life.Err() != nil || c.calls == 0 && time.Since(c.used) >= limit {
-			c.end()
-			delete(g.callers, key)
-		}
-	}
+	c.entry.Leave()
 }

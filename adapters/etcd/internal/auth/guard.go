@@ -5,7 +5,6 @@ import (
 	"errors"
 	"strings"
 	"sync"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
+	"github.com/grove-coordination/grove/adapters/internal/bylogin"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -35,39 +35,30 @@ type Guard struct {
 	wrong     loginSet // tokens
 	life      context.Context
 	running   sync.WaitGroup
-
-	mu      sync.Mutex // guards callers
-	callers map[login]*Caller
+	callers   *bylogin.Table[login, *Caller]
 }
 
 // NewGuard returns a guard, which must run, and be closed.
 func NewGuard(ctx context.Context, host sdk.Host, keys *store.Store, monitor *cluster.Monitor) (*Guard, error) {
-	g := &Guard{host: host, store: keys, monitor: monitor, callers: map[login]*Caller{}}
+	g := &Guard{host: host, store: keys, monitor: monitor}
 	g.anonymous = &Caller{guard: g}
 	if err := g.anonymous.refresh(ctx); err != nil {
 		return nil, err
 	}
 	g.life, g.anonymous.end = context.WithCancel(context.WithoutCancel(ctx))
 	g.anonymous.life = g.life
+	g.callers = bylogin.New[login, *Caller](g.life, bylogin.Limits{Total: MaxCallers, PerGroup: MaxAccountCallers, Idle: idleTime})
 	g.leases = leaseReader{keys.Root, sdk.NewReopeningCaller(host, sdk.Login{Identities: []sdk.Identity{store.Identity, sdk.Super}})}
 	return g, nil
 }
 
-// Run follows the spaces and ends idle callers. It returns when ctx ends or the server no longer answers; no call may be
+// Run follows the spaces. It returns when ctx ends or the server no longer answers; no call may be
 // served after that.
 func (g *Guard) Run(ctx context.Context) {
 	g.running.Go(g.anonymous.follow)
-	for {
-		select {
-		case <-time.After(idleTime):
-		case <-ctx.Done():
-			return
-		case <-g.life.Done():
-			return
-		}
-		g.mu.Lock()
-		g.dropIdle(idleTime)
-		g.mu.Unlock()
+	select {
+	case <-ctx.Done():
+	case <-g.life.Done():
 	}
 }
 
@@ -75,6 +66,7 @@ func (g *Guard) Run(ctx context.Context) {
 func (g *Guard) Close() {
 	g.anonymous.end()
 	g.running.Go(g.leases.session.Close)
+	g.callers.Close()
 	g.running.Wait()
 }
 
@@ -83,10 +75,9 @@ func (g *Guard) RootInSpace() bool { return g.anonymous.Rights().At(string(g.sto
 
 // awaitRights calls sdk.Authenticator.AwaitRights. A host without accounts always allows everything.
 func (g *Guard) awaitRights(ctx context.Context, who []sdk.Identity, known uint64) (sdk.Rights, error) {
-	if host, ok := g.host.(sdk.Authenticator); ok {
-		if rights, err := host.AwaitRights(ctx, who, known); !errors.Is(err, sdk.CodeUnimplemented) {
-			return rights, err
-		}
+	rights, err := sdk.Complete(g.host).AwaitRights(ctx, who, known)
+	if !errors.Is(err, sdk.CodeUnimplemented) {
+		return rights, err
 	}
 	if known != 0 {
 		<-ctx.Done()

@@ -73,7 +73,7 @@ const koanf = "github.com/knadh/koanf/"
 func ruleFor(name string) (rule, bool) {
 	if adapter, ok := strings.CutPrefix(name, "adapters/"); ok {
 		own, _, _ := strings.Cut(adapter, "/")
-		return rule{ours: []string{"sdk/...", "adapters/" + own + "/..."}, others: everything}, true
+		return rule{ours: []string{"sdk/...", "adapters/" + own + "/...", "adapters/internal/..."}, others: everything}, true
 	}
 	i := slices.IndexFunc(rules, func(r rule) bool { return fits(name, r.rooms) })
 	if i < 0 {

@@ -1,0 +1,93 @@
+package bylogin
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+type entry = Entry[string, context.Context]
+
+// rig is a table whose logins belong to the group of their first letter.
+type rig struct {
+	*Table[string, context.Context]
+	t *testing.T
+}
+
+func withTable(t *testing.T, soft bool, story func(*testing.T, rig)) {
+	synctest.Test(t, func(t *testing.T) {
+		table := New[string, context.Context](t.Context(), Limits{Total: 3, PerGroup: 2, Soft: soft, Idle: time.Minute})
+		defer table.Close()
+		story(t, rig{table, t})
+	})
+}
+
+func (r rig) enter(login string, want error) *entry {
+	r.t.Helper()
+	e, err := r.Add(login, login[:1], (*entry).Context, func(ctx context.Context) { <-ctx.Done() })
+	if !errors.Is(err, want) {
+		r.t.Fatalf("%s gets %v, want %v", login, err, want)
+	}
+	return e
+}
+
+func ended(e *entry) bool {
+	synctest.Wait()
+	return e.Context().Err() != nil
+}
+
+func TestLimitsEndOnlyIdleEntries(t *testing.T) {
+	withTable(t, false, func(t *testing.T, r rig) {
+		a1, a2, b1 := r.enter("a1", nil), r.enter("a2", nil), r.enter("b1", nil)
+		r.enter("c1", ErrFull)
+		b1.Leave()
+		r.enter("a3", ErrGroupFull) // it cannot take the place of another group
+		a1.Leave()
+		r.enter("c1", nil)
+		if !ended(a1) || ended(a2) || ended(b1) {
+			t.Error("the largest group has not lost its idle entry")
+		}
+	})
+}
+
+func TestSoftLimitsRefuseNobody(t *testing.T) {
+	withTable(t, true, func(_ *testing.T, r rig) {
+		for _, login := range []string{"a1", "a2", "a3", "a4"} {
+			r.enter(login, nil)
+		}
+	})
+}
+
+func TestEntryEndsAMinuteAfterItsLastRequest(t *testing.T) {
+	withTable(t, false, func(t *testing.T, r rig) {
+		e := r.enter("a1", nil)
+		e.Retain()
+		e.Leave()
+		<-time.After(time.Hour + time.Second)
+		e.Leave()
+		<-time.After(time.Minute - time.Millisecond)
+		if ended(e) {
+			t.Error("it has ended early")
+		}
+		<-time.After(time.Millisecond)
+		if !ended(e) || r.Join("a1") != nil {
+			t.Error("it has not ended")
+		}
+	})
+}
+
+func TestEndedEntryLeavesItsSuccessorAlone(t *testing.T) {
+	withTable(t, false, func(t *testing.T, r rig) {
+		first := r.enter("a1", nil)
+		first.End()
+		second := r.enter("a1", nil)
+		first.End()
+		if !ended(first) || ended(second) || r.Join("a1") != second {
+			t.Error("the login has lost its second entry")
+		}
+		r.Close()
+		r.enter("a1", ErrClosed)
+	})
+}
