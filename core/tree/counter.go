@@ -110,7 +110,7 @@ func (w *write) countRevisions(op *sdk.Op) sdk.Code {
 			return sdk.CodeBadArguments
 		}
 	}
-	_, ends := t.leases.of(at)
+	_, ends := t.expiries.of(at)
 	switch {
 	case ends, t.nodes.at(at).owner != 0, t.holders.of(at) != 0:
 		return sdk.CodeBadArguments

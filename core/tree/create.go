@@ -98,8 +98,8 @@ func (w *write) make(parent number, path string, op *sdk.Op, acl []sdk.ACL) numb
 	family := t.nodes.household(t.nodes.at(parent))
 	w.note(undo{kind: sdk.Created, path: path, node: at, pzxid: family.pzxid})
 	t.link(at, path, false)
-	if l, ok := leaseOf(op); ok {
-		t.leases.give(at, l, owner != 0)
+	if l, ok := expiryOf(op); ok {
+		t.expiries.give(at, l, owner != 0)
 	}
 	family.creations++
 	family.pzxid = w.at.Zxid

@@ -41,10 +41,10 @@ func (w *write) remove(path string, at number) {
 		return
 	}
 	t, n := w.tree, w.tree.nodes.at(at)
-	l, leased := t.leases.of(at)
+	l, expires := t.expiries.of(at)
 	family := t.nodes.household(t.nodes.at(n.parent))
 	holder := t.holders.of(at)
-	w.note(undo{kind: sdk.Deleted, path: path, node: at, lease: l, leased: leased, holder: holder, pzxid: family.pzxid})
+	w.note(undo{kind: sdk.Deleted, path: path, node: at, expiry: l, expires: expires, holder: holder, pzxid: family.pzxid})
 	t.unlink(at, path)
 	if !w.keep {
 		t.limbo = append(t.limbo, at)

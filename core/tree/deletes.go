@@ -11,7 +11,7 @@ const maxSteps = 2048
 
 // deletes is a list of consecutive deletes of one transaction, all in the same counted subtree or in none. It has one entry
 // in each of the effects, the journal and the tally. It holds little more than the numbers of the nodes, because a node in
-// limbo still has its name, data, ACL, lease and revisions.
+// limbo still has its name, data, ACL, expiry, lease and revisions.
 type deletes struct {
 	tree    *Tree
 	root    number // of the counted subtree, or 0
@@ -19,8 +19,8 @@ type deletes struct {
 	cleared []clearing
 
 	// A rollback restores these.
-	pzxids []formerPzxid
-	leases []leasehold
+	pzxids   []formerPzxid
+	expiries []expiringNode
 
 	// settle sets these.
 	index    *keyIndex
@@ -75,8 +75,8 @@ func (d *deletes) remove(w *write, path string, at number) {
 	t, n := d.tree, d.tree.nodes.at(at)
 	family := t.nodes.household(t.nodes.at(n.parent))
 	if w.keep {
-		if l, leased := t.leases.of(at); leased {
-			d.leases = append(d.leases, leasehold{l, at, n.owner != 0})
+		if l, expires := t.expiries.of(at); expires {
+			d.expiries = append(d.expiries, expiringNode{l, at, n.owner != 0})
 		}
 		if family.pzxid != w.at.Zxid {
 			d.pzxids = append(d.pzxids, formerPzxid{n.parent, family.pzxid})
@@ -107,7 +107,7 @@ func (d *deletes) commit() {
 			d.tree.limbo = append(d.tree.limbo, s.node)
 		}
 	}
-	d.pzxids, d.leases = nil, nil
+	d.pzxids, d.expiries = nil, nil
 }
 
 // rollBack takes the deletes back, the latest first.
@@ -123,8 +123,8 @@ func (d *deletes) rollBack() {
 		t.setData(s.node, before.data, before.revision)
 		t.hold(s.node, before.value.Lease)
 	}
-	for _, l := range d.leases {
-		t.leases.give(l.node, l.lease, l.ephemeral)
+	for _, l := range d.expiries {
+		t.expiries.give(l.node, l.expiry, l.ephemeral)
 	}
 	for _, former := range d.pzxids {
 		t.nodes.household(t.nodes.at(former.parent)).pzxid = former.pzxid

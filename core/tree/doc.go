@@ -28,7 +28,8 @@
 //
 //   - nodeTable has the nodes and their hierarchy (nodetable.go, family.go).
 //   - ownerTable has the ephemeral nodes of each session (owners.go).
-//   - leaseTable has the containers and the times to live (lease.go), and holderTable the nodes of each lease (holder.go).
+//   - expiryTable has the containers and the times to live (expiry.go), and holderTable the nodes of each lease
+//     (holder.go).
 //   - counterTable has the revisions of counted subtrees (counter.go), and quotaTable the limits (quota.go).
 //   - layers has the earlier states that images need (layer.go).
 //
@@ -42,7 +43,7 @@
 // pointer. Nodes lie in pages and have numbers (node.go, pages.go). Names and data lie in blocks of 64 KiB, which are only
 // appended to, and are emptied when a third is waste (records.go). The versions and the stamp of the last write lie beside
 // the data (revision.go). A node is found by the number of its parent and its name, in one hash table that grows in small
-// steps (index.go). Properties that few nodes have (children, an owner, a lease, a special ACL) are stored separately. The
+// steps (index.go). Properties that few nodes have (children, an owner, an expiry, a special ACL) are stored separately. The
 // benchmark Memory measures what a node takes.
 //
 // The number of a deleted node is not used again while an image may need the node (tree.go). Images share layers with the
@@ -67,8 +68,8 @@
 // # Leases of clients
 //
 // A client's lease is a node with a time to live below sdk.LeasesRoot, and a renewal in the log sets its data. The table of
-// holders says which nodes are attached to it (holder.go). Elsewhere in this package, a lease is what makes a node a
-// container or gives it a time to live.
+// holders says which nodes are attached to it (holder.go). An expiry is what makes any node a container or gives it a time
+// to live.
 //
 // # Counted subtrees
 //

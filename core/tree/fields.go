@@ -19,7 +19,7 @@ func (d *decoder) entry(r *entry) {
 	r.acl = d.acl()
 	var v [nodeNumbers]uint64
 	if d.version < 2 {
-		d.uvarints(v[:nodeNumbers-1]) // no lease
+		d.uvarints(v[:nodeNumbers-1]) // no expiry
 	} else {
 		d.uvarints(v[:])
 	}
@@ -36,10 +36,10 @@ func (d *decoder) entry(r *entry) {
 			d.fail("node %q cannot have the revisions %v", r.name, r.revisions)
 		}
 	}
-	if r.lease = int64(v[9]); r.lease >= heldMark+marks {
-		r.lease -= marks
-	} else if r.lease >= heldMark {
-		r.lease = -1 // a mark in the wrong place
+	if r.expiry = int64(v[9]); r.expiry >= heldMark+marks {
+		r.expiry -= marks
+	} else if r.expiry >= heldMark {
+		r.expiry = -1 // a mark in the wrong place
 	}
 	if r.creations < 0 {
 		d.fail("node %q has the negative counter %d", r.name, r.creations)

@@ -21,7 +21,7 @@ func (t *Tree) Footprint() int64 {
 	data := t.nodes.extent(t.nodes.root).bytes
 	families := int64(t.nodes.families.next) - int64(len(t.nodes.families.free))
 	return data + t.nodes.nameBytes + t.nodes.acls.bytes + nodeBytes*t.nodes.count + familyBytes*families +
-		leaseBytes*int64(len(t.leases.byNode)+len(t.holders.byNode)-t.holders.left) + ephemeralBytes*t.EphemeralCount()
+		leaseBytes*int64(len(t.expiries.byNode)+len(t.holders.byNode)-t.holders.left) + ephemeralBytes*t.EphemeralCount()
 }
 
 // Size returns the part of the footprint that is exactly the same on all members: the nodes and their data.

@@ -34,7 +34,7 @@ func (t *Tree) Plant(f *Foreign) bool {
 		at = t.nodes.make(parent, name, f.Data, rev, t.nodes.acls.acquire(acl), t.owners.acquire(f.Stat.EphemeralOwner))
 		t.link(at, f.Path, false)
 		if f.TTL > 0 || f.Container {
-			t.leases.give(at, lease{ttl: f.TTL}, false)
+			t.expiries.give(at, expiry{ttl: f.TTL}, false)
 		}
 	} else {
 		t.setData(at, f.Data, rev)
@@ -210,7 +210,7 @@ func (w *walk) export(at number, visit func(*Foreign) error) error {
 		f.Path = string(w.path)
 	}
 	f.Stat.Cversion, f.Sequence, f.Lease = int32(v.creations), v.creations, v.holder
-	if l, ok := w.image.lease(at); ok && v.owner == 0 { // ZooKeeper has no ephemeral nodes with a time to live
+	if l, ok := w.image.expiry(at); ok && v.owner == 0 { // ZooKeeper has no ephemeral nodes with a time to live
 		f.TTL, f.Container = l.ttl, l.ttl == 0
 	}
 	w.enter(at, &v)

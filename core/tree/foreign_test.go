@@ -116,7 +116,7 @@ func (c *copier) step(t *testing.T) bool {
 	v := c.from.view(at)
 	f := Foreign{Path: path, Data: v.data, ACL: v.acl.entries, Stat: v.stat()}
 	f.Stat.Cversion = int32(v.creations)
-	if l, ok := c.from.leases.of(at); ok {
+	if l, ok := c.from.expiries.of(at); ok {
 		f.TTL, f.Container = l.ttl, l.ttl == 0
 	}
 	if !c.to.Plant(&f) {

@@ -102,7 +102,7 @@ func parseLeaseID(name string) (id int64, ok bool) {
 
 // leaseResult returns the reply to an operation on a lease.
 func leaseResult(t *Tree, at number, id int64) sdk.Result {
-	l, _ := t.leases.of(at)
+	l, _ := t.expiries.of(at)
 	return sdk.Result{Stat: t.stat(at), Attributes: &sdk.Attributes{TTL: l.ttl, Lease: id}}
 }
 
@@ -160,7 +160,7 @@ func (w *write) grantLease(op *sdk.Op) (sdk.Result, sdk.Code) {
 // useLease renews or revokes a lease.
 func (w *write) useLease(op *sdk.Op) (sdk.Result, sdk.Code) {
 	t := w.tree
-	at, code := t.leases.ofClient(w.who.Identities, op.Lease)
+	at, code := t.expiries.ofClient(w.who.Identities, op.Lease)
 	if code != sdk.OK {
 		return sdk.Result{}, code
 	}

@@ -82,14 +82,14 @@ func (i *Image) left(parent number) leavers {
 	return leavers{parent: parent, capture: i.capture, layer: i.layer}
 }
 
-// lease is the one that a node had.
-func (i *Image) lease(at number) (lease, bool) {
+// expiry returns the expiry that a node had.
+func (i *Image) expiry(at number) (expiry, bool) {
 	for l := i.layer; l != nil; l = l.next {
-		if held, ok := l.leases[at]; ok {
+		if held, ok := l.expiries[at]; ok {
 			return held, true
 		}
 	}
-	return i.tree.leases.of(at)
+	return i.tree.expiries.of(at)
 }
 
 // find is the node that the image has at path, or 0. It takes the lock for one short stretch after the other.

@@ -17,7 +17,7 @@ func (w *write) keys(op *sdk.Op) (sdk.Result, sdk.Code) {
 	}
 	options := keys.Options{NoResult: w.who.Absent}
 	if slices.ContainsFunc(op.Keys.Then, mayLease) || slices.ContainsFunc(op.Keys.Else, mayLease) {
-		options.Leases = leaseUser{&w.tree.leases, w.who.Identities}
+		options.Leases = leaseUser{&w.tree.expiries, w.who.Identities}
 	}
 	result, writes, err := keys.Evaluate(view, op.Keys, options)
 	if err != nil {
@@ -57,13 +57,13 @@ func mayLease(step sdk.KeyStep) bool { return step.Lease > 0 || step.Kind == sdk
 
 // leaseUser checks the leases of one client's puts.
 type leaseUser struct {
-	leases *leaseTable
-	who    []sdk.Identity
+	expiries *expiryTable
+	who      []sdk.Identity
 }
 
 // CheckLease reports whether the lease exists and the client may use it.
 func (u leaseUser) CheckLease(id int64) sdk.Code {
-	_, code := u.leases.ofClient(u.who, id)
+	_, code := u.expiries.ofClient(u.who, id)
 	return code
 }
 

@@ -21,12 +21,12 @@ const maxLayers = 8
 // layer is what was written from one capture to a later one. Of a node that was not there at some capture, images from there
 // back know nothing: no number is used again while there is a layer.
 type layer struct {
-	first  int64  // the capture it begins with
-	next   *layer // the newer one
-	old    map[number]*version
-	born   births           // nodes that were not there at this capture yet
-	gone   map[number][]run // nodes that left, by the one they were below, in the order in which they did
-	leases map[number]lease // of those that left
+	first    int64  // the capture it begins with
+	next     *layer // the newer one
+	old      map[number]*version
+	born     births            // nodes that were not there at this capture yet
+	gone     map[number][]run  // nodes that left, by the one they were below, in the order in which they did
+	expiries map[number]expiry // of those that left
 }
 
 // version is a node as it was at this capture and before, back to that of the older version.
@@ -51,7 +51,7 @@ func (l *layers) capture() (*layer, int64) {
 	if l.newest == nil || !l.newest.empty() && l.count < maxLayers {
 		fresh := &layer{
 			first: l.captures, old: map[number]*version{},
-			gone: map[number][]run{}, leases: map[number]lease{},
+			gone: map[number][]run{}, expiries: map[number]expiry{},
 		}
 		if l.newest == nil {
 			l.oldest = fresh
@@ -146,8 +146,8 @@ func (l *layers) leaving(t *Tree, at number) {
 		return
 	}
 	l.newest.dismiss(parent, at, l.captures)
-	if lease, ok := t.leases.of(at); ok {
-		l.newest.leases[at] = lease
+	if expiry, ok := t.expiries.of(at); ok {
+		l.newest.expiries[at] = expiry
 	}
 }
 

@@ -29,7 +29,7 @@ func LeaseAt(t *Tree, path string) (ClientLease, bool) {
 }
 
 func (t *Tree) clientLease(id int64, at number) (ClientLease, bool) {
-	l, _ := t.leases.of(at)
+	l, _ := t.expiries.of(at)
 	if l.ttl == 0 || t.nodes.at(at).owner != 0 {
 		return ClientLease{ID: id}, false
 	}
@@ -49,9 +49,9 @@ func decimal(data []byte) (n int64) {
 func ClientLeases(t *Tree) iter.Seq[ClientLease] {
 	return func(yield func(ClientLease) bool) {
 		root := t.nodes.find(sdk.LeasesRoot)
-		for place := number(0); root != 0 && place < t.leases.places.next; place++ {
-			at := t.leases.places.at(place).node
-			if id, ok := t.leases.idOf(root, at); ok {
+		for place := number(0); root != 0 && place < t.expiries.places.next; place++ {
+			at := t.expiries.places.at(place).node
+			if id, ok := t.expiries.idOf(root, at); ok {
 				if l, ok := t.clientLease(id, at); ok && !yield(l) {
 					return
 				}
@@ -61,7 +61,7 @@ func ClientLeases(t *Tree) iter.Seq[ClientLease] {
 }
 
 // idOf returns the id of a node that is a client's lease, if it has a time to live. root is the node at sdk.LeasesRoot.
-func (t *leaseTable) idOf(root, at number) (id int64, ok bool) {
+func (t *expiryTable) idOf(root, at number) (id int64, ok bool) {
 	if at == 0 || t.nodes.at(at).parent != root || t.nodes.at(at).owner != 0 {
 		return 0, false
 	}
@@ -79,7 +79,7 @@ func LeaseClock(t *Tree) int64 {
 
 // UseLease returns the reply to a renewal, and changes nothing.
 func UseLease(t *Tree, who []sdk.Identity, id int64) (sdk.Result, sdk.Code) {
-	at, code := t.leases.ofClient(who, id)
+	at, code := t.expiries.ofClient(who, id)
 	if code != sdk.OK {
 		return sdk.Result{}, code
 	}
@@ -118,7 +118,7 @@ func (t *Tree) noteTime(at Stamp, node number, time int64, dst []Effect) []Effec
 
 // unwrittenLease returns the node of a lease that has a certain mzxid, or 0.
 func (t *Tree) unwrittenLease(id, mzxid int64) number {
-	at, code := t.leases.ofClient([]sdk.Identity{sdk.Super}, id)
+	at, code := t.expiries.ofClient([]sdk.Identity{sdk.Super}, id)
 	if code != sdk.OK || t.nodes.held(t.nodes.at(at)).Zxid != mzxid {
 		return 0
 	}

@@ -79,7 +79,7 @@ func (l *leaf) parseStat(b []byte) int {
 	mtime, at := shortVarint(b, at)
 	others := b[at] | b[at+1] // the owner and the creations
 	version, at := shortVarint(b, at+2)
-	others |= b[at] | b[at+1] // the version of the ACL and the lease
+	others |= b[at] | b[at+1] // the version of the ACL and the expiry
 	if others != 0 || pzxid != czxid || (czxid|mzxid|ctime|mtime)>>63 != 0 || version>>32 != 0 {
 		return 0
 	}

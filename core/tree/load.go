@@ -58,7 +58,7 @@ func (d *decoder) fillReserved() {
 	}
 }
 
-// reserved refuses a tree that lacks a node that every tree has, or has one that could go, with its session or its lease.
+// reserved refuses a tree that lacks a node that every tree has, or has one that could go, with its session or its expiry.
 func (d *decoder) reserved() {
 	for _, path := range reservedPaths {
 		at := d.tree.nodes.find(path)
@@ -66,7 +66,7 @@ func (d *decoder) reserved() {
 			d.fail("the node %s is missing", path)
 			return
 		}
-		if _, leased := d.tree.leases.of(at); leased || d.tree.nodes.at(at).owner != 0 {
+		if _, expires := d.tree.expiries.of(at); expires || d.tree.nodes.at(at).owner != 0 {
 			d.fail("the node %s is ephemeral, or has a TTL", path)
 		}
 	}
@@ -105,7 +105,7 @@ type entry struct {
 	session   int64
 	pzxid     int64
 	creations int64
-	lease     int64
+	expiry    int64
 	holder    int64
 	revisions sdk.Revisions
 }
@@ -113,8 +113,8 @@ type entry struct {
 func (d *decoder) root() {
 	var r entry
 	d.entry(&r)
-	if d.err == nil && (r.name != "" || r.session != 0 || r.lease != 0 || r.holder != 0 || r.revisions.Modified != 0) {
-		d.fail("the root has the name %q, the session %#x and the TTL %d", r.name, r.session, r.lease)
+	if d.err == nil && (r.name != "" || r.session != 0 || r.expiry != 0 || r.holder != 0 || r.revisions.Modified != 0) {
+		d.fail("the root has the name %q, the session %#x and the TTL %d", r.name, r.session, r.expiry)
 	}
 	if d.err != nil {
 		return
@@ -140,8 +140,8 @@ func (d *decoder) child() {
 	d.tree.nodes.adopt(at, len(d.path), false)
 	d.tree.owners.own(d.tree.nodes.at(at).owner, at)
 	d.tree.nodes.families.at(d.tree.nodes.at(above.node).family).below.add(d.tree.nodes.size(d.tree.nodes.at(at)))
-	if r.lease > 0 {
-		d.tree.leases.give(at, lease{ttl: r.lease - 1}, r.session != 0)
+	if r.expiry > 0 {
+		d.tree.expiries.give(at, expiry{ttl: r.expiry - 1}, r.session != 0)
 	}
 	d.tree.hold(at, r.holder)
 	if r.revisions.Modified != 0 {
@@ -196,9 +196,9 @@ func (d *decoder) check(above *level, r *entry) {
 		d.fail("the ephemeral node %q has children", d.path)
 	case len(d.path) > maxPath:
 		d.fail("a path is longer than %d bytes", maxPath)
-	case r.lease < 0 || r.lease > sdk.MaxLeaseTTLAtLevel4+1:
-		d.fail("the TTL %d of the node %q is not valid", r.lease, d.path)
-	case r.lease == 1 && r.session != 0:
+	case r.expiry < 0 || r.expiry > sdk.MaxLeaseTTLAtLevel4+1:
+		d.fail("the TTL %d of the node %q is not valid", r.expiry, d.path)
+	case r.expiry == 1 && r.session != 0:
 		d.fail("the ephemeral node %q is a container", d.path)
 	}
 }

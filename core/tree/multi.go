@@ -63,15 +63,15 @@ func fail(results []sdk.OpResult, at int, code sdk.Code) {
 
 // undo is what it takes to take one change back.
 type undo struct {
-	kind   sdk.ChangeKind
-	node   number
-	path   string // created, deleted
-	pzxid  int64  // created, deleted: of the parent before
-	lease  lease  // deleted: if it was leased
-	leased bool
-	before revision // changed
-	data   []byte
-	holder int64 // deleted, changed: the lease to which it was attached
+	kind    sdk.ChangeKind
+	node    number
+	path    string // created, deleted
+	pzxid   int64  // created, deleted: of the parent before
+	expiry  expiry // deleted: if expires is set
+	expires bool
+	before  revision // changed
+	data    []byte
+	holder  int64 // deleted, changed: the lease to which it was attached
 
 	creations int64    // counterRaised: of the node before
 	many      *deletes // manyDeleted
@@ -115,8 +115,8 @@ func (w *write) rollBack() {
 		case sdk.Deleted:
 			t.link(u.node, u.path, true)
 			t.hold(u.node, u.holder)
-			if u.leased {
-				t.leases.give(u.node, u.lease, n.owner != 0)
+			if u.expires {
+				t.expiries.give(u.node, u.expiry, n.owner != 0)
 			}
 			t.nodes.household(t.nodes.at(n.parent)).pzxid = u.pzxid
 		case sdk.Changed:

@@ -13,7 +13,7 @@ func (w *write) put(op *sdk.Op) (result sdk.Result, code sdk.Code) {
 	}
 	t := w.tree
 	if op.Lease > 0 {
-		if _, code = t.leases.ofClient(w.who.Identities, op.Lease); code != sdk.OK {
+		if _, code = t.expiries.ofClient(w.who.Identities, op.Lease); code != sdk.OK {
 			return result, code
 		}
 	}

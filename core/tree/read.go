@@ -171,7 +171,7 @@ const leastLeasePaths = 32 << 20
 // lease answers getLease.
 func (r reader) lease(id int64, withNodes bool) (sdk.Result, sdk.Code) {
 	t := r.tree
-	at, code := t.leases.ofClient(r.who, id)
+	at, code := t.expiries.ofClient(r.who, id)
 	if code != sdk.OK {
 		return sdk.Result{}, code
 	}
@@ -193,8 +193,8 @@ func (r reader) lease(id int64, withNodes bool) (sdk.Result, sdk.Code) {
 // attributes returns what the Stat of a node does not show.
 func (r reader) attributes(at number) *sdk.Attributes {
 	t := r.tree
-	l, leased := t.leases.of(at)
-	a := &sdk.Attributes{Sequence: t.nodes.creations(t.nodes.at(at)), TTL: l.ttl, Lease: t.holders.of(at), Container: leased && l.ttl == 0}
+	l, expires := t.expiries.of(at)
+	a := &sdk.Attributes{Sequence: t.nodes.creations(t.nodes.at(at)), TTL: l.ttl, Lease: t.holders.of(at), Container: expires && l.ttl == 0}
 	if entry := t.counters.of(at); entry.Writes == 0 {
 		a.Revision = entry.Modified
 	}

@@ -21,13 +21,13 @@ import (
 //	  holder     only of a node that is attached to a client's lease, from feature level 3 on: heldMark and the id as uvarints
 //	  revisions  only of a value of a counted subtree and of its root, from level 3 on: countedMark, then created, modified
 //	             and writes as uvarints; of the root 0, the counter and 0
-//	  lease      uvarint: 0 for none, 1 for a container, else time to live + 1, and from heldMark on + marks; not in version 1
+//	  expiry     uvarint: 0 for none, 1 for a container, else time to live + 1, and from heldMark on + marks; not in version 1
 //
 // A string is its length as uvarint, then its bytes. Equal trees have equal snapshots. Up to version 2 the data of the nodes
 // that every tree has was null, unless somebody had written it: Load makes it empty, as it is since.
 const snapshotVersion = 3
 
-// No time to live is written as one of these marks, so a reader can tell them from the lease that follows otherwise.
+// No time to live is written as one of these marks, so a reader can tell them from the expiry that follows otherwise.
 const (
 	heldMark    = maxTTL + 2
 	countedMark = maxTTL + 3
@@ -102,7 +102,7 @@ func (e *encoder) node(name string, at number) {
 			e.buf = binary.AppendUvarint(e.buf, uint64(n))
 		}
 	}
-	e.lease(at)
+	e.expiry(at)
 	e.enter(at, &v)
 }
 
@@ -127,8 +127,8 @@ func (e *encoder) acl(list *aclList) {
 	}
 }
 
-func (e *encoder) lease(at number) {
-	l, ok := e.image.lease(at)
+func (e *encoder) expiry(at number) {
+	l, ok := e.image.expiry(at)
 	if ok {
 		l.ttl++
 	}

@@ -281,7 +281,7 @@ func TestHashSeesEverything(t *testing.T) {
 		"pzxid":    func(tree *Tree, n *node) { family(tree, n).pzxid++ },
 		"ctime":    func(tree *Tree, n *node) { n.ctime++; tree.revise(tree.nodes.root, revision{millis: -1}) },
 		"mtime":    func(tree *Tree, _ *node) { tree.revise(tree.nodes.root, revision{millis: 1}) },
-		"lease":    func(tree *Tree, _ *node) { tree.leases.give(tree.nodes.root, lease{}, false) },
+		"lease":    func(tree *Tree, _ *node) { tree.expiries.give(tree.nodes.root, expiry{}, false) },
 		"owner":    func(tree *Tree, n *node) { n.owner = tree.owners.acquire(1) },
 		"counter":  func(tree *Tree, n *node) { family(tree, n).creations++ },
 		"version":  func(tree *Tree, _ *node) { tree.revise(tree.nodes.root, revision{version: 1}) },

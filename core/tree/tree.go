@@ -36,7 +36,7 @@ type Version struct {
 type Tree struct {
 	nodes    nodeTable
 	owners   ownerTable   // the ephemeral nodes of sessions
-	leases   leaseTable   // containers and nodes with a time to live
+	expiries expiryTable  // containers and nodes with a time to live
 	holders  holderTable  // the nodes that are attached to the leases of clients
 	counters counterTable // the revisions of counted subtrees
 	quotas   quotaTable
@@ -80,7 +80,7 @@ func empty() *Tree {
 	t := &Tree{nodes: nodeTable{acls: newACLTable(), index: newIndex()}, roles: noRoles{}}
 	t.nodes.records.nodes = &t.nodes.pages
 	t.owners = ownerTable{byID: map[int64]number{}}
-	t.leases = leaseTable{nodes: &t.nodes, counters: &t.counters, byNode: map[number]number{}}
+	t.expiries = expiryTable{nodes: &t.nodes, counters: &t.counters, byNode: map[number]number{}}
 	t.quotas = quotaTable{nodes: &t.nodes, byPath: map[string]quota{}}
 	return t
 }
@@ -95,7 +95,7 @@ func (t *Tree) link(at number, path string, back bool) {
 	t.nodes.grow(n, t.nodes.size(n))
 }
 
-// unlink is the opposite of link, of a node without children, and ends its lease and its attachment. The node keeps
+// unlink is the opposite of link, of a node without children, and ends its expiry and its attachment. The node keeps
 // everything else it has, so that it can be linked again; when that is out of the question it goes to limbo.
 func (t *Tree) unlink(at number, path string) {
 	t.unlinkAttached(at, path)
@@ -108,7 +108,7 @@ func (t *Tree) unlinkAttached(at number, path string) {
 	t.layers.leaving(t, at)
 	t.nodes.grow(n, t.nodes.size(n).negated())
 	t.nodes.disinherit(at, len(path))
-	t.leases.end(at)
+	t.expiries.end(at)
 	t.owners.disown(n.owner, at)
 }
 

@@ -101,16 +101,16 @@ func TestSweepableWhileLeasesChange(t *testing.T) {
 func checkLeases(t *testing.T, tree *Tree) {
 	t.Helper()
 	places := 0
-	for i := number(1); i < tree.leases.places.next; i++ {
-		if l := tree.leases.places.at(i); l.node != 0 {
+	for i := number(1); i < tree.expiries.places.next; i++ {
+		if l := tree.expiries.places.at(i); l.node != 0 {
 			places++
-			if tree.leases.byNode[l.node] != i {
-				t.Errorf("place %d is of node %d, which is at %d", i, l.node, tree.leases.byNode[l.node])
+			if tree.expiries.byNode[l.node] != i {
+				t.Errorf("place %d is of node %d, which is at %d", i, l.node, tree.expiries.byNode[l.node])
 			}
 		}
 	}
-	if places != len(tree.leases.byNode) {
-		t.Errorf("%d places are taken, for %d nodes", places, len(tree.leases.byNode))
+	if places != len(tree.expiries.byNode) {
+		t.Errorf("%d places are taken, for %d nodes", places, len(tree.expiries.byNode))
 	}
 }
 

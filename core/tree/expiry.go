@@ -5,44 +5,44 @@ import "github.com/grove-coordination/grove/sdk"
 // maxTTL is the longest time to live, in milliseconds: almost 35 years, ZooKeeper's own bound.
 const maxTTL = 1<<40 - 1
 
-// lease is what a container or a node with a time to live has beside what every node has. Few nodes have one, so leases
+// expiry is what a container or a node with a time to live has beside what every node has. Few nodes have one, so expiries
 // stand in a table of their own, which is also what keeps a sweep from walking the tree.
-type lease struct {
+type expiry struct {
 	ttl int64 // milliseconds; 0 for a container
 }
 
-// leaseTable holds the leases of the nodes that are there. Each has a place from which it does not move, so that a look
+// expiryTable holds the expiries of the nodes that are there. Each has a place from which it does not move, so that a look
 // through all of them may be broken off and go on later.
-type leaseTable struct {
+type expiryTable struct {
 	nodes     *nodeTable
 	counters  *counterTable
 	calendar  *Calendar // for the ages of nodes; nil: their times are steady
-	places    pages[leasehold]
+	places    pages[expiringNode]
 	byNode    map[number]number
-	ephemeral int // nodes with a lease that are ephemeral too
+	ephemeral int // nodes with an expiry that are ephemeral too
 	timed     int // nodes with a time to live
 }
 
-// leasehold is a lease and whose it is; of node 0, a place that is free.
-type leasehold struct {
-	lease
+// expiringNode holds an expiry and its node. A free place has the node 0.
+type expiringNode struct {
+	expiry
 	node      number
 	ephemeral bool
 }
 
-// of is the lease of a node, if it has one.
-func (t *leaseTable) of(node number) (lease, bool) {
+// of returns the expiry of a node, if it has one.
+func (t *expiryTable) of(node number) (expiry, bool) {
 	place, ok := t.byNode[node]
 	if !ok {
-		return lease{}, false
+		return expiry{}, false
 	}
-	return t.places.at(place).lease, true
+	return t.places.at(place).expiry, true
 }
 
-// give makes a node that has none a leaseholder.
-func (t *leaseTable) give(node number, l lease, ephemeral bool) {
+// give sets the expiry of a node that has none.
+func (t *expiryTable) give(node number, l expiry, ephemeral bool) {
 	place := t.places.put()
-	*t.places.at(place) = leasehold{l, node, ephemeral}
+	*t.places.at(place) = expiringNode{l, node, ephemeral}
 	t.byNode[node] = place
 	if ephemeral {
 		t.ephemeral++
@@ -52,8 +52,8 @@ func (t *leaseTable) give(node number, l lease, ephemeral bool) {
 	}
 }
 
-// end takes the lease from a node, if it has one.
-func (t *leaseTable) end(node number) {
+// end takes the expiry from a node, if it has one.
+func (t *expiryTable) end(node number) {
 	if place, ok := t.byNode[node]; ok {
 		if t.places.at(place).ephemeral {
 			t.ephemeral--
@@ -66,21 +66,21 @@ func (t *leaseTable) end(node number) {
 	}
 }
 
-// leaseOf is the lease an op asks for; ok is false when it asks for a node that stays.
-func leaseOf(op *sdk.Op) (l lease, ok bool) {
+// expiryOf returns the expiry that an op asks for; ok is false when it asks for a node that stays.
+func expiryOf(op *sdk.Op) (l expiry, ok bool) {
 	switch {
 	case op.Kind == sdk.OpCreateTTL:
-		return lease{ttl: op.TTL}, true
+		return expiry{ttl: op.TTL}, true
 	case op.Kind == sdk.OpCreateContainer || op.Mode == sdk.ModeContainer:
-		return lease{}, true
+		return expiry{}, true
 	}
-	return lease{}, false
+	return expiry{}, false
 }
 
 // ended reports whether the node should go: it has no children, and it is a container that once had some, or its time to
 // live has passed since it was last written. A child that comes or goes does not count as writing.
 // A container that has a value of a counted subtree stays.
-func (t *leaseTable) ended(l lease, at number, now int64) bool {
+func (t *expiryTable) ended(l expiry, at number, now int64) bool {
 	n := t.nodes.at(at)
 	if t.nodes.children(n) > 0 {
 		return false
@@ -93,16 +93,16 @@ func (t *leaseTable) ended(l lease, at number, now int64) bool {
 }
 
 // SetCalendar has the tree measure times to live with a calendar, which the caller may change like the tree.
-func (t *Tree) SetCalendar(c *Calendar) { t.leases.calendar = c }
+func (t *Tree) SetCalendar(c *Calendar) { t.expiries.calendar = c }
 
-// Leases is the number of containers and nodes with a time to live.
-func (t *Tree) Leases() int { return len(t.leases.byNode) }
+// Leases returns the number of containers and nodes with a time to live, whether or not they are leases of clients.
+func (t *Tree) Leases() int { return len(t.expiries.byNode) }
 
 // EphemeralLeases is the number of ephemeral nodes with a time to live.
-func (t *Tree) EphemeralLeases() int { return t.leases.ephemeral }
+func (t *Tree) EphemeralLeases() int { return t.expiries.ephemeral }
 
 // Timed returns the number of nodes with a time to live, which includes those of the clients' leases.
-func (t *Tree) Timed() int { return t.leases.timed }
+func (t *Tree) Timed() int { return t.expiries.timed }
 
 // Sweeping says what Due lists.
 type Sweeping struct {
@@ -131,10 +131,10 @@ func (t *Tree) Sweepable(now int64, from, limit int) (paths []string, next int) 
 // Due works like Sweepable. It leaves out a client's lease until the leader has led for its time to live, or for leaseGrace.
 // From feature level 4 on it always does, and Sweep spares it: see leasetime.go.
 func (t *Tree) Due(s Sweeping, from, limit int) (paths []string, next int) {
-	return t.leases.due(s, !t.quotas.complete, from, limit)
+	return t.expiries.due(s, !t.quotas.complete, from, limit)
 }
 
-func (t *leaseTable) due(s Sweeping, sweepsLeases bool, from, limit int) (paths []string, next int) {
+func (t *expiryTable) due(s Sweeping, sweepsLeases bool, from, limit int) (paths []string, next int) {
 	leases := t.nodes.find(sdk.LeasesRoot)
 	text, end := 0, min(from+sweepLooks, int(t.places.next))
 	for next = from; next < end && text < sweepText && len(paths) < limit; next++ {
@@ -145,7 +145,7 @@ func (t *leaseTable) due(s Sweeping, sweepsLeases bool, from, limit int) (paths 
 		if _, ofClient := t.idOf(leases, l.node); ofClient && l.ttl > 0 && (!sweepsLeases || s.Led < min(l.ttl, leaseGrace)) {
 			continue
 		}
-		if t.ended(l.lease, l.node, s.Now) {
+		if t.ended(l.expiry, l.node, s.Now) {
 			paths = append(paths, t.nodes.path(l.node))
 			text += len(paths[len(paths)-1])
 		}
@@ -169,7 +169,7 @@ func (t *Tree) SweepWithLeases(at Stamp, path string, dst []Effect) ([]Effect, b
 }
 
 func (w *write) sweep(path string, leases bool) ([]Effect, bool) {
-	t := &w.tree.leases
+	t := &w.tree.expiries
 	n := t.nodes.find(path)
 	l, ok := t.of(n)
 	if !ok || !t.ended(l, n, t.calendar.Steady(w.at.Zxid, w.at.Time)) {
@@ -188,7 +188,7 @@ func (w *write) sweep(path string, leases bool) ([]Effect, bool) {
 
 // ofClient returns the node of a lease that a client may use. Before feature level 3 a client could create a node with
 // such a path, which is no lease unless it has a time to live, no children and no owner.
-func (t *leaseTable) ofClient(who []sdk.Identity, id int64) (number, sdk.Code) {
+func (t *expiryTable) ofClient(who []sdk.Identity, id int64) (number, sdk.Code) {
 	at := t.nodes.find(leasePath(id))
 	l, _ := t.of(at)
 	switch {
