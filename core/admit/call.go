@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -42,7 +43,8 @@ func (c *call) run(ctx context.Context) error {
 	// A write that on_error would accept unchecked does not wait for its turn: a client could flood the queue on purpose.
 	wait, err := c.rule.breaker.turn(c.session, time.Now())
 	if err == nil && wait > 0 {
-		err = pause(ctx, wait)
+		sleep.For(ctx, wait)
+		err = ctx.Err()
 	}
 	if err != nil && (ctx.Err() != nil || !c.rule.allowsOnError()) {
 		return err
@@ -140,18 +142,6 @@ func (c *call) validateEach(ctx context.Context, cause error) (failure error) {
 		}
 	}
 	return cmp.Or(ctx.Err(), failure, error(refusal("the transaction is too large for the rule: split it (%v)", cause)))
-}
-
-// pause waits, or returns the error of ctx when that ends before.
-func pause(ctx context.Context, wait time.Duration) error {
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // notRun is the error of a validator that could not be given the write.

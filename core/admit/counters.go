@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/histogram"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -15,7 +16,7 @@ type counters struct {
 
 	nanos, slowest atomic.Int64 // of calls of the module, together and of the slowest
 	fuel, thirst   atomic.Int64 // likewise
-	times, fuels   histogram
+	times, fuels   histogram.Counts
 
 	last atomic.Pointer[Record]
 }
@@ -41,13 +42,13 @@ func (c *counters) measure(ctx context.Context, v sdk.Validator, write sdk.Write
 func (c *counters) took(d time.Duration) {
 	c.nanos.Add(int64(d))
 	raise(&c.slowest, int64(d))
-	c.times.count(int64(d))
+	c.times.Add(classes, int64(d))
 }
 
 func (c *counters) burned(fuel int64) {
 	c.fuel.Add(fuel)
 	raise(&c.thirst, fuel)
-	c.fuels.count(fuel)
+	c.fuels.Add(classes, fuel)
 }
 
 // denied counts a refusal.
@@ -75,7 +76,7 @@ func (c *counters) add(o *counters) {
 	}
 	raise(&c.slowest, o.slowest.Load())
 	raise(&c.thirst, o.thirst.Load())
-	c.times.add(&o.times)
-	c.fuels.add(&o.fuels)
+	c.times.Merge(&o.times)
+	c.fuels.Merge(&o.fuels)
 	c.last.Store(o.last.Load())
 }

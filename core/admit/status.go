@@ -80,8 +80,8 @@ func (r *active) status(now time.Time) RuleStatus {
 	status := RuleStatus{
 		Name: r.Name, Module: r.Module, Paths: r.Paths, Kind: r.Kind(), Mode: r.Mode, Reads: r.reads(),
 		Calls: c.calls.Load(), Audited: c.audited.Load(), Warned: c.warned.Load(), Failed: c.failed.Load(), Bypassed: c.bypassed.Load(),
-		Nanos: c.nanos.Load(), MaxNanos: c.slowest.Load(), Times: c.times.tell(),
-		Fuel: uint64(c.fuel.Load()), MaxFuel: uint64(c.thirst.Load()), Fuels: c.fuels.tell(),
+		Nanos: c.nanos.Load(), MaxNanos: c.slowest.Load(), Times: histogramOf(&c.times),
+		Fuel: uint64(c.fuel.Load()), MaxFuel: uint64(c.thirst.Load()), Fuels: histogramOf(&c.fuels),
 	}
 	badArguments, noAuth := c.badArguments.Load(), c.noAuth.Load()
 	status.Denied = badArguments + noAuth

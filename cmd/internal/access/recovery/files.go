@@ -1,14 +1,12 @@
 package recovery
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
-	"time"
 
 	"github.com/grove-coordination/grove/sdk/access"
 )
@@ -69,14 +67,4 @@ func read(dir, name string, content any) (os.FileInfo, error) {
 		return nil, fmt.Errorf("%s is not a file of 'grove user recover'", path)
 	}
 	return file.Stat()
-}
-
-// pause waits, and reports false if ctx has ended.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

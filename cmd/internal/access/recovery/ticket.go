@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
@@ -65,7 +66,7 @@ func (t *Ticket) Await(ctx context.Context) (warning string, err error) {
 			}
 			return a.Warning, nil
 		}
-		if !pause(ctx, answerInterval) {
+		if !sleep.For(ctx, answerInterval) {
 			return "", fmt.Errorf("%w: %s", ErrWaits, cmp.Or(waits, "the server has not answered; read its log"))
 		}
 	}

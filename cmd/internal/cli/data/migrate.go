@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -70,7 +71,7 @@ func migrateFinishCommand(env *cli.Env) *cobra.Command {
 				if refused, ok := errors.AsType[*refusedError](err); !ok || refused.permanent || time.Now().After(end) {
 					return err
 				}
-				if !sleep(cmd.Context(), migrationRetryPause) {
+				if !sleep.For(cmd.Context(), migrationRetryPause) {
 					return err
 				}
 			}
@@ -95,16 +96,6 @@ func migrateCloseCommand(env *cli.Env) *cobra.Command {
 
 // migrationRetryPause sets the pause before the command repeats a migration request.
 const migrationRetryPause = 100 * time.Millisecond
-
-// sleep waits for d, and reports false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
 
 // refusedError reports why the cluster refused a step of the migration.
 type refusedError struct {
@@ -140,7 +131,7 @@ func runMigrationStep(ctx context.Context, env *cli.Env, request core.MigrationR
 func requestStep(ctx context.Context, request core.MigrationRequest, send func(core.MigrationRequest) (core.MigrationReply, error)) (core.MigrationReply, error) {
 	status := func() (core.MigrationReply, error) {
 		reply, err := send(core.MigrationRequest{Do: "status"})
-		for isSessionLost(err) && sleep(ctx, migrationRetryPause) {
+		for isSessionLost(err) && sleep.For(ctx, migrationRetryPause) {
 			reply, err = send(core.MigrationRequest{Do: "status"})
 		}
 		return reply, err
@@ -154,7 +145,7 @@ func requestStep(ctx context.Context, request core.MigrationRequest, send func(c
 	}
 	for {
 		reply, lost := send(request)
-		if !isSessionLost(lost) || !sleep(ctx, migrationRetryPause) {
+		if !isSessionLost(lost) || !sleep.For(ctx, migrationRetryPause) {
 			return reply, lost
 		}
 		if reply, err := status(); err != nil || stepDone(request, before, reply) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/sdk"
@@ -67,14 +68,7 @@ func Follow(ctx context.Context, cfg Following) (err error) {
 			told = err.Error()
 			cfg.Note("no connection: %s", told)
 		}
-		sleep(ctx, retry)
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
+		sleep.For(ctx, retry)
 	}
 }
 
@@ -154,7 +148,7 @@ func (f *follower) run(ctx context.Context, server Server, well func()) error {
 			reportSaved(ctx, server)
 		}
 		if !more {
-			sleep(ctx, f.Pause)
+			sleep.For(ctx, f.Pause)
 			_, _ = server(ctx, core.BackupRequest{Do: Sync}) // a fault shows in the next request too
 		}
 		if ctx.Err() != nil {

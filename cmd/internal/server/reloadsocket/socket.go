@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 )
 
 const (
@@ -51,7 +53,7 @@ func Serve(ctx context.Context, socket net.Listener, reload func(context.Context
 	for ctx.Err() == nil {
 		conn, err := socket.Accept()
 		if err != nil { // for example, the process has no file descriptor left
-			pause(ctx)
+			sleep.For(ctx, retryDelay)
 			continue
 		}
 		answer := done
@@ -67,7 +69,7 @@ func Serve(ctx context.Context, socket net.Listener, reload func(context.Context
 func Ask(ctx context.Context, path string) error {
 	conn, err := net.Dial("unix", path)
 	for end := time.Now().Add(startTime); errors.Is(err, fs.ErrNotExist) && ctx.Err() == nil && time.Now().Before(end); {
-		pause(ctx)
+		sleep.For(ctx, retryDelay)
 		conn, err = net.Dial("unix", path)
 	}
 	if err != nil {
@@ -83,11 +85,4 @@ func Ask(ctx context.Context, path string) error {
 		return errors.New(answer)
 	}
 	return nil
-}
-
-func pause(ctx context.Context) {
-	select {
-	case <-time.After(retryDelay):
-	case <-ctx.Done():
-	}
 }

@@ -30,7 +30,7 @@ func at(s *dto.Summary, q float64) float64 {
 	return -1
 }
 
-// The quantiles are those of the times that were counted, to an eighth.
+// The quantiles are those of the times that were counted, to 1.6 %.
 func TestQuantiles(t *testing.T) {
 	s := New("x", "x")
 	for i := range 1000 {
@@ -41,7 +41,7 @@ func TestQuantiles(t *testing.T) {
 		t.Errorf("count %d, sum %v", got.GetSampleCount(), got.GetSampleSum())
 	}
 	for q, want := range map[float64]float64{0.5: 500, 0.9: 900, 0.99: 990} {
-		if value := at(got, q); math.Abs(value-want) > want/8 {
+		if value := at(got, q); math.Abs(value-want) > want/64 {
 			t.Errorf("quantile %v: %v ms, want about %v", q, value, want)
 		}
 	}
@@ -69,20 +69,5 @@ func TestQuantilesForget(t *testing.T) {
 	now = now.Add(3 * window)
 	if !math.IsNaN(at(read(t, s), 0.5)) {
 		t.Error("a quantile of times long ago")
-	}
-}
-
-// Every time has a bucket, and its middle is near.
-func TestBuckets(t *testing.T) {
-	last := 0
-	for micros := int64(0); micros < 1e13; micros = micros*9/8 + 1 {
-		b := bucket(time.Duration(micros) * time.Microsecond)
-		if b < last || b >= buckets {
-			t.Fatalf("%d µs: bucket %d after %d", micros, b, last)
-		}
-		last = b
-		if m := middle(b) * 1000; b < buckets-1 && math.Abs(m-float64(micros)) > float64(micros)/8+0.5 {
-			t.Errorf("%d µs: counted as %v", micros, m)
-		}
 	}
 }

@@ -35,7 +35,7 @@ type Latency struct {
 }
 
 func (r *run) report(start time.Time, took time.Duration) *Report {
-	var times histogram
+	var times times
 	errors := map[string]int64{}
 	for _, w := range r.workers {
 		times.merge(&w.times)
@@ -46,7 +46,7 @@ func (r *run) report(start time.Time, took time.Duration) *Report {
 	c := r.config
 	return &Report{
 		Load: c.Load, Servers: c.Servers, Sessions: c.Sessions, Depth: c.Depth, Size: len(r.field.value), Keys: r.field.keys(),
-		Started: start, Seconds: took.Seconds(), Operations: times.n, PerSecond: float64(times.n) / took.Seconds(),
+		Started: start, Seconds: took.Seconds(), Operations: times.Count(), PerSecond: float64(times.Count()) / took.Seconds(),
 		Latency: Latency{
 			Mean: micros(times.mean()), P50: micros(times.quantile(0.5)), P90: micros(times.quantile(0.9)),
 			P99: micros(times.quantile(0.99)), P999: micros(times.quantile(0.999)), Max: micros(times.most),

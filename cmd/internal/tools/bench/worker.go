@@ -28,7 +28,7 @@ func (w *worker) lose(err error) {
 
 // tally is what was measured.
 type tally struct {
-	times  histogram
+	times  times
 	errors map[string]int64 // codes in words, and why sessions broke
 }
 

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 )
 
 // fakeConn has one node, and gives each watch to a function.
@@ -59,14 +61,14 @@ func TestAWatcherNeedsTheChangeOrTheEndOfItsWatch(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w, report := newWriter()
 			_ = (&watcher{user: user{team: w.team}, of: w}).use(t.Context(), &fakeConn{watches: func(ctx context.Context, seen func([]byte)) {
-				pause(ctx, 2*SilenceLimit) // without a write, silence is right
+				sleep.For(ctx, 2*SilenceLimit) // without a write, silence is right
 				_ = w.write(ctx, &fakeConn{})
-				pause(ctx, SilenceLimit-time.Second)
+				sleep.For(ctx, SilenceLimit-time.Second)
 				if story.teller != "" {
 					seen(value{Team: story.teller, Number: 1}.encode())
 				}
 				if !story.closes {
-					pause(ctx, 2*SilenceLimit)
+					sleep.For(ctx, 2*SilenceLimit)
 				}
 			}})
 			if got := report.Results(); got[Watchers].Failed != story.silent || got[Privacy].Failed != story.leaked {

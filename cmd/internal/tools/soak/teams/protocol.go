@@ -60,13 +60,3 @@ var protocols = []protocol{
 }
 
 var errWatchEnded = errors.New("the server has ended the watch")
-
-// pause waits, and returns false if ctx has ended.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}

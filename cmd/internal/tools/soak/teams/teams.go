@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 )
 
 const count = 6 // of the teams
@@ -102,7 +104,7 @@ func (ts *Teams) AwaitProgress(ctx context.Context) error {
 	}
 	end := time.Now().Add(timeout)
 	for i, u := range ts.users {
-		for u.successes.Load() == before[i] && !ts.Report.Failed() && !ts.stopped() && pause(ctx, 50*time.Millisecond) {
+		for u.successes.Load() == before[i] && !ts.Report.Failed() && !ts.stopped() && sleep.For(ctx, 50*time.Millisecond) {
 			if time.Now().After(end) {
 				return fmt.Errorf("%s has not worked for %v; its last error: %v", u.name(), timeout, u.lastError.Load())
 			}
@@ -130,7 +132,7 @@ func retry(attempt func(context.Context) error) error {
 	defer cancel()
 	err := attempt(ctx)
 	first := err
-	for err != nil && pause(ctx, writeEvery) {
+	for err != nil && sleep.For(ctx, writeEvery) {
 		err = attempt(ctx)
 	}
 	if err != nil {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"sync/atomic"
+
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 )
 
 const maxBackoff = 3 * writeEvery
@@ -27,7 +29,7 @@ func (u *user) name() string {
 // run connects and calls use, again and again until ctx ends. It backs off while nothing succeeds, because the handshakes
 // of all clients would starve servers that start.
 func (u *user) run(ctx context.Context, use func(context.Context, conn) error) {
-	for wait := writeEvery; pause(ctx, wait); {
+	for wait := writeEvery; sleep.For(ctx, wait); {
 		before := u.successes.Load()
 		l := u.team.login(u.secret)
 		u.server = l.server.ID

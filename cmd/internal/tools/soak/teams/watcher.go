@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 )
 
 // SilenceLimit is how long a watcher may hear nothing of an acknowledged write. It is longer than any pause of a process.
@@ -55,7 +57,7 @@ func (w *watcher) use(ctx context.Context, c conn) error {
 func (w *watcher) awaitSilence(ctx context.Context, heard *atomic.Int64) {
 	var last int64
 	var silence time.Duration
-	for pause(ctx, silenceTick) {
+	for sleep.For(ctx, silenceTick) {
 		now := heard.Load()
 		if now != last || now >= w.of.acknowledged.Load() {
 			last, silence = now, 0

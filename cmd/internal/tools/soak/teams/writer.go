@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 )
 
 // writeEvery is the pause between two writes of a writer, and the shortest between two attempts to connect.
@@ -30,7 +32,7 @@ func (w *writer) use(ctx context.Context, c conn) error {
 		if err := w.step(ctx, c); err != nil {
 			return err
 		}
-		if !pause(ctx, writeEvery/2+rand.N(writeEvery)) {
+		if !sleep.For(ctx, writeEvery/2+rand.N(writeEvery)) {
 			return ctx.Err()
 		}
 	}

@@ -1,4 +1,4 @@
-package bench
+package histogram
 
 import (
 	"math/rand/v2"
@@ -27,29 +27,29 @@ func TestBucketsFollowEachOther(t *testing.T) {
 // TestQuantiles compares with the sorted times themselves.
 func TestQuantiles(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	var whole, half histogram
+	var whole, half Histogram
 	times := make([]time.Duration, 10001)
 	for i := range times {
 		times[i] = time.Duration(random.ExpFloat64() * float64(time.Millisecond))
 		if i%2 == 0 {
-			whole.add(times[i])
+			whole.Add(times[i], 1)
 		} else {
-			half.add(times[i])
+			half.Add(times[i], 1)
 		}
 	}
-	whole.merge(&half)
+	whole.Merge(&half)
 	slices.Sort(times)
 	for _, part := range []float64{0.5, 0.9, 0.99, 0.999, 1} {
 		want := times[int(part*float64(len(times)-1))]
-		if got := whole.quantile(part); got < want*98/100 || got > want*103/100 {
+		if got := whole.Quantile(part); got < want*98/100 || got > want*103/100 {
 			t.Errorf("quantile %v is %v, want %v", part, got, want)
 		}
 	}
-	if whole.most != times[len(times)-1] || whole.n != uint64(len(times)) {
-		t.Errorf("most %v of %d", whole.most, whole.n)
+	if whole.Count() != uint64(len(times)) {
+		t.Errorf("%d times", whole.Count())
 	}
-	var empty histogram
-	if empty.quantile(0.5) != 0 || empty.mean() != 0 {
+	whole.Clear()
+	if whole.Quantile(0.5) != 0 || whole.Count() != 0 {
 		t.Error("an empty histogram has times")
 	}
 }
