@@ -8,11 +8,6 @@ import (
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
-var (
-	_ sdk.KeyReader = (*limited)(nil)
-	_ sdk.Syncer    = (*limited)(nil)
-)
-
 // keysOf returns the host, if the plugin may follow the whole subtree. These reads name no client. So where
 // a login is required, they are only for a plugin that is trusted with the users of the keys.
 func (l *limited) keysOf(ctx context.Context, root sdk.KeyRoot) (none sdk.CompleteHost, _ error) {

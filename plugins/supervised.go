@@ -71,14 +71,13 @@ func (p *supervised) keep(ctx context.Context, host *limited) {
 func awaitRestart(ctx context.Context, host sdk.Host, wait time.Duration) {
 	waiting, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	if reporter, ok := host.(sdk.OutageReporter); ok {
-		outage, err := reporter.AwaitOutage(waiting, sdk.NoOutage)
-		for err == nil && outage != sdk.OutageStarting {
-			if outage == sdk.NoOutage {
-				return
-			}
-			outage, err = reporter.AwaitOutage(ctx, outage)
+	reporter := sdk.Complete(host)
+	outage, err := reporter.AwaitOutage(waiting, sdk.NoOutage)
+	for err == nil && outage != sdk.OutageStarting {
+		if outage == sdk.NoOutage {
+			return
 		}
+		outage, err = reporter.AwaitOutage(ctx, outage)
 	}
 	<-waiting.Done()
 }

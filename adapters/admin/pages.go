@@ -69,9 +69,8 @@ type member struct {
 // membersOf lists the members. Those that have announced no address for clients are asked where they listen.
 func membersOf(ctx context.Context, host sdk.Host, status *sdk.Status) []member {
 	listens := make(map[string]string)
-	surveyor, ok := host.(sdk.Surveyor)
-	if ok && slices.ContainsFunc(status.Members, func(m sdk.Member) bool { return m.Clients == "" }) {
-		for _, m := range surveyor.MemberStates(ctx) {
+	if slices.ContainsFunc(status.Members, func(m sdk.Member) bool { return m.Clients == "" }) {
+		for _, m := range sdk.Complete(host).MemberStates(ctx) {
 			listens[m.ID] = m.Clients
 		}
 	}

@@ -46,8 +46,8 @@ func (p *readiness) serve(w http.ResponseWriter, r *http.Request) {
 			fmt.Fprintln(w, said.shorten(warning))
 		}
 	}
-	if surveyor, ok := p.host.(sdk.Surveyor); ok && len(status.Members) != 1 {
-		for _, m := range surveyor.MemberStates(r.Context()) {
+	if len(status.Members) != 1 {
+		for _, m := range sdk.Complete(p.host).MemberStates(r.Context()) {
 			if problem := memberProblem(m); problem != "" {
 				fmt.Fprintln(w, "member", m.ID, said.shorten(problem))
 			}
@@ -58,13 +58,12 @@ func (p *readiness) serve(w http.ResponseWriter, r *http.Request) {
 // status returns the status of the host. A follower counts as serving only after it has caught up with a leader.
 func (p *readiness) status(ctx context.Context) (sdk.Status, error) {
 	status, err := p.host.Status(ctx)
-	syncer, ok := p.host.(sdk.Syncer)
-	if err != nil || !ok || !status.Serving || status.Role == sdk.RoleLeader || p.caughtUp.Load() {
+	if err != nil || !status.Serving || status.Role == sdk.RoleLeader || p.caughtUp.Load() {
 		return status, err
 	}
 	syncing, cancel := context.WithTimeout(context.WithoutCancel(ctx), catchUpTimeout) // if this probe gives up, the next one profits
 	defer cancel()
-	err = syncer.Sync(syncing)
+	err = sdk.Complete(p.host).Sync(syncing)
 	if err == nil || errors.Is(err, sdk.CodeUnimplemented) {
 		p.caughtUp.Store(true)
 	}

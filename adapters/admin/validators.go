@@ -27,9 +27,10 @@ func (s *Server) follower(r *http.Request, host sdk.Host) func(sdk.Following) (s
 		return func(want sdk.Following) (sdk.Feed, error) { return host.Follow(r.Context(), want) }
 	}
 	login, given := r.Context().Value(accountKey{}).(accountLogin)
-	reader, filters := host.(sdk.IdentityReader)
-	if !given || login.err != nil || !filters || s.cfg.Replays == nil || !s.cfg.Replays(r.Context(), login.who) {
+	if !given || login.err != nil || s.cfg.Replays == nil || !s.cfg.Replays(r.Context(), login.who) {
 		return nil
 	}
-	return func(want sdk.Following) (sdk.Feed, error) { return reader.FollowAs(r.Context(), login.who, want) }
+	return func(want sdk.Following) (sdk.Feed, error) {
+		return sdk.Complete(host).FollowAs(r.Context(), login.who, want)
+	}
 }

@@ -105,10 +105,10 @@ const readIndexTime = 500 * time.Millisecond
 
 // sync brings this member up to date. If the host cannot do that soon, a sync in the session does it, or tells the reason.
 func (c *call) sync(s *caller) error {
-	if host, ok := c.callers.host.(sdk.Syncer); ok && !s.session.Info().ReadOnly {
+	if !s.session.Info().ReadOnly {
 		ctx, cancel := context.WithTimeout(c.ctx, readIndexTime)
 		defer cancel()
-		if host.Sync(ctx) == nil {
+		if err := sdk.Complete(c.callers.host).Sync(ctx); err == nil {
 			return nil
 		}
 	}

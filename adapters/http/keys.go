@@ -57,8 +57,7 @@ func (k keys) list(c *call) (any, error) {
 	if !ok1 || !ok2 {
 		return nil, bad(`in a key, write a backslash as \\ and any byte as \xff`)
 	}
-	reader, ok := k.host.(sdk.KeyReader)
-	if !ok || k.root == "" {
+	if k.root == "" {
 		return nil, &failure{http.StatusNotImplemented, "Unimplemented", "this server does not list the keys of etcd's clients"}
 	}
 	if err := c.syncOnce(); err != nil {
@@ -73,7 +72,7 @@ func (k keys) list(c *call) (any, error) {
 	span := sdk.KeyPrefix(prefix)
 	span.Start = max(span.Start, after+"\x00")
 	get := sdk.KeyStep{Kind: sdk.KeyGet, Span: span, Query: sdk.KeyQuery{Limit: searchNodes, NoData: true}}
-	result, err := reader.ReadKeys(c.ctx, k.root, 0, &sdk.KeyTxn{Then: []sdk.KeyStep{get}})
+	result, err := sdk.Complete(k.host).ReadKeys(c.ctx, k.root, 0, &sdk.KeyTxn{Then: []sdk.KeyStep{get}})
 	if errors.Is(err, sdk.CodeNoNode) { // the root is an ordinary node
 		return keyPage{Keys: []key{}, Complete: true}, nil
 	} else if err != nil {

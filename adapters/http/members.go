@@ -44,16 +44,16 @@ func (h members) getMembers(c *call) (any, error) {
 	if _, err := c.do(sdk.Op{Kind: sdk.OpGetData, Path: membersPath}); err != nil {
 		return nil, err
 	}
-	surveyor, ok := h.host.(sdk.Surveyor)
-	if !ok {
-		return nil, answered(sdk.CodeUnimplemented, "")
-	}
 	var vitals map[string]Vitals
 	if h.doctor != nil {
 		vitals = h.doctor.Vitals(c.ctx)
 	}
+	states := sdk.Complete(h.host).MemberStates(c.ctx)
+	if states == nil {
+		return nil, answered(sdk.CodeUnimplemented, "")
+	}
 	members := []member{}
-	for _, m := range surveyor.MemberStates(c.ctx) {
+	for _, m := range states {
 		var v Vitals
 		if m.Problem == "" { // otherwise the vitals are from before the failure
 			v = vitals[m.ID]

@@ -67,9 +67,7 @@ func (h *sessions) getSessions(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if locator, ok := h.host.(sdk.Locator); ok {
-		seer.clients = locator.Clients(c.ctx)
-	}
+	seer.clients = sdk.Complete(h.host).Clients(c.ctx)
 	all = slices.DeleteFunc(all[first(all, after):], func(s sdk.SessionState) bool { return seer.hides(&s) })
 	page := struct {
 		Sessions []session `json:"sessions"`
@@ -91,16 +89,12 @@ func (h *sessions) getSessions(c *call) (any, error) {
 
 // all returns all sessions of the cluster, by id. One caller at a time gets them, because a long list takes much time.
 func (h *sessions) all(c *call) ([]sdk.SessionState, error) {
-	inspector, ok := h.host.(sdk.Inspector)
-	if !ok {
-		return nil, answered(sdk.CodeUnimplemented, "")
-	}
 	release, err := h.listing.Take(c.ctx, c.login.address, c.login)
 	if err != nil {
 		return nil, errBusy
 	}
 	defer release()
-	all, err := inspector.Sessions(c.ctx)
+	all, err := sdk.Complete(h.host).Sessions(c.ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -143,7 +137,7 @@ func (h *sessions) endSession(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	switch err = endSessionAs(c, h.host, by, id); {
+	switch err = endSessionAs(c, sdk.Complete(h.host), by, id); {
 	case errors.Is(err, sdk.CodeNoAuth):
 		return nil, &failure{http.StatusForbidden, "NoAuth", "ending a session needs the right sessions, or a user of auth.super"}
 	case errors.Is(err, sdk.ErrNoSession):
@@ -154,15 +148,12 @@ func (h *sessions) endSession(c *call) (any, error) {
 
 // endSessionAs leaves the permission and the audit log to the host. For a host that cannot do that, it checks the permission
 // itself.
-func endSessionAs(c *call, host sdk.Host, by sdk.Operator, id int64) error {
-	if ender, ok := host.(sdk.OperatorEnder); ok {
-		return ender.EndSessionAs(c.ctx, by, id)
+func endSessionAs(c *call, host sdk.CompleteHost, by sdk.Operator, id int64) error {
+	if err := host.EndSessionAs(c.ctx, by, id); !errors.Is(err, sdk.CodeUnimplemented) {
+		return err
 	}
 	if who, err := c.identities(); !sdk.IsSuper(who) {
 		return cmp.Or[error](err, sdk.CodeNoAuth)
 	}
-	if ender, ok := host.(sdk.Ender); ok {
-		return ender.EndSession(c.ctx, id)
-	}
-	return answered(sdk.CodeUnimplemented, "")
+	return host.EndSession(c.ctx, id)
 }

@@ -30,18 +30,14 @@ func (h watches) getSnapshot(c *call, path string) (any, error) {
 	if strings.HasPrefix(path+"/", sdk.GroveRoot+"/") {
 		return nil, bad("path: snapshots leave out the nodes below %s", sdk.GroveRoot)
 	}
-	host, ok := h.host.(sdk.IdentityReader)
-	if !ok {
-		return nil, answered(sdk.CodeUnimplemented, "snapshot")
-	}
 	_, proved, err := h.newest(c)
 	if err != nil {
 		return nil, err
 	}
 	ctx, leave := c.lasting()
 	defer leave()
-	snapshot, err := host.SnapshotAs(ctx, proved, path)
-	if errors.Is(err, sdk.ErrRevoked) {
+	snapshot, err := sdk.Complete(h.host).SnapshotAs(ctx, proved, path)
+	if errors.Is(err, sdk.ErrRevoked) || errors.Is(err, sdk.CodeUnimplemented) {
 		return nil, err
 	} else if err != nil { // too many snapshots are open, or a migration is copying the tree
 		return nil, errBusy.saying("%v", err)

@@ -1,6 +1,7 @@
 package http
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -16,13 +17,12 @@ type view struct {
 
 // viewOf returns the view of the caller. A host without accounts hides nothing.
 func viewOf(c *call) (v view, err error) {
-	host, ok := c.callers.host.(sdk.Authenticator)
-	if !ok {
-		return v, nil
-	}
 	var rights sdk.Rights
 	err = c.as(func(s *caller) (err error) {
-		rights, err = host.AwaitRights(c.ctx, s.proved, 0)
+		rights, err = sdk.Complete(c.callers.host).AwaitRights(c.ctx, s.proved, 0)
+		if errors.Is(err, sdk.CodeUnimplemented) {
+			return nil
+		}
 		return err
 	})
 	v.readable = make(map[string]bool, len(rights.Subtrees))

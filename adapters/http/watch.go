@@ -122,10 +122,9 @@ func (h watches) newest(c *call) (zxid int64, proved []sdk.Identity, err error) 
 
 // open returns the feed of the caller.
 func (w *watching) open() (feed sdk.Feed, err error) {
-	if host, ok := w.host.(sdk.IdentityReader); ok {
-		w.filtered = true
-		feed, err = host.FollowAs(w.ctx, w.proved, w.want)
-	} else {
+	feed, err = sdk.Complete(w.host).FollowAs(w.ctx, w.proved, w.want)
+	w.filtered = !errors.Is(err, sdk.CodeUnimplemented)
+	if !w.filtered {
 		feed, err = w.host.Follow(w.ctx, w.want)
 	}
 	if err != nil {
@@ -310,7 +309,7 @@ func (w *watching) cost(t *sdk.Transaction) (largest int) {
 
 // seen returns a change, with the data if the caller wants that, and reports whether the caller may learn of it.
 func (w *watching) seen(change *sdk.Change) (seen changeSeen, may bool, err error) {
-	unchecked := change.Private && !w.filtered // a program has wrapped the host in a type that is no sdk.IdentityReader
+	unchecked := change.Private && !w.filtered // a program has wrapped the host in a type that lacks sdk.IdentityReader
 	if unchecked {
 		if may, err := w.call.mayLearn(change.Path); err != nil || !may {
 			return seen, false, err

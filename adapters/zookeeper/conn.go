@@ -82,7 +82,7 @@ func (c *conn) serve(ctx context.Context, host sdk.Host) error {
 		return err
 	}
 	c.confirmer, _ = session.(sdk.Confirmer)
-	c.out.keeper.host, _ = host.(leveled)
+	c.out.keeper.host, _ = sdk.Capability[leveled](host)
 	c.out.keeper.readOnly = session.Info().ReadOnly
 	c.timeout = session.Info().Timeout
 	c.out.maxWait = c.timeout

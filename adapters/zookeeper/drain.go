@@ -22,13 +22,14 @@ const (
 
 // awaitStop reports whether the member stops. It returns false if ctx ends first, or the host cannot tell.
 func awaitStop(ctx context.Context, host sdk.Host) bool {
-	reporter, ok := host.(sdk.OutageReporter)
-	for outage := sdk.NoOutage; ok && outage != sdk.OutageStopping; {
+	for outage := sdk.NoOutage; outage != sdk.OutageStopping; {
 		var err error
-		outage, err = reporter.AwaitOutage(ctx, outage)
-		ok = err == nil
+		outage, err = sdk.Complete(host).AwaitOutage(ctx, outage)
+		if err != nil {
+			return false
+		}
 	}
-	return ok
+	return true
 }
 
 // drain refuses new connections, and waits until those with sessions have ended.

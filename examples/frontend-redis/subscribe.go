@@ -87,11 +87,7 @@ func (c *client) follow(ctx context.Context) error {
 	if err != nil {
 		return refusal("ERR " + err.Error())
 	}
-	host, ok := c.host.(sdk.IdentityReader)
-	if !ok {
-		return refusal("ERR the server has no feed for a client")
-	}
-	feed, err := host.FollowAs(ctx, c.who, sdk.Following{From: status.Zxid})
+	feed, err := sdk.Complete(c.host).FollowAs(ctx, c.who, sdk.Following{From: status.Zxid})
 	if err != nil {
 		return refusal("ERR " + err.Error())
 	}

@@ -3,7 +3,6 @@ package mirror
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"strings"
 
@@ -18,37 +17,23 @@ var errACL = errors.New("an ACL has changed, which may hide or reveal nodes")
 // Host returns the source for a frontend's own copy, which ignores ACLs and spaces. Never pass that on to clients. The
 // frontend needs the grant feed for the subtree. Each update after the first is one transaction.
 func Host(host sdk.Host) Source {
-	snapshots, ok := host.(sdk.Snapshotter)
-	if !ok {
-		return unsupported
-	}
-	return reader{snapshot: snapshots.Snapshot, follow: host.Follow}.send
+	return reader{snapshot: sdk.Complete(host).Snapshot, follow: host.Follow}.send
 }
 
 // HostAs works like [Host], and leaves out the nodes that a client with these identities may not read. The change of an
 // ACL, or of the client's roles, starts the copy again. The frontend needs the grant feed here too.
 func HostAs(host sdk.Host, who []sdk.Identity) Source {
-	limited, ok := host.(sdk.IdentityReader)
-	if !ok {
-		return unsupported
-	}
+	complete := sdk.Complete(host)
 	source := reader{
 		snapshot: func(ctx context.Context, root string) (sdk.Snapshot, error) {
-			return limited.SnapshotAs(ctx, who, root)
+			return complete.SnapshotAs(ctx, who, root)
 		},
 		follow: func(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
-			return limited.FollowAs(ctx, who, want)
+			return complete.FollowAs(ctx, who, want)
 		},
 		obeysACL: true,
 	}.send
-	if accounts, ok := host.(sdk.Authenticator); ok {
-		return untilRightsChange(accounts, who, source)
-	}
-	return source
-}
-
-func unsupported(context.Context, string, func(Update) error) error {
-	return fmt.Errorf("this host has no snapshots: %w", sdk.CodeUnimplemented)
+	return untilRightsChange(complete, who, source)
 }
 
 // reader reads a subtree from a host.

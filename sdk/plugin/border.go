@@ -16,7 +16,7 @@ const gateName = "plugin"
 // border is the host's end of an Attach stream: it does with the core what the plugin asks for.
 type border struct {
 	link    *link
-	host    sdk.Host
+	host    sdk.CompleteHost
 	ready   func(where, whyNot string)
 	traffic *traffic
 	abort   func(why error) // ends the stream
@@ -48,14 +48,14 @@ type served struct {
 func newBorder(p packets, host sdk.Host, t *traffic, ready func(where, whyNot string)) *border {
 	l := newLink(p)
 	l.received, l.sent = &t.received, &t.sent
-	return &border{link: l, host: host, ready: ready, traffic: t, abort: l.close, open: make(map[uint64]*served)}
+	return &border{link: l, host: sdk.Complete(host), ready: ready, traffic: t, abort: l.close, open: make(map[uint64]*served)}
 }
 
 // run serves the plugin until the stream ends, and returns once everything the plugin had opened is closed. The
 // caller must then end the stream, which is what the writer may still be waiting for.
 func (b *border) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
-	b.plugin = sdk.Admit(b.host, gateName, "", b.abort)
+	b.plugin = b.host.Admit(gateName, "", b.abort)
 	defer b.plugin.Close()
 	b.link.whole.hold = b.plugin.Hold()
 	go func() {

@@ -32,10 +32,7 @@ func (b *border) openFeed(ctx context.Context, want sdk.Following, reader *plugi
 	if reader == nil {
 		return b.host.Follow(ctx, want)
 	}
-	if host, ok := b.host.(sdk.IdentityReader); ok {
-		return host.FollowAs(ctx, each(reader.GetIdentities(), identityOf), want)
-	}
-	return nil, fmt.Errorf("feed for an identity: %w", sdk.CodeUnimplemented)
+	return b.host.FollowAs(ctx, each(reader.GetIdentities(), identityOf), want)
 }
 
 func following(f *pluginpb.Follow) sdk.Following {

@@ -2,7 +2,6 @@ package plugin
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -10,14 +9,9 @@ import (
 )
 
 // answerKeys begins a call of sdk.KeyReader. Its last frame is the one that ask returns.
-func (b *border) answerKeys(ctx context.Context, id uint64, window uint32,
-	ask func(context.Context, *served, sdk.KeyReader) (*pluginpb.Frame, error)) error {
+func (b *border) answerKeys(ctx context.Context, id uint64, window uint32, ask func(context.Context, *served) (*pluginpb.Frame, error)) error {
 	return b.begin(ctx, id, window, func(ctx context.Context, s *served) error {
-		host, ok := b.host.(sdk.KeyReader)
-		if !ok {
-			return fmt.Errorf("keys: %w", sdk.CodeUnimplemented)
-		}
-		frame, err := ask(ctx, s, host)
+		frame, err := ask(ctx, s)
 		if err != nil {
 			return err
 		}
@@ -26,12 +20,12 @@ func (b *border) answerKeys(ctx context.Context, id uint64, window uint32,
 }
 
 func (b *border) readKeys(ctx context.Context, id uint64, request *pluginpb.ReadKeys) error {
-	return b.answerKeys(ctx, id, request.GetWindow(), func(ctx context.Context, s *served, host sdk.KeyReader) (*pluginpb.Frame, error) {
+	return b.answerKeys(ctx, id, request.GetWindow(), func(ctx context.Context, s *served) (*pluginpb.Frame, error) {
 		txn := keyTxnOf(request.GetTxn())
 		if txn == nil {
 			txn = new(sdk.KeyTxn)
 		}
-		result, err := host.ReadKeys(ctx, sdk.KeyRoot(request.GetRoot()), request.GetRevision(), txn)
+		result, err := b.host.ReadKeys(ctx, sdk.KeyRoot(request.GetRoot()), request.GetRevision(), txn)
 		if err != nil {
 			return nil, err
 		}
@@ -45,8 +39,8 @@ func (b *border) readKeys(ctx context.Context, id uint64, request *pluginpb.Read
 }
 
 func (b *border) readKeyEvents(ctx context.Context, id uint64, request *pluginpb.ReadKeyEvents) error {
-	return b.answerKeys(ctx, id, request.GetWindow(), func(ctx context.Context, s *served, host sdk.KeyReader) (*pluginpb.Frame, error) {
-		got, err := host.KeyEvents(ctx, sdk.KeyRoot(request.GetRoot()), keySpanOf(request.GetSpan()), request.GetFrom())
+	return b.answerKeys(ctx, id, request.GetWindow(), func(ctx context.Context, s *served) (*pluginpb.Frame, error) {
+		got, err := b.host.KeyEvents(ctx, sdk.KeyRoot(request.GetRoot()), keySpanOf(request.GetSpan()), request.GetFrom())
 		if err == nil {
 			err = sendKeys(ctx, b, s, got.Events, keyEventSize, keyEvent)
 		}
@@ -69,18 +63,14 @@ func sendKeys[T any](ctx context.Context, b *border, s *served, list []T, size f
 }
 
 func (b *border) keyStatus(ctx context.Context, id uint64, request *pluginpb.KeyStatusRequest) error {
-	return b.answerKeys(ctx, id, 1, func(ctx context.Context, _ *served, host sdk.KeyReader) (*pluginpb.Frame, error) {
-		now, err := host.KeyStatus(ctx, sdk.KeyRoot(request.GetRoot()))
+	return b.answerKeys(ctx, id, 1, func(ctx context.Context, _ *served) (*pluginpb.Frame, error) {
+		now, err := b.host.KeyStatus(ctx, sdk.KeyRoot(request.GetRoot()))
 		return &pluginpb.Frame{Body: &pluginpb.Frame_KeyStatus{KeyStatus: keyStatus(now)}}, err
 	})
 }
 
 func (b *border) sync(ctx context.Context, s *served) error {
-	host, ok := b.host.(sdk.Syncer)
-	if !ok {
-		return fmt.Errorf("sync: %w", sdk.CodeUnimplemented)
-	}
-	if err := host.Sync(ctx); err != nil {
+	if err := b.host.Sync(ctx); err != nil {
 		return err
 	}
 	return b.tell(ctx, s, &pluginpb.Frame{Body: &pluginpb.Frame_Sync{Sync: new(pluginpb.Sync)}})

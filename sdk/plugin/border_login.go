@@ -2,26 +2,21 @@ package plugin
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
 )
 
-func answerLogIn(ctx context.Context, host sdk.Host, request *pluginpb.LogIn) (*pluginpb.Frame, error) {
-	who, err := sdk.LogIn(ctx, host, sdk.Credentials{
+func answerLogIn(ctx context.Context, host sdk.CompleteHost, request *pluginpb.LogIn) (*pluginpb.Frame, error) {
+	who, err := host.LogIn(ctx, sdk.Credentials{
 		User: string(request.GetUser()), Secret: string(request.GetSecret()), Frontend: gateName,
 		Address: string(request.GetAddress()), AccountsOnly: request.GetAccountsOnly(), Keys: sdk.KeyRoot(request.GetKeys()),
 	})
 	return &pluginpb.Frame{Body: &pluginpb.Frame_LoggedIn{LoggedIn: &pluginpb.LoggedIn{Identities: each(who, identity)}}}, err
 }
 
-func answerRights(ctx context.Context, host sdk.Host, request *pluginpb.AwaitRights) (*pluginpb.Frame, error) {
-	accounts, ok := host.(sdk.Authenticator)
-	if !ok {
-		return nil, fmt.Errorf("rights: %w", sdk.CodeUnimplemented)
-	}
-	rights, err := accounts.AwaitRights(ctx, each(request.GetIdentities(), identityOf), request.GetKnown())
+func answerRights(ctx context.Context, host sdk.CompleteHost, request *pluginpb.AwaitRights) (*pluginpb.Frame, error) {
+	rights, err := host.AwaitRights(ctx, each(request.GetIdentities(), identityOf), request.GetKnown())
 	subtrees := each(rights.Subtrees, func(s sdk.SubtreePerm) *pluginpb.SubtreePerm {
 		return &pluginpb.SubtreePerm{Path: []byte(s.Path), Perms: int32(s.Perms)}
 	})

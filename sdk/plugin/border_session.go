@@ -11,7 +11,7 @@ import (
 
 // session opens a session and serves it until it ends or the plugin closes it.
 func (b *border) session(ctx context.Context, s *served, login sdk.Login) error {
-	login.Client = sdk.Admit(b.host, gateName, "", func(why error) { s.end(fmt.Errorf("%w: %w", sdk.ErrSessionClosed, why)) })
+	login.Client = b.host.Admit(gateName, "", func(why error) { s.end(fmt.Errorf("%w: %w", sdk.ErrSessionClosed, why)) })
 	defer login.Client.Close()
 	s.unsent = login.Client.Hold()
 	s.up.charge(login.Client.Hold())

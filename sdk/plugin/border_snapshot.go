@@ -3,7 +3,6 @@ package plugin
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
@@ -27,13 +26,10 @@ func (b *border) snapshot(ctx context.Context, s *served, path string, reader *p
 }
 
 func (b *border) openSnapshot(ctx context.Context, path string, reader *pluginpb.Reader) (sdk.Snapshot, error) {
-	if host, ok := b.host.(sdk.Snapshotter); ok && reader == nil {
-		return host.Snapshot(ctx, path)
+	if reader == nil {
+		return b.host.Snapshot(ctx, path)
 	}
-	if host, ok := b.host.(sdk.IdentityReader); ok && reader != nil {
-		return host.SnapshotAs(ctx, each(reader.GetIdentities(), identityOf), path)
-	}
-	return nil, fmt.Errorf("snapshot: %w", sdk.CodeUnimplemented)
+	return b.host.SnapshotAs(ctx, each(reader.GetIdentities(), identityOf), path)
 }
 
 func encodeChanges(id uint64, list []sdk.Change) ([]byte, error) {

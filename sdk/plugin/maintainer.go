@@ -9,9 +9,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
 )
 
-// This file has both ends of sdk.Maintainer.
-
-var _ sdk.Maintainer = (*remote)(nil)
+// This file has both ends of the frame Maintain, which carries sdk.Maintainer and any later capability with one answer.
 
 // Measure implements sdk.Maintainer.
 func (r *remote) Measure(ctx context.Context) (sdk.Measures, error) {
@@ -48,6 +46,7 @@ func (r *remote) MoveLeader(ctx context.Context, by sdk.Operator, member string)
 	return err
 }
 
+// maintain sends a request and returns its answer. A server that does not know the request answers sdk.CodeUnimplemented.
 func (r *remote) maintain(ctx context.Context, request *pluginpb.Maintain) (*pluginpb.Maintained, error) {
 	if err := r.remoteKeys.checkServer(ctx); err != nil { // the same release has brought both
 		return nil, err
@@ -55,21 +54,22 @@ func (r *remote) maintain(ctx context.Context, request *pluginpb.Maintain) (*plu
 	return askOnce(ctx, r, &pluginpb.Frame{Body: &pluginpb.Frame_Maintain{Maintain: request}}, (*pluginpb.Frame).GetMaintained)
 }
 
-func answerMaintain(ctx context.Context, host sdk.Host, request *pluginpb.Maintain) (_ *pluginpb.Frame, err error) {
+// answerMaintain makes the call that a plugin asks for. The host checks the grants.
+func answerMaintain(ctx context.Context, host sdk.CompleteHost, request *pluginpb.Maintain) (_ *pluginpb.Frame, err error) {
 	answer := new(pluginpb.Maintained)
-	switch maintainer, ok := host.(sdk.Maintainer); {
-	case ok && request.GetDo() == pluginpb.Maintain_MEASURE:
+	switch request.GetDo() {
+	case pluginpb.Maintain_MEASURE:
 		var m sdk.Measures
-		m, err = maintainer.Measure(ctx)
+		m, err = host.Measure(ctx)
 		answer.Measures = measures(&m)
-	case ok && request.GetDo() == pluginpb.Maintain_LEASE_TTLS:
-		answer.LeaseTtls, err = maintainer.LeaseTTLs(ctx)
-	case ok && request.GetDo() == pluginpb.Maintain_KEY_USERS:
-		answer.KeyUsers, err = maintainer.KeyUsers(ctx, sdk.KeyRoot(request.GetRoot()), each(request.GetOperator(), identityOf))
-	case ok && request.GetDo() == pluginpb.Maintain_MOVE_LEADER:
-		err = maintainer.MoveLeader(ctx, sdk.Operator{Identities: each(request.GetOperator(), identityOf)}, string(request.GetMember()))
+	case pluginpb.Maintain_LEASE_TTLS:
+		answer.LeaseTtls, err = host.LeaseTTLs(ctx)
+	case pluginpb.Maintain_KEY_USERS:
+		answer.KeyUsers, err = host.KeyUsers(ctx, sdk.KeyRoot(request.GetRoot()), each(request.GetOperator(), identityOf))
+	case pluginpb.Maintain_MOVE_LEADER:
+		err = host.MoveLeader(ctx, sdk.Operator{Identities: each(request.GetOperator(), identityOf)}, string(request.GetMember()))
 	default:
-		err = fmt.Errorf("maintenance: %w", sdk.CodeUnimplemented)
+		err = fmt.Errorf("this server does not know the request %v: %w", request.GetDo(), sdk.CodeUnimplemented)
 	}
 	return &pluginpb.Frame{Body: &pluginpb.Frame_Maintained{Maintained: answer}}, err
 }

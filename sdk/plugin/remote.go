@@ -10,7 +10,8 @@ import (
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
 )
 
-// remote is the plugin's end of an Attach stream: the core, as the frontend sees it.
+// remote is the plugin's end of an Attach stream: the core, as the frontend sees it. It has a method for each capability
+// that the protocol carries.
 type remote struct {
 	*remoteLogins
 	*remoteKeys
@@ -23,15 +24,7 @@ type remote struct {
 	err   error  // once the stream has ended
 }
 
-var (
-	_ sdk.Host           = (*remote)(nil)
-	_ sdk.Gate           = (*remote)(nil)
-	_ sdk.Snapshotter    = (*remote)(nil)
-	_ sdk.IdentityReader = (*remote)(nil)
-	_ sdk.Authenticator  = (*remote)(nil)
-	_ sdk.KeyReader      = (*remote)(nil)
-	_ sdk.Syncer         = (*remote)(nil)
-)
+var _ sdk.Host = (*remote)(nil)
 
 // call is one session, feed or request of this plugin.
 type call struct {

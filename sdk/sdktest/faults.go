@@ -11,8 +11,11 @@ import (
 
 // Faults is a host that works like the one it stands before, until it is told to go wrong: for tests of frontends, which
 // meet in minutes what life brings in years. All of it may be called at any time by many goroutines.
+//
+// [sdk.Complete] finds every capability of the host through it. A type assertion finds only those that are methods here.
 type Faults struct {
-	host sdk.Host
+	host   sdk.CompleteHost
+	cutOff sdk.OutageSignal // has an outage while ChangeLeader lasts too long; changed with mu held
 
 	mu     sync.Mutex // guards what follows
 	open   map[*cuttable]bool
@@ -33,13 +36,14 @@ type Counts struct {
 
 var (
 	_ sdk.Host          = (*Faults)(nil)
+	_ sdk.HostWrapper   = (*Faults)(nil)
 	_ sdk.Snapshotter   = (*Faults)(nil)
 	_ sdk.Authenticator = (*Faults)(nil)
 )
 
 // NewFaults returns a host in which nothing goes wrong yet.
 func NewFaults(host sdk.Host) *Faults {
-	return &Faults{host: host, open: make(map[*cuttable]bool)}
+	return &Faults{host: sdk.Complete(host), open: make(map[*cuttable]bool)}
 }
 
 // Counts tells what the frontend has done so far.
@@ -65,10 +69,24 @@ func (f *Faults) Drop() {
 }
 
 // ChangeLeader drops everything and refuses all requests with sdk.ErrNotServing until the returned function is called.
+// After sdk.OutageDelay that is an outage. As at a real member, reads of keys and measurements need no leader.
 func (f *Faults) ChangeLeader() (elected func()) {
 	f.set(func() { f.refuse = sdk.ErrNotServing })
 	f.Drop()
-	return func() { f.set(func() { f.refuse = nil }) }
+	tooLong := time.AfterFunc(sdk.OutageDelay, func() {
+		f.set(func() {
+			if f.refuse != nil {
+				f.cutOff.Set(sdk.OutageCutOff)
+			}
+		})
+	})
+	return func() {
+		tooLong.Stop()
+		f.set(func() {
+			f.refuse = nil
+			f.cutOff.Set(sdk.NoOutage)
+		})
+	}
 }
 
 // Compact ends every feed, and refuses those that are asked to begin before floor: *sdk.CompactedError.
@@ -121,7 +139,11 @@ func (f *Faults) Open(ctx context.Context, login sdk.Login) (sdk.Session, error)
 		return nil, err
 	}
 	f.set(func() { f.counts.Opened++ })
-	return &faultySession{Session: session, cuttable: f.enter(true)}, nil
+	faulty := &faultySession{Session: session, cuttable: f.enter(true)}
+	if auditor, ok := session.(sdk.Auditor); ok {
+		return auditedSession{faulty, auditor}, nil
+	}
+	return faulty, nil
 }
 
 // LogIn implements sdk.Authenticator. A host without accounts knows no user.
@@ -129,15 +151,12 @@ func (f *Faults) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, 
 	if err := f.refused(0); err != nil {
 		return nil, err
 	}
-	return sdk.LogIn(ctx, f.host, c)
+	return f.host.LogIn(ctx, c)
 }
 
 // AwaitRights implements sdk.Authenticator, if the host does.
 func (f *Faults) AwaitRights(ctx context.Context, who []sdk.Identity, known uint64) (sdk.Rights, error) {
-	if host, ok := f.host.(sdk.Authenticator); ok {
-		return host.AwaitRights(ctx, who, known)
-	}
-	return sdk.Rights{}, fmt.Errorf("rights: %w", sdk.CodeUnimplemented)
+	return f.host.AwaitRights(ctx, who, known)
 }
 
 // Follow implements sdk.Host.
@@ -147,10 +166,7 @@ func (f *Faults) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, erro
 
 // FollowAs implements sdk.IdentityReader, if the host does.
 func (f *Faults) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
-	if host, ok := f.host.(sdk.IdentityReader); ok {
-		return f.follow(ctx, want, func() (sdk.Feed, error) { return host.FollowAs(ctx, who, want) })
-	}
-	return nil, fmt.Errorf("feed for an identity: %w", sdk.CodeUnimplemented)
+	return f.follow(ctx, want, func() (sdk.Feed, error) { return f.host.FollowAs(ctx, who, want) })
 }
 
 // SnapshotAs implements sdk.IdentityReader, if the host does.
@@ -158,10 +174,7 @@ func (f *Faults) SnapshotAs(ctx context.Context, who []sdk.Identity, path string
 	if err := f.refused(0); err != nil {
 		return nil, err
 	}
-	if host, ok := f.host.(sdk.IdentityReader); ok {
-		return host.SnapshotAs(ctx, who, path)
-	}
-	return nil, fmt.Errorf("snapshot for an identity: %w", sdk.CodeUnimplemented)
+	return f.host.SnapshotAs(ctx, who, path)
 }
 
 func (f *Faults) follow(ctx context.Context, want sdk.Following, open func() (sdk.Feed, error)) (sdk.Feed, error) {
@@ -184,15 +197,13 @@ func (f *Faults) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error
 	if err := f.refused(0); err != nil {
 		return nil, err
 	}
-	if host, ok := f.host.(sdk.Snapshotter); ok {
-		return host.Snapshot(ctx, path)
-	}
-	return nil, fmt.Errorf("snapshot: %w", sdk.CodeUnimplemented)
+	return f.host.Snapshot(ctx, path)
 }
 
-// Status implements sdk.Host.
+// Status implements sdk.Host. It reports the floor that Follow enforces.
 func (f *Faults) Status(ctx context.Context) (sdk.Status, error) {
 	status, err := f.host.Status(ctx)
+	status.Floor = max(status.Floor, f.lowest())
 	if refused := f.refused(0); refused != nil {
 		status.Serving, status.Why = false, refused.Error()
 	}

@@ -54,7 +54,7 @@ func next[T any](ctx context.Context, c *cuttable, dst []T, take func(context.Co
 	return n, c.because(err)
 }
 
-// faultySession is a session of a host with faults.
+// faultySession is a session of a host with faults. It is no sdk.Poller, because the faults are in Next.
 type faultySession struct {
 	sdk.Session
 	*cuttable
@@ -81,6 +81,12 @@ func (s *faultySession) Close() error {
 	return s.Session.Close()
 }
 
+// auditedSession is a faultySession whose host has an audit log.
+type auditedSession struct {
+	*faultySession
+	sdk.Auditor
+}
+
 // faultyFeed is a feed of a host with faults.
 type faultyFeed struct {
 	feed sdk.Feed
@@ -90,6 +96,9 @@ type faultyFeed struct {
 // Next implements sdk.Feed.
 func (f *faultyFeed) Next(ctx context.Context, dst []sdk.Transaction) (int, error) {
 	n, err := next(ctx, f.cuttable, dst, f.feed.Next)
+	if f.life.Err() != nil { // the context of the call ends a moment later, and a change may have come first
+		return 0, context.Cause(f.life)
+	}
 	if n > 0 {
 		f.faults.set(func() { f.faults.counts.Given = max(f.faults.counts.Given, dst[n-1].Zxid) })
 	}

@@ -43,12 +43,11 @@ func NewMonitor(ctx context.Context, host sdk.Host, root sdk.Stat) (*Monitor, er
 
 // Measure returns the measurements of the server. One of an earlier release has none.
 func (m *Monitor) Measure(ctx context.Context) (sdk.Measures, error) {
-	if host, ok := m.host.(sdk.Maintainer); ok {
-		if measures, err := host.Measure(ctx); !errors.Is(err, sdk.CodeUnimplemented) {
-			return measures, err
-		}
+	measures, err := sdk.Complete(m.host).Measure(ctx)
+	if errors.Is(err, sdk.CodeUnimplemented) {
+		return sdk.Measures{Room: -1}, nil
 	}
-	return sdk.Measures{Room: -1}, nil
+	return measures, err
 }
 
 // ID returns etcd's ID of a member: a hash of its name, or 0 for "".

@@ -45,14 +45,10 @@ func (s *Service) Hash(ctx context.Context, _ *pb.HashRequest) (*pb.HashResponse
 
 // hash returns the checksum of all keys at a revision, or with 0 at the newest, and that revision.
 func (s *Service) hash(ctx context.Context, revision int64) (sum uint32, _ int64, _ error) {
-	host, ok := s.Host.(sdk.KeyReader)
-	if !ok {
-		return 0, 0, errOldServer
-	}
 	var head []byte
 	for span, limit := sdk.KeyPrefix(""), int64(hashPage); ; {
 		read := &sdk.KeyTxn{Then: []sdk.KeyStep{{Kind: sdk.KeyGet, Span: span, Query: sdk.KeyQuery{Limit: limit}}}}
-		result, err := host.ReadKeys(ctx, s.Store.Root, revision, read)
+		result, err := s.Store.ReadKeys(ctx, revision, read)
 		switch {
 		case errors.Is(err, sdk.CodeTooLarge) && limit > 1:
 			limit /= 2

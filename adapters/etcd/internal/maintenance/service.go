@@ -87,10 +87,6 @@ func (s *Service) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusRe
 
 // MoveLeader implements pb.MaintenanceServer.
 func (s *Service) MoveLeader(ctx context.Context, r *pb.MoveLeaderRequest) (*pb.MoveLeaderResponse, error) {
-	host, ok := s.Host.(sdk.Maintainer)
-	if !ok {
-		return nil, errOldServer
-	}
 	state, err := s.Host.Status(ctx)
 	if err != nil {
 		return nil, store.Failure(err)
@@ -101,7 +97,7 @@ func (s *Service) MoveLeader(ctx context.Context, r *pb.MoveLeaderRequest) (*pb.
 			target = m.ID
 		}
 	}
-	switch err := host.MoveLeader(ctx, sdk.Operator{Identities: auth.CallerOf(ctx).Identities()}, target); {
+	switch err := sdk.Complete(s.Host).MoveLeader(ctx, sdk.Operator{Identities: auth.CallerOf(ctx).Identities()}, target); {
 	case errors.Is(err, sdk.ErrNotServing):
 		return nil, rpctypes.ErrGRPCNotLeader
 	case errors.Is(err, sdk.CodeBadArguments):

@@ -62,6 +62,9 @@ func (s *Service) Snapshot(_ *pb.SnapshotRequest, stream grpc.ServerStreamingSer
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
+	if errors.Is(err, sdk.CodeUnimplemented) {
+		return errOldServer
+	}
 	if err == nil {
 		s.Log.Info("one of etcd's clients has read a snapshot", "remote", client.Of(ctx).Address, "content", content, "bytes", to.sent)
 	}
@@ -93,13 +96,9 @@ func (s *sender) Write(p []byte) (int, error) {
 
 // sendKeys sends the keys of one moment. Like etcd, a member without a leader sends what it has.
 func (s *Service) sendKeys(ctx context.Context, to io.Writer) error {
-	tree, ok := s.Host.(sdk.Snapshotter)
-	host, maintains := s.Host.(sdk.Maintainer)
-	if !ok || !maintains {
-		return errOldServer
-	}
+	host := sdk.Complete(s.Host)
 	s.catchUp(ctx)
-	nodes, err := tree.Snapshot(ctx, string(s.Store.Root))
+	nodes, err := host.Snapshot(ctx, string(s.Store.Root))
 	if err != nil {
 		return err
 	}

@@ -45,11 +45,7 @@ func (u *upkeep) findSpace(ctx context.Context) bool {
 
 // hasSpace reports whether a path is in a space.
 func (u *upkeep) hasSpace(ctx context.Context, path string) bool {
-	host, ok := u.host.(sdk.Authenticator)
-	if !ok {
-		return false
-	}
-	rights, err := host.AwaitRights(ctx, nil, 0)
+	rights, err := sdk.Complete(u.host).AwaitRights(ctx, nil, 0)
 	return err == nil && rights.At(path) == 0
 }
 

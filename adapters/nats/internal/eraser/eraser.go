@@ -171,10 +171,6 @@ func (e *Eraser) readLog(ctx context.Context, host sdk.Host) error {
 
 // sweep erases the old values of all private nodes, if the stream has messages that are older than the change log.
 func sweep(ctx context.Context, host sdk.Host, s stream) (err error) {
-	snapshotter, ok := host.(sdk.Snapshotter)
-	if !ok {
-		return nil
-	}
 	status, err := host.Status(ctx)
 	if err != nil {
 		return fmt.Errorf("status: %w", err)
@@ -182,7 +178,10 @@ func sweep(ctx context.Context, host sdk.Host, s stream) (err error) {
 	if first, err := s.firstZxid(ctx); err != nil || first > status.Floor {
 		return err
 	}
-	snapshot, err := snapshotter.Snapshot(ctx, "/")
+	snapshot, err := sdk.Complete(host).Snapshot(ctx, "/")
+	if errors.Is(err, sdk.CodeUnimplemented) {
+		return nil
+	}
 	if err != nil {
 		return fmt.Errorf("snapshot: %w", err)
 	}

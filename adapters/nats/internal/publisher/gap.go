@@ -157,11 +157,10 @@ func (f *follower) tryCoreSnapshot(ctx context.Context) (done bool, err error) {
 
 // openSnapshot returns a consistent snapshot that is not older than the stream, or nil if the core provides none.
 func (f *follower) openSnapshot(ctx context.Context) (sdk.Snapshot, error) {
-	host, ok := f.Host.(sdk.Snapshotter)
-	if !ok || !f.Snapshots {
+	if !f.Snapshots {
 		return nil, nil
 	}
-	snapshot, err := host.Snapshot(ctx, f.Filter.Root())
+	snapshot, err := sdk.Complete(f.Host).Snapshot(ctx, f.Filter.Root())
 	if errors.Is(err, sdk.CodeUnimplemented) || errors.Is(err, sdk.CodeNoAuth) || errors.Is(err, sdk.CodeNoNode) {
 		return nil, nil
 	}

@@ -40,10 +40,6 @@ func parseRequest(body []byte) (string, error) {
 // open takes a snapshot of the subtree at path that is at least as new as the end of the stream. The snapshot lives until
 // it is closed or ctx ends.
 func (c *Config) open(ctx context.Context, path string) (*reader, error) {
-	host, ok := c.Host.(sdk.Snapshotter)
-	if !ok {
-		return nil, fmt.Errorf("this server provides no snapshots: %w", sdk.CodeUnimplemented)
-	}
 	head := page{Subjects: message.SubtreeFilters(c.Prefix, path)}
 	if c.StreamEnd != nil {
 		last, err := c.catchUp(ctx)
@@ -55,7 +51,7 @@ func (c *Config) open(ctx context.Context, path string) (*reader, error) {
 	if sdk.Below(c.Root, path) {
 		path = c.Root
 	}
-	source, err := host.Snapshot(ctx, path)
+	source, err := sdk.Complete(c.Host).Snapshot(ctx, path)
 	if err != nil {
 		return nil, err
 	}

@@ -2,13 +2,13 @@ package spaces
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Hide returns a host whose feeds and snapshots leave out the nodes of spaces. Its sessions are those of host.
+// Hide returns a host whose feeds and snapshots leave out the nodes of spaces. Its sessions are those of host. It has no
+// other capability, because that could show those nodes.
 func Hide(host sdk.Host) sdk.Host { return outside{host} }
 
 type outside struct{ sdk.Host }
@@ -61,11 +61,7 @@ func Shortened(from sdk.Feed, zxid int64) bool {
 
 // Snapshot implements sdk.Snapshotter.
 func (o outside) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
-	host, ok := o.Host.(sdk.Snapshotter)
-	if !ok {
-		return nil, fmt.Errorf("this server provides no snapshots: %w", sdk.CodeUnimplemented)
-	}
-	all, err := host.Snapshot(ctx, path)
+	all, err := sdk.Complete(o.Host).Snapshot(ctx, path)
 	if err != nil {
 		return nil, err
 	}

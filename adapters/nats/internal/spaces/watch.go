@@ -13,10 +13,7 @@ const retryDelay = time.Second // after the host has not told its spaces
 // Whenever calls start with the roots of the spaces. Whenever they change, it stops what has started and calls start again,
 // in a goroutine that ends with ctx or stop. A host without accounts has no spaces.
 func Whenever(ctx context.Context, host sdk.Host, start func(roots []string) (stop func())) (stop func()) {
-	accounts, ok := host.(sdk.Authenticator)
-	if !ok {
-		return start(nil)
-	}
+	accounts := sdk.Complete(host)
 	known, _ := accounts.AwaitRights(ctx, nil, 0) // after an error the goroutine asks again
 	stopPart := start(rootsIn(known))
 	ctx, cancel := context.WithCancel(ctx)
@@ -44,11 +41,10 @@ func Whenever(ctx context.Context, host sdk.Host, start func(roots []string) (st
 
 // Roots returns the roots of the spaces that the host has now.
 func Roots(ctx context.Context, host sdk.Host) ([]string, error) {
-	accounts, ok := host.(sdk.Authenticator)
-	if !ok {
+	rights, err := sdk.Complete(host).AwaitRights(ctx, nil, 0)
+	if errors.Is(err, sdk.CodeUnimplemented) {
 		return nil, nil
 	}
-	rights, err := accounts.AwaitRights(ctx, nil, 0)
 	return rootsIn(rights), err
 }
 

@@ -3,18 +3,15 @@ package views
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 
 	"github.com/grove-coordination/grove/sdk"
 )
 
-var (
-	errNoAccounts    = fmt.Errorf("this server cannot read in the name of an account: %w", sdk.CodeUnimplemented)
-	errRightsChanged = errors.New("the rights of the account have changed: ask again")
-)
+var errRightsChanged = errors.New("the rights of the account have changed: ask again")
 
-// loginHost is a host whose sessions, feeds and snapshots have the identities of one login.
+// loginHost is a host whose sessions, feeds and snapshots have the identities of one login. It is no sdk.HostWrapper, because
+// the other capabilities ignore that login.
 type loginHost struct {
 	sdk.Host
 	who    []sdk.Identity
@@ -23,11 +20,7 @@ type loginHost struct {
 
 // awaitRights returns when the rights of the login differ from the known ones, and so at once at first.
 func (h *loginHost) awaitRights(ctx context.Context) (sdk.Rights, error) {
-	accounts, ok := h.Host.(sdk.Authenticator)
-	if !ok {
-		return sdk.Rights{}, errNoAccounts
-	}
-	rights, err := accounts.AwaitRights(ctx, h.who, h.rights.Load())
+	rights, err := sdk.Complete(h.Host).AwaitRights(ctx, h.who, h.rights.Load())
 	h.rights.Store(rights.Version)
 	return rights, err
 }
@@ -48,22 +41,14 @@ func (h *loginHost) Open(ctx context.Context, login sdk.Login) (sdk.Session, err
 
 // Follow implements sdk.Host.
 func (h *loginHost) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
-	host, ok := h.Host.(sdk.IdentityReader)
-	if !ok {
-		return nil, errNoAccounts
-	}
 	want.Patient = true // the embedded server disconnects the clients in an outage
-	return host.FollowAs(ctx, h.who, want)
+	return sdk.Complete(h.Host).FollowAs(ctx, h.who, want)
 }
 
 // Snapshot implements sdk.Snapshotter.
 func (h *loginHost) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
-	host, ok := h.Host.(sdk.IdentityReader)
-	if !ok {
-		return nil, errNoAccounts
-	}
 	rights := h.rights.Load()
-	s, err := host.SnapshotAs(ctx, h.who, path)
+	s, err := sdk.Complete(h.Host).SnapshotAs(ctx, h.who, path)
 	if err != nil {
 		return nil, err
 	}

@@ -67,9 +67,8 @@ func (a Admin) Answer(ctx context.Context, host sdk.Host, name string) (map[stri
 			command, ok = other, true
 		}
 	}
-	inspector, canList := host.(sdk.Inspector)
-	if !ok || command.lists && !canList {
-		return nil, errors.New("Unknown command: " + name)
+	if !ok {
+		return nil, unknownCommand(name)
 	}
 	first := cmp.Or(a.Plain, a.Secure)
 	r := a.newReport(first)
@@ -82,12 +81,18 @@ func (a Admin) Answer(ctx context.Context, host sdk.Host, name string) (map[stri
 		first.listing.Lock()
 		defer first.listing.Unlock()
 		var err error
-		if r.sessions, err = inspector.Sessions(ctx); err != nil {
+		r.sessions, err = sdk.Complete(host).Sessions(ctx)
+		if errors.Is(err, sdk.CodeUnimplemented) {
+			return nil, unknownCommand(name)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
 	return command.answer(r), nil
 }
+
+func unknownCommand(name string) error { return errors.New("Unknown command: " + name) }
 
 // Numbers returns those values of the command monitor that are numbers, or nil while the host does not serve.
 func (a Admin) Numbers(ctx context.Context, host sdk.Host) map[string]float64 {

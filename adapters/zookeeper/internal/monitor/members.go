@@ -60,11 +60,9 @@ func (r *report) memb() {
 
 // fetchLevels asks the members for their feature levels, if the host can.
 func (r *report) fetchLevels(ctx context.Context, host sdk.Host) {
-	if leveler, ok := host.(sdk.Leveler); ok {
-		ctx, cancel := context.WithTimeout(ctx, levelTimeout)
-		defer cancel()
-		r.levels = leveler.FeatureLevels(ctx)
-	}
+	ctx, cancel := context.WithTimeout(ctx, levelTimeout)
+	defer cancel()
+	r.levels = sdk.Complete(host).FeatureLevels(ctx)
 }
 
 // fetchMembers asks the members for their states and feature levels, if the host can.
@@ -72,7 +70,5 @@ func (r *report) fetchMembers(ctx context.Context, host sdk.Host) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	asking.Go(func() { r.fetchLevels(ctx, host) })
-	if surveyor, ok := host.(sdk.Surveyor); ok {
-		r.states = surveyor.MemberStates(ctx)
-	}
+	r.states = sdk.Complete(host).MemberStates(ctx)
 }

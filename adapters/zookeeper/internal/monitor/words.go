@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -115,8 +116,7 @@ const (
 // word.
 func (m *Monitor) Answer(ctx context.Context, host sdk.Host, text string, asker *stats.Conn) string {
 	word := words[text]
-	inspector, canList := host.(sdk.Inspector)
-	if !m.cfg.Words[text] || word.lists && !canList {
+	if !m.cfg.Words[text] {
 		return fmt.Sprintf(notAllowed, text)
 	}
 	r := report{cfg: &m.cfg, port: m.port, counters: []*stats.Port{m.counters}, asker: asker}
@@ -134,7 +134,11 @@ func (m *Monitor) Answer(ctx context.Context, host sdk.Host, text string, asker 
 		m.listing.Lock()
 		defer m.listing.Unlock()
 		var err error
-		if r.sessions, err = inspector.Sessions(ctx); err != nil {
+		r.sessions, err = sdk.Complete(host).Sessions(ctx)
+		if errors.Is(err, sdk.CodeUnimplemented) {
+			return fmt.Sprintf(notAllowed, text)
+		}
+		if err != nil {
 			return notServing
 		}
 	}

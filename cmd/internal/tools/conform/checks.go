@@ -10,8 +10,6 @@ import (
 	"os/exec"
 	"strings"
 	"time"
-
-	"github.com/grove-coordination/grove/sdk"
 )
 
 // byHand: without a host the program says that it is a plugin, and ends with a failure.
@@ -61,7 +59,7 @@ func ready(ctx context.Context, t *trial) error { return t.untilReady(ctx) }
 // lifeCycle: sessions for clients that come, and none more left when they have gone than after the first, for whom one
 // may have been opened that all share.
 func lifeCycle(ctx context.Context, t *trial) error {
-	opened := t.witness.everOpened()
+	opened := t.witness.Counts().Opened
 	if err := t.visit(ctx, 1); err != nil {
 		return err
 	}
@@ -73,7 +71,7 @@ func lifeCycle(ctx context.Context, t *trial) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("%d sessions are open %v after the last client has disconnected, and %d after the first client", t.witness.sessions(), t.timeout, before)
-	case t.witness.everOpened() == opened && before == 0:
+	case t.witness.Counts().Opened == opened && before == 0:
 		return none("the program opened no session for its clients")
 	}
 	return t.alive()
@@ -92,8 +90,8 @@ func order(ctx context.Context, t *trial) error {
 	if len(t.subject.Client) == 0 {
 		return none("this check needs --client")
 	}
-	t.witness.slowDown(3 * time.Millisecond)
-	defer t.witness.slowDown(0)
+	t.witness.Delay(3 * time.Millisecond)
+	defer t.witness.Delay(0)
 	if err := t.visit(ctx, 4); err != nil {
 		return err
 	}
@@ -106,7 +104,7 @@ func leaderChange(ctx context.Context, t *trial) error {
 	if conn, err := t.connect(ctx); err == nil {
 		defer conn.Close()
 	}
-	t.witness.cutAll(fmt.Errorf("%w: %w", sdk.ErrSessionClosed, sdk.ErrNotServing))
+	t.witness.Drop()
 	if followed {
 		_ = t.awaitRecovery(ctx, func() bool { return len(t.witness.followed(since)) > 0 }) // resume judges the feed
 	}

@@ -25,8 +25,8 @@ func crash(ctx context.Context, t *trial) error {
 		if err := until(ctx, patience, func() bool { _, over := t.run.over(); return over }); err != nil {
 			return errors.New("the server does not notice that the program was killed") // which would be a fault of the host
 		}
-		if sessions, feeds := t.witness.count(); sessions+feeds > 0 {
-			return fmt.Errorf("%d sessions and %d feeds are still open after the program was killed", sessions, feeds)
+		if open := t.witness.Counts(); open.Sessions+open.Feeds > 0 {
+			return fmt.Errorf("%d sessions and %d feeds are still open after the program was killed", open.Sessions, open.Feeds)
 		}
 		return nil
 	}
@@ -67,8 +67,8 @@ func drain(ctx context.Context, t *trial) error {
 	case alive(pid):
 		return fmt.Errorf("process %d still runs", pid)
 	}
-	if sessions, feeds := t.witness.count(); sessions+feeds > 0 {
-		return fmt.Errorf("the program has ended and left %d sessions and %d feeds open", sessions, feeds)
+	if open := t.witness.Counts(); open.Sessions+open.Feeds > 0 {
+		return fmt.Errorf("the program has ended and left %d sessions and %d feeds open", open.Sessions, open.Feeds)
 	}
 	if conn, err := t.connect(ctx); err == nil {
 		conn.Close()

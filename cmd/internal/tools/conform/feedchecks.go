@@ -7,8 +7,6 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/grove-coordination/grove/sdk"
 )
 
 // resume: a follower whose feed ends begins another one, and misses no change that it wants.
@@ -17,7 +15,7 @@ func resume(ctx context.Context, t *trial) error {
 		return err
 	}
 	return t.followsAgain(ctx, func() error {
-		t.witness.cutAll(fmt.Errorf("%w: %w", sdk.ErrSessionClosed, sdk.ErrNotServing))
+		t.witness.Drop()
 		return nil
 	})
 }
@@ -64,10 +62,11 @@ func compaction(ctx context.Context, t *trial) error {
 		return err
 	}
 	since := len(t.witness.followed(0))
-	t.witness.hold()
-	t.witness.cutAll(fmt.Errorf("%w: %w", sdk.ErrSessionClosed, sdk.ErrNotServing))
+	release := t.witness.Hold()
+	t.witness.Drop()
 	floor, err := t.change(ctx, 1, 16)
-	t.witness.compact(floor)
+	t.witness.Compact(floor)
+	release()
 	if err != nil {
 		return err
 	}

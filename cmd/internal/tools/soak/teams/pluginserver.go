@@ -97,15 +97,11 @@ func (c *pluginClient) answer(ctx context.Context, tree *sdk.ReopeningCaller, re
 
 // follow sends the data of each change that fits a pattern, until the feed or the connection fails.
 func (c *pluginClient) follow(ctx context.Context, pattern string) error {
-	reader, ok := c.host.(sdk.IdentityReader)
-	if !ok {
-		return sdk.CodeUnimplemented
-	}
 	status, err := c.host.Status(ctx)
 	if err != nil {
 		return err
 	}
-	feed, err := reader.FollowAs(ctx, c.who, sdk.Following{From: status.Last, Paths: []string{pattern}})
+	feed, err := sdk.Complete(c.host).FollowAs(ctx, c.who, sdk.Following{From: status.Last, Paths: []string{pattern}})
 	if err != nil {
 		return err
 	}
