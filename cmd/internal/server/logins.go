@@ -4,7 +4,7 @@ import (
 	"context"
 	"log/slog"
 
-	"github.com/grove-coordination/grove/cmd/internal/logins"
+	"github.com/grove-coordination/grove/cmd/internal/access/logins"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"

@@ -7,7 +7,7 @@ import (
 	"log/slog"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
-	"github.com/grove-coordination/grove/cmd/internal/commonname"
+	"github.com/grove-coordination/grove/cmd/internal/access/commonname"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/sdk/pemfile"
 )

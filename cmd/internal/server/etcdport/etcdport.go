@@ -6,7 +6,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/etcd"
 	"github.com/grove-coordination/grove/adapters/zookeeper"
-	"github.com/grove-coordination/grove/cmd/internal/logins"
+	"github.com/grove-coordination/grove/cmd/internal/access/logins"
 	"github.com/grove-coordination/grove/sdk"
 )
 

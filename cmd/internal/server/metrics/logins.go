@@ -3,7 +3,7 @@ package metrics
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/grove-coordination/grove/cmd/internal/logins"
+	"github.com/grove-coordination/grove/cmd/internal/access/logins"
 	"github.com/grove-coordination/grove/sdk"
 )
 

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/grove-coordination/grove/cmd/internal/commonname"
+	"github.com/grove-coordination/grove/cmd/internal/access/commonname"
 )
 
 var (
