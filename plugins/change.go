@@ -27,8 +27,8 @@ type checker interface {
 	CheckSettings(ctx context.Context) error
 }
 
-// keeper is a frontend that can start its program again after another file has replaced it.
-type keeper interface {
+// programHolder is a frontend that can start its program again after another file has replaced it.
+type programHolder interface {
 	KeepProgram()
 	ReleaseProgram()
 }
@@ -104,10 +104,10 @@ func (s *Supervisor) reload(next []*supervised) (Changes, error) {
 			return Changes{}, fmt.Errorf("%s: %w; nothing was changed", p.spec.Name, p.secrets.hideError(err))
 		}
 	}
-	forKeepers(without(old, next), keeper.KeepProgram)
+	forProgramHolders(without(old, next), programHolder.KeepProgram)
 	err := s.replace(next)
 	if err == nil {
-		forKeepers(without(old, next), keeper.ReleaseProgram)
+		forProgramHolders(without(old, next), programHolder.ReleaseProgram)
 		changes := compare(old, next)
 		s.log.Info("the plugins were reloaded", "room", "plugins", "added", changes.Added, "changed", changes.Changed, "removed", changes.Removed)
 		return changes, checkUnchanged(without(next, without(next, old)))
@@ -176,9 +176,9 @@ func (s *Supervisor) replace(next []*supervised) error {
 	return awaitAll(s.life, coming)
 }
 
-func forKeepers(plugins []*supervised, do func(keeper)) {
+func forProgramHolders(plugins []*supervised, do func(programHolder)) {
 	for _, p := range plugins {
-		if k, ok := p.frontend.(keeper); ok {
+		if k, ok := p.frontend.(programHolder); ok {
 			do(k)
 		}
 	}

@@ -91,7 +91,7 @@ func (s *Supervisor) run(ctx context.Context, host sdk.Host, plugins []*supervis
 	s.changing.Lock()
 	defer s.changing.Unlock()
 	haltAll(s.plugins)
-	forKeepers(s.plugins, keeper.ReleaseProgram)
+	forProgramHolders(s.plugins, programHolder.ReleaseProgram)
 }
 
 // list returns the current plugins. The list must not be changed.

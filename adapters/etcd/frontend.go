@@ -13,6 +13,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/metrics"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/budget"
 )
@@ -136,14 +137,14 @@ func (f *Frontend) open(ctx context.Context, host sdk.Host, config store.Config)
 		}
 		f.setState(nil, err)
 		if attempt < quickAttempts || errors.Is(err, sdk.ErrNotServing) || ctx.Err() != nil { // the server logs the second
-			pause(ctx, retryInterval)
+			sleep.For(ctx, retryInterval)
 			continue
 		}
 		if err.Error() != logged {
 			logged = err.Error()
 			f.logger().Warn("etcd's clients are not served", "error", err)
 		}
-		pause(ctx, slowInterval)
+		sleep.For(ctx, slowInterval)
 	}
 	return nil
 }
@@ -163,13 +164,6 @@ func (f *Frontend) serve(ctx context.Context, host sdk.Host, keys *store.Store, 
 	f.setState(s, nil)
 	defer f.setState(nil, errNotLoaded)
 	return s.run(ctx, host)
-}
-
-func pause(ctx context.Context, interval time.Duration) {
-	select {
-	case <-time.After(interval):
-	case <-ctx.Done():
-	}
 }
 
 func (f *Frontend) setState(serving *server, notReady error) {

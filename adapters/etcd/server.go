@@ -33,6 +33,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/etcd/internal/port"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/watch"
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -189,7 +190,7 @@ func (s *server) lookAfterRoot(ctx context.Context) {
 	for ctx.Err() == nil {
 		root, err := s.members.Announce(ctx)
 		if status.Code(err) == codes.Unavailable { // the server reports that itself
-			pause(ctx, retryInterval)
+			sleep.For(ctx, retryInterval)
 			continue
 		}
 		s.warning.Store(new(s.warningOf(root, err)))

@@ -4,6 +4,8 @@ import (
 	"context"
 	"runtime"
 	"time"
+
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
 )
 
 // Tens of thousands of clients can connect or disconnect at once. The server keeps the number of goroutines that are ready
@@ -24,7 +26,7 @@ const acceptTogether = 32
 func (s *Server) paceAccept(ctx context.Context, accepted int) {
 	switch {
 	case s.opening.Load() > manyOpening:
-		pause(ctx, acceptPause)
+		sleep.For(ctx, acceptPause)
 	case accepted%acceptTogether == 0:
 		runtime.Gosched()
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/cookie"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/wire"
@@ -39,7 +40,7 @@ func (s *Server) drain() {
 		c.interrupt.Do(func() { _ = c.socket.SetReadDeadline(time.Now()) }) // fails only if it is closed
 	}
 	for began := time.Now(); len(s.withSessions()) > 0 && time.Since(began) < drainTime; {
-		pause(context.Background(), drainInterval)
+		sleep.For(context.Background(), drainInterval)
 	}
 }
 

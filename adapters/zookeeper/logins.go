@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/zookeeper/kerberos"
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/sdk"
@@ -47,7 +48,7 @@ func (c *conn) admitSASL(ctx context.Context, failure error) bool {
 	}
 	if failure != nil {
 		c.server.complain(ctx, c, "login refused", failure)
-		pause(ctx, refusalTime)
+		sleep.For(ctx, refusalTime)
 	}
 	return true
 }

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/monitor"
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/stats"
 	"github.com/grove-coordination/grove/sdk"
@@ -133,7 +134,7 @@ func (s *Server) accept(ctx context.Context, listener net.Listener, serve func(n
 			return fmt.Errorf("zookeeper: accept: %w", err)
 		case err != nil:
 			s.log.Warn("cannot accept a connection", "error", err, "again", wait)
-			pause(ctx, wait)
+			sleep.For(ctx, wait)
 			wait = min(2*wait, lastAcceptWait)
 		default:
 			wait = firstAcceptWait
@@ -141,13 +142,6 @@ func (s *Server) accept(ctx context.Context, listener net.Listener, serve func(n
 			s.paceAccept(ctx, accepted)
 		}
 	}
-}
-
-// pause waits for d or for the end of ctx.
-func pause(ctx context.Context, d time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, d)
-	defer cancel()
-	<-ctx.Done()
 }
 
 // serve runs one connection to its end.

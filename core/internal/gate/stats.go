@@ -2,10 +2,10 @@ package gate
 
 import (
 	"fmt"
-	"math/bits"
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/histogram"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -30,7 +30,7 @@ type frontend struct {
 	name          string
 	maxWrite      int
 	limited       [len(reasonNames)]atomic.Int64
-	reads, writes histogram
+	reads, writes histogram.Durations
 }
 
 func (g *Gate) frontend(name string) *frontend {
@@ -58,9 +58,9 @@ func (f *frontend) refuseLarge() *sdk.Rejection {
 func (f *frontend) answered(kind sdk.OpKind, code sdk.Code, refusal *sdk.Refusal, took time.Duration) {
 	switch {
 	case kind.Writes():
-		f.writes.add(took)
+		f.writes.Add(latencyScale, took)
 	case kind.Info().Reads:
-		f.reads.add(took)
+		f.reads.Add(latencyScale, took)
 	}
 	switch {
 	case refusal != nil && refusal.Validator != "":
@@ -70,21 +70,8 @@ func (f *frontend) answered(kind sdk.OpKind, code sdk.Code, refusal *sdk.Refusal
 	}
 }
 
-// firstBound is the upper bound of a histogram's first bucket. Each further bound is twice the one before.
-const firstBound = 100 * time.Microsecond
-
-// histogram counts durations.
-type histogram struct {
-	buckets [18]atomic.Uint64 // the last one has no bound
-	sum     atomic.Int64
-}
-
-func (h *histogram) add(took time.Duration) {
-	h.buckets[min(bits.Len64(uint64(max(took-1, 0)/firstBound)), len(h.buckets)-1)].Add(1)
-	if took > 0 {
-		h.sum.Add(int64(took))
-	}
-}
+// latencyScale has the buckets of [Latencies].
+var latencyScale = histogram.Scale{First: int64(100 * time.Microsecond), Shift: 1, Bounds: 17}
 
 // Latencies is a histogram of the times from requests to their replies.
 type Latencies struct {
@@ -93,12 +80,11 @@ type Latencies struct {
 	Within map[time.Duration]uint64 // requests that took at most so long
 }
 
-func (h *histogram) read() Latencies {
-	l := Latencies{Sum: time.Duration(h.sum.Load()), Within: make(map[time.Duration]uint64)}
-	for i := range h.buckets {
-		if l.Count += h.buckets[i].Load(); i < len(h.buckets)-1 {
-			l.Within[firstBound<<i] = l.Count
-		}
+func latenciesOf(d *histogram.Durations) Latencies {
+	bounds, within, sum := d.Read(latencyScale)
+	l := Latencies{Count: within[len(bounds)], Sum: sum, Within: make(map[time.Duration]uint64)}
+	for i, bound := range bounds {
+		l.Within[bound] = within[i]
 	}
 	return l
 }
@@ -127,7 +113,7 @@ func (g *Gate) Stats() Stats {
 		for i, name := range reasonNames {
 			limited[name] = f.limited[i].Load()
 		}
-		stats.Frontends[f.name] = FrontendStats{Reads: f.reads.read(), Writes: f.writes.read(), Limited: limited}
+		stats.Frontends[f.name] = FrontendStats{Reads: latenciesOf(&f.reads), Writes: latenciesOf(&f.writes), Limited: limited}
 	}
 	return stats
 }

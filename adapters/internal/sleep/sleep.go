@@ -1,0 +1,19 @@
+// Package sleep waits for a time, unless a context ends first. Go's rule for internal packages needs one copy of it in each
+// of adapters, cmd and core.
+package sleep
+
+import (
+	"context"
+	"time"
+)
+
+// For waits until d has passed or ctx has ended. It returns false if ctx has ended.
+func For(ctx context.Context, d time.Duration) bool {
+	if d > 0 {
+		select {
+		case <-time.After(d):
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err() == nil
+}
