@@ -105,7 +105,8 @@ type logins struct {
 	rightsVersion uint64 // grows when the rights of a client may have changed; the lock of the state guards it
 }
 
-// complete returns the identities of a client with all that follows from them, and none if this member has revoked its login.
+// complete returns the identities of a client with all that follows from them. It returns none if this member has
+// revoked the login.
 func (l *logins) complete(who []sdk.Identity) []sdk.Identity {
 	if !l.revocations.Holds(who) {
 		return nil

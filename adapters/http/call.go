@@ -57,11 +57,12 @@ func (c *call) as(f func(*caller) error) error {
 			return err
 		}
 		err = f(session)
-		c.callers.leave(session)
+		session.entry.Leave()
 		if !errors.Is(err, errNotSent) {
 			return err
 		}
-		if c.callers.forget(session); !errors.Is(err, sdk.ErrRevoked) {
+		session.entry.End()
+		if !errors.Is(err, sdk.ErrRevoked) {
 			tried++
 		}
 	}

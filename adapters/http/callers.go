@@ -57,8 +57,4 @@ func (p *callers) enter(ctx context.Context, l login, proof *proof) (*caller, er
 	return c, nil
 }
 
-func (p *callers) leave(c *caller) { c.entry.Leave() }
-
-func (p *callers) forget(c *caller) { c.entry.End() }
-
 func (p *callers) run(c *caller) { c.run(p.host, p.require) }

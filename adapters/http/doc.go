@@ -21,8 +21,8 @@
 // # Sessions
 //
 // Every operation needs a session of the host, and opening one is a write. So requests with the same address and the same
-// login share a session. It has two goroutines: one passes the replies on to the requests, the other one sends pings while
-// the session is in use, and closes it afterwards. A server without requests has no session and no goroutine except those of
+// login share a session; see adapters/internal/bylogin. Its goroutines pass the replies on to the requests, send pings, and
+// close it after six seconds without a request. A server without requests has no session and no goroutine except those of
 // net/http and one that follows the outages.
 // A session answers in order, so a login has a second one for its renewals, and a third for its releases.
 //

@@ -31,8 +31,7 @@ type conn struct {
 	source  source
 	frames  *wire.Reader
 	auth    authentication
-	resumed bool   // the client has returned to a session in which it has had answers
-	scheme  string // that the credential proves which is on its way to the session; "" for none to be noted
+	resumed bool // the client has returned to a session in which it has had answers
 	out     outlet
 	stats   *stats.Conn
 	timeout time.Duration // of the session
