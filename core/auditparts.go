@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"iter"
 
+	"github.com/grove-coordination/grove/core/internal/varint"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -72,17 +73,12 @@ func (a *Audited) PackedBytes() int { return len(a.packed.bytes) }
 // ones. See Config.AuditReadsParts.
 func (a *Audited) Parts() iter.Seq[*Audited] {
 	return func(yield func(*Audited) bool) {
-		rest, path, part := a.packed.bytes, "", *a
-		number := func() uint64 {
-			n, length := binary.Uvarint(rest)
-			rest = rest[length:]
-			return n
-		}
-		for part.packed = (packedNodes{}); yield(new(part)) && len(rest) > 0; part.packed = (packedNodes{}) {
+		r, path, part := varint.NewReader(a.packed.bytes), "", *a
+		for part.packed = (packedNodes{}); yield(new(part)) && len(r.Rest()) > 0; part.packed = (packedNodes{}) {
 			part.Ended, part.Deleted, part.Cleared, part.Op.Ops, part.Reply.Result.Multi = nil, nil, nil, nil, nil
-			for len(rest) > 0 && part.packed.listed < auditedTogether {
-				fate, lease, shared, length := number(), number(), number(), number()
-				path, rest = path[:shared]+string(rest[:length]), rest[length:]
+			for len(r.Rest()) > 0 && part.packed.listed < auditedTogether {
+				fate, lease, shared := r.Uvarint(), r.Uvarint(), r.Uvarint()
+				path = path[:shared] + string(r.Bytes())
 				part.add(nodeFate(fate), path, int64(lease))
 			}
 		}

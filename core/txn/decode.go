@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
+	"github.com/grove-coordination/grove/core/internal/varint"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -21,7 +22,7 @@ const (
 // allocates no more than in proportion to len(b). Empty lists come back as nil, data as nil or empty as it was.
 // Errors wrap ErrFormat or ErrVersion.
 func Decode(b []byte) (t Txn, err error) {
-	if err := t.decode(&reader{left: b}); err != nil {
+	if err := t.decode(&reader{Reader: varint.NewReader(b)}); err != nil {
 		return Txn{}, err
 	}
 	return t, nil
@@ -37,31 +38,31 @@ type Decoder struct {
 // Decode reads a record into t as the function Decode does; after an error, t is of no use. The identities and ACLs of t
 // may be shared with earlier and later records. So neither they nor b may ever be changed.
 func (d *Decoder) Decode(b []byte, t *Txn) error {
-	d.reader, *t = reader{left: b, identities: &d.identities, acl: &d.acl}, Txn{}
+	d.reader, *t = reader{Reader: varint.NewReader(b), identities: &d.identities, acl: &d.acl}, Txn{}
 	return t.decode(&d.reader)
 }
 
 // decode reads a whole record into a Txn that is zero.
 func (t *Txn) decode(r *reader) error {
-	if v := r.byte(); r.err == nil && v != version {
+	if v := r.Byte(); r.Err() == nil && v != version {
 		return fmt.Errorf("%w: %d", ErrVersion, v)
 	}
-	t.Kind, t.Origin = Kind(r.byte()), r.string()
+	t.Kind, t.Origin = Kind(r.Byte()), r.Text()
 	t.read(r)
-	if len(r.left) != 0 {
-		r.fail("it has %d bytes more than it needs", len(r.left))
+	if err := r.End(); err != nil {
+		return fmt.Errorf("%w: %w", ErrFormat, err)
 	}
-	return r.err
+	return nil
 }
 
 func (t *Txn) read(r *reader) {
 	switch t.Kind {
 	case Open:
-		t.Request = r.uvarint()
+		t.Request = r.Uvarint()
 		t.readLogin(r)
 	case Resume:
-		t.Request = r.uvarint()
-		t.Session = int64(r.uint64())
+		t.Request = r.Uvarint()
+		t.Session = int64(r.Fixed64())
 		t.readLogin(r)
 	case Write:
 		t.readSession(r)
@@ -69,74 +70,74 @@ func (t *Txn) read(r *reader) {
 	case Expire:
 		t.readSession(r)
 	case Sweep:
-		t.Op.Path = r.string()
+		t.Op.Path = r.Text()
 	case Announce:
-		t.Clients = r.string()
+		t.Clients = r.Text()
 	case Discard:
-		t.Rules = r.varint()
+		t.Rules = r.Varint()
 		t.Guards = readList(r, minGuard, readGuard)
-		t.Op.Path = r.string()
+		t.Op.Path = r.Text()
 	case Raise:
-		t.Level = r.uvarint()
+		t.Level = r.Uvarint()
 	case Compare, Restore:
 	case Digest:
-		t.Index, t.Sum = r.uvarint(), r.uint64()
+		t.Index, t.Sum = r.Uvarint(), r.Fixed64()
 	case Renew:
 		t.readSession(r)
-		t.Password = r.bytes()
+		t.Password = r.Bytes()
 	case Clock:
-		t.Steady = r.varint()
+		t.Steady = r.Varint()
 	case Continue:
-		t.Above = r.varint()
+		t.Above = r.Varint()
 	case Migrate, Import, Follow:
 		t.Foreign = readForeign(r, t.Kind)
 	case Invite:
 		t.Op.Members = readReshape(r)
 	case Hold:
-		t.Timeout = r.varint()
+		t.Timeout = r.Varint()
 	case Trim:
-		t.Ceiling = r.varint()
+		t.Ceiling = r.Varint()
 	case Lapse:
-		t.Steady = r.varint()
-		t.Leases = readList(r, minLease, func(r *reader) Lease { return Lease{r.varint(), r.varint(), r.varint()} })
+		t.Steady = r.Varint()
+		t.Leases = readList(r, minLease, func(r *reader) Lease { return Lease{r.Varint(), r.Varint(), r.Varint()} })
 	case Access:
-		t.Request = r.uvarint()
+		t.Request = r.Uvarint()
 		t.Identities = readList(r, minIdentity, readIdentity)
-		t.Access = r.bytes()
+		t.Access = r.Bytes()
 	default:
-		r.fail("its kind %d is unknown", t.Kind)
+		r.Fail("its kind %d is unknown", t.Kind)
 	}
 }
 
 func (t *Txn) readLogin(r *reader) {
-	t.Timeout = r.varint()
-	t.Password = r.bytes()
+	t.Timeout = r.Varint()
+	t.Password = r.Bytes()
 }
 
 func (t *Txn) readSession(r *reader) {
-	t.Session = int64(r.uint64())
-	t.Epoch = r.uint32()
+	t.Session = int64(r.Fixed64())
+	t.Epoch = r.Uint32()
 }
 
 func (t *Txn) readWrite(r *reader) {
-	t.Seq = r.uvarint()
-	t.Rules = r.varint()
+	t.Seq = r.Uvarint()
+	t.Rules = r.Varint()
 	t.Identities = r.identities.read(r, minIdentity, readIdentity)
 	t.Guards = readList(r, minGuard, readGuard)
 	t.Op = readOp(r)
-	if r.err == nil && !Carries(&t.Op) {
-		r.fail("an operation of kind %d has no record", t.Op.Kind)
+	if r.Err() == nil && !Carries(&t.Op) {
+		r.Fail("an operation of kind %d has no record", t.Op.Kind)
 	}
 }
 
 // readList reads a counted list of elements that take at least size bytes each.
 func readList[T any](r *reader, size int, read func(*reader) T) []T {
-	n := r.count(size)
+	n := r.Count(size)
 	if n == 0 {
 		return nil
 	}
 	list := make([]T, 0, n)
-	for len(list) < n && r.err == nil {
+	for len(list) < n && r.Err() == nil {
 		list = append(list, read(r))
 	}
 	return list
@@ -150,62 +151,62 @@ type lastList[T any] struct {
 
 // read is readList, but returns the last list if the next one is equal. A nil lastList remembers nothing.
 func (l *lastList[T]) read(r *reader, size int, read func(*reader) T) []T {
-	from := r.left
+	from := r.Rest()
 	if l != nil && len(l.encoded) > 0 && bytes.HasPrefix(from, l.encoded) {
-		r.left = from[len(l.encoded):]
+		r.Take(uint64(len(l.encoded)))
 		return l.list
 	}
 	list := readList(r, size, read)
-	if l != nil && r.err == nil {
-		l.encoded, l.list = from[:len(from)-len(r.left)], list
+	if l != nil && r.Err() == nil {
+		l.encoded, l.list = from[:len(from)-len(r.Rest())], list
 	}
 	return list
 }
 
 func readIdentity(r *reader) sdk.Identity {
-	return sdk.Identity{Scheme: r.string(), ID: r.string()}
+	return sdk.Identity{Scheme: r.Text(), ID: r.Text()}
 }
 
 func readACL(r *reader) sdk.ACL {
-	return sdk.ACL{Perms: sdk.Perm(r.int32()), Identity: readIdentity(r)}
+	return sdk.ACL{Perms: sdk.Perm(r.Int32()), Identity: readIdentity(r)}
 }
 
 func readGuard(r *reader) Guard {
-	g := Guard{Kind: GuardKind(r.byte()), Path: r.string()}
+	g := Guard{Kind: GuardKind(r.Byte()), Path: r.Text()}
 	switch g.Kind {
 	case GuardNode, GuardChildren, GuardBelow:
-		g.Zxid = r.varint()
+		g.Zxid = r.Varint()
 	case GuardAbsent, GuardPresent, GuardWrites, GuardKeys:
 	default:
-		r.fail("a guard has the unknown kind %d", g.Kind)
+		r.Fail("a guard has the unknown kind %d", g.Kind)
 	}
 	return g
 }
 
 func readOp(r *reader) sdk.Op {
-	op := sdk.Op{Kind: sdk.OpKind(r.int32())}
+	op := sdk.Op{Kind: sdk.OpKind(r.Int32())}
 	if !op.Kind.Writes() && !op.Kind.InMulti() {
-		r.fail("an operation has the unknown kind %d", op.Kind)
+		r.Fail("an operation has the unknown kind %d", op.Kind)
 		return op
 	}
 	has := &op.Kind.Info().Request
 	if has.Path {
-		op.Path = r.string()
+		op.Path = r.Text()
 	}
 	if has.Data {
-		op.Data = r.data()
+		op.Data = r.Data()
 	}
 	if has.ACL {
 		op.ACL = r.acl.read(r, minACL, readACL)
 	}
 	if has.Mode {
-		op.Mode = sdk.CreateMode(r.int32())
+		op.Mode = sdk.CreateMode(r.Int32())
 	}
 	if has.TTL {
-		op.TTL = r.varint()
+		op.TTL = r.Varint()
 	}
 	if has.Version {
-		op.Version = r.int32()
+		op.Version = r.Int32()
 	}
 	if has.Ops {
 		op.Ops = readList(r, minOp, readSubOp)
@@ -214,44 +215,44 @@ func readOp(r *reader) sdk.Op {
 		op.Members = readReshape(r)
 	}
 	if has.Sequence {
-		op.Sequence = r.varint()
+		op.Sequence = r.Varint()
 	}
 	if has.Zxid {
-		op.Zxid = r.varint()
+		op.Zxid = r.Varint()
 	}
 	if has.Lease {
-		op.Lease = r.varint()
+		op.Lease = r.Varint()
 	}
 	if has.Parents {
-		op.Parents = sdk.CreateMode(r.int32())
+		op.Parents = sdk.CreateMode(r.Int32())
 	}
 	if has.Revisions {
-		op.Revisions = sdk.Revisions{Created: r.varint(), Modified: r.varint(), Writes: r.varint()}
+		op.Revisions = sdk.Revisions{Created: r.Varint(), Modified: r.Varint(), Writes: r.Varint()}
 	}
 	if has.Keys {
 		op.Keys = readKeys(r)
 	}
 	if has.Limit {
-		op.Limit = r.int32()
+		op.Limit = r.Int32()
 	}
 	if has.Stat {
 		op.Stat = &sdk.Stat{
-			Czxid: r.varint(), Mzxid: r.varint(), Ctime: r.varint(), Mtime: r.varint(), Version: r.int32(), Cversion: r.int32(),
-			Aversion: r.int32(), EphemeralOwner: r.varint(), DataLength: r.int32(), NumChildren: r.int32(), Pzxid: r.varint(),
+			Czxid: r.Varint(), Mzxid: r.Varint(), Ctime: r.Varint(), Mtime: r.Varint(), Version: r.Int32(), Cversion: r.Int32(),
+			Aversion: r.Int32(), EphemeralOwner: r.Varint(), DataLength: r.Int32(), NumChildren: r.Int32(), Pzxid: r.Varint(),
 		}
 	}
 	return op
 }
 
 func readReshape(r *reader) *sdk.Reshape {
-	return &sdk.Reshape{Joining: r.string(), Leaving: r.string(), Members: r.string(), Version: r.varint()}
+	return &sdk.Reshape{Joining: r.Text(), Leaving: r.Text(), Members: r.Text(), Version: r.Varint()}
 }
 
 // readSubOp reads an op of a multi. The kind is looked at first, so that no depth of multis is ever followed.
 func readSubOp(r *reader) sdk.Op {
 	ahead := *r
-	if kind := sdk.OpKind(ahead.int32()); !kind.InMulti() {
-		r.fail("an operation of kind %d cannot be part of a multi", kind)
+	if kind := sdk.OpKind(ahead.Int32()); !kind.InMulti() {
+		r.Fail("an operation of kind %d cannot be part of a multi", kind)
 		return sdk.Op{}
 	}
 	return readOp(r)

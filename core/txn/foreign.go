@@ -99,16 +99,16 @@ const (
 )
 
 func readForeign(r *reader, kind Kind) *Foreign {
-	f := &Foreign{Place: r.uvarint()}
+	f := &Foreign{Place: r.Uvarint()}
 	switch kind {
 	case Migrate:
-		f.Step, f.From, f.Zxid = Step(r.byte()), r.string(), r.varint()
+		f.Step, f.From, f.Zxid = Step(r.Byte()), r.Text(), r.Varint()
 		if f.Step < StepStart || f.Step > StepForce {
-			r.fail("the step %d of a migration is unknown", f.Step)
+			r.Fail("the step %d of a migration is unknown", f.Step)
 		}
 	case Import:
 		f.Sessions = readList(r, minForeignSession, func(r *reader) ForeignSession {
-			return ForeignSession{ID: int64(r.uint64()), Timeout: r.varint()}
+			return ForeignSession{ID: int64(r.Fixed64()), Timeout: r.Varint()}
 		})
 		f.Nodes = readList(r, minForeignNode, readNode)
 	case Follow:
@@ -143,19 +143,19 @@ func appendNode(dst []byte, n *ForeignNode) []byte {
 }
 
 func readNode(r *reader) ForeignNode {
-	n := ForeignNode{Path: r.string(), Data: r.data(), ACL: readList(r, minACL, readACL)}
+	n := ForeignNode{Path: r.Text(), Data: r.Data(), ACL: readList(r, minACL, readACL)}
 	for _, v := range n.stats() {
-		*v = r.varint()
+		*v = r.Varint()
 	}
 	for _, v := range n.versions() {
-		*v = r.int32()
+		*v = r.Int32()
 	}
-	n.Stat.EphemeralOwner = r.varint()
-	switch b := r.byte(); b {
+	n.Stat.EphemeralOwner = r.Varint()
+	switch b := r.Byte(); b {
 	case 0, 1:
 		n.Container = b == 1
 	default:
-		r.fail("a node has the flags %d", b)
+		r.Fail("a node has the flags %d", b)
 	}
 	return n
 }
@@ -176,16 +176,16 @@ func appendFollowed(dst []byte, t *Followed) []byte {
 }
 
 func readFollowed(r *reader) Followed {
-	t := Followed{Zxid: r.varint(), Time: r.varint(), Session: int64(r.uint64()), Timeout: r.varint()}
+	t := Followed{Zxid: r.Varint(), Time: r.Varint(), Session: int64(r.Fixed64()), Timeout: r.Varint()}
 	t.Ops = readList(r, minFollowedOp, func(r *reader) sdk.Op {
 		ahead := *r
-		if kind := sdk.OpKind(ahead.int32()); kind.Info().Request.Ops || kind.Info().Request.Members || kind == sdk.OpKeys {
-			r.fail("an operation of kind %d cannot be followed", kind)
+		if kind := sdk.OpKind(ahead.Int32()); kind.Info().Request.Ops || kind.Info().Request.Members || kind == sdk.OpKeys {
+			r.Fail("an operation of kind %d cannot be followed", kind)
 			return sdk.Op{}
 		}
 		op := readOp(r)
 		if !op.Kind.Info().Request.Version {
-			op.Version = r.int32()
+			op.Version = r.Int32()
 		}
 		return op
 	})

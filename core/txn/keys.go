@@ -65,17 +65,18 @@ type keysReader struct {
 }
 
 func readKeys(r *reader) *sdk.KeyTxn {
-	k := keysReader{r, len(r.left) / minKeyElement}
+	k := keysReader{r, len(r.Rest()) / minKeyElement}
 	return k.txn(1)
 }
 
 // elements reads the length of a list, and returns such a list of zero values.
 func elements[T any](r *keysReader) []T {
-	n := r.count(minKeyElement)
-	if r.room -= n; r.room < 0 {
-		r.fail("a transaction on keys has more steps than bytes")
+	n := r.Count(minKeyElement)
+	r.room -= n
+	if r.room < 0 {
+		r.Fail("a transaction on keys has more steps than bytes")
 	}
-	if n == 0 || r.err != nil {
+	if n == 0 || r.Err() != nil {
 		return nil
 	}
 	return make([]T, n)
@@ -83,12 +84,12 @@ func elements[T any](r *keysReader) []T {
 
 func (r *keysReader) txn(depth int) *sdk.KeyTxn {
 	if depth > sdk.MaxKeyDepth {
-		r.fail("a transaction on keys is nested more than %d times", sdk.MaxKeyDepth)
+		r.Fail("a transaction on keys is nested more than %d times", sdk.MaxKeyDepth)
 	}
 	t := &sdk.KeyTxn{If: elements[sdk.KeyComparison](r)}
 	for i := range t.If {
 		t.If[i] = sdk.KeyComparison{
-			Span: r.span(), Field: sdk.KeyField(r.byte()), Relation: sdk.KeyRelation(r.byte()), Number: r.varint(), Data: r.value(),
+			Span: r.span(), Field: sdk.KeyField(r.Byte()), Relation: sdk.KeyRelation(r.Byte()), Number: r.Varint(), Data: r.value(),
 		}
 	}
 	t.Then = r.steps(depth)
@@ -100,42 +101,42 @@ func (r *keysReader) steps(depth int) []sdk.KeyStep {
 	steps := elements[sdk.KeyStep](r)
 	for i := range steps {
 		s, q := &steps[i], &steps[i].Query
-		switch s.Kind = sdk.KeyStepKind(r.byte()); s.Kind {
+		switch s.Kind = sdk.KeyStepKind(r.Byte()); s.Kind {
 		case sdk.KeyGet:
 			r.flags(&q.Descending, &q.NoData, &q.CountOnly)
-			s.Span, q.SortBy, q.Revision, q.Limit = r.span(), sdk.KeyField(r.byte()), r.varint(), r.varint()
-			q.MinCreated, q.MaxCreated, q.MinModified, q.MaxModified = r.varint(), r.varint(), r.varint(), r.varint()
+			s.Span, q.SortBy, q.Revision, q.Limit = r.span(), sdk.KeyField(r.Byte()), r.Varint(), r.Varint()
+			q.MinCreated, q.MaxCreated, q.MinModified, q.MaxModified = r.Varint(), r.Varint(), r.Varint(), r.Varint()
 		case sdk.KeyPut:
 			r.flags(&s.Previous, &s.KeepData, &s.KeepLease)
-			s.Span.Start, s.Data, s.Lease = r.string(), r.value(), r.varint()
+			s.Span.Start, s.Data, s.Lease = r.Text(), r.value(), r.Varint()
 		case sdk.KeyDelete:
 			r.flags(&s.Previous)
 			s.Span = r.span()
 		case sdk.KeyNested:
 			s.Txn = r.txn(depth + 1)
 		default:
-			r.fail("a step has the unknown kind %d", s.Kind)
+			r.Fail("a step has the unknown kind %d", s.Kind)
 		}
 	}
 	return steps
 }
 
-func (r *keysReader) span() sdk.KeySpan { return sdk.KeySpan{Start: r.string(), End: r.string()} }
+func (r *keysReader) span() sdk.KeySpan { return sdk.KeySpan{Start: r.Text(), End: r.Text()} }
 
 // value reads bytes, and returns nil for none.
 func (r *keysReader) value() []byte {
-	if b := r.bytes(); len(b) > 0 {
+	if b := r.Bytes(); len(b) > 0 {
 		return b
 	}
 	return nil
 }
 
 func (r *keysReader) flags(into ...*bool) {
-	bits := r.byte()
+	bits := r.Byte()
 	for i, flag := range into {
 		*flag = bits&(1<<i) != 0
 	}
 	if bits>>len(into) != 0 {
-		r.fail("a step has the unknown flags %#x", bits)
+		r.Fail("a step has the unknown flags %#x", bits)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+
+	"github.com/grove-coordination/grove/core/internal/varint"
 )
 
 // The data of a raft entry that holds records:
@@ -61,13 +63,12 @@ func Decode(dst [][]byte, data []byte) (term uint64, ms int64, records [][]byte,
 		return 0, 0, nil, fmt.Errorf("batch of records has version %d, which this release cannot read", data[0])
 	}
 	term, ms = binary.BigEndian.Uint64(data[1:]), int64(binary.BigEndian.Uint64(data[9:]))
-	for rest := data[headerSize:]; len(rest) > 0; {
-		length, n := binary.Uvarint(rest)
-		if n <= 0 || length > uint64(len(rest)-n) {
-			return 0, 0, nil, errDamaged
-		}
-		end := n + int(length)
-		dst, rest = append(dst, rest[n:end:end]), rest[end:]
+	r := varint.NewReader(data[headerSize:])
+	for len(r.Rest()) > 0 {
+		dst = append(dst, r.Bytes())
+	}
+	if r.Err() != nil {
+		return 0, 0, nil, errDamaged
 	}
 	return term, ms, dst, nil
 }

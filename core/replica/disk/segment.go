@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/segment"
 
+	"github.com/grove-coordination/grove/core/internal/varint"
 	"github.com/grove-coordination/grove/core/replica/internal/entrysum"
 )
 
@@ -134,22 +135,15 @@ func entryAt(data []byte, pos int) (*raft.Log, int) {
 // format is index, term, type, length of the data, data, length of the extensions, extensions, and the time. Numbers are
 // uvarints.
 func decodeEntry(b []byte) *raft.Log {
-	ok := true
-	number := func() uint64 {
-		value, n := binary.Uvarint(b)
-		b, ok = b[max(n, 0):], ok && n > 0
-		return value
-	}
-	field := func() (value []byte) {
-		if n := number(); n > uint64(len(b)) {
-			ok = false
-		} else if n > 0 {
-			value, b = b[:n:n], b[n:]
+	r := varint.NewReader(b)
+	field := func() []byte {
+		if value := r.Bytes(); len(value) > 0 {
+			return value
 		}
-		return value
+		return nil
 	}
-	e := &raft.Log{Index: number(), Term: number(), Type: raft.LogType(number()), Data: field(), Extensions: field()}
-	if !ok || e.AppendedAt.UnmarshalBinary(b) != nil {
+	e := &raft.Log{Index: r.Uvarint(), Term: r.Uvarint(), Type: raft.LogType(r.Uvarint()), Data: field(), Extensions: field()}
+	if r.Err() != nil || e.AppendedAt.UnmarshalBinary(r.Rest()) != nil {
 		return nil
 	}
 	return e
