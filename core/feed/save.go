@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"math"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -29,13 +30,16 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // flushAt is how many bytes Save gathers before it writes.
 const flushAt = 64 << 10
 
-// Save writes the window in the format of the package comment.
+// Save writes the window in the format of the package comment. It fails if a length does not fit into its field.
 func (w *Window) Save(out io.Writer) error {
 	var sum uint32
 	buf := appendHeader(nil, w)
 	var room [1]sdk.Change
 	for i := range w.kept.count {
 		t := w.kept.at(i, room[:])
+		if length := longest(&t); length > math.MaxInt32 {
+			return fmt.Errorf("feed: save: zxid %#x has a field of length %d, and the limit is %d", t.Zxid, length, math.MaxInt32)
+		}
 		buf = appendTransaction(buf, &t, w.marked)
 		if len(buf) < flushAt {
 			continue
@@ -52,6 +56,19 @@ func (w *Window) Save(out io.Writer) error {
 		return fmt.Errorf("feed: save: %w", err)
 	}
 	return nil
+}
+
+// longest returns the largest of the lengths that the format stores for a transaction.
+func longest(t *sdk.Transaction) int {
+	length := len(t.Changes)
+	for i := range t.Changes {
+		c := &t.Changes[i]
+		length = max(length, len(c.Path), len(c.Data))
+		if c.Counted != nil && c.Previous != nil {
+			length = max(length, len(c.Previous.Data))
+		}
+	}
+	return length
 }
 
 func appendHeader(dst []byte, w *Window) []byte {
