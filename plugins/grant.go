@@ -12,16 +12,15 @@ import (
 
 // Grant is what a plugin may do. Anything not granted is refused.
 type Grant struct {
-	feed     []sdk.Glob
-	read     []sdk.Glob
-	write    []sdk.Glob
-	as       []sdk.Identity // an empty ID stands for any
-	reconfig bool
-	leases   bool
-	tokens   bool
-	leader   bool
-	backup   bool
+	feed  []sdk.Glob
+	read  []sdk.Glob
+	write []sdk.Glob
+	as    []sdk.Identity // an empty ID stands for any
+	plain []string       // of plainGrants
 }
+
+// plainGrants are the grants that are one word. ParseGrant explains them.
+var plainGrants = []string{"leases", "tokens", "backup", "leader", "reconfig"}
 
 // ParseGrant reads the words of a configuration:
 //
@@ -64,20 +63,28 @@ func (g *Grant) add(word string) (err error) {
 			return fmt.Errorf("only a login proves such an identity")
 		}
 		g.as = append(g.as, sdk.Identity{Scheme: scheme, ID: id})
-	case word == "reconfig":
-		g.reconfig = true
-	case word == "leader":
-		g.leader = true
-	case word == "backup":
-		g.backup = true
-	case word == "tokens":
-		g.tokens = true
-	case word == "leases":
-		g.leases = true
+	case slices.Contains(plainGrants, word):
+		g.plain = append(g.plain, word)
 	default:
-		err = fmt.Errorf("must be feed:/glob, read:/glob, write:/glob, as:scheme:id, leases, tokens, backup, leader or reconfig")
+		last := len(plainGrants) - 1
+		err = fmt.Errorf("must be feed:/glob, read:/glob, write:/glob, as:scheme:id, %s or %s", strings.Join(plainGrants[:last], ", "), plainGrants[last])
 	}
 	return err
+}
+
+// has reports whether the plugin has one of plainGrants.
+func (g Grant) has(word string) bool { return slices.Contains(g.plain, word) }
+
+// need returns an error that wraps sdk.CodeNoAuth unless the plugin has one of plainGrants.
+func (g Grant) need(word string) error {
+	if !g.has(word) {
+		return notGranted(word)
+	}
+	return nil
+}
+
+func notGranted(what string) error {
+	return fmt.Errorf("%s is not granted to this plugin: %w", what, sdk.CodeNoAuth)
 }
 
 func addGlob(globs []sdk.Glob, word, text string) ([]sdk.Glob, error) {
@@ -141,7 +148,7 @@ func (g Grant) op(op *sdk.Op) sdk.Code {
 	case has.Ops:
 		return g.all(op.Ops)
 	case has.Members:
-		return granted(g.reconfig || g.allowsAccess(op.Members) || g.backup && readsBackup(op.Members))
+		return granted(g.has("reconfig") || g.allowsAccess(op.Members) || g.has("backup") && readsBackup(op.Members))
 	case op.Kind == sdk.OpSASL:
 		return granted(len(g.as) > 0) // a dialogue is for those who may come to an identity by it
 	case op.Kind == sdk.OpPing, op.Kind == sdk.OpCloseSession, op.Kind == sdk.OpAuth, op.Kind == sdk.OpWhoAmI:
@@ -166,7 +173,7 @@ func (g Grant) allowsAccess(change *sdk.Reshape) bool {
 		return false
 	}
 	request, ok, err := access.Parse(change)
-	return ok && err == nil && (g.tokens && request.Do == access.AddToken && request.Bound || g.servesKeys(request.Keys))
+	return ok && err == nil && (g.has("tokens") && request.Do == access.AddToken && request.Bound || g.servesKeys(request.Keys))
 }
 
 // servesKeys reports whether the plugin may log in and manage the users of a root.
@@ -182,7 +189,7 @@ func readsBackup(change *sdk.Reshape) bool {
 }
 
 // mayLease reports whether the plugin may use leases. One that may write everywhere needs no grant for that.
-func (g Grant) mayLease() bool { return g.leases || allowBelow(g.write, "/") == sdk.OK }
+func (g Grant) mayLease() bool { return g.has("leases") || allowBelow(g.write, "/") == sdk.OK }
 
 // written is the path that a write is judged by. Of a node that gets a number it is one that it might get, so that
 // a glob for the name without one does not cover it.

@@ -187,3 +187,15 @@ func TestGrantOfIdentitiesAndMembers(t *testing.T) {
 }
 
 func (*recorder) Status(context.Context) (sdk.Status, error) { return sdk.Status{}, nil }
+
+func TestUnknownGrantIsToldTheKnownOnes(t *testing.T) {
+	_, err := ParseGrant([]string{"everything"})
+	if err == nil || !strings.HasPrefix(err.Error(), `grant "everything": must be feed:/glob, read:/glob, write:/glob, as:scheme:id, `) {
+		t.Fatal(err)
+	}
+	for _, word := range plainGrants {
+		if !strings.Contains(err.Error(), " "+word) {
+			t.Errorf("%v: it lacks %s", err, word)
+		}
+	}
+}

@@ -24,7 +24,8 @@ func newLimited(host sdk.Host, name string, grant Grant, pace feedPace) *limited
 	}
 }
 
-// limited is a host that does only what is granted.
+// limited is a host that does only what is granted. It neither embeds sdk.CompleteHost nor is an sdk.HostWrapper, so a plugin
+// gets a capability only through a method here that checks its grant.
 type limited struct {
 	sdk.Host
 	logins *logins
@@ -140,14 +141,10 @@ func (l *limited) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, err
 
 // FollowAs implements sdk.IdentityReader.
 func (l *limited) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
-	host, ok := l.Host.(sdk.IdentityReader)
-	if !ok {
-		return nil, fmt.Errorf("feed for an identity: %w", sdk.CodeUnimplemented)
-	}
 	if err := l.checkReader(ctx, who); err != nil {
 		return nil, err
 	}
-	return l.follow(want, true, func(want sdk.Following) (sdk.Feed, error) { return host.FollowAs(ctx, who, want) })
+	return l.follow(want, true, func(want sdk.Following) (sdk.Feed, error) { return sdk.Complete(l.Host).FollowAs(ctx, who, want) })
 }
 
 func (l *limited) follow(want sdk.Following, ofClient bool, open func(sdk.Following) (sdk.Feed, error)) (sdk.Feed, error) {
@@ -169,30 +166,25 @@ func (l *limited) follow(want sdk.Following, ofClient bool, open func(sdk.Follow
 
 // Snapshot implements sdk.Snapshotter: of what may be followed, all of it.
 func (l *limited) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
-	host, ok := l.Host.(sdk.Snapshotter)
-	if err := l.checkSnapshot(ok, path); err != nil {
+	if err := l.checkSnapshot(path); err != nil {
 		return nil, err
 	}
-	return l.traffic.countSnapshot(host.Snapshot(ctx, path))
+	return l.traffic.countSnapshot(sdk.Complete(l.Host).Snapshot(ctx, path))
 }
 
 // SnapshotAs implements sdk.IdentityReader.
 func (l *limited) SnapshotAs(ctx context.Context, who []sdk.Identity, path string) (sdk.Snapshot, error) {
-	host, ok := l.Host.(sdk.IdentityReader)
-	if err := l.checkSnapshot(ok, path); err != nil {
+	if err := l.checkSnapshot(path); err != nil {
 		return nil, err
 	}
 	if err := l.checkReader(ctx, who); err != nil {
 		return nil, err
 	}
-	return l.traffic.countSnapshot(host.SnapshotAs(ctx, who, path))
+	return l.traffic.countSnapshot(sdk.Complete(l.Host).SnapshotAs(ctx, who, path))
 }
 
-func (l *limited) checkSnapshot(hostCan bool, path string) error {
-	switch {
-	case !hostCan:
-		return fmt.Errorf("snapshot: %w", sdk.CodeUnimplemented)
-	case allowBelow(l.grant.feed, path) != sdk.OK:
+func (l *limited) checkSnapshot(path string) error {
+	if allowBelow(l.grant.feed, path) != sdk.OK {
 		return fmt.Errorf("snapshot of %s is not granted to this plugin, which needs feed:%s: %w", path, sdk.JoinPath(path, "**"), sdk.CodeNoAuth)
 	}
 	return nil

@@ -191,6 +191,9 @@ func TestPrivateChanges(t *testing.T) {
 	t.Run("wrapped", func(t *testing.T) {
 		simtest.Run(t, func(t *testing.T) { privateChanges(t, &ailing{Host: open(t, core.Config{})}) })
 	})
+	t.Run("with methods that cannot", func(t *testing.T) {
+		simtest.Run(t, func(t *testing.T) { privateChanges(t, sdk.Complete(&ailing{Host: open(t, core.Config{})})) })
+	})
 }
 
 func privateChanges(t *testing.T, host sdk.Host) {

@@ -15,6 +15,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper/kerberos"
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
+	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/digest"
 )
@@ -246,6 +247,7 @@ func TestAnEmptySectionIsNoError(t *testing.T) {
 
 func TestErrorsNameKeyAndSource(t *testing.T) {
 	t.Chdir(t.TempDir())
+	_, unknownGrant := plugins.ParseGrant([]string{"everything"})
 	tests := []struct {
 		from Sources
 		want string
@@ -302,8 +304,7 @@ func TestErrorsNameKeyAndSource(t *testing.T) {
 		{parsed(t, "--frontends=[{name: nats, command: x}]"), `frontends (flag --frontends): entry 1: name: "nats" is the name of a built-in frontend`},
 		{parsed(t, "--frontends=[{name: a, command: x}, {name: a, command: x}]"), `frontends (flag --frontends): entry 2: name: two frontends are called "a"`},
 		{parsed(t, "--frontends=[{name: a, comand: x}]"), "frontends (flag --frontends): entry 1: unknown key comand"},
-		{parsed(t, "--frontends=[{name: a, command: x, grant: [everything]}]"), "frontends (flag --frontends): entry 1: grant: " +
-			`grant "everything": must be feed:/glob, read:/glob, write:/glob, as:scheme:id, leases, tokens, backup, leader or reconfig`},
+		{parsed(t, "--frontends=[{name: a, command: x, grant: [everything]}]"), "frontends (flag --frontends): entry 1: grant: " + unknownGrant.Error()},
 		{parsed(t, "--frontends=[{name: a, command: x, sha256: 1}]"),
 			`frontends (flag --frontends): entry 1: sha256: "1" is not a checksum of 64 lower-case hexadecimal digits`},
 	}
