@@ -24,8 +24,8 @@ func newLimited(host sdk.Host, name string, grant Grant, pace feedPace) *limited
 	}
 }
 
-// limited is a host that does only what is granted. It neither embeds sdk.CompleteHost nor is an sdk.HostWrapper, so a plugin
-// gets a capability only through a method here that checks its grant.
+// limited is a host that does only what is granted. It neither embeds sdk.CompleteHost nor is an sdk.HostWrapper, so a
+// plugin gets a capability only through a method here that checks its grant.
 type limited struct {
 	sdk.Host
 	logins *logins

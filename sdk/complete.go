@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// CompleteHost has every capability that a [Host] can have, that is, every method of the optional interfaces such as [Syncer]
+// CompleteHost has every capability that a [Host] can have: every method of the optional interfaces, such as [Syncer]
 // and [KeyReader]. Each method calls the host, or answers with an error that wraps CodeUnimplemented if the host lacks it.
 // Choose a fallback by that error and not by a type assertion: the host of a plugin has the method even if its server is too
 // old for it.

@@ -10,8 +10,8 @@ import (
 
 var errRightsChanged = errors.New("the rights of the account have changed: ask again")
 
-// loginHost is a host whose sessions, feeds and snapshots have the identities of one login. It is no sdk.HostWrapper, because
-// the other capabilities ignore that login.
+// loginHost is a host whose sessions, feeds and snapshots have the identities of one login. It is no sdk.HostWrapper,
+// because the other capabilities ignore that login.
 type loginHost struct {
 	sdk.Host
 	who    []sdk.Identity
