@@ -40,7 +40,7 @@ part_long-race() { once .ci/race ./cmd/internal/checks/{faults,httplocks,roundtr
 part_lint() {
   once sh -c '! gofmt -l . | grep .'
   once go vet ./...
-  once go vet -tags planted,powercut ./core/... ./cmd/internal/checks/faults
+  once go vet -tags planted,powercut ./core/coretest ./core/internal/planted ./core/replica/disk ./cmd/internal/checks/faults
   once go vet -tags guests,oracle,registry,upgrade ./sdk/guest ./cmd/internal/rules/modulefile ./adapters/zookeeper/oracle ./cmd/internal/data/migration ./cmd/internal/checks/upgrade
   once go -C examples/benchmark vet .
   repeatable .ci/lint
