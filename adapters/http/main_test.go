@@ -23,7 +23,10 @@ import (
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	disktest.UseMemory()
+	goleak.VerifyTestMain(m)
+}
 
 // superuser may do everything on the nodes of the tests. Its password is "admin".
 var superuser = []sdk.Identity{{Scheme: "digest", ID: "super:xQJmxLMiHGwaqBvst5y6rkB6HQs="}}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/core/replica"
+	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/simtest"
 	"github.com/grove-coordination/grove/sdk/wire"
@@ -19,6 +20,7 @@ import (
 
 func TestMain(m *testing.M) {
 	replica.SlowDown(4) // for the tests of real sockets, whose disk must not seem to hang on a busy machine
+	disktest.UseMemory()
 	goleak.VerifyTestMain(m)
 }
 

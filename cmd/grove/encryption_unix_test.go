@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"fmt"
 	"io"
 	"io/fs"
 	"maps"
@@ -59,11 +60,8 @@ func (k *secretKeeper) serve(name string, flags []string, more func(k *secretKee
 			k.grove(0, secret, "get", server, path)
 			k.grove(0, secret, "nats", "tail", "--url", nats, "--retry", "--from", "all", "-n", "1", "grove.created."+path[1:])
 		}
-		snapshots := k.snapshots()
-		k.until("a snapshot with the secret", func() bool {
-			k.grove(0, "", "set", server, "/", "more entries")
-			return len(slices.DeleteFunc(k.snapshots(), func(name string) bool { return slices.Contains(snapshots, name) })) > 1
-		})
+		k.awaitSnapshot(server) // this one may have begun before the secret was written
+		k.awaitSnapshot(server)
 		if more != nil {
 			more(k, server, "--auth=super:secret")
 		}
@@ -76,6 +74,17 @@ func (k *secretKeeper) serve(name string, flags []string, more func(k *secretKee
 	}
 }
 
+// awaitSnapshot writes enough entries for a snapshot, and waits for a new one.
+func (k *secretKeeper) awaitSnapshot(server string) {
+	old := k.snapshots()
+	for range 3 {
+		k.grove(0, "", "set", server, "/", "more entries")
+	}
+	k.until("a new snapshot", func() bool {
+		return slices.ContainsFunc(k.snapshots(), func(name string) bool { return !slices.Contains(old, name) })
+	})
+}
+
 func (k *secretKeeper) snapshots() []string {
 	names, _ := filepath.Glob(k.path("data/snapshots/*[0-9]")) // the pattern is right
 	return names
@@ -85,14 +94,39 @@ func (k *secretKeeper) snapshots() []string {
 func (k *secretKeeper) files(path string) map[string]string {
 	files := make(map[string]string)
 	k.must(filepath.WalkDir(k.path(path), func(name string, entry fs.DirEntry, err error) error {
-		var content []byte
+		files[name] = ""
 		if err == nil && entry.Type().IsRegular() {
-			content, err = os.ReadFile(name)
+			files[name], err = readSparse(name)
 		}
-		files[name] = string(content)
 		return err
 	}))
 	return files
+}
+
+// readSparse returns the content of a file, with the number of zeros in place of the empty blocks at its end. A file of
+// the log has 64 MiB of those.
+func readSparse(name string) (string, error) {
+	file, err := os.Open(name)
+	if err != nil {
+		return "", err
+	}
+	defer file.Close()
+	var content []byte
+	block, empty, zeros := make([]byte, 64<<10), make([]byte, 64<<10), 0
+	for {
+		n, err := file.Read(block)
+		switch {
+		case err == io.EOF:
+			return fmt.Sprintf("%s and %d zeros", content, zeros), nil
+		case err != nil:
+			return "", err
+		case bytes.Equal(block[:n], empty):
+			zeros += n
+		default:
+			content = append(content, make([]byte, zeros)...)
+			content, zeros = append(content, block[:n]...), 0
+		}
+	}
 }
 
 // revealing returns the files below a path that have a secret, as it is or compressed.

@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -15,7 +17,9 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
+	"github.com/grove-coordination/grove/sdk/abi"
 	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/wasm/wasmtest"
 )
 
 // TestSimulatedScript runs the stories of testdata/simulated as TestServerScript does, but with the commands in this
@@ -31,6 +35,7 @@ import (
 //	text NAME STRING     sets a variable to a text with Go's escapes
 func TestSimulatedScript(t *testing.T) {
 	modules := clitest.BuildValidators(t, "typed")
+	writeLargeModule(t, filepath.Join(modules, "large.wasm"))
 	files, err := filepath.Glob("testdata/simulated/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatal("no stories: ", err)
@@ -46,6 +51,18 @@ func TestSimulatedScript(t *testing.T) {
 				}})
 			})
 		})
+	}
+}
+
+// writeLargeModule writes a validator that takes any settings and admits every write. It has the size of one in Go, but
+// no code that takes seconds to compile.
+func writeLargeModule(t *testing.T, file string) {
+	module := wasmtest.Guest(wasmtest.I64(0))
+	module.Funcs = append(module.Funcs, wasmtest.Func{Export: abi.ExportConfigure, Sig: "ii:I", Body: wasmtest.I64(0)})
+	module.Segments = [][]byte{make([]byte, 5<<19)}
+	rand.Read(module.Segments[0])
+	if err := os.WriteFile(file, module.Encode(), 0o600); err != nil {
+		t.Fatal(err)
 	}
 }
 

@@ -1,13 +1,12 @@
 package coretest
 
 import (
+	"cmp"
 	"os"
-	"syscall"
 	"testing"
-)
 
-// memory is where Linux keeps files in memory.
-const memory = "/dev/shm"
+	"github.com/grove-coordination/grove/core/replica/disk/disktest"
+)
 
 // folderVariable names another place for the folders. A test sets it for a process that it kills, and removes the place.
 const folderVariable = "GROVE_SIMULATION_FOLDER"
@@ -16,19 +15,7 @@ const folderVariable = "GROVE_SIMULATION_FOLDER"
 // here and takes most of the time, and else where tests have theirs.
 func folder(t testing.TB) string {
 	t.Helper()
-	if parent := os.Getenv(folderVariable); parent != "" {
-		return folderIn(t, parent)
-	}
-	var room syscall.Statfs_t
-	if err := syscall.Statfs(memory, &room); err != nil || uint64(room.Bsize)*uint64(room.Bavail) < 4<<30 {
-		return t.TempDir()
-	}
-	return folderIn(t, memory)
-}
-
-func folderIn(t testing.TB, parent string) string {
-	t.Helper()
-	dir, err := os.MkdirTemp(parent, "grove-coretest-")
+	dir, err := os.MkdirTemp(cmp.Or(os.Getenv(folderVariable), disktest.MemoryFolder()), "grove-coretest-")
 	if err != nil {
 		return t.TempDir()
 	}

@@ -17,15 +17,15 @@ import (
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/metadb"
+
+	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 )
 
 // quickDir returns a new folder, in memory if it can be: these tests open thousands of stores, and need no durable one.
 func quickDir(t *testing.T) string {
 	t.Helper()
-	dir, err := os.MkdirTemp("/dev/shm", "grove-disk-")
-	if err != nil {
-		return t.TempDir()
-	}
+	dir, err := os.MkdirTemp(disktest.MemoryFolder(), "grove-disk-")
+	must(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	return dir
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
+	"github.com/grove-coordination/grove/wasm/wasmtest"
 )
 
 // examples are the validators that come with Grove, each with its cases.
@@ -61,7 +62,11 @@ func TestUnexpectedCases(t *testing.T) {
 	if _, err := command(t, "validator", "test", file, file); err == nil || !strings.Contains(err.Error(), "not a WebAssembly module") {
 		t.Errorf("a file that is no module: %v", err)
 	}
-	out, err = command(t, "validator", "bench", filepath.Join(modules, "immutable.wasm"), file)
+	small := filepath.Join(modules, "small.wasm") // a module in Go would take seconds to compile again
+	if err := os.WriteFile(small, wasmtest.Guest(wasmtest.I64(0)).Encode(), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	out, err = command(t, "validator", "bench", small, file)
 	if times := regexp.MustCompile(`\d[nµm]?s `).FindAllString(out, -1); err != nil || len(times) != 3 {
 		t.Errorf("bench: %v\n%s", err, out)
 	}

@@ -34,7 +34,7 @@ func TestScaffold(t *testing.T) {
 		t.Fatal(err)
 	}
 	build := exec.Command(filepath.Join(folder, "build.sh"))
-	build.Env = append(os.Environ(), "GOFLAGS=-mod=mod", "GOWORK=off")
+	build.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -mod=mod", "GOWORK=off")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
