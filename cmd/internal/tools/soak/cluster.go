@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 	"github.com/grove-coordination/grove/cmd/internal/tools/soak/teams"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -207,11 +208,4 @@ func eventually(limit time.Duration, condition func() bool) bool {
 }
 
 // pause waits; false when ctx has ended.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
+func pause(ctx context.Context, d time.Duration) bool { return sleep.For(ctx, d) }
