@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -40,7 +41,8 @@ func (n *Node) Clients(ctx context.Context) map[int64]sdk.ClientState {
 	for _, member := range n.store.OtherMembers(n.cfg.ID) {
 		asking.Go(func() {
 			var list []clientTold
-			if text, err := n.log.Clients(ctx, member); err == nil && json.Unmarshal(text, &list) == nil {
+			text, err := n.log.Call(ctx, member, question.Clients, nil)
+			if err == nil && json.Unmarshal(text, &list) == nil {
 				add(member, list)
 			}
 		})
@@ -50,13 +52,9 @@ func (n *Node) Clients(ctx context.Context) map[int64]sdk.ClientState {
 	return clients
 }
 
-// tellClients is the answer to another member.
-func (c *connections) tellClients() []byte {
-	text, err := json.Marshal(c.clientsHere())
-	if err != nil {
-		panic(err) // numbers and texts can always be written
-	}
-	return text
+// answer answers question.Clients.
+func (c *connections) answer(context.Context, []byte) ([]byte, error) {
+	return json.Marshal(c.clientsHere())
 }
 
 // clientsHere are the clients of this node.

@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -43,10 +42,9 @@ func (n *Node) DenialsFor(who []sdk.Identity) []sdk.Denial {
 	return list
 }
 
-// encodeDenials returns the answer to another member that asks for the denials.
-func encodeDenials(door *admit.Door) []byte {
-	answer, _ := json.Marshal(door.Records()) // text and numbers cannot fail
-	return answer
+// answer answers question.Denials.
+func (l denialLister) answer(context.Context, []byte) ([]byte, error) {
+	return json.Marshal(l.door.Records())
 }
 
 func (l denialLister) list(ctx context.Context, who []sdk.Identity) sdk.ClusterDenials {
@@ -82,11 +80,8 @@ func (l denialLister) ask(ctx context.Context, id string) (records []admit.Recor
 	}
 	ctx, cancel := context.WithTimeout(ctx, denialsTimeout)
 	defer cancel()
-	answer, err := l.log.Denials(ctx, id)
-	switch {
-	case len(answer) == 0 && (err == nil || errors.Is(err, syscall.ECONNRESET)):
-		return nil, errors.New("it closed the connection; release 0.2.0 lists denials only on its own admin port")
-	case err != nil:
+	answer, err := l.log.Call(ctx, id, question.Denials, nil)
+	if err != nil {
 		return nil, err
 	}
 	err = json.Unmarshal(answer, &records)

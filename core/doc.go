@@ -31,10 +31,9 @@
 // The packages in core/internal hold the replicated state (fsm, store) and the services. Package gate has the rules for
 // every request, package accounts decides what roles allow, and package login checks passwords and tokens. Package control
 // receives every operator's request, and passes it to reconfig, migrate or backup. Package resume finds the events that a
-// returning client has missed, and package backpressure slows down writes that NATS cannot keep up with. Package natsnodes
-// keeps the nodes of the NATS publishers open to members of earlier releases. This package has the parts that serve
-// sessions (opener, connections, sessionCore), and the chores, such as expiring sessions and deleting empty containers.
-// wire.go connects them all.
+// returning client has missed, and package backpressure slows down writes that NATS cannot keep up with. This package has
+// the parts that serve sessions (opener, connections, sessionCore), and the chores, such as expiring sessions and deleting
+// empty containers. wire.go connects them all, and questions.go says which part answers another member.
 //
 // # Order
 //

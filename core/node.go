@@ -20,7 +20,6 @@ import (
 	"github.com/grove-coordination/grove/core/internal/gate"
 	"github.com/grove-coordination/grove/core/internal/lease"
 	"github.com/grove-coordination/grove/core/internal/migrate"
-	"github.com/grove-coordination/grove/core/internal/natsnodes"
 	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/internal/reconfig"
 	"github.com/grove-coordination/grove/core/internal/resume"
@@ -57,13 +56,8 @@ type log interface {
 	PrepareStop(ctx context.Context) (left bool)
 	Survey(ctx context.Context, within time.Duration) []membership.State
 	Link(ctx context.Context, id string) (net.Conn, error)
-	Clients(ctx context.Context, id string) ([]byte, error)
-	Denials(ctx context.Context, id string) ([]byte, error)
-	Vitals(ctx context.Context, id string) ([]byte, error)
-	AskFrontends(ctx context.Context, id string, request []byte) ([]byte, error)
-	AskRevisions(ctx context.Context, id string, request []byte) ([]byte, error)
+	revisions.Peers
 	Integrity() disk.Integrity
-	LowSpace() bool
 	Written(index uint64) time.Duration
 	Close() error
 }
@@ -107,7 +101,6 @@ type Node struct {
 	backpressure *backpressure.Service
 	subtrees     *subtrees
 	keys         *keyReader
-	natsNodes    *natsnodes.Service
 
 	// for operators
 	accounts   *accountEditor
@@ -145,12 +138,11 @@ func Open(cfg Config) (*Node, error) {
 		HeartbeatTimeout: silence, ElectionTimeout: silence, LeaseTimeout: silence / 10 * 9,
 		ID: cfg.ID, Listen: cmp.Or(cfg.Peer, "127.0.0.1:0"), Listener: cfg.PeerListener, Dir: cfg.Dir, TLS: cfg.PeerTLS,
 		Members: cfg.Members, Join: cfg.Join, Observer: cfg.Observer, GiveUp: cfg.GiveUp, Level: FeatureLevel, Serves: cfg.Serves,
-		LowSpace: cfg.MinFree, OtherShortage: n.room.stopsOlder, Pause: n.room.pause, SnapshotBytes: cfg.SnapshotBytes, LeaveTime: cfg.LeaveTime,
+		LowSpace: cfg.MinFree, Pause: n.room.pause, SnapshotBytes: cfg.SnapshotBytes, LeaveTime: cfg.LeaveTime,
 		SnapshotThreshold: cfg.SnapshotEntries, SnapshotInterval: cfg.SnapshotInterval, TrailingLogs: cfg.SnapshotTrailing,
-		SegmentSize: cfg.SegmentSize, Disk: cfg.Disk, Now: cfg.Now, Stamp: n.store.ClockRecord, Answer: n.answer, Link: cfg.Link,
-		Pods: cfg.Pods, Mark: newMark, Decide: machine{n}.answerLeases, Outage: n.leadership.hopeless,
-		Clients: n.connections.tellClients, OnShortage: cfg.OnShortage, OnSync: cfg.Timings.Sync, OnSnapshot: cfg.Timings.Snapshot,
-		Denials: func() []byte { return encodeDenials(n.door) }, Frontends: n.frontends.Answer, Vitals: cfg.Vitals, Revisions: n.revisions.Answer,
+		SegmentSize: cfg.SegmentSize, Disk: cfg.Disk, Now: cfg.Now, Stamp: n.store.ClockRecord, Calls: questions(n), Link: cfg.Link,
+		Pods: cfg.Pods, Decide: machine{n}.answerLeases, Outage: n.leadership.hopeless,
+		OnShortage: cfg.OnShortage, OnSync: cfg.Timings.Sync, OnSnapshot: cfg.Timings.Snapshot,
 		OpenOthers: func(accepts func(string) bool) error { return n.openChanges(ctx, accepts) },
 		Cipher:     cfg.Cipher, ScrubInterval: cfg.ScrubInterval, OnJoin: n.control.Joined, Logger: cfg.Logger.With("room", "replica"),
 	}, machine{n})
@@ -181,7 +173,7 @@ func (n *Node) openChanges(ctx context.Context, accepts func(key string) bool) e
 func (n *Node) start(ctx context.Context) {
 	for _, run := range []func(context.Context){
 		n.opener.leases.Run, n.chores.run, n.levels.raiseNewCluster, n.migration.Run, n.reconfig.GiveVotes, n.room.run,
-		n.gate.Run, n.backpressure.Run, n.natsNodes.Run, n.lastBackup.Run, n.ends.chooser.Run, n.revisions.Fetch, n.outages.run,
+		n.gate.Run, n.backpressure.Run, n.lastBackup.Run, n.ends.chooser.Run, n.revisions.Fetch, n.outages.run,
 	} {
 		n.background.Go(func() { run(ctx) })
 	}
@@ -205,35 +197,4 @@ func (n *Node) Close() error {
 	n.backups.Close()
 	n.door.Close()
 	return errors.Join(err, n.dir.close())
-}
-
-// answer passes the question of another member to the part that knows the answer.
-func (n *Node) answer(ctx context.Context, text string) string {
-	switch kind, body := question.Split(text); kind {
-	case question.GetPositions:
-		return n.resume.AnswerGet(ctx, body)
-	case question.StorePositions:
-		n.resume.AnswerStore(body)
-	case question.EnsembleLink:
-		return n.migration.AnswerLink()
-	case question.Permit:
-		n.backpressure.Receive(body, time.Now())
-	case question.FrontendIdentities:
-		return natsnodes.Answer
-	case question.LastBackup:
-		return n.lastBackup.Answer(body)
-	case question.Memory:
-		return n.room.answerOlder(body)
-	case question.Audited:
-		return n.ends.chooser.Answer(body)
-	case question.SingleWrites:
-		n.share.Receive()
-	case question.Demands:
-		n.spaceShare.Receive(body)
-	case question.HandOver:
-		return n.proposer.handover.Answer(ctx, body)
-	case question.Room:
-		return n.room.answer(body)
-	}
-	return ""
 }

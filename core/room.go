@@ -2,7 +2,9 @@ package core
 
 import (
 	"context"
+	"errors"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -36,8 +38,6 @@ type roomWatcher struct {
 	own      atomic.Pointer[capacity.Condition] // never nil
 	members  atomic.Pointer[[]sdk.Member]       // of the log: the state of a paused node may have none. Never nil
 	hadSpace atomic.Pointer[time.Time]          // when the disk last had enough space; never nil
-	older    atomic.Bool                        // a member runs a release that cannot pause
-	unknown  atomic.Bool                        // a member has not answered yet, so it may run such a release
 }
 
 func newRoomWatcher(id string, l log, memory *memoryGuard, leadership *leadership, logger *slog.Logger) *roomWatcher {
@@ -123,9 +123,7 @@ func (w *roomWatcher) pause() replica.Pause {
 type exchange struct {
 	told     capacity.Condition
 	at       time.Time
-	failures int  // in a row
-	answered bool // ever
-	older    bool // the member runs a release that does not know question.Room
+	failures int // in a row
 }
 
 // exchangeAll exchanges conditions with each other member for which that is due, and waits for the answers.
@@ -148,16 +146,9 @@ func (w *roomWatcher) exchangeAll(ctx context.Context, exchanges map[string]*exc
 		}
 	}
 	asking.Wait()
-	older, unknown := false, false
-	for id, e := range exchanges {
-		if slices.ContainsFunc(members, func(m sdk.Member) bool { return m.ID == id }) {
-			older, unknown = older || e.older, unknown || !e.answered
-		} else {
-			delete(exchanges, id)
-		}
-	}
-	w.older.Store(older)
-	w.unknown.Store(unknown)
+	maps.DeleteFunc(exchanges, func(id string, _ *exchange) bool {
+		return !slices.ContainsFunc(members, func(m sdk.Member) bool { return m.ID == id })
+	})
 }
 
 // conditionFor returns what this node tells a member.
@@ -170,19 +161,15 @@ func (w *roomWatcher) conditionFor(member string) capacity.Condition {
 func (w *roomWatcher) exchange(ctx context.Context, member string, own capacity.Condition, e *exchange) {
 	e.told, e.at = own, time.Now()
 	answer, err := question.Ask(ctx, w.log, member, question.Room, append(own.Append(nil), w.id...))
-	theirs, _, known := capacity.ParseCondition([]byte(answer))
-	if err == nil && !known {
-		answer, err = question.Ask(ctx, w.log, member, question.Memory, append(w.reportForOlder().Append(nil), w.id...))
-		theirs.Report, _, _ = capacity.Parse([]byte(answer)) // releases before 0.3.0 have no limit
-		theirs.Older = true
-	}
-	if err != nil {
-		if e.failures++; e.failures >= downAfter {
+	theirs, _, ok := capacity.ParseCondition(answer)
+	if err != nil || !ok {
+		e.failures++
+		if e.failures >= downAfter {
 			w.gate.SetDown(member)
 		}
 		return
 	}
-	e.failures, e.answered, e.older = 0, true, theirs.Older
+	e.failures = 0
 	w.learn(member, theirs)
 }
 
@@ -201,34 +188,11 @@ func (w *roomWatcher) learn(member string, c capacity.Condition) {
 
 // answer answers question.Room. The body has the capacity.Condition of another member and its id, and the answer has the
 // condition of this node.
-func (w *roomWatcher) answer(body []byte) string {
+func (w *roomWatcher) answer(_ context.Context, body []byte) ([]byte, error) {
 	theirs, member, ok := capacity.ParseCondition(body)
-	if ok {
-		w.learn(string(member), theirs)
+	if !ok {
+		return nil, errors.New("the condition of the member cannot be read")
 	}
-	return string(w.conditionFor(string(member)).Append(nil))
-}
-
-// answerOlder answers question.Memory in the same way, with a capacity.Report.
-func (w *roomWatcher) answerOlder(body []byte) string {
-	if report, member, ok := capacity.Parse(body); ok {
-		w.learn(string(member), capacity.Condition{Report: report, Older: true})
-	}
-	return string(w.reportForOlder().Append(nil))
-}
-
-// reportForOlder returns the report for a member of release 0.3.0, which refuses writes at the smallest capacity of a
-// voter. A node that may pause reports the capacity of the cluster.
-func (w *roomWatcher) reportForOlder() capacity.Report {
-	own, s := w.own.Load().Report, w.gate.State()
-	if own.Limit == 0 || s.Member != "" && s.Capacity <= own.Now {
-		return own
-	}
-	return capacity.Report{Limit: s.Limit, Now: s.Capacity, Steady: s.Capacity}
-}
-
-// stopsOlder reports whether members of an earlier release must be told that a disk is full. That is the only way to make
-// them refuse the writes of their clients.
-func (w *roomWatcher) stopsOlder() bool {
-	return w.older.Load() && w.gate.Full() || (w.older.Load() || w.unknown.Load()) && w.gate.LowDisk()
+	w.learn(string(member), theirs)
+	return w.conditionFor(string(member)).Append(nil), nil
 }

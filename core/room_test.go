@@ -1,7 +1,6 @@
 package core
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,8 +13,6 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
-	"github.com/grove-coordination/grove/core/internal/capacity"
-	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	"github.com/grove-coordination/grove/sdk"
@@ -429,47 +426,4 @@ func TestSnapshotMustFitTheDisk(t *testing.T) {
 		sick.disk.Store(plenty)
 		c.wantHealthy()
 	})
-}
-
-// olderMembers is a log whose other members run release 0.3.0, and have no memory limit.
-type olderMembers struct {
-	log
-	told atomic.Pointer[capacity.Report]
-}
-
-func (o *olderMembers) Ask(_ context.Context, _, text string, _ time.Duration) (string, error) {
-	kind, body := question.Split(text)
-	if report, _, ok := capacity.Parse(body); kind == question.Memory && ok {
-		o.told.Store(&report)
-		return string(capacity.Report{}.Append(nil)), nil
-	}
-	return "", nil
-}
-
-// Members of release 0.3.0 refuse writes when any voter reports a shortage. So a member reports one only if it cannot
-// pause.
-func TestWhatOlderMembersAreTold(t *testing.T) {
-	for size, stops := range map[int]bool{2: true, 3: false} {
-		older := new(olderMembers)
-		w := wired(t, Config{Memory: roomFor(mib)}, older).room
-		list := []sdk.Member{{ID: "n1"}, {ID: "n2"}, {ID: "n3"}}[:size]
-		w.members.Store(&list)
-		w.gate.SetMembers(list)
-		own := capacity.Condition{Report: w.own.Load().Report}
-		w.gate.SetCondition("n1", own)
-		for range 2 {
-			w.exchangeAll(t.Context(), make(map[string]*exchange))
-		}
-		if told := *older.told.Load(); w.stopsOlder() || (told.Now == mib) != stops {
-			t.Errorf("%d members with room: stops them %v, tells %+v", size, w.stopsOlder(), told)
-		}
-		if w.gate.SetData(2 * mib); w.stopsOlder() != stops || !w.pause().Overfull {
-			t.Errorf("%d members, little memory: stops them %v, %+v", size, w.stopsOlder(), w.pause())
-		}
-		own.DiskLow = true
-		w.gate.SetData(0)
-		if w.gate.SetCondition("n1", own); w.stopsOlder() != stops || (w.pause().Why == replica.LittleSpace) == stops {
-			t.Errorf("%d members, little disk space: stops them %v, %+v", size, w.stopsOlder(), w.pause())
-		}
-	}
 }

@@ -14,7 +14,6 @@ import (
 
 // shortage tells whether the cluster lacks disk space or memory.
 type shortage struct {
-	log     log
 	memory  *memoryGuard
 	minFree uint64 // Config.MinFree
 }
@@ -41,8 +40,8 @@ func (s shortage) stopsFollowing() error {
 	return nil
 }
 
-// lowSpace reports whether no majority has disk space, or a voter that cannot pause has none.
-func (s shortage) lowSpace() bool { return s.memory.gate.LowDisk() || s.log.LowSpace() }
+// lowSpace reports whether no majority has disk space.
+func (s shortage) lowSpace() bool { return s.memory.gate.LowDisk() }
 
 // isPause reports whether a trouble is a shortage.
 func isPause(t replica.Trouble) bool { return t == replica.LittleSpace || t == replica.LittleMemory }
@@ -82,8 +81,6 @@ func (s shortage) spaceWarning(log replica.Status) []string {
 		return []string{fmt.Sprintf("only %d MiB of the disk are free: %s", free>>20, sdk.OnlyDeletes)}
 	case low != "":
 		return []string{low + " has little disk space, and no majority has enough: " + sdk.OnlyDeletes}
-	case s.log.LowSpace() && !s.memory.gate.Full(): // full memory is reported as a full disk, to stop older members
-		return []string{"another member has little disk space: " + sdk.OnlyDeletes}
 	case free > 0 && free < 2*least && len(log.Members) > 2:
 		return []string{fmt.Sprintf("only %d MiB of the disk are free: below %d MiB this server pauses", free>>20, least>>20)}
 	case free > 0 && free < 2*least:

@@ -450,3 +450,22 @@ func TestSlowReaderHoldsOnlyTheLoudSpace(t *testing.T) {
 		}
 	})
 }
+
+// The notices between members grow with the number of busy spaces. However many there are, a space that writes through all
+// members gets no more than its equals, which use one.
+func TestSpaceThatUsesAllMembersGainsNothingAmongManySpaces(t *testing.T) {
+	for _, count := range []int{3, 6} {
+		simulate(t, func(t *testing.T) {
+			c := openSharedCluster(t, testShareRate, "n1", "n2", "n3")
+			loads := make([]writeLoad, count)
+			for i := range loads {
+				space := fmt.Sprint("team", i)
+				c.addSpace(space, 1)
+				loads[i] = writeLoad{account: space, sessions: 3, inFlight: 8, op: set("/"+space, "x")}
+			}
+			loads[0].members = []int{0, 1, 2}
+			rates := c.rates(time.Second, loads...)
+			checkNear(t, fmt.Sprintf("the first of %d spaces : the last", count), rates[0]/rates[count-1], 1)
+		})
+	}
+}

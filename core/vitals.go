@@ -8,6 +8,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/changelog"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/internal/revisions"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica/disk"
@@ -55,9 +56,17 @@ func VerifyChangeLog(dir string, cipher disk.Cipher, snapshot int64) error {
 	return cmp.Or(changelog.Verify(dir, cipher, snapshot), revisions.Verify(dir, cipher, snapshot))
 }
 
-// VitalsOf returns the result of Config.Vitals on another member. A member of release 0.2.0 or before answers nothing.
+// VitalsOf returns the result of Config.Vitals on another member.
 func (n *Node) VitalsOf(ctx context.Context, member string) ([]byte, error) {
-	return n.log.Vitals(ctx, member)
+	return n.log.Call(ctx, member, question.Vitals, nil)
+}
+
+// answerVitals answers question.Vitals.
+func (c *Config) answerVitals(context.Context, []byte) ([]byte, error) {
+	if c.Vitals == nil {
+		return nil, nil
+	}
+	return c.Vitals(), nil
 }
 
 // ACL returns the ACL of a path in this node's tree, or nil if the path does not exist. It checks no permission.

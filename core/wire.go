@@ -20,7 +20,6 @@ import (
 	"github.com/grove-coordination/grove/core/internal/leasetime"
 	"github.com/grove-coordination/grove/core/internal/login"
 	"github.com/grove-coordination/grove/core/internal/migrate"
-	"github.com/grove-coordination/grove/core/internal/natsnodes"
 	"github.com/grove-coordination/grove/core/internal/reconfig"
 	"github.com/grove-coordination/grove/core/internal/resume"
 	"github.com/grove-coordination/grove/core/internal/revisions"
@@ -54,7 +53,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.keys = newKeyReader(n.store, n.revisions)
 	n.wireShares()
 	n.feeds, n.subtrees = &feedReaders{store: n.store, files: n.changes, share: n.share, outage: &n.leadership.outage}, newSubtrees(n.store)
-	n.shortage = shortage{log: n.log, memory: n.memory, minFree: cfg.MinFree}
+	n.shortage = shortage{memory: n.memory, minFree: cfg.MinFree}
 	n.wireAccounts(ctx)
 	n.wireOperators(ctx)
 
@@ -80,9 +79,6 @@ func wire(ctx context.Context, cfg Config) *Node {
 	if cfg.CloseRoot {
 		n.opener.root = &rootCloser{store: n.store, logger: n.logger, open: n.opener.openAsSuperuser, turn: make(chan struct{}, 1)}
 	}
-	n.natsNodes = natsnodes.New(natsnodes.Config{
-		ID: cfg.ID, Peers: n.log, Store: n.store, Leads: func() bool { return n.leadership.OwnTerm() != 0 }, Open: n.Open, Logger: n.logger,
-	})
 	n.wireChores(ctx)
 	n.wireEnds(state)
 	n.store.Update(func(m *fsm.Machine) { m.Observe(replies{n}, machine{n}) })
@@ -151,13 +147,7 @@ func (n *Node) wireOperators(ctx context.Context) {
 	n.levels = &levelRaiser{
 		log: n.log, store: n.store, proposer: n.proposer, leadership: n.leadership, running: ctx, elected: make(signal, 1),
 	}
-	n.frontends = &frontends.Service{
-		ID: cfg.ID, Local: cfg.Frontends,
-		Ask: func(ctx context.Context, id string, request []byte) ([]byte, error) {
-			return n.log.AskFrontends(ctx, id, request)
-		},
-		Members: memberIDs,
-	}
+	n.frontends = &frontends.Service{ID: cfg.ID, Local: cfg.Frontends, Peers: n.log, Members: memberIDs}
 	n.control = control.New(n.store, control.Services{
 		Members: n.reconfig, RaiseLevel: n.levels.raise, Migrate: n.migration.Handle, Backup: n.backups.Handle, Frontends: n.frontends.Handle,
 		Access: n.accounts.handle, MoveLeader: n.moveLeader,

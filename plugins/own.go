@@ -7,11 +7,6 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// identityChecker is a host that may withhold a frontend's identity for a time.
-type identityChecker interface {
-	CheckFrontendIdentity(ctx context.Context, id sdk.Identity) error
-}
-
 // ownKinds are the operations on a single node that a frontend's own session may send.
 var ownKinds = []sdk.OpKind{
 	sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL, sdk.OpSetData, sdk.OpDelete, sdk.OpSetACL, sdk.OpCheck,
@@ -22,11 +17,6 @@ var ownKinds = []sdk.OpKind{
 // openOwn opens a session for the frontend itself, which has the identity frontend:NAME. The session passes every ACL, so
 // that neither a closed parent nor a node of a client can lock the frontend out. It can reach only the frontend's own nodes.
 func (l *limited) openOwn(ctx context.Context, login sdk.Login, id sdk.Identity) (sdk.Session, error) {
-	if host, ok := l.Host.(identityChecker); ok {
-		if err := host.CheckFrontendIdentity(ctx, id); err != nil {
-			return nil, err
-		}
-	}
 	login.Identities = append(slices.Clip(login.Identities), sdk.Super)
 	session, err := l.Host.Open(ctx, login)
 	if err != nil {

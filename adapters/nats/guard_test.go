@@ -76,17 +76,17 @@ func TestElectionBelowAClosedRoot(t *testing.T) {
 	second.stop()
 }
 
-// upgrading is a member of a cluster that has one of release 0.2.0, until done is set.
+// upgrading is a server that withholds the adapter's identity until done is set, as one of release 0.4.0 can.
 type upgrading struct {
 	*core.Node
 	done atomic.Bool
 }
 
-func (u *upgrading) CheckFrontendIdentity(context.Context, sdk.Identity) error {
-	if !u.done.Load() {
-		return sdk.CodeNoAuth
+func (u *upgrading) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
+	if !u.done.Load() && slices.Contains(login.Identities, sdk.Identity{Scheme: sdk.SchemeFrontend, ID: "nats"}) {
+		return nil, sdk.CodeNoAuth
 	}
-	return nil
+	return u.Node.Open(ctx, login)
 }
 
 // The nodes stay open during an upgrade. Then the publisher closes them, and removes the lock that a client has taken.

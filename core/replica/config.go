@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/types"
 
+	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/peer"
@@ -54,10 +55,6 @@ type Config struct {
 	// be nil.
 	OnJoin func(cluster.Member, error)
 
-	// OtherShortage reports whether the node tells the leader that its disk has little space. That is the only way to make
-	// members of releases up to 0.3.0 accept only deletes; see Log.LowSpace. Nil: never.
-	OtherShortage func() bool
-
 	// Pause returns how the node protects itself from a lack of disk space or memory. It is called before each batch of
 	// entries, also while Open runs, and must not wait. Nil: the node never pauses.
 	Pause func() Pause
@@ -69,24 +66,11 @@ type Config struct {
 	// called.
 	OnSync, OnSnapshot func(time.Duration)
 
-	// Answer answers a question of another member, see Log.Ask. It may be called before Open has returned. Nil: the answer
-	// is empty.
-	Answer func(ctx context.Context, question string) (answer string)
+	// Calls answers Log.Call of another member. A handler may be called before Open has returned.
+	Calls question.Handlers
 
 	// Link serves a connection that another member has opened with Log.Link, until it ends. Nil: it is closed.
 	Link func(net.Conn)
-
-	// Clients tells a member that has called Log.Clients who the clients of this node are. Nil: it tells nothing.
-	Clients func() []byte
-
-	// Denials answers Log.Denials of another member; nil: the answer is empty.
-	Denials func() []byte
-	// Vitals answers Log.Vitals of another member; nil: the answer is empty.
-	Vitals func() []byte
-	// Frontends answers Log.AskFrontends of another member; nil: the answer is empty.
-	Frontends func(request []byte) []byte
-	// Revisions answers Log.AskRevisions of another member; nil: the answer is empty.
-	Revisions func(request []byte) []byte
 
 	TLS      *tls.Config  // for incoming and outgoing connections; nil: plain
 	Logger   *slog.Logger // default slog.Default
@@ -118,9 +102,6 @@ type Config struct {
 	// record: nothing is added.
 	Stamp func() []byte
 
-	// Mark makes a record that changes nothing and differs from all others. Log.Sync proposes it to a leader of an earlier
-	// release.
-	Mark func() []byte
 	// Decide answers Log.AskLeader on the leader of a term. It may not keep the question.
 	Decide func(ctx context.Context, term uint64, question []byte) ([]byte, error)
 
@@ -128,9 +109,15 @@ type Config struct {
 	// and the snapshots are written by the libraries and do not use it.
 	Disk disk.FileSystem
 
-	metaStore    types.MetaStore                                      // for tests: replaces the file with the term and the vote
-	wrapAppend   func(to raft.ServerID, send peer.Append) peer.Append // for tests, see peer.Transport
-	tuneHandlers func(*peer.Handlers)                                 // for tests
+	// Programs for earlier releases set these. All may be nil.
+	Answer                   func(ctx context.Context, question string) (answer string) // answers Log.Ask
+	Clients, Denials, Vitals func() []byte                                              // answer the questions of these names, unless Calls has them
+	Frontends, Revisions     func(request []byte) []byte                                // likewise
+	OtherShortage            func() bool                                                // see Log.LowSpace
+	Mark                     func() []byte                                              // is never called
+
+	metaStore  types.MetaStore                                      // for tests: replaces the file with the term and the vote
+	wrapAppend func(to raft.ServerID, send peer.Append) peer.Append // for tests, see peer.Transport
 }
 
 func (c *Config) applyDefaultsAndValidate() error {
@@ -146,6 +133,9 @@ func (c *Config) applyDefaultsAndValidate() error {
 	for i, m := range c.Members {
 		if m.ID == "" || m.Addr == "" {
 			return fmt.Errorf("member %v needs an id and an address", m)
+		}
+		if max(len(m.ID), len(m.Addr)) > cluster.MaxText {
+			return fmt.Errorf("member %v: id and address may have at most %d bytes", m, cluster.MaxText)
 		}
 		if slices.ContainsFunc(c.Members[:i], func(o cluster.Member) bool { return o.ID == m.ID || o.Addr == m.Addr }) {
 			return fmt.Errorf("member %v has the id or the address of another member", m)

@@ -32,7 +32,7 @@
 //	watchdog    watchdog.go    find troubles
 //	copier      repair.go      copy the state of the leader
 //	pauser      pause.go       halt and resume a node without room
-//	space       space.go       measure the disk, and tell the leader
+//	space       space.go       measure the disk
 //	scrubber    scrub.go       find and repair damage
 //	donor       lost.go        give entries to a member that has lost its own
 //	notices     stopnotice.go  tell the other members of a stop and a start
@@ -88,7 +88,7 @@
 //
 // # Goroutines
 //
-// The router, the reporter, the watchdog, the copier and the pauser have one each; space and the scrubber have two. Only the
+// The router, the reporter, the watchdog, the copier, the pauser and space have one each; the scrubber has two. Only the
 // router's calls Machine.Lead, Follow and Lost. One more applies entries early, and one takes a snapshot when the log has
 // grown. Those of the other packages are described there. [Log.Close] ends all of them, except for one
 // that waits for an entry that raft has forgotten after a disk failure (hashicorp/raft, issue 498).

@@ -134,7 +134,7 @@ func TestFollowerCommitsNothingBehindAMessage(t *testing.T) {
 			Term:      next.log.raft.CurrentTerm(), PrevLogEntry: common, PrevLogTerm: term, LeaderCommitIndex: common + 1,
 		}
 		var resp raft.AppendEntriesResponse
-		err := next.log.transport.NetworkTransport.AppendEntries(raft.ServerID(old.cfg.ID), raft.ServerAddress(simnet.Addr(old.cfg.ID)), req, &resp)
+		err := next.log.transport.NetworkTransport.AppendEntries(raft.ServerID(old.cfg.ID), named(old.place().Server()), req, &resp)
 		if pass(time.Millisecond); err != nil || !resp.Success || !slices.Equal(old.state(), []string{"a"}) {
 			t.Errorf("the old leader has %q after the reply %+v: %v", old.state(), resp, err)
 		}

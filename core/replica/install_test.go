@@ -108,7 +108,7 @@ func (n *testNode) sendSnapshotTo(t *testing.T, to *testNode) {
 	}
 	var resp raft.InstallSnapshotResponse
 	id, addr := raft.ServerID(to.cfg.ID), raft.ServerAddress(simnet.Addr(to.cfg.ID))
-	if err := n.log.transport.NetworkTransport.InstallSnapshot(id, addr, &req, &resp, content); err != nil || !resp.Success {
+	if err := n.log.transport.NetworkTransport.InstallSnapshot(id, named(raft.Server{ID: id, Address: addr}), &req, &resp, content); err != nil || !resp.Success {
 		t.Errorf("reply %+v, %v, want success", resp, err)
 	}
 }

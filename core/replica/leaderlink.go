@@ -20,11 +20,10 @@ type leaderLink struct {
 	ctx     context.Context // ends with close
 	cancel  context.CancelFunc
 
-	turn           chan struct{}      // of capacity one: held during a report, and guards all below
-	stream         *peer.ReportStream // nil before the first report, and after an error
-	earlierRelease bool               // the leader has no report streams
-	forwarded      uint64             // of the last confirmation
-	moved          time.Time          // when the stream of records was last seen to work
+	turn      chan struct{}      // of capacity one: held during a report, and guards all below
+	stream    *peer.ReportStream // nil before the first report, and after an error
+	forwarded uint64             // of the last confirmation
+	moved     time.Time          // when the stream of records was last seen to work
 }
 
 func newLeaderLink(port *peer.Port, leader leaderInfo, records *peer.Forwarder) *leaderLink {
@@ -48,8 +47,8 @@ func (k *leaderLink) closeStream() {
 	}
 }
 
-// confirm sends a report, and returns the index of an entry that the leader has.
-func (k *leaderLink) confirm(ctx context.Context, report []byte) (index uint64, earlierRelease bool, err error) {
+// confirm sends a report, and returns the index of an entry that the leader has applied.
+func (k *leaderLink) confirm(ctx context.Context, report []byte) (index uint64, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(k.ctx, cancel)()
@@ -57,22 +56,17 @@ func (k *leaderLink) confirm(ctx context.Context, report []byte) (index uint64, 
 	case k.turn <- struct{}{}:
 		defer func() { <-k.turn }()
 	case <-ctx.Done():
-		return 0, false, ErrNoLeader
+		return 0, ErrNoLeader
 	}
 	if !k.records.Ready() {
-		return 0, false, ErrNoLeader
+		return 0, ErrNoLeader
 	}
-	if k.stream == nil && !k.earlierRelease {
-		k.stream, err = k.port.DialReports(ctx, k.leader, k.term)
-		k.earlierRelease = errors.Is(err, peer.ErrNoReportStreams)
+	if k.stream == nil {
+		if k.stream, err = k.port.DialReports(ctx, k.leader, k.term); err != nil {
+			return 0, err
+		}
 	}
-	switch {
-	case k.earlierRelease:
-		index, err = k.askEarlierRelease(ctx, report)
-	case err == nil:
-		index, err = k.send(ctx, report)
-	}
-	return index, k.earlierRelease, err
+	return k.send(ctx, report)
 }
 
 // send sends a report on the stream. It breaks the route if the leader has got no byte of the waiting records for some time.
@@ -92,17 +86,4 @@ func (k *leaderLink) send(ctx context.Context, report []byte) (index uint64, err
 		return 0, errRecordsStuck
 	}
 	return c.Applied, nil
-}
-
-// askEarlierRelease sends a report on the stream of records, and asks the leader for the end of its log.
-func (k *leaderLink) askEarlierRelease(ctx context.Context, report []byte) (index uint64, err error) {
-	if len(report) > 0 && !k.records.Report(report) {
-		return 0, ErrNoLeader
-	}
-	question := peer.Request{Kind: peer.RequestProgress, Cluster: k.port.Cluster(), Member: cluster.Member{ID: k.leader.ID}}
-	reply, err := k.port.AskMember(ctx, k.leader, question, peer.QuickReply)
-	if err == nil && reply.Kind != peer.Done {
-		err = errors.New(reply.Text)
-	}
-	return reply.Value, err
 }

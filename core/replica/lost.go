@@ -166,25 +166,19 @@ type logEnd struct {
 // logEndFormat is the text of a reply to peer.RequestLogEnd.
 const logEndFormat = "%d %t"
 
-// endOf asks a member where its log ends. A member of an earlier release does not tell the term. It counts only if it
-// leads, which it shows by refusing the request: the others name the leader.
+// endOf asks a member where its log ends.
 func (s *sourceSearch) endOf(ctx context.Context, m cluster.Member) (end logEnd, err error) {
 	request := peer.Request{Kind: peer.RequestLogEnd, Cluster: s.loss.Cluster, Member: cluster.Member{ID: m.ID}}
 	reply, err := s.port.AskAt(ctx, m, request, peer.QuickReply)
-	switch {
-	case err != nil:
+	if err != nil {
 		return end, err
-	case reply.Kind == peer.Done:
-		end.index = reply.Value
-		_, err = fmt.Sscanf(reply.Text, logEndFormat, &end.term, &end.leads)
-		return end, err
-	case reply.Kind == peer.Refused:
-		request.Kind = peer.RequestProgress
-		if reply, err = s.port.AskAt(ctx, m, request, peer.QuickReply); err == nil && reply.Kind == peer.Done && reply.Value > 0 {
-			return logEnd{term: s.loss.Term + 1, index: reply.Value, leads: true}, nil
-		}
 	}
-	return end, errors.Join(err, peer.ErrNoLeader)
+	if reply.Kind != peer.Done {
+		return end, peer.ErrNoLeader
+	}
+	end.index = reply.Value
+	_, err = fmt.Sscanf(reply.Text, logEndFormat, &end.term, &end.leads)
+	return end, err
 }
 
 // errLostEntries is why a node does not campaign.

@@ -5,6 +5,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/membership"
 )
@@ -56,35 +57,10 @@ func (l *Log) Survey(ctx context.Context, within time.Duration) []membership.Sta
 	return l.members.Survey(ctx, within)
 }
 
-// Ask puts a question to Config.Answer of another member; see membership.Node.Ask. Releases without it refuse.
-func (l *Log) Ask(ctx context.Context, id, question string, within time.Duration) (answer string, err error) {
-	return l.members.Ask(ctx, id, question, within)
+// Call puts a question to Config.Calls of another member; see peer.Port.Call.
+func (l *Log) Call(ctx context.Context, id string, name question.Name, body []byte) ([]byte, error) {
+	return l.members.Call(ctx, id, name, body)
 }
 
-// Link opens a connection to Config.Link of another member; see membership.Node.Link. Releases without it close it.
+// Link opens a connection to Config.Link of another member; see membership.Node.Link.
 func (l *Log) Link(ctx context.Context, id string) (net.Conn, error) { return l.members.Link(ctx, id) }
-
-// Clients asks another member for its Config.Clients. Releases without it answer nothing.
-func (l *Log) Clients(ctx context.Context, id string) ([]byte, error) {
-	return l.members.Clients(ctx, id)
-}
-
-// Denials asks another member for its Config.Denials. Releases without it answer nothing.
-func (l *Log) Denials(ctx context.Context, id string) ([]byte, error) {
-	return l.members.Denials(ctx, id)
-}
-
-// Vitals asks another member for its Config.Vitals. Releases without it answer nothing.
-func (l *Log) Vitals(ctx context.Context, id string) ([]byte, error) {
-	return l.members.Vitals(ctx, id)
-}
-
-// AskFrontends passes a request to Config.Frontends of another member. Releases without it answer nothing.
-func (l *Log) AskFrontends(ctx context.Context, id string, request []byte) ([]byte, error) {
-	return l.members.AskFrontends(ctx, id, request)
-}
-
-// AskRevisions passes a request to Config.Revisions of another member; see peer.Port.AskRevisions.
-func (l *Log) AskRevisions(ctx context.Context, id string, request []byte) ([]byte, error) {
-	return l.members.AskRevisions(ctx, id, request)
-}

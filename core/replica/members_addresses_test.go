@@ -245,12 +245,15 @@ func TestCandidatesWithOneAddressGetOneVote(t *testing.T) {
 				LastLogIndex: 1000, LastLogTerm: term, LeadershipTransfer: true, // so that the current leader does not matter
 			}
 			var resp raft.RequestVoteResponse
-			if err := candidate.log.transport.NetworkTransport.RequestVote(voter.ID, voter.Address, req, &resp); err != nil || resp.Granted != (i == 0) {
+			if err := candidate.log.transport.NetworkTransport.RequestVote(voter.ID, named(voter), req, &resp); err != nil || resp.Granted != (i == 0) {
 				t.Errorf("candidate %d: granted %v, %v", i+1, resp.Granted, err)
 			}
 		}
 	})
 }
+
+// named returns the address with which raft's own transport opens a named connection to a member.
+func named(s raft.Server) raft.ServerAddress { return s.Address + " " + raft.ServerAddress(s.ID) }
 
 func copyFolder(t *testing.T, to, from string) {
 	t.Helper()

@@ -165,33 +165,6 @@ func TestFoundersWaitForAgreement(t *testing.T) {
 	})
 }
 
-// One founder answers like release 0.2.0. The cluster gets the id that this release computes, and its level.
-func TestFounderOfAnEarlierRelease(t *testing.T) {
-	t.Parallel()
-	for old := range 3 {
-		inBubble(t, 3, func(c *Config) { c.Level = 3 }, func(t *testing.T, c *testNodes) {
-			c.uninstall()
-			list := cluster.NewID(c.nodes[0].cfg.Members)
-			defer c.pretend(c.nodes[old], list, func(r peer.Request) peer.Reply {
-				switch r.Kind {
-				case peer.RequestHasData:
-					return peer.Reply{Kind: peer.Done}
-				case peer.RequestLevel:
-					return peer.Reply{Kind: peer.Done, Value: 2}
-				}
-				return peer.Reply{Kind: peer.NotLeader}
-			})()
-			for _, n := range slices.Delete(slices.Clone(c.nodes), old, old+1) {
-				c.start(n)
-			}
-			c.settle()
-			if leader, _ := c.leader(); c.id() != list || leader.log.FoundingLevel() != 2 {
-				t.Errorf("id %v and founding level %d, want %v and 2", c.id(), leader.log.FoundingLevel(), list)
-			}
-		})
-	}
-}
-
 // A cluster of an earlier release has the hash of its list as its id. It keeps the id, has no founding level, and takes
 // back a member that has lost its data.
 func TestClusterOfAnEarlierReleaseKeepsItsID(t *testing.T) {

@@ -1,38 +1,19 @@
 package replica
 
 import (
-	"context"
 	"slices"
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/core/replica/peer"
-	"github.com/grove-coordination/grove/core/replica/raftlog"
 	"github.com/grove-coordination/grove/core/replica/simnet"
 )
-
-// answerLikeRelease3 starts a port that passes requests to the leader, and like 0.3.0 tells no index of an admission.
-func (c *testNodes) answerLikeRelease3(host string, leader *testNode) *peer.Port {
-	answer := func(ctx context.Context, r peer.Request) peer.Reply {
-		reply := leader.log.members.Answer(ctx, r)
-		if r.Kind == peer.RequestRejoin && reply.Kind == peer.Done {
-			reply.Text = ""
-		}
-		return reply
-	}
-	port := peer.NewPort(c.net.Listen(host), nil, peer.Handlers{Answer: answer}, raftlog.New(discard))
-	port.SetCluster(leader.log.members.Cluster())
-	port.Start()
-	return port
-}
 
 // n3 has missed its own removal and that of n2, and counts n2 as a voter. An empty server gets the name n2, and is admitted
 // by a leader that cannot send it the log. If it voted for n3, the two would overwrite what n1 has committed alone.
 func TestAnEmptyServerElectsNoMemberThatMissedItsRemoval(t *testing.T) {
 	t.Parallel()
-	for name, way := range map[string]struct{ added, joins, oldLeader bool }{
+	for name, way := range map[string]struct{ added, joins bool }{
 		"it joins":                      {joins: true},
-		"it joins a leader of 0.3.0":    {joins: true, oldLeader: true},
 		"it is added, and joins":        {added: true, joins: true},
 		"it is added, and has the list": {added: true},
 	} {
@@ -62,10 +43,6 @@ func TestAnEmptyServerElectsNoMemberThatMissedItsRemoval(t *testing.T) {
 				}
 				if way.joins {
 					n2.cfg.Members, n2.cfg.Join = nil, []string{simnet.Addr("n1")}
-				}
-				if way.oldLeader {
-					defer c.answerLikeRelease3("old", n1).Close()
-					n2.cfg.Join = []string{simnet.Addr("old")}
 				}
 				c.start(n3)
 				c.start(n2)

@@ -1,10 +1,8 @@
 package replica
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,20 +12,16 @@ import (
 
 // progress tells how far the state of this node has come in the log. Any goroutine may call it.
 type progress struct {
-	reached atomic.Uint64          // the state has every entry up to this index
-	mark    atomic.Pointer[[]byte] // a record for which a read waits; nil once it is applied
-	watched atomic.Bool            // moved is not nil
+	reached atomic.Uint64 // the state has every entry up to this index
+	watched atomic.Bool   // moved is not nil
 
 	mu    sync.Mutex    // guards moved
 	moved chan struct{} // closed when the state changes; nil while nobody waits
 }
 
-// moveTo notes that the state is that of an entry, and which records it has just got.
-func (p *progress) moveTo(index uint64, records [][]byte) {
+// moveTo notes that the state is that of an entry.
+func (p *progress) moveTo(index uint64) {
 	p.reached.Store(index)
-	if mark := p.mark.Load(); mark != nil && slices.ContainsFunc(records, func(r []byte) bool { return bytes.Equal(r, *mark) }) {
-		p.mark.CompareAndSwap(mark, nil)
-	}
 	if !p.watched.Load() {
 		return
 	}

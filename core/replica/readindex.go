@@ -34,7 +34,6 @@ type reads struct {
 	port       *peer.Port
 	store      *disk.Store
 	fsm        *fsm
-	proposals  *proposals
 	leadership *leadership
 
 	route      atomic.Pointer[readRoute] // nil: no leader. Only the router sets it
@@ -181,9 +180,6 @@ func (r *reads) catchUpWith(route *readRoute) (err error) {
 	} else {
 		index, err = r.askForIndex(route)
 	}
-	if errors.Is(err, peer.ErrNoQuestions) && r.cfg.Mark != nil {
-		return r.passMark(route)
-	}
 	if err != nil {
 		return err
 	}
@@ -218,19 +214,6 @@ func (r *reads) askForIndex(route *readRoute) (uint64, error) {
 		return 0, cmp.Or(err, errBadAnswer)
 	}
 	return binary.BigEndian.Uint64(answer), nil
-}
-
-// passMark puts a record into the log and waits until this node has applied it. A leader of an earlier release needs that.
-func (r *reads) passMark(route *readRoute) error {
-	p, mark := &r.fsm.progress, r.cfg.Mark()
-	p.mark.Store(&mark)
-	defer p.mark.Store(nil)
-	if err := r.proposals.propose(mark); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(route.ctx, staleTimeout) // a snapshot may have replaced the entry
-	defer cancel()
-	return p.await(ctx, func() bool { return p.mark.Load() == nil })
 }
 
 // answer answers the question of a follower on the leader.

@@ -6,12 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/grove-coordination/grove/core/replica/peer"
 )
 
 // sync calls Sync with a limit of time.
@@ -155,25 +152,6 @@ func TestSyncOfAFormerSingleVoter(t *testing.T) {
 		c.net.Cut("n1", "n2")
 		if err := first.sync(time.Second); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("one of two voters returned %v", err)
-		}
-	})
-}
-
-// A leader of an earlier release gets a record, and its followers get heartbeats.
-func TestSyncWithEarlierReleases(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var marks atomic.Int64
-		c := startNodes(t, 3, func(cfg *Config) {
-			cfg.Mark = func() []byte { return fmt.Append(nil, "mark", marks.Add(1)) }
-			cfg.tuneHandlers = func(h *peer.Handlers) { h.Question = nil }
-		})
-		leader, followers := c.leader()
-		c.net.Slow(followers[0].cfg.ID, 50*time.Millisecond)
-		leader.write(t, "a")
-		leader.mustSee(t, "a")
-		followers[0].mustSee(t, "a")
-		if got := c.same(); !slices.Equal(got, []string{"a", "mark1"}) {
-			t.Errorf("the log has %v", got)
 		}
 	})
 }

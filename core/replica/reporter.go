@@ -31,20 +31,17 @@ type reporter struct {
 
 // target is an entry that the leader had at a time.
 type target struct {
-	at     time.Time
-	index  uint64
-	ofRaft bool // it may be one of raft's own entries, which the state machine never gets
+	at    time.Time
+	index uint64
 }
 
 // Confirm passes a report to Machine.Report of the leader, unless it is empty. It returns nil when the leader has got the
-// report, and no other node was elected before the call. It gives up after a few seconds.
-//
-// A leader of an earlier release confirms nothing. Confirm then only checks that it answers, and returns earlierRelease.
+// report, and no other node was elected before the call. It gives up after a few seconds. The first result is always false.
 func (l *Log) Confirm(ctx context.Context, report []byte) (earlierRelease bool, err error) {
 	if len(report) > MaxRecord {
 		return false, ErrTooLarge
 	}
-	return l.reporter.confirm(ctx, report)
+	return false, l.reporter.confirm(ctx, report)
 }
 
 // IsRecent reports whether this node has applied everything that the leader had applied 3 s ago.
@@ -67,24 +64,24 @@ func (r *reporter) run(ctx context.Context) {
 				continue
 			}
 		}
-		_, _ = r.confirm(ctx, nil) // the watchdog notices when confirmations fail
+		_ = r.confirm(ctx, nil) // the watchdog notices when confirmations fail
 	}
 }
 
 // confirm implements Log.Confirm.
-func (r *reporter) confirm(ctx context.Context, report []byte) (earlierRelease bool, err error) {
+func (r *reporter) confirm(ctx context.Context, report []byte) (err error) {
 	t := target{at: time.Now()}
 	if p := r.leadership.proposer.Load(); p != nil {
 		_, err = r.leadership.confirmReport(ctx, r.raft.id, p.term, report)
 	} else if link := r.link.Load(); link != nil {
-		t.index, t.ofRaft, err = link.confirm(ctx, report)
+		t.index, err = link.confirm(ctx, report)
 	} else {
 		err = ErrNoLeader
 	}
 	if err == nil {
 		r.note(t)
 	}
-	return t.ofRaft, err
+	return err
 }
 
 // note takes a confirmation. It forgets the targets that are too old to make the data recent.
@@ -103,8 +100,8 @@ func (r *reporter) note(t target) {
 func (r *reporter) passTargets() {
 	r.targets = slices.DeleteFunc(r.targets, func(t target) bool {
 		applied := r.fsm.newest.Load()
-		if applied == 0 || t.ofRaft { // 0: the state is that of a snapshot
-			applied = max(applied, r.raft.AppliedIndex())
+		if applied == 0 { // the state is that of a snapshot
+			applied = r.raft.AppliedIndex()
 		}
 		if applied >= t.index && t.at.After(r.recent) {
 			r.recent = t.at

@@ -11,7 +11,7 @@ import (
 )
 
 // A node that is stopped on purpose tells the other members. Their logs then show no warnings about it until it has
-// started again. Members of earlier releases refuse the notice, which does no harm.
+// started again.
 
 // noticeTimeout is how long a member may take to answer a notice.
 const noticeTimeout = 300 * time.Millisecond

@@ -161,7 +161,8 @@ func (c *Chooser) settle(ctx context.Context, lines []Line, members []string) (a
 	for _, member := range members {
 		asking.Go(func() {
 			var a answer
-			if text, err := question.Ask(ctx, c.cfg.Peers, member, question.Audited, body); err != nil || json.Unmarshal([]byte(text), &a) != nil {
+			text, err := question.Ask(ctx, c.cfg.Peers, member, question.Audited, body)
+			if err != nil || json.Unmarshal(text, &a) != nil {
 				return
 			}
 			mu.Lock()
@@ -185,15 +186,14 @@ func (c *Chooser) settle(ctx context.Context, lines []Line, members []string) (a
 	return answered
 }
 
-// Answer answers the leader's question.
-func (c *Chooser) Answer(body []byte) string {
+// Answer answers question.Audited.
+func (c *Chooser) Answer(_ context.Context, body []byte) ([]byte, error) {
 	a := answer{Applied: c.cfg.Zxid()} // first, so that the lines up to there are written
-	if json.Unmarshal(body, &a.Written) != nil {
-		return ""
+	if err := json.Unmarshal(body, &a.Written); err != nil {
+		return nil, err
 	}
 	c.mu.Lock()
 	a.Written = slices.DeleteFunc(a.Written, func(zxid int64) bool { return !c.written[zxid] && !c.older[zxid] })
 	c.mu.Unlock()
-	text, _ := json.Marshal(a) // numbers cannot fail
-	return string(text)
+	return json.Marshal(a)
 }

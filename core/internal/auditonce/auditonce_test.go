@@ -23,12 +23,11 @@ type member struct {
 func (m *member) OwnTerm() uint64    { return m.ownTerm.Load() }
 func (m *member) LeaderTerm() uint64 { return m.leaderTerm.Load() }
 
-func (m *member) Ask(_ context.Context, _, text string, _ time.Duration) (string, error) {
+func (m *member) Call(ctx context.Context, _ string, _ question.Name, body []byte) ([]byte, error) {
 	if m.peer.dead.Load() {
-		return "", errors.New("no answer")
+		return nil, errors.New("no answer")
 	}
-	_, body := question.Split(text)
-	return m.peer.Answer(body), nil
+	return m.peer.Answer(ctx, body)
 }
 
 func (m *member) lead() {

@@ -128,13 +128,20 @@ func (s *Service) Wait(ctx context.Context, op *sdk.Op) {
 // Held returns how many writes have had to wait.
 func (s *Service) Held() int64 { return s.held.Load() }
 
-// Receive takes the permit of another member, in the body of a question.Permit.
-func (s *Service) Receive(body []byte, arrived time.Time) {
+// Answer answers question.Permit.
+func (s *Service) Answer(_ context.Context, body []byte) ([]byte, error) {
+	return nil, s.Receive(body, time.Now())
+}
+
+// Receive takes the permit of another member.
+func (s *Service) Receive(body []byte, arrived time.Time) error {
 	var p permit
-	if json.Unmarshal(body, &p) == nil {
-		s.cfg.Store.View(func(state *fsm.State) { s.gate.grant(p, state.Feed, arrived.Add(permitLifetime)) })
-		s.signal()
+	if err := json.Unmarshal(body, &p); err != nil {
+		return err
 	}
+	s.cfg.Store.View(func(state *fsm.State) { s.gate.grant(p, state.Feed, arrived.Add(permitLifetime)) })
+	s.signal()
+	return nil
 }
 
 // Run issues permits and lets them expire, until ctx ends. It sleeps while no reader in the cluster is behind.

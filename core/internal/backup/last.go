@@ -82,9 +82,9 @@ func (l *Last) Record() {
 }
 
 // Answer takes the time that another member knows, and returns the newest one.
-func (l *Last) Answer(body []byte) string {
+func (l *Last) Answer(_ context.Context, body []byte) ([]byte, error) {
 	l.learn(string(body))
-	return l.Time().Format(time.RFC3339)
+	return []byte(l.Time().Format(time.RFC3339)), nil
 }
 
 // Run exchanges the time with the other members until ctx ends: at the start, after a backup, and at intervals for members
@@ -113,14 +113,15 @@ func (l *Last) share(ctx context.Context, at time.Time) {
 			continue
 		}
 		asking.Go(func() {
-			if answer, err := question.Ask(ctx, l.cfg.Peers, id, question.LastBackup, []byte(at.Format(time.RFC3339))); err == nil {
-				l.learn(answer)
+			answer, err := question.Ask(ctx, l.cfg.Peers, id, question.LastBackup, []byte(at.Format(time.RFC3339)))
+			if err == nil {
+				l.learn(string(answer))
 			}
 		})
 	}
 }
 
-// learn takes a time from another member. It ignores other text, such as the empty answer of an earlier release.
+// learn takes a time from another member. It ignores other text.
 func (l *Last) learn(text string) {
 	if at, err := time.Parse(time.RFC3339, text); err == nil && l.advance(at) {
 		l.write()

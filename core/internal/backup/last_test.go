@@ -26,9 +26,10 @@ func TestLastKeepsTheNewestPlausibleTime(t *testing.T) {
 		}
 		want := now.Add(-time.Hour)
 		for _, at := range []time.Time{want, now.Add(-2 * time.Hour), now.Add(24 * time.Hour), {}} {
-			l.Answer([]byte(at.Format(time.RFC3339)))
+			_, _ = l.Answer(t.Context(), []byte(at.Format(time.RFC3339)))
 		}
-		if l.Answer(nil); !l.Time().Equal(want) || !load().Time().Equal(want) {
+		_, _ = l.Answer(t.Context(), nil)
+		if !l.Time().Equal(want) || !load().Time().Equal(want) {
 			t.Errorf("it knows %v, and %v after a restart; want %v", l.Time(), load().Time(), want)
 		}
 		if l.Record(); !load().Time().Equal(now) {

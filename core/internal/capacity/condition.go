@@ -12,7 +12,6 @@ type Condition struct {
 	Halted   bool  // and applies no entries, for lack of memory
 	Spare    bool  // it leads, and does not need the member that it tells
 	Broken   bool  // its disk has failed or hangs, so it applies nothing, however much memory it has
-	Older    bool  // it runs a release that cannot pause, and has told only its Report. This is not sent
 }
 
 func (c *Condition) flags() []*bool {

@@ -36,7 +36,7 @@ type majority struct {
 }
 
 // bestMajority returns the majority of the working voters that has the most room. If no majority works, it returns all
-// voters that answer. It adds the voters that cannot pause.
+// voters that answer.
 func bestMajority(members []member, data int64) majority {
 	var up, working []member
 	voters := 0
@@ -61,11 +61,6 @@ func bestMajority(members []member, data int64) majority {
 				falseFirst(a.DiskLow, b.DiskLow), cmp.Compare(b.capacity(), a.capacity()), cmp.Compare(a.id, b.id))
 		})
 		best = majority{voters: working[:size], works: true}
-	}
-	for _, m := range members {
-		if m.Older && !m.observer && !best.has(m.id) {
-			best.voters = append(best.voters, m)
-		}
 	}
 	return best
 }

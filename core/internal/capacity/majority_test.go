@@ -27,12 +27,12 @@ func gateOf(data int64, described string) *Gate {
 		is := func(word string) bool { return slices.Contains(words, word) }
 		c := Condition{
 			DiskLow: is("disk"), Troubled: is("troubled"), Paused: is("paused") || is("halted"), Halted: is("halted"),
-			Spare: is("spares"), Older: is("older"),
+			Spare: is("spares"),
 		}
 		if bytes, err := strconv.ParseInt(words[0], 10, 64); err == nil {
 			c.Report = Report{Limit: 4 * bytes, Now: bytes, Steady: 2 * bytes}
 		}
-		if !c.Paused && !c.Troubled && !c.Older {
+		if !c.Paused && !c.Troubled {
 			c.Data = data
 		}
 		if g.SetCondition(members[i].ID, c); is("down") {
@@ -102,12 +102,6 @@ func TestWhoPausesAndWhatIsAccepted(t *testing.T) {
 		{members: "100 observer, ok", want: "writes; pauses"},
 		{members: "ok, disk observer, 100 observer", want: "writes"},
 		{members: "disk, ok observer, ok observer", want: "deletes, disk of n1"},
-
-		// A voter of an earlier release cannot pause.
-		{members: "ok, ok, 100 older", want: "deletes, memory of n3"},
-		{members: "ok, ok, 600 older down", want: "writes"},
-		{members: "ok, ok, 600 older down", data: 1200, want: "deletes, memory of n3"},
-		{members: "disk, older, older", want: "writes; pauses"},
 	} {
 		if got := outcome(gateOf(cmp.Or(test.data, 1000), test.members)); got != test.want {
 			t.Errorf("%s: %s, want %s", test.members, got, test.want)

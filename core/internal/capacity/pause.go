@@ -15,14 +15,11 @@ type Pause struct {
 }
 
 // clusterData returns the size of the data at the other members that are up to date. While none is, as during an election,
-// the last size stays. It returns 0 if a member that does not tell its size may have changed the data.
+// the last size stays.
 func clusterData(others []member, last int64) (bytes int64) {
 	for _, m := range others {
 		if m.up {
 			bytes = max(bytes, m.Data)
-		}
-		if m.up && m.Older {
-			last = 0
 		}
 	}
 	return cmp.Or(bytes, last)

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/control"
+	"github.com/grove-coordination/grove/core/internal/question"
 )
 
 // How long a member waits for the answer of another.
@@ -22,14 +24,12 @@ const (
 	changeTimeout = 3 * time.Minute
 )
 
-var errOldRelease = errors.New("it closed the connection without an answer, as release 0.2.0 does: restart that server instead")
-
 // Service lists, restarts and reloads the plugins of the members. Many goroutines may use it at once.
 type Service struct {
 	ID      string
-	Members func() []string                                                          // returns the ids of all members
-	Ask     func(ctx context.Context, member string, request []byte) ([]byte, error) // reaches Answer of another member
-	Local   func(control.FrontendRequest) control.MemberFrontends                    // nil: this member has no plugins
+	Members func() []string // returns the ids of all members
+	Peers   question.Transport
+	Local   func(control.FrontendRequest) control.MemberFrontends // nil: this member has no plugins
 }
 
 // Handle carries out a valid request. It restarts and reloads on one member after the other, so that the others serve
@@ -88,16 +88,14 @@ func (s *Service) ask(ctx context.Context, id string, request control.FrontendRe
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("it does not answer within %v", timeout))
 	defer cancel()
-	question, _ := json.Marshal(request) // texts cannot fail
-	answer, err := s.Ask(ctx, id, question)
+	body, _ := json.Marshal(request) // texts cannot fail
+	answer, err := s.Peers.Call(ctx, id, question.Frontends, body)
 	m = control.MemberFrontends{}
 	switch {
 	case err != nil && ctx.Err() != nil:
 		err = context.Cause(ctx)
-	case len(answer) == 0 && (err == nil || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)):
-		if err = errOldRelease; request.Do != control.FrontendList {
-			err = errors.New("it closed the connection before it had finished")
-		}
+	case len(answer) == 0 && err == nil, errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
+		err = errors.New("it closed the connection before it had finished")
 	case err != nil:
 		err = fmt.Errorf("it cannot be reached: %w", err)
 	default:
@@ -110,10 +108,10 @@ func (s *Service) ask(ctx context.Context, id string, request control.FrontendRe
 }
 
 // Answer carries out, on this member alone, a request that another member has permitted and audited.
-func (s *Service) Answer(question []byte) []byte {
+func (s *Service) Answer(_ context.Context, body []byte) ([]byte, error) {
 	var request control.FrontendRequest
 	var m control.MemberFrontends
-	err := json.Unmarshal(question, &request)
+	err := json.Unmarshal(body, &request)
 	if err == nil {
 		err = request.Validate()
 	}
@@ -122,8 +120,7 @@ func (s *Service) Answer(question []byte) []byte {
 	} else {
 		m = s.local(request)
 	}
-	answer, _ := json.Marshal(m) // texts, numbers and the present time cannot fail
-	return answer
+	return json.Marshal(m)
 }
 
 func (s *Service) local(request control.FrontendRequest) control.MemberFrontends {

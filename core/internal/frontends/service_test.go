@@ -1,36 +1,45 @@
 package frontends
 
 import (
+	"cmp"
 	"context"
+	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
 
 	"github.com/grove-coordination/grove/core/internal/control"
+	"github.com/grove-coordination/grove/core/internal/question"
 )
 
-// A reload names a member of release 0.2.0 and one that hangs, sends them nothing but a list, and goes on to the next.
+type callFunc func(ctx context.Context, member string, body []byte) ([]byte, error)
+
+func (f callFunc) Call(ctx context.Context, member string, _ question.Name, body []byte) ([]byte, error) {
+	return f(ctx, member, body)
+}
+
+// A reload names a member that closes the connection and one that hangs, sends them nothing but a list, and goes on to the next.
 func TestMembersThatCannotBeAskedAreNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		newer := &Service{Local: func(control.FrontendRequest) control.MemberFrontends {
 			return control.MemberFrontends{Added: []string{"lines"}}
 		}}
 		s := &Service{
-			ID: "n1", Members: func() []string { return []string{"n1", "old", "paused", "n4"} },
-			Ask: func(ctx context.Context, member string, request []byte) ([]byte, error) {
+			ID: "n1", Members: func() []string { return []string{"n1", "dying", "paused", "n4"} },
+			Peers: callFunc(func(ctx context.Context, member string, request []byte) ([]byte, error) {
 				switch {
 				case member == "n4":
-					return newer.Answer(request), nil
+					return newer.Answer(ctx, request)
 				case !strings.Contains(string(request), control.FrontendList):
 					t.Errorf("%s got %s", member, request)
 				case member == "paused":
 					<-ctx.Done()
 				}
-				return nil, ctx.Err()
-			},
+				return nil, cmp.Or(ctx.Err(), io.EOF)
+			}),
 		}
 		reply := s.Handle(t.Context(), control.FrontendRequest{Do: control.FrontendReload})
-		if want := "old: " + errOldRelease.Error() + "; paused: it does not answer within 5s"; reply.Error != want || len(reply.Members[3].Added) != 1 {
+		if want := "dying: it closed the connection before it had finished; paused: it does not answer within 5s"; reply.Error != want || len(reply.Members[3].Added) != 1 {
 			t.Errorf("%+v, want %s", reply, want)
 		}
 	})

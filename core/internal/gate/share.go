@@ -92,8 +92,11 @@ func (s *Share) written(took time.Duration, single bool) {
 	}
 }
 
-// Receive takes the notice of another member that it has single writes.
-func (s *Share) Receive() { s.begin(&s.there) }
+// Answer takes question.SingleWrites, with which another member says that it has single writes.
+func (s *Share) Answer(context.Context, []byte) ([]byte, error) {
+	s.begin(&s.there)
+	return nil, nil
+}
 
 func (s *Share) begin(reason *atomic.Bool) {
 	reason.Store(true)

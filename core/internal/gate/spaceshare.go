@@ -101,7 +101,8 @@ func (s *SpaceShare) try(c charge) *Turn {
 	defer s.mu.Unlock()
 	now := time.Now()
 	l := s.lane(c.party, now)
-	if l.update(now); l.waiting.Len() > 0 || !l.isOpen() {
+	l.update(now)
+	if l.waiting.Len() > 0 || !l.isOpen() {
 		return nil
 	}
 	t := &Turn{share: s, lane: l, cost: c.cost}
@@ -166,14 +167,16 @@ func (s *SpaceShare) waiting(party string) int {
 	return 0
 }
 
-// Receive takes the notice of another member, in the body of a question.Demands.
-func (s *SpaceShare) Receive(body []byte) {
+// Answer takes the notice of another member, in the body of a question.Demands.
+func (s *SpaceShare) Answer(_ context.Context, body []byte) ([]byte, error) {
 	n := notice{arrived: time.Now()}
-	if json.Unmarshal(body, &n) == nil {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.notices[n.Member] = n
+	if err := json.Unmarshal(body, &n); err != nil {
+		return nil, err
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.notices[n.Member] = n
+	return nil, nil
 }
 
 // run divides the rate and tells the other members, once in a period while parties compete. It ends with ctx.
@@ -183,7 +186,8 @@ func (s *SpaceShare) run(ctx context.Context) {
 	defer s.dissolve()
 	for last := time.Now(); ; last = time.Now() {
 		wake, period := s.wake, (<-chan time.Time)(nil)
-		if s.active.Store(session.Elapsed() < time.Duration(s.until.Load())); s.active.Load() {
+		s.active.Store(session.Elapsed() < time.Duration(s.until.Load()))
+		if s.active.Load() {
 			wake, period = nil, time.After(demandPeriod)
 		} else {
 			s.dissolve()
@@ -212,12 +216,14 @@ func (s *SpaceShare) divide(period time.Duration) notice {
 	s.division = division{}
 	s.window.advance(now, float64(s.applied.Swap(0))/period.Seconds())
 	for party, l := range s.lanes {
-		if l.measure(now, period); l.isIdle() {
+		l.measure(now, period)
+		if l.isIdle() {
 			l.dissolve(now)
 			delete(s.lanes, party)
 			continue
 		}
-		if s.division.add(party, l.demand, false); l.demand.Hungry || l.demand.Rate > l.rate/16 {
+		s.division.add(party, l.demand, false)
+		if l.demand.Hungry || l.demand.Rate > l.rate/16 {
 			own.Demands[party] = l.demand
 		}
 	}

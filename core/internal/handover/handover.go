@@ -76,26 +76,29 @@ func (s *Service) Run(ctx context.Context, term uint64, transfer func(context.Co
 
 // ask has this member and some others take a step, and returns the others that have agreed.
 func (s *Service) ask(ctx context.Context, members []string, step byte, term uint64, within time.Duration) []string {
-	text := binary.BigEndian.AppendUint64([]byte{byte(question.HandOver), step}, term)
+	body := binary.BigEndian.AppendUint64([]byte{step}, term)
 	answered := make([]string, len(members))
 	var asking sync.WaitGroup
 	for i, member := range members {
 		asking.Go(func() {
-			if answer, err := s.Log.Ask(ctx, member, string(text), within); err == nil && answer == agreed {
+			ctx, cancel := context.WithTimeout(ctx, within)
+			defer cancel()
+			answer, err := s.Log.Call(ctx, member, question.HandOver, body)
+			if err == nil && string(answer) == agreed {
 				answered[i] = member
 			}
 		})
 	}
-	s.Answer(ctx, text[1:])
+	_, _ = s.Answer(ctx, body) // it has no error
 	asking.Wait()
 	return slices.DeleteFunc(answered, func(member string) bool { return member == "" })
 }
 
 // Answer takes a step for the leader.
-func (s *Service) Answer(ctx context.Context, body []byte) string {
+func (s *Service) Answer(ctx context.Context, body []byte) ([]byte, error) {
 	term := s.LeaderTerm()
 	if term == 0 || len(body) < 9 || binary.BigEndian.Uint64(body[1:]) != term {
-		return ""
+		return nil, nil
 	}
 	switch body[0] {
 	case stepHold:
@@ -110,7 +113,7 @@ func (s *Service) Answer(ctx context.Context, body []byte) string {
 	case stepRelease:
 		s.Cancel()
 	}
-	return agreed
+	return []byte(agreed), nil
 }
 
 // begin returns the hold, which it starts if there is none. It returns nil if the term is over.

@@ -19,8 +19,8 @@ var errOver = fmt.Errorf("%w: the leader has not confirmed the session within it
 // Log is the replicated log of this server.
 type Log interface {
 	// Confirm gives the leader a report, and returns nil when the leader has read it and has led after the call began.
-	// earlierRelease means that the leader ends sessions a tick sooner.
-	Confirm(ctx context.Context, report []byte) (earlierRelease bool, err error)
+	// The first result has no meaning.
+	Confirm(ctx context.Context, report []byte) (bool, error)
 	// IsRecent reports whether this server has applied what the leader had applied a moment ago.
 	IsRecent() bool
 }
@@ -123,7 +123,7 @@ func (k *Keeper) report(ctx context.Context, leases []*Lease) {
 		report = binary.BigEndian.AppendUint64(report, uint64(l.id))
 	}
 	sent := k.now()
-	earlierRelease, err := k.log.Confirm(ctx, report)
+	_, err := k.log.Confirm(ctx, report)
 	if err != nil {
 		for _, l := range leases {
 			l.session.HearAgain()
@@ -132,9 +132,6 @@ func (k *Keeper) report(ctx context.Context, leases []*Lease) {
 	}
 	probe.Count(probe.ConfirmedReport)
 	k.confirmed.Store(int64(sent))
-	if earlierRelease {
-		sent -= k.tick
-	}
 	now := k.now()
 	for _, l := range leases {
 		l.renew(sent, now)

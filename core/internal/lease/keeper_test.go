@@ -18,8 +18,8 @@ const (
 
 // leader confirms reports, and notes when it has heard of the session last.
 type leader struct {
-	cutOff, stale, earlierRelease atomic.Bool
-	delay                         atomic.Int64 // until a report arrives
+	cutOff, stale atomic.Bool
+	delay         atomic.Int64 // until a report arrives
 
 	mu    sync.Mutex
 	heard time.Time
@@ -34,7 +34,7 @@ func (l *leader) Confirm(_ context.Context, report []byte) (bool, error) {
 	if slices.Contains(DecodeReport(report), 7) {
 		l.heard = time.Now()
 	}
-	return l.earlierRelease.Load(), nil
+	return false, nil
 }
 
 func (l *leader) IsRecent() bool { return !l.stale.Load() }
@@ -43,9 +43,6 @@ func (l *leader) IsRecent() bool { return !l.stale.Load() }
 func (l *leader) expiry() time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.earlierRelease.Load() {
-		return l.heard.Add(timeout)
-	}
 	return l.heard.Add(timeout + tick)
 }
 
@@ -112,22 +109,19 @@ func TestLateRequestWaitsForOneConfirmation(t *testing.T) {
 func TestClientOfACutOffServerLearnsOfItInTime(t *testing.T) {
 	for cut := time.Duration(0); cut < timeout; cut += 130 * time.Millisecond {
 		for _, pause := range []time.Duration{10 * time.Millisecond, timeout / 3} {
-			for _, earlierRelease := range []bool{false, true} {
-				withSession(t, func(t *testing.T, l *leader, c *client) {
-					l.earlierRelease.Store(earlierRelease)
-					time.AfterFunc(timeout+cut, func() { l.cutOff.Store(true) })
-					var answered time.Time
-					for ; c.request(true) && time.Now().Before(l.expiry()); time.Sleep(pause) {
-						answered = time.Now()
-					}
-					if believes := answered.Add(timeout * 2 / 3); !l.cutOff.Load() || !believes.Before(l.expiry()) {
-						t.Fatalf("cut after %v: the client believes for %v after the expiry", cut, believes.Sub(l.expiry()))
-					}
-					if time.Sleep(time.Until(l.expiry()) - tick/4); c.ctx.Err() == nil {
-						t.Fatalf("cut after %v: the connection is open shortly before the expiry", cut)
-					}
-				})
-			}
+			withSession(t, func(t *testing.T, l *leader, c *client) {
+				time.AfterFunc(timeout+cut, func() { l.cutOff.Store(true) })
+				var answered time.Time
+				for ; c.request(true) && time.Now().Before(l.expiry()); time.Sleep(pause) {
+					answered = time.Now()
+				}
+				if believes := answered.Add(timeout * 2 / 3); !l.cutOff.Load() || !believes.Before(l.expiry()) {
+					t.Fatalf("cut after %v: the client believes for %v after the expiry", cut, believes.Sub(l.expiry()))
+				}
+				if time.Sleep(time.Until(l.expiry()) - tick/4); c.ctx.Err() == nil {
+					t.Fatalf("cut after %v: the connection is open shortly before the expiry", cut)
+				}
+			})
 		}
 	}
 }

@@ -127,26 +127,22 @@ func (s *Service) findUnusable(ctx context.Context) []control.Left {
 	return FindUnusable(ctx, image.Walk("/", lock.RLocker()), s.cfg.MaxData)
 }
 
-// AnswerLink answers question.EnsembleLink: a control.LinkStatus in JSON on the leader, and "" on other members.
-func (s *Service) AnswerLink() string {
+// AnswerLink answers question.EnsembleLink: a control.LinkStatus in JSON on the leader, and nothing on other members.
+func (s *Service) AnswerLink(context.Context, []byte) ([]byte, error) {
 	if s.cfg.OwnTerm() == 0 {
-		return ""
+		return nil, nil
 	}
-	text, err := json.Marshal(s.follower.link.status(s.cfg.Store.Zxid()))
-	if err != nil {
-		return ""
-	}
-	return string(text)
+	return json.Marshal(s.follower.link.status(s.cfg.Store.Zxid()))
 }
 
 // leadersLink returns how the leader is connected to the ensemble, or nil if no leader answers.
 func (s *Service) leadersLink(ctx context.Context) *control.LinkStatus {
-	text := s.AnswerLink()
-	if leader := s.cfg.Log.Status().Leader; text == "" && leader != "" {
-		text, _ = question.Ask(ctx, s.cfg.Log, leader, question.EnsembleLink, nil) // an error leaves the text empty
+	text, _ := s.AnswerLink(ctx, nil) // an error leaves the text empty, here and below
+	if leader := s.cfg.Log.Status().Leader; len(text) == 0 && leader != "" {
+		text, _ = question.Ask(ctx, s.cfg.Log, leader, question.EnsembleLink, nil)
 	}
 	status := new(control.LinkStatus)
-	if json.Unmarshal([]byte(text), status) != nil {
+	if json.Unmarshal(text, status) != nil {
 		return nil
 	}
 	return status

@@ -1,51 +1,72 @@
-// Package question lists the kinds of questions that members ask each other outside the log, through the port between the
-// members.
+// Package question names the questions that members ask each other outside the log.
 //
-// A question is one byte for its kind, and a body that the asking package defines. A member answers a kind that it does not
-// know with an empty text. The numbers never change, because members of two releases can run in one cluster.
+// A question has a name and a body, and so has no number to allocate. The asking package defines the body and the answer.
+// Package peer carries both on a kept connection, and core/questions.go has the handler of each name.
 package question
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 )
 
-// Kind is the first byte of a question.
-type Kind byte
+// Name says what a member asks. A name never changes, because members of two releases can run in one cluster.
+type Name string
 
-// The kinds of questions.
+// The questions.
 const (
-	GetPositions       Kind = 1  // which events the clients of some sessions have read; see package resume
-	StorePositions     Kind = 2  // the same information from a member that stops
-	EnsembleLink       Kind = 3  // how the leader is connected to a ZooKeeper ensemble; see package migrate
-	Memory             Kind = 4  // exchanges the capacity.Report of two members, one of them of release 0.3.0
-	Permit             Kind = 5  // how much a member may write before it waits for a slow reader of the feed; see package backpressure
-	FrontendIdentities Kind = 6  // whether the member gives its frontends identities; see package natsnodes
-	LastBackup         Kind = 7  // exchanges the time of the last backup that two members know; see package backup
-	Room               Kind = 8  // exchanges the capacity.Condition of two members
-	Audited            Kind = 9  // for which of some transactions the member has written lines of the audit log; see package auditonce
-	SingleWrites       Kind = 10 // the member has clients that send one write at a time; see package gate
-	Demands            Kind = 11 // how much the spaces want to write through the member; see package gate
-	HandOver           Kind = 20 // a step in a planned change of the leader; see package handover
+	Audited        Name = "audited"         // for which transactions the member has written audit lines; see package auditonce
+	Clients        Name = "clients"         // who the member's clients are
+	Demands        Name = "demands"         // how much the spaces want to write through the asker; see package gate
+	Denials        Name = "denials"         // which writes the member has refused
+	EnsembleLink   Name = "ensemble-link"   // how the leader is connected to a ZooKeeper ensemble; see package migrate
+	Frontends      Name = "frontends"       // an operator's request about plugins; see package frontends
+	GetPositions   Name = "get-positions"   // which events the clients of some sessions have read; see package resume
+	HandOver       Name = "hand-over"       // a step in a planned change of the leader; see package handover
+	LastBackup     Name = "last-backup"     // exchanges the time of the last backup; see package backup
+	Permit         Name = "permit"          // how much the member may write while a reader is slow; see package backpressure
+	Revisions      Name = "revisions"       // earlier revisions of keys; see package revisions
+	Room           Name = "room"            // exchanges the capacity.Condition of two members
+	SingleWrites   Name = "single-writes"   // the asker has clients that send one write at a time; see package gate
+	StorePositions Name = "store-positions" // the answer to GetPositions, from a member that stops
+	Vitals         Name = "vitals"          // the member's health
 )
 
-// Timeout limits the wait for one answer. A test may make it longer.
+// Repeatable reports whether a member may get the question twice, which happens when a kept connection breaks. Any other
+// question travels on a new connection.
+func (n Name) Repeatable() bool { return n != Frontends }
+
+// MaxBody limits the bytes of a body and of an answer.
+const MaxBody = 256 << 20
+
+// Errors of a question.
+var (
+	// ErrUnknown is in the error when the member has no handler for the name, as with a new question during an upgrade.
+	ErrUnknown = fmt.Errorf("the member does not know the question: %w", errors.ErrUnsupported)
+	// ErrTooLarge is in the error when a body is beyond its limit.
+	ErrTooLarge = errors.New("too large")
+)
+
+// Handler answers a question. The asker gets the text of its error. Many handlers run at once, also before the member has
+// a leader, and ctx ends when the member stops.
+type Handler func(ctx context.Context, body []byte) (answer []byte, err error)
+
+// Handlers has the handler of each question.
+type Handlers map[Name]Handler
+
+// Transport carries questions. replica.Log implements it.
+type Transport interface {
+	// Call asks another member, and waits for its answer until ctx ends.
+	Call(ctx context.Context, member string, name Name, body []byte) (answer []byte, err error)
+}
+
+// Timeout limits the wait of Ask. A test may make it longer.
 var Timeout = 500 * time.Millisecond
 
-// Transport carries a question to a member. replica.Log implements it.
-type Transport interface {
-	Ask(ctx context.Context, member, question string, timeout time.Duration) (answer string, err error)
-}
-
-// Ask asks a member and returns its answer.
-func Ask(ctx context.Context, t Transport, member string, kind Kind, body []byte) (string, error) {
-	return t.Ask(ctx, member, string(append([]byte{byte(kind)}, body...)), Timeout)
-}
-
-// Split returns the kind and the body of a question. The kind of an empty question is 0.
-func Split(question string) (Kind, []byte) {
-	if question == "" {
-		return 0, nil
-	}
-	return Kind(question[0]), []byte(question[1:])
+// Ask is Transport.Call for a question that the member answers at once.
+func Ask(ctx context.Context, t Transport, member string, name Name, body []byte) (answer []byte, err error) {
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+	return t.Call(ctx, member, name, body)
 }

@@ -12,7 +12,7 @@ const backoff = 5 * time.Second
 
 // asker asks one member for positions. It sends one question at a time, for all clients that have queued meanwhile.
 type asker struct {
-	ask  func(body []byte) (answer string, err error)
+	ask  func(body []byte) (answer []byte, err error)
 	turn chan struct{} // of capacity one: held by the client whose goroutine sends the question
 
 	mu         sync.Mutex // guards the fields below
@@ -72,7 +72,7 @@ func (a *asker) sendBatch() {
 	}
 	for i, q := range batch {
 		if answered {
-			q.answer = decodePosition([]byte(answer[positionSize*i:][:positionSize]))
+			q.answer = decodePosition(answer[positionSize*i:])
 		}
 		close(q.done)
 	}

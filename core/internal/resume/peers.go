@@ -19,6 +19,7 @@ const (
 	idSize       = 8
 	positionSize = 16
 
+	// So many fit into a question of release 0.4.0.
 	maxAsked  = cluster.MaxText / positionSize                  // sessions in one GetPositions
 	maxStored = (cluster.MaxText - 1) / (idSize + positionSize) // sessions in one StorePositions
 )
@@ -36,24 +37,25 @@ func decodePosition(b []byte) position {
 }
 
 // AnswerGet answers question.GetPositions.
-func (s *Service) AnswerGet(ctx context.Context, body []byte) string {
+func (s *Service) AnswerGet(ctx context.Context, body []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, question.Timeout/2)
 	defer cancel()
 	var answer []byte
 	for ; len(body) >= idSize; body = body[idSize:] {
 		answer = appendPosition(answer, s.awaitRecord(ctx, decodeID(body), nil).position)
 	}
-	return string(answer)
+	return answer, nil
 }
 
 // AnswerStore takes the positions of question.StorePositions.
-func (s *Service) AnswerStore(body []byte) {
+func (s *Service) AnswerStore(_ context.Context, body []byte) ([]byte, error) {
 	for ; len(body) >= idSize+positionSize; body = body[idSize+positionSize:] {
 		id, sent := decodeID(body), decodePosition(body[idSize:])
 		if _, exists := s.cfg.Store.Session(id); exists {
 			s.update(id, func(r *record) { r.position = r.position.later(sent) })
 		}
 	}
+	return nil, nil
 }
 
 // HandOff sends all positions to the other members, because this server stops and cannot be asked later.
@@ -73,7 +75,7 @@ func (s *Service) HandOff() {
 		senders.Go(func() {
 			for body := range slices.Chunk(all, maxStored*(idSize+positionSize)) {
 				if _, err := question.Ask(ctx, s.cfg.Peers, member, question.StorePositions, body); err != nil {
-					return // the member has stopped, or runs release 0.1.0
+					return // the member has stopped
 				}
 			}
 		})
@@ -100,7 +102,7 @@ func (s *Service) askerFor(member string) *asker {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.askers[member] == nil {
-		s.askers[member] = &asker{turn: make(chan struct{}, 1), ask: func(body []byte) (string, error) {
+		s.askers[member] = &asker{turn: make(chan struct{}, 1), ask: func(body []byte) ([]byte, error) {
 			return question.Ask(s.ctx, s.cfg.Peers, member, question.GetPositions, body)
 		}}
 	}

@@ -47,14 +47,25 @@ func (a *asker) askAny(ctx context.Context, nodes []cluster.Member, r peer.Reque
 
 // askAt asks a node, and the leader if that node names one.
 func (a *asker) askAt(ctx context.Context, m cluster.Member, r peer.Request) (peer.Reply, error) {
-	reply, err := a.Port.AskMember(ctx, m, r, peer.QuickReply)
+	reply, err := a.askNode(ctx, m, r)
 	if err == nil && reply.Kind == peer.NotLeader && reply.Text != "" {
-		reply, err = a.Port.Ask(ctx, reply.Text, r, peer.QuickReply)
+		reply, err = a.askNode(ctx, cluster.Member{Addr: reply.Text}, r)
 	}
 	if err == nil && reply.Kind == peer.NotLeader {
 		return reply, fmt.Errorf("%s: %w", m.Addr, peer.ErrNoLeader)
 	}
 	return reply, err
+}
+
+// askNode sends a request to a node. It first checks the release of one that is to add this node, because the member list
+// would keep a node that can never take part.
+func (a *asker) askNode(ctx context.Context, m cluster.Member, r peer.Request) (peer.Reply, error) {
+	if r.Kind == peer.RequestJoin {
+		if err := a.Port.CheckRelease(ctx, m); err != nil {
+			return peer.Reply{}, err
+		}
+	}
+	return a.Port.AskMember(ctx, m, r, peer.QuickReply)
 }
 
 // findAndAskLeader sends a request to the leader, also when the leader does not reach this node.
@@ -102,13 +113,9 @@ func (a *asker) progress(ctx context.Context, m cluster.Member) (lastIndex uint6
 // askLevel returns the feature level of another member, or 0 and an error.
 func (a *asker) askLevel(ctx context.Context, m cluster.Member) (uint64, error) {
 	request := peer.Request{Kind: peer.RequestLevel, Cluster: a.Port.Cluster(), Member: m}
-	switch reply, err := a.Port.AskMember(ctx, m, request, peer.QuickReply); {
-	case err != nil:
+	reply, err := a.Port.AskMember(ctx, m, request, peer.QuickReply)
+	if err != nil {
 		return 0, err
-	case reply.Kind == peer.Done:
-		return reply.Value, nil
-	case isOtherCluster(errOf(reply)):
-		return 0, errOf(reply)
 	}
-	return firstLevel, nil
+	return reply.Value, errOfMember(reply)
 }

@@ -109,6 +109,8 @@ func (j *joiner) join(hasLog bool) error {
 		case hasLog:
 			j.log.Info("no member of cluster.join answers: this node starts with the cluster of its log", "error", err)
 			return nil
+		case errors.Is(err, peer.ErrOldRelease):
+			return fmt.Errorf("join the cluster: %w", err)
 		}
 		if time.Since(warned) > joinWarnings {
 			warned = time.Now()

@@ -8,9 +8,6 @@ import (
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
-// firstLevel is the feature level of the first release, commit 6535163, which does not know the question.
-const firstLevel = 1
-
 // Levels asks every member for the feature level that it supports. A member that does not answer has 0.
 func (n *Node) Levels(ctx context.Context) map[string]uint64 {
 	var asked sync.WaitGroup

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/internal/texts"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
 
@@ -143,7 +144,7 @@ func (l *local) answerState() peer.Reply {
 	if l.awaitsFounding() {
 		reply.Text = haltedMark + "it was restored from a backup, and has no cluster yet: see /readyz there"
 	} else if err := l.Halted(); err != nil {
-		reply.Text = haltedMark + err.Error()
+		reply.Text = texts.Shorten(haltedMark+err.Error(), cluster.MaxText)
 	}
 	return reply
 }

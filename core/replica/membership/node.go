@@ -45,7 +45,7 @@ type Config struct {
 	MembersIndex   func() uint64                        // of the member list that the state machine knows
 	OnChange       func()                               // called on the leader when a member has another role or address
 	AnswerOther    func(r peer.Request) peer.Reply      // answers, on the leader, requests that are not about members
-	AnswerQuestion func(context.Context, string) string // answers a question to the state machine
+	AnswerQuestion func(context.Context, string) string // answers Node.Ask
 	DiskHangs      func() bool                          // a write to the disk does not end; nil: that is not known
 	Halted         func() error                         // why this node applies nothing; nil: it does
 }

@@ -206,8 +206,7 @@ func (p *pod) enter() error {
 	}
 	switch full, _, silent := p.surveyPods(); {
 	case len(full) > 0:
-		return fmt.Errorf("waits until the leader of %s records its cluster in the ConfigMap %s: see /readyz and the log there. "+
-			"Release 0.3.0 records nothing: delete its pods one at a time, so that Kubernetes upgrades them",
+		return fmt.Errorf("waits until the leader of %s records its cluster in the ConfigMap %s: see /readyz and the log there",
 			joinNames(full), p.Pods.ConfigMap())
 	case silent != nil:
 		return fmt.Errorf("a new cluster starts when all %d pods answer. Delete those that are stuck with an earlier image or setting: %w",

@@ -49,12 +49,8 @@ func (j *joiner) enterAsObserver(ctx context.Context, id cluster.ID) error {
 		return err
 	}
 	index, err := strconv.ParseUint(admitted.Text, 10, 64)
-	if err != nil { // a leader of a release up to 0.3.0 tells the index only when it adds the observer once more
-		added, err := j.askAsMemberOf(ctx, id, peer.RequestAdd)
-		if err != nil {
-			return err
-		}
-		index = added.Value
+	if err != nil {
+		return fmt.Errorf("the leader admits this node with the unknown answer %q", admitted.Text)
 	}
 	if err := errors.Join(j.Store.RefuseVotes(admitted.Value), j.Store.SetAdmitted(admitted.Value, index)); err != nil {
 		return err

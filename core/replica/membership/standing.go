@@ -91,8 +91,8 @@ func (j *joiner) askStanding(m cluster.Member) (s standing, err error) {
 	if err != nil {
 		return s, err
 	}
-	if reply.Kind != peer.Done { // a member that refuses for a reason of its own refuses the older question too
-		return j.askEarlierRelease(m)
+	if reply.Kind != peer.Done {
+		return s, j.explainRefusal(m, reply)
 	}
 	s.id = cluster.ID(reply.Value)
 	if _, err := fmt.Sscanf(reply.Text, standingFormat, &s.stage, &s.level, &s.sameVoters); err != nil {
@@ -101,33 +101,13 @@ func (j *joiner) askStanding(m cluster.Member) (s standing, err error) {
 	return s, nil
 }
 
-// levelOfRandomIDs is the feature level of the first release that makes random ids.
-const levelOfRandomIDs = 3
-
-// askEarlierRelease asks a member of a release up to 0.3.0. Such a member takes the hash of the list as the id, unless it
-// has gone back from a later release. Then its refusal names the id.
-func (j *joiner) askEarlierRelease(m cluster.Member) (s standing, err error) {
-	list := listID(j.Members)
-	request := peer.Request{Kind: peer.RequestHasData, Cluster: list, Member: cluster.Member{ID: m.ID}}
-	reply, err := j.Port.AskAt(j.ctx, m, request, peer.QuickReply)
-	if its := refusingCluster(reply); err == nil && its.Fits(list) {
-		request.Cluster = its
-		reply, err = j.Port.AskAt(j.ctx, m, request, peer.QuickReply)
+// explainRefusal returns why a member has refused RequestStanding. A greeting names the cause better if the member is too
+// old to know the request, or if its address leads to another one.
+func (j *joiner) explainRefusal(m cluster.Member, refusal peer.Reply) error {
+	if _, err := j.Port.AskAt(j.ctx, m, peer.Request{Kind: peer.RequestLevel}, peer.QuickReply); err != nil {
+		return err
 	}
-	if err == nil {
-		err = errOfMember(reply)
-	}
-	s = standing{stage: decided, id: request.Cluster}
-	switch {
-	case err != nil:
-	case reply.Value != 0:
-		s.stage = withData
-	case s.id != list:
-		s.level = levelOfRandomIDs
-	default:
-		s.level, err = j.ask.askLevel(j.ctx, m)
-	}
-	return s, err
+	return errOfMember(refusal)
 }
 
 // refusingCluster returns the id that a refusal by another cluster names, or 0 for any other reply.

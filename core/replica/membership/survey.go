@@ -19,7 +19,7 @@ type State struct {
 	cluster.Member
 	LastIndex uint64 // of its log; 0: not known
 	Behind    uint64 // entries that another member had before this one was asked, and that this one lacks
-	Serves    string // address where it listens for clients; "": not known, as with the first release
+	Serves    string // address where it listens for clients; "": not known
 	Err       error  // why it does not answer, or takes no part
 }
 
@@ -76,9 +76,6 @@ func (a *asker) stateOf(ctx context.Context, m cluster.Member, within time.Durat
 	defer cancel()
 	s := State{Member: m}
 	reply, err := a.askMember(ctx, m, peer.RequestState)
-	if err == nil && reply.Kind != peer.Done { // perhaps of the first release, which knows only the other question
-		reply, err = a.askMember(ctx, m, peer.RequestProgress)
-	}
 	if err == nil {
 		err = errOfMember(reply)
 	}

@@ -19,8 +19,8 @@ import (
 //
 //	hello     as on a forwarding stream, with the leader's id; length of the leader's address, 1 byte; the address
 //	messages  index and term of the entry before; commit index; length of the entries, 4 bytes; the entries, as
-//	          disk.AppendFramed writes them. A message without entries is a commit notice. The three highest
-//	          bits of the length are flags: flagDeferred, flagStored, flagSums
+//	          disk.AppendFramed writes them. A message without entries is a commit notice. Two high bits of
+//	          the length are flags: flagStored, flagSums
 //
 // The follower does not reply to notices, and may reply to several other messages at once:
 //
@@ -38,9 +38,8 @@ const (
 )
 
 const (
-	flagDeferred = 1 << 31 // a leader of release 0.2.0 allows a later write; the follower writes at once all the same
-	flagStored   = 1 << 30 // the message has no entries and is a stored notice, see stored_notices.go
-	flagSums     = 1 << 29 // each entry is followed by its checksum (package entrysum)
+	flagStored = 1 << 30 // the message has no entries and is a stored notice, see stored_notices.go
+	flagSums   = 1 << 29 // each entry is followed by its checksum (package entrysum)
 )
 
 // maxStreamed is the length of the entries of one message at most. The leader leaves entries with more than
@@ -97,9 +96,6 @@ func readMessage(from *frameReader, header raft.AppendEntriesRequest) (*raft.App
 	length := binary.BigEndian.Uint32(from.buf[messageHead-4:])
 	if length == flagStored {
 		return mark(req, storedMark), nil
-	}
-	if length > flagDeferred {
-		length -= flagDeferred
 	}
 	sumSize := 0
 	if length&flagSums != 0 {

@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"net"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,15 +18,14 @@ import (
 // of different releases exchange these bytes, so they must never change.
 const (
 	zeros        = "\x00\x00\x00\x00\x00\x00\x00"
-	streamHello  = "\xA7" + zeros + "\x07" + "\x01" + zeros + "\x01" + "\x02n1" + "\x07n1:2888"
+	streamHello  = "\x01" + zeros + "\x01" + "\x02n1" + "\x07n1:2888"
 	streamEntry  = "\x00\x00\x00\x1c" + zeros + "\x06" + zeros + "\x01" + zeros + "\x00" + "\x00" + "abc"
 	streamAppend = zeros + "\x05" + zeros + "\x01" + zeros + "\x04" + "\x00\x00\x00\x20" + streamEntry
 	streamAck    = zeros + "\x06" + zeros + "\x01" + zeros + "\x01" + "\x01"
 	streamNotice = zeros + "\x06" + zeros + "\x01" + zeros + "\x06" + "\x00\x00\x00\x00"
 
-	// A leader sends these only after an ack with the flag 4: entry 6 with the flag of release 0.2.0, and its stored notice.
-	streamDeferred = zeros + "\x05" + zeros + "\x01" + zeros + "\x04" + "\x80\x00\x00\x20" + streamEntry
-	streamStored   = zeros + "\x06" + zeros + "\x01" + zeros + "\x04" + "\x40\x00\x00\x00"
+	// A leader sends the stored notice of entry 6 only after an ack with the flag 4.
+	streamStored = zeros + "\x06" + zeros + "\x01" + zeros + "\x04" + "\x40\x00\x00\x00"
 )
 
 // earlyMessage has one entry of term 1.
@@ -69,7 +67,7 @@ func TestFollowerJoinsWhatArrivesWhileItWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t)
 		follower := n.startTransport(t, "n2")
-		conn := n.connect(t, "n2")
+		conn := n.connectAs(t, "n1", "n2", 0xA7)
 		mustWrite(t, conn, streamHello+streamAppend)
 		written := accept(t, follower.Consumer(), 4, 6)
 		mustWrite(t, conn, string(appendMessage(appendMessage([]byte(streamNotice), earlyMessage(7, nil), false), earlyMessage(8, nil), false)))
@@ -156,49 +154,16 @@ func TestLeaderGivesUpAStreamWithoutAcks(t *testing.T) {
 	})
 }
 
-// A member of an earlier release has raft's own transport and no append streams. It gets entries early and commit notices
-// all the same.
-func TestMemberWithoutAppendStreams(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t)
-		port := n.start(t, "n2", nil, Handlers{})
-		old := raft.NewNetworkTransportWithLogger(&raftStreams{port, simnet.Addr("n2")}, 1, rpcTimeout, port.logger)
-		defer old.Close()
-		leader := n.startTransport(t, "n1")
-		leader.Lead(1, members("n1", "n2").Servers)
-		accept(t, old.Consumer(), 0)() // the question whether it takes streams
-		settle()
-		leader.noteReply("n2", earlyMessage(5, nil), &raft.AppendEntriesResponse{Success: true})
-		leader.BeforeAppend(entries(6, 6))
-		accept(t, old.Consumer(), 0, 6)()
-		leader.AnnounceCommit(1, 6, "")
-		accept(t, old.Consumer(), 6)()
-		settle()
-	})
-}
-
 func FuzzAppendStream(f *testing.F) {
 	f.Add([]byte(streamAppend))
 	f.Add([]byte(streamNotice))
-	f.Add([]byte(streamDeferred))
 	f.Add([]byte(streamStored))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		req, err := readMessage(&frameReader{r: bufio.NewReader(bytes.NewReader(data))}, raft.AppendEntriesRequest{Term: 1})
-		if err == nil {
-			data = slices.Clone(data)
-			data[messageHead-4] &^= flagDeferred >> 24 // the follower ignores this flag
-		}
 		if err == nil && !bytes.HasPrefix(data, appendMessage(nil, req, false)) && !bytes.HasPrefix(data, appendMessage(nil, req, true)) {
 			t.Errorf("%q was read as %+v", data, req)
 		}
 	})
-}
-
-func TestFollowerReadsADeferredAppendAsAnOrdinaryOne(t *testing.T) {
-	req, err := readMessage(&frameReader{r: bufio.NewReader(strings.NewReader(streamDeferred))}, markEarly(raft.AppendEntriesRequest{Term: 1}))
-	if err != nil || string(appendMessage(nil, req, false)) != streamAppend || !isAnnounced(req) {
-		t.Errorf("the follower has read %+v: %v", req, err)
-	}
 }
 
 // An ack for entry 6 of term 2 says nothing about an entry 6 that this node has made in term 1.

@@ -21,7 +21,7 @@ import (
 // until raft has sent the entry (received.go).
 
 // noticeMark is the content of the field Leader of a notice, and earlyMark that of an early append. Raft does not read it,
-// because the header has the address of the leader. A member of the first release treats both like any other message.
+// because the header has the address of the leader.
 const (
 	noticeMark = "commit notice"
 	earlyMark  = "early append"
@@ -50,7 +50,7 @@ func isAnnounced(req *raft.AppendEntriesRequest) bool {
 	return isNotice(req) || hasMark(req, earlyMark)
 }
 
-// streamsMark is the content of the field Addr in the reply to a notice, if the member takes append streams.
+// streamsMark is the content of the field Addr in the reply to a notice; see answerNotice.
 const streamsMark = "append streams"
 
 func markEarly(header raft.AppendEntriesRequest) raft.AppendEntriesRequest {

@@ -7,9 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync/atomic"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/planted"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
@@ -81,7 +81,7 @@ func dialFirst[A any](ctx context.Context, addrs []A, dial func(context.Context,
 		_ = other.Close()
 	case otherErr == nil:
 		return other, nil
-	case errors.Is(otherErr, errUnnamed) && err != nil: // the member was found
+	case errors.Is(otherErr, ErrOldRelease) && err != nil: // the member was found
 		return nil, otherErr
 	}
 	return conn, err
@@ -91,15 +91,26 @@ func dialFirst[A any](ctx context.Context, addrs []A, dial func(context.Context,
 func (p *Port) dialAt(ctx context.Context, kind byte, to cluster.Member, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errNoReply)
 	defer cancel()
-	if to.ID == "" || planted.Is("unnamed-connections") {
+	if to.ID == "" {
 		return p.connect(ctx, to, func(conn net.Conn) error { return p.sendKind(conn, kind) })
 	}
-	conn, err := p.connect(ctx, to, func(conn net.Conn) error { return p.sendNames(conn, kind, to) })
-	if errors.Is(err, errUnnamed) {
-		conn, err = p.connectUnnamed(ctx, kind, to)
+	var greeted atomic.Int32 // connect may greet at several addresses of a host at once
+	conn, err := p.connect(ctx, to, func(conn net.Conn) error {
+		found, err := p.sendNames(conn, kind, to)
+		if err == nil {
+			greeted.Store(int32(found))
+		}
+		return err
+	})
+	if err != nil {
+		p.warnWrongMember(err)
+		return nil, err
 	}
-	p.warnWrongMember(err)
-	return conn, err
+	if err := p.noteRelease(ctx, to, release(greeted.Load())); err != nil {
+		abort(conn)
+		return nil, err
+	}
+	return conn, nil
 }
 
 // sendKind sends the greeting of a connection without names.

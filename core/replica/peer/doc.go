@@ -7,24 +7,21 @@
 //     [FollowerStream]);
 //   - report streams: the leader confirms what a follower reports about its clients ([ReportStream]);
 //   - question streams: a member asks for the term of another, or for the leader's read index ([Questions]);
-//   - requests, one question and one answer each: join, change the members, report progress ([Port.AskMember]);
+//   - call streams: every question that the parts of a server ask another member, by name ([Port.Call]);
+//   - requests about the members, also of a node that is none yet: join, change them, report progress ([Port.AskMember]);
 //   - snapshots of the leader for a node whose state is wrong ([Port.SnapshotOf]);
 //   - entries for a node whose log is damaged ([Port.EntriesAt]);
-//   - earlier revisions of keys for a node that lacks them ([Port.AskRevisions]);
-//   - links, which the frontends of two nodes use as they like ([Port.LinkTo]);
-//   - lists of a node's clients, for people ([Port.ClientsOf]).
+//   - links, which the frontends of two nodes use as they like ([Port.LinkTo]).
 //
 // A connection between members names the cluster, its sender and its receiver. A node refuses one that is meant for another
-// cluster or another member before raft or a handler reads a message (naming.go). Members of earlier releases name only the
-// cluster (unnamed.go).
+// cluster or another member before raft or a handler reads a message (naming.go).
 //
-// Nodes of different releases run in one cluster during a rolling upgrade, so the bytes of the protocol must not change;
-// tests compare them with those of an earlier release.
+// A node runs beside nodes of the release before during a rolling upgrade, so the bytes of the protocol must not change;
+// tests compare them with those of that release. A node refuses older ones (releases.go).
 //
 // Every write on several nodes goes through two additions to raft. The leader sends an entry to the others while it writes
 // the entry itself (early_append.go, early_append_pipeline.go), and announces a commit at once (commit_notices.go). The
-// follower notes both before raft reads them (received.go). Both travel on the append stream, or to a member of an earlier
-// release on raft's connections.
+// follower notes both before raft reads them (received.go). Both travel on the append stream.
 //
 // Two shortcuts build on the append stream. A follower whose client waits can tell by itself that an entry is committed
 // (stored_notices.go), and in a series of writes the next entry replaces the commit notice (deferred_notices.go).

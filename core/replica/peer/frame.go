@@ -51,7 +51,7 @@ func readAnyHello(conn net.Conn) (s *FollowerStream, version byte, err error) {
 	if _, err := io.ReadFull(conn, head[:]); err != nil {
 		return nil, 0, fmt.Errorf("hello of a stream: %w", err)
 	}
-	if head[0] != helloVersion && head[0] != questionsVersion {
+	if head[0] != helloVersion && head[0] != questionsVersion && head[0] != callsVersion {
 		return nil, head[0], nil
 	}
 	from, err := readText(conn)

@@ -15,19 +15,21 @@ import (
 // the wrong port is noticed. Except for requests, the 8 bytes of the cluster's id follow, big endian. A connection that
 // names its receiver begins as a request, and has its kind in there: see naming.go.
 const (
-	kindRaft      = 0xA1
-	kindForward   = 0xA2
-	kindRequest   = 0xA3
-	kindSnapshot  = 0xA4
-	kindLink      = 0xA5 // the first release refuses it, and the next one
+	kindRaft     = 0xA1
+	kindForward  = 0xA2
+	kindRequest  = 0xA3
+	kindSnapshot = 0xA4
+	kindLink     = 0xA5
+	kindAppends  = 0xA7
+	kindReports  = 0xA8 // also question streams and call streams, which its hello tells apart
+	kindEntries  = 0xAC
+
+	// The old forms of five questions; see calls_previous.go.
 	kindClients   = 0xA6
-	kindAppends   = 0xA7 // only to a member that takes it, see takesStreams
-	kindReports   = 0xA8 // only with names, so never to an earlier release
-	kindDenials   = 0xA9 // releases up to 0.2.0 refuse it
-	kindFrontends = 0xAA // likewise
-	kindVitals    = 0xAB // likewise
-	kindEntries   = 0xAC // releases up to 0.3.0 refuse it
-	kindRevisions = 0xAD // likewise
+	kindDenials   = 0xA9
+	kindFrontends = 0xAA
+	kindVitals    = 0xAB
+	kindRevisions = 0xAD
 
 	firstByteOfTLS = 0x16 // RFC 8446, 5.1
 )

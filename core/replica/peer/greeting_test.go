@@ -31,6 +31,7 @@ func TestUnknownConnectionIsRefusedAndLoggedOnce(t *testing.T) {
 		"HTTP":                          {"G", "not a Grove node", 0},
 		"later kind of connection":      {"\xBF", "one of another version", 0},
 		"TLS, and this node has none":   {"\x16", "no tls.peer_certificate", 0},
+		"raft of release 0.2.0":         {string(greeting(kindRaft, thisCluster)), "a release before 0.4.0", 0},
 		"silence":                       {"", "i/o timeout", greetTimeout},
 		"half of a greeting":            {"\xA1\x00\x00", "i/o timeout", greetTimeout},
 		"later version of forwarding":   {string(greeting(kindForward, thisCluster)) + "\x09\x00\x00\x00\x00\x00\x00\x00\x01", "version 9", 0},

@@ -2,7 +2,6 @@ package peer
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -24,7 +23,7 @@ func (t *Transport) Lead(term uint64, members []raft.Server) {
 		}
 		f := newEarlyFollower(m.ID, t.appendHeader(term))
 		e.followers = append(e.followers, f)
-		context.AfterFunc(ctx, func() { f.use(nil) }) // at once, although a message to an earlier release may be on its way
+		context.AfterFunc(ctx, func() { f.use(nil) }) // at once, although the stream may still be writing
 		if m.Suffrage == raft.Voter {
 			t.running.Go(func() { t.sendHeartbeats(ctx, term, m, f.heartbeatWanted) })
 		}
@@ -46,18 +45,7 @@ const afterError = 100 * time.Millisecond
 // connect sends early appends and commit notices to a member, until the connection breaks or ctx ends.
 func (t *Transport) connect(ctx context.Context, to raft.Server, f *earlyFollower) {
 	defer f.use(nil)
-	streams, err := t.takesStreams(f.header.Term, to)
-	if err != nil {
-		return
-	}
-	if !streams {
-		t.relayTo(ctx, to, f)
-		return
-	}
 	conn, err := t.port.dial(ctx, kindAppends, cluster.Member{ID: string(to.ID), Addr: string(to.Address)}, greetTimeout)
-	if errors.Is(err, errUnnamed) {
-		t.relayTo(ctx, to, f)
-	}
 	if err != nil {
 		return
 	}
@@ -68,30 +56,6 @@ func (t *Transport) connect(ctx context.Context, to raft.Server, f *earlyFollowe
 		f.replied(a)
 		t.AfterAck()
 	})
-}
-
-// takesStreams asks a member whether it knows append streams: an earlier release would log one as a stranger's connection.
-// The question is a commit notice that announces nothing. It names a term for the entry before, or raft would take it for a
-// heartbeat and answer it itself.
-func (t *Transport) takesStreams(term uint64, to raft.Server) (bool, error) {
-	var resp raft.AppendEntriesResponse
-	err := t.named.AppendEntries(to.ID, to.Address, MarkNotice(commitMessage(t.appendHeader(term), 0)), &resp)
-	return string(resp.Addr) == streamsMark, err
-}
-
-// relayTo sends to a member of an earlier release on raft's own connections, until a message fails or ctx ends.
-func (t *Transport) relayTo(ctx context.Context, to raft.Server, f *earlyFollower) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	r := newRelay()
-	f.use(r)
-	r.run(ctx, t.wrap(to.ID, func(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-		err := t.named.AppendEntries(to.ID, to.Address, req, resp)
-		if err != nil {
-			cancel() // the member may come back with a later release
-		}
-		return err
-	}), f.replied)
 }
 
 // StopLeading ends what Lead has started. Goroutines that wait for the reply to a message end when it comes; see Wait.

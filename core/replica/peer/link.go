@@ -10,7 +10,7 @@ import (
 
 // A link is a connection between the frontends of two nodes. The port writes its greeting, and they write the rest.
 
-// LinkTo opens a link to a member. A member that takes no links, as one of the first release, closes it.
+// LinkTo opens a link to a member. A member that takes no links closes it.
 func (p *Port) LinkTo(ctx context.Context, to cluster.Member) (net.Conn, error) {
 	return p.dial(ctx, kindLink, to, greetTimeout)
 }

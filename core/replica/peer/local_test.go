@@ -82,7 +82,7 @@ func TestCandidateInstallsNoSnapshot(t *testing.T) {
 			Configuration: raft.EncodeConfiguration(members("n1", "n2", "n3", "n4", "n5")), ConfigurationIndex: 9,
 		}
 		to := n2.member()
-		err := n1.transport.NetworkTransport.InstallSnapshot(to.ID, to.Address, &req, new(raft.InstallSnapshotResponse), strings.NewReader("a"))
+		err := n1.transport.NetworkTransport.InstallSnapshot(to.ID, withID(to.ID, to.Address), &req, new(raft.InstallSnapshotResponse), strings.NewReader("a"))
 		if got := len(n2.raft.GetConfiguration().Configuration().Servers); got != 3 || err == nil {
 			t.Errorf("n2 is a %v with %d members, and answered %v, want 3 members and an error", n2.raft.State(), got, err)
 		}

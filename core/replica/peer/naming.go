@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/planted"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
@@ -19,10 +20,10 @@ import (
 //
 //	request  RequestHasData; After is namingMark plus the kind of the connection; the id is that of the receiver, and the
 //	         address is the id of the sender
-//	reply    Done with the value namingMark: the connection continues as one of that kind. Refused: the text says why
+//	reply    Done with the value namingMark: the connection continues as one of that kind, and the text tells the
+//	         receiver's release (releases.go). Refused: the text says why
 //
-// A member of an earlier release checks the id as well. If it has that id, it replies with another value and closes the
-// connection; see unnamed.go for what follows.
+// A member of a release up to 0.2.0 replies with another value.
 const (
 	namingMark = 0x6E616D6564000000 // "named"
 	kindBits   = 0xFF
@@ -52,9 +53,6 @@ const otherClusterText = "this is cluster "
 // unknownKindText is the refusal of a kind of connection that a later release has added.
 const unknownKindText = "this release does not know the kind of connection"
 
-// errUnnamed means that the right member has answered, and that its release has no named connections.
-var errUnnamed = errors.New("the member has an earlier release")
-
 // self is the id of this node; "" before it has a transport.
 func (p *Port) self() string {
 	if t := p.transport.Load(); t != nil {
@@ -63,28 +61,31 @@ func (p *Port) self() string {
 	return ""
 }
 
-// sendNames sends the greeting of a named connection, and returns nil when the receiver has accepted it.
-func (p *Port) sendNames(conn net.Conn, kind byte, to cluster.Member) error {
+// sendNames sends the greeting of a named connection, and returns no error when the right member has answered. It
+// cannot tell previousRelease from 0.3.0.
+func (p *Port) sendNames(conn net.Conn, kind byte, to cluster.Member) (release, error) {
 	names := Request{Kind: RequestHasData, Cluster: p.Cluster(), After: namingMark | uint64(kind), Member: cluster.Member{ID: to.ID, Addr: p.self()}}
 	if kind == kindRequest && !p.RaftAllowed() {
 		names.Cluster = 0 // this node does not know its cluster yet; the request says which one it means
 	}
 	if _, err := conn.Write(appendRequest(greeting(kindRequest, 0), names)); err != nil {
-		return err
+		return thisRelease, err
 	}
 	reply, err := readReply(conn)
 	switch {
 	case err != nil:
-		return err
-	case reply.Kind == Done && reply.Value == namingMark:
-		return nil
+		return thisRelease, err
+	case reply.Kind == Done && reply.Value != namingMark:
+		return oldRelease, nil
+	case reply.Kind == Done && reply.Text == "":
+		return previousRelease, nil
 	case reply.Kind == Done:
-		return errUnnamed
+		return thisRelease, nil
 	}
 	if found := wrongMemberText.FindStringSubmatch(reply.Text); found != nil && !strings.HasPrefix(reply.Text, otherClusterText) {
-		return &wrongMemberError{meant: to, reached: found[1]}
+		return thisRelease, &wrongMemberError{meant: to, reached: found[1]}
 	}
-	return &refusalError{reply}
+	return thisRelease, &refusalError{reply}
 }
 
 // hasNames reports whether a request is the greeting of a named connection.
@@ -95,7 +96,7 @@ func hasNames(r Request) bool { return r.Kind == RequestHasData && r.After&^kind
 func (p *Port) acceptNames(conn net.Conn, names Request) (kind byte, ok bool) {
 	kind = byte(names.After & kindBits)
 	refusal := p.checkNames(conn, kind, names)
-	reply := Reply{Kind: Done, Value: namingMark}
+	reply := Reply{Kind: Done, Value: namingMark, Text: protocolText}
 	if refusal != "" {
 		reply = Reply{Kind: Refused, Text: refusal}
 	}
@@ -113,12 +114,14 @@ func (p *Port) checkNames(conn net.Conn, kind byte, names Request) (refusal stri
 			p.stranger.Store(&stranger{sender, time.Now()})
 		}
 		return fmt.Sprintf(otherClusterText+"%v, and not %v", p.Cluster(), names.Cluster)
-	case self != "" && receiver != self:
+	case self != "" && receiver != self && !planted.Is("unnamed-connections"):
 		p.logger.WarnSometimes("meant for another", "a connection for another member was refused: its address leads to this node",
 			"meant_for", receiver, "sender", sender, "from", conn.RemoteAddr())
 		return fmt.Sprintf("this node is %s, and not %s", self, receiver)
 	case kind != kindRequest && names.Cluster != p.Cluster(): // the sender may be of another installation
 		return "this node has no data, and does not belong to the cluster yet"
+	case p.releases.isOld(sender):
+		return oldReleaseText
 	case !isKind(kind):
 		p.warnUnknown(conn, errNotGrove)
 		return unknownKindText

@@ -2,7 +2,6 @@ package peer
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -139,7 +138,7 @@ func TestBytesOfANamedConnection(t *testing.T) {
 		n.startMember(t, "n2", Handlers{Clients: func() []byte { return []byte("list") }})
 		conn := n.connect(t, "n2")
 		mustWrite(t, conn, "\xA3\x02\x0A"+"\x00\x00\x00\x00\x00\x00\x00\x07"+"named\x00\x00\xA6"+"\x02n2"+"\x02n1")
-		wantRead(t, conn, "\x01named\x00\x00\x00\x00"+"list")
+		wantRead(t, conn, "\x01named\x00\x00\x00"+"\x015"+"list")
 	})
 }
 
@@ -161,72 +160,6 @@ func TestNamedConnectionOfAnotherClusterOrKind(t *testing.T) {
 	})
 }
 
-// earlierRelease plays a member of an earlier release at a host. It answers requests with the id, and refuses those for
-// another id with the text. It passes raft's connections on to the port of the node behind.
-func (n *network) earlierRelease(t *testing.T, host, id, refusal, behind string) {
-	l := n.Listen(host)
-	t.Cleanup(l.Kill)
-	serve := func(conn net.Conn) {
-		defer conn.Close()
-		kind := make([]byte, 1)
-		if _, err := io.ReadFull(conn, kind); err != nil {
-			return
-		}
-		if kind[0] == kindRequest {
-			reply := Reply{Kind: Done, Value: 1}
-			if r, err := readRequest(conn); err != nil || r.Kind != RequestHasData {
-				t.Errorf("request %+v, %v, want one that every release knows", r, err)
-			} else if r.Member.ID != id {
-				reply = Reply{Kind: Refused, Text: fmt.Sprintf(refusal, id, r.Member.ID)}
-			}
-			_, _ = conn.Write(appendReply(nil, reply))
-			return
-		}
-		far, err := l.DialContext(t.Context(), "tcp", simnet.Addr(behind))
-		if err != nil || kind[0] != kindRaft {
-			t.Errorf("connection of kind %x, %v, want one of raft", kind, err)
-			return
-		}
-		defer far.Close()
-		go func() { _, _ = io.Copy(conn, far) }()
-		_, _ = io.Copy(far, io.MultiReader(strings.NewReader(string(kind)), conn))
-	}
-	go func() {
-		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
-			go serve(conn)
-		}
-	}()
-}
-
-// n2 has an earlier release. It gets raft's messages for n2 and no append stream. It gets nothing for n3: also not when the
-// address leads to n3 for the greeting, and to n2 a moment later.
-func TestMemberOfAnEarlierReleaseGetsOnlyItsOwnMessages(t *testing.T) {
-	for release, refusal := range map[string]string{"6535163": "this is %s, and not %s", "8c7f204": "this node is %s, and not %s"} {
-		t.Run(release, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				n := newNetwork(t)
-				n2 := newServer(t, "n2", members("n1", "n2", "n3"))
-				n2.start(t, n, nil)
-				n.earlierRelease(t, "old", "n2", refusal, "n2")
-				n.earlierRelease(t, "changing", "n3", refusal, "n2")
-				n1 := n.startMember(t, "n1", Handlers{})
-				for _, host := range []string{"old", "changing"} {
-					want := "the address " + host + ":2888 leads to n2, and not to n3"
-					if err := senders["append"](t.Context(), n1, memberAt("n3", host)); err == nil || err.Error() != want || n2.raft.CurrentTerm() != 1 {
-						t.Errorf("error %v, and n2 has term %d; want %q, and term 1", err, n2.raft.CurrentTerm(), want)
-					}
-				}
-				if err := senders["append"](t.Context(), n1, memberAt("n2", "old")); err != nil || n2.raft.CurrentTerm() != 2 {
-					t.Errorf("error %v, and n2 has term %d; want the term of the message", err, n2.raft.CurrentTerm())
-				}
-				if err := senders["append stream"](t.Context(), n1, memberAt("n2", "old")); !errors.Is(err, errUnnamed) {
-					t.Errorf("append stream: %v, want %v", err, errUnnamed)
-				}
-			})
-		})
-	}
-}
-
 // listed is a directory whose members may have several addresses.
 type listed []cluster.Member
 
@@ -239,57 +172,6 @@ func (l listed) Addresses(m cluster.Member) (addrs []string) {
 		}
 	}
 	return addrs
-}
-
-// A leader of an earlier release names no receiver. n2 refuses its connections while they may be meant for a voter whose
-// address leads to n2, unless a second count of n2 cannot change a majority.
-func TestUnnamedConnectionIsRefusedWhileItMayBeForAnother(t *testing.T) {
-	observer := func(m cluster.Member) cluster.Member { m.Observer = true; return m }
-	n1, n2, n3, n4, n5 := memberAt("n1", "n1"), memberAt("n2", "n2"), memberAt("n3", "n3"), memberAt("n4", "n4"), memberAt("n5", "silent")
-	misled := memberAt("n3", "n2")
-	for name, c := range map[string]struct {
-		members listed
-		refused bool
-	}{
-		"five voters":                        {listed{n1, n2, misled, n4, n5}, true},
-		"an observer":                        {listed{n1, observer(n2), misled}, true},
-		"three voters":                       {listed{n1, n2, misled}, false},
-		"right addresses":                    {listed{n1, n2, n3, n4, n5}, false},
-		"the address is that of an observer": {listed{n1, n2, observer(misled), n4, n5}, false},
-		"the address leads to a third":       {listed{n1, n2, memberAt("n3", "n1"), n4, n5}, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				n := newNetwork(t)
-				n.Listen("silent")
-				s := newServer(t, "n2", members("n1", "n2", "n3"))
-				s.start(t, n, nil)
-				s.port.SetDirectory(c.members)
-				old := n.startMember(t, "n1", Handlers{})
-				heartbeat := old.appendHeader(2)
-				err := old.NetworkTransport.AppendEntries("n2", n2.Server().Address, &heartbeat, new(raft.AppendEntriesResponse))
-				settle()
-				if (err != nil) != c.refused || (n.logged("a connection of an earlier release was refused") == 1) != c.refused {
-					t.Errorf("error %v, want a refusal: %v. Log:\n%s", err, c.refused, &n.log)
-				}
-			})
-		})
-	}
-}
-
-// The address of n3 leads to n2, on a slow path. n2 accepts a connection without names, and closes it when it has found
-// that out.
-func TestUnnamedConnectionIsClosedAfterASlowCheck(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t)
-		n2 := n.startMember(t, "n2", Handlers{})
-		n2.port.SetDirectory(listed{memberAt("n1", "n1"), memberAt("n2", "n2"), memberAt("n3", "n2"), memberAt("n4", "n4")})
-		n.Cut("n2", "n2")
-		time.AfterFunc(time.Second, n.Heal)
-		conn := n.connect(t, "n2")
-		mustWrite(t, conn, string(greeting(kindRaft, thisCluster)))
-		wantClosed(t, conn, time.Second)
-	})
 }
 
 // A sender gives up while the reply to its greeting is on its way, and the kernel resets the connection. That is no warning.

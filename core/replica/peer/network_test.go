@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/raftlog"
 	"github.com/grove-coordination/grove/core/replica/simnet"
 )
@@ -50,6 +51,29 @@ func (n *network) connect(t *testing.T, to string) net.Conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
+	return conn
+}
+
+// greet opens a connection on which the test plays a member, and returns the reply to its greeting.
+func (n *network) greet(t *testing.T, from, to string, kind byte) (net.Conn, Reply) {
+	t.Helper()
+	conn := n.connect(t, to)
+	names := Request{Kind: RequestHasData, Cluster: thisCluster, After: namingMark | uint64(kind), Member: cluster.Member{ID: to, Addr: from}}
+	mustWrite(t, conn, string(appendRequest(greeting(kindRequest, 0), names)))
+	reply, err := readReply(conn)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return conn, reply
+}
+
+// connectAs is greet for a greeting that the node must accept.
+func (n *network) connectAs(t *testing.T, from, to string, kind byte) net.Conn {
+	t.Helper()
+	conn, reply := n.greet(t, from, to, kind)
+	if reply.Kind != Done {
+		t.Fatalf("%s refuses the greeting: %s", to, reply.Text)
+	}
 	return conn
 }
 

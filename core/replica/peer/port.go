@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/internal/hosts"
 	"github.com/grove-coordination/grove/core/replica/raftlog"
@@ -30,12 +31,11 @@ type Handlers struct {
 	Answer   func(ctx context.Context, r Request) Reply // answers a request; ctx ends after answerTimeout, or with the port
 	Snapshot func(*SnapshotRequest)                     // sends a snapshot
 	Link     func(net.Conn)                             // serves a link until it ends; nil: links are closed
-	Clients  func() []byte                              // lists the clients of this node; nil: it lists none
-	Denials  func() []byte                              // lists the writes that this node has refused; nil: it lists none
-	Vitals   func() []byte                              // describes the health of this node; nil: the answer is empty
+	Calls    question.Handlers                          // answer Port.Call
 
-	Frontends func(request []byte) []byte // answers Port.AskFrontends; nil: the connection is closed
-	Revisions func(request []byte) []byte // answers Port.AskRevisions, likewise
+	// These answer the questions of the same names, unless Calls has them. Nil: the answer is empty.
+	Clients, Denials, Vitals func() []byte
+	Frontends, Revisions     func(request []byte) []byte
 
 	// Entries returns the intact entries of this node from an index on, for Port.EntriesAt; nil: it has none.
 	Entries func(from uint64) iter.Seq[*raft.Log]
@@ -65,21 +65,24 @@ type Port struct {
 	onlyEntries atomic.Bool               // see ServeOnlyEntries
 	stranger    atomic.Pointer[stranger]  // see LastStranger
 	traffic     sync.Map                  // from the id of a member to *Traffic
+	releases    releases
+	idleCalls   idleCalls
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
 
-	mu    sync.Mutex // guards conns
-	conns map[*portConn]struct{}
+	mu    sync.Mutex           // guards conns
+	conns map[*portConn]string // with the id of the member at the other end; "" until that is known
 
 	running sync.WaitGroup // accept, that of KeepHosts, and one for each connection until raft takes it
 }
 
 // NewPort makes a port that sends requests, and accepts nothing before Start. Close closes the listener.
 func NewPort(listener net.Listener, config *tls.Config, handlers Handlers, logger *raftlog.Logger) *Port {
+	handlers.Calls = handlers.allCalls()
 	p := &Port{
 		listener: listener, dialer: new(net.Dialer), tls: config, handlers: handlers, logger: logger,
-		raftConns: make(chan net.Conn), raftAllowed: make(chan struct{}), conns: make(map[*portConn]struct{}),
+		raftConns: make(chan net.Conn), raftAllowed: make(chan struct{}), conns: make(map[*portConn]string),
 	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	if d, ok := listener.(Dialer); ok {
@@ -157,7 +160,7 @@ func (p *Port) track(conn net.Conn) *portConn {
 	if p.ctx.Err() != nil {
 		_ = conn.Close()
 	} else {
-		p.conns[c] = struct{}{}
+		p.conns[c] = ""
 	}
 	return c
 }
@@ -168,6 +171,17 @@ func (c *portConn) Close() error {
 	delete(c.port.conns, c)
 	c.port.mu.Unlock()
 	return c.Conn.Close()
+}
+
+// closeConnectionsWith closes the connections that have a member at their other end.
+func (p *Port) closeConnectionsWith(member string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for c, id := range p.conns {
+		if id == member {
+			_ = c.Conn.Close()
+		}
+	}
 }
 
 // Close closes the listener and every connection, and waits for the goroutines that serve connections. Raft's connections

@@ -43,8 +43,7 @@ func TestFirstByteDecidesWhoServesAConnection(t *testing.T) {
 		})
 		streams := &raftStreams{p, "n1.example:2888"}
 
-		toRaft := n.connect(t, "n1")
-		mustWrite(t, toRaft, "\xA1\x00\x00\x00\x00\x00\x00\x00\x07")
+		toRaft := n.connectAs(t, "n2", "n1", kindRaft)
 		conn, err := streams.Accept()
 		if err != nil {
 			t.Fatal(err)
@@ -82,15 +81,12 @@ func TestRaftIsKeptOutUntilItIsAllowed(t *testing.T) {
 		p.SetCluster(thisCluster)
 		p.Start()
 		defer p.Close()
-		raftGreeting := string(greeting(kindRaft, thisCluster))
-		early := n.connect(t, "n1")
-		mustWrite(t, early, raftGreeting)
-		wantClosed(t, early, 0)
+		wantClosed(t, n.connectAs(t, "n2", "n1", kindRaft), 0)
 		if _, err := p.Ask(t.Context(), simnet.Addr("n1"), Request{Kind: RequestHasData}, QuickReply); err != nil || p.RaftAllowed() {
 			t.Errorf("request before AllowRaft: %v, allowed %v, want an answer and false", err, p.RaftAllowed())
 		}
 		p.AllowRaft()
-		mustWrite(t, n.connect(t, "n1"), raftGreeting)
+		n.connectAs(t, "n2", "n1", kindRaft)
 		if _, err := (&raftStreams{p, "n1"}).Accept(); err != nil || !p.RaftAllowed() {
 			t.Errorf("connection after AllowRaft: %v, allowed %v, want nil and true", err, p.RaftAllowed())
 		}
@@ -111,14 +107,12 @@ func TestCloseEndsEveryConnection(t *testing.T) {
 		}})
 		streams, other := &raftStreams{p, "n1"}, n.Listen("n2")
 		conns := map[string]net.Conn{"silent": n.connect(t, "n1")}
-		conns["of raft"] = n.connect(t, "n1")
-		mustWrite(t, conns["of raft"], string(greeting(kindRaft, thisCluster)))
+		conns["of raft"] = n.connectAs(t, "n2", "n1", kindRaft)
 		ofRaft, err := streams.Accept()
 		if err != nil {
 			t.Fatal(err)
 		}
-		conns["waiting for raft"] = n.connect(t, "n1")
-		mustWrite(t, conns["waiting for raft"], string(greeting(kindRaft, thisCluster)))
+		conns["waiting for raft"] = n.connectAs(t, "n2", "n1", kindRaft)
 		conns["forwarding"] = n.connect(t, "n1")
 		mustWrite(t, conns["forwarding"], string(appendHello(greeting(kindForward, thisCluster), "n2", 1)))
 		wantRead(t, conns["forwarding"], "\x01")

@@ -4,29 +4,24 @@ import (
 	"bufio"
 	"context"
 	"errors"
-	"io"
 	"net"
-	"syscall"
 	"time"
-
-	"github.com/hashicorp/raft"
 
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
 // On a question stream a member asks another one question after the other, all in one term. It is a connection of the kind
-// of report streams with another version in its hello, because release 0.3.0 closes that without a warning. The receiver
-// accepts the hello with one byte. Questions and answers are frames of the kind FrameReport. The receiver refuses a question
-// by closing the connection. An empty question asks whether the receiver is in the term, and has an empty answer.
+// of report streams with another version in its hello. The receiver accepts the hello with one byte. Questions and answers are
+// frames of the kind FrameReport. The receiver refuses a question by closing the connection. An empty question asks whether
+// the receiver is in the term, and has an empty answer.
+//
+// These streams belong to raft's read index. Any other question is a call, see calls.go.
 const questionsVersion = 2
 
-// ErrNoQuestions is returned by Questions.Ask when the other member has release 0.3.0 or an earlier one.
+// ErrNoQuestions was returned for a member of release 0.3.0.
+//
+// Deprecated: Such a member gives ErrOldRelease.
 var ErrNoQuestions = errors.New("the member has a release without question streams")
-
-var errOtherTerm = errors.New("the member is in another term")
-
-// retryQuestions is how long a member counts as one of an earlier release. A connection that breaks early looks the same.
-const retryQuestions = 2 * time.Second
 
 // Questions is the asking end of a question stream. One goroutine at a time may use it.
 type Questions struct {
@@ -39,7 +34,6 @@ type Questions struct {
 	unwatch func() bool // keeps the end of ctx from closing conn
 	frames  frameReader
 	out     []byte
-	refused time.Time // when the member last closed the connection after the hello
 }
 
 // Questions returns a stream to a member. It connects at the first question and after an error, and closes when ctx ends.
@@ -62,33 +56,19 @@ func (q *Questions) Ask(question []byte) ([]byte, error) {
 
 // InTerm returns nil if the member was in the term at some moment during the call. It has then voted in no later one.
 func (q *Questions) InTerm() error {
-	if _, err := q.Ask(nil); !errors.Is(err, ErrNoQuestions) {
-		return err
-	}
-	t := q.port.transport.Load()
-	heartbeat, reply := t.appendHeader(q.term), new(raft.AppendEntriesResponse)
-	err := t.AppendEntries(raft.ServerID(q.to.ID), raft.ServerAddress(q.to.Addr), &heartbeat, reply)
-	if err == nil && (!reply.Success || reply.Term != q.term) {
-		return errOtherTerm
-	}
+	_, err := q.Ask(nil)
 	return err
 }
 
 func (q *Questions) connect() error {
-	if time.Since(q.refused) < retryQuestions {
-		return ErrNoQuestions
-	}
 	conn, err := q.port.dial(q.ctx, kindReports, q.to, greetTimeout)
-	if err == nil {
-		q.conn, q.frames = conn, frameReader{r: bufio.NewReader(conn)}
-		q.unwatch = context.AfterFunc(q.ctx, func() { abort(conn) })
-		if err = q.greet(); err != nil {
-			q.close()
-		}
+	if err != nil {
+		return err
 	}
-	if errors.Is(err, errUnnamed) || conn != nil && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)) {
-		q.refused = time.Now()
-		return ErrNoQuestions
+	q.conn, q.frames = conn, frameReader{r: bufio.NewReader(conn)}
+	q.unwatch = context.AfterFunc(q.ctx, func() { abort(conn) })
+	if err = q.greet(); err != nil {
+		q.close()
 	}
 	return err
 }

@@ -28,7 +28,9 @@ type Confirmation struct {
 // QueueFull in Confirmation.Forwarded means that the leader reads no forwarding stream, because enough records wait.
 const QueueFull = math.MaxUint64
 
-// ErrNoReportStreams is returned by Port.DialReports when the leader has an earlier release.
+// ErrNoReportStreams was returned for a leader of release 0.2.0.
+//
+// Deprecated: Such a leader gives ErrOldRelease.
 var ErrNoReportStreams = errors.New("the leader has a release without report streams")
 
 // ReportStream is the follower's end of a report stream. One goroutine at a time may use it.
@@ -40,9 +42,6 @@ type ReportStream struct {
 // DialReports opens a report stream to the leader of a term.
 func (p *Port) DialReports(ctx context.Context, leader cluster.Member, term uint64) (*ReportStream, error) {
 	conn, err := p.dial(ctx, kindReports, leader, greetTimeout)
-	if errors.Is(err, errUnnamed) {
-		return nil, ErrNoReportStreams
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -77,6 +76,9 @@ const reportIdleTimeout = time.Minute
 func (p *Port) serveReports(conn net.Conn) {
 	defer abort(conn)
 	hello, version, err := readAnyHello(conn)
+	if version == callsVersion {
+		p.serveCalls(conn)
+	}
 	if version == questionsVersion && p.handlers.Question != nil {
 		p.serveQuestions(conn, hello)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/internal/texts"
 )
 
 // A request and its reply are sent on a connection of their own. Integers are big endian:
@@ -27,26 +28,26 @@ type RequestKind byte
 
 // The kinds of requests.
 const (
-	RequestJoin     RequestKind = 1  // add the sender as an observer; the value of the reply is the cluster's id
-	RequestAdd      RequestKind = 2  // add an observer, or change the address of a member; value: index of the new member list
-	RequestPromote  RequestKind = 3  // give an observer a vote; value: index of the new member list
-	RequestRemove   RequestKind = 4  // remove a member; value: index of the new member list
-	RequestProgress RequestKind = 5  // value: the last index of the log of the node with this id, or of any node without an id
-	RequestSpaceLow RequestKind = 6  // the sender's disk has little space left; value: 1 if that is so for any voter, else 0
-	RequestSpaceOK  RequestKind = 7  // the sender's disk has enough space; value as for RequestSpaceLow
+	RequestJoin     RequestKind = 1 // add the sender as an observer; the value of the reply is the cluster's id
+	RequestAdd      RequestKind = 2 // add an observer, or change the address of a member; value: index of the new member list
+	RequestPromote  RequestKind = 3 // give an observer a vote; value: index of the new member list
+	RequestRemove   RequestKind = 4 // remove a member; value: index of the new member list
+	RequestProgress RequestKind = 5 // value: the last index of the log of the node with this id, or of any node without an id
+	RequestSpaceLow RequestKind = 6 // release 0.4.0 sends this or the next for the sake of older members; value: 0
+	RequestSpaceOK  RequestKind = 7
 	RequestIsMember RequestKind = 8  // value: 1 and the member's address as text, or 0
 	RequestRejoin   RequestKind = 9  // make the sender, which lost its data, an observer; value: the term; text: index of the member list
 	RequestHasData  RequestKind = 10 // value: 1 if the node with this id has a log or has voted, else 0
-	RequestLevel    RequestKind = 11 // value: the feature level of the node with this id. The release of level 1 refuses it
-	RequestAsk      RequestKind = 12 // the address is a question to the state machine of the node with this id; text: the answer
+	RequestLevel    RequestKind = 11 // value: the feature level of the node with this id
+	RequestAsk      RequestKind = 12 // the address is a question in its old form, see calls_previous.go; text: the answer
 	RequestState    RequestKind = 13 // value: as for RequestProgress; text: where the node serves clients, or ! and why it applies nothing
-	RequestStops    RequestKind = 14 // the sender is stopped on purpose. Releases before it refuse this request and the next
+	RequestStops    RequestKind = 14 // the sender is stopped on purpose
 	RequestStarted  RequestKind = 15 // the sender has started
 
-	RequestMove    RequestKind = 20 // the sender is a member, and runs at this address now. Earlier releases refuse it and the next
+	RequestMove    RequestKind = 20 // the sender is a member, and runs at this address now
 	RequestAddress RequestKind = 21 // text: the address that the node has in its configuration
 
-	RequestStanding RequestKind = 30 // a node without data asks for the cluster's id; see membership/standing.go. Not up to 0.3.0
+	RequestStanding RequestKind = 30 // a node without data asks for the cluster's id; see membership/standing.go
 	RequestLogEnd   RequestKind = 31 // value: the index of the node's last entry; text: its term, and whether the node leads
 
 	RequestCharter RequestKind = 40 // a restored node asks for its founders; see membership/rollcall.go. Not up to 0.4.0
@@ -74,7 +75,7 @@ const (
 type Reply struct {
 	Kind  ReplyKind
 	Value uint64
-	Text  string // at most cluster.MaxText bytes are sent
+	Text  string // of at most cluster.MaxText bytes. A longer refusal ends in "…", and another reply becomes a refusal
 }
 
 // How long a request may take.
@@ -109,6 +110,9 @@ func (p *Port) AskAt(ctx context.Context, to cluster.Member, r Request, within t
 type dialFunc func(ctx context.Context, kind byte, to cluster.Member, timeout time.Duration) (net.Conn, error)
 
 func ask(ctx context.Context, dial dialFunc, to cluster.Member, r Request, within time.Duration) (reply Reply, err error) {
+	if size := max(len(r.Member.ID), len(r.Member.Addr)); size > cluster.MaxText {
+		return reply, fmt.Errorf("ask %s: a text of the request has %d bytes, and the limit is %d", to.Addr, size, cluster.MaxText)
+	}
 	ctx, cancel := context.WithTimeoutCause(ctx, within, errNoReply)
 	defer cancel()
 	conn, err := dial(ctx, kindRequest, to, greetTimeout)
@@ -182,9 +186,9 @@ func readReply(from io.Reader) (r Reply, err error) {
 	return r, err
 }
 
-// appendText appends the first bytes of a text behind their number.
+// appendText appends a text behind its length. Only a text for people may be too long, and its reader then sees that.
 func appendText(dst []byte, text string) []byte {
-	text = text[:min(len(text), cluster.MaxText)]
+	text = texts.Shorten(text, cluster.MaxText)
 	return append(append(dst, byte(len(text))), text...)
 }
 

@@ -84,10 +84,10 @@ func TestNumbersOfRequestsAndReplies(t *testing.T) {
 	}
 }
 
-// A refusal with a long reason arrives with its first 255 bytes.
-func TestLongTextIsCut(t *testing.T) {
-	reply, err := readReply(bytes.NewReader(appendReply(nil, Reply{Kind: Refused, Text: strings.Repeat("long ", 100)})))
-	if want := strings.Repeat("long ", 51); err != nil || reply.Text != want {
+// A refusal with a long reason shows that its end is missing, and ends between two characters.
+func TestLongRefusalIsShortenedVisibly(t *testing.T) {
+	reply, err := readReply(bytes.NewReader(appendReply(nil, Reply{Kind: Refused, Text: "a" + strings.Repeat("é", 200)})))
+	if want := "a" + strings.Repeat("é", 125) + "…"; err != nil || reply.Text != want {
 		t.Errorf("text %q, %v, want %q", reply.Text, err, want)
 	}
 }

@@ -3,8 +3,11 @@ package peer
 import (
 	"context"
 	"crypto/tls"
+	"fmt"
 	"net"
 	"time"
+
+	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
 // serve learns what an accepted connection is for and hands it over.
@@ -21,7 +24,9 @@ func (p *Port) serve(raw *portConn) {
 		_ = raw.Close()
 	case kind != kindEntries && p.onlyEntries.Load():
 		_ = raw.Close()
-	case (kind == kindRaft || kind == kindAppends) && p.closeIfForAnother(raw):
+	case kind == kindRaft || kind == kindAppends: // without names, the sender could count this node for another
+		p.warnUnknown(conn, ErrOldRelease)
+		_ = raw.Close()
 	case kind == kindRequest:
 		p.serveRequestOrNames(conn)
 	default:
@@ -63,18 +68,10 @@ func (p *Port) handOver(conn net.Conn, kind byte) {
 		p.serveSnapshot(conn)
 	case kindLink:
 		p.serveLink(conn)
-	case kindClients:
-		serveList(conn, p.handlers.Clients)
-	case kindDenials:
-		serveList(conn, p.handlers.Denials)
-	case kindVitals:
-		serveList(conn, p.handlers.Vitals)
 	case kindEntries:
 		serveEntries(conn, p.handlers.Entries)
-	case kindFrontends:
-		serveExchange(conn, p.handlers.Frontends)
-	case kindRevisions:
-		serveExchange(conn, p.handlers.Revisions)
+	case kindClients, kindDenials, kindVitals, kindFrontends, kindRevisions:
+		p.serveOldForm(conn, kind)
 	default:
 		p.giveToRaft(conn)
 	}
@@ -117,9 +114,24 @@ func (p *Port) answer(conn net.Conn, r Request) {
 	if r.Cluster != 0 && !p.MayBelongTo(r.Cluster) {
 		p.warnOtherCluster(conn, r.Cluster)
 	}
-	ctx, cancel := context.WithTimeout(p.ctx, answerTimeout)
-	defer cancel()
-	reply := p.handlers.Answer(ctx, r)
+	reply := p.replyTo(r)
 	_ = conn.SetDeadline(time.Now().Add(greetTimeout))
 	_, _ = conn.Write(appendReply(nil, reply)) // when this fails the other node sees the end, and asks again
+}
+
+func (p *Port) replyTo(r Request) Reply {
+	if r == releaseRequest {
+		return Reply{Kind: Done, Value: namingMark}
+	}
+	reply, isOldForm := p.answerOldForm(r)
+	if isOldForm {
+		return reply
+	}
+	ctx, cancel := context.WithTimeout(p.ctx, answerTimeout)
+	defer cancel()
+	reply = p.handlers.Answer(ctx, r)
+	if reply.Kind != Refused && len(reply.Text) > cluster.MaxText {
+		return Reply{Kind: Refused, Text: fmt.Sprintf("the reply has %d bytes, and the limit is %d", len(reply.Text), cluster.MaxText)}
+	}
+	return reply
 }

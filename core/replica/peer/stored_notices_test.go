@@ -23,7 +23,7 @@ func TestFollowerCommitsWhatBothHaveStored(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := newNetwork(t)
-				follower, conn := n.startTransport(t, "n2"), n.connect(t, "n2")
+				follower, conn := n.startTransport(t, "n2"), n.connectAs(t, "n1", "n2", kindAppends)
 				mustWrite(t, conn, streamHello+streamAppend)
 				writing := <-follower.Consumer()
 				first, second := func() { writing.Respond(&c.reply, nil) }, func() { mustWrite(t, conn, streamStored) }

@@ -56,7 +56,14 @@ func (p *Port) countFor(id string, conn net.Conn) {
 	if secure, ok := conn.(*tls.Conn); ok {
 		conn = secure.NetConn()
 	}
-	if own, ok := conn.(*portConn); ok {
-		own.traffic.Store(p.Traffic(id))
+	own, ok := conn.(*portConn)
+	if !ok {
+		return
+	}
+	own.traffic.Store(p.Traffic(id))
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if _, open := p.conns[own]; open {
+		p.conns[own] = id
 	}
 }

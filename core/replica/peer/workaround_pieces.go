@@ -18,7 +18,7 @@ const (
 	pieceType = raft.LogType(255) // of each piece but the last, which has the type and the checksum of the entry
 )
 
-// inPieces returns a message in which the large entries are cut. It leaves alone those that release 0.3.0 may get.
+// inPieces returns a message in which the large entries are cut. It leaves alone those that fit an append stream.
 func inPieces(req *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	isLarge := func(e *raft.Log) bool { return len(e.Data) > maxStreamed }
 	if !slices.ContainsFunc(req.Entries, isLarge) {

@@ -22,15 +22,18 @@ func TestDataFolder(t *testing.T) {
 	s.awaitSnapshots()
 	c.goOn() // what this writes is in the log behind the snapshot
 	offered := c.surface()
-	steps, guest := []*version{today, release, today}, release
+	steps, guestOf := []*version{today, release, today}, map[*version]*version{today: release, release: today}
 	if firstRelease() {
-		steps, guest = steps[:1], today
+		steps = steps[:1]
+	}
+	if !sharesClusters() {
+		guestOf = map[*version]*version{today: today, release: release}
 	}
 	for i, v := range steps {
 		before, changes := tree(t, c.super), s.page("/feed?from=0")
 		s.stop()
 		if i == 0 {
-			restoreBackup(t, s, today, guest, before)
+			restoreBackup(t, s, today, guestOf[today], before)
 		}
 		s.start(v)
 		sameTree(t, v.name, tree(t, c.super), before)
@@ -45,7 +48,7 @@ func TestDataFolder(t *testing.T) {
 	}
 	if before := tree(t, c.super); !firstRelease() {
 		s.stop()
-		restoreBackup(t, s, release, today, before)
+		restoreBackup(t, s, release, guestOf[release], before)
 	}
 }
 

@@ -8,8 +8,8 @@ import (
 )
 
 // A cluster of one or two, whose members have their own streams, gets members of this version until it has three. The
-// program of each durable consumer declares it again, and continues at its place. A single server need not be upgraded
-// first.
+// program of each durable consumer declares it again, and continues at its place. A single server of the release before
+// need not be upgraded first.
 func TestLevel3ClusterGrowsUnderItsConsumers(t *testing.T) {
 	if *levelOfRelease < 2 {
 		return // that release has no NATS cluster
@@ -19,6 +19,9 @@ func TestLevel3ClusterGrowsUnderItsConsumers(t *testing.T) {
 		size     int
 		upgraded bool
 	}{"one": {1, false}, "one, upgraded": {1, true}, "two, upgraded": {2, true}} {
+		if !c.upgraded && !sharesClusters() {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			release, today := programs(t)
@@ -38,9 +41,13 @@ func TestLevel3ClusterGrowsUnderItsConsumers(t *testing.T) {
 				subscribers = append(subscribers, subscribe(s, 1))
 			}
 			for i, s := range first {
-				if subscribers[i].write(s); c.upgraded {
+				subscribers[i].write(s)
+				if c.upgraded && sharesClusters() {
 					s.restart(today)
 				}
+			}
+			if !sharesClusters() {
+				restartAll(first, today)
 			}
 			for _, s := range later {
 				s.settings = append(s.settings, "--cluster.join="+first[0].Peer)

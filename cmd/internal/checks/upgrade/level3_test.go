@@ -43,7 +43,8 @@ func TestLevel3Folder(t *testing.T) {
 }
 
 // Three members with one NATS stream change their program one by one, and go back. After each change, the clients
-// continue at the member that has changed, and all members have the same data.
+// continue at the member that has changed, and all members have the same data. An older release than the
+// one before is replaced on all members at once.
 func TestLevel3Cluster(t *testing.T) {
 	t.Parallel()
 	release, today := programs(t)
@@ -56,6 +57,9 @@ func TestLevel3Cluster(t *testing.T) {
 	}
 	stream := subscribe(nodes[0], len(nodes))
 	for _, v := range []*version{today, release} {
+		if !sharesClusters() {
+			restartAll(nodes, v)
+		}
 		for i, s := range nodes {
 			s.stop()
 			stream.write(nodes[(i+1)%len(nodes)])

@@ -21,12 +21,17 @@ var (
 	levelOfRelease  = flag.Int("level", 0, "the newest feature `LEVEL` that the release supports")
 )
 
-// firstRelease reports whether the release is 0.1.0. This version runs in no cluster with it, and has no way back to it.
+// firstRelease reports whether the release is 0.1.0. This version has no way back to it.
 func firstRelease() bool { return *levelOfRelease == 1 }
+
+// sharesClusters reports whether the release is the one before this version, so that both can run in one cluster.
+func sharesClusters() bool { return *levelOfRelease >= core.FeatureLevel-1 }
 
 // notApplicable returns patterns of the tests that do not apply to the release.
 func notApplicable() (tests []string) {
-	if firstRelease() {
+	if sharesClusters() {
+		tests = append(tests, "^TestOlderMembersAreRefused$")
+	} else {
 		tests = append(tests, "^TestRollingUpgrade$", "^TestMixedCluster$", "^TestLevelOfMixedFounders$")
 	}
 	if *levelOfRelease < 3 {

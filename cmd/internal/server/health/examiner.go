@@ -19,7 +19,6 @@ const (
 	maxAge        = 2 * time.Second        // of an examination that the HTTP API reuses
 	vitalsTimeout = 2 * time.Second        // for the answer of a member that has just answered the survey
 	levelTimeout  = 500 * time.Millisecond // for the feature levels, as in the four-letter word memb
-	vitalsLevel   = 3                      // members that support this feature level send vitals
 )
 
 // Cluster is the part of core.Node that an Examiner uses.
@@ -139,12 +138,9 @@ func (e *Examiner) survey(ctx context.Context) zookeeper.ClusterReport {
 	return report
 }
 
-// ask fetches the vitals of another member. It does not ask an earlier release, which would log a warning each time.
+// ask fetches the vitals of another member.
 func (e *Examiner) ask(ctx context.Context, m *zookeeper.MemberReport) (doctor.Probe, error) {
 	p := doctor.Probe{ID: m.ID}
-	if m.Level > 0 && m.Level < vitalsLevel {
-		return p, errors.New("it runs release 0.2.0 or an earlier one")
-	}
 	ctx, cancel := context.WithTimeout(ctx, vitalsTimeout)
 	defer cancel()
 	start := time.Now()

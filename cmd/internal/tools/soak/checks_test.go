@@ -26,20 +26,16 @@ func held(token int64, from, to int) *hold {
 
 func TestHoldsAreChecked(t *testing.T) {
 	for name, test := range map[string]struct {
-		change                       func(first, next *hold)
-		alone                        bool // the earlier release is the only one in the cluster
-		overlaps, previous, unfenced int
+		change             func(first, next *hold)
+		overlaps, unfenced int
 	}{
-		"one after the other":          {change: func(_, _ *hold) {}},
-		"the first believes too long":  {change: func(h, _ *hold) { h.beliefs[0].to = second(11) }, overlaps: 1},
-		"a reply promised too much":    {change: func(h, _ *hold) { h.beliefs[0].promised = second(11) }, overlaps: 1},
-		"a release ends the promise":   {change: func(h, _ *hold) { h.beliefs[0].promised, h.released = second(11), second(5) }},
-		"a starved client reads late":  {change: func(h, _ *hold) { h.beliefs[0].from, h.beliefs[0].to = second(12), second(11) }},
-		"another lock":                 {change: func(h, _ *hold) { h.beliefs[0].to, h.lock = second(11), "/other" }},
-		"a restore lies between":       {change: func(h, next *hold) { h.token, next.era = 300, 1 }},
-		"at the earlier release":       {change: func(h, _ *hold) { h.beliefs[0].to, h.beliefs[0].previous = second(11), true }, previous: 1},
-		"with only the earlier one":    {change: func(h, _ *hold) { h.beliefs[0].to, h.beliefs[0].previous = second(11), true }, alone: true, overlaps: 1},
-		"only the next is at that one": {change: func(h, next *hold) { h.beliefs[0].to, next.beliefs[0].previous = second(11), true }, overlaps: 1},
+		"one after the other":         {change: func(_, _ *hold) {}},
+		"the first believes too long": {change: func(h, _ *hold) { h.beliefs[0].to = second(11) }, overlaps: 1},
+		"a reply promised too much":   {change: func(h, _ *hold) { h.beliefs[0].promised = second(11) }, overlaps: 1},
+		"a release ends the promise":  {change: func(h, _ *hold) { h.beliefs[0].promised, h.released = second(11), second(5) }},
+		"a starved client reads late": {change: func(h, _ *hold) { h.beliefs[0].from, h.beliefs[0].to = second(12), second(11) }},
+		"another lock":                {change: func(h, _ *hold) { h.beliefs[0].to, h.lock = second(11), "/other" }},
+		"a restore lies between":      {change: func(h, next *hold) { h.token, next.era = 300, 1 }},
 		"a stale server continues the session": {overlaps: 1,
 			change: func(h, _ *hold) { h.beliefs = append(h.beliefs, belief{from: second(30), to: second(31)}) }},
 		"the same token twice":    {change: func(h, next *hold) { next.token = h.token }, unfenced: 1},
@@ -50,8 +46,8 @@ func TestHoldsAreChecked(t *testing.T) {
 	} {
 		first, next := held(100, 1, 5), held(200, 10, 15)
 		test.change(first, next)
-		got := checkHolds([]*hold{next, first}, !test.alone)
-		if len(got.Overlaps) != test.overlaps || len(got.PreviousOverlaps) != test.previous || len(got.Unfenced) != test.unfenced {
+		got := checkHolds([]*hold{next, first})
+		if len(got.Overlaps) != test.overlaps || len(got.Unfenced) != test.unfenced {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

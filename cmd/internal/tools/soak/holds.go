@@ -31,7 +31,6 @@ type belief struct {
 	from, to time.Time
 	promised time.Time // up to which the replies have promised that the session lives, also without the connection
 	node     string    // that served the client
-	previous bool      // the node ran the earlier release
 }
 
 // wrote notes an acknowledged write of the guarded node.
@@ -49,16 +48,14 @@ type LockSummary struct {
 	HTTP   int // of those over HTTP
 	Etcd   int `json:",omitempty"` // of all holds, those of etcd's Lock service
 
-	// Overlaps describes each hold whose client still believed in it when a later one had the lock. PreviousOverlaps has those
-	// whose client was served by a node of the earlier release, in a cluster that also runs this one.
-	Overlaps         []string
-	PreviousOverlaps []string
+	Overlaps         []string // describes each hold whose client still believed in it when a later one had the lock
+	PreviousOverlaps []string // is always empty; scripts may read its key in the JSON
 
 	Unfenced []string // describes each hold whose token or writes were out of order
 }
 
-// checkHolds compares all holds of each lock. With mixed, it keeps the overlaps at nodes of the earlier release apart.
-func checkHolds(holds []*hold, mixed bool) LockSummary {
+// checkHolds compares all holds of each lock.
+func checkHolds(holds []*hold) LockSummary {
 	s := LockSummary{Holds: len(holds)}
 	type key struct {
 		lock string
@@ -83,28 +80,22 @@ func checkHolds(holds []*hold, mixed bool) LockSummary {
 			if why := h.unfenced(list[i+1:]); why != "" {
 				s.Unfenced = append(s.Unfenced, fmt.Sprintf("%s %s with token %#x: %s", h.got.Format(clock), h.lock, h.token, why))
 			}
-			s.noteOverlap(h, list[i+1:], mixed)
+			s.noteOverlap(h, list[i+1:])
 		}
 	}
-	for _, texts := range [][]string{s.Overlaps, s.PreviousOverlaps, s.Unfenced} {
+	for _, texts := range [][]string{s.Overlaps, s.Unfenced} {
 		slices.Sort(texts)
 	}
 	return s
 }
 
-// noteOverlap counts a hold once if it overlaps with a later one. An overlap at a node of this release comes first.
-func (s *LockSummary) noteOverlap(h *hold, later []*hold, mixed bool) {
-	atPrevious := ""
+// noteOverlap counts a hold once if it overlaps with a later one.
+func (s *LockSummary) noteOverlap(h *hold, later []*hold) {
 	for _, b := range h.beliefs {
-		text := h.overlap(b, later)
-		if text != "" && !(b.previous && mixed) {
+		if text := h.overlap(b, later); text != "" {
 			s.Overlaps = append(s.Overlaps, text)
 			return
 		}
-		atPrevious = cmp.Or(atPrevious, text)
-	}
-	if atPrevious != "" {
-		s.PreviousOverlaps = append(s.PreviousOverlaps, atPrevious)
 	}
 }
 

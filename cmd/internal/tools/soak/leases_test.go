@@ -42,7 +42,7 @@ func TestHoldersOfTheSharedLockAreJudgedByTheirWritesAndLeases(t *testing.T) {
 		"writes after the next one has written": {first: holder(1, 1, 4, 10, 21), unfenced: 1},
 		"loses the lock before its lease ends":  {first: holder(1, 1, 6, 10), overlaps: 1},
 	} {
-		s := checkHolds([]*hold{test.first, holder(2, 5, 9, 20)}, false)
+		s := checkHolds([]*hold{test.first, holder(2, 5, 9, 20)})
 		if len(s.Overlaps) != test.overlaps || len(s.Unfenced) != test.unfenced || s.HTTP != 2 {
 			t.Errorf("the first holder %s: %+v", name, s)
 		}

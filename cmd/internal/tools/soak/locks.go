@@ -158,7 +158,7 @@ func (c *contender) acquire(ctx context.Context, s *lockSession) (*hold, error) 
 // that it held the lock. Only the first connection of a hold writes, so that no write with an unknown outcome comes between.
 func (c *contender) keep(ctx context.Context, s *lockSession, at *node, h *hold, lasts time.Duration, first bool) (err error) {
 	until := time.Now().Add(lasts)
-	b := belief{from: time.Now(), node: at.ID, previous: at.previous.Load()}
+	b := belief{from: time.Now(), node: at.ID}
 	every := pingEvery.pick(c.random)
 	if first {
 		err = c.write(s, h)

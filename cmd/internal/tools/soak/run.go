@@ -200,7 +200,7 @@ func (t *trial) summarize(took time.Duration, v verdict) Summary {
 		Took: took, Faults: t.faults, Waits: t.waits, Previous: t.previous, Gap: t.longestGap,
 		Writes: t.registers.writes, Reads: t.registers.reads, Unknown: t.registers.unknown,
 		Registers: v.registers, Broken: v.broken, Undecided: v.undecided, Example: v.example,
-		Locks: checkHolds(t.locks.holds, t.cfg.PreviousNodes < t.cfg.Nodes),
+		Locks: checkHolds(t.locks.holds),
 	}
 	for _, counter := range t.counters {
 		if counter.undone.Load() > 0 {

@@ -191,13 +191,8 @@ func printFindings(out *strings.Builder, findings []string) {
 
 // print writes the lines of the summary, with the first findings of each kind.
 func (l *LockSummary) print(out *strings.Builder) {
-	fmt.Fprintf(out, "locks         %d of %d holders still believed in their lock when another one had it\n",
-		len(l.Overlaps)+len(l.PreviousOverlaps), l.Holds)
+	fmt.Fprintf(out, "locks         %d of %d holders still believed in their lock when another one had it\n", len(l.Overlaps), l.Holds)
 	printFindings(out, l.Overlaps)
-	if len(l.PreviousOverlaps) > 0 {
-		fmt.Fprintf(out, "              %d of them were served by the earlier release, and do not fail this test:\n", len(l.PreviousOverlaps))
-		printFindings(out, l.PreviousOverlaps)
-	}
 	fmt.Fprintf(out, "fencing       %d of %d holders had a token or a write out of order\n", len(l.Unfenced), l.Holds)
 	printFindings(out, l.Unfenced)
 }

@@ -1,0 +1,28 @@
+package core
+
+import (
+	"context"
+
+	"github.com/grove-coordination/grove/core/internal/question"
+)
+
+// questions returns the handler of every question that another member can ask.
+func questions(n *Node) question.Handlers {
+	return question.Handlers{
+		question.Audited:        n.ends.chooser.Answer,
+		question.Clients:        n.connections.answer,
+		question.Demands:        n.spaceShare.Answer,
+		question.Denials:        denialLister{door: n.door}.answer,
+		question.EnsembleLink:   n.migration.AnswerLink,
+		question.Frontends:      n.frontends.Answer,
+		question.GetPositions:   n.resume.AnswerGet,
+		question.HandOver:       n.proposer.handover.Answer,
+		question.LastBackup:     n.lastBackup.Answer,
+		question.Permit:         n.backpressure.Answer,
+		question.Revisions:      func(_ context.Context, body []byte) ([]byte, error) { return n.revisions.Answer(body), nil },
+		question.Room:           n.room.answer,
+		question.SingleWrites:   n.share.Answer,
+		question.StorePositions: n.resume.AnswerStore,
+		question.Vitals:         n.cfg.answerVitals,
+	}
+}
