@@ -10,6 +10,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/auditonce"
 	"github.com/grove-coordination/grove/core/internal/backpressure"
 	"github.com/grove-coordination/grove/core/internal/backup"
+	"github.com/grove-coordination/grove/core/internal/blockfiles"
 	"github.com/grove-coordination/grove/core/internal/changelog"
 	"github.com/grove-coordination/grove/core/internal/contention"
 	"github.com/grove-coordination/grove/core/internal/control"
@@ -88,15 +89,17 @@ func wire(ctx context.Context, cfg Config) *Node {
 // wireChanges makes the parts that keep changes for readers that are behind.
 func (n *Node) wireChanges() {
 	cfg := &n.cfg
+	files := blockfiles.NewDisk(blockfiles.Config{
+		Dir: cfg.Dir, MinFree: cfg.MinFree, Cipher: cfg.Cipher, Disk: cfg.Disk, ScrubInterval: cmp.Or(cfg.ScrubInterval, time.Hour),
+		Logger: n.logger,
+	})
 	n.changes = changelog.New(changelog.Config{
-		Dir: cfg.Dir, Bytes: cfg.FeedDiskBytes, Age: cfg.FeedDiskAge, MinFree: cfg.MinFree, Cipher: cfg.Cipher, Disk: cfg.Disk,
-		ScrubInterval: cmp.Or(cfg.ScrubInterval, time.Hour), Store: n.store, Now: cfg.now, Logger: n.logger,
+		Disk: files, Bytes: cfg.FeedDiskBytes, Age: cfg.FeedDiskAge, Store: n.store, Now: cfg.now, Logger: n.logger,
 		Retain: func(w *feed.Window) { n.backpressure.BeforeBatch(w) },
 	})
 	n.revisions = revisions.New(revisions.Config{
-		Capacity: n.cfg.Feed.Capacity,
-		Dir:      cfg.Dir, Bytes: cfg.KeyHistoryBytes, MinFree: cfg.MinFree, Cipher: cfg.Cipher, Disk: cfg.Disk, Started: cfg.now(),
-		ScrubInterval: cmp.Or(cfg.ScrubInterval, time.Hour), Store: n.store, Peers: n.log, ID: cfg.ID, Logger: n.logger,
+		Disk: files, Bytes: cfg.KeyHistoryBytes, Capacity: cfg.Feed.Capacity, Started: cfg.now(),
+		Store: n.store, Peers: n.log, ID: cfg.ID, Logger: n.logger,
 	})
 	n.backpressure = backpressure.New(backpressure.Config{
 		ID: cfg.ID, Peers: n.log, Store: n.store, Files: n.changes, FeedBytes: cfg.Feed.Bytes,

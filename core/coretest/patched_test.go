@@ -137,8 +137,8 @@ var patchedBugs = []patchedBug{
 	},
 	{
 		"change-log-without-key", "core/wire.go",
-		"cfg.FeedDiskAge, MinFree: cfg.MinFree, Cipher: cfg.Cipher",
-		"cfg.FeedDiskAge, MinFree: cfg.MinFree, Cipher: map[bool]Config{false: *cfg}[BUG].Cipher",
+		"Dir: cfg.Dir, MinFree: cfg.MinFree, Cipher: cfg.Cipher",
+		"Dir: cfg.Dir, MinFree: cfg.MinFree, Cipher: map[bool]Config{false: *cfg}[BUG].Cipher",
 		securedSeeds, "a file has clear text",
 	},
 	{

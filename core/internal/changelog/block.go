@@ -2,16 +2,10 @@ package changelog
 
 import (
 	"encoding/binary"
-	"errors"
-	"fmt"
-	"hash/crc32"
-	"io"
 	"os"
-	"syscall"
 	"weak"
 
-	"github.com/klauspost/compress/s2"
-
+	"github.com/grove-coordination/grove/core/internal/blockfiles"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
@@ -20,14 +14,12 @@ const (
 	contextSize = 49 // the part of a header that encryption authenticates
 )
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
 // header describes a block; see the package comment.
 type header struct {
 	after, last           position
 	time                  int64
 	size                  int64
-	transactions, changes uint32
+	transactions, changes uint32 // each takes a byte of the content, which blockfiles.Compress limits
 	kinds                 uint8
 	length, checksum      uint32 // of the stored content
 }
@@ -41,7 +33,7 @@ func (h *header) appendTo(b []byte) []byte {
 		b = binary.BigEndian.AppendUint32(b, n)
 	}
 	b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(append(b, h.kinds), h.length), h.checksum)
-	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b[start:], castagnoli))
+	return binary.BigEndian.AppendUint32(b, blockfiles.Checksum(b[start:]))
 }
 
 // parseHeader reads a header, and reports whether its checksum is right.
@@ -51,26 +43,18 @@ func parseHeader(b []byte) (h header, ok bool) {
 	return header{
 		after: position{long(0), short(32)}, last: position{long(8), short(36)}, time: long(16), size: long(24),
 		transactions: short(40), changes: short(44), kinds: b[48], length: short(49), checksum: short(53),
-	}, short(57) == crc32.Checksum(b[:57], castagnoli)
+	}, short(57) == blockfiles.Checksum(b[:57])
 }
 
 // seal returns the stored form of a block with compressed content, and completes its header. It may use the memory of room.
 func seal(room []byte, h *header, compressed []byte, cipher disk.Cipher) (stored []byte, err error) {
-	if keyOf(cipher) != "" {
-		if compressed, err = cipher.Encrypt(compressed, h.appendTo(nil)[:contextSize]); err != nil {
-			return nil, err
-		}
+	room = h.appendTo(room[:0])
+	sealed, checksum, err := blockfiles.Seal(compressed, room[:contextSize], cipher)
+	if err != nil {
+		return nil, err
 	}
-	h.length, h.checksum = uint32(len(compressed)), crc32.Checksum(compressed, castagnoli)
-	return append(h.appendTo(room[:0]), compressed...), nil
-}
-
-// keyOf returns the id of the key with which a cipher encrypts, or "".
-func keyOf(cipher disk.Cipher) string {
-	if cipher == nil {
-		return ""
-	}
-	return cipher.KeyID()
+	h.length, h.checksum = uint32(len(sealed)), checksum
+	return append(h.appendTo(room[:0]), sealed...), nil
 }
 
 // block says where a block is.
@@ -86,75 +70,44 @@ type block struct {
 // end returns the offset after the block.
 func (b *block) end() int64 { return b.offset + headerSize + int64(b.length) }
 
-// damageError names a damaged file and the place in it.
-type damageError struct{ error }
-
-// Unwrap returns the cause.
-func (e damageError) Unwrap() error { return e.error }
-
-// Is reports whether the target is disk.ErrDamaged.
-func (damageError) Is(target error) bool { return target == disk.ErrDamaged }
-
-func damaged(path string, offset int64, cause error) error {
-	return damageError{fmt.Errorf("%s cannot be read from byte %d on: %w", path, offset, cause)}
-}
-
-var errChecksum = errors.New("a checksum is wrong")
-
-// readError returns damage if the error of a read means that data is gone. A lack of rights or descriptors does not.
-func readError(path string, offset int64, err error) error {
-	if errors.Is(err, io.EOF) {
-		return damaged(path, offset, io.ErrUnexpectedEOF)
-	}
-	if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.EIO) {
-		return damaged(path, offset, err)
-	}
-	return err
-}
-
-// readStored reads the header and the content of the block, and compares their checksums.
-func (b *block) readStored() ([]byte, error) {
+// readCompressed reads, checks and decrypts the content of the block.
+func (b *block) readCompressed(cipher disk.Cipher) ([]byte, error) {
 	f, err := os.Open(b.file.path)
 	if err != nil {
-		return nil, readError(b.file.path, b.offset, err)
+		return nil, blockfiles.ReadError(b.file.path, b.offset, err)
 	}
 	defer f.Close()
 	stored := make([]byte, b.end()-b.offset)
 	if _, err := f.ReadAt(stored, b.offset); err != nil {
-		return nil, readError(b.file.path, b.offset, err)
+		return nil, blockfiles.ReadError(b.file.path, b.offset, err)
 	}
-	if h, ok := parseHeader(stored); !ok || h != b.header || crc32.Checksum(stored[headerSize:], castagnoli) != h.checksum {
-		return nil, damaged(b.file.path, b.offset, errChecksum)
+	if h, ok := parseHeader(stored); !ok || h != b.header {
+		return nil, blockfiles.Damaged(b.file.path, b.offset, blockfiles.ErrChecksum)
 	}
-	return stored, nil
-}
-
-// readCompressed reads, checks and decrypts the content of the block.
-func (b *block) readCompressed(cipher disk.Cipher) ([]byte, error) {
-	stored, err := b.readStored()
+	compressed, err := blockfiles.Unseal(stored[headerSize:], b.checksum, b.file.key, stored[:contextSize], cipher)
 	if err != nil {
-		return nil, err
+		return nil, blockfiles.Damaged(b.file.path, b.offset, err)
 	}
-	content := stored[headerSize:]
-	if b.file.key != "" {
-		if content, err = cipher.Decrypt(content, stored[:contextSize]); err != nil {
-			return nil, damaged(b.file.path, b.offset, err)
-		}
-	}
-	return content, nil
+	return compressed, nil
 }
 
 // read returns the transactions of the block.
 func (b *block) read(cipher disk.Cipher) (page *Page, err error) {
-	content, err := b.readCompressed(cipher)
+	compressed, err := b.readCompressed(cipher)
 	if err != nil {
 		return nil, err
 	}
-	if content, err = s2.Decode(nil, content); err == nil {
+	content, err := blockfiles.Decompress(compressed)
+	if err == nil {
 		page, err = decode(&b.header, content)
 	}
 	if err != nil {
-		return nil, damaged(b.file.path, b.offset, err)
+		return nil, blockfiles.Damaged(b.file.path, b.offset, err)
 	}
 	return page, nil
+}
+
+// missing returns the damage of two blocks that do not follow each other.
+func missing(dir string, before, after *block) error {
+	return blockfiles.Damagef("%s lacks the changes between the zxids %#x and %#x", dir, before.last.zxid, after.after.zxid)
 }

@@ -1,11 +1,10 @@
 package changelog
 
 import (
-	"encoding/binary"
-	"errors"
 	"sort"
-	"unsafe"
 
+	"github.com/grove-coordination/grove/core/internal/blockfiles"
+	"github.com/grove-coordination/grove/core/internal/varint"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -39,111 +38,71 @@ func (p *Page) ACL(zxid int64, index int) []sdk.ACL {
 	return p.acls[next-1].acl
 }
 
-var errFormat = errors.New("its content has another format")
-
 // decode returns the page of a block. The page shares the content.
 func decode(head *header, content []byte) (*Page, error) {
 	if uint64(head.transactions)+uint64(head.changes) > uint64(len(content)) {
-		return nil, errFormat
+		return nil, blockfiles.ErrFormat
 	}
-	d := decoder{rest: content}
+	d := decoder{varint.NewReader(content)}
 	page, changes := &Page{transactions: make([]sdk.Transaction, head.transactions)}, make([]sdk.Change, head.changes)
 	var zxid, time, session int64
 	for i := range page.transactions {
-		zxid, time, session = zxid+d.signed(), time+d.signed(), session+d.signed()
-		t, shape := &page.transactions[i], d.unsigned()
+		zxid, time, session = zxid+d.Varint(), time+d.Varint(), session+d.Varint()
+		t, shape := &page.transactions[i], d.Uvarint()
 		count := shape / 2
 		if count > uint64(len(changes)) {
-			return nil, errFormat
+			return nil, blockfiles.ErrFormat
 		}
 		t.Zxid, t.Time, t.Session, t.Changes, changes = zxid, time, session, changes[:count:count], changes[count:]
 		if shape%2 == 1 {
 			t.Writer = d.writer()
 		}
 		for j := range t.Changes {
-			if d.change(&t.Changes[j])&flagACL != 0 {
+			flags := d.change(&t.Changes[j])
+			if flags&flagACL != 0 {
 				page.acls = append(page.acls, aclChange{zxid, j, d.acl()})
 			}
 		}
 	}
-	if d.failed || len(d.rest) > 0 || zxid != head.last.zxid {
-		return nil, errFormat
+	if d.End() != nil || zxid != head.last.zxid {
+		return nil, blockfiles.ErrFormat
 	}
 	return page, nil
 }
 
-// decoder reads the content of a block. After a failure it returns zeros.
-type decoder struct {
-	rest   []byte
-	failed bool
-}
+// decoder reads the content of a block.
+type decoder struct{ varint.Reader }
 
 // change reads a change up to its ACL, and returns its flags.
-func (d *decoder) change(c *sdk.Change) (flags uint64) {
-	c.Kind, flags = sdk.ChangeKind(d.unsigned()), d.unsigned()
-	c.Version, c.Path, c.Data, c.Private = int32(d.signed()), d.text(), d.data(), flags&flagPrivate != 0
+func (d *decoder) change(c *sdk.Change) (flags byte) {
+	c.Kind, flags = sdk.ChangeKind(d.Byte()), d.Byte()
+	c.Version, c.Path, c.Data, c.Private = d.Int32(), d.Text(), d.Data(), flags&flagPrivate != 0
 	if flags&flagOwner != 0 {
-		c.Owner = d.signed()
+		c.Owner = d.Varint()
 	}
 	if flags&flagPrevious != 0 {
-		c.Previous = &sdk.Previous{Data: d.data()}
+		c.Previous = &sdk.Previous{Data: d.Data()}
 	}
 	if flags&flagCounted != 0 {
 		c.Counted = new(sdk.Counted)
 		for _, n := range revisionsOf(c.Counted) {
-			*n = d.signed()
+			*n = d.Varint()
 		}
 	}
 	return flags
 }
 
 func (d *decoder) writer() *sdk.Writer {
-	w := &sdk.Writer{Address: d.text()}
-	for n := d.unsigned(); n > 0 && !d.failed; n-- {
-		w.Users = append(w.Users, d.text())
+	w := &sdk.Writer{Address: d.Text()}
+	for n := d.Uvarint(); n > 0 && d.Err() == nil; n-- {
+		w.Users = append(w.Users, d.Text())
 	}
 	return w
 }
 
 func (d *decoder) acl() (acl []sdk.ACL) {
-	for n := d.unsigned(); n > 0 && !d.failed; n-- {
-		acl = append(acl, sdk.ACL{Perms: sdk.Perm(d.signed()), Identity: sdk.Identity{Scheme: d.text(), ID: d.text()}})
+	for n := d.Uvarint(); n > 0 && d.Err() == nil; n-- {
+		acl = append(acl, sdk.ACL{Perms: sdk.Perm(d.Int32()), Identity: sdk.Identity{Scheme: d.Text(), ID: d.Text()}})
 	}
 	return acl
-}
-
-func (d *decoder) unsigned() uint64 {
-	n, length := binary.Uvarint(d.rest)
-	if length <= 0 {
-		d.failed = true
-		return 0
-	}
-	d.rest = d.rest[length:]
-	return n
-}
-
-func (d *decoder) signed() int64 {
-	n := d.unsigned()
-	return int64(n>>1) ^ -int64(n&1)
-}
-
-func (d *decoder) take(n uint64) (b []byte) {
-	if n > uint64(len(d.rest)) {
-		d.failed = true
-		return nil
-	}
-	b, d.rest = d.rest[:n:n], d.rest[n:]
-	return b
-}
-
-func (d *decoder) text() string {
-	b := d.take(d.unsigned())
-	return unsafe.String(unsafe.SliceData(b), len(b))
-}
-
-func (d *decoder) data() []byte {
-	if n := d.unsigned(); n > 0 {
-		return d.take(n - 1)
-	}
-	return nil
 }

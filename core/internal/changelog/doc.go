@@ -1,5 +1,5 @@
-// Package changelog keeps the change log on disk, behind the feed.Window in memory. The files belong to one member: they are
-// not replicated, decide no write, and are in no backup.
+// Package changelog keeps the change log on disk, behind the feed.Window in memory. Package blockfiles seals, checks and
+// syncs the files, and gives them their share of the disk.
 //
 // One goroutine, [Log.Run], appends the window's transactions in blocks, and deletes the oldest files. Apply never waits
 // for it: the window retains what is not written yet. If the window cannot retain more, the files begin again after the

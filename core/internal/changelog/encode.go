@@ -2,9 +2,9 @@ package changelog
 
 import (
 	"encoding/binary"
-	"hash/crc32"
 	"slices"
 
+	"github.com/grove-coordination/grove/core/internal/blockfiles"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -133,11 +133,11 @@ type position struct {
 // positionOf returns the position of a transaction. It uses only what all members and all releases agree on.
 func positionOf(t *sdk.Transaction) position {
 	b := binary.AppendVarint(binary.AppendVarint(nil, t.Time), t.Session)
-	sum := crc32.Checksum(b, castagnoli)
+	sum := blockfiles.Checksum(b)
 	for i := range t.Changes {
 		c := &t.Changes[i]
 		b = appendText(binary.AppendVarint(append(b[:0], byte(c.Kind)), int64(c.Version)), c.Path)
-		sum = crc32.Update(crc32.Update(sum, castagnoli, b), castagnoli, c.Data)
+		sum = blockfiles.ExtendChecksum(blockfiles.ExtendChecksum(sum, b), c.Data)
 	}
 	return position{t.Zxid, sum}
 }

@@ -1,15 +1,15 @@
 package changelog
 
 import (
-	"encoding/binary"
+	"bytes"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
 
+	"github.com/grove-coordination/grove/core/internal/blockfiles"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
@@ -17,8 +17,7 @@ const (
 	// Folder is the name of the folder with the files, in the data folder.
 	Folder = "changes"
 
-	fileStart  = "GCHG\x01" // the magic and the version
-	unfinished = ".new"     // ends the name of a copy that is being written
+	fileStart = "GCHG\x01" // the magic and the version
 )
 
 // file describes one file of blocks.
@@ -32,10 +31,10 @@ func newFile(dir string, after int64, key string) *file {
 }
 
 // head returns what comes before the blocks.
-func (f *file) head() []byte {
-	b := append(append([]byte(fileStart), byte(len(f.key))), f.key...)
-	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
-}
+func (f *file) head() ([]byte, error) { return blockfiles.EndHeader([]byte(fileStart), f.key) }
+
+// headSize returns the offset of the first block.
+func (f *file) headSize() int64 { return int64(len(fileStart) + blockfiles.KeyOverhead + len(f.key)) }
 
 // listFiles returns the paths of the finished files in a folder, oldest first.
 func listFiles(dir string) (paths []string, err error) {
@@ -44,7 +43,7 @@ func listFiles(dir string) (paths []string, err error) {
 		return nil, nil
 	}
 	for _, e := range entries {
-		if e.Type().IsRegular() && !strings.HasSuffix(e.Name(), unfinished) {
+		if e.Type().IsRegular() && !strings.HasSuffix(e.Name(), blockfiles.Unfinished) {
 			paths = append(paths, filepath.Join(dir, e.Name()))
 		}
 	}
@@ -55,33 +54,33 @@ func listFiles(dir string) (paths []string, err error) {
 func scanFile(path string) (blocks []*block, err error) {
 	in, err := os.Open(path)
 	if err != nil {
-		return nil, readError(path, 0, err)
+		return nil, blockfiles.ReadError(path, 0, err)
 	}
 	defer in.Close()
 	info, err := in.Stat()
 	if err != nil {
 		return nil, err
 	}
-	b := make([]byte, len(fileStart)+1+255+4)
+	b := make([]byte, len(fileStart)+blockfiles.KeyOverhead+blockfiles.MaxKey)
 	if n, err := in.ReadAt(b, 0); err != nil && (n == 0 || !errors.Is(err, io.EOF)) {
-		return nil, readError(path, 0, err)
+		return nil, blockfiles.ReadError(path, 0, err)
 	}
-	f := &file{path: path, key: string(b[len(fileStart)+1:][:b[len(fileStart)]])}
-	head := f.head()
-	if string(head) != string(b[:len(head)]) {
-		return nil, damaged(path, 0, whyWrong(b[:len(head)], 0))
+	key, size, err := blockfiles.ParseHeaderEnd(b, len(fileStart))
+	if err != nil || !bytes.HasPrefix(b, []byte(fileStart)) {
+		return nil, blockfiles.Damaged(path, 0, whyWrong(b[:size], 0))
 	}
-	for offset := int64(len(head)); offset < info.Size(); offset = blocks[len(blocks)-1].end() {
+	f := &file{path: path, key: key}
+	for offset := f.headSize(); offset < info.Size(); offset = blocks[len(blocks)-1].end() {
 		if _, err := in.ReadAt(b[:headerSize], offset); err != nil {
-			return blocks, readError(path, offset, err)
+			return blocks, blockfiles.ReadError(path, offset, err)
 		}
 		h, ok := parseHeader(b)
 		next := &block{header: h, file: f, offset: offset}
 		if !ok {
-			return blocks, damaged(path, offset, whyWrong(b[:headerSize], offset))
+			return blocks, blockfiles.Damaged(path, offset, whyWrong(b[:headerSize], offset))
 		}
 		if next.end() > info.Size() {
-			return blocks, damaged(path, offset, io.ErrUnexpectedEOF)
+			return blocks, blockfiles.Damaged(path, offset, io.ErrUnexpectedEOF)
 		}
 		blocks = append(blocks, next)
 	}
@@ -91,14 +90,17 @@ func scanFile(path string) (blocks []*block, err error) {
 // copyBlocks writes blocks into a new file with the present key, and returns their new places. It leaves out a damaged
 // block and all before it, and passes the damage to report. The copy may replace the file of the blocks.
 func copyBlocks(blocks []*block, cipher disk.Cipher, report func(damage error)) (copies []*block, err error) {
-	to := newFile(filepath.Dir(blocks[0].file.path), blocks[0].after.zxid, keyOf(cipher))
-	out, err := os.OpenFile(to.path+unfinished, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	to := newFile(filepath.Dir(blocks[0].file.path), blocks[0].after.zxid, blockfiles.KeyOf(cipher))
+	out, err := os.OpenFile(to.path+blockfiles.Unfinished, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return nil, err
 	}
 	defer os.Remove(out.Name())
 	defer out.Close()
-	stored := to.head()
+	stored, err := to.head()
+	if err != nil {
+		return nil, err
+	}
 	if _, err := out.Write(stored); err != nil {
 		return nil, err
 	}
@@ -106,7 +108,8 @@ func copyBlocks(blocks []*block, cipher disk.Cipher, report func(damage error)) 
 	for i, b := range blocks {
 		content, err := b.readCompressed(cipher)
 		if errors.Is(err, disk.ErrDamaged) {
-			if report(err); i == len(blocks)-1 {
+			report(err)
+			if i == len(blocks)-1 {
 				return nil, nil
 			}
 			return copyBlocks(blocks[i+1:], cipher, report)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/grove-coordination/grove/core/internal/blockfiles"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
@@ -14,11 +15,11 @@ import (
 // Only a file that cannot be deleted is an error, because it might keep clear text or an old key.
 func (l *Log) Load(accepts func(key string) bool) error {
 	if l.cfg.Bytes == 0 {
-		return os.RemoveAll(l.dir)
+		return os.RemoveAll(l.folder.Path)
 	}
 	var found []*block
 	var torn []tear
-	paths, err := listFiles(l.dir)
+	paths, err := listFiles(l.folder.Path)
 	for _, path := range paths {
 		blocks, scanErr := scanFile(path)
 		found = append(found, l.withPresentKey(blocks, accepts)...)
@@ -28,7 +29,7 @@ func (l *Log) Load(accepts func(key string) bool) error {
 			l.cfg.Logger.Warn("a file of the change log cannot be read, and is dropped", "error", scanErr)
 		}
 	}
-	if err = errors.Join(err, removeOthers(l.dir, found)); err != nil {
+	if err = errors.Join(err, removeOthers(l.folder.Path, found)); err != nil {
 		return fmt.Errorf("change log: %w", err)
 	}
 	l.mu.Lock()
@@ -49,7 +50,7 @@ type tear struct {
 
 // withPresentKey returns the blocks of a file, after it has rewritten the file if need be.
 func (l *Log) withPresentKey(blocks []*block, accepts func(key string) bool) []*block {
-	if len(blocks) == 0 || blocks[0].file.key == keyOf(l.cfg.Cipher) {
+	if len(blocks) == 0 || blocks[0].file.key == blockfiles.KeyOf(l.folder.Cipher) {
 		return blocks
 	}
 	old := blocks[0].file
@@ -57,7 +58,7 @@ func (l *Log) withPresentKey(blocks []*block, accepts func(key string) bool) []*
 		l.cfg.Logger.Warn("a file of the change log is not encrypted like the data folder, and is dropped", "file", old.path)
 		return nil
 	}
-	copies, err := copyBlocks(blocks, l.cfg.Cipher, l.health.noteDamage)
+	copies, err := copyBlocks(blocks, l.folder.Cipher, l.folder.NoteDamage)
 	if err != nil {
 		l.cfg.Logger.Warn("a file of the change log cannot be rewritten with the present key, and is dropped", "error", err)
 	}

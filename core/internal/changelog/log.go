@@ -2,15 +2,14 @@ package changelog
 
 import (
 	"log/slog"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/blockfiles"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/store"
-	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
 const (
@@ -18,24 +17,17 @@ const (
 	maxBlock = 256 << 10 // and with a large one
 	// blocksAtOnce is the number of full blocks for which the writer wakes up.
 	blocksAtOnce = 4
-	// maxLoading is the number of blocks that readers load at the same time.
-	maxLoading = 4
 	// maxCounted limits the changes of counted subtrees in a window that has files behind it.
 	maxCounted = 4 << 20
 )
 
 // Config connects a Log to its server.
 type Config struct {
-	Dir string // the data folder
+	Disk *blockfiles.Disk // gets the folder with the files
 
 	// Bytes is how far the files reach back. A change counts as its path, its data and 128 bytes. With 0 there are no files.
-	Bytes   int64
-	Age     time.Duration // after which changes are deleted; 0: never
-	MinFree uint64        // the files take at most half of the disk space above this
-
-	Cipher        disk.Cipher     // nil: clear text
-	ScrubInterval time.Duration   // between two checks of all files; 0 or less: none
-	Disk          disk.FileSystem // optional: a simulated disk that tells the free space
+	Bytes int64
+	Age   time.Duration // after which changes are deleted; 0: never
 
 	Store  *store.Store
 	Retain func(*feed.Window) // frees what the window has retained for the files; called with the state's write lock
@@ -46,34 +38,34 @@ type Config struct {
 // Log is the change log on disk. Many goroutines may use it at once.
 type Log struct {
 	cfg       Config
-	dir       string
+	folder    *blockfiles.Folder
 	blockSize int64
-	health    health
-	wake      chan struct{}    // of capacity one: the writer has work
 	stopped   chan struct{}    // closed when the writer has ended
-	loading   chan struct{}    // has a token for each block that a reader loads
 	scan      chan closingScan // of capacity one: a reader takes the scan out while it continues it
 	beforeIO  func()           // for tests: the writer calls it before it writes a block
 
-	mu         sync.Mutex      // guards all below
-	index      index           // after the first Adopt, its blocks follow each other and end at written
-	torn       []tear          // from Load until the first Adopt
-	window     *feed.Window    // into which the blocks lead; nil before the first Adopt
-	written    position        // the writer continues after it
-	era        int             // grows when written is set anew, which voids a block that is being written
-	untidy     bool            // the files have more than the index
-	boundaries []int64         // the zxids after written at which a block must end, ascending
-	reached    chan struct{}   // closed when written has reached all boundaries; nil without any
-	unsynced   map[string]bool // the paths of the files that were written since the last Sync
-	hole       bool            // the window has dropped what the writer needs, and that was reported
+	mu         sync.Mutex    // guards all below
+	index      index         // after the first Adopt, its blocks follow each other and end at written
+	torn       []tear        // from Load until the first Adopt
+	window     *feed.Window  // into which the blocks lead; nil before the first Adopt
+	written    position      // the writer continues after it
+	era        int           // grows when written is set anew, which voids a block that is being written
+	untidy     bool          // the files have more than the index
+	boundaries []int64       // the zxids after written at which a block must end, ascending
+	reached    chan struct{} // closed when written has reached all boundaries; nil without any
+	hole       bool          // the window has dropped what the writer needs, and that was reported
+	holes      uint64        // how often that has happened
 }
 
 // New returns a log without blocks. The caller calls Load, runs Run, and calls Adopt and AfterBatch.
 func New(cfg Config) *Log {
+	folder := cfg.Disk.Folder(blockfiles.Kind{
+		Name: Folder, Subject: "the change log",
+		Damage: "the change log on disk is damaged, and now begins after the damage: readers of older changes get an error",
+	})
 	l := &Log{
-		cfg: cfg, dir: filepath.Join(cfg.Dir, Folder), blockSize: min(max(cfg.Bytes/256, minBlock), maxBlock),
-		health: health{logger: cfg.Logger}, wake: make(chan struct{}, 1), loading: make(chan struct{}, maxLoading),
-		stopped: make(chan struct{}), unsynced: make(map[string]bool), scan: make(chan closingScan, 1),
+		cfg: cfg, folder: folder, blockSize: min(max(cfg.Bytes/256, minBlock), maxBlock),
+		stopped: make(chan struct{}), scan: make(chan closingScan, 1),
 	}
 	l.scan <- closingScan{}
 	return l
@@ -104,7 +96,8 @@ func (l *Log) Adopt(w *feed.Window) {
 	}
 	l.reportDropped(first, end, w)
 	feed.LimitCounted(w, maxCounted)
-	if l.window, l.torn, l.boundaries = w, nil, nil; first == end {
+	l.window, l.torn, l.boundaries = w, nil, nil
+	if first == end {
 		l.restart(w.Floor())
 	} else {
 		l.index.blocks = slices.Clone(blocks[first:end])
@@ -124,14 +117,14 @@ func (l *Log) reportDropped(first, end int, w *feed.Window) {
 	blocks := l.index.blocks
 	for _, t := range l.torn {
 		if t.before <= first && w.Last() > 0 {
-			l.health.noteDamage(t.cause)
+			l.folder.NoteDamage(t.cause)
 			return
 		}
 	}
 	switch {
 	case first == 0:
 	case first < end:
-		l.health.noteDamage(missing(l.dir, blocks[first-1], blocks[first]))
+		l.folder.NoteDamage(missing(l.folder.Path, blocks[first-1], blocks[first]))
 	default:
 		l.cfg.Logger.Info("the change log on disk does not lead to the present state, and begins again",
 			"ended", blocks[end-1].last.zxid, "floor", w.Floor())
@@ -149,7 +142,7 @@ func (l *Log) moveTo(at position) {
 	l.era++
 	l.untidy, l.hole = true, false
 	l.advance(at)
-	l.signal()
+	l.folder.Wake()
 }
 
 // advance records how far the writer has come. The caller holds mu.
@@ -164,18 +157,12 @@ func (l *Log) advance(to position) {
 
 // endBlockAt makes the writer end a block at a zxid, even if the block is not full. The caller holds mu.
 func (l *Log) endBlockAt(zxid int64) {
-	if l.boundaries = append(l.boundaries, zxid); l.reached == nil {
+	l.boundaries = append(l.boundaries, zxid)
+	if l.reached == nil {
 		l.reached = make(chan struct{})
 	}
 	l.advance(l.written)
-	l.signal()
-}
-
-func (l *Log) signal() {
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
+	l.folder.Wake()
 }
 
 // AfterBatch wakes the writer when it has enough to do. The caller holds the write lock of the state.
@@ -187,12 +174,13 @@ func (l *Log) AfterBatch(w *feed.Window) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.written.zxid < w.RetainedFloor() && !l.hole {
-		if l.hole = true; l.written.zxid >= w.Horizon() {
-			l.health.noteHole(l.written.zxid)
+		l.hole = true
+		if l.written.zxid >= w.Horizon() {
+			l.noteHole()
 		}
 	}
 	if l.hole || w.BytesAfter(l.written.zxid) >= blocksAtOnce*l.blockSize {
-		l.signal()
+		l.folder.Wake()
 	}
 }
 

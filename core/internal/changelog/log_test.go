@@ -15,9 +15,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/klauspost/compress/s2"
-
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/blockfiles"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica/disk"
@@ -27,15 +26,22 @@ import (
 // member has a log and the state that it follows.
 type member struct {
 	*Log
-	t      testing.TB
-	logged bytes.Buffer
+	t       testing.TB
+	dataDir string
+	logged  bytes.Buffer
 }
 
 // start runs a log behind a window of 8 KiB, which retains so many bytes more.
 func start(t testing.TB, cfg Config, retained int64, beforeIO func()) *member {
-	m := &member{t: t}
-	cfg.Dir, cfg.Store, cfg.Now = t.TempDir(), store.New(feed.Limits{Bytes: 8 << 10}), time.Now
+	return startOn(t, blockfiles.Config{}, cfg, retained, beforeIO)
+}
+
+// startOn works like start with the settings of a disk.
+func startOn(t testing.TB, on blockfiles.Config, cfg Config, retained int64, beforeIO func()) *member {
+	m := &member{t: t, dataDir: t.TempDir()}
 	cfg.Logger = slog.New(slog.NewTextHandler(&m.logged, nil))
+	on.Dir, on.Logger = m.dataDir, cfg.Logger
+	cfg.Disk, cfg.Store, cfg.Now = blockfiles.NewDisk(on), store.New(feed.Limits{Bytes: 8 << 10}), time.Now
 	cfg.Retain = func(w *feed.Window) { w.Retain(m.Needs(w, math.MaxInt64), retained) }
 	m.Log = New(cfg)
 	m.beforeIO = beforeIO
@@ -90,7 +96,7 @@ func (m *member) reach() (floor, last int64) {
 
 // onDisk returns the bytes of all files.
 func (m *member) onDisk() (sum int64) {
-	paths, _ := listFiles(m.dir)
+	paths, _ := listFiles(m.folder.Path)
 	for _, path := range paths {
 		if info, err := os.Stat(path); err == nil {
 			sum += info.Size()
@@ -146,11 +152,11 @@ func (d *smallDisk) FreeBytes(string) (uint64, error) {
 func TestFilesGiveWayBeforeTheDiskIsShort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		small := new(smallDisk)
-		m := start(t, Config{Bytes: 1 << 20, MinFree: 1_000_000, Disk: small}, 1<<20, nil)
+		m := startOn(t, blockfiles.Config{MinFree: 1_000_000, Disk: small}, Config{Bytes: 1 << 20}, 1<<20, nil)
 		small.member.Store(m)
 		for _, step := range []struct{ size, least, most int64 }{{1_400_000, 150_000, 201_000}, {900_000, 0, 0}, {2_000_000, 250_000, 501_000}} {
 			small.size.Store(step.size)
-			time.Sleep(2 * interval)
+			time.Sleep(2 * blockfiles.Interval)
 			before := m.onDisk()
 			m.write(300)
 			if m.reach(); max(before, m.onDisk()) > step.most || m.onDisk() < step.least {
@@ -178,7 +184,7 @@ func TestHangingDiskStopsNoWrite(t *testing.T) {
 
 		hang.Store(int64(time.Minute))
 		m.write(200)
-		time.Sleep(hangsAfter)
+		time.Sleep(blockfiles.HangsAfter)
 		floor, _ := m.reach()
 		if health := m.Health(); floor < 200 || health.Holes != 1 || health.Failure == "" || !strings.Contains(m.logged.String(), "in time") {
 			t.Fatalf("during a long hang the floor is %d: %+v, %s", floor, health, &m.logged)
@@ -191,8 +197,8 @@ func TestHangingDiskStopsNoWrite(t *testing.T) {
 
 		time.Sleep(time.Minute)
 		m.write(200)
-		if now, _ := m.reach(); now != floor || m.Health().Failure != "" || Verify(m.cfg.Dir, nil, math.MaxInt64) != nil {
-			t.Errorf("after the hang the floor is %d and was %d: %+v, %v", now, floor, m.Health(), Verify(m.cfg.Dir, nil, math.MaxInt64))
+		if now, _ := m.reach(); now != floor || m.Health().Failure != "" || Verify(m.dataDir, nil, math.MaxInt64) != nil {
+			t.Errorf("after the hang the floor is %d and was %d: %+v, %v", now, floor, m.Health(), Verify(m.dataDir, nil, math.MaxInt64))
 		}
 	})
 }
@@ -200,14 +206,14 @@ func TestHangingDiskStopsNoWrite(t *testing.T) {
 func TestFailedWriteIsRepeated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := start(t, Config{Bytes: 1 << 20}, 1<<20, nil)
-		if err := os.WriteFile(m.dir, nil, 0o600); err != nil {
+		if err := os.WriteFile(m.folder.Path, nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		if m.write(100); m.Health().Failure == "" {
 			t.Fatal("a file has the name of the folder, and nothing fails")
 		}
-		_ = os.Remove(m.dir)
-		time.Sleep(2 * interval)
+		_ = os.Remove(m.folder.Path)
+		time.Sleep(2 * blockfiles.Interval)
 		if floor, _ := m.reach(); floor != 0 || m.Health().Failure != "" || m.onDisk() == 0 {
 			t.Errorf("the floor is %d: %+v", floor, m.Health())
 		}
@@ -309,9 +315,8 @@ func TestEveryChangedByteIsFound(t *testing.T) {
 	dir := t.TempDir()
 	head, content := encodeVaried()
 	f := newFile(dir+"/"+Folder, 0, "")
-	//lint:ignore SA1019 the files have this format
-	stored, _ := seal(nil, &head, s2.Encode(nil, content), nil)
-	whole := append(f.head(), stored...)
+	compressed, _ := blockfiles.Compress(nil, content)
+	whole := sealFile(t, head, compressed, nil)
 	_ = os.Mkdir(dir+"/"+Folder, 0o700)
 	verify := func(data []byte) error {
 		return errors.Join(os.WriteFile(f.path, data, 0o600), Verify(dir, nil, math.MaxInt64))
@@ -323,7 +328,7 @@ func TestEveryChangedByteIsFound(t *testing.T) {
 			t.Errorf("with another byte %d: %v", i, err)
 		}
 	}
-	for _, length := range []int{0, len(f.head()), len(f.head()) + 9, len(whole) - 1, len(whole)} {
+	for _, length := range []int{0, int(f.headSize()), int(f.headSize()) + 9, len(whole) - 1, len(whole)} {
 		if err := verify(whole[:length]); err != nil {
 			t.Errorf("a crash has left %d bytes: %v", length, err)
 		}
@@ -350,4 +355,19 @@ func BenchmarkWrite(b *testing.B) {
 	m.cfg.Store.View(func(s *fsm.State) { m.Capture(s.Feed) })
 	m.Sync()
 	b.ReportMetric(float64(m.onDisk())/float64(b.N), "bytes/change")
+}
+
+// BenchmarkDecode measures a block of 1,000 changes.
+func BenchmarkDecode(b *testing.B) {
+	var e encoder
+	for i := range int64(1000) {
+		change := sdk.Change{Kind: sdk.Created, Path: fmt.Sprint("/load/node-", i), Data: make([]byte, 100)}
+		e.add(&sdk.Transaction{Zxid: i + 1, Time: 1000 * i, Changes: []sdk.Change{change}}, nil)
+	}
+	head := e.finish()
+	for b.Loop() {
+		if _, err := decode(&head, e.content); err != nil {
+			b.Fatal(err)
+		}
+	}
 }

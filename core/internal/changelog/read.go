@@ -8,6 +8,7 @@ import (
 	"weak"
 
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/blockfiles"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -60,16 +61,14 @@ func (l *Log) Read(ctx context.Context, p Place) (*Page, error) {
 	if page := l.shared(b); page != nil {
 		return page, nil
 	}
-	select {
-	case l.loading <- struct{}{}:
-		defer func() { <-l.loading }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := l.folder.BeginRead(ctx); err != nil {
+		return nil, err
 	}
+	defer l.folder.EndRead()
 	if page := l.shared(b); page != nil {
 		return page, nil
 	}
-	page, err := b.read(l.cfg.Cipher)
+	page, err := b.read(l.folder.Cipher)
 	if errors.Is(err, disk.ErrDamaged) {
 		l.dropDamaged(b, err)
 		return nil, nil
@@ -90,6 +89,23 @@ func (l *Log) shared(b *block) *Page {
 	return b.page.Value()
 }
 
+// toScrub yields all blocks for a scrub.
+func (l *Log) toScrub(yield func(blockfiles.Block) bool) {
+	for _, b := range l.blocks() {
+		check := func() (int, error) {
+			_, err := b.readCompressed(l.folder.Cipher)
+			if errors.Is(err, disk.ErrDamaged) {
+				l.dropDamaged(b, err)
+				err = nil
+			}
+			return int(b.length), err
+		}
+		if !yield(blockfiles.Block{Path: b.file.path, Check: check}) {
+			return
+		}
+	}
+}
+
 // dropDamaged makes the log begin after a block that cannot be read, and after those that follow and cannot be read either.
 // So the next floor that a reader learns is one from which it can read. A block that was dropped before is no damage.
 func (l *Log) dropDamaged(b *block, cause error) {
@@ -99,16 +115,17 @@ func (l *Log) dropDamaged(b *block, cause error) {
 		return
 	}
 	for _, next := range blocks[at+1:] {
-		if _, err := next.readCompressed(l.cfg.Cipher); !errors.Is(err, disk.ErrDamaged) {
+		if _, err := next.readCompressed(l.folder.Cipher); !errors.Is(err, disk.ErrDamaged) {
 			break
 		}
 		b = next
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.index.dropThrough(b) {
-		l.health.noteDamage(cause)
+	dropped := l.index.dropThrough(b)
+	if dropped {
+		l.folder.NoteDamage(cause)
 		l.untidy = true
-		l.signal()
+		l.folder.Wake()
 	}
 }

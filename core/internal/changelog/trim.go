@@ -6,15 +6,15 @@ import (
 	"os"
 	"slices"
 
+	"github.com/grove-coordination/grove/core/internal/blockfiles"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 )
 
 // trim drops the oldest files while the others reach far enough, while they are too old, or while the disk is short.
 func (w *writer) trim() {
 	blocks := w.blocks()
-	if w.space.Measure() == nil { // the replicated log reports a failure
-		w.room = (int64(w.space.Free()) + measure(blocks).stored - int64(w.cfg.MinFree)) / 2
-	}
+	w.folder.SetStored(measure(blocks).stored)
+	w.room = w.folder.Room()
 	var through *block
 	for len(blocks) > 0 {
 		first := firstFile(blocks)
@@ -23,7 +23,7 @@ func (w *writer) trim() {
 			if measure(blocks).stored <= w.room {
 				break
 			}
-			w.health.noteShortened(w.room)
+			w.noteShortened()
 		}
 		through, blocks = last, blocks[len(first):]
 	}
@@ -61,7 +61,7 @@ func (w *writer) tidy() error {
 	if !untidy {
 		return nil
 	}
-	err := removeOthers(w.dir, blocks)
+	err := removeOthers(w.folder.Path, blocks)
 	if err == nil && len(blocks) > 0 {
 		err = w.cutEnds(blocks)
 	}
@@ -80,17 +80,17 @@ func (w *writer) cutEnds(blocks []*block) error {
 		w.dropIfMissing(err)
 		return err
 	}
-	if first[0].offset == int64(len(first[0].file.head())) {
+	if first[0].offset == first[0].file.headSize() {
 		return nil
 	}
-	copies, err := copyBlocks(first, w.cfg.Cipher, w.health.noteDamage)
+	copies, err := copyBlocks(first, w.folder.Cipher, w.folder.NoteDamage)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if now := w.index.blocks; len(now) >= len(first) && now[0] == first[0] { // without a copy, the log begins after the file
 		w.index.blocks = slices.Concat(copies, now[len(first):])
 	}
 	w.untidy = true
-	w.signal()
+	w.folder.Wake()
 	return err
 }
 
@@ -98,6 +98,6 @@ func (w *writer) cutEnds(blocks []*block) error {
 func (w *writer) dropIfMissing(err error) {
 	if blocks := w.blocks(); errors.Is(err, os.ErrNotExist) && len(blocks) > 0 {
 		last := blocks[len(blocks)-1]
-		w.dropDamaged(last, damaged(last.file.path, 0, err))
+		w.dropDamaged(last, blockfiles.Damaged(last.file.path, 0, err))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"path/filepath"
 
+	"github.com/grove-coordination/grove/core/internal/blockfiles"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
@@ -35,7 +36,8 @@ func Verify(dataDir string, cipher disk.Cipher, synced int64) error {
 			if err := b.verify(cipher); err != nil {
 				return err
 			}
-			if before = b; b.last.zxid == synced {
+			before = b
+			if b.last.zxid == synced {
 				return nil
 			}
 		}
@@ -55,7 +57,7 @@ const sector = 512
 
 var errBlank = errors.New("it has only zeros there")
 
-// whyWrong returns errBlank if a wrong header at an offset has a part in a sector that was never written, else errChecksum.
+// whyWrong returns the cause of a wrong header at an offset: errBlank if it has a part in a sector that was never written.
 func whyWrong(header []byte, offset int64) error {
 	first := min(len(header), int(sector-offset%sector))
 	for _, part := range [...][]byte{header[:first], header[first:]} {
@@ -63,15 +65,14 @@ func whyWrong(header []byte, offset int64) error {
 			return errBlank
 		}
 	}
-	return errChecksum
+	return blockfiles.ErrChecksum
 }
 
 // verify reads the block as far as the cipher allows.
-func (b *block) verify(cipher disk.Cipher) (err error) {
-	if key := b.file.key; key == "" || cipher != nil && cipher.HasKey(key) {
-		_, err = b.read(cipher)
-	} else {
-		_, err = b.readStored()
+func (b *block) verify(cipher disk.Cipher) error {
+	_, err := b.read(cipher)
+	if errors.Is(err, blockfiles.ErrNoKey) {
+		return nil
 	}
 	return err
 }

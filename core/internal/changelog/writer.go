@@ -4,19 +4,14 @@ import (
 	"context"
 	"errors"
 	"os"
-	"sync"
 	"time"
 
-	"github.com/klauspost/compress/s2"
-
+	"github.com/grove-coordination/grove/core/internal/blockfiles"
 	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 const (
-	// interval is the time between two looks at the free space and the age, and between two attempts after a failure.
-	interval = time.Second
 	// parts is the number of files over which the log spreads its size, its share of the disk and its age.
 	parts = 16
 	// maxFile is the size at which a file is full at the latest.
@@ -28,7 +23,6 @@ const (
 // writer appends blocks and deletes files. Only the goroutine of Run uses it.
 type writer struct {
 	*Log
-	space   *disk.Space
 	encoder encoder
 	taken   [takeAtOnce]sdk.Transaction
 	acls    [][]sdk.ACL // of the private changes in taken
@@ -36,6 +30,7 @@ type writer struct {
 	compressed, stored []byte    // buffers
 	room               int64     // the bytes that the files may take on disk
 	flushed            time.Time // when the writer last ended a block because of Config.Age
+	shortened          bool      // it has logged that the disk limits the files
 }
 
 // Run writes and checks the files until ctx ends.
@@ -44,31 +39,22 @@ func (l *Log) Run(ctx context.Context) {
 		return
 	}
 	defer close(l.stopped)
-	var scrubbing sync.WaitGroup
-	defer scrubbing.Wait()
-	scrubbing.Go(func() { l.scrubAtIntervals(ctx) })
-	w := &writer{Log: l, space: disk.NewSpace(l.cfg.Dir, 0, l.cfg.Logger), flushed: time.Now()}
-	w.space.Use(l.cfg.Disk)
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
-	for wake := l.wake; ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-wake:
-		case <-ticker.C:
-			w.flushByAge()
-		}
-		err := w.work(ctx)
-		if wake = l.wake; err != nil {
-			wake = nil
-		}
-		l.health.endWork(err)
+	w := &writer{Log: l, flushed: time.Now()}
+	l.folder.Run(ctx, blockfiles.Owner{Tick: w.flushByAge, Write: w.round, Blocks: l.toScrub})
+}
+
+// round does all work that is due, and reports whether it has succeeded.
+func (w *writer) round(ctx context.Context) bool {
+	err := w.work(ctx)
+	w.folder.EndStep(err)
+	if err == nil {
+		w.folder.NoteSuccess()
 	}
+	return err == nil
 }
 
 // flushByAge ends a block from time to time, because only written changes can be deleted for their age.
-func (w *writer) flushByAge() {
+func (w *writer) flushByAge(time.Time) {
 	if w.cfg.Age > 0 && time.Since(w.flushed) >= w.cfg.Age/parts {
 		w.flushed = time.Now()
 		w.cfg.Store.View(func(s *fsm.State) {
@@ -84,7 +70,7 @@ func (w *writer) flushByAge() {
 // work writes all blocks that are due, and keeps the files within their limits.
 func (w *writer) work(ctx context.Context) error {
 	for count := 0; ctx.Err() == nil; count++ {
-		w.health.beginStep()
+		w.folder.BeginStep()
 		if count%blocksAtOnce == 0 {
 			w.trim()
 		}
@@ -127,7 +113,8 @@ func (w *writer) collect() (era int, due bool) {
 		count, boundary := 0, int64(0)
 		w.cfg.Store.View(func(s *fsm.State) {
 			w.mu.Lock()
-			if due = era == w.era && w.window == s.Feed; len(w.boundaries) > 0 {
+			due = era == w.era && w.window == s.Feed
+			if len(w.boundaries) > 0 {
 				boundary = w.boundaries[0]
 			}
 			w.mu.Unlock()
@@ -186,13 +173,10 @@ func (w *writer) spansLong(first, last int64) bool {
 func (w *writer) write(era int) (err error) {
 	b := &block{header: w.encoder.finish()}
 	if w.room > 0 {
-		//lint:ignore SA1019 the files have this format, and nats-server needs the package anyway
-		w.compressed = s2.Encode(w.compressed[:cap(w.compressed)], w.encoder.content)
-		if w.stored, err = seal(w.stored, &b.header, w.compressed, w.cfg.Cipher); err == nil {
-			err = w.appendToFile(b)
-		}
+		err = w.store(b)
 	}
-	if w.encoder.reset(b.last); cap(w.compressed) > 8*maxBlock {
+	w.encoder.reset(b.last)
+	if cap(w.compressed) > 8*maxBlock {
 		w.compressed, w.stored = nil, nil
 	}
 	w.mu.Lock()
@@ -202,18 +186,31 @@ func (w *writer) write(era int) (err error) {
 		w.untidy = true
 		return err
 	case b.file == nil:
-		w.health.noteShortened(w.room)
+		w.noteShortened()
 		w.restart(b.last.zxid)
 	default:
 		w.index.add(b)
-		w.unsynced[b.file.path] = true
+		w.folder.NoteWritten(b.file.path)
 	}
 	w.advance(b.last)
 	return nil
 }
 
+// store compresses and seals the collected content, and appends it to the files.
+func (w *writer) store(b *block) (err error) {
+	w.compressed, err = blockfiles.Compress(w.compressed, w.encoder.content)
+	if err != nil {
+		return err
+	}
+	w.stored, err = seal(w.stored, &b.header, w.compressed, w.folder.Cipher)
+	if err != nil {
+		return err
+	}
+	return w.appendToFile(b)
+}
+
 // appendToFile writes the stored form of a block to the last file, or to a new one, and sets the block's place.
-func (w *writer) appendToFile(b *block) error {
+func (w *writer) appendToFile(b *block) (err error) {
 	if w.beforeIO != nil {
 		w.beforeIO()
 	}
@@ -221,12 +218,15 @@ func (w *writer) appendToFile(b *block) error {
 	if last := w.lastWithRoom(b); last != nil {
 		b.file, b.offset = last.file, last.end()
 	} else {
-		if err := os.MkdirAll(w.dir, 0o700); err != nil {
+		if err := os.MkdirAll(w.folder.Path, 0o700); err != nil {
 			return err
 		}
-		b.file = newFile(w.dir, b.after.zxid, keyOf(w.cfg.Cipher))
-		flags, head = flags|os.O_CREATE|os.O_TRUNC, b.file.head()
-		b.offset = int64(len(head))
+		b.file = newFile(w.folder.Path, b.after.zxid, blockfiles.KeyOf(w.folder.Cipher))
+		head, err = b.file.head()
+		if err != nil {
+			return err
+		}
+		flags, b.offset = flags|os.O_CREATE|os.O_TRUNC, int64(len(head))
 	}
 	f, err := os.OpenFile(b.file.path, flags, 0o600)
 	if err != nil {

@@ -27,7 +27,7 @@ func (k *Keeper) adopt(s *fsm.State) {
 		id := idOf(path, stat.Czxid)
 		for _, file := range k.torn {
 			if file.root == id && file.after.revision < revision { // later files were not synced, and raft's log rebuilds them
-				k.noteDamage(file.cause)
+				k.folder.NoteDamage(file.cause)
 			}
 		}
 		if blocks := byRoot[id]; blocks != nil {
@@ -89,7 +89,7 @@ func (k *Keeper) copyChangeLog(h *history, root sdk.KeyRoot, w *feed.Window, aft
 		}
 	}
 	h.revision = newest
-	signal(k.wake)
+	k.folder.Wake()
 }
 
 func lacksPrevious(e sdk.KeyEvent) bool { return e.Previous != nil && e.Previous.Data == nil }

@@ -3,8 +3,7 @@
 // undone, so the package holds no key in memory.
 //
 // Apply appends the events to a block in memory, and waits for the disk only within a large delete (large.go). Each full
-// block becomes a file. The files are synced only for a snapshot, because raft's log rebuilds what follows. They belong
-// to one member, decide no write, and are in no backup.
+// block becomes a file. Package blockfiles seals, checks and syncs the files, and gives them their share of the disk.
 //
 // Whenever the state is replaced, at a start too, the keeper keeps the blocks whose zxids belong to that state. It fills a
 // gap from the change log in memory, or else from another member. All members have the same events in the same order, but

@@ -41,7 +41,10 @@ func (k *Keeper) Answer(request []byte) []byte {
 	if err != nil {
 		return []byte(answerLater)
 	}
-	stored, _ := seal(head, p.content, nil, new([]byte)) // only a cipher can fail
+	stored, err := seal(head, p.content, nil, new([]byte))
+	if err != nil {
+		return []byte(answerLater)
+	}
 	return stored
 }
 

@@ -1,11 +1,11 @@
 package revisions
 
 import (
-	"hash/crc32"
 	"slices"
 	"strings"
 	"unsafe"
 
+	"github.com/grove-coordination/grove/core/internal/blockfiles"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -17,7 +17,7 @@ const (
 
 // hashOf spreads the checksum of a text over 64 bits. It never returns 0.
 func hashOf(text string) uint64 {
-	sum := crc32.Checksum(unsafe.Slice(unsafe.StringData(text), len(text)), castagnoli)
+	sum := blockfiles.Checksum(unsafe.Slice(unsafe.StringData(text), len(text)))
 	return (uint64(sum) + 1) * 0x9e3779b97f4a7c15
 }
 

@@ -2,17 +2,16 @@ package revisions
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
-	"path/filepath"
+	"math"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/blockfiles"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/store"
-	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -22,22 +21,15 @@ const (
 	maxBlock = 512 << 10 // and with a large one
 	// maxBacklog limits the events of a root that wait for the disk, in blocks.
 	maxBacklog = 256
-	// maxLoading is the number of files that readers load at the same time.
-	maxLoading = 4
 )
 
 // Config connects a Keeper to its server.
 type Config struct {
-	ID      string // of this member
-	Dir     string // the data folder
-	Bytes   int64  // that the files may take
-	MinFree uint64 // the files take at most half of the disk space above this
+	ID    string           // of this member
+	Disk  *blockfiles.Disk // gets the folder with the files
+	Bytes int64            // that the files may take
 
 	Capacity int64 // the bytes of data for which the server has memory; 0: no limit
-
-	Cipher        disk.Cipher     // nil: clear text
-	ScrubInterval time.Duration   // between two checks of all files; 0 or less: none
-	Disk          disk.FileSystem // optional: a simulated disk that tells the free space
 
 	Started time.Time // by the clock that stamps the log entries
 	Store   *store.Store
@@ -53,66 +45,54 @@ type Peers interface {
 // Keeper holds the earlier revisions of all roots. Many goroutines may use it at once.
 type Keeper struct {
 	cfg       Config
-	dir       string
+	folder    *blockfiles.Folder
 	blockSize int
-	wake      chan struct{} // of capacity one: the writer has work
 	lacking   chan struct{} // of capacity one: the fetcher has work
 	writer    chan *writer  // of capacity one: a goroutine takes it out to change the files
-	loading   chan struct{} // has a token for each file that a reader loads
 
-	mu       sync.Mutex               // guards all below
-	window   *feed.Window             // of the state
-	roots    map[sdk.KeyRoot]*history // those that have or had a retention in the state with that window
-	ignored  map[sdk.KeyRoot]int64    // the other roots, with the mzxid of their data
-	found    []*block                 // from Load until the first state
-	torn     []tornFile               // likewise
-	trash    []string                 // the names of the files to delete
-	changed  chan struct{}            // closed when the fetcher has news for the readers that wait
-	recent   [maxLoading]*page        // keeps the last used pages from the garbage collector for a moment
-	pasts    []*past                  // that no reader uses now, the last used at the end
-	health   Health
-	busy     time.Time // when the writer began its present step; zero while it rests
-	crowded  bool      // a quarter of maxBacklog is reached
+	mu       sync.Mutex                 // guards all below
+	window   *feed.Window               // of the state
+	roots    map[sdk.KeyRoot]*history   // those that have or had a retention in the state with that window
+	ignored  map[sdk.KeyRoot]int64      // the other roots, with the mzxid of their data
+	found    []*block                   // from Load until the first state
+	torn     []tornFile                 // likewise
+	trash    []string                   // the names of the files to delete
+	changed  chan struct{}              // closed when the fetcher has news for the readers that wait
+	recent   [blockfiles.MaxReads]*page // keeps the last used pages from the garbage collector for a moment
+	pasts    []*past                    // that no reader uses now, the last used at the end
+	dropped  uint64                     // see Health
+	crowded  bool                       // a quarter of maxBacklog is reached
 	changes  []sdk.Change
 	previous []sdk.Previous // buffers of Record
 }
 
 // Health says how the files are, and what has happened to them since the start.
 type Health struct {
-	Bytes      int64  // on disk
-	Failure    string // why nothing is written now; "" if all is well
-	Dropped    uint64 // the revisions that no client had compacted, and that were dropped for lack of room
-	Damaged    uint64 // the files that could not be read
-	LastDamage string // "" for none
+	blockfiles.Health
+	Bytes   int64  // on disk
+	Dropped uint64 // the revisions that no client had compacted, and that were dropped for lack of room
 }
 
 // New returns a keeper without revisions. The caller calls Load, runs Run and Fetch, and calls Record and AfterBatch.
 func New(cfg Config) *Keeper {
+	folder := cfg.Disk.Folder(blockfiles.Kind{
+		Name: folderName, Subject: "earlier revisions of keys",
+		Damage: "a file with earlier revisions of keys is damaged: they count as compacted unless another member has them",
+	})
 	k := &Keeper{
-		cfg: cfg, dir: filepath.Join(cfg.Dir, folder), blockSize: int(min(max(cfg.Bytes/64, minBlock), maxBlock)),
-		wake: make(chan struct{}, 1), lacking: make(chan struct{}, 1), writer: make(chan *writer, 1),
-		loading: make(chan struct{}, maxLoading), changed: make(chan struct{}),
+		cfg: cfg, folder: folder, blockSize: int(min(max(cfg.Bytes/64, minBlock), maxBlock)),
+		lacking: make(chan struct{}, 1), writer: make(chan *writer, 1), changed: make(chan struct{}),
 		roots: make(map[sdk.KeyRoot]*history), ignored: make(map[sdk.KeyRoot]int64),
 	}
-	k.writer <- newWriter(k)
+	k.writer <- &writer{Keeper: k, room: math.MaxInt64}
 	return k
-}
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }
 
 // Health returns how the files are.
 func (k *Keeper) Health() Health {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	report := k.health
-	if !k.busy.IsZero() && time.Since(k.busy) >= hangsAfter {
-		report.Failure = fmt.Sprintf("the disk has not answered for %v", time.Since(k.busy).Round(time.Second))
-	}
+	report := Health{Health: k.folder.Health(), Dropped: k.dropped}
 	for _, h := range k.roots {
 		for _, b := range h.blocks {
 			report.Bytes += b.size
@@ -165,13 +145,14 @@ func (k *Keeper) skipTo(h *history, revision int64) {
 
 // limitBacklog wakes the writer, and drops the blocks that wait for it if they are too many. The caller holds mu.
 func (k *Keeper) limitBacklog(h *history, entryTime int64) {
-	signal(k.wake)
+	k.folder.Wake()
 	blocks, size := h.backlog()
-	if k.crowded = size > maxBacklog/4*k.blockSize; size <= maxBacklog*k.blockSize || k.replays(entryTime) {
+	k.crowded = size > maxBacklog/4*k.blockSize
+	if size <= maxBacklog*k.blockSize || k.replays(entryTime) {
 		return
 	}
 	k.cfg.Logger.Error("earlier revisions of keys were not written to disk in time: only another member can have them", "until", h.revision)
-	k.health.Dropped += uint64(h.revision - blocks[0].after.revision)
+	k.dropped += uint64(h.revision - blocks[0].after.revision)
 	for _, b := range blocks {
 		b.gone = true
 	}
@@ -182,7 +163,10 @@ func (k *Keeper) limitBacklog(h *history, entryTime int64) {
 func (k *Keeper) arrange(h *history) {
 	k.discard(h.arrange())
 	if h.incomplete() {
-		signal(k.lacking)
+		select {
+		case k.lacking <- struct{}{}:
+		default:
+		}
 	} else {
 		h.failures = 0
 	}
@@ -193,9 +177,10 @@ func (k *Keeper) arrange(h *history) {
 // discard has the writer delete the files of blocks that no history has. The caller holds mu.
 func (k *Keeper) discard(blocks []*block) {
 	for _, b := range blocks {
-		if b.gone, b.page = true, nil; b.size > 0 {
+		b.gone, b.page = true, nil
+		if b.size > 0 {
 			k.trash = append(k.trash, b.name())
-			signal(k.wake)
+			k.folder.Wake()
 		}
 	}
 }

@@ -71,7 +71,7 @@ func (r *largeRevision) addPart(last bool) {
 		return
 	}
 	_, size := r.history.backlog()
-	if size >= min(largeBacklog, maxBacklog/4*k.blockSize) && !r.failed && k.health.Failure == "" {
+	if size >= min(largeBacklog, maxBacklog/4*k.blockSize) && !r.failed && !k.folder.Failed() {
 		k.mu.Unlock()
 		r.failed = !k.flush(context.Background(), false)
 		k.mu.Lock()

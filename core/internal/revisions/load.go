@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/grove-coordination/grove/core/internal/blockfiles"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
@@ -21,7 +22,7 @@ type tornFile struct {
 func (k *Keeper) Load(accepts func(key string) bool) error {
 	w := <-k.writer
 	defer func() { k.writer <- w }()
-	entries, err := os.ReadDir(k.dir)
+	entries, err := os.ReadDir(k.folder.Path)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
@@ -42,12 +43,12 @@ func (k *Keeper) Load(accepts func(key string) bool) error {
 			}
 			torn = append(torn, tornFile{named, err})
 		}
-		if err = os.Remove(filepath.Join(k.dir, e.Name())); errors.Is(err, os.ErrNotExist) { // a rewrite has used an unfinished file
+		if err = os.Remove(filepath.Join(k.folder.Path, e.Name())); errors.Is(err, os.ErrNotExist) { // a rewrite has used an unfinished file
 			err = nil
 		}
 	}
-	if err == nil && len(w.unsynced) > 0 {
-		err = disk.SyncDir(k.dir)
+	if err == nil && k.folder.Unsynced() {
+		err = disk.SyncDir(k.folder.Path)
 	}
 	if err != nil {
 		return fmt.Errorf("earlier revisions: %w", err)
@@ -60,20 +61,20 @@ func (k *Keeper) Load(accepts func(key string) bool) error {
 
 // load returns the block of a file, after it has rewritten the file if need be.
 func (w *writer) load(name string, accepts func(key string) bool) (*block, error) {
-	path := filepath.Join(w.dir, name)
+	path := filepath.Join(w.folder.Path, name)
 	h, key, size, err := readHeader(path)
-	if err != nil || key == keyOf(w.cfg.Cipher) {
+	if err != nil || key == blockfiles.KeyOf(w.folder.Cipher) {
 		return &block{header: h, size: size}, err
 	}
 	if !accepts(key) {
-		return nil, damaged(path, errors.New("it is not encrypted like the data folder"))
+		return nil, blockfiles.Damaged(path, 0, errors.New("it is not encrypted like the data folder"))
 	}
-	_, p, err := readFile(w.dir, h, w.cfg.Cipher)
+	_, p, err := readFile(w.folder.Path, h, w.folder.Cipher)
 	if err != nil {
 		return nil, err
 	}
 	if size, err = w.store(h, p.content); err != nil { // it must not stay with clear text or an old key
-		return nil, damaged(path, err)
+		return nil, blockfiles.Damaged(path, 0, err)
 	}
 	return &block{header: h, size: size}, nil
 }
@@ -82,7 +83,7 @@ func (w *writer) load(name string, accepts func(key string) bool) (*block, error
 // after synced, the zxid of the newest snapshot, and those that begin with zeros: a power cut may destroy these, and a start
 // writes them again. Of a file whose key the cipher lacks, it compares only the checksums.
 func Verify(dataDir string, cipher disk.Cipher, synced int64) error {
-	dir := filepath.Join(dataDir, folder)
+	dir := filepath.Join(dataDir, folderName)
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
@@ -95,7 +96,7 @@ func Verify(dataDir string, cipher disk.Cipher, synced int64) error {
 		if err == nil && h.firstZxid <= synced {
 			_, _, err = readFile(dir, h, cipher)
 		}
-		if err != nil && !errors.Is(err, errNoKey) && !errors.Is(err, errBlank) {
+		if err != nil && !errors.Is(err, blockfiles.ErrNoKey) && !errors.Is(err, errBlank) {
 			return err
 		}
 	}

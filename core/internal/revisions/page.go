@@ -3,11 +3,11 @@ package revisions
 import (
 	"cmp"
 	"encoding/binary"
-	"errors"
 	"iter"
 	"sort"
-	"unsafe"
 
+	"github.com/grove-coordination/grove/core/internal/blockfiles"
+	"github.com/grove-coordination/grove/core/internal/varint"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -69,15 +69,14 @@ func appendValue(b []byte, k *sdk.Key) []byte {
 	return append(b, k.Data...)
 }
 
-var errFormat = errors.New("its content has another format")
-
 // newPage checks the content of a block that begins at a position, and returns it as a page.
 func newPage(content []byte, after position) (*page, error) {
-	p, d := &page{content: content}, decoder{rest: content, at: after}
-	for e := new(event); len(d.rest) > 0; {
-		offset := len(content) - len(d.rest)
-		if d.event(e); d.failed {
-			return nil, errFormat
+	p, d := &page{content: content}, decoder{varint.NewReader(content), after}
+	for e := new(event); len(d.Rest()) > 0; {
+		offset := len(content) - len(d.Rest())
+		d.event(e)
+		if d.Err() != nil {
+			return nil, blockfiles.ErrFormat
 		}
 		p.mark(e.at, offset)
 	}
@@ -91,31 +90,32 @@ func (p page) events(from position) iter.Seq[*event] {
 			return
 		}
 		start := p.marks[max(sort.Search(len(p.marks), func(i int) bool { return from.before(p.marks[i].at) })-1, 0)]
-		d := decoder{rest: p.content[start.offset:], at: start.at}
-		for e := new(event); len(d.rest) > 0; {
-			if d.event(e); !e.at.before(from) && !yield(e) {
+		d := decoder{varint.NewReader(p.content[start.offset:]), start.at}
+		for e := new(event); len(d.Rest()) > 0; {
+			d.event(e)
+			if !e.at.before(from) && !yield(e) {
 				return
 			}
 		}
 	}
 }
 
-// decoder reads events. After a failure it returns zeros.
+// decoder reads events.
 type decoder struct {
-	rest   []byte
-	at     position // after the last event
-	failed bool
+	varint.Reader
+	at position // after the last event
 }
 
 func (d *decoder) event(e *event) {
 	if previous := d.number() - 1; previous != d.at.revision {
-		d.failed = d.failed || previous < d.at.revision
+		if previous < d.at.revision {
+			d.Fail("the revisions do not ascend")
+		}
 		d.at = position{previous, 0}
 	}
 	e.at = d.at
 	d.at.part++
-	name := d.text()
-	key := unsafe.String(unsafe.SliceData(name), len(name))
+	key := d.Text()
 	d.value(key, &e.after)
 	d.value(key, &e.before)
 	e.after.Modified = e.revision() // also of a delete
@@ -123,27 +123,10 @@ func (d *decoder) event(e *event) {
 
 func (d *decoder) value(key string, k *sdk.Key) {
 	*k = sdk.Key{Key: key}
-	if k.Writes = d.number(); k.Writes != 0 {
-		k.Created, k.Modified, k.Lease, k.Data = d.number(), d.number(), d.number(), d.text()
+	k.Writes = d.number()
+	if k.Writes != 0 {
+		k.Created, k.Modified, k.Lease, k.Data = d.number(), d.number(), d.number(), d.Bytes()
 	}
 }
 
-func (d *decoder) number() int64 {
-	n, length := binary.Uvarint(d.rest)
-	if length <= 0 {
-		d.failed = true
-		return 0
-	}
-	d.rest = d.rest[length:]
-	return int64(n)
-}
-
-func (d *decoder) text() (b []byte) {
-	n := uint64(d.number())
-	if n > uint64(len(d.rest)) {
-		d.failed = true
-		return nil
-	}
-	b, d.rest = d.rest[:n:n], d.rest[n:]
-	return b
-}
+func (d *decoder) number() int64 { return int64(d.Uvarint()) }

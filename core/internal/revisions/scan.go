@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 
+	"github.com/grove-coordination/grove/core/internal/blockfiles"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
@@ -83,14 +85,10 @@ func (b *block) inMemory() *page {
 
 // loadBlock returns the page of a block, or errGap if the block is gone or damaged.
 func (k *Keeper) loadBlock(ctx context.Context, b *block) (page, error) {
-	select {
-	case k.loading <- struct{}{}:
-		defer func() { <-k.loading }()
-	case <-ctx.Done():
-	}
-	if err := ctx.Err(); err != nil {
+	if err := k.folder.BeginRead(ctx); err != nil {
 		return page{}, err
 	}
+	defer k.folder.EndRead()
 	k.mu.Lock()
 	if p := b.inMemory(); p != nil {
 		defer k.mu.Unlock()
@@ -115,7 +113,7 @@ func (k *Keeper) readBlock(b *block) (*page, error) {
 	k.mu.Lock()
 	want, known := b.header, b.filter
 	k.mu.Unlock()
-	_, p, err := readFile(k.dir, want, k.cfg.Cipher)
+	_, p, err := readFile(k.folder.Path, want, k.folder.Cipher)
 	if err == nil && known == nil {
 		known = newFilter(p)
 	}
@@ -125,7 +123,7 @@ func (k *Keeper) readBlock(b *block) (*page, error) {
 	case b.gone: // another block may have its name now
 		return nil, nil
 	case errors.Is(err, disk.ErrDamaged):
-		k.noteDamage(err)
+		k.folder.NoteDamage(err)
 		b.gone = true
 		for _, h := range k.roots {
 			k.arrange(h)
@@ -136,9 +134,18 @@ func (k *Keeper) readBlock(b *block) (*page, error) {
 	return p, err
 }
 
-// noteDamage counts and logs a damaged file. The caller holds mu.
-func (k *Keeper) noteDamage(cause error) {
-	k.health.Damaged, k.health.LastDamage = k.health.Damaged+1, cause.Error()
-	k.cfg.Logger.Error("a file with earlier revisions of keys is damaged: they count as compacted unless another member has them",
-		"error", cause)
+// toScrub yields the blocks that are only on disk, for a scrub.
+func (k *Keeper) toScrub(yield func(blockfiles.Block) bool) {
+	for _, b := range k.blocks(func(b *block) bool { return b.page == nil }) {
+		check := func() (int, error) {
+			p, err := k.readBlock(b)
+			if p == nil {
+				return 0, err
+			}
+			return len(p.content), nil
+		}
+		if !yield(blockfiles.Block{Path: filepath.Join(k.folder.Path, b.name()), Check: check}) {
+			return
+		}
+	}
 }

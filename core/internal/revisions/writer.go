@@ -8,73 +8,27 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 	"time"
 	"weak"
 
-	"github.com/grove-coordination/grove/core/replica/disk"
+	"github.com/grove-coordination/grove/core/internal/blockfiles"
 )
 
-const (
-	// interval is the time between two looks at the free space, and between two attempts after a failure.
-	interval = time.Second
-	// hangsAfter is how long a snapshot waits for a writer that does not finish a file.
-	hangsAfter = 5 * time.Second
-	// scrubRate is the number of bytes that a scrub reads in a second at most.
-	scrubRate = 20 << 20
-	// warnEvery is the time between two lines of the log about dropped revisions.
-	warnEvery = time.Hour
-)
+// warnEvery is the time between two lines of the log about dropped revisions.
+const warnEvery = time.Hour
 
 // writer writes and deletes the files. It belongs to the goroutine that has taken it from Keeper.writer.
 type writer struct {
 	*Keeper
-	space      *disk.Space
-	unsynced   map[string]bool // the names of the files that were written since the last Sync
-	compressed []byte          // a buffer
-	room       int64           // the bytes that the disk has for the files
+	compressed []byte // a buffer
+	room       int64  // the bytes that the disk has for the files
 	warned     time.Time
-}
-
-func newWriter(k *Keeper) *writer {
-	w := &writer{Keeper: k, space: disk.NewSpace(k.cfg.Dir, 0, k.cfg.Logger), unsynced: make(map[string]bool), room: math.MaxInt64}
-	w.space.Use(k.cfg.Disk)
-	return w
 }
 
 // Run writes and checks the files until ctx ends.
 func (k *Keeper) Run(ctx context.Context) {
-	var scrubbing sync.WaitGroup
-	defer scrubbing.Wait()
-	scrubbing.Go(func() {
-		for k.cfg.ScrubInterval > 0 && sleep(ctx, k.cfg.ScrubInterval) {
-			k.scrub(ctx)
-		}
-	})
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
-	for wake := k.wake; ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-wake:
-		case now := <-ticker.C:
-			k.expireCaches(now)
-		}
-		if wake = k.wake; !k.flush(ctx, false) {
-			wake = nil
-		}
-	}
-}
-
-// sleep waits, and reports whether ctx is still alive.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
+	write := func(ctx context.Context) bool { return k.flush(ctx, false) }
+	k.folder.Run(ctx, blockfiles.Owner{Tick: k.expireCaches, Write: write, Blocks: k.toScrub})
 }
 
 // replays reports whether a log entry is older than the start. No client waits for it.
@@ -98,25 +52,11 @@ func (k *Keeper) Relieve(entryTime int64) {
 	}
 }
 
-// Sync makes all revisions durable, for a snapshot. It waits only briefly for a writer that hangs, and reports a failure
-// itself: a snapshot matters more than the files.
+// Sync makes all revisions durable, for a snapshot. It waits only briefly for a writer that hangs.
 func (k *Keeper) Sync() {
-	if !k.flush(context.Background(), true) {
-		return
-	}
-	var names map[string]bool
-	k.withWriter(func(w *writer) error {
-		names, w.unsynced = w.unsynced, make(map[string]bool)
-		return nil
-	})
-	if len(names) == 0 {
-		return
-	}
-	names["."], names[".."] = true, true
-	for name := range names {
-		if err := disk.SyncDir(filepath.Join(k.dir, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
-			k.cfg.Logger.Warn("earlier revisions of keys cannot be synced: a power cut may destroy them", "error", err)
-		}
+	written := k.flush(context.Background(), true)
+	if written {
+		k.folder.Sync()
 	}
 }
 
@@ -126,21 +66,12 @@ func (k *Keeper) withWriter(step func(*writer) error) bool {
 	select {
 	case w = <-k.writer:
 		defer func() { k.writer <- w }()
-	case <-time.After(hangsAfter):
+	case <-time.After(blockfiles.HangsAfter):
 		return false
 	}
-	k.mu.Lock()
-	k.busy = time.Now()
-	k.mu.Unlock()
+	k.folder.BeginStep()
 	err := step(w)
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.busy = (time.Time{}); err != nil {
-		if k.health.Failure == "" {
-			k.cfg.Logger.Error("earlier revisions of keys cannot be written to disk: the server keeps trying", "error", err)
-		}
-		k.health.Failure = err.Error()
-	}
+	k.folder.EndStep(err)
 	return err == nil
 }
 
@@ -159,12 +90,7 @@ func (k *Keeper) flush(ctx context.Context, all bool) bool {
 	if len(due) == 0 {
 		return true
 	}
-	k.mu.Lock()
-	if k.health.Failure != "" {
-		k.health.Failure = ""
-		k.cfg.Logger.Info("earlier revisions of keys are written to disk again")
-	}
-	k.mu.Unlock()
+	k.folder.NoteSuccess()
 	return k.withWriter((*writer).trim)
 }
 
@@ -206,7 +132,8 @@ func (w *writer) write(b *block) (err error) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	switch b.size, b.dirty = was.size, b.last != was.last; {
+	b.size, b.dirty = was.size, b.last != was.last
+	switch {
 	case b.gone:
 		w.discard([]*block{b})
 	case !was.open && !b.dirty:
@@ -225,13 +152,14 @@ func (k *Keeper) share(b *block, p *page) {
 
 // store writes the file of a block, and returns its size.
 func (w *writer) store(h header, content []byte) (int64, error) {
-	stored, err := seal(h, content, w.cfg.Cipher, &w.compressed)
+	stored, err := seal(h, content, w.folder.Cipher, &w.compressed)
 	if cap(w.compressed) > 2*maxBlock {
 		w.compressed = nil
 	}
 	if err == nil {
-		err = writeFile(filepath.Join(w.dir, h.name()), stored)
-		w.unsynced[h.name()] = true
+		path := filepath.Join(w.folder.Path, h.name())
+		err = writeFile(path, stored)
+		w.folder.NoteWritten(path)
 	}
 	return int64(len(stored)), err
 }
@@ -242,13 +170,12 @@ func (w *writer) emptyTrash() error {
 	w.trash = nil
 	w.mu.Unlock()
 	for i, name := range names {
-		if err := os.Remove(filepath.Join(w.dir, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
+		if err := os.Remove(filepath.Join(w.folder.Path, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			w.mu.Lock()
 			defer w.mu.Unlock()
 			w.trash = append(w.trash, names[i:]...)
 			return err
 		}
-		delete(w.unsynced, name)
 	}
 	return nil
 }
@@ -268,18 +195,17 @@ func (w *writer) trim() error {
 		return err
 	}
 	full := w.blocks(func(b *block) bool { return !b.open })
-	if w.room = math.MaxInt64; len(full) == 0 {
-		return nil
-	}
-	measured := w.space.Measure() == nil // the replicated log reports a failure
-	w.mu.Lock()
 	var weight, stored int64
-	for _, b := range full {
+	for _, b := range full { // only the writer changes a size
 		weight, stored = weight+w.weight(b), stored+b.size
 	}
-	if measured {
-		w.room = (int64(w.space.Free()) + stored - int64(w.cfg.MinFree)) / 2
+	w.folder.SetStored(stored)
+	if len(full) == 0 {
+		w.room = math.MaxInt64
+		return nil
 	}
+	w.room = w.folder.Room()
+	w.mu.Lock()
 	if limit := min(w.cfg.Bytes, w.room); weight > limit || limit <= 0 {
 		w.dropOldest(full, weight-limit)
 	}
@@ -298,7 +224,8 @@ func (w *writer) dropOldest(blocks []*block, bytes int64) {
 		if bytes <= 0 && w.room > 0 {
 			break
 		}
-		if bytes -= w.weight(b); !b.gone {
+		bytes -= w.weight(b)
+		if !b.gone {
 			bases[b.root] = max(bases[b.root], b.last.roundUp())
 		}
 	}
@@ -306,29 +233,17 @@ func (w *writer) dropOldest(blocks []*block, bytes int64) {
 		if bases[h.id] <= h.wanted().revision {
 			continue
 		}
-		w.health.Dropped += uint64(bases[h.id] - max(h.wanted().revision, h.blocks[0].after.revision))
+		w.dropped += uint64(bases[h.id] - max(h.wanted().revision, h.blocks[0].after.revision))
 		h.base = bases[h.id]
-		if w.arrange(h); time.Since(w.warned) < warnEvery {
+		w.arrange(h)
+		if time.Since(w.warned) < warnEvery {
 			continue
 		}
+		w.warned = time.Now()
 		why := "earlier revisions of keys exceed etcd.max_history: the oldest count as compacted"
-		if w.warned = time.Now(); w.room < w.cfg.Bytes {
+		if w.room < w.cfg.Bytes {
 			why = "earlier revisions of keys must leave room on the disk: the oldest count as compacted"
 		}
 		w.cfg.Logger.Warn(why, "root", string(root), "floor", h.base, "bytes", max(min(w.cfg.Bytes, w.room), 0))
-	}
-}
-
-// scrub reads all files from the disk, and drops the damaged ones.
-func (k *Keeper) scrub(ctx context.Context) {
-	for _, b := range k.blocks(func(b *block) bool { return b.page == nil }) {
-		disk.DropCached(filepath.Join(k.dir, b.name()))
-		p, err := k.readBlock(b)
-		if err != nil {
-			k.cfg.Logger.Warn("the scrub has not read all earlier revisions of keys", "error", err)
-		}
-		if err != nil || p != nil && !sleep(ctx, time.Duration(len(p.content))*time.Second/scrubRate) {
-			return
-		}
 	}
 }
