@@ -56,7 +56,6 @@ type log interface {
 	PrepareStop(ctx context.Context) (left bool)
 	Survey(ctx context.Context, within time.Duration) []membership.State
 	Link(ctx context.Context, id string) (net.Conn, error)
-	revisions.Peers
 	Integrity() disk.Integrity
 	Written(index uint64) time.Duration
 	Close() error

@@ -19,7 +19,7 @@ func questions(n *Node) question.Handlers {
 		question.HandOver:       n.proposer.handover.Answer,
 		question.LastBackup:     n.lastBackup.Answer,
 		question.Permit:         n.backpressure.Answer,
-		question.Revisions:      func(_ context.Context, body []byte) ([]byte, error) { return n.revisions.Answer(body), nil },
+		question.Revisions:      n.revisions.Answer,
 		question.Room:           n.room.answer,
 		question.SingleWrites:   n.share.Answer,
 		question.StorePositions: n.resume.AnswerStore,

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -27,25 +28,25 @@ const (
 	maxPause = time.Minute
 )
 
-// Answer returns the block for which another member asks.
-func (k *Keeper) Answer(request []byte) []byte {
+// Answer answers question.Revisions with the block for which another member asks.
+func (k *Keeper) Answer(ctx context.Context, request []byte) ([]byte, error) {
 	var numbers [3]int64
 	if _, err := binary.Decode(request, binary.BigEndian, &numbers); err != nil {
-		return []byte(answerNone)
+		return []byte(answerNone), nil
 	}
 	b, head, answer := k.blockBefore(numbers[0], position{numbers[1], numbers[2]})
 	if b == nil {
-		return []byte(answer)
+		return []byte(answer), nil
 	}
-	p, err := k.loadBlock(context.Background(), b)
+	p, err := k.loadBlock(ctx, b)
 	if err != nil {
-		return []byte(answerLater)
+		return []byte(answerLater), nil
 	}
 	stored, err := seal(head, p.content, nil, new([]byte))
 	if err != nil {
-		return []byte(answerLater)
+		return []byte(answerLater), nil
 	}
-	return stored
+	return stored, nil
 }
 
 // blockBefore returns the block with the events just before a position and its header, or else the answer.
@@ -150,8 +151,8 @@ func (k *Keeper) ask(ctx context.Context, member string, id int64, at position) 
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	request, _ := binary.Append(nil, binary.BigEndian, [...]int64{id, at.revision, at.part}) // the type has a fixed size
-	answer, err := k.cfg.Peers.AskRevisions(ctx, member, request)
-	if errors.Is(err, errors.ErrUnsupported) || string(answer) == answerNone {
+	answer, err := k.cfg.Peers.Call(ctx, member, question.Revisions, request)
+	if string(answer) == answerNone {
 		return nil, nil
 	}
 	if err != nil {

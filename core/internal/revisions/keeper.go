@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/internal/blockfiles"
 	"github.com/grove-coordination/grove/core/internal/fsm"
@@ -33,13 +34,8 @@ type Config struct {
 
 	Started time.Time // by the clock that stamps the log entries
 	Store   *store.Store
-	Peers   Peers
+	Peers question.Transport
 	Logger  *slog.Logger
-}
-
-// Peers calls Keeper.Answer of another member. replica.Log implements it.
-type Peers interface {
-	AskRevisions(ctx context.Context, member string, request []byte) ([]byte, error)
 }
 
 // Keeper holds the earlier revisions of all roots. Many goroutines may use it at once.
