@@ -38,11 +38,11 @@ func (n *Node) KeyStatus(_ context.Context, root sdk.KeyRoot) (sdk.KeyStatus, er
 // keyReader reads the keys of counted subtrees.
 type keyReader struct {
 	store     *store.Store
-	revisions *revisions.Keeper
+	revisions *revisions.Archive
 	turn      chan struct{} // held by the one large read that has an image: the tree frees no deleted node while images overlap
 }
 
-func newKeyReader(s *store.Store, earlier *revisions.Keeper) *keyReader {
+func newKeyReader(s *store.Store, earlier *revisions.Archive) *keyReader {
 	return &keyReader{store: s, revisions: earlier, turn: make(chan struct{}, 1)}
 }
 

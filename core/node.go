@@ -96,7 +96,7 @@ type Node struct {
 	resume       *resume.Service
 	feeds        *feedReaders
 	changes      *changelog.Log
-	revisions    *revisions.Keeper
+	revisions    *revisions.Archive
 	backpressure *backpressure.Service
 	subtrees     *subtrees
 	keys         *keyReader

@@ -28,7 +28,7 @@ type opener struct {
 	connections *connections
 	sessions    *sessionCore
 	gate        *gate.Gate
-	leases      *lease.Keeper
+	leases      *lease.Renewer
 	stopwatch   *session.Stopwatch // nil: requests are not timed. The state guards what it says of entries
 	stopped     <-chan struct{}    // closed when the server stops
 

@@ -1,8 +1,6 @@
 package core
 
 import (
-	"context"
-
 	"github.com/grove-coordination/grove/core/internal/question"
 )
 

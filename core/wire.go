@@ -67,7 +67,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.wireGate()
 	n.opener = &opener{
 		cfg: &n.cfg, logger: n.logger, store: n.store, leadership: n.leadership, proposer: n.proposer, connections: n.connections,
-		sessions: n.sessions, leases: lease.NewKeeper(n.log, cfg.Tick), turns: make(chan struct{}, maxOpening), stopped: ctx.Done(),
+		sessions: n.sessions, leases: lease.NewRenewer(n.log, cfg.Tick), turns: make(chan struct{}, maxOpening), stopped: ctx.Done(),
 		stopwatch: newStopwatch(cfg.SlowWrite, n.log, n.leadership, n.logger), pending: newPendingOpens(), plugins: plugins,
 		gate: n.gate,
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/peer"
@@ -81,7 +82,7 @@ func (s *sourceSearch) run(giveUp <-chan struct{}) *disk.Loss {
 	found := make(chan *disk.Loss, len(s.others))
 	for _, m := range s.others {
 		asking.Go(func() {
-			for pause := time.Duration(0); peer.Sleep(ctx, pause); pause = sourcePause {
+			for pause := time.Duration(0); sleep.For(ctx, pause); pause = sourcePause {
 				if loss := s.ask(ctx, m); loss != nil {
 					found <- loss
 					return

@@ -6,8 +6,8 @@ import (
 	"math"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/disk"
-	"github.com/grove-coordination/grove/core/replica/peer"
 	"github.com/grove-coordination/grove/core/replica/raftlog"
 )
 
@@ -61,7 +61,7 @@ func (p *pauser) halted() bool { return errors.Is(p.fsm.halt.err(), ErrNoMemory)
 
 // run acts on the pause until ctx ends.
 func (p *pauser) run(ctx context.Context) {
-	for peer.Sleep(ctx, pauseInterval) {
+	for sleep.For(ctx, pauseInterval) {
 		switch pause := p.cfg.Pause(); {
 		case pause.Why == LittleMemory:
 			p.fsm.stopApplying()

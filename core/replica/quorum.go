@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
@@ -103,7 +104,7 @@ func (q *quorum) askVoter(voter cluster.Member, rounds <-chan uint64) {
 			continue
 		}
 		if stream.InTerm() != nil {
-			peer.Sleep(q.ctx, longestPause)
+			sleep.For(q.ctx, longestPause)
 			continue
 		}
 		answered = round

@@ -12,6 +12,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/planted"
 	"github.com/grove-coordination/grove/core/internal/probe"
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/peer"
@@ -167,7 +168,7 @@ func (r *reads) catchUp(ctx context.Context) error {
 		if err := cmp.Or(r.fsm.halt.err(), r.cfg.Outage()); err != nil {
 			return err
 		}
-		if !peer.Sleep(ctx, pause) {
+		if !sleep.For(ctx, pause) {
 			return errClosed
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/peer"
@@ -51,7 +52,7 @@ func (c *copier) run(ctx context.Context) {
 				break
 			}
 			c.raftlog.WarnSometimes("repair", "this node has not copied the data of the leader yet", "error", err)
-			if !peer.Sleep(ctx, retryRepair) {
+			if !sleep.For(ctx, retryRepair) {
 				return
 			}
 		}

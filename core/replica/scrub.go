@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/disk"
-	"github.com/grove-coordination/grove/core/replica/peer"
 	"github.com/grove-coordination/grove/core/replica/raftlog"
 )
 
@@ -37,12 +37,12 @@ func (s scrubber) scrub(ctx context.Context) {
 	unpaused := 0
 	pause := func(bytes int) error {
 		if unpaused += bytes; unpaused >= scrubStep {
-			peer.Sleep(ctx, time.Duration(unpaused/scrubStep)*scrubPause)
+			sleep.For(ctx, time.Duration(unpaused/scrubStep)*scrubPause)
 			unpaused %= scrubStep
 		}
 		return ctx.Err()
 	}
-	for s.interval > 0 && peer.Sleep(ctx, s.interval) {
+	for s.interval > 0 && sleep.For(ctx, s.interval) {
 		if err := s.upkeep.Scrub(pause); err != nil && ctx.Err() == nil {
 			s.raftlog.Logger.Warn("the scrub has not read the whole data folder", "error", err)
 		}
@@ -58,7 +58,7 @@ func (s scrubber) repair(ctx context.Context) {
 		case <-s.upkeep.Found():
 		}
 		for pause := retryRepair; !s.tryRepair(ctx); pause = min(2*pause, maxRepairPause) {
-			if !peer.Sleep(ctx, pause) {
+			if !sleep.For(ctx, pause) {
 				return
 			}
 		}

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/disk"
-	"github.com/grove-coordination/grove/core/replica/peer"
 	"github.com/grove-coordination/grove/core/replica/raftlog"
 )
 
@@ -21,7 +21,7 @@ type space struct {
 
 // watch measures the free space until ctx ends.
 func (s *space) watch(ctx context.Context) {
-	for peer.Sleep(ctx, measureInterval) {
+	for sleep.For(ctx, measureInterval) {
 		if err := s.Measure(); err != nil {
 			s.raftlog.WarnSometimes("space", "cannot measure the free disk space", "error", err)
 		}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/grove-coordination/grove/core/replica/peer"
+	"github.com/grove-coordination/grove/core/internal/sleep"
 )
 
 // Workaround: a follower of hashicorp/raft checks at random times, one to two heartbeat timeouts apart, whether it has heard
@@ -40,11 +40,11 @@ func (r *router) electSooner(lost leaderInfo) {
 	}
 	r.helpers.Go(func() {
 		silence := r.cfg.HeartbeatTimeout + time.Duration(place)*candidateStep
-		if !peer.Sleep(r.ctx, silence) {
+		if !sleep.For(r.ctx, silence) {
 			return
 		}
 		// Raft counts the end of its last disk write as contact with the leader, and that can be after the stream broke.
-		if rest := silence - time.Since(r.raft.LastContact()); rest > 0 && !peer.Sleep(r.ctx, rest) {
+		if rest := silence - time.Since(r.raft.LastContact()); rest > 0 && !sleep.For(r.ctx, rest) {
 			return
 		}
 		if r.raft.currentLeader() == lost {

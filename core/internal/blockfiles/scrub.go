@@ -5,6 +5,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
@@ -21,7 +22,7 @@ type Block struct {
 
 // scrubAtIntervals checks all blocks from time to time, until ctx ends.
 func (f *Folder) scrubAtIntervals(ctx context.Context, blocks iter.Seq[Block]) {
-	for pause := f.disk.cfg.ScrubInterval; pause > 0 && sleep(ctx, pause); {
+	for pause := f.disk.cfg.ScrubInterval; pause > 0 && sleep.For(ctx, pause); {
 		if err := scrub(ctx, blocks); err != nil && ctx.Err() == nil {
 			f.logger.Warn("the scrub has not read all files of "+f.kind.Subject, "error", err)
 		}
@@ -40,19 +41,9 @@ func scrub(ctx context.Context, blocks iter.Seq[Block]) error {
 		if err != nil {
 			return err
 		}
-		if !sleep(ctx, time.Duration(bytes)*time.Second/scrubRate) {
+		if !sleep.For(ctx, time.Duration(bytes)*time.Second/scrubRate) {
 			return ctx.Err()
 		}
 	}
 	return nil
-}
-
-// sleep waits, and reports whether ctx is still alive.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }

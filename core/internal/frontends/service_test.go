@@ -18,7 +18,7 @@ func (f callFunc) Call(ctx context.Context, member string, _ question.Name, body
 	return f(ctx, member, body)
 }
 
-// A reload names a member that closes the connection and one that hangs, sends them nothing but a list, and goes on to the next.
+// A reload names a member that dies and one that hangs, sends them nothing but a list, and goes on to the next.
 func TestMembersThatCannotBeAskedAreNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		newer := &Service{Local: func(control.FrontendRequest) control.MemberFrontends {

@@ -10,7 +10,7 @@ import (
 )
 
 // adopt keeps the blocks that lead to a state, if that is new. The caller holds the state and mu.
-func (k *Keeper) adopt(s *fsm.State) {
+func (k *Archive) adopt(s *fsm.State) {
 	if k.window == s.Feed {
 		return
 	}
@@ -44,7 +44,7 @@ func (k *Keeper) adopt(s *fsm.State) {
 
 // begin starts the history of a root with those of some blocks that lead to the state, and with what the change log has
 // after them. The caller holds the state and mu.
-func (k *Keeper) begin(s *fsm.State, root sdk.KeyRoot, czxid, revision int64, blocks []*block) *history {
+func (k *Archive) begin(s *fsm.State, root sdk.KeyRoot, czxid, revision int64, blocks []*block) *history {
 	h := &history{id: idOf(string(root), czxid), czxid: czxid, blocks: blocks, revision: revision, base: 1}
 	k.roots[root] = h
 	delete(k.ignored, root)
@@ -73,7 +73,7 @@ func hasZxid(s *fsm.State, zxid int64) bool {
 }
 
 // copyChangeLog adds the revisions after one that a window has with all their previous values. The caller holds mu.
-func (k *Keeper) copyChangeLog(h *history, root sdk.KeyRoot, w *feed.Window, after int64) {
+func (k *Archive) copyChangeLog(h *history, root sdk.KeyRoot, w *feed.Window, after int64) {
 	newest := h.revision
 	batch := make([]sdk.Transaction, 256)
 	for zxid := max(w.Floor(), h.czxid); ; {
@@ -95,7 +95,7 @@ func (k *Keeper) copyChangeLog(h *history, root sdk.KeyRoot, w *feed.Window, aft
 func lacksPrevious(e sdk.KeyEvent) bool { return e.Previous != nil && e.Previous.Data == nil }
 
 // Distrust drops all revisions, because the state from which they came is wrong. The member then fetches them again.
-func (k *Keeper) Distrust() {
+func (k *Archive) Distrust() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, h := range k.roots {

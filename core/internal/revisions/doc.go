@@ -5,14 +5,14 @@
 // Apply appends the events to a block in memory, and waits for the disk only within a large delete (large.go). Each full
 // block becomes a file. Package blockfiles seals, checks and syncs the files, and gives them their share of the disk.
 //
-// Whenever the state is replaced, at a start too, the keeper keeps the blocks whose zxids belong to that state. It fills a
+// Whenever the state is replaced, at a start too, the archive keeps the blocks whose zxids belong to that state. It fills a
 // gap from the change log in memory, or else from another member. All members have the same events in the same order, but
 // end their blocks at different places, so blocks may overlap.
 //
 // # Goroutines and locks
 //
-// [Keeper.Run] writes, deletes and checks the files, and [Keeper.Fetch] asks the other members. The lock of the state is
-// taken before Keeper.mu, and neither is held during I/O, except the state in a large delete.
+// [Archive.Run] writes, deletes and checks the files, and [Archive.Fetch] asks the other members. The lock of the state is
+// taken before Archive.mu, and neither is held during I/O, except the state in a large delete.
 //
 // # Format
 //

@@ -27,7 +27,7 @@ type extent struct {
 }
 
 // extent returns that of a root with a newest revision. The caller holds the state.
-func (k *Keeper) extent(root sdk.KeyRoot, revision int64) extent {
+func (k *Archive) extent(root sdk.KeyRoot, revision int64) extent {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	x := extent{history: k.roots[root], revision: revision, fetched: k.changed}
@@ -52,23 +52,23 @@ func (x *extent) await(ctx context.Context) error {
 
 // Status returns the oldest revision of a root that can be read, and about the bytes of the earlier revisions. The caller
 // holds the state, and passes its revision.
-func (k *Keeper) Status(root sdk.KeyRoot, revision int64) (floor, bytes int64) {
+func (k *Archive) Status(root sdk.KeyRoot, revision int64) (floor, bytes int64) {
 	x := k.extent(root, revision)
 	return x.floor, x.bytes
 }
 
 // Events implements the method KeyEvents of sdk.KeyReader. The caller must not hold the state.
-func (k *Keeper) Events(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from int64) (sdk.KeyEvents, error) {
+func (k *Archive) Events(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from int64) (sdk.KeyEvents, error) {
 	page, err := k.events(ctx, root, span, from, 0, false)
 	return page.KeyEvents, err
 }
 
 // EventPage implements sdk.KeyEventPager. The caller must not hold the state.
-func (k *Keeper) EventPage(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from, offset int64) (sdk.KeyEventPage, error) {
+func (k *Archive) EventPage(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from, offset int64) (sdk.KeyEventPage, error) {
 	return k.events(ctx, root, span, from, max(offset, 0), true)
 }
 
-func (k *Keeper) events(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from, offset int64, splits bool) (batch sdk.KeyEventPage, err error) {
+func (k *Archive) events(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from, offset int64, splits bool) (batch sdk.KeyEventPage, err error) {
 	from = max(from, 1)
 	for start := (position{max(from-1, 1), offset}); err == nil; {
 		var x extent
@@ -89,7 +89,7 @@ func (k *Keeper) events(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan,
 		case start.before(x.begin):
 			err = x.await(ctx)
 		default:
-			s := scan{keeper: k, history: x.history, at: start, probe: probeOf(span)}
+			s := scan{archive: k, history: x.history, at: start, probe: probeOf(span)}
 			if batch.Events, err = s.collect(ctx, span, &x, splits); err == nil {
 				batch.Revision, batch.Offset = s.at.revision, s.at.part
 				return batch, nil

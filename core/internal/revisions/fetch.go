@@ -29,7 +29,7 @@ const (
 )
 
 // Answer answers question.Revisions with the block for which another member asks.
-func (k *Keeper) Answer(ctx context.Context, request []byte) ([]byte, error) {
+func (k *Archive) Answer(ctx context.Context, request []byte) ([]byte, error) {
 	var numbers [3]int64
 	if _, err := binary.Decode(request, binary.BigEndian, &numbers); err != nil {
 		return []byte(answerNone), nil
@@ -50,7 +50,7 @@ func (k *Keeper) Answer(ctx context.Context, request []byte) ([]byte, error) {
 }
 
 // blockBefore returns the block with the events just before a position and its header, or else the answer.
-func (k *Keeper) blockBefore(id int64, at position) (*block, header, string) {
+func (k *Archive) blockBefore(id int64, at position) (*block, header, string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, h := range k.roots {
@@ -74,7 +74,7 @@ func (k *Keeper) blockBefore(id int64, at position) (*block, header, string) {
 }
 
 // Fetch gets missing events from the other members, the newest first, until ctx ends.
-func (k *Keeper) Fetch(ctx context.Context) {
+func (k *Archive) Fetch(ctx context.Context) {
 	var again <-chan time.Time
 	for {
 		select {
@@ -101,7 +101,7 @@ func (k *Keeper) Fetch(ctx context.Context) {
 }
 
 // lacks reports whether a history is incomplete. It clears the pause if the last round has not tried that one.
-func (k *Keeper) lacks(tried map[sdk.KeyRoot]*history, pause *time.Duration) (lacks bool) {
+func (k *Archive) lacks(tried map[sdk.KeyRoot]*history, pause *time.Duration) (lacks bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for root, h := range k.roots {
@@ -115,7 +115,7 @@ func (k *Keeper) lacks(tried map[sdk.KeyRoot]*history, pause *time.Duration) (la
 }
 
 // complete fetches what a history lacks until no member sends more. It returns the time after which to try again.
-func (k *Keeper) complete(ctx context.Context, root sdk.KeyRoot, h *history) time.Duration {
+func (k *Archive) complete(ctx context.Context, root sdk.KeyRoot, h *history) time.Duration {
 	others, fetched := k.cfg.Store.OtherMembers(k.cfg.ID), 0
 	for members, certain := others, true; ctx.Err() == nil; {
 		k.mu.Lock()
@@ -147,7 +147,7 @@ func (k *Keeper) complete(ctx context.Context, root sdk.KeyRoot, h *history) tim
 var errLater = errors.New("the member cannot answer now")
 
 // ask returns the block of a member with the events just before a position, or nil if it has none.
-func (k *Keeper) ask(ctx context.Context, member string, id int64, at position) (*block, error) {
+func (k *Archive) ask(ctx context.Context, member string, id int64, at position) (*block, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	request, _ := binary.Append(nil, binary.BigEndian, [...]int64{id, at.revision, at.part}) // the type has a fixed size
@@ -167,7 +167,7 @@ func (k *Keeper) ask(ctx context.Context, member string, id int64, at position) 
 }
 
 // insert adds a fetched block to a history.
-func (k *Keeper) insert(h *history, b *block) {
+func (k *Archive) insert(h *history, b *block) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if !h.gone {
@@ -178,7 +178,7 @@ func (k *Keeper) insert(h *history, b *block) {
 
 // giveUp notes that no member has sent the events before a position. If that is certain, they count as compacted for good.
 // It returns the time after which to try again.
-func (k *Keeper) giveUp(root sdk.KeyRoot, h *history, at position, certain bool) time.Duration {
+func (k *Archive) giveUp(root sdk.KeyRoot, h *history, at position, certain bool) time.Duration {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if h.failures++; certain {

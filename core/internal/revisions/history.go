@@ -10,7 +10,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// block is a run of events. Keeper.mu guards it.
+// block is a run of events. Archive.mu guards it.
 type block struct {
 	header
 	page   *page              // until the block is full and written
@@ -24,7 +24,7 @@ type block struct {
 	size   int64 // of its file; 0 without one
 }
 
-// history holds the earlier revisions of one root. Keeper.mu guards it.
+// history holds the earlier revisions of one root. Archive.mu guards it.
 type history struct {
 	id, czxid int64
 	mzxid     int64 // of the root's data, from which retained was read
@@ -34,10 +34,10 @@ type history struct {
 	revision  int64    // the newest
 	begin     position // the blocks have no gap from here on
 	compacted int64    // the oldest revision that clients want
-	base      int64    // the events up to this revision are gone, and the keeper does not fetch them
+	base      int64    // the events up to this revision are gone, and the archive does not fetch them
 	bytes     int64    // of the files, and of the events that were in memory when it was last measured
 	failures  int      // the rounds in a row in which no member has sent what is missing
-	gone      bool     // the keeper has replaced or dropped it
+	gone      bool     // the archive has replaced or dropped it
 }
 
 // idOf returns what names a root in the files. One transaction can create several roots.
@@ -52,7 +52,7 @@ func (h *history) wanted() position { return position{max(h.compacted-1, h.base)
 // incomplete reports whether events are missing that another member may have.
 func (h *history) incomplete() bool { return h.wanted().before(h.begin) }
 
-// floors returns the oldest revision that can be read, and the oldest whose events can. While the keeper fetches missing
+// floors returns the oldest revision that can be read, and the oldest whose events can. While the archive fetches missing
 // events they count as present, and their readers wait.
 func (h *history) floors() (floor, first int64) {
 	start := h.base

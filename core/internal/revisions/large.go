@@ -17,11 +17,11 @@ const (
 )
 
 // largeRevision records a transaction with condensed effects in parts. Its events can be larger than all data, so it writes
-// them to disk as it goes. The caller holds the write lock of the state and Keeper.mu.
+// them to disk as it goes. The caller holds the write lock of the state and Archive.mu.
 type largeRevision struct {
-	keeper *Keeper
-	state  *fsm.State
-	root   sdk.KeyRoot
+	archive *Archive
+	state   *fsm.State
+	root    sdk.KeyRoot
 
 	history *history // nil before the first effect
 	at      position // of the first of the events
@@ -56,14 +56,14 @@ func (r *largeRevision) record(effects iter.Seq[*tree.Effect]) {
 
 // begin finds the history, and reports whether that lacks the revision.
 func (r *largeRevision) begin(revision int64) bool {
-	r.keeper.follow(r.state, r.root, revision-1)
-	r.history, r.at = r.keeper.roots[r.root], position{revision - 1, 0}
+	r.archive.follow(r.state, r.root, revision-1)
+	r.history, r.at = r.archive.roots[r.root], position{revision - 1, 0}
 	return r.history != nil && r.history.revision < revision
 }
 
-// addPart moves the events into blocks. It releases Keeper.mu while it writes these.
+// addPart moves the events into blocks. It releases Archive.mu while it writes these.
 func (r *largeRevision) addPart(last bool) {
-	k := r.keeper
+	k := r.archive
 	filled := r.history.addPart(r.at, r.state.Zxid, r.events, last, k.blockSize)
 	r.at.part += int64(len(r.events))
 	r.events, r.bytes = r.events[:0], 0

@@ -19,7 +19,7 @@ type tornFile struct {
 
 // Load reads the headers of all files, and rewrites the files that have another key than the present one. It deletes those
 // that are damaged, or have a key that the data folder does not accept. The caller calls it before all other methods.
-func (k *Keeper) Load(accepts func(key string) bool) error {
+func (k *Archive) Load(accepts func(key string) bool) error {
 	w := <-k.writer
 	defer func() { k.writer <- w }()
 	entries, err := os.ReadDir(k.folder.Path)

@@ -53,7 +53,7 @@ type past struct {
 }
 
 // pastRoom returns the bytes that one past may take.
-func (k *Keeper) pastRoom() int {
+func (k *Archive) pastRoom() int {
 	if k.cfg.Capacity <= 0 {
 		return math.MaxInt / 4
 	}
@@ -98,7 +98,7 @@ func (p *past) advance(ctx context.Context, until int64) error {
 
 // shrink drops the last undos while the past exceeds its room.
 func (p *past) shrink() {
-	for p.bytes > p.keeper.pastRoom() && p.undos.Len() > 1 {
+	for p.bytes > p.archive.pastRoom() && p.undos.Len() > 1 {
 		key, u, _ := p.undos.PopMax()
 		p.cut, p.beyond = key, p.beyond+min(u.Writes, 1)
 		if u.exists {
@@ -163,7 +163,7 @@ func (p *past) ascend(newest keys.View, span sdk.KeySpan, yield func(sdk.Key) bo
 }
 
 // takePast removes a past from those that wait, and returns it. It returns nil if none fits.
-func (k *Keeper) takePast(fits func(*past) bool) *past {
+func (k *Archive) takePast(fits func(*past) bool) *past {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	i := slices.IndexFunc(k.pasts, fits)
@@ -176,7 +176,7 @@ func (k *Keeper) takePast(fits func(*past) bool) *past {
 }
 
 // keepPast lets a past wait for the next page of a list.
-func (k *Keeper) keepPast(p *past) {
+func (k *Archive) keepPast(p *past) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	p.used = time.Now()
@@ -189,7 +189,7 @@ func (k *Keeper) keepPast(p *past) {
 }
 
 // expireCaches frees the pages and the pasts that no reader has used lately.
-func (k *Keeper) expireCaches(now time.Time) {
+func (k *Archive) expireCaches(now time.Time) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	clear(k.recent[:])

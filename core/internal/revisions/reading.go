@@ -18,7 +18,7 @@ const maxLocked = 2048
 // hold the state. So a view notes what is not in memory and gives a wrong answer, and Finish loads that and asks for another
 // attempt. An attempt calls Begin, evaluates with the views of At, and calls Finish. One goroutine uses a Reading.
 type Reading struct {
-	keeper  *Keeper
+	archive *Archive
 	root    sdk.KeyRoot
 	allData bool // the evaluation looks at data
 	pasts   []*past
@@ -30,8 +30,8 @@ type Reading struct {
 }
 
 // Read begins a reading, which must be closed.
-func (k *Keeper) Read(root sdk.KeyRoot, txn *sdk.KeyTxn) *Reading {
-	return &Reading{keeper: k, root: root, allData: looksAtData(txn)}
+func (k *Archive) Read(root sdk.KeyRoot, txn *sdk.KeyTxn) *Reading {
+	return &Reading{archive: k, root: root, allData: looksAtData(txn)}
 }
 
 func looksAtData(txn *sdk.KeyTxn) bool {
@@ -46,14 +46,14 @@ func looksAtData(txn *sdk.KeyTxn) bool {
 func (r *Reading) Close() {
 	for _, p := range r.pasts {
 		if !p.span.Single() && !p.allData {
-			r.keeper.keepPast(p)
+			r.archive.keepPast(p)
 		}
 	}
 }
 
 // BeginLocked begins an attempt at the newest revision. The caller holds the state until the evaluation ends.
 func (r *Reading) BeginLocked(newest int64) {
-	r.extent, r.ctx = r.keeper.extent(r.root, newest), nil
+	r.extent, r.ctx = r.archive.extent(r.root, newest), nil
 	r.pasts = slices.DeleteFunc(r.pasts, func(p *past) bool { return p.history != r.history })
 }
 
@@ -82,9 +82,9 @@ func (r *Reading) past(revision int64, span sdk.KeySpan) *past {
 	if i := slices.IndexFunc(r.pasts, fits); i >= 0 {
 		p = r.pasts[i]
 	} else {
-		if p, ctx = r.keeper.takePast(fits), nil; p == nil { // a long scan belongs into Finish, where it holds up no other reader
+		if p, ctx = r.archive.takePast(fits), nil; p == nil { // a long scan belongs into Finish, where it holds up no other reader
 			span = sdk.KeySpan{Start: strings.Clone(span.Start), End: strings.Clone(span.End)}
-			p = &past{scan: scan{r.keeper, r.history, position{revision, 0}, probeOf(span)}, revision: revision, span: span, allData: r.allData}
+			p = &past{scan: scan{r.archive, r.history, position{revision, 0}, probeOf(span)}, revision: revision, span: span, allData: r.allData}
 		}
 		r.pasts = append(r.pasts, p)
 	}
@@ -98,7 +98,7 @@ func (r *Reading) past(revision int64, span sdk.KeySpan) *past {
 
 // exceedsRoom reports whether the pasts of ranges take too much memory. A page of a list can need two full ones.
 func (r *Reading) exceedsRoom() bool {
-	room := r.keeper.pastRoom() / 2 * 5
+	room := r.archive.pastRoom() / 2 * 5
 	for _, p := range r.pasts {
 		if !p.span.Single() {
 			room -= p.bytes
@@ -164,7 +164,7 @@ func (r *Reading) fill(ctx context.Context, result *sdk.KeyResult) error {
 	})
 	slices.SortFunc(holes, func(a, b hole) int { return a.at.compare(b.at) })
 	for _, h := range holes {
-		s := scan{keeper: r.keeper, history: r.history, at: h.at}
+		s := scan{archive: r.archive, history: r.history, at: h.at}
 		err := s.run(ctx, h.at.revision+1, func(e *event) bool {
 			h.key.Data = bytes.Clone(e.before.Data)
 			return false

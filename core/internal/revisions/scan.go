@@ -17,7 +17,7 @@ var (
 
 // scan reads the events of a history in their order.
 type scan struct {
-	keeper  *Keeper
+	archive *Archive
 	history *history
 	at      position // it has passed the events before
 	probe   uint64   // it may skip the blocks that exclude this
@@ -31,7 +31,7 @@ func (s *scan) run(ctx context.Context, until int64, visit func(*event) bool) er
 		if b != nil && ctx == nil {
 			err = errOnDisk
 		} else if b != nil {
-			p, err = s.keeper.loadBlock(ctx, b)
+			p, err = s.archive.loadBlock(ctx, b)
 		}
 		if err != nil {
 			return err
@@ -52,8 +52,8 @@ func (s *scan) run(ctx context.Context, until int64, visit func(*event) bool) er
 
 // next returns the page with the next events or else their block, and the position up to which to read it.
 func (s *scan) next(until position) (onDisk *block, p page, end position, err error) {
-	s.keeper.mu.Lock()
-	defer s.keeper.mu.Unlock()
+	s.archive.mu.Lock()
+	defer s.archive.mu.Unlock()
 	h := s.history
 	if h.gone || s.at.before(h.begin) {
 		return nil, p, end, errGap
@@ -84,7 +84,7 @@ func (b *block) inMemory() *page {
 }
 
 // loadBlock returns the page of a block, or errGap if the block is gone or damaged.
-func (k *Keeper) loadBlock(ctx context.Context, b *block) (page, error) {
+func (k *Archive) loadBlock(ctx context.Context, b *block) (page, error) {
 	if err := k.folder.BeginRead(ctx); err != nil {
 		return page{}, err
 	}
@@ -109,7 +109,7 @@ func (k *Keeper) loadBlock(ctx context.Context, b *block) (page, error) {
 }
 
 // readBlock reads the file of a block, and gives the block its filter. It drops a damaged block, and returns nil for it.
-func (k *Keeper) readBlock(b *block) (*page, error) {
+func (k *Archive) readBlock(b *block) (*page, error) {
 	k.mu.Lock()
 	want, known := b.header, b.filter
 	k.mu.Unlock()
@@ -135,7 +135,7 @@ func (k *Keeper) readBlock(b *block) (*page, error) {
 }
 
 // toScrub yields the blocks that are only on disk, for a scrub.
-func (k *Keeper) toScrub(yield func(blockfiles.Block) bool) {
+func (k *Archive) toScrub(yield func(blockfiles.Block) bool) {
 	for _, b := range k.blocks(func(b *block) bool { return b.page == nil }) {
 		check := func() (int, error) {
 			p, err := k.readBlock(b)

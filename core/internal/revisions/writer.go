@@ -17,29 +17,29 @@ import (
 // warnEvery is the time between two lines of the log about dropped revisions.
 const warnEvery = time.Hour
 
-// writer writes and deletes the files. It belongs to the goroutine that has taken it from Keeper.writer.
+// writer writes and deletes the files. It belongs to the goroutine that has taken it from Archive.writer.
 type writer struct {
-	*Keeper
+	*Archive
 	compressed []byte // a buffer
 	room       int64  // the bytes that the disk has for the files
 	warned     time.Time
 }
 
 // Run writes and checks the files until ctx ends.
-func (k *Keeper) Run(ctx context.Context) {
+func (k *Archive) Run(ctx context.Context) {
 	write := func(ctx context.Context) bool { return k.flush(ctx, false) }
 	k.folder.Run(ctx, blockfiles.Owner{Tick: k.expireCaches, Write: write, Blocks: k.toScrub})
 }
 
 // replays reports whether a log entry is older than the start. No client waits for it.
-func (k *Keeper) replays(entryTime int64) bool {
+func (k *Archive) replays(entryTime int64) bool {
 	return 0 < entryTime && entryTime < k.cfg.Started.UnixMilli() &&
 		time.Since(time.UnixMilli(entryTime)) > time.Since(k.cfg.Started) // the clock may have been ahead at the start
 }
 
 // Relieve writes the full blocks if many wait while the server applies its log again, which can be faster than the disk. The
 // caller must not hold the state.
-func (k *Keeper) Relieve(entryTime int64) {
+func (k *Archive) Relieve(entryTime int64) {
 	if !k.replays(entryTime) {
 		return
 	}
@@ -53,7 +53,7 @@ func (k *Keeper) Relieve(entryTime int64) {
 }
 
 // Sync makes all revisions durable, for a snapshot. It waits only briefly for a writer that hangs.
-func (k *Keeper) Sync() {
+func (k *Archive) Sync() {
 	written := k.flush(context.Background(), true)
 	if written {
 		k.folder.Sync()
@@ -61,7 +61,7 @@ func (k *Keeper) Sync() {
 }
 
 // withWriter runs one step with the writer, unless that hangs. It notes a failure, and reports whether there was none.
-func (k *Keeper) withWriter(step func(*writer) error) bool {
+func (k *Archive) withWriter(step func(*writer) error) bool {
 	var w *writer
 	select {
 	case w = <-k.writer:
@@ -77,7 +77,7 @@ func (k *Keeper) withWriter(step func(*writer) error) bool {
 
 // flush writes the full blocks, and with all the open ones too. It keeps the files within their limits, and reports whether
 // it has succeeded.
-func (k *Keeper) flush(ctx context.Context, all bool) bool {
+func (k *Archive) flush(ctx context.Context, all bool) bool {
 	if !k.withWriter((*writer).trim) {
 		return false
 	}
@@ -95,7 +95,7 @@ func (k *Keeper) flush(ctx context.Context, all bool) bool {
 }
 
 // blocks returns the blocks that pass a test, which runs under mu.
-func (k *Keeper) blocks(test func(*block) bool) (found []*block) {
+func (k *Archive) blocks(test func(*block) bool) (found []*block) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, h := range k.roots {
@@ -144,7 +144,7 @@ func (w *writer) write(b *block) (err error) {
 }
 
 // share lets the readers of a block use its page while that is in memory. The caller holds mu.
-func (k *Keeper) share(b *block, p *page) {
+func (k *Archive) share(b *block, p *page) {
 	b.shared = weak.Make(p)
 	copy(k.recent[1:], k.recent[:])
 	k.recent[0] = p

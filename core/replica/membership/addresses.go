@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
@@ -103,7 +104,7 @@ func (b *addressBook) settleAddresses() {
 		if refused {
 			pause = pauseAfterRefusal
 		}
-		if !peer.Sleep(b.ctx, pause) {
+		if !sleep.For(b.ctx, pause) {
 			return
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
@@ -116,7 +117,7 @@ func (j *joiner) join(hasLog bool) error {
 			warned = time.Now()
 			j.log.Warn("this node has not joined the cluster yet", "error", err)
 		}
-		if !peer.Sleep(ctx, joinPause) {
+		if !sleep.For(ctx, joinPause) {
 			return fmt.Errorf("join the cluster: %w", reasons)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
@@ -80,7 +81,7 @@ func (j *joiner) bootstrapOrRejoin() {
 			j.watch.noLeader.Store(&err)
 			j.Logger.WarnSometimes("bootstrap", err.Error())
 		}
-		if !peer.Sleep(j.ctx, pause) {
+		if !sleep.For(j.ctx, pause) {
 			return
 		}
 	}

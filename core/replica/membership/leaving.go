@@ -7,8 +7,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/grove-coordination/grove/core/internal/probe"
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
-	"github.com/grove-coordination/grove/core/replica/peer"
 )
 
 // Raft sends nothing to a member that was removed, so its clients would lose their connections and the requests in flight.
@@ -54,7 +54,7 @@ func (l *leavers) markLeaving(m cluster.Member) (end func()) {
 // at the first failure, when the member is added again, or when the term is over.
 func (l *leavers) replicateToLeaving(term uint64, m cluster.Member, index uint64) {
 	began := time.Now()
-	for sent := began; time.Since(began) < l.LeaveTime && peer.Sleep(l.ctx, leavingPoll); {
+	for sent := began; time.Since(began) < l.LeaveTime && sleep.For(l.ctx, leavingPoll); {
 		entries, err := l.committedAfter(index)
 		if _, isMember := l.find(m.ID); err != nil || isMember || l.raft.State() != raft.Leader || l.raft.CurrentTerm() != term {
 			return
@@ -111,7 +111,7 @@ func (l *leavers) notifyRemoved(term uint64, m cluster.Member, index uint64) (kn
 		if taken || err != nil {
 			return err == nil
 		}
-		if !l.sendMissing(term, m, last) && !peer.Sleep(l.ctx, removalTime/removalNotices) {
+		if !l.sendMissing(term, m, last) && !sleep.For(l.ctx, removalTime/removalNotices) {
 			return false
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
-	"github.com/grove-coordination/grove/core/replica/peer"
 )
 
 // raft uses a new member list before it is committed. If its voters are no working majority, nothing can be committed any
@@ -80,7 +80,7 @@ func (n *Node) CheckRuns(ctx context.Context, m cluster.Member) error {
 	defer cancel()
 	for {
 		_, err := n.ask.progress(ctx, m)
-		if err == nil || !peer.Sleep(ctx, startTime/10) {
+		if err == nil || !sleep.For(ctx, startTime/10) {
 			return err
 		}
 	}

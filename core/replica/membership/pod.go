@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
@@ -96,7 +97,7 @@ func (p *pod) run() {
 		return
 	}
 	var looked time.Time
-	for peer.Sleep(p.ctx, joinPause) {
+	for sleep.For(p.ctx, joinPause) {
 		self, isMember := p.find(p.Self.ID)
 		if (p.IsLeader() || !p.HasLeader() || !isMember) && time.Since(looked) >= apiInterval {
 			looked = time.Now()
@@ -107,7 +108,7 @@ func (p *pod) run() {
 		case isMember && !self.Observer && p.HasLeader():
 			p.joiner.mark()
 		case !p.askForVote():
-			peer.Sleep(p.ctx, leaderlessTime)
+			sleep.For(p.ctx, leaderlessTime)
 		}
 	}
 }
@@ -182,7 +183,7 @@ func (p *pod) awaitEntry() bool {
 		if time.Since(start) > quietTime && p.ctx.Err() == nil {
 			p.Logger.WarnSometimes("bootstrap", err.Error())
 		}
-		if !peer.Sleep(p.ctx, min(joinPause+time.Since(start)/20, longestAddressPause)) {
+		if !sleep.For(p.ctx, min(joinPause+time.Since(start)/20, longestAddressPause)) {
 			return false
 		}
 	}

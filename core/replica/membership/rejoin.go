@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
@@ -90,7 +91,7 @@ func (j *joiner) awaitVote() {
 			return
 		}
 		j.log.Debug("this node has no vote yet", "error", err)
-		if !peer.Sleep(j.ctx, joinPause) {
+		if !sleep.For(j.ctx, joinPause) {
 			return
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
@@ -26,7 +27,7 @@ type leaderWatch struct {
 
 // watchMembership asks about this node while it has no leader. It ends with Stop.
 func (w *leaderWatch) watchMembership() {
-	for seconds := 0; peer.Sleep(w.ctx, leaderlessTime); seconds++ {
+	for seconds := 0; sleep.For(w.ctx, leaderlessTime); seconds++ {
 		if w.HasLeader() {
 			seconds = -1
 			w.noLeader.Store(nil)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
@@ -25,7 +26,7 @@ func (n *Node) AddObserver(ctx context.Context, m cluster.Member, after uint64) 
 func (n *Node) Promote(ctx context.Context, id string, after uint64) (index uint64, err error) {
 	for {
 		index, err = n.AskLeader(ctx, peer.Request{Kind: peer.RequestPromote, After: after, Member: cluster.Member{ID: id}})
-		if !errors.Is(err, errBehind) || !peer.Sleep(ctx, promotePause) {
+		if !errors.Is(err, errBehind) || !sleep.For(ctx, promotePause) {
 			return index, err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/leap"
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
@@ -89,9 +90,9 @@ func (f *founder) drawTicket() error {
 func (f *founder) firstTerm() uint64 {
 	last, _ := f.Store.End()
 	if ahead := time.Until(time.UnixMicro(int64(last) + 1)); ahead > 0 && ahead < clockWait {
-		peer.Sleep(f.ctx, ahead)
+		sleep.For(f.ctx, ahead)
 	}
-	peer.Sleep(f.ctx, leap.TermBlock*time.Microsecond)
+	sleep.For(f.ctx, leap.TermBlock*time.Microsecond)
 	return leap.Term(last, time.Now().UnixMicro())
 }
 
@@ -146,7 +147,7 @@ func (f *founder) awaitCluster() bool {
 		if time.Since(start) > founderWait+quietTime && f.ctx.Err() == nil {
 			f.Logger.WarnSometimes("restored", err.Error())
 		}
-		if !peer.Sleep(f.ctx, pause) {
+		if !sleep.For(f.ctx, pause) {
 			return false
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
@@ -39,7 +40,7 @@ func (s *scaler) awaitScaleDown(ctx context.Context) (left bool) {
 	members := s.members()
 	wanted, err := s.readWanted(ctx)
 	if err != nil { // one failure must not cost the majority
-		peer.Sleep(ctx, time.Second)
+		sleep.For(ctx, time.Second)
 		wanted, err = s.readWanted(ctx)
 	}
 	if err != nil {
@@ -53,7 +54,7 @@ func (s *scaler) awaitScaleDown(ctx context.Context) (left bool) {
 		if left, err = s.removeSurplus(ctx, members, wanted.Replicas); left || err == nil {
 			return left
 		}
-		if !peer.Sleep(ctx, joinPause) {
+		if !sleep.For(ctx, joinPause) {
 			s.log.Warn("this node stops before the scale-down is complete. If the other pods then have no leader, scale up again, wait "+
 				"until all pods are ready, and repeat the scale-down", "error", err)
 			return false

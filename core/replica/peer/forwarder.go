@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/batch"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
@@ -76,7 +77,7 @@ func newForwarder(self string, term uint64, pause time.Duration, changed func(),
 // run connects to the leader, starts a second goroutine that writes, and reads to notice the end: the leader sends nothing.
 func (f *Forwarder) run(ctx context.Context, pause time.Duration) {
 	defer close(f.done)
-	if !Sleep(ctx, pause) {
+	if !sleep.For(ctx, pause) {
 		return
 	}
 	conn := f.connectUntilAccepted(ctx)
@@ -103,7 +104,7 @@ func (f *Forwarder) connectUntilAccepted(ctx context.Context) net.Conn {
 			return conn
 		}
 		f.changed() // another node may lead by now
-		if !Sleep(ctx, pause) {
+		if !sleep.For(ctx, pause) {
 			return nil
 		}
 	}
@@ -274,17 +275,4 @@ func (f *Forwarder) Close(cause error) (used bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.used
-}
-
-// Sleep waits for a time; false when ctx ends first.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	if d <= 0 {
-		return ctx.Err() == nil
-	}
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

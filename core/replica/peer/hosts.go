@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/internal/hosts"
 )
@@ -104,7 +105,7 @@ func (p *Port) KeepHosts(dir string) {
 	p.hosts.Add(saved)
 	p.running.Go(func() {
 		for open := true; open; {
-			open = Sleep(p.ctx, hostsInterval)
+			open = sleep.For(p.ctx, hostsInterval)
 			known := p.hosts.Refresh(p.hostNames(func(cluster.Member) bool { return true }))
 			if len(known) == 0 || maps.EqualFunc(known, saved, slices.Equal) {
 				continue

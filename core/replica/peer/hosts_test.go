@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/internal/hosts"
 	"github.com/grove-coordination/grove/core/replica/simnet"
 )
@@ -43,7 +44,7 @@ func beginDNSStory(t *testing.T) *dnsStory {
 
 func (s *dnsStory) lookUp(ctx context.Context, name string) ([]netip.Addr, error) {
 	answer := s.answer.Load()
-	if !Sleep(ctx, answer.delay) || answer.ip == "" {
+	if !sleep.For(ctx, answer.delay) || answer.ip == "" {
 		return nil, &net.DNSError{Name: name, Err: "no such host", IsNotFound: true}
 	}
 	return []netip.Addr{netip.MustParseAddr(answer.ip)}, nil

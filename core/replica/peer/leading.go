@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
@@ -28,7 +29,7 @@ func (t *Transport) Lead(term uint64, members []raft.Server) {
 			t.running.Go(func() { t.sendHeartbeats(ctx, term, m, f.heartbeatWanted) })
 		}
 		t.running.Go(func() {
-			for t.connect(ctx, m, f); Sleep(ctx, afterError); {
+			for t.connect(ctx, m, f); sleep.For(ctx, afterError); {
 				t.connect(ctx, m, f)
 			}
 		})

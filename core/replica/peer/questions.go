@@ -11,9 +11,9 @@ import (
 )
 
 // On a question stream a member asks another one question after the other, all in one term. It is a connection of the kind
-// of report streams with another version in its hello. The receiver accepts the hello with one byte. Questions and answers are
-// frames of the kind FrameReport. The receiver refuses a question by closing the connection. An empty question asks whether
-// the receiver is in the term, and has an empty answer.
+// of report streams with another version in its hello. The receiver accepts the hello with one byte. Questions and answers
+// are frames of the kind FrameReport. The receiver refuses a question by closing the connection. An empty question asks
+// whether the receiver is in the term, and has an empty answer.
 //
 // These streams belong to raft's read index. Any other question is a call, see calls.go.
 const questionsVersion = 2

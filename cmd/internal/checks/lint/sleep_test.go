@@ -38,13 +38,10 @@ func onlySleeps(f *ast.FuncDecl) bool {
 	return timer && done && !other
 }
 
-// ownSleep lists the packages that may still have a copy. Add none.
-var ownSleep = []string{"core/internal/blockfiles", "core/internal/changelog", "core/internal/revisions", "core/replica/peer"}
-
 func TestNoCopyOfTheSleep(t *testing.T) {
 	for _, p := range list(t) {
 		name, _ := room(p.ImportPath)
-		if !fits(name, []string{"adapters/...", "cmd/...", "core/..."}) || fits(name, ownSleep) {
+		if !fits(name, []string{"adapters/...", "cmd/...", "core/..."}) {
 			continue
 		}
 		sleeps := 0

@@ -11,6 +11,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 )
 
 // apiTime is how long a client of the HTTP API waits for an answer, before it tries another server.
@@ -102,7 +104,7 @@ func (l *lease) renew(ctx context.Context) error {
 
 // keepAlive renews the lease until ctx ends or the lease has ended, and reports whether the lease has.
 func (l *lease) keepAlive(ctx context.Context) (ended bool) {
-	for pause(ctx, l.ttl/5) {
+	for sleep.For(ctx, l.ttl/5) {
 		if errors.Is(l.renew(ctx), errNoLease) {
 			return true
 		}

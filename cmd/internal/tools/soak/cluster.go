@@ -12,7 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 	"github.com/grove-coordination/grove/cmd/internal/tools/soak/teams"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -206,6 +205,3 @@ func eventually(limit time.Duration, condition func() bool) bool {
 	}
 	return true
 }
-
-// pause waits; false when ctx has ended.
-func pause(ctx context.Context, d time.Duration) bool { return sleep.For(ctx, d) }

@@ -10,6 +10,8 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
+
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 )
 
 const (
@@ -39,7 +41,7 @@ type etcdLock struct{ locks *locks }
 func (l etcdLock) start(ctx context.Context, clients *sync.WaitGroup) {
 	for range etcdContenders {
 		clients.Go(func() {
-			for pause(ctx, lookEvery.most) {
+			for sleep.For(ctx, lookEvery.most) {
 				_ = l.anyNode().callEtcd(ctx, etcdLeaseTTL, l.compete) // after an error the lease expires
 			}
 		})
@@ -72,7 +74,7 @@ func (l etcdLock) compete(ctx context.Context, conn etcdConn) error {
 	if len(key.Kvs) > 0 { // a lock without its key has the token 0, and fails the check of fencing
 		h.token = key.Kvs[0].CreateRevision
 	}
-	pause(ctx, rand.N(time.Second))
+	sleep.For(ctx, rand.N(time.Second))
 	h.beliefs, h.released = []belief{{promised: h.asked.Add(etcdLeaseTTL), node: overEtcd}}, time.Now()
 	l.locks.record(h)
 	_, err = pb.NewLeaseClient(conn).LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: own.ID})

@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -58,7 +59,7 @@ func newEvents(c *cluster) *events {
 func (e *events) change(ctx context.Context, servers client.Config) {
 	link := &link{servers: servers}
 	defer link.close()
-	for pause(ctx, e.every) {
+	for sleep.For(ctx, e.every) {
 		k, err := link.client(ctx)
 		if err != nil {
 			continue
@@ -76,7 +77,7 @@ func (e *events) change(ctx context.Context, servers client.Config) {
 func (e *events) consume(ctx context.Context) {
 	for ctx.Err() == nil {
 		_ = e.consumeOnce(ctx) // after an error it begins again, and the consumer has its place
-		pause(ctx, 100*time.Millisecond)
+		sleep.For(ctx, 100*time.Millisecond)
 	}
 }
 
@@ -173,7 +174,7 @@ func (e *events) finish(ctx context.Context, servers client.Config, s *Summary) 
 	s.Events = int64(stat.Version) + 1
 	waits, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	for e.reached() != s.Events && pause(waits, 20*time.Millisecond) {
+	for e.reached() != s.Events && sleep.For(waits, 20*time.Millisecond) {
 	}
 	e.mu.Lock()
 	s.Repeats, s.Missed, s.Gaps = e.seen.repeats, e.seen.missed, e.seen.gaps

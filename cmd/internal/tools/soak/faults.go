@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 )
 
 // fault is something that is done to a node, and undone.
@@ -125,7 +127,7 @@ func (t *trial) torment(ctx context.Context, until time.Time) error {
 		ctx, cancel = context.WithDeadline(ctx, until)
 		defer cancel()
 	}
-	for pause(ctx, t.cfg.Every/2) {
+	for sleep.For(ctx, t.cfg.Every/2) {
 		kind, more := plan.next(time.Now())
 		if !more || t.whole != nil && t.whole.report.Failed() {
 			break
@@ -174,7 +176,7 @@ func (t *trial) suffer(ctx context.Context, kind fault, n *node, lasts time.Dura
 	if err := kind.do(t.cluster, n); err != nil {
 		return err
 	}
-	pause(ctx, lasts)
+	sleep.For(ctx, lasts)
 	err := kind.undo(t.cluster, n)
 	if t.missed {
 		fmt.Fprintf(t.cfg.Out, "%s  %s: %s had no effect, and does not count\n", time.Now().Format("15:04:05"), n.ID, kind.label())

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 )
 
 const (
@@ -43,7 +45,7 @@ func (l *leases) start(ctx context.Context, clients *sync.WaitGroup, seed uint64
 	for i := range leaseClients {
 		random := rand.New(rand.NewPCG(seed, uint64(200+i)))
 		clients.Go(func() {
-			for pause(ctx, lookEvery.pick(random)) {
+			for sleep.For(ctx, lookEvery.pick(random)) {
 				l.follow(ctx, leasesPath(i), random)
 			}
 		})
@@ -72,7 +74,7 @@ func (l *leases) follow(ctx context.Context, parent string, random *rand.Rand) {
 	renewer.Go(func() { gone.Store(own.keepAlive(renewing)) })
 	defer renewer.Wait()
 	defer stop()
-	for era == l.era.Load() && pause(ctx, lookEvery.pick(random)) {
+	for era == l.era.Load() && sleep.For(ctx, lookEvery.pick(random)) {
 		wasGone := gone.Load()
 		left, err := l.count(ctx, parent, own.id)
 		if seen := time.Now(); err == nil && (left < leaseNodes || wasGone) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -27,7 +28,7 @@ func (l *link) client(ctx context.Context) (*client.Client, error) {
 	defer cancel()
 	k, err := client.Dial(opening, l.servers)
 	if err != nil {
-		pause(ctx, 50*time.Millisecond) // nobody listens, perhaps
+		sleep.For(ctx, 50*time.Millisecond) // nobody listens, perhaps
 		return nil, err
 	}
 	l.open = k

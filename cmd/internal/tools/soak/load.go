@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -94,7 +95,7 @@ func writeNode(ctx context.Context, k *client.Client, path string, ledger *ledge
 	data := make([]byte, 100)
 	for ctx.Err() == nil {
 		if ledger.backlog() > maxBacklog {
-			pause(ctx, 100*time.Millisecond)
+			sleep.For(ctx, 100*time.Millisecond)
 			continue
 		}
 		call, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTime)
@@ -119,7 +120,7 @@ func writeNode(ctx context.Context, k *client.Client, path string, ledger *ledge
 // awaitBacklog waits until the consumers have a backlog, so that the first NATS client comes late.
 func (l *load) awaitBacklog(ctx context.Context, duration time.Duration) {
 	eventually(patience, func() bool { return ctx.Err() != nil || l.ledgers[0].hasWrites() })
-	pause(ctx, min(duration/10, maxLateness))
+	sleep.For(ctx, min(duration/10, maxLateness))
 	for _, ledger := range l.ledgers {
 		l.late.Add(int64(ledger.backlog()))
 	}
@@ -127,7 +128,7 @@ func (l *load) awaitBacklog(ctx context.Context, duration time.Duration) {
 
 // consume runs the consumer of a share until ctx ends. When its server fails, it continues at another one.
 func (l *load) consume(ctx context.Context, share int) {
-	for next := uint64(1); ctx.Err() == nil; pause(ctx, 100*time.Millisecond) {
+	for next := uint64(1); ctx.Err() == nil; sleep.For(ctx, 100*time.Millisecond) {
 		if l.ordered != nil && share == loadConsumers-1 {
 			next = l.consumeOrdered(ctx, share, next)
 		} else {

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -56,7 +57,7 @@ func (l *locks) start(ctx context.Context, clients *sync.WaitGroup, seed uint64)
 			c.home, c.holds = nil, rivalHolds
 		}
 		clients.Go(func() {
-			for pause(ctx, lookEvery.pick(c.random)+2*c.extraPause) {
+			for sleep.For(ctx, lookEvery.pick(c.random)+2*c.extraPause) {
 				c.compete(ctx)
 			}
 		})
@@ -123,7 +124,7 @@ func (c *contender) move(ctx context.Context, lost *lockSession, h *hold) {
 			_ = c.keep(ctx, s, at, h, rivalHolds.pick(c.random), false) // the hold ends either way
 			return
 		}
-		if errors.Is(err, sdk.CodeSessionExpired) || !pause(ctx, lookEvery.pick(c.random)+2*c.extraPause) {
+		if errors.Is(err, sdk.CodeSessionExpired) || !sleep.For(ctx, lookEvery.pick(c.random)+2*c.extraPause) {
 			return
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 )
 
@@ -122,7 +123,7 @@ func (c *cluster) changeMember(command string, n *node, wanted func([]testcluste
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	said := []byte("no member leads")
-	for pause(ctx, 100*time.Millisecond) {
+	for sleep.For(ctx, 100*time.Millisecond) {
 		for _, leader := range c.all() {
 			s := leader.Status()
 			if !s.Leads() {

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 	"github.com/grove-coordination/grove/cmd/internal/tools/soak/teams"
 )
@@ -33,7 +34,7 @@ func guardMemory(nodes []*node, limit int64, report *teams.Report) *memoryGuard 
 	g := &memoryGuard{limit: limit, report: report, cancel: cancel}
 	g.running.Go(func() {
 		pids, frontends := make([]int, len(nodes)), make([][]int, len(nodes))
-		for round := 0; pause(ctx, measureEvery); round++ {
+		for round := 0; sleep.For(ctx, measureEvery); round++ {
 			for i, n := range nodes {
 				if pid := n.Pid(); pid != pids[i] || round%listEvery == 0 {
 					pids[i] = pid

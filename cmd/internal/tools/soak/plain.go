@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 )
 
 // OrderSummary says in which order a NATS subscriber has received the changes.
@@ -49,7 +51,7 @@ func (r *rising) summary() *OrderSummary {
 
 // subscribe runs a plain subscriber of all changes until ctx ends. It misses those that are published while it reconnects.
 func (e *events) subscribe(ctx context.Context) {
-	for ; ctx.Err() == nil; pause(ctx, 100*time.Millisecond) {
+	for ; ctx.Err() == nil; sleep.For(ctx, 100*time.Millisecond) {
 		closed := make(chan struct{})
 		conn, err := e.connect(nats.ClosedHandler(func(*nats.Conn) { close(closed) }))
 		if err != nil {

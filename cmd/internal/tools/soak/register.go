@@ -13,6 +13,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -119,7 +120,7 @@ func (r *registers) play(ctx context.Context, id int, servers client.Config) {
 		}
 		link.check(err)
 		if r.think > 0 {
-			pause(ctx, r.think)
+			sleep.For(ctx, r.think)
 		}
 	}
 }

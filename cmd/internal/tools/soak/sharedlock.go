@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/recipes"
@@ -36,7 +37,7 @@ func (l *sharedLock) start(ctx context.Context, clients *sync.WaitGroup, seed ui
 	for i := range httpContenders {
 		random := rand.New(rand.NewPCG(seed, uint64(300+i)))
 		clients.Go(func() {
-			for pause(ctx, lookEvery.pick(random)) {
+			for sleep.For(ctx, lookEvery.pick(random)) {
 				l.competeOverHTTP(ctx, random)
 			}
 		})
@@ -45,7 +46,7 @@ func (l *sharedLock) start(ctx context.Context, clients *sync.WaitGroup, seed ui
 	clients.Go(func() {
 		link := &link{servers: l.servers}
 		defer link.close()
-		for pause(ctx, lookEvery.pick(random)) {
+		for sleep.For(ctx, lookEvery.pick(random)) {
 			if k, err := link.client(ctx); err == nil && l.competeWithRecipe(ctx, k, random) != nil {
 				link.close()
 			}
@@ -73,7 +74,7 @@ func (l *sharedLock) competeOverHTTP(ctx context.Context, random *rand.Rand) {
 	if ok {
 		h.token, h.got = answer.Token, time.Now()
 		l.write(ctx, h, answer)
-		pause(ctx, rivalHolds.pick(random))
+		sleep.For(ctx, rivalHolds.pick(random))
 	}
 	stop()
 	renewer.Wait()
@@ -85,7 +86,7 @@ func (l *sharedLock) competeOverHTTP(ctx context.Context, random *rand.Rand) {
 	address := fmt.Sprintf("/lock?path=%s&lease=%s&token=%d", sharedLockPath, own.id, h.token)
 	switch random.IntN(16) {
 	case 0:
-		pause(ctx, time.Until(own.until())+sharedLeaseTTL/2)
+		sleep.For(ctx, time.Until(own.until())+sharedLeaseTTL/2)
 		l.write(ctx, h, answer) // it must fail if there is a new holder
 		return
 	case 1, 2:
@@ -107,7 +108,7 @@ func (l *sharedLock) acquire(ctx context.Context, own *lease, era int64, random 
 		err := l.api.call(ctx, http.MethodPost, "/lock", request, &answer)
 		second.Wait()
 		hangUp()
-		if err == nil || errors.Is(err, errNoLease) || !pause(ctx, lookEvery.pick(random)) {
+		if err == nil || errors.Is(err, errNoLease) || !sleep.For(ctx, lookEvery.pick(random)) {
 			return answer, err == nil
 		}
 	}
@@ -143,7 +144,7 @@ func (l *sharedLock) competeWithRecipe(ctx context.Context, k *client.Client, ra
 	if err == nil {
 		h.writes = append(h.writes, results[1].Stat.Mzxid)
 	}
-	pause(ctx, rivalHolds.pick(random))
+	sleep.For(ctx, rivalHolds.pick(random))
 	h.beliefs, h.released = []belief{{promised: k.AliveUntil(), node: "the ZooKeeper protocol"}}, time.Now()
 	return held.Release(call)
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 )
 
 // errServerGone means that the NATS server has closed the connection, as it does when it joins the NATS cluster.
@@ -28,7 +30,7 @@ func (c *streamCheck) run(ctx context.Context) (difference string, err error) {
 		if difference, err = c.attempt(ctx); err == nil {
 			return difference, nil
 		}
-		if !pause(ctx, 100*time.Millisecond) {
+		if !sleep.For(ctx, 100*time.Millisecond) {
 			return "", fmt.Errorf("stream of the changes: %w", err)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
@@ -22,7 +23,7 @@ func (t *trial) upgradeAndBack(ctx context.Context) error {
 			if err := t.change(ctx, n, step.binary); err != nil {
 				return fmt.Errorf("%s: %s: %w", n.ID, step.name, err)
 			}
-			goOn := pause(ctx, t.cfg.Every/2)
+			goOn := sleep.For(ctx, t.cfg.Every/2)
 			gap := t.gap.next()
 			fmt.Fprintf(t.cfg.Out, "%s  %s: %s, at most %v without an acknowledged write\n",
 				time.Now().Format("15:04:05"), n.ID, step.name, gap.Round(time.Millisecond))
@@ -53,7 +54,7 @@ func (c *cluster) change(ctx context.Context, n *node, binary string) error {
 			_ = k.Close() // the session ends, now or by its time-out
 			return nil
 		}
-		if !pause(ctx, 20*time.Millisecond) {
+		if !sleep.For(ctx, 20*time.Millisecond) {
 			return errors.Join(fmt.Errorf("clients cannot open a session: see %s.log", n.Dir), err)
 		}
 	}

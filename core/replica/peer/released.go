@@ -3,12 +3,14 @@ package peer
 import (
 	"context"
 	"maps"
+	"time"
 
 	"github.com/grove-coordination/grove/core/internal/question"
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
-// This file keeps the names that earlier releases have for five questions.
+// This file keeps the names that only programs for earlier releases use.
 
 // allCalls returns Calls with the handlers that have a field of their own.
 func (h *Handlers) allCalls() question.Handlers {
@@ -74,3 +76,6 @@ func (p *Port) AskFrontends(ctx context.Context, m cluster.Member, request []byt
 func (p *Port) AskRevisions(ctx context.Context, m cluster.Member, request []byte) ([]byte, error) {
 	return p.Call(ctx, m, question.Revisions, request)
 }
+
+// Sleep waits for a time, and returns false when ctx ends first.
+func Sleep(ctx context.Context, d time.Duration) bool { return sleep.For(ctx, d) }

@@ -72,7 +72,7 @@ func withSession(t *testing.T, story func(*testing.T, *leader, *client)) {
 	synctest.Test(t, func(t *testing.T) {
 		l, c := &leader{heard: time.Now()}, new(client)
 		c.ctx, c.cancel = context.WithCancel(t.Context())
-		k := NewKeeper(l, tick)
+		k := NewRenewer(l, tick)
 		c.lease = k.Add(c, 7, timeout, time.Now())
 		var running sync.WaitGroup
 		ctx, stop := context.WithCancel(t.Context())

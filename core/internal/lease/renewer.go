@@ -25,8 +25,8 @@ type Log interface {
 	IsRecent() bool
 }
 
-// Keeper renews the leases of the sessions on this server.
-type Keeper struct {
+// Renewer renews the leases of the sessions on this server.
+type Renewer struct {
 	log       Log
 	tick      time.Duration
 	start     time.Time
@@ -39,19 +39,19 @@ type Keeper struct {
 	reported chan struct{} // closed and replaced at the end of each report
 }
 
-// NewKeeper returns a keeper that reports once in a tick.
-func NewKeeper(log Log, tick time.Duration) *Keeper {
-	return &Keeper{
+// NewRenewer returns a renewer that reports once in a tick.
+func NewRenewer(log Log, tick time.Duration) *Renewer {
+	return &Renewer{
 		log: log, tick: tick, start: time.Now(), wanted: make(chan struct{}, 1),
 		leases: make(map[*Lease]struct{}), reported: make(chan struct{}),
 	}
 }
 
-func (k *Keeper) now() time.Duration { return time.Since(k.start) }
+func (k *Renewer) now() time.Duration { return time.Since(k.start) }
 
 // Add returns the lease of a session that the log has opened or resumed. The request entered the log after proposed.
-func (k *Keeper) Add(s Session, id int64, timeout time.Duration, proposed time.Time) *Lease {
-	l := &Lease{keeper: k, session: s, id: id, timeout: timeout}
+func (k *Renewer) Add(s Session, id int64, timeout time.Duration, proposed time.Time) *Lease {
+	l := &Lease{renewer: k, session: s, id: id, timeout: timeout}
 	l.renewed.Store(int64(proposed.Sub(k.start)))
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -59,20 +59,20 @@ func (k *Keeper) Add(s Session, id int64, timeout time.Duration, proposed time.T
 	return l
 }
 
-func (k *Keeper) remove(l *Lease) {
+func (k *Renewer) remove(l *Lease) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	delete(k.leases, l)
 }
 
-func (k *Keeper) all() []*Lease {
+func (k *Renewer) all() []*Lease {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return slices.AppendSeq(make([]*Lease, 0, len(k.leases)), maps.Keys(k.leases))
 }
 
 // hurry has a session reported before the next tick, and returns nextReport.
-func (k *Keeper) hurry(l *Lease) <-chan struct{} {
+func (k *Renewer) hurry(l *Lease) <-chan struct{} {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.urgent = append(k.urgent, l)
@@ -84,13 +84,13 @@ func (k *Keeper) hurry(l *Lease) <-chan struct{} {
 }
 
 // nextReport returns a channel that is closed when a report ends.
-func (k *Keeper) nextReport() <-chan struct{} {
+func (k *Renewer) nextReport() <-chan struct{} {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.reported
 }
 
-func (k *Keeper) takeUrgent() (urgent []*Lease) {
+func (k *Renewer) takeUrgent() (urgent []*Lease) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	urgent, k.urgent = k.urgent, nil
@@ -98,7 +98,7 @@ func (k *Keeper) takeUrgent() (urgent []*Lease) {
 }
 
 // Run reports sessions and closes connections until ctx ends.
-func (k *Keeper) Run(ctx context.Context) {
+func (k *Renewer) Run(ctx context.Context) {
 	var closing sync.WaitGroup
 	defer closing.Wait()
 	closing.Go(func() { k.closeConnections(ctx) })
@@ -117,7 +117,7 @@ func (k *Keeper) Run(ctx context.Context) {
 }
 
 // report tells the leader of sessions, and renews their leases. After an error it leaves them to the next tick.
-func (k *Keeper) report(ctx context.Context, leases []*Lease) {
+func (k *Renewer) report(ctx context.Context, leases []*Lease) {
 	report := make([]byte, 0, 8*len(leases))
 	for _, l := range leases {
 		report = binary.BigEndian.AppendUint64(report, uint64(l.id))
@@ -153,7 +153,7 @@ func DecodeReport(report []byte) []int64 {
 
 // closeConnections closes, once in a tick, the connections whose leases end. It spares a client that has long got
 // nothing while the leader confirms reports: that client has given up by itself, and loses its connection at the expiry.
-func (k *Keeper) closeConnections(ctx context.Context) {
+func (k *Renewer) closeConnections(ctx context.Context) {
 	ticker := time.NewTicker(k.tick)
 	defer ticker.Stop()
 	for {

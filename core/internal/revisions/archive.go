@@ -1,17 +1,16 @@
 package revisions
 
 import (
-	"context"
 	"log/slog"
 	"math"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/internal/blockfiles"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
@@ -24,7 +23,7 @@ const (
 	maxBacklog = 256
 )
 
-// Config connects a Keeper to its server.
+// Config connects an Archive to its server.
 type Config struct {
 	ID    string           // of this member
 	Disk  *blockfiles.Disk // gets the folder with the files
@@ -34,12 +33,12 @@ type Config struct {
 
 	Started time.Time // by the clock that stamps the log entries
 	Store   *store.Store
-	Peers question.Transport
+	Peers   question.Transport
 	Logger  *slog.Logger
 }
 
-// Keeper holds the earlier revisions of all roots. Many goroutines may use it at once.
-type Keeper struct {
+// Archive holds the earlier revisions of all roots. Many goroutines may use it at once.
+type Archive struct {
 	cfg       Config
 	folder    *blockfiles.Folder
 	blockSize int
@@ -69,23 +68,23 @@ type Health struct {
 	Dropped uint64 // the revisions that no client had compacted, and that were dropped for lack of room
 }
 
-// New returns a keeper without revisions. The caller calls Load, runs Run and Fetch, and calls Record and AfterBatch.
-func New(cfg Config) *Keeper {
+// New returns an archive without revisions. The caller calls Load, runs Run and Fetch, and calls Record and AfterBatch.
+func New(cfg Config) *Archive {
 	folder := cfg.Disk.Folder(blockfiles.Kind{
 		Name: folderName, Subject: "earlier revisions of keys",
 		Damage: "a file with earlier revisions of keys is damaged: they count as compacted unless another member has them",
 	})
-	k := &Keeper{
+	k := &Archive{
 		cfg: cfg, folder: folder, blockSize: int(min(max(cfg.Bytes/64, minBlock), maxBlock)),
 		lacking: make(chan struct{}, 1), writer: make(chan *writer, 1), changed: make(chan struct{}),
 		roots: make(map[sdk.KeyRoot]*history), ignored: make(map[sdk.KeyRoot]int64),
 	}
-	k.writer <- &writer{Keeper: k, room: math.MaxInt64}
+	k.writer <- &writer{Archive: k, room: math.MaxInt64}
 	return k
 }
 
 // Health returns how the files are.
-func (k *Keeper) Health() Health {
+func (k *Archive) Health() Health {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	report := Health{Health: k.folder.Health(), Dropped: k.dropped}
@@ -101,7 +100,7 @@ func (k *Keeper) Health() Health {
 const maxReused = 1024
 
 // Record adds the events of a transaction. The caller holds the write lock of the state.
-func (k *Keeper) Record(s *fsm.State, effects []tree.Effect) {
+func (k *Archive) Record(s *fsm.State, effects []tree.Effect) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.adopt(s)
@@ -115,7 +114,7 @@ func (k *Keeper) Record(s *fsm.State, effects []tree.Effect) {
 	for path := range tree.CountedRoots(s.Tree) {
 		root := sdk.KeyRoot(path)
 		if many := tree.KeyEffects(effects, root); many != nil {
-			(&largeRevision{keeper: k, state: s, root: root}).record(many)
+			(&largeRevision{archive: k, state: s, root: root}).record(many)
 		} else if revision, events := root.Events(&sdk.Transaction{Changes: changes}); revision > 0 {
 			k.follow(s, root, revision-1) // the root may be new in this batch
 			if h := k.roots[root]; h != nil && h.revision < revision && h.add(revision, s.Zxid, events, k.blockSize) {
@@ -132,7 +131,7 @@ func (k *Keeper) Record(s *fsm.State, effects []tree.Effect) {
 
 // skipTo notes that a restore or a copy has raised the counter of a root. Clients may know the skipped revisions from a
 // history that this one has replaced, so all earlier ones count as compacted. The caller holds mu.
-func (k *Keeper) skipTo(h *history, revision int64) {
+func (k *Archive) skipTo(h *history, revision int64) {
 	if revision > h.revision {
 		h.revision, h.base = revision, revision
 		k.arrange(h)
@@ -140,7 +139,7 @@ func (k *Keeper) skipTo(h *history, revision int64) {
 }
 
 // limitBacklog wakes the writer, and drops the blocks that wait for it if they are too many. The caller holds mu.
-func (k *Keeper) limitBacklog(h *history, entryTime int64) {
+func (k *Archive) limitBacklog(h *history, entryTime int64) {
 	k.folder.Wake()
 	blocks, size := h.backlog()
 	k.crowded = size > maxBacklog/4*k.blockSize
@@ -156,7 +155,7 @@ func (k *Keeper) limitBacklog(h *history, entryTime int64) {
 }
 
 // arrange brings the blocks of a history in order after a change, and wakes all whom that concerns. The caller holds mu.
-func (k *Keeper) arrange(h *history) {
+func (k *Archive) arrange(h *history) {
 	k.discard(h.arrange())
 	if h.incomplete() {
 		select {
@@ -171,7 +170,7 @@ func (k *Keeper) arrange(h *history) {
 }
 
 // discard has the writer delete the files of blocks that no history has. The caller holds mu.
-func (k *Keeper) discard(blocks []*block) {
+func (k *Archive) discard(blocks []*block) {
 	for _, b := range blocks {
 		b.gone, b.page = true, nil
 		if b.size > 0 {
@@ -183,7 +182,7 @@ func (k *Keeper) discard(blocks []*block) {
 
 // AfterBatch follows the roots and their compactions, and notices a new state. It does no I/O. The caller holds the write
 // lock of the state.
-func (k *Keeper) AfterBatch(s *fsm.State) {
+func (k *Archive) AfterBatch(s *fsm.State) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.adopt(s)
@@ -201,7 +200,7 @@ func (k *Keeper) AfterBatch(s *fsm.State) {
 }
 
 // follow brings the history of a root up to date, or begins one. The caller holds the state and mu.
-func (k *Keeper) follow(s *fsm.State, root sdk.KeyRoot, revision int64) {
+func (k *Archive) follow(s *fsm.State, root sdk.KeyRoot, revision int64) {
 	data, _, stat, _ := s.Tree.Get(string(root))
 	h := k.roots[root]
 	if h != nil && h.czxid != stat.Czxid {
@@ -230,7 +229,7 @@ func (k *Keeper) follow(s *fsm.State, root sdk.KeyRoot, revision int64) {
 }
 
 // dropDeleted forgets the roots that the tree no longer has. The caller holds the state and mu.
-func (k *Keeper) dropDeleted(s *fsm.State) {
+func (k *Archive) dropDeleted(s *fsm.State) {
 	clear(k.ignored)
 	for root := range k.roots {
 		if tree.Keys(s.Tree, root) == nil {
@@ -240,7 +239,7 @@ func (k *Keeper) dropDeleted(s *fsm.State) {
 }
 
 // drop forgets a history, and deletes its files. The caller holds mu.
-func (k *Keeper) drop(root sdk.KeyRoot) {
+func (k *Archive) drop(root sdk.KeyRoot) {
 	h := k.roots[root]
 	delete(k.roots, root)
 	k.discard(h.blocks)
