@@ -46,18 +46,17 @@ type feedPace struct {
 
 // Open implements sdk.Host.
 func (l *limited) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
-	c, err := l.logins.resolve(login.Identities)
-	if err != nil {
-		return nil, err
-	}
-	if err := l.grant.login(c.who, c.proved); err != nil {
-		return nil, err
-	}
-	mustLogIn, err := l.strangers.mustLogIn(ctx, l.grant, c)
-	if err != nil {
-		return nil, err
-	}
-	return l.open(ctx, login, mustLogIn)
+	return openAs(l.logins, login.Identities, func(c claim) (sdk.Session, error) {
+		if err := l.grant.login(c.who, c.proved); err != nil {
+			return nil, err
+		}
+		mustLogIn, err := l.strangers.mustLogIn(ctx, l.grant, c)
+		if err != nil {
+			return nil, err
+		}
+		login.Identities = c.who
+		return l.open(ctx, login, mustLogIn)
+	})
 }
 
 func (l *limited) open(ctx context.Context, login sdk.Login, mustLogIn bool) (sdk.Session, error) {
@@ -80,8 +79,8 @@ func (l *limited) open(ctx context.Context, login sdk.Login, mustLogIn bool) (sd
 	if !mustLogIn || session.Info().Guarded {
 		return l.limit(session, l.grant.op), nil
 	}
-	return l.limit(session, func(op *sdk.Op) sdk.Code { // this host would serve the stranger, and cannot tell when it has logged in
-		if op.Kind.NeedsLogin() {
+	return l.limit(session, func(op *sdk.Op) sdk.Code { // a host for an earlier release would serve the stranger
+		if op.Kind.NeedsLogin() && !login.Require.Admits(identitiesOf(session)) {
 			return sdk.CodeAuthRequired
 		}
 		return l.grant.op(op)
@@ -94,14 +93,12 @@ func (l *limited) limit(session sdk.Session, check func(*sdk.Op) sdk.Code) sdk.S
 	}
 }
 
-// checkReader returns an error unless the plugin may read for a client without a session. The identities need no grant,
-// because they only hide data. A credential needs its login, and so does the client if the server requires one.
-func (l *limited) checkReader(ctx context.Context, who []sdk.Identity) error {
-	c, err := l.logins.resolve(who)
-	if err != nil {
-		return err
+// identitiesOf returns those of a session's client, if the session tells them.
+func identitiesOf(session sdk.Session) []sdk.Identity {
+	if s, ok := session.(interface{ Identities() []sdk.Identity }); ok {
+		return s.Identities()
 	}
-	return l.strangers.check(ctx, l.grant, c)
+	return nil
 }
 
 // AwaitOutage implements sdk.OutageReporter. It needs no grant.
@@ -139,12 +136,15 @@ func (l *limited) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, err
 	return l.follow(want, false, func(want sdk.Following) (sdk.Feed, error) { return l.Host.Follow(ctx, want) })
 }
 
-// FollowAs implements sdk.IdentityReader.
+// FollowAs implements sdk.IdentityReader. The identities need no grant, because they only hide changes. A credential
+// needs its login, and so does the client if the server requires one.
 func (l *limited) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
-	if err := l.checkReader(ctx, who); err != nil {
-		return nil, err
-	}
-	return l.follow(want, true, func(want sdk.Following) (sdk.Feed, error) { return sdk.Complete(l.Host).FollowAs(ctx, who, want) })
+	return openAs(l.logins, who, func(c claim) (sdk.Feed, error) {
+		if err := l.strangers.check(ctx, l.grant, c); err != nil {
+			return nil, err
+		}
+		return l.follow(want, true, func(want sdk.Following) (sdk.Feed, error) { return sdk.Complete(l.Host).FollowAs(ctx, c.who, want) })
+	})
 }
 
 func (l *limited) follow(want sdk.Following, ofClient bool, open func(sdk.Following) (sdk.Feed, error)) (sdk.Feed, error) {
@@ -177,10 +177,12 @@ func (l *limited) SnapshotAs(ctx context.Context, who []sdk.Identity, path strin
 	if err := l.checkSnapshot(path); err != nil {
 		return nil, err
 	}
-	if err := l.checkReader(ctx, who); err != nil {
-		return nil, err
-	}
-	return l.traffic.countSnapshot(sdk.Complete(l.Host).SnapshotAs(ctx, who, path))
+	return openAs(l.logins, who, func(c claim) (sdk.Snapshot, error) {
+		if err := l.strangers.check(ctx, l.grant, c); err != nil {
+			return nil, err
+		}
+		return l.traffic.countSnapshot(sdk.Complete(l.Host).SnapshotAs(ctx, c.who, path))
+	})
 }
 
 func (l *limited) checkSnapshot(path string) error {
@@ -249,6 +251,7 @@ type limitedSession struct {
 	check     func(*sdk.Op) sdk.Code // returns OK for an operation that is granted
 	logins    *logins
 	strangers *strangers
+	before    atomic.Uint64 // 1 + the number of all revocations when the oldest waiting OpAuth was submitted; 0: not known
 
 	traffic *traffic
 	closed  func() // takes the session off the count
@@ -268,8 +271,12 @@ func (s *limitedSession) Next(ctx context.Context, dst []sdk.Message) (int, erro
 		switch m := &dst[i]; {
 		case m.Code == sdk.CodeAuthRequired:
 			s.strangers.note()
-		case m.Kind == sdk.OpAuth && slices.ContainsFunc(m.Result.Who, isVerified):
-			s.logins.remember(m.Result.Who)
+		case m.Kind == sdk.OpAuth:
+			before := max(s.before.Swap(0), 1) - 1
+			if slices.ContainsFunc(m.Result.Who, isVerified) {
+				m.Result.Who = s.logins.withStandIn(before, m.Result.Who)
+				s.logins.remember(m.Result.Who)
+			}
 		}
 	}
 	return n, err
@@ -292,6 +299,10 @@ func (s *limitedSession) Submit(ctx context.Context, cookie uint64, op *sdk.Op) 
 		}
 		op = &sdk.Op{Kind: sdk.OpError, Version: int32(code)}
 	}
+	if op.Kind == sdk.OpAuth {
+		_, now := s.logins.revocations(nil)
+		s.before.CompareAndSwap(0, 1+now)
+	}
 	return s.Session.Submit(ctx, cookie, op)
 }
 
@@ -305,8 +316,12 @@ func (l *limited) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity,
 
 // AwaitRights implements sdk.Authenticator. A client that must log in first has no rights.
 func (l *limited) AwaitRights(ctx context.Context, who []sdk.Identity, known uint64) (sdk.Rights, error) {
-	if err := l.checkReader(ctx, who); err != nil {
+	c, err := l.logins.resolve(who)
+	if err == nil {
+		err = l.strangers.check(ctx, l.grant, c)
+	}
+	if err != nil {
 		return sdk.Rights{}, err
 	}
-	return sdk.Complete(l.Host).AwaitRights(ctx, who, known)
+	return sdk.Complete(l.Host).AwaitRights(ctx, c.who, known)
 }

@@ -14,11 +14,6 @@ const maxLogins = 1 << 15
 
 var errNotLoggedIn = fmt.Errorf("%w, or this plugin has not made it: %w", sdk.ErrRevoked, sdk.CodeNoAuth)
 
-// revoker is a host that can revoke the users of its configuration; see core.Node.Revocations.
-type revoker interface {
-	Revocations(who []sdk.Identity) (theirs, all uint64)
-}
-
 // logins remembers the identities that logins have given to one plugin. The plugin may then claim them together with their
 // credential. The host decides whether that credential still holds.
 type logins struct {
@@ -31,7 +26,7 @@ type logins struct {
 
 // claim is a list of identities that a plugin has sent.
 type claim struct {
-	who    []sdk.Identity
+	who    []sdk.Identity // without stand-ins
 	proved []sdk.Identity // by the logins of all its credentials
 }
 
@@ -40,25 +35,24 @@ func (l *logins) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, 
 	if l.plugin != "" {
 		c.Frontend, c.AnyKeyUser = l.plugin, false
 	}
+	_, before := l.revocations(nil)
 	who, err := sdk.LogIn(ctx, l.host, c)
 	if err != nil {
 		return nil, err
 	}
+	who = l.withStandIn(before, who)
 	l.remember(who)
 	return who, nil
 }
 
 func isCredential(id sdk.Identity) bool { return id.Scheme == sdk.SchemeCredential }
 
-// remember records a login that has succeeded. Another host than Grove's core may give no credential. The identities then
-// prove themselves, unless the host can revoke them, which nobody would notice.
+// remember records a login that has succeeded.
 func (l *logins) remember(who []sdk.Identity) {
-	_, revokes := sdk.Capability[revoker](l.host)
-	byName := !revokes && !slices.ContainsFunc(who, isCredential)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, key := range who {
-		if !byName && !isCredential(key) {
+		if !isCredential(key) {
 			continue
 		}
 		proved := slices.Clone(l.find(key)) // the scheme digest proves one identity more
@@ -73,13 +67,25 @@ func (l *logins) remember(who []sdk.Identity) {
 
 // resolve finds the logins behind the credentials among some identities. The error wraps sdk.ErrRevoked.
 func (l *logins) resolve(who []sdk.Identity) (claim, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	c := claim{who: who}
+	var c claim
 	for _, id := range who {
+		revocation, isStandIn := standInRevocation(id)
+		if !isStandIn {
+			c.who = append(c.who, id)
+		}
+		if !isCredential(id) {
+			continue
+		}
+		l.mu.Lock()
 		proved := l.find(id)
-		if proved == nil && isCredential(id) {
+		l.mu.Unlock()
+		if proved == nil {
 			return claim{}, errNotLoggedIn
+		}
+		if isStandIn {
+			if last, _ := l.revocations(proved); last != revocation {
+				return claim{}, sdk.ErrRevoked
+			}
 		}
 		c.proved = append(c.proved, proved...)
 	}

@@ -110,11 +110,13 @@ func (h wrappingHost) Open(ctx context.Context, login sdk.Login) (sdk.Session, e
 	return struct{ sdk.Session }{session}, err
 }
 
-// A host that ignores sdk.Login.Require must not serve strangers, so nobody can log in within its sessions.
+// A host that ignores sdk.Login.Require serves no stranger. A login within its session counts if the session tells of it.
 func TestLoginCountsBehindAWrapper(t *testing.T) {
 	withServer(t, true, func(t *testing.T, r *team) {
-		for ignores, want := range map[bool]sdk.Code{false: sdk.OK, true: sdk.CodeAuthRequired} {
-			session, err := Limit(wrappingHost{r.node, ignores}, grant(t, "read")).Open(t.Context(), sdk.Login{})
+		for host, want := range map[sdk.Host]sdk.Code{
+			wrappingHost{r.node, false}: sdk.OK, wrappingHost{r.node, true}: sdk.CodeAuthRequired, earlierHost{r.node}: sdk.OK,
+		} {
+			session, err := Limit(host, grant(t, "read")).Open(t.Context(), sdk.Login{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -122,7 +124,7 @@ func TestLoginCountsBehindAWrapper(t *testing.T) {
 			login := sdk.Op{Kind: sdk.OpAuth, Scheme: sdk.SchemeAccount, Data: []byte("alice:secret")}
 			replies, err := caller.CallAll(t.Context(), readRoot, login, readRoot)
 			if err != nil || replies[0].Code != sdk.CodeAuthRequired || replies[2].Code != want {
-				t.Errorf("ignores %v: %+v, %v", ignores, replies, err)
+				t.Errorf("%T %[1]v: %+v, %v", host, replies, err)
 			}
 			_ = caller.Close(t.Context())
 		}
@@ -138,33 +140,38 @@ func TestRevokedCredentialAloneIsNoLogin(t *testing.T) {
 	})
 }
 
-// ownUsers is a host that checks passwords itself, and gives no credential.
-type ownUsers struct{ sdk.Host }
+// ownUsers is a program that embeds the core, checks passwords itself, and gives no credential.
+type ownUsers struct{ *core.Node }
 
 func (ownUsers) LogIn(context.Context, sdk.Credentials) ([]sdk.Identity, error) {
 	return []sdk.Identity{fileUser}, nil
 }
 
-func (ownUsers) AwaitRights(context.Context, []sdk.Identity, uint64) (sdk.Rights, error) {
-	return sdk.Rights{Version: 1}, nil
-}
-
-// revokingUsers could revoke such a user, and the plugin's host would miss that.
-type revokingUsers struct{ ownUsers }
-
-func (revokingUsers) Revocations([]sdk.Identity) (theirs, all uint64) { return 0, 0 }
-
-func TestLoginWithoutACredentialCountsOnlyIfItCannotEnd(t *testing.T) {
+func TestLoginThatTheEmbeddingProgramChecksCountsUntilItIsRevoked(t *testing.T) {
 	withServer(t, true, func(t *testing.T, r *team) {
-		for inner, want := range map[sdk.Host]error{ownUsers{r.node}: nil, revokingUsers{ownUsers{r.node}}: sdk.CodeNoAuth} {
-			host := Limit(inner, grant(t, "read"))
-			_, before := r.do(host, []sdk.Identity{fileUser}, readRoot)
-			_, after := r.do(host, r.logIn(host, "fred", "any"), readRoot)
-			if !errors.Is(before, sdk.CodeNoAuth) || !errors.Is(after, want) {
-				t.Errorf("%T: %v before the login, and %v after it", inner, before, after)
+		host := Limit(ownUsers{r.node}, grant(t, "read"))
+		expect := func(when string, who []sdk.Identity, want error) {
+			t.Helper()
+			if _, err := r.do(host, who, readRoot); !errors.Is(err, want) {
+				t.Errorf("%s: %v, want %v", when, err, want)
 			}
 		}
+		first := r.logIn(host, "fred", "any")
+		expect("after the login", first, nil)
+		expect("the name alone", []sdk.Identity{fileUser}, sdk.CodeNoAuth)
+		r.node.Revoke([]sdk.Identity{fileUser})
+		expect("after the revocation", first, sdk.ErrRevoked)
+		expect("after another login", r.logIn(host, "fred", "any"), nil)
+		expect("the first login, after another", first, sdk.ErrRevoked)
 	})
+}
+
+// earlierHost ignores sdk.Login.Require, and its sessions tell their identities.
+type earlierHost struct{ *core.Node }
+
+func (h earlierHost) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
+	login.Require = sdk.Requirement{}
+	return h.Node.Open(ctx, login)
 }
 
 // Anybody may have added a user of keys, so neither a plugin's name nor its wish lets one in.

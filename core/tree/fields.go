@@ -36,7 +36,8 @@ func (d *decoder) entry(r *entry) {
 			d.fail("node %q cannot have the revisions %v", r.name, r.revisions)
 		}
 	}
-	if r.expiry = int64(v[9]); r.expiry >= heldMark+marks {
+	r.expiry = int64(v[9])
+	if r.expiry >= heldMark+marks {
 		r.expiry -= marks
 	} else if r.expiry >= heldMark {
 		r.expiry = -1 // a mark in the wrong place

@@ -57,7 +57,8 @@ func (p *Plan) writeAll(ctx context.Context, c *client.Client, split bool) error
 		}
 		err := p.write(ctx, c, before, left[:n])
 		if err == nil {
-			if left = left[n:]; len(left) > 0 {
+			left = left[n:]
+			if len(left) > 0 {
 				before, err = p.reread(ctx, c, left)
 			}
 		}

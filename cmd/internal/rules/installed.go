@@ -33,7 +33,8 @@ func ReadInstalled(ctx context.Context, c *client.Client, space string) (*Instal
 	in := &Installed{Space: space, whole: true, nodes: map[string]ruleNode{}}
 	var names []string
 	err := timeout.Step(ctx, func(ctx context.Context) (err error) {
-		if err = c.Sync(ctx, "/"); err == nil {
+		err = c.Sync(ctx, "/")
+		if err == nil {
 			in.zxid = c.LastZxid()
 			names, _, err = c.Children(ctx, admit.RulesRoot)
 		}

@@ -125,13 +125,15 @@ func Meaning(data []byte) []byte {
 	r.Before, r.Previous = nil, ""
 	var text string
 	if json.Unmarshal(r.Settings, &text) == nil { // a validator gets the text, which a file cannot tell from JSON
-		if r.Settings = Quote(text); json.Valid([]byte(text)) {
+		r.Settings = Quote(text)
+		if json.Valid([]byte(text)) {
 			r.Settings = json.RawMessage(text)
 		}
 	}
 	var schema any
 	decoder := json.NewDecoder(bytes.NewReader(r.Schema))
-	if decoder.UseNumber(); decoder.Decode(&schema) == nil {
+	decoder.UseNumber()
+	if decoder.Decode(&schema) == nil {
 		r.Schema, _ = json.Marshal(schema) // with sorted keys
 	}
 	data, _ = json.Marshal(r) // all parts were JSON

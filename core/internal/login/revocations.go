@@ -20,7 +20,7 @@ const localPrefix = "local-"
 //
 // A login that rests on the configuration gets a local credential, which holds the number of revocations before its check.
 // A later revocation of one of its identities ends the login. No other member knows these numbers, so the core removes the
-// credential wherever identities enter it. The accounts would take one that is left for a revoked one of theirs.
+// credential wherever identities enter it. Otherwise the accounts would refuse it as one of theirs that is revoked.
 //
 // One goroutine at a time may call Revoke. The other methods may be called at any time, and do not wait.
 type Revocations struct{ current atomic.Pointer[revoked] }

@@ -43,7 +43,8 @@ func (k *Archive) Load(accepts func(key string) bool) error {
 			}
 			torn = append(torn, tornFile{named, err})
 		}
-		if err = os.Remove(filepath.Join(k.folder.Path, e.Name())); errors.Is(err, os.ErrNotExist) { // a rewrite has used an unfinished file
+		err = os.Remove(filepath.Join(k.folder.Path, e.Name()))
+		if errors.Is(err, os.ErrNotExist) { // a rewrite has used an unfinished file
 			err = nil
 		}
 	}

@@ -32,6 +32,7 @@ type callStream struct {
 	conn    net.Conn
 	from    *bufio.Reader
 	cluster cluster.ID // of both ends when the stream was opened
+	addr    string     // of the member in the asker's list then; a new server with the same id can have another
 	hello   []byte     // until it is sent
 }
 
@@ -55,7 +56,7 @@ func (p *Port) call(ctx context.Context, to cluster.Member, name question.Name, 
 		return nil, err
 	}
 	if name.Repeatable() {
-		if s := p.idleCalls.take(to.ID, p.Cluster()); s != nil {
+		if s := p.idleCalls.take(to, p.Cluster()); s != nil {
 			answer, broken, err := p.callOn(ctx, s, to, name, body)
 			if !broken || ctx.Err() != nil {
 				return answer, err
@@ -65,7 +66,7 @@ func (p *Port) call(ctx context.Context, to cluster.Member, name question.Name, 
 	if to.ID == "" || p.releases.isPrevious(to.ID) {
 		return p.callInOldForm(ctx, to, name, body)
 	}
-	s := &callStream{cluster: p.Cluster(), hello: appendHello(nil, p.self(), 0)}
+	s := &callStream{cluster: p.Cluster(), addr: to.Addr, hello: appendHello(nil, p.self(), 0)}
 	s.hello[0] = callsVersion
 	conn, err := p.dial(ctx, kindReports, to, greetTimeout)
 	if err != nil {

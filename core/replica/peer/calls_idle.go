@@ -41,15 +41,16 @@ func (c *idleCalls) keep(member string, s *callStream) {
 	c.streams[member] = append(c.streams[member], idle)
 }
 
-// take returns the last used stream to a member that was opened in a cluster, or nil.
-func (c *idleCalls) take(member string, id cluster.ID) *callStream {
+// take returns the last used stream to a member at its present address and in a cluster, or nil.
+func (c *idleCalls) take(to cluster.Member, id cluster.ID) *callStream {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	last := len(c.streams[member]) - 1
-	if last < 0 || c.streams[member][last].cluster != id {
-		return nil
+	for i, s := range slices.Backward(c.streams[to.ID]) {
+		if s.cluster == id && s.addr == to.Addr {
+			return c.remove(to.ID, i)
+		}
 	}
-	return c.remove(member, last)
+	return nil
 }
 
 // expire closes a stream unless a call has taken it.

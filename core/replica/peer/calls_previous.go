@@ -35,7 +35,6 @@ var oldForms = map[question.Name]oldForm{
 	question.Audited:        {number: 9},
 	question.SingleWrites:   {number: 10},
 	question.Demands:        {number: 11},
-	question.HandOver:       {number: 20},
 	question.Clients:        {kind: kindClients},
 	question.Denials:        {kind: kindDenials},
 	question.Vitals:         {kind: kindVitals},

@@ -39,7 +39,7 @@ func withCalls(t *testing.T, calls question.Handlers, test func(t *testing.T, n 
 
 var n2Member = memberAt("n2", "n2")
 
-// Bodies of any size arrive whole, all on one connection, which ends when nobody asks any more.
+// Bodies of any size arrive whole, all on one connection, which ends when it has been idle for a while.
 func TestCallsShareAKeptConnection(t *testing.T) {
 	withCalls(t, question.Handlers{"echo": echo}, func(t *testing.T, n *network, n1, n2 *Port) {
 		for _, size := range []int{0, 255, 256, sendBuffer, sendBuffer + 1, 1 << 16, 1 << 20} {
@@ -67,7 +67,7 @@ func TestBytesOfACall(t *testing.T) {
 	})
 }
 
-// Whatever is beyond a limit is an error that names the limit, and a line in the log.
+// A name, body or answer beyond its limit is an error that names the limit, and a line in the log.
 func TestCallBeyondALimitIsAnError(t *testing.T) {
 	huge := make([]byte, question.MaxBody+1)
 	calls := question.Handlers{"echo": echo, "huge": func(context.Context, []byte) ([]byte, error) { return huge, nil }}
@@ -153,6 +153,20 @@ func TestKeptConnectionEndsWithTheCluster(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A removed server keeps running, and a new one gets its id. The next question reaches the new one.
+func TestKeptConnectionEndsWithTheAddress(t *testing.T) {
+	withCalls(t, question.Handlers{"echo": echo}, func(t *testing.T, n *network, n1, _ *Port) {
+		if _, err := n1.Call(t.Context(), n2Member, "echo", nil); err != nil {
+			t.Fatal(err)
+		}
+		successor := NewTransport(n.start(t, "elsewhere", nil, Handlers{Calls: question.Handlers{"new": echo}}), "n2", "")
+		defer successor.Close()
+		if _, err := n1.Call(t.Context(), memberAt("n2", "elsewhere"), "new", nil); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // A member of release 0.4.0 asks in the old forms. An answer that does not fit them is refused, and not cut.

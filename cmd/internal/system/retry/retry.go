@@ -15,7 +15,8 @@ const maxAttempts = 5
 // The change must be idempotent.
 func IfLost(ctx context.Context, change func() error) (err error) {
 	for range maxAttempts {
-		if err = change(); !errors.Is(err, sdk.CodeConnectionLoss) || ctx.Err() != nil {
+		err = change()
+		if !errors.Is(err, sdk.CodeConnectionLoss) || ctx.Err() != nil {
 			return err
 		}
 	}
