@@ -3,6 +3,7 @@ package health
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -18,7 +19,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// fakeCluster is seen from n1. n2 has faults with private texts and a wrong clock, n3 is old, and n4 hangs after the survey.
+// fakeCluster is seen from n1. n2 has faults with private texts and a wrong clock, n3 is refused, and n4 hangs after the survey.
 type fakeCluster struct{ surveys atomic.Int64 }
 
 func (*fakeCluster) Status(context.Context) (sdk.Status, error) { return sdk.Status{NodeID: "n1"}, nil }
@@ -36,6 +37,9 @@ func (c *fakeCluster) MemberStates(context.Context) (states []sdk.MemberState) {
 }
 
 func (*fakeCluster) VitalsOf(ctx context.Context, member string) ([]byte, error) {
+	if member == "n3" {
+		return nil, errors.New("it runs a release before 0.4.0")
+	}
 	if member != "n2" {
 		<-ctx.Done()
 	}
@@ -64,7 +68,7 @@ func TestFindingsFitTheAudience(t *testing.T) {
 		}
 		for _, want := range []string{
 			"secret-a", "secret-b", "secret-c", "secret-d", "secret-e", "secret-f", "secret-g", "the clock of n2 is 1m0s ahead of that of n1",
-			"n3 does not tell more: it runs release 0.2.0", "n4 does not tell more: no answer within 2s",
+			"n3 does not tell more: it runs a release before 0.4.0", "n4 does not tell more: no answer within 2s",
 		} {
 			if text := fmt.Sprint(super); !strings.Contains(text, want) {
 				t.Errorf("%s lacks %q", text, want)
