@@ -19,7 +19,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// fakeCluster is seen from n1. n2 has faults with private texts and a wrong clock, n3 is refused, and n4 hangs after the survey.
+// fakeCluster is seen from n1. n2 has faults with private texts and a wrong clock, n3 is old, and n4 hangs after the survey.
 type fakeCluster struct{ surveys atomic.Int64 }
 
 func (*fakeCluster) Status(context.Context) (sdk.Status, error) { return sdk.Status{NodeID: "n1"}, nil }
