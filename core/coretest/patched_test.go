@@ -91,7 +91,7 @@ var patchedBugs = []patchedBug{
 	},
 	{
 		"revoked-feed-stays", "core/logins.go",
-		"!state.Accounts.Valid(r.given)", "!BUG && !state.Accounts.Valid(r.given)",
+		"!state.Accounts.Valid(who)", "!BUG && !state.Accounts.Valid(who)",
 		securedSeeds, "a watcher falls silent: the change log",
 	},
 	{
