@@ -24,7 +24,9 @@ type conn struct {
 	wake   chan struct{} // holds one when out has grown
 	dead   chan struct{} // closed when the connection is broken
 
-	restoring int // requests that set watches again and have no reply yet; for the goroutine that reads
+	// For the goroutine that reads:
+	restoring  int  // requests that set watches again and have no reply yet
+	unadmitted bool // the server has asked for a login, so it would refuse each further connection too
 
 	unexplained   atomic.Bool // the server has given no reason for a refused read
 	explainsReads atomic.Bool // the server says why it has refused a read
@@ -150,6 +152,9 @@ func (c *conn) serve(ctx context.Context, memory *memory) error {
 	if errors.Is(err, sdk.CodeAuthFailed) {
 		return err
 	}
+	if c.unadmitted {
+		return fmt.Errorf("%w: %w", sdk.CodeAuthFailed, sdk.CodeAuthRequired)
+	}
 	return ctx.Err()
 }
 
@@ -241,6 +246,7 @@ func (c *conn) refuseLongReply(err error) {
 }
 
 func (c *conn) take(h wire.ReplyHeader, body []byte, memory *memory) error {
+	c.unadmitted = h.Code == sdk.CodeAuthRequired
 	switch h.Xid {
 	case wire.XidPing:
 		c.answerPing(memory)

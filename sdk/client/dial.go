@@ -23,7 +23,7 @@ type dialer struct {
 	memory *memory
 	next   int // server to try
 
-	loggedIn bool // a server has accepted the credentials before
+	logins logins
 
 	mu      sync.Mutex // guards session for those who ask its number
 	session sdk.SessionInfo
@@ -34,7 +34,7 @@ func newDialer(config Config, memory *memory) *dialer {
 	rand.Shuffle(len(config.Servers), func(i, j int) {
 		config.Servers[i], config.Servers[j] = config.Servers[j], config.Servers[i]
 	})
-	return &dialer{config: config, memory: memory}
+	return &dialer{config: config, memory: memory, logins: logins{current: config.Auth, source: config.RenewAuth}}
 }
 
 func (d *dialer) sessionID() int64 {
@@ -48,10 +48,16 @@ func (d *dialer) sessionID() int64 {
 func (d *dialer) connect(ctx context.Context, giveUp bool) (*conn, error) {
 	var last error // of the last round that the end of ctx did not cut short, or of the only one
 	for wait := firstPause; ; wait = min(2*wait, longPause) {
+		if err := d.logins.renew(); err != nil {
+			return nil, err
+		}
 		conn, deaf, err := d.round(ctx)
+		err = d.logins.endRound(err, d.session.Timeout)
 		switch {
 		case err == nil:
 			return conn, nil
+		case errors.Is(err, errReplaced):
+			last = err
 		case final(err), giveUp && deaf && (last == nil || !isOver(ctx)):
 			return nil, err
 		case last == nil || !isOver(ctx):
@@ -156,37 +162,22 @@ func (d *dialer) login(ctx context.Context, nc net.Conn) (*conn, error) {
 	if err := wire.DecodeConnectResponse(body, &answer); err != nil {
 		return nil, err
 	}
-	if answer.TimeoutMillis <= 0 && d.hasAccount() {
+	if answer.TimeoutMillis <= 0 && d.logins.hasAccount() {
 		return nil, fmt.Errorf("%w, or its account was removed", sdk.CodeSessionExpired)
 	} else if answer.TimeoutMillis <= 0 {
 		return nil, sdk.CodeSessionExpired
 	}
 	timeout := d.agree(&answer)
 	line.limit = max(line.limit, timeout*2/3) // the server hashes a password, and delays a failure
-	for _, a := range d.config.Auth {
-		switch {
-		case a.Scheme == schemeSASL:
-			err = logInSASL(line, frames, a.Secret)
-		case a.isChecked():
-			err = logInAccount(line, frames, a)
-		}
-		if d.loggedIn && errors.Is(err, sdk.CodeAuthFailed) {
-			return nil, fmt.Errorf("%w: %w", sdk.ErrRevoked, err)
-		} else if err != nil {
-			return nil, err
-		}
+	if err := d.logins.send(line, frames); err != nil {
+		return nil, err
 	}
-	d.loggedIn = true
 	d.memory.confirm(asked, timeout) // only now, so a client that cannot log in does not count on its locks
 	line.limit = timeout * 2 / 3
 	c := newConn(line, frames, timeout)
 	c.limit = cmp.Or(max(d.config.RequestLimit, 0), c.limit)
-	c.explainsReads.Store(d.hasAccount())
+	c.explainsReads.Store(d.logins.hasAccount())
 	return d.prime(c), nil
-}
-
-func (d *dialer) hasAccount() bool {
-	return slices.ContainsFunc(d.config.Auth, func(a Credential) bool { return a.Scheme == sdk.SchemeAccount })
 }
 
 func (d *dialer) request() *wire.ConnectRequest {
@@ -214,7 +205,7 @@ func (d *dialer) agree(answer *wire.ConnectResponse) time.Duration {
 
 // prime puts in line what comes before any call: who we are, and what we watched on the connection before.
 func (d *dialer) prime(c *conn) *conn {
-	for _, a := range d.config.Auth {
+	for _, a := range d.logins.current {
 		if a.Scheme != schemeSASL && !a.isChecked() { // login has done that
 			c.prime(wire.XidAuth, &sdk.Op{Kind: sdk.OpAuth, Scheme: a.Scheme, Data: a.Secret})
 		}
