@@ -54,6 +54,8 @@ type Config struct {
 	Words []string // four-letter words that are answered, as CheckWords takes them; nil for DefaultWords, empty for none
 	About About
 
+	Directory func() Directory // returns the other ports of the process, for the word memb; may be nil
+
 	Logger  *slog.Logger // slog.Default
 	Metrics Metrics
 }

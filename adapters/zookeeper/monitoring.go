@@ -69,9 +69,13 @@ func (a AdminServer) admin() (admin monitor.Admin) {
 // newMonitor returns the monitor that reports on a Server.
 func newMonitor(s *Server) *monitor.Monitor {
 	c := &s.cfg
+	var directory func() monitor.Directory
+	if c.Directory != nil {
+		directory = func() monitor.Directory { return monitor.Directory(c.Directory()) }
+	}
 	return monitor.New(monitor.Config{
 		Words: c.whitelist(), Timeout: c.HandshakeTimeout, TLS: c.TLS != nil, ReadOnly: c.ReadOnly,
-		MaxConnections: c.MaxConnections, MaxPerAddress: c.MaxPerAddress, About: monitor.About(c.About),
+		MaxConnections: c.MaxConnections, MaxPerAddress: c.MaxPerAddress, About: monitor.About(c.About), Directory: directory,
 	}, monitoredPort{s}, &s.stats)
 }
 

@@ -15,7 +15,13 @@ type ClusterReport struct {
 	Level    int            `json:"level,omitempty"`    // feature level of the cluster
 	Problem  string         `json:"problem,omitempty"`  // why the server does not serve
 	Members  []MemberReport `json:"members"`            // sorted by ID
+
+	Listen    string     `json:"listen,omitempty"`    // address where the port that answers listens
+	Directory *Directory `json:"directory,omitempty"` // nil up to release 0.4.0
 }
+
+// Directory tells a client how to reach the other ports of a server.
+type Directory monitor.Directory
 
 // MemberReport describes a member in a ClusterReport.
 type MemberReport monitor.MemberReport

@@ -41,7 +41,6 @@ var ignoredFlags = []struct {
 	{[]string{"diff", "config import"}, []string{"json"}, "", "it prints only text"},
 	{[]string{"bench"}, []string{"sasl"}, "", "log in with --user, --token or --auth"},
 	{[]string{"trace"}, []string{"user", "token", "auth", "sasl"}, "", "each client logs in by itself"},
-	{[]string{"nats tail", "nats status"}, []string{"server"}, "url", "name the NATS server with --url"},
 	{[]string{"snapshot save", "log dump"}, []string{"server"}, "data", "it reads the folder of --data"},
 	{
 		[]string{"etcd copy"}, []string{"user", "token", "auth", "sasl", "tls", "tls-ca", "tls-cert", "tls-key", "tls-name"}, "",

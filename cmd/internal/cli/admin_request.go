@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"encoding/base64"
@@ -37,22 +36,19 @@ func (a *AdminClient) GetWithLogin(ctx context.Context, address, path string) (*
 
 // authorization returns the value of the header Authorization, or "" without a login.
 func (a *AdminClient) authorization(secure bool) (string, error) {
-	user, secret, err := a.conn.AccountLogin()
-	login := []byte(user + ":" + secret)
-	switch {
-	case err != nil:
-	case user != "":
-	case secret != "":
-		return "Bearer " + secret, nil
-	case a.conn.auth == "" && secure:
-		login, err = ReadSecret("--sasl", a.conn.sasl)
-	default:
-		login, err = ReadSecret("--auth", a.conn.auth)
-	}
-	if err != nil || !bytes.Contains(login, []byte(":")) {
+	return Endpoint{Login: func() (string, string, error) { return a.conn.passwordLogin(PortAdmin, secure) }}.Authorization()
+}
+
+// Authorization returns the value of HTTP's header Authorization, or "" without a login.
+func (e Endpoint) Authorization() (string, error) {
+	switch user, secret, err := e.Login(); {
+	case err != nil || user+secret == "":
 		return "", err
+	case user == "":
+		return "Bearer " + secret, nil
+	default:
+		return "Basic " + base64.StdEncoding.EncodeToString([]byte(user+":"+secret)), nil
 	}
-	return "Basic " + base64.StdEncoding.EncodeToString(login), nil
 }
 
 // GetJSON decodes a page of the admin port at address into v.
@@ -67,7 +63,7 @@ func (a *AdminClient) GetJSON(ctx context.Context, address, path string, v any) 
 func (a *AdminClient) get(ctx context.Context, address, path, authorization string) (*http.Response, error) {
 	client, url := network.AdminClient(ctx), "http://"+address+path
 	if strings.HasPrefix(address, secureScheme) {
-		config, err := a.conn.TLSConfig()
+		config, err := a.conn.tlsFor([]string{strings.TrimPrefix(address, secureScheme)})
 		if err != nil {
 			return nil, err
 		}

@@ -3,9 +3,9 @@ package cli
 import (
 	"context"
 	"crypto/tls"
-	"strings"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/cli/profile"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -20,31 +20,39 @@ type Connection struct {
 	auth, sasl  string // each USER:PASSWORD or @FILE; "" means no login
 	user, token string // the login to an account; see AccountLogin
 	tls         tlsFlags
-	readOnly    bool     // the command accepts a server that only reads
-	retry       bool     // the command waits for servers that are starting
-	settingsErr error    // why the environment or the profile cannot be used
-	inherited   []string // the flags that the environment or the profile has set
+	readOnly    bool  // the command accepts a server that only reads
+	retry       bool  // the command waits for servers that are starting
+	settingsErr error // why the environment or the profile cannot be used
+
+	profile profile.Profile
+	sources map[string]source // of the flags, by name
+	demands *certificateDemands
 
 	onWarning func(sdk.Warning) // see client.Config
 }
 
-// ClientConfig returns the configuration of a client. It reads the files with certificates and passwords.
+// ClientConfig returns the configuration of a client. It reads the files with certificates and passwords. The client reads
+// those with passwords and tokens again at each connection.
 func (c *Connection) ClientConfig() (config client.Config, err error) {
-	config.OnWarning = c.onWarning
-	if config.TLS, err = c.TLSConfig(); err != nil {
+	config.OnWarning, config.ReadOnly, config.RequestLimit = c.onWarning, c.readOnly, c.RequestLimit
+	config.Servers = splitList(c.Servers)
+	if config.TLS, err = c.tlsFor(config.Servers); err != nil {
 		return config, err
 	}
-	config.ReadOnly, config.RequestLimit = c.readOnly, c.RequestLimit
-	for server := range strings.SplitSeq(c.Servers, ",") {
-		config.Servers = append(config.Servers, strings.TrimSpace(server))
-	}
+	config.Auth, err = c.credentials()
+	config.RenewAuth = c.credentials
+	return config, err
+}
+
+// credentials returns the logins for ZooKeeper's protocol.
+func (c *Connection) credentials() (all []client.Credential, err error) {
 	for _, login := range []struct{ flag, scheme, value string }{{"--auth", "digest", c.auth}, {"--sasl", "sasl", c.sasl}} {
 		secret, err := ReadSecret(login.flag, login.value)
 		if err != nil {
-			return config, err
+			return nil, err
 		}
 		if len(secret) > 0 {
-			config.Auth = append(config.Auth, client.Credential{Scheme: login.scheme, Secret: secret})
+			all = append(all, client.Credential{Scheme: login.scheme, Secret: secret})
 		}
 	}
 	user, secret, err := c.AccountLogin()
@@ -52,9 +60,9 @@ func (c *Connection) ClientConfig() (config client.Config, err error) {
 		secret = user + ":" + secret
 	}
 	if secret != "" {
-		config.Auth = append(config.Auth, client.Credential{Scheme: sdk.SchemeAccount, Secret: []byte(secret)})
+		all = append(all, client.Credential{Scheme: sdk.SchemeAccount, Secret: []byte(secret)})
 	}
-	return config, err
+	return all, err
 }
 
 // TLSConfig returns the TLS configuration, or nil if the user gave no TLS flag.

@@ -22,7 +22,7 @@ type Env struct {
 
 // NewEnv returns an Env with these streams. [Env.AddFlags] and [Env.LoadSettings] fill in its settings.
 func NewEnv(stdin io.Reader, stdout, stderr io.Writer) *Env {
-	conn := &Connection{onWarning: warningPrinter(stderr)}
+	conn := &Connection{onWarning: warningPrinter(stderr), sources: make(map[string]source), demands: new(certificateDemands)}
 	return &Env{Stdin: stdin, Out: &Output{Stdout: stdout, Stderr: stderr}, Conn: conn, Admin: &AdminClient{conn: conn}}
 }
 

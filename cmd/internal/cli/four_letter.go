@@ -51,8 +51,8 @@ func (silentError) Unwrap() []error { return []error{errNoReport, io.EOF} }
 // ClusterReport asks the servers of --server in turn for the state of their cluster. It returns the first report and the
 // address of the server that sent it. It needs no session, so it also works without a quorum.
 func (c *Connection) ClusterReport(ctx context.Context) (report *zookeeper.ClusterReport, server string, err error) {
-	config, err := c.ClientConfig()
-	if err != nil {
+	config := client.Config{Servers: splitList(c.Servers)}
+	if config.TLS, err = c.TLSConfig(); err != nil { // a word has no session, so a certificate widens nothing
 		return nil, "", err
 	}
 	for _, server := range config.Servers {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/grove-coordination/grove/sdk/textfile"
+	"github.com/grove-coordination/grove/cmd/internal/cli/profile"
 )
 
 // AccountLogin returns the login of --user or --token. The user is "" for a token, and both results are "" without these
@@ -34,6 +34,45 @@ func (c *Connection) AccountLogin() (user, secret string, err error) {
 	return user, secret, err
 }
 
+// passwordLogin returns the login for a port that takes a password or a token: that of --user or --token, or else of --auth,
+// which NATS does not know. Without these it returns that of --sasl, but only for a port with TLS, because SASL never reveals
+// a password. For NATS the profile may have a login of its own.
+func (c *Connection) passwordLogin(port Port, secure bool) (user, secret string, err error) {
+	var login []byte
+	switch own, _ := c.profile.Value(profile.NATSLogin); {
+	case port == PortNATS && own != "" && !c.LoginOverrides(profile.NATSLogin):
+		return ReadLogin(profile.NATSLogin, own)
+	case c.settingsErr != nil || c.user != "" || c.token != "":
+		return c.AccountLogin()
+	case c.auth != "" && port != PortNATS:
+		login, err = ReadSecret("--auth", c.auth)
+	case secure && (port != PortNATS || c.sources["sasl"] > fromProfile):
+		login, err = ReadSecret("--sasl", c.sasl)
+	}
+	user, secret, ok := strings.Cut(string(login), ":")
+	if !ok {
+		return "", "", err
+	}
+	return user, secret, err
+}
+
+// LoginOverrides reports whether --user, --token or --sasl comes from a source that overrides that of a flag, or of a key of
+// the profile. What the latter proves must then not widen the login.
+func (c *Connection) LoginOverrides(key string) bool {
+	from := max(c.sources[key], fromProfile)
+	return c.user != "" && c.sources["user"] > from || c.token != "" && c.sources["token"] > from || c.sasl != "" && c.sources["sasl"] > from
+}
+
+// ReadLogin returns the user and the password in the value of a flag, which is USER:PASSWORD or @FILE.
+func ReadLogin(flag, value string) (user, password string, err error) {
+	login, err := ReadSecret(flag, value)
+	user, password, ok := strings.Cut(string(login), ":")
+	if err == nil && !ok {
+		err = UsageError(fmt.Errorf("%s: it has no colon between USER and PASSWORD", flag))
+	}
+	return user, password, err
+}
+
 // readToken returns the token in the value of --token.
 func readToken(value string) (token string, err error) {
 	if token, err = ReadValue("--token", value); err == nil && (token == "" || strings.ContainsAny(token, ": \t\r\n")) {
@@ -48,7 +87,7 @@ func ReadValue(flag, value string) (string, error) {
 	if !ok {
 		return value, nil
 	}
-	value, err := textfile.ReadValue(name)
+	value, err := readAgain(name)
 	if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {
 		return "", fmt.Errorf("%s: %w", flag, err)
 	} else if err != nil {
@@ -60,7 +99,8 @@ func ReadValue(flag, value string) (string, error) {
 // rivals lists for each flag with a login the flags that replace it. Otherwise the superuser of a profile would join the
 // limited token on a command line.
 var rivals = map[string][]string{
-	"user": {"token", "auth", "sasl"}, "token": {"user", "auth", "sasl"}, "auth": {"user", "token"}, "sasl": {"user", "token"},
+	"user": {"token", "auth", "sasl"}, "token": {"user", "auth", "sasl"},
+	"auth": {"user", "token", "sasl"}, "sasl": {"user", "token"},
 }
 
 // unsettled returns those of some flags that the environment or the profile may still set.

@@ -2,7 +2,10 @@ package cli
 
 import (
 	"fmt"
+	"io/fs"
+	"os"
 	"strings"
+	"sync"
 
 	"github.com/grove-coordination/grove/sdk/textfile"
 )
@@ -24,4 +27,28 @@ func ReadSecret(flag, value string) ([]byte, error) {
 		return nil, UsageError(fmt.Errorf("%s: %s: the file has no USER:PASSWORD", flag, name))
 	}
 	return []byte(user + ":" + password), nil
+}
+
+// pipes keeps the values that were read from files such as /dev/stdin, which give them only once.
+var pipes sync.Map // from the name to a pipeValue
+
+type pipeValue struct {
+	file  fs.FileInfo
+	value string
+}
+
+// readAgain returns the only line that a file has now. For a pipe it returns the line that it has read first.
+func readAgain(name string) (string, error) {
+	file, err := os.Stat(name)
+	if err != nil || file.Mode().IsRegular() {
+		return textfile.ReadValue(name)
+	}
+	if kept, ok := pipes.Load(name); ok && os.SameFile(kept.(pipeValue).file, file) {
+		return kept.(pipeValue).value, nil
+	}
+	value, err := textfile.ReadValue(name)
+	if err == nil {
+		pipes.Store(name, pipeValue{file, value})
+	}
+	return value, err
 }

@@ -32,6 +32,8 @@ func (f *frontends) addZooKeeper(cfg *config.Config, opts frontendOptions) {
 			DataDir: cfg.DataDir, Admin: opts.ports.adminAddress(),
 			MinTimeout: cfg.Session.MinTimeout, MaxTimeout: cfg.Session.MaxTimeout,
 		},
+		Directory: directory{cfg, opts.ports, opts.pluginStates}.list,
+
 		Logger:  opts.log,
 		Metrics: opts.metrics.ZooKeeper,
 	}

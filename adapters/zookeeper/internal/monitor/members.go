@@ -21,6 +21,17 @@ type clusterReport struct {
 	Level    int            `json:"level,omitempty"`
 	Problem  string         `json:"problem,omitempty"`
 	Members  []MemberReport `json:"members"`
+
+	Listen    string     `json:"listen,omitempty"`
+	Directory *Directory `json:"directory,omitempty"`
+}
+
+// Directory describes the other ports of a server in the answer to memb.
+type Directory struct {
+	// URLs says where the ports http, nats and etcd listen, if the server has them. The URL of one that is not ready is "".
+	URLs map[string]string `json:"urls"`
+	// Authority is the certificate, in DER, that has signed the server's own. A client must not trust it unchecked.
+	Authority []byte `json:"authority,omitempty"`
 }
 
 // MemberReport describes a member in the answer to memb.
@@ -42,6 +53,10 @@ func (r *report) memb() {
 	answer := clusterReport{Node: r.status.NodeID, Instance: r.cfg.About.Instance, Level: r.levels.Cluster, Problem: r.status.Why, Members: []MemberReport{}}
 	if r.cfg.Words["conf"] {
 		answer.Admin = r.cfg.About.Admin
+		answer.Listen, _ = r.port.Listening()
+		if r.cfg.Directory != nil {
+			answer.Directory = new(r.cfg.Directory())
+		}
 	}
 	for _, s := range r.states {
 		m := MemberReport{ID: s.ID, Observer: s.Observer, Leads: s.Leads, LastIndex: s.LastIndex, Behind: s.Behind,

@@ -27,6 +27,7 @@ type Config struct {
 	MaxConnections int
 	MaxPerAddress  int
 	About          About
+	Directory      func() Directory // may be nil
 }
 
 // About has facts about the process. The answers leave out those that are zero.

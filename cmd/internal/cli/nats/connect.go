@@ -11,76 +11,104 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/cli/profile"
 )
 
-// target holds the URL of the NATS server, and the login for it.
-type target struct {
-	url, login string
-	urlFlag    *pflag.Flag
-}
+// target holds the values of --url and --login.
+type target struct{ url, login string }
 
 func (s *target) addFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&s.url, "url", nats.DefaultURL, "`URL` of the NATS server, or of several, separated by commas; in a profile: nats-url")
+	flags.StringVar(&s.url, "url", "", "`URL` of the NATS server, or of several, separated by commas; in a profile: nats-url; default: the server at --server says it")
 	flags.StringVar(&s.login, "login", "", "log in to the NATS server as `USER:PASSWORD`, in place of --user; @FILE reads both from a file; in a profile: nats-login")
-	s.urlFlag = flags.Lookup("url")
-	s.urlFlag.Annotations = map[string][]string{cli.ProfileKey: {cli.NATSURLKey}}
-	flags.Lookup("login").Annotations = map[string][]string{cli.ProfileKey: {cli.NATSLoginKey}}
 }
 
 // connect connects to a NATS server. If the server requires TLS, it uses the files of --tls-ca, --tls-cert and --tls-key.
 // These flags have no effect on a server without TLS.
-func connect(ctx context.Context, conn *cli.Connection, s target, options ...nats.Option) (*nats.Conn, error) {
-	config, err := conn.TLSConfig()
-	if err != nil {
-		return nil, err
-	}
-	options = append(options, nats.Timeout(conn.Timeout), func(o *nats.Options) error {
-		o.TLSConfig = config
-		return nil
-	})
-	login, err := s.loginOption(conn)
-	if err != nil {
-		return nil, err
-	}
-	options = append(options, login)
-	var nc *nats.Conn
-	if err := conn.AwaitStart(ctx, isDown, func() (err error) {
-		nc, err = nats.Connect(s.url, options...)
-		return err
-	}); err != nil {
-		if errors.Is(err, nats.ErrAuthorization) && s.login == "" && s.withholds(conn) {
-			err = fmt.Errorf("%w; the account of the profile or the environment is not sent to --url: add --login, --user or --token", err)
+func connect(ctx context.Context, conn *cli.Connection, s target, options ...nats.Option) (nc *nats.Conn, err error) {
+	starting := func(err error) bool { return isDown(err) || errors.Is(err, cli.ErrStarting) }
+	err = conn.AwaitStart(ctx, starting, func() error {
+		endpoint, err := s.endpoint(ctx, conn)
+		if err != nil {
+			return err
 		}
-		return nil, fmt.Errorf("connect to %s: %w", redactURLs(s.url), err)
+		nc, err = dial(endpoint, append(options, nats.Timeout(conn.Timeout)))
+		return err
+	})
+	if errors.Is(err, nats.ErrAuthorization) && s.withholds(conn) {
+		err = fmt.Errorf("%w; the account of the profile or the environment is not sent to --url: add --login, --user or --token", err)
 	}
-	return nc, nil
+	return nc, err
+}
+
+// endpoint returns the NATS server of --url, or else that of the cluster, with the login for it.
+func (s target) endpoint(ctx context.Context, conn *cli.Connection) (endpoint cli.Endpoint, err error) {
+	if s.url != "" {
+		endpoint, err = conn.EndpointAt(cli.PortNATS, strings.Split(s.url, ","))
+	} else {
+		endpoint, err = clusterEndpoint(ctx, conn)
+	}
+	if s.login != "" {
+		endpoint.Login = func() (string, string, error) { return cli.ReadLogin("--login", s.login) }
+	} else if s.withholds(conn) {
+		endpoint.Login = func() (string, string, error) { return "", "", nil }
+	}
+	return endpoint, err
+}
+
+// clusterEndpoint returns the NATS server of the cluster that the command addresses. It takes the default URL only if the
+// user has named no cluster, or one at the default address that cannot tell.
+func clusterEndpoint(ctx context.Context, conn *cli.Connection) (cli.Endpoint, error) {
+	if _, err := conn.TLSConfig(); err != nil {
+		return cli.Endpoint{}, err
+	}
+	endpoint, err := conn.Endpoint(ctx, cli.PortNATS)
+	switch {
+	case err == nil:
+		return endpoint, nil
+	case !conn.NamesServers(), conn.Servers == cli.DefaultServers && errors.Is(err, cli.ErrPortsUnknown):
+		return conn.EndpointAt(cli.PortNATS, []string{nats.DefaultURL})
+	}
+	return endpoint, fmt.Errorf("%w; name the NATS server with --url", err)
 }
 
 // withholds reports whether the user may not have meant its account for this server: the URL is on the command line, and
-// the login is not.
+// the login is not. The profile's login for NATS goes to every server.
 func (s target) withholds(conn *cli.Connection) bool {
-	return (conn.Inherited("user") || conn.Inherited("token")) && s.urlFlag.Changed && !conn.Inherited("url")
+	ownLogin := conn.Profile().Values[profile.NATSLogin] != "" && !conn.LoginOverrides(profile.NATSLogin)
+	return s.url != "" && s.login == "" && !ownLogin && (conn.Inherited("user") || conn.Inherited("token") || conn.Inherited("sasl"))
 }
 
-// loginOption returns the login of --login, or else that of --user or --token. One on the command line comes first.
-func (s target) loginOption(conn *cli.Connection) (nats.Option, error) {
-	user, account, err := conn.AccountLogin()
-	typed := account != "" && !conn.Inherited("user") && !conn.Inherited("token")
-	if s.login == "" || typed && conn.Inherited("login") {
-		if s.withholds(conn) {
-			return nats.Token(""), nil
-		}
-		if user == "" {
-			return nats.Token(account), err
-		}
-		return nats.UserInfo(user, account), err
+// dial connects to an endpoint. The client reads the login again at each reconnection, and keeps the last one if that fails.
+func dial(endpoint cli.Endpoint, options []nats.Option) (*nats.Conn, error) {
+	user, secret, err := endpoint.Login()
+	if err != nil {
+		return nil, err
 	}
-	secret, err := cli.ReadSecret("--login", s.login)
-	name, password, ok := strings.Cut(string(secret), ":")
-	if err == nil && !ok && len(secret) > 0 {
-		err = cli.UsageError(errors.New("--login: it has no colon between USER and PASSWORD"))
+	renew := func() (string, string) { // the client calls it with its mutex held
+		if nextUser, nextSecret, err := endpoint.Login(); err == nil {
+			user, secret = nextUser, nextSecret
+		}
+		return user, secret
 	}
-	return nats.UserInfo(name, password), err
+	servers := strings.Join(endpoint.URLs, ",")
+	conn, err := nats.Connect(servers, append(options, func(o *nats.Options) error {
+		o.TLSConfig = endpoint.TLS
+		switch {
+		case strings.Contains(servers, "@"): // the login in a URL comes first
+		case user != "":
+			o.UserInfo = renew
+		case secret != "":
+			o.TokenHandler = func() string {
+				_, token := renew()
+				return token
+			}
+		}
+		return nil
+	})...)
+	if err != nil {
+		return nil, fmt.Errorf("connect to %s: %w", redactURLs(servers), err)
+	}
+	return conn, nil
 }
 
 // isDown reports whether no NATS server runs, or one has stopped while the client connected.

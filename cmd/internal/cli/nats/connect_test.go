@@ -37,6 +37,7 @@ func TestTypedURLGetsOnlyATypedLogin(t *testing.T) {
 		{"nats-login: ann:secret", "", url, true},
 		{"", "ann:secret", url, false},
 		{"nats-login: ben:other", "", url + " --user ann:secret", true},
+		{"nats-login: ben:other", "ann:secret", "", true},
 		{"user: ben:other", "", url + " --login ann:secret", true},
 	} {
 		t.Setenv("GROVE_USER", test.variable)

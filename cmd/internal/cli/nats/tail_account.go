@@ -24,7 +24,7 @@ const (
 
 // hasAccount reports whether the embedded server has let a client in with an account, and not as a user of its settings.
 func (t *tail) hasAccount(ctx context.Context, conn *nats.Conn) (bool, error) {
-	if conn.Opts.User == "" && conn.Opts.Token == "" && !strings.Contains(t.url, "@") {
+	if conn.Opts.UserInfo == nil && conn.Opts.TokenHandler == nil && !strings.Contains(strings.Join(conn.Opts.Servers, ","), "@") {
 		return false, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, t.conn.Timeout)
