@@ -4,7 +4,7 @@
 # The longest parts come first, so that no row has to wait long for the other.
 short_tier=(race tests manual simulation last-release whole-soak lint short-oracle etcd-oracle builds)
 long_tier=(race tests whole-soak-long etcd upgrade etcd-robust kubernetes suites applications fuzz long-race long-tests measurements install oracle migration
-  lint console guests simulation manual nats-stories subscribers arm64 clients keeper nats frontends soak model builds powercut registry)
+  lint console guests simulation planted manual nats-stories subscribers arm64 clients keeper nats frontends soak model builds powercut registry)
 export short_tier long_tier
 
 # once COMMAND...: runs a command that gets no second attempt.
@@ -125,6 +125,7 @@ part_manual() { once .ci/manual; }
 part_measurements() { once .ci/manual .ci/manual.d/measurements.md; }
 part_model() { once .ci/model; }
 part_nats() { once .ci/nats; }
+part_planted() { once .ci/gotest -count=1 -timeout 25m -tags planted -run '^Test(Planted|Story|Patched)BugsAreFound$' -v ./core/coretest; }
 part_powercut() { once .ci/powercut; }
 part_registry() {
   once .ci/packages docker-registry
