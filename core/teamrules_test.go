@@ -104,18 +104,13 @@ func TestRulesWhenASpaceComesAndGoes(t *testing.T) {
 	})
 }
 
-func TestRuleOutlastsItsAuthorsTokenButNotItsRole(t *testing.T) {
+func TestRuleSeesTheAccountButNotTheToken(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		w := openTeams(t)
 		w.as("ruby").must(celRule("red:r", "/apps/red/**", `caller == ["sasl:ruby"] || caller == ["sasl:ada", "super"]`))
 		w.do(access.Request{Do: access.RevokeToken, Name: w.do(access.Request{Do: access.ListTokens, Name: "ruby"}).Tokens[0].ID})
 		w.as("ruby").must(create("/apps/red/a", "x"))
-		ada := w.as("ada")
-		ada.must(set("/apps/red/a", "y"))
-		w.do(access.Request{Do: access.ChangeAccount, Name: "ruby", RemoveRoles: []string{"red.owner"}})
-		if why := ada.gets(sdk.CodeBadArguments, set("/apps/red/a", "z")); !strings.Contains(why, "its author may not read") {
-			t.Errorf("the reason is %q", why)
-		}
+		w.as("ada").must(set("/apps/red/a", "y"))
 	})
 }
 
@@ -183,7 +178,7 @@ func TestReasonsKeepTheDataOfASpaceInIt(t *testing.T) {
 			shared := strings.Replace(module, "red:", "", 1)
 			w.root.must(multiOf(deleteOf(shared+"/0000"), deleteOf(shared)))
 		}
-		for account, want := range map[string]int{"nora": 0, "bill": 0, "olga": 0, "ruby": 2, "ada": 2} {
+		for account, want := range map[string]int{"nora": 0, "bill": 0, "olga": 0, "ruby": 1, "ada": 2} {
 			if list := fmt.Sprint(w.node.DenialsFor(w.login(account))); strings.Count(list, "secret") != want {
 				t.Errorf("%s sees %s", account, list)
 			}

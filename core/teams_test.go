@@ -28,7 +28,11 @@ type teams struct {
 func openTeams(t *testing.T) *teams { return openTeamsWith(t, new(wordEngine)) }
 
 func openTeamsWith(t *testing.T, engine sdk.Engine) *teams {
-	w := &teams{t: t, node: openNode(t, Config{ID: "n1", Engine: engine})}
+	return openTeamsOn(t, Config{ID: "n1", Engine: engine})
+}
+
+func openTeamsOn(t *testing.T, cfg Config) *teams {
+	w := &teams{t: t, node: openNode(t, cfg)}
 	awaitLevel(t, w.node)
 	w.root = openClient(t, w.node, sdk.Login{Identities: []sdk.Identity{sdk.Super}})
 	w.do(access.Request{Do: access.AddRole, Name: "rulers", Rights: []access.Right{access.RightRules}})

@@ -99,7 +99,7 @@ func addGlob(globs []sdk.Glob, word, text string) ([]sdk.Glob, error) {
 func (g Grant) login(who, proved []sdk.Identity) error {
 	for _, id := range who {
 		if id != sdk.Anyone && !g.mayBe(id) && !slices.Contains(proved, id) {
-			return fmt.Errorf("identity %s:%s is not granted to this plugin: %w", id.Scheme, id.ID, sdk.CodeNoAuth)
+			return fmt.Errorf("identity %s:%s is not granted to this plugin: %w", id.Scheme, id.Shown().ID, sdk.CodeNoAuth)
 		}
 	}
 	return nil

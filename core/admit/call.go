@@ -40,6 +40,7 @@ func (c *call) run(ctx context.Context) error {
 	if err := c.prepare(); err != nil {
 		return err
 	}
+	c.hideHashes()
 	// A write that on_error would accept unchecked does not wait for its turn: a client could flood the queue on purpose.
 	wait, err := c.rule.breaker.turn(c.session, time.Now())
 	if err == nil && wait > 0 {

@@ -156,7 +156,12 @@ func (set *ruleset) user(path string) *active {
 func (d *Door) refuse(session int64, who []sdk.Identity, op *sdk.Op, at int, why error) *sdk.Rejection {
 	_, name := sdk.SplitPath(op.Path)
 	record := newRecord(name, session, who, op, "", why.Error())
-	record.Version, _ = d.Version()
+	set := d.rules.Load()
+	record.Version, record.Subject = set.version, set.scopes[set.owner(op.Path)].path
+	if parent(op.Path) == history.PoliciesRoot {
+		subject, _ := history.Path(name) // "" if the name is no path
+		record.Subject = excerpt(subject)
+	}
 	d.deny(record)
 	return &sdk.Rejection{Op: at, Code: sdk.CodeBadArguments, Reason: excerpt(why.Error()), Private: true}
 }

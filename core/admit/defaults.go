@@ -78,7 +78,7 @@ func (c *call) checkAuthorWrites(filled *sdk.Op, places []int) (err error) {
 	t.eachACL(filled, places, func(i int, acl []sdk.ACL) {
 		var byRoles, anyACL bool
 		c.door.roles.ViewAccounts(func(t *accounts.Table) {
-			byRoles, anyACL = t.Fills(&author.Author, tree.TargetOf(part(filled, places[i])))
+			byRoles, anyACL = author.Fills(t, tree.TargetOf(part(filled, places[i])))
 		})
 		if err == nil && !anyACL && (!byRoles || !tree.Permits(acl, author.Who, sdk.PermWrite)) {
 			err = c.refusalAt(places[i], "the rule cannot fill in defaults, because its author may not write the node: install it with a login that may")

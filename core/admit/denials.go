@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
+	"github.com/grove-coordination/grove/core/internal/public"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // keepDenials is how many refusals a node remembers.
@@ -36,6 +38,7 @@ type Record struct {
 	Secret bool           // there were too many of them to keep
 
 	Paths   []string // on which a reader of the reason needs a role, if they are in a space
+	Subject string   // for a refused rule, module or policy: the space or the subtree that it is about, or ""
 	Version int64    // of the rules; removing a space changes it
 }
 
@@ -63,7 +66,7 @@ func newRecord(validator string, session int64, who []sdk.Identity, op *sdk.Op, 
 		Mark: mark, Writer: logins(who),
 		Denial: sdk.Denial{
 			Time: time.Now().UnixMilli(), Validator: excerpt(validator), Path: excerpt(op.Path),
-			Op: op.Kind.String(), Session: session, Who: shown(who), Reason: excerpt(mark + reason),
+			Op: op.Kind.String(), Session: session, Who: public.Identities(stable(who)), Reason: excerpt(mark + reason),
 		},
 	}
 }
@@ -110,16 +113,6 @@ func excerpt(text string) string {
 	return strings.ToValidUTF8(text[:maxExcerpt], "") + "…"
 }
 
-// shown is what a denial tells of who wrote.
-func shown(who []sdk.Identity) []sdk.Identity {
-	who = stable(who)
-	list := make([]sdk.Identity, len(who))
-	for i, identity := range who {
-		list[i] = identity.Shown()
-	}
-	return list
-}
-
 // logins returns the identities that stand for one user. An address can stand for many.
 func logins(who []sdk.Identity) []sdk.Identity {
 	return slices.DeleteFunc(slices.Clone(stable(who)), func(id sdk.Identity) bool { return id.Scheme == "ip" || id == sdk.Anyone })
@@ -136,23 +129,47 @@ func (d *Door) Records() []Record {
 func (d *Door) Denials() []sdk.Denial { return d.Show(d.Records(), []sdk.Identity{sdk.Super}) }
 
 // Show returns the denials of records, without the reasons that a client with these identities may not see. It leaves out
-// the denials at paths that its roles do not let it read.
+// the denials at paths that its roles do not let it read. Outside the spaces of a cluster that has some, a team sees only
+// its own writes, and only operators learn who else wrote.
 func (d *Door) Show(records []Record, who []sdk.Identity) []sdk.Denial {
 	list := make([]sdk.Denial, 0, len(records))
 	for i := range records {
 		r := &records[i]
-		var listed, quoted bool
+		var listed, quoted, foreign bool
 		d.roles.ViewAccounts(func(t *accounts.Table) {
-			listed, quoted = r.openTo(t, who, r.Denial.Path), r.openTo(t, who, r.Paths...)
+			foreign = r.foreignTo(t, who)
+			listed = r.openTo(t, who, r.Denial.Path) && r.subjectOpenTo(t, who) && !(foreign && accounts.InTeam(t, who))
+			quoted = r.openTo(t, who, r.Paths...)
 		})
 		if !listed {
 			continue
 		}
-		if list = append(list, r.Denial); !quoted || !d.maySee(r, who) {
-			list[len(list)-1].Reason = r.Mark + hiddenReason
+		denial := r.Denial
+		if !quoted || !d.maySee(r, who) {
+			denial.Reason = r.Mark + hiddenReason
 		}
+		if foreign {
+			denial.Who = []sdk.Identity{}
+		}
+		list = append(list, denial)
 	}
 	return list
+}
+
+// foreignTo reports whether a cluster with spaces has refused the write of another client outside them, and this one is no
+// operator.
+func (r *Record) foreignTo(t *accounts.Table, who []sdk.Identity) bool {
+	return t.HasSpaces() && readsAll(t, nil, []string{r.Denial.Path}) && !r.writtenBy(who) && !t.HasRight(who, access.RightRules)
+}
+
+// subjectOpenTo reports false for the settings of a space that is gone, which a later space of its name must not inherit.
+func (r *Record) subjectOpenTo(t *accounts.Table, who []sdk.Identity) bool {
+	return r.Subject == "" || sdk.IsSuper(who) || !t.WasInSpace(r.Subject, r.Version+1)
+}
+
+// writtenBy reports whether a client has all logins of the writer.
+func (r *Record) writtenBy(who []sdk.Identity) bool {
+	return len(r.Writer) > 0 && !slices.ContainsFunc(r.Writer, func(id sdk.Identity) bool { return !slices.Contains(who, id) })
 }
 
 // openTo reports whether roles let a client read some paths of the record, and none was in a space that is gone.
@@ -163,7 +180,7 @@ func (r *Record) openTo(t *accounts.Table, who []sdk.Identity, paths ...string) 
 
 // maySee reports whether a client made the write, or may read its nodes as they were then and its node as it is now.
 func (d *Door) maySee(r *Record, who []sdk.Identity) bool {
-	if sdk.IsSuper(who) || len(r.Writer) > 0 && !slices.ContainsFunc(r.Writer, func(id sdk.Identity) bool { return !slices.Contains(who, id) }) {
+	if sdk.IsSuper(who) || r.writtenBy(who) {
 		return true
 	}
 	_, now := d.nodes.GetWithACL(r.Denial.Path)

@@ -67,10 +67,11 @@ type active struct {
 	*loading
 	loadedAs string     // its key in Door.loaded; "" for a node that is no rule
 	zxid     int64      // of its node
-	author   fsm.Author // the rule sees only what the author may read
+	author   fsm.Author // the rule sees only what the author could read
 	counts   counters
 	breaker  *breaker
 	weakness func() (text string, strict bool) // see Rule.firstWeakness
+	hashes   func() map[string]bool            // see Rule.namedHashes
 }
 
 // reader is a validator that says itself what it must see besides the write: none, old or tree.

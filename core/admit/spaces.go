@@ -85,8 +85,8 @@ func (s *sight) allows(path string, acl []sdk.ACL) bool {
 	space := s.set.spaces.of(path)
 	var sees accounts.Sight
 	s.roles.ViewAccounts(func(t *accounts.Table) {
-		if sees = t.Sees(&s.author.Author, path, false); sees == accounts.SeesNothing && slices.Contains(s.set.touched(s.write, nil), space) {
-			sees = t.Sees(&s.author.Author, path, true)
+		if sees = s.author.Sees(t, path, false); sees == accounts.SeesNothing && slices.Contains(s.set.touched(s.write, nil), space) {
+			sees = s.author.Sees(t, path, true)
 		}
 	})
 	return sees == accounts.SeesAll || sees == accounts.SeesByACL && mayRead(s.author.Who, acl) || sees == accounts.SeesPublic && mayRead(nil, acl)

@@ -12,7 +12,7 @@ import (
 // ruleNode is the node of a rule.
 type ruleNode struct {
 	data []byte
-	zxid int64 // of its last change
+	zxid int64 // of its last change, or that of its author
 }
 
 // Update puts the rules of a version into force: rules maps names to the contents of their nodes. Validators that are
@@ -40,7 +40,8 @@ func (d *Door) UpdateFrom(s *fsm.State) {
 	nodes, spaces := make(map[string]ruleNode), spacePaths{}
 	for _, name := range s.Tree.Children(RulesRoot) {
 		data, _, stat, _ := s.Tree.Get(sdk.JoinPath(RulesRoot, name))
-		nodes[name] = ruleNode{data, stat.Mzxid}
+		author, _ := s.Tree.Stat(sdk.JoinPath(fsm.AuthorsRoot, name))
+		nodes[name] = ruleNode{data, max(stat.Mzxid, author.Mzxid)}
 	}
 	for _, space := range s.Accounts.Spaces() {
 		spaces[space.Path] = space.Name
@@ -96,7 +97,7 @@ func (d *Door) activate(set *ruleset, name string, node ruleNode, author fsm.Aut
 		}
 	}
 	set.place(rule, author.Operator)
-	r := &active{Rule: rule, zxid: node.zxid, author: author, breaker: new(breaker), weakness: rule.firstWeakness()}
+	r := &active{Rule: rule, zxid: node.zxid, author: author, breaker: new(breaker), weakness: rule.firstWeakness(), hashes: rule.namedHashes()}
 	if err != nil {
 		r.loading = broken(err)
 	} else {

@@ -3,6 +3,7 @@ package history
 import (
 	"slices"
 
+	"github.com/grove-coordination/grove/core/internal/public"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -82,7 +83,7 @@ func (r *recording) note(l *ledger, e *tree.Effect) {
 	if r.prepare(l, above, may) && e.Kind != sdk.Created && l.Keep > 1 {
 		r.put(l, above, may, beforeEntry(&e.Before))
 	}
-	r.put(l, above, may, newEntry(r.at, r.by, &e.Change))
+	r.put(l, above, may, newEntry(r.at, r.writer(), &e.Change))
 	r.shorten(l, above)
 }
 
@@ -183,4 +184,13 @@ func (r *recording) remove(l *ledger, path string) {
 	if stat, ok := r.tree.Stat(above); ok && stat.NumChildren == 0 {
 		r.write(sdk.Op{Kind: sdk.OpDelete, Path: above, Version: sdk.AnyVersion})
 	}
+}
+
+// writer returns the client of the transaction as an entry may name it.
+func (r *recording) writer() tree.Actor {
+	by := r.by
+	if r.Discreet {
+		by.Identities = public.Identities(by.Identities)
+	}
+	return by
 }

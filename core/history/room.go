@@ -22,7 +22,7 @@ type room struct {
 // measureRoom returns half of the room that the tree had below the ceiling, plus half of the data that was deleted.
 func (r *recording) measureRoom() room {
 	measured := room{known: true, bytes: math.MaxInt64, head: headCost}
-	for _, user := range Writer(r.by).Users {
+	for _, user := range Writer(r.writer()).Users {
 		measured.head += int64(len(user))
 	}
 	t, ok := r.tree.(*tree.Tree)

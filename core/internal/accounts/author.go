@@ -1,19 +1,29 @@
 package accounts
 
 import (
+	"cmp"
+	"iter"
 	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
-// Author describes the logins with which a client has written a rule. It names no credential, so it outlasts passwords and
-// tokens. The zero value is a client without an account.
+// Author describes the rights with which a client has written a rule. It names no credential. The zero value is a client
+// without an account.
 type Author struct {
 	Operator bool           `json:"operator,omitempty"` // it had the right rules
 	Accounts []string       `json:"accounts,omitempty"`
 	Roles    []string       `json:"roles,omitempty"`  // of a provider's user, who has no account that could be asked later
 	Limits   []access.Limit `json:"limits,omitempty"` // of its tokens
+
+	// From feature level 5 on, the rule has a copy of what the roles granted, so no later change of them concerns it.
+	Fixed  bool           `json:"fixed,omitempty"`
+	Admin  bool           `json:"admin,omitempty"`
+	Grants []access.Grant `json:"grants,omitempty"`
+
+	Space   string `json:"-"` // the path of the rule's space, or ""
+	Written int64  `json:"-"` // the time at which the client wrote the rule
 }
 
 // AuthorOf describes a client. It reports false if the client has no account, or if the configuration makes it a superuser.
@@ -32,6 +42,102 @@ func (t *Table) AuthorOf(who []sdk.Identity) (a Author, ok bool) {
 	return a, ok && !slices.Contains(who, sdk.Super)
 }
 
+// presentRoles returns the roles of an author that is not fixed. It leaves out an account that has taken the author's name,
+// and the roles of an author that cannot have had more than its space: no operator, and no administrator with a limit.
+func (a *Author) presentRoles(t *Table) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		if !a.Operator && len(a.Limits) == 0 {
+			return
+		}
+		for _, role := range a.Roles {
+			if !yield(role) {
+				return
+			}
+		}
+		for _, name := range a.Accounts {
+			account := t.accounts[name]
+			for i := 0; account != nil && account.Created <= a.Written && i < len(account.Roles); i++ {
+				if !yield(account.Roles[i]) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// owns reports whether the author was an owner of the rule's space. Besides operators, nobody else can write such a rule.
+func (a *Author) owns() bool { return a.Space != "" && !a.Operator }
+
+// rightsAt returns whether the author counts as an administrator, and what its roles grant at a path.
+func (a *Author) rightsAt(t *Table, path string) (admin bool, granted sdk.Perm) {
+	if a.Fixed {
+		return a.Admin, grantedBy(a.Grants, path)
+	}
+	if a.owns() && sdk.Below(path, a.Space) {
+		granted = sdk.PermAll
+	}
+	for name := range a.presentRoles(t) {
+		admin = admin || name == access.AdminRole
+		if role := t.roles[name]; role != nil {
+			granted |= grantedBy(role.Grants, path)
+		}
+	}
+	return admin, granted
+}
+
+// Fix copies what the author's roles grant now. Its team can read the record of a space's rule, so that keeps no path
+// of another space.
+func (a *Author) Fix(t *Table) {
+	if a.Fixed {
+		return
+	}
+	var grants []access.Grant
+	if a.owns() {
+		grants = []access.Grant{{Path: a.Space, Perms: access.Perms(sdk.PermAll)}}
+	}
+	for name := range a.presentRoles(t) {
+		a.Admin = a.Admin || name == access.AdminRole
+		if role := t.roles[name]; role != nil {
+			grants = append(grants, role.Grants...)
+		}
+	}
+	if !a.Admin {
+		a.Grants = a.needed(grants)
+	}
+	a.Limits = slices.Clone(a.Limits)
+	for i := range a.Limits {
+		a.Limits[i].Grants = a.needed(a.Limits[i].Grants)
+	}
+	a.Fixed, a.Roles = true, nil
+}
+
+// needed returns the grants to read and write that concern the rule, in a fixed order and with each path once.
+func (a *Author) needed(all []access.Grant) (grants []access.Grant) {
+	byPath := make(map[string]access.Perms)
+	for _, g := range all {
+		if a.Space == "" || sdk.Below(g.Path, a.Space) || sdk.Below(a.Space, g.Path) {
+			byPath[g.Path] |= g.Perms & access.Perms(sdk.PermRead|sdk.PermWrite)
+		}
+	}
+	for path, perms := range byPath {
+		if perms != 0 {
+			grants = append(grants, access.Grant{Path: path, Perms: perms})
+		}
+	}
+	slices.SortFunc(grants, func(x, y access.Grant) int { return cmp.Compare(x.Path, y.Path) })
+	return grants
+}
+
+// LeaveSpace drops the grants in a space that was removed, as the roles do. A later space at that path is another team's.
+func (a *Author) LeaveSpace(root string) {
+	a.Grants = slices.DeleteFunc(a.Grants, func(g access.Grant) bool { return sdk.Below(g.Path, root) })
+}
+
+// limitDenies reports whether the limit of one of the author's tokens lacks a permission at a path.
+func (a *Author) limitDenies(path string, perm sdk.Perm) bool {
+	return slices.ContainsFunc(a.Limits, func(l access.Limit) bool { return grantedBy(l.Grants, path)&perm == 0 })
+}
+
 // Sight says what a rule sees of a node.
 type Sight int
 
@@ -43,27 +149,11 @@ const (
 	SeesAll           // the node, whatever its ACL says
 )
 
-// Sees returns what the present roles of an author let its rule see at a path. The right rules includes the nodes that are
-// near a write, which means in a space that the write changes.
-func (t *Table) Sees(a *Author, path string, near bool) Sight {
-	admin, operator, granted := false, false, false
-	count := func(roles []string) {
-		for _, name := range roles {
-			admin = admin || name == access.AdminRole
-			if role := t.roles[name]; role != nil {
-				operator = operator || slices.Contains(role.Rights, access.RightRules)
-				granted = granted || grantedBy(role.Grants, path)&sdk.PermRead != 0
-			}
-		}
-	}
-	count(a.Roles)
-	for _, name := range a.Accounts {
-		if account := t.accounts[name]; account != nil {
-			count(account.Roles)
-		}
-	}
-	limited := slices.ContainsFunc(a.Limits, func(l access.Limit) bool { return grantedBy(l.Grants, path)&sdk.PermRead == 0 })
-	inSpace := t.SpaceOf(path) != nil
+// Sees returns what the author's rule sees at a path. The right rules includes the nodes that are near a write, which means
+// in a space that the write changes.
+func (a *Author) Sees(t *Table, path string, near bool) Sight {
+	admin, granted := a.rightsAt(t, path)
+	limited, inSpace := a.limitDenies(path, sdk.PermRead), t.SpaceOf(path) != nil
 	switch {
 	case admin && !limited:
 		return SeesAll
@@ -71,7 +161,7 @@ func (t *Table) Sees(a *Author, path string, near bool) Sight {
 		if most, _ := t.Rights(nil, path); most&sdk.PermRead == 0 {
 			return SeesNothing
 		}
-	case inSpace && (granted && !limited || near && a.Operator && (operator || admin)):
+	case inSpace && (granted&sdk.PermRead != 0 && !limited || near && a.Operator):
 		return SeesByACL
 	case inSpace:
 		return SeesNothing
@@ -82,21 +172,14 @@ func (t *Table) Sees(a *Author, path string, near bool) Sight {
 	return SeesByACL
 }
 
-// Fills reports whether the present roles of an author let its rule write data at a path, and whether they do so whatever
-// the node's ACL says.
-func (t *Table) Fills(a *Author, path string) (may, anyACL bool) {
-	grants := func(grants []access.Grant) bool { return grantedBy(grants, path)&sdk.PermWrite != 0 }
-	if slices.ContainsFunc(a.Limits, func(l access.Limit) bool { return !grants(l.Grants) }) {
+// Fills reports whether the author's rule may write data at a path, and whether it may whatever the node's ACL says.
+func (a *Author) Fills(t *Table, path string) (may, anyACL bool) {
+	if a.limitDenies(path, sdk.PermWrite) {
 		return false, false
 	}
-	roles := slices.Clip(a.Roles)
-	for _, name := range a.Accounts {
-		if account := t.accounts[name]; account != nil {
-			roles = append(roles, account.Roles...)
-		}
-	}
-	if slices.Contains(roles, access.AdminRole) {
-		return true, true
-	}
-	return t.SpaceOf(path) == nil || slices.ContainsFunc(roles, func(name string) bool { return t.roles[name] != nil && grants(t.roles[name].Grants) }), false
+	admin, granted := a.rightsAt(t, path)
+	return admin || t.SpaceOf(path) == nil || granted&sdk.PermWrite != 0, admin
 }
+
+// InTeam reports whether a client has a role in a space.
+func InTeam(t *Table, who []sdk.Identity) bool { return t.inTeam(who) }

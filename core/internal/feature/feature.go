@@ -60,6 +60,8 @@ const (
 const (
 	SuspendedCredentials Feature = 5 // the wall clock suspends tokens and old passwords, and the steady clock deletes them
 	RestoredRevisions    Feature = 5 // the first entry after a restore moves the revisions to the clock
+	RuleRights           Feature = 5 // a rule keeps a copy of its author's rights
+	SecretNames          Feature = 5 // the history omits a name of the scheme digest that is a secret
 	HistoryRoom          Feature = 5 // deletes add only the history that fits, and the leader trims the history
 )
 

@@ -1,7 +1,9 @@
 package fsm
 
 import (
+	"bytes"
 	"encoding/json"
+	"math"
 	"slices"
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
@@ -29,7 +31,7 @@ type Author struct {
 
 // Author returns the author of a rule.
 func (s *State) Author(rule string) Author {
-	data, acl, _, known := s.Tree.Get(sdk.JoinPath(AuthorsRoot, rule))
+	data, acl, stat, known := s.Tree.Get(sdk.JoinPath(AuthorsRoot, rule))
 	if !known || string(data) == superAuthor {
 		return Author{accounts.Author{Operator: true}, []sdk.Identity{sdk.Super}, known}
 	}
@@ -38,7 +40,48 @@ func (s *State) Author(rule string) Author {
 		a.Who[i] = acl[i].Identity
 	}
 	_ = json.Unmarshal(data, &a.Author) // a client without an account leaves no data
+	a.Space, a.Written = s.spaceOfRule(rule), stat.Ctime
 	return a
+}
+
+// spaceOfRule returns the path of the space to which a rule belongs, or "".
+func (s *State) spaceOfRule(rule string) string {
+	if space := s.Accounts.SpaceOfSetting(sdk.JoinPath(RulesRoot, rule)); space != nil {
+		return space.Path
+	}
+	return ""
+}
+
+// fixAuthors gives the rules of release 0.4.0 a copy of their authors' rights, when the feature level allows that.
+func (m *Machine) fixAuthors() {
+	if m.Migration.Follows() { // the ensemble gives out the zxids, and has no accounts
+		return
+	}
+	effects := m.editAuthors(m.nextStamp(), func(a *accounts.Author) { a.Fix(m.Accounts) }, m.effects[:0])
+	if len(effects) > 0 {
+		m.publishNext(effects, nil)
+		m.newRules(nil)
+	}
+}
+
+// editAuthors changes the authors that have an account, and appends the effects. It does nothing below feature level 5.
+func (m *Machine) editAuthors(at tree.Stamp, edit func(*accounts.Author), effects []tree.Effect) []tree.Effect {
+	if !m.Level.Has(feature.RuleRights) {
+		return effects
+	}
+	for _, rule := range m.Tree.Children(AuthorsRoot) {
+		path := sdk.JoinPath(AuthorsRoot, rule)
+		old, _, _, _ := m.Tree.Get(path)
+		if len(old) == 0 || string(old) == superAuthor {
+			continue
+		}
+		author := m.Author(rule).Author
+		edit(&author)
+		if data, _ := json.Marshal(author); !bytes.Equal(data, old) { // texts cannot fail
+			_, _, effects = m.Tree.Write(at, superuser, &sdk.Op{Kind: sdk.OpSetData, Path: path, Data: data, Version: sdk.AnyVersion}, effects)
+		}
+	}
+	return effects
 }
 
 // recordAuthors updates the authors of the rules that a write has changed, and appends the effects of that.
@@ -76,6 +119,10 @@ func (m *Machine) recordAuthor(rule string, who []sdk.Identity, effects []tree.E
 	write(sdk.Op{Kind: sdk.OpCreate, Path: AuthorsRoot, ACL: []sdk.ACL{readableByAll}})
 	var data []byte
 	if author, ok := m.Accounts.AuthorOf(who); ok {
+		if m.Level.Has(feature.RuleRights) {
+			author.Space, author.Written = m.spaceOfRule(rule), math.MaxInt64 // its accounts exist, whatever the clock says
+			author.Fix(m.Accounts)
+		}
 		data, _ = json.Marshal(author) // texts cannot fail
 	} else if sdk.IsSuper(who) {
 		write(sdk.Op{Kind: sdk.OpCreate, Path: path, Data: []byte(superAuthor), ACL: []sdk.ACL{readableByAll}})

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/core/history"
+	"github.com/grove-coordination/grove/core/internal/public"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -30,6 +31,7 @@ func (m *Machine) newDetails(by tree.Actor) details {
 	if !m.feedLimits.Details {
 		return details{}
 	}
+	by.Identities = public.Identities(by.Identities)
 	writer := history.Writer(by)
 	writer.Address = strings.Clone(writer.Address) // the feed must not keep the log entry alive
 	return details{writer: new(writer), room: maxPrevious}

@@ -60,6 +60,7 @@ func (m *Machine) adoptLevel() {
 		tree.CountEverything(m.Tree)
 	}
 	m.history.Frugal, m.history.Ceiling = m.Level.Has(feature.HistoryRoom), m.HistoryCeiling
+	m.history.Discreet = m.Level.Has(feature.SecretNames)
 	m.history.Load(m.Tree)
 }
 
@@ -154,6 +155,7 @@ func (m *Machine) applyRaise(level feature.Level) {
 	if m.Roster.SetLevel(uint64(level)) {
 		m.writeMemberList()
 	}
+	m.fixAuthors()
 	m.notify(LevelRaised, nil)
 }
 

@@ -46,7 +46,8 @@ func (m *Machine) dropSettings(by tree.Actor, space *access.Space) {
 		op := sdk.Op{Kind: sdk.OpSetACL, Path: path, ACL: []sdk.ACL{readableByAll}, Version: sdk.AnyVersion}
 		_, _, effects = m.Tree.Write(m.stamp(), superuser, &op, effects)
 	}
-	m.publish(by, m.recordAuthors(by.Identities, effects))
+	effects = m.recordAuthors(by.Identities, effects)
+	m.publish(by, m.editAuthors(m.stamp(), func(a *accounts.Author) { a.LeaveSpace(space.Path) }, effects))
 	m.broadcast(m.Time, 0, details{}, m.history.Seal(m.Tree, m.stamp(), func(path string) bool {
 		prefix := "/" + space.Name + accounts.SpaceMark
 		return sdk.Below(path, space.Path) || strings.HasPrefix(path, RulesRoot+prefix) || strings.HasPrefix(path, ModuleRoot+prefix)

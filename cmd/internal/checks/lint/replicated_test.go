@@ -16,7 +16,7 @@ import (
 var replicated = []string{
 	"sdk", "core/feed", "core/history", "core/internal/feature", "core/internal/footprint", "core/internal/fsm",
 	"core/internal/sessiontable", "core/internal/accounts", "core/internal/keys", "core/internal/leap", "core/internal/varint",
-	"core/replica/batch", "core/roster", "core/tree", "core/txn",
+	"core/replica/batch", "core/roster", "core/tree", "core/txn", "core/internal/public",
 }
 
 // harmless lists what these packages may use of the impure ones: none of it reads a clock or touches the network.
@@ -33,7 +33,7 @@ func impurities(file *ast.File) (found []string) {
 	for _, spec := range file.Imports {
 		name, _ := strconv.Unquote(spec.Path.Value)
 		switch target, ours := room(name); {
-		case ours && slices.Contains(replicated, target), target == "sdk/access" && spec.Name == nil:
+		case ours && slices.Contains(replicated, target), (target == "sdk/access" || target == "sdk/digest") && spec.Name == nil:
 		case target == "sdk/history" && spec.Name == nil:
 			imported = append(imported, "history")
 		case ours || !standard(name) || spec.Name != nil:

@@ -13,6 +13,7 @@ import (
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/digest"
 )
 
@@ -85,7 +86,7 @@ func (n namer) claim(id sdk.Identity) string {
 		sum := hmac.New(sha256.New, []byte(n.key))
 		sum.Write([]byte(id.ID))
 		tag = fmt.Sprintf("#%x", sum.Sum(nil)[:8])
-		if n.algorithm.Identity([]byte(shown.ID)) == id { // the credential had no colon, so the name is all of the secret
+		if n.algorithm.Identity([]byte(shown.ID)) == id || access.IsToken(shown.ID) { // without a colon, the name is all of the secret
 			shown.ID = ""
 		}
 	}

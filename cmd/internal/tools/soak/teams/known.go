@@ -10,6 +10,5 @@ const (
 // Known lists the checks whose failures the summary shows, and which do not fail a run. The list only becomes shorter.
 var Known = []Check{
 	RemovedSpace,    // issue 63: etcd's earlier revisions show the values of a removed space
-	RemovedAuthor,   // issue 63: a rule refuses valid writes when its author is removed
 	DurableConsumer, // issue 64: a durable consumer of a space stays empty
 }
