@@ -84,6 +84,9 @@ auth:
   # Identities that may do everything, as scheme:id, for example [digest:super:xQJmxLMiHGwaqBvst5y6rkB6HQs=]. The hash is
   # that of user and password: printf %s super:admin | openssl dgst -sha1 -binary | base64. Also x509:SUBJECT, sasl:USER.
   super: []
+  # Identities that see the names of all spaces and their rules at listen.admin, as superusers do, for example
+  # [x509:CN=prometheus]. Also sasl:USER, and world:anyone for every client of that port.
+  monitors: []
   # File with USER:PASSWORD of the first administrator, or with the hash that 'grove init' writes. The servers add that
   # account once, unless the cluster has ever had one. Without this key, 'grove user recover' makes an administrator.
   first_admin: ""
@@ -178,7 +181,8 @@ tls:
   # authorities that sign them. The subject of the certificate becomes an identity of the scheme x509.
   client_auth: none
   client_ca: ""
-  # TLS at listen.admin, with the certificate above: off, on, or need, with which its clients need a certificate of client_ca.
+  # TLS at listen.admin, with the certificate above: off, on, need or login. With need its clients need a certificate of
+  # client_ca. With login they need that, or a password or a token.
   admin: "off"
   # PEM files with this server's certificate chain and key for connections between members, and the authorities that sign the
   # certificates of all members. Set all three or none. Without them these connections are not encrypted, and any program that

@@ -10,8 +10,10 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
+	"github.com/grove-coordination/grove/adapters/internal/outsider"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -37,7 +39,10 @@ func (s *Server) listCommands(w http.ResponseWriter, _ *http.Request) {
 // command answers a command with status 200 also if there is an error: monitoring programs look at the field error.
 func (s *Server) command(host sdk.Host) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		name := r.PathValue("name")
+		name, host := r.PathValue("name"), host
+		if !s.seesNames(r) {
+			host = outsider.Host{Host: host}
+		}
 		values, problem := map[string]any{}, any(nil)
 		if s.cfg.Commands == nil {
 			problem = "Unknown command: " + name
@@ -47,7 +52,7 @@ func (s *Server) command(host sdk.Host) http.HandlerFunc {
 			values = answer
 		}
 		if problem == nil && (name == "monitor" || name == "mntr") {
-			numbers, err := s.numbers()
+			numbers, err := numbersOf(s.metricsFor(r))
 			if err != nil {
 				http.Error(w, err.Error(), http.StatusInternalServerError)
 				return
@@ -60,9 +65,9 @@ func (s *Server) command(host sdk.Host) http.HandlerFunc {
 	}
 }
 
-// numbers are the metrics by the names that the command monitor gives them: name{label="value"}.
-func (s *Server) numbers() (map[string]any, error) {
-	families, err := s.cfg.Metrics.Gather()
+// numbersOf returns the metrics by the names that the command monitor gives them: name{label="value"}.
+func numbersOf(metrics prometheus.Gatherer) (map[string]any, error) {
+	families, err := metrics.Gather()
 	if err != nil {
 		return nil, err
 	}

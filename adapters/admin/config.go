@@ -59,13 +59,18 @@ type Config struct {
 	// HasProviders reports whether Account knows an OpenID Connect provider now. If not, or if it is nil, the server ignores a
 	// bearer token that is not one of Grove.
 	HasProviders func() bool
-	// AccountDenials is ClusterDenials for the identities that Account has returned. Account needs it.
+	// AccountDenials is ClusterDenials for the identities that Account has returned. Account and Teams need it.
 	AccountDenials func(ctx context.Context, who []sdk.Identity) sdk.ClusterDenials
 
 	// ValidatorsFor is Validators for the identities of a login; nil: the page is the same for all.
 	ValidatorsFor func(who []sdk.Identity) any
 	// Replays reports whether an account may see in /feed what it may read; nil: none may.
 	Replays func(ctx context.Context, who []sdk.Identity) bool
+
+	// Teams hides the names of teams from most clients; nil: every client sees them, and a certificate is no login.
+	Teams *Teams
+	// RequireLogin refuses a request that has neither a verified client certificate nor a right password or token.
+	RequireLogin bool
 
 	Super  func(user, password string) bool // the login may see /feed and the paths of /top; nil: no login may
 	Logins sdk.LoginGuard                   // logs, counts and slows down failed logins; nil: nothing does

@@ -17,8 +17,9 @@
 // cmd/grove/manual/monitoring.md describes the pages for operators.
 //
 // The server reads and never changes anything. /feed shows the data of nodes in spite of their ACLs, so it needs the
-// password or the token of a superuser. So do the paths of /top. The other pages need no login, and there is no encryption.
-// They show paths, user names and addresses, so the default address is on loopback.
+// login of a superuser. So do the paths of /top. The other pages need no login unless Config.RequireLogin is set, and there
+// is no encryption unless the listener has it. They show paths, user names and addresses, so the default address is on
+// loopback. [Teams] hides what belongs to a space.
 //
 // The pages get their content from the functions of [Config] and from [sdk.Host], on the goroutine of the request. Besides
 // the goroutines of net/http there is one, which stops the server when the context of Serve ends. Requests in progress then

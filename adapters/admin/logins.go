@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -30,8 +31,17 @@ func (s *Server) guardLogins(pages http.Handler) http.Handler {
 			http.Error(w, err.Error(), http.StatusTooManyRequests)
 			return
 		}
+		if s.lacksCertificate(r) && len(s.proved(r)) == 0 {
+			askForLogin(w, "the admin port needs a client certificate, or the right password or token")
+			return
+		}
 		pages.ServeHTTP(w, r)
 	})
+}
+
+// lacksCertificate reports whether only a password or a token can get a request in.
+func (s *Server) lacksCertificate(r *http.Request) bool {
+	return s.cfg.RequireLogin && !hasCertificate(r)
 }
 
 // accountLogin is the outcome of a login to an account. The context of its request has it under accountKey.
@@ -51,7 +61,7 @@ func (s *Server) logIn(r *http.Request) (login accountLogin) {
 		secret = strings.TrimSpace(token)
 	}
 	// Scrapers and proxies send a bearer token of their own to every target, which is no failed login.
-	ofProvider := bearer && usesLogin(r) && s.cfg.HasProviders != nil && s.cfg.HasProviders()
+	ofProvider := bearer && (usesLogin(r) || s.lacksCertificate(r)) && s.cfg.HasProviders != nil && s.cfg.HasProviders()
 	if s.cfg.Account == nil || user == "" && !access.IsToken(secret) && !ofProvider {
 		return accountLogin{err: sdk.ErrNoAccount}
 	}
@@ -63,7 +73,7 @@ func (s *Server) logIn(r *http.Request) (login accountLogin) {
 }
 
 func usesLogin(r *http.Request) bool {
-	return r.URL.Path == "/feed" || r.URL.Path == "/top" || r.URL.Path == "/validators" || r.URL.Path == "/validators/denials/cluster"
+	return slices.Contains([]string{"/feed", "/top", "/vitals", "/validators", "/validators/denials/cluster"}, r.URL.Path)
 }
 
 // superuser reports whether a request has a login, and whether that is one of a superuser.
@@ -72,19 +82,22 @@ func (s *Server) superuser(r *http.Request) (given, super bool) {
 		return true, sdk.IsSuper(login.who)
 	}
 	user, password, given := r.BasicAuth()
+	if !given && sdk.IsSuper(s.proved(r)) { // by its certificate
+		return true, true
+	}
 	return given, s.cfg.Super(user, password)
 }
 
 // clusterDenials shows the denials of all members, with the reasons that the login may see.
 func (s *Server) clusterDenials(w http.ResponseWriter, r *http.Request) {
-	switch login, ok := r.Context().Value(accountKey{}).(accountLogin); {
-	case !ok:
-		user, password, _ := r.BasicAuth()
-		s.show(w, s.cfg.ClusterDenials(r.Context(), user, password))
+	login, isAccount := r.Context().Value(accountKey{}).(accountLogin)
+	switch user, password, given := r.BasicAuth(); {
 	case login.err != nil:
 		askForLogin(w, login.err.Error())
+	case isAccount, !given && s.cfg.Teams != nil:
+		s.show(w, s.cfg.AccountDenials(r.Context(), s.proved(r)))
 	default:
-		s.show(w, s.cfg.AccountDenials(r.Context(), login.who))
+		s.show(w, s.cfg.ClusterDenials(r.Context(), user, password))
 	}
 }
 

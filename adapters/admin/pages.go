@@ -8,8 +8,6 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/prometheus/client_golang/prometheus/promhttp"
-
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -18,10 +16,10 @@ func (s *Server) pages(host sdk.Host) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
 	mux.HandleFunc("GET /readyz", (&readiness{host: host, remarks: s.cfg.Remarks}).serve)
-	mux.Handle("GET /metrics", promhttp.HandlerFor(s.cfg.Metrics, promhttp.HandlerOpts{}))
+	mux.HandleFunc("GET /metrics", s.metrics)
 	mux.HandleFunc("GET /status", s.status(host))
 	if s.cfg.Vitals != nil {
-		mux.HandleFunc("GET /vitals", func(w http.ResponseWriter, r *http.Request) { s.show(w, s.cfg.Vitals(r.Context())) })
+		mux.HandleFunc("GET /vitals", s.vitals)
 	}
 	mux.HandleFunc("GET /validators", s.validators)
 	mux.HandleFunc("GET /validators/denials", func(w http.ResponseWriter, _ *http.Request) {
@@ -93,7 +91,7 @@ func (s *Server) status(host sdk.Host) http.HandlerFunc {
 			Zxid: status.Zxid, Floor: max(status.Floor, status.InMemory), DiskFloor: status.Floor, Last: status.Last,
 			Nodes: status.Nodes, Sessions: status.Sessions, Watches: status.Watches,
 			Serving: status.Serving, Why: status.Why, Warnings: status.Warnings,
-			Members: membersOf(r.Context(), host, &status), Frontends: s.cfg.Frontends(),
+			Members: membersOf(r.Context(), host, &status), Frontends: s.frontendsFor(r),
 		})
 	}
 }

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -22,6 +23,8 @@ type Server struct {
 	cfg Config
 	log *slog.Logger
 
+	nameless namelessMetrics
+
 	mu    sync.Mutex // guards where
 	where string     // what it listens on; "" for not (any more)
 }
@@ -29,7 +32,7 @@ type Server struct {
 // New makes a Server; nothing listens before Serve.
 func New(cfg Config) *Server {
 	cfg = cfg.withDefaults()
-	return &Server{cfg: cfg, log: cfg.Logger.With("room", "adapters/admin")}
+	return &Server{cfg: cfg, log: cfg.Logger.With("room", "adapters/admin"), nameless: namelessMetrics{cfg.Metrics, rand.Text()}}
 }
 
 // Name is "admin".

@@ -17,7 +17,7 @@ func (s *Server) validators(w http.ResponseWriter, r *http.Request) {
 	case super:
 		s.show(w, s.cfg.ValidatorsFor([]sdk.Identity{sdk.Super}))
 	default:
-		s.show(w, s.cfg.ValidatorsFor(login.who))
+		s.show(w, s.cfg.ValidatorsFor(s.proved(r)))
 	}
 }
 
@@ -26,11 +26,11 @@ func (s *Server) follower(r *http.Request, host sdk.Host) func(sdk.Following) (s
 	if _, super := s.superuser(r); super {
 		return func(want sdk.Following) (sdk.Feed, error) { return host.Follow(r.Context(), want) }
 	}
-	login, given := r.Context().Value(accountKey{}).(accountLogin)
-	if !given || login.err != nil || s.cfg.Replays == nil || !s.cfg.Replays(r.Context(), login.who) {
+	who := s.proved(r)
+	if len(who) == 0 || s.cfg.Replays == nil || !s.cfg.Replays(r.Context(), who) {
 		return nil
 	}
 	return func(want sdk.Following) (sdk.Feed, error) {
-		return sdk.Complete(host).FollowAs(r.Context(), login.who, want)
+		return sdk.Complete(host).FollowAs(r.Context(), who, want)
 	}
 }

@@ -54,6 +54,20 @@ func parseIdentities(value any) ([]sdk.Identity, error) {
 	return out, nil
 }
 
+// parseMonitors parses the list of auth.monitors.
+func parseMonitors(value any) (monitors []sdk.Identity, err error) {
+	items, err := parse.List(value)
+	for _, item := range items {
+		scheme, id, _ := strings.Cut(item, ":")
+		monitor := sdk.Identity{Scheme: strings.TrimSpace(scheme), ID: strings.TrimSpace(id)}
+		if monitor != sdk.Anyone && (monitor.ID == "" || monitor.Scheme != "x509" && monitor.Scheme != sdk.SchemeSASL) {
+			return nil, errors.New("must be x509:subject, sasl:user or world:anyone")
+		}
+		monitors = append(monitors, monitor)
+	}
+	return monitors, err
+}
+
 // parseAlgorithm parses the Java name of a hash function.
 func parseAlgorithm(value any) (digest.Algorithm, error) {
 	name, err := parse.Text(value)

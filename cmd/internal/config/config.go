@@ -30,6 +30,7 @@ type Config struct {
 	Kubernetes Kubernetes
 
 	Super    []sdk.Identity // the identities of auth.super; see also Superusers
+	Monitors []sdk.Identity // those of auth.monitors, which see the names of all teams at the admin port
 	Digest   digest.Algorithm
 	SASL     SASL
 	Kerberos kerberos.Config // without a keytab, no client can log in by Kerberos
@@ -107,7 +108,7 @@ type TLS struct {
 	ClientCA    string // the authorities that sign the clients' certificates
 	ClientAuth  string // none, want or need
 
-	Admin string // whether the admin port uses Certificate: off, on, or need if its clients need a certificate too
+	Admin string // whether the admin port uses Certificate: off, on, need (a client certificate) or login (that, or a login)
 
 	// These fields apply to connections between members. If they are empty, the members use no TLS.
 	PeerCertificate, PeerKey, PeerCA string
@@ -116,8 +117,11 @@ type TLS struct {
 
 // AdminClientAuth returns what ClientAuth would be for the admin port, or "" if that port has no TLS.
 func (t TLS) AdminClientAuth() string {
-	return map[string]string{"on": "none", "need": "need"}[t.Admin]
+	return map[string]string{"on": "none", "need": "need", "login": "want"}[t.Admin]
 }
+
+// AdminUsesClientCA reports whether the admin port asks for client certificates.
+func (t TLS) AdminUsesClientCA() bool { return t.Admin == "need" || t.Admin == "login" }
 
 // SessionLimits bounds the timeout that a client may ask for, and the resources of its session.
 type SessionLimits struct {

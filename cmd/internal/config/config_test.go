@@ -139,6 +139,7 @@ func TestEveryKindOfValue(t *testing.T) {
 		Sweep: 2 * time.Minute,
 		Log:   Log{Level: "debug", Format: "json", Audit: "audit.log", Slow: 2 * time.Second},
 	}
+	want.Monitors = []sdk.Identity{{Scheme: "x509", ID: "CN=prometheus"}, sdk.Anyone}
 	want.CloseRoot, want.TLS.Admin, want.FirstAdmin = true, "need", "first.json"
 	frontend := "{name: lines, command: ./lines, args: [-v, 2], config: {listen: ':7000', deep: {n: 1}}, " +
 		"grant: [read, write], sha256: " + want.Frontends[0].SHA256 + "}"
@@ -147,6 +148,7 @@ func TestEveryKindOfValue(t *testing.T) {
 		"cluster.members": "n2=h2:2888", "cluster.join": "10.0.0.1:2888, [::1]:2888", "cluster.observer": "true",
 		"cluster.clients": "h2:2181", "cluster.reconfig": "false", "cluster.read_only": "true", "cluster.compare": "1h",
 		"auth.super":          "[digest:super:wtZw1Um4mq1rRKbXqxHs8ueodBP35/JhtBP/nwJ62WY=, 'x509:CN=root,O=ours']",
+		"auth.monitors":       "x509:CN=prometheus, world:anyone",
 		"auth.digest":         "sha-256",
 		"auth.close_root":     "true",
 		"auth.first_admin":    "first.json",

@@ -31,7 +31,7 @@ func (c *Config) conflict() (key string, err error) {
 	if c.TLS.Admin != "off" && c.TLS.Certificate == "" {
 		return "tls.admin", errors.New("needs tls.certificate and tls.key")
 	}
-	if c.TLS.Admin == "need" && c.TLS.ClientCA == "" {
+	if c.TLS.AdminUsesClientCA() && c.TLS.ClientCA == "" {
 		return "tls.admin", errors.New("needs tls.client_ca, the file with the authorities that sign the clients' certificates")
 	}
 	if c.CloseRoot && c.lacksSuperuser() {

@@ -70,8 +70,9 @@ type Frontend struct {
 // Probe holds the result of asking one member for its vitals.
 type Probe struct {
 	ID          string        `json:"id"`
-	Error       string        `json:"error,omitempty"` // why the vitals are missing
-	ClockOffset time.Duration `json:"clock_offset_ns"` // how far the member's clock is ahead of the one that asked
+	Error       string        `json:"error,omitempty"`   // why the vitals are missing
+	ClockOffset time.Duration `json:"clock_offset_ns"`   // how far the member's clock is ahead of the one that asked
+	Partial     bool          `json:"partial,omitempty"` // see Redacted
 	Vitals
 }
 
@@ -95,6 +96,7 @@ func (p Probe) Redacted() Probe {
 		}
 		return withheld
 	}
+	p.Partial = true
 	p.Rules, p.Frontends, p.Certificates = slices.Clone(p.Rules), slices.Clone(p.Frontends), slices.Clone(p.Certificates)
 	p.Accounts.Hidden.First, p.Accounts.Hashed.First = nil, nil
 	for i, r := range p.Rules {

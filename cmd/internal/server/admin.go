@@ -6,12 +6,16 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/admin"
+	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/doctor"
+	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // addAdmin adds the frontend for health, metrics and status, if the admin port is open. It must run after addZooKeeper.
-func (f *frontends) addAdmin(opts frontendOptions) {
+func (f *frontends) addAdmin(cfg *config.Config, opts frontendOptions) {
 	if opts.ports.admin == nil {
 		return
 	}
@@ -34,7 +38,10 @@ func (f *frontends) addAdmin(opts frontendOptions) {
 		},
 		Account: func(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, error) {
 			who, err := opts.node.LogIn(ctx, c)
-			return opts.node.Identities(who), err
+			if err != nil {
+				return nil, err
+			}
+			return opts.node.Identities(who), nil
 		},
 		HasProviders:   func() bool { return len(opts.providers.States()) > 0 },
 		AccountDenials: opts.node.ClusterDenials,
@@ -44,7 +51,34 @@ func (f *frontends) addAdmin(opts frontendOptions) {
 			return err == nil && (len(me.Caller.Owns) > 0 || slices.Contains(me.Caller.Rights, access.RightRules))
 		},
 
+		Teams:        adminTeams(cfg.Monitors, opts),
+		RequireLogin: cfg.TLS.Admin == "login",
+
 		Super:  opts.credentials.ProvesSuper,
 		Logins: opts.logins,
 	}))
+}
+
+// adminTeams shows the names of all teams to superusers and monitors, and to every client of a cluster without spaces.
+func adminTeams(monitors []sdk.Identity, opts frontendOptions) *admin.Teams {
+	return &admin.Teams{
+		SeesNames: func(who []sdk.Identity) bool {
+			isMonitor := slices.ContainsFunc(monitors, func(id sdk.Identity) bool { return id == sdk.Anyone || slices.Contains(who, id) })
+			return isMonitor || sdk.IsSuper(who) || opts.node.AccountCounts().Spaces == 0
+		},
+		Certificate: func(rawSubject []byte) []sdk.Identity {
+			return opts.node.Identities([]sdk.Identity{{Scheme: "x509", ID: zookeeper.Subject(rawSubject)}})
+		},
+		FileUser: func(user, password string) []sdk.Identity {
+			return opts.node.Identities(opts.credentials.FileUser(user, password))
+		},
+		Frontends: func(all any) any { return visibleFrontends(all.([]plugins.State), false) },
+		Vitals: func(all any) any {
+			probes := all.([]doctor.Probe)
+			for i := range probes {
+				probes[i] = probes[i].Redacted()
+			}
+			return probes
+		},
+	}
 }

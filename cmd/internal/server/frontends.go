@@ -50,7 +50,7 @@ func newFrontends(cfg *config.Config, opts frontendOptions) *frontends {
 	f.examiner = opts.checkup.start(cfg, f.instance, opts)
 	f.addZooKeeper(cfg, opts)
 	f.addHTTP(cfg, opts)
-	f.addAdmin(opts)
+	f.addAdmin(cfg, opts)
 	return f
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/grove-coordination/grove/adapters/internal/outsider"
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/stats"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -134,7 +135,7 @@ func (m *Monitor) Answer(ctx context.Context, host sdk.Host, text string, asker 
 		m.listing.Lock()
 		defer m.listing.Unlock()
 		var err error
-		r.sessions, err = sdk.Complete(host).Sessions(ctx)
+		r.sessions, err = outsider.Host{Host: host}.Sessions(ctx) // a word has no login
 		if errors.Is(err, sdk.CodeUnimplemented) {
 			return fmt.Sprintf(notAllowed, text)
 		}

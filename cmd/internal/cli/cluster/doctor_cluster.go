@@ -176,6 +176,10 @@ func (p prober) readVitals(ctx context.Context, admin string, report *zookeeper.
 		own.FileUsage = files
 		err = cmp.Or(p.env.Admin.GetJSON(ctx, admin, "/status", &own.Vitals), p.env.Admin.GetJSON(ctx, admin, "/validators", &own.Rules))
 	}
+	var whole []doctor.Probe // only a cluster with spaces needs the login, which a new one without a quorum cannot check
+	if len(all) > 0 && all[0].Partial && p.env.Admin.GetJSONWithLogin(ctx, admin, "/vitals", &whole) == nil {
+		all = whole
+	}
 	for i := range all {
 		if all[i].ClockOffset += offset; all[i].ID == report.Node {
 			own = all[i]

@@ -101,7 +101,7 @@ func readClientTLS(c config.TLS, log *slog.Logger) (*portConfig, error) {
 	}
 	conf := &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: certificate, ClientCAs: x509.NewCertPool()} // nil would trust the system's
 	port := &portConfig{base: conf}
-	if c.ClientAuth != "none" || c.Admin == "need" {
+	if c.ClientAuth != "none" || c.AdminUsesClientCA() {
 		port.authorities, err = readAuthorities("tls.client_ca", c.ClientCA, log)
 	}
 	return port, err

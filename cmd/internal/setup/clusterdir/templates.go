@@ -37,7 +37,7 @@ tls:
   key: DIR/member.pem
   client_ca: DIR/clients-ca.pem
   client_auth: want
-  admin: need
+  admin: login
   peer_certificate: DIR/member.pem
   peer_key: DIR/member.pem
   peer_ca: DIR/ca.pem
