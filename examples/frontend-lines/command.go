@@ -40,7 +40,7 @@ func (c *client) logIn(ctx context.Context, secret string) error {
 	if err != nil {
 		return err
 	}
-	return c.done("login", reply.Code)
+	return c.done("login", &reply)
 }
 
 func (c *client) get(ctx context.Context, path string) error {
@@ -59,7 +59,7 @@ func (c *client) del(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	return c.done(path, reply.Code)
+	return c.done(path, &reply)
 }
 
 // set changes the node; when it is missing it creates it; when somebody else has done that since, it changes it.
@@ -82,12 +82,16 @@ func (c *client) set(ctx context.Context, path, text string) error {
 			break
 		}
 	}
-	return c.done(path, reply.Code)
+	return c.done(path, &reply)
 }
 
-func (c *client) done(path string, code sdk.Code) error {
-	if code != sdk.OK {
-		return c.refuse(path, code)
+// done answers a write or a login. If a rule has refused the write, the client gets its reason.
+func (c *client) done(path string, reply *sdk.Message) error {
+	if why := reply.Result.Refusal; why != nil && why.Validator != "" {
+		return c.say("ERR", strings.Join(strings.Fields(why.Error()), " ")) // on one line
+	}
+	if reply.Code != sdk.OK {
+		return c.refuse(path, reply.Code)
 	}
 	return c.say("OK")
 }

@@ -12,10 +12,12 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // dial serves one client over a pipe and returns its end of it.
-func dial(t *testing.T, tree *fakeTree) (say func(string), hear func() string, hangUp func()) {
+func dial(t *testing.T, tree sdk.Host) (say func(string), hear func() string, hangUp func()) {
 	t.Helper()
 	near, far := net.Pipe()
 	done := make(chan struct{})

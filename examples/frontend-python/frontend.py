@@ -17,6 +17,7 @@ import grove_frontend as grove  # noqa: E402
 LONGEST_WAIT = 60.0  # seconds
 LARGEST_BODY = 1 << 20  # bytes
 MOST_REQUESTS = 200  # at once, those that wait included
+BAD_ARGUMENTS = -8  # the code with which a rule refuses a write
 
 
 class News:
@@ -133,7 +134,7 @@ class Request(http.server.BaseHTTPRequestHandler):
         url = urllib.parse.urlsplit(self.path)
         path = urllib.parse.unquote(url.path).rstrip("/") or "/"
         codes = {grove.AUTH_FAILED: 401, grove.NO_NODE: 404, grove.NO_AUTH: 403, grove.BAD_VERSION: 412,
-                 grove.NODE_EXISTS: 409, grove.NOT_EMPTY: 409, grove.AUTH_REQUIRED: 401}
+                 grove.NODE_EXISTS: 409, grove.NOT_EMPTY: 409, grove.AUTH_REQUIRED: 401, BAD_ARGUMENTS: 400}
         self.own = None
         try:
             self.log_in()

@@ -11,7 +11,6 @@ import (
 
 func TestLoginOpensASpaceUntilItIsRevoked(t *testing.T) {
 	node := openCore(t)
-	await(t, func() bool { return node.FeatureLevels(t.Context()).Cluster >= 4 })
 	manage := func(request access.Request) {
 		if _, err := node.Access(t.Context(), sdk.Operator{Identities: []sdk.Identity{sdk.Super}}, request); err != nil {
 			t.Fatal(err)
@@ -27,7 +26,7 @@ func TestLoginOpensASpaceUntilItIsRevoked(t *testing.T) {
 
 	ann, listener, stranger := dial(t, address), dial(t, address), dial(t, address)
 	subscribed := [2]string{"PSUBSCRIBE *", `["psubscribe" "*" 1]`}
-	stranger.conversation([][2]string{subscribed})
+	stranger.conversation([][2]string{{"GET grove/validators", "-ERR no such key is possible"}, subscribed})
 	listener.conversation([][2]string{subscribed, {"PUNSUBSCRIBE", `["punsubscribe" "*" 0]`}, {"AUTH " + token, "OK"}, subscribed})
 	ann.conversation([][2]string{
 		{"AUTH ann guess", "-WRONGPASS invalid username-password pair or user is disabled."}, {"GET team/a", "-NOPERM team/a: not authorized"},

@@ -108,7 +108,7 @@ func (t *tx) end(key string, lease int64) (time.Time, error) {
 	case sdk.CodeNoLease:
 		return time.Time{}, errAgain
 	default:
-		return time.Time{}, refused(key, m.Code)
+		return time.Time{}, refused(key, &m)
 	}
 }
 

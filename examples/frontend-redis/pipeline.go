@@ -61,5 +61,5 @@ func replyTo(key string, m *sdk.Message) reply {
 	case m.Code == sdk.OK:
 		return replyOK
 	}
-	return failure(refused(key, m.Code).Error())
+	return failure(refused(key, m).Error())
 }

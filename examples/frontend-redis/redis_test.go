@@ -19,20 +19,43 @@ import (
 	redis "github.com/grove-coordination/grove/examples/frontend-redis"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
-// serve runs the frontend on a core of its own, with these grants, and returns its address.
+// ownersToken is a token of ann, who owns the space /team of a secured core.
+var ownersToken, ownersTokenHash = access.NewToken()
+
+// serve runs the frontend for the space of a secured core, with these grants, and returns its address.
 func serve(t *testing.T, grants ...string) string {
 	t.Helper()
 	grant, err := plugins.ParseGrant(grants)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return start(t, plugins.Limit(openCore(t), grant))
+	return startAt(t, plugins.Limit(openSecuredCore(t), grant), "/team")
 }
 
-// openCore opens a core of its own for the test, and waits until it serves.
-func openCore(t *testing.T) *core.Node {
+// openSecuredCore opens a core that serves no client without a login, and has the space of ann.
+func openSecuredCore(t *testing.T) *core.Node {
+	t.Helper()
+	node := openCoreWith(t, true)
+	for _, request := range []access.Request{
+		{Do: access.AddSpace, Name: "team", Path: "/team"},
+		{Do: access.AddAccount, Name: "ann", Roles: []string{"team.owner"}},
+		{Do: access.AddToken, Name: "ann", TokenHash: ownersTokenHash},
+	} {
+		if _, err := node.Access(t.Context(), sdk.Operator{Identities: []sdk.Identity{sdk.Super}}, request); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return node
+}
+
+// openCore opens a core that serves everybody.
+func openCore(t *testing.T) *core.Node { return openCoreWith(t, false) }
+
+// openCoreWith opens a core of its own for the test, and waits until it serves.
+func openCoreWith(t *testing.T, loginRequired bool) *core.Node {
 	t.Helper()
 	peer, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -40,20 +63,23 @@ func openCore(t *testing.T) *core.Node {
 	}
 	node, err := core.Open(core.Config{
 		ID: "n1", Dir: t.TempDir(), PeerListener: peer, Disk: disktest.New(), SegmentSize: 1 << 20, MinTimeout: time.Minute, MaxTimeout: time.Hour,
+		LoginRequired: loginRequired,
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = node.Close() })
 	await(t, func() bool { status, err := node.Status(t.Context()); return err == nil && status.Serving })
-	await(t, func() bool { return node.FeatureLevels(t.Context()).Cluster >= 3 })
+	await(t, func() bool { return node.FeatureLevels(t.Context()).Cluster == core.FeatureLevel })
 	return node
 }
 
-func start(t *testing.T, host sdk.Host) string {
+func start(t *testing.T, host sdk.Host) string { return startAt(t, host, "/") }
+
+func startAt(t *testing.T, host sdk.Host, root string) string {
 	t.Helper()
 	r := redis.New()
-	settings, err := json.Marshal(map[string]string{"listen": "127.0.0.1:0"})
+	settings, err := json.Marshal(map[string]string{"listen": "127.0.0.1:0", "root": root})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,6 +128,14 @@ func dial(t *testing.T, address string) *person {
 	}
 	t.Cleanup(func() { _ = conn.Close() })
 	return &person{t, conn, bufio.NewReader(conn)}
+}
+
+// logIn connects a client as the owner of the space.
+func logIn(t *testing.T, address string) *person {
+	t.Helper()
+	p := dial(t, address)
+	p.conversation([][2]string{{"AUTH " + ownersToken, "OK"}})
+	return p
 }
 
 func (p *person) say(words ...string) {
@@ -167,7 +201,7 @@ func (p *person) conversation(steps [][2]string) {
 }
 
 func TestConversation(t *testing.T) {
-	p := dial(t, serve(t, "read", "write", "feed"))
+	p := logIn(t, serve(t, "read", "write", "feed"))
 	p.conversation([][2]string{
 		{"PING", "PONG"}, {"ping hello", `"hello"`}, {"ECHO a", `"a"`}, {"SELECT 0", "OK"}, {"SELECT 1", "-ERR DB index is out of range"},
 		{"GET a", "nil"}, {"SET a 1", "OK"}, {"get a", `"1"`}, {"SET a ''", "OK"}, {"GET a", `""`}, {"EXISTS a b a", "2"},
@@ -182,7 +216,7 @@ func TestConversation(t *testing.T) {
 		{"SET app/x here", "OK"}, {"DEL app/x", "1"}, {"GET app/x/one", `"1"`}, {"DEL app/x", "0"},
 		{"KEYS app/x/t*", `["app/x/two"]`}, {"KEYS *[e]", `["app/x/one"]`}, {"SCAN 0 MATCH *w? COUNT 5", `["0" ["app/x/two"]]`},
 		{"SCAN 7", "-ERR invalid cursor"}, {"SCAN 0 TYPE string", "-ERR syntax error"},
-		{"GET /a", `-ERR invalid path "//a": component ""`}, {"GET grove/validators", "-ERR no such key is possible"},
+		{"GET /a", `-ERR invalid path "/team//a": component ""`},
 		{"GET", "-ERR wrong number of arguments for 'get' command"}, {"FLUSHALL", "-ERR unknown command 'FLUSHALL'"},
 	})
 	if got, want := p.ask("GET", strings.Repeat("a/", 40)+"a"), "-ERR key has more than 32 components"; got != want {
@@ -201,7 +235,7 @@ func TestConversation(t *testing.T) {
 
 func TestTransaction(t *testing.T) {
 	address := serve(t, "read", "write")
-	p := dial(t, address)
+	p := logIn(t, address)
 	p.conversation([][2]string{
 		{"EXEC", "-ERR EXEC without MULTI"}, {"SET s text", "OK"},
 		{"MULTI", "OK"}, {"MULTI", "-ERR MULTI calls can not be nested"}, {"SET x/a 1", "QUEUED"}, {"INCR x/a", "QUEUED"},
@@ -225,7 +259,7 @@ func (p *person) expiresIn(key string, seconds int, since time.Time) {
 }
 
 func TestKeysExpire(t *testing.T) {
-	p, start := dial(t, serve(t, "read", "write", "leases")), time.Now()
+	p, start := logIn(t, serve(t, "read", "write", "leases")), time.Now()
 	p.conversation([][2]string{
 		{"SET d/e 1", "OK"}, {"SET d 1 PX 30", "OK"}, {"SET short 1 PX 30", "OK"},
 		{"TTL a", "-2"}, {"SET a 1", "OK"}, {"TTL a", "-1"}, {"EXPIRE a 1000", "1"}, {"GET a", `"1"`}, {"INCR a", "2"}, {"SET a 3 KEEPTTL", "OK"},
@@ -260,7 +294,7 @@ func TestTTLTellsOfTheLeaseOfAnotherFrontend(t *testing.T) {
 // Commands that come together take effect in order, whether they go through the pipeline or not. The client gets the replies
 // although its next command is not complete.
 func TestCommandsThatComeTogether(t *testing.T) {
-	p := dial(t, serve(t, "read", "write"))
+	p := logIn(t, serve(t, "read", "write"))
 	var commands strings.Builder
 	var want []string
 	for i := range 100 {
@@ -272,7 +306,7 @@ func TestCommandsThatComeTogether(t *testing.T) {
 		send string
 		want []string
 	}{
-		{commands.String(), append(want, "OK", "8", `"8"`, `-ERR invalid path "//": must not end with /`, "nil")},
+		{commands.String(), append(want, "OK", "8", `"8"`, `-ERR invalid path "/team//": must not end with /`, "nil")},
 		{"T\r\n$1\r\na\r\n*x\r\n", []string{`"8"`, "-ERR Protocol error: invalid length"}},
 	} {
 		if _, err := io.WriteString(p.conn, step.send); err != nil {
@@ -287,7 +321,7 @@ func TestCommandsThatComeTogether(t *testing.T) {
 }
 
 func TestKeysOfSeveralPages(t *testing.T) {
-	p := dial(t, serve(t, "read", "write"))
+	p := logIn(t, serve(t, "read", "write"))
 	for i := range sdk.MaxPage + 1 {
 		p.say("SET", fmt.Sprintf("many/%04d", i), "1")
 	}
@@ -299,7 +333,7 @@ func TestKeysOfSeveralPages(t *testing.T) {
 
 func TestWatchedKeys(t *testing.T) {
 	address := serve(t, "read", "write")
-	p, other := dial(t, address), dial(t, address)
+	p, other := logIn(t, address), logIn(t, address)
 	p.conversation([][2]string{
 		{"SET a 1", "OK"}, {"WATCH a none", "OK"}, {"MULTI", "OK"}, {"WATCH b", "-ERR WATCH inside MULTI is not allowed"}, {"SET b 1", "QUEUED"}, {"EXEC", "[OK]"},
 		{"WATCH a", "OK"}, {"GET a", `"1"`}, {"MULTI", "OK"}, {"SET b 2", "QUEUED"},
@@ -320,13 +354,13 @@ func TestWatchedKeys(t *testing.T) {
 // Many that count at once lose nothing, and what moves between two keys is never seen in both or in none.
 func TestNothingIsLostBetweenClients(t *testing.T) {
 	address := serve(t, "read", "write")
-	dial(t, address).conversation([][2]string{{"SET left 100", "OK"}, {"SET right 0", "OK"}})
+	logIn(t, address).conversation([][2]string{{"SET left 100", "OK"}, {"SET right 0", "OK"}})
 	const clients, turns = 4, 25
 	t.Run("together", func(t *testing.T) {
 		for range clients {
 			t.Run("writer", func(t *testing.T) {
 				t.Parallel()
-				for p, n := dial(t, address), 0; n < turns; n++ {
+				for p, n := logIn(t, address), 0; n < turns; n++ {
 					for _, words := range []string{"INCR count", "MULTI", "DECR left", "INCR right"} {
 						p.persist(strings.Fields(words)...)
 					}
@@ -338,7 +372,7 @@ func TestNothingIsLostBetweenClients(t *testing.T) {
 		}
 		t.Run("reader", func(t *testing.T) {
 			t.Parallel()
-			for p, n := dial(t, address), 0; n < turns; n++ {
+			for p, n := logIn(t, address), 0; n < turns; n++ {
 				p.ask("MULTI")
 				p.ask("MGET", "left", "right")
 				answer := p.ask("EXEC")
@@ -349,7 +383,7 @@ func TestNothingIsLostBetweenClients(t *testing.T) {
 			}
 		})
 	})
-	if got := dial(t, address).ask("MGET", "count", "left", "right"); got != `["100" "0" "100"]` {
+	if got := logIn(t, address).ask("MGET", "count", "left", "right"); got != `["100" "0" "100"]` {
 		t.Errorf("in the end %s", got)
 	}
 }
@@ -365,7 +399,7 @@ func (p *person) persist(words ...string) {
 
 func TestSubscriptions(t *testing.T) {
 	address := serve(t, "read", "write", "feed")
-	p, other := dial(t, address), dial(t, address)
+	p, other := logIn(t, address), logIn(t, address)
 	p.conversation([][2]string{
 		{"SUBSCRIBE mine", "-ERR channels are __keyspace@0__:<key>"},
 		{"SUBSCRIBE __keyspace@0__:a", `["subscribe" "__keyspace@0__:a" 1]`},
@@ -391,7 +425,7 @@ func TestSubscriptions(t *testing.T) {
 }
 
 func TestGrants(t *testing.T) {
-	p := dial(t, serve(t, "read:/open/**", "write:/open/**"))
+	p := logIn(t, serve(t, "read:/team/open/**", "write:/team/open/**"))
 	p.conversation([][2]string{
 		{"SET open/a 1", "OK"}, {"GET open/a", `"1"`}, {"GET closed", "-NOPERM closed: not authorized"},
 		{"SET closed 1", "-NOPERM closed: not authorized"}, {"KEYS *", "[]"}, // the root may not be looked at
@@ -406,7 +440,7 @@ func TestNoise(t *testing.T) {
 	for _, noise := range []string{
 		"*1\r\n:1\r\n", "*x\r\n", "*2000\r\n", "*1\r\n$3000000\r\n", "*1\r\n$-1\r\n", "*1\r\n$1\r\nab\r\n", strings.Repeat("x", 70000) + "\r\n",
 	} {
-		p := dial(t, address)
+		p := logIn(t, address)
 		if _, err := io.WriteString(p.conn, noise); err != nil {
 			t.Fatal(err)
 		}
@@ -414,7 +448,7 @@ func TestNoise(t *testing.T) {
 			t.Errorf("%.20q: %s", noise, got)
 		}
 	}
-	if got := dial(t, address).ask("PING"); got != "PONG" {
+	if got := logIn(t, address).ask("PING"); got != "PONG" {
 		t.Errorf("after all that: %s", got)
 	}
 }
@@ -428,7 +462,7 @@ func TestRedisCLI(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), cli, "-h", host, "-p", port)
+	cmd := exec.CommandContext(t.Context(), cli, "-h", host, "-p", port, "--no-auth-warning", "-a", ownersToken)
 	cmd.Stdin = strings.NewReader("SET app/x \"two words\"\nGET app/x\nINCR n\nMULTI\nINCR n\nGET app/x\nEXEC\nKEYS *\n")
 	out, err := cmd.CombinedOutput()
 	if want := "OK\ntwo words\n1\nOK\nQUEUED\nQUEUED\n2\ntwo words\n"; err != nil || !strings.HasPrefix(string(out), want) {
@@ -438,4 +472,20 @@ func TestRedisCLI(t *testing.T) {
 	if !slices.Contains(keys, "app/x") || !slices.Contains(keys, "n") {
 		t.Errorf("keys: %s", out)
 	}
+}
+
+func TestRefusalHasTheReasonOfTheRule(t *testing.T) {
+	node := openSecuredCore(t)
+	who, err := node.LogIn(t.Context(), sdk.Credentials{Secret: ownersToken})
+	if err != nil {
+		t.Fatal(err)
+	}
+	owner := sdk.NewReopeningCaller(node, sdk.Login{Identities: who})
+	defer owner.Close()
+	rule := `{"paths": ["/team/*"], "cel": "size(newText) < 2", "message": "too\nlong"}`
+	if _, err := owner.Do(t.Context(), sdk.Op{Kind: sdk.OpCreate, Path: "/grove/validators/team:short", Data: []byte(rule), ACL: sdk.OpenACL()}); err != nil {
+		t.Fatal(err)
+	}
+	const refused = "-ERR refused by team:short: /team/a: too long"
+	logIn(t, startAt(t, node, "/team")).conversation([][2]string{{"SET a 9", "OK"}, {"SET a 10", refused}, {"INCR a", refused}, {"GET a", `"9"`}})
 }

@@ -29,8 +29,12 @@ type refusal string
 
 func (r refusal) Error() string { return string(r) }
 
-// refused is the refusal for a code of the tree.
-func refused(key string, code sdk.Code) error {
+// refused returns the refusal for a reply of the tree. It has the reason of a rule.
+func refused(key string, m *sdk.Message) error {
+	code := outcome(*m)
+	if why := m.Result.Refusal; why != nil && why.Validator != "" {
+		return refusal("ERR " + why.Error())
+	}
 	switch code {
 	case sdk.CodeNoAuth:
 		return refusal(fmt.Sprintf("NOPERM %s: %v", key, code))
@@ -125,7 +129,7 @@ func (t *tx) entry(key string) (*entry, error) {
 		e.value, e.lease = m.Result.Data, m.Result.Attributes.Lease
 	case sdk.CodeNoNode:
 	default:
-		return nil, refused(key, m.Code)
+		return nil, refused(key, &m)
 	}
 	t.entries[key] = e
 	t.order = append(t.order, e)
@@ -165,20 +169,20 @@ func (t *tx) commit() error {
 		return err
 	}
 	grants, multi := replies[:len(replies)-1], replies[len(replies)-1]
-	switch code := outcome(multi); code {
+	switch outcome(multi) {
 	case sdk.OK:
 		return nil
 	case sdk.CodeNoLease:
 		for _, m := range grants {
 			if m.Code != sdk.OK && m.Code != sdk.CodeNodeExists {
-				return refused("lease", m.Code)
+				return refused("lease", &m)
 			}
 		}
 		return errAgain // it has ended meanwhile
 	case sdk.CodeBadVersion, sdk.CodeNoNode, sdk.CodeNodeExists, sdk.CodeNotEmpty:
 		return errAgain
 	default:
-		return refused("transaction", code)
+		return refused("transaction", &multi)
 	}
 }
 
