@@ -63,7 +63,7 @@ func TestServerScript(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/server", RequireExplicitExec: true, Cmds: serverCommands(t.Context()),
 		Setup: func(env *testscript.Env) error {
-			return errors.Join(lengthenTimeouts(env), startServer(t.Context(), env))
+			return errors.Join(lengthenTimeouts(env), startServer(t.Context(), env, false))
 		},
 	})
 }
@@ -83,9 +83,13 @@ func serverCommands(ctx context.Context) scriptCommands {
 	return scriptCommands{"watches": admin.awaitWatches, "members": admin.awaitMembers, "audited": awaitAudited, "metric": awaitMetric}
 }
 
-// startServer runs a server in this process for as long as a story lasts, on free ports.
-func startServer(ctx context.Context, env *testscript.Env) error {
+// startServer runs a server in this process for as long as a story lasts, on free ports. The commands of a story
+// address a secured one by themselves, and log in as olga; see servertest.Server.AddAuthor.
+func startServer(ctx context.Context, env *testscript.Env, secured bool) error {
 	cfg := servertest.Config(filepath.Join(env.WorkDir, ".data"))
+	if secured {
+		cfg = servertest.Secured(cfg.DataDir)
+	}
 	cfg.Log.Audit = auditFile(env.WorkDir)
 	s, err := servertest.Start(ctx, cfg, server.Options{Version: version().Version, Reload: reloadFrom(env.WorkDir)})
 	if err != nil {
@@ -98,7 +102,12 @@ func startServer(ctx context.Context, env *testscript.Env) error {
 	})
 	_, peerPort, _ := net.SplitHostPort(s.Peer)
 	env.Vars = append(env.Vars, "ZK="+s.ZooKeeper, "ADMIN="+s.Admin, "PEER="+s.Peer, "PEER_PORT="+peerPort)
-	return nil
+	if !secured {
+		return nil
+	}
+	token, err := s.AddAuthor(ctx)
+	env.Vars = append(env.Vars, "GROVE_SERVER="+s.ZooKeeper, "GROVE_TOKEN="+token)
+	return err
 }
 
 // storyAdmin reads the admin port of the server of a story.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -23,7 +24,8 @@ import (
 )
 
 // TestSimulatedScript runs the stories of testdata/simulated as TestServerScript does, but with the commands in this
-// process, on virtual time. $MODULES is a folder with validators. In place of "exec grove" a story has:
+// process, on virtual time. $MODULES is a folder with validators. The stories in the folder secured get a secured server
+// and an account. In place of "exec grove" a story has:
 //
 //	[!] run grove ARGS   runs a command that must succeed, or fail
 //	status N grove ARGS  runs a command that must end with this status
@@ -37,17 +39,18 @@ func TestSimulatedScript(t *testing.T) {
 	modules := clitest.BuildValidators(t, "typed")
 	writeLargeModule(t, filepath.Join(modules, "large.wasm"))
 	files, err := filepath.Glob("testdata/simulated/*.txt")
-	if err != nil || len(files) == 0 {
+	secured, _ := filepath.Glob("testdata/simulated/secured/*.txt") // the pattern is valid
+	if err != nil || len(files) == 0 || len(secured) == 0 {
 		t.Fatal("no stories: ", err)
 	}
-	for _, file := range files {
+	for _, file := range append(files, secured...) {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
 			simtest.Run(t, func(t *testing.T) {
 				s := &simulatedStory{T: t, ctx: networktest.Context(t)}
 				testscript.RunT(s, testscript.Params{Files: []string{file}, Cmds: s.commands(), Setup: func(env *testscript.Env) error {
 					t.Chdir(env.WorkDir)
 					env.Setenv("MODULES", modules)
-					return startServer(s.ctx, env)
+					return startServer(s.ctx, env, slices.Contains(secured, file))
 				}})
 			})
 		})
@@ -131,7 +134,7 @@ func (s *simulatedStory) start(ctx context.Context, ts *testscript.TestScript, l
 	if line[0] != "grove" {
 		ts.Fatalf("only grove runs on virtual time")
 	}
-	for _, flag := range []string{"server", "admin"} {
+	for _, flag := range []string{"server", "admin", "token"} {
 		s.Setenv(config.ClientVariable(flag), ts.Getenv(config.ClientVariable(flag)))
 	}
 	time.Sleep(10 * time.Millisecond) // as the start of a process takes

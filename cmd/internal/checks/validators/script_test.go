@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 
@@ -32,12 +33,19 @@ func commands(env *cli.Env) []*cobra.Command {
 	return append(nodes.Commands(env), validator.Commands(env)...)
 }
 
+// tokenVariable has the login of a script's commands. They ignore the variables of the real program.
+const tokenVariable = "SCRIPT_TOKEN"
+
 // grove is the program with only the commands for nodes and validators.
 func grove() {
 	stdin, err := io.ReadAll(os.Stdin)
+	args := os.Args[1:]
+	if token := os.Getenv(tokenVariable); token != "" && !slices.Contains(args, "--user") {
+		args = append([]string{"--token", token}, args...)
+	}
 	if err == nil {
 		var stdout string
-		stdout, err = clitest.RunWithInput(context.Background(), commands, string(stdin), os.Stderr, os.Args[1:]...)
+		stdout, err = clitest.RunWithInput(context.Background(), commands, string(stdin), os.Stderr, args...)
 		fmt.Print(stdout)
 	}
 	if err != nil {
@@ -75,25 +83,42 @@ func compile(t *testing.T, modules string) (cache string) {
 	return cache
 }
 
-// TestScript runs the scripts in testdata, and starts a server for each at $ZK and $ADMIN. $MODULES is a folder with
-// validators.
+// TestScript runs the scripts in testdata, and starts a server for each at $ZK and $ADMIN. It is secured, and the commands
+// log in with the account of servertest.Server.AddAuthor, except for the scripts in the folder open. $MODULES is a folder
+// with validators.
 func TestScript(t *testing.T) {
 	modules := clitest.BuildValidators(t, "typed", "loop", "references")
 	compiled := compile(t, modules)
-	testscript.Run(t, testscript.Params{Dir: "testdata", RequireExplicitExec: true, Setup: func(env *testscript.Env) error {
-		if err := os.CopyFS(filepath.Join(env.WorkDir, ".data", "wasm-cache"), os.DirFS(compiled)); err != nil {
-			return err
-		}
-		s, err := servertest.Start(t.Context(), servertest.Config(filepath.Join(env.WorkDir, ".data")), server.Options{})
-		if err != nil {
-			return err
-		}
-		env.Defer(func() {
-			if err := s.Stop(); err != nil {
-				env.T().Log("server:", err)
+	for dir, secured := range map[string]bool{"testdata": true, "testdata/open": false} {
+		testscript.Run(t, testscript.Params{Dir: dir, RequireExplicitExec: true, Setup: func(env *testscript.Env) error {
+			env.Setenv("MODULES", modules)
+			if err := os.CopyFS(filepath.Join(env.WorkDir, ".data", "wasm-cache"), os.DirFS(compiled)); err != nil {
+				return err
 			}
-		})
-		env.Vars = append(env.Vars, "MODULES="+modules, "ZK="+s.ZooKeeper, "ADMIN="+s.Admin)
+			return startServer(t.Context(), env, secured)
+		}})
+	}
+}
+
+func startServer(ctx context.Context, env *testscript.Env, secured bool) error {
+	cfg := servertest.Config(filepath.Join(env.WorkDir, ".data"))
+	if secured {
+		cfg = servertest.Secured(cfg.DataDir)
+	}
+	s, err := servertest.Start(ctx, cfg, server.Options{})
+	if err != nil {
+		return err
+	}
+	env.Defer(func() {
+		if err := s.Stop(); err != nil {
+			env.T().Log("server:", err)
+		}
+	})
+	env.Vars = append(env.Vars, "ZK="+s.ZooKeeper, "ADMIN="+s.Admin)
+	if !secured {
 		return nil
-	}})
+	}
+	token, err := s.AddAuthor(ctx)
+	env.Setenv(tokenVariable, token)
+	return err
 }
