@@ -67,7 +67,7 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 	var caller access.Caller
 	e.store.View(func(s *fsm.State) {
 		if request.Do.Reads() {
-			result.Reply = s.Accounts.Answer(s.Tree, by.Identities, request, e.cfg.isSuper)
+			result.Reply = s.Accounts.Answer(s.Tree, by.Identities, request, e.server(s))
 			e.use.AddRates(result.Reply.Spaces)
 		} else {
 			caller = s.Accounts.Caller(by.Identities)
@@ -85,6 +85,13 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 		e.warnOfFileUser(request, &result.Reply)
 	}
 	return result
+}
+
+// server returns what this server adds to the rights in a state. The caller holds the state while it uses the result.
+func (e *accountEditor) server(s *fsm.State) accounts.Server {
+	return accounts.Server{IsSuper: e.cfg.isSuper, WhyRefused: func(who []sdk.Identity, op *sdk.Op) string {
+		return gate.WhyRefused(s, who, op, e.cfg.LoginRequired, e.cfg.hasSuper() || s.Accounts.Counts().Admins > 0)
+	}}
 }
 
 // admit waits for the turn of a user who is no administrator, and refuses what would take memory that the cluster lacks.

@@ -17,6 +17,7 @@ type chores struct {
 	sweeper   *sweeper
 	trimmer   *trimmer
 	comparer  *comparer
+	claims    *claims
 	leases    *leasetime.Timer
 	lapsed    signal              // its last record is applied
 	eachTick  func(now time.Time) // the chores of the other parts
@@ -66,6 +67,8 @@ func (c *chores) run(ctx context.Context) {
 			return
 		case <-c.nudged:
 			c.announcer.announce()
+		case <-c.claims.added:
+			c.claims.proposeFresh()
 		case <-sweep.C:
 			c.sweeper.sweep()
 		case <-compare.C:
@@ -87,6 +90,7 @@ func (c *chores) run(ctx context.Context) {
 			c.expirer.expire()
 			c.expirer.logExpiries()
 			c.announcer.announce()
+			c.claims.tick()
 			c.eachTick(now)
 		}
 	}

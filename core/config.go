@@ -109,7 +109,10 @@ type Config struct {
 
 	MaxUnanswered int // operations of one session before its frontend has to wait; default session.DefaultWindow, session.MaxWindow at most
 	MaxWriteRate  int // writes a second of one session; 0: no limit
-	MaxWatches    int // of one session, on the node that serves it; who asks for more is let go; default 1<<20
+
+	MaxUserSessions int // of one user who is no superuser, in the whole cluster; 0: no limit
+
+	MaxWatches int // of one session, on the node that serves it; who asks for more is let go; default 1<<20
 
 	Sweep   time.Duration // how often the leader looks for empty containers; default 1m
 	Compare time.Duration // how often the leader has the data of all nodes compared; default 10m; negative: never
@@ -196,8 +199,8 @@ func (c *Config) applyDefaultsAndValidate() error {
 		return fmt.Errorf("the limit of unanswered operations of a session is %d: it must be from 1 to %d", c.MaxUnanswered, session.MaxWindow)
 	case c.MaxWatches < 1:
 		return fmt.Errorf("the limit of watches of a session is %d: it must be at least 1", c.MaxWatches)
-	case c.MaxWriteRate < 0 || c.ClientMemory < 0:
-		return errors.New("the rate of writes and the memory for clients must not be negative")
+	case c.MaxWriteRate < 0 || c.MaxUserSessions < 0 || c.ClientMemory < 0:
+		return errors.New("the rate of writes, the sessions of a user and the memory for clients must not be negative")
 	case c.FeedDiskBytes < 0 || c.FeedDiskAge < 0:
 		return errors.New("the limits of the change log on disk must not be negative")
 	case c.KeyHistoryBytes < 0:

@@ -40,7 +40,7 @@ func (o *opener) endSessions(ctx context.Context, ids []int64) {
 			ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 			defer cancel()
 			if err := o.endSession(ctx, id); err != nil && !errors.Is(err, sdk.ErrNoSession) {
-				o.logger.Warn("a session of a removed account goes on: end it with 'grove session end'", "session", fmt.Sprintf("%#x", id), "error", err)
+				o.logger.Warn("a session of a removed account goes on until it expires, or its client returns", "session", fmt.Sprintf("%#x", id), "error", err)
 			}
 			return nil
 		})

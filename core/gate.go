@@ -51,9 +51,12 @@ func (n *Node) wireGate() {
 		Spaces: n.spaceShare, Use: n.spaceUse,
 		Store: n.store, Validators: n.door, Operators: n.control, Backpressure: n.backpressure, Contention: n.sessions.contention,
 		Logins: n.logins.checker, IsSuper: cfg.isSuper, HasSuper: func() bool { return cfg.hasSuper() || n.AccountCounts().Admins > 0 },
-		SmallestMemory: n.memory.gate.SmallestLimit,
-		LargeDeletes:   compound.NewLarge(n.cfg.Feed),
-		Revocations:    n.logins.revocations,
-		Shortage:       n.shortage.reason, Sync: n.Sync, Audit: n.sessions.audit.refusal, Logger: n.logger,
+		MaxUserSessions: cfg.MaxUserSessions,
+		Capacity:        func() int64 { return n.MemoryUse().Capacity },
+		Claim:           func(session int64, who []sdk.Identity) { n.chores.claims.note(session, who) },
+		SmallestMemory:  n.memory.gate.SmallestLimit,
+		LargeDeletes:    compound.NewLarge(n.cfg.Feed),
+		Revocations:     n.logins.revocations,
+		Shortage:        n.shortage.reason, Sync: n.Sync, Audit: n.sessions.audit.refusal, Logger: n.logger,
 	})
 }

@@ -180,6 +180,7 @@ func (n machine) Notify(notice fsm.Notice) error {
 		n.chores.lapsed.send()
 	case fsm.LevelRaised:
 		n.proposer.adoptLevel(state.Level)
+		n.chores.claims.noteAll()
 		n.chores.leases.TakeOver(n.leadership.OwnTerm(), state)
 	case fsm.CompareRequested:
 		n.chores.comparer.begin(notice.Index)

@@ -58,6 +58,9 @@ func (o *opener) open(ctx context.Context, login sdk.Login) (sdk.Session, error)
 	if !o.gate.LoginHolds(login.Identities) {
 		return nil, fmt.Errorf("%w: %w", sdk.CodeAuthFailed, sdk.ErrRevoked)
 	}
+	if err := o.gate.CheckSessions(login.SessionID, login.Identities); err != nil {
+		return nil, err
+	}
 	for {
 		s, err := o.tryOpen(ctx, login)
 		if err == nil || !o.leadership.awaitLeader(ctx, o.stopped, err) || ctx.Err() != nil {

@@ -178,6 +178,7 @@ func (n *Node) wireChores(ctx context.Context) {
 		sweeper:   &sweeper{choreBase: shared, interval: n.cfg.Sweep, more: make(signal, 1)},
 		trimmer:   &trimmer{choreBase: shared, gate: &n.memory.gate},
 		comparer:  &comparer{choreBase: shared, ctx: ctx},
+		claims:    newClaims(shared, n.connections),
 		eachTick: func(now time.Time) {
 			n.opener.confirmPasswords()
 			n.accounts.expire(n.cfg.now())

@@ -14,6 +14,7 @@ import (
 type gate interface {
 	LogIn(ctx context.Context, op *sdk.Op) ([]sdk.Identity, error)
 	Identify(who []sdk.Identity) ([]sdk.Identity, bool)
+	MayOwn(who []sdk.Identity) bool
 	Welcome(given, who []sdk.Identity)
 	CheckStranger(op *sdk.Op) *sdk.Rejection
 	Delay(op *sdk.Op) time.Duration
@@ -73,6 +74,7 @@ func (g openGate) Identify(who []sdk.Identity) ([]sdk.Identity, bool) {
 }
 
 func (openGate) LogIn(context.Context, *sdk.Op) ([]sdk.Identity, error)        { return nil, nil }
+func (openGate) MayOwn([]sdk.Identity) bool                                    { return true }
 func (openGate) Welcome(_, _ []sdk.Identity)                                   {}
 func (openGate) CheckStranger(*sdk.Op) *sdk.Rejection                          { return nil }
 func (openGate) Delay(*sdk.Op) time.Duration                                   { return 0 }

@@ -48,7 +48,7 @@ func (s *Served) checkLogin(ctx context.Context, op *sdk.Op) (proof, error) {
 		err = fmt.Errorf("%w: %w", sdk.ErrSessionClosed, err)
 		s.End(err)
 		return proof{}, err
-	case op.Scheme == sdk.SchemeDigest && (proved == nil || !access.IsToken(secret)): // ACLs may name its hash
+	case op.Scheme == sdk.SchemeDigest && !access.IsToken(secret): // ACLs may name its hash
 		proved = append([]sdk.Identity{s.core.Digest(op.Data)}, proved...)
 	}
 	return proof{proved: proved}, nil
@@ -95,6 +95,9 @@ func (l *login) identify(proved ...sdk.Identity) sdk.Code {
 	who, ok := l.gate.Identify(given)
 	if !ok || len(who) > maxIdentities {
 		return sdk.CodeAuthFailed
+	}
+	if !l.gate.MayOwn(who) {
+		return sdk.CodeQuotaExceeded
 	}
 	l.who = who
 	l.gate.Welcome(given, who)

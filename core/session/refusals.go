@@ -77,7 +77,8 @@ func (r refusals) find(path string) *sdk.Refusal {
 // explanation returns what the client may learn about the rejection of its write, or nil if the code says everything.
 func explanation(op *sdk.Op, r *sdk.Rejection) *sdk.Refusal {
 	byRoles := r.Code == sdk.CodeNoAuth && op.Kind != sdk.OpReconfig
-	if r.Reason == "" || r.Validator == "" && r.Code != sdk.CodeBadArguments && !byRoles {
+	overLimit := r.Code == sdk.CodeQuotaExceeded && op.Kind == sdk.OpGrantLease
+	if r.Reason == "" || r.Validator == "" && r.Code != sdk.CodeBadArguments && !byRoles && !overLimit {
 		return nil
 	}
 	refusal := &sdk.Refusal{Validator: r.Validator, Reason: r.Reason, Path: cmp.Or(r.Path, op.Path), Code: r.Code}

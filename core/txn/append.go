@@ -54,6 +54,8 @@ func Append(dst []byte, t *Txn) []byte {
 		return binary.AppendVarint(dst, t.Timeout)
 	case Trim:
 		return binary.AppendVarint(dst, t.Ceiling)
+	case Claim:
+		return appendIdentities(appendSession(dst, t), t.Identities)
 	case Lapse:
 		dst = binary.AppendUvarint(binary.AppendVarint(dst, t.Steady), uint64(len(t.Leases)))
 		for _, l := range t.Leases {

@@ -97,6 +97,9 @@ func (t *Txn) read(r *reader) {
 		t.Timeout = r.Varint()
 	case Trim:
 		t.Ceiling = r.Varint()
+	case Claim:
+		t.readSession(r)
+		t.Identities = readList(r, minIdentity, readIdentity)
 	case Lapse:
 		t.Steady = r.Varint()
 		t.Leases = readList(r, minLease, func(r *reader) Lease { return Lease{r.Varint(), r.Varint(), r.Varint()} })

@@ -29,6 +29,7 @@ const (
 	Access                   // a change of the accounts, roles, tokens or spaces; of level 4
 	Lapse                    // the leader ends leases, or notes when they end; of level 4
 	Trim                     // the leader says how much room the history has, and lets it delete old entries; of level 5
+	Claim                    // a server says as which user the client of a session has logged in; of level 5
 )
 
 // String is the kind in one word, for logs.
@@ -78,6 +79,8 @@ func (k Kind) String() string {
 		return "lapse"
 	case Trim:
 		return "trim"
+	case Claim:
+		return "claim"
 	}
 	return "unknown"
 }
@@ -91,11 +94,11 @@ type Txn struct {
 	Timeout  int64  // Open, Resume: agreed time-out of the session in milliseconds; Hold: for how long at most, 0 for the end
 	Password []byte // Open: the new secret; Resume: the one the client gave; Renew: the new one, or none
 
-	Session    int64          // Resume, Write, Expire, Renew
-	Epoch      uint32         // Write, Expire, Renew: how often the session had been resumed when the record was made
+	Session    int64          // Resume, Write, Expire, Renew, Claim
+	Epoch      uint32         // Write, Expire, Renew, Claim: how often the session had been resumed when the record was made
 	Seq        uint64         // Write: its number among the writes of the session in this epoch, from 0; without gaps
 	Rules      int64          // Write: version of the rules the write was judged by; Discard: for which nobody needs it
-	Identities []sdk.Identity // Write, Access: who asks
+	Identities []sdk.Identity // Write, Access: who asks; Claim: the credential, if there is one
 	Guards     []Guard        // Write: what the verdict has read; Discard: what must still be so
 	Clients    string         // Announce: host:port
 	Level      uint64         // Raise

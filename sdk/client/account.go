@@ -37,6 +37,8 @@ func logInAccount(line *patient, frames *wire.Reader, a Credential) error {
 		return err
 	case h.Code == sdk.CodeAuthFailed:
 		return sdk.ErrWrongLogin
+	case h.Code == sdk.CodeQuotaExceeded:
+		return fmt.Errorf("the user has as many sessions as the server's session.max_per_user allows: %w", h.Code)
 	}
 	return h.Code.Err()
 }

@@ -128,6 +128,7 @@ type SessionLimits struct {
 	MinTimeout      time.Duration
 	MaxTimeout      time.Duration
 	MaxUnanswered   int // with this many unanswered requests, the server reads no more of them
+	MaxPerUser      int // 0: no limit
 	MaxWriteRate    int // writes a second; 0: no limit
 	SharedWriteRate int // the same for all pipelines together, beside single writes
 	MaxWatches      int // the server disconnects a client that asks for more watches

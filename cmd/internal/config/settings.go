@@ -103,6 +103,8 @@ var settings = []setting{
 		into(func(c *Config) *time.Duration { return &c.Session.MaxTimeout }, parse.Duration)},
 	{"session.max_unanswered", "1024", "unanswered requests of a session, after which the server reads no more",
 		into(func(c *Config) *int { return &c.Session.MaxUnanswered }, parse.UpTo(session.MaxWindow))},
+	{"session.max_per_user", "100000", "sessions of one user in the cluster, beyond which its logins fail; 0: no limit",
+		into(func(c *Config) *int { return &c.Session.MaxPerUser }, parse.Number)},
 	{"session.max_write_rate", "0", "writes a second of a session, beyond which they wait; 0: no limit",
 		into(func(c *Config) *int { return &c.Session.MaxWriteRate }, parse.Number)},
 	{"session.shared_write_rate", "16000", "writes a second of pipelines beside single writes, and of spaces that compete; 0: no limit",

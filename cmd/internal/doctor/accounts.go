@@ -3,6 +3,8 @@ package doctor
 import (
 	"fmt"
 	"strings"
+
+	"github.com/grove-coordination/grove/core"
 )
 
 // Accounts holds what a member knows about the accounts of the cluster and the users of its configuration.
@@ -12,6 +14,8 @@ type Accounts struct {
 	Super  bool  `json:"super,omitempty"`  // the configuration has a superuser
 	Hidden Users `json:"hidden,omitzero"`  // the users of the configuration that have the name of an account
 	Hashed Users `json:"hashed,omitzero"`  // see core.Node.HashedUsers
+
+	Holders core.Holders `json:"holders,omitzero"`
 }
 
 // Users holds the number of some users, and the first of their names.
@@ -53,11 +57,15 @@ func checkAccounts(found *Findings, probes []Probe) {
 			found.warn("accounts", "remove them from sasl.users, sasl.users_file and auth.super",
 				"%s: accounts hide users of the configuration, whose passwords return if the accounts are removed: %v", probes[i].ID, a.Hidden)
 		}
+		if a.Holders.Data >= cluster.Holders.Data {
+			cluster.Holders = a.Holders
+		}
 		if a.Hashed.Count > cluster.Hashed.Count {
 			cluster.Hashed = a.Hashed
 		}
 		cluster.Count, cluster.Admins, cluster.Super = max(cluster.Count, a.Count), max(cluster.Admins, a.Admins), cluster.Super || a.Super
 	}
+	checkHolders(found, cluster.Holders)
 	if cluster.Hashed.Count > 0 {
 		found.warn("accounts", "replace digest:USER:HASH by sasl:USER with 'grove setacl'",
 			"ACLs have the hash of a password, which opens their nodes even after it is replaced: %v", cluster.Hashed)

@@ -99,6 +99,7 @@ func (p Probe) Redacted() Probe {
 	p.Partial = true
 	p.Rules, p.Frontends, p.Certificates = slices.Clone(p.Rules), slices.Clone(p.Frontends), slices.Clone(p.Certificates)
 	p.Accounts.Hidden.First, p.Accounts.Hashed.First = nil, nil
+	p.Accounts.Holders = withoutNames(p.Accounts.Holders)
 	for i, r := range p.Rules {
 		p.Rules[i] = Rule{Error: hide(r.Error), Quarantined: r.Quarantined, LastFault: hide(r.LastFault), Weak: hide(r.Weak)}
 	}

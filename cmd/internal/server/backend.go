@@ -170,6 +170,7 @@ func coreConfig(cfg *config.Config, ports *listeners, log *slog.Logger) core.Con
 		MinTimeout:      cfg.Session.MinTimeout,
 		MaxTimeout:      cfg.Session.MaxTimeout,
 		MaxUnanswered:   cfg.Session.MaxUnanswered,
+		MaxUserSessions: cfg.Session.MaxPerUser,
 		MaxWriteRate:    cfg.Session.MaxWriteRate,
 		SharedWriteRate: cmp.Or(cfg.Session.SharedWriteRate, -1),
 		ClientMemory:    cfg.ClientMemory,

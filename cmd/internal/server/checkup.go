@@ -47,6 +47,6 @@ func examineAccounts(node *core.Node, known *credentials.Store) doctor.Accounts 
 	hidden := slices.DeleteFunc(known.Current().Names(), func(user string) bool { return !isAccount(node, user) })
 	return doctor.Accounts{
 		Count: counts.Accounts, Admins: counts.Admins, Super: known.HasSuper(),
-		Hidden: doctor.SomeUsers(hidden), Hashed: doctor.SomeUsers(node.HashedUsers()),
+		Hidden: doctor.SomeUsers(hidden), Hashed: doctor.SomeUsers(node.HashedUsers()), Holders: core.FindHolders(node),
 	}
 }

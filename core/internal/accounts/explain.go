@@ -14,33 +14,42 @@ var permNames = map[sdk.Perm]string{
 	sdk.PermRead: "read", sdk.PermWrite: "write", sdk.PermCreate: "create", sdk.PermDelete: "delete", sdk.PermAdmin: "admin",
 }
 
-// Decide says whether a client has one permission at a path, and why. For a missing node it asks the nearest ancestor,
-// whose ACL a new node inherits.
+// opThatNeeds has an operation for each permission.
+var opThatNeeds = map[sdk.Perm]sdk.OpKind{
+	sdk.PermRead: sdk.OpGetData, sdk.PermWrite: sdk.OpSetData, sdk.PermCreate: sdk.OpCreate, sdk.PermDelete: sdk.OpDelete, sdk.PermAdmin: sdk.OpSetACL,
+}
+
+// Decide says whether a client has one permission at a path, and why. The answer is that of the tree's own check. For a
+// missing node it asks the nearest ancestor, whose ACL a new node inherits.
 func (t *Table) Decide(nodes *tree.Tree, who []sdk.Identity, perm sdk.Perm, path string) access.Decision {
+	at, acl := decidingACL(nodes, perm, path)
+	return access.Decision{Allowed: tree.Allows(t, acl, who, path, perm), Because: t.because(who, perm, path, at, acl)}
+}
+
+// because names the entries that decide about a permission at a path. The node at has the ACL that counts.
+func (t *Table) because(who []sdk.Identity, perm sdk.Perm, path, at string, acl []sdk.ACL) string {
 	most, least := t.Rights(who, path)
 	name := permNames[perm]
 	if most&perm == 0 {
-		return access.Decision{Because: t.whyNoRole(who, perm, path)}
+		return t.whyNoRole(who, perm, path)
 	}
 	if sdk.IsSuper(who) && !slices.Contains(who, superByRole) {
-		return access.Decision{Allowed: true, Because: "auth.super makes the user a superuser"}
+		return "auth.super makes the user a superuser"
 	}
 	role := t.decidingRole(who, perm, path)
 	if least&perm != 0 || sdk.IsSuper(who) {
-		return access.Decision{Allowed: true, Because: cmp.Or(role, "a role grants "+name+" on "+path) + ", whatever the ACL says"}
+		return cmp.Or(role, "a role grants "+name+" on "+path) + ", whatever the ACL says"
 	}
 	if role != "" {
 		role += ", "
 	}
-	at, acl := decidingACL(nodes, perm, path)
 	for _, entry := range acl {
 		if tree.Permits([]sdk.ACL{entry}, who, perm) {
 			id := entry.Masked()
-			return access.Decision{Allowed: true, Because: fmt.Sprintf(
-				"%sthe ACL of %s has %s:%s:%v", joined(role, "and "), at, id.Scheme, id.ID, access.Perms(entry.Perms))}
+			return fmt.Sprintf("%sthe ACL of %s has %s:%s:%v", joined(role, "and "), at, id.Scheme, id.ID, access.Perms(entry.Perms))
 		}
 	}
-	return access.Decision{Because: fmt.Sprintf("%sthe ACL of %s does not grant %s to the user", joined(role, "but "), at, name)}
+	return fmt.Sprintf("%sthe ACL of %s does not grant %s to the user", joined(role, "but "), at, name)
 }
 
 // joined returns the start of a sentence with its conjunction, or "" if there is no start.

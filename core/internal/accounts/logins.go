@@ -42,12 +42,13 @@ func (t *Table) FindToken(hash []byte) (found *access.Token, credential string) 
 }
 
 // Complete returns the identities of a client with all that follows from them: the accounts of its certificates, and the
-// super identity. isSuper reports whether the server's configuration makes an identity a superuser. A client with a limited
-// token is none. The list that Complete gets stays as it is.
+// super identity. It leaves out what a login has replaced; see oneuser.go. isSuper reports whether the server's
+// configuration makes an identity a superuser. A client with a limited token is none.
+// The list that Complete gets stays as it is.
 func (t *Table) Complete(who []sdk.Identity, isSuper func(sdk.Identity) bool) []sdk.Identity {
 	who = slices.Clip(who)
 	if t.Changes > 0 {
-		who = t.withAccounts(who)
+		who = t.withAccounts(slices.Clip(t.withoutReplaced(t.withoutOthersCertificates(who, isSuper))))
 		if s := t.standing(who); s.limited {
 			return slices.DeleteFunc(slices.Clone(who), func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeSuper })
 		} else if s.admin && !sdk.IsSuper(who) && !slices.ContainsFunc(who, isSuper) {
@@ -104,7 +105,7 @@ func (t *Table) Valid(who []sdk.Identity) bool {
 
 // Current reports whether a client with complete identities would get the same ones if it logged in now.
 func (t *Table) Current(who []sdk.Identity) bool {
-	return t.Valid(who) && len(t.Complete(who, func(sdk.Identity) bool { return false })) == len(who)
+	return t.Valid(who) && slices.Equal(t.Complete(who, func(sdk.Identity) bool { return false }), who)
 }
 
 // LostAccount reports whether a client has logged in to an account that no longer exists.

@@ -24,8 +24,16 @@ type query struct {
 	reply  access.Reply
 }
 
-// Answer answers a request that changes nothing. isSuper is that of Complete. The reply shares lists with the table.
-func (t *Table) Answer(nodes *tree.Tree, who []sdk.Identity, r *access.Request, isSuper func(sdk.Identity) bool) access.Reply {
+// Server has what a member adds to the replicated rights.
+type Server struct {
+	IsSuper func(sdk.Identity) bool // see Table.Complete
+
+	// WhyRefused returns why the member would refuse an operation that roles and the ACL allow, or "".
+	WhyRefused func(who []sdk.Identity, op *sdk.Op) string
+}
+
+// Answer answers a request that changes nothing. The reply shares lists with the table.
+func (t *Table) Answer(nodes *tree.Tree, who []sdk.Identity, r *access.Request, server Server) access.Reply {
 	q := &query{Table: t, Request: r, nodes: nodes, who: who, caller: t.Caller(who)}
 	var err *access.Error
 	switch {
@@ -34,7 +42,7 @@ func (t *Table) Answer(nodes *tree.Tree, who []sdk.Identity, r *access.Request, 
 	case r.Do == access.Self:
 		q.reply.Caller = &q.caller
 	case r.Do == access.Can:
-		err = q.can(isSuper)
+		err = q.can(server)
 	case len(q.caller.Accounts) == 0 && !q.caller.Admin:
 		err = refused("log in to an account, or as a user of auth.super")
 	case r.Do == access.ListAccounts:
@@ -141,7 +149,7 @@ func (q *query) listTokens() (err *access.Error) {
 }
 
 // can answers whether a user may do something. Users ask about themselves, and owners about the nodes of their space.
-func (q *query) can(isSuper func(sdk.Identity) bool) *access.Error {
+func (q *query) can(server Server) *access.Error {
 	who := q.who
 	if q.Name != "" && !slices.Contains(q.caller.Accounts, q.Name) {
 		if s := q.SpaceOf(q.Path); !q.caller.Admin && (s == nil || !slices.Contains(q.caller.Owns, s.Name)) {
@@ -153,7 +161,7 @@ func (q *query) can(isSuper func(sdk.Identity) bool) *access.Error {
 		if a := q.accounts[q.Name]; a != nil { // it may have no credential yet
 			q.Table = q.withCredential(a, who[1].ID)
 		}
-		who = q.Complete(who, isSuper)
+		who = q.Complete(who, server.IsSuper)
 	}
 	if right := access.Right(q.Operation); slices.Contains(access.AllRights(), right) {
 		if q.Path != "" {
@@ -168,6 +176,9 @@ func (q *query) can(isSuper func(sdk.Identity) bool) *access.Error {
 				return invalid("%v", err)
 			}
 			q.reply.Decision = new(q.Decide(q.nodes, who, perm, q.Path))
+			if why := server.WhyRefused(who, &sdk.Op{Kind: opThatNeeds[perm], Path: q.Path}); why != "" && q.reply.Decision.Allowed {
+				q.reply.Decision = &access.Decision{Because: why}
+			}
 			return nil
 		}
 	}

@@ -41,6 +41,9 @@ func (m *Machine) applyAccess(t *txn.Txn) {
 		m.newRules(nil)
 	}
 	_ = m.server.Notify(Notice{Kind: AccessApplied, Record: t, Access: &outcome})
+	if outcome.Removed != "" {
+		m.endLeasesOf(outcome.Removed)
+	}
 }
 
 // createSpaceRoot creates the node of a space with the open ACL, unless it exists. New ancestors inherit their ACL.

@@ -1,8 +1,6 @@
 package fsm
 
 import (
-	"strconv"
-
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -18,10 +16,15 @@ func (m *Machine) applyLapse(t *txn.Txn) {
 			m.publishNext(tree.NoteLeaseEnd(m.Tree, m.nextStamp(), l.ID, l.Mzxid, l.End, m.effects[:0]), nil)
 			continue
 		}
-		sweep := &txn.Txn{Kind: txn.Sweep, Op: sdk.Op{Path: sdk.LeasesRoot + "/" + strconv.FormatInt(l.ID, 10)}}
-		m.publishNext(tree.EndLease(m.Tree, m.nextStamp(), l.ID, l.Mzxid, m.effects[:0]), sweep)
+		m.endLease(l.ID, l.Mzxid)
 	}
 	m.notify(LapseApplied, t)
+}
+
+// endLease ends a lease in a transaction of its own, unless it was written after mzxid.
+func (m *Machine) endLease(id, mzxid int64) {
+	sweep := &txn.Txn{Kind: txn.Sweep, Op: sdk.Op{Path: leasePath(id)}}
+	m.publishNext(tree.EndLease(m.Tree, m.nextStamp(), id, mzxid, m.effects[:0]), sweep)
 }
 
 func (m *Machine) nextStamp() tree.Stamp { return tree.Stamp{Zxid: m.Zxid + 1, Time: m.Time} }

@@ -43,6 +43,7 @@ func (m *Machine) Replace(s *State) {
 	m.State = *s
 	m.acls, m.loaded = aclLog{after: m.Zxid}, m.Zxid
 	m.resetClosings()
+	m.adoptHoldings()
 	m.Tree.SetCalendar(m.Calendar)
 	tree.SetRoles(m.Tree, m.Accounts)
 	tree.Condense(m.Tree)
@@ -105,6 +106,8 @@ func (m *Machine) applyRecord(index uint64, t *txn.Txn) error {
 		m.applyExpire(t)
 	case txn.Renew:
 		m.applyRenew(t)
+	case txn.Claim:
+		m.applyClaim(t)
 	case txn.Write:
 		m.applyWrite(t)
 	case txn.Sweep:

@@ -70,6 +70,7 @@ func (m *Machine) broadcast(time, session int64, known details, effects []tree.E
 	rulesChanged, modulesChanged, counted := false, false, false
 	for e := range tree.All(effects) {
 		e.Private = IsPrivate(e.ACL)
+		m.forgetLease(e)
 		m.clients.Changed(e)
 		if fits && !feed.Skip(e.Path) {
 			if e.Private {

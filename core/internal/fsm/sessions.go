@@ -9,6 +9,9 @@ import (
 // applyOpen opens or resumes a session.
 func (m *Machine) applyOpen(t *txn.Txn) {
 	if t.Kind == txn.Resume {
+		if m.outlivesLogin(t) {
+			m.expireSession(t)
+		}
 		m.clients.Opened(t, t.Session, m.Sessions.Resume(t.Session, m.CurrentPassword(t.Session, t.Password), t.Timeout))
 		return
 	}
@@ -29,6 +32,10 @@ func (m *Machine) applyExpire(t *txn.Txn) {
 	if registration == nil || registration.Epoch != t.Epoch {
 		return
 	}
+	m.expireSession(t)
+}
+
+func (m *Machine) expireSession(t *txn.Txn) {
 	m.Zxid++
 	m.endSession(t.Session, true)
 	m.notify(SessionExpired, t)
@@ -38,6 +45,7 @@ func (m *Machine) applyExpire(t *txn.Txn) {
 func (m *Machine) endSession(id int64, expired bool) {
 	m.clients.Ending(id, expired)
 	m.Sessions.Close(id)
+	m.Holdings.DropSession(id)
 	delete(m.Migration.renewed, id)
 	by := tree.Actor{Session: id}
 	if expired {

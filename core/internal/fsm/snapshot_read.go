@@ -12,6 +12,7 @@ import (
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/holdings"
 	"github.com/grove-coordination/grove/core/internal/sessiontable"
 	"github.com/grove-coordination/grove/core/replica/batch"
 	"github.com/grove-coordination/grove/core/roster"
@@ -50,18 +51,20 @@ func ReadHead(r io.Reader) (*State, error) {
 		return nil, errors.New("this is not a snapshot of Grove")
 	}
 	s := &State{Zxid: numbers[0], Time: numbers[1], Steady: numbers[1], Rules: numbers[2], Level: feature.First, Calendar: new(tree.Calendar)}
-	switch version := binary.BigEndian.Uint32(start[len(snapshotMagic):]); version {
-	case versionWithoutLevel:
+	version := binary.BigEndian.Uint32(start[len(snapshotMagic):])
+	if version < versionWithoutLevel || version > versionWithHoldings {
+		return nil, fmt.Errorf("format version %d of a snapshot is not known: %w", version, batch.ErrNewerVersion)
+	}
+	if version < versionWithAccounts { // readTables reads the tables that are still nil
 		s.Accounts = accounts.New()
-	case versionWithLevel:
-		s.Accounts = accounts.New()
-		fallthrough
-	case versionWithAccounts: // readBody reads them
+	}
+	if version < versionWithHoldings {
+		s.Holdings = holdings.New()
+	}
+	if version >= versionWithLevel {
 		if err := s.readLevelAndClocks(r); err != nil {
 			return nil, err
 		}
-	default:
-		return nil, fmt.Errorf("format version %d of a snapshot is not known: %w", version, batch.ErrNewerVersion)
 	}
 	return s, nil
 }
@@ -71,7 +74,7 @@ const maxCalendar = 1 << 10
 
 var errDamagedTimes = errors.New("the times in the snapshot are damaged")
 
-// readLevelAndClocks reads the part of the head that only version 3 has.
+// readLevelAndClocks reads the part of the head that version 2 lacks.
 func (s *State) readLevelAndClocks(r io.Reader) error {
 	numbers, err := readNumbers(r, 3)
 	if err != nil {
@@ -130,6 +133,9 @@ func (s *State) readTables(r io.Reader, allocate func(int) []byte, limit TreeLim
 	}
 	if s.Accounts == nil {
 		s.Accounts, err = accounts.Load(r)
+	}
+	if s.Holdings == nil && err == nil {
+		s.Holdings, err = holdings.Load(r)
 	}
 	return err
 }

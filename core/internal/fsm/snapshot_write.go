@@ -11,22 +11,25 @@ import (
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/holdings"
 	"github.com/grove-coordination/grove/core/tree"
 )
 
 // A snapshot has these parts. Integers are big-endian. Version 2 is that of feature level 1, and version 3 that of later
-// levels. Version 4 is version 3 with the accounts, for a cluster that has used them.
+// levels. Version 4 is version 3 with the accounts, for a cluster that has used them. Version 5 adds the
+// holdings, while there are any.
 //
 //	bytes   part
 //	8       "GROVESNP"
 //	4       format version
 //	8 8 8   Zxid, Time, Rules
-//	8 8 8   only in version 3: Level, Term, HeldUntil
-//	8 8 …   only in version 3: Steady, and the Calendar as a count and that many numbers of 8 bytes
+//	8 8 8   from version 3 on: Level, Term, HeldUntil
+//	8 8 …   from version 3 on: Steady, and the Calendar as a count and that many numbers of 8 bytes
 //	8       from feature level 5 on: HistoryCeiling
 //	…       Tree, Sessions and Roster, each in its own versioned format
-//	…       only in version 3: Migration, and when each session was opened
-//	…       only in version 4: Accounts
+//	…       from version 3 on: Migration, and when each session was opened
+//	…       from version 4 on: Accounts
+//	…       only in version 5: Holdings
 //	…       Feed, in its own versioned format
 //	4       CRC-32C of everything before
 const (
@@ -34,6 +37,7 @@ const (
 	versionWithoutLevel = 2
 	versionWithLevel    = 3
 	versionWithAccounts = 4
+	versionWithHoldings = 5
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -48,6 +52,7 @@ type Image struct {
 	tree     *tree.Image
 	small    bytes.Buffer    // everything between the tree and the accounts
 	accounts *accounts.Image // nil before version 4
+	holdings *holdings.Image // nil before version 5
 	feed     *feed.Window    // nil leaves the feed out
 }
 
@@ -75,6 +80,9 @@ func (s *State) CaptureWithoutFeed() (*Image, error) {
 	if s.Accounts.Version() > 0 {
 		i.accounts = s.Accounts.Capture()
 	}
+	if !s.Holdings.Empty() {
+		i.holdings = s.Holdings.Capture()
+	}
 	i.tree = s.Tree.Capture()
 	return i, nil
 }
@@ -87,6 +95,9 @@ func (s *State) snapshotHead() []byte {
 	version := uint32(versionWithLevel)
 	if s.Accounts.Version() > 0 {
 		version = versionWithAccounts
+	}
+	if !s.Holdings.Empty() { // only a login to an account gives a user
+		version = versionWithHoldings
 	}
 	head, calendar := binary.BigEndian.AppendUint32([]byte(snapshotMagic), version), s.Calendar.Numbers()
 	head = appendNumbers(head, s.Zxid, s.Time, s.Rules, int64(s.Level), int64(s.Term), s.HeldUntil, s.Steady, int64(len(calendar)))
@@ -126,6 +137,9 @@ func (i *Image) Encode(w io.Writer, lock Locker) (int64, error) {
 	err = errors.Join(err, more)
 	if i.accounts != nil {
 		err = errors.Join(err, i.accounts.Save(out))
+	}
+	if i.holdings != nil {
+		err = errors.Join(err, i.holdings.Save(out))
 	}
 	if i.feed != nil {
 		err = errors.Join(err, i.feed.Save(out))

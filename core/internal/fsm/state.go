@@ -5,6 +5,7 @@ import (
 	"github.com/grove-coordination/grove/core/history"
 	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/holdings"
 	"github.com/grove-coordination/grove/core/internal/sessiontable"
 	"github.com/grove-coordination/grove/core/roster"
 	"github.com/grove-coordination/grove/core/tree"
@@ -17,6 +18,7 @@ type State struct {
 	Tree     *tree.Tree
 	Sessions *sessiontable.Table
 	Accounts *accounts.Table
+	Holdings *holdings.Table
 	Roster   *roster.Roster // the members of the cluster
 	Feed     *feed.Window   // the latest changes; each server limits it in its own way
 	Calendar *tree.Calendar // converts between the times that clients see and steady times

@@ -4,7 +4,8 @@
 // rules, in this order:
 //
 //  1. Identity (login.go): a password or a token logs in to an account, and the names of a client have a largest size.
-//     A session whose frontend requires a login is refused until it has one.
+//     A session whose frontend requires a login is refused until it has one. A user has only so many sessions and
+//     leases (holdings.go).
 //  2. Rate and share (session.go, share.go): a write waits while its session is too fast, or has more than its share of the
 //     writes in flight. While spaces compete, it waits for a turn of its space instead (turns.go, spaceshare.go).
 //     Any request waits while its session holds too much memory.
@@ -44,6 +45,8 @@ type Config struct {
 	MaxWriteOf   map[string]int // the same for single frontends
 	MaxWriteRate int            // writes a second of one session; 0: no limit
 
+	MaxUserSessions int // 0: no limit
+
 	Budget       *budget.Budget
 	Share        *Share
 	Spaces       *SpaceShare
@@ -62,6 +65,10 @@ type Config struct {
 	HasSuper func() bool
 	// Shortage returns why the cluster has no room for more data, or "".
 	Shortage func() string
+	// Capacity returns the bytes of data for which the cluster has memory, or 0 if it has no limit.
+	Capacity func() int64
+	// Claim takes the identities that the connection of a session has now. The caller holds the state.
+	Claim func(session int64, who []sdk.Identity)
 	// SmallestMemory returns the smallest memory limit of a member in bytes, or 0 if none has a limit.
 	SmallestMemory func() int64
 	LargeDeletes   *compound.Large

@@ -28,6 +28,7 @@ var checks = [...]func(*Session, []sdk.Identity, *sdk.Op) *sdk.Rejection{
 	(*Session).checkRoles,
 	(*Session).checkSystemNodes,
 	(*Session).checkQuotas,
+	(*Session).checkLeases,
 	(*Session).checkHistory,
 }
 

@@ -31,6 +31,9 @@ func (s *Session) LogIn(ctx context.Context, op *sdk.Op) ([]sdk.Identity, error)
 	default:
 		given.AccountsOnly = true
 	}
+	if given.AccountsOnly && s.hasLastingLogin(user) && s.cfg.Logins.IsEndedToken(ctx, given) {
+		return nil, nil // ZooKeeper's clients repeat all their logins when they return, also those that they have replaced
+	}
 	who, err := s.cfg.Logins.LogIn(ctx, given)
 	switch {
 	case errors.Is(err, sdk.ErrNoAccount), given.AccountsOnly && !access.IsToken(secret) && errors.Is(err, sdk.ErrWrongLogin):
@@ -58,14 +61,22 @@ func (g *Gate) LoginHolds(who []sdk.Identity) bool {
 // finds the connection.
 func (s *Session) Identify(given []sdk.Identity) ([]sdk.Identity, bool) {
 	state, _ := s.cfg.Store.Shared()
-	who := slices.Clip(state.Accounts.Complete(login.WithoutLocal(given), s.cfg.IsSuper))
+	who := s.client.gate.complete(state, given)
 	return who, fit(who) && state.Accounts.Valid(who) && s.cfg.Revocations.Holds(given)
 }
 
-// Welcome takes note that a connection has got the identities who, which Identify has returned for given.
+func (g *Gate) complete(state *fsm.State, given []sdk.Identity) []sdk.Identity {
+	return slices.Clip(state.Accounts.Complete(login.WithoutLocal(given), g.cfg.IsSuper))
+}
+
+// Welcome takes note that a connection has got the identities who, which Identify has returned for given. The caller
+// holds the state.
 func (s *Session) Welcome(given, who []sdk.Identity) {
 	if s.stranger.Load() && s.require.Admits(slices.Concat(given, who)) {
 		s.stranger.Store(false)
+	}
+	if !s.readOnly {
+		s.cfg.Claim(s.id, who)
 	}
 }
 

@@ -25,16 +25,21 @@ func (s *Session) checkQuotas(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 }
 
 func (s *Session) checkQuota(who []sdk.Identity, op *sdk.Op, index int) *sdk.Rejection {
-	st := s.cfg.Store
+	if !tree.ConcernsQuotas(op.Path) {
+		return nil
+	}
+	st, hasSuper := s.cfg.Store, s.cfg.HasSuper()
 	switch {
-	case !tree.ConcernsQuotas(op.Path):
-	case !store.Get(st, func(s *fsm.State) bool { return tree.MayChangeQuotas(s.Tree, who, op) }):
-		return &sdk.Rejection{Op: index, Code: sdk.CodeNoAuth}
-	case s.cfg.HasSuper() && store.Get(st, func(s *fsm.State) bool { return tree.BypassesSuperuser(s.Tree, who, op) }):
+	case store.Get(st, func(s *fsm.State) bool { return changesOthersQuota(s, who, op, hasSuper) }):
 		return &sdk.Rejection{Op: index, Code: sdk.CodeNoAuth}
 	case tree.SetsTotal(op.Path, op.Data) && !st.Level().Has(feature.StoredBytes):
 		reason := fmt.Sprintf("a limit of all stored bytes needs feature level %d, which 'grove member upgrade' turns on", feature.StoredBytes)
 		return &sdk.Rejection{Op: index, Code: sdk.CodeBadArguments, Reason: reason}
 	}
 	return nil
+}
+
+// changesOthersQuota reports whether a write would change a quota that its client may not. The caller holds the state.
+func changesOthersQuota(s *fsm.State, who []sdk.Identity, op *sdk.Op, hasSuper bool) bool {
+	return !tree.MayChangeQuotas(s.Tree, who, op) || hasSuper && tree.BypassesSuperuser(s.Tree, who, op)
 }

@@ -36,26 +36,33 @@ func checkSystemNode(state *store.Store, who []sdk.Identity, op *sdk.Op, index i
 	if !strings.HasPrefix(op.Path, sdk.ZooKeeperRoot) {
 		return nil
 	}
-	if op.Kind.Info().Grows || op.Kind == sdk.OpDelete {
-		if sdk.Below(op.Path, fsm.AuthorsRoot) || sdk.Below(op.Path, sdk.LeasesRoot) {
-			return &sdk.Rejection{Op: index, Code: sdk.CodeNoAuth}
-		}
+	if isServersAlone(op) || store.Get(state, func(s *fsm.State) bool { return passesClosedRoot(s, who, op) }) {
+		return &sdk.Rejection{Op: index, Code: sdk.CodeNoAuth}
 	}
+	return nil
+}
+
+// isServersAlone reports whether a write would change the authors of the rules or the nodes of the leases.
+func isServersAlone(op *sdk.Op) bool {
+	return (op.Kind.Info().Grows || op.Kind == sdk.OpDelete) && (sdk.Below(op.Path, fsm.AuthorsRoot) || sdk.Below(op.Path, sdk.LeasesRoot))
+}
+
+// passesClosedRoot reports whether only the open ACL of /zookeeper allows a write. The caller holds the state.
+func passesClosedRoot(s *fsm.State, who []sdk.Identity, op *sdk.Op) bool {
+	info := op.Kind.Info()
 	if info.Change == 0 && op.Kind != sdk.OpRaiseSequence {
-		return nil
+		return false
 	}
-	decides, perm := op.Path, info.Perm // the node whose ACL decides
+	decides := op.Path // the node whose ACL decides
 	if info.OnParent {
 		decides, _ = sdk.SplitPath(op.Path)
 	}
-	if decides != sdk.ZooKeeperRoot || store.Get(state, func(s *fsm.State) bool {
-		_, own, _, _ := s.Tree.Get(sdk.ZooKeeperRoot)
-		_, root, _, _ := s.Tree.Get("/")
-		return !tree.Permits(own, nil, perm) || tree.Permits(root, who, perm)
-	}) {
-		return nil
+	if decides != sdk.ZooKeeperRoot {
+		return false
 	}
-	return &sdk.Rejection{Op: index, Code: sdk.CodeNoAuth}
+	_, own, _, _ := s.Tree.Get(sdk.ZooKeeperRoot)
+	_, root, _, _ := s.Tree.Get("/")
+	return tree.Permits(own, nil, info.Perm) && !tree.Permits(root, who, info.Perm)
 }
 
 // isServersOwn reports whether a path is in /zookeeper or /grove. Writes there have checks that know only single nodes.

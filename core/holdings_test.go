@@ -1,0 +1,246 @@
+package core
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/holdings"
+	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+)
+
+func digestLogin(secret string) sdk.Op {
+	return sdk.Op{Kind: sdk.OpAuth, Scheme: sdk.SchemeDigest, Data: []byte(secret)}
+}
+
+func resumeOf(c *client) sdk.Login {
+	info := c.Info()
+	return sdk.Login{SessionID: info.ID, Password: info.Password[:], Timeout: info.Timeout}
+}
+
+func heldBy(n *Node, user string) holdings.Use {
+	return store.Get(n.store, func(s *fsm.State) holdings.Use { return s.Holdings.Of(user) })
+}
+
+func hasNode(n *Node, path string) bool { return n.ACL(path) != nil }
+
+func dayLease(user string) sdk.Op {
+	return sdk.Op{Kind: sdk.OpGrantLease, TTL: 86_400_000, ACL: []sdk.ACL{{Perms: sdk.PermWrite, Identity: sdk.Identity{Scheme: "sasl", ID: user}}}}
+}
+
+// The client keeps returning, to one member after the other, or stays connected. Neither keeps the lock.
+func TestClientThatCannotLogInLosesItsLock(t *testing.T) {
+	for _, stays := range []bool{false, true} {
+		t.Run(fmt.Sprint("stays=", stays), func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				c := openCluster(t, nil)
+				withTeam(t, c.nodes[0])
+				holder := openClient(t, c.nodes[1], sdk.Login{Timeout: 8 * time.Second})
+				holder.must(digestLogin("ann:first"))
+				holder.must(ephemeralAt("/team/lock"))
+				mustAccess(t, c.nodes[0], access.Request{Do: access.ChangeAccount, Name: "ann", Password: hashed(t, "ann", "second")})
+				holder.isRevokedWithin(time.Second)
+
+				changed, again := time.Now(), resumeOf(holder)
+				for i := 0; time.Since(changed) < time.Minute; i++ {
+					s, err := c.nodes[i%3].Open(within(t), again)
+					if errors.Is(err, sdk.ErrNoSession) {
+						break
+					} else if err != nil {
+						t.Fatal(err)
+					}
+					back := sdk.NewCaller(s)
+					_, err = back.Do(t.Context(), digestLogin("ann:first"))
+					for first := true; err == nil && (first || stays) && time.Since(changed) < time.Minute; first = false {
+						time.Sleep(time.Second)
+						_, err = back.Do(t.Context(), sdk.Op{Kind: sdk.OpPing})
+					}
+					_ = s.Close()
+				}
+				c.agree()
+				if took := time.Since(changed); took < 8*time.Second || took > 10*time.Second || hasNode(c.nodes[0], "/team/lock") {
+					t.Errorf("after %v the lock exists: %v; want it gone after the timeout of 8 s", took, hasNode(c.nodes[0], "/team/lock"))
+				}
+			})
+		})
+	}
+}
+
+func TestClientThatLogsInAgainInTimeKeepsItsLock(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openCluster(t, nil)
+		withTeam(t, c.nodes[0])
+		holder := openClient(t, c.nodes[1], sdk.Login{Timeout: 8 * time.Second})
+		holder.must(accountLogin("ann:first"))
+		holder.must(ephemeralAt("/team/lock"))
+		mustAccess(t, c.nodes[0], access.Request{Do: access.ChangeAccount, Name: "ann", Password: hashed(t, "ann", "second")})
+		back := openClient(t, c.nodes[2], resumeOf(holder))
+		for second := range 30 {
+			if second == 6 {
+				back.must(accountLogin("ann:second"))
+			}
+			back.must(sdk.Op{Kind: sdk.OpPing})
+			time.Sleep(time.Second)
+		}
+		openClient(t, c.nodes[0], resumeOf(holder))
+		if !hasNode(c.nodes[0], "/team/lock") {
+			t.Error("the lock is gone")
+		}
+	})
+}
+
+// kazoo adds the next token on its connection, and sends all of them in any order when it returns.
+func TestNextTokenReplacesTheEarlierOne(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		withTeam(t, n)
+		old, oldID := newTokenOf(t, n, "ann", access.Request{})
+		time.Sleep(time.Second)
+		next, nextID := newTokenOf(t, n, "ann", access.Request{})
+		limited, _ := newTokenOf(t, n, "ann", access.Request{Limit: &access.Limit{Grants: grantOn("/team", sdk.PermRead)}})
+		var clients []*client
+		for _, order := range [][]string{{old, next}, {next, old}} {
+			c := openClient(t, n, sdk.Login{})
+			c.must(digestLogin("ann:" + order[0]))
+			c.must(digestLogin("ann:" + order[1]))
+			c.must(set("/team", "so the claim is applied"))
+			clients = append(clients, c)
+		}
+		mustAccess(t, n, access.Request{Do: access.RevokeToken, Name: oldID})
+		clients[0].must(set("/team", "stays connected"))
+		clients[1].must(set("/team", "stays connected"))
+
+		back := openClient(t, n, resumeOf(clients[0]))
+		back.must(digestLogin("ann:" + old))
+		back.isRefused(get("/team"), "needs a role")
+		back.must(digestLogin("ann:" + next))
+		if who := back.must(sdk.Op{Kind: sdk.OpWhoAmI}).Result.Who; slices.ContainsFunc(who, func(id sdk.Identity) bool { return id.Scheme == "digest" }) {
+			t.Errorf("a token has left its hash: %v", who)
+		}
+		if code := openClient(t, n, sdk.Login{}).ask(digestLogin("ann:" + old)).Code; code != sdk.CodeAuthFailed {
+			t.Errorf("a new session with the ended token: %v", code)
+		}
+
+		// A token with another limit is no successor: it narrows, and the end of either ends the connection.
+		back.must(digestLogin("ann:" + limited))
+		back.isRefused(set("/team", ""), "does not allow write")
+		mustAccess(t, n, access.Request{Do: access.RevokeToken, Name: nextID})
+		back.isRevokedWithin(time.Second)
+	})
+}
+
+func TestCertificateDoesNotWidenALogin(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		certificate := func(name string) []sdk.Identity { return []sdk.Identity{{Scheme: "x509", ID: "CN=" + name}} }
+		n := openNode(t, Config{ID: "n1", Super: certificate("super")})
+		ben := withTeam(t, n)
+		mustAccess(t, n, access.Request{Do: access.AddAccount, Name: "boss", Roles: []string{access.AdminRole}, Identities: certificate("boss")})
+		mustAccess(t, n, access.Request{Do: access.ChangeAccount, Name: "ann", Identities: certificate("ann")})
+		for _, name := range []string{"super", "boss", "ann"} {
+			c := openClient(t, n, sdk.Login{Identities: certificate(name)})
+			c.must(set("/team", "by the certificate"))
+			c.must(accountLogin(ben))
+			c.isRefused(set("/team", ""), "no role of ben")
+			if caller := c.manage(access.Request{Do: access.Self}).Caller; caller.Admin || !slices.Equal(caller.Accounts, []string{"ben"}) {
+				t.Errorf("with the certificate of %s, ben is %+v", name, caller)
+			}
+		}
+		// A certificate that is no user still fits ACLs.
+		c := openClient(t, n, sdk.Login{Identities: certificate("host")})
+		c.must(sdk.Op{Kind: sdk.OpCreate, Path: "/own", ACL: []sdk.ACL{{Perms: sdk.PermAll, Identity: certificate("host")[0]}}})
+		c.must(accountLogin(ben))
+		c.must(get("/own"))
+	})
+}
+
+func TestLeasesOfOneUserLeaveRoomForOthers(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1", Memory: roomFor(1 << 20)})
+		ben := loggedInWith(t, n, withTeam(t, n))
+		var first, last sdk.Message
+		for i := 0; last.Code == sdk.OK; i++ {
+			if last = ben.ask(dayLease(fmt.Sprintf("%02000d", i))); i == 0 {
+				first = last
+			}
+		}
+		if why := last.Result.Refusal; last.Code != sdk.CodeQuotaExceeded || why == nil || !strings.Contains(why.Reason, "leases of ben take a tenth") {
+			t.Fatalf("the last lease: %v, %v", last.Code, why)
+		}
+		ann := loggedInWith(t, n, "ann:first")
+		ann.must(create("/team/app", "there is room"))
+		ann.must(dayLease("ann"))
+		if got := FindHolders(n); got.LeaseBytes.Name != "ben" || got.LeaseBytes.Amount < got.LeaseBytes.Limit || got.Space.Name != "team" || got.SpaceOwner != "ann" {
+			t.Errorf("the holders are %+v", got)
+		}
+		root := openClient(t, n, sdk.Login{Identities: []sdk.Identity{sdk.Super}})
+		root.must(sdk.Op{Kind: sdk.OpRevokeLease, Lease: first.Result.Attributes.Lease})
+		ben.must(dayLease("ben"))
+	})
+}
+
+func TestSessionsOfAUserHaveALimitInTheCluster(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openClusterWith(t, Config{MaxUserSessions: 2})
+		token := withTeam(t, c.nodes[0])
+		first := loggedInWith(t, c.nodes[0], token)
+		who, _ := c.nodes[1].LogIn(within(t), sdk.Credentials{Secret: token})
+		second := openClient(t, c.nodes[1], sdk.Login{Identities: who})
+		time.Sleep(time.Second)
+		if code := openClient(t, c.nodes[2], sdk.Login{}).ask(accountLogin(token)).Code; code != sdk.CodeQuotaExceeded {
+			t.Errorf("the third login: %v", code)
+		}
+		if _, err := c.nodes[2].Open(within(t), sdk.Login{Identities: who}); !errors.Is(err, sdk.CodeQuotaExceeded) {
+			t.Errorf("the third session: %v", err)
+		}
+		loggedInWith(t, c.nodes[2], "ann:first")
+		openClient(t, c.nodes[2], resumeOf(first)).must(accountLogin(token))
+		second.must(sdk.Op{Kind: sdk.OpCloseSession})
+		loggedInWith(t, c.nodes[1], token)
+	})
+}
+
+// A snapshot has the users, so they are known after all members have restarted.
+func TestSessionsAndLeasesEndWithTheAccount(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openCluster(t, nil)
+		ben := loggedInWith(t, c.nodes[0], withTeam(t, c.nodes[0]))
+		bens := ben.must(dayLease("ben")).Result.Attributes.Lease
+		ann := openClient(t, c.nodes[1], sdk.Login{Timeout: 40 * time.Second})
+		ann.must(accountLogin("ann:first"))
+		ann.must(ephemeralAt("/team/lock"))
+		for i := range 3 {
+			lease := ann.must(dayLease("ann")).Result.Attributes.Lease
+			ann.must(sdk.Op{Kind: sdk.OpPut, Path: fmt.Sprint("/team/instance", i), Data: []byte{}, Lease: lease})
+		}
+		want := heldBy(c.nodes[1], "ann")
+		restored, err := readSnapshot(bytes.NewReader(capture(t, c.nodes[1])))
+		if err != nil || want.Sessions != 1 || want.Leases != 3 || restored.Holdings.Of("ann") != want {
+			t.Fatalf("ann has %+v, and the snapshot: %v", want, err)
+		}
+		for i := range c.nodes {
+			c.stop(i)
+			c.restart(i)
+		}
+		c.leader()
+
+		mustAccess(t, c.nodes[0], access.Request{Do: access.RemoveAccount, Name: "ann"})
+		if _, err := c.nodes[2].Open(within(t), resumeOf(ann)); !errors.Is(err, sdk.ErrNoSession) {
+			t.Errorf("the session goes on: %v", err)
+		}
+		c.agree()
+		n := c.nodes[0]
+		if left := mustAccess(t, n, access.Request{Do: access.ListSpaces}).Spaces[0].Nodes; left != 1 || heldBy(n, "ann") != (holdings.Use{User: "ann"}) {
+			t.Errorf("the space has %d nodes, and ann %+v", left, heldBy(n, "ann"))
+		}
+		if !hasNode(n, fmt.Sprint(sdk.LeasesRoot, "/", bens)) {
+			t.Error("the lease of another user has ended")
+		}
+	})
+}

@@ -1,0 +1,107 @@
+package accounts
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// A connection can prove several identities. This file says which of them a later or a more explicit login replaces.
+
+// CredentialOf returns the credential of a client's last login to an account, or "".
+func CredentialOf(who []sdk.Identity) string {
+	for _, id := range slices.Backward(who) {
+		if id.Scheme == sdk.SchemeCredential && AccountOf(id.ID) != "" {
+			return id.ID
+		}
+	}
+	return ""
+}
+
+// IsRemoved reports whether the user of a credential was an account that no longer exists. A provider's user has a colon.
+func (t *Table) IsRemoved(user string) bool {
+	return t.accounts[user] == nil && !strings.Contains(user, ":")
+}
+
+// FirstWithRole returns the first account by name that has a role, or "".
+func (t *Table) FirstWithRole(role string) (first string) {
+	for name, a := range t.accounts {
+		if (first == "" || name < first) && slices.Contains(a.Roles, role) {
+			first = name
+		}
+	}
+	return first
+}
+
+// isSecret reports whether an identity is the credential of a password or a token, also of one that has ended.
+func isSecret(id sdk.Identity) bool {
+	kind := id.ID[len(AccountOf(id.ID)):]
+	return id.Scheme == sdk.SchemeCredential && (strings.HasPrefix(kind, "/password-") || strings.HasPrefix(kind, "/token-"))
+}
+
+// withoutOthersCertificates returns the identities of a client that has logged in with a secret, without a certificate
+// that stands for another account or for a superuser, and without all that it has brought.
+func (t *Table) withoutOthersCertificates(who []sdk.Identity, isSuper func(sdk.Identity) bool) []sdk.Identity {
+	if !slices.ContainsFunc(who, isSecret) {
+		return who
+	}
+	var others []sdk.Identity
+	for _, id := range who {
+		if id.Scheme != "x509" {
+			continue
+		}
+		l, linked := t.links[id]
+		account := AccountOf(l.Credential)
+		switch {
+		case linked && slices.ContainsFunc(who, func(id sdk.Identity) bool { return isSecret(id) && AccountOf(id.ID) == account }):
+		case linked:
+			others = append(append(others, id, sdk.Super, superByRole), Proves(l.Credential)...)
+		case isSuper(id):
+			others = append(others, id, sdk.Super)
+		}
+	}
+	if len(others) == 0 {
+		return who
+	}
+	return without(who, others)
+}
+
+// withoutReplaced returns the identities of a client without the secrets for which it has also shown a successor. So the
+// end of the earlier secret does not end the connection.
+func (t *Table) withoutReplaced(who []sdk.Identity) []sdk.Identity {
+	var replaced []sdk.Identity
+	for i, first := range who {
+		a, holds := t.credentials[first.ID]
+		if !holds || !isSecret(first) {
+			continue
+		}
+		for _, second := range who[i+1:] {
+			switch b, holds := t.credentials[second.ID]; {
+			case !holds || !isSecret(second) || first == second:
+			case b.replaces(a):
+				replaced = append(replaced, first)
+			case a.replaces(b):
+				replaced = append(replaced, second)
+			}
+		}
+	}
+	if len(replaced) == 0 {
+		return who
+	}
+	return without(who, replaced)
+}
+
+// replaces reports whether a secret is a successor of another: the new password of an account, or a token of the same user
+// that is not older and has the same limit.
+func (c credential) replaces(other credential) bool {
+	switch {
+	case c.account != other.account || (c.token == nil) != (other.token == nil):
+		return false
+	case c.token == nil:
+		return other.old
+	case c.token.Created < other.token.Created || (c.limit() == nil) != (other.limit() == nil):
+		return false
+	}
+	return c.limit() == nil || slices.Equal(c.limit().Grants, other.limit().Grants) && slices.Equal(c.limit().Rights, other.limit().Rights)
+}

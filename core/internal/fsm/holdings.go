@@ -1,0 +1,102 @@
+package fsm
+
+import (
+	"strconv"
+
+	"github.com/grove-coordination/grove/core/internal/accounts"
+	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/holdings"
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// This file keeps the users of sessions and leases, and ends both with their user's login or account.
+
+// applyClaim gives a session to the user that its client has logged in as, or without a credential to nobody.
+func (m *Machine) applyClaim(t *txn.Txn) {
+	last, _ := m.Holdings.LoginOf(t.Session)
+	if m.Sessions.Get(t.Session) == nil || t.Epoch < last.Epoch {
+		return
+	}
+	login := holdings.Login{Credential: accounts.CredentialOf(t.Identities), Epoch: t.Epoch}
+	if login.Credential == "" {
+		m.Holdings.DropSession(t.Session)
+		return
+	}
+	if !m.Accounts.Valid(t.Identities) {
+		login.Deadline = last.Deadline
+	}
+	m.Holdings.SetLogin(t.Session, login)
+}
+
+// outlivesLogin reports whether a session that its client resumes must end instead. A client that returns after the end of
+// its credential has one timeout to log in again. Without that limit, its returns would keep its locks for ever.
+func (m *Machine) outlivesLogin(t *txn.Txn) bool {
+	login, owned := m.Holdings.LoginOf(t.Session)
+	if !owned {
+		return false
+	}
+	registration := m.Sessions.Get(t.Session)
+	if !registration.Opens(m.CurrentPassword(t.Session, t.Password)) {
+		return false
+	}
+	switch {
+	case m.Accounts.Valid(accounts.Proves(login.Credential)):
+		login.Deadline = 0
+	case m.Accounts.IsRemoved(accounts.AccountOf(login.Credential)):
+		return true
+	case login.Deadline == 0:
+		login.Deadline = m.Steady + registration.Timeout
+	default:
+		return m.Steady >= login.Deadline
+	}
+	m.Holdings.SetLogin(t.Session, login)
+	return false
+}
+
+// leaseBytes is the memory of a lease without its ACL.
+const leaseBytes = 160
+
+// noteLease gives a new lease to the user that has asked for it.
+func (m *Machine) noteLease(who []sdk.Identity, id int64) {
+	credential := accounts.CredentialOf(who)
+	if credential == "" || !m.Level.Has(feature.Holdings) {
+		return
+	}
+	_, acl, _, _ := m.Tree.Get(leasePath(id))
+	m.Holdings.AddLease(id, accounts.AccountOf(credential), leaseBytes+2*tree.ACLBytes(acl)) // the tree has the text twice
+}
+
+// forgetLease takes a lease from its user if an effect has deleted it.
+func (m *Machine) forgetLease(e *tree.Effect) {
+	if e.Kind == sdk.Deleted && sdk.Below(e.Path, sdk.LeasesRoot) {
+		lease, _ := tree.LeaseAt(m.Tree, e.Path)
+		m.Holdings.DropLease(lease.ID)
+	}
+}
+
+// endLeasesOf ends the leases of an account that was removed. Those of etcd's users run out by themselves, as in etcd.
+func (m *Machine) endLeasesOf(account string) {
+	if accounts.IsOfKeys(account) {
+		return
+	}
+	for _, id := range m.Holdings.LeasesOf(account) {
+		lease, _ := tree.LeaseAt(m.Tree, leasePath(id))
+		m.endLease(id, lease.Mzxid)
+	}
+}
+
+// adoptHoldings gives a new state its table. A tool may have removed sessions or leases from a snapshot.
+func (s *State) adoptHoldings() {
+	if s.Holdings == nil {
+		s.Holdings = holdings.New()
+	}
+	hasLease := func(id int64) bool {
+		_, exists := s.Tree.Stat(leasePath(id))
+		return exists
+	}
+	s.Holdings.Keep(func(id int64) bool { return s.Sessions.Get(id) != nil }, hasLease)
+}
+
+func leasePath(id int64) string { return sdk.LeasesRoot + "/" + strconv.FormatInt(id, 10) }

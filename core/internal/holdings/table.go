@@ -1,0 +1,154 @@
+// Package holdings records to which user each session and lease belongs. It is part of the state in core/internal/fsm, so
+// it has no clock, goroutine, I/O or randomness. The table is empty below feature level 5.
+//
+// A user is an account, or PROVIDER:USER. A session belongs to the user of its client's last login, and a lease to the user
+// that has asked for it. What a client without an account opens belongs to nobody.
+package holdings
+
+import (
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/core/internal/accounts"
+)
+
+// Table holds the users of sessions and leases. Only Apply changes it.
+type Table struct {
+	logins map[int64]Login // by session
+	leases map[int64]lease
+	users  map[string]*Use // follows from the other two
+}
+
+// Login is the last login of a session's client.
+type Login struct {
+	Credential string
+	Epoch      uint32 // of the session at that login
+
+	// Deadline is the steady time until which the client must log in again, because it has returned after the end of its
+	// credential. It is 0 otherwise.
+	Deadline int64
+}
+
+type lease struct {
+	user  *Use
+	bytes int64
+}
+
+// Use says what one user holds.
+type Use struct {
+	User             string
+	Sessions, Leases int64
+	LeaseBytes       int64 // of memory
+}
+
+// New returns an empty table.
+func New() *Table {
+	return &Table{logins: map[int64]Login{}, leases: map[int64]lease{}, users: map[string]*Use{}}
+}
+
+// Empty reports whether no session or lease has a user.
+func (t *Table) Empty() bool { return len(t.users) == 0 }
+
+// Of returns what a user holds.
+func (t *Table) Of(user string) Use {
+	if use := t.users[user]; use != nil {
+		return *use
+	}
+	return Use{User: user}
+}
+
+// Users yields the users that hold something, in any order. The entries must not be changed.
+func (t *Table) Users() iter.Seq[*Use] { return maps.Values(t.users) }
+
+// entry returns the entry of a user, which it adds if necessary.
+func (t *Table) entry(user string) *Use {
+	use := t.users[user]
+	if use == nil {
+		use = &Use{User: strings.Clone(user)}
+		t.users[use.User] = use
+	}
+	return use
+}
+
+func (t *Table) dropIfIdle(use *Use) {
+	if use.Sessions == 0 && use.Leases == 0 {
+		delete(t.users, use.User)
+	}
+}
+
+// LoginOf returns the last login of a session. It reports false if the session belongs to nobody.
+func (t *Table) LoginOf(session int64) (Login, bool) {
+	login, owned := t.logins[session]
+	return login, owned
+}
+
+// SetLogin gives a session to the user of a login.
+func (t *Table) SetLogin(session int64, login Login) {
+	t.DropSession(session)
+	login.Credential = strings.Clone(login.Credential) // it would keep an entry of the log in memory
+	t.logins[session] = login
+	t.entry(accounts.AccountOf(login.Credential)).Sessions++
+}
+
+// DropSession takes a session from its user, if it has one.
+func (t *Table) DropSession(session int64) {
+	login, owned := t.logins[session]
+	if !owned {
+		return
+	}
+	delete(t.logins, session)
+	use := t.users[accounts.AccountOf(login.Credential)]
+	use.Sessions--
+	t.dropIfIdle(use)
+}
+
+// AddLease gives a new lease to a user.
+func (t *Table) AddLease(id int64, user string, bytes int64) {
+	use := t.entry(user)
+	t.leases[id] = lease{use, bytes}
+	use.Leases++
+	use.LeaseBytes += bytes
+}
+
+// DropLease takes a lease from its user, if it has one.
+func (t *Table) DropLease(id int64) {
+	l, owned := t.leases[id]
+	if !owned {
+		return
+	}
+	delete(t.leases, id)
+	l.user.Leases--
+	l.user.LeaseBytes -= l.bytes
+	t.dropIfIdle(l.user)
+}
+
+// LeasesOf returns the leases of a user in ascending order.
+func (t *Table) LeasesOf(user string) (ids []int64) {
+	use := t.users[user]
+	if use == nil || use.Leases == 0 {
+		return nil
+	}
+	for id, l := range t.leases {
+		if l.user == use {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// Keep drops the sessions and leases that do not exist.
+func (t *Table) Keep(hasSession, hasLease func(id int64) bool) {
+	for id := range t.logins {
+		if !hasSession(id) {
+			t.DropSession(id)
+		}
+	}
+	for id := range t.leases {
+		if !hasLease(id) {
+			t.DropLease(id)
+		}
+	}
+}
