@@ -28,7 +28,7 @@ func frontendConformCommand(out *cli.Output) *cobra.Command {
 			"judge. The exit status is 1 if a check has failed. A panic always fails. The program must:\n\n" +
 			"  by hand               say what it is and fail, when a person starts it\n" +
 			"  handshake, ready      start, take its settings, and serve\n" +
-			"  life cycle            close the sessions of clients that have gone\n" +
+			"  life cycle            close the sessions of clients that have gone, or keep them in a pool\n" +
 			"  order                 answer correctly when the server is slow (needs --client)\n" +
 			"  back-pressure         catch up after a pause, without 256 MiB more memory\n" +
 			"  resume, compaction    miss no change after an interruption, also when old changes are gone\n" +

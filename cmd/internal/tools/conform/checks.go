@@ -56,21 +56,33 @@ func handshake(ctx context.Context, t *trial) error {
 // ready: the program takes its settings and serves. It need not say where.
 func ready(ctx context.Context, t *trial) error { return t.untilReady(ctx) }
 
-// lifeCycle: sessions for clients that come, and none more left when they have gone than after the first, for whom one
-// may have been opened that all share.
+// The check of the life cycle sends clients in waves. A pool, such as sdk.CallerPool, may keep two sessions for each client
+// of a wave. A program that forgets the sessions of its clients has more after all waves.
+const (
+	waveClients = 8
+	waves       = 5
+	pooled      = 2 * waveClients
+)
+
+// lifeCycle checks that the program opens sessions for its clients, and that their number does not grow with the clients
+// that have gone.
 func lifeCycle(ctx context.Context, t *trial) error {
 	opened := t.witness.Counts().Opened
 	if err := t.visit(ctx, 1); err != nil {
 		return err
 	}
-	before := t.witness.sessions()
-	if err := t.visit(ctx, 8); err != nil {
-		return err
+	before, clients := t.witness.sessions(), 0
+	for clients == 0 || clients < waves*waveClients && t.witness.sessions() > before {
+		if err := t.visit(ctx, waveClients); err != nil {
+			return err
+		}
+		clients += waveClients
 	}
-	err := until(ctx, t.timeout, func() bool { return t.witness.sessions() <= before })
+	err := until(ctx, t.timeout, func() bool { return t.witness.sessions() <= before+pooled })
 	switch {
 	case err != nil:
-		return fmt.Errorf("%d sessions are open %v after the last client has disconnected, and %d after the first client", t.witness.sessions(), t.timeout, before)
+		return fmt.Errorf("%d sessions are open %v after the last of %d clients has disconnected, and %d after the first client",
+			t.witness.sessions(), t.timeout, 1+clients, before)
 	case t.witness.Counts().Opened == opened && before == 0:
 		return none("the program opened no session for its clients")
 	}

@@ -121,6 +121,21 @@ func TestFailureShowsItsCause(t *testing.T) {
 	}
 }
 
+// The etcd frontend keeps such a pool.
+func TestAPoolOfSessionsIsNoLeak(t *testing.T) {
+	t.Parallel()
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var last Result
+	list := append(checks[1:3:3], step{"life cycle", false, lifeCycle})
+	_, err = runChecks(t.Context(), Subject{Path: self, Args: []string{"program", "keeps a pool"}}, list, func(r Result) { last = r })
+	if err != nil || last.Check != "life cycle" || last.Outcome != OK {
+		t.Errorf("%+v, %v", last, err)
+	}
+}
+
 // The stacks of many goroutines do not displace the cause, and a crash fails a check that allows the program to end.
 func TestLongPanicKeepsItsCause(t *testing.T) {
 	tried := newTrial(Subject{}, nil)
@@ -356,6 +371,8 @@ func (f *faulty) follow(ctx context.Context, host sdk.Host) error {
 	}
 }
 
+var inPool atomic.Int32 // the sessions that the program with a pool has opened
+
 var spun int // how often the faulty program has asked in vain
 
 func (f *faulty) read(ctx context.Context, feed sdk.Feed, from int64) (int64, error) {
@@ -406,7 +423,7 @@ func (f *faulty) talk(ctx context.Context, conn net.Conn, host sdk.Host) {
 	if err != nil {
 		return
 	}
-	if f.fault != "keeps sessions" {
+	if f.fault != "keeps sessions" && (f.fault != "keeps a pool" || inPool.Add(1) > waveClients) {
 		defer session.Close()
 	}
 	careless := f.fault == "answers strangers" || f.fault == "serves its copy"
