@@ -23,7 +23,8 @@ func main() {
 
 // run executes a command line and returns the exit status.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	root := newRoot(cli.NewEnv(stdin, stdout, stderr))
+	env := cli.NewEnv(stdin, stdout, stderr)
+	root := newRoot(env)
 	root.SetArgs(nodes.RewriteZkCliFlags(data.RewriteJavaFlags(root, args)))
 	help := &checkedWriter{to: stdout}
 	root.SetOut(help)
@@ -37,7 +38,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 		stderr = last
 	}
 	if err != nil && !errors.Is(err, cli.ErrPrinted) {
-		fmt.Fprintln(stderr, "grove:", err)
+		fmt.Fprintln(stderr, "grove:", env.Conn.AdviseLogin(err))
 	}
 	return cli.ExitStatus(err)
 }

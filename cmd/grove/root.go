@@ -9,6 +9,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli/data"
 	"github.com/grove-coordination/grove/cmd/internal/cli/etcd"
 	"github.com/grove-coordination/grove/cmd/internal/cli/keys"
+	"github.com/grove-coordination/grove/cmd/internal/cli/login"
 	"github.com/grove-coordination/grove/cmd/internal/cli/nats"
 	"github.com/grove-coordination/grove/cmd/internal/cli/nodes"
 	"github.com/grove-coordination/grove/cmd/internal/cli/quota"
@@ -41,7 +42,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 	}
 	addGroup(root, "servers", "Servers and clusters:", append(cluster.Commands(env), serveCommand(env.Out), setup.Command(env.Out), keys.Command(env))...)
 	addGroup(root, "nodes", "Nodes and their history:", append(nodes.Commands(env), quota.Command(env))...)
-	addGroup(root, "accounts", "Accounts and spaces:", accounts.Commands(env, setup.RecoverCommand(env))...)
+	addGroup(root, "accounts", "Accounts and spaces:", append(login.Commands(env), accounts.Commands(env, setup.RecoverCommand(env))...)...)
 	addGroup(root, "recipes", "Locks, elections and service discovery:", recipes.Commands(env)...)
 	addGroup(root, "extensions", "Validators and NATS:", append(validator.Commands(env), nats.Commands(env)...)...)
 	addGroup(root, "data", "Backups and migration:", append(data.Commands(env, version().Version), etcd.Commands(env)...)...)

@@ -30,6 +30,7 @@ var sampleArgs = map[string]string{
 	"etcd copy":         "https://ADDRESS https://ADDRESS --from-ca ca.pem",
 	"import":            "export.yaml",
 	"lock":              "/a -- true",
+	"logout":            "--token t",
 	"migrate start":     "--from 127.0.0.1:1",
 	"nats status":       "--url nats://ADDRESS",
 	"nats tail":         "--url nats://ADDRESS",

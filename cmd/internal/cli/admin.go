@@ -52,7 +52,7 @@ func (a *AdminClient) Locate(ctx context.Context) (string, error) {
 	address := ReachableAddress(report.Admin, server)
 	var status ServerStatus
 	err = a.GetJSON(ctx, address, "/status", &status)
-	if isTLSRefusal(err) {
+	if IsTLSRefusal(err) {
 		return "", fmt.Errorf("admin port: %w", err)
 	}
 	if err != nil || status.Instance != report.Instance {
@@ -82,7 +82,7 @@ func (e *noAdminError) Unwrap() error { return e.cause }
 func (a *AdminClient) tryDefault(ctx context.Context, cause error) (string, error) {
 	var status ServerStatus
 	usual := a.conn.Servers == DefaultServers
-	if usual && !isTLSRefusal(cause) || a.GetJSON(ctx, defaultAdmin, "/status", &status) == nil && (usual || a.isSameServer(&status)) {
+	if usual && !IsTLSRefusal(cause) || a.GetJSON(ctx, defaultAdmin, "/status", &status) == nil && (usual || a.isSameServer(&status)) {
 		return defaultAdmin, nil
 	}
 	if cause == nil || errors.Is(cause, errNoReport) && !(a.conn.retry && IsDown(cause)) {

@@ -87,8 +87,8 @@ func (a *AdminClient) get(ctx context.Context, address, path, authorization stri
 	return resp, nil
 }
 
-// isTLSRefusal reports whether a port was reached, and one side has refused the other's certificate.
-func isTLSRefusal(err error) bool {
+// IsTLSRefusal reports whether a port was reached, and one side has refused the other's certificate.
+func IsTLSRefusal(err error) bool {
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	return untrusted || err != nil && strings.Contains(err.Error(), "remote error: tls:")
 }

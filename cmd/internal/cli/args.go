@@ -1,10 +1,15 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // RangeArgs accepts from least to most arguments. Unlike the check of cobra, its error shows the command's usage line.
@@ -26,4 +31,19 @@ func Parent(cmd *cobra.Command, subcommands ...*cobra.Command) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 	cmd.AddCommand(subcommands...)
 	return cmd
+}
+
+// DurationFlag defines a flag that sets milliseconds. Besides Go's durations it takes days, such as 90d.
+func DurationFlag(cmd *cobra.Command, millis *int64, name, usage string) {
+	cmd.Flags().Func(name, usage, func(text string) error {
+		factor := int64(1)
+		if days, ok := strings.CutSuffix(text, "d"); ok && strings.Trim(days, "0123456789") == "" {
+			text, factor = days+"h", 24
+		}
+		d, err := time.ParseDuration(text)
+		if *millis = d.Milliseconds() * factor; err != nil || *millis < 1000 || *millis > access.MaxTTL {
+			return errors.New("give a time from 1s to 3650d, such as 30m, 24h or 90d")
+		}
+		return nil
+	})
 }

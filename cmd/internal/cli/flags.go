@@ -52,15 +52,18 @@ func (e *Env) AddFlags(flags *pflag.FlagSet) {
 // LoadSettings sets each shared flag that the user did not type from its environment variable, or else from the profile. It
 // keeps an error until a command connects, so a broken profile does not stop commands that need no server.
 func (e *Env) LoadSettings(flags *pflag.FlagSet) {
-	conn := e.Conn
-	conn.noteSources(flags, fromCommandLine)
-	err := setFromEnvironment(flags)
-	conn.noteSources(flags, fromEnvironment)
+	err := e.LoadVariables(flags)
 	if err == nil {
 		err = e.setFromProfile(flags)
 	}
-	conn.noteSources(flags, fromProfile)
-	conn.settingsErr, e.Admin.Explicit = err, flags.Changed("admin")
+	e.Conn.settingsErr, e.Admin.Explicit = err, flags.Changed("admin")
+}
+
+// LoadVariables is LoadSettings without the profile.
+func (e *Env) LoadVariables(flags *pflag.FlagSet) error {
+	e.Conn.noteSources(flags, fromCommandLine)
+	defer e.Conn.noteSources(flags, fromEnvironment)
+	return setFromEnvironment(flags)
 }
 
 // noteSources notes the source of the flags that have got a value since the last call.
@@ -110,7 +113,13 @@ func (e *Env) setFromProfile(flags *pflag.FlagSet) error {
 	if servers != "" {
 		chosen = chosen.At(servers)
 	}
-	e.Conn.profile = chosen
+	return e.Conn.apply(chosen, flags)
+}
+
+// apply sets the flags that have no value yet from a profile.
+func (c *Connection) apply(chosen profile.Profile, flags *pflag.FlagSet) error {
+	c.profile = chosen
+	defer c.noteSources(flags, fromProfile)
 	for _, name := range unsettled(flags, config.ClientFlags) {
 		value, ok := chosen.Value(name)
 		if !ok {

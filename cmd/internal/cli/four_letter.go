@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -51,24 +52,25 @@ func (silentError) Unwrap() []error { return []error{errNoReport, io.EOF} }
 // ClusterReport asks the servers of --server in turn for the state of their cluster. It returns the first report and the
 // address of the server that sent it. It needs no session, so it also works without a quorum.
 func (c *Connection) ClusterReport(ctx context.Context) (report *zookeeper.ClusterReport, server string, err error) {
-	config := client.Config{Servers: splitList(c.Servers)}
-	if config.TLS, err = c.TLSConfig(); err != nil { // a word has no session, so a certificate widens nothing
+	secure, err := c.TLSConfig() // a word has no session, so a certificate widens nothing
+	if err != nil {
 		return nil, "", err
 	}
-	for _, server := range config.Servers {
-		report, failure := fetchClusterReport(ctx, config, server)
+	for _, server := range splitList(c.Servers) {
+		report, failure := FetchClusterReport(ctx, server, secure)
 		if failure == nil {
 			return report, server, nil
 		}
-		if !isTLSRefusal(err) { // that is the cause, even if the next server is down
+		if !IsTLSRefusal(err) { // that is the cause, even if the next server is down
 			err = fmt.Errorf("connect to %s: %w", server, failure)
 		}
 	}
 	return nil, "", err
 }
 
-func fetchClusterReport(ctx context.Context, config client.Config, server string) (*zookeeper.ClusterReport, error) {
-	text, err := FourLetterWord(ctx, config, server, "memb")
+// FetchClusterReport asks one server for the state of its cluster, with TLS unless secure is nil.
+func FetchClusterReport(ctx context.Context, server string, secure *tls.Config) (*zookeeper.ClusterReport, error) {
+	text, err := FourLetterWord(ctx, client.Config{TLS: secure}, server, "memb")
 	if err != nil {
 		return nil, err
 	}

@@ -112,18 +112,3 @@ func cell(items []string) string {
 }
 
 func formatTime(millis int64) string { return time.UnixMilli(millis).UTC().Format(time.RFC3339) }
-
-// durationFlag defines a flag that sets milliseconds. Besides Go's durations it takes days, such as 90d.
-func durationFlag(cmd *cobra.Command, millis *int64, name, usage string) {
-	cmd.Flags().Func(name, usage, func(text string) error {
-		factor := int64(1)
-		if days, ok := strings.CutSuffix(text, "d"); ok && strings.Trim(days, "0123456789") == "" {
-			text, factor = days+"h", 24
-		}
-		d, err := time.ParseDuration(text)
-		if *millis = d.Milliseconds() * factor; err != nil || *millis < 1000 || *millis > access.MaxTTL {
-			return errors.New("give a time from 1s to 3650d, such as 30m, 24h or 90d")
-		}
-		return nil
-	})
-}

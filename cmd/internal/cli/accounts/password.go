@@ -5,17 +5,12 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
-	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/client"
-	"github.com/grove-coordination/grove/sdk/textfile"
 )
 
 // newPassword is the password that the flags of a command give to an account.
@@ -64,53 +59,22 @@ func (p *newPassword) read(cmd *cobra.Command, _ []string) error {
 
 // fromStdin returns the only line of standard input. On a terminal it asks twice, and hides what the user types.
 func (p *newPassword) fromStdin(ctx context.Context) (string, error) {
-	if file, ok := p.env.Stdin.(*os.File); ok && term.IsTerminal(int(file.Fd())) {
-		first, err := p.ask(ctx, int(file.Fd()), "New password: ")
+	if !p.env.HasTerminal() {
+		text, err := p.env.ReadInputLine(ctx)
 		if err != nil {
-			return "", err
+			err = fmt.Errorf("--password: %w", err)
 		}
-		second, err := p.ask(ctx, int(file.Fd()), "Repeat it: ")
-		if err == nil && first != second {
-			err = cli.UsageError(errors.New("the two passwords differ"))
-		}
-		return textfile.Trim(first), err
+		return text, err
 	}
-	data, err := io.ReadAll(io.LimitReader(p.env.Stdin, 8*access.MaxPassword))
-	if err != nil {
-		return "", fmt.Errorf("--password: %w", err)
-	}
-	text, err := textfile.Decode("standard input", data)
-	if text = textfile.Trim(text); err == nil && strings.Contains(text, "\n") {
-		err = errors.New("standard input has more than one line")
-	}
-	if err != nil {
-		return "", cli.UsageError(fmt.Errorf("--password: %w", err))
-	}
-	return text, nil
-}
-
-// ask reads a hidden line from a terminal. After an interrupt it turns the echo on again, and leaves the read to the end of
-// the process.
-func (p *newPassword) ask(ctx context.Context, terminal int, prompt string) (string, error) {
-	before, err := term.GetState(terminal)
+	first, err := p.env.AskHidden(ctx, "New password: ")
 	if err != nil {
 		return "", err
 	}
-	fmt.Fprint(p.env.Out.Stderr, prompt)
-	defer fmt.Fprintln(p.env.Out.Stderr)
-	var line []byte
-	done := make(chan error, 1)
-	go func() {
-		var err error
-		line, err = term.ReadPassword(terminal)
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		return string(line), err
-	case <-ctx.Done():
-		return "", errors.Join(errors.New("interrupted"), term.Restore(terminal, before))
+	second, err := p.env.AskHidden(ctx, "Repeat it: ")
+	if err == nil && first != second {
+		err = cli.UsageError(errors.New("the two passwords differ"))
 	}
+	return first, err
 }
 
 // send sends a request with the password. It prints a random password also if the outcome is unknown, because the user
@@ -145,7 +109,8 @@ func passwordCommand(env *cli.Env) *cobra.Command {
 		Use: "password [NAME]", Short: "Replace the password of an account, by default your own", Args: names(0, 1),
 		Long: "Replace the password of an account, by default your own. Without --password, the command prints a random one.\n\n" +
 			"Clients that have logged in with the old password lose their connections at once, unless --keep-old gives them time.\n" +
-			"The new password works with SASL if the old one did; --with-sasl=false ends that. Tokens stay valid.",
+			"The new password works with SASL if the old one did; --with-sasl=false ends that. Tokens stay valid.\n" +
+			"After 'grove login', the command asks for your current password.",
 		Example:           "  grove user password --password -\n  grove user password shop --keep-old 1h\n  grove user password shop --drop-old",
 		ValidArgsFunction: complete(env, access.ListAccounts, ""),
 		PreRunE: func(cmd *cobra.Command, args []string) error {
@@ -155,7 +120,7 @@ func passwordCommand(env *cli.Env) *cobra.Command {
 			return password.read(cmd, args)
 		},
 	}
-	cmd.RunE = env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+	cmd.RunE = withOwnPassword(env, func(ctx context.Context, c *client.Client, args []string) error {
 		account, err := findAccount(ctx, c, optional(args))
 		if err != nil {
 			return err
@@ -169,7 +134,7 @@ func passwordCommand(env *cli.Env) *cobra.Command {
 		return password.send(ctx, c, request)
 	})
 	password.addFlags(cmd, "remove the password, so that only identities and tokens log in")
-	durationFlag(cmd, &request.KeepOld, "keep-old", "let the old password work for this `TIME`")
+	cli.DurationFlag(cmd, &request.KeepOld, "keep-old", "let the old password work for this `TIME`")
 	cmd.Flags().BoolVar(&request.DropOld, "drop-old", false, "end the time of the old password now, and keep the current one")
 	return cmd
 }

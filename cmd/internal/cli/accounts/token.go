@@ -23,7 +23,7 @@ func createTokenCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create [USER]", Short: "Make a token for an account, by default your own, and print it once", Args: names(0, 1),
 		Long: "Make a token for an account, by default your own, and print it once. It may do all that the account may. With --allow\n" +
-			"it may do only what both the account and these flags allow.\n\n" + grantsHelp,
+			"it may do only what both the account and these flags allow. After 'grove login', the command asks for your password.\n\n" + grantsHelp,
 		Example:           "  grove token create --ttl 8h >token\n  T=$(grove token create shop --allow /team/app:r --comment dashboard)",
 		ValidArgsFunction: complete(env, access.ListAccounts, ""),
 		PreRunE: func(*cobra.Command, []string) error {
@@ -33,7 +33,7 @@ func createTokenCommand(env *cli.Env) *cobra.Command {
 			}
 			return err
 		},
-		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+		RunE: withOwnPassword(env, func(ctx context.Context, c *client.Client, args []string) error {
 			var secret string
 			request.Name = optional(args)
 			secret, request.TokenHash = access.NewToken()
@@ -51,7 +51,7 @@ func createTokenCommand(env *cli.Env) *cobra.Command {
 			return nil
 		}),
 	}
-	durationFlag(cmd, &request.TTL, "ttl", "let it expire after this `TIME`, such as 24h or 90d (default 30d)")
+	cli.DurationFlag(cmd, &request.TTL, "ttl", "let it expire after this `TIME`, such as 24h or 90d (default 30d)")
 	cmd.Flags().StringArrayVar(&allowed, "allow", nil, "limit it to `PATH:PERMS` or a RIGHT; can be repeated")
 	cmd.Flags().StringVar(&request.Comment, "comment", "", "a `TEXT` that says what it is for")
 	return cmd

@@ -31,7 +31,6 @@ var zkCliAdvice = map[string]string{
 	"redo":                 noShellAdvice,
 	"removewatches":        noShellAdvice,
 	"setquota":             quotaAdvice,
-	"whoami":               "the server knows you by the flags --user, --token, --auth, --sasl and --tls-cert",
 }
 
 const (

@@ -1,0 +1,42 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/pflag"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli/profile"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// UsesSavedToken reports whether the command logs in with the token that 'grove login' has saved.
+func (c *Connection) UsesSavedToken() bool {
+	return c.profile.Name != "" && c.token != "" && c.sources["token"] == fromProfile
+}
+
+// UsePassword lets the next sessions log in with a password in place of the token.
+func (c *Connection) UsePassword(user, password string) {
+	c.user, c.token = user+":"+password, ""
+}
+
+// ConnectionOf returns the connection that a profile describes, without flags and variables.
+func ConnectionOf(p profile.Profile) *Connection {
+	env, flags := NewEnv(nil, io.Discard, io.Discard), pflag.NewFlagSet("", pflag.ContinueOnError)
+	env.AddFlags(flags)
+	env.Conn.settingsErr = env.Conn.apply(p, flags)
+	return env.Conn
+}
+
+// AdviseLogin extends the error of a command whose saved profile has no valid token any more.
+func (c *Connection) AdviseLogin(err error) error {
+	name := c.profile.Name
+	switch {
+	case c.UsesSavedToken() && errors.Is(err, sdk.ErrWrongLogin):
+		return fmt.Errorf("%w; the token of the profile %s has ended: run 'grove login --profile %[2]s'", err, name)
+	case name != "" && c.user+c.token+c.sasl+c.auth == "" && errors.Is(err, sdk.CodeAuthRequired):
+		return fmt.Errorf("%w; run 'grove login --profile %s'", err, name)
+	}
+	return err
+}
