@@ -60,3 +60,42 @@ func TestStreamOfARestoredServerHasAGap(t *testing.T) {
 	restored.expect(restored.nats("tail", "--from", "all", "-n", "2"), `\ngrove.gap .*\ngrove.created.later `)
 	restored.expect(restored.nats("tail", "--from", "all", "-n", "1", "grove.snapshot.saved"), `gap: the changes after zxid 0 (?s:.*)path=/saved`)
 }
+
+// A tail finds the NATS server of its cluster, logs in with the next token of its file, and ends when there is none.
+func TestTailFollowsItsClusterAndItsToken(t *testing.T) {
+	s := newReloadable(t)
+	s.write("koanf.yaml", "sasl.users: super:secret\n")
+	s.start()
+	server := "--server=" + s.address("ZooKeeper clients")
+	admin := func(line string) string {
+		out, errs, ok := s.run(append(strings.Fields(line), server, "--sasl=super:secret")...)
+		if !ok {
+			t.Fatal(line, errs)
+		}
+		return out
+	}
+	admin("user add ann")
+	old, next := admin("token create ann"), admin("token create ann")
+	s.write("token", old)
+	var said logBuffer
+	tail := s.command("nats", "tail", "grove.*.app.>", "--from=all", server, "--token=@token", "--retry", "--timeout", hangLimit.String())
+	tail.Stdout, tail.Stderr = &said, &said
+	s.must(tail.Start())
+	awaitChange := func(name string) {
+		admin("create -p /app/" + name)
+		s.until("the change of "+name, func() bool {
+			said.mu.Lock()
+			defer said.mu.Unlock()
+			return strings.Contains(said.text.String(), "path=/app/"+name)
+		})
+	}
+	awaitChange("first")
+	s.write("token", next)
+	admin("token revoke " + old)
+	awaitChange("second")
+	admin("token revoke " + next)
+	if err := tail.Wait(); tail.ProcessState.ExitCode() != 1 {
+		t.Errorf("the tail has ended with %v", err)
+	}
+	s.expect(said.text.String(), `again: .*\ngrove: the connection has ended: nats: Authorization Violation\n\z`)
+}

@@ -2,6 +2,9 @@ package cli
 
 import (
 	"errors"
+	"fmt"
+	"os"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -38,5 +41,24 @@ func TestReadSecret(t *testing.T) {
 	}
 	if got, err := ReadSecret("--auth", " ops: secret "); err != nil || string(got) != " ops: secret " {
 		t.Errorf("a value that was typed is changed: %q, %v", got, err)
+	}
+}
+
+// A command reads its secret at each connection, and a pipe gives it only once.
+func TestSecretOfAPipeLasts(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		return // a pipe has no such name there
+	}
+	out, in, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer out.Close()
+	fmt.Fprintln(in, "ops:secret")
+	in.Close()
+	for range 2 {
+		if got, err := ReadSecret("--user", fmt.Sprint("@/dev/fd/", out.Fd())); err != nil || string(got) != "ops:secret" {
+			t.Errorf("%q, %v", got, err)
+		}
 	}
 }

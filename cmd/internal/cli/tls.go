@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -74,3 +75,6 @@ func AdviseTLS(err error) error {
 	}
 	return fmt.Errorf("%w; %s", err, advice)
 }
+
+// Fingerprint returns the SHA-256 hash of a certificate in hexadecimal digits.
+func Fingerprint(c *x509.Certificate) string { return fmt.Sprintf("%x", sha256.Sum256(c.Raw)) }

@@ -52,12 +52,10 @@ func (e endpoint) dial() (*grpc.ClientConn, error) {
 	}
 	options := []grpc.DialOption{grpc.WithTransportCredentials(security), grpc.WithNoProxy()}
 	if e.login != "" {
-		secret, err := cli.ReadSecret(e.flag+"-login", e.login)
-		if err != nil {
+		t := &token{flag: e.flag + "-login", source: e.login}
+		if err := t.readLogin(); err != nil {
 			return nil, err
 		}
-		user, password, _ := strings.Cut(string(secret), ":")
-		t := &token{login: &pb.AuthenticateRequest{Name: user, Password: password}}
 		options = append(options, grpc.WithUnaryInterceptor(t.unary), grpc.WithStreamInterceptor(t.stream))
 	}
 	return grpc.NewClient("passthrough:///"+address, options...)
@@ -88,10 +86,21 @@ func (e endpoint) security(secure bool) (_ credentials.TransportCredentials, err
 
 // token logs in to etcd, and again when etcd has forgotten the token.
 type token struct {
-	login *pb.AuthenticateRequest
+	flag, source string // the flag with the login, and its value
 
-	mu    sync.Mutex // guards value, and is held during a login
+	mu    sync.Mutex // guards the fields below, and is held during a login
+	login *pb.AuthenticateRequest
 	value string
+}
+
+// readLogin reads the user and the password, which a file may have replaced. After an error it keeps those that it has.
+func (t *token) readLogin() error {
+	secret, err := cli.ReadSecret(t.flag, t.source)
+	if err == nil {
+		user, password, _ := strings.Cut(string(secret), ":")
+		t.login = &pb.AuthenticateRequest{Name: user, Password: password}
+	}
+	return err
 }
 
 // attach returns a context with the token. It logs in if there is none, or if the token is the one that has failed.
@@ -99,6 +108,7 @@ func (t *token) attach(ctx context.Context, conn *grpc.ClientConn, failed string
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.value == failed || t.value == "" {
+		_ = t.readLogin() // dial has read it once
 		response, err := pb.NewAuthClient(conn).Authenticate(ctx, t.login)
 		if errors.Is(err, rpctypes.ErrGRPCAuthNotEnabled) {
 			return ctx, "", nil

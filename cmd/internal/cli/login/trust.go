@@ -28,9 +28,9 @@ func (l *login) chooseAuthority(ctx context.Context, s *server, chain []*x509.Ce
 	}
 	top := offered[len(offered)-1:]
 	if l.fingerprint != "" {
-		i := slices.IndexFunc(offered, func(c *x509.Certificate) bool { return fingerprintOf(c) == l.fingerprint })
+		i := slices.IndexFunc(offered, func(c *x509.Certificate) bool { return cli.Fingerprint(c) == l.fingerprint })
 		if i < 0 {
-			return nil, fmt.Errorf("the authority of the server at %s has the fingerprint %s, and not that of --fingerprint", s.address, fingerprintOf(top[0]))
+			return nil, fmt.Errorf("the authority of the server at %s has the fingerprint %s, and not that of --fingerprint", s.address, cli.Fingerprint(top[0]))
 		}
 		return offered[i : i+1], nil
 	}
@@ -64,7 +64,7 @@ func (l *login) confirm(ctx context.Context, s *server, authority *x509.Certific
 	if changed {
 		state = "ANOTHER authority than at the last login"
 	}
-	about := fmt.Sprintf("server at %s has %s, %.80q, with the fingerprint %s", s.address, state, authority.Subject.CommonName, fingerprintOf(authority))
+	about := fmt.Sprintf("server at %s has %s, %.80q, with the fingerprint %s", s.address, state, authority.Subject.CommonName, cli.Fingerprint(authority))
 	if !l.env.HasTerminal() {
 		return fmt.Errorf("the %s: if the operator confirms that, give it with --fingerprint, or give --tls-ca FILE", about)
 	}
@@ -75,10 +75,7 @@ func (l *login) confirm(ctx context.Context, s *server, authority *x509.Certific
 	return err
 }
 
-// fingerprintOf returns the SHA-256 hash of a certificate in hexadecimal digits.
-func fingerprintOf(c *x509.Certificate) string { return fmt.Sprintf("%x", sha256.Sum256(c.Raw)) }
-
-// parseFingerprint returns a fingerprint as fingerprintOf writes it. It also takes the line that openssl prints.
+// parseFingerprint returns a fingerprint as cli.Fingerprint writes it. It also takes the line that openssl prints.
 func parseFingerprint(text string) (string, error) {
 	digits := strings.ToLower(strings.TrimSpace(text[strings.LastIndex(text, "=")+1:]))
 	digits = strings.ReplaceAll(strings.TrimPrefix(digits, "sha256:"), ":", "")

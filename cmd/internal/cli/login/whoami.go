@@ -107,7 +107,7 @@ func (me *identity) addSettings(conn *cli.Connection, authorities string) error 
 	}
 	certificates, err := pemfile.Certificates(authorities)
 	for _, c := range certificates {
-		me.Fingerprints = append(me.Fingerprints, fingerprintOf(c))
+		me.Fingerprints = append(me.Fingerprints, cli.Fingerprint(c))
 	}
 	return err
 }

@@ -12,13 +12,15 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/cli/profile"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // target holds the values of --url and --login.
 type target struct{ url, login string }
 
 func (s *target) addFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&s.url, "url", "", "`URL` of the NATS server, or of several, separated by commas; in a profile: nats-url; default: the server at --server says it")
+	flags.StringVar(&s.url, "url", "", "`URL` of the NATS server, or of several, separated by commas; in a profile: nats-url; without it, that of the cluster at --server")
+	flags.Lookup("url").DefValue = nats.DefaultURL // see clusterEndpoint
 	flags.StringVar(&s.login, "login", "", "log in to the NATS server as `USER:PASSWORD`, in place of --user; @FILE reads both from a file; in a profile: nats-login")
 }
 
@@ -37,7 +39,15 @@ func connect(ctx context.Context, conn *cli.Connection, s target, options ...nat
 	if errors.Is(err, nats.ErrAuthorization) && s.withholds(conn) {
 		err = fmt.Errorf("%w; the account of the profile or the environment is not sent to --url: add --login, --user or --token", err)
 	}
-	return nc, err
+	return nc, s.explainRefusal(conn, err)
+}
+
+// explainRefusal marks the refusal of a saved token, so that the program advises a new login.
+func (s target) explainRefusal(conn *cli.Connection, err error) error {
+	if errors.Is(err, nats.ErrAuthorization) && conn.UsesSavedToken() && s == (target{}) && !errors.Is(err, sdk.ErrWrongLogin) {
+		return fmt.Errorf("%w: %w", err, sdk.ErrWrongLogin)
+	}
+	return err
 }
 
 // endpoint returns the NATS server of --url, or else that of the cluster, with the login for it.

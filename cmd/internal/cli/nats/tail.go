@@ -81,7 +81,7 @@ type tail struct {
 
 func (t *tail) run(ctx context.Context, subject string) error {
 	conn, err := connect(ctx, t.conn, t.target, nats.Name("grove nats tail"), nats.MaxReconnects(-1),
-		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { t.reportDisconnect(err) }))
+		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { t.reportDisconnect(err) }), nats.ErrorHandler(t.reportError))
 	if err != nil {
 		return err
 	}
@@ -94,7 +94,7 @@ func (t *tail) run(ctx context.Context, subject string) error {
 	if ctx.Err() != nil {
 		return nil // an interrupt is the normal end
 	}
-	return err
+	return t.explainRefusal(t.conn, err)
 }
 
 // printEarlier prints the messages from the zxid of --from on.
@@ -112,6 +112,13 @@ func (t *tail) printEarlier(ctx context.Context, conn *nats.Conn, subject string
 func (t *tail) reportDisconnect(err error) {
 	if err != nil {
 		_, _ = fmt.Fprintln(t.out.Stderr, "connection lost, connecting again:", err)
+	}
+}
+
+// reportError prints an error that the server has sent. It skips a refused login, which the client tries again before it ends.
+func (t *tail) reportError(_ *nats.Conn, _ *nats.Subscription, err error) {
+	if !errors.Is(err, nats.ErrAuthorization) {
+		_, _ = fmt.Fprintln(t.out.Stderr, err)
 	}
 }
 

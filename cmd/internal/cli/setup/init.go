@@ -13,6 +13,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/setup/clusterdir"
+	"github.com/grove-coordination/grove/sdk/pemfile"
 )
 
 // maxDays limits --days to less than the lifetime of an authority.
@@ -88,15 +89,24 @@ func (in *initializer) create(hosts []string, etcd bool) error {
 		return cli.Fail(fmt.Errorf("init: %w", err))
 	}
 	in.warnIfEven(len(members))
+	authority, _ := clusterdir.CertificatePaths(clusterdir.Superuser)
+	certificates, err := pemfile.Certificates(in.path(authority))
+	if err != nil {
+		return cli.Fail(fmt.Errorf("init: %w", err))
+	}
+	fingerprint := cli.Fingerprint(certificates[0])
 	profile := in.path(clusterdir.ProfilePath(clusterdir.Superuser))
 	text := in.memberTable(members...) + "\n" +
 		"Copy each member's folder to its host, and start it there:\n  grove serve --config " + quote(in.path(clusterdir.ConfigPath(members[0].ID))) + "\n" +
 		"Then work as the superuser:\n  export GROVE_PROFILE=" + quote(profile) + "\n" + in.etcdAdvice(members, clusterdir.Superuser) +
+		"Those who get an account need only its password:\n  grove login " + quote(members[0].Address(members[0].Ports.ZooKeeper)) +
+		" --fingerprint " + fingerprint + "\n" +
 		"Keep " + in.path("authority") + " to yourself. The certificates end on " + opts.Until.Format(time.DateOnly) + "; 'grove init renew' makes new ones."
 	return cli.Fail(in.out.Print(text, struct {
-		Members []clusterdir.Member `json:"members"`
-		Profile string              `json:"profile"`
-	}{members, profile}))
+		Members     []clusterdir.Member `json:"members"`
+		Profile     string              `json:"profile"`
+		Fingerprint string              `json:"fingerprint"`
+	}{members, profile, fingerprint}))
 }
 
 // etcdAdvice returns the lines that prepare etcdctl for a user, or "" if the members have no port for it.
