@@ -35,9 +35,9 @@ type Config struct {
 	ReadOnly bool
 	// Auth is sent on every connection before anything else.
 	Auth []Credential
-	// RenewAuth, when set, returns the credentials for each new connection, in place of Auth. So the session outlives a token or
-	// a password if the next one is there before the server ends the old one. [SecretFile] returns such a function. After an
-	// error the client sends the credentials that it had before, at first those of Auth; without any, Dial fails.
+	// RenewAuth, when set, returns the credentials for each new connection, in place of Auth. So the session outlives a
+	// token or a password if the next one is there before the server ends the old one. [SecretFile] returns such a function.
+	// After an error the client sends the credentials that it had before, at first those of Auth; without any, Dial fails.
 	RenewAuth func() ([]Credential, error)
 	// Dial, when set, makes the connections, as through a proxy. TLS is spoken on them if it is set too.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
@@ -53,7 +53,8 @@ type Config struct {
 // client logs in by SASL DIGEST-MD5, and does not send the password.
 //
 // For [sdk.SchemeAccount] the secret is "user:password" or a token, and Dial fails with [sdk.CodeAuthFailed] if it is wrong.
-// When the login is revoked and Config.RenewAuth has no other, the client ends with an error that also wraps [sdk.ErrRevoked].
+// When the login is revoked and Config.RenewAuth has no other, the client ends with an error that also wraps
+// [sdk.ErrRevoked].
 type Credential struct {
 	Scheme string
 	Secret []byte

@@ -15,9 +15,9 @@
 // time until which the session cannot expire. When the session has expired or was closed, the client ends with it: every
 // call fails, every watch ends, and [Client.Done] is closed. [Run] opens a new session then.
 //
-// The client logs in on each connection, with the secret that [Config.RenewAuth] has then. It ends when a server refuses that
-// secret, or when servers have broken off its logins for a session timeout. So it does not keep alive a session that it
-// cannot use.
+// The client logs in on each connection, with the secret that [Config.RenewAuth] has then. It ends when a server refuses
+// that secret, or when servers have broken off its logins for a session timeout. So it does not keep alive a session
+// that it cannot use.
 //
 // A read can leave a watch that fires once. [Client.Watch] leaves one that stays, also for all nodes below a path.
 // [Client.Cache] keeps a copy of a node and of all below it in memory.

@@ -4,23 +4,26 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/textfile"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
-// SecretFile returns a function for [Config.RenewAuth] that reads the secret of a scheme from the only line of a file, such as
-// the token that Kubernetes replaces in a pod.
+// SecretFile returns a function for [Config.RenewAuth] that reads the secret of a scheme from a file, such as the token
+// that Kubernetes replaces in a pod. White space around the secret does not count.
 func SecretFile(scheme, file string) func() ([]Credential, error) {
 	return func() ([]Credential, error) {
-		secret, err := textfile.ReadValue(file)
+		secret, err := os.ReadFile(file)
 		if err != nil {
 			return nil, err
 		}
-		return []Credential{{Scheme: scheme, Secret: []byte(secret)}}, nil
+		if secret = bytes.TrimSpace(secret); len(secret) == 0 { // as while a program writes it
+			return nil, fmt.Errorf("%s: the file is empty", file)
+		}
+		return []Credential{{Scheme: scheme, Secret: secret}}, nil
 	}
 }
 

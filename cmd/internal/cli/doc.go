@@ -7,8 +7,8 @@
 //   - [Connection] knows the servers, the login, the TLS settings and the timeout.
 //   - [AdminClient] reads the admin port of a server, and finds the reasons that ZooKeeper's protocol cannot carry.
 //
-// Their settings come from flags, then from environment variables, then from the user's profile. A command that needs another
-// port than that of --server gets its address, TLS settings and login from [Connection.Endpoint].
+// Their settings come from flags, then from environment variables, then from the user's profile. A command that needs
+// another port than that of --server gets its address, TLS settings and login from [Connection.Endpoint].
 //
 // The error of a command decides the exit status. An error that has passed through [Fail], or an [ExitError], means that the
 // operation failed. Any other error means that the command line is wrong.

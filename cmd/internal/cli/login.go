@@ -35,8 +35,8 @@ func (c *Connection) AccountLogin() (user, secret string, err error) {
 }
 
 // passwordLogin returns the login for a port that takes a password or a token: that of --user or --token, or else of --auth,
-// which NATS does not know. Without these it returns that of --sasl, but only for a port with TLS, because SASL never reveals
-// a password. For NATS the profile may have a login of its own.
+// which NATS does not know. Without these it returns that of --sasl, but only for a port with TLS, because SASL never
+// reveals a password. For NATS the profile may have a login of its own.
 func (c *Connection) passwordLogin(port Port, secure bool) (user, secret string, err error) {
 	var login []byte
 	switch own, _ := c.profile.Value(profile.NATSLogin); {

@@ -15,7 +15,8 @@ import (
 )
 
 // withOwnPassword is Env.Action for a command that gives a secret to the account in its argument, by default the user's own.
-// The server lets no token do that. So if it refuses the one of 'grove login', the command asks for the password, and runs again.
+// The server lets no token do that. So if it refuses the one of 'grove login', the command asks for the password, and
+// runs again.
 func withOwnPassword(env *cli.Env, body func(context.Context, *client.Client, []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		user := "" // whose password the server wants

@@ -216,8 +216,8 @@ func (l *login) open(ctx context.Context, s *server, user, password string) (*cl
 	return session, nil
 }
 
-// replaceProfile gets a token, saves the profile, and only then ends the former token. So a running command, which then loses its
-// connection, finds the new token.
+// replaceProfile gets a token, saves the profile, and only then ends the former token. So a running command, which then
+// loses its connection, finds the new token.
 func (l *login) replaceProfile(ctx context.Context, s *server, session *client.Client, user string, values map[string]string) error {
 	former, formerErr := formerTokenOf(l.former)
 	secret, token, err := l.addToken(ctx, session, user)

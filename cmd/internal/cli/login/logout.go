@@ -94,7 +94,7 @@ func formerTokenOf(p profile.Profile) (*endingToken, error) {
 	return token, nil
 }
 
-// revokeItself ends the token in a session of its own. The error wraps sdk.ErrWrongLogin if the server has never accepted it.
+// revokeItself ends the token in a session of its own. The error wraps sdk.ErrWrongLogin if the server opens none.
 func (t *endingToken) revokeItself(ctx context.Context, conn *cli.Connection) error {
 	session, err := conn.Dial(ctx, t.config)
 	if err != nil {
@@ -112,7 +112,8 @@ func (t *endingToken) revokeItself(ctx context.Context, conn *cli.Connection) er
 	}
 }
 
-// end ends the token of a former login. session is that of the new login, and same says that it has the token's user and cluster.
+// end ends the token of a former login. session is that of the new login, and same says that it has the token's user and
+// cluster.
 func (t *endingToken) end(ctx context.Context, conn *cli.Connection, session *client.Client, same bool) error {
 	if same { // this also works after the cluster has got another authority
 		_, err := access.Do(ctx, session, access.Request{Do: access.RevokeToken, Name: t.id})

@@ -27,7 +27,8 @@ type member struct {
 	err         error
 }
 
-// survey asks all members for their ports, and returns the keys of a profile that lead there. It warns of what it leaves out.
+// survey asks all members for their ports, and returns the keys of a profile that lead there. It warns of what it leaves
+// out.
 func (s *server) survey(ctx context.Context, env *cli.Env) map[string]string {
 	lists := make(map[string][]string)
 	for _, m := range s.members(ctx) {

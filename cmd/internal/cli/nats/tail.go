@@ -81,11 +81,12 @@ type tail struct {
 
 func (t *tail) run(ctx context.Context, subject string) error {
 	conn, err := connect(ctx, t.conn, t.target, nats.Name("grove nats tail"), nats.MaxReconnects(-1),
-		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { t.reportDisconnect(err) }), nats.ErrorHandler(t.reportError))
+		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { t.reportDisconnect(err) }))
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
+	skipRefusedLogins(conn)
 	if t.fromStream {
 		err = t.printEarlier(ctx, conn, subject)
 	} else {
@@ -115,11 +116,14 @@ func (t *tail) reportDisconnect(err error) {
 	}
 }
 
-// reportError prints an error that the server has sent. It skips a refused login, which the client tries again before it ends.
-func (t *tail) reportError(_ *nats.Conn, _ *nats.Subscription, err error) {
-	if !errors.Is(err, nats.ErrAuthorization) {
-		_, _ = fmt.Fprintln(t.out.Stderr, err)
-	}
+// skipRefusedLogins keeps the NATS client from printing each refused login. It ends after two at one server.
+func skipRefusedLogins(conn *nats.Conn) {
+	report := conn.ErrorHandler()
+	conn.SetErrorHandler(func(conn *nats.Conn, subscription *nats.Subscription, err error) {
+		if !errors.Is(err, nats.ErrAuthorization) {
+			report(conn, subscription, err)
+		}
+	})
 }
 
 // endOf returns why a connection has ended.

@@ -87,8 +87,8 @@ func savedFor(folder, servers string) (found Profile, err error) {
 	return found, nil
 }
 
-// Save replaces the saved profile with a name, and makes it the one that commands use. It adds the keys for the token and for
-// the authority, which is in PEM. Each of the two may be empty.
+// Save replaces the saved profile with a name, and makes it the one that commands use. It adds the keys for the token
+// and for the authority, which is in PEM. Each of the two may be empty.
 func Save(name string, values map[string]string, token string, authority []byte) (Profile, error) {
 	folder, err := configFolder()
 	if err != nil {
