@@ -19,10 +19,23 @@ import (
 // secureScheme starts the address of an admin port that speaks TLS. The address of a plain one is only HOST:PORT.
 const secureScheme = "https://"
 
-// Get requests a page of the admin port at address without a login. The caller closes the body of the response.
+// Get requests a page of the admin port at address. It sends the login only to a port with TLS that asks for one. The caller
+// closes the body of the response.
 func (a *AdminClient) Get(ctx context.Context, address, path string) (*http.Response, error) {
-	return a.get(ctx, address, path, "")
+	resp, err := a.get(ctx, address, path, "")
+	if err != nil || resp.StatusCode != http.StatusUnauthorized || resp.TLS == nil {
+		return resp, err
+	}
+	resp.Body.Close()
+	resp, err = a.GetWithLogin(ctx, address, path)
+	if err == nil && resp.StatusCode == http.StatusUnauthorized {
+		resp.Body.Close()
+		return nil, errAdminLogin
+	}
+	return resp, err
 }
+
+var errAdminLogin = errors.New("the login is missing or wrong: give the right one with --user or --token, or a certificate with --tls-cert")
 
 // GetWithLogin requests a page with the login of --user, --token or else --auth. Without these flags it sends the login of
 // --sasl, but only over TLS, because SASL never reveals a password. The caller closes the body of the response.
