@@ -79,9 +79,8 @@ func (t *tail) follow(ctx context.Context, conn *nats.Conn, subject, after strin
 		return page, err
 	}
 	for {
-		attempt, cancel := context.WithTimeout(ctx, followWait+t.conn.Timeout)
-		reply, err := conn.RequestWithContext(attempt, t.service+".follow", body)
-		switch cancel(); {
+		reply, err := t.requestPage(ctx, conn, body)
+		switch {
 		case conn.IsClosed():
 			return page, endOf(conn)
 		case errors.Is(err, nats.ErrNoResponders) && conn.Stats().Reconnects == 0: // later, a server is starting
@@ -99,6 +98,22 @@ func (t *tail) follow(ctx context.Context, conn *nats.Conn, subject, after strin
 			return page, ctx.Err()
 		}
 	}
+}
+
+// requestPage sends one request to follow. It gives up when the connection breaks, because the reply is then lost.
+func (t *tail) requestPage(ctx context.Context, conn *nats.Conn, body []byte) (*nats.Msg, error) {
+	lost := conn.StatusChanged(nats.RECONNECTING)
+	defer conn.RemoveStatusListener(lost)
+	ctx, cancel := context.WithTimeout(ctx, followWait+t.conn.Timeout)
+	defer cancel()
+	go func() {
+		select {
+		case <-lost:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return conn.RequestWithContext(ctx, t.service+".follow", body)
 }
 
 // content returns the headers and the body of a message.
