@@ -37,7 +37,8 @@ func TestLoginOpensASpaceUntilItIsRevoked(t *testing.T) {
 			t.Errorf("the first message is %s, want one of %s", got, key)
 		}
 	}
-	dial(t, address).conversation([][2]string{{"SET other 1 EX 100000", "OK"}}) // most often in ann's lease
+	other := dial(t, address)
+	other.conversation([][2]string{{"SET other 1 EX 100000", "OK"}}) // it most often ends in the same second as ann's key
 
 	manage(access.Request{Do: access.RemoveAccount, Name: "ann"})
 	for _, p := range []*person{ann, listener} {
@@ -45,4 +46,5 @@ func TestLoginOpensASpaceUntilItIsRevoked(t *testing.T) {
 			t.Error(err)
 		}
 	}
+	other.conversation([][2]string{{"GET open", "nil"}, {"GET other", `"1"`}})
 }

@@ -75,6 +75,7 @@ func (c *client) open(ctx context.Context, who []sdk.Identity) error {
 	caller := sdk.NewCaller(session)
 	current, replace := context.WithCancel(ctx)
 	c.caller, c.who, c.replace, c.subs = caller, who, replace, subscriptions{}
+	c.keys.user = userPart(who)
 	go func() {
 		select {
 		case <-caller.Done():

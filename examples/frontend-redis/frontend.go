@@ -105,7 +105,7 @@ func (r *Redis) Serve(ctx context.Context, host sdk.Host) error {
 		}
 		clients.Go(func() {
 			defer func() { <-places }()
-			serve(ctx, conn, host, keys{r.settings.Root})
+			serve(ctx, conn, host, keys{root: r.settings.Root})
 		})
 	}
 }

@@ -9,7 +9,10 @@ import (
 )
 
 // keys says which node a key is: the key "a/b" is the node a/b below the root.
-type keys struct{ root string }
+type keys struct {
+	root string
+	user int64 // see userPart
+}
 
 // maxDepth is how many components a key may have.
 const maxDepth = 32

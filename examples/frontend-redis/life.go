@@ -1,6 +1,8 @@
 package main
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"strconv"
 	"strings"
 	"time"
@@ -8,17 +10,28 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// A key that expires is attached to a lease. A cluster has a limited number of leases, so keys that expire at about the same
-// time share one. Its id is firstLease plus the second of Unix time in which it ends, so every member finds the same lease.
+// A key that expires is attached to a lease. A user has a limited number of leases, so its keys that expire at about the same
+// time share one. Users share none, because a lease ends with the account that has created it. The id is the sum of
+// firstLease, the part for the user, and the second of Unix time in which it ends. So every member finds the same lease.
 const (
 	firstLease = int64('R') << 56 // far above the ids that the server gives out
-	lastLease  = firstLease + 1<<40
+	lastLease  = firstLease + 1<<56
+	secondBits = 32                   // the lowest of an id
 	maxTTL     = 364 * 24 * time.Hour // rounded up, it stays below sdk.MaxLeaseTTL
 	maxSteps   = 8192                 // of the rounding, in a time to live
 )
 
-// leaseFor returns the lease of a key that lives for ttl. It rounds the end up to a second. For a long time to live it takes
-// larger steps, so that steady writes with one time to live keep about maxSteps leases at most.
+// userPart returns what a user adds to the ids of its leases: 24 bits of a hash of its name, or 0 without a login.
+func userPart(who []sdk.Identity) int64 {
+	if len(who) == 0 {
+		return 0
+	}
+	sum := sha256.Sum256([]byte(who[0].Shown().ID))
+	return int64(binary.BigEndian.Uint32(sum[:])>>8) << secondBits
+}
+
+// leaseFor returns the lease of a key that lives for ttl, without the part for the user. It rounds the end up to a second.
+// For a long time to live it takes larger steps, so that steady writes with one time to live keep about maxSteps leases.
 func leaseFor(now time.Time, ttl time.Duration) int64 {
 	step := time.Second
 	for ttl > maxSteps*step {
@@ -29,11 +42,11 @@ func leaseFor(now time.Time, ttl time.Duration) int64 {
 
 // endOf returns when a lease ends, and whether it is one of leaseFor.
 func endOf(lease int64) (time.Time, bool) {
-	return time.Unix(lease-firstLease, 0), lease > firstLease && lease < lastLease
+	return time.Unix(lease&(1<<secondBits-1), 0), lease > firstLease && lease < lastLease
 }
 
 // grant returns the operation that creates a lease of leaseFor. It fails with CodeNodeExists if another key has done that.
-// The ACL is open, because the keys of all users share the lease.
+// The ACL is open, because clients without a login share their leases.
 func grant(lease int64) sdk.Op {
 	end, _ := endOf(lease)
 	return sdk.Op{Kind: sdk.OpGrantLease, Lease: lease, ACL: sdk.OpenACL(), TTL: max(time.Until(end).Milliseconds()+1, sdk.MinLeaseTTL)}

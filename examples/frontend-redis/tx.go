@@ -153,6 +153,9 @@ func (t *tx) set(key string, value []byte, lease int64) error {
 		return err
 	}
 	e.value, e.written = value, true
+	if _, ours := endOf(lease); ours {
+		lease += t.keys.user
+	}
 	if lease != sdk.KeepLease {
 		e.lease, e.newLease = lease, true
 	}
