@@ -28,7 +28,7 @@ func (s *Server) metricsFor(r *http.Request) prometheus.Gatherer {
 // namelessMetrics replaces the names of spaces and of their rules in labels. All series stay, so alerts still fire.
 type namelessMetrics struct {
 	all prometheus.Gatherer
-	key string // random, so that nobody can test a guess of a name
+	key string // random, so that no client can test a guess of a name
 }
 
 // Gather implements prometheus.Gatherer.

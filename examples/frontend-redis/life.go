@@ -10,8 +10,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// A key that expires is attached to a lease. A user has a limited number of leases, so its keys that expire at about the same
-// time share one. Users share none, because a lease ends with the account that has created it. The id is the sum of
+// A key that expires is attached to a lease. A user has a limited number of leases, so its keys that expire at about the
+// same time share one. Users share none, because a lease ends with the account that has created it. The id is the sum of
 // firstLease, the part for the user, and the second of Unix time in which it ends. So every member finds the same lease.
 const (
 	firstLease = int64('R') << 56 // far above the ids that the server gives out

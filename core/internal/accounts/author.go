@@ -65,7 +65,7 @@ func (a *Author) presentRoles(t *Table) iter.Seq[string] {
 	}
 }
 
-// owns reports whether the author was an owner of the rule's space. Besides operators, nobody else can write such a rule.
+// owns reports whether the author was an owner of the rule's space. Only owners and operators can write such a rule.
 func (a *Author) owns() bool { return a.Space != "" && !a.Operator }
 
 // rightsAt returns whether the author counts as an administrator, and what its roles grant at a path.
