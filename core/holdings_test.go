@@ -244,3 +244,24 @@ func TestSessionsAndLeasesEndWithTheAccount(t *testing.T) {
 		}
 	})
 }
+
+func TestRemovedAccountTakesNoNodesOfOthers(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		ben := loggedInWith(t, n, withTeam(t, n))
+		lease := ben.must(sdk.Op{Kind: sdk.OpGrantLease, TTL: 60_000, ACL: sdk.OpenACL()}).Result.Attributes.Lease
+		loggedInWith(t, n, "ann:first").must(sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{{Kind: sdk.OpPut, Path: "/team/key", Data: []byte{}, Lease: lease}}})
+		if err := (machine{n}).Restore(bytes.NewReader(capture(t, n))); err != nil {
+			t.Fatal(err)
+		}
+		mustAccess(t, n, access.Request{Do: access.RemoveAccount, Name: "ben"})
+		time.Sleep(50 * time.Second)
+		if !hasNode(n, "/team/key") {
+			t.Fatal("the removal has deleted the node of another user")
+		}
+		time.Sleep(20 * time.Second)
+		if hasNode(n, "/team/key") || heldBy(n, "ben").Leases != 0 {
+			t.Error("the lease has not run out")
+		}
+	})
+}

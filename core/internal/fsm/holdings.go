@@ -68,6 +68,27 @@ func (m *Machine) noteLease(who []sdk.Identity, id int64) {
 	m.Holdings.AddLease(id, accounts.AccountOf(credential), leaseBytes+2*tree.ACLBytes(acl)) // the tree has the text twice
 }
 
+// noteAttached records to which leases a write may have attached nodes.
+func (m *Machine) noteAttached(who []sdk.Identity, op *sdk.Op) {
+	attach := func(lease int64) {
+		if lease != 0 {
+			m.Holdings.Attach(lease, accounts.AccountOf(accounts.CredentialOf(who)))
+		}
+	}
+	switch op.Kind {
+	case sdk.OpPut:
+		attach(op.Lease)
+	case sdk.OpMulti:
+		for i := range op.Ops {
+			m.noteAttached(who, &op.Ops[i])
+		}
+	case sdk.OpKeys:
+		for step := range op.Keys.Steps {
+			attach(step.Lease)
+		}
+	}
+}
+
 // forgetLease takes a lease from its user if an effect has deleted it.
 func (m *Machine) forgetLease(e *tree.Effect) {
 	if e.Kind == sdk.Deleted && sdk.Below(e.Path, sdk.LeasesRoot) {
@@ -76,12 +97,13 @@ func (m *Machine) forgetLease(e *tree.Effect) {
 	}
 }
 
-// endLeasesOf ends the leases of an account that was removed. Those of etcd's users run out by themselves, as in etcd.
+// endLeasesOf ends the leases of an account that was removed. A lease that others have used runs out by itself, because
+// its end would delete their nodes early. So do those of etcd's users, as in etcd.
 func (m *Machine) endLeasesOf(account string) {
 	if accounts.IsOfKeys(account) {
 		return
 	}
-	for _, id := range m.Holdings.LeasesOf(account) {
+	for _, id := range m.Holdings.OwnLeases(account) {
 		lease, _ := tree.LeaseAt(m.Tree, leasePath(id))
 		m.endLease(id, lease.Mzxid)
 	}

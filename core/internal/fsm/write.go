@@ -90,6 +90,9 @@ func (m *Machine) perform(t *txn.Txn) sdk.Message {
 		effects = m.createFolders(t.Identities, &t.Op, effects)
 	}
 	result, code, effects := m.Tree.Write(m.stamp(), by, &t.Op, effects)
+	if code == sdk.OK && !m.Holdings.Empty() {
+		m.noteAttached(t.Identities, &t.Op)
+	}
 	if t.Op.Kind == sdk.OpGrantLease && code == sdk.OK {
 		m.noteLease(t.Identities, result.Attributes.Lease)
 	}

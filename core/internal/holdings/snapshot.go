@@ -17,7 +17,8 @@ import (
 type head struct {
 	ID     int64
 	Amount int64  // the deadline of a session, or the bytes of a lease
-	Epoch  uint32 // 0 for a lease
+	Epoch  uint32 // of a session
+	Shared bool   // of a lease
 	Name   uint32 // its length
 }
 
@@ -37,7 +38,7 @@ func (t *Table) Capture() *Image { return &Image{maps.Clone(t.logins), maps.Clon
 func (i *Image) Save(w io.Writer) error {
 	out := bufio.NewWriter(w)
 	saveList(out, i.logins, func(l Login) (head, string) { return head{Amount: l.Deadline, Epoch: l.Epoch}, l.Credential })
-	saveList(out, i.leases, func(l lease) (head, string) { return head{Amount: l.bytes}, l.user.User })
+	saveList(out, i.leases, func(l lease) (head, string) { return head{Amount: l.bytes, Shared: l.shared}, l.user.User })
 	return out.Flush()
 }
 
@@ -57,7 +58,12 @@ func Load(r io.Reader) (*Table, error) {
 	t := New()
 	err := loadList(r, func(h head, credential string) { t.SetLogin(h.ID, Login{credential, h.Epoch, h.Amount}) })
 	if err == nil {
-		err = loadList(r, func(h head, user string) { t.AddLease(h.ID, user, h.Amount) })
+		err = loadList(r, func(h head, user string) {
+			t.AddLease(h.ID, user, h.Amount)
+			if h.Shared {
+				t.Attach(h.ID, "")
+			}
+		})
 	}
 	if err != nil {
 		return nil, fmt.Errorf("users of sessions and leases: %w", err)

@@ -32,8 +32,9 @@ type Login struct {
 }
 
 type lease struct {
-	user  *Use
-	bytes int64
+	user   *Use
+	bytes  int64
+	shared bool // another client has attached a node to it
 }
 
 // Use says what one user holds.
@@ -107,9 +108,17 @@ func (t *Table) DropSession(session int64) {
 // AddLease gives a new lease to a user.
 func (t *Table) AddLease(id int64, user string, bytes int64) {
 	use := t.entry(user)
-	t.leases[id] = lease{use, bytes}
+	t.leases[id] = lease{user: use, bytes: bytes}
 	use.Leases++
 	use.LeaseBytes += bytes
+}
+
+// Attach records that a user, or with "" a client without an account, has attached a node to a lease.
+func (t *Table) Attach(id int64, user string) {
+	if l, owned := t.leases[id]; owned && l.user.User != user {
+		l.shared = true
+		t.leases[id] = l
+	}
 }
 
 // DropLease takes a lease from its user, if it has one.
@@ -124,14 +133,14 @@ func (t *Table) DropLease(id int64) {
 	t.dropIfIdle(l.user)
 }
 
-// LeasesOf returns the leases of a user in ascending order.
-func (t *Table) LeasesOf(user string) (ids []int64) {
+// OwnLeases returns the leases of a user in ascending order, without those to which others have attached nodes.
+func (t *Table) OwnLeases(user string) (ids []int64) {
 	use := t.users[user]
 	if use == nil || use.Leases == 0 {
 		return nil
 	}
 	for id, l := range t.leases {
-		if l.user == use {
+		if l.user == use && !l.shared {
 			ids = append(ids, id)
 		}
 	}
