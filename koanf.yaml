@@ -157,6 +157,8 @@ oidc:
   #     audience: grove                      # the client id
   #     user_claim: email                    # sub if left out; email needs email_verified
   #     roles: {groups=ops: admin, groups=shop: [shop.owner]}   # CLAIM=VALUE; a user has no other roles
+  #     require: [hd=example.com]            # CLAIM=VALUE; a token needs one of the values of each claim
+  #     admit_all: false                     # with roles: also admit users that no entry there and no ACL names
   #     console_scopes: [openid, email, groups]                 # if set, the console offers this provider
   #     ca_file: ""                          # authorities of its certificate; empty: those of the system
   #     token_file: ""                       # bearer token for fetching its keys, as Kubernetes wants one
@@ -307,13 +309,14 @@ etcd:
   advertise: ""
   # Node below which the keys lie. The same on every member.
   root: /etcd
-  # TLS with tls.certificate: off, on, or need: clients must have a certificate of tls.client_ca.
+  # TLS with tls.certificate: off; on; need: clients must have a certificate of tls.client_ca; or want: they must have one,
+  # or log in to an account.
   tls: "off"
-  # With need: the common names of the certificates that may connect, and a file with more of them, one in each line. Without
-  # both, every certificate of tls.client_ca may.
+  # With want or need: the common names of the certificates that get in without a login, and a file with more of them, one in
+  # each line. Without both, every certificate of tls.client_ca does.
   clients: []
   clients_file: ""
-  # Only superusers and etcd's clients may read a root that the frontend creates: true, false, or auto: if tls is need.
+  # Only superusers and etcd's clients may read a root that the frontend creates: true, false, or auto: if tls is want or need.
   private: auto
   # Disk space for earlier revisions of the keys. Beyond it, the oldest count as compacted.
   max_history: 2GiB

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -116,7 +117,8 @@ func (e *accountEditor) admit(ctx context.Context, caller *access.Caller, reques
 // warnOfFileUser warns when an account no longer hides a user of the configuration with the same name.
 func (e *accountEditor) warnOfFileUser(request *access.Request, reply *access.Reply) {
 	if request.Do == access.RemoveAccount && reply.Error == "" && e.cfg.hasFileUser(request.Name) {
-		reply.Warning = "the server's configuration also has a user " + request.Name + ", whose password works again: remove it there"
+		warning := "the server's configuration also has a user " + request.Name + ", whose password works again: remove it there"
+		reply.Warning = strings.TrimPrefix(reply.Warning+"; "+warning, "; ")
 	}
 }
 

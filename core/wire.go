@@ -120,7 +120,7 @@ func (n *Node) wireAccounts(ctx context.Context) {
 		checker: login.New(login.Config{
 			Store: n.store, Now: cfg.now, CatchUp: func() { n.log.CatchUp(true) }, Record: n.accounts.record,
 			Guard: cfg.Logins, FileUser: cfg.FileUser, VerifyToken: cfg.VerifyToken, LoginRequired: cfg.LoginRequired,
-			Revocations: revocations,
+			Revocations: revocations, IsSuper: cfg.isSuper,
 		}),
 	}
 }
@@ -182,6 +182,9 @@ func (n *Node) wireChores(ctx context.Context) {
 		eachTick: func(now time.Time) {
 			n.opener.confirmPasswords()
 			n.accounts.expire(n.cfg.now())
+			if unnamed := n.logins.checker.Unnamed(); len(unnamed) > 0 {
+				n.Revoke(unnamed)
+			}
 			n.subtrees.takeBack(now)
 			n.resume.Prune(now)
 			n.reconfig.EndExpiredHold()

@@ -15,7 +15,7 @@ func (l *limited) keysOf(ctx context.Context, root sdk.KeyRoot) (none sdk.Comple
 	case allowBelow(l.grant.feed, string(root)) != sdk.OK:
 		return none, fmt.Errorf("the keys of %s are not granted to this plugin: %w", root, sdk.CodeNoAuth)
 	case !l.grant.mayBe(access.KeysFrontend(root)):
-		if err := l.strangers.check(ctx, l.grant, claim{}); err != nil {
+		if _, err := l.strangers.admit(ctx, l.grant, claim{}); err != nil {
 			return none, fmt.Errorf("the keys of %s need the grant as:keys: %w", root, err)
 		}
 	}
@@ -56,6 +56,19 @@ func (l *limited) KeyStatus(ctx context.Context, root sdk.KeyRoot) (sdk.KeyStatu
 		return sdk.KeyStatus{}, err
 	}
 	return host.KeyStatus(ctx, root)
+}
+
+// CheckKeys implements sdk.KeyChecker.
+func (l *limited) CheckKeys(ctx context.Context, root sdk.KeyRoot, who []sdk.Identity, reads []sdk.KeyRead) error {
+	host, err := l.keysOf(ctx, root)
+	if err != nil {
+		return err
+	}
+	c, err := l.logins.resolve(who)
+	if err != nil {
+		return err
+	}
+	return host.CheckKeys(ctx, root, c.who, reads)
 }
 
 // Sync implements sdk.Syncer. It shows nothing, so it needs no grant.

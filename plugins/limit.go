@@ -140,10 +140,11 @@ func (l *limited) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, err
 // needs its login, and so does the client if the server requires one.
 func (l *limited) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
 	return openAs(l.logins, who, func(c claim) (sdk.Feed, error) {
-		if err := l.strangers.check(ctx, l.grant, c); err != nil {
+		who, err := l.strangers.admit(ctx, l.grant, c)
+		if err != nil {
 			return nil, err
 		}
-		return l.follow(want, true, func(want sdk.Following) (sdk.Feed, error) { return sdk.Complete(l.Host).FollowAs(ctx, c.who, want) })
+		return l.follow(want, true, func(want sdk.Following) (sdk.Feed, error) { return sdk.Complete(l.Host).FollowAs(ctx, who, want) })
 	})
 }
 
@@ -178,10 +179,11 @@ func (l *limited) SnapshotAs(ctx context.Context, who []sdk.Identity, path strin
 		return nil, err
 	}
 	return openAs(l.logins, who, func(c claim) (sdk.Snapshot, error) {
-		if err := l.strangers.check(ctx, l.grant, c); err != nil {
+		who, err := l.strangers.admit(ctx, l.grant, c)
+		if err != nil {
 			return nil, err
 		}
-		return l.traffic.countSnapshot(sdk.Complete(l.Host).SnapshotAs(ctx, c.who, path))
+		return l.traffic.countSnapshot(sdk.Complete(l.Host).SnapshotAs(ctx, who, path))
 	})
 }
 
@@ -311,6 +313,9 @@ func (l *limited) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity,
 	if !l.grant.servesKeys(c.Keys) {
 		c.Keys = ""
 	}
+	if c.Link != (sdk.Identity{}) && !l.grant.mayBe(c.Link) {
+		return nil, sdk.ErrNoAccount
+	}
 	return l.logins.LogIn(ctx, c)
 }
 
@@ -318,10 +323,10 @@ func (l *limited) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity,
 func (l *limited) AwaitRights(ctx context.Context, who []sdk.Identity, known uint64) (sdk.Rights, error) {
 	c, err := l.logins.resolve(who)
 	if err == nil {
-		err = l.strangers.check(ctx, l.grant, c)
+		who, err = l.strangers.admit(ctx, l.grant, c)
 	}
 	if err != nil {
 		return sdk.Rights{}, err
 	}
-	return sdk.Complete(l.Host).AwaitRights(ctx, c.who, known)
+	return sdk.Complete(l.Host).AwaitRights(ctx, who, known)
 }

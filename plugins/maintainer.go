@@ -28,7 +28,7 @@ func (l *limited) operator(ctx context.Context, who []sdk.Identity) ([]sdk.Ident
 	if err := l.grant.login(claimed.who, claimed.proved); err != nil {
 		return nil, err
 	}
-	return claimed.who, l.strangers.check(ctx, l.grant, claimed)
+	return l.strangers.admit(ctx, l.grant, claimed)
 }
 
 // KeyUsers implements sdk.Maintainer.

@@ -52,13 +52,19 @@ func (s *strangers) mustLogIn(ctx context.Context, grant Grant, c claim) (bool, 
 	return refused && !s.loggedIn(grant, c), err
 }
 
-// check refuses a stranger's call that needs no session.
-func (s *strangers) check(ctx context.Context, grant Grant, c claim) error {
+// admit returns the identities for a call that needs no session, or refuses a stranger. A client that only its address
+// lets in gets the credential of that link, so the call ends with the link.
+func (s *strangers) admit(ctx context.Context, grant Grant, c claim) ([]sdk.Identity, error) {
 	if must, err := s.mustLogIn(ctx, grant, c); err != nil || !must {
-		return err
+		return c.who, err
+	}
+	if at := slices.IndexFunc(c.who, func(id sdk.Identity) bool { return id.Scheme == "ip" }); at >= 0 && grant.mayBe(c.who[at]) {
+		if linked, err := sdk.LinkedLogin(ctx, s.host, c.who[at]); err != nil || linked != nil {
+			return slices.Concat(c.who, linked), err
+		}
 	}
 	s.note()
-	return sdk.CodeAuthRequired
+	return nil, sdk.CodeAuthRequired
 }
 
 // note logs the first refusal, because a frontend that acts for itself may not report it.

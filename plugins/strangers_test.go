@@ -196,3 +196,27 @@ func TestPluginCannotAdmitUsersOfKeys(t *testing.T) {
 		}
 	})
 }
+
+func TestLinkedAddressCountsOnlyAtAPluginThatMayPassItOn(t *testing.T) {
+	withServer(t, true, func(t *testing.T, r *team) {
+		r.manage(access.Request{Do: access.AddAccount, Name: "app", Identities: []sdk.Identity{address}})
+		host, other, who := r.plugin("feed", "read", "as:ip"), r.plugin("feed", "read"), []sdk.Identity{address}
+		r.expectEverywhere(host, who, nil)
+		if linked, err := sdk.LinkedLogin(t.Context(), other, address); linked != nil || err != nil {
+			t.Errorf("a plugin without as:ip gets %v, %v", linked, err)
+		}
+		if _, err := other.FollowAs(t.Context(), who, sdk.Following{}); !errors.Is(err, sdk.CodeAuthRequired) {
+			t.Errorf("its feed gives %v", err)
+		}
+		feed, err := host.FollowAs(t.Context(), who, sdk.Following{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer feed.Close()
+		r.manage(access.Request{Do: access.ChangeAccount, Name: "app", RemoveIdentities: who})
+		if _, err := feed.Next(t.Context(), make([]sdk.Transaction, 1)); !errors.Is(err, sdk.ErrRevoked) {
+			t.Errorf("after the link has ended, the feed gives %v", err)
+		}
+		r.expectEverywhere(host, who, sdk.CodeAuthRequired)
+	})
+}

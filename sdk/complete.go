@@ -137,6 +137,14 @@ func (h CompleteHost) KeyEventPage(ctx context.Context, root KeyRoot, span KeySp
 	return KeyEventPage{KeyEvents: events}, err
 }
 
+// CheckKeys implements [KeyChecker].
+func (h CompleteHost) CheckKeys(ctx context.Context, root KeyRoot, who []Identity, reads []KeyRead) error {
+	if host, ok := Capability[KeyChecker](h.Host); ok {
+		return host.CheckKeys(ctx, root, who, reads)
+	}
+	return cannot("check a client's read of keys")
+}
+
 // Sync implements [Syncer].
 func (h CompleteHost) Sync(ctx context.Context) error {
 	if host, ok := Capability[Syncer](h.Host); ok {

@@ -35,6 +35,21 @@ type KeyEventPage struct {
 	Offset int64 // unless it is 0, the page ends at this place within Revision + 1
 }
 
+// KeyChecker is a Host that says whether a client may see what a [KeyReader] has read. It covers what [Rights] cannot tell.
+type KeyChecker interface {
+	// CheckKeys returns CodeNoAuth if the client has logged in to an account of Grove, and an ACL keeps it from reading a
+	// key, or from listing the keys of a span. For a key that does not exist, the nearest node above decides. It returns a
+	// *KeysCompactedError for revisions from before the removal of a key's space. A superuser passes both checks.
+	CheckKeys(ctx context.Context, root KeyRoot, who []Identity, reads []KeyRead) error
+}
+
+// KeyRead is a part of the keys that a client gets to see.
+type KeyRead struct {
+	Span      KeySpan // the zero value stands for the root node
+	Revision  int64   // 0 for the newest; for an event, the revision before it
+	CountOnly bool    // the client learns only how many keys the span has
+}
+
 // Syncer is a Host that can bring its member up to date without a write to the log.
 type Syncer interface {
 	// Sync returns when this member has applied every write that any member had acknowledged before the call. It rests on no

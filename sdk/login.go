@@ -51,6 +51,9 @@ type Credentials struct {
 	// AnyKeyUser lets the users of all roots log in by their full names, unless the server requires a login. Anybody may have
 	// added such a user, so it is only for a frontend that otherwise serves clients without a login. A plugin cannot set it.
 	AnyKeyUser bool
+
+	// Link replaces User and Secret by an address or a certificate that the frontend has seen; see [LinkedLogin].
+	Link Identity
 }
 
 // Authenticator is a Host that has accounts.
@@ -69,6 +72,17 @@ type Authenticator interface {
 // LogIn calls [Authenticator.LogIn] of a host. A host without accounts knows no user.
 func LogIn(ctx context.Context, host Host, c Credentials) ([]Identity, error) {
 	return Complete(host).LogIn(ctx, c)
+}
+
+// LinkedLogin returns the identities of the account to which an address (ip) or a certificate (x509) is linked, or nil if
+// there is none. They work like those of LogIn. A session finds its links itself, so only a frontend that must know of them
+// without a session needs this. A plugin needs the grant to claim that identity.
+func LinkedLogin(ctx context.Context, host Host, link Identity) ([]Identity, error) {
+	who, err := LogIn(ctx, host, Credentials{Link: link})
+	if errors.Is(err, ErrNoAccount) || errors.Is(err, ErrWrongLogin) || errors.Is(err, CodeUnimplemented) { // the last two from an older host
+		return nil, nil
+	}
+	return who, err
 }
 
 // Rights are the most that roles and the limit of a token allow a client. ACLs may allow less.

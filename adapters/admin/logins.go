@@ -61,7 +61,7 @@ func (s *Server) logIn(r *http.Request) (login accountLogin) {
 		secret = strings.TrimSpace(token)
 	}
 	// Scrapers and proxies send a bearer token of their own to every target, which is no failed login.
-	ofProvider := bearer && (usesLogin(r) || s.lacksCertificate(r)) && s.cfg.HasProviders != nil && s.cfg.HasProviders()
+	ofProvider := (bearer || access.IsAnyToken(secret)) && (usesLogin(r) || s.lacksCertificate(r)) && s.cfg.HasProviders != nil && s.cfg.HasProviders()
 	if s.cfg.Account == nil || user == "" && !access.IsToken(secret) && !ofProvider {
 		return accountLogin{err: sdk.ErrNoAccount}
 	}

@@ -8,7 +8,7 @@
 //   - internal/store has the root and the sessions, and internal/events follows the feed for watchers.
 //   - internal/kv, internal/watch, internal/lease, internal/contest, internal/cluster and internal/maintenance
 //     are the services. Package snapshot is the format of 'etcdctl snapshot save'; internal/metrics has etcd's series.
-//   - internal/auth checks each call against the accounts and spaces, and gives out tokens.
+//   - internal/auth checks each call against the accounts, spaces and ACLs, and gives out tokens.
 //   - internal/gateway offers them as JSON, and internal/port serves both protocols at one address.
 //   - internal/client bounds the memory and the writes of each connection.
 //   - internal/copier is the client that copies another etcd.

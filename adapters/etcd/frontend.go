@@ -35,6 +35,7 @@ type Frontend struct {
 	guard    sdk.LoginGuard                 // may be nil
 	subject  func(rawSubject []byte) string // may be nil
 	tls      atomic.Pointer[tlsSource]
+	listed   atomic.Pointer[clientList]
 	requests metrics.Calls
 	log      *slog.Logger   // nil for the default
 	budget   *budget.Budget // the server's; nil if Serve makes one
@@ -91,9 +92,13 @@ func (f *Frontend) Reconfigure(text []byte) error {
 	if (settings.TLSCert == "") != (f.settings.TLSCert == "") {
 		return errors.New("tls_cert: switching TLS on or off needs a restart")
 	}
+	if settings.Logins != f.settings.Logins {
+		return errors.New("logins: switching them on or off needs a restart")
+	}
 	config, err := readTLS(&settings, f.logger())
 	if err == nil {
 		f.tls.Store(&config)
+		f.listed.Store(new(clientList(settings.Clients)))
 	}
 	return err
 }

@@ -39,6 +39,10 @@ func TestTokenEndsWithItsProvider(t *testing.T) {
 			return errOf(pb.NewKVClient(s.conn).Range(s.with("head.claims.signature"), &pb.RangeRequest{Key: []byte("/a")}))
 		}
 		expectError(t, "a read", read(), nil)
+		const token = "eyJhbGciOiJFZERTQSJ9.claims.signature"
+		for _, login := range [][2]string{{"", token}, {"eva", token}, {"dex", "eva:" + token}} {
+			expect(t, "the token from a login as "+login[0], must(s.authenticate(login[0], login[1])), token)
+		}
 		removed.Store(true)
 		node.Revoke([]sdk.Identity{{Scheme: sdk.SchemeSASL, ID: eva.Name}})
 		synctest.Wait()

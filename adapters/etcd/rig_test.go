@@ -2,6 +2,8 @@ package etcd_test
 
 import (
 	"context"
+	"crypto/x509/pkix"
+	"encoding/asn1"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -78,6 +80,11 @@ func serve(t testing.TB, node sdk.Host, settings map[string]any) *frontend {
 	f := &frontend{Frontend: etcd.New(nil), t: t}
 	network := simtest.NetworkOf(t)
 	f.ListenOn(network)
+	f.NameSubjects(func(raw []byte) string {
+		var subject pkix.RDNSequence
+		must(asn1.Unmarshal(raw, &subject))
+		return subject.String()
+	})
 	if err := f.Configure(must(json.Marshal(all))); err != nil {
 		t.Fatal(err)
 	}

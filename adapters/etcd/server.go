@@ -68,7 +68,7 @@ func newServer(ctx context.Context, f *Frontend, host sdk.Host, keys *store.Stor
 		return nil, err
 	}
 	s := &server{frontend: f, keys: keys, listener: listener, monitor: monitor}
-	if s.guard, err = auth.NewGuard(ctx, host, keys, monitor); err != nil {
+	if s.guard, err = auth.NewGuard(ctx, host, keys, monitor, f.listedClients()); err != nil {
 		return nil, err
 	}
 	s.members = &cluster.Members{Monitor: monitor, Store: keys, URL: f.settings.Advertise}
@@ -140,7 +140,7 @@ func (s *server) port(probes *health.Server) port.Port {
 	for _, path := range []string{"/health", "/readyz", "/livez"} {
 		mux.HandleFunc("GET "+path, s.operators.ServeHealth)
 	}
-	mux.Handle("GET /metrics", s.metrics.Handler())
+	mux.Handle("GET /metrics", s.forListed(s.metrics.Handler()))
 	register(&gateway.Gateway{Mux: mux, Unary: unary, Stream: stream, MaxMessage: 2 * maxMessage, TooLarge: tooLarge})
 	p := port.Port{
 		GRPC: newRPC, HTTP: http.NewCrossOriginProtection().Handler(mux), Bad: s.reportHandshake, Log: s.frontend.logger(),
@@ -178,6 +178,18 @@ func (s *server) reportHandshake(from net.Addr, err error) {
 	if !sdk.ReportCertificate(s.frontend.guard, s.frontend.Name(), host, err) {
 		s.frontend.logger().Debug("a TLS handshake has failed", "remote", from, "error", err)
 	}
+}
+
+// forListed keeps a page from the clients that must log in.
+func (s *server) forListed(page http.Handler) http.Handler {
+	listed := s.frontend.listedClients()
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if listed != nil && !listed(client.CertificateOf(r.Context())) {
+			http.Error(w, "this page needs a certificate that is in the list of etcd's clients", http.StatusForbidden)
+			return
+		}
+		page.ServeHTTP(w, r)
+	})
 }
 
 func serveVersion(w http.ResponseWriter, _ *http.Request) {

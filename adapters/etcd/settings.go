@@ -31,6 +31,9 @@ type Settings struct {
 	TLSCA   string   `json:"tls_ca"`  // the authorities of the clients' certificates; "" if clients need none
 	Clients []string `json:"clients"` // the common names of the certificates that may connect; empty for all
 
+	// Logins lets any client connect, also without a certificate. One that Clients does not list must log in to an account.
+	Logins bool `json:"logins,omitempty"`
+
 	progress time.Duration
 }
 
@@ -43,8 +46,8 @@ func Grant(root string) []string {
 	below := root + "/**"
 	return []string{
 		"feed:" + below, "read:" + below, "write:" + below, "leases", "read:" + sdk.LeasesRoot,
-		"as:" + Identity.Scheme + ":" + Identity.ID, "as:" + sdk.SchemeSuper, "as:x509", "as:" + sdk.SchemeKeys, "tokens", "backup", "leader",
-		"as:world:anyone", // the port has logins of its own
+		"as:" + Identity.Scheme + ":" + Identity.ID, "as:" + sdk.SchemeSuper, "as:x509", "as:ip", "as:" + sdk.SchemeKeys,
+		"tokens", "backup", "leader", "as:world:anyone", // the port has logins of its own
 	}
 }
 
@@ -112,6 +115,8 @@ func parseSettings(text []byte) (Settings, error) {
 		return s, errors.New("tls_cert: TLS needs both tls_cert and tls_key")
 	case len(s.Clients) > 0 && s.TLSCA == "":
 		return s, errors.New("clients: needs tls_ca")
+	case s.Logins && s.TLSCA == "":
+		return s, errors.New("logins: needs tls_ca")
 	}
 	return s, nil
 }

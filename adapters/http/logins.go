@@ -92,7 +92,7 @@ func (g *logins) identify(c *call) error {
 			return errWrongToken.saying("the header Authorization has neither a user and a password (Basic) nor a token (Bearer)")
 		}
 	}
-	if !basic || user != "" || access.IsToken(secret) { // the scheme digest also accepts a user without a name
+	if !basic || user != "" || access.IsAnyToken(secret) { // the scheme digest also accepts a user without a name
 		if err := g.logInToAccount(c, user, secret); !errors.Is(err, sdk.ErrNoAccount) {
 			return err
 		}
@@ -115,7 +115,7 @@ func (g *logins) logInToAccount(c *call, user, secret string) error {
 	switch {
 	case errors.Is(err, sdk.ErrTooManyLogins):
 		return errTooManyLogins
-	case errors.Is(err, sdk.ErrWrongLogin) && (user == "" || access.IsToken(secret)):
+	case errors.Is(err, sdk.ErrWrongLogin) && (user == "" || access.IsAnyToken(secret)):
 		return errWrongToken
 	case errors.Is(err, sdk.ErrWrongLogin):
 		return errWrongPassword
@@ -169,14 +169,14 @@ func (g *logins) admit(c *call) error {
 	if g.require.Admits(c.proof.who) || c.proof.digest && g.require.Admits([]sdk.Identity{{Scheme: sdk.SchemeDigest}}) {
 		return nil
 	}
-	if c.login.subject != "" && slices.Contains(g.require.Schemes, sdk.SchemeSASL) { // only a session learns of a link to an account
-		who, err := c.identities()
-		if err != nil && !errors.Is(err, sdk.CodeAuthRequired) {
+	for _, id := range slices.Backward(c.proof.who) { // the certificate comes before the address
+		who, err := sdk.LinkedLogin(c.ctx, g.host, id)
+		if err != nil {
 			return err
 		}
-		c.login.credential = credentialIn(who)
-		if c.login.credential != "" { // a request that lasts then ends with the link
-			c.proof.who = withCredentials(c.proof.who, who)
+		if g.require.Admits(who) && c.login.credential == "" {
+			c.login.credential = credentialIn(who)
+			c.proof.who = withCredentials(c.proof.who, who) // a request that lasts then ends with the link
 			return nil
 		}
 	}

@@ -117,6 +117,32 @@ func TestLoginsOfAccountsAndUsers(t *testing.T) {
 	}
 }
 
+func TestLinkedAddressLogsInAClientThatSendsNoLogin(t *testing.T) {
+	parallel(t)
+	t.Run("with users", func(t *testing.T) { logInByAddress(t, openTeams(t, map[string]any{"users": []string{"cat:purr"}})) })
+	t.Run("open", func(t *testing.T) { logInByAddress(t, openTeams(t, nil)) })
+}
+
+func logInByAddress(t *testing.T, o *teams) {
+	address := []sdk.Identity{{Scheme: "ip", ID: "127.0.0.1"}}
+	o.do(access.Request{Do: access.ChangeAccount, Name: "ann", Identities: address})
+	app, err := client.Connect(o.url, client.Timeout(patience), client.NoReconnect())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer app.Close()
+	ofApp, ofBen := subscribe(t, app, "grove.>"), subscribe(t, o.connect("ben"), "grove.>")
+	o.write("/red/a", "1")
+	o.write("/blue/a", "2")
+	hears(t, "the client without a login", ofApp, "grove.created.red.a=1")
+	hears(t, "ben at the same address", ofBen, "grove.created.blue.a=2")
+	if _, err := client.Connect(o.url, client.UserInfo("ben", "wrong"), client.Timeout(patience)); !errors.Is(err, client.ErrAuthorization) {
+		t.Errorf("a wrong password: %v", err)
+	}
+	o.do(access.Request{Do: access.ChangeAccount, Name: "ann", RemoveIdentities: address})
+	await(t, "the connection ends with the link", app.IsClosed)
+}
+
 // A connection loses a subtree with its role, and ends with its login. Those of other logins stay open.
 func TestRevocationReachesSubscribers(t *testing.T) {
 	parallel(t)

@@ -1,6 +1,7 @@
 package zookeeper
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -72,6 +73,14 @@ func (a *authentication) accept(who ...sdk.Identity) {
 		if id.Scheme == schemeSASL {
 			a.user = id.ID
 		}
+	}
+}
+
+// acceptLinks takes note of the account to which the address or the certificate of a client is linked.
+func (a *authentication) acceptLinks(ctx context.Context, host sdk.Host, seen []sdk.Identity) {
+	for i := 0; i < len(seen) && !a.proved; i++ {
+		who, _ := sdk.LinkedLogin(ctx, host, seen[i]) // after an error the client must log in
+		a.accept(who...)
 	}
 }
 

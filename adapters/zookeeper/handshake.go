@@ -30,9 +30,11 @@ func (c *conn) handshake(ctx context.Context, host sdk.Host) (sdk.Session, error
 	}
 	c.resumed = request.SessionID != 0 && request.LastZxidSeen > 0
 	response := wire.ConnectResponse{Short: request.Short}
-	session, err := c.open(ctx, host, c.login(request))
+	login := c.login(request)
+	session, err := c.open(ctx, host, login)
 	switch {
 	case err == nil:
+		c.auth.acceptLinks(ctx, host, login.Identities)
 		info := session.Info()
 		response.TimeoutMillis = int32(info.Timeout.Milliseconds())
 		response.SessionID = info.ID

@@ -48,6 +48,7 @@ func (s *Served) checkLogin(ctx context.Context, op *sdk.Op) (proof, error) {
 		err = fmt.Errorf("%w: %w", sdk.ErrSessionClosed, err)
 		s.End(err)
 		return proof{}, err
+	case proved != nil && access.ProviderToken(secret) != "": // its hash would outlast the token
 	case op.Scheme == sdk.SchemeDigest && !access.IsToken(secret): // ACLs may name its hash
 		proved = append([]sdk.Identity{s.core.Digest(op.Data)}, proved...)
 	}

@@ -31,12 +31,13 @@ type aclTable struct {
 	lists  []*aclList // by number; 0 is none
 	free   []number   // that no list has
 	byText map[string]number
-	key    []byte // of the list that was looked up last, to be written over
-	bytes  int64  // footprint of all lists
+	users  map[string]int // how many entries of the lists name each user of the scheme sasl
+	key    []byte         // of the list that was looked up last, to be written over
+	bytes  int64          // footprint of all lists
 }
 
 func newACLTable() aclTable {
-	return aclTable{lists: []*aclList{nil}, byText: map[string]number{}}
+	return aclTable{lists: []*aclList{nil}, byText: map[string]number{}, users: map[string]int{}}
 }
 
 // at is the list with that number.
@@ -68,6 +69,7 @@ func (t *aclTable) add(entries []sdk.ACL, key string) number {
 		t.lists = append(t.lists, list)
 	}
 	t.byText[key] = n
+	t.countUsers(list, 1)
 	t.bytes += list.footprint()
 	return n
 }
@@ -80,10 +82,28 @@ func (t *aclTable) release(n number) {
 	list := t.lists[n]
 	if list.uses--; list.uses == 0 {
 		delete(t.byText, list.key)
+		t.countUsers(list, -1)
 		t.bytes -= list.footprint()
 		t.lists[n], t.free = nil, append(t.free, n)
 	}
 }
+
+// countUsers adds 1 or -1 for each entry of a list that names a user.
+func (t *aclTable) countUsers(list *aclList, step int) {
+	for _, entry := range list.entries {
+		if entry.Scheme != schemeSASL {
+			continue
+		}
+		t.users[entry.ID] += step
+		if t.users[entry.ID] == 0 {
+			delete(t.users, entry.ID)
+		}
+	}
+}
+
+// NamesUser reports whether an ACL has an entry sasl:USER. That of a deleted node counts while an image has the node, so the
+// answer must decide no write.
+func NamesUser(t *Tree, user string) bool { return t.nodes.acls.users[user] > 0 }
 
 // appendACL appends the entries as snapshots and keys have them: count, then perms, scheme and id of each.
 func appendACL(dst []byte, entries []sdk.ACL) []byte {

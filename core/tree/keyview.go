@@ -68,6 +68,26 @@ func (v *KeyView) Ascend(span sdk.KeySpan, yield func(sdk.Key) bool) {
 	}
 }
 
+// Readable reports whether the ACLs of the first keys of a span, which is neither single nor empty, let a client read. It
+// looks at about limit keys, and returns the next one, or "" if it has seen all.
+func (v *KeyView) Readable(who []sdk.Identity, span sdk.KeySpan, limit int) (readable bool, next string) {
+	permitted := number(0) // the ACL of the key before
+	for place, left := v.index.bounds(span); left > 0; place = (keyPlace{page: place.page + 1}) {
+		for _, at := range v.index.next(place, &left) {
+			n := v.tree.nodes.at(at)
+			limit--
+			switch {
+			case limit < 0:
+				return true, string(v.index.appendKey(nil, at))
+			case n.acl != permitted && !Permits(v.tree.nodes.entries(n), who, sdk.PermRead):
+				return false, ""
+			}
+			permitted = n.acl
+		}
+	}
+	return true, ""
+}
+
 // next returns the nodes from a place to the end of its page, but at most left, which it lowers by their number.
 func (x *keyIndex) next(place keyPlace, left *int) []number {
 	nodes := x.pages[place.page].nodes[place.at:]

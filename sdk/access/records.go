@@ -13,7 +13,7 @@ import (
 type Account struct {
 	Name       string         `json:"name"`
 	Roles      []string       `json:"roles,omitempty"`
-	Identities []sdk.Identity `json:"identities,omitempty"` // subjects of certificates and Kerberos names that log in to it
+	Identities []sdk.Identity `json:"identities,omitempty"` // subjects of certificates, Kerberos names and addresses that log in to it
 	Passwords  []PasswordInfo `json:"passwords,omitempty"`  // the current one comes first
 	Created    int64          `json:"created,omitempty"`
 }
@@ -136,7 +136,7 @@ type Space struct {
 	Weight   int64  `json:"weight"`              // its share of the writes, relative to other spaces
 	MaxNodes int64  `json:"max_nodes,omitempty"` // 0: no limit
 	MaxBytes int64  `json:"max_bytes,omitempty"` // of data, names and ACLs; 0: no limit
-	ForKeys  bool   `json:"for_keys,omitempty"`  // EnableKeys has made it
+	ForKeys  bool   `json:"for_keys,omitempty"`  // EnableKeys has made it; other spaces can lie in it
 
 	Nodes int64 `json:"nodes,omitempty"` // in use
 	Bytes int64 `json:"bytes,omitempty"`

@@ -64,7 +64,7 @@ type Request struct {
 	NoPassword       bool           `json:"no_password,omitempty"` // removes all passwords
 	Roles            []string       `json:"roles,omitempty"`       // to add
 	RemoveRoles      []string       `json:"remove_roles,omitempty"`
-	Identities       []sdk.Identity `json:"identities,omitempty"` // to add, of the schemes x509 and sasl
+	Identities       []sdk.Identity `json:"identities,omitempty"` // to add, of the schemes x509, sasl and ip
 	RemoveIdentities []sdk.Identity `json:"remove_identities,omitempty"`
 	First            bool           `json:"first,omitempty"` // fail with CodeNodeExists if the cluster has ever had an account
 

@@ -7,6 +7,7 @@ import (
 	"crypto/subtle"
 	"encoding/base64"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -132,6 +133,24 @@ func NewToken() (token string, hash []byte) {
 func IsToken(secret string) bool {
 	return len(secret) == len(tokenPrefix)+2*tokenBytes && strings.HasPrefix(secret, tokenPrefix)
 }
+
+// ProviderToken returns the JSON Web Token with which a secret ends, or "". The name of a provider's user has colons, so a
+// part of it comes before the token when USER:SECRET is split.
+func ProviderToken(secret string) string {
+	token := secret[strings.LastIndexByte(secret, ':')+1:]
+	if strings.Count(token, ".") != 2 {
+		return ""
+	}
+	var header struct{ Alg string }
+	text, err := base64.RawURLEncoding.DecodeString(token[:strings.IndexByte(token, '.')])
+	if err != nil || json.Unmarshal(text, &header) != nil || header.Alg == "" {
+		return ""
+	}
+	return token
+}
+
+// IsAnyToken reports whether a secret has the form of a token of Grove, or of an OpenID Connect provider.
+func IsAnyToken(secret string) bool { return IsToken(secret) || ProviderToken(secret) != "" }
 
 // HashToken returns the hash of a token. A fast one is enough, because nobody can guess a token.
 func HashToken(token string) []byte {

@@ -11,6 +11,7 @@ func answerLogIn(ctx context.Context, host sdk.CompleteHost, request *pluginpb.L
 	who, err := host.LogIn(ctx, sdk.Credentials{
 		User: string(request.GetUser()), Secret: string(request.GetSecret()), Frontend: gateName,
 		Address: string(request.GetAddress()), AccountsOnly: request.GetAccountsOnly(), Keys: sdk.KeyRoot(request.GetKeys()),
+		Link: identityOf(request.GetLink()),
 	})
 	return &pluginpb.Frame{Body: &pluginpb.Frame_LoggedIn{LoggedIn: &pluginpb.LoggedIn{Identities: each(who, identity)}}}, err
 }

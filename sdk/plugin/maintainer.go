@@ -46,6 +46,31 @@ func (r *remote) MoveLeader(ctx context.Context, by sdk.Operator, member string)
 	return err
 }
 
+// CheckKeys implements sdk.KeyChecker.
+func (r *remote) CheckKeys(ctx context.Context, root sdk.KeyRoot, who []sdk.Identity, reads []sdk.KeyRead) error {
+	for {
+		part := reads[:min(len(reads), maxCheckedReads)]
+		reads = reads[len(part):]
+		_, err := r.maintain(ctx, &pluginpb.Maintain{
+			Do: pluginpb.Maintain_CHECK_KEYS, Operator: each(who, identity), Root: []byte(root), Reads: each(part, keyRead),
+		})
+		if err != nil || len(reads) == 0 {
+			return err
+		}
+	}
+}
+
+// maxCheckedReads keeps the frames of CheckKeys small.
+const maxCheckedReads = 256
+
+func keyRead(r sdk.KeyRead) *pluginpb.KeyRead {
+	return &pluginpb.KeyRead{Span: keySpan(r.Span), Revision: r.Revision, CountOnly: r.CountOnly}
+}
+
+func keyReadOf(r *pluginpb.KeyRead) sdk.KeyRead {
+	return sdk.KeyRead{Span: keySpanOf(r.GetSpan()), Revision: r.GetRevision(), CountOnly: r.GetCountOnly()}
+}
+
 // maintain sends a request and returns its answer. A server that does not know the request answers sdk.CodeUnimplemented.
 func (r *remote) maintain(ctx context.Context, request *pluginpb.Maintain) (*pluginpb.Maintained, error) {
 	if err := r.remoteKeys.checkServer(ctx); err != nil { // the same release has brought both
@@ -68,6 +93,8 @@ func answerMaintain(ctx context.Context, host sdk.CompleteHost, request *pluginp
 		answer.KeyUsers, err = host.KeyUsers(ctx, sdk.KeyRoot(request.GetRoot()), each(request.GetOperator(), identityOf))
 	case pluginpb.Maintain_MOVE_LEADER:
 		err = host.MoveLeader(ctx, sdk.Operator{Identities: each(request.GetOperator(), identityOf)}, string(request.GetMember()))
+	case pluginpb.Maintain_CHECK_KEYS:
+		err = host.CheckKeys(ctx, sdk.KeyRoot(request.GetRoot()), each(request.GetOperator(), identityOf), each(request.GetReads(), keyReadOf))
 	default:
 		err = fmt.Errorf("this server does not know the request %v: %w", request.GetDo(), sdk.CodeUnimplemented)
 	}

@@ -45,6 +45,9 @@ func (l *remoteLogins) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Iden
 	request := &pluginpb.LogIn{
 		User: []byte(c.User), Secret: []byte(c.Secret), Address: []byte(c.Address), AccountsOnly: c.AccountsOnly, Keys: []byte(c.Keys),
 	}
+	if c.Link != (sdk.Identity{}) {
+		request.Link = identity(c.Link)
+	}
 	answer, err := askLogins(ctx, l, &pluginpb.Frame{Body: &pluginpb.Frame_LogIn{LogIn: request}}, (*pluginpb.Frame).GetLoggedIn)
 	if errors.Is(err, errOldServer) && c.AccountsOnly && c.User != "" { // so the frontend's own users still get in
 		err = fmt.Errorf("%w: %w", sdk.ErrNoAccount, err)

@@ -21,7 +21,7 @@ type Etcd struct {
 	Listen      string // empty if the frontend is off
 	Advertise   string // the URL in the list of members; empty for one made of Listen
 	Root        string
-	TLS         string   // off, on, or need if clients need a certificate too
+	TLS         string   // off, on, want if clients need a certificate or a login too, or need if only the first
 	Clients     []string // the common names of the certificates that may connect; empty for all
 	ClientsFile string   // has more of them
 	Private     string   // auto, true or false
@@ -62,10 +62,13 @@ func EtcdClientsIn(text string) (names []string) {
 	return names
 }
 
-// Exposed reports whether programs on other machines can use the port without a certificate.
+// ChecksClients reports whether the port asks its clients for a certificate.
+func (e *Etcd) ChecksClients() bool { return e.TLS == "want" || e.TLS == "need" }
+
+// Exposed reports whether programs on other machines can use the port without a certificate or a login.
 func (e *Etcd) Exposed() bool {
 	host, _, _ := net.SplitHostPort(e.Listen)
-	return e.Listen != "" && e.TLS != "need" && host != "localhost" && !net.ParseIP(host).IsLoopback()
+	return e.Listen != "" && !e.ChecksClients() && host != "localhost" && !net.ParseIP(host).IsLoopback()
 }
 
 // ServedRoot returns the root, or "" if the frontend is off.
@@ -103,12 +106,12 @@ func (c *Config) etcdConflict() (key string, err error) {
 	case e.Listen == "":
 	case e.TLS != "off" && c.TLS.Certificate == "":
 		return "etcd.tls", errors.New("needs tls.certificate and tls.key")
-	case e.TLS == "need" && c.TLS.ClientCA == "":
+	case e.ChecksClients() && c.TLS.ClientCA == "":
 		return "etcd.tls", errors.New("needs tls.client_ca, the file with the authorities that sign the clients' certificates")
-	case len(e.Clients) > 0 && e.TLS != "need":
-		return "etcd.clients", errors.New("needs etcd.tls with the value need")
-	case e.ClientsFile != "" && e.TLS != "need":
-		return "etcd.clients_file", errors.New("needs etcd.tls with the value need")
+	case len(e.Clients) > 0 && !e.ChecksClients():
+		return "etcd.clients", errors.New("needs etcd.tls with the value want or need")
+	case e.ClientsFile != "" && !e.ChecksClients():
+		return "etcd.clients_file", errors.New("needs etcd.tls with the value want or need")
 	case slices.ContainsFunc(c.Frontends, func(f Frontend) bool { return f.Name == EtcdName }):
 		return "frontends", fmt.Errorf("with etcd.listen, the name %q is that of the built-in frontend", EtcdName)
 	}

@@ -20,6 +20,8 @@ type Provider struct {
 	Audience  string
 	UserClaim string
 	Roles     []ClaimRoles // in the order of their claims and values
+	Require   []RequiredClaim
+	AdmitAll  bool // it has Roles, and yet admits users that nothing names
 
 	CAFile    string // the authorities that sign its certificate; empty for those of the system
 	TokenFile string // a bearer token for fetching its keys; may be empty
@@ -32,6 +34,12 @@ type Provider struct {
 type ClaimRoles struct {
 	Claim, Value string
 	Roles        []string
+}
+
+// RequiredClaim is a claim that must have one of some values in every token.
+type RequiredClaim struct {
+	Claim  string
+	Values []string
 }
 
 var roleForm = regexp.MustCompile(`^([\w-]{1,64}\.)?[\w-]{1,64}$`)
@@ -85,6 +93,10 @@ func parseProvider(item any) (Provider, error) {
 			p.UserClaim, err = parse.NonEmpty(value)
 		case "roles":
 			p.Roles, err = parseClaimRoles(value)
+		case "require":
+			p.Require, err = parseRequired(value)
+		case "admit_all":
+			p.AdmitAll, err = parse.Bool(value)
 		case "ca_file":
 			p.CAFile, err = parse.Text(value)
 		case "token_file":
@@ -150,10 +162,9 @@ func parseClaimRoles(value any) (out []ClaimRoles, err error) {
 		return nil, errors.New("must be a section such as {groups=ops: admin}")
 	}
 	for _, key := range slices.Sorted(maps.Keys(section)) {
-		claim, wanted, _ := strings.Cut(key, "=")
-		entry := ClaimRoles{Claim: strings.TrimSpace(claim), Value: strings.TrimSpace(wanted)}
-		if entry.Claim == "" || entry.Value == "" {
-			return nil, fmt.Errorf("%q is not CLAIM=VALUE", key)
+		var entry ClaimRoles
+		if entry.Claim, entry.Value, err = splitClaim(key); err != nil {
+			return nil, err
 		}
 		if entry.Roles, err = parse.List(section[key]); err != nil || len(entry.Roles) == 0 {
 			return nil, fmt.Errorf("%s: must be a role, or a list of roles", key)
@@ -164,4 +175,33 @@ func parseClaimRoles(value any) (out []ClaimRoles, err error) {
 		out = append(out, entry)
 	}
 	return out, nil
+}
+
+// parseRequired parses a list of CLAIM=VALUE, and gathers the values of each claim.
+func parseRequired(value any) (out []RequiredClaim, err error) {
+	list, err := parse.List(value)
+	if err != nil {
+		return nil, errors.New("must be a list such as [groups=staff]")
+	}
+	for _, item := range list {
+		claim, wanted, err := splitClaim(item)
+		if err != nil {
+			return nil, err
+		}
+		at := slices.IndexFunc(out, func(r RequiredClaim) bool { return r.Claim == claim })
+		if at < 0 {
+			at, out = len(out), append(out, RequiredClaim{Claim: claim})
+		}
+		out[at].Values = append(out[at].Values, wanted)
+	}
+	return out, nil
+}
+
+func splitClaim(text string) (claim, value string, err error) {
+	claim, value, _ = strings.Cut(text, "=")
+	claim, value = strings.TrimSpace(claim), strings.TrimSpace(value)
+	if claim == "" || value == "" {
+		return "", "", fmt.Errorf("%q is not CLAIM=VALUE", text)
+	}
+	return claim, value, nil
 }

@@ -18,6 +18,8 @@ func TestWrongProviders(t *testing.T) {
 		"{" + good + ", roles: {ops: admin}}":                                `"ops" is not CLAIM=VALUE`,
 		"{" + good + ", roles: {groups=ops: []}}":                            "must be a role",
 		"{" + good + ", roles: {groups=ops: 'a b'}}":                         `no role can have the name "a b"`,
+		"{" + good + ", require: [staff]}":                                   `require: "staff" is not CLAIM=VALUE`,
+		"{" + good + ", admit_all: maybe}":                                   "admit_all: ",
 		"{" + good + ", keys_file: k, ca_file: c}":                           "leave out ca_file",
 		"{" + good + ", console_scopes: [email]}":                            "must contain openid",
 		"{" + good + "}, {" + good + "}":                                     `entry 2: name: two providers are called "a"`,

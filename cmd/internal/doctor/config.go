@@ -77,7 +77,7 @@ func checkIneffective(found *Findings, c *config.Config) {
 // otherPortsUse reports whether the admin port or the port for etcd's clients uses tls.certificate, and tls.client_ca.
 func otherPortsUse(c *config.Config) (certificate, authorities bool) {
 	etcd := c.Etcd.Listen != ""
-	return c.TLS.Admin != "off" || etcd && c.Etcd.TLS != "off", c.TLS.AdminUsesClientCA() || etcd && c.Etcd.TLS == "need"
+	return c.TLS.Admin != "off" || etcd && c.Etcd.TLS != "off", c.TLS.AdminUsesClientCA() || etcd && c.Etcd.ChecksClients()
 }
 
 // checkEtcd checks who may use the port for etcd's clients.

@@ -26,14 +26,14 @@ func etcdSpec(cfg *config.Config, memory memoryBudget) (spec plugins.Spec, err e
 	c := &cfg.Etcd
 	settings := map[string]any{
 		"listen": c.Listen, "advertise": c.Advertise, "root": c.Root, "progress": c.Progress.String(),
-		"private":           c.Private == "true" || c.Private == "auto" && c.TLS == "need",
+		"private":           c.Private == "true" || c.Private == "auto" && c.ChecksClients(),
 		"max_request_bytes": c.MaxRequestBytes, "max_txn_ops": c.MaxTxnOps,
 	}
 	if c.TLS != "off" {
 		settings["tls_cert"], settings["tls_key"] = cfg.TLS.Certificate, cfg.TLS.Key
 	}
-	if c.TLS == "need" {
-		settings["tls_ca"] = cfg.TLS.ClientCA
+	if c.ChecksClients() {
+		settings["tls_ca"], settings["logins"] = cfg.TLS.ClientCA, c.TLS == "want"
 		if settings["clients"], err = c.AllClients(); err != nil {
 			return plugins.Spec{}, err
 		}

@@ -25,10 +25,10 @@ const natsName = "nats"
 // natsKeyPurpose derives the keys of the embedded NATS server from the data keys. With another text, no store would open.
 const natsKeyPurpose = "nats store"
 
-// natsGrant lets the NATS frontend follow the change log, read the tree after a gap, and hold the node that names the
-// member that publishes.
+// natsGrant lets the NATS frontend follow the change log, read the tree after a gap, hold the node that names the member
+// that publishes, and log clients in by their addresses.
 var natsGrant = []string{
-	"feed", "read", "write:/grove", "write:/grove/frontends", natsOwnNodes, natsIdentity, anonymousGrant,
+	"feed", "read", "write:/grove", "write:/grove/frontends", natsOwnNodes, natsIdentity, anonymousGrant, "as:ip",
 }
 
 // The grants with which a NATS frontend writes its own nodes, and closes them to clients.

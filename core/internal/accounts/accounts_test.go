@@ -239,7 +239,7 @@ func TestBadRequestsNameTheirCause(t *testing.T) {
 		"a colon":                     {Do: access.AddAccount, Name: "a:b"},
 		"logs in to the account ben":  {Do: access.AddAccount, Name: "dora"},
 		"identity of another account": {Do: access.ChangeAccount, Name: "ann", Identities: []sdk.Identity{{Scheme: "sasl", ID: "root"}}},
-		"only x509:SUBJECT":           {Do: access.ChangeAccount, Name: "ann", Identities: []sdk.Identity{{Scheme: "ip", ID: "::1"}}},
+		"only x509:SUBJECT":           {Do: access.ChangeAccount, Name: "ann", Identities: []sdk.Identity{{Scheme: "digest", ID: "::1"}}},
 		`no role "nothing"`:           {Do: access.ChangeAccount, Name: "ann", Password: hash, Roles: []string{"nothing"}},
 		"no hash":                     {Do: access.ChangeAccount, Name: "ann", Password: &access.Password{Hash: "secret"}},
 		"it has no space":             {Do: access.AddRole, Name: "r", Grants: grant("/elsewhere")},

@@ -13,6 +13,8 @@ func (t *Table) Authorize(who []sdk.Identity, c *access.Caller, r *access.Reques
 		return refused("a password that was replaced cannot add passwords, identities or tokens: log in with the new one")
 	}
 	switch {
+	case slices.ContainsFunc(who, isOfAddress) && (r.Password != nil || r.DropOld || r.Do == access.AddToken):
+		return refused("the link of an address cannot set passwords or make tokens: log in with a password or a certificate")
 	case r.Keys != "":
 		return t.authorizeKeys(who, c, r)
 	case c.Admin:

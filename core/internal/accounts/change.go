@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -34,6 +35,7 @@ func (c *Change) Encode() []byte {
 // Place is where in the log a change is applied.
 type Place struct {
 	tree.Stamp
+	Level  feature.Level
 	Steady int64      // the time on the steady clock; 0 below feature.SuspendedCredentials
 	Nodes  *tree.Tree // the change only reads it
 
@@ -119,9 +121,9 @@ func (e *edit) carryOut(r *access.Request) *access.Error {
 	case access.RevokeToken:
 		return e.revokeToken(r.Name)
 	case access.AddSpace, access.ChangeSpace:
-		return e.putSpace(r)
+		return e.putSpace(r, false)
 	case access.RemoveSpace:
-		return e.removeSpace(r)
+		return e.removeSpace(r, false)
 	}
 	return invalid("%.40q is no change", r.Do)
 }

@@ -27,7 +27,8 @@ func (e *edit) putAccount(r *access.Request) (err *access.Error) {
 	if old != nil {
 		a = *old
 	}
-	for _, step := range []func(*account, *access.Request) *access.Error{checkConfined, e.setPasswords, e.setRoles, e.setLinks} {
+	steps := []func(*account, *access.Request) *access.Error{checkConfined, e.setPasswords, e.setRoles, e.setLinks, checkNoAdminByAddress}
+	for _, step := range steps {
 		if err == nil {
 			err = step(&a, r)
 		}
@@ -43,8 +44,10 @@ func (e *edit) putAccount(r *access.Request) (err *access.Error) {
 		return err
 	}
 	e.Table.putAccount(&a)
+	e.endWiderLogins(&a, old)
 	if e.HadAccounts = e.HadAccounts || !IsOfKeys(a.Name); adds {
 		e.Added = a.Name
+		e.warnOfACLs(a.Name, true)
 	}
 	e.Logins = adds && len(a.Links) > 0 || len(r.Identities)+len(r.RemoveIdentities) > 0 || !adds && (r.Password != nil ||
 		r.DropOld || r.NoPassword || slices.Contains(old.Roles, access.AdminRole) != slices.Contains(a.Roles, access.AdminRole))
@@ -126,17 +129,24 @@ func (e *edit) setRoles(a *account, r *access.Request) *access.Error {
 
 func (e *edit) setLinks(a *account, r *access.Request) *access.Error {
 	for _, id := range r.RemoveIdentities {
-		at := slices.IndexFunc(a.Links, func(l link) bool { return l.Identity == id })
+		at := slices.IndexFunc(a.Links, func(l link) bool { return l.Identity == spelled(id) })
 		if at < 0 {
 			return failed(sdk.CodeNoNode, "%.40s:%.300s does not log in to %s", id.Scheme, id.ID, a.Name)
 		}
 		a.Links = slices.Delete(slices.Clone(a.Links), at, at+1)
 	}
 	for i, id := range r.Identities {
+		kind := "identity"
+		if id.Scheme == schemeIP {
+			if err := e.checkAddress(id); err != nil {
+				return err
+			}
+			id, kind = spelled(id), addressKind
+		}
 		l, linked := e.links[id]
 		switch {
-		case id.Scheme != "x509" && id.Scheme != sdk.SchemeSASL || id.ID == "" || len(id.ID) > 1024 || !isPlain(id.ID):
-			return invalid("only x509:SUBJECT and sasl:NAME of up to 1024 bytes can log in to an account")
+		case !slices.Contains([]string{"x509", sdk.SchemeSASL, schemeIP}, id.Scheme) || id.ID == "" || len(id.ID) > 1024 || !isPlain(id.ID):
+			return invalid("only x509:SUBJECT and sasl:NAME of up to 1024 bytes, and ip:ADDRESS, can log in to an account")
 		case linked && AccountOf(l.Credential) != a.Name:
 			return invalid("%s:%s logs in to the account %s already", id.Scheme, id.ID, AccountOf(l.Credential))
 		case id.Scheme == sdk.SchemeSASL && id.ID != a.Name && e.accounts[id.ID] != nil:
@@ -145,7 +155,7 @@ func (e *edit) setLinks(a *account, r *access.Request) *access.Error {
 		case len(a.Links) >= access.MaxAccountLinks:
 			return invalid("an account can have %d identities", access.MaxAccountLinks)
 		default:
-			a.Links = append(slices.Clip(a.Links), link{id, e.newCredential(a.Name, "identity", i)})
+			a.Links = append(slices.Clip(a.Links), link{id, e.newCredential(a.Name, kind, i)})
 		}
 	}
 	return nil
@@ -173,6 +183,7 @@ func (e *edit) removeAccount(name string) *access.Error {
 		return err
 	}
 	e.dropAccount(name)
+	e.warnOfACLs(name, false)
 	e.Logins, e.Removed = true, name
 	return nil
 }

@@ -234,13 +234,7 @@ func (e *edit) addSpaceForKeys(path string) *access.Error {
 	for n := 2; e.spaces.byName[name] != nil || e.checkNameIsFree(name) != nil; n++ {
 		name = word + "-" + strconv.Itoa(n)
 	}
-	if err := e.putSpace(&access.Request{Do: access.AddSpace, Name: name, Path: path}); err != nil {
-		return err
-	}
-	space := *e.spaces.byName[name]
-	space.ForKeys = true
-	e.spaces.put(&space)
-	return nil
+	return e.putSpace(&access.Request{Do: access.AddSpace, Name: name, Path: path}, true)
 }
 
 // disableKeys removes the space that enableKeys has made, unless an administrator has built on it.
@@ -249,11 +243,13 @@ func (e *edit) disableKeys(root sdk.KeyRoot) *access.Error {
 	switch {
 	case s == nil:
 		return nil
+	case s.ForKeys && e.spaceInside(s) != nil:
+		return invalid("the space %s lies among the keys, so they need logins until an administrator of Grove removes it", e.spaceInside(s).Name)
 	case !s.ForKeys || s.Path != string(root) || e.isBuiltOn(s):
 		return invalid("an administrator of Grove has made the space %s, or has given it roles, rules or limits: "+
 			"only 'grove space remove --force %[1]s' opens its keys", s.Name)
 	}
-	return e.removeSpace(&access.Request{Name: s.Name, Force: true})
+	return e.removeSpace(&access.Request{Name: s.Name, Force: true}, true)
 }
 
 // isBuiltOn reports whether removing a space would change anything but the space and an owner role that nobody has.

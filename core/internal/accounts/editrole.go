@@ -39,6 +39,9 @@ func (e *edit) putRole(r *access.Request) *access.Error {
 	}
 	role := &access.Role{Name: r.Name, Grants: grants, Rights: merged(old.Rights, r.Rights, r.RemoveRights)}
 	e.roles[role.Name], e.Reply.Roles = role, []access.Role{*role}
+	if adds {
+		e.warnOfProviders(role.Name)
+	}
 	return nil
 }
 

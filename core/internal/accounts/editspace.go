@@ -5,22 +5,23 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // putSpace adds a space with its owner role, or changes its settings.
-func (e *edit) putSpace(r *access.Request) *access.Error {
+func (e *edit) putSpace(r *access.Request, forKeys bool) *access.Error {
 	adds, old := r.Do == access.AddSpace, e.spaces.byName[r.Name]
 	if err := checkPresence(adds, old != nil, "space", r.Name); err != nil {
 		return err
 	}
 	if adds {
-		if err := cmp.Or(checkWord("space", r.Name), e.checkNewSpace(r.Path), e.checkNameIsFree(r.Name)); err != nil {
+		if err := cmp.Or(checkWord("space", r.Name), e.checkNewSpace(r.Path, forKeys), e.checkNameIsFree(r.Name)); err != nil {
 			return err
 		}
-		old = &access.Space{Name: r.Name, Path: r.Path, Weight: 1}
+		old = &access.Space{Name: r.Name, Path: r.Path, Weight: 1, ForKeys: forKeys}
 	}
 	s := *old
 	s.Weight, s.MaxNodes, s.MaxBytes = *cmp.Or(r.Weight, &s.Weight), *cmp.Or(r.MaxNodes, &s.MaxNodes), *cmp.Or(r.MaxBytes, &s.MaxBytes)
@@ -36,14 +37,18 @@ func (e *edit) putSpace(r *access.Request) *access.Error {
 		owner := &access.Role{Name: access.OwnerRole(s.Name), Grants: []access.Grant{{Path: s.Path, Perms: access.Perms(sdk.PermAll)}}}
 		e.roles[owner.Name], e.NewSpace = owner, s.Path
 		if _, acl, _, exists := e.at.Nodes.Get(s.Path); exists && !slices.Contains(acl, sdk.OpenACL()[0]) {
-			e.Reply.Warning = "the ACL of " + s.Path + " is not open, so it may refuse what roles allow"
+			e.warn("the ACL of " + s.Path + " is not open, so it may refuse what roles allow")
 		}
+		if parent, _ := sdk.SplitPath(s.Path); e.SpaceOf(parent) != nil {
+			e.warn("etcd's user root, and its roles with ranges in " + s.Path + ", can use these keys too")
+		}
+		e.warnOfProviders(owner.Name)
 	}
 	e.Reply.Spaces = []access.Space{withUse(&s, e.at.Nodes)}
 	return nil
 }
 
-func (e *edit) checkNewSpace(path string) *access.Error {
+func (e *edit) checkNewSpace(path string, forKeys bool) *access.Error {
 	if len(path) > access.MaxSpacePath || strings.Count(path, "/") > sdk.MaxPutParents {
 		return invalid("the path of a space can have %d bytes and %d parts", access.MaxSpacePath, sdk.MaxPutParents)
 	}
@@ -51,7 +56,7 @@ func (e *edit) checkNewSpace(path string) *access.Error {
 		return invalid("%v", err)
 	}
 	nearest := tree.NearestNode(e.at.Nodes, path)
-	switch other := cmp.Or(e.SpaceOf(path), e.spaceBelow(path)); {
+	switch other := e.spaceInTheWay(path, forKeys); {
 	case path == "/" || sdk.Below(path, sdk.GroveRoot) || sdk.Below(path, sdk.ZooKeeperRoot) || path[len(path)-1] == '*':
 		return invalid("a space is a node of its own, such as /team, and not %s", path)
 	case other != nil:
@@ -60,6 +65,31 @@ func (e *edit) checkNewSpace(path string) *access.Error {
 		return invalid("%s is ephemeral, and cannot have children", nearest)
 	case len(e.spaces.byName) >= access.MaxSpaces:
 		return invalid("the cluster has %d spaces, which is the limit", access.MaxSpaces)
+	}
+	return nil
+}
+
+// spaceInTheWay returns a space that rules out a new one at a path, or nil. From feature level 5 on, the space of a root's
+// keys can have those of teams in it.
+func (e *edit) spaceInTheWay(path string, forKeys bool) *access.Space {
+	above, below := e.SpaceOf(path), e.spaceBelow(path)
+	switch {
+	case !e.at.Level.Has(feature.TeamKeys):
+		return cmp.Or(above, below)
+	case forKeys:
+		return above
+	case above != nil && !above.ForKeys:
+		return above
+	}
+	return below
+}
+
+// spaceInside returns the first space by name that lies in another one, or nil.
+func (t *Table) spaceInside(outer *access.Space) *access.Space {
+	for _, s := range t.Spaces() {
+		if s != outer && sdk.Below(s.Path, outer.Path) {
+			return s
+		}
 	}
 	return nil
 }
@@ -79,11 +109,15 @@ func (t *Table) spaceBelow(path string) (first *access.Space) {
 	return first
 }
 
-// removeSpace removes a space, its roles, and the grants that other roles have in it. Its nodes stay.
-func (e *edit) removeSpace(r *access.Request) *access.Error {
+// removeSpace removes a space, its roles, and the grants that other roles have in it. Its nodes stay. With
+// opensKeys, all who may read its keys afterwards may also read their earlier revisions, as in etcd.
+func (e *edit) removeSpace(r *access.Request, opensKeys bool) *access.Error {
 	s := e.spaces.byName[r.Name]
 	if s == nil {
 		return missing("space", r.Name)
+	}
+	if inner := e.spaceInside(s); inner != nil {
+		return invalid("the space %s lies in the space %s: remove it first", inner.Name, s.Name)
 	}
 	if nodes, bytes := e.at.Nodes.Extent(s.Path); (nodes > 1 || bytes > 0) && !r.Force {
 		return failed(sdk.CodeNotEmpty, "%s has nodes or data, which only their ACLs would protect: delete them, or force the removal", s.Path)
@@ -101,8 +135,15 @@ func (e *edit) removeSpace(r *access.Request) *access.Error {
 		}
 	}
 	e.disableKeysIn(s.Path)
-	e.spaces.drop(s, e.at.Zxid)
+	former := formerSpace{Path: s.Path, Until: e.at.Zxid}
+	var floors []keyFloor
+	if !opensKeys {
+		floors = floorsOf(&former, e.at.Nodes)
+	}
+	former.setFloors(floors, e.at.Level.Has(feature.TeamKeys))
+	e.spaces.drop(s, former)
 	e.RemovedSpace = s
+	e.warnOfOpenNode(s.Path)
 	return nil
 }
 

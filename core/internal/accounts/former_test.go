@@ -11,7 +11,8 @@ import (
 func TestForgottenSpacesLieBeforeTheFloor(t *testing.T) {
 	table := New()
 	for zxid := int64(1); zxid <= access.MaxSpaces+10; zxid++ {
-		table.spaces.drop(&access.Space{Path: fmt.Sprint("/s", zxid)}, zxid)
+		path := fmt.Sprint("/s", zxid)
+		table.spaces.drop(&access.Space{Path: path}, formerSpace{Path: path, Until: zxid})
 	}
 	for zxid := int64(1); zxid <= access.MaxSpaces+10; zxid++ {
 		if zxid > table.FormerFloor() && !table.WasInSpace(fmt.Sprint("/s", zxid), zxid) {

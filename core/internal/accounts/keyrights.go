@@ -2,6 +2,7 @@ package accounts
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -13,6 +14,11 @@ const keyPerms = sdk.PermAll &^ sdk.PermAdmin
 
 // IsOfKeys reports whether an account or a role of the table has an access.KeyName. A provider's user has a colon.
 func IsOfKeys(name string) bool { return strings.Contains(name, "/") && !strings.Contains(name, ":") }
+
+// HasOwnAccount reports whether a client has logged in to an account that is not one of keys, or with a provider's token.
+func HasOwnAccount(who []sdk.Identity) bool {
+	return slices.ContainsFunc(who, func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeCredential && !IsOfKeys(AccountOf(id.ID)) })
+}
 
 func isRootRole(role string) bool {
 	_, name, _ := access.SplitKeyName(role)

@@ -53,11 +53,7 @@ func disjoint(keys []sdk.KeyPerm) (list []sdk.KeyPerm) {
 func within(keys []sdk.KeyPerm, grants []access.Grant) (parts []sdk.KeyPerm) {
 	for _, k := range keys {
 		for _, g := range grants {
-			spans := spansBelow(k.Root, g.Path)
-			if key, ok := k.Root.Key(g.Path); ok {
-				spans = append(spans, sdk.KeySpan{Start: key})
-			}
-			for _, span := range spans {
+			for _, span := range spansAt(k.Root, g.Path) {
 				if part, overlap := common(k.Span, span); overlap && k.Perms&sdk.Perm(g.Perms) != 0 {
 					parts = append(parts, sdk.KeyPerm{Root: k.Root, Span: part, Perms: k.Perms & sdk.Perm(g.Perms)})
 				}
@@ -65,6 +61,15 @@ func within(keys []sdk.KeyPerm, grants []access.Grant) (parts []sdk.KeyPerm) {
 		}
 	}
 	return parts
+}
+
+// spansAt returns the keys of a root whose nodes lie at or below a path.
+func spansAt(root sdk.KeyRoot, path string) []sdk.KeySpan {
+	spans := spansBelow(root, path)
+	if key, ok := root.Key(path); ok {
+		spans = append(spans, sdk.KeySpan{Start: key})
+	}
+	return spans
 }
 
 // spansBelow returns the keys of a root whose nodes lie below a path.

@@ -41,14 +41,16 @@ func (t *Table) FindToken(hash []byte) (found *access.Token, credential string) 
 	return nil, ""
 }
 
-// Complete returns the identities of a client with all that follows from them: the accounts of its certificates, and the
-// super identity. It leaves out what a login has replaced; see oneuser.go. isSuper reports whether the server's
-// configuration makes an identity a superuser. A client with a limited token is none.
+// Complete returns the identities of a client with all that follows from them: the accounts of its certificates or its
+// address, and the super identity. It leaves out what a login has replaced; see oneuser.go. isSuper reports whether the
+// server's configuration makes an identity a superuser. A client with a limited token is none.
 // The list that Complete gets stays as it is.
 func (t *Table) Complete(who []sdk.Identity, isSuper func(sdk.Identity) bool) []sdk.Identity {
 	who = slices.Clip(who)
 	if t.Changes > 0 {
 		who = t.withAccounts(slices.Clip(t.withoutReplaced(t.withoutOthersCertificates(who, isSuper))))
+		who = slices.Clip(t.addresses.withAddress(who))
+		isSuper = notByAddress(who, isSuper)
 		if s := t.standing(who); s.limited {
 			return slices.DeleteFunc(slices.Clone(who), func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeSuper })
 		} else if s.admin && !sdk.IsSuper(who) && !slices.ContainsFunc(who, isSuper) {

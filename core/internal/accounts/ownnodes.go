@@ -166,7 +166,7 @@ func (t *Table) Closed(who []sdk.Identity, path string, perm sdk.Perm) (roots []
 		return nil
 	}
 	for root := range t.spaces.byPath {
-		if !sdk.Below(root, path) {
+		if parent, _ := sdk.SplitPath(root); !sdk.Below(root, path) || t.SpaceOf(parent) != nil { // the outer space stands for it
 			continue
 		}
 		if most, _ := t.rightsOnData(who, root); most&perm == 0 {

@@ -9,7 +9,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
-// spaceTable holds the spaces, which do not nest.
+// spaceTable holds the spaces. They do not nest, except in the space that enableKeys has made.
 type spaceTable struct {
 	byName  map[string]*access.Space
 	former  []formerSpace // the newest last
@@ -21,6 +21,9 @@ type spaceTable struct {
 type formerSpace struct {
 	Path  string `json:"path"`
 	Until int64  `json:"until"` // the zxid of its removal
+
+	Floors  []keyFloor `json:"floors,omitzero"` // nil below feature level 5
+	unsaved []keyFloor // replaces Floors there
 }
 
 func newSpaceTable() spaceTable {
@@ -34,26 +37,32 @@ func (t *spaceTable) put(s *access.Space) {
 	}
 }
 
-func (t *spaceTable) drop(s *access.Space, zxid int64) {
+func (t *spaceTable) drop(s *access.Space, former formerSpace) {
 	delete(t.byName, s.Name)
 	delete(t.byPath, s.Path)
-	kept := t.former[max(len(t.former)+1-access.MaxSpaces, 0):]
-	t.former = append(slices.Clip(kept), formerSpace{s.Path, zxid})
+	all := append(slices.Clip(t.former), former)
+	if len(all) > access.MaxSpaces {
+		all[1].inherit(&all[0])
+		all = all[1:]
+	}
+	t.former = all
 }
 
-// SpaceOf returns the space that has the node at a path, or nil. The space must not be changed.
-func (t *Table) SpaceOf(path string) *access.Space {
+// SpaceOf returns the innermost space that has the node at a path, or nil. The space must not be changed.
+func (t *Table) SpaceOf(path string) (found *access.Space) {
 	for _, end := range t.spaces.lengths {
 		if end > len(path) {
 			break
 		}
 		if end == len(path) || path[end] == '/' {
-			if s := t.spaces.byPath[path[:end]]; s != nil {
+			if s := t.spaces.byPath[path[:end]]; s != nil && !s.ForKeys {
 				return s
+			} else if s != nil {
+				found = s
 			}
 		}
 	}
-	return nil
+	return found
 }
 
 // Spaces returns the spaces in the order of their names. They must not be changed.

@@ -20,6 +20,7 @@ type Table struct {
 	// The rest follows from the fields above.
 	credentials  map[string]credential // by the ID of their identity
 	links        map[sdk.Identity]link
+	addresses    addressTable
 	tokensOf     map[string]map[string]struct{} // the ids, by account
 	keyAccounts  int                            // those with an access.KeyName
 	admins       int                            // accounts for which account.isLastingAdmin holds
@@ -56,7 +57,7 @@ type Password struct {
 	lifetime
 }
 
-// link lets a certificate or a Kerberos name log in to an account.
+// link lets a certificate, a Kerberos name or an address log in to an account.
 type link struct {
 	Identity   sdk.Identity `json:"identity"`
 	Credential string       `json:"credential"`
@@ -140,6 +141,7 @@ func (t *Table) putAccount(a *account) {
 	}
 	for _, l := range a.Links {
 		t.credentials[l.Credential], t.links[l.Identity] = newLogin(a.Name, nil), l
+		t.addresses.put(l)
 	}
 	for id := range t.tokensOf[a.Name] {
 		if _, lasts := t.credentials[t.tokens[id].Parent]; t.tokens[id].Bound && !lasts {
@@ -179,6 +181,7 @@ func (t *Table) unindex(name string) {
 	for _, l := range a.Links {
 		delete(t.credentials, l.Credential)
 		delete(t.links, l.Identity)
+		t.addresses.drop(l)
 	}
 }
 

@@ -58,6 +58,8 @@ const (
 
 // The features of level 5.
 const (
+	AddressLinks         Feature = 5 // an address can log in to an account
+	TeamKeys             Feature = 5 // spaces can lie in that of etcd's keys, and a removed space notes their revision
 	SuspendedCredentials Feature = 5 // the wall clock suspends tokens and old passwords, and the steady clock deletes them
 	RestoredRevisions    Feature = 5 // the first entry after a restore moves the revisions to the clock
 	RuleRights           Feature = 5 // a rule keeps a copy of its author's rights

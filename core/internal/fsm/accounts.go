@@ -19,7 +19,7 @@ func (m *Machine) applyAccess(t *txn.Txn) {
 	if why := m.Migration.Refusal(); why != nil { // the ensemble gives out the zxids
 		outcome.Reply = access.Reply{Code: sdk.CodeNotReadOnly, Error: why.Error()}
 	} else {
-		at := accounts.Place{Stamp: tree.Stamp{Zxid: m.Zxid + 1, Time: m.Time}, Nodes: m.Tree, RulesEndedBy: m.rulesEndedBy}
+		at := accounts.Place{Stamp: tree.Stamp{Zxid: m.Zxid + 1, Time: m.Time}, Level: m.Level, Nodes: m.Tree, RulesEndedBy: m.rulesEndedBy}
 		if m.Level.Has(feature.SuspendedCredentials) {
 			at.Steady = m.Steady
 		}
@@ -52,6 +52,11 @@ func (m *Machine) createSpaceRoot(who []sdk.Identity, path string) {
 	if parent, _ := sdk.SplitPath(path); tree.NearestNode(m.Tree, parent) != parent {
 		_, _, effects = m.Tree.Write(m.stamp(), by, &sdk.Op{Kind: sdk.OpPut, Path: parent}, effects)
 	}
-	_, _, effects = m.Tree.Write(m.stamp(), by, &sdk.Op{Kind: sdk.OpCreate, Path: path, ACL: sdk.OpenACL()}, effects)
+	_, code, effects := m.Tree.Write(m.stamp(), by, &sdk.Op{Kind: sdk.OpCreate, Path: path, ACL: sdk.OpenACL()}, effects)
+	_, acl, _, _ := m.Tree.Get(path)
+	if code == sdk.OK && !slices.Equal(acl, sdk.OpenACL()) && m.Level.Has(feature.TeamKeys) { // among keys, it has got its parent's
+		open := sdk.Op{Kind: sdk.OpSetACL, Path: path, ACL: sdk.OpenACL(), Version: sdk.AnyVersion}
+		_, _, effects = m.Tree.Write(m.stamp(), by, &open, effects)
+	}
 	m.publish(by, effects)
 }

@@ -63,6 +63,7 @@ func (m *Machine) adoptLevel() {
 	m.history.Frugal, m.history.Ceiling = m.Level.Has(feature.HistoryRoom), m.HistoryCeiling
 	m.history.Discreet = m.Level.Has(feature.SecretNames)
 	m.history.Load(m.Tree)
+	accounts.GuessFloors(m.Accounts, m.Tree, m.Level.Has(feature.TeamKeys))
 }
 
 // prefetchBatch is the number of records whose nodes the tree loads into the processor's cache together.

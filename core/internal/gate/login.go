@@ -26,7 +26,7 @@ func (s *Session) LogIn(ctx context.Context, op *sdk.Op) ([]sdk.Identity, error)
 	case op.Scheme == sdk.SchemeAccount && !hasUser:
 		given.User, given.Secret = "", user
 	case op.Scheme == sdk.SchemeAccount:
-	case op.Scheme != sdk.SchemeDigest || user == "" && !access.IsToken(secret) || s.noAccounts():
+	case op.Scheme != sdk.SchemeDigest, access.ProviderToken(secret) == "" && (user == "" && !access.IsToken(secret) || s.noAccounts()):
 		return nil, nil
 	default:
 		given.AccountsOnly = true

@@ -5,6 +5,7 @@
 package login
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,7 +25,13 @@ type ProviderUser struct {
 	Name    string   // PROVIDER:USER; ACLs know it as sasl:PROVIDER:USER
 	Roles   []string // to which its claims are mapped
 	Expires time.Time
+
+	// OnlyIfNamed refuses the user unless an ACL, a link or the list of superusers has its identity.
+	OnlyIfNamed bool
 }
+
+// ErrNoProvider says that a token is from none of the configured providers.
+var ErrNoProvider = errors.New("no provider of the configuration has issued it")
 
 // Config connects a Checker to its server.
 type Config struct {
@@ -36,6 +43,7 @@ type Config struct {
 	Record func(ctx context.Context, change *accounts.Change) error
 
 	Revocations   *Revocations
+	IsSuper       func(sdk.Identity) bool
 	LoginRequired bool // the server serves no client without a login
 
 	// core.Config describes these three. Each may be nil.
@@ -48,13 +56,19 @@ type Config struct {
 type Checker struct {
 	cfg    Config
 	hashes *hashCache
+	named  namedUsers
 }
 
 // New returns a checker.
-func New(cfg Config) *Checker { return &Checker{cfg: cfg, hashes: newHashCache()} }
+func New(cfg Config) *Checker {
+	return &Checker{cfg: cfg, hashes: newHashCache(), named: namedUsers{cfg: &cfg, expires: map[string]time.Time{}}}
+}
 
 // LogIn works like sdk.Authenticator.LogIn. It returns only what the secret proves, without the super identity.
 func (c *Checker) LogIn(ctx context.Context, given sdk.Credentials) ([]sdk.Identity, error) {
+	if given.Link != (sdk.Identity{}) {
+		return c.byLink(given.Link)
+	}
 	who, err := c.check(ctx, &given)
 	if err != nil && !errors.Is(err, errTokenRefused) { // the account may be a moment old, and have come through another member
 		version := c.version()
@@ -83,11 +97,20 @@ func (c *Checker) LogIn(ctx context.Context, given sdk.Credentials) ([]sdk.Ident
 	return who, nil
 }
 
+// byLink returns the identities of the account to which an address or a certificate is linked.
+func (c *Checker) byLink(link sdk.Identity) ([]sdk.Identity, error) {
+	credential := store.Get(c.cfg.Store, func(s *fsm.State) string { return accounts.Linked(s.Accounts, link) })
+	if credential == "" {
+		return nil, sdk.ErrNoAccount
+	}
+	return accounts.Proves(credential), nil
+}
+
 func (c *Checker) version() uint64 {
 	return store.Get(c.cfg.Store, func(s *fsm.State) uint64 { return s.Accounts.Version() })
 }
 
-func isToken(given *sdk.Credentials) bool { return given.User == "" || access.IsToken(given.Secret) }
+func isToken(given *sdk.Credentials) bool { return given.User == "" || access.IsAnyToken(given.Secret) }
 
 func (c *Checker) check(ctx context.Context, given *sdk.Credentials) ([]sdk.Identity, error) {
 	named := *given
@@ -113,12 +136,14 @@ func (c *Checker) checkSecret(ctx context.Context, given *sdk.Credentials) ([]sd
 	switch {
 	case access.IsToken(given.Secret):
 		return c.checkToken(ctx, given)
-	case given.User == "":
-		who, err := c.checkProviderToken(ctx, given.Secret)
-		if err != nil {
+	case isToken(given): // the token names its user, so a name beside it does not count
+		who, err := c.checkProviderToken(ctx, cmp.Or(access.ProviderToken(given.Secret), given.Secret))
+		if err == nil {
+			return withLocal(who, revocations), nil // the token's own credential outlasts its provider
+		}
+		if given.User == "" || !errors.Is(err, ErrNoProvider) { // otherwise it may be a password
 			return nil, err
 		}
-		return withLocal(who, revocations), nil // the token's own credential outlasts its provider
 	}
 	var passwords []accounts.Password
 	var exists bool
@@ -193,7 +218,7 @@ var errTokenRefused = errors.New("the token is refused")
 // others: the cluster lists it, can revoke it, and ends its connections when it expires.
 func (c *Checker) checkProviderToken(ctx context.Context, secret string) ([]sdk.Identity, error) {
 	if c.cfg.VerifyToken == nil || strings.Count(secret, ".") != 2 {
-		return nil, wrong{fmt.Errorf("%w: it is none of Grove, or of an OpenID Connect provider in the configuration", errTokenRefused)}
+		return nil, wrong{fmt.Errorf("%w: it is none of Grove, and %w", errTokenRefused, ErrNoProvider)}
 	}
 	user, err := c.cfg.VerifyToken(ctx, secret)
 	switch {
@@ -203,6 +228,8 @@ func (c *Checker) checkProviderToken(ctx context.Context, secret string) ([]sdk.
 		return nil, wrong{fmt.Errorf("%w: %w", errTokenRefused, err)}
 	case c.expired(user.Expires.UnixMilli()):
 		return nil, wrong{fmt.Errorf("%w: it has expired", errTokenRefused)}
+	case user.OnlyIfNamed && !c.named.admit(&user):
+		return nil, wrong{fmt.Errorf("%w: no entry of the provider's roles and no ACL names sasl:%.300s", errTokenRefused, user.Name)}
 	}
 	// Base64 has several spellings for one signature, and a revoked token must not return in another.
 	signed := secret[:strings.LastIndexByte(secret, '.')]

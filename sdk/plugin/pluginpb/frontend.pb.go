@@ -716,6 +716,7 @@ const (
 	Maintain_LEASE_TTLS  Maintain_Do = 1 // needs the grant leases
 	Maintain_MOVE_LEADER Maintain_Do = 2 // needs the grant leader
 	Maintain_KEY_USERS   Maintain_Do = 3 // needs the grants backup and as:keys
+	Maintain_CHECK_KEYS  Maintain_Do = 4 // fails unless the client may see the reads; needs the grants of ReadKeys
 )
 
 // Enum value maps for Maintain_Do.
@@ -725,12 +726,14 @@ var (
 		1: "LEASE_TTLS",
 		2: "MOVE_LEADER",
 		3: "KEY_USERS",
+		4: "CHECK_KEYS",
 	}
 	Maintain_Do_value = map[string]int32{
 		"MEASURE":     0,
 		"LEASE_TTLS":  1,
 		"MOVE_LEADER": 2,
 		"KEY_USERS":   3,
+		"CHECK_KEYS":  4,
 	}
 )
 
@@ -810,7 +813,7 @@ func (x KeyComparison_Relation) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use KeyComparison_Relation.Descriptor instead.
 func (KeyComparison_Relation) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{43, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{44, 0}
 }
 
 type KeyStep_Kind int32
@@ -862,7 +865,7 @@ func (x KeyStep_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use KeyStep_Kind.Descriptor instead.
 func (KeyStep_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{44, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{45, 0}
 }
 
 type Fault_Kind int32
@@ -932,7 +935,7 @@ func (x Fault_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Fault_Kind.Descriptor instead.
 func (Fault_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{52, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{53, 0}
 }
 
 type DescribeRequest struct {
@@ -1927,8 +1930,9 @@ type Maintain struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Do            Maintain_Do            `protobuf:"varint,1,opt,name=do,proto3,enum=grove.frontend.v1.Maintain_Do" json:"do,omitempty"`
 	Member        []byte                 `protobuf:"bytes,2,opt,name=member,proto3" json:"member,omitempty"`     // that shall lead
-	Operator      []*Identity            `protobuf:"bytes,3,rep,name=operator,proto3" json:"operator,omitempty"` // who has asked for that, or for the users
-	Root          []byte                 `protobuf:"bytes,4,opt,name=root,proto3" json:"root,omitempty"`         // of the users
+	Operator      []*Identity            `protobuf:"bytes,3,rep,name=operator,proto3" json:"operator,omitempty"` // who has asked for that, or for the users, or reads the keys
+	Root          []byte                 `protobuf:"bytes,4,opt,name=root,proto3" json:"root,omitempty"`         // of the users or the keys
+	Reads         []*KeyRead             `protobuf:"bytes,5,rep,name=reads,proto3" json:"reads,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1991,6 +1995,74 @@ func (x *Maintain) GetRoot() []byte {
 	return nil
 }
 
+func (x *Maintain) GetReads() []*KeyRead {
+	if x != nil {
+		return x.Reads
+	}
+	return nil
+}
+
+// KeyRead has the fields of sdk.KeyRead.
+type KeyRead struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Span          *KeySpan               `protobuf:"bytes,1,opt,name=span,proto3" json:"span,omitempty"`
+	Revision      int64                  `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	CountOnly     bool                   `protobuf:"varint,3,opt,name=count_only,json=countOnly,proto3" json:"count_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyRead) Reset() {
+	*x = KeyRead{}
+	mi := &file_frontend_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyRead) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyRead) ProtoMessage() {}
+
+func (x *KeyRead) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyRead.ProtoReflect.Descriptor instead.
+func (*KeyRead) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *KeyRead) GetSpan() *KeySpan {
+	if x != nil {
+		return x.Span
+	}
+	return nil
+}
+
+func (x *KeyRead) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *KeyRead) GetCountOnly() bool {
+	if x != nil {
+		return x.CountOnly
+	}
+	return false
+}
+
 type Maintained struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Measures      *Measures              `protobuf:"bytes,1,opt,name=measures,proto3" json:"measures,omitempty"`
@@ -2002,7 +2074,7 @@ type Maintained struct {
 
 func (x *Maintained) Reset() {
 	*x = Maintained{}
-	mi := &file_frontend_proto_msgTypes[12]
+	mi := &file_frontend_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2014,7 +2086,7 @@ func (x *Maintained) String() string {
 func (*Maintained) ProtoMessage() {}
 
 func (x *Maintained) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[12]
+	mi := &file_frontend_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2027,7 +2099,7 @@ func (x *Maintained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Maintained.ProtoReflect.Descriptor instead.
 func (*Maintained) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{12}
+	return file_frontend_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Maintained) GetMeasures() *Measures {
@@ -2071,7 +2143,7 @@ type Measures struct {
 
 func (x *Measures) Reset() {
 	*x = Measures{}
-	mi := &file_frontend_proto_msgTypes[13]
+	mi := &file_frontend_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2083,7 +2155,7 @@ func (x *Measures) String() string {
 func (*Measures) ProtoMessage() {}
 
 func (x *Measures) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[13]
+	mi := &file_frontend_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2096,7 +2168,7 @@ func (x *Measures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Measures.ProtoReflect.Descriptor instead.
 func (*Measures) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{13}
+	return file_frontend_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Measures) GetCommitted() uint64 {
@@ -2189,7 +2261,7 @@ type PeerMeasures struct {
 
 func (x *PeerMeasures) Reset() {
 	*x = PeerMeasures{}
-	mi := &file_frontend_proto_msgTypes[14]
+	mi := &file_frontend_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2201,7 +2273,7 @@ func (x *PeerMeasures) String() string {
 func (*PeerMeasures) ProtoMessage() {}
 
 func (x *PeerMeasures) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[14]
+	mi := &file_frontend_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2214,7 +2286,7 @@ func (x *PeerMeasures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerMeasures.ProtoReflect.Descriptor instead.
 func (*PeerMeasures) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{14}
+	return file_frontend_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PeerMeasures) GetId() []byte {
@@ -2263,7 +2335,7 @@ type Histogram struct {
 
 func (x *Histogram) Reset() {
 	*x = Histogram{}
-	mi := &file_frontend_proto_msgTypes[15]
+	mi := &file_frontend_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2275,7 +2347,7 @@ func (x *Histogram) String() string {
 func (*Histogram) ProtoMessage() {}
 
 func (x *Histogram) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[15]
+	mi := &file_frontend_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2288,7 +2360,7 @@ func (x *Histogram) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Histogram.ProtoReflect.Descriptor instead.
 func (*Histogram) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{15}
+	return file_frontend_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Histogram) GetBoundsNanos() []int64 {
@@ -2327,7 +2399,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_frontend_proto_msgTypes[16]
+	mi := &file_frontend_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2339,7 +2411,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[16]
+	mi := &file_frontend_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2352,7 +2424,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{16}
+	return file_frontend_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Open) GetSessionId() int64 {
@@ -2417,7 +2489,7 @@ type Opened struct {
 
 func (x *Opened) Reset() {
 	*x = Opened{}
-	mi := &file_frontend_proto_msgTypes[17]
+	mi := &file_frontend_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2429,7 +2501,7 @@ func (x *Opened) String() string {
 func (*Opened) ProtoMessage() {}
 
 func (x *Opened) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[17]
+	mi := &file_frontend_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2442,7 +2514,7 @@ func (x *Opened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Opened.ProtoReflect.Descriptor instead.
 func (*Opened) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{17}
+	return file_frontend_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Opened) GetSessionId() int64 {
@@ -2490,7 +2562,7 @@ type Submit struct {
 
 func (x *Submit) Reset() {
 	*x = Submit{}
-	mi := &file_frontend_proto_msgTypes[18]
+	mi := &file_frontend_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2502,7 +2574,7 @@ func (x *Submit) String() string {
 func (*Submit) ProtoMessage() {}
 
 func (x *Submit) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[18]
+	mi := &file_frontend_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2515,7 +2587,7 @@ func (x *Submit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submit.ProtoReflect.Descriptor instead.
 func (*Submit) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{18}
+	return file_frontend_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Submit) GetCookie() uint64 {
@@ -2541,7 +2613,7 @@ type Messages struct {
 
 func (x *Messages) Reset() {
 	*x = Messages{}
-	mi := &file_frontend_proto_msgTypes[19]
+	mi := &file_frontend_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2553,7 +2625,7 @@ func (x *Messages) String() string {
 func (*Messages) ProtoMessage() {}
 
 func (x *Messages) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[19]
+	mi := &file_frontend_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2566,7 +2638,7 @@ func (x *Messages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Messages.ProtoReflect.Descriptor instead.
 func (*Messages) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{19}
+	return file_frontend_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Messages) GetMessages() []*Message {
@@ -2592,7 +2664,7 @@ type Follow struct {
 
 func (x *Follow) Reset() {
 	*x = Follow{}
-	mi := &file_frontend_proto_msgTypes[20]
+	mi := &file_frontend_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2604,7 +2676,7 @@ func (x *Follow) String() string {
 func (*Follow) ProtoMessage() {}
 
 func (x *Follow) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[20]
+	mi := &file_frontend_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2617,7 +2689,7 @@ func (x *Follow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follow.ProtoReflect.Descriptor instead.
 func (*Follow) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{20}
+	return file_frontend_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Follow) GetFrom() int64 {
@@ -2686,7 +2758,7 @@ type Reader struct {
 
 func (x *Reader) Reset() {
 	*x = Reader{}
-	mi := &file_frontend_proto_msgTypes[21]
+	mi := &file_frontend_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2698,7 +2770,7 @@ func (x *Reader) String() string {
 func (*Reader) ProtoMessage() {}
 
 func (x *Reader) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[21]
+	mi := &file_frontend_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2711,7 +2783,7 @@ func (x *Reader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reader.ProtoReflect.Descriptor instead.
 func (*Reader) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{21}
+	return file_frontend_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Reader) GetIdentities() []*Identity {
@@ -2730,7 +2802,7 @@ type Followed struct {
 
 func (x *Followed) Reset() {
 	*x = Followed{}
-	mi := &file_frontend_proto_msgTypes[22]
+	mi := &file_frontend_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2742,7 +2814,7 @@ func (x *Followed) String() string {
 func (*Followed) ProtoMessage() {}
 
 func (x *Followed) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[22]
+	mi := &file_frontend_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2755,7 +2827,7 @@ func (x *Followed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Followed.ProtoReflect.Descriptor instead.
 func (*Followed) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{22}
+	return file_frontend_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Followed) GetForReader() bool {
@@ -2774,7 +2846,7 @@ type Transactions struct {
 
 func (x *Transactions) Reset() {
 	*x = Transactions{}
-	mi := &file_frontend_proto_msgTypes[23]
+	mi := &file_frontend_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2786,7 +2858,7 @@ func (x *Transactions) String() string {
 func (*Transactions) ProtoMessage() {}
 
 func (x *Transactions) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[23]
+	mi := &file_frontend_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2799,7 +2871,7 @@ func (x *Transactions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transactions.ProtoReflect.Descriptor instead.
 func (*Transactions) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{23}
+	return file_frontend_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Transactions) GetTransactions() []*Transaction {
@@ -2821,7 +2893,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_frontend_proto_msgTypes[24]
+	mi := &file_frontend_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2833,7 +2905,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[24]
+	mi := &file_frontend_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2846,7 +2918,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{24}
+	return file_frontend_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Snapshot) GetPath() []byte {
@@ -2880,7 +2952,7 @@ type Snapshotted struct {
 
 func (x *Snapshotted) Reset() {
 	*x = Snapshotted{}
-	mi := &file_frontend_proto_msgTypes[25]
+	mi := &file_frontend_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2892,7 +2964,7 @@ func (x *Snapshotted) String() string {
 func (*Snapshotted) ProtoMessage() {}
 
 func (x *Snapshotted) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[25]
+	mi := &file_frontend_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2905,7 +2977,7 @@ func (x *Snapshotted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshotted.ProtoReflect.Descriptor instead.
 func (*Snapshotted) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{25}
+	return file_frontend_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Snapshotted) GetZxid() int64 {
@@ -2931,7 +3003,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_frontend_proto_msgTypes[26]
+	mi := &file_frontend_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2943,7 +3015,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[26]
+	mi := &file_frontend_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2956,7 +3028,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{26}
+	return file_frontend_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Changes) GetChanges() []*Change {
@@ -2976,7 +3048,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_frontend_proto_msgTypes[27]
+	mi := &file_frontend_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2988,7 +3060,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[27]
+	mi := &file_frontend_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3001,7 +3073,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{27}
+	return file_frontend_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *StatusRequest) GetKnownOutage() string {
@@ -3019,7 +3091,7 @@ type Close struct {
 
 func (x *Close) Reset() {
 	*x = Close{}
-	mi := &file_frontend_proto_msgTypes[28]
+	mi := &file_frontend_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3031,7 +3103,7 @@ func (x *Close) String() string {
 func (*Close) ProtoMessage() {}
 
 func (x *Close) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[28]
+	mi := &file_frontend_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3044,7 +3116,7 @@ func (x *Close) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Close.ProtoReflect.Descriptor instead.
 func (*Close) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{28}
+	return file_frontend_proto_rawDescGZIP(), []int{29}
 }
 
 type Credit struct {
@@ -3056,7 +3128,7 @@ type Credit struct {
 
 func (x *Credit) Reset() {
 	*x = Credit{}
-	mi := &file_frontend_proto_msgTypes[29]
+	mi := &file_frontend_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3068,7 +3140,7 @@ func (x *Credit) String() string {
 func (*Credit) ProtoMessage() {}
 
 func (x *Credit) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[29]
+	mi := &file_frontend_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3081,7 +3153,7 @@ func (x *Credit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credit.ProtoReflect.Descriptor instead.
 func (*Credit) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{29}
+	return file_frontend_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Credit) GetBytes() uint32 {
@@ -3102,7 +3174,7 @@ type Ready struct {
 
 func (x *Ready) Reset() {
 	*x = Ready{}
-	mi := &file_frontend_proto_msgTypes[30]
+	mi := &file_frontend_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3114,7 +3186,7 @@ func (x *Ready) String() string {
 func (*Ready) ProtoMessage() {}
 
 func (x *Ready) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[30]
+	mi := &file_frontend_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3127,7 +3199,7 @@ func (x *Ready) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ready.ProtoReflect.Descriptor instead.
 func (*Ready) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{30}
+	return file_frontend_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Ready) GetWhere() string {
@@ -3163,7 +3235,7 @@ type TooLarge struct {
 
 func (x *TooLarge) Reset() {
 	*x = TooLarge{}
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3175,7 +3247,7 @@ func (x *TooLarge) String() string {
 func (*TooLarge) ProtoMessage() {}
 
 func (x *TooLarge) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3188,7 +3260,7 @@ func (x *TooLarge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TooLarge.ProtoReflect.Descriptor instead.
 func (*TooLarge) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{31}
+	return file_frontend_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *TooLarge) GetIdentities() []*Identity {
@@ -3220,13 +3292,14 @@ type LogIn struct {
 	Address       []byte                 `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"`                                // of the client, without a port
 	AccountsOnly  bool                   `protobuf:"varint,4,opt,name=accounts_only,json=accountsOnly,proto3" json:"accounts_only,omitempty"` // ignores the users of the server's configuration; an unknown name gives NO_ACCOUNT
 	Keys          []byte                 `protobuf:"bytes,5,opt,name=keys,proto3" json:"keys,omitempty"`                                      // the root of a frontend for keys, whose own users come first; it needs the grant as:keys
+	Link          *Identity              `protobuf:"bytes,6,opt,name=link,proto3" json:"link,omitempty"`                                      // in place of a secret: an ip or x509 identity that as: grants; NO_ACCOUNT if no account has it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LogIn) Reset() {
 	*x = LogIn{}
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3238,7 +3311,7 @@ func (x *LogIn) String() string {
 func (*LogIn) ProtoMessage() {}
 
 func (x *LogIn) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3251,7 +3324,7 @@ func (x *LogIn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogIn.ProtoReflect.Descriptor instead.
 func (*LogIn) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{32}
+	return file_frontend_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *LogIn) GetUser() []byte {
@@ -3289,6 +3362,13 @@ func (x *LogIn) GetKeys() []byte {
 	return nil
 }
 
+func (x *LogIn) GetLink() *Identity {
+	if x != nil {
+		return x.Link
+	}
+	return nil
+}
+
 // LoggedIn has the identities of the client. Together they need no grant in Open and Reader.
 type LoggedIn struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3299,7 +3379,7 @@ type LoggedIn struct {
 
 func (x *LoggedIn) Reset() {
 	*x = LoggedIn{}
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3311,7 +3391,7 @@ func (x *LoggedIn) String() string {
 func (*LoggedIn) ProtoMessage() {}
 
 func (x *LoggedIn) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3324,7 +3404,7 @@ func (x *LoggedIn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoggedIn.ProtoReflect.Descriptor instead.
 func (*LoggedIn) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{33}
+	return file_frontend_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *LoggedIn) GetIdentities() []*Identity {
@@ -3345,7 +3425,7 @@ type AwaitRights struct {
 
 func (x *AwaitRights) Reset() {
 	*x = AwaitRights{}
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3357,7 +3437,7 @@ func (x *AwaitRights) String() string {
 func (*AwaitRights) ProtoMessage() {}
 
 func (x *AwaitRights) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3370,7 +3450,7 @@ func (x *AwaitRights) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRights.ProtoReflect.Descriptor instead.
 func (*AwaitRights) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{34}
+	return file_frontend_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *AwaitRights) GetIdentities() []*Identity {
@@ -3398,7 +3478,7 @@ type Rights struct {
 
 func (x *Rights) Reset() {
 	*x = Rights{}
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3410,7 +3490,7 @@ func (x *Rights) String() string {
 func (*Rights) ProtoMessage() {}
 
 func (x *Rights) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3423,7 +3503,7 @@ func (x *Rights) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rights.ProtoReflect.Descriptor instead.
 func (*Rights) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{35}
+	return file_frontend_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Rights) GetVersion() uint64 {
@@ -3460,7 +3540,7 @@ type KeyPerm struct {
 
 func (x *KeyPerm) Reset() {
 	*x = KeyPerm{}
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3472,7 +3552,7 @@ func (x *KeyPerm) String() string {
 func (*KeyPerm) ProtoMessage() {}
 
 func (x *KeyPerm) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3485,7 +3565,7 @@ func (x *KeyPerm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyPerm.ProtoReflect.Descriptor instead.
 func (*KeyPerm) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{36}
+	return file_frontend_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *KeyPerm) GetRoot() []byte {
@@ -3526,7 +3606,7 @@ type SubtreePerm struct {
 
 func (x *SubtreePerm) Reset() {
 	*x = SubtreePerm{}
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3538,7 +3618,7 @@ func (x *SubtreePerm) String() string {
 func (*SubtreePerm) ProtoMessage() {}
 
 func (x *SubtreePerm) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3551,7 +3631,7 @@ func (x *SubtreePerm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtreePerm.ProtoReflect.Descriptor instead.
 func (*SubtreePerm) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{37}
+	return file_frontend_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SubtreePerm) GetPath() []byte {
@@ -3577,7 +3657,7 @@ type Sync struct {
 
 func (x *Sync) Reset() {
 	*x = Sync{}
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3589,7 +3669,7 @@ func (x *Sync) String() string {
 func (*Sync) ProtoMessage() {}
 
 func (x *Sync) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3602,7 +3682,7 @@ func (x *Sync) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sync.ProtoReflect.Descriptor instead.
 func (*Sync) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{38}
+	return file_frontend_proto_rawDescGZIP(), []int{39}
 }
 
 // ReadKeys evaluates a transaction on the keys of a counted subtree at this member. It ignores ACLs and changes nothing.
@@ -3618,7 +3698,7 @@ type ReadKeys struct {
 
 func (x *ReadKeys) Reset() {
 	*x = ReadKeys{}
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3630,7 +3710,7 @@ func (x *ReadKeys) String() string {
 func (*ReadKeys) ProtoMessage() {}
 
 func (x *ReadKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3643,7 +3723,7 @@ func (x *ReadKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadKeys.ProtoReflect.Descriptor instead.
 func (*ReadKeys) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{39}
+	return file_frontend_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ReadKeys) GetRoot() []byte {
@@ -3687,7 +3767,7 @@ type ReadKeyEvents struct {
 
 func (x *ReadKeyEvents) Reset() {
 	*x = ReadKeyEvents{}
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3699,7 +3779,7 @@ func (x *ReadKeyEvents) String() string {
 func (*ReadKeyEvents) ProtoMessage() {}
 
 func (x *ReadKeyEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3712,7 +3792,7 @@ func (x *ReadKeyEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadKeyEvents.ProtoReflect.Descriptor instead.
 func (*ReadKeyEvents) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{40}
+	return file_frontend_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ReadKeyEvents) GetRoot() []byte {
@@ -3753,7 +3833,7 @@ type KeySpan struct {
 
 func (x *KeySpan) Reset() {
 	*x = KeySpan{}
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3765,7 +3845,7 @@ func (x *KeySpan) String() string {
 func (*KeySpan) ProtoMessage() {}
 
 func (x *KeySpan) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3778,7 +3858,7 @@ func (x *KeySpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySpan.ProtoReflect.Descriptor instead.
 func (*KeySpan) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{41}
+	return file_frontend_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *KeySpan) GetStart() []byte {
@@ -3807,7 +3887,7 @@ type KeyTxn struct {
 
 func (x *KeyTxn) Reset() {
 	*x = KeyTxn{}
-	mi := &file_frontend_proto_msgTypes[42]
+	mi := &file_frontend_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3819,7 +3899,7 @@ func (x *KeyTxn) String() string {
 func (*KeyTxn) ProtoMessage() {}
 
 func (x *KeyTxn) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[42]
+	mi := &file_frontend_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3832,7 +3912,7 @@ func (x *KeyTxn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyTxn.ProtoReflect.Descriptor instead.
 func (*KeyTxn) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{42}
+	return file_frontend_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *KeyTxn) GetComparisons() []*KeyComparison {
@@ -3870,7 +3950,7 @@ type KeyComparison struct {
 
 func (x *KeyComparison) Reset() {
 	*x = KeyComparison{}
-	mi := &file_frontend_proto_msgTypes[43]
+	mi := &file_frontend_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3882,7 +3962,7 @@ func (x *KeyComparison) String() string {
 func (*KeyComparison) ProtoMessage() {}
 
 func (x *KeyComparison) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[43]
+	mi := &file_frontend_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3895,7 +3975,7 @@ func (x *KeyComparison) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyComparison.ProtoReflect.Descriptor instead.
 func (*KeyComparison) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{43}
+	return file_frontend_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *KeyComparison) GetSpan() *KeySpan {
@@ -3960,7 +4040,7 @@ type KeyStep struct {
 
 func (x *KeyStep) Reset() {
 	*x = KeyStep{}
-	mi := &file_frontend_proto_msgTypes[44]
+	mi := &file_frontend_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3972,7 +4052,7 @@ func (x *KeyStep) String() string {
 func (*KeyStep) ProtoMessage() {}
 
 func (x *KeyStep) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[44]
+	mi := &file_frontend_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3985,7 +4065,7 @@ func (x *KeyStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStep.ProtoReflect.Descriptor instead.
 func (*KeyStep) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{44}
+	return file_frontend_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *KeyStep) GetKind() KeyStep_Kind {
@@ -4127,7 +4207,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_frontend_proto_msgTypes[45]
+	mi := &file_frontend_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4139,7 +4219,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[45]
+	mi := &file_frontend_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4152,7 +4232,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{45}
+	return file_frontend_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Key) GetKey() []byte {
@@ -4199,7 +4279,7 @@ type Keys struct {
 
 func (x *Keys) Reset() {
 	*x = Keys{}
-	mi := &file_frontend_proto_msgTypes[46]
+	mi := &file_frontend_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4211,7 +4291,7 @@ func (x *Keys) String() string {
 func (*Keys) ProtoMessage() {}
 
 func (x *Keys) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[46]
+	mi := &file_frontend_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4224,7 +4304,7 @@ func (x *Keys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Keys.ProtoReflect.Descriptor instead.
 func (*Keys) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{46}
+	return file_frontend_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Keys) GetKeys() []*Key {
@@ -4246,7 +4326,7 @@ type KeyResult struct {
 
 func (x *KeyResult) Reset() {
 	*x = KeyResult{}
-	mi := &file_frontend_proto_msgTypes[47]
+	mi := &file_frontend_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4258,7 +4338,7 @@ func (x *KeyResult) String() string {
 func (*KeyResult) ProtoMessage() {}
 
 func (x *KeyResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[47]
+	mi := &file_frontend_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4271,7 +4351,7 @@ func (x *KeyResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyResult.ProtoReflect.Descriptor instead.
 func (*KeyResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{47}
+	return file_frontend_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *KeyResult) GetRevision() int64 {
@@ -4316,7 +4396,7 @@ type KeyStepResult struct {
 
 func (x *KeyStepResult) Reset() {
 	*x = KeyStepResult{}
-	mi := &file_frontend_proto_msgTypes[48]
+	mi := &file_frontend_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4328,7 +4408,7 @@ func (x *KeyStepResult) String() string {
 func (*KeyStepResult) ProtoMessage() {}
 
 func (x *KeyStepResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[48]
+	mi := &file_frontend_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4341,7 +4421,7 @@ func (x *KeyStepResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStepResult.ProtoReflect.Descriptor instead.
 func (*KeyStepResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{48}
+	return file_frontend_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *KeyStepResult) GetRevision() int64 {
@@ -4395,7 +4475,7 @@ type KeyStatusRequest struct {
 
 func (x *KeyStatusRequest) Reset() {
 	*x = KeyStatusRequest{}
-	mi := &file_frontend_proto_msgTypes[49]
+	mi := &file_frontend_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4407,7 +4487,7 @@ func (x *KeyStatusRequest) String() string {
 func (*KeyStatusRequest) ProtoMessage() {}
 
 func (x *KeyStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[49]
+	mi := &file_frontend_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4420,7 +4500,7 @@ func (x *KeyStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStatusRequest.ProtoReflect.Descriptor instead.
 func (*KeyStatusRequest) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{49}
+	return file_frontend_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *KeyStatusRequest) GetRoot() []byte {
@@ -4450,7 +4530,7 @@ type KeyStatus struct {
 
 func (x *KeyStatus) Reset() {
 	*x = KeyStatus{}
-	mi := &file_frontend_proto_msgTypes[50]
+	mi := &file_frontend_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4462,7 +4542,7 @@ func (x *KeyStatus) String() string {
 func (*KeyStatus) ProtoMessage() {}
 
 func (x *KeyStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[50]
+	mi := &file_frontend_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4475,7 +4555,7 @@ func (x *KeyStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStatus.ProtoReflect.Descriptor instead.
 func (*KeyStatus) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{50}
+	return file_frontend_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *KeyStatus) GetRevision() int64 {
@@ -4571,7 +4651,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_frontend_proto_msgTypes[51]
+	mi := &file_frontend_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4583,7 +4663,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[51]
+	mi := &file_frontend_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4596,7 +4676,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{51}
+	return file_frontend_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Ended) GetFault() *Fault {
@@ -4620,7 +4700,7 @@ type Fault struct {
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_frontend_proto_msgTypes[52]
+	mi := &file_frontend_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4632,7 +4712,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[52]
+	mi := &file_frontend_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4645,7 +4725,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{52}
+	return file_frontend_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Fault) GetText() string {
@@ -4693,7 +4773,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_frontend_proto_msgTypes[53]
+	mi := &file_frontend_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4705,7 +4785,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[53]
+	mi := &file_frontend_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4718,7 +4798,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{53}
+	return file_frontend_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Identity) GetScheme() []byte {
@@ -4745,7 +4825,7 @@ type ACL struct {
 
 func (x *ACL) Reset() {
 	*x = ACL{}
-	mi := &file_frontend_proto_msgTypes[54]
+	mi := &file_frontend_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4757,7 +4837,7 @@ func (x *ACL) String() string {
 func (*ACL) ProtoMessage() {}
 
 func (x *ACL) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[54]
+	mi := &file_frontend_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4770,7 +4850,7 @@ func (x *ACL) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ACL.ProtoReflect.Descriptor instead.
 func (*ACL) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{54}
+	return file_frontend_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ACL) GetPerms() int32 {
@@ -4801,7 +4881,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_frontend_proto_msgTypes[55]
+	mi := &file_frontend_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4813,7 +4893,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[55]
+	mi := &file_frontend_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4826,7 +4906,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{55}
+	return file_frontend_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Watches) GetRelativeZxid() int64 {
@@ -4901,7 +4981,7 @@ type Op struct {
 
 func (x *Op) Reset() {
 	*x = Op{}
-	mi := &file_frontend_proto_msgTypes[56]
+	mi := &file_frontend_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4913,7 +4993,7 @@ func (x *Op) String() string {
 func (*Op) ProtoMessage() {}
 
 func (x *Op) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[56]
+	mi := &file_frontend_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4926,7 +5006,7 @@ func (x *Op) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Op.ProtoReflect.Descriptor instead.
 func (*Op) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{56}
+	return file_frontend_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Op) GetKind() int32 {
@@ -5095,7 +5175,7 @@ type Revisions struct {
 
 func (x *Revisions) Reset() {
 	*x = Revisions{}
-	mi := &file_frontend_proto_msgTypes[57]
+	mi := &file_frontend_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5107,7 +5187,7 @@ func (x *Revisions) String() string {
 func (*Revisions) ProtoMessage() {}
 
 func (x *Revisions) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[57]
+	mi := &file_frontend_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5120,7 +5200,7 @@ func (x *Revisions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Revisions.ProtoReflect.Descriptor instead.
 func (*Revisions) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{57}
+	return file_frontend_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Revisions) GetCreated() int64 {
@@ -5156,7 +5236,7 @@ type Reshape struct {
 
 func (x *Reshape) Reset() {
 	*x = Reshape{}
-	mi := &file_frontend_proto_msgTypes[58]
+	mi := &file_frontend_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5168,7 +5248,7 @@ func (x *Reshape) String() string {
 func (*Reshape) ProtoMessage() {}
 
 func (x *Reshape) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[58]
+	mi := &file_frontend_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5181,7 +5261,7 @@ func (x *Reshape) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reshape.ProtoReflect.Descriptor instead.
 func (*Reshape) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{58}
+	return file_frontend_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Reshape) GetJoining() []byte {
@@ -5226,7 +5306,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_frontend_proto_msgTypes[59]
+	mi := &file_frontend_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5238,7 +5318,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[59]
+	mi := &file_frontend_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5251,7 +5331,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{59}
+	return file_frontend_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Message) GetCookie() uint64 {
@@ -5316,7 +5396,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_frontend_proto_msgTypes[60]
+	mi := &file_frontend_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5328,7 +5408,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[60]
+	mi := &file_frontend_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5341,7 +5421,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{60}
+	return file_frontend_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Result) GetPath() []byte {
@@ -5440,7 +5520,7 @@ type Warning struct {
 
 func (x *Warning) Reset() {
 	*x = Warning{}
-	mi := &file_frontend_proto_msgTypes[61]
+	mi := &file_frontend_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5452,7 +5532,7 @@ func (x *Warning) String() string {
 func (*Warning) ProtoMessage() {}
 
 func (x *Warning) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[61]
+	mi := &file_frontend_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5465,7 +5545,7 @@ func (x *Warning) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Warning.ProtoReflect.Descriptor instead.
 func (*Warning) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{61}
+	return file_frontend_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Warning) GetValidator() []byte {
@@ -5509,7 +5589,7 @@ type Attributes struct {
 
 func (x *Attributes) Reset() {
 	*x = Attributes{}
-	mi := &file_frontend_proto_msgTypes[62]
+	mi := &file_frontend_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5521,7 +5601,7 @@ func (x *Attributes) String() string {
 func (*Attributes) ProtoMessage() {}
 
 func (x *Attributes) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[62]
+	mi := &file_frontend_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5534,7 +5614,7 @@ func (x *Attributes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attributes.ProtoReflect.Descriptor instead.
 func (*Attributes) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{62}
+	return file_frontend_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Attributes) GetSequence() int64 {
@@ -5586,7 +5666,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_frontend_proto_msgTypes[63]
+	mi := &file_frontend_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5598,7 +5678,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[63]
+	mi := &file_frontend_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5611,7 +5691,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{63}
+	return file_frontend_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Refusal) GetValidator() []byte {
@@ -5670,7 +5750,7 @@ type OpResult struct {
 
 func (x *OpResult) Reset() {
 	*x = OpResult{}
-	mi := &file_frontend_proto_msgTypes[64]
+	mi := &file_frontend_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5682,7 +5762,7 @@ func (x *OpResult) String() string {
 func (*OpResult) ProtoMessage() {}
 
 func (x *OpResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[64]
+	mi := &file_frontend_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5695,7 +5775,7 @@ func (x *OpResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpResult.ProtoReflect.Descriptor instead.
 func (*OpResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{64}
+	return file_frontend_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *OpResult) GetKind() int32 {
@@ -5751,7 +5831,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_frontend_proto_msgTypes[65]
+	mi := &file_frontend_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5763,7 +5843,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[65]
+	mi := &file_frontend_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5776,7 +5856,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{65}
+	return file_frontend_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Event) GetKind() int32 {
@@ -5819,7 +5899,7 @@ type Stat struct {
 
 func (x *Stat) Reset() {
 	*x = Stat{}
-	mi := &file_frontend_proto_msgTypes[66]
+	mi := &file_frontend_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5831,7 +5911,7 @@ func (x *Stat) String() string {
 func (*Stat) ProtoMessage() {}
 
 func (x *Stat) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[66]
+	mi := &file_frontend_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5844,7 +5924,7 @@ func (x *Stat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stat.ProtoReflect.Descriptor instead.
 func (*Stat) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{66}
+	return file_frontend_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Stat) GetCzxid() int64 {
@@ -5937,7 +6017,7 @@ type Transaction struct {
 
 func (x *Transaction) Reset() {
 	*x = Transaction{}
-	mi := &file_frontend_proto_msgTypes[67]
+	mi := &file_frontend_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5949,7 +6029,7 @@ func (x *Transaction) String() string {
 func (*Transaction) ProtoMessage() {}
 
 func (x *Transaction) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[67]
+	mi := &file_frontend_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5962,7 +6042,7 @@ func (x *Transaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transaction.ProtoReflect.Descriptor instead.
 func (*Transaction) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{67}
+	return file_frontend_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Transaction) GetZxid() int64 {
@@ -6011,7 +6091,7 @@ type Writer struct {
 
 func (x *Writer) Reset() {
 	*x = Writer{}
-	mi := &file_frontend_proto_msgTypes[68]
+	mi := &file_frontend_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6023,7 +6103,7 @@ func (x *Writer) String() string {
 func (*Writer) ProtoMessage() {}
 
 func (x *Writer) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[68]
+	mi := &file_frontend_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6036,7 +6116,7 @@ func (x *Writer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Writer.ProtoReflect.Descriptor instead.
 func (*Writer) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{68}
+	return file_frontend_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Writer) GetUsers() [][]byte {
@@ -6070,7 +6150,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_frontend_proto_msgTypes[69]
+	mi := &file_frontend_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6082,7 +6162,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[69]
+	mi := &file_frontend_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6095,7 +6175,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{69}
+	return file_frontend_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Change) GetKind() int32 {
@@ -6174,7 +6254,7 @@ type Counted struct {
 
 func (x *Counted) Reset() {
 	*x = Counted{}
-	mi := &file_frontend_proto_msgTypes[70]
+	mi := &file_frontend_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6186,7 +6266,7 @@ func (x *Counted) String() string {
 func (*Counted) ProtoMessage() {}
 
 func (x *Counted) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[70]
+	mi := &file_frontend_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6199,7 +6279,7 @@ func (x *Counted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counted.ProtoReflect.Descriptor instead.
 func (*Counted) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{70}
+	return file_frontend_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Counted) GetRevision() int64 {
@@ -6246,7 +6326,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_frontend_proto_msgTypes[71]
+	mi := &file_frontend_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6258,7 +6338,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[71]
+	mi := &file_frontend_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6271,7 +6351,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{71}
+	return file_frontend_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Previous) GetData() []byte {
@@ -6315,7 +6395,7 @@ type Status struct {
 
 func (x *Status) Reset() {
 	*x = Status{}
-	mi := &file_frontend_proto_msgTypes[72]
+	mi := &file_frontend_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6327,7 +6407,7 @@ func (x *Status) String() string {
 func (*Status) ProtoMessage() {}
 
 func (x *Status) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[72]
+	mi := &file_frontend_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6340,7 +6420,7 @@ func (x *Status) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Status.ProtoReflect.Descriptor instead.
 func (*Status) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{72}
+	return file_frontend_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Status) GetNodeId() string {
@@ -6523,7 +6603,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_frontend_proto_msgTypes[73]
+	mi := &file_frontend_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6535,7 +6615,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[73]
+	mi := &file_frontend_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6548,7 +6628,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{73}
+	return file_frontend_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Member) GetId() string {
@@ -6644,18 +6724,26 @@ const file_frontend_proto_rawDesc = "" +
 	"\n" +
 	"maintained\x18) \x01(\v2\x1d.grove.frontend.v1.MaintainedH\x00R\n" +
 	"maintainedB\x06\n" +
-	"\x04body\"\xe2\x01\n" +
+	"\x04body\"\xa4\x02\n" +
 	"\bMaintain\x12.\n" +
 	"\x02do\x18\x01 \x01(\x0e2\x1e.grove.frontend.v1.Maintain.DoR\x02do\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\fR\x06member\x127\n" +
 	"\boperator\x18\x03 \x03(\v2\x1b.grove.frontend.v1.IdentityR\boperator\x12\x12\n" +
-	"\x04root\x18\x04 \x01(\fR\x04root\"A\n" +
+	"\x04root\x18\x04 \x01(\fR\x04root\x120\n" +
+	"\x05reads\x18\x05 \x03(\v2\x1a.grove.frontend.v1.KeyReadR\x05reads\"Q\n" +
 	"\x02Do\x12\v\n" +
 	"\aMEASURE\x10\x00\x12\x0e\n" +
 	"\n" +
 	"LEASE_TTLS\x10\x01\x12\x0f\n" +
 	"\vMOVE_LEADER\x10\x02\x12\r\n" +
-	"\tKEY_USERS\x10\x03\"\xed\x01\n" +
+	"\tKEY_USERS\x10\x03\x12\x0e\n" +
+	"\n" +
+	"CHECK_KEYS\x10\x04\"t\n" +
+	"\aKeyRead\x12.\n" +
+	"\x04span\x18\x01 \x01(\v2\x1a.grove.frontend.v1.KeySpanR\x04span\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\x03R\brevision\x12\x1d\n" +
+	"\n" +
+	"count_only\x18\x03 \x01(\bR\tcountOnly\"\xed\x01\n" +
 	"\n" +
 	"Maintained\x127\n" +
 	"\bmeasures\x18\x01 \x01(\v2\x1b.grove.frontend.v1.MeasuresR\bmeasures\x12K\n" +
@@ -6755,13 +6843,14 @@ const file_frontend_proto_rawDesc = "" +
 	"identities\x18\x01 \x03(\v2\x1b.grove.frontend.v1.IdentityR\n" +
 	"identities\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\x05R\x04kind\x12\x12\n" +
-	"\x04path\x18\x03 \x01(\fR\x04path\"\x86\x01\n" +
+	"\x04path\x18\x03 \x01(\fR\x04path\"\xb7\x01\n" +
 	"\x05LogIn\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\fR\x04user\x12\x16\n" +
 	"\x06secret\x18\x02 \x01(\fR\x06secret\x12\x18\n" +
 	"\aaddress\x18\x03 \x01(\fR\aaddress\x12#\n" +
 	"\raccounts_only\x18\x04 \x01(\bR\faccountsOnly\x12\x12\n" +
-	"\x04keys\x18\x05 \x01(\fR\x04keys\"G\n" +
+	"\x04keys\x18\x05 \x01(\fR\x04keys\x12/\n" +
+	"\x04link\x18\x06 \x01(\v2\x1b.grove.frontend.v1.IdentityR\x04link\"G\n" +
 	"\bLoggedIn\x12;\n" +
 	"\n" +
 	"identities\x18\x01 \x03(\v2\x1b.grove.frontend.v1.IdentityR\n" +
@@ -7246,7 +7335,7 @@ func file_frontend_proto_rawDescGZIP() []byte {
 }
 
 var file_frontend_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
-var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 76)
+var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 77)
 var file_frontend_proto_goTypes = []any{
 	(OpKind)(0),                 // 0: grove.frontend.v1.OpKind
 	(CreateMode)(0),             // 1: grove.frontend.v1.CreateMode
@@ -7272,188 +7361,192 @@ var file_frontend_proto_goTypes = []any{
 	(*Packet)(nil),              // 21: grove.frontend.v1.Packet
 	(*Frame)(nil),               // 22: grove.frontend.v1.Frame
 	(*Maintain)(nil),            // 23: grove.frontend.v1.Maintain
-	(*Maintained)(nil),          // 24: grove.frontend.v1.Maintained
-	(*Measures)(nil),            // 25: grove.frontend.v1.Measures
-	(*PeerMeasures)(nil),        // 26: grove.frontend.v1.PeerMeasures
-	(*Histogram)(nil),           // 27: grove.frontend.v1.Histogram
-	(*Open)(nil),                // 28: grove.frontend.v1.Open
-	(*Opened)(nil),              // 29: grove.frontend.v1.Opened
-	(*Submit)(nil),              // 30: grove.frontend.v1.Submit
-	(*Messages)(nil),            // 31: grove.frontend.v1.Messages
-	(*Follow)(nil),              // 32: grove.frontend.v1.Follow
-	(*Reader)(nil),              // 33: grove.frontend.v1.Reader
-	(*Followed)(nil),            // 34: grove.frontend.v1.Followed
-	(*Transactions)(nil),        // 35: grove.frontend.v1.Transactions
-	(*Snapshot)(nil),            // 36: grove.frontend.v1.Snapshot
-	(*Snapshotted)(nil),         // 37: grove.frontend.v1.Snapshotted
-	(*Changes)(nil),             // 38: grove.frontend.v1.Changes
-	(*StatusRequest)(nil),       // 39: grove.frontend.v1.StatusRequest
-	(*Close)(nil),               // 40: grove.frontend.v1.Close
-	(*Credit)(nil),              // 41: grove.frontend.v1.Credit
-	(*Ready)(nil),               // 42: grove.frontend.v1.Ready
-	(*TooLarge)(nil),            // 43: grove.frontend.v1.TooLarge
-	(*LogIn)(nil),               // 44: grove.frontend.v1.LogIn
-	(*LoggedIn)(nil),            // 45: grove.frontend.v1.LoggedIn
-	(*AwaitRights)(nil),         // 46: grove.frontend.v1.AwaitRights
-	(*Rights)(nil),              // 47: grove.frontend.v1.Rights
-	(*KeyPerm)(nil),             // 48: grove.frontend.v1.KeyPerm
-	(*SubtreePerm)(nil),         // 49: grove.frontend.v1.SubtreePerm
-	(*Sync)(nil),                // 50: grove.frontend.v1.Sync
-	(*ReadKeys)(nil),            // 51: grove.frontend.v1.ReadKeys
-	(*ReadKeyEvents)(nil),       // 52: grove.frontend.v1.ReadKeyEvents
-	(*KeySpan)(nil),             // 53: grove.frontend.v1.KeySpan
-	(*KeyTxn)(nil),              // 54: grove.frontend.v1.KeyTxn
-	(*KeyComparison)(nil),       // 55: grove.frontend.v1.KeyComparison
-	(*KeyStep)(nil),             // 56: grove.frontend.v1.KeyStep
-	(*Key)(nil),                 // 57: grove.frontend.v1.Key
-	(*Keys)(nil),                // 58: grove.frontend.v1.Keys
-	(*KeyResult)(nil),           // 59: grove.frontend.v1.KeyResult
-	(*KeyStepResult)(nil),       // 60: grove.frontend.v1.KeyStepResult
-	(*KeyStatusRequest)(nil),    // 61: grove.frontend.v1.KeyStatusRequest
-	(*KeyStatus)(nil),           // 62: grove.frontend.v1.KeyStatus
-	(*Ended)(nil),               // 63: grove.frontend.v1.Ended
-	(*Fault)(nil),               // 64: grove.frontend.v1.Fault
-	(*Identity)(nil),            // 65: grove.frontend.v1.Identity
-	(*ACL)(nil),                 // 66: grove.frontend.v1.ACL
-	(*Watches)(nil),             // 67: grove.frontend.v1.Watches
-	(*Op)(nil),                  // 68: grove.frontend.v1.Op
-	(*Revisions)(nil),           // 69: grove.frontend.v1.Revisions
-	(*Reshape)(nil),             // 70: grove.frontend.v1.Reshape
-	(*Message)(nil),             // 71: grove.frontend.v1.Message
-	(*Result)(nil),              // 72: grove.frontend.v1.Result
-	(*Warning)(nil),             // 73: grove.frontend.v1.Warning
-	(*Attributes)(nil),          // 74: grove.frontend.v1.Attributes
-	(*Refusal)(nil),             // 75: grove.frontend.v1.Refusal
-	(*OpResult)(nil),            // 76: grove.frontend.v1.OpResult
-	(*Event)(nil),               // 77: grove.frontend.v1.Event
-	(*Stat)(nil),                // 78: grove.frontend.v1.Stat
-	(*Transaction)(nil),         // 79: grove.frontend.v1.Transaction
-	(*Writer)(nil),              // 80: grove.frontend.v1.Writer
-	(*Change)(nil),              // 81: grove.frontend.v1.Change
-	(*Counted)(nil),             // 82: grove.frontend.v1.Counted
-	(*Previous)(nil),            // 83: grove.frontend.v1.Previous
-	(*Status)(nil),              // 84: grove.frontend.v1.Status
-	(*Member)(nil),              // 85: grove.frontend.v1.Member
-	nil,                         // 86: grove.frontend.v1.Metric.LabelsEntry
-	nil,                         // 87: grove.frontend.v1.Maintained.LeaseTtlsEntry
+	(*KeyRead)(nil),             // 24: grove.frontend.v1.KeyRead
+	(*Maintained)(nil),          // 25: grove.frontend.v1.Maintained
+	(*Measures)(nil),            // 26: grove.frontend.v1.Measures
+	(*PeerMeasures)(nil),        // 27: grove.frontend.v1.PeerMeasures
+	(*Histogram)(nil),           // 28: grove.frontend.v1.Histogram
+	(*Open)(nil),                // 29: grove.frontend.v1.Open
+	(*Opened)(nil),              // 30: grove.frontend.v1.Opened
+	(*Submit)(nil),              // 31: grove.frontend.v1.Submit
+	(*Messages)(nil),            // 32: grove.frontend.v1.Messages
+	(*Follow)(nil),              // 33: grove.frontend.v1.Follow
+	(*Reader)(nil),              // 34: grove.frontend.v1.Reader
+	(*Followed)(nil),            // 35: grove.frontend.v1.Followed
+	(*Transactions)(nil),        // 36: grove.frontend.v1.Transactions
+	(*Snapshot)(nil),            // 37: grove.frontend.v1.Snapshot
+	(*Snapshotted)(nil),         // 38: grove.frontend.v1.Snapshotted
+	(*Changes)(nil),             // 39: grove.frontend.v1.Changes
+	(*StatusRequest)(nil),       // 40: grove.frontend.v1.StatusRequest
+	(*Close)(nil),               // 41: grove.frontend.v1.Close
+	(*Credit)(nil),              // 42: grove.frontend.v1.Credit
+	(*Ready)(nil),               // 43: grove.frontend.v1.Ready
+	(*TooLarge)(nil),            // 44: grove.frontend.v1.TooLarge
+	(*LogIn)(nil),               // 45: grove.frontend.v1.LogIn
+	(*LoggedIn)(nil),            // 46: grove.frontend.v1.LoggedIn
+	(*AwaitRights)(nil),         // 47: grove.frontend.v1.AwaitRights
+	(*Rights)(nil),              // 48: grove.frontend.v1.Rights
+	(*KeyPerm)(nil),             // 49: grove.frontend.v1.KeyPerm
+	(*SubtreePerm)(nil),         // 50: grove.frontend.v1.SubtreePerm
+	(*Sync)(nil),                // 51: grove.frontend.v1.Sync
+	(*ReadKeys)(nil),            // 52: grove.frontend.v1.ReadKeys
+	(*ReadKeyEvents)(nil),       // 53: grove.frontend.v1.ReadKeyEvents
+	(*KeySpan)(nil),             // 54: grove.frontend.v1.KeySpan
+	(*KeyTxn)(nil),              // 55: grove.frontend.v1.KeyTxn
+	(*KeyComparison)(nil),       // 56: grove.frontend.v1.KeyComparison
+	(*KeyStep)(nil),             // 57: grove.frontend.v1.KeyStep
+	(*Key)(nil),                 // 58: grove.frontend.v1.Key
+	(*Keys)(nil),                // 59: grove.frontend.v1.Keys
+	(*KeyResult)(nil),           // 60: grove.frontend.v1.KeyResult
+	(*KeyStepResult)(nil),       // 61: grove.frontend.v1.KeyStepResult
+	(*KeyStatusRequest)(nil),    // 62: grove.frontend.v1.KeyStatusRequest
+	(*KeyStatus)(nil),           // 63: grove.frontend.v1.KeyStatus
+	(*Ended)(nil),               // 64: grove.frontend.v1.Ended
+	(*Fault)(nil),               // 65: grove.frontend.v1.Fault
+	(*Identity)(nil),            // 66: grove.frontend.v1.Identity
+	(*ACL)(nil),                 // 67: grove.frontend.v1.ACL
+	(*Watches)(nil),             // 68: grove.frontend.v1.Watches
+	(*Op)(nil),                  // 69: grove.frontend.v1.Op
+	(*Revisions)(nil),           // 70: grove.frontend.v1.Revisions
+	(*Reshape)(nil),             // 71: grove.frontend.v1.Reshape
+	(*Message)(nil),             // 72: grove.frontend.v1.Message
+	(*Result)(nil),              // 73: grove.frontend.v1.Result
+	(*Warning)(nil),             // 74: grove.frontend.v1.Warning
+	(*Attributes)(nil),          // 75: grove.frontend.v1.Attributes
+	(*Refusal)(nil),             // 76: grove.frontend.v1.Refusal
+	(*OpResult)(nil),            // 77: grove.frontend.v1.OpResult
+	(*Event)(nil),               // 78: grove.frontend.v1.Event
+	(*Stat)(nil),                // 79: grove.frontend.v1.Stat
+	(*Transaction)(nil),         // 80: grove.frontend.v1.Transaction
+	(*Writer)(nil),              // 81: grove.frontend.v1.Writer
+	(*Change)(nil),              // 82: grove.frontend.v1.Change
+	(*Counted)(nil),             // 83: grove.frontend.v1.Counted
+	(*Previous)(nil),            // 84: grove.frontend.v1.Previous
+	(*Status)(nil),              // 85: grove.frontend.v1.Status
+	(*Member)(nil),              // 86: grove.frontend.v1.Member
+	nil,                         // 87: grove.frontend.v1.Metric.LabelsEntry
+	nil,                         // 88: grove.frontend.v1.Maintained.LeaseTtlsEntry
 }
 var file_frontend_proto_depIdxs = []int32{
 	20,  // 0: grove.frontend.v1.ReportReply.metrics:type_name -> grove.frontend.v1.Metric
-	86,  // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
-	28,  // 2: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
-	30,  // 3: grove.frontend.v1.Frame.submit:type_name -> grove.frontend.v1.Submit
-	32,  // 4: grove.frontend.v1.Frame.follow:type_name -> grove.frontend.v1.Follow
-	39,  // 5: grove.frontend.v1.Frame.status_request:type_name -> grove.frontend.v1.StatusRequest
-	40,  // 6: grove.frontend.v1.Frame.close:type_name -> grove.frontend.v1.Close
-	42,  // 7: grove.frontend.v1.Frame.ready:type_name -> grove.frontend.v1.Ready
-	41,  // 8: grove.frontend.v1.Frame.credit:type_name -> grove.frontend.v1.Credit
-	29,  // 9: grove.frontend.v1.Frame.opened:type_name -> grove.frontend.v1.Opened
-	31,  // 10: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
-	34,  // 11: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
-	35,  // 12: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
-	84,  // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
-	63,  // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
-	36,  // 15: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
-	37,  // 16: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
-	38,  // 17: grove.frontend.v1.Frame.changes:type_name -> grove.frontend.v1.Changes
-	43,  // 18: grove.frontend.v1.Frame.too_large:type_name -> grove.frontend.v1.TooLarge
-	44,  // 19: grove.frontend.v1.Frame.log_in:type_name -> grove.frontend.v1.LogIn
-	45,  // 20: grove.frontend.v1.Frame.logged_in:type_name -> grove.frontend.v1.LoggedIn
-	46,  // 21: grove.frontend.v1.Frame.await_rights:type_name -> grove.frontend.v1.AwaitRights
-	47,  // 22: grove.frontend.v1.Frame.rights:type_name -> grove.frontend.v1.Rights
-	51,  // 23: grove.frontend.v1.Frame.read_keys:type_name -> grove.frontend.v1.ReadKeys
-	52,  // 24: grove.frontend.v1.Frame.read_key_events:type_name -> grove.frontend.v1.ReadKeyEvents
-	61,  // 25: grove.frontend.v1.Frame.key_status_request:type_name -> grove.frontend.v1.KeyStatusRequest
-	50,  // 26: grove.frontend.v1.Frame.sync:type_name -> grove.frontend.v1.Sync
-	58,  // 27: grove.frontend.v1.Frame.keys:type_name -> grove.frontend.v1.Keys
-	59,  // 28: grove.frontend.v1.Frame.key_result:type_name -> grove.frontend.v1.KeyResult
-	62,  // 29: grove.frontend.v1.Frame.key_status:type_name -> grove.frontend.v1.KeyStatus
+	87,  // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
+	29,  // 2: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
+	31,  // 3: grove.frontend.v1.Frame.submit:type_name -> grove.frontend.v1.Submit
+	33,  // 4: grove.frontend.v1.Frame.follow:type_name -> grove.frontend.v1.Follow
+	40,  // 5: grove.frontend.v1.Frame.status_request:type_name -> grove.frontend.v1.StatusRequest
+	41,  // 6: grove.frontend.v1.Frame.close:type_name -> grove.frontend.v1.Close
+	43,  // 7: grove.frontend.v1.Frame.ready:type_name -> grove.frontend.v1.Ready
+	42,  // 8: grove.frontend.v1.Frame.credit:type_name -> grove.frontend.v1.Credit
+	30,  // 9: grove.frontend.v1.Frame.opened:type_name -> grove.frontend.v1.Opened
+	32,  // 10: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
+	35,  // 11: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
+	36,  // 12: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
+	85,  // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
+	64,  // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
+	37,  // 15: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
+	38,  // 16: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
+	39,  // 17: grove.frontend.v1.Frame.changes:type_name -> grove.frontend.v1.Changes
+	44,  // 18: grove.frontend.v1.Frame.too_large:type_name -> grove.frontend.v1.TooLarge
+	45,  // 19: grove.frontend.v1.Frame.log_in:type_name -> grove.frontend.v1.LogIn
+	46,  // 20: grove.frontend.v1.Frame.logged_in:type_name -> grove.frontend.v1.LoggedIn
+	47,  // 21: grove.frontend.v1.Frame.await_rights:type_name -> grove.frontend.v1.AwaitRights
+	48,  // 22: grove.frontend.v1.Frame.rights:type_name -> grove.frontend.v1.Rights
+	52,  // 23: grove.frontend.v1.Frame.read_keys:type_name -> grove.frontend.v1.ReadKeys
+	53,  // 24: grove.frontend.v1.Frame.read_key_events:type_name -> grove.frontend.v1.ReadKeyEvents
+	62,  // 25: grove.frontend.v1.Frame.key_status_request:type_name -> grove.frontend.v1.KeyStatusRequest
+	51,  // 26: grove.frontend.v1.Frame.sync:type_name -> grove.frontend.v1.Sync
+	59,  // 27: grove.frontend.v1.Frame.keys:type_name -> grove.frontend.v1.Keys
+	60,  // 28: grove.frontend.v1.Frame.key_result:type_name -> grove.frontend.v1.KeyResult
+	63,  // 29: grove.frontend.v1.Frame.key_status:type_name -> grove.frontend.v1.KeyStatus
 	23,  // 30: grove.frontend.v1.Frame.maintain:type_name -> grove.frontend.v1.Maintain
-	24,  // 31: grove.frontend.v1.Frame.maintained:type_name -> grove.frontend.v1.Maintained
+	25,  // 31: grove.frontend.v1.Frame.maintained:type_name -> grove.frontend.v1.Maintained
 	8,   // 32: grove.frontend.v1.Maintain.do:type_name -> grove.frontend.v1.Maintain.Do
-	65,  // 33: grove.frontend.v1.Maintain.operator:type_name -> grove.frontend.v1.Identity
-	25,  // 34: grove.frontend.v1.Maintained.measures:type_name -> grove.frontend.v1.Measures
-	87,  // 35: grove.frontend.v1.Maintained.lease_ttls:type_name -> grove.frontend.v1.Maintained.LeaseTtlsEntry
-	27,  // 36: grove.frontend.v1.Measures.syncs:type_name -> grove.frontend.v1.Histogram
-	27,  // 37: grove.frontend.v1.Measures.snapshots:type_name -> grove.frontend.v1.Histogram
-	26,  // 38: grove.frontend.v1.Measures.peers:type_name -> grove.frontend.v1.PeerMeasures
-	27,  // 39: grove.frontend.v1.PeerMeasures.round_trips:type_name -> grove.frontend.v1.Histogram
-	65,  // 40: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
-	68,  // 41: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
-	71,  // 42: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
-	33,  // 43: grove.frontend.v1.Follow.reader:type_name -> grove.frontend.v1.Reader
-	65,  // 44: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
-	79,  // 45: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
-	33,  // 46: grove.frontend.v1.Snapshot.reader:type_name -> grove.frontend.v1.Reader
-	81,  // 47: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
-	65,  // 48: grove.frontend.v1.TooLarge.identities:type_name -> grove.frontend.v1.Identity
-	65,  // 49: grove.frontend.v1.LoggedIn.identities:type_name -> grove.frontend.v1.Identity
-	65,  // 50: grove.frontend.v1.AwaitRights.identities:type_name -> grove.frontend.v1.Identity
-	49,  // 51: grove.frontend.v1.Rights.subtrees:type_name -> grove.frontend.v1.SubtreePerm
-	48,  // 52: grove.frontend.v1.Rights.keys:type_name -> grove.frontend.v1.KeyPerm
-	54,  // 53: grove.frontend.v1.ReadKeys.txn:type_name -> grove.frontend.v1.KeyTxn
-	53,  // 54: grove.frontend.v1.ReadKeyEvents.span:type_name -> grove.frontend.v1.KeySpan
-	55,  // 55: grove.frontend.v1.KeyTxn.comparisons:type_name -> grove.frontend.v1.KeyComparison
-	56,  // 56: grove.frontend.v1.KeyTxn.then:type_name -> grove.frontend.v1.KeyStep
-	56,  // 57: grove.frontend.v1.KeyTxn.otherwise:type_name -> grove.frontend.v1.KeyStep
-	53,  // 58: grove.frontend.v1.KeyComparison.span:type_name -> grove.frontend.v1.KeySpan
-	7,   // 59: grove.frontend.v1.KeyComparison.field:type_name -> grove.frontend.v1.KeyField
-	9,   // 60: grove.frontend.v1.KeyComparison.relation:type_name -> grove.frontend.v1.KeyComparison.Relation
-	10,  // 61: grove.frontend.v1.KeyStep.kind:type_name -> grove.frontend.v1.KeyStep.Kind
-	53,  // 62: grove.frontend.v1.KeyStep.span:type_name -> grove.frontend.v1.KeySpan
-	54,  // 63: grove.frontend.v1.KeyStep.txn:type_name -> grove.frontend.v1.KeyTxn
-	7,   // 64: grove.frontend.v1.KeyStep.sort_by:type_name -> grove.frontend.v1.KeyField
-	69,  // 65: grove.frontend.v1.Key.revisions:type_name -> grove.frontend.v1.Revisions
-	57,  // 66: grove.frontend.v1.Key.previous:type_name -> grove.frontend.v1.Key
-	57,  // 67: grove.frontend.v1.Keys.keys:type_name -> grove.frontend.v1.Key
-	60,  // 68: grove.frontend.v1.KeyResult.steps:type_name -> grove.frontend.v1.KeyStepResult
-	57,  // 69: grove.frontend.v1.KeyStepResult.keys:type_name -> grove.frontend.v1.Key
-	59,  // 70: grove.frontend.v1.KeyStepResult.txn:type_name -> grove.frontend.v1.KeyResult
-	78,  // 71: grove.frontend.v1.KeyStatus.stat:type_name -> grove.frontend.v1.Stat
-	66,  // 72: grove.frontend.v1.KeyStatus.acl:type_name -> grove.frontend.v1.ACL
-	64,  // 73: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
-	11,  // 74: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
-	65,  // 75: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
-	66,  // 76: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
-	67,  // 77: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
-	68,  // 78: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
-	65,  // 79: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
-	70,  // 80: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
-	69,  // 81: grove.frontend.v1.Op.revisions:type_name -> grove.frontend.v1.Revisions
-	54,  // 82: grove.frontend.v1.Op.keys:type_name -> grove.frontend.v1.KeyTxn
-	72,  // 83: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
-	77,  // 84: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
-	78,  // 85: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
-	66,  // 86: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
-	76,  // 87: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
-	65,  // 88: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
-	75,  // 89: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
-	74,  // 90: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
-	59,  // 91: grove.frontend.v1.Result.keys:type_name -> grove.frontend.v1.KeyResult
-	73,  // 92: grove.frontend.v1.Result.warnings:type_name -> grove.frontend.v1.Warning
-	78,  // 93: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
-	81,  // 94: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
-	80,  // 95: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
-	83,  // 96: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
-	82,  // 97: grove.frontend.v1.Change.counted:type_name -> grove.frontend.v1.Counted
-	69,  // 98: grove.frontend.v1.Counted.before:type_name -> grove.frontend.v1.Revisions
-	69,  // 99: grove.frontend.v1.Counted.after:type_name -> grove.frontend.v1.Revisions
-	85,  // 100: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
-	12,  // 101: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
-	14,  // 102: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
-	21,  // 103: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
-	16,  // 104: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
-	18,  // 105: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
-	13,  // 106: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
-	15,  // 107: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
-	21,  // 108: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
-	17,  // 109: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
-	19,  // 110: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
-	106, // [106:111] is the sub-list for method output_type
-	101, // [101:106] is the sub-list for method input_type
-	101, // [101:101] is the sub-list for extension type_name
-	101, // [101:101] is the sub-list for extension extendee
-	0,   // [0:101] is the sub-list for field type_name
+	66,  // 33: grove.frontend.v1.Maintain.operator:type_name -> grove.frontend.v1.Identity
+	24,  // 34: grove.frontend.v1.Maintain.reads:type_name -> grove.frontend.v1.KeyRead
+	54,  // 35: grove.frontend.v1.KeyRead.span:type_name -> grove.frontend.v1.KeySpan
+	26,  // 36: grove.frontend.v1.Maintained.measures:type_name -> grove.frontend.v1.Measures
+	88,  // 37: grove.frontend.v1.Maintained.lease_ttls:type_name -> grove.frontend.v1.Maintained.LeaseTtlsEntry
+	28,  // 38: grove.frontend.v1.Measures.syncs:type_name -> grove.frontend.v1.Histogram
+	28,  // 39: grove.frontend.v1.Measures.snapshots:type_name -> grove.frontend.v1.Histogram
+	27,  // 40: grove.frontend.v1.Measures.peers:type_name -> grove.frontend.v1.PeerMeasures
+	28,  // 41: grove.frontend.v1.PeerMeasures.round_trips:type_name -> grove.frontend.v1.Histogram
+	66,  // 42: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
+	69,  // 43: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
+	72,  // 44: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
+	34,  // 45: grove.frontend.v1.Follow.reader:type_name -> grove.frontend.v1.Reader
+	66,  // 46: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
+	80,  // 47: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
+	34,  // 48: grove.frontend.v1.Snapshot.reader:type_name -> grove.frontend.v1.Reader
+	82,  // 49: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
+	66,  // 50: grove.frontend.v1.TooLarge.identities:type_name -> grove.frontend.v1.Identity
+	66,  // 51: grove.frontend.v1.LogIn.link:type_name -> grove.frontend.v1.Identity
+	66,  // 52: grove.frontend.v1.LoggedIn.identities:type_name -> grove.frontend.v1.Identity
+	66,  // 53: grove.frontend.v1.AwaitRights.identities:type_name -> grove.frontend.v1.Identity
+	50,  // 54: grove.frontend.v1.Rights.subtrees:type_name -> grove.frontend.v1.SubtreePerm
+	49,  // 55: grove.frontend.v1.Rights.keys:type_name -> grove.frontend.v1.KeyPerm
+	55,  // 56: grove.frontend.v1.ReadKeys.txn:type_name -> grove.frontend.v1.KeyTxn
+	54,  // 57: grove.frontend.v1.ReadKeyEvents.span:type_name -> grove.frontend.v1.KeySpan
+	56,  // 58: grove.frontend.v1.KeyTxn.comparisons:type_name -> grove.frontend.v1.KeyComparison
+	57,  // 59: grove.frontend.v1.KeyTxn.then:type_name -> grove.frontend.v1.KeyStep
+	57,  // 60: grove.frontend.v1.KeyTxn.otherwise:type_name -> grove.frontend.v1.KeyStep
+	54,  // 61: grove.frontend.v1.KeyComparison.span:type_name -> grove.frontend.v1.KeySpan
+	7,   // 62: grove.frontend.v1.KeyComparison.field:type_name -> grove.frontend.v1.KeyField
+	9,   // 63: grove.frontend.v1.KeyComparison.relation:type_name -> grove.frontend.v1.KeyComparison.Relation
+	10,  // 64: grove.frontend.v1.KeyStep.kind:type_name -> grove.frontend.v1.KeyStep.Kind
+	54,  // 65: grove.frontend.v1.KeyStep.span:type_name -> grove.frontend.v1.KeySpan
+	55,  // 66: grove.frontend.v1.KeyStep.txn:type_name -> grove.frontend.v1.KeyTxn
+	7,   // 67: grove.frontend.v1.KeyStep.sort_by:type_name -> grove.frontend.v1.KeyField
+	70,  // 68: grove.frontend.v1.Key.revisions:type_name -> grove.frontend.v1.Revisions
+	58,  // 69: grove.frontend.v1.Key.previous:type_name -> grove.frontend.v1.Key
+	58,  // 70: grove.frontend.v1.Keys.keys:type_name -> grove.frontend.v1.Key
+	61,  // 71: grove.frontend.v1.KeyResult.steps:type_name -> grove.frontend.v1.KeyStepResult
+	58,  // 72: grove.frontend.v1.KeyStepResult.keys:type_name -> grove.frontend.v1.Key
+	60,  // 73: grove.frontend.v1.KeyStepResult.txn:type_name -> grove.frontend.v1.KeyResult
+	79,  // 74: grove.frontend.v1.KeyStatus.stat:type_name -> grove.frontend.v1.Stat
+	67,  // 75: grove.frontend.v1.KeyStatus.acl:type_name -> grove.frontend.v1.ACL
+	65,  // 76: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
+	11,  // 77: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
+	66,  // 78: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
+	67,  // 79: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
+	68,  // 80: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
+	69,  // 81: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
+	66,  // 82: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
+	71,  // 83: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
+	70,  // 84: grove.frontend.v1.Op.revisions:type_name -> grove.frontend.v1.Revisions
+	55,  // 85: grove.frontend.v1.Op.keys:type_name -> grove.frontend.v1.KeyTxn
+	73,  // 86: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
+	78,  // 87: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
+	79,  // 88: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
+	67,  // 89: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
+	77,  // 90: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
+	66,  // 91: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
+	76,  // 92: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
+	75,  // 93: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
+	60,  // 94: grove.frontend.v1.Result.keys:type_name -> grove.frontend.v1.KeyResult
+	74,  // 95: grove.frontend.v1.Result.warnings:type_name -> grove.frontend.v1.Warning
+	79,  // 96: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
+	82,  // 97: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
+	81,  // 98: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
+	84,  // 99: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
+	83,  // 100: grove.frontend.v1.Change.counted:type_name -> grove.frontend.v1.Counted
+	70,  // 101: grove.frontend.v1.Counted.before:type_name -> grove.frontend.v1.Revisions
+	70,  // 102: grove.frontend.v1.Counted.after:type_name -> grove.frontend.v1.Revisions
+	86,  // 103: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
+	12,  // 104: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
+	14,  // 105: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
+	21,  // 106: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
+	16,  // 107: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
+	18,  // 108: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
+	13,  // 109: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
+	15,  // 110: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
+	21,  // 111: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
+	17,  // 112: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
+	19,  // 113: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
+	109, // [109:114] is the sub-list for method output_type
+	104, // [104:109] is the sub-list for method input_type
+	104, // [104:104] is the sub-list for extension type_name
+	104, // [104:104] is the sub-list for extension extendee
+	0,   // [0:104] is the sub-list for field type_name
 }
 
 func init() { file_frontend_proto_init() }
@@ -7493,25 +7586,25 @@ func file_frontend_proto_init() {
 		(*Frame_Maintain)(nil),
 		(*Frame_Maintained)(nil),
 	}
-	file_frontend_proto_msgTypes[27].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[43].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[28].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[44].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[45].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[50].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[52].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[56].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[60].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[64].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[69].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[71].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[46].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[51].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[53].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[57].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[61].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[65].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[70].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[72].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[73].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_frontend_proto_rawDesc), len(file_frontend_proto_rawDesc)),
 			NumEnums:      12,
-			NumMessages:   76,
+			NumMessages:   77,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

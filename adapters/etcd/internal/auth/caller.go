@@ -20,15 +20,17 @@ var errEnded = status.Error(codes.Unavailable, "etcdserver: the login has ended;
 
 // Caller is all clients with the same token or certificate, or those with neither.
 type Caller struct {
-	guard    *Guard
-	proved   []sdk.Identity                 // by the token or the certificate
-	sessions *store.Sessions                // nil without a login
-	entry    *bylogin.Entry[login, *Caller] // likewise
-	life     context.Context                // ends with the login
-	end      context.CancelFunc
-	rights   atomic.Pointer[Rights]
-	asOf     atomic.Uint64 // the rights are at least as new as this sdk.KeyStatus.Accounts
-	catching sync.Mutex    // held while a call of CatchUp asks the server; taken before turn
+	guard     *Guard
+	proved    []sdk.Identity                 // by the token or the certificate
+	sessions  *store.Sessions                // nil without a login
+	alone     *store.Sessions                // without the frontend's identity; nil unless byAccount
+	byAccount bool                           // only its login has let it in; see actsAlone
+	entry     *bylogin.Entry[login, *Caller] // nil without a login
+	life      context.Context                // ends with the login
+	end       context.CancelFunc
+	rights    atomic.Pointer[Rights]
+	asOf      atomic.Uint64 // the rights are at least as new as this sdk.KeyStatus.Accounts
+	catching  sync.Mutex    // held while a call of CatchUp asks the server; taken before turn
 
 	turn    sync.Mutex    // guards replace, and lets one refresh run at a time
 	replace chan struct{} // is Replaced of the rights
@@ -91,27 +93,55 @@ func (c *Caller) Denial() error {
 	return rpctypes.ErrGRPCPermissionDenied
 }
 
-// LeaseACL returns the ACL for a new lease, or nil for one that all of etcd's clients may use. With a space, the lease of
-// one of Grove's own accounts belongs to it.
+// OwnsLeases reports whether the caller's leases belong to it alone. With a space, those of Grove's own accounts do.
+func (c *Caller) OwnsLeases() bool {
+	return c.proved != nil && (c.byAccount || c.guard.anonymous.Rights().Limited()) && !c.isUserOfKeys() && !c.Rights().ofKeys
+}
+
+func (c *Caller) isUserOfKeys() bool { return c.proved[0].Scheme == sdk.SchemeKeys }
+
+// LeaseACL returns the ACL for a new lease, or nil for one that all of etcd's clients may use.
 func (c *Caller) LeaseACL() []sdk.ACL {
-	if c.proved == nil || !c.guard.anonymous.Rights().Limited() || c.proved[0].Scheme == sdk.SchemeKeys || c.Rights().ofKeys {
+	if !c.OwnsLeases() {
 		return nil
 	}
 	return []sdk.ACL{{Perms: sdk.PermWrite, Identity: c.proved[0]}}
 }
 
-// Identities returns the caller's identities and the frontend's own, because the ACL of a private root names only that.
+// actsAlone reports whether the caller lacks the frontend's identity. The ACL of a private root names only that, and so
+// stands for all who may connect. An account that only its login has let in gets it only where roles protect all keys.
+func (c *Caller) actsAlone() bool { return c.byAccount && !c.guard.RootInSpace() }
+
+// Identities returns the identities with which the caller acts now.
 func (c *Caller) Identities() []sdk.Identity {
+	if c.actsAlone() {
+		return c.proved
+	}
+	return c.withFrontend()
+}
+
+func (c *Caller) withFrontend() []sdk.Identity {
 	return append([]sdk.Identity{store.Identity}, c.proved...)
+}
+
+// currentSessions returns the sessions that have those identities.
+func (c *Caller) currentSessions() *store.Sessions {
+	if c.actsAlone() {
+		return c.alone
+	}
+	return c.sessions
 }
 
 // refresh asks the server for the rights.
 func (c *Caller) refresh(ctx context.Context) error {
 	c.turn.Lock()
 	defer c.turn.Unlock()
-	now, err := c.guard.awaitRights(ctx, c.Identities(), 0)
+	now, err := c.guard.awaitRights(ctx, c.withFrontend(), 0)
 	if old := c.Rights(); err != nil || old != nil && old.Version == now.Version {
 		return err
+	}
+	if c.guard.listed != nil && c.proved != nil && c.isUserOfKeys() && len(now.Keys) == 0 { // as after auth disable
+		now.Subtrees = []sdk.SubtreePerm{{Path: "/"}}
 	}
 	rights, replaced := newRights(c.guard.store.Root, now), c.replace
 	c.replace = make(chan struct{})
@@ -136,7 +166,7 @@ func (c *Caller) follow() {
 			case <-ctx.Done():
 			}
 		}()
-		_, err := c.guard.awaitRights(ctx, c.Identities(), known.Version)
+		_, err := c.guard.awaitRights(ctx, c.withFrontend(), known.Version)
 		if err == nil || ctx.Err() != nil || errors.Is(err, sdk.ErrRevoked) { // a new account revokes its name once
 			err = c.refresh(c.life)
 		}

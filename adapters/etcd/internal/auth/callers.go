@@ -38,6 +38,8 @@ var errManyTokens = status.Errorf(codes.ResourceExhausted,
 type login struct {
 	token       [sha256.Size]byte
 	certificate client.Certificate
+	link        string // the credential of a linked address or certificate
+	listed      bool   // the client with that link needs no login
 }
 
 func tokenOf(ctx context.Context) string {
@@ -52,7 +54,8 @@ func tokenOf(ctx context.Context) string {
 // enter finds the caller of a call, and counts the call until leave. As in etcd, a token comes before a certificate, and
 // a wrong one is ignored while the keys need no login.
 func (g *Guard) enter(ctx context.Context) (*Caller, error) {
-	token, from, open := tokenOf(ctx), client.Of(ctx), !g.anonymous.Rights().Limited()
+	token, from, listed := tokenOf(ctx), client.Of(ctx), g.isListed(ctx)
+	open := listed && !g.anonymous.Rights().Limited()
 	if token != "" && (!open || access.IsToken(token) || strings.Count(token, ".") == 2 && g.monitor.HasAccounts()) {
 		key := login{token: sha256.Sum256([]byte(token))}
 		c, err := g.enterByToken(ctx, key, token, open)
@@ -60,21 +63,62 @@ func (g *Guard) enter(ctx context.Context) (*Caller, error) {
 			return c, err
 		}
 	}
+	if open && !g.monitor.HasAccounts() {
+		return g.anonymous, nil
+	}
+	linked, err := g.linkedLogin(ctx, from, listed)
 	key := login{certificate: from.Certificate}
-	if key == (login{}) || open && !g.monitor.HasAccounts() {
+	switch {
+	case err != nil:
+		return nil, store.Failure(err)
+	case linked != nil:
+		key = login{link: linked[1].ID, listed: listed}
+	case !listed:
+		return nil, rpctypes.ErrGRPCUserEmpty
+	case key == (login{}):
 		return g.anonymous, nil
 	}
 	if entry := g.callers.Join(key); entry != nil {
 		return entry.Value, nil
 	}
-	var proved []sdk.Identity
-	if subject := key.certificate.Subject; subject != "" {
+	if linked != nil {
+		return g.add(ctx, key, linked, !listed)
+	}
+	return g.add(ctx, key, g.identitiesOf(from.Certificate), false)
+}
+
+// isListed reports whether the client of a call gets in without a login.
+func (g *Guard) isListed(ctx context.Context) bool {
+	return g.listed == nil || g.listed(client.Of(ctx).Certificate)
+}
+
+// identitiesOf returns what the certificate of a listed client proves.
+func (g *Guard) identitiesOf(certificate client.Certificate) (proved []sdk.Identity) {
+	if subject := certificate.Subject; subject != "" {
 		proved = append(proved, sdk.Identity{Scheme: "x509", ID: subject})
 	}
-	if name := key.certificate.CommonName; name != "" {
+	if name := certificate.CommonName; name != "" {
 		proved = append(proved, access.KeyUser(g.store.Root, name))
 	}
-	return g.add(ctx, key, proved)
+	return proved
+}
+
+// linkedLogin returns the login of a client without a token: that of its certificate, or else that of its address. It
+// returns nil if neither is linked, and for the linked certificate of a listed client, whose sessions find the link.
+func (g *Guard) linkedLogin(ctx context.Context, from *client.Client, listed bool) ([]sdk.Identity, error) {
+	byAddress, err := sdk.LinkedLogin(ctx, g.host, sdk.Identity{Scheme: "ip", ID: from.Address})
+	if err != nil || listed && byAddress == nil {
+		return nil, err
+	}
+	for _, id := range g.identitiesOf(from.Certificate) {
+		switch byCertificate, err := sdk.LinkedLogin(ctx, g.host, id); {
+		case err != nil, byCertificate != nil && listed:
+			return nil, err
+		case byCertificate != nil && id.Scheme != sdk.SchemeKeys:
+			return byCertificate, nil
+		}
+	}
+	return byAddress, nil
 }
 
 // enterByToken is enter for a token. While the keys are open it remembers a wrong one, which clients go on sending.
@@ -94,7 +138,7 @@ func (g *Guard) enterByToken(ctx context.Context, key login, token string, open 
 	if err != nil {
 		return nil, loginFailure(err, rpctypes.ErrGRPCInvalidAuthToken)
 	}
-	return g.add(ctx, key, proved)
+	return g.add(ctx, key, proved, g.listed != nil && proved[0].Scheme != sdk.SchemeKeys)
 }
 
 func (g *Guard) credentials(ctx context.Context, user, secret string) sdk.Credentials {
@@ -102,10 +146,10 @@ func (g *Guard) credentials(ctx context.Context, user, secret string) sdk.Creden
 }
 
 // add makes the caller of a new login, and adds a call to it.
-func (g *Guard) add(ctx context.Context, key login, proved []sdk.Identity) (*Caller, error) {
+func (g *Guard) add(ctx context.Context, key login, proved []sdk.Identity, byAccount bool) (*Caller, error) {
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
-	fresh := &Caller{guard: g, proved: proved}
+	fresh := &Caller{guard: g, proved: proved, byAccount: byAccount}
 	if err := fresh.refresh(ctx); err != nil {
 		return nil, store.Failure(err)
 	}
@@ -124,7 +168,10 @@ func (g *Guard) add(ctx context.Context, key login, proved []sdk.Identity) (*Cal
 // occupy makes a new caller the one of an entry, and returns it.
 func (c *Caller) occupy(entry *bylogin.Entry[login, *Caller]) *Caller {
 	c.entry, c.life, c.end = entry, entry.Context(), entry.End
-	c.sessions = c.guard.store.NewSessions(c.Identities())
+	c.sessions = c.guard.store.NewSessions(c.withFrontend())
+	if c.byAccount {
+		c.alone = c.guard.store.NewSessions(c.proved)
+	}
 	return c
 }
 
@@ -132,6 +179,9 @@ func (c *Caller) occupy(entry *bylogin.Entry[login, *Caller]) *Caller {
 func (c *Caller) run() {
 	c.follow()
 	c.sessions.Close()
+	if c.alone != nil {
+		c.alone.Close()
+	}
 }
 
 // loginSet has up to MaxCallers logins. When it is full, it starts again.

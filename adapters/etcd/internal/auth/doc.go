@@ -1,9 +1,9 @@
 // Package auth checks etcd's clients against the accounts and spaces of the cluster.
 //
-// [Guard] stands before all services. It finds the [Caller] of a request by its token or certificate, and compares the
-// request with the caller's rights, because reads ignore ACLs. Writes then go through sessions with the caller's
-// identities, so the cluster decides again. [Service] gives out the tokens, and passes the requests that manage users and
-// roles on to the cluster, which decides about them; see access.Request.Keys.
+// [Guard] stands before all services. It finds the [Caller] of a request by its token or link, and compares the
+// request with the caller's rights, and has the server check the keys that a reply shows (shown.go). Writes then
+// go through sessions with the caller's identities, so the cluster decides again. [Service] gives out the tokens, and passes
+// the requests that manage users and roles on to the cluster, which decides about them; see access.Request.Keys.
 //
 // # Goroutines
 //

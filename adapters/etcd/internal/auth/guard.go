@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/adapters/internal/bylogin"
@@ -30,6 +31,7 @@ type Guard struct {
 	host      sdk.Host
 	store     *store.Store
 	monitor   *cluster.Monitor
+	listed    Listed
 	anonymous *Caller
 	leases    leaseReader
 	wrong     loginSet // tokens
@@ -38,9 +40,12 @@ type Guard struct {
 	callers   *bylogin.Table[login, *Caller]
 }
 
-// NewGuard returns a guard, which must run, and be closed.
-func NewGuard(ctx context.Context, host sdk.Host, keys *store.Store, monitor *cluster.Monitor) (*Guard, error) {
-	g := &Guard{host: host, store: keys, monitor: monitor}
+// Listed reports whether a certificate lets a client in that has not logged in. The certificate may be the zero value.
+type Listed func(client.Certificate) bool
+
+// NewGuard returns a guard, which must run, and be closed. With a nil listed, no client has to log in.
+func NewGuard(ctx context.Context, host sdk.Host, keys *store.Store, monitor *cluster.Monitor, listed Listed) (*Guard, error) {
+	g := &Guard{host: host, store: keys, monitor: monitor, listed: listed}
 	g.anonymous = &Caller{guard: g}
 	if err := g.anonymous.refresh(ctx); err != nil {
 		return nil, err
@@ -104,24 +109,26 @@ func (g *Guard) admit(ctx context.Context, method string) (context.Context, *Cal
 	switch outage, _ := g.monitor.Outages.Current(); {
 	case isAboutCluster(method): // it shows no key, so no later check follows
 		err = c.CatchUp(ctx)
-	case g.anonymous.Rights().Limited() && outage.Leaderless(): // a member that is cut off hears of no revocation
+	case (c.byAccount || g.anonymous.Rights().Limited()) && outage.Leaderless(): // a member that is cut off hears of no revocation
 		err = rpctypes.ErrGRPCNoLeader
 	}
 	if err != nil {
 		g.leave(c, nil)
 		return nil, nil, err
 	}
-	return store.WithSessions(context.WithValue(ctx, callerKey{}, c), c.sessions), c, nil
+	return store.WithSessions(context.WithValue(ctx, callerKey{}, c), c.currentSessions()), c, nil
 }
 
 func (c *Caller) checkRequest(ctx context.Context, request any) error {
-	if !c.Rights().Limited() {
-		return nil
+	if c.Rights().Limited() {
+		if err := c.Check(ctx, func(r *Rights) bool { return r.allowRequest(request) }); err != nil {
+			return err
+		}
+		if err := c.guard.leases.check(ctx, c, request); err != nil {
+			return err
+		}
 	}
-	if err := c.Check(ctx, func(r *Rights) bool { return r.allowRequest(request) }); err != nil {
-		return err
-	}
-	return c.guard.leases.check(ctx, c, request)
+	return c.checkShown(ctx, askedBy(request, nil), c.Denial())
 }
 
 // Unary is a grpc.UnaryServerInterceptor.
@@ -146,7 +153,7 @@ func (g *Guard) Unary(ctx context.Context, request any, info *grpc.UnaryServerIn
 	}
 	response, err := handle(ctx, request)
 	if err == nil {
-		err = c.checkReply(ctx, request)
+		err = c.checkReply(ctx, request, response)
 	}
 	if _, reads := request.(*pb.RangeRequest); reads && errors.Is(err, errEnded) { // the client logs in and repeats it
 		err = rpctypes.ErrGRPCInvalidAuthToken
@@ -160,7 +167,7 @@ func (g *Guard) Unary(ctx context.Context, request any, info *grpc.UnaryServerIn
 }
 
 // checkReply checks a request again if its reply shows keys. The handler may have waited, and then read newer ones.
-func (c *Caller) checkReply(ctx context.Context, request any) error {
+func (c *Caller) checkReply(ctx context.Context, request, response any) error {
 	refusal := errLostRight
 	switch q := request.(type) {
 	case *pb.RangeRequest, *v3electionpb.LeaderRequest:
@@ -173,10 +180,17 @@ func (c *Caller) checkReply(ctx context.Context, request any) error {
 	default:
 		return nil
 	}
-	if err := c.CatchUp(ctx); err != nil || c.Rights().allowRequest(request) {
+	if err := c.CatchUp(ctx); err != nil {
 		return err
 	}
-	return refusal
+	if !c.Rights().allowRequest(request) {
+		return refusal
+	}
+	err := c.checkShown(ctx, shownBy(request, response), refusal)
+	if err != nil && refusal == errLostRight { // any other error would say that a write had no effect
+		return refusal
+	}
+	return err
 }
 
 // Stream is a grpc.StreamServerInterceptor.
@@ -224,7 +238,7 @@ func (s *guardedStream) SendMsg(response any) error {
 	if s.ctx.Err() != nil {
 		return store.Failure(context.Cause(s.ctx))
 	}
-	if err := s.caller.checkReply(s.ctx, s.request); err != nil {
+	if err := s.caller.checkReply(s.ctx, s.request, response); err != nil {
 		return err
 	}
 	return s.ServerStream.SendMsg(response)

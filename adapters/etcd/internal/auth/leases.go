@@ -28,7 +28,7 @@ func (l leaseReader) check(ctx context.Context, c *Caller, request any) error {
 	if _, shows := request.(*pb.LeaseTimeToLiveRequest); shows || all {
 		perms = sdk.PermRead
 	}
-	if len(ids) == 0 && !all || c.Rights().everywhere&perms != 0 {
+	if len(ids) == 0 && (!all || c.OwnsLeases()) || c.Rights().everywhere&perms != 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)

@@ -21,7 +21,8 @@ func (s *Service) AuthStatus(ctx context.Context, _ *pb.AuthStatusRequest) (*pb.
 	if err != nil {
 		return nil, err
 	}
-	return &pb.AuthStatusResponse{Header: s.header(), Enabled: s.guard.anonymous.Rights().Limited(), AuthRevision: reply.Keys.Changes + 1}, nil
+	enabled := s.guard.anonymous.Rights().Limited() || !s.guard.isListed(ctx)
+	return &pb.AuthStatusResponse{Header: s.header(), Enabled: enabled, AuthRevision: reply.Keys.Changes + 1}, nil
 }
 
 // AuthEnable implements pb.AuthServer.
@@ -59,6 +60,11 @@ func (s *Service) do(ctx context.Context, request access.Request) (_ access.Repl
 		return access.Reply{}, err
 	}
 	defer func() { g.leave(c, err) }()
+	if c.actsAlone() && request.Do != access.KeysState { // it could add a user who has all keys
+		if err := c.checkShown(ctx, rootNode, c.Denial()); err != nil {
+			return access.Reply{}, err
+		}
+	}
 	request.Keys = g.store.Root
 	session := c.manager()
 	defer session.Close() // a change can end the session that makes it
@@ -74,7 +80,7 @@ func (s *Service) do(ctx context.Context, request access.Request) (_ access.Repl
 
 // manager returns a session for requests about users and roles. It must be closed.
 func (c *Caller) manager() *sdk.ReopeningCaller {
-	return sdk.NewReopeningCaller(c.guard.host, sdk.Login{Identities: append(c.Identities(), access.KeysFrontend(c.guard.store.Root))})
+	return sdk.NewReopeningCaller(c.guard.host, sdk.Login{Identities: append(c.withFrontend(), access.KeysFrontend(c.guard.store.Root))})
 }
 
 // errorOf returns etcd's error for a refusal, or else one with the cluster's words.

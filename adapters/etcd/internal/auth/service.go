@@ -1,10 +1,12 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 	"sync"
 	"time"
 
@@ -59,7 +61,7 @@ func (s *Service) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (
 	given := g.credentials(ctx, r.GetName(), token)
 	given.AccountsOnly = true
 	who, err := sdk.LogIn(ctx, g.host, given)
-	if !enabled && (err != nil || who[0].Scheme == sdk.SchemeKeys) {
+	if !enabled && g.isListed(ctx) && (err != nil || who[0].Scheme == sdk.SchemeKeys) {
 		return nil, rpctypes.ErrGRPCAuthNotEnabled
 	}
 	if errors.Is(err, sdk.ErrNoAccount) { // the server must count and delay it like a wrong password
@@ -71,7 +73,10 @@ func (s *Service) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (
 	if err != nil {
 		return nil, loginFailure(err, rpctypes.ErrGRPCAuthFailed)
 	}
-	if given.User != "" && !access.IsToken(token) {
+	switch name := who[0].ID; {
+	case strings.Contains(name, ":"): // only a provider's user has one
+		token = cmp.Or(access.ProviderToken(token), token)
+	case given.User != "" && !access.IsToken(token):
 		if token, err = s.tokenFor(ctx, who); err != nil {
 			return nil, store.Failure(err)
 		}

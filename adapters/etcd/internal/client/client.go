@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"log/slog"
 	"net"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/semaphore"
+	"google.golang.org/grpc/peer"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/budget"
@@ -82,6 +84,12 @@ type Client struct {
 
 // Certificate has the names in the verified certificate of a client. They are "" without one.
 type Certificate struct{ Subject, CommonName string }
+
+// CertificateOf returns that of the connection of a request, also before its call has begun.
+func CertificateOf(ctx context.Context) Certificate {
+	from, _ := peer.FromContext(ctx)
+	return from.Addr.(address).client.Certificate
+}
 
 // Admit returns a connection that is a client until it is closed. Its remote address leads to the client; see [Begin].
 func (all *Clients) Admit(raw net.Conn, certificate Certificate) net.Conn {

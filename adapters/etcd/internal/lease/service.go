@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -223,7 +224,8 @@ func (s *Service) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequ
 	return response, nil
 }
 
-// LeaseLeases implements pb.LeaseServer. It lists the leases of all frontends.
+// LeaseLeases implements pb.LeaseServer. It lists the leases of all frontends. A caller that owns its leases gets those that
+// it may use.
 func (s *Service) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
 	reply, header, err := s.read(ctx, sdk.Op{Kind: sdk.OpGetChildren, Path: sdk.LeasesRoot})
 	if err == nil && reply.Code != sdk.CodeNoNode {
@@ -238,5 +240,30 @@ func (s *Service) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*p
 			response.Leases = append(response.Leases, &pb.LeaseStatus{ID: id})
 		}
 	}
-	return response, nil
+	if caller := auth.CallerOf(ctx); caller.OwnsLeases() && !caller.Rights().Root() {
+		response.Leases, err = s.usable(ctx, response.Leases)
+	}
+	return response, err
+}
+
+// usable returns those of some leases that the caller may renew.
+func (s *Service) usable(ctx context.Context, all []*pb.LeaseStatus) (own []*pb.LeaseStatus, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
+	defer cancel()
+	for part := range slices.Chunk(all, maxRenewals) {
+		ops := make([]sdk.Op, len(part))
+		for i, lease := range part {
+			ops[i] = sdk.Op{Kind: sdk.OpGetLease, Lease: lease.GetID(), Limit: -1}
+		}
+		replies, err := s.Store.Read(ctx, ops...)
+		if err != nil {
+			return nil, err
+		}
+		for i := range replies {
+			if replies[i].Code == sdk.OK {
+				own = append(own, part[i])
+			}
+		}
+	}
+	return own, nil
 }

@@ -2,6 +2,7 @@ package watch
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -23,6 +24,8 @@ const (
 	watcherBytes = 640
 	// eventBytes is about the memory that an event of a response takes beside its keys and values.
 	eventBytes = 400
+	// keptReads is the number of events for whose check a stream keeps the memory.
+	keptReads = 16
 	// noID is the id in a response for the whole stream, and for a watcher that was refused.
 	noID = -1
 )
@@ -37,6 +40,7 @@ type stream struct {
 	subscriber *events.Subscriber
 	byID       map[int64]*events.Watcher
 	watchers   map[*events.Watcher]*watcher
+	reads      []sdk.KeyRead // checkEvents reuses it
 	nextID     int64
 	asked      bool // the client waits for the progress of all watchers
 }
@@ -114,6 +118,9 @@ func (s *stream) objection(ctx context.Context, r *pb.WatchCreateRequest, span s
 	if err := s.caller.Check(ctx, func(rights *auth.Rights) bool { return rights.Allow(span, sdk.PermRead) }); err != nil {
 		return err.Error()
 	}
+	if err := s.caller.CheckSpan(ctx, span); err != nil {
+		return err.Error()
+	}
 	if err := s.call.Keep(memoryOf(r)); err != nil {
 		return status.Convert(err).Message()
 	}
@@ -140,13 +147,40 @@ func (s *stream) dropForbidden() error {
 		if s.rights.Allow(w.span, sdk.PermRead) {
 			continue
 		}
-		s.remove(w.id)
-		header, reason := s.Cluster.Header(s.Hub.Revision()), s.caller.Denial().Error()
-		if err := s.send(&pb.WatchResponse{Header: header, WatchId: w.id, Canceled: true, CancelReason: reason}); err != nil {
+		if err := s.refuse(w, sdk.CodeNoAuth); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// checkEvents returns the error of auth.Caller.CheckReads for some events.
+func (s *stream) checkEvents(ctx context.Context, all []sdk.KeyEvent) error {
+	s.reads = s.reads[:0]
+	for i := range all {
+		s.reads = append(s.reads, sdk.KeyRead{Span: sdk.KeySpan{Start: all[i].Key.Key}, Revision: max(all[i].Key.Modified-1, 1)})
+	}
+	err := s.caller.CheckReads(ctx, s.reads)
+	clear(s.reads)
+	if cap(s.reads) > keptReads {
+		s.reads = nil
+	}
+	return err
+}
+
+// refuse cancels a watcher whose caller may not see its keys, or not at those revisions. It returns any other reason as the
+// error of the stream.
+func (s *stream) refuse(w *watcher, why error) error {
+	response := &pb.WatchResponse{Header: s.Cluster.Header(s.Hub.Revision()), WatchId: w.id, Canceled: true}
+	if compacted, ok := errors.AsType[*sdk.KeysCompactedError](why); ok {
+		response.CompactRevision = compacted.Floor + 1
+	} else if errors.Is(why, sdk.CodeNoAuth) && !errors.Is(why, sdk.ErrRevoked) {
+		response.CancelReason = s.caller.Denial().Error()
+	} else {
+		return store.Failure(why)
+	}
+	s.remove(w.id)
+	return s.send(response)
 }
 
 // deliver sends the next batch of events.
@@ -171,6 +205,9 @@ func (s *stream) deliver(ctx context.Context) error {
 // sendBatch sends a batch and the rest of its revision. If the client has no memory for one response, it gets fragments even
 // if it has not asked for them.
 func (s *stream) sendBatch(ctx context.Context, w *watcher, batch events.Batch) (err error) {
+	if err := s.checkEvents(ctx, batch.Events); err != nil {
+		return s.refuse(w, err)
+	}
 	header, fragments, size := s.Cluster.Header(batch.Revision), w.request.GetFragment(), 0
 	pending := w.messages(batch.Events)
 	if batch.Offset > 0 {
@@ -179,6 +216,9 @@ func (s *stream) sendBatch(ctx context.Context, w *watcher, batch events.Batch) 
 	for batch.Offset > 0 {
 		if batch, err = s.subscriber.Rest(ctx, batch); err != nil {
 			return store.Failure(err)
+		}
+		if err := s.checkEvents(ctx, batch.Events); err != nil {
+			return s.refuse(w, err)
 		}
 		more := w.messages(batch.Events)
 		for _, event := range more {

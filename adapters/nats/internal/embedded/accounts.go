@@ -25,14 +25,23 @@ type Accounts interface {
 	Close()
 }
 
-// admitAccount logs a client in to an account. It returns sdk.ErrNoAccount if the client names none. The Grove server logs,
-// counts and delays a wrong password or token.
+// saysNothing reports whether a client has sent no login of any kind.
+func saysNothing(c server.ClientAuthentication) bool {
+	said := c.GetOpts()
+	return said.Username == "" && said.Password == "" && said.Token == "" && said.Nkey == ""
+}
+
+// admitAccount logs a client in to the account that it names, or without any login to that of its address. It returns
+// sdk.ErrNoAccount if there is none. The Grove server logs, counts and delays a wrong password or token.
 func (a authenticator) admitAccount(c server.ClientAuthentication) error {
 	said := c.GetOpts()
 	credentials := sdk.Credentials{
 		User: said.Username, Secret: cmp.Or(said.Password, said.Token), Frontend: frontendName, Address: attemptOf(c).Address, AccountsOnly: true,
 	}
-	if a.accounts == nil || credentials.Secret == "" {
+	if saysNothing(c) && credentials.Address != "" {
+		credentials.Link = sdk.Identity{Scheme: "ip", ID: credentials.Address}
+	}
+	if a.accounts == nil || credentials.Secret == "" && credentials.Link.ID == "" {
 		return sdk.ErrNoAccount
 	}
 	ctx, cancel := context.WithTimeout(a.life, loginTimeout)

@@ -56,6 +56,11 @@ func (a authenticator) Check(c server.ClientAuthentication) bool {
 
 // admitClient checks the login of a client that is none of the adapter's own connections.
 func (a authenticator) admitClient(c server.ClientAuthentication) bool {
+	if saysNothing(c) {
+		if err := a.admitAccount(c); !errors.Is(err, sdk.ErrNoAccount) && !errors.Is(err, sdk.ErrWrongLogin) {
+			return err == nil
+		}
+	}
 	checked := a.access.current()
 	user, failure := checked.authenticate(c)
 	if errors.Is(failure, errWrongPassword) {

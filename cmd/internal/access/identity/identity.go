@@ -31,8 +31,8 @@ func Check(id sdk.Identity) error {
 	case id.Scheme == sdk.SchemeDigest && !isHash(secret):
 		return fmt.Errorf("the digest entry of %q matches no client: write digest:USER:HASH, with the hash that "+
 			"'printf %%s USER:PASSWORD | openssl dgst -sha1 -binary | base64' prints, and not the password", user)
-	case id.Scheme == "sasl" && hasSecret:
-		return fmt.Errorf("the sasl entry of %q matches no client: write sasl:USER:PERMISSIONS, without a password", user)
+	case id.Scheme == "sasl" && hasSecret && (user == "" || secret == ""):
+		return fmt.Errorf("the sasl entry of %q matches no client: write sasl:USER or sasl:PROVIDER:USER", user)
 	}
 	return nil
 }

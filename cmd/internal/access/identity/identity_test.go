@@ -13,6 +13,7 @@ import (
 
 func TestIdentitiesOfClientsPass(t *testing.T) {
 	ids := []sdk.Identity{sdk.Anyone, {Scheme: "auth"}, {Scheme: "ip", ID: "2001:db8::/32"}, {Scheme: "sasl", ID: "hbase/h1@EXAMPLE.COM"}}
+	ids = append(ids, sdk.Identity{Scheme: "sasl", ID: "k8s:system:serviceaccount:shop:web"})
 	for _, name := range []string{"MD5", "SHA-1", "SHA-224", "SHA-256", "SHA-384", "SHA-512"} {
 		algorithm, err := digest.ParseAlgorithm(name)
 		if err != nil {
@@ -51,7 +52,7 @@ func TestIdentitiesOfNoClientFail(t *testing.T) {
 		"digest:ann:x":               "digest:USER:HASH",
 		"digest:ann:opensesame":      "digest:USER:HASH",
 		"digest:ann:opensesame12":    "digest:USER:HASH", // base64, but too short
-		"sasl:ann:opensesame":        "without a password",
+		"sasl::opensesame":           "sasl:PROVIDER:USER",
 	} {
 		scheme, id, _ := strings.Cut(text, ":")
 		err := Check(sdk.Identity{Scheme: scheme, ID: id})

@@ -94,14 +94,23 @@ func (p *provider) userOf(all claims) (user core.ProviderUser, err error) {
 	case p.UserClaim == "email" && unverified:
 		return user, fmt.Errorf("the address %.200q is not verified: the claim email_verified must be true", name)
 	}
+	holds := func(claim, value string) bool {
+		return slices.Contains(texts(all.find(claim)), value) && (claim != "email" || !unverified)
+	}
+	for _, required := range p.Require {
+		if !slices.ContainsFunc(required.Values, func(value string) bool { return holds(required.Claim, value) }) {
+			return user, fmt.Errorf("the token of %.200q lacks the required claim %s=%s", name, required.Claim, strings.Join(required.Values, " or "))
+		}
+	}
 	user.Name = p.Name + ":" + name
 	for _, entry := range p.Roles {
-		if slices.Contains(texts(all.find(entry.Claim)), entry.Value) && (entry.Claim != "email" || !unverified) {
+		if holds(entry.Claim, entry.Value) {
 			user.Roles = append(user.Roles, entry.Roles...)
 		}
 	}
 	slices.Sort(user.Roles)
 	user.Roles = slices.Compact(user.Roles)
+	user.OnlyIfNamed = len(p.Roles) > 0 && len(user.Roles) == 0 && !p.AdmitAll
 	return user, nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
 	"reflect"
@@ -140,15 +139,15 @@ func (s *Set) providerOf(token string) (*provider, error) {
 		Audience jwt.Audience `json:"aud"`
 	}
 	if text, err := base64.RawURLEncoding.DecodeString(middle); err != nil || json.Unmarshal(text, &claims) != nil {
-		return nil, errors.New("it is no JSON Web Token")
+		return nil, fmt.Errorf("%w: it is no JSON Web Token", core.ErrNoProvider)
 	}
 	for _, p := range s.providers {
 		if p.Issuer == claims.Issuer && slices.Contains(claims.Audience, p.Audience) {
 			return p, nil
 		}
 	}
-	return nil, fmt.Errorf("oidc.providers has no entry with the issuer %.200q and the audience %.200q",
-		claims.Issuer, strings.Join(claims.Audience, ", "))
+	return nil, fmt.Errorf("%w: oidc.providers has no entry with the issuer %.200q and the audience %.200q",
+		core.ErrNoProvider, claims.Issuer, strings.Join(claims.Audience, ", "))
 }
 
 // State says whether a server has the keys of a provider.

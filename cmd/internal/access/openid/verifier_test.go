@@ -331,3 +331,16 @@ func BenchmarkRepeatedToken(b *testing.B) {
 		v.Verify(b.Context(), token)
 	}
 }
+
+func TestRequiredClaimsNeedOneOfTheirValues(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		key := newKey("1")
+		i := startIssuer(t, key)
+		settings := i.settings(gives("groups", "ops", "admin"))
+		settings.Require = []config.RequiredClaim{{Claim: "hd", Values: []string{"a.example", "b.example"}}, {Claim: "staff", Values: []string{"true"}}}
+		v := start(t, settings)
+		v.accepts(i.token(key, claims{"hd": "b.example", "staff": true}), "corp:ann []")
+		v.refuses(i.token(key, claims{"hd": "c.example", "staff": true, "groups": "ops"}), "lacks the required claim hd=a.example or b.example")
+		v.refuses(i.token(key, claims{"hd": "a.example"}), "lacks the required claim staff=true")
+	})
+}

@@ -3,6 +3,7 @@ package accounts
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -74,9 +75,14 @@ func addSpace(ctx context.Context, out *cli.Output, c *client.Client, request ac
 			return fmt.Errorf("--owner: %w", err)
 		}
 	}
-	reply, err := access.Do(ctx, c, request) // warnOfNodes says more than the warning of the reply
+	reply, err := access.Do(ctx, c, request)
 	if err != nil {
 		return err
+	}
+	for warning := range strings.SplitSeq(reply.Warning, "; ") {
+		if warning != "" && !strings.HasPrefix(warning, "the ACL of ") { // warnOfNodes says more about ACLs
+			fmt.Fprintln(out.Stderr, "warning:", warning)
+		}
 	}
 	role := access.OwnerRole(request.Name)
 	for _, owner := range owners {

@@ -27,9 +27,9 @@ func userCommand(env *cli.Env) *cobra.Command {
 		}),
 		rolesCommand(env, "grant", "Give roles to an account", func(r *access.Request) *[]string { return &r.Roles }),
 		rolesCommand(env, "revoke", "Take roles from an account", func(r *access.Request) *[]string { return &r.RemoveRoles }),
-		linkCommand(env, "link", "Let a certificate or a Kerberos name log in to an account",
+		linkCommand(env, "link", "Let a certificate, a Kerberos name or an address log in to an account",
 			func(r *access.Request) *[]sdk.Identity { return &r.Identities }),
-		linkCommand(env, "unlink", "End the logins of a certificate or a Kerberos name to an account",
+		linkCommand(env, "unlink", "End the logins of a certificate, a Kerberos name or an address to an account",
 			func(r *access.Request) *[]sdk.Identity { return &r.RemoveIdentities }),
 	)
 }
@@ -48,7 +48,7 @@ func addUserCommand(env *cli.Env) *cobra.Command {
 		}),
 	}
 	cmd.Flags().StringSliceVar(&request.Roles, "role", nil, "give it this `ROLE`; can be repeated")
-	cmd.Flags().Func("identity", "let x509:SUBJECT or sasl:KERBEROS-NAME log in to it; this `IDENTITY` can be repeated", func(text string) error {
+	cmd.Flags().Func("identity", "let x509:SUBJECT, sasl:KERBEROS-NAME or ip:ADDRESS log in; this `IDENTITY` can be repeated", func(text string) error {
 		id, err := parseIdentity(text)
 		request.Identities = append(request.Identities, id)
 		return err
@@ -60,8 +60,8 @@ func addUserCommand(env *cli.Env) *cobra.Command {
 
 func parseIdentity(text string) (sdk.Identity, error) {
 	scheme, name, _ := strings.Cut(text, ":")
-	if scheme != "x509" && scheme != sdk.SchemeSASL || name == "" {
-		return sdk.Identity{}, fmt.Errorf("%.200q is no identity: write x509:CN=NAME or sasl:KERBEROS-NAME", text)
+	if scheme != "x509" && scheme != sdk.SchemeSASL && scheme != "ip" || name == "" {
+		return sdk.Identity{}, fmt.Errorf("%.200q is no identity: write x509:CN=NAME, sasl:KERBEROS-NAME, ip:ADDRESS or ip:ADDRESS/BITS", text)
 	}
 	id := sdk.Identity{Scheme: scheme, ID: name}
 	return id, identity.Check(id)
@@ -85,7 +85,8 @@ func linkCommand(env *cli.Env, verb, short string, field func(*access.Request) *
 	request := access.Request{Do: access.ChangeAccount}
 	return &cobra.Command{
 		Use: verb + " NAME IDENTITY", Short: short, Args: names(2, 2), ValidArgsFunction: complete(env, access.ListAccounts, ""),
-		Example: "  grove user " + verb + " alice x509:CN=alice,O=shop\n  grove user " + verb + " alice sasl:alice@EXAMPLE.COM",
+		Example: "  grove user " + verb + " alice x509:CN=alice,O=shop\n  grove user " + verb + " alice sasl:alice@EXAMPLE.COM\n" +
+			"  grove user " + verb + " billing ip:10.1.2.0/24",
 		PreRunE: func(_ *cobra.Command, args []string) error {
 			id, err := parseIdentity(args[1])
 			request.Name, *field(&request) = args[0], []sdk.Identity{id}

@@ -50,7 +50,7 @@ func Command(out *cli.Output) *cobra.Command {
 		RunE:    func(*cobra.Command, []string) error { return in.create(members, etcd) },
 	}
 	cmd.Flags().StringSliceVar(&members, "members", nil, "the `HOSTS` of the members, separated by commas")
-	cmd.Flags().BoolVar(&etcd, "etcd", false, "also serve etcd's clients: the superuser, and those of 'grove init add-client --etcd'")
+	cmd.Flags().BoolVar(&etcd, "etcd", false, "also serve etcd's clients: accounts, and the certificates of 'grove init add-client --etcd'")
 	cmd.PersistentFlags().StringVar(&in.dir, "dir", "grove-cluster", "the cluster's `FOLDER`")
 	in.addDaysFlag(cmd)
 	cmd.AddCommand(in.addMemberCommand(), in.removeMemberCommand(), in.addUserCommand(), in.removeUserCommand(),

@@ -7,7 +7,7 @@
 //	  first-admin.json  the hashes of the first password of the account admin
 //	  users             the passwords for ZooKeeper and HTTP; the operator may edit it
 //	  nats-users.conf   the users of NATS; the operator may edit it
-//	  etcd-clients      with --etcd: the certificates that may use etcd's keys; the operator may edit it
+//	  etcd-clients      with --etcd: the certificates that need no login for etcd's keys; the operator may edit it
 //	members/ID/       goes to the member's machine
 //	  koanf.yaml        written once
 //	  member.pem        certificate and key, in one file so that one copy replaces both

@@ -13,7 +13,7 @@ import (
 // etcdClients holds the text of etcd.clients_file.
 type etcdClients string
 
-const firstEtcdClients etcdClients = "# The common names of the certificates that may read and write all of etcd's keys.\n" +
+const firstEtcdClients etcdClients = "# The common names of the certificates that may read and write etcd's keys outside spaces.\n" +
 	originalNote + Superuser + "\n"
 
 func readEtcdClients(file string) (etcdClients, error) {

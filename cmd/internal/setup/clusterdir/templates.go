@@ -54,7 +54,7 @@ nats:
 const etcdTemplate = `etcd:
   listen: %q
   advertise: %q
-  tls: need
+  tls: want
   clients_file: DIR/` + etcdFile + `
   private: "true"
 `
