@@ -34,7 +34,7 @@ var ErrPortsUnknown = errors.New("it runs release 0.4.0 or before, or zookeeper.
 // Endpoint says how to reach a port of a cluster.
 type Endpoint struct {
 	URLs []string    // SCHEME://HOST:PORT, of one or more members
-	TLS  *tls.Config // nil stands for the system's authorities if the URLs ask for TLS
+	TLS  *tls.Config // nil selects the system's authorities if the URLs ask for TLS
 
 	// Login returns the user and the password, or only a token, or nothing. Each call reads the file with the secret again.
 	Login func() (user, secret string, err error)

@@ -57,7 +57,7 @@ func (c *Connection) passwordLogin(port Port, secure bool) (user, secret string,
 }
 
 // LoginOverrides reports whether --user, --token or --sasl comes from a source that overrides that of a flag, or of a key of
-// the profile. What the latter proves must then not widen the login.
+// the profile. That certificate or login must then not widen the login.
 func (c *Connection) LoginOverrides(key string) bool {
 	from := max(c.sources[key], fromProfile)
 	return c.user != "" && c.sources["user"] > from || c.token != "" && c.sources["token"] > from || c.sasl != "" && c.sources["sasl"] > from

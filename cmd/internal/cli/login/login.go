@@ -44,7 +44,7 @@ func loginCommand(env *cli.Env) *cobra.Command {
 			"The profile has the name of HOST, or that of --profile. It replaces one of this name, whose token ends.\n" +
 			"Without HOST, the command logs in to the cluster of the present profile again. Without PORT it tries 2281 and 2181.\n\n" +
 			"The command asks for the user and the password. --user takes NAME, NAME:PASSWORD or @FILE. In a script, standard input\n" +
-			"has the password, or NAME:PASSWORD. Without a user, the profile has only the addresses.\n\n" +
+			"has the password, or without --user NAME:PASSWORD. Without a user, the profile has only the addresses.\n\n" +
 			"The password goes only to a server that you trust: give --tls-ca or --fingerprint, or confirm the fingerprint that the\n" +
 			"command shows. 'grove whoami' shows it to those who use the cluster already.",
 		Example: "  grove login grove.example.com\n  grove login grove.example.com --profile prod --tls-ca ca.pem --user ann <password",
