@@ -53,6 +53,9 @@ func (silentError) Unwrap() []error { return []error{errNoReport, io.EOF} }
 // address of the server that sent it. It needs no session, so it also works without a quorum.
 func (c *Connection) ClusterReport(ctx context.Context) (report *zookeeper.ClusterReport, server string, err error) {
 	secure, err := c.TLSConfig() // a word has no session, so a certificate widens nothing
+	if err == nil {
+		_, err = c.credentials() // a mistake in them must not pass unnoticed
+	}
 	if err != nil {
 		return nil, "", err
 	}
