@@ -4,11 +4,13 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
@@ -85,10 +87,11 @@ func (c *rightsCluster) probes() []*rightsProbe {
 		{name: "digest", takes: all, ask: c.byZooKeeper(sdk.SchemeDigest, byOp)},
 		{name: "sasl", takes: func(q rightsQuestion) bool { return !q.login.isToken() }, ask: c.byZooKeeper("sasl", byOp)},
 		{name: "can", takes: all, ask: c.byZooKeeper(sdk.SchemeAccount, askCan)},
+		{name: "can of another", takes: func(q rightsQuestion) bool { return q.login.limit == nil && !q.login.ended }, ask: c.askCanAsSuper},
 		{name: "http", takes: all, ask: c.byHTTP},
 		{name: "plugin", takes: all, ask: c.byPlugin},
 		{name: "nats", takes: readsAndWrites, ask: c.byNATS()},
-		{name: "etcd", takes: func(q rightsQuestion) bool { return readsAndWrites(q) && q.path != ownNode }, ask: c.byEtcd(), lags: true},
+		{name: "etcd", takes: all, ask: c.byEtcd(), lags: true},
 	}
 }
 
@@ -130,6 +133,19 @@ func (c *rightsCluster) byZooKeeper(scheme string, do func(context.Context, *cli
 
 func askCan(ctx context.Context, conn *client.Client, q rightsQuestion) error {
 	reply, err := access.Do(ctx, conn, access.Request{Do: access.Can, Operation: q.operation, Path: q.op().Path})
+	if err == nil && !reply.Decision.Allowed {
+		return sdk.CodeNoAuth
+	}
+	return err
+}
+
+func (c *rightsCluster) askCanAsSuper(ctx context.Context, q rightsQuestion) error {
+	super, err := dialWithLogin(c.t, q.member.zookeeper, "sasl", "super:secret")
+	if err != nil {
+		return err
+	}
+	defer super.Close()
+	reply, err := access.Do(ctx, super, access.Request{Do: access.Can, Name: cmp.Or(q.login.user, "world:anyone"), Operation: q.operation, Path: q.op().Path})
 	if err == nil && !reply.Decision.Allowed {
 		return sdk.CodeNoAuth
 	}
@@ -234,6 +250,17 @@ func (c *rightsCluster) byNATS() func(context.Context, rightsQuestion) error {
 	}
 }
 
+// plant lets a superuser create a node.
+func (c *rightsCluster) plant(ctx context.Context, member *serverProcess, path string) error {
+	super, err := dialWithLogin(c.t, member.zookeeper, "sasl", "super:secret")
+	if err != nil {
+		return err
+	}
+	defer super.Close()
+	_, err = super.Do(ctx, sdk.Op{Kind: sdk.OpCreate, Path: path, Data: []byte("value"), ACL: sdk.OpenACL()})
+	return err
+}
+
 // byEtcd uses etcd's JSON gateway. It keeps the token of each login for all members, until one refuses it.
 func (c *rightsCluster) byEtcd() func(context.Context, rightsQuestion) error {
 	tokens := map[*modelLogin]string{}
@@ -250,8 +277,17 @@ func (c *rightsCluster) byEtcd() func(context.Context, rightsQuestion) error {
 			tokens[q.login] = granted.Token
 		}
 		route, body := "/kv/range", map[string][]byte{"key": []byte(strings.TrimPrefix(q.path, "/etcd"))}
-		if q.operation == "write" {
+		switch q.operation {
+		case "write":
 			route, body["value"] = "/kv/put", []byte("value")
+		case "create", "delete": // a put of a key that exists would be a write, so these make and remove a sibling
+			route, body["key"] = "/kv/put", fmt.Appendf(body["key"], "-%d", rand.Uint64())
+			if q.operation == "delete" {
+				if err := c.plant(ctx, q.member, "/etcd"+string(body["key"])); err != nil {
+					return err
+				}
+				route = "/kv/deleterange"
+			}
 		}
 		switch status, reply, err := exchange(ctx, "POST", url+route, tokens[q.login], body); {
 		case status == http.StatusOK:

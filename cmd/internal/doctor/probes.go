@@ -210,7 +210,7 @@ func checkEtcdRoots(found *Findings, probes []Probe) {
 
 // warnOfExposedEtcd adds a warning whose text begins with prefix.
 func warnOfExposedEtcd(found *Findings, prefix string) {
-	found.warn("access", "set etcd.tls to need, see 'grove manual etcd'",
+	found.warn("access", "set etcd.tls to want or need, see 'grove manual etcd'",
 		"%setcd.listen is beyond loopback, and clients without a certificate can read and write all keys", prefix)
 }
 
