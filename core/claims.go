@@ -44,17 +44,29 @@ func (c *claims) note(id int64, who []sdk.Identity) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if last, _ := state.Holdings.LoginOf(id); last.Deadline != 0 {
+	if state.HasLoginDeadline(id) {
 		c.overdue[id] = true
 	}
 	next := claim{accounts.CredentialOf(who), registration.Epoch}
-	if next.credential == "" && !slices.ContainsFunc(who, func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeSASL }) {
-		return // a user of a file or of Kerberos has that scheme too, so this client has not logged in
+	earlier, waits := c.pending[id]
+	if !waits {
+		last, _ := state.Holdings.LoginOf(id)
+		earlier.credential = last.Credential
 	}
-	if _, waits := c.pending[id]; waits || !next.isSettled(state, id) {
+	if next.credential == "" && !isLoginWithoutAccount(who, earlier.credential) || !accounts.TakesOver(next.credential, earlier.credential) {
+		return
+	}
+	if waits || !next.isSettled(state, id) {
 		c.pending[id], c.fresh = next, append(c.fresh, id)
 		c.added.send()
 	}
+}
+
+// isLoginWithoutAccount reports whether identities without a credential take a session from its last login: those of a user
+// of a file or of Kerberos do. So does a superuser of the configuration, unless it may still show another user's secret.
+func isLoginWithoutAccount(who []sdk.Identity, last string) bool {
+	bySASL := slices.ContainsFunc(who, func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeSASL })
+	return bySASL || sdk.IsSuper(who) && !accounts.IsSecret(last)
 }
 
 // noteAll claims the sessions whose clients have logged in below feature level 5. The caller holds the state.
@@ -67,7 +79,7 @@ func (c *claims) noteAll() {
 // isSettled reports whether a record of the claim would change nothing of importance.
 func (c claim) isSettled(state *fsm.State, id int64) bool {
 	last, _ := state.Holdings.LoginOf(id)
-	if state.Sessions.Get(id) == nil || last.Epoch > c.epoch {
+	if state.Sessions.Get(id) == nil || last.Epoch > c.epoch || !accounts.TakesOver(c.credential, last.Credential) {
 		return true
 	}
 	return last.Credential == c.credential && (last.Deadline == 0 || !state.Accounts.Valid(accounts.Proves(c.credential)))
@@ -117,6 +129,6 @@ func (c *claims) tick() {
 	})
 	c.proposeFresh()
 	for _, id := range late {
-		c.connections.end(id, errRevoked) // Apply ends the session when its client returns
+		c.connections.end(id, errRevoked) // Apply refuses its return, so the session expires
 	}
 }

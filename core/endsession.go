@@ -8,6 +8,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/grove-coordination/grove/core/internal/control"
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -58,6 +60,11 @@ func (o *opener) endSession(ctx context.Context, id int64) (err error) {
 		registered, known := o.store.Session(id)
 		if !known {
 			return sdk.ErrNoSession
+		}
+		if store.Get(o.store, func(s *fsm.State) bool { return s.HasLoginDeadline(id) }) { // it would refuse the resumption
+			if err := o.proposer.Propose(ctx, claim{epoch: registered.Epoch}.record(id)); err != nil {
+				return err
+			}
 		}
 		err = o.endOnce(ctx, sdk.Login{SessionID: id, Password: registered.Password[:], Timeout: registered.After()})
 		if !errors.Is(err, sdk.ErrSessionClosed) && !errors.Is(err, sdk.ErrNoSession) {

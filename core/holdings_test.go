@@ -35,20 +35,24 @@ func dayLease(user string) sdk.Op {
 	return sdk.Op{Kind: sdk.OpGrantLease, TTL: 86_400_000, ACL: []sdk.ACL{{Perms: sdk.PermWrite, Identity: sdk.Identity{Scheme: "sasl", ID: user}}}}
 }
 
-// The client keeps returning, to one member after the other, or stays connected. Neither keeps the lock.
+// The client keeps returning, to one member after the other, or stays connected. Neither keeps the lock, although its address
+// logs in to another account.
 func TestClientThatCannotLogInLosesItsLock(t *testing.T) {
 	for _, stays := range []bool{false, true} {
 		t.Run(fmt.Sprint("stays=", stays), func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				c := openCluster(t, nil)
 				withTeam(t, c.nodes[0])
-				holder := openClient(t, c.nodes[1], sdk.Login{Timeout: 8 * time.Second})
+				address := []sdk.Identity{{Scheme: "ip", ID: "10.0.0.7"}}
+				mustAccess(t, c.nodes[0], access.Request{Do: access.ChangeAccount, Name: "ben", Identities: address})
+				holder := openClient(t, c.nodes[1], sdk.Login{Timeout: 8 * time.Second, Identities: address})
 				holder.must(digestLogin("ann:first"))
 				holder.must(ephemeralAt("/team/lock"))
 				mustAccess(t, c.nodes[0], access.Request{Do: access.ChangeAccount, Name: "ann", Password: hashed(t, "ann", "second")})
 				holder.isRevokedWithin(time.Second)
 
 				changed, again := time.Now(), resumeOf(holder)
+				again.Identities = address
 				for i := 0; time.Since(changed) < time.Minute; i++ {
 					s, err := c.nodes[i%3].Open(within(t), again)
 					if errors.Is(err, sdk.ErrNoSession) {
@@ -64,9 +68,17 @@ func TestClientThatCannotLogInLosesItsLock(t *testing.T) {
 					}
 					_ = s.Close()
 				}
+				if took := time.Since(changed); took < 8*time.Second || took > 10*time.Second {
+					t.Errorf("the client is refused after %v, want its timeout of 8 s", took)
+				}
+				time.Sleep(6 * time.Second)
+				if !hasNode(c.nodes[0], "/team/lock") {
+					t.Error("the lock is gone while its client may count on its last reply")
+				}
+				time.Sleep(4 * time.Second)
 				c.agree()
-				if took := time.Since(changed); took < 8*time.Second || took > 10*time.Second || hasNode(c.nodes[0], "/team/lock") {
-					t.Errorf("after %v the lock exists: %v; want it gone after the timeout of 8 s", took, hasNode(c.nodes[0], "/team/lock"))
+				if hasNode(c.nodes[0], "/team/lock") {
+					t.Error("the lock has outlasted the second timeout")
 				}
 			})
 		})
@@ -262,6 +274,46 @@ func TestRemovedAccountTakesNoNodesOfOthers(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		if hasNode(n, "/team/key") || heldBy(n, "ben").Leases != 0 {
 			t.Error("the lease has not run out")
+		}
+	})
+}
+
+func TestOperatorEndsASessionWhoseClientIsRefused(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		withTeam(t, n)
+		holder := openClient(t, n, sdk.Login{Timeout: 8 * time.Second})
+		holder.must(accountLogin("ann:first"))
+		holder.must(ephemeralAt("/team/lock"))
+		mustAccess(t, n, access.Request{Do: access.ChangeAccount, Name: "ann", NoPassword: true})
+		openClient(t, n, resumeOf(holder))
+		time.Sleep(7 * time.Second)
+		openClient(t, n, resumeOf(holder))
+		time.Sleep(2 * time.Second)
+		if err := n.EndSession(within(t), holder.Info().ID); err != nil || hasNode(n, "/team/lock") {
+			t.Errorf("the end gives %v, and the lock exists: %v", err, hasNode(n, "/team/lock"))
+		}
+	})
+}
+
+// Its session belongs neither to the account of its address, nor to that of a link that was removed.
+func TestSuperuserOfTheConfigurationKeepsItsSession(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		certificate, address := sdk.Identity{Scheme: "x509", ID: "CN=super"}, sdk.Identity{Scheme: "ip", ID: "10.0.0.7"}
+		n := openNode(t, Config{ID: "n1", Super: []sdk.Identity{certificate}})
+		withTeam(t, n)
+		mustAccess(t, n, access.Request{Do: access.ChangeAccount, Name: "ben", Identities: []sdk.Identity{address}})
+		mustAccess(t, n, access.Request{Do: access.ChangeAccount, Name: "ann", Identities: []sdk.Identity{certificate}})
+		login := sdk.Login{Timeout: 8 * time.Second, Identities: []sdk.Identity{address, certificate}}
+		holder := openClient(t, n, login)
+		holder.must(ephemeralAt("/team/lock"))
+		mustAccess(t, n, access.Request{Do: access.ChangeAccount, Name: "ann", RemoveIdentities: []sdk.Identity{certificate}})
+		login.SessionID, login.Password = holder.Info().ID, resumeOf(holder).Password
+		back := openClient(t, n, login)
+		mustAccess(t, n, access.Request{Do: access.RemoveAccount, Name: "ben"})
+		for range 20 {
+			time.Sleep(time.Second)
+			back.must(get("/team/lock"))
 		}
 	})
 }

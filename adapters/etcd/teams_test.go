@@ -260,3 +260,31 @@ func TestLinksLogInAtAPortWithLogins(t *testing.T) {
 		s.expectOfEveryCall("the address without its link", t.Context(), "/ann", rpctypes.ErrGRPCUserEmpty)
 	})
 }
+
+func TestReaderOfTheRootIsNoOperator(t *testing.T) {
+	withLogins(t, func(t *testing.T, s shared, connect func(string) shared) {
+		connect("listed").put("/secret", "x", 0)
+		s.manage(access.Request{Do: access.AddAccount, Name: "eve", Password: secret})
+		acl := []sdk.ACL{
+			{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: "sasl", ID: "etcd-frontend"}},
+			{Perms: sdk.PermRead, Identity: sdk.Identity{Scheme: "sasl", ID: "eve"}},
+		}
+		must(openSession(t, s.node, sdk.Super).Do(t.Context(), sdk.Op{Kind: sdk.OpSetACL, Path: "/etcd", ACL: acl, Version: sdk.AnyVersion}))
+		users := newTeller(t, s.conn)
+		users.must("eve: login secret")
+		for _, step := range []string{"get /secret", "user-add root top", "enable", "compact"} {
+			users.expect("eve: "+step, "permission denied")
+		}
+	})
+}
+
+func TestUserOfKeysManagesNothingAfterAuthDisable(t *testing.T) {
+	withLogins(t, func(t *testing.T, s shared, connect func(string) shared) {
+		listed, remote := withUsers(t, connect("listed").frontend), newTeller(t, s.conn)
+		remote.must("app: login pass")
+		listed.must("root: disable")
+		synctest.Wait()
+		remote.expect("app: give app root", "permission denied")
+		remote.expect("app: enable", "permission denied")
+	})
+}

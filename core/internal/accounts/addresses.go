@@ -147,7 +147,7 @@ func isOfAddress(id sdk.Identity) bool {
 }
 
 // withAddress adds the account of a client's address if the client has no other login, and otherwise removes it.
-func (t *addressTable) withAddress(who []sdk.Identity) []sdk.Identity {
+func (t *addressTable) withAddress(who []sdk.Identity, isSuper func(sdk.Identity) bool) []sdk.Identity {
 	address := slices.IndexFunc(who, func(id sdk.Identity) bool { return id.Scheme == schemeIP })
 	if address < 0 {
 		return who
@@ -160,7 +160,10 @@ func (t *addressTable) withAddress(who []sdk.Identity) []sdk.Identity {
 			rest = without(rest, []sdk.Identity{identityOf(account)})
 		}
 	}
-	if slices.ContainsFunc(rest, func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeCredential || id.Scheme == sdk.SchemeSASL }) {
+	isLogin := func(id sdk.Identity) bool {
+		return id.Scheme == sdk.SchemeCredential || id.Scheme == sdk.SchemeSASL || id.Scheme == sdk.SchemeSuper || isSuper(id)
+	}
+	if slices.ContainsFunc(rest, isLogin) {
 		return rest
 	}
 	if l, linked := t.ofClient(who[address]); linked && len(rest) == len(who) {

@@ -49,7 +49,7 @@ func (t *Table) Complete(who []sdk.Identity, isSuper func(sdk.Identity) bool) []
 	who = slices.Clip(who)
 	if t.Changes > 0 {
 		who = t.withAccounts(slices.Clip(t.withoutReplaced(t.withoutOthersCertificates(who, isSuper))))
-		who = slices.Clip(t.addresses.withAddress(who))
+		who = slices.Clip(t.addresses.withAddress(who, isSuper))
 		isSuper = notByAddress(who, isSuper)
 		if s := t.standing(who); s.limited {
 			return slices.DeleteFunc(slices.Clone(who), func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeSuper })

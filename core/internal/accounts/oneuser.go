@@ -34,10 +34,18 @@ func (t *Table) FirstWithRole(role string) (first string) {
 	return first
 }
 
-// isSecret reports whether an identity is the credential of a password or a token, also of one that has ended.
-func isSecret(id sdk.Identity) bool {
-	kind := id.ID[len(AccountOf(id.ID)):]
-	return id.Scheme == sdk.SchemeCredential && (strings.HasPrefix(kind, "/password-") || strings.HasPrefix(kind, "/token-"))
+// IsSecret reports whether a credential is a password or a token, also one that has ended.
+func IsSecret(credential string) bool {
+	kind := credential[len(AccountOf(credential)):]
+	return strings.HasPrefix(kind, "/password-") || strings.HasPrefix(kind, "/token-")
+}
+
+func isSecret(id sdk.Identity) bool { return id.Scheme == sdk.SchemeCredential && IsSecret(id.ID) }
+
+// TakesOver reports whether a login with a credential gives a session to its user, after one with another. The link of a
+// certificate or an address comes before a client has shown its secret, so it takes no session from another user's secret.
+func TakesOver(credential, last string) bool {
+	return credential == "" || IsSecret(credential) || !IsSecret(last) || AccountOf(credential) == AccountOf(last)
 }
 
 // withoutOthersCertificates returns the identities of a client that has logged in with a secret, without a certificate

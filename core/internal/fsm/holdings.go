@@ -16,10 +16,10 @@ import (
 // applyClaim gives a session to the user that its client has logged in as, or without a credential to nobody.
 func (m *Machine) applyClaim(t *txn.Txn) {
 	last, _ := m.Holdings.LoginOf(t.Session)
-	if m.Sessions.Get(t.Session) == nil || t.Epoch < last.Epoch {
+	login := holdings.Login{Credential: accounts.CredentialOf(t.Identities), Epoch: t.Epoch}
+	if m.Sessions.Get(t.Session) == nil || t.Epoch < last.Epoch || !accounts.TakesOver(login.Credential, last.Credential) {
 		return
 	}
-	login := holdings.Login{Credential: accounts.CredentialOf(t.Identities), Epoch: t.Epoch}
 	if login.Credential == "" {
 		m.Holdings.DropSession(t.Session)
 		return
@@ -30,29 +30,36 @@ func (m *Machine) applyClaim(t *txn.Txn) {
 	m.Holdings.SetLogin(t.Session, login)
 }
 
-// outlivesLogin reports whether a session that its client resumes must end instead. A client that returns after the end of
-// its credential has one timeout to log in again. Without that limit, its returns would keep its locks for ever.
-func (m *Machine) outlivesLogin(t *txn.Txn) bool {
+// admitsReturn reports whether a client may resume its session. A client that returns after the end of its credential has
+// one timeout to log in again. Without that limit, its returns would keep its locks for ever.
+//
+// A refusal leaves the session to expire, because the client counts on one timeout after its last reply. Only the session of
+// a removed account ends at once.
+func (m *Machine) admitsReturn(t *txn.Txn) bool {
 	login, owned := m.Holdings.LoginOf(t.Session)
-	if !owned {
-		return false
-	}
 	registration := m.Sessions.Get(t.Session)
-	if !registration.Opens(m.CurrentPassword(t.Session, t.Password)) {
-		return false
+	if !owned || !registration.Opens(m.CurrentPassword(t.Session, t.Password)) {
+		return true // the table of sessions decides
 	}
 	switch {
 	case m.Accounts.Valid(accounts.Proves(login.Credential)):
 		login.Deadline = 0
 	case m.Accounts.IsRemoved(accounts.AccountOf(login.Credential)):
-		return true
+		m.expireSession(t)
+		return false
 	case login.Deadline == 0:
 		login.Deadline = m.Steady + registration.Timeout
 	default:
-		return m.Steady >= login.Deadline
+		return m.Steady < login.Deadline
 	}
 	m.Holdings.SetLogin(t.Session, login)
-	return false
+	return true
+}
+
+// HasLoginDeadline reports whether the client of a session must log in again.
+func (s *State) HasLoginDeadline(id int64) bool {
+	login, _ := s.Holdings.LoginOf(id)
+	return login.Deadline != 0
 }
 
 // leaseBytes is the memory of a lease without its ACL.

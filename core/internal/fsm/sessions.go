@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/sessiontable"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
 )
@@ -9,10 +10,11 @@ import (
 // applyOpen opens or resumes a session.
 func (m *Machine) applyOpen(t *txn.Txn) {
 	if t.Kind == txn.Resume {
-		if m.outlivesLogin(t) {
-			m.expireSession(t)
+		var resumed *sessiontable.Registration
+		if m.admitsReturn(t) {
+			resumed = m.Sessions.Resume(t.Session, m.CurrentPassword(t.Session, t.Password), t.Timeout)
 		}
-		m.clients.Opened(t, t.Session, m.Sessions.Resume(t.Session, m.CurrentPassword(t.Session, t.Password), t.Timeout))
+		m.clients.Opened(t, t.Session, resumed)
 		return
 	}
 	m.Zxid++

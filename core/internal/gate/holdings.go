@@ -55,11 +55,13 @@ func (g *Gate) CheckSessions(session int64, given []sdk.Identity) error {
 
 // checkSessions is CheckSessions for complete identities. The caller holds the state.
 func (g *Gate) checkSessions(state *fsm.State, session int64, who []sdk.Identity) error {
-	user := accounts.AccountOf(accounts.CredentialOf(who))
+	credential := accounts.CredentialOf(who)
+	user := accounts.AccountOf(credential)
 	if g.cfg.MaxUserSessions == 0 || state.Holdings.Of(user).Sessions < int64(g.cfg.MaxUserSessions) || sdk.IsSuper(who) {
 		return nil
 	}
-	if last, _ := state.Holdings.LoginOf(session); accounts.AccountOf(last.Credential) == user {
+	last, _ := state.Holdings.LoginOf(session)
+	if accounts.AccountOf(last.Credential) == user || !accounts.TakesOver(credential, last.Credential) {
 		return nil
 	}
 	return fmt.Errorf("%w: %s has %d sessions, which is the limit session.max_per_user", sdk.CodeQuotaExceeded, user, g.cfg.MaxUserSessions)

@@ -128,6 +128,9 @@ func (c *Caller) checkRequest(ctx context.Context, request any) error {
 			return err
 		}
 	}
+	if isOperatorTask(request) {
+		return c.checkOperator(ctx)
+	}
 	return c.checkShown(ctx, askedBy(request, nil), c.Denial())
 }
 

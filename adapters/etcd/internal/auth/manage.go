@@ -60,8 +60,8 @@ func (s *Service) do(ctx context.Context, request access.Request) (_ access.Repl
 		return access.Reply{}, err
 	}
 	defer func() { g.leave(c, err) }()
-	if c.actsAlone() && request.Do != access.KeysState { // it could add a user who has all keys
-		if err := c.checkShown(ctx, rootNode, c.Denial()); err != nil {
+	if request.Do != access.KeysState {
+		if err := c.checkOperator(ctx); err != nil {
 			return access.Reply{}, err
 		}
 	}

@@ -51,9 +51,6 @@ func (c *Caller) CheckSpan(ctx context.Context, span sdk.KeySpan) error {
 	return c.checkShown(ctx, []sdk.KeyRead{{Span: span, CountOnly: true}}, c.Denial())
 }
 
-// rootNode is the read that the tasks of an operator need.
-var rootNode = []sdk.KeyRead{{}}
-
 // askedBy appends the keys that a request may show, unless only its reply can tell. As in etcd, both branches of a
 // transaction count.
 func askedBy(request any, reads []sdk.KeyRead) []sdk.KeyRead {
@@ -85,8 +82,6 @@ func askedBy(request any, reads []sdk.KeyRead) []sdk.KeyRead {
 		reads = append(reads, sdk.KeyRead{Span: sdk.KeyPrefix("")})
 	case *pb.HashKVRequest:
 		reads = append(reads, sdk.KeyRead{Span: sdk.KeyPrefix(""), Revision: max(q.GetRevision(), 0)})
-	case *pb.CompactionRequest, *pb.DefragmentRequest, *pb.MoveLeaderRequest, *pb.WatchResponse: // the last one brings a copy
-		reads = append(reads, rootNode...)
 	}
 	return reads
 }

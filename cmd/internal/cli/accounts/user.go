@@ -87,7 +87,7 @@ func linkCommand(env *cli.Env, verb, short string, field func(*access.Request) *
 		Use: verb + " NAME IDENTITY", Short: short, Args: names(2, 2), ValidArgsFunction: complete(env, access.ListAccounts, ""),
 		Long: short + ".\n\n" +
 			"The link of an address trusts every program that can connect from there: all users and containers of that host, and all\n" +
-			"clients behind a proxy or NAT with that address. The smallest linked network decides, and any other login replaces it.",
+			"clients behind a proxy or NAT with that address. The smallest linked network decides, and the login of any other user replaces it.",
 		Example: "  grove user " + verb + " alice x509:CN=alice,O=shop\n  grove user " + verb + " alice sasl:alice@EXAMPLE.COM\n" +
 			"  grove user " + verb + " billing ip:10.1.2.0/24",
 		PreRunE: func(_ *cobra.Command, args []string) error {

@@ -100,7 +100,7 @@ func (l *login) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	values := s.survey(ctx, l.env)
+	values := s.survey(ctx, l.env, user != "" && l.staysLocal(s))
 	session, err := l.open(ctx, s, user, password)
 	if err != nil {
 		return err

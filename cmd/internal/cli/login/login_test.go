@@ -43,6 +43,10 @@ func TestPasswordLeavesTheMachineOnlyWithTLS(t *testing.T) {
 	if err := (&login{noTLS: true}).checkPrivacy(remote); err != nil {
 		t.Error(err)
 	}
+	local := &server{address: "localhost:2181"}
+	if !new(login).staysLocal(local) || (&login{noTLS: true}).staysLocal(local) {
+		t.Error("only --no-tls lets the profile of a local server have members on other machines")
+	}
 	remote.tls = new(tls.Config)
 	if err := new(login).checkPrivacy(remote); err != nil {
 		t.Error(err)

@@ -156,6 +156,12 @@ func (l *login) wantsTLS() bool {
 	return !l.noTLS && (asked || l.former.Values["tls"] == "true")
 }
 
+// staysLocal reports whether the profile must not send a token to another machine. checkPrivacy has passed.
+func (l *login) staysLocal(s *server) bool {
+	host, _, _ := net.SplitHostPort(s.address)
+	return s.tls == nil && !l.noTLS && cli.IsLoopback(host)
+}
+
 // checkPrivacy returns an error if others could read the password on its way, and the user has not accepted that.
 func (l *login) checkPrivacy(s *server) error {
 	host, _, _ := net.SplitHostPort(s.address)

@@ -28,10 +28,14 @@ type member struct {
 }
 
 // survey asks all members for their ports, and returns the keys of a profile that lead there. It warns of what it leaves
-// out.
-func (s *server) survey(ctx context.Context, env *cli.Env) map[string]string {
+// out. With onlyLoopback it leaves out the members on other machines.
+func (s *server) survey(ctx context.Context, env *cli.Env, onlyLoopback bool) map[string]string {
 	lists := make(map[string][]string)
 	for _, m := range s.members(ctx) {
+		if host, _, _ := net.SplitHostPort(m.address); onlyLoopback && host != "" && !cli.IsLoopback(host) {
+			fmt.Fprintf(env.Out.Stderr, "warning: the profile lacks the member %s, because your token would go there without TLS: --no-tls accepts that\n", m.id)
+			continue
+		}
 		if m.address != "" {
 			lists["server"] = append(lists["server"], m.address)
 		}
