@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -68,6 +69,9 @@ func compareCan(t *testing.T, random *rand.Rand, loginRequired bool) {
 			code := users[name].ask(op).Code
 			if code == sdk.CodeBadArguments || path == "/" && op.Kind.Info().OnParent { // no client can do that
 				continue
+			}
+			if random.IntN(2) == 0 && !strings.Contains(name, ":") {
+				name = "sasl:" + name // as in an ACL
 			}
 			said := mustAccess(t, n, access.Request{Do: access.Can, Name: name, Operation: operation, Path: path}).Decision
 			answers[said.Allowed]++

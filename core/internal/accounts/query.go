@@ -151,11 +151,17 @@ func (q *query) listTokens() (err *access.Error) {
 // can answers whether a user may do something. Users ask about themselves, and owners about the nodes of their space.
 func (q *query) can(server Server) *access.Error {
 	who := q.who
+	if user, bySASL := strings.CutPrefix(q.Name, sdk.SchemeSASL+":"); bySASL && (q.accounts[user] != nil || q.tokensOf[user] != nil || strings.Contains(user, ":")) {
+		q.Request = &access.Request{Name: user, Operation: q.Operation, Path: q.Path} // as an ACL names an account or a provider's user
+	}
 	if q.Name != "" && !slices.Contains(q.caller.Accounts, q.Name) {
 		if s := q.SpaceOf(q.Path); !q.caller.Admin && (s == nil || !slices.Contains(q.caller.Owns, s.Name)) {
 			return refused("asking about another user needs the role admin, or the owner role of the path's space")
 		}
-		if who = q.identitiesOf(q.Name); who == nil {
+		who = q.identitiesOf(q.Name)
+		if who == nil && strings.Contains(q.Name, ":") {
+			return failed(sdk.CodeNoNode, "%.300q is no identity, and no provider's user with a token, whose claims would tell its roles", q.Name)
+		} else if who == nil {
 			return failed(sdk.CodeNoNode, "there is no account %.300q: for another user, write its identity, such as sasl:NAME", q.Name)
 		}
 		if a := q.accounts[q.Name]; a != nil { // it may have no credential yet
@@ -179,10 +185,23 @@ func (q *query) can(server Server) *access.Error {
 			if why := server.WhyRefused(who, &sdk.Op{Kind: opThatNeeds[perm], Path: q.Path}); why != "" && q.reply.Decision.Allowed {
 				q.reply.Decision = &access.Decision{Because: why}
 			}
+			if !q.reply.Decision.Allowed && CredentialOf(who) == "" && q.isOpenKey(q.Path) {
+				q.reply.Decision.Because += "; but a client that gets into etcd's port without an account has the keys outside spaces"
+			}
 			return nil
 		}
 	}
 	return invalid("%.40q is no operation: use read, write, create, delete or admin with a path, or one of %s", q.Operation, rightNames)
+}
+
+// isOpenKey reports whether a path lies among keys that no space protects.
+func (q *query) isOpenKey(path string) bool {
+	for root := range tree.CountedRoots(q.nodes) {
+		if sdk.Below(path, root) {
+			return q.SpaceOf(path) == nil
+		}
+	}
+	return false
 }
 
 // identitiesOf returns the identities of an account, of a provider's user with a token, or of SCHEME:ID. It returns nil for
