@@ -1,8 +1,9 @@
 // A plain, an ordered and a durable subscriber of nats.js, for cmd/internal/checks/subscribers: subscribe.mjs SERVERS
 import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
-import { connect } from "@nats-io/transport-node";
+import { connect, nanos } from "@nats-io/transport-node";
 
 const events = "grove.created.events.*";
+const shortPulls = { expires: 2000, idle_heartbeat: 1000 }; // as the manual recommends
 
 // run connects, lets begin return the messages of a subscriber, and prints them.
 async function run(name, begin) {
@@ -28,13 +29,13 @@ await Promise.all([
     return subscription;
   }),
   run("ordered", async (connection) => {
-    const consumer = await jetstream(connection).consumers.get("GROVE", { filter_subjects: events });
-    return consumer.consume();
+    const consumer = await jetstream(connection, { timeout: 3000 }).consumers.get("GROVE", { filter_subjects: events });
+    return consumer.consume({ ...shortPulls });
   }),
   run("durable", async (connection) => {
     const manager = await jetstreamManager(connection);
-    await manager.consumers.add("GROVE", { durable_name: "js-durable", ack_policy: AckPolicy.Explicit, filter_subject: events });
+    await manager.consumers.add("GROVE", { durable_name: "js-durable", ack_policy: AckPolicy.Explicit, filter_subject: events, ack_wait: nanos(10_000) });
     const consumer = await jetstream(connection).consumers.get("GROVE", "js-durable");
-    return consumer.consume();
+    return consumer.consume({ ...shortPulls });
   }),
 ]);

@@ -5,6 +5,7 @@ import sys
 from typing import Any
 
 import nats  # type: ignore[import-not-found,import-untyped,unused-ignore]
+from nats.js import api  # type: ignore[import-not-found,import-untyped,unused-ignore]
 
 EVENTS = "grove.created.events.*"
 
@@ -33,7 +34,7 @@ async def plain() -> None:
 
 async def ordered() -> None:
     connection = await connect("ordered")
-    subscription = await connection.jetstream().subscribe(EVENTS, ordered_consumer=True)
+    subscription = await connection.jetstream().subscribe(EVENTS, ordered_consumer=True, idle_heartbeat=1)
     say("ordered", "ready")
     async for message in subscription.messages:
         say("ordered", message.subject)
@@ -41,12 +42,15 @@ async def ordered() -> None:
 
 async def durable() -> None:
     connection = await connect("durable")
-    subscription = await connection.jetstream().pull_subscribe(EVENTS, "py-durable")
+    subscription = await connection.jetstream().pull_subscribe(EVENTS, "py-durable", config=api.ConsumerConfig(ack_wait=10))
     say("durable", "ready")
     while True:
         try:
-            messages = await subscription.fetch(10)
+            messages = await subscription.fetch(10, timeout=2)
         except TimeoutError:
+            continue
+        except nats.js.errors.ServiceUnavailableError:  # the consumer has no leader
+            await asyncio.sleep(0.25)
             continue
         for message in messages:
             say("durable", message.subject)

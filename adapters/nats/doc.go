@@ -30,7 +30,7 @@
 // Package spaces keeps the spaces of teams out of all these. Package views gives a client with an account its own changes.
 // Package hold lets the JetStream requests of clients wait for the stream, and passes them on through package wire.
 // Package store checks and repairs the files of the embedded server, and changes their key.
-// Package failover gets consumers going again when a member has stopped or failed.
+// Package failover hands the consumers of a stopping member over, and deletes the ordered ones of a member that is gone.
 // Package jsapi holds the timeouts and error checks that all users of JetStream share.
 //
 // # Goroutines

@@ -53,6 +53,16 @@ func (c *cell) knownServers(i int) int {
 	return len(conn.Servers())
 }
 
+// runOf returns the id that a member's server has got at its start, or "" while it does not answer. It does not wake it.
+func (c *cell) runOf(i int) string {
+	conn, err := nats.Connect(c.url(i), nats.Name(embedded.ObserverName), nats.Timeout(time.Minute))
+	if err != nil {
+		return ""
+	}
+	defer conn.Close()
+	return conn.ConnectedServerId()
+}
+
 // listen connects a plain subscriber that never reconnects, and returns a function that gives its next n subjects.
 func listen(t *testing.T, url string) func(n int) []string {
 	t.Helper()
@@ -146,10 +156,14 @@ func TestServersWakeWithoutAKilledMember(t *testing.T) {
 		c.rest(i)
 	}
 	until(t, "the routes are open", func() bool { return c.knownServers(0) == 3 && c.knownServers(1) == 3 })
+	before := []string{"", c.runOf(0), c.runOf(1)}
 	if err := c.relays[2].Close(); err != nil {
 		t.Fatal(err)
 	}
 	c.stop(2)
+	until(t, "the others have restarted, and so forgotten it", func() bool {
+		return !slices.Contains(before, c.runOf(0)) && !slices.Contains(before, c.runOf(1)) && c.knownServers(0) == 2 && c.knownServers(1) == 2
+	})
 	heard := listen(t, c.url(0))
 	c.write("a", 3)
 	same(t, "the first client", heard(3), written("a", 0, 3))

@@ -16,9 +16,16 @@ import (
 	"os/signal"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+)
+
+// These times keep the pause short when a member fails, which can lose a pull request, a change or its acknowledgement.
+const (
+	pullTime = 2 * time.Second
+	ackWait  = 5 * time.Second // after which NATS delivers a change again; work must take less
 )
 
 func main() {
@@ -36,6 +43,7 @@ func main() {
 	err := run(ctx, *url, *stream, *count, jetstream.ConsumerConfig{
 		Durable: *name, FilterSubjects: withGaps(subject),
 		AckPolicy: jetstream.AckExplicitPolicy, MaxAckPending: 1, // one change at a time keeps them in order
+		AckWait: ackWait,
 	})
 	if err != nil && ctx.Err() == nil {
 		fmt.Fprintln(os.Stderr, "nats-worker:", err)
@@ -76,7 +84,8 @@ func run(ctx context.Context, url, stream string, count int, config jetstream.Co
 	if err != nil {
 		return fmt.Errorf("stream %s: %w", stream, err)
 	}
-	messages, err := consumer.Messages(jetstream.PullMaxMessages(1))
+	messages, err := consumer.Messages(jetstream.PullMaxMessages(1), jetstream.PullExpiry(pullTime), jetstream.PullHeartbeat(pullTime/2),
+		jetstream.WithMessagesErrOnMissingHeartbeat(false))
 	if err != nil {
 		return fmt.Errorf("stream %s: %w", stream, err)
 	}
@@ -89,11 +98,26 @@ func run(ctx context.Context, url, stream string, count int, config jetstream.Co
 		if work(msg) {
 			done++
 		}
-		if err := msg.DoubleAck(ctx); err != nil {
+		if err := acknowledge(ctx, msg); err != nil {
 			return fmt.Errorf("%s: %w", msg.Subject(), err)
 		}
 	}
 	return nil
+}
+
+// acknowledge repeats an acknowledgement until NATS confirms it, because a consumer hears none while it elects a leader.
+func acknowledge(ctx context.Context, msg jetstream.Msg) error {
+	for {
+		attempt, cancel := context.WithTimeout(ctx, pullTime)
+		err := msg.DoubleAck(attempt)
+		if errors.Is(err, nats.ErrNoResponders) {
+			<-attempt.Done()
+		}
+		cancel()
+		if ctx.Err() != nil || !errors.Is(err, nats.ErrNoResponders) && !errors.Is(err, context.DeadlineExceeded) {
+			return err
+		}
+	}
 }
 
 // work handles a change. It returns false for a message that is not a change: other programs may publish to the same stream.

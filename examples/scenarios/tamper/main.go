@@ -12,6 +12,7 @@ import (
 	"os"
 	"path"
 	"slices"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -70,7 +71,7 @@ func read(ctx context.Context, subject string) (ledger []entry) {
 	crew.Check(err)
 	consumer, err := stream.OrderedConsumer(ctx, "GROVE", jetstream.OrderedConsumerConfig{FilterSubjects: []string{subject}})
 	crew.Check(err)
-	messages, err := consumer.Messages()
+	messages, err := consumer.Messages(jetstream.PullExpiry(2*time.Second), jetstream.PullHeartbeat(time.Second))
 	crew.Check(err)
 	defer messages.Stop()
 	for len(ledger) < changes {

@@ -19,7 +19,7 @@
 //   - From then on the [Cluster] gives each stream a replica on every member (replicas.go), and removes the servers of
 //     former members (peers.go). The last server that is left needs a second one to run (companion.go).
 //   - It replaces its own copies if they are broken (repair.go), and hands over before it stops or is removed (leave.go).
-//     Package failover gets the consumers going again.
+//     Package failover hands the consumers over.
 //
 // A move never changes the settings of a consumer, so a program can declare its own at every start. If a member is absent
 // while streams merge, NATS can later move its consumers back only under the deliver policies all, by_start_sequence and

@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/relay"
 )
 
@@ -140,8 +138,8 @@ func (f *founding) awaitTurn(ctx context.Context) error {
 			return restart{errAbsent}
 		}
 	}
-	if err := f.forgetAbsent(connected); err != nil {
-		return waiting{err}
+	if f.cluster.countsAbsent() {
+		return restart{errAbsent}
 	}
 	// The first election must find all servers running, or the next one comes only after 4 to 9 seconds.
 	if f.decided.IsZero() {
@@ -153,26 +151,6 @@ func (f *founding) awaitTurn(ctx context.Context) error {
 		return waiting{errors.New("the other members are not ready")}
 	}
 	return nil
-}
-
-// forgetAbsent makes nats-server stop counting the servers that were killed while it rested. It would want their votes.
-func (f *founding) forgetAbsent(connected []string) error {
-	counted := f.cluster.server.ActivePeers()
-	absent := slices.DeleteFunc(slices.Clone(f.cluster.others), func(id string) bool {
-		return slices.Contains(connected, id) || !slices.Contains(counted, peerID(id))
-	})
-	if len(absent) == 0 {
-		return nil
-	}
-	conn, err := f.cluster.server.ConnectAsSystem()
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	for _, id := range absent {
-		err = errors.Join(err, embedded.MarkAbsent(conn, id))
-	}
-	return errors.Join(fmt.Errorf("NATS still counts %s", strings.Join(absent, ", ")), err, conn.Flush())
 }
 
 // look gathers the outlook, and tells the lobby whether the stream may exist. It asks the tree only if members are missing.

@@ -53,8 +53,21 @@ func (m *Member) Rest(ctx context.Context, c *Cluster, client <-chan struct{}) e
 			if _, others, err := m.members(ctx); err == nil && !slices.Equal(others, routed) {
 				return restart{errNewMembers}
 			}
+			if c != nil && c.countsAbsent() { // now, because a later restart would disconnect the first clients
+				return restart{errAbsent}
+			}
 		}
 	}
+}
+
+// countsAbsent reports whether nats-server still counts a server that was killed while it rested. It would want its vote,
+// and forgets it only after minutes, or at a restart.
+func (c *Cluster) countsAbsent() bool {
+	counted := c.server.ActivePeers()
+	connected := c.connected(c.others)
+	return slices.ContainsFunc(c.others, func(id string) bool {
+		return !slices.Contains(connected, id) && slices.Contains(counted, peerID(id))
+	})
 }
 
 // awaitUse returns when the tree says that a member is or was awake, or when ctx ends. While the tree gives no session, it

@@ -40,7 +40,7 @@ func (l *serverLog) write(level slog.Level, format string, v []any) {
 	if len(v) > 0 {
 		text = fmt.Sprintf(format, v...)
 	}
-	if level >= slog.LevelWarn && strings.Contains(text, writeError) {
+	if level >= slog.LevelWarn && isWriteError(text) {
 		l.writeFailed.Store(true)
 	}
 	if level >= slog.LevelWarn && l.shortened != nil {
@@ -73,7 +73,7 @@ func harmless(text string) bool {
 	for _, part := range []string{
 		UnreachableAddress, "Waiting for routing to be established", "Metalayer blocking snapshot", "Health check OK",
 		"has not established contact with a meta leader", "store is closed", // at each start and stop; the adapter reports what lasts
-		"resetting first sequence", `Unknown account "` + RoomPrefix, // only one member has the NATS account of a login
+		"resetting first sequence",
 	} {
 		if strings.Contains(text, part) {
 			return true

@@ -82,8 +82,8 @@ func (s *Server) TakeRoom(jetStream bool) (*Room, error) {
 		}
 	}
 	all.count++
-	// The name of the server keeps the rooms of the members apart. Another member may have announced the room since a restart.
-	account, _ := s.LookupOrRegisterAccount(fmt.Sprintf("%s%x-%d", RoomPrefix, s.Name(), all.count))
+	// The id is new at each start. So no route has registered the name, as it does with the rooms of other members.
+	account, _ := s.LookupOrRegisterAccount(fmt.Sprintf("%s%s-%d", RoomPrefix, s.ID(), all.count))
 	subjects := all.plain
 	if jetStream {
 		subjects = all.withJetStream

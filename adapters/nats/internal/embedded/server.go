@@ -112,7 +112,6 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 			return nil, err
 		}
 	}
-	options.Cluster.Permissions = routePermissions()
 	lock := io.Closer(io.NopCloser(nil)) // without JetStream the server stores nothing
 	if c.JetStream {
 		if lock, err = lockDir(c.StoreDir); err != nil {
@@ -125,6 +124,7 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	}
 	// NewServer ignores the users if it finds an authenticator, and would then refuse a client that omits CONNECT.
 	options.CustomClientAuthentication = authenticator{s}
+	ns.SetAccountResolver(noResolver{})
 	fatal := make(chan string, 1)
 	s.log = &serverLog{log: log.With("part", "server"), fatal: fatal, guard: c.Guard, shortened: c.Shortened}
 	ns.SetLoggerV2(s.log, false, false, false)

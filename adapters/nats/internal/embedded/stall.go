@@ -82,6 +82,11 @@ func IsStoreFailure(err error) bool {
 // writeError is part of what nats-server logs when a store fails, and of what its health check says from then on.
 const writeError = "write error"
 
+// isWriteError reports whether a line of the log is about such a failure, and not about one that the store ignores.
+func isWriteError(line string) bool {
+	return strings.Contains(line, writeError) && !strings.Contains(line, "non-"+writeError)
+}
+
 // StoreError returns why this server cannot store messages, even if the other servers of its NATS cluster can. It returns
 // nil for a server that only waits for the others.
 func (s *Server) StoreError() error {

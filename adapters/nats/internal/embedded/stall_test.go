@@ -92,3 +92,9 @@ func TestStoreErrorNamesAFailedWrite(t *testing.T) {
 		t.Errorf("StoreError returns %q; the server has logged a write error: %v", err, s.log.writeFailed.Load())
 	}
 }
+
+func TestIgnoredErrorIsNoWriteError(t *testing.T) {
+	if isWriteError("Filestore [GROVE] Ignoring non-write error: no message found") || !isWriteError("Filestore [GROVE] Critical write error: no space") {
+		t.Error("the lines are confused")
+	}
+}

@@ -15,7 +15,6 @@ import (
 
 // The steps of a handover end early when they are done. Together they must fit into the 10 seconds in which a plugin stops.
 const (
-	noticeTimeout    = time.Second
 	moveTimeout      = 3 * time.Second
 	successorTimeout = 2500 * time.Millisecond // nats-server tries another successor after 1 to 2 seconds
 	removalTimeout   = 5 * time.Second
@@ -39,7 +38,6 @@ func handOver(s *embedded.Server, log *slog.Logger, forMoves, forSuccessors time
 	for _, stream := range localStreams(s.Server) { // first, because nothing is published until it has its next leader
 		_ = s.JetStreamStepdownStream(server.DEFAULT_GLOBAL_ACCOUNT, stream) // the lame duck tries again
 	}
-	giveNotice(s.Server, conn)
 	moved := moveConsumers(s.Server, conn, forMoves)
 	// A lame duck gives up all its leads, takes no new ones, and gets no new consumers. It would close its clients much later.
 	go s.LameDuckShutdown() // ends when the server stops
@@ -101,18 +99,6 @@ func localStreams(s *server.Server) (names []string) {
 		}
 	}
 	return names
-}
-
-// giveNotice waits until the other members keep the acknowledgements that the change of leaders would lose.
-func giveNotice(s *server.Server, conn *nats.Conn) {
-	answers, err := conn.SubscribeSync(conn.NewInbox())
-	if err == nil {
-		err = conn.PublishRequest(leavingSubject+s.ID(), answers.Subject, nil)
-	}
-	for left, end := s.NumRemotes(), time.Now().Add(noticeTimeout); left > 0 && err == nil; left-- {
-		_, err = answers.NextMsg(time.Until(end))
-	}
-	<-time.After(alertInterval) // the earlier ones reach the followers
 }
 
 // moveConsumers moves the consumers that only this server has to other servers, with their places. That takes a

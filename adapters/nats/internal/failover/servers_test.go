@@ -201,17 +201,11 @@ func expect(t *testing.T, sub *nats.Subscription, fits func(*nats.Msg) bool) *na
 	}
 }
 
-func anything(*nats.Msg) bool { return true }
-
 func data(text string) func(*nats.Msg) bool {
 	return func(msg *nats.Msg) bool { return string(msg.Data) == text }
 }
 
-func status(code, pending string) func(*nats.Msg) bool {
-	return func(msg *nats.Msg) bool {
-		return msg.Header.Get("Status") == code && msg.Header.Get(server.JSPullRequestPendingMsgs) == pending
-	}
-}
+const pullPrefix = "$JS.API.CONSUMER.MSG.NEXT."
 
 // ask sends a pull request that does not expire during the test.
 func ask(t *testing.T, conn *nats.Conn, consumer string, inbox *nats.Subscription, batch int) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -38,6 +39,9 @@ var durables = map[string]jetstream.ConsumerConfig{
 	"durable-one-by-one":  {MaxAckPending: 1},
 }
 
+// shortPulls has the settings that the manual recommends for short pauses.
+var shortPulls = []jetstream.PullConsumeOpt{jetstream.PullExpiry(2 * time.Second), jetstream.PullHeartbeat(time.Second)}
+
 // subscribe is the program for nats.go.
 func subscribe(servers string) {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
@@ -66,13 +70,13 @@ func subscribe(servers string) {
 	go start("ordered", func(_ *nats.Conn, js jetstream.JetStream, got func(string)) error {
 		consumer, err := js.OrderedConsumer(ctx, "GROVE", jetstream.OrderedConsumerConfig{FilterSubjects: []string{events}})
 		if err == nil {
-			_, err = consumer.Consume(func(msg jetstream.Msg) { got(msg.Subject()) })
+			_, err = consumer.Consume(func(msg jetstream.Msg) { got(msg.Subject()) }, shortPulls...)
 		}
 		return err
 	})
 	for name, config := range durables {
-		config.Durable, config.FilterSubject = "go-"+name, events
-		var options []jetstream.PullConsumeOpt
+		config.Durable, config.FilterSubject, config.AckWait = "go-"+name, events, 10*time.Second
+		options := slices.Clone(shortPulls)
 		if config.MaxAckPending == 1 {
 			options = append(options, jetstream.PullMaxMessages(1))
 		}

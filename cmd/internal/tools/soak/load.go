@@ -156,7 +156,7 @@ func (l *load) consumeOrdered(ctx context.Context, share int, next uint64) uint6
 	if err != nil {
 		return next
 	}
-	messages, err := consumer.Messages()
+	messages, err := consumer.Messages(jetstream.PullExpiry(2*time.Second), jetstream.PullHeartbeat(time.Second))
 	if err != nil {
 		return next
 	}

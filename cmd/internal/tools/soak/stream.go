@@ -52,7 +52,7 @@ func (c *streamCheck) attempt(ctx context.Context) (difference string, err error
 	if err != nil {
 		return "", fmt.Errorf("consumer: %w", err)
 	}
-	messages, err := consumer.Messages()
+	messages, err := consumer.Messages(jetstream.PullExpiry(2*time.Second), jetstream.PullHeartbeat(time.Second))
 	if err != nil {
 		return "", fmt.Errorf("consumer: %w", err)
 	}

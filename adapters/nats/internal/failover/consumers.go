@@ -2,17 +2,9 @@ package failover
 
 import (
 	"fmt"
-	"io"
 	"strings"
 
 	"github.com/nats-io/nats-server/v2/server"
-)
-
-// Subjects on which the members talk to each other. Clients may not use them. The last token is the sender's id.
-const (
-	leavingSubject = "_GROVE_INBOX.failover.leaving."
-	orderedSubject = "_GROVE_INBOX.failover.ordered."
-	pullsSubject   = "_GROVE_INBOX.failover.pulls."
 )
 
 // consumerName identifies a consumer.
@@ -20,8 +12,7 @@ type consumerName struct{ stream, name string }
 
 // nameAfter returns the consumer that the two tokens after prefix name.
 func nameAfter(prefix, subject string) consumerName {
-	stream, rest, _ := strings.Cut(strings.TrimPrefix(subject, prefix), ".")
-	name, _, _ := strings.Cut(rest, ".")
+	stream, name, _ := strings.Cut(strings.TrimPrefix(subject, prefix), ".")
 	return consumerName{stream, name}
 }
 
@@ -57,18 +48,10 @@ func hasOnlyCopy(s *server.Server, c consumerName, info *server.ConsumerInfo) bo
 	return info.Cluster != nil && len(info.Cluster.Replicas) == 0 && leads(s, c)
 }
 
-// answerer answers clients in the place of JetStream. It writes the protocol itself, because nats.go cannot send a status.
-type answerer struct{ pipe io.Writer }
-
-// mayAnswer reports whether a reply subject is one of a client. An answer must not become a request to the server.
-func mayAnswer(reply string) bool {
-	const longest = 256 // bounds the memory for the requests that are remembered
-	return reply != "" && reply[0] != '$' && len(reply) <= longest
+// needsNoPlace reports whether a consumer is on one server and keeps nothing that its client does not know.
+func needsNoPlace(c *server.ConsumerConfig) bool {
+	return c.Durable == "" && c.AckPolicy == server.AckNone && c.Replicas <= 1
 }
 
-// status tells a client that its pull request has ended, and for how many messages and bytes it still asked.
-func (a answerer) status(reply, status string, messages, bytes int) {
-	header := fmt.Sprintf("NATS/1.0 %s\r\n%s: %d\r\n%s: %d\r\n\r\n",
-		status, server.JSPullRequestPendingMsgs, messages, server.JSPullRequestPendingBytes, bytes)
-	_, _ = fmt.Fprintf(a.pipe, "HPUB %s %d %[2]d\r\n%s\r\n", reply, len(header), header) // fails only when the server stops
-}
+// isOrdered reports whether a consumer has the settings that the libraries give an ordered one.
+func isOrdered(c *server.ConsumerConfig) bool { return needsNoPlace(c) && c.MemoryStorage }

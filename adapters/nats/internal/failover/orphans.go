@@ -1,0 +1,127 @@
+package failover
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+)
+
+// An ordered consumer lives in the memory of one server. When that server is gone, nobody answers for the consumer, and
+// nats.js waits until the server returns. A client that learns that its consumer does not exist makes a new one.
+
+const (
+	// reportSubject starts the subject on which a server lists the consumers that only it has. Its id follows. Clients may
+	// not use it.
+	reportSubject = "_GROVE_INBOX.failover.ordered."
+
+	orphanTimeout = 5 * time.Minute // for which a consumer waits until the NATS cluster has a leader
+	deleteRetry   = time.Second
+)
+
+// orphan is a consumer to delete.
+type orphan struct{ due, until time.Time }
+
+// orphans deletes the consumers that have gone with their server, if their clients know their places.
+type orphans struct {
+	server *server.Server
+	conn   *nats.Conn
+	inbox  string // starts the subjects of the answers; the stream and the name follow
+
+	reported []byte                                    // what this server has last told the others
+	hosted   map[string][]server.CreateConsumerRequest // by the id of another server
+	waiting  map[consumerName]*orphan
+}
+
+// report tells the others which consumers would go with this server, if that has changed or must be said again. It sends
+// their settings, with which a member of release 0.4.0 creates them again.
+func (o *orphans) report(local map[consumerName]*server.ConsumerInfo, again bool) {
+	own := []server.CreateConsumerRequest{}
+	for c, info := range local {
+		if !hasOnlyCopy(o.server, c, info) {
+			continue
+		}
+		config := *info.Config
+		config.Name = c.name
+		if config.DeliverPolicy == server.DeliverNew { // new since its creation
+			config.DeliverPolicy, config.OptStartTime = server.DeliverByStartTime, &info.Created
+		}
+		own = append(own, server.CreateConsumerRequest{Stream: c.stream, Config: config})
+	}
+	slices.SortFunc(own, func(a, b server.CreateConsumerRequest) int { return cmp.Compare(a.Config.Name, b.Config.Name) })
+	text, err := json.Marshal(own)
+	if err != nil || bytes.Equal(text, o.reported) && !again {
+		return
+	}
+	if o.conn.Publish(reportSubject+o.server.ID(), text) == nil {
+		o.reported = text
+	}
+}
+
+// noteReport keeps the report of another server. A consumer in it is no orphan, also if its server was gone for a moment.
+func (o *orphans) noteReport(peer string, text []byte) {
+	var hosted []server.CreateConsumerRequest
+	if json.Unmarshal(text, &hosted) != nil {
+		return
+	}
+	o.hosted[peer] = hosted
+	for _, request := range hosted {
+		o.forget(consumerName{request.Stream, request.Config.Name})
+	}
+}
+
+// lose makes orphans of the consumers of a server that is gone, unless they have moved. It returns the names of those that
+// must stay, because only that server knows their place.
+func (o *orphans) lose(peer string, local map[consumerName]*server.ConsumerInfo, now time.Time) (stranded []string) {
+	lost := o.hosted[peer]
+	delete(o.hosted, peer)
+	moved := map[consumerName]bool{}
+	for _, hosted := range o.hosted {
+		for _, request := range hosted {
+			moved[consumerName{request.Stream, request.Config.Name}] = true
+		}
+	}
+	for _, request := range lost {
+		switch c := (consumerName{request.Stream, request.Config.Name}); {
+		case moved[c] || local[c] != nil:
+		case needsNoPlace(&request.Config):
+			o.waiting[c] = &orphan{due: now, until: now.Add(orphanTimeout)}
+		default:
+			stranded = append(stranded, c.name)
+		}
+	}
+	return stranded
+}
+
+// forget leaves a consumer alone, because it is deleted or exists again.
+func (o *orphans) forget(c consumerName) { delete(o.waiting, c) }
+
+// remove deletes the orphans, if this server leads the NATS cluster. A new leader can lose the request, and nobody confirms
+// it, so remove repeats it until the answer says that the consumer does not exist.
+func (o *orphans) remove(local map[consumerName]*server.ConsumerInfo, now time.Time) {
+	leader := o.server.JetStreamIsLeader()
+	for c, lost := range o.waiting {
+		switch {
+		case now.After(lost.until), local[c] != nil:
+			o.forget(c)
+		case leader && !now.Before(lost.due):
+			lost.due = now.Add(deleteRetry)
+			_ = o.conn.PublishRequest(c.subject(server.JSApiConsumerDeleteT), o.inbox+c.subject("%s.%s"), nil) // fails only when the server stops
+		}
+	}
+}
+
+// noteAnswer takes the answer to a request of remove.
+func (o *orphans) noteAnswer(msg *nats.Msg) {
+	var answer server.JSApiConsumerDeleteResponse
+	if json.Unmarshal(msg.Data, &answer) != nil {
+		return
+	}
+	if answer.Success || answer.Error != nil && server.IsNatsErr(answer.Error, server.JSConsumerNotFoundErr, server.JSStreamNotFoundErr) {
+		o.forget(nameAfter(o.inbox, msg.Subject))
+	}
+}
