@@ -35,8 +35,8 @@ func dayLease(user string) sdk.Op {
 	return sdk.Op{Kind: sdk.OpGrantLease, TTL: 86_400_000, ACL: []sdk.ACL{{Perms: sdk.PermWrite, Identity: sdk.Identity{Scheme: "sasl", ID: user}}}}
 }
 
-// The client keeps returning, to one member after the other, or stays connected. Neither keeps the lock, although its address
-// logs in to another account.
+// The client keeps returning, to one member after the other, or stays connected. Neither keeps the lock, although its
+// address logs in to another account.
 func TestClientThatCannotLogInLosesItsLock(t *testing.T) {
 	for _, stays := range []bool{false, true} {
 		t.Run(fmt.Sprint("stays=", stays), func(t *testing.T) {

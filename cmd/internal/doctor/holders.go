@@ -6,12 +6,12 @@ import (
 	"github.com/grove-coordination/grove/core"
 )
 
-// checkHolders names the users that are near their limits, and who has filled a store that is nearly full.
+// checkHolders names the users that are near their limits, and the space that fills a store that is nearly full.
 func checkHolders(found *Findings, h core.Holders) {
 	if isNear(h.Sessions.Amount, h.Sessions.Limit) {
 		found.warn("users", "see them in the console, or raise session.max_per_user", "%s has %d sessions, and a user may have %d", userOf(h.Sessions), h.Sessions.Amount, h.Sessions.Limit)
 	}
-	const revoke = "have it revoke them, or end them all with 'grove user remove'"
+	const revoke = "ask the user to revoke them, or end them all with 'grove user remove'"
 	full := isNear(h.Data, h.Space.Limit)
 	switch leases := h.LeaseBytes; {
 	case isNear(h.Leases.Amount, h.Leases.Limit):

@@ -9,7 +9,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// isOperatorTask reports whether a request changes the store for all its clients. A WatchResponse brings the copy of an etcd.
+// isOperatorTask reports whether a request changes the store for all its clients.
+// A WatchResponse brings the copy of an etcd.
 func isOperatorTask(request any) bool {
 	switch request.(type) {
 	case *pb.CompactionRequest, *pb.DefragmentRequest, *pb.MoveLeaderRequest, *pb.WatchResponse:

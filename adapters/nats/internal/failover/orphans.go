@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// An ordered consumer lives in the memory of one server. When that server is gone, nobody answers for the consumer, and
+// An ordered consumer lives in the memory of one server. When that server is gone, no server answers for the consumer, and
 // nats.js waits until the server returns. A client that learns that its consumer does not exist makes a new one.
 
 const (
@@ -100,8 +100,8 @@ func (o *orphans) lose(peer string, local map[consumerName]*server.ConsumerInfo,
 // forget leaves a consumer alone, because it is deleted or exists again.
 func (o *orphans) forget(c consumerName) { delete(o.waiting, c) }
 
-// remove deletes the orphans, if this server leads the NATS cluster. A new leader can lose the request, and nobody confirms
-// it, so remove repeats it until the answer says that the consumer does not exist.
+// remove deletes the orphans, if this server leads the NATS cluster. A new leader can lose the request, and no server
+// confirms it. So remove repeats it until an answer says that the consumer does not exist.
 func (o *orphans) remove(local map[consumerName]*server.ConsumerInfo, now time.Time) {
 	leader := o.server.JetStreamIsLeader()
 	for c, lost := range o.waiting {

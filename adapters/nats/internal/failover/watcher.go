@@ -37,8 +37,8 @@ type watcher struct {
 	greetUntil time.Time // until when it repeats its report for a server that has come
 }
 
-// Watch deletes the ordered consumers of the servers that leave a NATS cluster, until ctx ends. The channel routeClosed makes
-// it look at the routes at once.
+// Watch deletes the ordered consumers of the servers that leave a NATS cluster, until ctx ends. The channel routeClosed
+// makes it look at the routes at once.
 func Watch(ctx context.Context, s *embedded.Server, routeClosed <-chan struct{}, log *slog.Logger) error {
 	conn, err := s.ConnectAsPublisher(nats.NoEcho(), nats.MaxReconnects(-1), nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 		log.Debug("ordered consumers may pause longer after a failure", "error", err)
