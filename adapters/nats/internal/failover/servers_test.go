@@ -179,6 +179,15 @@ func create(t *testing.T, nodes []*node, config jetstream.ConsumerConfig) (leade
 		_, err := js.CreateOrUpdateConsumer(ctx, "S", config)
 		return err
 	})
+	until(t, func(context.Context) error { // until then a request at another server has no responders
+		for _, n := range nodes {
+			acks := config.AckPolicy == jetstream.AckNonePolicy || n.GlobalAccount().SubscriptionInterest("$JS.ACK.S."+config.Name+".1.1.1.1.1")
+			if !acks || !n.GlobalAccount().SubscriptionInterest(pullPrefix+"S."+config.Name) {
+				return fmt.Errorf("%s does not know where the consumer listens", n.Name())
+			}
+		}
+		return nil
+	})
 	return split(t, nodes, func(n *node) bool { return leads(n.Server.Server, consumerName{"S", config.Name}) })
 }
 
