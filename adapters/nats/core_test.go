@@ -272,13 +272,20 @@ func TestCopiesWithoutGrant(t *testing.T) {
 	}
 }
 
+// askForStream gives up well before await does, because nats-server can drop a request while it creates the stream.
+func askForStream(t *testing.T, js jetstream.JetStream) (jetstream.Stream, error) {
+	ctx, cancel := context.WithTimeout(t.Context(), patience/6)
+	defer cancel()
+	return js.Stream(ctx, "GROVE")
+}
+
 // stream reads the whole stream once it has n messages or more.
 func stream(t *testing.T, url string, n uint64) (list []jetstream.Msg) {
 	t.Helper()
 	js := jetStream(t, connect(t, url))
 	var has uint64
 	await(t, "stream is full", func() bool {
-		s, err := js.Stream(t.Context(), "GROVE")
+		s, err := askForStream(t, js)
 		if err != nil {
 			return false
 		}

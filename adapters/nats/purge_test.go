@@ -27,7 +27,7 @@ func holds(t *testing.T, url string, want ...string) {
 		}
 	}()
 	await(t, "the stream has the messages", func() bool {
-		s, err := js.Stream(t.Context(), "GROVE")
+		s, err := askForStream(t, js)
 		got = nil
 		for msg := new(jetstream.RawStreamMsg); err == nil; {
 			if msg, err = s.GetMsg(t.Context(), msg.Sequence+1, jetstream.WithGetMsgSubject(">")); err == nil && !strings.Contains(msg.Subject, "zookeeper") {
