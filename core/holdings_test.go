@@ -20,6 +20,9 @@ func digestLogin(secret string) sdk.Op {
 	return sdk.Op{Kind: sdk.OpAuth, Scheme: sdk.SchemeDigest, Data: []byte(secret)}
 }
 
+// awaitClaims lets the members record the users of their sessions, for which a login does not wait.
+func awaitClaims() { time.Sleep(time.Second) }
+
 func resumeOf(c *client) sdk.Login {
 	info := c.Info()
 	return sdk.Login{SessionID: info.ID, Password: info.Password[:], Timeout: info.Timeout}
@@ -48,6 +51,7 @@ func TestClientThatCannotLogInLosesItsLock(t *testing.T) {
 				holder := openClient(t, c.nodes[1], sdk.Login{Timeout: 8 * time.Second, Identities: address})
 				holder.must(digestLogin("ann:first"))
 				holder.must(ephemeralAt("/team/lock"))
+				awaitClaims()
 				mustAccess(t, c.nodes[0], access.Request{Do: access.ChangeAccount, Name: "ann", Password: hashed(t, "ann", "second")})
 				holder.isRevokedWithin(time.Second)
 
@@ -92,6 +96,7 @@ func TestClientThatLogsInAgainInTimeKeepsItsLock(t *testing.T) {
 		holder := openClient(t, c.nodes[1], sdk.Login{Timeout: 8 * time.Second})
 		holder.must(accountLogin("ann:first"))
 		holder.must(ephemeralAt("/team/lock"))
+		awaitClaims()
 		mustAccess(t, c.nodes[0], access.Request{Do: access.ChangeAccount, Name: "ann", Password: hashed(t, "ann", "second")})
 		back := openClient(t, c.nodes[2], resumeOf(holder))
 		for second := range 30 {
@@ -122,9 +127,9 @@ func TestNextTokenReplacesTheEarlierOne(t *testing.T) {
 			c := openClient(t, n, sdk.Login{})
 			c.must(digestLogin("ann:" + order[0]))
 			c.must(digestLogin("ann:" + order[1]))
-			c.must(set("/team", "so the claim is applied"))
 			clients = append(clients, c)
 		}
+		awaitClaims()
 		mustAccess(t, n, access.Request{Do: access.RevokeToken, Name: oldID})
 		clients[0].must(set("/team", "stays connected"))
 		clients[1].must(set("/team", "stays connected"))
@@ -204,7 +209,7 @@ func TestSessionsOfAUserHaveALimitInTheCluster(t *testing.T) {
 		first := loggedInWith(t, c.nodes[0], token)
 		who, _ := c.nodes[1].LogIn(within(t), sdk.Credentials{Secret: token})
 		second := openClient(t, c.nodes[1], sdk.Login{Identities: who})
-		time.Sleep(time.Second)
+		awaitClaims()
 		if code := openClient(t, c.nodes[2], sdk.Login{}).ask(accountLogin(token)).Code; code != sdk.CodeQuotaExceeded {
 			t.Errorf("the third login: %v", code)
 		}
@@ -231,6 +236,7 @@ func TestSessionsAndLeasesEndWithTheAccount(t *testing.T) {
 			lease := ann.must(dayLease("ann")).Result.Attributes.Lease
 			ann.must(sdk.Op{Kind: sdk.OpPut, Path: fmt.Sprint("/team/instance", i), Data: []byte{}, Lease: lease})
 		}
+		awaitClaims()
 		want := heldBy(c.nodes[1], "ann")
 		restored, err := readSnapshot(bytes.NewReader(capture(t, c.nodes[1])))
 		if err != nil || want.Sessions != 1 || want.Leases != 3 || restored.Holdings.Of("ann") != want {
@@ -285,6 +291,7 @@ func TestOperatorEndsASessionWhoseClientIsRefused(t *testing.T) {
 		holder := openClient(t, n, sdk.Login{Timeout: 8 * time.Second})
 		holder.must(accountLogin("ann:first"))
 		holder.must(ephemeralAt("/team/lock"))
+		awaitClaims()
 		mustAccess(t, n, access.Request{Do: access.ChangeAccount, Name: "ann", NoPassword: true})
 		openClient(t, n, resumeOf(holder))
 		time.Sleep(7 * time.Second)
@@ -307,6 +314,7 @@ func TestSuperuserOfTheConfigurationKeepsItsSession(t *testing.T) {
 		login := sdk.Login{Timeout: 8 * time.Second, Identities: []sdk.Identity{address, certificate}}
 		holder := openClient(t, n, login)
 		holder.must(ephemeralAt("/team/lock"))
+		awaitClaims()
 		mustAccess(t, n, access.Request{Do: access.ChangeAccount, Name: "ann", RemoveIdentities: []sdk.Identity{certificate}})
 		login.SessionID, login.Password = holder.Info().ID, resumeOf(holder).Password
 		back := openClient(t, n, login)

@@ -92,13 +92,17 @@ func (c sharedCluster) page(certificate, login, path string) (status int, text s
 	return response.StatusCode, string(body)
 }
 
-func TestOwnerAppliesTheFirstRuleOfACluster(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		c := startSharedCluster(t)
-		clitest.WriteFile(t, ".", "rules/short.rule.yaml", "paths: [/shop/*]\ncel: size(newText) < 5\n")
-		c.as("ann", "validator", "apply", "-f", "rules")
-		c.as("ann", "validator", "show", "short")
-	})
+func TestFirstRuleOfAClusterIsOneOfASpace(t *testing.T) {
+	for _, user := range []string{"ann", "admin"} {
+		t.Run(user, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				c := startSharedCluster(t)
+				clitest.WriteFile(t, ".", "rules/short.rule.yaml", "paths: [/shop/*]\ncel: size(newText) < 5\n")
+				c.as(user, "validator", "apply", "-f", "rules", "--space", "shop")
+				c.as("ann", "validator", "show", "short")
+			})
+		})
+	}
 }
 
 func TestOwnerNeedsOnlyAPasswordForRulesAndHistory(t *testing.T) {

@@ -23,10 +23,10 @@ var errChangedMeanwhile = errors.New("another client has changed the rules meanw
 // It uses one transaction, or with split as few as possible. It fails if another client has changed a rule of the space.
 func (p *Plan) Apply(ctx context.Context, c *client.Client, split bool) error {
 	defer timeout.Pause(ctx)()
-	if p.From.Space == "" { // an owner may not create it, so the server does with the first rule of a space
-		if err := retryStep(ctx, func(ctx context.Context) error { return createRoot(ctx, c) }); err != nil {
-			return err
-		}
+	err := retryStep(ctx, func(ctx context.Context) error { return createRoot(ctx, c) })
+	leftToServer := p.From.Space != "" && errors.Is(err, sdk.CodeNoAuth) // which creates it with the first rule of an owner
+	if err != nil && !leftToServer {
+		return err
 	}
 	return p.withModules(ctx, c, func() error { return p.writeAll(ctx, c, split) })
 }
