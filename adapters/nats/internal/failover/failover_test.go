@@ -78,7 +78,7 @@ func TestOrderedConsumerOfAKilledServerIsDeleted(t *testing.T) {
 }
 
 func TestOnlyAConsumerThatHasGoneWithoutItsPlaceIsAnOrphan(t *testing.T) {
-	o := orphans{hosted: map[string][]server.CreateConsumerRequest{}, waiting: map[consumerName]*orphan{}}
+	o := newOrphans(nil, nil, "")
 	report := func(peer string, names ...string) {
 		var hosted []server.CreateConsumerRequest
 		for _, name := range names {
@@ -98,6 +98,42 @@ func TestOnlyAConsumerThatHasGoneWithoutItsPlaceIsAnOrphan(t *testing.T) {
 	report("gone", "back")
 	if _, waits := o.waiting[consumerName{"S", "ordered"}]; !waits || len(o.waiting) != 1 || !slices.Equal(stranded, []string{"durable"}) {
 		t.Errorf("the orphans are %v, and the stranded ones %v", o.waiting, stranded)
+	}
+}
+
+// NATS gives some of these consumers to the killed server. Their clients repeat the same name, as nats.go does.
+func TestOrderedConsumersBeginRightAfterAKill(t *testing.T) {
+	nodes := startServers(t)
+	awaitLook(nodes)
+	killed, others := split(t, nodes, func(n *node) bool { return !n.JetStreamIsLeader() })
+	js := others[0].jetStream(t)
+	killed.cut()
+	killed.unwatch()
+	for i := range 20 {
+		request := fmt.Appendf(nil, `{"stream_name":"S","config":{"name":"o_%d","ack_policy":"none","num_replicas":1,"mem_storage":true,"inactive_threshold":%d}}`, i, time.Hour)
+		must(t, js.Conn().PublishRequest(fmt.Sprint(createPrefix, "S.o_", i), "unheard", request))
+	}
+	for i := range 20 {
+		create(t, others, orderedConfig(fmt.Sprint("o_", i)))
+	}
+}
+
+func TestRequestedConsumerIsAnOrphanOnlyWhileAServerIsAbsent(t *testing.T) {
+	o, now := newOrphans(nil, nil, ""), time.Now()
+	request := func(names ...string) {
+		for _, name := range names {
+			o.noteRequest(fmt.Appendf(nil, `{"stream_name":"S","config":{"name":%q,"ack_policy":"none","mem_storage":true}}`, name), now)
+		}
+	}
+	request("slow")
+	o.checkRequests(nil, false, now.Add(createTime))
+	o.noteReport("gone", []byte(`[{"stream_name":"S","config":{"name":"kept","durable_name":"kept"}}]`))
+	o.noteReport("other", []byte(`[{"stream_name":"S","config":{"name":"there"}}]`))
+	o.lose("gone", nil, now)
+	request("lost", "kept", "there", "here", "a.b")
+	o.checkRequests(map[consumerName]*server.ConsumerInfo{{"S", "here"}: {}}, true, now.Add(createTime))
+	if o.waiting[consumerName{"S", "lost"}] == nil || len(o.waiting) != 1 || len(o.requested) != 0 {
+		t.Errorf("the orphans are %v", o.waiting)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -13,6 +14,9 @@ import (
 
 // An ordered consumer lives in the memory of one server. When that server is gone, no server answers for the consumer, and
 // nats.js waits until the server returns. A client that learns that its consumer does not exist makes a new one.
+//
+// NATS can also give a new consumer to a server that it has not yet missed. nats.go then repeats its request under the same
+// name, which leads to the same server each time. So such a consumer is deleted too.
 
 const (
 	// reportSubject starts the subject on which a server lists the consumers that only it has. Its id follows. Clients may
@@ -21,6 +25,10 @@ const (
 
 	orphanTimeout = 5 * time.Minute // for which a consumer waits until the NATS cluster has a leader
 	deleteRetry   = time.Second
+	createTime    = 3 * time.Second // after which a consumer that no server has reported counts as lost
+
+	maxRequested  = 4096
+	maxCreateSize = 8 << 10
 )
 
 // orphan is a consumer to delete.
@@ -32,9 +40,18 @@ type orphans struct {
 	conn   *nats.Conn
 	inbox  string // starts the subjects of the answers; the stream and the name follow
 
-	reported []byte                                    // what this server has last told the others
-	hosted   map[string][]server.CreateConsumerRequest // by the id of another server
-	waiting  map[consumerName]*orphan
+	reported  []byte                                    // what this server has last told the others
+	hosted    map[string][]server.CreateConsumerRequest // by the id of another server
+	waiting   map[consumerName]*orphan
+	stranded  map[consumerName]bool      // the consumers whose place only an absent server knows
+	requested map[consumerName]time.Time // when clients have asked for consumers that no server has reported yet
+}
+
+func newOrphans(s *server.Server, conn *nats.Conn, inbox string) orphans {
+	return orphans{
+		server: s, conn: conn, inbox: inbox, hosted: map[string][]server.CreateConsumerRequest{},
+		waiting: map[consumerName]*orphan{}, stranded: map[consumerName]bool{}, requested: map[consumerName]time.Time{},
+	}
 }
 
 // report tells the others which consumers would go with this server, if that has changed or must be said again. It sends
@@ -79,26 +96,71 @@ func (o *orphans) noteReport(peer string, text []byte) {
 func (o *orphans) lose(peer string, local map[consumerName]*server.ConsumerInfo, now time.Time) (stranded []string) {
 	lost := o.hosted[peer]
 	delete(o.hosted, peer)
-	moved := map[consumerName]bool{}
-	for _, hosted := range o.hosted {
-		for _, request := range hosted {
-			moved[consumerName{request.Stream, request.Config.Name}] = true
-		}
-	}
+	moved := o.elsewhere()
 	for _, request := range lost {
 		switch c := (consumerName{request.Stream, request.Config.Name}); {
 		case moved[c] || local[c] != nil:
 		case needsNoPlace(&request.Config):
 			o.waiting[c] = &orphan{due: now, until: now.Add(orphanTimeout)}
 		default:
-			stranded = append(stranded, c.name)
+			stranded, o.stranded[c] = append(stranded, c.name), true
 		}
 	}
 	return stranded
 }
 
+// elsewhere returns the consumers that the other servers have reported.
+func (o *orphans) elsewhere() map[consumerName]bool {
+	all := map[consumerName]bool{}
+	for _, hosted := range o.hosted {
+		for _, request := range hosted {
+			all[consumerName{request.Stream, request.Config.Name}] = true
+		}
+	}
+	return all
+}
+
+// noteRequest takes a client's request to create a consumer.
+func (o *orphans) noteRequest(body []byte, now time.Time) {
+	var request server.CreateConsumerRequest
+	if len(o.requested) >= maxRequested || len(body) > maxCreateSize || json.Unmarshal(body, &request) != nil || !isOrdered(&request.Config) {
+		return
+	}
+	c := consumerName{request.Stream, request.Config.Name}
+	if _, known := o.requested[c]; !known && isToken(c.stream) && isToken(c.name) {
+		o.requested[c] = now
+	}
+}
+
+// isToken reports whether a name can be one part of a subject.
+func isToken(name string) bool { return name != "" && !strings.ContainsAny(name, ".*> \t\r\n") }
+
+// checkRequests makes orphans of the requested consumers that have not appeared, if a server is absent.
+func (o *orphans) checkRequests(local map[consumerName]*server.ConsumerInfo, absence bool, now time.Time) {
+	var elsewhere map[consumerName]bool
+	for c, at := range o.requested {
+		if now.Sub(at) < createTime {
+			continue
+		}
+		delete(o.requested, c)
+		if !absence || local[c] != nil || o.stranded[c] {
+			continue
+		}
+		if elsewhere == nil {
+			elsewhere = o.elsewhere()
+		}
+		if !elsewhere[c] {
+			o.waiting[c] = &orphan{due: now, until: now.Add(failoverTime)}
+		}
+	}
+}
+
 // forget leaves a consumer alone, because it is deleted or exists again.
-func (o *orphans) forget(c consumerName) { delete(o.waiting, c) }
+func (o *orphans) forget(c consumerName) {
+	delete(o.waiting, c)
+	delete(o.requested, c)
+	delete(o.stranded, c)
+}
 
 // remove deletes the orphans, if this server leads the NATS cluster. A new leader can lose the request, and no server
 // confirms it. So remove repeats it until an answer says that the consumer does not exist.

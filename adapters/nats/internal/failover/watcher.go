@@ -3,6 +3,7 @@ package failover
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"strings"
 	"time"
 
@@ -18,11 +19,15 @@ const (
 
 	greetingTime = 5 * time.Second  // in which a server that has come begins to listen
 	failoverTime = 20 * time.Second // after a server has gone; enough for two elections
+	absentTime   = 5 * time.Minute  // after which nats-server has missed that server by itself
 
 	queueSize = 1 << 13 // of the messages that wait for the watcher; more are dropped
 )
 
-const createdPrefix = server.JSAdvisoryConsumerCreatedPre + "."
+const (
+	createPrefix  = "$JS.API.CONSUMER.CREATE."
+	createdPrefix = server.JSAdvisoryConsumerCreatedPre + "."
+)
 
 // watcher is the state of Watch.
 type watcher struct {
@@ -30,7 +35,8 @@ type watcher struct {
 	log     *slog.Logger
 	orphans orphans
 
-	present map[string]string // the names of the servers to which this one has a route, by the ids of their runs
+	present map[string]string    // the names of the servers to which this one has a route, by the ids of their runs
+	absent  map[string]time.Time // since when it has had none to the others, by their names
 
 	alertUntil time.Time
 	lostAt     time.Time // when the last server has gone
@@ -47,13 +53,9 @@ func Watch(ctx context.Context, s *embedded.Server, routeClosed <-chan struct{},
 		return err
 	}
 	defer conn.Close()
-	w := &watcher{server: s.Server, log: log}
-	w.orphans = orphans{
-		server: s.Server, conn: conn, inbox: conn.NewInbox() + ".",
-		hosted: map[string][]server.CreateConsumerRequest{}, waiting: map[consumerName]*orphan{},
-	}
+	w := &watcher{server: s.Server, log: log, orphans: newOrphans(s.Server, conn, conn.NewInbox()+"."), absent: map[string]time.Time{}}
 	heard := make(chan *nats.Msg, queueSize)
-	for _, subject := range []string{createdPrefix + "*.*", reportSubject + "*", w.orphans.inbox + "*.*"} {
+	for _, subject := range []string{createPrefix + "*.>", createdPrefix + "*.*", reportSubject + "*", w.orphans.inbox + "*.*"} {
 		if _, err := conn.ChanSubscribe(subject, heard); err != nil {
 			return err
 		}
@@ -91,11 +93,13 @@ func (w *watcher) isAlert(now time.Time) bool {
 	return now.Before(w.alertUntil) || len(w.orphans.waiting) > 0 && now.Sub(w.lostAt) < failoverTime
 }
 
-// hear handles the report of another member, the advisory of a new consumer, or an answer.
+// hear handles the report of another member, a request for a consumer, its advisory, or an answer.
 func (w *watcher) hear(msg *nats.Msg, now time.Time) {
 	switch {
 	case strings.HasPrefix(msg.Subject, reportSubject):
 		w.orphans.noteReport(strings.TrimPrefix(msg.Subject, reportSubject), msg.Data)
+	case strings.HasPrefix(msg.Subject, createPrefix):
+		w.orphans.noteRequest(msg.Data, now)
 	case strings.HasPrefix(msg.Subject, createdPrefix):
 		w.orphans.forget(nameAfter(createdPrefix, msg.Subject))
 		w.alertUntil = now.Add(alertInterval) // for the report
@@ -123,6 +127,11 @@ func (w *watcher) look(now time.Time) {
 			w.lose(id, name, local, now)
 		}
 	}
+	for _, name := range w.present {
+		delete(w.absent, name)
+	}
+	maps.DeleteFunc(w.absent, func(_ string, since time.Time) bool { return now.Sub(since) > absentTime })
+	w.orphans.checkRequests(local, len(w.absent) > 0, now)
 	w.orphans.remove(local, now)
 	w.orphans.report(local, now.Before(w.greetUntil))
 }
@@ -130,7 +139,7 @@ func (w *watcher) look(now time.Time) {
 // lose takes note of a server that has gone.
 func (w *watcher) lose(id, name string, local map[consumerName]*server.ConsumerInfo, now time.Time) {
 	w.log.Debug("the route to a NATS server has closed", "server", name)
-	w.lostAt = now
+	w.lostAt, w.absent[name] = now, now
 	for _, consumer := range w.orphans.lose(id, local, now) {
 		w.log.Warn("a NATS consumer with one replica waits for a member that is gone, and loses its place if you remove that: "+
 			"start the member, or create the consumer again after the last message that its program has handled",
