@@ -83,6 +83,7 @@ def prepared(grove: str, program: str, folder: pathlib.Path) -> Iterator[Dex]:
     provider = {
         "name": "dex", "issuer": f"http://127.0.0.1:{port}/dex", "audience": "grove", "user_claim": "email",
         "roles": {"groups=ops": "admin"}, "console_scopes": ["openid", "email", "groups"],
+        "admit_all": True,  # no role and no ACL names bob
     }  # fmt: skip
     with server(grove, folder, f"--oidc.providers={json.dumps([provider])}", "--zookeeper.require=digest,sasl") as api:
         yield Dex(program, folder, port, api)
