@@ -3,6 +3,7 @@ package core
 import (
 	"cmp"
 
+	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/gate"
 	"github.com/grove-coordination/grove/core/tree"
@@ -46,7 +47,7 @@ func findHolders(s *fsm.State, h Holders) Holders {
 		h.Space.offer(space.Name, tree.SubtreeSize(s.Tree, space.Path))
 	}
 	if h.Space.Name != "" {
-		h.SpaceOwner = s.Accounts.FirstWithRole(access.OwnerRole(h.Space.Name))
+		h.SpaceOwner = accounts.FirstWithRole(s.Accounts, access.OwnerRole(h.Space.Name))
 	}
 	return h
 }

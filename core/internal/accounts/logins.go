@@ -48,7 +48,7 @@ func (t *Table) FindToken(hash []byte) (found *access.Token, credential string) 
 func (t *Table) Complete(who []sdk.Identity, isSuper func(sdk.Identity) bool) []sdk.Identity {
 	who = slices.Clip(who)
 	if t.Changes > 0 {
-		who = t.withAccounts(slices.Clip(t.withoutReplaced(t.withoutOthersCertificates(who, isSuper))))
+		who = t.withAccounts(slices.Clip(withoutReplaced(t, withoutOthersCertificates(t, who, isSuper))))
 		who = slices.Clip(t.addresses.withAddress(who, isSuper))
 		isSuper = notByAddress(who, isSuper)
 		if s := t.standing(who); s.limited {

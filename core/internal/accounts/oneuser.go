@@ -20,12 +20,12 @@ func CredentialOf(who []sdk.Identity) string {
 }
 
 // IsRemoved reports whether the user of a credential was an account that no longer exists. A provider's user has a colon.
-func (t *Table) IsRemoved(user string) bool {
+func IsRemoved(t *Table, user string) bool {
 	return t.accounts[user] == nil && !strings.Contains(user, ":")
 }
 
 // FirstWithRole returns the first account by name that has a role, or "".
-func (t *Table) FirstWithRole(role string) (first string) {
+func FirstWithRole(t *Table, role string) (first string) {
 	for name, a := range t.accounts {
 		if (first == "" || name < first) && slices.Contains(a.Roles, role) {
 			first = name
@@ -50,7 +50,7 @@ func TakesOver(credential, last string) bool {
 
 // withoutOthersCertificates returns the identities of a client that has logged in with a secret, without a certificate
 // that stands for another account or for a superuser, and without all that it has brought.
-func (t *Table) withoutOthersCertificates(who []sdk.Identity, isSuper func(sdk.Identity) bool) []sdk.Identity {
+func withoutOthersCertificates(t *Table, who []sdk.Identity, isSuper func(sdk.Identity) bool) []sdk.Identity {
 	if !slices.ContainsFunc(who, isSecret) {
 		return who
 	}
@@ -77,7 +77,7 @@ func (t *Table) withoutOthersCertificates(who []sdk.Identity, isSuper func(sdk.I
 
 // withoutReplaced returns the identities of a client without the secrets for which it has also shown a successor. So the
 // end of the earlier secret does not end the connection.
-func (t *Table) withoutReplaced(who []sdk.Identity) []sdk.Identity {
+func withoutReplaced(t *Table, who []sdk.Identity) []sdk.Identity {
 	var replaced []sdk.Identity
 	for i, first := range who {
 		a, holds := t.credentials[first.ID]

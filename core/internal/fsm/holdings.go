@@ -44,7 +44,7 @@ func (m *Machine) admitsReturn(t *txn.Txn) bool {
 	switch {
 	case m.Accounts.Valid(accounts.Proves(login.Credential)):
 		login.Deadline = 0
-	case m.Accounts.IsRemoved(accounts.AccountOf(login.Credential)):
+	case accounts.IsRemoved(m.Accounts, accounts.AccountOf(login.Credential)):
 		m.expireSession(t)
 		return false
 	case login.Deadline == 0:

@@ -137,7 +137,7 @@ func TestRequestedConsumerIsAnOrphanOnlyWhileAServerIsAbsent(t *testing.T) {
 	}
 }
 
-// Nobody listens to the clients' pull requests, so nats-server tells them itself.
+// The watchers do not listen to pull requests, so nats-server itself tells the client.
 func TestPullFromAMissingConsumerHasNoResponders(t *testing.T) {
 	nodes := startServers(t)
 	awaitLook(nodes)
