@@ -101,6 +101,7 @@ func (e *ensemble) close(i int) {
 func (e *ensemble) restart(i int) {
 	e.t.Helper()
 	e.close(i)
+	awaitClosed(e.t, e.members[i].Addr)
 	l, err := net.Listen("tcp", e.members[i].Addr)
 	if err != nil {
 		e.t.Fatal(err)

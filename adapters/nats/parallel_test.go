@@ -3,6 +3,8 @@ package nats
 import (
 	"flag"
 	"net"
+	"os/exec"
+	"sync"
 	"testing"
 )
 
@@ -34,6 +36,7 @@ func ReserveAddress(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	defer awaitClosed(t, listener.Addr().String())
 	defer listener.Close()
 	keep := func(conn net.Conn, err error) {
 		if err != nil {
@@ -44,4 +47,34 @@ func ReserveAddress(t *testing.T) string {
 	keep(net.Dial("tcp", listener.Addr().String()))
 	keep(listener.Accept())
 	return listener.Addr().String()
+}
+
+// awaitClosed waits until a closed listener has freed its address. A process that another test is starting has a copy of
+// each socket until its program runs.
+func awaitClosed(t *testing.T, address string) {
+	t.Helper()
+	until(t, address+" is free", func() bool {
+		conn, err := net.Dial("tcp", address)
+		if err == nil {
+			_ = conn.Close()
+		}
+		return err != nil
+	})
+}
+
+func TestReservedAddressIsFreeWhileProcessesStart(t *testing.T) {
+	var starting sync.WaitGroup
+	t.Cleanup(starting.Wait)
+	starting.Go(func() {
+		for t.Context().Err() == nil {
+			_ = exec.Command("true").Run()
+		}
+	})
+	for range 400 {
+		listener, err := net.Listen("tcp", ReserveAddress(t))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = listener.Close()
+	}
 }

@@ -138,9 +138,9 @@ func ReserveLoopback() (string, io.Closer, error) {
 		address := fmt.Sprint("127.0.0.1:", 20_000+rand.IntN(12_000)) // see .ci/ports
 		claim, err := net.ListenPacket("udp", address)
 		if err == nil {
-			var l net.Listener
-			if l, err = net.Listen("tcp", address); err == nil {
-				return address, claim, l.Close()
+			err = checkFree(address)
+			if err == nil {
+				return address, claim, nil
 			}
 			_ = claim.Close()
 		}
@@ -148,6 +148,21 @@ func ReserveLoopback() (string, io.Closer, error) {
 			return "", nil, err
 		}
 	}
+}
+
+// checkFree returns an error unless a server can listen on an address now. A process that is being started keeps a copy of
+// the trial's listener for a moment, so the address counts as used if that still accepts connections.
+func checkFree(address string) error {
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		return err
+	}
+	_ = l.Close() // it has accepted nothing
+	conn, err := net.Dial("tcp", address)
+	if err != nil {
+		return nil
+	}
+	return errors.Join(syscall.EADDRINUSE, conn.Close())
 }
 
 func ip(format string, args ...any) error {
