@@ -9,6 +9,7 @@ import (
 	"log"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -20,7 +21,9 @@ func main() {
 	if len(os.Args) < 2 || len(os.Args) > 3 {
 		log.Fatal("usage: nats-copy PATH [URL,URL...]")
 	}
-	conn, err := nats.Connect(strings.Join(os.Args[2:], ""), nats.MaxReconnects(-1), nats.RetryOnFailedConnect(true))
+	conn, err := nats.Connect(strings.Join(os.Args[2:], ""), nats.MaxReconnects(-1), nats.RetryOnFailedConnect(true),
+		// With these times the client soon leaves a member that has died or hangs.
+		nats.Timeout(5*time.Second), nats.ReconnectWait(500*time.Millisecond), nats.PingInterval(2*time.Second))
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -4,9 +4,12 @@ nats_copy.py PATH [URL,URL...]
 """
 
 import asyncio
+import contextlib
 import json
 import pathlib
 import sys
+from typing import Any
+from urllib.parse import unquote, urlsplit
 
 import nats  # type: ignore[import-not-found,import-untyped,unused-ignore]
 
@@ -14,17 +17,37 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent.parent / "sdk
 import grove_nats
 
 
-async def report(error: Exception) -> None:
-    print(f"connection: {error!r}", file=sys.stderr)
+async def connect(urls: list[str]) -> Any:
+    """Connect with the login in the first URL, which nats-py would not use for the members that it discovers."""
+    first, connection = urlsplit(urls[0]), None
+    user, password = unquote(first.username or ""), unquote(first.password or "")
+    login: dict[str, Any] = {"user": user, "password": password} if password else {"token": user or None}
+
+    async def report(error: Exception) -> None:
+        if connection is None and "Authorization" in str(error):  # nats-py would try again forever
+            raise grove_nats.Refused(f"the login is wrong or revoked: {error}")
+        print(f"connection: {error!r}", file=sys.stderr)
+
+    # With these times the client soon leaves a member that has died or hangs.
+    times: dict[str, Any] = {"connect_timeout": 5, "reconnect_time_wait": 0.5, "ping_interval": 2}
+    connection = await nats.connect(urls, max_reconnect_attempts=-1, error_cb=report, **login, **times)
+    return connection
 
 
 async def main(root: str, urls: str = "nats://127.0.0.1:4222") -> None:
-    connection = await nats.connect(urls.split(","), max_reconnect_attempts=-1, error_cb=report)
-    async for update in grove_nats.mirror(connection, root):
-        print(json.dumps({path: data.decode(errors="replace") for path, data in update.nodes.items()}), flush=True)
+    connection = await connect(urls.split(","))
+    try:
+        async for update in grove_nats.mirror(connection, root):
+            print(json.dumps({path: data.decode(errors="replace") for path, data in update.nodes.items()}), flush=True)
+    finally:
+        with contextlib.suppress(OSError):
+            await connection.close()
 
 
 if __name__ == "__main__":
     if len(sys.argv) not in (2, 3) or not sys.argv[1].startswith("/"):
         sys.exit("usage: nats_copy.py PATH [URL,URL...]")
-    asyncio.run(main(*sys.argv[1:]))
+    try:
+        asyncio.run(main(*sys.argv[1:]))
+    except grove_nats.Refused as refusal:
+        sys.exit(str(refusal))

@@ -12,6 +12,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -67,7 +68,7 @@ func Keep(ctx context.Context, source Source, root string, use func(Update) erro
 			pause = firstPause
 		}
 		slog.Warn("the copy of a subtree is starting again", "root", root, "error", err)
-		sleep(ctx, pause)
+		sleep(ctx, pause-rand.N(pause/2)) // copies that have failed together take turns
 	}
 }
 

@@ -29,40 +29,60 @@ const (
 
 var errLost = errors.New("a message was lost on the way")
 
-// Source returns a source that asks Grove's service for a snapshot, and then reads the stream. service is the server's key
-// nats.service; "" stands for its default. The server must publish all kinds of changes to JetStream. With a body that is
-// more than the data, each change costs a new snapshot.
+// Source returns a source that asks Grove's service for a snapshot, and then reads the changes. service is the server's key
+// nats.service; "" stands for its default. The server must publish all kinds of changes. An update can end inside a
+// transaction.
 //
-// An update has the changes of up to a second, and can end inside a transaction. A node whose data is withheld has none, and
-// its change is Private.
+// With a login to an account, the copy has the nodes that this login may read, and starts again when its roles change that.
+// When nats.go closes the connection because the login is wrong or revoked, the error wraps sdk.CodeAuthFailed.
+//
+// Any other connection reads the shared stream, and gets the changes of up to a second in one update. A node whose data is
+// withheld has none, and its change is Private. With a body that is more than the data, each change costs a new snapshot.
 func Source(conn *nats.Conn, service string) mirror.Source {
+	service = cmp.Or(service, "grove-service")
 	return func(ctx context.Context, root string, send func(mirror.Update) error) error {
-		start, nodes, err := load(ctx, conn, cmp.Or(service, "grove-service")+".snapshot", root)
+		start, nodes, err := load(ctx, conn, service+".snapshot", root)
 		if err != nil {
 			return err
 		}
-		if start.Stream == "" {
-			return fmt.Errorf("the server publishes without JetStream: %w", sdk.CodeUnimplemented)
+		if start.Stream == "" && start.Follow == nil {
+			return fmt.Errorf("the server publishes without JetStream, or is too old for an account's copy: %w", sdk.CodeUnimplemented)
 		}
 		if err := send(mirror.Update{Fresh: true, Changes: nodes}); err != nil {
 			return err
+		}
+		if start.Follow != nil {
+			return subtree{root, start}.followAccount(ctx, conn, service+".follow", send)
 		}
 		return subtree{root, start}.follow(ctx, conn, send)
 	}
 }
 
+// refusal is the part of a reply that can hold an error.
+type refusal struct {
+	Error *struct {
+		Code sdk.Code
+		Text string
+	}
+}
+
+func (r refusal) err() error {
+	if r.Error == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", r.Error.Text, r.Error.Code)
+}
+
 // page is a reply to a request for a snapshot.
 type page struct {
+	refusal
 	Zxid     int64
 	Stream   string
 	Sequence uint64
 	Subjects []string
 	Next     string
-	Error    *struct {
-		Code sdk.Code
-		Text string
-	}
-	Nodes []struct {
+	Follow   *followRequest
+	Nodes    []struct {
 		Path, Data string
 		Version    int32
 		Binary     []byte `json:"data_base64"`
@@ -71,11 +91,10 @@ type page struct {
 	}
 }
 
-// load reads all pages of a snapshot. The last one says where the stream continues.
+// load reads all pages of a snapshot. The last one says where the changes continue.
 func load(ctx context.Context, conn *nats.Conn, subject, root string) (last page, nodes []sdk.Change, err error) {
-	request, err := json.Marshal(map[string]string{"path": root})
 	for ; err == nil && subject != ""; subject = last.Next {
-		last, err = ask(ctx, conn, subject, request)
+		last, err = ask[page](ctx, conn, subject, map[string]string{"path": root})
 		for _, node := range last.Nodes {
 			if node.Truncated {
 				return last, nil, fmt.Errorf("the data of %s is larger than a message of NATS", node.Path)
@@ -87,21 +106,34 @@ func load(ctx context.Context, conn *nats.Conn, subject, root string) (last page
 	return last, nodes, err
 }
 
-// ask requests one page.
-func ask(ctx context.Context, conn *nats.Conn, subject string, request []byte) (p page, err error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	reply, err := conn.RequestWithContext(ctx, subject, request)
-	if errors.Is(err, nats.ErrConnectionClosed) {
-		return p, fmt.Errorf("%w: %w", err, sdk.CodeBadArguments) // it never opens again
+// ask returns the reply to a request, or the error in it.
+func ask[Reply interface{ err() error }](ctx context.Context, conn *nats.Conn, subject string, request any) (reply Reply, err error) {
+	body, err := json.Marshal(request)
+	if err != nil {
+		return reply, err
 	}
-	if err == nil {
-		err = json.Unmarshal(reply.Data, &p)
+	msg, err := within(ctx, func(ctx context.Context) (*nats.Msg, error) { return conn.RequestWithContext(ctx, subject, body) })
+	if err != nil {
+		return reply, explain(conn, err)
 	}
-	if err == nil && p.Error != nil {
-		err = fmt.Errorf("%s: %w", p.Error.Text, p.Error.Code)
+	if err := json.Unmarshal(msg.Data, &reply); err != nil {
+		return reply, err
 	}
-	return p, err
+	return reply, reply.err()
+}
+
+// explain adds what the connection knows to the error of a request. A closed connection never opens again, so it gets a
+// code that ends the copy.
+func explain(conn *nats.Conn, err error) error {
+	switch closed, last := conn.IsClosed(), conn.LastError(); {
+	case closed && errors.Is(last, nats.ErrAuthorization):
+		return fmt.Errorf("the login is wrong or revoked: %w: %w: %w", last, nats.ErrConnectionClosed, sdk.CodeAuthFailed)
+	case closed:
+		return fmt.Errorf("%w: %w", nats.ErrConnectionClosed, sdk.CodeBadArguments)
+	case last != nil:
+		return fmt.Errorf("%w; the connection's last error is: %v", err, last)
+	}
+	return err
 }
 
 // subtree is a copy whose snapshot has been read.
@@ -194,9 +226,11 @@ func (s subtree) appendChange(changes []sdk.Change, header nats.Header, body []b
 	version, _ := strconv.ParseInt(header.Get("Grove-Version"), 10, 32)
 	path, _ := url.PathUnescape(header.Get("Grove-Path"))
 	switch kind := header.Get("Grove-Kind"); {
+	case kind == "gap":
+		return nil, errors.New("a gap: changes are missing, or the login has other rights")
 	case zxid <= s.start.Zxid || kind == "progress" || path != "" && !sdk.Below(path, s.root):
 		return changes, nil
-	case kinds[kind] == 0: // a gap, a skipped change, or an ACL that may hide or reveal data
+	case kinds[kind] == 0: // a skipped change, or an ACL that may hide or reveal data
 		return nil, fmt.Errorf("a message of the kind %s", kind)
 	case header.Get("Grove-Truncated") != "" || header.Get("Grove-Path-Truncated") != "":
 		return nil, errors.New("a message is truncated")

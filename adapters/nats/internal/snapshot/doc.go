@@ -13,6 +13,8 @@
 // has applied P, and takes the snapshot at a zxid Z >= P. The stream is in zxid order, so every change after Z comes after
 // S. If the stream is behind the member, changes up to Z also come after S, and the client skips them by their zxid.
 //
+// An account reads no stream. Its reply has the request with which package views continues after Z; see [OfLogin].
+//
 // # Goroutines
 //
 // One goroutine answers all requests and owns the open snapshots. A queue hands it the requests of the clients in turn.

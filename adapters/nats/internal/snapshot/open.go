@@ -56,6 +56,9 @@ func (c *Config) open(ctx context.Context, path string) (*reader, error) {
 		return nil, err
 	}
 	head.Zxid = source.Zxid()
+	if login, ok := source.(OfLogin); ok {
+		head.Follow = &follow{After: head.Zxid, Path: path, Rights: login.Rights()}
+	}
 	return &reader{source: source, head: head, includes: c.Includes, visibility: c.Visibility}, nil
 }
 

@@ -24,9 +24,23 @@ type page struct {
 	Zxid     int64             `json:"zxid"`
 	Stream   string            `json:"stream,omitempty"`   // empty without JetStream
 	Sequence uint64            `json:"sequence,omitempty"` // where to start in the stream
+	Follow   *follow           `json:"follow,omitempty"`   // only for an account
 	Subjects []string          `json:"subjects"`           // the filters for the subtree
 	Nodes    []json.RawMessage `json:"nodes"`
 	Next     string            `json:"next,omitempty"` // the subject of the next page; empty on the last page
+}
+
+// follow is the request to follow that continues a snapshot.
+type follow struct {
+	After  int64  `json:"after,string"`
+	Path   string `json:"path"`
+	Rights string `json:"rights"`
+}
+
+// OfLogin is a snapshot that shows what one login may read. Its client continues with requests to follow.
+type OfLogin interface {
+	// Rights returns a digest of the rights with which the snapshot is read.
+	Rights() string
 }
 
 // node is an element of page.Nodes. Its keys are those of a message with a JSON body.

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/queue"
 	"github.com/grove-coordination/grove/adapters/nats/internal/service"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -24,8 +25,10 @@ import (
 const (
 	maxFollowing = 32 // requests of one login at a time
 	maxWait      = 30 * time.Second
-	searchTime   = time.Second // after which a request gets what was found, if it has not asked to wait for longer
-	maxRequest   = 8 << 10     // bytes
+	searchTime   = time.Second     // after which a request gets what was found, if it has not asked to wait for longer
+	hangTime     = 5 * time.Second // after which a member that has not told its status counts as hanging
+	maxRequest   = 8 << 10         // bytes
+	maxQueued    = 1 << 20         // bytes of the requests of copies that have found no place
 
 	pageBytes     = 512 << 10 // a page is larger only if it has one message
 	maxText       = 1 << 20   // bytes of a body that is sent as text, in which a byte may become six
@@ -37,6 +40,10 @@ type followRequest struct {
 	After   json.RawMessage `json:"after"`   // a zxid, or page.After; without it the changes begin now
 	Subject string          `json:"subject"` // a filter; it lets all gaps and skipped changes pass
 	WaitMS  int64           `json:"wait_ms"` // how long to wait for the first message
+
+	// A copy takes these from its snapshot.
+	Path   string `json:"path"`   // of the subtree
+	Rights string `json:"rights"` // see readable.digest
 }
 
 // page is the reply to a followRequest.
@@ -54,37 +61,105 @@ type pageMessage struct {
 }
 
 // startFollow answers the requests to follow, each in a goroutine, until the view ends. Stop waits for them.
+//
+// When all places are taken, the requests of copies get their replies in turn, without waiting for a message. A refusal
+// would starve them, because the other copies take their places again at once.
 func (w *view) startFollow(conn *nats.Conn) (stop func(), err error) {
-	places := semaphore.NewWeighted(maxFollowing)
+	places, queued := semaphore.NewWeighted(maxFollowing), queue.New(maxQueued, 1)
+	sessions := sdk.NewReopeningCaller(w.host, sdk.Login{})
+	w.host.sessions.Store(sessions)
+	stop = func() {
+		queued.Close()
+		_ = places.Acquire(context.Background(), maxFollowing)
+		sessions.Close()
+	}
 	_, err = conn.Subscribe(w.Service+".follow", func(m *nats.Msg) {
 		if m.Reply == "" {
 			return
 		}
-		if !places.TryAcquire(1) {
+		q, at, err := parseFollow(m.Data)
+		answer := func() { _ = m.RespondMsg(w.answerFollow(q, at)) } // the client may have gone
+		refuse := func() {
 			text := fmt.Sprintf("%d requests to follow with this login are waiting, which is the limit", maxFollowing)
-			_ = m.RespondMsg(service.ErrorReply(sdk.CodeSystemError, text)) // the client may have gone
-			return
+			_ = m.RespondMsg(service.ErrorReply(sdk.CodeSystemError, text))
 		}
-		go func() {
-			reply := w.answerFollow(m.Data)
-			_ = m.RespondMsg(reply)
-			places.Release(1)
-		}()
+		switch {
+		case err != nil:
+			_ = m.RespondMsg(service.ErrorReply(sdk.CodeBadArguments, err.Error()))
+		case places.TryAcquire(1):
+			go func() {
+				defer places.Release(1)
+				answer()
+			}()
+		case q.Path != "":
+			q.WaitMS = 0
+			queued.Add(queue.Request{Msg: m, Serve: answer, Refuse: refuse})
+		default:
+			refuse()
+		}
 	})
-	return func() { _ = places.Acquire(context.Background(), maxFollowing) }, err
+	if err != nil {
+		stop()
+		return nil, err
+	}
+	return stop, nil
 }
 
 // answerFollow returns the reply to a request.
-func (w *view) answerFollow(body []byte) *nats.Msg {
-	q, at, err := parseFollow(body)
-	if err != nil {
-		return service.ErrorReply(sdk.CodeBadArguments, err.Error())
+func (w *view) answerFollow(q followRequest, at *message.Position) *nats.Msg {
+	var p page
+	status, err := w.statusOrEnd()
+	switch {
+	case err != nil:
+		err = fmt.Errorf("status: %w", err)
+	case q.Path != "":
+		p, err = w.readForCopy(q, *at, status)
+	default:
+		p, err = w.readPage(w.life, q, *cmp.Or(at, new(message.After(status.Zxid))), status.Last)
 	}
-	p, err := w.readPage(q, at)
 	if err != nil {
 		return service.ErrorReply(sdk.CodeConnectionLoss, err.Error())
 	}
 	return &nats.Msg{Data: mustMarshal(p)}
+}
+
+// statusOrEnd returns the member's status. If the member hangs, it ends the view, so that the clients move to another one.
+// They would stay otherwise, because the process of NATS still answers their pings.
+func (w *view) statusOrEnd() (sdk.Status, error) {
+	ctx, cancel := context.WithTimeout(w.life, hangTime)
+	defer cancel()
+	status, err := w.host.Status(ctx)
+	if errors.Is(err, context.DeadlineExceeded) {
+		w.end(fmt.Errorf("the member has not answered for %v", hangTime))
+	}
+	return status, err
+}
+
+// readForCopy returns a page that was read with the rights of the copy's snapshot, or a gap if the login has others now.
+func (w *view) readForCopy(q followRequest, at message.Position, status sdk.Status) (page, error) {
+	if status.Zxid < at.Zxid {
+		return page{}, fmt.Errorf("this member has not reached zxid %d: ask again", at.Zxid)
+	}
+	rights, err := w.host.readableAt(w.life, q.Path)
+	if err != nil {
+		return page{}, err
+	}
+	unmoved := page{After: formatPosition(at), Messages: []json.RawMessage{}}
+	if rights.digest != q.Rights {
+		unmoved.Messages = append(unmoved.Messages, encode(w.Format.Gap(at.ResumeAfter(), status.Zxid, false).NATS()))
+		return unmoved, nil
+	}
+	ctx, cancel := context.WithCancel(w.life)
+	defer cancel()
+	defer context.AfterFunc(rights.period, cancel)()
+	p, err := w.readPage(ctx, q, at, status.Last)
+	if err == nil {
+		err = w.host.confirm(w.life, rights)
+	}
+	if errors.Is(err, errRightsChanged) { // the next request finds out whether that concerns the copy
+		return unmoved, nil
+	}
+	return p, err
 }
 
 // parseFollow decodes a request. The position is nil if the request has none.
@@ -102,6 +177,8 @@ func parseFollow(body []byte) (q followRequest, at *message.Position, err error)
 		return q, nil, fmt.Errorf("subject: %q is no NATS subject", q.Subject)
 	case q.WaitMS < 0 || q.WaitMS > maxWait.Milliseconds():
 		return q, nil, fmt.Errorf("wait_ms: %d is not from 0 to %d", q.WaitMS, maxWait.Milliseconds())
+	case (q.Path != "" || q.Rights != "") && (sdk.ValidatePath(q.Path) != nil || q.Rights == "" || q.After == nil):
+		return q, nil, errors.New(`path, rights and after: take all three from "follow" in the reply to a request for a snapshot`)
 	case q.After == nil:
 		return q, nil, nil
 	}
@@ -133,26 +210,25 @@ func parsePosition(text string) (message.Position, bool) {
 	return at, err == nil && at.ResumeAfter() >= 0
 }
 
-// readPage returns the messages after a position, up to the end of the change log or until the page is full.
-func (w *view) readPage(q followRequest, at *message.Position) (page, error) {
-	status, err := w.host.Status(w.life)
-	if err != nil {
-		return page{}, fmt.Errorf("status: %w", err)
-	}
-	changes := w.newReader(*cmp.Or(at, new(message.After(status.Zxid))))
+// readPage returns the messages after a position, up to the zxid last, or until the page is full or ctx ends.
+func (w *view) readPage(ctx context.Context, q followRequest, at message.Position, last int64) (page, error) {
+	changes := w.newReader(at)
 	defer changes.close()
+	if q.Path != "" {
+		changes.root, changes.format.Body = q.Path, message.BodyRaw // a copy needs only the data
+	}
 	changes.format.MaxPayload = (w.Format.MaxPayload - headerReserve) / 4 * 3 // base64 takes a third more
 
 	started, wait := time.Now(), time.Duration(q.WaitMS)*time.Millisecond
-	searching, stopSearch := context.WithDeadline(w.life, started.Add(max(wait, searchTime)))
+	searching, stopSearch := context.WithDeadline(ctx, started.Add(max(wait, searchTime)))
 	defer stopSearch()
-	waiting, stopWaiting := context.WithDeadline(w.life, started.Add(wait))
+	waiting, stopWaiting := context.WithDeadline(ctx, started.Add(wait))
 	defer stopWaiting()
 	p := page{Messages: []json.RawMessage{}}
 	for size := 0; ; {
 		p.After = formatPosition(changes.at)
 		ctx := searching
-		if changes.at.ResumeAfter() >= status.Last {
+		if changes.at.ResumeAfter() >= last {
 			if ctx = waiting; len(p.Messages) > 0 && len(changes.unread) == 0 {
 				return p, nil
 			}

@@ -3,6 +3,8 @@ package views
 import (
 	"context"
 	"errors"
+	"io"
+	"sync"
 	"sync/atomic"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -16,12 +18,33 @@ type loginHost struct {
 	sdk.Host
 	who    []sdk.Identity
 	rights atomic.Uint64 // the last known sdk.Rights.Version
+
+	sessions atomic.Pointer[sdk.ReopeningCaller] // for readableAt; nil until the view answers requests
+
+	mu        sync.Mutex      // guards the fields below
+	period    context.Context // nil until currentPeriod is called
+	endPeriod context.CancelFunc
+}
+
+// currentPeriod returns a context that ends when awaitRights notices other rights.
+func (h *loginHost) currentPeriod() context.Context {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.period == nil || h.period.Err() != nil {
+		h.period, h.endPeriod = context.WithCancel(context.Background())
+	}
+	return h.period
 }
 
 // awaitRights returns when the rights of the login differ from the known ones, and so at once at first.
 func (h *loginHost) awaitRights(ctx context.Context) (sdk.Rights, error) {
 	rights, err := sdk.Complete(h.Host).AwaitRights(ctx, h.who, h.rights.Load())
 	h.rights.Store(rights.Version)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.period != nil {
+		h.endPeriod()
+	}
 	return rights, err
 }
 
@@ -47,7 +70,10 @@ func (h *loginHost) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, e
 
 // Snapshot implements sdk.Snapshotter.
 func (h *loginHost) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
-	rights := h.rights.Load()
+	rights, err := h.readableAt(ctx, path)
+	if err != nil {
+		return nil, err
+	}
 	s, err := sdk.Complete(h.Host).SnapshotAs(ctx, h.who, path)
 	if err != nil {
 		return nil, err
@@ -59,13 +85,22 @@ func (h *loginHost) Snapshot(ctx context.Context, path string) (sdk.Snapshot, er
 type loginSnapshot struct {
 	sdk.Snapshot
 	host   *loginHost
-	rights uint64
+	rights readable
 }
+
+// Rights implements snapshot.OfLogin.
+func (s loginSnapshot) Rights() string { return s.rights.digest }
 
 // Next implements sdk.Snapshot.
 func (s loginSnapshot) Next(ctx context.Context, dst []sdk.Change) (int, error) {
-	if s.host.rights.Load() != s.rights {
+	if s.rights.period.Err() != nil {
 		return 0, errRightsChanged
 	}
-	return s.Snapshot.Next(ctx, dst)
+	n, err := s.Snapshot.Next(ctx, dst)
+	if errors.Is(err, io.EOF) {
+		if err := s.host.confirm(ctx, s.rights); err != nil {
+			return 0, err
+		}
+	}
+	return n, err
 }

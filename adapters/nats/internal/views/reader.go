@@ -17,6 +17,7 @@ type reader struct {
 	host   sdk.Host
 	want   sdk.Following
 	format message.Format
+	root   string           // of the subtree whose changes become messages; "" for all
 	at     message.Position // of the last message, or after the last transaction that had none
 
 	feed   sdk.Feed // nil while it is not open
@@ -31,7 +32,7 @@ func (w *view) newReader(at message.Position) *reader {
 }
 
 // next waits for the next change and returns its message, or a gap for changes that are no longer known. It returns nil
-// if it has only moved past changes that the login may not read.
+// if it has only moved past changes that the login may not read, or that are outside the subtree.
 func (r *reader) next(ctx context.Context) (*nats.Msg, error) {
 	for len(r.unread) == 0 {
 		err := r.fill(ctx)
@@ -58,6 +59,9 @@ func (r *reader) next(ctx context.Context) (*nats.Msg, error) {
 	}
 	if r.at = (message.Position{Zxid: txn.Zxid, Index: index, Size: len(txn.Changes)}); r.at.EndsTransaction() {
 		r.unread = r.unread[1:]
+	}
+	if r.root != "" && !sdk.Below(txn.Changes[index].Path, r.root) {
+		return nil, nil
 	}
 	msg := r.format.Change(txn, index)
 	if size, fits := r.format.Fits(msg); !fits {
