@@ -8,7 +8,7 @@ import { nanos } from "@nats-io/transport-node";
 
 // The times are in milliseconds.
 const timeout = 3000; // of a request
-const pollTime = 250; // the least time from a request that has brought nothing to the next one
+const pollTime = 500; // the least time from a request that has brought nothing to the next one
 const resumeTime = 15_000; // for which a copy repeats a failed request before it starts again
 const finalCodes = [-6, -8, -102, -115, -124]; // another attempt would get these again
 

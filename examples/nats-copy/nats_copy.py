@@ -4,6 +4,7 @@ nats_copy.py PATH [URL,URL...]
 """
 
 import asyncio
+import asyncio.constants
 import contextlib
 import json
 import pathlib
@@ -30,6 +31,8 @@ async def connect(urls: list[str]) -> Any:
 
     # With these times the client soon leaves a member that has died or hangs.
     times: dict[str, Any] = {"connect_timeout": 5, "reconnect_time_wait": 0.5, "ping_interval": 2}
+    # nats-py has no setting for the 30 seconds in which it waits for such a member to end TLS.
+    asyncio.constants.SSL_SHUTDOWN_TIMEOUT = 1.0  # type: ignore[misc,unused-ignore]
     connection = await nats.connect(urls, max_reconnect_attempts=-1, error_cb=report, **login, **times)
     return connection
 

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	pollTime   = 250 * time.Millisecond // the least time from a request that has brought nothing to the next one
+	pollTime   = 500 * time.Millisecond // the least time from a request that has brought nothing to the next one
 	resumeTime = 15 * time.Second       // for which a copy repeats a failed request before it starts again
 )
 

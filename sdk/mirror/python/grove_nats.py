@@ -19,7 +19,7 @@ import nats  # type: ignore[import-not-found,import-untyped,unused-ignore]
 from nats.js import api  # type: ignore[import-not-found,import-untyped,unused-ignore]
 
 TIMEOUT = 3  # seconds, of a request
-POLL_TIME = 0.25  # the least seconds from a request that has brought nothing to the next one
+POLL_TIME = 0.5  # the least seconds from a request that has brought nothing to the next one
 RESUME_TIME = 15  # seconds for which a copy repeats a failed request before it starts again
 FINAL = (-6, -8, -102, -115, -124)  # the codes that another attempt would get again
 

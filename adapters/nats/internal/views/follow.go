@@ -153,7 +153,7 @@ func (w *view) readForCopy(q followRequest, at message.Position, status sdk.Stat
 	defer cancel()
 	defer context.AfterFunc(rights.period, cancel)()
 	p, err := w.readPage(ctx, q, at, status.Last)
-	if err == nil {
+	if err == nil && p.After != unmoved.After {
 		err = w.host.confirm(w.life, rights)
 	}
 	if errors.Is(err, errRightsChanged) { // the next request finds out whether that concerns the copy
