@@ -218,6 +218,7 @@ func TestCopyMissesNothingWhileARoleIsAway(t *testing.T) {
 	parallel(t)
 	o := openWithoutTeams(t, feed.Limits{})
 	o.addTeam("ann", "red")
+	o.addTeam("ben", "green") // so ann cannot be an administrator, and only the digest shows the change
 	host := &interruptedReads{Node: o.node}
 	_, o.url = embeddedAdapter(t, host, map[string]any{"jetstream": false})
 	conn := o.connect("ann")
