@@ -1,8 +1,9 @@
-// A plain, an ordered and a durable subscriber of nats.js, for cmd/internal/checks/subscribers: subscribe.mjs SERVERS
+// A plain, an ordered and a durable subscriber of nats.js, for cmd/internal/checks/subscribers: subscribe.mjs SERVERS ACK_WAIT
 import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { connect, nanos } from "@nats-io/transport-node";
 
 const events = "grove.created.events.*";
+const ackWait = nanos(1000 * Number(process.argv[3]));
 const shortPulls = { expires: 2000, idle_heartbeat: 1000 }; // as the manual recommends
 
 // run connects, lets begin return the messages of a subscriber, and prints them.
@@ -34,7 +35,7 @@ await Promise.all([
   }),
   run("durable", async (connection) => {
     const manager = await jetstreamManager(connection);
-    await manager.consumers.add("GROVE", { durable_name: "js-durable", ack_policy: AckPolicy.Explicit, filter_subject: events, ack_wait: nanos(10_000) });
+    await manager.consumers.add("GROVE", { durable_name: "js-durable", ack_policy: AckPolicy.Explicit, filter_subject: events, ack_wait: ackWait });
     const consumer = await jetstream(connection).consumers.get("GROVE", "js-durable");
     return consumer.consume({ ...shortPulls });
   }),

@@ -1,4 +1,4 @@
-"""A plain, an ordered and a durable subscriber of nats-py, for cmd/internal/checks/subscribers: subscribe.py SERVERS"""
+"""A plain, an ordered and a durable subscriber of nats-py, for cmd/internal/checks/subscribers: subscribe.py SERVERS ACK_WAIT"""
 
 import asyncio
 import sys
@@ -42,7 +42,8 @@ async def ordered() -> None:
 
 async def durable() -> None:
     connection = await connect("durable")
-    subscription = await connection.jetstream().pull_subscribe(EVENTS, "py-durable", config=api.ConsumerConfig(ack_wait=10))
+    config = api.ConsumerConfig(ack_wait=int(sys.argv[2]))
+    subscription = await connection.jetstream().pull_subscribe(EVENTS, "py-durable", config=config)
     say("durable", "ready")
     while True:
         try:

@@ -43,6 +43,7 @@ type subscriber struct {
 type audience struct {
 	cluster *cluster
 	writer  *writer
+	ackWait int // in seconds
 	stop    func()
 
 	mu          sync.Mutex // guards the subscribers
@@ -78,7 +79,7 @@ func (a *audience) start() {
 			names = slices.AppendSeq(names[:2], maps.Keys(durables))
 		}
 		a.expect(library, names)
-		command := exec.Command(words[0], append(slices.Clone(words[1:]), strings.Join(a.cluster.addresses(natsOf), ","))...)
+		command := exec.Command(words[0], append(slices.Clone(words[1:]), strings.Join(a.cluster.addresses(natsOf), ","), strconv.Itoa(a.ackWait))...)
 		var complaints strings.Builder
 		command.Stderr = &complaints
 		out, err := command.StdoutPipe()
@@ -162,18 +163,23 @@ func (a *audience) each(do func(name string, s *subscriber) error) (err error) {
 	return err
 }
 
+// missing names the subscribers that lack an event before want.
+func (a *audience) missing(want int64, plainToo bool) error {
+	return a.each(func(name string, s *subscriber) error {
+		if s.next < want && (plainToo || !isPlain(name)) {
+			return fmt.Errorf("%s misses event %d of %d", name, s.next, want)
+		}
+		return nil
+	})
+}
+
 // awaitEvents waits until the ordered and durable subscribers, and if asked the plain ones, have all events that exist now.
 func (a *audience) awaitEvents(plainToo bool) {
 	a.cluster.t.Helper()
 	want := a.writer.written.Load()
 	for missing, before := error(nil), ""; ; before = missing.Error() { // only a wait without any progress is too long
 		until(a.cluster.t, func() error {
-			missing = a.each(func(name string, s *subscriber) error {
-				if s.next < want && (plainToo || !isPlain(name)) {
-					return fmt.Errorf("%s misses event %d of %d", name, s.next, want)
-				}
-				return nil
-			})
+			missing = a.missing(want, plainToo)
 			if missing != nil && missing.Error() == before {
 				return missing
 			}

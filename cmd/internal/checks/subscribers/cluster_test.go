@@ -65,31 +65,43 @@ type member struct {
 // cluster runs servers. Only the test's goroutine changes it.
 type cluster struct {
 	t      *testing.T
-	grove  string
+	grove  string                // the program; "" in a cluster of nats-servers
 	unused []*testcluster.Server // have never been members
 
 	mu      sync.Mutex // guards members against the writer
 	members []*member
 }
 
-// newCluster starts a cluster, and returns when the servers have opened their ports for NATS.
-func newCluster(t *testing.T, size int) *cluster {
-	c, dir := &cluster{t: t, grove: *groveFlag}, t.TempDir()
-	if c.grove == "" {
-		c.grove = filepath.Join(dir, "grove")
-		if out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", c.grove, "../../../grove").CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
+// build compiles a main package, and returns the program.
+func build(t *testing.T, main string) string {
+	program := filepath.Join(t.TempDir(), "server")
+	if out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", program, main).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
 	}
-	all, err := testcluster.New(testcluster.Options{Program: c.grove, Dir: dir, Servers: mostServers})
+	return program
+}
+
+// reserve returns servers that do not run yet. The end of the test kills them.
+func reserve(t *testing.T, program string, count int) []*testcluster.Server {
+	all, err := testcluster.New(testcluster.Options{Program: program, Dir: t.TempDir(), Servers: count})
 	must(t, err)
 	t.Cleanup(all.Close)
-	c.unused = all.Servers
 	keepLogs(t, all.Servers)
+	return all.Servers
+}
+
+// newCluster starts a cluster, and returns when the servers have opened their ports for NATS.
+func newCluster(t *testing.T, size int) *cluster {
+	c := &cluster{t: t, grove: *groveFlag}
+	if c.grove == "" {
+		c.grove = build(t, "../../../grove")
+	}
+	all := reserve(t, c.grove, mostServers)
+	c.unused = all
 	for range size {
 		m := c.newMember()
 		if size > 1 {
-			m.joins = []string{"--cluster.members", testcluster.Members(all.Servers[:size])}
+			m.joins = []string{"--cluster.members", testcluster.Members(all[:size])}
 		}
 		c.start(m)
 	}
@@ -134,7 +146,13 @@ func (c *cluster) newMember() *member {
 	return m
 }
 
+func (c *cluster) isGrove() bool { return c.grove != "" }
+
 func (c *cluster) start(m *member) {
+	if !c.isGrove() {
+		must(c.t, m.Run(m.joins...))
+		return
+	}
 	flags := []string{"--listen.http=off", "--nats.listen=" + m.NATS, "--auth.super=digest:super:lK75jTNcA+U9vtVEw5vB51mj/w4="}
 	must(c.t, m.Start(append(flags, m.joins...)...))
 }
@@ -142,6 +160,10 @@ func (c *cluster) start(m *member) {
 // stop sends a signal to a server, and waits for its end.
 func (c *cluster) stop(m *member, signal syscall.Signal) {
 	_ = m.Signal(signal) // a removed member may have ended
+	c.awaitEnd(m)
+}
+
+func (c *cluster) awaitEnd(m *member) {
 	err := m.Wait()
 	if m.Running() {
 		c.t.Fatal(err)

@@ -21,8 +21,9 @@ const (
 )
 
 func TestMain(m *testing.M) {
-	if len(os.Args) == 3 && os.Args[1] == goArgument {
-		subscribe(os.Args[2])
+	if len(os.Args) == 4 && os.Args[1] == goArgument {
+		ackWait, _ := time.ParseDuration(os.Args[3] + "s") // the test has written the number
+		subscribe(os.Args[2], ackWait)
 		return
 	}
 	os.Exit(m.Run())
@@ -43,7 +44,7 @@ var durables = map[string]jetstream.ConsumerConfig{
 var shortPulls = []jetstream.PullConsumeOpt{jetstream.PullExpiry(2 * time.Second), jetstream.PullHeartbeat(time.Second)}
 
 // subscribe is the program for nats.go.
-func subscribe(servers string) {
+func subscribe(servers string, ackWait time.Duration) {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	start := func(name string, begin func(conn *nats.Conn, js jetstream.JetStream, got func(subject string)) error) {
@@ -75,7 +76,7 @@ func subscribe(servers string) {
 		return err
 	})
 	for name, config := range durables {
-		config.Durable, config.FilterSubject, config.AckWait = "go-"+name, events, 10*time.Second
+		config.Durable, config.FilterSubject, config.AckWait = "go-"+name, events, ackWait
 		options := slices.Clone(shortPulls)
 		if config.MaxAckPending == 1 {
 			options = append(options, jetstream.PullMaxMessages(1))

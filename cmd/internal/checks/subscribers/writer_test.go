@@ -18,6 +18,7 @@ var rateFlag = flag.Int("rate", 10, "changes a second")
 // writer creates /events/0, /events/1 and so on.
 type writer struct {
 	cluster *cluster
+	target  target
 	written atomic.Int64 // the number of events that exist
 	pauses  pauseMeter
 	stop    func() // returns when no write is on its way
@@ -32,29 +33,50 @@ func (w *writer) start() {
 	running.Go(func() {
 		tick := time.NewTicker(time.Second / time.Duration(*rateFlag))
 		defer tick.Stop()
-		var session *client.Client
+		defer w.target.close()
 		for unsure := false; (ctx.Err() == nil || unsure) && w.cluster.t.Context().Err() == nil; <-tick.C {
-			attempt, cancel := context.WithTimeout(w.cluster.t.Context(), 2*time.Second)
-			var err error
-			if session == nil {
-				session, err = client.Dial(attempt, client.Config{Servers: w.cluster.addresses(clientsOf)})
-			}
-			if err == nil {
-				_, err = session.CreateParents(attempt, fmt.Sprint("/events/", w.written.Load()), nil, sdk.ModePersistent, sdk.OpenACL())
-			}
-			cancel()
-			if unsure = err != nil && !errors.Is(err, sdk.CodeNodeExists); !unsure {
+			if unsure = w.target.write(w.written.Load()) != nil; !unsure {
 				w.written.Add(1)
 				w.pauses.progress()
-			} else if session != nil {
-				go session.Close() // ends when the session does
-				session = nil
 			}
 		}
-		if session != nil {
-			_ = session.Close()
-		}
 	})
+}
+
+// target takes the events of a writer.
+type target interface {
+	write(event int64) error // connects if need be, and stores the event unless it exists
+	close()
+}
+
+// tree stores the events as nodes of Grove.
+type tree struct {
+	cluster *cluster
+	session *client.Client
+}
+
+func (t *tree) write(event int64) (err error) {
+	ctx, cancel := context.WithTimeout(t.cluster.t.Context(), 2*time.Second)
+	defer cancel()
+	if t.session == nil {
+		if t.session, err = client.Dial(ctx, client.Config{Servers: t.cluster.addresses(clientsOf)}); err != nil {
+			return err
+		}
+	}
+	_, err = t.session.CreateParents(ctx, fmt.Sprint("/events/", event), nil, sdk.ModePersistent, sdk.OpenACL())
+	if err == nil || errors.Is(err, sdk.CodeNodeExists) {
+		return nil
+	}
+	go t.session.Close() // ends when the session does
+	t.session = nil
+	return err
+}
+
+func (t *tree) close() {
+	if t.session != nil {
+		_ = t.session.Close()
+		t.session = nil
+	}
 }
 
 // await waits until so many more events exist.
