@@ -134,8 +134,7 @@ func (s *Server) ConnectAsService(options ...nats.Option) (*nats.Conn, error) {
 	return s.connect(s.keys.service, options)
 }
 
-// ConnectAsSystem opens a connection to the system account, which may change the servers of a NATS cluster. It needs
-// [Config.SystemAccount].
+// ConnectAsSystem opens a connection to the system account, which may change the servers of a NATS cluster.
 func (s *Server) ConnectAsSystem() (*nats.Conn, error) { return s.connect(s.keys.system, nil) }
 
 func (s *Server) connect(key nkeys.KeyPair, options []nats.Option) (*nats.Conn, error) {
@@ -158,7 +157,7 @@ func placeholder() *server.User {
 }
 
 // applyAccess makes nats-server demand a login, and ask s about each TLS handshake. Start adds the authenticator.
-func (s *Server) applyAccess(c Config, o *server.Options) {
+func (s *Server) applyAccess(_ Config, o *server.Options) {
 	o.Users, o.AlwaysEnableNonce = []*server.User{placeholder()}, true
 	if s.greeting.anonymous { // nats-server then announces that clients need no login, and lets them omit CONNECT
 		o.NoAuthUser = o.Users[0].Username
@@ -176,18 +175,5 @@ func (s *Server) applyAccess(c Config, o *server.Options) {
 		}
 	}
 	o.DisableShortFirstPing = true // it would come during a login that waits for a slow hash, and nats.go would give up
-	if c.SystemAccount {
-		addSystemAccount(o)
-	}
-	o.TLSTimeout, o.AuthTimeout = loginTimeout.Seconds(), loginTimeout.Seconds() // last, because addSystemAccount resets one
-}
-
-// addSystemAccount adds the system account. With a system account and no other one, nats-server adds a user for clients
-// without a login, unless the options have an authorization block.
-func addSystemAccount(o *server.Options) {
-	if err := o.ProcessConfigString("authorization {}"); err != nil {
-		panic(fmt.Sprintf("nats: an empty authorization block is refused: %v", err))
-	}
-	system := server.NewAccount(server.DEFAULT_SYSTEM_ACCOUNT)
-	o.Accounts, o.SystemAccount = []*server.Account{system}, system.Name
+	o.TLSTimeout, o.AuthTimeout = loginTimeout.Seconds(), loginTimeout.Seconds()
 }

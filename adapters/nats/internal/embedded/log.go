@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -68,18 +69,16 @@ func (l *serverLog) leaveToGuard(text string) bool {
 	return strings.Contains(rest, " - "+server.ErrAuthentication.Error())
 }
 
+// harmlessTexts holds parts of the warnings for which nats-server exports no name.
+var harmlessTexts = []string{
+	"Waiting for routing to be established", "Metalayer blocking snapshot", "Health check OK", "resetting first sequence",
+	"has not established contact with a meta leader", // at each start; the adapter reports what lasts
+}
+
 // harmless reports whether a warning is about something that happens in every healthy NATS cluster of embedded servers.
 func harmless(text string) bool {
-	for _, part := range []string{
-		UnreachableAddress, "Waiting for routing to be established", "Metalayer blocking snapshot", "Health check OK",
-		"has not established contact with a meta leader", "store is closed", // at each start and stop; the adapter reports what lasts
-		"resetting first sequence",
-	} {
-		if strings.Contains(text, part) {
-			return true
-		}
-	}
-	return false
+	has := func(part string) bool { return strings.Contains(text, part) }
+	return has(UnreachableAddress) || has(server.ErrStoreClosed.Error()) || slices.ContainsFunc(harmlessTexts, has)
 }
 
 // mayWarn allows one warning a second, so that clients cannot flood the log.

@@ -24,8 +24,8 @@ const (
 
 	// errCodeStreamExists means that a restore has found the stream. While routes are opening, a server can receive a request
 	// twice, and then this error arrives before the reply to the first request, by at most secondReplyTimeout.
-	errCodeStreamExists jetstream.ErrorCode = 10130
-	secondReplyTimeout                      = 2 * time.Second
+	errCodeStreamExists = jetstream.ErrorCode(server.JSStreamNameExistRestoreFailedErr)
+	secondReplyTimeout  = 2 * time.Second
 )
 
 // An s2 stream is a list of frames. Each starts with a byte for its type, and three bytes for the length of the rest.
