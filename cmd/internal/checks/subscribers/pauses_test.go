@@ -2,6 +2,7 @@ package subscribers
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -32,7 +33,7 @@ const (
 // turn is a fault that hits both clusters at the same moment.
 type turn struct {
 	fault  fault
-	member int
+	member int // counts from the leader of the stream, whose end stops all consumers
 }
 
 // turns returns each fault of each member once for each round. The order is random, because a client tries the servers in
@@ -55,7 +56,7 @@ func comparePauses(t *testing.T) {
 			c := newNATSCluster(t)
 			s := newStory(c, &publisher{cluster: c}, shortAckWait)
 			for turn := range next {
-				s.endAndRestart(all, pauseRow{turn.fault, "nats-server"}, s.members[turn.member])
+				s.endAndRestart(all, pauseRow{turn.fault, "nats-server"}, s.victim(turn))
 			}
 		})
 		for range next { // after a failure, Grove continues alone
@@ -68,7 +69,7 @@ func comparePauses(t *testing.T) {
 			if next <- turn; turn.fault == lameDuck {
 				turn.fault = stop
 			}
-			s.endAndRestart(all, pauseRow{turn.fault, "grove"}, s.members[turn.member])
+			s.endAndRestart(all, pauseRow{turn.fault, "grove"}, s.victim(turn))
 		}
 		s.grow(4)
 		s.awaitCopies()
@@ -79,6 +80,20 @@ func comparePauses(t *testing.T) {
 	close(next)
 	beside.Wait()
 	fmt.Print(all)
+}
+
+// victim returns the member that a turn ends. Both clusters lose the leader of their stream in the same turns.
+func (s *story) victim(t turn) *member {
+	leader := -1
+	until(s.t, func() error {
+		return s.ask(func(stream *jetstream.StreamInfo, _ []*jetstream.ConsumerInfo) error {
+			if leader = slices.IndexFunc(s.members, func(m *member) bool { return m.ID == stream.Cluster.Leader }); leader < 0 {
+				return errors.New("the stream has no leader")
+			}
+			return nil
+		})
+	})
+	return s.members[(leader+t.member)%len(s.members)]
 }
 
 // endAndRestart measures the end and the return of a member. The member starts again when all consumers have continued
@@ -173,7 +188,7 @@ func (p *pauseTable) add(row pauseRow, subscriber string, pause time.Duration) {
 	}
 }
 
-// String returns the median and the longest pause of each row and column.
+// String returns the median, the mean and the longest pause of each row and column.
 func (p *pauseTable) String() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -184,13 +199,16 @@ func (p *pauseTable) String() string {
 	}) {
 		columns := slices.Sorted(maps.Keys(p.rows[row]))
 		if i == 0 {
-			fmt.Fprintf(out, "seconds, median/longest\tpauses\t%s\n", strings.Join(columns, "\t"))
+			fmt.Fprintf(out, "seconds, median/mean/longest\tpauses\t%s\n", strings.Join(columns, "\t"))
 		}
 		fmt.Fprintf(out, "%s: %s\t%d", row.fault, row.servers, len(p.rows[row]["all"]))
 		for _, column := range columns {
 			pauses := slices.Sorted(slices.Values(p.rows[row][column]))
-			last := len(pauses) - 1
-			fmt.Fprintf(out, "\t%.1f/%.1f", (pauses[last/2]+pauses[(last+1)/2])/2, pauses[last])
+			last, sum := len(pauses)-1, 0.0
+			for _, pause := range pauses {
+				sum += pause
+			}
+			fmt.Fprintf(out, "\t%.1f/%.1f/%.1f", (pauses[last/2]+pauses[(last+1)/2])/2, sum/float64(len(pauses)), pauses[last])
 		}
 		fmt.Fprintln(out)
 	}
@@ -198,15 +216,15 @@ func (p *pauseTable) String() string {
 	return text.String()
 }
 
-func TestTableHasTheMedianAndTheLongestPause(t *testing.T) {
+func TestTableHasTheMedianTheMeanAndTheLongestPause(t *testing.T) {
 	var all pauseTable
 	for name, seconds := range map[string]time.Duration{"go-durable": 9, "go-durable-new": 1, "js-ordered": 2} {
 		all.add(pauseRow{"kill", "nats-server"}, name, 2*seconds*time.Second)
 		all.add(pauseRow{"kill", "grove"}, name, seconds*time.Second)
 	}
-	const want = `seconds, median/longest  pauses  all       go-durable  js-ordered
-kill: grove              3       2.0/9.0   5.0/9.0     2.0/2.0
-kill: nats-server        3       4.0/18.0  10.0/18.0   4.0/4.0
+	const want = `seconds, median/mean/longest  pauses  all           go-durable      js-ordered
+kill: grove                   3       2.0/4.0/9.0   5.0/5.0/9.0     2.0/2.0/2.0
+kill: nats-server             3       4.0/8.0/18.0  10.0/10.0/18.0  4.0/4.0/4.0
 `
 	if got := all.String(); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
