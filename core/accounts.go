@@ -97,7 +97,7 @@ func (e *accountEditor) server(s *fsm.State) accounts.Server {
 
 // admit waits for the turn of a user who is no administrator, and refuses what would take memory that the cluster lacks.
 func (e *accountEditor) admit(ctx context.Context, caller *access.Caller, request *access.Request) *access.Error {
-	grows := request.Do == access.AddToken || request.Do == access.AddRole || request.Do == access.AddAccount
+	grows := request.Do == access.AddToken || request.Do == access.AddRole || request.Do == access.AddAccount || request.Do == access.SetStream
 	if reason := e.shortage(); reason != "" && !request.Bound && grows {
 		return &access.Error{Code: sdk.CodeSystemError, Message: reason} // a bound token lets the user log in and delete
 	}

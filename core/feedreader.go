@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/backpressure"
 	"github.com/grove-coordination/grove/core/internal/changelog"
 	"github.com/grove-coordination/grove/core/internal/fsm"
@@ -207,6 +208,9 @@ func (r *feedReader) pass(s *fsm.State, got []sdk.Transaction, aclOf aclFinder) 
 	}
 	if count > 0 {
 		s.MarkPrivate(got[:count])
+		if r.login != nil && accounts.IsStream(r.login.who) {
+			fsm.MarkShutOut(s, got[:count], r.login.who)
+		}
 		r.atEnd = got[count-1].Zxid >= s.Feed.Last()
 		if r.last = got[count-1].Zxid; r.pressure != nil {
 			r.pressure.Advance(r.last)

@@ -20,7 +20,7 @@ type Grant struct {
 }
 
 // plainGrants are the grants that are one word. ParseGrant explains them.
-var plainGrants = []string{"leases", "tokens", "backup", "leader", "reconfig"}
+var plainGrants = []string{"leases", "tokens", "streams", "backup", "leader", "reconfig"}
 
 // ParseGrant reads the words of a configuration:
 //
@@ -33,6 +33,7 @@ var plainGrants = []string{"leases", "tokens", "backup", "leader", "reconfig"}
 //	as:keys        let the clients of a root that it may write manage users and roles of their own, as etcd's do
 //	leases         grant, renew, revoke and read leases, as far as its clients may; a lease may hold nodes at any path
 //	tokens         make a token for a client that has logged in, which ends with that client's password
+//	streams        list the streams of accounts, read for them, and add that of a client's token
 //	backup         read a backup, as far as its clients may
 //	leader         move the leadership to another member
 //	reconfig       ask for other members of the cluster, as far as its clients may

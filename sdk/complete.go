@@ -79,6 +79,22 @@ func (h CompleteHost) AwaitRights(ctx context.Context, who []Identity, known uin
 	return Rights{}, cannot("tell the rights of a client")
 }
 
+// AwaitStreams implements [StreamKeeper].
+func (h CompleteHost) AwaitStreams(ctx context.Context, known uint64) (Streams, error) {
+	if host, ok := Capability[StreamKeeper](h.Host); ok {
+		return host.AwaitStreams(ctx, known)
+	}
+	return Streams{}, cannot("list the streams of accounts")
+}
+
+// StreamOf implements [StreamKeeper].
+func (h CompleteHost) StreamOf(ctx context.Context, who []Identity, add bool) (LoginStream, error) {
+	if host, ok := Capability[StreamKeeper](h.Host); ok {
+		return host.StreamOf(ctx, who, add)
+	}
+	return LoginStream{}, cannot("tell the stream of a client")
+}
+
 // Snapshot implements [Snapshotter].
 func (h CompleteHost) Snapshot(ctx context.Context, path string) (Snapshot, error) {
 	if host, ok := Capability[Snapshotter](h.Host); ok {

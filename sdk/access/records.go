@@ -146,6 +146,15 @@ type Space struct {
 	ByteRate  float64 `json:"byte_rate,omitempty"`  // their bytes a second
 }
 
+// Stream is a NATS stream that one account has for itself. It holds what the account may read below its paths.
+type Stream struct {
+	ID       int64    `json:"id"`
+	Account  string   `json:"account"`
+	Paths    []string `json:"paths,omitempty"`     // sorted; none: the subtrees that the account's roles grant
+	OfTokens bool     `json:"of_tokens,omitempty"` // it serves the tokens that may read just these paths, and no other login
+	Created  int64    `json:"created"`
+}
+
 // Caller describes the client that asks.
 type Caller struct {
 	Accounts []string `json:"accounts,omitempty"` // to which it has logged in
@@ -182,6 +191,9 @@ const (
 	MaxGrantBytes    = 16 << 10 // of the paths of one role or token
 	MaxSpacePath     = 1024     // bytes
 	MaxWeight        = 1000
+
+	MaxStreams        = 256
+	MaxAccountStreams = 16 // of one account
 
 	DefaultTTL = 30 * 24 * 3600 * 1000   // of a token
 	MaxTTL     = 3650 * 24 * 3600 * 1000 // of a token, and of a replaced password

@@ -30,6 +30,9 @@ const (
 	ChangeSpace Action = "change-space" // Weight, MaxNodes, MaxBytes
 	RemoveSpace Action = "remove-space" // Force
 
+	SetStream    Action = "set-stream"    // Name is the account; Paths. A token with a limit sends neither, and gets its own
+	RemoveStream Action = "remove-stream" // Name is the id
+
 	EnableKeys  Action = "enable-keys"  // Keys; makes the root a space, in which its accounts and roles count
 	DisableKeys Action = "disable-keys" // Keys
 	KeysState   Action = "keys-state"   // Keys
@@ -39,6 +42,7 @@ const (
 	ListRoles    Action = "list-roles"    // After
 	ListTokens   Action = "list-tokens"   // After
 	ListSpaces   Action = "list-spaces"   // After
+	ListStreams  Action = "list-streams"  // After
 
 	Can  Action = "can"  // Name is an account or SCHEME:ID, such as world:anyone; Operation, Path
 	Self Action = "self" // it takes no Name
@@ -86,6 +90,8 @@ type Request struct {
 	MaxBytes *int64 `json:"max_bytes,omitempty"`
 	Force    bool   `json:"force,omitempty"` // remove a space that has nodes, which only their ACLs protect afterwards
 
+	Paths []string `json:"paths,omitempty"` // of a stream
+
 	After     string `json:"after,omitempty"`     // Reply.Next of the page before
 	Operation string `json:"operation,omitempty"` // read, write, create, delete or admin with a Path, or a Right without
 }
@@ -101,6 +107,7 @@ type Reply struct {
 	Roles    []Role    `json:"roles,omitempty"`
 	Tokens   []Token   `json:"tokens,omitempty"`
 	Spaces   []Space   `json:"spaces,omitempty"`
+	Streams  []Stream  `json:"streams,omitempty"`
 	Next     string    `json:"next,omitempty"` // the list goes on after this
 
 	Caller   *Caller    `json:"caller,omitempty"`
@@ -171,6 +178,7 @@ func Do(ctx context.Context, conn Conn, request Request) (all Reply, err error) 
 		}
 		page.Accounts, page.Roles = append(all.Accounts, page.Accounts...), append(all.Roles, page.Roles...)
 		page.Tokens, page.Spaces = append(all.Tokens, page.Tokens...), append(all.Spaces, page.Spaces...)
+		page.Streams = append(all.Streams, page.Streams...)
 		if all, request.After = page, page.Next; page.Next == "" {
 			return all, all.Err()
 		}

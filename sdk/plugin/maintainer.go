@@ -95,6 +95,10 @@ func answerMaintain(ctx context.Context, host sdk.CompleteHost, request *pluginp
 		err = host.MoveLeader(ctx, sdk.Operator{Identities: each(request.GetOperator(), identityOf)}, string(request.GetMember()))
 	case pluginpb.Maintain_CHECK_KEYS:
 		err = host.CheckKeys(ctx, sdk.KeyRoot(request.GetRoot()), each(request.GetOperator(), identityOf), each(request.GetReads(), keyReadOf))
+	case pluginpb.Maintain_AWAIT_STREAMS:
+		answer.Streams, err = answerStreams(ctx, host, request)
+	case pluginpb.Maintain_STREAM_OF:
+		answer.LoginStream, err = answerStreamOf(ctx, host, request)
 	default:
 		err = fmt.Errorf("this server does not know the request %v: %w", request.GetDo(), sdk.CodeUnimplemented)
 	}

@@ -29,9 +29,9 @@ func (t *Table) Authorize(who []sdk.Identity, c *access.Caller, r *access.Reques
 		return authorizeRoles(c, r.Name)
 	case access.AddToken:
 		return authorizeOwn(c, r.Name, "make tokens")
-	case access.RevokeToken:
+	case access.RevokeToken, access.SetStream, access.RemoveStream:
 		if len(c.Accounts) > 0 {
-			return nil // edit.revokeToken knows whose it is
+			return nil // the edit knows whose it is
 		}
 	}
 	return needsAdmin(c, string(r.Do))

@@ -120,6 +120,10 @@ func (e *edit) carryOut(r *access.Request) *access.Error {
 		return e.addToken(r)
 	case access.RevokeToken:
 		return e.revokeToken(r.Name)
+	case access.SetStream:
+		return e.setStream(r)
+	case access.RemoveStream:
+		return e.removeStream(r.Name)
 	case access.AddSpace, access.ChangeSpace:
 		return e.putSpace(r, false)
 	case access.RemoveSpace:

@@ -182,6 +182,9 @@ func (e *edit) removeAccount(name string) *access.Error {
 	if err := e.keepAnAdmin(e.accounts[name]); err != nil {
 		return err
 	}
+	if len(e.accounts[name].Streams) > 0 {
+		e.StreamsChanged = e.at.Zxid
+	}
 	e.dropAccount(name)
 	e.warnOfACLs(name, false)
 	e.Logins, e.Removed = true, name

@@ -55,6 +55,8 @@ func (t *Table) Answer(nodes *tree.Tree, who []sdk.Identity, r *access.Request, 
 		q.reply.Roles, err = page(q, "role", roles, q.role)
 	case r.Do == access.ListSpaces:
 		q.reply.Spaces, err = page(q, "space", t.spaces.byName, q.space)
+	case r.Do == access.ListStreams:
+		err = q.listStreams()
 	case r.Do == access.ListTokens:
 		err = q.listTokens()
 	default:

@@ -46,6 +46,7 @@ func (t *Table) rightsBy(who []sdk.Identity, path string, ranges bool) (most, le
 		if l := c.limit(); l != nil {
 			limit &= grantedBy(l.Grants, path)
 		}
+		inSpace = inSpace || c.onlyRoles
 		r := t.reachOf(&c)
 		if r.admin {
 			granted, least = sdk.PermAll, sdk.PermAll

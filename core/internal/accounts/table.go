@@ -22,6 +22,7 @@ type Table struct {
 	links        map[sdk.Identity]link
 	addresses    addressTable
 	tokensOf     map[string]map[string]struct{} // the ids, by account
+	streams      map[string]*access.Stream      // by streamName
 	keyAccounts  int                            // those with an access.KeyName
 	admins       int                            // accounts for which account.isLastingAdmin holds
 	rolesVersion uint64                         // grows when roles, spaces or the roles of an account change
@@ -35,6 +36,8 @@ type head struct {
 	Changes     uint64 `json:"changes"` // counts them, and numbers the passwords and links
 	HadAccounts bool   `json:"had_accounts"`
 
+	StreamsChanged int64 `json:"streams_changed,omitempty"` // the zxid of the last change of a stream
+
 	RuleVersions *ruleVersions `json:"rule_versions,omitempty"`
 
 	Keys map[sdk.KeyRoot]access.KeyAccess `json:"keys,omitempty"` // a change replaces the map
@@ -46,6 +49,8 @@ type account struct {
 	Links     []link     `json:"links,omitempty"`
 	Passwords []Password `json:"passwords,omitempty"` // the current one comes first
 	Created   int64      `json:"created"`
+
+	Streams []access.Stream `json:"streams,omitempty"`
 }
 
 // Password is a password of an account.
@@ -72,10 +77,11 @@ type token struct {
 
 // credential is one way to log in to an account. Its ID is ACCOUNT/KIND-NUMBER.
 type credential struct {
-	account string
-	token   *token // nil for a password or a link
-	old     bool   // a password that was replaced, and is kept for a while
-	reach   *lazyReach
+	account   string
+	token     *token // nil for a password or a link
+	old       bool   // a password that was replaced, and is kept for a while
+	onlyRoles bool   // it needs a role outside spaces too
+	reach     *lazyReach
 }
 
 // New returns the table of a new cluster.
@@ -83,7 +89,7 @@ func New() *Table {
 	return &Table{
 		accounts: map[string]*account{}, roles: map[string]*access.Role{}, tokens: map[string]*token{}, spaces: newSpaceTable(),
 		credentials: map[string]credential{}, links: map[sdk.Identity]link{}, tokensOf: map[string]map[string]struct{}{},
-		schedule: emptySchedule,
+		schedule: emptySchedule, streams: map[string]*access.Stream{},
 	}
 }
 
@@ -143,6 +149,9 @@ func (t *Table) putAccount(a *account) {
 		t.credentials[l.Credential], t.links[l.Identity] = newLogin(a.Name, nil), l
 		t.addresses.put(l)
 	}
+	for _, s := range a.Streams {
+		t.credentials[streamCredential(&s)], t.streams[streamName(&s)] = newStreamLogin(&s), &s
+	}
 	for id := range t.tokensOf[a.Name] {
 		if _, lasts := t.credentials[t.tokens[id].Parent]; t.tokens[id].Bound && !lasts {
 			t.dropToken(id)
@@ -182,6 +191,10 @@ func (t *Table) unindex(name string) {
 		delete(t.credentials, l.Credential)
 		delete(t.links, l.Identity)
 		t.addresses.drop(l)
+	}
+	for _, s := range a.Streams {
+		delete(t.credentials, streamCredential(&s))
+		delete(t.streams, streamName(&s))
 	}
 }
 

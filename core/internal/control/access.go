@@ -36,6 +36,7 @@ func (r AccessRequest) describe() (operation, details string) {
 	add(r.TokenHash != nil, "id=%s", access.TokenID(r.TokenHash))
 	add(r.TTL != 0, "ttl=%dms", r.TTL)
 	add(r.Limit != nil, "limit=%v", r.Limit)
+	add(len(r.Paths) > 0, "paths=%v", r.Paths)
 	add(r.Force, "force")
 	for i, setting := range []*int64{r.Weight, r.MaxNodes, r.MaxBytes} {
 		if setting != nil {

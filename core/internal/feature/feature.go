@@ -65,6 +65,7 @@ const (
 	RuleRights           Feature = 5 // a rule keeps a copy of its author's rights
 	SecretNames          Feature = 5 // the history omits a name of the scheme digest that is a secret
 	HistoryRoom          Feature = 5 // deletes add only the history that fits, and the leader trims the history
+	Streams              Feature = 5 // an account can have NATS streams of its own
 	Holdings             Feature = 5 // sessions and leases belong to a user, and end with its login or its account
 )
 

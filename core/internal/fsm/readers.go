@@ -123,3 +123,25 @@ func newACLOf(readers []sdk.ACL) (acl []sdk.ACL) {
 	}
 	return acl
 }
+
+// MarkShutOut leaves Change.Private set only for the changes of ACLs that hide a node's earlier values from a reader who is
+// no superuser. The lists of changes must come from KeepReadable, which has copied them.
+func MarkShutOut(s *State, transactions []sdk.Transaction, who []sdk.Identity) {
+	for _, t := range transactions {
+		for i := range t.Changes {
+			c := &t.Changes[i]
+			c.Private = c.Kind == sdk.ACLChanged && isShutOut(s, who, c.Path, t.Zxid)
+		}
+	}
+}
+
+// isShutOut reports whether an ACL from a zxid on has kept a reader from a node. The present ACL stands in for an unknown
+// one.
+func isShutOut(s *State, who []sdk.Identity, path string, zxid int64) bool {
+	if _, least := s.Accounts.Rights(who, path); least&sdk.PermRead != 0 {
+		return false
+	}
+	permitted, known := s.closings.permit(who, path, zxid)
+	_, now, _, _ := s.Tree.Get(path)
+	return known && !permitted || !tree.Permits(now, who, sdk.PermRead)
+}

@@ -712,11 +712,13 @@ func (KeyField) EnumDescriptor() ([]byte, []int) {
 type Maintain_Do int32
 
 const (
-	Maintain_MEASURE     Maintain_Do = 0
-	Maintain_LEASE_TTLS  Maintain_Do = 1 // needs the grant leases
-	Maintain_MOVE_LEADER Maintain_Do = 2 // needs the grant leader
-	Maintain_KEY_USERS   Maintain_Do = 3 // needs the grants backup and as:keys
-	Maintain_CHECK_KEYS  Maintain_Do = 4 // fails unless the client may see the reads; needs the grants of ReadKeys
+	Maintain_MEASURE       Maintain_Do = 0
+	Maintain_LEASE_TTLS    Maintain_Do = 1 // needs the grant leases
+	Maintain_MOVE_LEADER   Maintain_Do = 2 // needs the grant leader
+	Maintain_KEY_USERS     Maintain_Do = 3 // needs the grants backup and as:keys
+	Maintain_CHECK_KEYS    Maintain_Do = 4 // fails unless the client may see the reads; needs the grants of ReadKeys
+	Maintain_AWAIT_STREAMS Maintain_Do = 5 // answers when the version is another than known; needs the grant streams
+	Maintain_STREAM_OF     Maintain_Do = 6 // of the operator; needs the grant streams
 )
 
 // Enum value maps for Maintain_Do.
@@ -727,13 +729,17 @@ var (
 		2: "MOVE_LEADER",
 		3: "KEY_USERS",
 		4: "CHECK_KEYS",
+		5: "AWAIT_STREAMS",
+		6: "STREAM_OF",
 	}
 	Maintain_Do_value = map[string]int32{
-		"MEASURE":     0,
-		"LEASE_TTLS":  1,
-		"MOVE_LEADER": 2,
-		"KEY_USERS":   3,
-		"CHECK_KEYS":  4,
+		"MEASURE":       0,
+		"LEASE_TTLS":    1,
+		"MOVE_LEADER":   2,
+		"KEY_USERS":     3,
+		"CHECK_KEYS":    4,
+		"AWAIT_STREAMS": 5,
+		"STREAM_OF":     6,
 	}
 )
 
@@ -813,7 +819,7 @@ func (x KeyComparison_Relation) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use KeyComparison_Relation.Descriptor instead.
 func (KeyComparison_Relation) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{44, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{48, 0}
 }
 
 type KeyStep_Kind int32
@@ -865,7 +871,7 @@ func (x KeyStep_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use KeyStep_Kind.Descriptor instead.
 func (KeyStep_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{45, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{49, 0}
 }
 
 type Fault_Kind int32
@@ -935,7 +941,7 @@ func (x Fault_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Fault_Kind.Descriptor instead.
 func (Fault_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{53, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{57, 0}
 }
 
 type DescribeRequest struct {
@@ -1933,6 +1939,8 @@ type Maintain struct {
 	Operator      []*Identity            `protobuf:"bytes,3,rep,name=operator,proto3" json:"operator,omitempty"` // who has asked for that, or for the users, or reads the keys
 	Root          []byte                 `protobuf:"bytes,4,opt,name=root,proto3" json:"root,omitempty"`         // of the users or the keys
 	Reads         []*KeyRead             `protobuf:"bytes,5,rep,name=reads,proto3" json:"reads,omitempty"`
+	Known         uint64                 `protobuf:"varint,6,opt,name=known,proto3" json:"known,omitempty"` // the version of the streams
+	Add           bool                   `protobuf:"varint,7,opt,name=add,proto3" json:"add,omitempty"`     // the stream that a token gets on demand
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2002,6 +2010,20 @@ func (x *Maintain) GetReads() []*KeyRead {
 	return nil
 }
 
+func (x *Maintain) GetKnown() uint64 {
+	if x != nil {
+		return x.Known
+	}
+	return 0
+}
+
+func (x *Maintain) GetAdd() bool {
+	if x != nil {
+		return x.Add
+	}
+	return false
+}
+
 // KeyRead has the fields of sdk.KeyRead.
 type KeyRead struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2068,6 +2090,8 @@ type Maintained struct {
 	Measures      *Measures              `protobuf:"bytes,1,opt,name=measures,proto3" json:"measures,omitempty"`
 	LeaseTtls     map[int64]int64        `protobuf:"bytes,2,rep,name=lease_ttls,json=leaseTtls,proto3" json:"lease_ttls,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // milliseconds, by id
 	KeyUsers      [][]byte               `protobuf:"bytes,3,rep,name=key_users,json=keyUsers,proto3" json:"key_users,omitempty"`
+	Streams       *AccountStreams        `protobuf:"bytes,4,opt,name=streams,proto3" json:"streams,omitempty"`
+	LoginStream   *LoginStream           `protobuf:"bytes,5,opt,name=login_stream,json=loginStream,proto3" json:"login_stream,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2123,6 +2147,264 @@ func (x *Maintained) GetKeyUsers() [][]byte {
 	return nil
 }
 
+func (x *Maintained) GetStreams() *AccountStreams {
+	if x != nil {
+		return x.Streams
+	}
+	return nil
+}
+
+func (x *Maintained) GetLoginStream() *LoginStream {
+	if x != nil {
+		return x.LoginStream
+	}
+	return nil
+}
+
+// AccountStreams has the fields of sdk.Streams.
+type AccountStreams struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
+	Zxid          int64                  `protobuf:"varint,2,opt,name=zxid,proto3" json:"zxid,omitempty"`
+	List          []*AccountStream       `protobuf:"bytes,3,rep,name=list,proto3" json:"list,omitempty"`
+	Former        []*FormerSpace         `protobuf:"bytes,4,rep,name=former,proto3" json:"former,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AccountStreams) Reset() {
+	*x = AccountStreams{}
+	mi := &file_frontend_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AccountStreams) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AccountStreams) ProtoMessage() {}
+
+func (x *AccountStreams) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AccountStreams.ProtoReflect.Descriptor instead.
+func (*AccountStreams) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *AccountStreams) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *AccountStreams) GetZxid() int64 {
+	if x != nil {
+		return x.Zxid
+	}
+	return 0
+}
+
+func (x *AccountStreams) GetList() []*AccountStream {
+	if x != nil {
+		return x.List
+	}
+	return nil
+}
+
+func (x *AccountStreams) GetFormer() []*FormerSpace {
+	if x != nil {
+		return x.Former
+	}
+	return nil
+}
+
+// AccountStream has the fields of sdk.Stream.
+type AccountStream struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            int64                  `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Account       []byte                 `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
+	Reader        []*Identity            `protobuf:"bytes,3,rep,name=reader,proto3" json:"reader,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AccountStream) Reset() {
+	*x = AccountStream{}
+	mi := &file_frontend_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AccountStream) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AccountStream) ProtoMessage() {}
+
+func (x *AccountStream) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AccountStream.ProtoReflect.Descriptor instead.
+func (*AccountStream) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *AccountStream) GetId() int64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *AccountStream) GetAccount() []byte {
+	if x != nil {
+		return x.Account
+	}
+	return nil
+}
+
+func (x *AccountStream) GetReader() []*Identity {
+	if x != nil {
+		return x.Reader
+	}
+	return nil
+}
+
+// FormerSpace has the fields of sdk.FormerSpace.
+type FormerSpace struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Path          []byte                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Zxid          int64                  `protobuf:"varint,2,opt,name=zxid,proto3" json:"zxid,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FormerSpace) Reset() {
+	*x = FormerSpace{}
+	mi := &file_frontend_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FormerSpace) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FormerSpace) ProtoMessage() {}
+
+func (x *FormerSpace) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FormerSpace.ProtoReflect.Descriptor instead.
+func (*FormerSpace) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *FormerSpace) GetPath() []byte {
+	if x != nil {
+		return x.Path
+	}
+	return nil
+}
+
+func (x *FormerSpace) GetZxid() int64 {
+	if x != nil {
+		return x.Zxid
+	}
+	return 0
+}
+
+// LoginStream has the fields of sdk.LoginStream.
+type LoginStream struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            int64                  `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	OnDemand      bool                   `protobuf:"varint,2,opt,name=on_demand,json=onDemand,proto3" json:"on_demand,omitempty"`
+	Visible       []int64                `protobuf:"varint,3,rep,packed,name=visible,proto3" json:"visible,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LoginStream) Reset() {
+	*x = LoginStream{}
+	mi := &file_frontend_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LoginStream) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LoginStream) ProtoMessage() {}
+
+func (x *LoginStream) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LoginStream.ProtoReflect.Descriptor instead.
+func (*LoginStream) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *LoginStream) GetId() int64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *LoginStream) GetOnDemand() bool {
+	if x != nil {
+		return x.OnDemand
+	}
+	return false
+}
+
+func (x *LoginStream) GetVisible() []int64 {
+	if x != nil {
+		return x.Visible
+	}
+	return nil
+}
+
 // Measures has the fields of sdk.Measures.
 type Measures struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2143,7 +2425,7 @@ type Measures struct {
 
 func (x *Measures) Reset() {
 	*x = Measures{}
-	mi := &file_frontend_proto_msgTypes[14]
+	mi := &file_frontend_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2155,7 +2437,7 @@ func (x *Measures) String() string {
 func (*Measures) ProtoMessage() {}
 
 func (x *Measures) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[14]
+	mi := &file_frontend_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2168,7 +2450,7 @@ func (x *Measures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Measures.ProtoReflect.Descriptor instead.
 func (*Measures) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{14}
+	return file_frontend_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Measures) GetCommitted() uint64 {
@@ -2261,7 +2543,7 @@ type PeerMeasures struct {
 
 func (x *PeerMeasures) Reset() {
 	*x = PeerMeasures{}
-	mi := &file_frontend_proto_msgTypes[15]
+	mi := &file_frontend_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2273,7 +2555,7 @@ func (x *PeerMeasures) String() string {
 func (*PeerMeasures) ProtoMessage() {}
 
 func (x *PeerMeasures) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[15]
+	mi := &file_frontend_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2286,7 +2568,7 @@ func (x *PeerMeasures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerMeasures.ProtoReflect.Descriptor instead.
 func (*PeerMeasures) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{15}
+	return file_frontend_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *PeerMeasures) GetId() []byte {
@@ -2335,7 +2617,7 @@ type Histogram struct {
 
 func (x *Histogram) Reset() {
 	*x = Histogram{}
-	mi := &file_frontend_proto_msgTypes[16]
+	mi := &file_frontend_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2347,7 +2629,7 @@ func (x *Histogram) String() string {
 func (*Histogram) ProtoMessage() {}
 
 func (x *Histogram) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[16]
+	mi := &file_frontend_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2360,7 +2642,7 @@ func (x *Histogram) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Histogram.ProtoReflect.Descriptor instead.
 func (*Histogram) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{16}
+	return file_frontend_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Histogram) GetBoundsNanos() []int64 {
@@ -2399,7 +2681,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_frontend_proto_msgTypes[17]
+	mi := &file_frontend_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2411,7 +2693,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[17]
+	mi := &file_frontend_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2424,7 +2706,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{17}
+	return file_frontend_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Open) GetSessionId() int64 {
@@ -2489,7 +2771,7 @@ type Opened struct {
 
 func (x *Opened) Reset() {
 	*x = Opened{}
-	mi := &file_frontend_proto_msgTypes[18]
+	mi := &file_frontend_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2501,7 +2783,7 @@ func (x *Opened) String() string {
 func (*Opened) ProtoMessage() {}
 
 func (x *Opened) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[18]
+	mi := &file_frontend_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2514,7 +2796,7 @@ func (x *Opened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Opened.ProtoReflect.Descriptor instead.
 func (*Opened) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{18}
+	return file_frontend_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Opened) GetSessionId() int64 {
@@ -2562,7 +2844,7 @@ type Submit struct {
 
 func (x *Submit) Reset() {
 	*x = Submit{}
-	mi := &file_frontend_proto_msgTypes[19]
+	mi := &file_frontend_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2574,7 +2856,7 @@ func (x *Submit) String() string {
 func (*Submit) ProtoMessage() {}
 
 func (x *Submit) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[19]
+	mi := &file_frontend_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2587,7 +2869,7 @@ func (x *Submit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submit.ProtoReflect.Descriptor instead.
 func (*Submit) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{19}
+	return file_frontend_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Submit) GetCookie() uint64 {
@@ -2613,7 +2895,7 @@ type Messages struct {
 
 func (x *Messages) Reset() {
 	*x = Messages{}
-	mi := &file_frontend_proto_msgTypes[20]
+	mi := &file_frontend_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2625,7 +2907,7 @@ func (x *Messages) String() string {
 func (*Messages) ProtoMessage() {}
 
 func (x *Messages) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[20]
+	mi := &file_frontend_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2638,7 +2920,7 @@ func (x *Messages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Messages.ProtoReflect.Descriptor instead.
 func (*Messages) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{20}
+	return file_frontend_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Messages) GetMessages() []*Message {
@@ -2664,7 +2946,7 @@ type Follow struct {
 
 func (x *Follow) Reset() {
 	*x = Follow{}
-	mi := &file_frontend_proto_msgTypes[21]
+	mi := &file_frontend_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2676,7 +2958,7 @@ func (x *Follow) String() string {
 func (*Follow) ProtoMessage() {}
 
 func (x *Follow) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[21]
+	mi := &file_frontend_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2689,7 +2971,7 @@ func (x *Follow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follow.ProtoReflect.Descriptor instead.
 func (*Follow) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{21}
+	return file_frontend_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Follow) GetFrom() int64 {
@@ -2758,7 +3040,7 @@ type Reader struct {
 
 func (x *Reader) Reset() {
 	*x = Reader{}
-	mi := &file_frontend_proto_msgTypes[22]
+	mi := &file_frontend_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2770,7 +3052,7 @@ func (x *Reader) String() string {
 func (*Reader) ProtoMessage() {}
 
 func (x *Reader) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[22]
+	mi := &file_frontend_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2783,7 +3065,7 @@ func (x *Reader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reader.ProtoReflect.Descriptor instead.
 func (*Reader) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{22}
+	return file_frontend_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Reader) GetIdentities() []*Identity {
@@ -2802,7 +3084,7 @@ type Followed struct {
 
 func (x *Followed) Reset() {
 	*x = Followed{}
-	mi := &file_frontend_proto_msgTypes[23]
+	mi := &file_frontend_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2814,7 +3096,7 @@ func (x *Followed) String() string {
 func (*Followed) ProtoMessage() {}
 
 func (x *Followed) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[23]
+	mi := &file_frontend_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2827,7 +3109,7 @@ func (x *Followed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Followed.ProtoReflect.Descriptor instead.
 func (*Followed) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{23}
+	return file_frontend_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Followed) GetForReader() bool {
@@ -2846,7 +3128,7 @@ type Transactions struct {
 
 func (x *Transactions) Reset() {
 	*x = Transactions{}
-	mi := &file_frontend_proto_msgTypes[24]
+	mi := &file_frontend_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2858,7 +3140,7 @@ func (x *Transactions) String() string {
 func (*Transactions) ProtoMessage() {}
 
 func (x *Transactions) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[24]
+	mi := &file_frontend_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2871,7 +3153,7 @@ func (x *Transactions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transactions.ProtoReflect.Descriptor instead.
 func (*Transactions) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{24}
+	return file_frontend_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Transactions) GetTransactions() []*Transaction {
@@ -2893,7 +3175,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_frontend_proto_msgTypes[25]
+	mi := &file_frontend_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2905,7 +3187,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[25]
+	mi := &file_frontend_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2918,7 +3200,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{25}
+	return file_frontend_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Snapshot) GetPath() []byte {
@@ -2952,7 +3234,7 @@ type Snapshotted struct {
 
 func (x *Snapshotted) Reset() {
 	*x = Snapshotted{}
-	mi := &file_frontend_proto_msgTypes[26]
+	mi := &file_frontend_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2964,7 +3246,7 @@ func (x *Snapshotted) String() string {
 func (*Snapshotted) ProtoMessage() {}
 
 func (x *Snapshotted) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[26]
+	mi := &file_frontend_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2977,7 +3259,7 @@ func (x *Snapshotted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshotted.ProtoReflect.Descriptor instead.
 func (*Snapshotted) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{26}
+	return file_frontend_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Snapshotted) GetZxid() int64 {
@@ -3003,7 +3285,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_frontend_proto_msgTypes[27]
+	mi := &file_frontend_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3015,7 +3297,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[27]
+	mi := &file_frontend_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3028,7 +3310,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{27}
+	return file_frontend_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Changes) GetChanges() []*Change {
@@ -3048,7 +3330,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_frontend_proto_msgTypes[28]
+	mi := &file_frontend_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3060,7 +3342,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[28]
+	mi := &file_frontend_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3073,7 +3355,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{28}
+	return file_frontend_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *StatusRequest) GetKnownOutage() string {
@@ -3091,7 +3373,7 @@ type Close struct {
 
 func (x *Close) Reset() {
 	*x = Close{}
-	mi := &file_frontend_proto_msgTypes[29]
+	mi := &file_frontend_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3103,7 +3385,7 @@ func (x *Close) String() string {
 func (*Close) ProtoMessage() {}
 
 func (x *Close) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[29]
+	mi := &file_frontend_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3116,7 +3398,7 @@ func (x *Close) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Close.ProtoReflect.Descriptor instead.
 func (*Close) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{29}
+	return file_frontend_proto_rawDescGZIP(), []int{33}
 }
 
 type Credit struct {
@@ -3128,7 +3410,7 @@ type Credit struct {
 
 func (x *Credit) Reset() {
 	*x = Credit{}
-	mi := &file_frontend_proto_msgTypes[30]
+	mi := &file_frontend_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3140,7 +3422,7 @@ func (x *Credit) String() string {
 func (*Credit) ProtoMessage() {}
 
 func (x *Credit) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[30]
+	mi := &file_frontend_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3153,7 +3435,7 @@ func (x *Credit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credit.ProtoReflect.Descriptor instead.
 func (*Credit) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{30}
+	return file_frontend_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Credit) GetBytes() uint32 {
@@ -3174,7 +3456,7 @@ type Ready struct {
 
 func (x *Ready) Reset() {
 	*x = Ready{}
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3186,7 +3468,7 @@ func (x *Ready) String() string {
 func (*Ready) ProtoMessage() {}
 
 func (x *Ready) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3199,7 +3481,7 @@ func (x *Ready) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ready.ProtoReflect.Descriptor instead.
 func (*Ready) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{31}
+	return file_frontend_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Ready) GetWhere() string {
@@ -3235,7 +3517,7 @@ type TooLarge struct {
 
 func (x *TooLarge) Reset() {
 	*x = TooLarge{}
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3247,7 +3529,7 @@ func (x *TooLarge) String() string {
 func (*TooLarge) ProtoMessage() {}
 
 func (x *TooLarge) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3260,7 +3542,7 @@ func (x *TooLarge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TooLarge.ProtoReflect.Descriptor instead.
 func (*TooLarge) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{32}
+	return file_frontend_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *TooLarge) GetIdentities() []*Identity {
@@ -3299,7 +3581,7 @@ type LogIn struct {
 
 func (x *LogIn) Reset() {
 	*x = LogIn{}
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3311,7 +3593,7 @@ func (x *LogIn) String() string {
 func (*LogIn) ProtoMessage() {}
 
 func (x *LogIn) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3324,7 +3606,7 @@ func (x *LogIn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogIn.ProtoReflect.Descriptor instead.
 func (*LogIn) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{33}
+	return file_frontend_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *LogIn) GetUser() []byte {
@@ -3379,7 +3661,7 @@ type LoggedIn struct {
 
 func (x *LoggedIn) Reset() {
 	*x = LoggedIn{}
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3391,7 +3673,7 @@ func (x *LoggedIn) String() string {
 func (*LoggedIn) ProtoMessage() {}
 
 func (x *LoggedIn) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3404,7 +3686,7 @@ func (x *LoggedIn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoggedIn.ProtoReflect.Descriptor instead.
 func (*LoggedIn) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{34}
+	return file_frontend_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *LoggedIn) GetIdentities() []*Identity {
@@ -3425,7 +3707,7 @@ type AwaitRights struct {
 
 func (x *AwaitRights) Reset() {
 	*x = AwaitRights{}
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3437,7 +3719,7 @@ func (x *AwaitRights) String() string {
 func (*AwaitRights) ProtoMessage() {}
 
 func (x *AwaitRights) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3450,7 +3732,7 @@ func (x *AwaitRights) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRights.ProtoReflect.Descriptor instead.
 func (*AwaitRights) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{35}
+	return file_frontend_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *AwaitRights) GetIdentities() []*Identity {
@@ -3478,7 +3760,7 @@ type Rights struct {
 
 func (x *Rights) Reset() {
 	*x = Rights{}
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3490,7 +3772,7 @@ func (x *Rights) String() string {
 func (*Rights) ProtoMessage() {}
 
 func (x *Rights) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3503,7 +3785,7 @@ func (x *Rights) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rights.ProtoReflect.Descriptor instead.
 func (*Rights) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{36}
+	return file_frontend_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Rights) GetVersion() uint64 {
@@ -3540,7 +3822,7 @@ type KeyPerm struct {
 
 func (x *KeyPerm) Reset() {
 	*x = KeyPerm{}
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3552,7 +3834,7 @@ func (x *KeyPerm) String() string {
 func (*KeyPerm) ProtoMessage() {}
 
 func (x *KeyPerm) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3565,7 +3847,7 @@ func (x *KeyPerm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyPerm.ProtoReflect.Descriptor instead.
 func (*KeyPerm) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{37}
+	return file_frontend_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *KeyPerm) GetRoot() []byte {
@@ -3606,7 +3888,7 @@ type SubtreePerm struct {
 
 func (x *SubtreePerm) Reset() {
 	*x = SubtreePerm{}
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3618,7 +3900,7 @@ func (x *SubtreePerm) String() string {
 func (*SubtreePerm) ProtoMessage() {}
 
 func (x *SubtreePerm) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3631,7 +3913,7 @@ func (x *SubtreePerm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtreePerm.ProtoReflect.Descriptor instead.
 func (*SubtreePerm) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{38}
+	return file_frontend_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SubtreePerm) GetPath() []byte {
@@ -3657,7 +3939,7 @@ type Sync struct {
 
 func (x *Sync) Reset() {
 	*x = Sync{}
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3669,7 +3951,7 @@ func (x *Sync) String() string {
 func (*Sync) ProtoMessage() {}
 
 func (x *Sync) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3682,7 +3964,7 @@ func (x *Sync) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sync.ProtoReflect.Descriptor instead.
 func (*Sync) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{39}
+	return file_frontend_proto_rawDescGZIP(), []int{43}
 }
 
 // ReadKeys evaluates a transaction on the keys of a counted subtree at this member. It ignores ACLs and changes nothing.
@@ -3698,7 +3980,7 @@ type ReadKeys struct {
 
 func (x *ReadKeys) Reset() {
 	*x = ReadKeys{}
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3710,7 +3992,7 @@ func (x *ReadKeys) String() string {
 func (*ReadKeys) ProtoMessage() {}
 
 func (x *ReadKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3723,7 +4005,7 @@ func (x *ReadKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadKeys.ProtoReflect.Descriptor instead.
 func (*ReadKeys) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{40}
+	return file_frontend_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ReadKeys) GetRoot() []byte {
@@ -3767,7 +4049,7 @@ type ReadKeyEvents struct {
 
 func (x *ReadKeyEvents) Reset() {
 	*x = ReadKeyEvents{}
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3779,7 +4061,7 @@ func (x *ReadKeyEvents) String() string {
 func (*ReadKeyEvents) ProtoMessage() {}
 
 func (x *ReadKeyEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3792,7 +4074,7 @@ func (x *ReadKeyEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadKeyEvents.ProtoReflect.Descriptor instead.
 func (*ReadKeyEvents) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{41}
+	return file_frontend_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ReadKeyEvents) GetRoot() []byte {
@@ -3833,7 +4115,7 @@ type KeySpan struct {
 
 func (x *KeySpan) Reset() {
 	*x = KeySpan{}
-	mi := &file_frontend_proto_msgTypes[42]
+	mi := &file_frontend_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3845,7 +4127,7 @@ func (x *KeySpan) String() string {
 func (*KeySpan) ProtoMessage() {}
 
 func (x *KeySpan) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[42]
+	mi := &file_frontend_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3858,7 +4140,7 @@ func (x *KeySpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySpan.ProtoReflect.Descriptor instead.
 func (*KeySpan) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{42}
+	return file_frontend_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *KeySpan) GetStart() []byte {
@@ -3887,7 +4169,7 @@ type KeyTxn struct {
 
 func (x *KeyTxn) Reset() {
 	*x = KeyTxn{}
-	mi := &file_frontend_proto_msgTypes[43]
+	mi := &file_frontend_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3899,7 +4181,7 @@ func (x *KeyTxn) String() string {
 func (*KeyTxn) ProtoMessage() {}
 
 func (x *KeyTxn) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[43]
+	mi := &file_frontend_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3912,7 +4194,7 @@ func (x *KeyTxn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyTxn.ProtoReflect.Descriptor instead.
 func (*KeyTxn) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{43}
+	return file_frontend_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *KeyTxn) GetComparisons() []*KeyComparison {
@@ -3950,7 +4232,7 @@ type KeyComparison struct {
 
 func (x *KeyComparison) Reset() {
 	*x = KeyComparison{}
-	mi := &file_frontend_proto_msgTypes[44]
+	mi := &file_frontend_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3962,7 +4244,7 @@ func (x *KeyComparison) String() string {
 func (*KeyComparison) ProtoMessage() {}
 
 func (x *KeyComparison) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[44]
+	mi := &file_frontend_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3975,7 +4257,7 @@ func (x *KeyComparison) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyComparison.ProtoReflect.Descriptor instead.
 func (*KeyComparison) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{44}
+	return file_frontend_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *KeyComparison) GetSpan() *KeySpan {
@@ -4040,7 +4322,7 @@ type KeyStep struct {
 
 func (x *KeyStep) Reset() {
 	*x = KeyStep{}
-	mi := &file_frontend_proto_msgTypes[45]
+	mi := &file_frontend_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4052,7 +4334,7 @@ func (x *KeyStep) String() string {
 func (*KeyStep) ProtoMessage() {}
 
 func (x *KeyStep) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[45]
+	mi := &file_frontend_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4065,7 +4347,7 @@ func (x *KeyStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStep.ProtoReflect.Descriptor instead.
 func (*KeyStep) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{45}
+	return file_frontend_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *KeyStep) GetKind() KeyStep_Kind {
@@ -4207,7 +4489,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_frontend_proto_msgTypes[46]
+	mi := &file_frontend_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4219,7 +4501,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[46]
+	mi := &file_frontend_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4232,7 +4514,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{46}
+	return file_frontend_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Key) GetKey() []byte {
@@ -4279,7 +4561,7 @@ type Keys struct {
 
 func (x *Keys) Reset() {
 	*x = Keys{}
-	mi := &file_frontend_proto_msgTypes[47]
+	mi := &file_frontend_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4291,7 +4573,7 @@ func (x *Keys) String() string {
 func (*Keys) ProtoMessage() {}
 
 func (x *Keys) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[47]
+	mi := &file_frontend_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4304,7 +4586,7 @@ func (x *Keys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Keys.ProtoReflect.Descriptor instead.
 func (*Keys) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{47}
+	return file_frontend_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Keys) GetKeys() []*Key {
@@ -4326,7 +4608,7 @@ type KeyResult struct {
 
 func (x *KeyResult) Reset() {
 	*x = KeyResult{}
-	mi := &file_frontend_proto_msgTypes[48]
+	mi := &file_frontend_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4338,7 +4620,7 @@ func (x *KeyResult) String() string {
 func (*KeyResult) ProtoMessage() {}
 
 func (x *KeyResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[48]
+	mi := &file_frontend_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4351,7 +4633,7 @@ func (x *KeyResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyResult.ProtoReflect.Descriptor instead.
 func (*KeyResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{48}
+	return file_frontend_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *KeyResult) GetRevision() int64 {
@@ -4396,7 +4678,7 @@ type KeyStepResult struct {
 
 func (x *KeyStepResult) Reset() {
 	*x = KeyStepResult{}
-	mi := &file_frontend_proto_msgTypes[49]
+	mi := &file_frontend_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4408,7 +4690,7 @@ func (x *KeyStepResult) String() string {
 func (*KeyStepResult) ProtoMessage() {}
 
 func (x *KeyStepResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[49]
+	mi := &file_frontend_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4421,7 +4703,7 @@ func (x *KeyStepResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStepResult.ProtoReflect.Descriptor instead.
 func (*KeyStepResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{49}
+	return file_frontend_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *KeyStepResult) GetRevision() int64 {
@@ -4475,7 +4757,7 @@ type KeyStatusRequest struct {
 
 func (x *KeyStatusRequest) Reset() {
 	*x = KeyStatusRequest{}
-	mi := &file_frontend_proto_msgTypes[50]
+	mi := &file_frontend_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4487,7 +4769,7 @@ func (x *KeyStatusRequest) String() string {
 func (*KeyStatusRequest) ProtoMessage() {}
 
 func (x *KeyStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[50]
+	mi := &file_frontend_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4500,7 +4782,7 @@ func (x *KeyStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStatusRequest.ProtoReflect.Descriptor instead.
 func (*KeyStatusRequest) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{50}
+	return file_frontend_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *KeyStatusRequest) GetRoot() []byte {
@@ -4530,7 +4812,7 @@ type KeyStatus struct {
 
 func (x *KeyStatus) Reset() {
 	*x = KeyStatus{}
-	mi := &file_frontend_proto_msgTypes[51]
+	mi := &file_frontend_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4542,7 +4824,7 @@ func (x *KeyStatus) String() string {
 func (*KeyStatus) ProtoMessage() {}
 
 func (x *KeyStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[51]
+	mi := &file_frontend_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4555,7 +4837,7 @@ func (x *KeyStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStatus.ProtoReflect.Descriptor instead.
 func (*KeyStatus) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{51}
+	return file_frontend_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *KeyStatus) GetRevision() int64 {
@@ -4651,7 +4933,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_frontend_proto_msgTypes[52]
+	mi := &file_frontend_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4663,7 +4945,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[52]
+	mi := &file_frontend_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4676,7 +4958,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{52}
+	return file_frontend_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Ended) GetFault() *Fault {
@@ -4700,7 +4982,7 @@ type Fault struct {
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_frontend_proto_msgTypes[53]
+	mi := &file_frontend_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4712,7 +4994,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[53]
+	mi := &file_frontend_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4725,7 +5007,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{53}
+	return file_frontend_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Fault) GetText() string {
@@ -4773,7 +5055,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_frontend_proto_msgTypes[54]
+	mi := &file_frontend_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4785,7 +5067,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[54]
+	mi := &file_frontend_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4798,7 +5080,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{54}
+	return file_frontend_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Identity) GetScheme() []byte {
@@ -4825,7 +5107,7 @@ type ACL struct {
 
 func (x *ACL) Reset() {
 	*x = ACL{}
-	mi := &file_frontend_proto_msgTypes[55]
+	mi := &file_frontend_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4837,7 +5119,7 @@ func (x *ACL) String() string {
 func (*ACL) ProtoMessage() {}
 
 func (x *ACL) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[55]
+	mi := &file_frontend_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4850,7 +5132,7 @@ func (x *ACL) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ACL.ProtoReflect.Descriptor instead.
 func (*ACL) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{55}
+	return file_frontend_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ACL) GetPerms() int32 {
@@ -4881,7 +5163,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_frontend_proto_msgTypes[56]
+	mi := &file_frontend_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4893,7 +5175,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[56]
+	mi := &file_frontend_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4906,7 +5188,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{56}
+	return file_frontend_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Watches) GetRelativeZxid() int64 {
@@ -4981,7 +5263,7 @@ type Op struct {
 
 func (x *Op) Reset() {
 	*x = Op{}
-	mi := &file_frontend_proto_msgTypes[57]
+	mi := &file_frontend_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4993,7 +5275,7 @@ func (x *Op) String() string {
 func (*Op) ProtoMessage() {}
 
 func (x *Op) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[57]
+	mi := &file_frontend_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5006,7 +5288,7 @@ func (x *Op) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Op.ProtoReflect.Descriptor instead.
 func (*Op) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{57}
+	return file_frontend_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Op) GetKind() int32 {
@@ -5175,7 +5457,7 @@ type Revisions struct {
 
 func (x *Revisions) Reset() {
 	*x = Revisions{}
-	mi := &file_frontend_proto_msgTypes[58]
+	mi := &file_frontend_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5187,7 +5469,7 @@ func (x *Revisions) String() string {
 func (*Revisions) ProtoMessage() {}
 
 func (x *Revisions) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[58]
+	mi := &file_frontend_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5200,7 +5482,7 @@ func (x *Revisions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Revisions.ProtoReflect.Descriptor instead.
 func (*Revisions) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{58}
+	return file_frontend_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Revisions) GetCreated() int64 {
@@ -5236,7 +5518,7 @@ type Reshape struct {
 
 func (x *Reshape) Reset() {
 	*x = Reshape{}
-	mi := &file_frontend_proto_msgTypes[59]
+	mi := &file_frontend_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5248,7 +5530,7 @@ func (x *Reshape) String() string {
 func (*Reshape) ProtoMessage() {}
 
 func (x *Reshape) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[59]
+	mi := &file_frontend_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5261,7 +5543,7 @@ func (x *Reshape) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reshape.ProtoReflect.Descriptor instead.
 func (*Reshape) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{59}
+	return file_frontend_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Reshape) GetJoining() []byte {
@@ -5306,7 +5588,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_frontend_proto_msgTypes[60]
+	mi := &file_frontend_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5318,7 +5600,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[60]
+	mi := &file_frontend_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5331,7 +5613,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{60}
+	return file_frontend_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Message) GetCookie() uint64 {
@@ -5396,7 +5678,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_frontend_proto_msgTypes[61]
+	mi := &file_frontend_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5408,7 +5690,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[61]
+	mi := &file_frontend_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5421,7 +5703,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{61}
+	return file_frontend_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Result) GetPath() []byte {
@@ -5520,7 +5802,7 @@ type Warning struct {
 
 func (x *Warning) Reset() {
 	*x = Warning{}
-	mi := &file_frontend_proto_msgTypes[62]
+	mi := &file_frontend_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5532,7 +5814,7 @@ func (x *Warning) String() string {
 func (*Warning) ProtoMessage() {}
 
 func (x *Warning) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[62]
+	mi := &file_frontend_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5545,7 +5827,7 @@ func (x *Warning) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Warning.ProtoReflect.Descriptor instead.
 func (*Warning) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{62}
+	return file_frontend_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Warning) GetValidator() []byte {
@@ -5589,7 +5871,7 @@ type Attributes struct {
 
 func (x *Attributes) Reset() {
 	*x = Attributes{}
-	mi := &file_frontend_proto_msgTypes[63]
+	mi := &file_frontend_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5601,7 +5883,7 @@ func (x *Attributes) String() string {
 func (*Attributes) ProtoMessage() {}
 
 func (x *Attributes) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[63]
+	mi := &file_frontend_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5614,7 +5896,7 @@ func (x *Attributes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attributes.ProtoReflect.Descriptor instead.
 func (*Attributes) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{63}
+	return file_frontend_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Attributes) GetSequence() int64 {
@@ -5666,7 +5948,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_frontend_proto_msgTypes[64]
+	mi := &file_frontend_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5678,7 +5960,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[64]
+	mi := &file_frontend_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5691,7 +5973,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{64}
+	return file_frontend_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Refusal) GetValidator() []byte {
@@ -5750,7 +6032,7 @@ type OpResult struct {
 
 func (x *OpResult) Reset() {
 	*x = OpResult{}
-	mi := &file_frontend_proto_msgTypes[65]
+	mi := &file_frontend_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5762,7 +6044,7 @@ func (x *OpResult) String() string {
 func (*OpResult) ProtoMessage() {}
 
 func (x *OpResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[65]
+	mi := &file_frontend_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5775,7 +6057,7 @@ func (x *OpResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpResult.ProtoReflect.Descriptor instead.
 func (*OpResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{65}
+	return file_frontend_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *OpResult) GetKind() int32 {
@@ -5831,7 +6113,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_frontend_proto_msgTypes[66]
+	mi := &file_frontend_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5843,7 +6125,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[66]
+	mi := &file_frontend_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5856,7 +6138,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{66}
+	return file_frontend_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Event) GetKind() int32 {
@@ -5899,7 +6181,7 @@ type Stat struct {
 
 func (x *Stat) Reset() {
 	*x = Stat{}
-	mi := &file_frontend_proto_msgTypes[67]
+	mi := &file_frontend_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5911,7 +6193,7 @@ func (x *Stat) String() string {
 func (*Stat) ProtoMessage() {}
 
 func (x *Stat) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[67]
+	mi := &file_frontend_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5924,7 +6206,7 @@ func (x *Stat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stat.ProtoReflect.Descriptor instead.
 func (*Stat) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{67}
+	return file_frontend_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Stat) GetCzxid() int64 {
@@ -6017,7 +6299,7 @@ type Transaction struct {
 
 func (x *Transaction) Reset() {
 	*x = Transaction{}
-	mi := &file_frontend_proto_msgTypes[68]
+	mi := &file_frontend_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6029,7 +6311,7 @@ func (x *Transaction) String() string {
 func (*Transaction) ProtoMessage() {}
 
 func (x *Transaction) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[68]
+	mi := &file_frontend_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6042,7 +6324,7 @@ func (x *Transaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transaction.ProtoReflect.Descriptor instead.
 func (*Transaction) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{68}
+	return file_frontend_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Transaction) GetZxid() int64 {
@@ -6091,7 +6373,7 @@ type Writer struct {
 
 func (x *Writer) Reset() {
 	*x = Writer{}
-	mi := &file_frontend_proto_msgTypes[69]
+	mi := &file_frontend_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6103,7 +6385,7 @@ func (x *Writer) String() string {
 func (*Writer) ProtoMessage() {}
 
 func (x *Writer) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[69]
+	mi := &file_frontend_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6116,7 +6398,7 @@ func (x *Writer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Writer.ProtoReflect.Descriptor instead.
 func (*Writer) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{69}
+	return file_frontend_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Writer) GetUsers() [][]byte {
@@ -6150,7 +6432,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_frontend_proto_msgTypes[70]
+	mi := &file_frontend_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6162,7 +6444,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[70]
+	mi := &file_frontend_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6175,7 +6457,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{70}
+	return file_frontend_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Change) GetKind() int32 {
@@ -6254,7 +6536,7 @@ type Counted struct {
 
 func (x *Counted) Reset() {
 	*x = Counted{}
-	mi := &file_frontend_proto_msgTypes[71]
+	mi := &file_frontend_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6266,7 +6548,7 @@ func (x *Counted) String() string {
 func (*Counted) ProtoMessage() {}
 
 func (x *Counted) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[71]
+	mi := &file_frontend_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6279,7 +6561,7 @@ func (x *Counted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counted.ProtoReflect.Descriptor instead.
 func (*Counted) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{71}
+	return file_frontend_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Counted) GetRevision() int64 {
@@ -6326,7 +6608,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_frontend_proto_msgTypes[72]
+	mi := &file_frontend_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6338,7 +6620,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[72]
+	mi := &file_frontend_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6351,7 +6633,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{72}
+	return file_frontend_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Previous) GetData() []byte {
@@ -6395,7 +6677,7 @@ type Status struct {
 
 func (x *Status) Reset() {
 	*x = Status{}
-	mi := &file_frontend_proto_msgTypes[73]
+	mi := &file_frontend_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6407,7 +6689,7 @@ func (x *Status) String() string {
 func (*Status) ProtoMessage() {}
 
 func (x *Status) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[73]
+	mi := &file_frontend_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6420,7 +6702,7 @@ func (x *Status) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Status.ProtoReflect.Descriptor instead.
 func (*Status) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{73}
+	return file_frontend_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Status) GetNodeId() string {
@@ -6603,7 +6885,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_frontend_proto_msgTypes[74]
+	mi := &file_frontend_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6615,7 +6897,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[74]
+	mi := &file_frontend_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6628,7 +6910,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{74}
+	return file_frontend_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Member) GetId() string {
@@ -6724,13 +7006,15 @@ const file_frontend_proto_rawDesc = "" +
 	"\n" +
 	"maintained\x18) \x01(\v2\x1d.grove.frontend.v1.MaintainedH\x00R\n" +
 	"maintainedB\x06\n" +
-	"\x04body\"\xa4\x02\n" +
+	"\x04body\"\xee\x02\n" +
 	"\bMaintain\x12.\n" +
 	"\x02do\x18\x01 \x01(\x0e2\x1e.grove.frontend.v1.Maintain.DoR\x02do\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\fR\x06member\x127\n" +
 	"\boperator\x18\x03 \x03(\v2\x1b.grove.frontend.v1.IdentityR\boperator\x12\x12\n" +
 	"\x04root\x18\x04 \x01(\fR\x04root\x120\n" +
-	"\x05reads\x18\x05 \x03(\v2\x1a.grove.frontend.v1.KeyReadR\x05reads\"Q\n" +
+	"\x05reads\x18\x05 \x03(\v2\x1a.grove.frontend.v1.KeyReadR\x05reads\x12\x14\n" +
+	"\x05known\x18\x06 \x01(\x04R\x05known\x12\x10\n" +
+	"\x03add\x18\a \x01(\bR\x03add\"s\n" +
 	"\x02Do\x12\v\n" +
 	"\aMEASURE\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -6738,21 +7022,41 @@ const file_frontend_proto_rawDesc = "" +
 	"\vMOVE_LEADER\x10\x02\x12\r\n" +
 	"\tKEY_USERS\x10\x03\x12\x0e\n" +
 	"\n" +
-	"CHECK_KEYS\x10\x04\"t\n" +
+	"CHECK_KEYS\x10\x04\x12\x11\n" +
+	"\rAWAIT_STREAMS\x10\x05\x12\r\n" +
+	"\tSTREAM_OF\x10\x06\"t\n" +
 	"\aKeyRead\x12.\n" +
 	"\x04span\x18\x01 \x01(\v2\x1a.grove.frontend.v1.KeySpanR\x04span\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x03R\brevision\x12\x1d\n" +
 	"\n" +
-	"count_only\x18\x03 \x01(\bR\tcountOnly\"\xed\x01\n" +
+	"count_only\x18\x03 \x01(\bR\tcountOnly\"\xed\x02\n" +
 	"\n" +
 	"Maintained\x127\n" +
 	"\bmeasures\x18\x01 \x01(\v2\x1b.grove.frontend.v1.MeasuresR\bmeasures\x12K\n" +
 	"\n" +
 	"lease_ttls\x18\x02 \x03(\v2,.grove.frontend.v1.Maintained.LeaseTtlsEntryR\tleaseTtls\x12\x1b\n" +
-	"\tkey_users\x18\x03 \x03(\fR\bkeyUsers\x1a<\n" +
+	"\tkey_users\x18\x03 \x03(\fR\bkeyUsers\x12;\n" +
+	"\astreams\x18\x04 \x01(\v2!.grove.frontend.v1.AccountStreamsR\astreams\x12A\n" +
+	"\flogin_stream\x18\x05 \x01(\v2\x1e.grove.frontend.v1.LoginStreamR\vloginStream\x1a<\n" +
 	"\x0eLeaseTtlsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x03R\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\x87\x03\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xac\x01\n" +
+	"\x0eAccountStreams\x12\x18\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x12\n" +
+	"\x04zxid\x18\x02 \x01(\x03R\x04zxid\x124\n" +
+	"\x04list\x18\x03 \x03(\v2 .grove.frontend.v1.AccountStreamR\x04list\x126\n" +
+	"\x06former\x18\x04 \x03(\v2\x1e.grove.frontend.v1.FormerSpaceR\x06former\"n\n" +
+	"\rAccountStream\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x03R\x02id\x12\x18\n" +
+	"\aaccount\x18\x02 \x01(\fR\aaccount\x123\n" +
+	"\x06reader\x18\x03 \x03(\v2\x1b.grove.frontend.v1.IdentityR\x06reader\"5\n" +
+	"\vFormerSpace\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\fR\x04path\x12\x12\n" +
+	"\x04zxid\x18\x02 \x01(\x03R\x04zxid\"T\n" +
+	"\vLoginStream\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x03R\x02id\x12\x1b\n" +
+	"\ton_demand\x18\x02 \x01(\bR\bonDemand\x12\x18\n" +
+	"\avisible\x18\x03 \x03(\x03R\avisible\"\x87\x03\n" +
 	"\bMeasures\x12\x1c\n" +
 	"\tcommitted\x18\x01 \x01(\x04R\tcommitted\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12%\n" +
@@ -7335,7 +7639,7 @@ func file_frontend_proto_rawDescGZIP() []byte {
 }
 
 var file_frontend_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
-var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 77)
+var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 81)
 var file_frontend_proto_goTypes = []any{
 	(OpKind)(0),                 // 0: grove.frontend.v1.OpKind
 	(CreateMode)(0),             // 1: grove.frontend.v1.CreateMode
@@ -7363,190 +7667,199 @@ var file_frontend_proto_goTypes = []any{
 	(*Maintain)(nil),            // 23: grove.frontend.v1.Maintain
 	(*KeyRead)(nil),             // 24: grove.frontend.v1.KeyRead
 	(*Maintained)(nil),          // 25: grove.frontend.v1.Maintained
-	(*Measures)(nil),            // 26: grove.frontend.v1.Measures
-	(*PeerMeasures)(nil),        // 27: grove.frontend.v1.PeerMeasures
-	(*Histogram)(nil),           // 28: grove.frontend.v1.Histogram
-	(*Open)(nil),                // 29: grove.frontend.v1.Open
-	(*Opened)(nil),              // 30: grove.frontend.v1.Opened
-	(*Submit)(nil),              // 31: grove.frontend.v1.Submit
-	(*Messages)(nil),            // 32: grove.frontend.v1.Messages
-	(*Follow)(nil),              // 33: grove.frontend.v1.Follow
-	(*Reader)(nil),              // 34: grove.frontend.v1.Reader
-	(*Followed)(nil),            // 35: grove.frontend.v1.Followed
-	(*Transactions)(nil),        // 36: grove.frontend.v1.Transactions
-	(*Snapshot)(nil),            // 37: grove.frontend.v1.Snapshot
-	(*Snapshotted)(nil),         // 38: grove.frontend.v1.Snapshotted
-	(*Changes)(nil),             // 39: grove.frontend.v1.Changes
-	(*StatusRequest)(nil),       // 40: grove.frontend.v1.StatusRequest
-	(*Close)(nil),               // 41: grove.frontend.v1.Close
-	(*Credit)(nil),              // 42: grove.frontend.v1.Credit
-	(*Ready)(nil),               // 43: grove.frontend.v1.Ready
-	(*TooLarge)(nil),            // 44: grove.frontend.v1.TooLarge
-	(*LogIn)(nil),               // 45: grove.frontend.v1.LogIn
-	(*LoggedIn)(nil),            // 46: grove.frontend.v1.LoggedIn
-	(*AwaitRights)(nil),         // 47: grove.frontend.v1.AwaitRights
-	(*Rights)(nil),              // 48: grove.frontend.v1.Rights
-	(*KeyPerm)(nil),             // 49: grove.frontend.v1.KeyPerm
-	(*SubtreePerm)(nil),         // 50: grove.frontend.v1.SubtreePerm
-	(*Sync)(nil),                // 51: grove.frontend.v1.Sync
-	(*ReadKeys)(nil),            // 52: grove.frontend.v1.ReadKeys
-	(*ReadKeyEvents)(nil),       // 53: grove.frontend.v1.ReadKeyEvents
-	(*KeySpan)(nil),             // 54: grove.frontend.v1.KeySpan
-	(*KeyTxn)(nil),              // 55: grove.frontend.v1.KeyTxn
-	(*KeyComparison)(nil),       // 56: grove.frontend.v1.KeyComparison
-	(*KeyStep)(nil),             // 57: grove.frontend.v1.KeyStep
-	(*Key)(nil),                 // 58: grove.frontend.v1.Key
-	(*Keys)(nil),                // 59: grove.frontend.v1.Keys
-	(*KeyResult)(nil),           // 60: grove.frontend.v1.KeyResult
-	(*KeyStepResult)(nil),       // 61: grove.frontend.v1.KeyStepResult
-	(*KeyStatusRequest)(nil),    // 62: grove.frontend.v1.KeyStatusRequest
-	(*KeyStatus)(nil),           // 63: grove.frontend.v1.KeyStatus
-	(*Ended)(nil),               // 64: grove.frontend.v1.Ended
-	(*Fault)(nil),               // 65: grove.frontend.v1.Fault
-	(*Identity)(nil),            // 66: grove.frontend.v1.Identity
-	(*ACL)(nil),                 // 67: grove.frontend.v1.ACL
-	(*Watches)(nil),             // 68: grove.frontend.v1.Watches
-	(*Op)(nil),                  // 69: grove.frontend.v1.Op
-	(*Revisions)(nil),           // 70: grove.frontend.v1.Revisions
-	(*Reshape)(nil),             // 71: grove.frontend.v1.Reshape
-	(*Message)(nil),             // 72: grove.frontend.v1.Message
-	(*Result)(nil),              // 73: grove.frontend.v1.Result
-	(*Warning)(nil),             // 74: grove.frontend.v1.Warning
-	(*Attributes)(nil),          // 75: grove.frontend.v1.Attributes
-	(*Refusal)(nil),             // 76: grove.frontend.v1.Refusal
-	(*OpResult)(nil),            // 77: grove.frontend.v1.OpResult
-	(*Event)(nil),               // 78: grove.frontend.v1.Event
-	(*Stat)(nil),                // 79: grove.frontend.v1.Stat
-	(*Transaction)(nil),         // 80: grove.frontend.v1.Transaction
-	(*Writer)(nil),              // 81: grove.frontend.v1.Writer
-	(*Change)(nil),              // 82: grove.frontend.v1.Change
-	(*Counted)(nil),             // 83: grove.frontend.v1.Counted
-	(*Previous)(nil),            // 84: grove.frontend.v1.Previous
-	(*Status)(nil),              // 85: grove.frontend.v1.Status
-	(*Member)(nil),              // 86: grove.frontend.v1.Member
-	nil,                         // 87: grove.frontend.v1.Metric.LabelsEntry
-	nil,                         // 88: grove.frontend.v1.Maintained.LeaseTtlsEntry
+	(*AccountStreams)(nil),      // 26: grove.frontend.v1.AccountStreams
+	(*AccountStream)(nil),       // 27: grove.frontend.v1.AccountStream
+	(*FormerSpace)(nil),         // 28: grove.frontend.v1.FormerSpace
+	(*LoginStream)(nil),         // 29: grove.frontend.v1.LoginStream
+	(*Measures)(nil),            // 30: grove.frontend.v1.Measures
+	(*PeerMeasures)(nil),        // 31: grove.frontend.v1.PeerMeasures
+	(*Histogram)(nil),           // 32: grove.frontend.v1.Histogram
+	(*Open)(nil),                // 33: grove.frontend.v1.Open
+	(*Opened)(nil),              // 34: grove.frontend.v1.Opened
+	(*Submit)(nil),              // 35: grove.frontend.v1.Submit
+	(*Messages)(nil),            // 36: grove.frontend.v1.Messages
+	(*Follow)(nil),              // 37: grove.frontend.v1.Follow
+	(*Reader)(nil),              // 38: grove.frontend.v1.Reader
+	(*Followed)(nil),            // 39: grove.frontend.v1.Followed
+	(*Transactions)(nil),        // 40: grove.frontend.v1.Transactions
+	(*Snapshot)(nil),            // 41: grove.frontend.v1.Snapshot
+	(*Snapshotted)(nil),         // 42: grove.frontend.v1.Snapshotted
+	(*Changes)(nil),             // 43: grove.frontend.v1.Changes
+	(*StatusRequest)(nil),       // 44: grove.frontend.v1.StatusRequest
+	(*Close)(nil),               // 45: grove.frontend.v1.Close
+	(*Credit)(nil),              // 46: grove.frontend.v1.Credit
+	(*Ready)(nil),               // 47: grove.frontend.v1.Ready
+	(*TooLarge)(nil),            // 48: grove.frontend.v1.TooLarge
+	(*LogIn)(nil),               // 49: grove.frontend.v1.LogIn
+	(*LoggedIn)(nil),            // 50: grove.frontend.v1.LoggedIn
+	(*AwaitRights)(nil),         // 51: grove.frontend.v1.AwaitRights
+	(*Rights)(nil),              // 52: grove.frontend.v1.Rights
+	(*KeyPerm)(nil),             // 53: grove.frontend.v1.KeyPerm
+	(*SubtreePerm)(nil),         // 54: grove.frontend.v1.SubtreePerm
+	(*Sync)(nil),                // 55: grove.frontend.v1.Sync
+	(*ReadKeys)(nil),            // 56: grove.frontend.v1.ReadKeys
+	(*ReadKeyEvents)(nil),       // 57: grove.frontend.v1.ReadKeyEvents
+	(*KeySpan)(nil),             // 58: grove.frontend.v1.KeySpan
+	(*KeyTxn)(nil),              // 59: grove.frontend.v1.KeyTxn
+	(*KeyComparison)(nil),       // 60: grove.frontend.v1.KeyComparison
+	(*KeyStep)(nil),             // 61: grove.frontend.v1.KeyStep
+	(*Key)(nil),                 // 62: grove.frontend.v1.Key
+	(*Keys)(nil),                // 63: grove.frontend.v1.Keys
+	(*KeyResult)(nil),           // 64: grove.frontend.v1.KeyResult
+	(*KeyStepResult)(nil),       // 65: grove.frontend.v1.KeyStepResult
+	(*KeyStatusRequest)(nil),    // 66: grove.frontend.v1.KeyStatusRequest
+	(*KeyStatus)(nil),           // 67: grove.frontend.v1.KeyStatus
+	(*Ended)(nil),               // 68: grove.frontend.v1.Ended
+	(*Fault)(nil),               // 69: grove.frontend.v1.Fault
+	(*Identity)(nil),            // 70: grove.frontend.v1.Identity
+	(*ACL)(nil),                 // 71: grove.frontend.v1.ACL
+	(*Watches)(nil),             // 72: grove.frontend.v1.Watches
+	(*Op)(nil),                  // 73: grove.frontend.v1.Op
+	(*Revisions)(nil),           // 74: grove.frontend.v1.Revisions
+	(*Reshape)(nil),             // 75: grove.frontend.v1.Reshape
+	(*Message)(nil),             // 76: grove.frontend.v1.Message
+	(*Result)(nil),              // 77: grove.frontend.v1.Result
+	(*Warning)(nil),             // 78: grove.frontend.v1.Warning
+	(*Attributes)(nil),          // 79: grove.frontend.v1.Attributes
+	(*Refusal)(nil),             // 80: grove.frontend.v1.Refusal
+	(*OpResult)(nil),            // 81: grove.frontend.v1.OpResult
+	(*Event)(nil),               // 82: grove.frontend.v1.Event
+	(*Stat)(nil),                // 83: grove.frontend.v1.Stat
+	(*Transaction)(nil),         // 84: grove.frontend.v1.Transaction
+	(*Writer)(nil),              // 85: grove.frontend.v1.Writer
+	(*Change)(nil),              // 86: grove.frontend.v1.Change
+	(*Counted)(nil),             // 87: grove.frontend.v1.Counted
+	(*Previous)(nil),            // 88: grove.frontend.v1.Previous
+	(*Status)(nil),              // 89: grove.frontend.v1.Status
+	(*Member)(nil),              // 90: grove.frontend.v1.Member
+	nil,                         // 91: grove.frontend.v1.Metric.LabelsEntry
+	nil,                         // 92: grove.frontend.v1.Maintained.LeaseTtlsEntry
 }
 var file_frontend_proto_depIdxs = []int32{
 	20,  // 0: grove.frontend.v1.ReportReply.metrics:type_name -> grove.frontend.v1.Metric
-	87,  // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
-	29,  // 2: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
-	31,  // 3: grove.frontend.v1.Frame.submit:type_name -> grove.frontend.v1.Submit
-	33,  // 4: grove.frontend.v1.Frame.follow:type_name -> grove.frontend.v1.Follow
-	40,  // 5: grove.frontend.v1.Frame.status_request:type_name -> grove.frontend.v1.StatusRequest
-	41,  // 6: grove.frontend.v1.Frame.close:type_name -> grove.frontend.v1.Close
-	43,  // 7: grove.frontend.v1.Frame.ready:type_name -> grove.frontend.v1.Ready
-	42,  // 8: grove.frontend.v1.Frame.credit:type_name -> grove.frontend.v1.Credit
-	30,  // 9: grove.frontend.v1.Frame.opened:type_name -> grove.frontend.v1.Opened
-	32,  // 10: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
-	35,  // 11: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
-	36,  // 12: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
-	85,  // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
-	64,  // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
-	37,  // 15: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
-	38,  // 16: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
-	39,  // 17: grove.frontend.v1.Frame.changes:type_name -> grove.frontend.v1.Changes
-	44,  // 18: grove.frontend.v1.Frame.too_large:type_name -> grove.frontend.v1.TooLarge
-	45,  // 19: grove.frontend.v1.Frame.log_in:type_name -> grove.frontend.v1.LogIn
-	46,  // 20: grove.frontend.v1.Frame.logged_in:type_name -> grove.frontend.v1.LoggedIn
-	47,  // 21: grove.frontend.v1.Frame.await_rights:type_name -> grove.frontend.v1.AwaitRights
-	48,  // 22: grove.frontend.v1.Frame.rights:type_name -> grove.frontend.v1.Rights
-	52,  // 23: grove.frontend.v1.Frame.read_keys:type_name -> grove.frontend.v1.ReadKeys
-	53,  // 24: grove.frontend.v1.Frame.read_key_events:type_name -> grove.frontend.v1.ReadKeyEvents
-	62,  // 25: grove.frontend.v1.Frame.key_status_request:type_name -> grove.frontend.v1.KeyStatusRequest
-	51,  // 26: grove.frontend.v1.Frame.sync:type_name -> grove.frontend.v1.Sync
-	59,  // 27: grove.frontend.v1.Frame.keys:type_name -> grove.frontend.v1.Keys
-	60,  // 28: grove.frontend.v1.Frame.key_result:type_name -> grove.frontend.v1.KeyResult
-	63,  // 29: grove.frontend.v1.Frame.key_status:type_name -> grove.frontend.v1.KeyStatus
+	91,  // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
+	33,  // 2: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
+	35,  // 3: grove.frontend.v1.Frame.submit:type_name -> grove.frontend.v1.Submit
+	37,  // 4: grove.frontend.v1.Frame.follow:type_name -> grove.frontend.v1.Follow
+	44,  // 5: grove.frontend.v1.Frame.status_request:type_name -> grove.frontend.v1.StatusRequest
+	45,  // 6: grove.frontend.v1.Frame.close:type_name -> grove.frontend.v1.Close
+	47,  // 7: grove.frontend.v1.Frame.ready:type_name -> grove.frontend.v1.Ready
+	46,  // 8: grove.frontend.v1.Frame.credit:type_name -> grove.frontend.v1.Credit
+	34,  // 9: grove.frontend.v1.Frame.opened:type_name -> grove.frontend.v1.Opened
+	36,  // 10: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
+	39,  // 11: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
+	40,  // 12: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
+	89,  // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
+	68,  // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
+	41,  // 15: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
+	42,  // 16: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
+	43,  // 17: grove.frontend.v1.Frame.changes:type_name -> grove.frontend.v1.Changes
+	48,  // 18: grove.frontend.v1.Frame.too_large:type_name -> grove.frontend.v1.TooLarge
+	49,  // 19: grove.frontend.v1.Frame.log_in:type_name -> grove.frontend.v1.LogIn
+	50,  // 20: grove.frontend.v1.Frame.logged_in:type_name -> grove.frontend.v1.LoggedIn
+	51,  // 21: grove.frontend.v1.Frame.await_rights:type_name -> grove.frontend.v1.AwaitRights
+	52,  // 22: grove.frontend.v1.Frame.rights:type_name -> grove.frontend.v1.Rights
+	56,  // 23: grove.frontend.v1.Frame.read_keys:type_name -> grove.frontend.v1.ReadKeys
+	57,  // 24: grove.frontend.v1.Frame.read_key_events:type_name -> grove.frontend.v1.ReadKeyEvents
+	66,  // 25: grove.frontend.v1.Frame.key_status_request:type_name -> grove.frontend.v1.KeyStatusRequest
+	55,  // 26: grove.frontend.v1.Frame.sync:type_name -> grove.frontend.v1.Sync
+	63,  // 27: grove.frontend.v1.Frame.keys:type_name -> grove.frontend.v1.Keys
+	64,  // 28: grove.frontend.v1.Frame.key_result:type_name -> grove.frontend.v1.KeyResult
+	67,  // 29: grove.frontend.v1.Frame.key_status:type_name -> grove.frontend.v1.KeyStatus
 	23,  // 30: grove.frontend.v1.Frame.maintain:type_name -> grove.frontend.v1.Maintain
 	25,  // 31: grove.frontend.v1.Frame.maintained:type_name -> grove.frontend.v1.Maintained
 	8,   // 32: grove.frontend.v1.Maintain.do:type_name -> grove.frontend.v1.Maintain.Do
-	66,  // 33: grove.frontend.v1.Maintain.operator:type_name -> grove.frontend.v1.Identity
+	70,  // 33: grove.frontend.v1.Maintain.operator:type_name -> grove.frontend.v1.Identity
 	24,  // 34: grove.frontend.v1.Maintain.reads:type_name -> grove.frontend.v1.KeyRead
-	54,  // 35: grove.frontend.v1.KeyRead.span:type_name -> grove.frontend.v1.KeySpan
-	26,  // 36: grove.frontend.v1.Maintained.measures:type_name -> grove.frontend.v1.Measures
-	88,  // 37: grove.frontend.v1.Maintained.lease_ttls:type_name -> grove.frontend.v1.Maintained.LeaseTtlsEntry
-	28,  // 38: grove.frontend.v1.Measures.syncs:type_name -> grove.frontend.v1.Histogram
-	28,  // 39: grove.frontend.v1.Measures.snapshots:type_name -> grove.frontend.v1.Histogram
-	27,  // 40: grove.frontend.v1.Measures.peers:type_name -> grove.frontend.v1.PeerMeasures
-	28,  // 41: grove.frontend.v1.PeerMeasures.round_trips:type_name -> grove.frontend.v1.Histogram
-	66,  // 42: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
-	69,  // 43: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
-	72,  // 44: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
-	34,  // 45: grove.frontend.v1.Follow.reader:type_name -> grove.frontend.v1.Reader
-	66,  // 46: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
-	80,  // 47: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
-	34,  // 48: grove.frontend.v1.Snapshot.reader:type_name -> grove.frontend.v1.Reader
-	82,  // 49: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
-	66,  // 50: grove.frontend.v1.TooLarge.identities:type_name -> grove.frontend.v1.Identity
-	66,  // 51: grove.frontend.v1.LogIn.link:type_name -> grove.frontend.v1.Identity
-	66,  // 52: grove.frontend.v1.LoggedIn.identities:type_name -> grove.frontend.v1.Identity
-	66,  // 53: grove.frontend.v1.AwaitRights.identities:type_name -> grove.frontend.v1.Identity
-	50,  // 54: grove.frontend.v1.Rights.subtrees:type_name -> grove.frontend.v1.SubtreePerm
-	49,  // 55: grove.frontend.v1.Rights.keys:type_name -> grove.frontend.v1.KeyPerm
-	55,  // 56: grove.frontend.v1.ReadKeys.txn:type_name -> grove.frontend.v1.KeyTxn
-	54,  // 57: grove.frontend.v1.ReadKeyEvents.span:type_name -> grove.frontend.v1.KeySpan
-	56,  // 58: grove.frontend.v1.KeyTxn.comparisons:type_name -> grove.frontend.v1.KeyComparison
-	57,  // 59: grove.frontend.v1.KeyTxn.then:type_name -> grove.frontend.v1.KeyStep
-	57,  // 60: grove.frontend.v1.KeyTxn.otherwise:type_name -> grove.frontend.v1.KeyStep
-	54,  // 61: grove.frontend.v1.KeyComparison.span:type_name -> grove.frontend.v1.KeySpan
-	7,   // 62: grove.frontend.v1.KeyComparison.field:type_name -> grove.frontend.v1.KeyField
-	9,   // 63: grove.frontend.v1.KeyComparison.relation:type_name -> grove.frontend.v1.KeyComparison.Relation
-	10,  // 64: grove.frontend.v1.KeyStep.kind:type_name -> grove.frontend.v1.KeyStep.Kind
-	54,  // 65: grove.frontend.v1.KeyStep.span:type_name -> grove.frontend.v1.KeySpan
-	55,  // 66: grove.frontend.v1.KeyStep.txn:type_name -> grove.frontend.v1.KeyTxn
-	7,   // 67: grove.frontend.v1.KeyStep.sort_by:type_name -> grove.frontend.v1.KeyField
-	70,  // 68: grove.frontend.v1.Key.revisions:type_name -> grove.frontend.v1.Revisions
-	58,  // 69: grove.frontend.v1.Key.previous:type_name -> grove.frontend.v1.Key
-	58,  // 70: grove.frontend.v1.Keys.keys:type_name -> grove.frontend.v1.Key
-	61,  // 71: grove.frontend.v1.KeyResult.steps:type_name -> grove.frontend.v1.KeyStepResult
-	58,  // 72: grove.frontend.v1.KeyStepResult.keys:type_name -> grove.frontend.v1.Key
-	60,  // 73: grove.frontend.v1.KeyStepResult.txn:type_name -> grove.frontend.v1.KeyResult
-	79,  // 74: grove.frontend.v1.KeyStatus.stat:type_name -> grove.frontend.v1.Stat
-	67,  // 75: grove.frontend.v1.KeyStatus.acl:type_name -> grove.frontend.v1.ACL
-	65,  // 76: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
-	11,  // 77: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
-	66,  // 78: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
-	67,  // 79: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
-	68,  // 80: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
-	69,  // 81: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
-	66,  // 82: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
-	71,  // 83: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
-	70,  // 84: grove.frontend.v1.Op.revisions:type_name -> grove.frontend.v1.Revisions
-	55,  // 85: grove.frontend.v1.Op.keys:type_name -> grove.frontend.v1.KeyTxn
-	73,  // 86: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
-	78,  // 87: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
-	79,  // 88: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
-	67,  // 89: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
-	77,  // 90: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
-	66,  // 91: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
-	76,  // 92: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
-	75,  // 93: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
-	60,  // 94: grove.frontend.v1.Result.keys:type_name -> grove.frontend.v1.KeyResult
-	74,  // 95: grove.frontend.v1.Result.warnings:type_name -> grove.frontend.v1.Warning
-	79,  // 96: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
-	82,  // 97: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
-	81,  // 98: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
-	84,  // 99: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
-	83,  // 100: grove.frontend.v1.Change.counted:type_name -> grove.frontend.v1.Counted
-	70,  // 101: grove.frontend.v1.Counted.before:type_name -> grove.frontend.v1.Revisions
-	70,  // 102: grove.frontend.v1.Counted.after:type_name -> grove.frontend.v1.Revisions
-	86,  // 103: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
-	12,  // 104: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
-	14,  // 105: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
-	21,  // 106: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
-	16,  // 107: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
-	18,  // 108: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
-	13,  // 109: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
-	15,  // 110: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
-	21,  // 111: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
-	17,  // 112: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
-	19,  // 113: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
-	109, // [109:114] is the sub-list for method output_type
-	104, // [104:109] is the sub-list for method input_type
-	104, // [104:104] is the sub-list for extension type_name
-	104, // [104:104] is the sub-list for extension extendee
-	0,   // [0:104] is the sub-list for field type_name
+	58,  // 35: grove.frontend.v1.KeyRead.span:type_name -> grove.frontend.v1.KeySpan
+	30,  // 36: grove.frontend.v1.Maintained.measures:type_name -> grove.frontend.v1.Measures
+	92,  // 37: grove.frontend.v1.Maintained.lease_ttls:type_name -> grove.frontend.v1.Maintained.LeaseTtlsEntry
+	26,  // 38: grove.frontend.v1.Maintained.streams:type_name -> grove.frontend.v1.AccountStreams
+	29,  // 39: grove.frontend.v1.Maintained.login_stream:type_name -> grove.frontend.v1.LoginStream
+	27,  // 40: grove.frontend.v1.AccountStreams.list:type_name -> grove.frontend.v1.AccountStream
+	28,  // 41: grove.frontend.v1.AccountStreams.former:type_name -> grove.frontend.v1.FormerSpace
+	70,  // 42: grove.frontend.v1.AccountStream.reader:type_name -> grove.frontend.v1.Identity
+	32,  // 43: grove.frontend.v1.Measures.syncs:type_name -> grove.frontend.v1.Histogram
+	32,  // 44: grove.frontend.v1.Measures.snapshots:type_name -> grove.frontend.v1.Histogram
+	31,  // 45: grove.frontend.v1.Measures.peers:type_name -> grove.frontend.v1.PeerMeasures
+	32,  // 46: grove.frontend.v1.PeerMeasures.round_trips:type_name -> grove.frontend.v1.Histogram
+	70,  // 47: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
+	73,  // 48: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
+	76,  // 49: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
+	38,  // 50: grove.frontend.v1.Follow.reader:type_name -> grove.frontend.v1.Reader
+	70,  // 51: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
+	84,  // 52: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
+	38,  // 53: grove.frontend.v1.Snapshot.reader:type_name -> grove.frontend.v1.Reader
+	86,  // 54: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
+	70,  // 55: grove.frontend.v1.TooLarge.identities:type_name -> grove.frontend.v1.Identity
+	70,  // 56: grove.frontend.v1.LogIn.link:type_name -> grove.frontend.v1.Identity
+	70,  // 57: grove.frontend.v1.LoggedIn.identities:type_name -> grove.frontend.v1.Identity
+	70,  // 58: grove.frontend.v1.AwaitRights.identities:type_name -> grove.frontend.v1.Identity
+	54,  // 59: grove.frontend.v1.Rights.subtrees:type_name -> grove.frontend.v1.SubtreePerm
+	53,  // 60: grove.frontend.v1.Rights.keys:type_name -> grove.frontend.v1.KeyPerm
+	59,  // 61: grove.frontend.v1.ReadKeys.txn:type_name -> grove.frontend.v1.KeyTxn
+	58,  // 62: grove.frontend.v1.ReadKeyEvents.span:type_name -> grove.frontend.v1.KeySpan
+	60,  // 63: grove.frontend.v1.KeyTxn.comparisons:type_name -> grove.frontend.v1.KeyComparison
+	61,  // 64: grove.frontend.v1.KeyTxn.then:type_name -> grove.frontend.v1.KeyStep
+	61,  // 65: grove.frontend.v1.KeyTxn.otherwise:type_name -> grove.frontend.v1.KeyStep
+	58,  // 66: grove.frontend.v1.KeyComparison.span:type_name -> grove.frontend.v1.KeySpan
+	7,   // 67: grove.frontend.v1.KeyComparison.field:type_name -> grove.frontend.v1.KeyField
+	9,   // 68: grove.frontend.v1.KeyComparison.relation:type_name -> grove.frontend.v1.KeyComparison.Relation
+	10,  // 69: grove.frontend.v1.KeyStep.kind:type_name -> grove.frontend.v1.KeyStep.Kind
+	58,  // 70: grove.frontend.v1.KeyStep.span:type_name -> grove.frontend.v1.KeySpan
+	59,  // 71: grove.frontend.v1.KeyStep.txn:type_name -> grove.frontend.v1.KeyTxn
+	7,   // 72: grove.frontend.v1.KeyStep.sort_by:type_name -> grove.frontend.v1.KeyField
+	74,  // 73: grove.frontend.v1.Key.revisions:type_name -> grove.frontend.v1.Revisions
+	62,  // 74: grove.frontend.v1.Key.previous:type_name -> grove.frontend.v1.Key
+	62,  // 75: grove.frontend.v1.Keys.keys:type_name -> grove.frontend.v1.Key
+	65,  // 76: grove.frontend.v1.KeyResult.steps:type_name -> grove.frontend.v1.KeyStepResult
+	62,  // 77: grove.frontend.v1.KeyStepResult.keys:type_name -> grove.frontend.v1.Key
+	64,  // 78: grove.frontend.v1.KeyStepResult.txn:type_name -> grove.frontend.v1.KeyResult
+	83,  // 79: grove.frontend.v1.KeyStatus.stat:type_name -> grove.frontend.v1.Stat
+	71,  // 80: grove.frontend.v1.KeyStatus.acl:type_name -> grove.frontend.v1.ACL
+	69,  // 81: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
+	11,  // 82: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
+	70,  // 83: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
+	71,  // 84: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
+	72,  // 85: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
+	73,  // 86: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
+	70,  // 87: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
+	75,  // 88: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
+	74,  // 89: grove.frontend.v1.Op.revisions:type_name -> grove.frontend.v1.Revisions
+	59,  // 90: grove.frontend.v1.Op.keys:type_name -> grove.frontend.v1.KeyTxn
+	77,  // 91: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
+	82,  // 92: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
+	83,  // 93: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
+	71,  // 94: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
+	81,  // 95: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
+	70,  // 96: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
+	80,  // 97: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
+	79,  // 98: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
+	64,  // 99: grove.frontend.v1.Result.keys:type_name -> grove.frontend.v1.KeyResult
+	78,  // 100: grove.frontend.v1.Result.warnings:type_name -> grove.frontend.v1.Warning
+	83,  // 101: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
+	86,  // 102: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
+	85,  // 103: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
+	88,  // 104: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
+	87,  // 105: grove.frontend.v1.Change.counted:type_name -> grove.frontend.v1.Counted
+	74,  // 106: grove.frontend.v1.Counted.before:type_name -> grove.frontend.v1.Revisions
+	74,  // 107: grove.frontend.v1.Counted.after:type_name -> grove.frontend.v1.Revisions
+	90,  // 108: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
+	12,  // 109: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
+	14,  // 110: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
+	21,  // 111: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
+	16,  // 112: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
+	18,  // 113: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
+	13,  // 114: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
+	15,  // 115: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
+	21,  // 116: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
+	17,  // 117: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
+	19,  // 118: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
+	114, // [114:119] is the sub-list for method output_type
+	109, // [109:114] is the sub-list for method input_type
+	109, // [109:109] is the sub-list for extension type_name
+	109, // [109:109] is the sub-list for extension extendee
+	0,   // [0:109] is the sub-list for field type_name
 }
 
 func init() { file_frontend_proto_init() }
@@ -7586,25 +7899,25 @@ func file_frontend_proto_init() {
 		(*Frame_Maintain)(nil),
 		(*Frame_Maintained)(nil),
 	}
-	file_frontend_proto_msgTypes[28].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[44].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[45].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[46].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[51].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[53].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[32].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[48].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[49].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[50].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[55].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[57].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[61].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[65].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[70].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[72].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[73].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[69].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[74].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[76].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[77].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_frontend_proto_rawDesc), len(file_frontend_proto_rawDesc)),
 			NumEnums:      12,
-			NumMessages:   77,
+			NumMessages:   81,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

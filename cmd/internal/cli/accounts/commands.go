@@ -22,7 +22,7 @@ import (
 func Commands(env *cli.Env, moreOfUser ...*cobra.Command) []*cobra.Command {
 	user := userCommand(env)
 	user.AddCommand(moreOfUser...)
-	return []*cobra.Command{user, roleCommand(env), tokenCommand(env), spaceCommand(env), canCommand(env)}
+	return []*cobra.Command{user, roleCommand(env), tokenCommand(env), spaceCommand(env), streamCommand(env), canCommand(env)}
 }
 
 // anyNumber is the most arguments of a command that takes a list.
@@ -78,6 +78,8 @@ func change(ctx context.Context, out *cli.Output, c *client.Client, request acce
 		return out.PrintJSON(reply.Roles[0])
 	case len(reply.Spaces) > 0:
 		return out.PrintJSON(reply.Spaces[0])
+	case len(reply.Streams) > 0:
+		return out.PrintJSON(reply.Streams[0])
 	}
 	return nil
 }

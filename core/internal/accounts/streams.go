@@ -1,0 +1,142 @@
+package accounts
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+)
+
+// A stream reads for an account while none of its clients is connected. It has a credential without a secret, which works
+// like a token that may only read. So the code that decides for the clients also decides what the stream holds.
+
+const streamKind = "/stream-"
+
+// streamName returns the ID of a stream as requests name it.
+func streamName(s *access.Stream) string { return strconv.FormatInt(s.ID, 10) }
+
+func streamCredential(s *access.Stream) string { return s.Account + streamKind + streamName(s) }
+
+// IsStream reports whether some identities are those of a stream.
+func IsStream(who []sdk.Identity) bool {
+	credential := CredentialOf(who)
+	return strings.HasPrefix(credential[len(AccountOf(credential)):], streamKind)
+}
+
+// newStreamLogin returns the entry for the credential of a stream.
+func newStreamLogin(s *access.Stream) credential {
+	paths, limit := s.Paths, new(access.Limit)
+	if len(paths) == 0 {
+		paths = []string{"/"}
+	}
+	limit.Grants = readGrants(paths)
+	c := newLogin(s.Account, &token{Token: access.Token{Account: s.Account, Limit: limit}})
+	c.onlyRoles = len(s.Paths) == 0
+	return c
+}
+
+func readGrants(paths []string) (grants []access.Grant) {
+	for _, path := range paths {
+		grants = append(grants, access.Grant{Path: path, Perms: access.Perms(sdk.PermRead)})
+	}
+	return grants
+}
+
+// readRoots returns the fewest paths that cover all that some sorted grants allow to read.
+func readRoots(grants []access.Grant) (roots []string) {
+	for _, g := range grants {
+		covered := slices.ContainsFunc(roots, func(root string) bool { return sdk.Below(g.Path, root) })
+		if sdk.Perm(g.Perms)&sdk.PermRead != 0 && !covered {
+			roots = append(roots, g.Path)
+		}
+	}
+	return roots
+}
+
+// wantedStream describes the stream that serves a client: that of its token's limit, unless it may read the root.
+func wantedStream(c *access.Caller) (s access.Stream) {
+	if len(c.Accounts) == 1 {
+		s.Account = c.Accounts[0]
+	}
+	if c.Token != nil && c.Token.Limit != nil && grantedBy(c.Token.Limit.Grants, "/")&sdk.PermRead == 0 {
+		s.OfTokens, s.Paths = true, readRoots(c.Token.Limit.Grants)
+	}
+	return s
+}
+
+// streamLike returns the index of the account's stream for the same logins as want, or -1.
+func (a *account) streamLike(want *access.Stream) int {
+	return slices.IndexFunc(a.Streams, func(s access.Stream) bool {
+		return s.OfTokens == want.OfTokens && (!s.OfTokens || slices.Equal(s.Paths, want.Paths))
+	})
+}
+
+// managesStream reports whether a client may set and remove a stream of an account. An owner may if the account has only
+// roles of its spaces, and the stream only paths in them.
+func managesStream(t *Table, c *access.Caller, s *access.Stream) bool {
+	switch {
+	case c.Token != nil && c.Token.Limit != nil:
+		return false
+	case c.Admin, slices.Contains(c.Accounts, s.Account):
+		return true
+	}
+	foreignRole := func(role string) bool { return !slices.Contains(c.Owns, spaceOfRole(role)) }
+	foreignPath := func(path string) bool {
+		space := t.SpaceOf(path)
+		return space == nil || !slices.Contains(c.Owns, space.Name)
+	}
+	a := t.accounts[s.Account]
+	return a != nil && len(a.Roles) > 0 && !slices.ContainsFunc(a.Roles, foreignRole) && !slices.ContainsFunc(s.Paths, foreignPath)
+}
+
+// StreamOf returns the streams that concern a client.
+func StreamOf(t *Table, who []sdk.Identity) (found sdk.LoginStream) {
+	caller := t.Caller(who)
+	want := wantedStream(&caller)
+	if a := t.accounts[want.Account]; a != nil {
+		found.OnDemand = len(want.Paths) > 0
+		if i := a.streamLike(&want); i >= 0 {
+			found.ID = a.Streams[i].ID
+		}
+	}
+	for _, s := range t.streams {
+		if s.ID == found.ID || managesStream(t, &caller, s) {
+			found.Visible = append(found.Visible, s.ID)
+		}
+	}
+	slices.Sort(found.Visible)
+	return found
+}
+
+// StreamsVersion returns the Version of AllStreams.
+func StreamsVersion(t *Table) uint64 {
+	last := t.StreamsChanged
+	if former := t.spaces.former; len(former) > 0 {
+		last = max(last, former[len(former)-1].Until)
+	}
+	return uint64(last) + 1
+}
+
+// AllStreams lists the streams of a table that has reached a zxid.
+func AllStreams(t *Table, zxid int64) sdk.Streams {
+	all := sdk.Streams{Version: StreamsVersion(t), Zxid: zxid}
+	for _, name := range slices.Sorted(maps.Keys(t.streams)) {
+		s := t.streams[name]
+		all.List = append(all.List, sdk.Stream{ID: s.ID, Account: s.Account, Reader: Proves(streamCredential(s))})
+	}
+	for _, f := range t.spaces.former {
+		all.Former = append(all.Former, sdk.FormerSpace{Path: f.Path, Zxid: f.Until})
+	}
+	return all
+}
+
+func (q *query) listStreams() (err *access.Error) {
+	visible := StreamOf(q.Table, q.who).Visible
+	q.reply.Streams, err = page(q, "stream", q.streams, func(s *access.Stream) (access.Stream, bool) {
+		return *s, slices.Contains(visible, s.ID)
+	})
+	return err
+}

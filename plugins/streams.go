@@ -1,0 +1,31 @@
+package plugins
+
+import (
+	"context"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// AwaitStreams implements sdk.StreamKeeper. The plugin may then claim the readers, like the identities of a login.
+func (l *limited) AwaitStreams(ctx context.Context, known uint64) (sdk.Streams, error) {
+	if err := l.grant.need("streams"); err != nil {
+		return sdk.Streams{}, err
+	}
+	all, err := sdk.Complete(l.Host).AwaitStreams(ctx, known)
+	for _, s := range all.List {
+		l.logins.remember(s.Reader)
+	}
+	return all, err
+}
+
+// StreamOf implements sdk.StreamKeeper.
+func (l *limited) StreamOf(ctx context.Context, who []sdk.Identity, add bool) (sdk.LoginStream, error) {
+	if err := l.grant.need("streams"); err != nil {
+		return sdk.LoginStream{}, err
+	}
+	who, err := l.operator(ctx, who)
+	if err != nil {
+		return sdk.LoginStream{}, err
+	}
+	return sdk.Complete(l.Host).StreamOf(ctx, who, add)
+}
