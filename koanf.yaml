@@ -255,6 +255,8 @@ nats:
   # nats.url: the number of NATS servers that keep a copy. Both are for a stream that the publisher creates.
   max_bytes: 1GiB
   replicas: 1
+  # Size of each stream that an account has for itself, at most max_bytes; see `grove stream --help`.
+  account_max_bytes: 64MiB
   # Name of this cluster in message ids and CloudEvents.
   cluster: ""
   # Body of a message: raw (the data), json (data and details), cloudevents (the same as a CloudEvent 1.0), or
@@ -288,6 +290,8 @@ nats:
   # For nats.url: file with a secret of at least 16 bytes, the same on every member. The publisher signs its messages with it
   # and recognizes forged ones. Without it, it recognizes only messages that others publish there by mistake.
   secret: ""
+  # For nats.url: file with a token of Grove. The publisher then carries what that token may read, also in spaces.
+  token: ""
   # Users of the embedded server, each as name:password, and a file with more of them and their permissions, in the format of
   # nats-server: authorization {users: [...]}. Without both, clients need no login.
   users: []

@@ -110,7 +110,7 @@ func TestAsyncAPIDescribesRealMessages(t *testing.T) {
 				d.check(d.channelOf(msg.Subject), msg.Header, msg.Data)
 			}
 			for _, request := range [][2]string{
-				{"status", ""}, {"snapshot", `{"path":"/app"}`}, {"get", `{"path":"/app/binary"}`}, {"get", `{"path":"/missing"}`},
+				{"status", ""}, {"consumers", ""}, {"snapshot", `{"path":"/app"}`}, {"get", `{"path":"/app/binary"}`}, {"get", `{"path":"/missing"}`},
 				{"list", `{"path":"/app"}`}, {"set", `{"path":"/app/new","data":"x","create":true}`},
 				{"multi", `{"ops":[{"op":"check","path":"/app"},{"op":"set","path":"/app/new"}]}`}, {"delete", `{"path":"/app/new"}`},
 			} {

@@ -19,6 +19,9 @@ import (
 func (s Settings) treeDir() string {
 	servers := strings.Split(s.URL, ",")
 	slices.Sort(servers)
+	if s.Token != "" { // teams can have streams of one name in different NATS accounts
+		servers = append(servers, s.Token)
+	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %s %s %v", servers, s.Stream, s.Subject, s.JetStream))
 	return sdk.FrontendsRoot + "/nats/" + hex.EncodeToString(sum[:8])
 }

@@ -15,22 +15,25 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // fleet runs the adapters of a cluster whose members change. They share one real tree, and the test decides who the members
 // are. Only the test's goroutine calls its methods, except link.
 type fleet struct {
-	t        *testing.T
-	tree     *core.Node
-	dir      string
-	form     bool // the setting form
-	adapters map[string]*adapter
-	written  int // changes
-	taken    int // changes that the durable consumer has acknowledged
+	t            *testing.T
+	tree         *core.Node
+	dir          string
+	form         bool // the setting form
+	adapters     map[string]*adapter
+	written      int            // changes
+	readers      []*fleetReader // that of the shared stream comes first
+	*fleetReader                // as which the methods connect
 
 	prepare func(id string, f *Frontend, host sdk.Host) sdk.Host // may change an adapter and its host; may be nil
 
@@ -39,8 +42,45 @@ type fleet struct {
 	relays  map[string]*Relay // of the servers that run
 }
 
+// fleetReader has a durable consumer in one stream.
+type fleetReader struct {
+	token   string // "" for the shared stream
+	account string // of NATS
+	taken   int    // changes that the consumer has acknowledged
+}
+
+// addTeam adds an account whose own stream has all changes.
+func (f *fleet) addTeam() {
+	until(f.t, "newest level", func() bool { return f.tree.Level() == core.FeatureLevel })
+	name := fmt.Sprint("team", len(f.readers))
+	token, hash := access.NewToken()
+	var reply access.Reply
+	for _, r := range []access.Request{{Do: access.AddAccount}, {Do: access.AddToken, TokenHash: hash}, {Do: access.SetStream, Paths: []string{"/"}}} {
+		var err error
+		r.Name = name
+		reply, err = f.tree.Access(f.t.Context(), sdk.Operator{Identities: []sdk.Identity{sdk.Super}}, r)
+		f.must(err)
+	}
+	f.readers = append(f.readers, &fleetReader{token: token, account: embedded.HomeName(reply.Streams[0].ID)})
+}
+
+// eachReader calls do once for each stream.
+func (f *fleet) eachReader(do func()) {
+	for _, f.fleetReader = range f.readers {
+		do()
+	}
+	f.fleetReader = f.readers[0]
+}
+
+// withAccounts is a fleetHost with all capabilities of the tree.
+type withAccounts struct{ fleetHost }
+
+func (h withAccounts) WrappedHost() sdk.Host { return h.Host }
+
 func openFleet(t *testing.T, form bool) *fleet {
 	f := &fleet{t: t, dir: t.TempDir(), form: form, adapters: map[string]*adapter{}, relays: map[string]*Relay{}}
+	f.fleetReader = &fleetReader{account: "$G"}
+	f.readers = []*fleetReader{f.fleetReader}
 	peer, err := net.Listen("tcp", "127.0.0.1:0")
 	f.must(err)
 	f.tree, err = core.Open(core.Config{
@@ -156,7 +196,7 @@ func (f *fleet) connect(id string) (jetstream.JetStream, error) {
 		return nil, err
 	}
 	url, _, _ := strings.Cut(where, " ")
-	conn, err := nats.Connect(url, nats.MaxReconnects(-1), nats.ReconnectWait(20*time.Millisecond))
+	conn, err := nats.Connect(url, nats.Token(f.token), nats.MaxReconnects(-1), nats.ReconnectWait(20*time.Millisecond))
 	if err != nil {
 		return nil, err
 	}
@@ -187,7 +227,7 @@ func (f *fleet) await(ask func(ctx context.Context, js jetstream.JetStream) erro
 			}
 		}
 		if time.Now().After(deadline) {
-			f.t.Fatalf("waited too long at %s: %v", id, err)
+			f.t.Fatalf("waited too long at %s in %s: %v", id, f.account, err)
 		}
 	}
 }
@@ -226,6 +266,7 @@ func (f *fleet) consume() {
 				break
 			}
 			switch want := fmt.Sprintf("grove.created.c%03d", f.taken); {
+			case msg.Subject() == "grove.progress":
 			case msg.Subject() > want:
 				f.t.Fatalf("the consumer got %s, want %s", msg.Subject(), want)
 			case msg.Subject() == want:
@@ -239,7 +280,7 @@ func (f *fleet) consume() {
 
 // messageFiles returns the files in which a server keeps the messages of the replicated stream.
 func (f *fleet) messageFiles(id string) []string {
-	files, err := filepath.Glob(filepath.Join(f.dir, id, "cluster/jetstream/*/streams/GROVE/msgs/*.blk"))
+	files, err := filepath.Glob(filepath.Join(f.dir, id, "cluster/jetstream", f.account, "streams/GROVE/msgs/*.blk"))
 	f.must(err)
 	return files
 }
@@ -248,13 +289,19 @@ func (f *fleet) messageFiles(id string) []string {
 // server, and that the replicas of the running members are complete.
 func (f *fleet) verify() {
 	f.write()
+	f.eachReader(f.verifyStream)
+}
+
+func (f *fleet) verifyStream() {
 	f.consume()
 	f.await(func(ctx context.Context, js jetstream.JetStream) error {
 		stream, err := js.Stream(ctx, "GROVE")
 		if err != nil {
 			return err
 		}
-		if n := stream.CachedInfo().Config.Replicas; n != len(f.members) {
+		if n := stream.CachedInfo().Config.Replicas; f.token != "" && n < len(f.members) && n == len(f.adapters) {
+			return f.checkFiles() // NATS gives an absent server no copy of a new stream
+		} else if n != len(f.members) {
 			return fmt.Errorf("the stream has %d replicas for %v", n, f.members)
 		}
 		if len(f.members) == 1 {

@@ -11,9 +11,11 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
+	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/eraser"
 	"github.com/grove-coordination/grove/adapters/nats/internal/health"
+	"github.com/grove-coordination/grove/adapters/nats/internal/homes"
 	"github.com/grove-coordination/grove/adapters/nats/internal/kv"
 	"github.com/grove-coordination/grove/adapters/nats/internal/leader"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
@@ -45,7 +47,8 @@ type Frontend struct {
 	lobby      *lobby              // nil unless an embedded server has JetStream; set by Serve
 	own        *treeclient.OwnHost // for the adapters' own nodes; set by Serve
 
-	outages *sdk.OutageSignal // set by Serve
+	consumers *consumers.Inspector // nil without JetStream; set by Serve
+	outages   *sdk.OutageSignal    // set by Serve
 
 	// Only tests change these.
 	progressInterval time.Duration
@@ -56,6 +59,8 @@ type Frontend struct {
 	publisher      publisher.Publisher
 	mirror         kv.Mirror
 	monitor        health.Monitor
+	homes          homes.Keeper
+	serving        atomic.Pointer[broker] // nil until the clients reach the stream
 	eraser         eraser.Eraser
 	standby        atomic.Bool    // another server publishes
 	resting        atomic.Bool    // the embedded server waits for its first client
@@ -147,8 +152,13 @@ func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 	defer f.followOutages(ctx)()
 	f.own = treeclient.NewOwnHost(ctx, host, f.log)
 	defer f.own.Close()
+	if f.settings.Token != "" {
+		host = f.settings.asToken(f.whole)
+	}
+	f.consumers = f.newInspector()
 	if f.lobby = f.openLobby(host); f.lobby != nil {
 		defer f.lobby.Close()
+		defer f.wakeForHomes(ctx)()
 	}
 	var member *cluster.Member // nil if the embedded server never joins others
 	if f.settings.Relay != "" {
@@ -212,6 +222,11 @@ func (f *Frontend) serve(ctx context.Context, host sdk.Host, member *cluster.Mem
 		return err
 	}
 	defer stopSnapshots()
+	stopFindings, err := f.startFindings(ctx, b)
+	if err != nil {
+		return err
+	}
+	defer stopFindings()
 	if err := f.wake(ctx, member, b); err != nil {
 		return err
 	}
@@ -227,5 +242,9 @@ func (f *Frontend) serve(ctx context.Context, host sdk.Host, member *cluster.Mem
 	if f.settings.JetStream {
 		defer f.startMonitor(ctx, host, b)()
 	}
+	f.serving.Store(b)
+	defer f.serving.Store(nil)
+	ctx, stopHomes := f.startHomes(ctx, b)
+	defer stopHomes()
 	return f.keepPublishing(ctx, host, member, b)
 }

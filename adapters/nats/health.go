@@ -26,7 +26,7 @@ func (f *Frontend) Warning() string {
 	if f.store != nil {
 		damage = f.store.Warning()
 	}
-	return cmp.Or(f.monitor.Report().Copies, bucket, damage)
+	return cmp.Or(f.monitor.Report().Copies, f.homes.Warning(), bucket, damage)
 }
 
 // startMonitor starts to check the stream of a broker.
@@ -58,15 +58,10 @@ func (s streamSource) LocalCopy() (last uint64, ok bool) {
 	if s.server == nil {
 		return 0, false
 	}
-	info, err := s.server.Jsz(&server.JSzOptions{Accounts: true, Streams: true})
-	if err != nil {
-		return 0, false
-	}
-	for _, account := range info.AccountDetails {
-		for i := range account.Streams {
-			if stream := &account.Streams[i]; stream.Name == s.Name {
-				return stream.State.LastSeq, true
-			}
+	streams, _ := embedded.LocalStreams(s.server.Server, server.DEFAULT_GLOBAL_ACCOUNT, server.JSzOptions{}) // or JetStream is off
+	for i := range streams {
+		if streams[i].Name == s.Name {
+			return streams[i].State.LastSeq, true
 		}
 	}
 	return 0, false

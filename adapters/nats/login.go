@@ -69,7 +69,7 @@ func (s Settings) checkLogin() error {
 	}
 	const always, withURL, embedded = "", "only be set together with url", "not be set together with url"
 	for _, file := range []struct{ key, path, when string }{
-		{"credentials", s.Credentials, withURL}, {"secret", s.Secret, withURL}, {"users_file", s.UsersFile, embedded},
+		{"credentials", s.Credentials, withURL}, {"secret", s.Secret, withURL}, {"token", s.Token, withURL}, {"users_file", s.UsersFile, embedded},
 		{"tls_ca", s.TLSCA, always}, {"tls_cert", s.TLSCert, always}, {"tls_key", s.TLSKey, always},
 	} {
 		if file.path == "" {

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // story is what happens to a cluster. Each step is a verb and the digits of the servers that it concerns; see fleet.play.
@@ -21,11 +23,13 @@ type story struct {
 
 func stories() []story {
 	list := []story{
-		{"a member comes late", "add 123, ok, stop 123, start 12, ok, start 3, ok", true},
+		{"a member comes late", "add 123, ok, stop 123, start 12, team, ok, start 3, ok", true},
 		{"power cut", "add 123, ok, sync 12, write, ok, sync 3, kill 123, revert 123, start 12, write, start 3, ok", true},
-		{"three shrink to one", "add 123, ok, remove 23, kill 23, ok, stop 1, start 1, ok", true},
+		{"one grows to three, which shrink to one", "add 1, ok, add 23, ok, remove 23, kill 23, ok, stop 1, start 1, ok", true},
 
 		{"power cut, all start at once", "add 123, ok, sync 12, ok, sync 3, kill 123, revert 123, start 123, ok", false},
+		{"three shrink to one", "add 123, ok, remove 23, kill 23, ok, stop 1, start 1, ok", false},
+		{"a team comes right after a kill", "add 123, ok, kill 3, team, ok, start 3, ok", false},
 		{"power cut of five", "add 12345, ok, sync 123, ok, sync 45, kill 12345, revert 12345, start 123, write, start 45, ok", false},
 		{"a copy loses its messages", "add 123, ok, stop 3, damage 3, start 3, ok", false},
 		{"a killed copy loses its messages", "add 123, ok, stop 3, start 3, ok, sync 3, kill 3, revert 3, damage 3, start 3, ok", false},
@@ -82,7 +86,9 @@ func (f *fleet) play(step string) {
 	case "lose":
 		each(func(id string) { f.must(os.RemoveAll(store(id))) })
 	case "damage":
-		each(func(id string) { f.must(os.RemoveAll(filepath.Dir(f.messageFiles(id)[0]))) })
+		f.eachReader(func() { each(func(id string) { f.must(os.RemoveAll(filepath.Dir(f.messageFiles(id)[0]))) }) })
+	case "team":
+		f.addTeam()
 	case "flip": // in the raft group that lists the streams, and without a spare copy
 		each(func(id string) {
 			root := filepath.Join(store(id), "cluster/jetstream")
@@ -90,7 +96,7 @@ func (f *fleet) play(step string) {
 			damageFile(f.t, filepath.Join(root, "$SYS/_js_/_meta_/meta.inf"), 20, 1)
 		})
 	case "forget": // the durable consumer is lost, and its client starts again
-		f.taken = 0
+		f.eachReader(func() { f.taken = 0 })
 	case "sync": // notes what a power cut will leave
 		each(func(id string) {
 			until(f.t, "a copy of the folder", func() bool { // fails if the server renames a file meanwhile
@@ -106,8 +112,8 @@ func (f *fleet) play(step string) {
 	}
 }
 
-// Through every change of members and every order of restarts, each member ends up with a complete copy of the stream, and
-// a durable consumer misses no change.
+// Through every change of members and every order of restarts, each member ends up with a complete copy of the shared stream
+// and those of the teams, and a durable consumer misses no change.
 func TestStreamSurvivesChangesOfMembers(t *testing.T) {
 	t.Parallel()
 	long := os.Getenv("GROVE_LONG") != ""
@@ -123,6 +129,8 @@ func TestStreamSurvivesChangesOfMembers(t *testing.T) {
 			defer func() { <-slots }()
 			t.Run(s.name, func(t *testing.T) {
 				f := openFleet(t, long) // as grove serve does; without form the NATS cluster is there some seconds sooner
+				f.prepare = func(_ string, _ *Frontend, host sdk.Host) sdk.Host { return withAccounts{host.(fleetHost)} }
+				f.addTeam()
 				start := time.Now()
 				for step := range strings.SplitSeq(s.steps, ", ") {
 					t.Logf("%3.0f s: %s", time.Since(start).Seconds(), step)

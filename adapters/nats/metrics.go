@@ -1,6 +1,7 @@
 package nats
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -40,7 +41,7 @@ func (f *Frontend) metrics(ctx context.Context, host sdk.Host) Metrics {
 	m := Metrics{
 		Where: where, Publishes: why == nil && !f.standby.Load(), Zxid: stats.Zxid, Messages: stats.Messages,
 		Gaps: stats.Gaps, Snapshots: stats.Snapshots, Skipped: stats.Skipped + f.mirror.Skipped(), Truncated: stats.Truncated,
-		Strays: stats.Foreign, Copies: report.Copies, Unnamed: f.mirror.Unnamed(),
+		Strays: stats.Foreign, Copies: cmp.Or(report.Copies, f.homes.Warning()), Unnamed: f.mirror.Unnamed(),
 	}
 	if m.Resting, m.Filling = f.resting.Load(), f.filling.Load(); m.Resting || m.Filling {
 		m.Publishes = false

@@ -57,6 +57,9 @@ func (s Settings) signer(clustered bool) (message.Signer, error) {
 // visibility returns which data NATS clients may read. By default they see no more than a client of the Grove server
 // that has not logged in.
 func (s Settings) visibility(ctx context.Context, host sdk.Host) (message.Visibility, error) {
+	if s.Token != "" { // the host gives only what the token may read
+		return message.ShowAll, nil
+	}
 	switch s.Data {
 	case dataAll:
 		return message.ShowAll, nil
@@ -78,16 +81,20 @@ func (f *Frontend) clusterConfig(host sdk.Host) cluster.Config {
 	s := f.settings
 	return cluster.Config{
 		Host: host, Server: f.serverConfig(), Relay: s.Relay, Form: s.Form, TreeDir: s.treeDir(), Report: f.report, Log: f.log,
-		Founders: s.Founders, Lobby: f.lobby,
+		Founders: s.Founders, Lobby: f.lobby, Homes: f.listHomes,
 	}
 }
 
 func (f *Frontend) publisherConfig(host sdk.Host, b *broker) publisher.Config {
 	s := f.settings
+	var login *publisher.Login
+	if s.Token != "" {
+		login = new(publisher.Login)
+	}
 	return publisher.Config{
 		Host: host, Filter: f.filter, Snapshots: s.Snapshot, ProgressInterval: f.progressInterval, Log: f.log,
-		Format: s.format(f.visibility),
-		Ready:  func() { f.standby.Store(false); f.setReady(b.address(), nil) },
+		Format: s.format(f.visibility), Login: login,
+		Ready: func() { f.standby.Store(false); f.setReady(b.address(), nil) },
 	}
 }
 
@@ -100,7 +107,7 @@ func (f *Frontend) newViews(server *embedded.Server) embedded.Accounts {
 	s := f.settings
 	c := views.Config{
 		Host: f.whole, Following: f.filter.Following(0), Format: s.format(message.ShowAll), Service: s.Service, Requests: s.Requests, Log: f.log,
-		SharesPrivate: s.JetStream && s.Data == dataAll,
+		SharesPrivate: s.JetStream && s.Data == dataAll, Consumers: f.consumers, SharedStream: f.sharedStream,
 	}
 	if c.Following.Details = s.Details; s.Snapshot {
 		c.Snapshots = new(f.snapshotConfig(nil, message.ShowAll))

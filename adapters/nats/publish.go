@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
+
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
@@ -70,7 +72,7 @@ func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.M
 		return 0, err
 	}
 	f.filling.Store(false)
-	if err := f.noteOwedGap(ctx, b); err != nil {
+	if err := f.noteOwedGap(ctx, server.DEFAULT_GLOBAL_ACCOUNT, b.js); err != nil {
 		return 0, err
 	}
 	var term *leader.Term

@@ -7,7 +7,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-var errOutdated = errors.New("a reload has turned TLS, client certificates or the need for a login on or off")
+var errOutdated = errors.New("a reload has turned TLS, client certificates or the need for a login on or off, or the server has too many unused accounts")
 
 // GuardLogins passes the logins at the embedded server through guard. It must be called before Serve.
 func (f *Frontend) GuardLogins(guard sdk.LoginGuard) { f.guard = guard }

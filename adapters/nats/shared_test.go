@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	client "github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -64,14 +65,15 @@ func TestWhoReachesJetStream(t *testing.T) {
 				}
 			}
 			limited := o.connect(token("ben", readOnly("/a")))
-			if reachesJetStream(t, limited) {
-				t.Error("a token for /a reaches JetStream")
-			}
 			all, keys := subscribe(t, limited, ">"), subscribe(t, o.connect(token("ben", nil)), "$KV.tree.b")
 			o.write("/b", "not for the token")
 			heard(t, keys)
 			o.write("/a", "end")
 			hears(t, "a token for /a", all, "grove.created.a=end")
+			keepsValues(t, limited, "end")
+			if _, err := jetStream(t, limited).KeyValue(untilHang(t), "tree"); !errors.Is(err, jetstream.ErrBucketNotFound) {
+				t.Errorf("a token for /a opens the bucket: %v", err)
+			}
 		})
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
+
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
@@ -67,8 +69,8 @@ func (f *Frontend) untilDamaged(ctx context.Context) (_ context.Context, stop fu
 	go func() { // ends with ctx
 		defer close(done)
 		err := f.store.Scrub(ctx)
-		if errors.Is(err, store.ErrSkippable) {
-			if err := os.WriteFile(f.owedGapFile(), nil, 0o600); err != nil {
+		if account, skipped := store.SkippedIn(err); skipped {
+			if err := os.WriteFile(f.owedGapFile(account), nil, 0o600); err != nil {
 				f.log.Warn("subscribers may have missed a damaged message, and get no gap", "error", err)
 			}
 		}
@@ -100,18 +102,23 @@ func (f *Frontend) unlessStuck(serve func() error) error {
 }
 
 // owedGapFile returns the file that exists from when the embedded server has run with a damaged message until noteOwedGap.
-func (f *Frontend) owedGapFile() string { return filepath.Join(f.settings.StoreDir, "gap-owed") }
+func (f *Frontend) owedGapFile(account string) string {
+	if account == server.DEFAULT_GLOBAL_ACCOUNT {
+		return filepath.Join(f.settings.StoreDir, "gap-owed")
+	}
+	return filepath.Join(f.settings.StoreDir, "gap-owed-"+account)
+}
 
 // noteOwedGap asks the publisher, which may be another member, for the gap that this member's subscribers are owed.
-func (f *Frontend) noteOwedGap(ctx context.Context, b *broker) error {
-	if _, err := os.Stat(f.owedGapFile()); f.store == nil || err != nil {
+func (f *Frontend) noteOwedGap(ctx context.Context, account string, js jetstream.JetStream) error {
+	if _, err := os.Stat(f.owedGapFile(account)); f.store == nil || err != nil {
 		return nil
 	}
-	err := publisher.OweGap(ctx, b.js, f.settings.Stream)
+	err := publisher.OweGap(ctx, js, f.settings.Stream)
 	if err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) { // the consumers of a lost stream have gone with it
 		return err
 	}
-	return os.Remove(f.owedGapFile())
+	return os.Remove(f.owedGapFile(account))
 }
 
 // checkSignerKey gives a new key of the signer its spare copy.
@@ -131,5 +138,9 @@ func (f *Frontend) Metrics() []sdk.Metric {
 	if f.resting.Load() {
 		resting.Value = 1
 	}
-	return []sdk.Metric{{Name: "nats_damaged_files_total", Value: float64(f.store.Damaged())}, resting}
+	streams, unwell := f.homes.Health()
+	return []sdk.Metric{
+		{Name: "nats_damaged_files_total", Value: float64(f.store.Damaged())}, resting,
+		{Name: "nats_account_streams", Value: float64(streams)}, {Name: "nats_account_streams_unwell", Value: float64(len(unwell))},
+	}
 }

@@ -5,6 +5,9 @@
 //
 // SUBJECT selects the changes: 'grove.>' is all of them and the default, 'grove.*.jobs.>' those below /jobs. With -n the
 // program ends after COUNT changes. Several programs with the same NAME share the changes.
+//
+// On a secured cluster the URL is tls://TOKEN@HOST:4222, and SSL_CERT_FILE names the authority. A token that is limited to a
+// space gets the changes of that space.
 package main
 
 import (
@@ -14,6 +17,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -64,7 +68,7 @@ func withGaps(subject string) []string {
 // run handles changes until count are done or ctx ends. NATS delivers an unacknowledged change again, to this program or to
 // another one with the same name.
 func run(ctx context.Context, url, stream string, count int, config jetstream.ConsumerConfig) error {
-	conn, err := nats.Connect(url)
+	conn, err := nats.Connect(url, nats.PingInterval(pullTime))
 	if err != nil {
 		return fmt.Errorf("connect to %s: %w", url, err)
 	}
@@ -126,10 +130,17 @@ func work(msg jetstream.Msg) bool {
 	case "created", "changed", "deleted", "acl":
 		fmt.Printf("%s %s zxid=%s %q\n", header.Get("Grove-Kind"), header.Get("Grove-Path"), header.Get("Grove-Zxid"), msg.Data())
 		return true
-	case "gap": // changes are missing, as after a restore: a snapshot follows, which work ignores
-		if strings.HasSuffix(msg.Subject(), ".gap") { // the others are copies for filters
+	case "gap": // changes are missing, as after a restore or a long absence; work ignores a snapshot that follows
+		if strings.HasSuffix(msg.Subject(), ".gap") && concernsMe(msg) { // the others are copies for filters
 			fmt.Printf("missed zxids %s to %s\n", header.Get("Grove-Gap-From"), header.Get("Grove-Gap-To"))
 		}
 	}
 	return false
+}
+
+// concernsMe reports whether a gap is for all consumers, or names this one as fallen behind.
+func concernsMe(gap jetstream.Msg) bool {
+	names := strings.Fields(gap.Headers().Get("Grove-Gap-Consumers"))
+	meta, err := gap.Metadata()
+	return len(names) == 0 || err != nil || slices.Contains(names, meta.Consumer)
 }

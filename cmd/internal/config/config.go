@@ -195,6 +195,8 @@ type NATS struct {
 	MaxBytes  int64
 	Replicas  int
 
+	AccountMaxBytes int64 // of each stream that an account has for itself
+
 	// These fields describe the messages.
 	Subject      string   // the prefix of every subject
 	Cluster      string   // the cluster's name in message IDs
@@ -214,8 +216,8 @@ type NATS struct {
 	Writes   []string // patterns of the paths that set may write
 
 	// These fields name optional files.
-	Credentials, Secret    string
-	TLSCA, TLSCert, TLSKey string
+	Credentials, Secret, Token string
+	TLSCA, TLSCert, TLSKey     string
 }
 
 // Frontend describes one plugin process: the command that starts it, its settings and its permissions.

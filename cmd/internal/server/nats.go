@@ -26,9 +26,9 @@ const natsName = "nats"
 const natsKeyPurpose = "nats store"
 
 // natsGrant lets the NATS frontend follow the change log, read the tree after a gap, hold the node that names the member
-// that publishes, and log clients in by their addresses.
+// that publishes, log clients in by their addresses, and fill the streams of accounts.
 var natsGrant = []string{
-	"feed", "read", "write:/grove", "write:/grove/frontends", natsOwnNodes, natsIdentity, anonymousGrant, "as:ip",
+	"feed", "read", "write:/grove", "write:/grove/frontends", natsOwnNodes, natsIdentity, anonymousGrant, "as:ip", "streams",
 }
 
 // The grants with which a NATS frontend writes its own nodes, and closes them to clients.
@@ -137,6 +137,7 @@ func natsSettings(c *config.NATS, relay *nats.Relay) map[string]any {
 		"stream": c.Stream, "jetstream": c.JetStream, "max_bytes": c.MaxBytes, "replicas": c.Replicas,
 		"subject": c.Subject, "body": c.Body, "cluster": c.Cluster, "data": c.Data, "details": c.Details,
 		"paths": c.Paths, "kinds": c.Kinds, "snapshot": c.Snapshot, "elect": c.Elect,
+		"account_max_bytes": c.AccountMaxBytes, "token": c.Token,
 		"kv": c.KV, "kv_path": c.KVPath,
 		"service": c.Service, "requests": c.Requests,
 		"users": c.Users, "users_file": c.UsersFile, "credentials": c.Credentials, "secret": c.Secret,

@@ -57,6 +57,9 @@ func (c *Cluster) start(config embedded.Config, member Config) (err error) {
 		self := presence{ID: c.self, Awake: !config.Rest, Ready: !config.Rest, Joined: !config.Rest, Own: d.hasStandaloneStreams()}
 		c.roll, err = newRoll(conn, member, self)
 	}
+	if err == nil {
+		err = c.acceptHomes(conn)
+	}
 	if err != nil {
 		conn.Close() // accepts nil
 		c.server.Stop()

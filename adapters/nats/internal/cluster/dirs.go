@@ -88,9 +88,9 @@ func (d dirs) removeStandalone() error {
 
 // removeCopy deletes this server's copy of a consumer, of a stream's messages, or without a stream all its data in the NATS
 // cluster. The raft log goes first, because nats-server would trust a log whose data are gone.
-func (d dirs) removeCopy(group, stream, consumer string) error {
+func (d dirs) removeCopy(group, account, stream, consumer string) error {
 	root := filepath.Join(d.clustered(), server.JetStreamStoreDir)
-	streamDir := filepath.Join(root, server.DEFAULT_GLOBAL_ACCOUNT, "streams", stream)
+	streamDir := filepath.Join(root, account, "streams", stream)
 	data := root
 	switch {
 	case consumer != "":

@@ -81,6 +81,7 @@ type founding struct {
 	cluster *Cluster
 	ready   readiness
 	mayForm bool
+	follows bool      // the NATS cluster exists
 	decided time.Time // when this server became ready to turn JetStream on
 }
 
@@ -89,6 +90,11 @@ func (f *founding) run(ctx context.Context) error {
 	defer f.ready.withdraw(ctx)
 	if err := f.retry(ctx, func() error { return f.awaitTurn(ctx) }); err != nil {
 		return err
+	}
+	if f.follows {
+		if err := f.cluster.server.Homes().OpenAll(f.homes(ctx)); err != nil {
+			return err
+		}
 	}
 	if err := f.dirs.setFounding(true); err != nil {
 		return err
@@ -125,6 +131,7 @@ func (f *founding) awaitTurn(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	f.follows = o.joined
 	switch o.decide() {
 	case wait:
 		f.decided = time.Time{}

@@ -49,6 +49,9 @@ type Config struct {
 	TreeDir  string   // the node below which the members coordinate
 	Lobby    Lobby
 
+	// Homes returns the IDs of the accounts' streams. It may be nil.
+	Homes func(ctx context.Context) []int64
+
 	Report func(error) // is told why the member cannot publish yet, each time a step has failed
 	Log    *slog.Logger
 }
@@ -101,6 +104,9 @@ func (m *Member) Start(ctx context.Context, listen string) (*embedded.Server, *C
 		return nil, nil, err
 	}
 	config.Rest = !m.dirs.hasJoined()
+	if !config.Rest {
+		config.Homes = m.homes(ctx)
+	}
 	c := newCluster(m.config, self, others)
 	if err := c.start(config, m.config); err != nil {
 		return nil, nil, err

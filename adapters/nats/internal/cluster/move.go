@@ -40,6 +40,7 @@ type ownStreams struct {
 	end     int64                // the zxid at which the stream of changes ends; -1 if there is none
 	conn    *nats.Conn
 	stop    func()
+	homes   []*ownHome
 }
 
 // placeList holds the consumers of one standalone stream.
@@ -57,7 +58,8 @@ func openOwnStreams(ctx context.Context, config embedded.Config, c *Cluster, cha
 	}
 	o := &ownStreams{cluster: c, places: map[string]placeList{}, end: -1, conn: conn, stop: stop}
 	var answers *nats.Subscription
-	if err = o.read(ctx, changes); err == nil {
+	err = errors.Join(o.read(ctx, changes), o.readHomes(ctx, config.StoreDir, changes))
+	if err == nil {
 		answers, err = c.roll.conn.Subscribe(placesSubject+c.self, func(request *nats.Msg) {
 			if request.Subject != request.Sub.Subject { // a client can have a stream's messages sent here
 				return
@@ -120,6 +122,9 @@ func (o *ownStreams) close() {
 // moveTo restores the streams that the NATS cluster lacks, together with the consumers of the owners. To the other streams
 // it adds this member's consumers, unless they have them.
 func (o *ownStreams) moveTo(ctx context.Context, to jetstream.JetStream, owners attendance) error {
+	if err := o.moveHomes(ctx); err != nil {
+		return err
+	}
 	for _, source := range o.streams {
 		if err := o.move(ctx, source, to, owners); err != nil {
 			return fmt.Errorf("stream %s is not in the NATS cluster yet: %w", source.CachedInfo().Config.Name, err)

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 )
 
@@ -31,6 +32,7 @@ type brokenCopy struct {
 	what     string
 	problem  string
 	group    string // its raft group
+	account  string // of NATS
 	stream   string // "" for the meta group
 	consumer string // "" for a stream or the meta group
 }
@@ -67,7 +69,7 @@ func (r *repairs) schedule(broken []*brokenCopy, now time.Time) {
 // run deletes the broken copies. The server must not be running.
 func (r *repairs) run(d dirs) error {
 	for _, b := range r.due {
-		if err := d.removeCopy(b.group, b.stream, b.consumer); err != nil {
+		if err := d.removeCopy(b.group, b.account, b.stream, b.consumer); err != nil {
 			return fmt.Errorf("store_dir: %w", err)
 		}
 	}
@@ -83,8 +85,9 @@ type suspect struct {
 	ahead    bool      // it has messages that the leader lacks
 }
 
-// inspector finds the broken copies of one server. One goroutine uses it.
+// inspector finds the broken copies of one NATS account at one server. One goroutine at a time uses it.
 type inspector struct {
+	account  string
 	cluster  *Cluster
 	js       jetstream.JetStream
 	required int             // checks in a row
@@ -108,10 +111,16 @@ func (in *inspector) check(ctx context.Context) (broken []*brokenCopy, err error
 		case in.seen[s] < in.required:
 		case s.stream == "":
 			broken = append(broken, in.describe(s.group)...)
-		case s.ahead:
-			err = errors.Join(err, in.takeLead(ctx, s.stream))
+		case s.ahead: // the leader has lost messages, and finds that as a follower
+			err = errors.Join(err, MoveLead(ctx, in.js, s.stream, in.cluster.self))
 		default:
 			broken = append(broken, &brokenCopy{what: "stream " + s.stream, problem: "lacks messages", group: s.group, stream: s.stream})
+		}
+	}
+	for _, b := range broken {
+		b.account = in.account
+		if id, isHome := embedded.HomeID(in.account); isHome {
+			b.what += fmt.Sprintf(" (%d in 'grove stream list')", id)
 		}
 	}
 	return broken, err
@@ -120,7 +129,11 @@ func (in *inspector) check(ctx context.Context) (broken []*brokenCopy, err error
 // stuckLogs returns the raft groups in which this server has a leader but no entry of that leader's term. Every leader
 // begins its term with an entry.
 func (in *inspector) stuckLogs() (suspects []suspect) {
-	for _, account := range []string{server.DEFAULT_SYSTEM_ACCOUNT, server.DEFAULT_GLOBAL_ACCOUNT} {
+	accounts := []string{in.account}
+	if in.account == server.DEFAULT_GLOBAL_ACCOUNT {
+		accounts = append(accounts, server.DEFAULT_SYSTEM_ACCOUNT)
+	}
+	for _, account := range accounts {
 		for name, g := range in.cluster.raftGroups(account) {
 			if g.Leader != "" && g.Leader != g.ID && g.PIndex > 0 && g.PTerm < g.Term {
 				suspects = append(suspects, suspect{group: name, position: [2]uint64{g.PTerm, g.PIndex}})
@@ -159,18 +172,7 @@ func (in *inspector) differingStreams(ctx context.Context) (suspects []suspect, 
 
 // ownStreams returns the streams as this server has them.
 func (in *inspector) ownStreams(options server.JSzOptions) (streams []server.StreamDetail, err error) {
-	options.Accounts, options.Streams = true, true
-	info, err := in.cluster.server.Jsz(&options)
-	if err != nil {
-		return nil, err
-	}
-	if info.Disabled {
-		return nil, errors.New("JetStream is turned off")
-	}
-	for _, account := range info.AccountDetails {
-		streams = append(streams, account.Streams...)
-	}
-	return streams, nil
+	return embedded.LocalStreams(in.cluster.server.Server, in.account, options)
 }
 
 // describe returns the copy that a raft group replicates, or nothing if that has just been deleted.
@@ -191,12 +193,4 @@ func (in *inspector) describe(group string) []*brokenCopy {
 		}
 	}
 	return nil
-}
-
-// takeLead asks the leader of a stream, which has lost messages, to hand over to this server. As a follower it then finds
-// that its own copy is broken.
-func (in *inspector) takeLead(ctx context.Context, stream string) error {
-	var reply server.JSApiStreamLeaderStepDownResponse
-	request := server.JSApiLeaderStepdownRequest{Placement: &server.Placement{Preferred: in.cluster.self}}
-	return requestJSON(ctx, in.js.Conn(), fmt.Sprintf(server.JSApiStreamLeaderStepDownT, stream), request, &reply, &reply.ApiResponse)
 }

@@ -68,23 +68,28 @@ func (c *Cluster) MaintainReplicas(ctx context.Context, js jetstream.JetStream) 
 	return func() { cancel(); <-done }
 }
 
-// adjustReplicas sets the number of replicas of each stream to the number of servers. Only the leader of the NATS cluster
-// does so, because it alone is sure to know them all.
+// WantedReplicas returns the number of servers that should keep a copy of each stream. It returns 0 unless this server leads
+// the NATS cluster, because the leader alone is sure to know them all.
+func (c *Cluster) WantedReplicas(ctx context.Context) int {
+	status, _ := c.host.Status(ctx) // without one there is no roster
+	r, ok := c.roster(status)
+	if !ok || !c.server.JetStreamIsLeader() {
+		return 0
+	}
+	if len(r.former) > 0 { // with fewer replicas, nats-server might keep just those of former members
+		return 0
+	}
+	return min(len(r.members), maxReplicas) // some members may have no embedded server
+}
+
+// adjustReplicas gives each shared stream the wanted replicas.
 func (c *Cluster) adjustReplicas(ctx context.Context, js jetstream.JetStream) error {
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
-	status, err := c.host.Status(ctx)
-	if err != nil {
-		return err
-	}
-	r, ok := c.roster(status)
-	if !ok || !c.server.JetStreamIsLeader() {
+	want := c.WantedReplicas(ctx)
+	if want == 0 {
 		return nil
 	}
-	if len(r.former) > 0 { // with fewer replicas, nats-server might keep just those of former members
-		return nil
-	}
-	want := min(len(r.members), maxReplicas) // some members may have no embedded server
 	streams, err := askStreams(ctx, js)
 	for _, stream := range streams {
 		if config := stream.CachedInfo().Config; config.Replicas != want && restore.Complete(stream.CachedInfo()) {

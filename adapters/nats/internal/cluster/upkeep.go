@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -45,10 +46,9 @@ func (c *Cluster) upkeep(ctx context.Context, r *repairs) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	running.Go(func() { c.watchConsumers(ctx) })
-	in := &inspector{cluster: c, js: js}
+	all := &inspectors{shared: &inspector{cluster: c, account: server.DEFAULT_GLOBAL_ACCOUNT, js: js}}
 	return everyCheck(ctx, func(now time.Time) (reasons error) {
-		in.required = r.requiredChecks(now)
-		broken, err := in.check(ctx)
+		broken, err := all.check(ctx, r.requiredChecks(now))
 		if err != nil {
 			c.log.Debug("the copies of the embedded NATS server are not checked", "error", err)
 		}

@@ -94,7 +94,7 @@ func (a authenticator) ownUser(c server.ClientAuthentication) (user *server.User
 	if user == nil || !hasSigned(c) {
 		return nil
 	}
-	if name := c.GetOpts().Name; strings.HasPrefix(name, RoomPrefix) {
+	if name := c.GetOpts().Name; strings.HasPrefix(name, RoomPrefix) || strings.HasPrefix(name, homePrefix) {
 		room, err := a.LookupAccount(name)
 		if err != nil {
 			return nil

@@ -43,6 +43,18 @@ func (d Disk) NewStreamLimit() int64 {
 	return d.streamLimit(free, 0)
 }
 
+// ShareOf returns the size limit for one of several streams of accounts, which holds used bytes. Together they take at
+// most a quarter of the space above MinFree, unless that leaves one less than it holds, or less than two of the largest
+// messages. The limit only halves, so small changes of the free space leave it as it is.
+func (d Disk) ShareOf(streams int, used int64) int64 {
+	limit := d.MaxBytes
+	free, err := freeBytes(d.Dir)
+	for err == nil && limit > (free-d.MinFree)/4/int64(streams) && limit/2 >= max(used, 2*MaxPayload) {
+		limit /= 2
+	}
+	return limit
+}
+
 // hasSpace reports whether the disk has space for more messages.
 func (d Disk) hasSpace() bool {
 	free, err := freeBytes(d.Dir)

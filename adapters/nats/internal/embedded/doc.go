@@ -8,7 +8,7 @@
 // the bucket. Package publisher skips them, and package kv repairs the bucket.
 //
 // A client that is none of the configured users may log in through [Accounts]. It then gets a [Room], which is a NATS
-// account of its login.
+// account of its login. If the login has a stream of its own, the room imports JetStream from its [Home].
 //
 // A [Diversion] keeps the JetStream requests of clients from JetStream, so that package hold can let them wait.
 //

@@ -12,6 +12,9 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/wire"
 )
 
+// pullPrefix starts the name of a request for messages.
+const pullPrefix = "CONSUMER.MSG.NEXT."
+
 // Request is a JetStream request of a client that a [Diversion] has taken. It counts against the diversion's limit until
 // Pass, Refuse or Done is called.
 type Request struct {
@@ -27,7 +30,7 @@ type Request struct {
 }
 
 // IsPull reports whether the request asks a consumer for messages.
-func (r *Request) IsPull() bool { return strings.HasPrefix(r.Name, "CONSUMER.MSG.NEXT.") }
+func (r *Request) IsPull() bool { return strings.HasPrefix(r.Name, pullPrefix) }
 
 // IsAwaited reports whether somebody still listens for the answer.
 func (r *Request) IsAwaited() bool { return r.Reply != "" && r.account.SubscriptionInterest(r.Reply) }
@@ -56,9 +59,14 @@ func (r *Request) Refuse(why string) {
 		_ = r.Answer([]byte("NATS/1.0 503\r\n\r\n"), nil)
 		return
 	}
-	refusal := server.ApiError{Code: http.StatusServiceUnavailable, ErrCode: uint16(server.JSClusterNotAvailErr), Description: why}
-	data, _ := json.Marshal(server.ApiResponse{Type: server.JSApiSystemResponseType, Error: &refusal})
-	_ = r.Answer(nil, data)
+	_ = r.Answer(nil, refusal(http.StatusServiceUnavailable, why))
+}
+
+// refusal returns the body of an error of the JetStream API.
+func refusal(status int, why string) []byte {
+	problem := server.ApiError{Code: status, ErrCode: uint16(server.JSClusterNotAvailErr), Description: why}
+	data, _ := json.Marshal(server.ApiResponse{Type: server.JSApiSystemResponseType, Error: &problem})
+	return data
 }
 
 // Done makes room for other requests. It may be called again.

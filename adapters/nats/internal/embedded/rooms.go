@@ -18,17 +18,25 @@ const RoomPrefix = "grove-login-"
 // have sent.
 const roomRest = 5 * time.Second
 
-// pushPrefix starts the subjects on which push consumers reach rooms. The usual inboxes cannot enter a room, because they
+// PushPrefix starts the subjects on which push consumers reach rooms. The usual inboxes cannot enter a room, because they
 // also carry the replies to the clients without an account.
-const pushPrefix = "_GROVE_PUSH"
+const PushPrefix = "_GROVE_PUSH"
 
 // Room is a NATS account that exists for one login on this server. It has its own subjects and inboxes, so nothing that is
 // published in it reaches another client. Its clients also reach the shared status, and in some rooms JetStream.
 type Room struct {
-	server    *Server
-	account   *server.Account
-	jetStream bool      // its clients reach JetStream
-	left      time.Time // when it was given back
+	server  *Server
+	account *server.Account
+	kind    roomKind
+	left    time.Time // when it was given back
+}
+
+// roomKind says which JetStream the clients of a room reach. A room is used again only for the same kind, because the
+// replies to its former clients may still arrive.
+type roomKind struct {
+	shared  bool
+	forHome bool
+	home    int64 // 0 until the login has its home
 }
 
 // rooms holds the rooms of a server. They are used again, because nats-server cannot remove an account.
@@ -60,17 +68,21 @@ func sharedSubjects(c Config, api string) (plain, withJetStream imports) {
 	return plain, imports{
 		services: plain.services,
 		api:      api,
-		acks:     []string{"$JS.ACK.>", "$JS.FC.>"},
-		messages: []string{pushPrefix + ".>", "$KV.>", "$JS.EVENT.>"},
+		acks:     ackSubjects,
+		messages: []string{PushPrefix + ".>", "$KV.>", "$JS.EVENT.>"},
 	}
 }
 
-// TakeRoom returns a room without clients, with or without the way to JetStream. The caller must give it back.
+// TakeRoom returns a room without clients, with or without the shared JetStream. The caller must give it back.
 func (s *Server) TakeRoom(jetStream bool) (*Room, error) {
+	return s.takeRoom(roomKind{shared: jetStream})
+}
+
+func (s *Server) takeRoom(kind roomKind) (*Room, error) {
 	all := &s.rooms
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	i := slices.IndexFunc(all.free, func(r *Room) bool { return r.jetStream == jetStream })
+	i := slices.IndexFunc(all.free, func(r *Room) bool { return r.kind == kind })
 	if i >= 0 && time.Since(all.free[i].left) >= roomRest {
 		r := all.free[i]
 		all.free = slices.Delete(all.free, i, i+1)
@@ -82,10 +94,13 @@ func (s *Server) TakeRoom(jetStream bool) (*Room, error) {
 		}
 	}
 	all.count++
+	if all.count > maxAccounts {
+		s.outdate()
+	}
 	// The id is new at each start. So no route has registered the name, as it does with the rooms of other members.
 	account, _ := s.LookupOrRegisterAccount(fmt.Sprintf("%s%s-%d", RoomPrefix, s.ID(), all.count))
 	subjects := all.plain
-	if jetStream {
+	if kind.shared {
 		subjects = all.withJetStream
 	}
 	err := subjects.share(s.GlobalAccount(), account)
@@ -95,7 +110,7 @@ func (s *Server) TakeRoom(jetStream bool) (*Room, error) {
 	if err != nil {
 		return nil, fmt.Errorf("share subjects with an account: %w", err)
 	}
-	return &Room{server: s, account: account, jetStream: jetStream}, nil
+	return &Room{server: s, account: account, kind: kind}, nil
 }
 
 // export lets rooms import from the account of the other clients.

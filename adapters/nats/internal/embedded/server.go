@@ -8,12 +8,12 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
-	"github.com/nats-io/nats.go"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -55,6 +55,8 @@ type Config struct {
 
 	Outages *sdk.OutageSignal // says when the server must send its clients away; may be nil
 
+	Homes []int64 // that the server knows from its start, besides those in StoreDir
+
 	Accounts func(*Server) Accounts // is called once, before the server accepts clients; nil if none has an account
 }
 
@@ -67,6 +69,7 @@ type Server struct {
 	guard        sdk.LoginGuard // may be nil
 	accounts     Accounts       // may be nil
 	rooms        rooms
+	homes        Homes
 	outages      *sdk.OutageSignal
 	diversion    *Diversion
 	life         context.Context // ends with Stop
@@ -104,7 +107,7 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	if !c.Rest {
 		close(s.awake)
 	}
-	s.diversion = newDiversion(s)
+	s.diversion, s.homes = newDiversion(s), Homes{server: s, open: map[int64]*Home{}}
 	s.outdate = sync.OnceFunc(func() { close(s.outdated) })
 	s.applyAccess(c, options)
 	if adjust != nil {
@@ -140,7 +143,7 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	}
 	s.stopWatching = func() { end(); watching.Wait() }
 	options.JetStream = c.JetStream && !c.Rest // NewServer has already noted it for clients and other servers
-	if err = s.run(fatal); err == nil {
+	if err = s.runWithHomes(fatal, slices.Concat(c.Homes, StoredHomes(options.StoreDir)), options.JetStream); err == nil {
 		err = s.diversion.start(c.Hold && c.JetStream)
 	}
 	if options.JetStream = c.JetStream; err != nil { // from now on only the health check reads it
@@ -148,6 +151,18 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 		return nil, fmt.Errorf("embedded server: %w", err)
 	}
 	return s, nil
+}
+
+// runWithHomes calls run, and opens some homes.
+func (s *Server) runWithHomes(fatal <-chan string, ids []int64, jetStream bool) error {
+	if !jetStream {
+		return s.run(fatal)
+	}
+	registerBeforeStart(s.Server, ids)
+	if err := s.run(fatal); err != nil {
+		return err
+	}
+	return s.homes.OpenAll(ids)
 }
 
 // run returns when the server accepts connections or has reported a fatal error. That takes as long as the server needs to
@@ -173,35 +188,13 @@ func (s *Server) Stop() {
 	if s.stopWatching(); s.accounts != nil {
 		s.accounts.Close()
 	}
+	for _, home := range s.homes.All() {
+		home.JetStream.Conn().Close()
+	}
 	s.Shutdown()
 	s.WaitForShutdown()
 	s.diversion.close()
 	_ = s.lock.Close()
-}
-
-// OpenStore gives access to the streams in c.StoreDir. It starts a server that listens on no port and needs no login, and
-// connects to it. The caller must hold the lock of the folder, and must call stop.
-func OpenStore(c Config) (conn *nats.Conn, stop func(), err error) {
-	options, err := c.options()
-	if err != nil {
-		return nil, nil, err
-	}
-	options.ServerName, options.DontListen = "grove-old", true
-	ns, err := server.NewServer(options)
-	if err != nil {
-		return nil, nil, err
-	}
-	shutdown := func() { ns.Shutdown(); ns.WaitForShutdown() }
-	ns.Start()
-	if !ns.ReadyForConnections(startTimeout) {
-		shutdown()
-		return nil, nil, errors.New("the server with the old streams does not start")
-	}
-	if conn, err = nats.Connect("", nats.InProcessServer(ns)); err != nil {
-		shutdown()
-		return nil, nil, err
-	}
-	return conn, func() { conn.Close(); shutdown() }, nil
 }
 
 // options returns the options of nats-server, without users and TLS.

@@ -49,7 +49,7 @@ func (c *Closings) Withhold(txn *sdk.Transaction) {
 // Erase purges from a stream the data that some nodes had before their last closing.
 func (c *Closings) Erase(ctx context.Context, from jetstream.Stream, prefix string, paths []string) error {
 	for _, path := range paths {
-		if err := (stream{from, prefix}).erase(ctx, closing{path, c.last[path]}); err != nil {
+		if err := Erase(ctx, from, prefix, path, c.last[path]); err != nil {
 			return err
 		}
 	}

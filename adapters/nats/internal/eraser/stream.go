@@ -46,6 +46,11 @@ func (s stream) firstZxid(ctx context.Context) (int64, error) {
 	return msg.zxid, err
 }
 
+// Erase purges from a stream the data that a node had up to a zxid.
+func Erase(ctx context.Context, from jetstream.Stream, prefix, path string, zxid int64) error {
+	return stream{from, prefix}.erase(ctx, closing{path, zxid})
+}
+
 // erase purges a node's messages, up to the last one that has data from before the closing.
 func (s stream) erase(ctx context.Context, c closing) error {
 	for _, subject := range message.DataSubjects(s.prefix, c.path) {

@@ -5,15 +5,40 @@ import (
 	"strings"
 
 	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 )
 
 // consumerName identifies a consumer.
-type consumerName struct{ stream, name string }
+type consumerName struct {
+	home         int64 // 0 for the shared account
+	stream, name string
+}
+
+// account returns the name of the consumer's NATS account.
+func (c consumerName) account() string {
+	if c.home == 0 {
+		return server.DEFAULT_GLOBAL_ACCOUNT
+	}
+	return embedded.HomeName(c.home)
+}
+
+// connections has a connection with the publisher's rights to each home, and under 0 to the shared account.
+type connections map[int64]*nats.Conn
+
+func connectionsOf(s *embedded.Server, shared *nats.Conn) connections {
+	all := connections{0: shared}
+	for _, home := range s.Homes().All() {
+		all[home.ID] = home.JetStream.Conn()
+	}
+	return all
+}
 
 // nameAfter returns the consumer that the two tokens after prefix name.
-func nameAfter(prefix, subject string) consumerName {
+func nameAfter(home int64, prefix, subject string) consumerName {
 	stream, name, _ := strings.Cut(strings.TrimPrefix(subject, prefix), ".")
-	return consumerName{stream, name}
+	return consumerName{home, stream, name}
 }
 
 // subject fills the stream and the name into a template of package server.
@@ -22,15 +47,16 @@ func (c consumerName) subject(template string) string { return fmt.Sprintf(templ
 // localConsumers returns the consumers of which a server has a copy.
 func localConsumers(s *server.Server) map[consumerName]*server.ConsumerInfo {
 	consumers := map[consumerName]*server.ConsumerInfo{}
-	all, err := s.Jsz(&server.JSzOptions{Account: server.DEFAULT_GLOBAL_ACCOUNT, Accounts: true, Streams: true, Consumer: true, Config: true})
+	all, err := s.Jsz(&server.JSzOptions{Accounts: true, Streams: true, Consumer: true, Config: true})
 	if err != nil {
 		return consumers // JetStream is off
 	}
 	for _, account := range all.AccountDetails {
+		home, _ := embedded.HomeID(account.Id)
 		for _, stream := range account.Streams {
 			for _, info := range stream.Consumer {
 				if info.Config != nil {
-					consumers[consumerName{info.Stream, info.Name}] = info
+					consumers[consumerName{home, info.Stream, info.Name}] = info
 				}
 			}
 		}
@@ -40,7 +66,7 @@ func localConsumers(s *server.Server) map[consumerName]*server.ConsumerInfo {
 
 // leads reports whether a server is the leader of a consumer.
 func leads(s *server.Server, c consumerName) bool {
-	return s.JetStreamIsConsumerLeader(server.DEFAULT_GLOBAL_ACCOUNT, c.stream, c.name)
+	return s.JetStreamIsConsumerLeader(c.account(), c.stream, c.name)
 }
 
 // hasOnlyCopy reports whether no other server has a local consumer.

@@ -30,7 +30,7 @@ func TestKillDeliversNothingAgainBeforeAckWait(t *testing.T) {
 	expect(t, inbox, data("3"))
 
 	leader.kill(t, others)
-	split(t, others, func(n *node) bool { return leads(n.Server.Server, consumerName{"S", "d"}) })
+	split(t, others, func(n *node) bool { return leads(n.Server.Server, consumerName{0, "S", "d"}) })
 	until(t, func(ctx context.Context) error {
 		_, err := js.Publish(ctx, "s.x", []byte("4"), jetstream.WithMsgID("4"))
 		return err
@@ -96,7 +96,7 @@ func TestOnlyAConsumerThatHasGoneWithoutItsPlaceIsAnOrphan(t *testing.T) {
 	report("other", "moved")
 	stranded := o.lose("gone", nil, time.Now())
 	report("gone", "back")
-	if _, waits := o.waiting[consumerName{"S", "ordered"}]; !waits || len(o.waiting) != 1 || !slices.Equal(stranded, []string{"durable"}) {
+	if _, waits := o.waiting[consumerName{0, "S", "ordered"}]; !waits || len(o.waiting) != 1 || !slices.Equal(stranded, []string{"durable"}) {
 		t.Errorf("the orphans are %v, and the stranded ones %v", o.waiting, stranded)
 	}
 }
@@ -122,7 +122,7 @@ func TestRequestedConsumerIsAnOrphanOnlyWhileAServerIsAbsent(t *testing.T) {
 	o, now := newOrphans(nil, nil, ""), time.Now()
 	request := func(names ...string) {
 		for _, name := range names {
-			o.noteRequest(fmt.Appendf(nil, `{"stream_name":"S","config":{"name":%q,"ack_policy":"none","mem_storage":true}}`, name), now)
+			o.noteRequest(0, fmt.Appendf(nil, `{"stream_name":"S","config":{"name":%q,"ack_policy":"none","mem_storage":true}}`, name), now)
 		}
 	}
 	request("slow")
@@ -131,8 +131,8 @@ func TestRequestedConsumerIsAnOrphanOnlyWhileAServerIsAbsent(t *testing.T) {
 	o.noteReport("other", []byte(`[{"stream_name":"S","config":{"name":"there"}}]`))
 	o.lose("gone", nil, now)
 	request("lost", "kept", "there", "here", "a.b")
-	o.checkRequests(map[consumerName]*server.ConsumerInfo{{"S", "here"}: {}}, true, now.Add(createTime))
-	if o.waiting[consumerName{"S", "lost"}] == nil || len(o.waiting) != 1 || len(o.requested) != 0 {
+	o.checkRequests(map[consumerName]*server.ConsumerInfo{{0, "S", "here"}: {}}, true, now.Add(createTime))
+	if o.waiting[consumerName{0, "S", "lost"}] == nil || len(o.waiting) != 1 || len(o.requested) != 0 {
 		t.Errorf("the orphans are %v", o.waiting)
 	}
 }
@@ -161,7 +161,7 @@ func TestHandOverMovesAConsumerWithItsPlace(t *testing.T) {
 		t.Error("the server still leads, or knows no successor")
 	}
 	host.kill(t, others)
-	split(t, others, func(n *node) bool { return leads(n.Server.Server, consumerName{"S", "d"}) })
+	split(t, others, func(n *node) bool { return leads(n.Server.Server, consumerName{0, "S", "d"}) })
 	inbox = subscribe(t, js.Conn(), "inbox2")
 	until(t, func(ctx context.Context) error {
 		ask(t, js.Conn(), "d", inbox, 1)

@@ -35,13 +35,11 @@ func handOver(s *embedded.Server, log *slog.Logger, forMoves, forSuccessors time
 	}
 	defer conn.Close()
 	began := time.Now()
-	for _, stream := range localStreams(s.Server) { // first, because nothing is published until it has its next leader
-		_ = s.JetStreamStepdownStream(server.DEFAULT_GLOBAL_ACCOUNT, stream) // the lame duck tries again
-	}
-	moved := moveConsumers(s.Server, conn, forMoves)
+	stepDownStreams(s.Server) // first, because nothing is published until a stream has its next leader
+	moved := moveConsumers(s.Server, connectionsOf(s, conn), forMoves)
 	// A lame duck gives up all its leads, takes no new ones, and gets no new consumers. It would close its clients much later.
 	go s.LameDuckShutdown() // ends when the server stops
-	followed := await(s.Server, forSuccessors, func() bool { return followsOthers(s.Server) })
+	followed := await(s.Server, forSuccessors, func() bool { return followsOthers(s) })
 	log.Debug("the embedded NATS server has handed over", "consumers", moved, "leaders", followed, "took", time.Since(began))
 }
 
@@ -89,21 +87,22 @@ func raftGroups(s *server.Server, account string) map[string]server.RaftzGroup {
 	return nil
 }
 
-// localStreams returns the names of the streams of which a server has a copy.
-func localStreams(s *server.Server) (names []string) {
-	if all, err := s.Jsz(&server.JSzOptions{Account: server.DEFAULT_GLOBAL_ACCOUNT, Accounts: true, Streams: true}); err == nil {
-		for _, account := range all.AccountDetails {
-			for _, stream := range account.Streams {
-				names = append(names, stream.Name)
-			}
+// stepDownStreams gives up the lead of each stream. After a failure, the lame duck tries again.
+func stepDownStreams(s *server.Server) {
+	all, err := s.Jsz(&server.JSzOptions{Accounts: true, Streams: true})
+	if err != nil {
+		return
+	}
+	for _, account := range all.AccountDetails {
+		for _, stream := range account.Streams {
+			_ = s.JetStreamStepdownStream(account.Id, stream.Name)
 		}
 	}
-	return names
 }
 
 // moveConsumers moves the consumers that only this server has to other servers, with their places. That takes a
 // second or two, so the ordered ones stay: it is quicker to create them again.
-func moveConsumers(s *server.Server, conn *nats.Conn, timeout time.Duration) (done bool) {
+func moveConsumers(s *server.Server, conns connections, timeout time.Duration) (done bool) {
 	request, err := json.Marshal(server.JSApiConsumerEvacuatePeerRequest{Peer: s.Name()})
 	if err != nil {
 		return false
@@ -111,7 +110,7 @@ func moveConsumers(s *server.Server, conn *nats.Conn, timeout time.Duration) (do
 	var moving []consumerName
 	for c, info := range localConsumers(s) {
 		if hasOnlyCopy(s, c, info) && !isOrdered(info.Config) &&
-			conn.PublishRequest(c.subject(server.JSApiConsumerEvacuatePeerT), conn.NewInbox(), request) == nil {
+			conns[c.home].PublishRequest(c.subject(server.JSApiConsumerEvacuatePeerT), conns[0].NewInbox(), request) == nil {
 			moving = append(moving, c)
 		}
 	}
@@ -122,9 +121,9 @@ func moveConsumers(s *server.Server, conn *nats.Conn, timeout time.Duration) (do
 }
 
 // followsOthers reports whether another server leads each group of a server.
-func followsOthers(s *server.Server) bool {
-	for _, account := range []string{server.DEFAULT_SYSTEM_ACCOUNT, server.DEFAULT_GLOBAL_ACCOUNT} {
-		for _, group := range raftGroups(s, account) {
+func followsOthers(s *embedded.Server) bool {
+	for _, account := range append(s.StreamAccounts(), server.DEFAULT_SYSTEM_ACCOUNT) {
+		for _, group := range raftGroups(s.Server, account) {
 			if !group.Observer || group.Size > 1 && (group.Leader == "" || group.Leader == group.ID) {
 				return false
 			}

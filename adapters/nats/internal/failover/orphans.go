@@ -34,14 +34,22 @@ const (
 // orphan is a consumer to delete.
 type orphan struct{ due, until time.Time }
 
+// hostedConsumer is an entry of a report.
+type hostedConsumer struct {
+	server.CreateConsumerRequest
+	Home int64 `json:"home,omitempty"`
+}
+
+func (h *hostedConsumer) name() consumerName { return consumerName{h.Home, h.Stream, h.Config.Name} }
+
 // orphans deletes the consumers that have gone with their server, if their clients know their places.
 type orphans struct {
 	server *server.Server
-	conn   *nats.Conn
+	conns  connections
 	inbox  string // starts the subjects of the answers; the stream and the name follow
 
-	reported  []byte                                    // what this server has last told the others
-	hosted    map[string][]server.CreateConsumerRequest // by the id of another server
+	reported  []byte                      // what this server has last told the others
+	hosted    map[string][]hostedConsumer // by the id of another server
 	waiting   map[consumerName]*orphan
 	stranded  map[consumerName]bool      // the consumers whose place only an absent server knows
 	requested map[consumerName]time.Time // when clients have asked for consumers that no server has reported yet
@@ -49,7 +57,7 @@ type orphans struct {
 
 func newOrphans(s *server.Server, conn *nats.Conn, inbox string) orphans {
 	return orphans{
-		server: s, conn: conn, inbox: inbox, hosted: map[string][]server.CreateConsumerRequest{},
+		server: s, conns: connections{0: conn}, inbox: inbox, hosted: map[string][]hostedConsumer{},
 		waiting: map[consumerName]*orphan{}, stranded: map[consumerName]bool{}, requested: map[consumerName]time.Time{},
 	}
 }
@@ -57,7 +65,7 @@ func newOrphans(s *server.Server, conn *nats.Conn, inbox string) orphans {
 // report tells the others which consumers would go with this server, if that has changed or must be said again. It sends
 // their settings, with which a member of release 0.4.0 creates them again.
 func (o *orphans) report(local map[consumerName]*server.ConsumerInfo, again bool) {
-	own := []server.CreateConsumerRequest{}
+	own := []hostedConsumer{}
 	for c, info := range local {
 		if !hasOnlyCopy(o.server, c, info) {
 			continue
@@ -67,27 +75,32 @@ func (o *orphans) report(local map[consumerName]*server.ConsumerInfo, again bool
 		if config.DeliverPolicy == server.DeliverNew { // new since its creation
 			config.DeliverPolicy, config.OptStartTime = server.DeliverByStartTime, &info.Created
 		}
-		own = append(own, server.CreateConsumerRequest{Stream: c.stream, Config: config})
+		if c.home != 0 { // no member creates it again, so the report needs no filter of a team
+			config = server.ConsumerConfig{Name: c.name, Durable: config.Durable, AckPolicy: config.AckPolicy, Replicas: config.Replicas}
+		}
+		own = append(own, hostedConsumer{server.CreateConsumerRequest{Stream: c.stream, Config: config}, c.home})
 	}
-	slices.SortFunc(own, func(a, b server.CreateConsumerRequest) int { return cmp.Compare(a.Config.Name, b.Config.Name) })
+	slices.SortFunc(own, func(a, b hostedConsumer) int {
+		return cmp.Or(cmp.Compare(a.Home, b.Home), cmp.Compare(a.Config.Name, b.Config.Name))
+	})
 	text, err := json.Marshal(own)
 	if err != nil || bytes.Equal(text, o.reported) && !again {
 		return
 	}
-	if o.conn.Publish(reportSubject+o.server.ID(), text) == nil {
+	if o.conns[0].Publish(reportSubject+o.server.ID(), text) == nil {
 		o.reported = text
 	}
 }
 
 // noteReport keeps the report of another server. A consumer in it is no orphan, also if its server was gone for a moment.
 func (o *orphans) noteReport(peer string, text []byte) {
-	var hosted []server.CreateConsumerRequest
+	var hosted []hostedConsumer
 	if json.Unmarshal(text, &hosted) != nil {
 		return
 	}
 	o.hosted[peer] = hosted
 	for _, request := range hosted {
-		o.forget(consumerName{request.Stream, request.Config.Name})
+		o.forget(request.name())
 	}
 }
 
@@ -98,7 +111,7 @@ func (o *orphans) lose(peer string, local map[consumerName]*server.ConsumerInfo,
 	delete(o.hosted, peer)
 	moved := o.elsewhere()
 	for _, request := range lost {
-		switch c := (consumerName{request.Stream, request.Config.Name}); {
+		switch c := request.name(); {
 		case moved[c] || local[c] != nil:
 		case needsNoPlace(&request.Config):
 			o.waiting[c] = &orphan{due: now, until: now.Add(orphanTimeout)}
@@ -114,19 +127,19 @@ func (o *orphans) elsewhere() map[consumerName]bool {
 	all := map[consumerName]bool{}
 	for _, hosted := range o.hosted {
 		for _, request := range hosted {
-			all[consumerName{request.Stream, request.Config.Name}] = true
+			all[request.name()] = true
 		}
 	}
 	return all
 }
 
 // noteRequest takes a client's request to create a consumer.
-func (o *orphans) noteRequest(body []byte, now time.Time) {
+func (o *orphans) noteRequest(home int64, body []byte, now time.Time) {
 	var request server.CreateConsumerRequest
 	if len(o.requested) >= maxRequested || len(body) > maxCreateSize || json.Unmarshal(body, &request) != nil || !isOrdered(&request.Config) {
 		return
 	}
-	c := consumerName{request.Stream, request.Config.Name}
+	c := consumerName{home, request.Stream, request.Config.Name}
 	if _, known := o.requested[c]; !known && isToken(c.stream) && isToken(c.name) {
 		o.requested[c] = now
 	}
@@ -172,18 +185,18 @@ func (o *orphans) remove(local map[consumerName]*server.ConsumerInfo, now time.T
 			o.forget(c)
 		case leader && !now.Before(lost.due):
 			lost.due = now.Add(deleteRetry)
-			_ = o.conn.PublishRequest(c.subject(server.JSApiConsumerDeleteT), o.inbox+c.subject("%s.%s"), nil) // fails only when the server stops
+			_ = o.conns[c.home].PublishRequest(c.subject(server.JSApiConsumerDeleteT), o.inbox+c.subject("%s.%s"), nil) // fails only when the server stops, or the home has ended
 		}
 	}
 }
 
 // noteAnswer takes the answer to a request of remove.
-func (o *orphans) noteAnswer(msg *nats.Msg) {
+func (o *orphans) noteAnswer(home int64, msg *nats.Msg) {
 	var answer server.JSApiConsumerDeleteResponse
 	if json.Unmarshal(msg.Data, &answer) != nil {
 		return
 	}
 	if answer.Success || answer.Error != nil && server.IsNatsErr(answer.Error, server.JSConsumerNotFoundErr, server.JSStreamNotFoundErr) {
-		o.forget(nameAfter(o.inbox, msg.Subject))
+		o.forget(nameAfter(home, o.inbox, msg.Subject))
 	}
 }

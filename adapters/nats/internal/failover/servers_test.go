@@ -188,7 +188,7 @@ func create(t *testing.T, nodes []*node, config jetstream.ConsumerConfig) (leade
 		}
 		return nil
 	})
-	return split(t, nodes, func(n *node) bool { return leads(n.Server.Server, consumerName{"S", config.Name}) })
+	return split(t, nodes, func(n *node) bool { return leads(n.Server.Server, consumerName{0, "S", config.Name}) })
 }
 
 func subscribe(t *testing.T, conn *nats.Conn, subject string) *nats.Subscription {

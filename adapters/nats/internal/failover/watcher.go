@@ -31,7 +31,9 @@ const (
 
 // watcher is the state of Watch.
 type watcher struct {
-	server  *server.Server
+	server  *embedded.Server
+	heard   chan *nats.Msg
+	homes   map[*nats.Subscription]int64 // the subscriptions in homes
 	log     *slog.Logger
 	orphans orphans
 
@@ -53,23 +55,50 @@ func Watch(ctx context.Context, s *embedded.Server, routeClosed <-chan struct{},
 		return err
 	}
 	defer conn.Close()
-	w := &watcher{server: s.Server, log: log, orphans: newOrphans(s.Server, conn, conn.NewInbox()+"."), absent: map[string]time.Time{}}
-	heard := make(chan *nats.Msg, queueSize)
-	for _, subject := range []string{createPrefix + "*.>", createdPrefix + "*.*", reportSubject + "*", w.orphans.inbox + "*.*"} {
-		if _, err := conn.ChanSubscribe(subject, heard); err != nil {
+	w := &watcher{server: s, log: log, orphans: newOrphans(s.Server, conn, conn.NewInbox()+"."), absent: map[string]time.Time{}}
+	w.heard, w.homes = make(chan *nats.Msg, queueSize), map[*nats.Subscription]int64{}
+	defer func() {
+		for sub := range w.homes {
+			_ = sub.Unsubscribe() // fails only if the connection is closed
+		}
+	}()
+	for _, subject := range append(w.subjects(), reportSubject+"*") {
+		if _, err := conn.ChanSubscribe(subject, w.heard); err != nil {
 			return err
 		}
 	}
-	w.run(ctx, heard, routeClosed)
+	w.run(ctx, routeClosed)
 	return nil
 }
 
-func (w *watcher) run(ctx context.Context, heard <-chan *nats.Msg, routeClosed <-chan struct{}) {
+// subjects returns those to which the watcher listens in each account.
+func (w *watcher) subjects() []string {
+	return []string{createPrefix + "*.>", createdPrefix + "*.*", w.orphans.inbox + "*.*"}
+}
+
+// followHomes listens in the new homes, and forgets the closed ones.
+func (w *watcher) followHomes() {
+	known := w.orphans.conns
+	w.orphans.conns = connectionsOf(w.server, known[0])
+	maps.DeleteFunc(w.homes, func(sub *nats.Subscription, _ int64) bool { return !sub.IsValid() })
+	for home, conn := range w.orphans.conns {
+		if known[home] == conn {
+			continue
+		}
+		for _, subject := range w.subjects() {
+			if sub, err := conn.ChanSubscribe(subject, w.heard); err == nil { // otherwise the home is closed
+				w.homes[sub] = home
+			}
+		}
+	}
+}
+
+func (w *watcher) run(ctx context.Context, routeClosed <-chan struct{}) {
 	next := time.NewTimer(0)
 	defer next.Stop()
 	for alert := false; ; {
 		select {
-		case msg := <-heard:
+		case msg := <-w.heard:
 			w.hear(msg, time.Now())
 		case <-routeClosed:
 			w.alertUntil = time.Now().Add(calmInterval) // nats-server may not have noticed yet
@@ -95,16 +124,17 @@ func (w *watcher) isAlert(now time.Time) bool {
 
 // hear handles the report of another member, a request for a consumer, its advisory, or an answer.
 func (w *watcher) hear(msg *nats.Msg, now time.Time) {
-	switch {
+	switch home := w.homes[msg.Sub]; {
+	case !msg.Sub.IsValid(): // its home is closed
 	case strings.HasPrefix(msg.Subject, reportSubject):
 		w.orphans.noteReport(strings.TrimPrefix(msg.Subject, reportSubject), msg.Data)
 	case strings.HasPrefix(msg.Subject, createPrefix):
-		w.orphans.noteRequest(msg.Data, now)
+		w.orphans.noteRequest(home, msg.Data, now)
 	case strings.HasPrefix(msg.Subject, createdPrefix):
-		w.orphans.forget(nameAfter(createdPrefix, msg.Subject))
+		w.orphans.forget(nameAfter(home, createdPrefix, msg.Subject))
 		w.alertUntil = now.Add(alertInterval) // for the report
 	default:
-		w.orphans.noteAnswer(msg)
+		w.orphans.noteAnswer(home, msg)
 	}
 }
 
@@ -114,7 +144,8 @@ func (w *watcher) look(now time.Time) {
 	if err != nil {
 		return
 	}
-	before, local := w.present, localConsumers(w.server)
+	w.followHomes()
+	before, local := w.present, localConsumers(w.server.Server)
 	w.present = map[string]string{}
 	for _, route := range routes.Routes {
 		w.present[route.RemoteID] = route.RemoteName

@@ -1,7 +1,9 @@
 package jsapi
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -64,4 +66,33 @@ func RefreshMessageLimit(ctx context.Context, conn *nats.Conn, stream jetstream.
 		return previous
 	}
 	return MessageLimit(conn, info.Config)
+}
+
+// ConsumerInfo returns the state of a consumer of any kind. Package jetstream has one call for pull and one for push.
+func ConsumerInfo(ctx context.Context, conn *nats.Conn, stream, consumer string) (*jetstream.ConsumerInfo, error) {
+	msg, err := conn.RequestWithContext(ctx, jetstream.DefaultAPIPrefix+"CONSUMER.INFO."+stream+"."+consumer, nil)
+	if err != nil {
+		return nil, err
+	}
+	var reply struct {
+		jetstream.ConsumerInfo
+		Error *jetstream.APIError
+	}
+	switch err := json.Unmarshal(msg.Data, &reply); {
+	case err != nil:
+		return nil, err
+	case reply.Error != nil:
+		return nil, reply.Error
+	case reply.Cluster != nil && reply.Cluster.Name != "" && reply.Cluster.Leader == "":
+		return nil, errors.New("the consumer has no leader")
+	}
+	return &reply.ConsumerInfo, nil
+}
+
+// Filters returns the filters of a consumer, at least one.
+func Filters(c jetstream.ConsumerConfig) []string {
+	if len(c.FilterSubjects) > 0 {
+		return c.FilterSubjects
+	}
+	return []string{cmp.Or(c.FilterSubject, ">")}
 }

@@ -65,3 +65,17 @@ func SubtreeFilters(prefix, path string) []string {
 	}
 	return filters
 }
+
+// headerGapConsumers names the only consumers that a gap concerns, separated by blanks.
+const headerGapConsumers = "Grove-Gap-Consumers"
+
+// GapFor returns a gap up to a zxid for consumers that have fallen behind the stream. Plain subscribers need not hear it.
+func (f Format) GapFor(consumers []string, subject string, zxid int64) *Message {
+	msg := f.FilteredGap(subject, 0, zxid, false)
+	msg.set(headerGapConsumers, strings.Join(consumers, " ")) // NATS allows no white space in a name
+	if _, fits := f.Fits(msg); !fits {
+		msg = f.FilteredGap(subject, 0, zxid, false)
+	}
+	msg.Quiet = true
+	return msg
+}

@@ -22,6 +22,7 @@ type Message struct {
 	At        Position
 	Time      int64 // of the transaction, in Unix milliseconds; 0 unless the publisher knows and sets it
 	Truncated bool  // Data is only the start of the node's data
+	Quiet     bool  // it concerns only the consumers of the stream
 
 	id       []byte // the value of HeaderID; empty if the message has none
 	lines    []byte // all other headers
@@ -33,6 +34,11 @@ type Message struct {
 
 // ID returns the value of HeaderID, which is empty for some messages. The caller must not change it.
 func (m *Message) ID() []byte { return m.id }
+
+// Bytes returns the size of the subject, the headers and the body, with the most that the publisher adds.
+func (m *Message) Bytes() int {
+	return len(m.Subject) + m.headerBytes() + publisherReserve + len(m.Data)
+}
 
 // IsChange reports whether the message stands for one change of a transaction. Other messages can share a position.
 func (m *Message) IsChange() bool { return m.change }

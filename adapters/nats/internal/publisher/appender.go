@@ -125,7 +125,7 @@ func (a *appender) announce(messages []*message.Message) (heard int, err error) 
 	if a.term == nil {
 		return 0, nil
 	}
-	for a.quiet != "" && heard < len(messages) && a.term.Heard(messages[heard]) {
+	for a.quiet != "" && heard < len(messages) && (messages[heard].Quiet || a.term.Heard(messages[heard])) {
 		heard++
 	}
 	if heard < len(messages) {

@@ -7,8 +7,8 @@
 // gap on a subject that each consumer's filter matches, and publishes a deletion for each node that the stream shows and
 // the snapshot lacks.
 //
-// The package neither connects to NATS nor retries, and does not decide which server publishes. Package nats does that, and
-// is its only caller. The publisher stores nothing: the last message of the stream says where to continue.
+// The package neither connects to NATS nor retries, and does not decide which server publishes. Packages nats and homes do
+// that. The publisher stores nothing: the last message of the stream says where to continue.
 //
 // # Why the stream has every change once and in order
 //
@@ -39,6 +39,11 @@
 // still shows their number n. The publisher then skips the next n changes, and publishes a gap for them (removed.go). A
 // power cut can leave the same picture. If the publisher cannot rule that out, it repeats the changes without outdated data
 // (doubt.go).
+//
+// # Consumers that fall behind
+//
+// A full stream drops messages that a consumer has not read. The publisher finds such consumers (laggards.go), and adds a
+// gap that names them (behind.go).
 //
 // # Damaged messages
 //

@@ -59,6 +59,23 @@ func (f *Filter) Passes(kind sdk.ChangeKind) bool {
 	return len(f.kinds) == 0 || slices.Contains(f.kinds, kind)
 }
 
+// With returns a filter that also passes the changes of a kind.
+func (f *Filter) With(kind sdk.ChangeKind) Filter {
+	if f.Passes(kind) {
+		return *f
+	}
+	return Filter{globs: f.globs, kinds: append(slices.Clip(f.kinds), kind)}
+}
+
+// Reaches reports whether the filter may select a node at or below a path.
+func (f *Filter) Reaches(path string) bool {
+	overlaps := func(g sdk.Glob) bool {
+		root := literalPrefix(g.String())
+		return sdk.Below(path, root) || sdk.Below(root, path)
+	}
+	return !sdk.Below(path, sdk.GroveRoot) && (len(f.globs) == 0 || slices.ContainsFunc(f.globs, overlaps))
+}
+
 // Root returns the root of the smallest subtree that contains all selected nodes.
 func (f *Filter) Root() string {
 	if len(f.globs) == 0 {

@@ -33,7 +33,8 @@ type follower struct {
 	doubt    doubt
 	owed     *Target // the stream, if its subscribers are owed a gap (owed.go)
 
-	term Term // nil unless the stream is embedded
+	laggards *laggards // nil without a stream
+	term     Term      // nil unless the stream is embedded
 
 	// refreshLimit returns the current size limit of a message. It is nil if the limit cannot change.
 	refreshLimit func(ctx context.Context, previous int) int
@@ -56,7 +57,7 @@ func (f *follower) run(ctx context.Context) error {
 		f.audience = nil
 		want := f.Filter.Following(f.position.ResumeAfter())
 		want.Details, want.Backpressure = f.Format.Details, true
-		feed, err := f.Host.Follow(ctx, want)
+		feed, err := f.follow(ctx, want)
 		if err == nil {
 			f.Ready()
 			err = errors.Join(f.publishFeed(ctx, feed), feed.Close())
@@ -75,20 +76,17 @@ func (f *follower) run(ctx context.Context) error {
 func (f *follower) publishFeed(ctx context.Context, feed sdk.Feed) error {
 	txns := make([]sdk.Transaction, transactionBatch)
 	for {
+		if err := f.tellLaggards(ctx); err != nil {
+			return err
+		}
 		f.counters.waiting.Store(true)
-		n, err := feed.Next(ctx, txns)
+		n, err := f.next(ctx, feed, txns)
 		f.counters.waiting.Store(n == 0)
 		for i := range n {
-			if at := f.position; !at.EndsTransaction() && spaces.Shortened(feed, at.Zxid) &&
-				(txns[i].Zxid != at.Zxid || len(txns[i].Changes) != at.Size) {
-				if err := f.abandonTransaction(ctx); err != nil {
-					return err
-				}
-				if txns[i].Zxid == at.Zxid {
-					continue
-				}
+			if err := f.resume(ctx, &txns[i], spaces.Shortened(feed, f.position.Zxid)); err != nil {
+				return err
 			}
-			if err := f.publishTransaction(ctx, &txns[i]); err != nil {
+			if err := f.tellLaggards(ctx); err != nil {
 				return err
 			}
 		}
@@ -102,8 +100,23 @@ func (f *follower) publishFeed(ctx context.Context, feed sdk.Feed) error {
 	}
 }
 
-// abandonTransaction publishes a gap for the transaction in which the stream ends. A new space has taken some of its
-// changes, so their indexes no longer say which ones the stream has.
+// resume publishes the next transaction. If the stream ends within one that now has other changes, because of a login's
+// rights or because the feed has shortened it, it first abandons that one.
+func (f *follower) resume(ctx context.Context, txn *sdk.Transaction, shortened bool) error {
+	if err := f.eraseClosed(ctx, txn); err != nil {
+		return err
+	}
+	at := f.position
+	if !at.EndsTransaction() && (shortened || f.Login != nil) && (txn.Zxid != at.Zxid || len(txn.Changes) != at.Size) {
+		if err := f.abandonTransaction(ctx); err != nil || txn.Zxid == at.Zxid {
+			return err
+		}
+	}
+	return f.publishTransaction(ctx, txn)
+}
+
+// abandonTransaction publishes a gap for the transaction in which the stream ends. It has other changes now,
+// so their indexes no longer say which ones the stream has.
 func (f *follower) abandonTransaction(ctx context.Context) error {
 	zxid := f.position.Zxid
 	f.position = message.After(zxid - 1)
@@ -169,6 +182,9 @@ func (f *follower) publishProgress(txn *sdk.Transaction) error {
 func (f *follower) send(msg *message.Message, millis int64) error {
 	if msg.Truncated {
 		f.counters.truncated.Add(1)
+	}
+	if f.laggards != nil {
+		f.laggards.sent += int64(msg.Bytes())
 	}
 	f.lastSent, msg.Time = time.Now(), millis
 	return f.sink.publish(msg)

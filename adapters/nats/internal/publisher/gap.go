@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -56,7 +55,7 @@ func (f *follower) findAudience(ctx context.Context) {
 	}
 	err := f.awaitStored(ctx)
 	if err == nil {
-		*f.audience, err = f.readAudience(ctx, f.Snapshots && f.Filter.Passes(sdk.Deleted))
+		*f.audience, err = f.readAudience(ctx, f.Snapshots && f.Filter.Passes(sdk.Deleted) || f.Login.erases())
 	}
 	if err != nil && ctx.Err() == nil {
 		f.Log.Warn("subscribers whose filter does not match the gap's subject may not learn of the gap", "error", err)
@@ -70,7 +69,7 @@ func (f *follower) awaitStored(ctx context.Context) error {
 	}
 	for f.counters.acked.Load() < f.counters.sent.Load() {
 		select {
-		case <-time.After(jsapi.MinRetryDelay):
+		case <-time.After(time.Millisecond):
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
@@ -189,7 +188,7 @@ func (f *follower) publishSnapshot(ctx context.Context, snapshot sdk.Snapshot) e
 		clear(nodes[:n])
 		switch {
 		case errors.Is(err, io.EOF):
-			return f.endSnapshot(0)
+			return f.endSnapshot(ctx, 0)
 		case err != nil:
 			return fmt.Errorf("snapshot: %w", err)
 		}
@@ -215,10 +214,13 @@ func (f *follower) publishNode(ctx context.Context, path string, newMessage func
 
 // publishGone publishes a deletion for each node that the stream shows as existing and the snapshot has not named, children
 // before their parents.
-func (f *follower) publishGone() error {
+func (f *follower) publishGone(ctx context.Context) error {
 	for _, path := range slices.Backward(slices.Sorted(maps.Keys(f.audience.nodes))) {
+		if err := f.erase(ctx, path); err != nil { // the gap may hide that its ACL has changed
+			return err
+		}
 		msg := f.Format.GoneNode(f.position.Zxid, path)
-		if _, fits := f.Format.Fits(msg); !fits || !f.Filter.Includes(path) {
+		if _, fits := f.Format.Fits(msg); !fits || !f.Filter.Includes(path) || !f.Filter.Passes(sdk.Deleted) {
 			continue
 		}
 		if err := f.send(msg, 0); err != nil {
@@ -229,8 +231,8 @@ func (f *follower) publishGone() error {
 }
 
 // endSnapshot publishes the deletions and then the end marker, with the number of nodes that the publisher could not read.
-func (f *follower) endSnapshot(unreadable int) error {
-	if err := f.publishGone(); err != nil {
+func (f *follower) endSnapshot(ctx context.Context, unreadable int) error {
+	if err := f.publishGone(ctx); err != nil {
 		return err
 	}
 	f.counters.snapshots.Add(1)

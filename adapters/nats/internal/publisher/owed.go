@@ -23,6 +23,9 @@ const metadataOwed = "grove.gap"
 
 var errOwed = errors.New("the subscribers must be told of a gap")
 
+// IsOwed reports whether an attempt has ended because of [UntilOwed].
+func IsOwed(err error) bool { return errors.Is(err, errOwed) }
+
 // OweGap makes the publisher of an embedded stream publish a gap and a snapshot after the changes that exist.
 func OweGap(ctx context.Context, js jetstream.JetStream, stream string) error {
 	return setOwed(ctx, js, stream, true)
@@ -112,7 +115,7 @@ func (f *follower) catchUp(ctx context.Context, until int64) error {
 	want.Details = f.Format.Details
 	var failure error
 	err = treeclient.ReadLog(ctx, f.Host, want, min(status.Last, until), func(txn *sdk.Transaction) bool {
-		if failure = f.publishTransaction(ctx, txn); failure == nil {
+		if failure = f.resume(ctx, txn, false); failure == nil {
 			failure = f.sink.checkpoint(ctx, f.position)
 		}
 		return failure == nil

@@ -23,6 +23,8 @@ type Config struct {
 	// ProgressInterval is how long no change may pass the filter before the publisher sends a progress marker.
 	ProgressInterval time.Duration
 
+	Login *Login // nil unless the host shows the tree as one login sees it
+
 	Ready func() // is called whenever the publisher starts to follow the change log
 	Log   *slog.Logger
 }

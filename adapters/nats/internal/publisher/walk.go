@@ -44,7 +44,7 @@ func (f *follower) publishWalk(ctx context.Context, session *treeclient.Session)
 		}
 	}
 	f.audience.forgetBelow(w.unreadable)
-	return f.endSnapshot(len(w.unreadable))
+	return f.endSnapshot(ctx, len(w.unreadable))
 }
 
 // walk reads a subtree through a session, parents before their children.

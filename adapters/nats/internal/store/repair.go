@@ -101,6 +101,7 @@ func (k Keys) writeMeta(a asset, content []byte) (fileKey, error) {
 
 // subject names what a raft group replicates: a stream, one of its consumers, or with the zero value all that a server has.
 type subject struct {
+	Account  string `json:"account"`
 	Stream   string `json:"stream"`
 	Consumer string `json:"consumer"`
 }
@@ -114,7 +115,7 @@ func (r repairer) subjectOf(g asset) subject {
 		return subject{}
 	}
 	content, _, err := r.Keys.readSmall(g, metaFile)
-	if err != nil || json.Unmarshal(content, &config) != nil {
+	if err != nil || json.Unmarshal(content, &config) != nil || config.Metadata.Stream == "" {
 		return subject{}
 	}
 	return config.Metadata
@@ -126,7 +127,7 @@ func (r repairer) groupsOf(of subject, consumers bool) (groups []asset) {
 		if g.kind != group {
 			continue
 		}
-		if s := r.subjectOf(g); s == of || consumers && of.Consumer == "" && s.Stream == of.Stream {
+		if s := r.subjectOf(g); s == of || consumers && of.Consumer == "" && s.Account == of.Account && s.Stream == of.Stream {
 			groups = append(groups, g)
 		}
 	}
@@ -163,9 +164,9 @@ func (r repairer) removeCopy(of subject, whole bool) error {
 // subject returns the names of a stream or a consumer.
 func (a asset) subject() subject {
 	if a.kind == consumer {
-		return subject{a.stream, a.name}
+		return subject{a.owner, a.stream, a.name}
 	}
-	return subject{Stream: a.name}
+	return subject{Account: a.owner, Stream: a.name}
 }
 
 // discard deletes the folder of a server in one step.

@@ -28,6 +28,19 @@ var ErrDamaged = errors.New("a file is damaged")
 // ErrSkippable is an ErrDamaged about messages of the stream of changes. The server may have skipped them for a subscriber.
 var ErrSkippable = fmt.Errorf("%w, and has changes in it", ErrDamaged)
 
+// skippable is an ErrSkippable with the name of its block.
+type skippable string
+
+func (file skippable) Error() string { return fmt.Sprintf("%v: %s", ErrSkippable, string(file)) }
+
+func (skippable) Unwrap() error { return ErrSkippable }
+
+// SkippedIn returns the NATS account of the stream that an ErrSkippable is about. It reports false for another error.
+func SkippedIn(err error) (account string, ok bool) {
+	file, ok := errors.AsType[skippable](err)
+	return filepath.Base(filepath.Join(string(file), "../../../..")), ok
+}
+
 // Scrub checks the files of the running server again and again. It returns [ErrDamaged] with the name of a file, or the
 // cause of the end of ctx.
 func (s *Store) Scrub(ctx context.Context) error {
@@ -74,7 +87,7 @@ func (s *Store) scrubAsset(ctx context.Context, a asset) error {
 // damage returns the error of Scrub for a file.
 func (s *Store) damage(file string, isBlock bool) error {
 	if isBlock && strings.HasSuffix(filepath.Dir(file), filepath.Join("streams", s.config.Stream, messagesDir)) {
-		return fmt.Errorf("%w: %s", ErrSkippable, file)
+		return skippable(file)
 	}
 	return fmt.Errorf("%w: %s", ErrDamaged, file)
 }

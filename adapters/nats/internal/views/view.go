@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/service"
@@ -28,6 +29,8 @@ type view struct {
 	end     context.CancelCauseFunc
 	clients map[uint64]struct{} // Views.mu guards it
 
+	streamsChanged chan struct{} // gets a value when the accounts have other streams, unless one waits
+
 	ready chan struct{}  // is closed when the relay follows the change log and requests are answered
 	room  *embedded.Room // is set before that
 	stops []func()       // end what start has begun, the last one first
@@ -35,6 +38,7 @@ type view struct {
 
 func newView(ctx context.Context, c Config, who []sdk.Identity) *view {
 	w := &view{Config: c, host: &loginHost{Host: c.Host, who: who}, account: accountOf(who), clients: map[uint64]struct{}{}, ready: make(chan struct{})}
+	w.streamsChanged = make(chan struct{}, 1)
 	w.life, w.end = context.WithCancelCause(ctx)
 	return w
 }
@@ -67,15 +71,17 @@ func (w *view) start(server *embedded.Server) error {
 	if err != nil {
 		return err
 	}
-	jetStream := rights.At("/")&sdk.PermRead != 0 // only the limit of a token takes this away
-	if jetStream && w.SharesPrivate && !server.IsOpen() {
-		var stop func()
-		if jetStream, stop, err = watchAdmin(w.life, w.host, w.end); err != nil {
-			return err
-		}
-		w.stops = append(w.stops, stop)
+	stream, err := w.streamOf(w.life, false)
+	if err != nil {
+		return err
 	}
-	if w.room, err = server.TakeRoom(jetStream); err != nil {
+	own, shared := stream.ID != 0 || stream.OnDemand, false
+	if own {
+		w.room, err = server.TakeHomeRoom(stream.ID)
+	} else {
+		shared, err = w.takeRoom(server, rights)
+	}
+	if err != nil {
 		return err
 	}
 	w.stops = append(w.stops, w.room.GiveBack)
@@ -89,6 +95,16 @@ func (w *view) start(server *embedded.Server) error {
 	changes := w.newReader(message.After(zxid))
 	running.Go(func() { w.end(relay(w.life, changes, publishing)) })
 	running.Go(func() { w.end(w.host.followRights(w.life)) })
+	link := &homeLink{view: w, server: server, running: &running}
+	if own {
+		err = link.start(publishing)
+	} else if shared {
+		err = w.room.Overhear(publishing, func(body []byte) { w.Consumers.Names.Declare(w.account, body) })
+	}
+	if err != nil {
+		return err
+	}
+	running.Go(func() { w.end(link.follow()) })
 	if w.Service == "" {
 		return nil
 	}
@@ -96,10 +112,24 @@ func (w *view) start(server *embedded.Server) error {
 	if err != nil {
 		return err
 	}
-	if err := w.startRequests(answering); err != nil {
+	if err := w.startRequests(server, answering); err != nil {
 		return err
 	}
 	return answering.FlushTimeout(time.Minute)
+}
+
+// takeRoom takes the room of a login without a stream of its own, and reports whether it reaches the shared one.
+func (w *view) takeRoom(server *embedded.Server, rights sdk.Rights) (jetStream bool, err error) {
+	jetStream = rights.At("/")&sdk.PermRead != 0 // only the limit of a token takes this away
+	if jetStream && w.SharesPrivate && !server.IsOpen() {
+		var stop func()
+		if jetStream, stop, err = watchAdmin(w.life, w.host, w.end); err != nil {
+			return false, err
+		}
+		w.stops = append(w.stops, stop)
+	}
+	w.room, err = server.TakeRoom(jetStream)
+	return jetStream && w.Consumers != nil, err
 }
 
 // awaitServing returns the member's zxid as soon as it serves. Before that it may not know of a revocation.
@@ -132,7 +162,7 @@ func (w *view) connect(open func(...nats.Option) (*nats.Conn, error)) (*nats.Con
 }
 
 // startRequests starts to answer the requests that the settings allow.
-func (w *view) startRequests(conn *nats.Conn) error {
+func (w *view) startRequests(server *embedded.Server, conn *nats.Conn) error {
 	keep := func(stop func(), err error) error {
 		if err == nil {
 			w.stops = append(w.stops, stop)
@@ -140,6 +170,10 @@ func (w *view) startRequests(conn *nats.Conn) error {
 		return err
 	}
 	err := keep(w.startFollow(conn))
+	if err == nil && w.Consumers != nil {
+		streams := func(ctx context.Context) ([]consumers.Stream, error) { return w.visibleStreams(ctx, server) }
+		_, err = conn.Subscribe(w.Service+".consumers", w.Consumers.Handler(w.life, streams))
+	}
 	if err == nil && w.Requests {
 		err = keep(service.Start(w.life, conn, service.Config{
 			Prefix: w.Service, Requests: true, Host: w.host, Visibility: message.ShowAll, OneLogin: true,

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/snapshot"
@@ -40,6 +41,9 @@ type Config struct {
 	Requests  bool             // enables get, list, set, delete and multi
 	Snapshots *snapshot.Config // nil for none; a view sets Host
 
+	Consumers    *consumers.Inspector      // nil without JetStream
+	SharedStream func() []consumers.Stream // returns none until the clients reach it
+
 	Log *slog.Logger
 }
 
@@ -61,6 +65,9 @@ type Views struct {
 func New(c Config, server *embedded.Server) *Views {
 	v := &Views{config: c, server: server, byLogin: map[string]*view{}, byClient: map[uint64]*view{}}
 	v.life, v.end = context.WithCancelCause(context.Background())
+	if c.Consumers != nil {
+		v.running.Go(v.followStreams)
+	}
 	return v
 }
 

@@ -28,6 +28,14 @@ const observerName = "grove status"
 // replyGap is the time without a reply after which the command stops collecting.
 const replyGap = 300 * time.Millisecond
 
+// publisher is what one server has answered.
+type publisher struct {
+	adapter.Metrics
+	Consumers []finding `json:"consumers,omitempty"` // only of the first server of each service
+
+	service string // the prefix of its requests
+}
+
 func statusCommand(env *cli.Env) *cobra.Command {
 	var server target
 	cmd := &cobra.Command{
@@ -37,6 +45,8 @@ func statusCommand(env *cli.Env) *cobra.Command {
 			"in zxids from the last published change to the last change, and BEHIND the time since that change was made.\n" +
 			"NOTE says why nothing is published, and which copies of the stream are behind. The other columns count since\n" +
 			"the start: SKIPPED the changes that no message could hold, and STRAYS the messages of others in the stream.\n\n" +
+			"A second table names each consumer whose filter can get nothing, that has fallen behind, or that another account\n" +
+			"has replaced, with the remedy. It covers the shared stream and those in your 'grove stream list'.\n\n" +
 			"--json also has resting and filling, which say that the stream waits for its first client or is being filled,\n" +
 			"kv_unnamed for the nodes whose key would be too long for the bucket, and kv_why for why the bucket is behind.\n" +
 			"The command does not wake a server that rests. The request grove-service.status asks a single member.",
@@ -55,7 +65,7 @@ func printStatus(ctx context.Context, env *cli.Env, server target) error {
 		return err
 	}
 	defer conn.Close()
-	var publishers []adapter.Metrics
+	var publishers []publisher
 	none := fmt.Errorf("no publisher of Grove answers at %s: check that nats.enabled and nats.service are set on the Grove server", conn.ConnectedUrlRedacted())
 	err = env.Conn.AwaitStart(ctx, func(err error) bool { return errors.Is(err, none) }, func() (err error) {
 		if publishers, err = fetchPublishers(ctx, conn, env.Conn.Timeout); err == nil && len(publishers) == 0 {
@@ -63,17 +73,25 @@ func printStatus(ctx context.Context, env *cli.Env, server target) error {
 		}
 		return err
 	})
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case env.Out.JSON:
+	}
+	var findings []finding
+	for i := range publishers {
+		p := &publishers[i]
+		if p.service != "" && !slices.ContainsFunc(publishers[:i], func(other publisher) bool { return other.service == p.service }) {
+			p.Consumers = fetchFindings(ctx, conn, p.service, env.Conn.Timeout)
+		}
+		findings = append(findings, p.Consumers...)
+	}
+	if env.Out.JSON {
 		return env.Out.PrintJSON(publishers)
 	}
-	return printPublishers(env.Out, publishers)
+	return errors.Join(printPublishers(env.Out, publishers), printFindings(env.Out, findings))
 }
 
 // fetchPublishers asks all publishers for their metrics, and sorts the replies by server.
-func fetchPublishers(ctx context.Context, conn *nats.Conn, wait time.Duration) (publishers []adapter.Metrics, err error) {
+func fetchPublishers(ctx context.Context, conn *nats.Conn, wait time.Duration) (publishers []publisher, err error) {
 	inbox := conn.NewRespInbox()
 	answers, err := conn.SubscribeSync(inbox)
 	if err != nil {
@@ -96,29 +114,33 @@ func fetchPublishers(ctx context.Context, conn *nats.Conn, wait time.Duration) (
 			publishers = append(publishers, m)
 		}
 	}
-	slices.SortFunc(publishers, func(a, b adapter.Metrics) int { return cmp.Compare(a.Node, b.Node) })
+	slices.SortFunc(publishers, func(a, b publisher) int { return cmp.Compare(a.Node, b.Node) })
 	return publishers, nil
 }
 
 // parseMetrics decodes a publisher's reply. It reports false for the reply of another program whose service has the same
 // name.
-func parseMetrics(answer []byte) (m adapter.Metrics, ok bool) {
+func parseMetrics(answer []byte) (m publisher, ok bool) {
 	var stats micro.Stats
 	if err := json.Unmarshal(answer, &stats); err != nil {
 		return m, false
 	}
 	i := slices.IndexFunc(stats.Endpoints, func(e *micro.EndpointStats) bool { return e != nil && e.Name == "status" })
-	return m, i >= 0 && json.Unmarshal(stats.Endpoints[i].Data, &m) == nil
+	if i < 0 {
+		return m, false
+	}
+	m.service = strings.TrimSuffix(stats.Endpoints[i].Subject, ".status")
+	return m, json.Unmarshal(stats.Endpoints[i].Data, &m.Metrics) == nil
 }
 
-func printPublishers(out *cli.Output, publishers []adapter.Metrics) error {
+func printPublishers(out *cli.Output, publishers []publisher) error {
 	w := tabwriter.NewWriter(out.Stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tPUBLISHES\tZXID\tLAG\tBEHIND\tMESSAGES\tGAPS\tSKIPPED\tSTRAYS\tNOTE")
 	for _, m := range publishers {
 		fmt.Fprintf(w, "%s\t%t\t%#x\t%d\t%v\t%d\t%d\t%d\t%d\t%s\n", m.Node, m.Publishes, m.Zxid, m.LagZxid,
-			time.Duration(m.LagMillis)*time.Millisecond, m.Messages, m.Gaps, m.Skipped, m.Strays, note(&m))
+			time.Duration(m.LagMillis)*time.Millisecond, m.Messages, m.Gaps, m.Skipped, m.Strays, note(&m.Metrics))
 	}
-	if !slices.ContainsFunc(publishers, func(m adapter.Metrics) bool { return m.Publishes || m.Resting || m.Filling }) {
+	if !slices.ContainsFunc(publishers, func(m publisher) bool { return m.Publishes || m.Resting || m.Filling }) {
 		fmt.Fprintln(w, "Nothing is published: none of the servers that have answered publishes.")
 	}
 	return w.Flush()

@@ -87,7 +87,7 @@ func TestNatsStatusCollectsReplies(t *testing.T) {
 // A member stands by for a publisher that does not answer.
 func TestNatsStatusWithoutPublisher(t *testing.T) {
 	var out bytes.Buffer
-	err := printPublishers(cli.NewEnv(nil, &out, &out).Out, []adapter.Metrics{{Node: "n2", Why: "no\nleader", Copies: "n1 is offline"}})
+	err := printPublishers(cli.NewEnv(nil, &out, &out).Out, []publisher{{Metrics: adapter.Metrics{Node: "n2", Why: "no\nleader", Copies: "n1 is offline"}}})
 	if want := " no; leader; n1 is offline\nNothing is published: "; err != nil || !strings.Contains(out.String(), want) {
 		t.Errorf("%v\n%swant %q", err, &out, want)
 	}
@@ -95,7 +95,7 @@ func TestNatsStatusWithoutPublisher(t *testing.T) {
 
 func TestNatsStatusOfARestingServer(t *testing.T) {
 	var out bytes.Buffer
-	err := printPublishers(cli.NewEnv(nil, &out, &out).Out, []adapter.Metrics{{Node: "n1", Resting: true}})
+	err := printPublishers(cli.NewEnv(nil, &out, &out).Out, []publisher{{Metrics: adapter.Metrics{Node: "n1", Resting: true}}})
 	if want := " rests until the first client; the change log keeps the changes\n"; err != nil || !strings.HasSuffix(out.String(), want) {
 		t.Errorf("%v\n%swant %q", err, &out, want)
 	}

@@ -1,0 +1,145 @@
+package nats
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go/micro"
+
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
+	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/homes"
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
+	"github.com/grove-coordination/grove/adapters/nats/internal/queue"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// This file connects the streams of accounts, and the findings about consumers, to the other parts.
+
+// catchUpTimeout is how long a member that returns to its NATS cluster waits for the streams that were added meanwhile.
+// Without them, its server needs a repair and one more restart.
+const catchUpTimeout = 3 * time.Second
+
+// listHomes returns the IDs of the accounts' streams. It first waits a moment for the member to serve.
+func (f *Frontend) listHomes(ctx context.Context) (ids []int64) {
+	host := sdk.Complete(f.whole)
+	all, err := host.AwaitStreams(ctx, 0)
+	if err == nil {
+		waiting, cancel := context.WithTimeout(ctx, catchUpTimeout)
+		defer cancel()
+		for status, _ := host.Status(ctx); !status.Serving && waiting.Err() == nil; status, _ = host.Status(ctx) {
+			sleep.For(waiting, jsapi.MinRetryDelay)
+		}
+		all, _ = host.AwaitStreams(ctx, 0) // after an error, the server knows those on its disk
+	}
+	for _, s := range all.List {
+		ids = append(ids, s.ID)
+	}
+	return ids
+}
+
+// wakeForHomes ends the rest of the embedded server when an account has a stream, so that its first client finds it filled.
+func (f *Frontend) wakeForHomes(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var waiting sync.WaitGroup
+	waiting.Go(func() {
+		var all sdk.Streams
+		for err := error(nil); err == nil && len(all.List) == 0; {
+			all, err = sdk.Complete(f.whole).AwaitStreams(ctx, all.Version) // after an error, the first client wakes it
+		}
+		if len(all.List) > 0 {
+			f.lobby.use()
+		}
+	})
+	return func() { cancel(); waiting.Wait() }
+}
+
+// startHomes starts to keep the streams of accounts, if the embedded server has JetStream. The context that it returns ends
+// when a standalone server has failed to store them for too long.
+func (f *Frontend) startHomes(ctx context.Context, b *broker) (watched context.Context, stop func()) {
+	if f.lobby == nil {
+		return ctx, func() {}
+	}
+	s := f.settings
+	c := homes.Config{
+		Host: f.whole, Server: b.server, Cluster: b.cluster, Outages: f.outages, Stream: s.streamSpec(true), Disk: s.disk(),
+		FaultTimeout: 2 * f.healthTimeout, Log: f.log,
+		// Only the changes of ACLs and the snapshots tell the publisher which values it must erase.
+		Publisher: publisher.Config{
+			Filter: f.filter.With(sdk.ACLChanged), Snapshots: true, Format: s.format(message.ShowAll), ProgressInterval: f.progressInterval / 5,
+		},
+	}
+	c.Disk.MaxBytes = min(s.MaxBytes, s.AccountMaxBytes)
+	watched, cancel := context.WithCancelCause(ctx)
+	stopKeeper := f.homes.Start(watched, c)
+	var running sync.WaitGroup
+	running.Go(func() { f.consumers.Names.Run(watched, b.js) })
+	running.Go(func() { f.noteOwedGapsOfHomes(watched, b) })
+	if b.cluster == nil { // package cluster watches the others
+		running.Go(func() { cancel(f.awaitStalledHome(watched, b)) })
+	}
+	return watched, func() { cancel(nil); stopKeeper(); running.Wait() }
+}
+
+// awaitStalledHome returns embedded.ErrStalled when only a restart lets the server store an account's changes again.
+func (f *Frontend) awaitStalledHome(ctx context.Context, b *broker) error {
+	for stall := f.stallDetector(); sleep.For(ctx, time.Second); {
+		var err error
+		if _, unwell := f.homes.Health(); len(unwell) > 0 {
+			err = b.server.StoreError()
+		}
+		if stall.Stalled(err != nil, time.Now()) {
+			return errors.Join(embedded.ErrStalled, err)
+		}
+	}
+	return nil
+}
+
+// noteOwedGapsOfHomes calls noteOwedGap for each stream of an account, until it succeeds or ctx ends.
+func (f *Frontend) noteOwedGapsOfHomes(ctx context.Context, b *broker) {
+	for _, home := range b.server.Homes().All() {
+		for f.noteOwedGap(ctx, home.Name, home.JetStream) != nil && !home.JetStream.Conn().IsClosed() {
+			if !sleep.For(ctx, jsapi.MaxRetryDelay) {
+				return
+			}
+		}
+	}
+}
+
+// newInspector returns what looks at the consumers, or nil without JetStream.
+func (f *Frontend) newInspector() *consumers.Inspector {
+	s := f.settings
+	if !s.JetStream {
+		return nil
+	}
+	in := &consumers.Inspector{Name: s.Stream, Prefix: s.Subject, Filter: f.filter}
+	if s.Token == "" {
+		in.Host = f.whole
+	}
+	if s.URL == "" {
+		in.Names = consumers.NewNames(f.own, s.treeDir()+"/consumers", s.Stream, f.log)
+	}
+	return in
+}
+
+// sharedStream returns the shared stream as a list, which is empty until the clients reach it.
+func (f *Frontend) sharedStream() []consumers.Stream {
+	if b := f.serving.Load(); b != nil {
+		return []consumers.Stream{{JetStream: b.js}}
+	}
+	return nil
+}
+
+// startFindings starts to answer the requests for the findings about consumers.
+func (f *Frontend) startFindings(ctx context.Context, b *broker) (stop func(), err error) {
+	if f.consumers == nil || f.settings.Service == "" {
+		return func() {}, nil
+	}
+	answer := f.consumers.Handler(ctx, func(context.Context) ([]consumers.Stream, error) { return f.sharedStream(), nil })
+	return queue.Subscribe(b.serviceConn, f.outages, f.settings.Service+".consumers", micro.DefaultQueueGroup, answer)
+}

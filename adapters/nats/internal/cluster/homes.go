@@ -1,0 +1,87 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+)
+
+// A server fails to make its copy of a stream whose home it does not know, and does not try again. So a member introduces a
+// home to the others before it gives them copies.
+
+// homeSubject, followed by a member's id, is the subject on which that member takes the name of a home.
+const homeSubject = "_GROVE_INBOX.members.home."
+
+// acceptHomes opens the homes that other members introduce, until the connection is closed.
+func (c *Cluster) acceptHomes(conn *nats.Conn) error {
+	_, err := conn.Subscribe(homeSubject+c.self, func(request *nats.Msg) {
+		id, ok := embedded.HomeID(string(request.Data))
+		if !ok || request.Subject != request.Sub.Subject { // a client can have a stream's messages sent here
+			return
+		}
+		if _, err := c.server.Homes().Open(id); err == nil {
+			_ = request.Respond(nil) // the other member asks again
+		}
+	})
+	return err
+}
+
+// Introduce returns nil when all connected members know a home.
+func (c *Cluster) Introduce(ctx context.Context, home *embedded.Home) error {
+	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
+	defer cancel()
+	for _, member := range c.Servers(ctx) {
+		if member == c.self {
+			continue
+		}
+		if _, err := c.roll.conn.RequestWithContext(ctx, homeSubject+member, []byte(home.Name)); err != nil {
+			return waiting{fmt.Errorf("%s does not know the stream yet: %w", member, err)}
+		}
+	}
+	return nil
+}
+
+// CreateInHome calls create to make the stream of a home with the wanted replicas, or else with those of the connected
+// members. It tries all first, because with fewer NATS may choose a member that it has not missed yet.
+func (c *Cluster) CreateInHome(ctx context.Context, home *embedded.Home, want int, create func(replicas int) error) error {
+	if err := c.Introduce(ctx, home); err != nil {
+		return err
+	}
+	err := create(want)
+	if problem, ok := errors.AsType[*jetstream.APIError](err); ok && problem.ErrorCode == errCodeNoPeers {
+		return c.ChooseReplicas(ctx, create)
+	}
+	return err
+}
+
+// WithChangesAfter returns another member whose change log has all changes after a zxid, or "".
+func (c *Cluster) WithChangesAfter(ctx context.Context, zxid int64) string {
+	others := c.callRoll(ctx)[1:]
+	if i := slices.IndexFunc(others, func(p presence) bool { return p.Floor <= zxid }); i >= 0 {
+		return others[i].ID
+	}
+	return ""
+}
+
+// MoveLead asks the leader of a stream to hand over to a member.
+func MoveLead(ctx context.Context, js jetstream.JetStream, stream, member string) error {
+	var reply server.JSApiStreamLeaderStepDownResponse
+	request := server.JSApiLeaderStepdownRequest{Placement: &server.Placement{Preferred: member}}
+	return requestJSON(ctx, js.Conn(), fmt.Sprintf(server.JSApiStreamLeaderStepDownT, stream), request, &reply, &reply.ApiResponse)
+}
+
+// homes returns the homes that the server must know before it takes part in the NATS cluster.
+func (m *Member) homes(ctx context.Context) []int64 {
+	if m.config.Homes == nil {
+		return nil
+	}
+	return m.config.Homes(ctx)
+}

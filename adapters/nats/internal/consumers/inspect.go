@@ -1,0 +1,188 @@
+package consumers
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
+	"github.com/grove-coordination/grove/adapters/nats/internal/service"
+	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+const (
+	inspectTimeout  = 3 * time.Second // for all streams of a request
+	parallelStreams = 16
+	maxFindings     = 2000 // of a reply
+	maxWaiting      = 16   // requests on one connection; NATS drops further ones
+)
+
+// Finding names a consumer that gets nothing, or not all that it has asked for.
+type Finding struct {
+	Stream   int64  `json:"stream,omitempty"`   // the ID of an account's stream; 0 for the shared one
+	Account  string `json:"account,omitempty"`  // of that stream
+	Consumer string `json:"consumer,omitempty"` // "" if the consumers of the stream could not be read
+	Problem  string `json:"problem"`            // with the remedy
+}
+
+// Stream is a stream to inspect.
+type Stream struct {
+	sdk.Stream // zero for the shared one
+	JetStream  jetstream.JetStream
+}
+
+// Inspector looks at the consumers of streams. Many goroutines may use it at once.
+type Inspector struct {
+	Host   sdk.Host // has the spaces too; nil if the stream's rights are unknown
+	Name   string   // of the streams
+	Prefix string   // of their subjects
+	Filter publisher.Filter
+	Names  *Names // nil for an external server
+}
+
+// Handler returns what answers a request with the findings in some streams.
+func (in *Inspector) Handler(ctx context.Context, streams func(context.Context) ([]Stream, error)) nats.MsgHandler {
+	return func(request *nats.Msg) {
+		_ = request.Sub.SetPendingLimits(maxWaiting, maxRequest) // fails only after the subscription's end
+		// On an external server, the reply has the publisher's permissions.
+		if request.Reply == "" || request.Reply[0] == '$' || strings.HasPrefix(request.Reply, in.Prefix+".") {
+			return
+		}
+		began := time.Now()
+		_ = request.RespondMsg(in.answer(ctx, streams))     // the client may have gone
+		sleep.For(ctx, min(time.Since(began), time.Second)) // so a client cannot keep JetStream busy
+	}
+}
+
+func (in *Inspector) answer(ctx context.Context, list func(context.Context) ([]Stream, error)) *nats.Msg {
+	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
+	defer cancel()
+	streams, err := list(ctx)
+	if err != nil {
+		return service.ErrorReply(sdk.CodeConnectionLoss, err.Error())
+	}
+	found := make([][]Finding, len(streams))
+	var inspecting errgroup.Group
+	inspecting.SetLimit(parallelStreams)
+	for i, s := range streams {
+		inspecting.Go(func() error {
+			add := func(consumer, problem string) {
+				found[i] = append(found[i], Finding{s.ID, s.Account, consumer, problem})
+			}
+			if err := in.inspect(ctx, s, add); err != nil {
+				add("", "its consumers cannot be read now: "+err.Error())
+			}
+			return nil
+		})
+	}
+	_ = inspecting.Wait() // an error is a finding
+	all := append([]Finding{}, slices.Concat(found...)...)
+	if len(all) > maxFindings {
+		all = append(all[:maxFindings], Finding{Problem: fmt.Sprintf("%d more findings are left out", len(all)-maxFindings)})
+	}
+	body, _ := json.Marshal(map[string][]Finding{"findings": all}) // cannot fail
+	return &nats.Msg{Data: body}
+}
+
+// inspect calls add for each problem of a stream's consumers.
+func (in *Inspector) inspect(ctx context.Context, s Stream, add func(consumer, problem string)) error {
+	stream, err := s.JetStream.Stream(ctx, in.Name)
+	if errors.Is(err, jetstream.ErrStreamNotFound) { // it is new
+		return nil
+	} else if err != nil {
+		return err
+	}
+	lister, all := stream.ListConsumers(ctx), []*jetstream.ConsumerInfo(nil)
+	for c := range lister.Info() {
+		all = append(all, c)
+	}
+	if lister.Err() != nil || len(all) == 0 {
+		return lister.Err()
+	}
+	var rights sdk.Rights // the zero value allows all
+	if in.Host != nil {
+		rights, _ = sdk.Complete(in.Host).AwaitRights(ctx, s.Reader, 0) // a host without accounts has none
+	}
+	var replaced map[string]time.Time
+	if s.ID == 0 && in.Names != nil {
+		replaced, err = in.Names.replaced(ctx, all)
+	}
+	for _, c := range all {
+		problems := []string{in.checkFilters(c, rights, s.ID == 0), in.checkPlace(stream.CachedInfo(), c), checkDelivery(c, s.ID == 0)}
+		if at, ok := replaced[c.Name]; ok {
+			problems = append(problems, "another account replaced it at "+at.Format(time.RFC3339)+
+				": give each account its own stream with 'grove stream set', or each consumer its own name")
+		}
+		for _, problem := range problems {
+			if problem != "" {
+				add(c.Name, problem)
+			}
+		}
+	}
+	return err
+}
+
+// checkFilters describes the first filter of a consumer that no message can pass, or returns "". It names no filter of the
+// shared stream, whose findings every client gets.
+func (in *Inspector) checkFilters(c *jetstream.ConsumerInfo, rights sdk.Rights, shared bool) string {
+	for _, filter := range jsapi.Filters(c.Config) {
+		which := "a filter"
+		if !shared {
+			which = fmt.Sprintf("its filter %.200s", filter)
+		}
+		kind, root, ok := message.ParseFilter(in.Prefix, filter)
+		switch {
+		case !ok:
+			return fmt.Sprintf("%s matches no subject: write it as %s.KIND.PATH, such as %[2]s.*.app.>", which, in.Prefix)
+		case root == "":
+		case kind != 0 && !in.Filter.Passes(kind), !in.Filter.Reaches(root):
+			return which + " asks for changes that are not published: see the keys nats.paths and nats.kinds"
+		case spaces.ReadsBelow(rights, root):
+		case shared && in.Names == nil:
+			return which + " asks for a space, which this stream lacks: add a publisher with that team's token"
+		case shared:
+			return which + " asks for a space, which the shared stream lacks: run 'grove stream set USER', or use a token that is limited to the space"
+		default:
+			return which + " asks for nodes that the stream lacks: give the account a role there, and add the path with 'grove stream set' or to the token"
+		}
+	}
+	return ""
+}
+
+// checkPlace says when a consumer has fallen behind the stream, or returns "".
+func (in *Inspector) checkPlace(stream *jetstream.StreamInfo, c *jetstream.ConsumerInfo) string {
+	at := publisher.FellBehind(stream, c.Name)
+	if at.Before(c.Created) {
+		return ""
+	}
+	problem := "it fell behind the stream at " + at.Format(time.RFC3339)
+	if _, hears := message.GapSubjectOf(in.Prefix, jsapi.Filters(c.Config)); !hears {
+		return problem + ", and its filters hide the gap: read the nodes again, and add " + in.Prefix + ".gap to them"
+	}
+	return problem + ", and got a gap: let its program run, or delete it"
+}
+
+// checkDelivery describes a push consumer that the clients with an account cannot hear, or returns "".
+func checkDelivery(c *jetstream.ConsumerInfo, shared bool) string {
+	switch to := c.Config.DeliverSubject; {
+	case to == "" || c.PushBound:
+	case !shared && !embedded.ReachesRoom(to):
+		return "no client can hear its deliver subject: choose one below _INBOX"
+	case shared && c.Delivered.Consumer == 0 && c.NumPending > 0 && !strings.HasPrefix(to, embedded.PushPrefix+"."):
+		return "no client has heard its deliver subject: an account needs one below " + embedded.PushPrefix + ", or 'grove stream set'"
+	}
+	return ""
+}

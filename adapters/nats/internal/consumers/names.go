@@ -1,0 +1,194 @@
+package consumers
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+const (
+	maxQueued      = 1024 // declarations that wait; further ones are not noted
+	maxRequest     = 64 << 10
+	maxNodes       = 2000 // twice the consumers of the shared stream
+	replacedMemory = 7 * 24 * time.Hour
+)
+
+// declaration says what an account has last asked of a consumer. Every user may read it, so it has only hashes.
+type declaration struct {
+	Account  string    `json:"account"`
+	Filters  string    `json:"filters"`
+	Replaced time.Time `json:"replaced,omitzero"` // when one account has last changed the filters of another
+
+	consumer, by string // the names, for the log
+	onlyNew      bool   // NATS refuses the request if the consumer has other settings
+}
+
+// Names keeps a declaration for each durable consumer of the shared stream, in a node below dir that is named by a hash.
+type Names struct {
+	host   sdk.Host
+	dir    string
+	stream string
+	log    *slog.Logger
+	queue  chan declaration
+}
+
+// NewNames returns the names of a stream's consumers. The host writes the adapter's own nodes.
+func NewNames(host sdk.Host, dir, stream string, log *slog.Logger) *Names {
+	return &Names{host: host, dir: dir, stream: stream, log: log, queue: make(chan declaration, maxQueued)}
+}
+
+func digest(parts ...string) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q", parts))
+	return hex.EncodeToString(sum[:12])
+}
+
+func (n *Names) path(consumer string) string { return n.dir + "/" + digest(consumer) }
+
+// Declare takes an account's request to create or update a consumer. It does not wait.
+func (n *Names) Declare(account string, body []byte) {
+	var request struct {
+		Stream string `json:"stream_name"`
+		Config jetstream.ConsumerConfig
+		Action string
+	}
+	if len(body) > maxRequest || json.Unmarshal(body, &request) != nil || request.Stream != n.stream || request.Config.Durable == "" {
+		return
+	}
+	name := request.Config.Durable
+	select {
+	case n.queue <- declaration{
+		Account: digest(name, account), Filters: digest(slices.Sorted(slices.Values(jsapi.Filters(request.Config)))...),
+		consumer: name, by: account, onlyNew: request.Action == "create",
+	}:
+	default:
+	}
+}
+
+// Run stores the declarations until ctx ends. JetStream reaches the shared stream.
+func (n *Names) Run(ctx context.Context, js jetstream.JetStream) {
+	for {
+		select {
+		case d := <-n.queue:
+			if err := n.store(ctx, js, d); err != nil {
+				n.log.Debug("the account that has declared a consumer is not noted", "consumer", d.consumer, "error", err)
+			}
+			sleep.For(ctx, jsapi.MinRetryDelay) // so a client cannot cause many writes
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (n *Names) store(ctx context.Context, js jetstream.JetStream, d declaration) error {
+	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
+	defer cancel()
+	session, err := treeclient.Open(ctx, n.host)
+	if err != nil {
+		return err
+	}
+	defer session.Close(ctx)
+	for {
+		err := n.update(ctx, session, d)
+		if errors.Is(err, sdk.CodeNoNode) {
+			err = n.add(ctx, session, js, d)
+		}
+		if !errors.Is(err, sdk.CodeNodeExists) && !errors.Is(err, sdk.CodeBadVersion) { // otherwise another member was faster
+			return err
+		}
+	}
+}
+
+// update replaces the declaration of a consumer if it differs.
+func (n *Names) update(ctx context.Context, session *treeclient.Session, d declaration) error {
+	node, err := session.Do(ctx, sdk.Op{Kind: sdk.OpGetData, Path: n.path(d.consumer)})
+	if err != nil {
+		return err
+	}
+	var last declaration
+	_ = json.Unmarshal(node.Data, &last) // only adapters write the node
+	if d.Filters == last.Filters || d.onlyNew && d.Account != last.Account {
+		return nil
+	}
+	d.Replaced = last.Replaced
+	if d.Account != last.Account {
+		d.Replaced = time.Now().UTC()
+		n.log.Warn("an account replaces the NATS consumer of another: give each its own stream with 'grove stream set'",
+			"consumer", d.consumer, "account", d.by)
+	}
+	data, _ := json.Marshal(d) // cannot fail
+	_, err = session.Do(ctx, sdk.Op{Kind: sdk.OpSetData, Path: n.path(d.consumer), Data: data, Version: node.Stat.Version})
+	return err
+}
+
+// add creates the node of a consumer. At the limit it first deletes those of the consumers that are gone.
+func (n *Names) add(ctx context.Context, session *treeclient.Session, js jetstream.JetStream, d declaration) error {
+	nodes, err := session.Do(ctx, sdk.Op{Kind: sdk.OpGetChildren, Path: n.dir})
+	if errors.Is(err, sdk.CodeNoNode) {
+		err = session.CreateParents(ctx, n.path(d.consumer))
+	} else if len(nodes.Children) >= maxNodes {
+		err = n.dropUnused(ctx, session, js, nodes.Children)
+	}
+	if err != nil {
+		return err
+	}
+	data, _ := json.Marshal(d) // cannot fail
+	_, err = session.Do(ctx, sdk.Op{Kind: sdk.OpCreate, Path: n.path(d.consumer), Data: data, ACL: sdk.OpenACL()})
+	return err
+}
+
+func (n *Names) dropUnused(ctx context.Context, session *treeclient.Session, js jetstream.JetStream, nodes []string) error {
+	stream, err := js.Stream(ctx, n.stream)
+	if err != nil {
+		return err
+	}
+	names, used := stream.ConsumerNames(ctx), map[string]bool{}
+	for name := range names.Name() {
+		used[digest(name)] = true
+	}
+	if names.Err() != nil {
+		return names.Err()
+	}
+	var deletes []sdk.Op
+	for _, node := range nodes {
+		if !used[node] {
+			deletes = append(deletes, sdk.Op{Kind: sdk.OpDelete, Path: n.dir + "/" + node, Version: sdk.AnyVersion})
+		}
+	}
+	_, err = session.CallAll(ctx, deletes...)
+	return err
+}
+
+// replaced returns when each of some consumers was last replaced by another account, within replacedMemory.
+func (n *Names) replaced(ctx context.Context, consumers []*jetstream.ConsumerInfo) (map[string]time.Time, error) {
+	session, err := treeclient.Open(ctx, treeclient.WithoutIdentity(n.host))
+	if err != nil {
+		return nil, err
+	}
+	defer session.Close(ctx)
+	var reads []sdk.Op
+	for _, c := range consumers {
+		reads = append(reads, sdk.Op{Kind: sdk.OpGetData, Path: n.path(c.Name)})
+	}
+	replies, err := session.CallAll(ctx, reads...)
+	times := map[string]time.Time{}
+	for i, reply := range replies {
+		var d declaration
+		if json.Unmarshal(reply.Result.Data, &d) == nil && time.Since(d.Replaced) < replacedMemory {
+			times[consumers[i].Name] = d.Replaced
+		}
+	}
+	return times, err
+}

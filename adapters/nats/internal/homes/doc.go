@@ -1,0 +1,20 @@
+// Package homes keeps the streams that accounts have for themselves. Each lives in an embedded.Home, under the name of the
+// shared stream, and holds what its sdk.Stream.Reader may read.
+//
+// The Grove server records which streams exist. On each member a [Keeper] makes NATS follow that record:
+//
+//   - It opens each home at its server (keeper.go).
+//   - On the leader of the NATS cluster it creates and deletes the streams, and gives them their replicas (steward.go).
+//   - It runs package publisher for each stream that its server leads (feeder.go).
+//   - When a stream may read less or more than before, it purges it or gives it a gap (scope.go, purge.go).
+//
+// A stream has no open feed while nothing changes below its paths. One feed for all of them wakes it (waker.go).
+//
+// Package views connects the clients to their homes. Packages cluster, failover and store move, hand over and repair these
+// streams like the shared one.
+//
+// # Goroutines
+//
+// A Keeper has one for the record, one for the leaders, one for the steward and one for the waker. Each feeder has one, one
+// that waits for other rights, and that of its publisher. The function that [Keeper.Start] returns ends them all.
+package homes

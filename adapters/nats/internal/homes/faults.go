@@ -1,0 +1,77 @@
+package homes
+
+import (
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+)
+
+// faultMemory is how long a fault counts without being found again. It exceeds the time between two attempts.
+const faultMemory = 10 * time.Second
+
+// finder names who has found a fault.
+type finder int
+
+const (
+	ofFeeder finder = iota
+	ofSteward
+)
+
+type faultKey struct {
+	stream int64
+	by     finder
+}
+
+type fault struct {
+	first, last time.Time
+	lasting     bool
+}
+
+// faults collects what keeps streams from working. Many goroutines use it at once.
+type faults struct {
+	timeout time.Duration // how long a fault must last until it is reported
+	log     *slog.Logger
+
+	mu   sync.Mutex // guards open
+	open map[faultKey]fault
+}
+
+// note records a failure, and logs it once when it has lasted for the timeout.
+func (all *faults) note(stream int64, by finder, err error) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	key, now := faultKey{stream, by}, time.Now()
+	f := all.open[key]
+	if now.Sub(f.last) > faultMemory {
+		f = fault{first: now}
+	}
+	all.log.Debug("an attempt at the stream of an account has failed", "stream", stream, "error", err)
+	if !f.lasting && now.Sub(f.first) >= all.timeout {
+		f.lasting = true
+		all.log.Warn("the stream of an account is unwell", "stream", stream, "error", err)
+	}
+	f.last = now
+	all.open[key] = f
+}
+
+func (all *faults) clear(stream int64, by finder) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	delete(all.open, faultKey{stream, by})
+}
+
+// lasting returns the sorted IDs of the streams whose faults have lasted for the timeout.
+func (all *faults) lasting() (ids []int64) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for key, f := range all.open {
+		if time.Since(f.last) > faultMemory {
+			delete(all.open, key)
+		} else if f.lasting {
+			ids = append(ids, key.stream)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}

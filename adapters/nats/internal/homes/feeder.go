@@ -1,0 +1,217 @@
+package homes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/eraser"
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
+	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+var (
+	errScopeChanged = errors.New("the stream may read other nodes now")
+	errBehind       = errors.New("this member has not caught up with the stream yet")
+	errIncomplete   = errors.New("its move into the NATS cluster is unfinished")
+)
+
+// feeder publishes to the stream of one home while this member leads it. One goroutine uses it.
+type feeder struct {
+	*run
+	home   *embedded.Home
+	reader []sdk.Identity
+	log    *slog.Logger
+
+	publisher publisher.Publisher
+	interim   []outline // the scopes since the one in the stream's metadata; the feed may have left changes out under each
+	offered   bool      // it has offered the stream to another member
+}
+
+// keepFeeding repeats its attempts until ctx ends.
+func (f *feeder) keepFeeding(ctx context.Context) {
+	defer f.faults.clear(f.home.ID, ofFeeder)
+	for delay := jsapi.MinRetryDelay; ; delay = min(2*delay, jsapi.MaxRetryDelay) {
+		stored, err := f.attempt(ctx)
+		switch {
+		case ctx.Err() != nil:
+			return
+		case stored > 0, errors.Is(err, errScopeChanged), publisher.IsOwed(err):
+			delay = jsapi.MinRetryDelay
+			f.faults.clear(f.home.ID, ofFeeder)
+		default:
+			f.faults.note(f.home.ID, ofFeeder, err)
+		}
+		sleep.For(ctx, delay)
+	}
+}
+
+// attempt fits the stream to its scope, and publishes until that changes or something fails.
+func (f *feeder) attempt(ctx context.Context) (stored int, err error) {
+	ctx, stopWaiting, err := publisher.UntilOwed(ctx, f.home.JetStream, f.Stream.Name)
+	if err != nil {
+		return 0, err
+	}
+	defer stopWaiting()
+	defer func() { err = cmp.Or(context.Cause(ctx), err) }()
+	target, status, err := f.open(ctx)
+	if err != nil {
+		return 0, err
+	}
+	// The server forgets the reader of a plugin that has checked many logins since its last list.
+	record, err := sdk.Complete(f.Host).AwaitStreams(ctx, 0)
+	if err != nil {
+		return 0, err
+	}
+	rights, err := sdk.Complete(f.Host).AwaitRights(ctx, f.reader, 0)
+	if err != nil {
+		return 0, err
+	}
+	sc := newScope(f.home.ID, rights, record.Former)
+	target.Stream, err = f.fit(ctx, target, sc)
+	if err != nil {
+		return 0, err
+	}
+	within, stopWatching := f.untilOtherScope(ctx, sc)
+	defer stopWatching()
+	return f.publish(within, target, sc, status.Last)
+}
+
+// open returns the stream, unless it is ahead of this member, whose rights would then be out of date.
+func (f *feeder) open(ctx context.Context) (t publisher.Target, status sdk.Status, err error) {
+	conn := f.home.JetStream.Conn()
+	t = publisher.Target{Conn: conn, Sender: publisher.ConnSender{Conn: conn}, Signer: message.ClusterSigner(f.Stream.Name)}
+	t.Stream, err = f.lookUp(ctx, f.home)
+	if err != nil {
+		return t, status, err
+	}
+	_, end, err := publisher.StreamEnd(ctx, t.Stream, t.Signer)
+	if err != nil {
+		return t, status, err
+	}
+	status, err = f.Host.Status(ctx)
+	if err == nil && (!status.Serving || status.Zxid < max(end, savedOutline(t.Stream).zxid)) {
+		err = errBehind
+	}
+	return t, status, err
+}
+
+func savedOutline(stream jetstream.Stream) outline {
+	return parseOutline(stream.CachedInfo().Config.Metadata[metadataScope])
+}
+
+// fit purges what a stream may no longer hold, notes a gap if it may hold more, and returns the updated stream.
+func (f *feeder) fit(ctx context.Context, t publisher.Target, sc scope) (jetstream.Stream, error) {
+	status, err := f.Host.Status(ctx) // after the rights, so no member with earlier ones passes open
+	if err != nil {
+		return nil, err
+	}
+	now, saved := sc.outline(status.Zxid), savedOutline(t.Stream)
+	if slices.Equal(now.marks, saved.marks) && len(f.interim) == 0 {
+		return t.Stream, nil
+	}
+	p := purge{stream: t.Stream, prefix: f.Stream.Prefix, rights: sc.rights}
+	for _, space := range sc.former {
+		if !slices.Contains(saved.marks, mark(removed, space)) {
+			p.removed = append(p.removed, space.Path)
+		}
+	}
+	used := t.Stream.CachedInfo().State.LastSeq > 0 // an empty stream starts at the beginning of the change log again
+	if used {
+		if err := p.run(ctx, func() error { return publisher.Anchor(ctx, t, f.Publisher.Format) }); err != nil {
+			return nil, err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
+	defer cancel()
+	info, err := t.Stream.Info(ctx) // the steward may have changed the replicas meanwhile
+	if err != nil {
+		return nil, err
+	}
+	config := info.Config
+	config.Metadata = maps.Collect(maps.All(config.Metadata))
+	config.Metadata[metadataScope] = now.String()
+	if used && (len(p.removed) > 0 || now.mayExceed(saved) || slices.ContainsFunc(f.interim, now.mayExceed)) {
+		config = publisher.OweSnapshot(config)
+	}
+	updated, err := f.home.JetStream.UpdateStream(ctx, config)
+	if err == nil {
+		f.interim = nil
+	}
+	return updated, err
+}
+
+// untilOtherScope returns a context that ends when the stream's rights change, or a space among them is removed.
+func (f *feeder) untilOtherScope(ctx context.Context, sc scope) (_ context.Context, stop func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		rights, err := sdk.Complete(f.Host).AwaitRights(ctx, f.reader, sc.rights.Version)
+		if err == nil {
+			f.interim = append(f.interim, scope{rights: rights}.outline(0)) // the feeder reads it after stop
+		}
+		cancel(cmp.Or(err, errScopeChanged))
+	})
+	watching.Go(func() {
+		for ctx.Err() == nil {
+			record := f.record.Load()
+			if newScope(f.home.ID, sc.rights, record.Former).outline(0).hasMore(removed, sc.outline(0)) {
+				cancel(errScopeChanged)
+			}
+			select {
+			case <-record.outdated:
+			case <-ctx.Done():
+			}
+		}
+	})
+	return ctx, func() { cancel(nil); watching.Wait() }
+}
+
+// publish runs the publisher. The stream is ready when it has the changes up to the zxid last.
+func (f *feeder) publish(ctx context.Context, t publisher.Target, sc scope, last int64) (stored int, err error) {
+	var passed atomic.Bool
+	stopAnswering, err := answerReady(f.home, func() bool {
+		stats := f.publisher.Stats()
+		return passed.Load() && (stats.Idle || stats.Zxid > last)
+	})
+	if err != nil {
+		return 0, fmt.Errorf("subscribe: %w", err)
+	}
+	defer stopAnswering()
+	alarm := f.waker.add(sc.roots, last)
+	defer alarm.remove()
+
+	c := f.Publisher
+	c.Log, c.Ready, t.Term = f.log, func() {}, term{ctx, f}
+	c.Host = streamHost{spaces.As(f.Host, func(context.Context) ([]sdk.Identity, error) { return f.reader, nil }), sc.top(), f.snapshots}
+	c.Login = &publisher.Login{
+		Erase: func(ctx context.Context, path string) error {
+			return eraser.Erase(ctx, t.Stream, f.Stream.Prefix, path, math.MaxInt64)
+		},
+		Follow: func(ctx context.Context, want sdk.Following) (_ sdk.Feed, err error) {
+			feed := &sleepingFeed{alarm: alarm, progress: c.ProgressInterval, position: want.From}
+			feed.passed = func(zxid int64) { passed.Store(zxid >= last) }
+			feed.open = func(from int64) (sdk.Feed, error) {
+				want.From, want.Backpressure = from, false // a reader must not slow down the writes of others
+				return c.Host.Follow(ctx, want)
+			}
+			feed.feed, err = feed.open(want.From)
+			return feed, err
+		},
+	}
+	return f.publisher.RunStream(ctx, c, t)
+}

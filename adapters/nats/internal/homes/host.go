@@ -1,0 +1,92 @@
+package homes
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
+	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// maxSnapshots is how many streams of a member read a snapshot at once. The core allows eight for all readers, and after a
+// restore every stream needs one.
+const maxSnapshots = 2
+
+// streamHost is the host of one stream's publisher.
+type streamHost struct {
+	sdk.Host        // from spaces.As
+	top      string // see scope.top
+	turns    *semaphore.Weighted
+}
+
+// Snapshot implements sdk.Snapshotter. It waits for its turn, and reads no more of the tree than the stream can show. If
+// that subtree is missing, it reads an ancestor, so the publisher learns that the nodes are gone.
+func (h streamHost) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
+	if err := h.turns.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	release := sync.OnceFunc(func() { h.turns.Release(1) })
+	if sdk.Below(h.top, path) {
+		path = h.top
+	}
+	for ; ; path, _ = sdk.SplitPath(path) {
+		s, err := sdk.Complete(h.Host).Snapshot(ctx, path)
+		if err == nil {
+			return countedSnapshot{s, release}, nil
+		}
+		if !errors.Is(err, sdk.CodeNoNode) || path == "/" {
+			release()
+			return nil, err
+		}
+	}
+}
+
+// countedSnapshot gives its turn back when it is closed.
+type countedSnapshot struct {
+	sdk.Snapshot
+	release func()
+}
+
+// Close implements sdk.Snapshot.
+func (s countedSnapshot) Close() error {
+	defer s.release()
+	return s.Snapshot.Close()
+}
+
+var errMoved = errors.New("another member, whose change log has the next changes, takes the stream over")
+
+// term implements publisher.Term for a stream that no plain subscriber hears.
+type term struct {
+	life context.Context
+	*feeder
+}
+
+// Life implements publisher.Term.
+func (t term) Life() context.Context { return t.life }
+
+// Heard implements publisher.Term.
+func (term) Heard(*message.Message) bool { return false }
+
+// Announce implements publisher.Term.
+func (term) Announce(message.Position) error { return nil }
+
+// AvoidGap implements publisher.Term. It hands the stream over if only this member's change log is too short, once.
+func (t term) AvoidGap(ctx context.Context, after, _ int64) error {
+	status, err := t.Host.Status(ctx)
+	if err != nil || t.Cluster == nil || status.Floor <= after || after == 0 || t.offered {
+		return err
+	}
+	t.offered = true
+	other := t.Cluster.WithChangesAfter(ctx, after)
+	if other == "" || cluster.MoveLead(ctx, t.home.JetStream, t.Stream.Name, other) != nil {
+		return nil
+	}
+	sleep.For(ctx, jsapi.RequestTimeout) // the keeper ends ctx when the other member leads
+	return errMoved
+}

@@ -1,0 +1,178 @@
+package homes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+	"golang.org/x/sync/semaphore"
+
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
+	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
+	"github.com/grove-coordination/grove/adapters/nats/internal/restore"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+const (
+	leaderInterval = 100 * time.Millisecond // between two looks at which streams the server leads
+	outageTimeout  = 5 * time.Second        // after which a member in an outage gives up its streams
+	namedStreams   = 5                      // in a warning
+)
+
+// Config describes the streams of accounts at one embedded server.
+type Config struct {
+	Host    sdk.Host // has the spaces too
+	Server  *embedded.Server
+	Cluster *cluster.Cluster // nil if the server is standalone
+	Outages *sdk.OutageSignal
+
+	Stream    publisher.StreamSpec
+	Disk      embedded.Disk    // its MaxBytes is for one stream
+	Publisher publisher.Config // a feeder sets Host, Login, Ready and Log
+
+	FaultTimeout time.Duration // how long a fault must last until it is reported
+	Log          *slog.Logger
+}
+
+// Keeper keeps the streams. The zero Keeper is ready for use, and any goroutine may ask for its health.
+type Keeper struct{ current atomic.Pointer[run] }
+
+// run holds what the parts share during one run of the embedded server.
+type run struct {
+	Config
+	record    atomic.Pointer[record]
+	waker     *waker
+	snapshots *semaphore.Weighted
+	faults    faults
+}
+
+// record is one reading of the list of streams.
+type record struct {
+	sdk.Streams
+	outdated chan struct{} // is closed when there is a newer one
+}
+
+// Start keeps the streams until ctx ends or stop is called. The server must have the whole shared stream.
+func (k *Keeper) Start(ctx context.Context, c Config) (stop func()) {
+	first, err := sdk.Complete(c.Host).AwaitStreams(ctx, 0)
+	if err != nil { // the host has no such streams, or stops
+		return func() {}
+	}
+	r := &run{Config: c, waker: newWaker(c.Host), snapshots: semaphore.NewWeighted(maxSnapshots)}
+	r.faults = faults{timeout: c.FaultTimeout, log: c.Log, open: map[faultKey]fault{}}
+	r.record.Store(&record{first, make(chan struct{})})
+	k.current.Store(r)
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	for _, part := range []func(context.Context){r.followRecord, r.followLeaders, r.waker.run, (&steward{run: r}).keepChecking} {
+		running.Go(func() { part(ctx) })
+	}
+	return func() {
+		cancel()
+		running.Wait()
+		k.current.Store(nil)
+	}
+}
+
+// Health returns the number of streams, and the IDs of those in which this member has found a lasting fault.
+func (k *Keeper) Health() (streams int, unwell []int64) {
+	r := k.current.Load()
+	if r == nil {
+		return 0, nil
+	}
+	return len(r.record.Load().List), r.faults.lasting()
+}
+
+// Warning names the streams that are unwell, or is "". All teams can read it, so only the log has the causes.
+func (k *Keeper) Warning() string {
+	_, unwell := k.Health()
+	if len(unwell) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("streams of accounts get no changes or lack a copy (%d, such as %v in 'grove stream list'): see this member's log",
+		len(unwell), unwell[:min(len(unwell), namedStreams)])
+}
+
+func (r *run) followRecord(ctx context.Context) {
+	for ctx.Err() == nil {
+		next, err := sdk.Complete(r.Host).AwaitStreams(ctx, r.record.Load().Version)
+		if err != nil {
+			sleep.For(ctx, jsapi.MaxRetryDelay)
+			continue
+		}
+		close(r.record.Swap(&record{next, make(chan struct{})}).outdated)
+	}
+}
+
+// followLeaders opens the homes, and runs a feeder for each stream that this server leads.
+func (r *run) followLeaders(ctx context.Context) {
+	var feeding sync.WaitGroup
+	defer feeding.Wait()
+	stops, well := map[int64]context.CancelFunc{}, time.Now()
+	for ctx.Err() == nil {
+		if outage, _ := r.Outages.Current(); outage == sdk.NoOutage {
+			well = time.Now()
+		}
+		resigns := time.Since(well) > outageTimeout
+		record, former := r.record.Load(), stops
+		stops = map[int64]context.CancelFunc{}
+		for _, s := range record.List {
+			home, err := r.Server.Homes().Open(s.ID)
+			switch {
+			case err != nil:
+				r.faults.note(s.ID, ofFeeder, err)
+			case r.Cluster != nil && !r.Server.JetStreamIsStreamLeader(home.Name, r.Stream.Name):
+			case r.Cluster != nil && resigns:
+				_, well = r.Server.JetStreamStepdownStream(home.Name, r.Stream.Name), time.Now() // or after the next timeout
+			case former[s.ID] != nil:
+				stops[s.ID] = former[s.ID]
+				delete(former, s.ID)
+			default:
+				life, stop := context.WithCancel(ctx)
+				stops[s.ID] = stop
+				f := &feeder{run: r, home: home, reader: s.Reader, log: r.Log.With("stream", s.ID, "account", s.Account)}
+				feeding.Go(func() { f.keepFeeding(life) })
+			}
+		}
+		for _, stop := range former {
+			stop()
+		}
+		record.await(ctx, leaderInterval)
+	}
+}
+
+// await waits for the next record, or for an interval. Without streams it waits at least for checkInterval.
+func (r *record) await(ctx context.Context, interval time.Duration) {
+	if len(r.List) == 0 {
+		interval = max(interval, checkInterval)
+	}
+	select {
+	case <-r.outdated:
+	case <-time.After(interval):
+	case <-ctx.Done():
+	}
+}
+
+// lookUp returns the complete stream of a home. A new leader drops the requests of its first moment, so it asks twice.
+func (r *run) lookUp(ctx context.Context, home *embedded.Home) (stream jetstream.Stream, err error) {
+	for _, timeout := range []time.Duration{2 * leaderInterval, jsapi.RequestTimeout} {
+		asking, cancel := context.WithTimeout(ctx, timeout)
+		stream, err = home.JetStream.Stream(asking, r.Stream.Name)
+		cancel()
+		if !errors.Is(err, context.DeadlineExceeded) {
+			break
+		}
+	}
+	if err == nil && !restore.Complete(stream.CachedInfo()) {
+		return nil, errIncomplete
+	}
+	return stream, err
+}

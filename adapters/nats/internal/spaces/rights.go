@@ -1,0 +1,28 @@
+package spaces
+
+import (
+	"slices"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Readable returns the roots of the subtrees in which some rights allow to read nodes. One may lie below another.
+func Readable(rights sdk.Rights) (roots []string) {
+	for _, subtree := range rights.Subtrees {
+		if subtree.Perms&sdk.PermRead != 0 {
+			roots = append(roots, subtree.Path)
+		}
+	}
+	for _, keys := range rights.Keys {
+		roots = append(roots, string(keys.Root))
+	}
+	slices.Sort(roots)
+	return slices.Compact(roots)
+}
+
+// ReadsBelow reports whether some rights may allow to read a node at or below a path.
+func ReadsBelow(rights sdk.Rights, path string) bool {
+	opens := func(s sdk.SubtreePerm) bool { return s.Perms&sdk.PermRead != 0 && sdk.Below(s.Path, path) }
+	overlaps := func(k sdk.KeyPerm) bool { return sdk.Below(path, string(k.Root)) || sdk.Below(string(k.Root), path) }
+	return rights.At(path)&sdk.PermRead != 0 || slices.ContainsFunc(rights.Subtrees, opens) || slices.ContainsFunc(rights.Keys, overlaps)
+}

@@ -1,0 +1,183 @@
+package views
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
+	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/homes"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// readyTimeout is how long the requests of a room wait for its stream. Later ones are refused until it is ready.
+const readyTimeout = time.Minute
+
+var errStreamChanged = errors.New("the account has got or lost a stream of its own")
+
+// streamOf returns the streams of the view's login. It has none without JetStream, or if the host keeps none.
+func (w *view) streamOf(ctx context.Context, add bool) (sdk.LoginStream, error) {
+	if w.Consumers == nil {
+		return sdk.LoginStream{}, nil
+	}
+	s, err := sdk.Complete(w.Config.Host).StreamOf(ctx, w.host.who, add)
+	if !add && (errors.Is(err, sdk.CodeUnimplemented) || errors.Is(err, sdk.CodeNoAuth) && !errors.Is(err, sdk.ErrRevoked)) {
+		return s, nil
+	}
+	return s, err
+}
+
+// homeLink connects the room of a view to the home of its login.
+type homeLink struct {
+	*view
+	server  *embedded.Server
+	conn    *nats.Conn // has the rights of a client; nil if the login has no home, and gets none on demand
+	running *sync.WaitGroup
+
+	mu       sync.Mutex    // guards id and deadline
+	id       int64         // of the home; 0 until the room is attached
+	deadline time.Time     // for the requests that wait
+	released chan struct{} // is closed when the stream is ready
+}
+
+// start attaches the room if the login has its stream, and takes the requests that wait on a publisher's connection.
+func (l *homeLink) start(publishing *nats.Conn) (err error) {
+	l.released = make(chan struct{})
+	l.conn, err = l.connect(l.room.ConnectAsService)
+	if err != nil {
+		return err
+	}
+	if _, err := l.update(false); err != nil {
+		return err
+	}
+	l.stops = append(l.stops, func() { // before the room is given back; no later update does anything
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.id = 0
+	})
+	return l.room.Waiting(publishing, l.forward)
+}
+
+// follow calls update after each change of the streams, until the view must end.
+func (l *homeLink) follow() (err error) {
+	for err == nil {
+		select {
+		case <-l.streamsChanged:
+			_, err = l.update(false)
+		case <-l.life.Done():
+			err = context.Cause(l.life)
+		}
+	}
+	return err
+}
+
+// update attaches the room if the login has got its stream, and with add asks for that. It returns the deadline of the
+// waiting requests, or errStreamChanged if the clients need another room.
+func (l *homeLink) update(add bool) (deadline time.Time, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if add && l.id != 0 || l.life.Err() != nil {
+		return l.deadline, context.Cause(l.life)
+	}
+	s, err := l.streamOf(l.life, add)
+	switch {
+	case err != nil:
+		return l.deadline, err
+	case l.conn == nil && s.ID != 0, l.room.Home() != 0 && l.room.Home() != s.ID:
+		return l.deadline, errStreamChanged
+	case s.ID == l.id:
+		return l.deadline, nil
+	}
+	home, err := l.server.Homes().Open(s.ID)
+	if err != nil {
+		return l.deadline, err
+	}
+	l.room.Attach(home)
+	l.id, l.deadline = s.ID, time.Now().Add(readyTimeout)
+	l.running.Go(func() { l.release(home) })
+	return l.deadline, nil
+}
+
+// release lets the requests through when the stream is ready.
+func (l *homeLink) release(home *embedded.Home) {
+	err := homes.AwaitReady(l.life, l.server, home)
+	if err == nil {
+		err = l.room.Release()
+	}
+	if err != nil {
+		l.end(err)
+		return
+	}
+	close(l.released)
+}
+
+// forward passes a request on when the stream is ready. The first one of a token's client adds that stream. A failure of
+// the connection ends the view.
+func (l *homeLink) forward(request embedded.WaitingRequest) {
+	deadline, err := l.update(true)
+	if err != nil {
+		status := http.StatusServiceUnavailable
+		if errors.Is(err, sdk.CodeBadArguments) { // libraries hide the text of a 503
+			status = http.StatusBadRequest
+		}
+		_ = request.Refuse(l.conn, status, err.Error())
+		return
+	}
+	select {
+	case <-l.released:
+		_ = request.Pass(l.conn)
+	case <-time.After(max(time.Until(deadline), time.Millisecond)):
+		_ = request.Refuse(l.conn, http.StatusServiceUnavailable, "the stream of this account is not filled yet: see 'grove nats status'")
+	case <-l.life.Done():
+	}
+}
+
+// visibleStreams returns the shared stream, and those of accounts whose consumers the login may see.
+func (w *view) visibleStreams(ctx context.Context, server *embedded.Server) ([]consumers.Stream, error) {
+	streams := w.SharedStream()
+	own, err := w.streamOf(ctx, false)
+	if err != nil || len(own.Visible) == 0 || len(streams) == 0 {
+		return streams, err
+	}
+	all, err := sdk.Complete(w.Config.Host).AwaitStreams(ctx, 0)
+	for _, s := range all.List {
+		if !slices.Contains(own.Visible, s.ID) {
+			continue
+		}
+		home, err := server.Homes().Open(s.ID)
+		if err != nil {
+			return nil, err
+		}
+		streams = append(streams, consumers.Stream{Stream: s, JetStream: home.JetStream})
+	}
+	return streams, err
+}
+
+// followStreams tells the views of each change of the accounts' streams, until Close.
+func (v *Views) followStreams() {
+	for known := uint64(0); v.life.Err() == nil; {
+		all, err := sdk.Complete(v.config.Host).AwaitStreams(v.life, known)
+		if errors.Is(err, sdk.CodeUnimplemented) || errors.Is(err, sdk.CodeNoAuth) {
+			return
+		} else if err != nil {
+			sleep.For(v.life, checkInterval)
+			continue
+		}
+		known = all.Version
+		v.mu.Lock()
+		for _, w := range v.byLogin {
+			select {
+			case w.streamsChanged <- struct{}{}:
+			default:
+			}
+		}
+		v.mu.Unlock()
+	}
+}
