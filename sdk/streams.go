@@ -24,6 +24,8 @@ type Streams struct {
 type Stream struct {
 	ID      int64 // the zxid at which it was added
 	Account string
+	Widened int64 // the last zxid at which a role or a path has added nodes, so that its readers need a snapshot
+	Demoted int64 // the last zxid at which its account has lost the role admin; it may keep no earlier value
 
 	// Reader has the identities for FollowAs, SnapshotAs and AwaitRights, which end with the stream. In their feed,
 	// Change.Private marks only a change of an ACL that hides the node's earlier values from them.

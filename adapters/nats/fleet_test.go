@@ -46,6 +46,7 @@ type fleet struct {
 type fleetReader struct {
 	token   string // "" for the shared stream
 	account string // of NATS
+	late    bool   // it was added while a member was away
 	taken   int    // changes that the consumer has acknowledged
 }
 
@@ -61,7 +62,7 @@ func (f *fleet) addTeam() {
 		reply, err = f.tree.Access(f.t.Context(), sdk.Operator{Identities: []sdk.Identity{sdk.Super}}, r)
 		f.must(err)
 	}
-	f.readers = append(f.readers, &fleetReader{token: token, account: embedded.HomeName(reply.Streams[0].ID)})
+	f.readers = append(f.readers, &fleetReader{token: token, late: len(f.adapters) < len(f.members), account: embedded.HomeName(reply.Streams[0].ID)})
 }
 
 // eachReader calls do once for each stream.
@@ -299,7 +300,7 @@ func (f *fleet) verifyStream() {
 		if err != nil {
 			return err
 		}
-		if n := stream.CachedInfo().Config.Replicas; f.token != "" && n < len(f.members) && n == len(f.adapters) {
+		if n := stream.CachedInfo().Config.Replicas; f.late && n < len(f.members) && n == len(f.adapters) {
 			return f.checkFiles() // NATS gives an absent server no copy of a new stream
 		} else if n != len(f.members) {
 			return fmt.Errorf("the stream has %d replicas for %v", n, f.members)

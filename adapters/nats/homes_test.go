@@ -265,15 +265,81 @@ func TestRemovedSpaceLeavesOnlyItsPresentValues(t *testing.T) {
 	keepsValues(t, ann, "present")
 }
 
+func TestStreamOfAnAdministratorLosesPrivateValuesWithThatRole(t *testing.T) {
+	nats.Parallel(t)
+	o, admin := openTeams(t, nil), []string{access.AdminRole}
+	ann := o.connect(o.tokenFor("ann", "/red"))
+	o.write("/red/private", "")
+	o.allowOnly("/red/private", "ben")
+	o.write("/red/private", "secret")
+	o.write("/red", "open")
+	keepsValues(t, ann, "open")
+	o.do(access.Request{Do: access.ChangeAccount, Name: "ann", Roles: admin})
+	keepsValues(t, ann, "open", "open", "secret")
+	o.do(access.Request{Do: access.ChangeAccount, Name: "ann", RemoveRoles: admin})
+	keepsValues(t, ann, "open")
+}
+
+// Each of these drops an unread message before the publisher's next regular look at the consumers.
+func TestSuddenLossOfMessagesGivesAGap(t *testing.T) {
+	nats.Parallel(t)
+	fill := func(o *teams, root string, nodes int) {
+		var ops []sdk.Op
+		for i := range nodes {
+			ops = append(ops, create(fmt.Sprint(root, "/", i), strings.Repeat("x", 16<<10)))
+		}
+		o.super.do(sdk.Op{Kind: sdk.OpMulti, Ops: ops})
+	}
+	lower := func(o *teams, dir string) {
+		fill(o, "/open", 6)
+		o.write("/open/end", "")
+		for _, login := range []string{"", "ann"} {
+			takes(o.t, declare(o.t, o.connect(login), "end", "grove.created.open.end"), "created.open.end=")
+		}
+		o.adapter.stop()
+		o.serve(map[string]any{"store_dir": dir, "max_bytes": 64 << 10})
+	}
+	for name, c := range map[string]struct {
+		login string
+		lose  func(o *teams, dir string)
+	}{
+		"a large transaction":                {"", func(o *teams, _ string) { fill(o, "/open", 20) }},
+		"a large snapshot":                   {"ann", func(o *teams, _ string) { fill(o, "/red", 20); o.setStream("ann", "/open", "/red") }},
+		"a lower limit":                      {"ann", lower},
+		"a lower limit of the shared stream": {"", lower},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			o := openTeams(t, map[string]any{"store_dir": dir, "max_bytes": 256 << 10})
+			o.setStream("ann", "/open")
+			o.write("/open/job", "")
+			declare(t, o.connect(c.login), "away", "grove.created.open.job", "grove.gap")
+			c.lose(o, dir)
+			conn := o.connect(c.login)
+			await(t, "the status names the consumer", func() bool { return strings.Contains(findings(t, conn)["away"], "got a gap") })
+			takes(t, declare(t, conn, "away", "grove.created.open.job", "grove.gap"), "gap=")
+		})
+	}
+}
+
 func TestGapErasesANodeThatWasClosedInIt(t *testing.T) {
 	nats.Parallel(t)
+	closeInGap(t, 0)
+	closeInGap(t, 256) // the publisher cannot add a consumer to read the stream
+}
+
+func closeInGap(t *testing.T, consumers int) {
 	o, settings := openWithoutTeams(t, feed.Limits{Bytes: 16 << 10}), map[string]any{"store_dir": t.TempDir()}
 	o.addTeam("ann", "red")
 	o.setStream("ann")
 	o.serve(settings)
 	o.write("/red/closed", "closed")
 	o.write("/red/open", "open")
-	keepsValues(t, o.connect("ann"), "closed", "open")
+	ann := o.connect("ann")
+	keepsValues(t, ann, "closed", "open")
+	for i := range consumers {
+		declare(t, ann, fmt.Sprint(i))
+	}
 	o.adapter.stop()
 	o.allowOnly("/red/closed", "ben")
 	for range 20 {

@@ -8,6 +8,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/eraser"
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/kv"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
@@ -131,9 +132,15 @@ func (f *Frontend) openStream(ctx context.Context, b *broker) (publisher.Target,
 		return publisher.Target{}, err
 	}
 	if b.embedded {
+		before := stream.CachedInfo().State
 		stream = s.disk().FitStream(ctx, b.js, stream, f.log)
+		if now := stream.CachedInfo(); before.Consumers > 0 && now.State.FirstSeq > before.FirstSeq { // a lower limit has dropped messages
+			updating, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
+			defer cancel()
+			stream, err = b.js.UpdateStream(updating, publisher.OweSnapshot(now.Config))
+		}
 	}
-	return publisher.Target{Conn: b.conn, Sender: publisher.ConnSender{Conn: b.conn}, Stream: stream, Signer: b.signer, Shared: !b.embedded}, nil
+	return publisher.Target{Conn: b.conn, Sender: publisher.ConnSender{Conn: b.conn}, Stream: stream, Signer: b.signer, Shared: !b.embedded}, err
 }
 
 // startMirror starts the mirror, if the settings name a bucket. The context that it returns ends when the embedded server

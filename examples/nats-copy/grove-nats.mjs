@@ -129,6 +129,7 @@ async function* followStream(connection, root, { stream, subjects, sequence, zxi
 function changesIn(root, after, headers, data) {
   const kind = headers.get("Grove-Kind");
   const zxid = headers.get("Grove-Zxid") ?? 0;
+  if (headers.has("Grove-Gap-Consumers")) return []; // the copy notices by itself when it falls behind
   if (kind === "gap") throw new Error("a gap: changes are missing, or the login has other rights");
   if (Number(zxid) <= after || kind === "progress") return [];
   const path = decodeURIComponent(headers.get("Grove-Path") ?? "");

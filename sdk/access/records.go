@@ -150,9 +150,11 @@ type Space struct {
 type Stream struct {
 	ID       int64    `json:"id"`
 	Account  string   `json:"account"`
-	Paths    []string `json:"paths,omitempty"`     // sorted; none: the subtrees that the account's roles grant
+	Paths    []string `json:"paths"`               // sorted
 	OfTokens bool     `json:"of_tokens,omitempty"` // it serves the tokens that may read just these paths, and no other login
 	Created  int64    `json:"created"`
+	Widened  int64    `json:"widened,omitempty"` // see sdk.Stream
+	Demoted  int64    `json:"demoted,omitempty"`
 }
 
 // Caller describes the client that asks.

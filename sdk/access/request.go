@@ -90,7 +90,7 @@ type Request struct {
 	MaxBytes *int64 `json:"max_bytes,omitempty"`
 	Force    bool   `json:"force,omitempty"` // remove a space that has nodes, which only their ACLs protect afterwards
 
-	Paths []string `json:"paths,omitempty"` // of a stream
+	Paths []string `json:"paths,omitempty"` // of a stream; none: the account's present spaces
 
 	After     string `json:"after,omitempty"`     // Reply.Next of the page before
 	Operation string `json:"operation,omitempty"` // read, write, create, delete or admin with a Path, or a Right without

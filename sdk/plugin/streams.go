@@ -12,7 +12,9 @@ func (r *remote) AwaitStreams(ctx context.Context, known uint64) (sdk.Streams, e
 	answer, err := r.maintain(ctx, &pluginpb.Maintain{Do: pluginpb.Maintain_AWAIT_STREAMS, Known: known})
 	all := answer.GetStreams()
 	list := each(all.GetList(), func(s *pluginpb.AccountStream) sdk.Stream {
-		return sdk.Stream{ID: s.GetId(), Account: string(s.GetAccount()), Reader: each(s.GetReader(), identityOf)}
+		return sdk.Stream{
+			ID: s.GetId(), Account: string(s.GetAccount()), Reader: each(s.GetReader(), identityOf), Widened: s.GetWidened(), Demoted: s.GetDemoted(),
+		}
 	})
 	former := each(all.GetFormer(), func(f *pluginpb.FormerSpace) sdk.FormerSpace {
 		return sdk.FormerSpace{Path: string(f.GetPath()), Zxid: f.GetZxid()}
@@ -30,7 +32,7 @@ func (r *remote) StreamOf(ctx context.Context, who []sdk.Identity, add bool) (sd
 func answerStreams(ctx context.Context, host sdk.CompleteHost, request *pluginpb.Maintain) (*pluginpb.AccountStreams, error) {
 	all, err := host.AwaitStreams(ctx, request.GetKnown())
 	list := each(all.List, func(s sdk.Stream) *pluginpb.AccountStream {
-		return &pluginpb.AccountStream{Id: s.ID, Account: []byte(s.Account), Reader: each(s.Reader, identity)}
+		return &pluginpb.AccountStream{Id: s.ID, Account: []byte(s.Account), Reader: each(s.Reader, identity), Widened: s.Widened, Demoted: s.Demoted}
 	})
 	former := each(all.Former, func(f sdk.FormerSpace) *pluginpb.FormerSpace {
 		return &pluginpb.FormerSpace{Path: []byte(f.Path), Zxid: f.Zxid}

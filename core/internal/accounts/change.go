@@ -69,12 +69,14 @@ func (t *Table) Apply(at Place, who []sdk.Identity, encoded []byte) Outcome {
 	e := &edit{Table: t, at: at, who: who, caller: t.Caller(who)}
 	var change Change
 	var err *access.Error
+	var streams map[string]streamRights
 	switch {
 	case json.Unmarshal(encoded, &change) != nil:
 		err = invalid("the request cannot be read")
 	case !t.Valid(who):
 		err = refused("%v", sdk.ErrRevoked)
 	case change.Request != nil:
+		streams = e.streamsBefore(change.Request)
 		err = e.request(change.Request)
 	case change.External != nil:
 		err = e.addExternal(change.External)
@@ -87,6 +89,7 @@ func (t *Table) Apply(at Place, who []sdk.Identity, encoded []byte) Outcome {
 	if t.Changes++; e.OtherRights {
 		t.rolesVersion++
 	}
+	e.noteStreamRights(streams)
 	return e.Outcome
 }
 

@@ -18,18 +18,12 @@ func (e *edit) setStream(r *access.Request) *access.Error {
 	if err != nil {
 		return err
 	}
-	if e.accounts[s.Account] == nil {
-		return missing("account", s.Account)
-	}
 	a := *e.accounts[s.Account]
 	switch i := a.streamLike(&s); {
-	case i >= 0 && !s.OfTokens && !managesStream(e.Table, &e.caller, &a.Streams[i]):
-		return refusedStream(s.Account)
-	case len(s.Paths) == 0 && len(a.Roles) == 0:
-		return invalid("%s has no role, so its stream would stay empty: name the paths", a.Name)
 	case i >= 0:
-		s.ID, s.Created = a.Streams[i].ID, a.Streams[i].Created
-		a.Streams = slices.Replace(slices.Clone(a.Streams), i, i+1, s)
+		a.Streams = slices.Clone(a.Streams)
+		a.Streams[i].Paths = s.Paths
+		s = a.Streams[i]
 	case len(a.Streams) >= access.MaxAccountStreams:
 		return invalid("%s has %d streams, which is the limit: remove one with 'grove stream remove'", a.Name, access.MaxAccountStreams)
 	case len(e.streams) >= access.MaxStreams:
@@ -46,32 +40,48 @@ func (e *edit) setStream(r *access.Request) *access.Error {
 
 // requestedStream returns the stream that a request describes, if the caller may set it.
 func (e *edit) requestedStream(r *access.Request) (s access.Stream, err *access.Error) {
-	if own := wantedStream(&e.caller); len(own.Paths) > 0 && r.Name == "" && len(r.Paths) == 0 {
+	if own := wantedStream(&e.caller); len(own.Paths) > 0 && e.accounts[own.Account] != nil && r.Name == "" && len(r.Paths) == 0 {
 		return own, nil
 	}
 	if e.caller.Token != nil && e.caller.Token.Limit != nil {
 		return s, refused("a token with a limit cannot set the stream of an account")
 	}
 	s.Account, err = ownName(&e.caller, r.Name)
-	if err != nil {
+	switch {
+	case err != nil:
 		return s, err
+	case !managesStreams(&e.caller, s.Account):
+		return s, refused("setting the stream of %.300q needs its login, or the role admin", s.Account)
+	case e.accounts[s.Account] == nil:
+		return s, missing("account", s.Account)
 	}
-	grants, err := mergedGrants(nil, readGrants(r.Paths))
+	paths := r.Paths
+	if len(paths) == 0 {
+		paths = spacesOf(e.Table, e.accounts[s.Account])
+	}
+	if len(paths) == 0 {
+		return s, invalid("%s has no role in a space, so its stream would stay empty: name the paths", s.Account)
+	}
+	grants, err := mergedGrants(nil, readGrants(paths))
 	if err != nil {
 		return s, err
 	}
 	s.Paths = readRoots(grants)
-	if slices.ContainsFunc(s.Paths, func(path string) bool { return sdk.Below(path, sdk.GroveRoot) }) {
-		return s, invalid("the nodes below %s are not published", sdk.GroveRoot)
-	}
-	if !managesStream(e.Table, &e.caller, &s) {
-		return s, refusedStream(s.Account)
+	if slices.ContainsFunc(s.Paths, func(path string) bool { return sdk.Below(path, sdk.GroveRoot) || sdk.Below(path, sdk.ZooKeeperRoot) }) {
+		return s, invalid("the nodes below %s and %s are not published to an account's stream", sdk.GroveRoot, sdk.ZooKeeperRoot)
 	}
 	return s, nil
 }
 
-func refusedStream(account string) *access.Error {
-	return refused("setting the stream of %.300q needs its login, the role admin, or the owner of all its roles and of the paths", account)
+// spacesOf returns the sorted paths of the spaces in which the roles of an account grant something.
+func spacesOf(t *Table, a *account) (paths []string) {
+	login := newLogin(a.Name, nil)
+	for _, g := range t.reachOf(&login).grants {
+		if space := t.SpaceOf(g.path); space != nil {
+			paths = append(paths, space.Path)
+		}
+	}
+	return merged(paths, nil, nil)
 }
 
 // warnOfUnreadable names a path of which a stream gets nothing.
@@ -89,7 +99,7 @@ func (e *edit) removeStream(name string) *access.Error {
 	switch {
 	case e.caller.Token != nil && e.caller.Token.Limit != nil:
 		return refused("a token with a limit cannot remove a stream")
-	case s == nil || !managesStream(e.Table, &e.caller, s):
+	case s == nil || !managesStreams(&e.caller, s.Account):
 		return missing("stream", name)
 	}
 	a := *e.accounts[s.Account]

@@ -19,6 +19,9 @@ func (t *Table) Rights(who []sdk.Identity, path string) (most, least sdk.Perm) {
 		return sdk.PermAll, 0
 	}
 	if sdk.Below(path, sdk.GroveRoot) || sdk.Below(path, sdk.ZooKeeperRoot) {
+		if IsStream(who) { // AllRights would not tell it when it loses one of these nodes
+			return 0, 0
+		}
 		return t.rightsOnOwnNode(who, path)
 	}
 	return t.rightsOnData(who, path)
@@ -46,7 +49,6 @@ func (t *Table) rightsBy(who []sdk.Identity, path string, ranges bool) (most, le
 		if l := c.limit(); l != nil {
 			limit &= grantedBy(l.Grants, path)
 		}
-		inSpace = inSpace || c.onlyRoles
 		r := t.reachOf(&c)
 		if r.admin {
 			granted, least = sdk.PermAll, sdk.PermAll

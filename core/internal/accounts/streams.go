@@ -28,14 +28,7 @@ func IsStream(who []sdk.Identity) bool {
 
 // newStreamLogin returns the entry for the credential of a stream.
 func newStreamLogin(s *access.Stream) credential {
-	paths, limit := s.Paths, new(access.Limit)
-	if len(paths) == 0 {
-		paths = []string{"/"}
-	}
-	limit.Grants = readGrants(paths)
-	c := newLogin(s.Account, &token{Token: access.Token{Account: s.Account, Limit: limit}})
-	c.onlyRoles = len(s.Paths) == 0
-	return c
+	return newLogin(s.Account, &token{Token: access.Token{Account: s.Account, Limit: &access.Limit{Grants: readGrants(s.Paths)}}})
 }
 
 func readGrants(paths []string) (grants []access.Grant) {
@@ -74,22 +67,10 @@ func (a *account) streamLike(want *access.Stream) int {
 	})
 }
 
-// managesStream reports whether a client may set and remove a stream of an account. An owner may if the account has only
-// roles of its spaces, and the stream only paths in them.
-func managesStream(t *Table, c *access.Caller, s *access.Stream) bool {
-	switch {
-	case c.Token != nil && c.Token.Limit != nil:
-		return false
-	case c.Admin, slices.Contains(c.Accounts, s.Account):
-		return true
-	}
-	foreignRole := func(role string) bool { return !slices.Contains(c.Owns, spaceOfRole(role)) }
-	foreignPath := func(path string) bool {
-		space := t.SpaceOf(path)
-		return space == nil || !slices.Contains(c.Owns, space.Name)
-	}
-	a := t.accounts[s.Account]
-	return a != nil && len(a.Roles) > 0 && !slices.ContainsFunc(a.Roles, foreignRole) && !slices.ContainsFunc(s.Paths, foreignPath)
+// managesStreams reports whether a client may set and remove the streams of an account. The owner of a space may not for
+// others, because it can give any account a role.
+func managesStreams(c *access.Caller, account string) bool {
+	return (c.Token == nil || c.Token.Limit == nil) && (c.Admin || slices.Contains(c.Accounts, account))
 }
 
 // StreamOf returns the streams that concern a client.
@@ -103,7 +84,7 @@ func StreamOf(t *Table, who []sdk.Identity) (found sdk.LoginStream) {
 		}
 	}
 	for _, s := range t.streams {
-		if s.ID == found.ID || managesStream(t, &caller, s) {
+		if s.ID == found.ID || managesStreams(&caller, s.Account) {
 			found.Visible = append(found.Visible, s.ID)
 		}
 	}
@@ -125,7 +106,7 @@ func AllStreams(t *Table, zxid int64) sdk.Streams {
 	all := sdk.Streams{Version: StreamsVersion(t), Zxid: zxid}
 	for _, name := range slices.Sorted(maps.Keys(t.streams)) {
 		s := t.streams[name]
-		all.List = append(all.List, sdk.Stream{ID: s.ID, Account: s.Account, Reader: Proves(streamCredential(s))})
+		all.List = append(all.List, sdk.Stream{ID: s.ID, Account: s.Account, Widened: s.Widened, Demoted: s.Demoted, Reader: Proves(streamCredential(s))})
 	}
 	for _, f := range t.spaces.former {
 		all.Former = append(all.Former, sdk.FormerSpace{Path: f.Path, Zxid: f.Until})

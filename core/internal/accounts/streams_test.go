@@ -28,10 +28,10 @@ func TestWhoManagesAStream(t *testing.T) {
 		s.must(ann, access.Request{Do: access.ChangeAccount, Name: name, Roles: []string{"a.reader"}})
 	}
 	s.fails(ann, setStream("ben"), "needs its login")
-	s.fails(ann, setStream("carl", "/open"), "needs its login")
+	s.fails(ann, setStream("carl"), "needs its login")
 	s.fails(ann, setStream("", "/grove/x"), "not published")
 	s.fails(ann, setStream("", "/a/*"), "is a pattern")
-	stream := s.must(ann, setStream("carl")).Streams[0]
+	stream := s.must(s.as("carl"), setStream("")).Streams[0]
 	remove := access.Request{Do: access.RemoveStream, Name: fmt.Sprint(stream.ID)}
 	s.fails(ben, remove, "there is no stream")
 	if list := s.must(ben, access.Request{Do: access.ListStreams}).Streams; len(list) > 0 {
@@ -66,6 +66,9 @@ func TestStreamOnlyReadsAndEndsWithItsAccount(t *testing.T) {
 		if got, want := s.table.AllRights(who).Subtrees, []sdk.SubtreePerm{{Path: "/"}, {Path: own, Perms: sdk.PermRead}}; !reflect.DeepEqual(got, want) {
 			t.Errorf("the stream of %s may %v", stream.Account, got)
 		}
+		if most, _ := s.table.Rights(who, "/zookeeper/config"); most != 0 {
+			t.Errorf("the stream of %s gets the list of members", stream.Account)
+		}
 		s.fails(who, access.Request{Do: access.AddToken, TokenHash: access.HashToken("new")}, "a token cannot")
 	}
 	s.must(super, access.Request{Do: access.RemoveAccount, Name: "ann"})
@@ -84,4 +87,31 @@ func TestClusterHasALimitOfStreams(t *testing.T) {
 	}
 	s.fails(super, setStream("ann"), "which is the limit")
 	s.must(super, setStream("0", "/other"))
+}
+
+func TestStreamNotesWhenItGainsNodes(t *testing.T) {
+	s := newStory(t)
+	s.at.Level = feature.Newest
+	s.must(super, access.Request{Do: access.AddRole, Name: "a.part", Grants: grant("/a/x")})
+	s.must(super, setStream("carl", "/a"))
+	give := func(role string) access.Request {
+		return access.Request{Do: access.ChangeAccount, Name: "carl", Roles: []string{role}}
+	}
+	take := func(role string) access.Request {
+		return access.Request{Do: access.ChangeAccount, Name: "carl", RemoveRoles: []string{role}}
+	}
+	for i, step := range []struct {
+		access.Request
+		widened, demoted bool
+	}{
+		{give("a.part"), true, false}, {give("b.owner"), false, false}, {take("a.part"), false, false}, {give("a.part"), true, false},
+		{access.Request{Do: access.ChangeRole, Name: "a.part", Grants: grant("/a/x/y")}, false, false},
+		{access.Request{Do: access.ChangeRole, Name: "a.part", Grants: grant("/a/z")}, true, false},
+		{setStream("carl"), true, false}, {setStream("carl", "/b"), false, false}, {give("admin"), true, false}, {take("admin"), true, true},
+	} {
+		s.must(super, step.Request)
+		if got := AllStreams(s.table, 0).List[0]; got.Widened == s.at.Zxid != step.widened || got.Demoted == s.at.Zxid != step.demoted {
+			t.Errorf("step %d at zxid %d gives %+v", i, s.at.Zxid, got)
+		}
+	}
 }

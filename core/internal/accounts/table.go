@@ -77,11 +77,10 @@ type token struct {
 
 // credential is one way to log in to an account. Its ID is ACCOUNT/KIND-NUMBER.
 type credential struct {
-	account   string
-	token     *token // nil for a password or a link
-	old       bool   // a password that was replaced, and is kept for a while
-	onlyRoles bool   // it needs a role outside spaces too
-	reach     *lazyReach
+	account string
+	token   *token // nil for a password or a link
+	old     bool   // a password that was replaced, and is kept for a while
+	reach   *lazyReach
 }
 
 // New returns the table of a new cluster.

@@ -226,6 +226,8 @@ func (s subtree) appendChange(changes []sdk.Change, header nats.Header, body []b
 	version, _ := strconv.ParseInt(header.Get("Grove-Version"), 10, 32)
 	path, _ := url.PathUnescape(header.Get("Grove-Path"))
 	switch kind := header.Get("Grove-Kind"); {
+	case header.Get("Grove-Gap-Consumers") != "": // fetch notices by itself when the copy falls behind
+		return changes, nil
 	case kind == "gap":
 		return nil, errors.New("a gap: changes are missing, or the login has other rights")
 	case zxid <= s.start.Zxid || kind == "progress" || path != "" && !sdk.Below(path, s.root):

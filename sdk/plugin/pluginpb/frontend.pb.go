@@ -2236,6 +2236,8 @@ type AccountStream struct {
 	Id            int64                  `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Account       []byte                 `protobuf:"bytes,2,opt,name=account,proto3" json:"account,omitempty"`
 	Reader        []*Identity            `protobuf:"bytes,3,rep,name=reader,proto3" json:"reader,omitempty"`
+	Widened       int64                  `protobuf:"varint,4,opt,name=widened,proto3" json:"widened,omitempty"`
+	Demoted       int64                  `protobuf:"varint,5,opt,name=demoted,proto3" json:"demoted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2289,6 +2291,20 @@ func (x *AccountStream) GetReader() []*Identity {
 		return x.Reader
 	}
 	return nil
+}
+
+func (x *AccountStream) GetWidened() int64 {
+	if x != nil {
+		return x.Widened
+	}
+	return 0
+}
+
+func (x *AccountStream) GetDemoted() int64 {
+	if x != nil {
+		return x.Demoted
+	}
+	return 0
 }
 
 // FormerSpace has the fields of sdk.FormerSpace.
@@ -7045,11 +7061,13 @@ const file_frontend_proto_rawDesc = "" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x12\n" +
 	"\x04zxid\x18\x02 \x01(\x03R\x04zxid\x124\n" +
 	"\x04list\x18\x03 \x03(\v2 .grove.frontend.v1.AccountStreamR\x04list\x126\n" +
-	"\x06former\x18\x04 \x03(\v2\x1e.grove.frontend.v1.FormerSpaceR\x06former\"n\n" +
+	"\x06former\x18\x04 \x03(\v2\x1e.grove.frontend.v1.FormerSpaceR\x06former\"\xa2\x01\n" +
 	"\rAccountStream\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x03R\x02id\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\fR\aaccount\x123\n" +
-	"\x06reader\x18\x03 \x03(\v2\x1b.grove.frontend.v1.IdentityR\x06reader\"5\n" +
+	"\x06reader\x18\x03 \x03(\v2\x1b.grove.frontend.v1.IdentityR\x06reader\x12\x18\n" +
+	"\awidened\x18\x04 \x01(\x03R\awidened\x12\x18\n" +
+	"\ademoted\x18\x05 \x01(\x03R\ademoted\"5\n" +
 	"\vFormerSpace\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12\x12\n" +
 	"\x04zxid\x18\x02 \x01(\x03R\x04zxid\"T\n" +

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,7 +22,8 @@ import (
 const homePrefix = "grove-home-"
 
 // maxAccounts is the number of rooms, or of homes, after which a server restarts. Nats-server cannot remove an account.
-const maxAccounts = 8192
+// It differs between members, so that they do not restart together.
+var maxAccounts = 8192 + rand.IntN(4096)
 
 // Home is a NATS account with JetStream, which holds one stream of a Grove account and its consumers. It has the same name
 // on all members. No client logs in to it: the rooms of its logins import from it.

@@ -15,6 +15,6 @@
 //
 // # Goroutines
 //
-// A Keeper has one for the record, one for the leaders, one for the steward and one for the waker. Each feeder has one, one
-// that waits for other rights, and that of its publisher. The function that [Keeper.Start] returns ends them all.
+// A Keeper has one for the record, one for the leaders, one for the steward and one for the waker. Each feeder has one, two
+// that wait for another scope, and that of its publisher. The function that [Keeper.Start] returns ends them all.
 package homes

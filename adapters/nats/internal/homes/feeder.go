@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"maps"
 	"math"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -38,8 +37,7 @@ type feeder struct {
 	log    *slog.Logger
 
 	publisher publisher.Publisher
-	interim   []outline // the scopes since the one in the stream's metadata; the feed may have left changes out under each
-	offered   bool      // it has offered the stream to another member
+	offered   bool // it has offered the stream to another member
 }
 
 // keepFeeding repeats its attempts until ctx ends.
@@ -62,12 +60,6 @@ func (f *feeder) keepFeeding(ctx context.Context) {
 
 // attempt fits the stream to its scope, and publishes until that changes or something fails.
 func (f *feeder) attempt(ctx context.Context) (stored int, err error) {
-	ctx, stopWaiting, err := publisher.UntilOwed(ctx, f.home.JetStream, f.Stream.Name)
-	if err != nil {
-		return 0, err
-	}
-	defer stopWaiting()
-	defer func() { err = cmp.Or(context.Cause(ctx), err) }()
 	target, status, err := f.open(ctx)
 	if err != nil {
 		return 0, err
@@ -81,12 +73,22 @@ func (f *feeder) attempt(ctx context.Context) (stored int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	sc := newScope(f.home.ID, rights, record.Former)
-	target.Stream, err = f.fit(ctx, target, sc)
+	sc := newScope(rights)
+	target.Stream, err = f.fit(ctx, target, sc, record)
 	if err != nil {
 		return 0, err
 	}
-	within, stopWatching := f.untilOtherScope(ctx, sc)
+	limit := target.Stream.CachedInfo().Config.MaxBytes
+	resized := func(c jetstream.StreamConfig) bool { return c.MaxBytes != limit }
+	ctx, stopWaiting, err := publisher.UntilUpdate(ctx, f.home.JetStream, f.Stream.Name, resized)
+	if err != nil {
+		return 0, err
+	}
+	defer stopWaiting()
+	if _, err := jsapi.StreamInfo(ctx, target.Stream); err != nil { // for an update before that subscription
+		return 0, err
+	}
+	within, stopWatching := f.untilOtherScope(ctx, sc, record.Zxid)
 	defer stopWatching()
 	return f.publish(within, target, sc, status.Last)
 }
@@ -104,32 +106,20 @@ func (f *feeder) open(ctx context.Context) (t publisher.Target, status sdk.Statu
 		return t, status, err
 	}
 	status, err = f.Host.Status(ctx)
-	if err == nil && (!status.Serving || status.Zxid < max(end, savedOutline(t.Stream).zxid)) {
+	if err == nil && (!status.Serving || status.Zxid < max(end, fittingOf(t.Stream).zxid)) {
 		err = errBehind
 	}
 	return t, status, err
 }
 
-func savedOutline(stream jetstream.Stream) outline {
-	return parseOutline(stream.CachedInfo().Config.Metadata[metadataScope])
-}
-
 // fit purges what a stream may no longer hold, notes a gap if it may hold more, and returns the updated stream.
-func (f *feeder) fit(ctx context.Context, t publisher.Target, sc scope) (jetstream.Stream, error) {
-	status, err := f.Host.Status(ctx) // after the rights, so no member with earlier ones passes open
-	if err != nil {
-		return nil, err
-	}
-	now, saved := sc.outline(status.Zxid), savedOutline(t.Stream)
-	if slices.Equal(now.marks, saved.marks) && len(f.interim) == 0 {
+func (f *feeder) fit(ctx context.Context, t publisher.Target, sc scope, record sdk.Streams) (jetstream.Stream, error) {
+	last := fittingOf(t.Stream)
+	snapshot, forfeited := sc.changesAfter(max(last.zxid, f.home.ID), record, f.home.ID)
+	if !snapshot && last.rights == sc.rights.Version {
 		return t.Stream, nil
 	}
-	p := purge{stream: t.Stream, prefix: f.Stream.Prefix, rights: sc.rights}
-	for _, space := range sc.former {
-		if !slices.Contains(saved.marks, mark(removed, space)) {
-			p.removed = append(p.removed, space.Path)
-		}
-	}
+	p := purge{stream: t.Stream, prefix: f.Stream.Prefix, rights: sc.rights, forfeited: forfeited}
 	used := t.Stream.CachedInfo().State.LastSeq > 0 // an empty stream starts at the beginning of the change log again
 	if used {
 		if err := p.run(ctx, func() error { return publisher.Anchor(ctx, t, f.Publisher.Format) }); err != nil {
@@ -144,32 +134,25 @@ func (f *feeder) fit(ctx context.Context, t publisher.Target, sc scope) (jetstre
 	}
 	config := info.Config
 	config.Metadata = maps.Collect(maps.All(config.Metadata))
-	config.Metadata[metadataScope] = now.String()
-	if used && (len(p.removed) > 0 || now.mayExceed(saved) || slices.ContainsFunc(f.interim, now.mayExceed)) {
+	config.Metadata[metadataFitted] = fitting{record.Zxid, sc.rights.Version}.String()
+	if used && snapshot {
 		config = publisher.OweSnapshot(config)
 	}
-	updated, err := f.home.JetStream.UpdateStream(ctx, config)
-	if err == nil {
-		f.interim = nil
-	}
-	return updated, err
+	return f.home.JetStream.UpdateStream(ctx, config)
 }
 
-// untilOtherScope returns a context that ends when the stream's rights change, or a space among them is removed.
-func (f *feeder) untilOtherScope(ctx context.Context, sc scope) (_ context.Context, stop func()) {
+// untilOtherScope returns a context that ends when the stream's rights change, or the record has news after a zxid.
+func (f *feeder) untilOtherScope(ctx context.Context, sc scope, zxid int64) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		rights, err := sdk.Complete(f.Host).AwaitRights(ctx, f.reader, sc.rights.Version)
-		if err == nil {
-			f.interim = append(f.interim, scope{rights: rights}.outline(0)) // the feeder reads it after stop
-		}
+		_, err := sdk.Complete(f.Host).AwaitRights(ctx, f.reader, sc.rights.Version)
 		cancel(cmp.Or(err, errScopeChanged))
 	})
 	watching.Go(func() {
 		for ctx.Err() == nil {
 			record := f.record.Load()
-			if newScope(f.home.ID, sc.rights, record.Former).outline(0).hasMore(removed, sc.outline(0)) {
+			if snapshot, _ := sc.changesAfter(zxid, record.Streams, f.home.ID); snapshot {
 				cancel(errScopeChanged)
 			}
 			select {

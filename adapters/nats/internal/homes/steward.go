@@ -16,6 +16,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -165,6 +166,14 @@ func (s *steward) provide(ctx context.Context, home *embedded.Home, g goal, stat
 		if err := s.Cluster.Introduce(ctx, home); err != nil {
 			return err
 		}
+		info, err = stream.Info(ctx) // the feeder may have changed the metadata meanwhile
+		if err != nil {
+			return err
+		}
+		config = info.Config
+	}
+	if limit < config.MaxBytes && limit < 2*int64(info.State.Bytes) { // it can drop messages before the feeder has seen the consumers
+		config = publisher.OweSnapshot(config)
 	}
 	config.Replicas, config.MaxBytes, config.MaxConsumers = g.replicas, limit, maxConsumers
 	if _, err := home.JetStream.UpdateStream(ctx, config); err != nil {

@@ -49,8 +49,8 @@ func (f *follower) next(ctx context.Context, feed sdk.Feed, dst []sdk.Transactio
 
 // tellLaggards publishes a gap for the consumers that have fallen behind the stream, if it is time to look for them. No
 // snapshot follows, because it would push more messages out.
-func (f *follower) tellLaggards(ctx context.Context) error {
-	if !f.laggards.isDue() || !f.position.EndsTransaction() {
+func (f *follower) tellLaggards(ctx context.Context, coming []sdk.Change) error {
+	if !f.laggards.isDue(coming) || !f.position.EndsTransaction() {
 		return nil
 	}
 	if err := f.awaitStored(ctx); err != nil {

@@ -76,7 +76,7 @@ func (f *follower) run(ctx context.Context) error {
 func (f *follower) publishFeed(ctx context.Context, feed sdk.Feed) error {
 	txns := make([]sdk.Transaction, transactionBatch)
 	for {
-		if err := f.tellLaggards(ctx); err != nil {
+		if err := f.tellLaggards(ctx, nil); err != nil {
 			return err
 		}
 		f.counters.waiting.Store(true)
@@ -84,9 +84,6 @@ func (f *follower) publishFeed(ctx context.Context, feed sdk.Feed) error {
 		f.counters.waiting.Store(n == 0)
 		for i := range n {
 			if err := f.resume(ctx, &txns[i], spaces.Shortened(feed, f.position.Zxid)); err != nil {
-				return err
-			}
-			if err := f.tellLaggards(ctx); err != nil {
 				return err
 			}
 		}
@@ -111,6 +108,9 @@ func (f *follower) resume(ctx context.Context, txn *sdk.Transaction, shortened b
 		if err := f.abandonTransaction(ctx); err != nil || txn.Zxid == at.Zxid {
 			return err
 		}
+	}
+	if err := f.tellLaggards(ctx, txn.Changes); err != nil {
+		return err
 	}
 	return f.publishTransaction(ctx, txn)
 }

@@ -173,8 +173,25 @@ func (f *follower) openSnapshot(ctx context.Context) (sdk.Snapshot, error) {
 	return snapshot, nil
 }
 
+// beginSnapshot notes what the stream holds and where its consumers are, because a snapshot can push out its own gap.
+func (f *follower) beginSnapshot(ctx context.Context) error {
+	if f.laggards == nil || f.laggards.limit <= 0 {
+		return nil
+	}
+	if err := f.awaitStored(ctx); err != nil {
+		return err
+	}
+	if _, err := f.laggards.look(ctx); err != nil { // those that are behind have just got a gap
+		return err
+	}
+	return f.completeAudience(ctx)
+}
+
 // publishSnapshot publishes the nodes of a snapshot from the core, and the end marker.
 func (f *follower) publishSnapshot(ctx context.Context, snapshot sdk.Snapshot) error {
+	if err := f.beginSnapshot(ctx); err != nil {
+		return err
+	}
 	nodes := make([]sdk.Change, nodeBatch)
 	for {
 		n, err := snapshot.Next(ctx, nodes)

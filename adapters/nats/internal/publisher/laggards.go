@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // A full stream drops its oldest messages, and NATS moves a consumer past them without a word. Afterwards nothing shows
@@ -24,6 +25,8 @@ const (
 	silencePause   = 10 * time.Second
 	parallelLooks  = 32
 	maxFilterReads = 16 // a consumer with more filters counts as one without
+
+	usualHeaderBytes = 256
 )
 
 // reading is what the publisher knows of a consumer.
@@ -58,9 +61,16 @@ func (l *laggards) isStale() bool {
 	return l != nil && l.limit > 0 && l.size+l.sent-l.looked > l.limit/2 && (l.sent > l.looked || l.lookedAt.IsZero())
 }
 
-// isDue reports whether it is time for a look.
-func (l *laggards) isDue() bool {
-	return l.isStale() && (l.sent-l.looked >= l.limit/looksPerStream || time.Since(l.lookedAt) >= lookInterval)
+// isDue reports whether it is time for a look before some changes are published. It accepts nil.
+func (l *laggards) isDue(coming []sdk.Change) bool {
+	if l == nil || l.limit <= 0 {
+		return false
+	}
+	unseen := l.sent - l.looked
+	for i := range coming {
+		unseen += int64(len(coming[i].Data) + 2*len(coming[i].Path) + usualHeaderBytes)
+	}
+	return l.size+unseen > l.limit/2 && unseen >= l.limit/looksPerStream || l.isStale() && time.Since(l.lookedAt) >= lookInterval
 }
 
 // look returns the consumers that may have lost a message since the last look, or that stand still just before the stream

@@ -2,6 +2,10 @@ package publisher
 
 import (
 	"context"
+	"fmt"
+	"slices"
+
+	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/sdk"
@@ -71,5 +75,46 @@ func Anchor(ctx context.Context, t Target, format message.Format) error {
 		marker = format.Gap(0, at.Zxid, true)
 	}
 	_, err = a.append([]*message.Message{marker})
+	return err
+}
+
+// StoredPaths returns the path behind each subject of a stream that is about a node, also a deleted one.
+func StoredPaths(ctx context.Context, stream jetstream.Stream, prefix string) (map[string]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
+	defer cancel()
+	info, err := stream.Info(ctx, jetstream.WithSubjectFilter(prefix+".*.>"))
+	if err != nil {
+		return nil, fmt.Errorf("list the subjects: %w", err)
+	}
+	paths := map[string]string{}
+	for subject := range info.State.Subjects {
+		path, spelled := message.PathIn(prefix, subject)
+		if !spelled {
+			msg, err := stream.GetLastMsgForSubject(ctx, subject)
+			if err != nil {
+				return nil, fmt.Errorf("read the path of a subject: %w", err)
+			}
+			path = message.PathStart(msg.Header)
+		}
+		if path != "" {
+			paths[subject] = path
+		}
+	}
+	return paths, nil
+}
+
+// completeAudience finds the nodes by their subjects if the scan for them has failed, as it does at the limit of consumers.
+// Otherwise the values of a node that the gap has closed would stay.
+func (f *follower) completeAudience(ctx context.Context) error {
+	if !f.Login.erases() || f.audience.nodes != nil {
+		return nil
+	}
+	paths, err := StoredPaths(ctx, f.laggards.target.Stream, f.Format.Prefix)
+	f.audience.nodes = map[string]struct{}{}
+	for subject, path := range paths {
+		if slices.Contains(message.DataSubjects(f.Format.Prefix, path), subject) {
+			f.audience.nodes[path] = struct{}{}
+		}
+	}
 	return err
 }

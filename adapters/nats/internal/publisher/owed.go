@@ -63,11 +63,16 @@ func isOwed(info *jetstream.StreamInfo) bool { return info.Config.Metadata[metad
 // UntilOwed returns a context that ends when another member calls [OweGap]. The next attempt then publishes the gap. The
 // caller opens the stream afterwards.
 func UntilOwed(ctx context.Context, js jetstream.JetStream, name string) (_ context.Context, stop func(), err error) {
+	return UntilUpdate(ctx, js, name, func(jetstream.StreamConfig) bool { return false })
+}
+
+// UntilUpdate works like [UntilOwed], and also ends with an update of the stream that matters.
+func UntilUpdate(ctx context.Context, js jetstream.JetStream, name string, matters func(jetstream.StreamConfig) bool) (context.Context, func(), error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	updates, err := js.Conn().Subscribe(server.JSAdvisoryStreamUpdatedPre+"."+name, func(*nats.Msg) {
 		asking, done := context.WithTimeout(ctx, jsapi.RequestTimeout)
 		defer done()
-		if stream, err := js.Stream(asking, name); err == nil && isOwed(stream.CachedInfo()) {
+		if stream, err := js.Stream(asking, name); err == nil && (isOwed(stream.CachedInfo()) || matters(stream.CachedInfo().Config)) {
 			cancel(errOwed)
 		}
 	})

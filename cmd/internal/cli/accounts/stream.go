@@ -28,9 +28,9 @@ func streamCommand(env *cli.Env) *cobra.Command {
 func setStreamCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "set USER [PATH...]", Short: "Give an account its own stream, or change the paths of that stream", Args: names(1, anyNumber),
-		Long: "Give an account its own stream, or change the paths of that stream. Without paths, it has the subtrees that the\n" +
-			"account's roles grant. The account's NATS clients reconnect, and no longer reach the shared stream, their consumers\n" +
-			"there, or the bucket. The owner of a space can do this for an account that has only roles of its spaces.",
+		Long: "Give an account its own stream, or change the paths of that stream. Without paths, it has the spaces in which the\n" +
+			"account has roles now. The account's NATS clients reconnect, and no longer reach the shared stream, their consumers\n" +
+			"there, or the bucket. It needs that account's login, or the role admin.",
 		Example:           "  grove stream set web\n  grove stream set web /shop /config",
 		ValidArgsFunction: complete(env, access.ListAccounts, ""),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
@@ -48,14 +48,11 @@ func listStreamsCommand(env *cli.Env) *cobra.Command {
 				return err
 			}
 			return printTable(env.Out, reply.Streams, "ID\tUSER\tFOR\tPATHS", func(s access.Stream) []any {
-				logins, paths := "account", "those of its roles"
+				logins := "account"
 				if s.OfTokens {
 					logins = "tokens"
 				}
-				if len(s.Paths) > 0 {
-					paths = cell(s.Paths)
-				}
-				return []any{s.ID, s.Account, logins, paths}
+				return []any{s.ID, s.Account, logins, cell(s.Paths)}
 			})
 		}),
 	}
