@@ -157,7 +157,7 @@ func TestHandOverMovesAConsumerWithItsPlace(t *testing.T) {
 
 	host.unwatch()
 	handOver(host.Server, quiet, hangTimeout, hangTimeout)
-	if host.JetStreamIsLeader() || host.JetStreamIsStreamLeader(server.DEFAULT_GLOBAL_ACCOUNT, "S") || !followsOthers(host.Server.Server) {
+	if host.JetStreamIsLeader() || host.JetStreamIsStreamLeader(server.DEFAULT_GLOBAL_ACCOUNT, "S") || !followsOthers(host.Server) {
 		t.Error("the server still leads, or knows no successor")
 	}
 	host.kill(t, others)

@@ -1,0 +1,48 @@
+package failover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// The other servers hear of the home through their routes before they open it. Its ordered consumers then begin right after
+// a kill, although NATS gives some of them to the killed server.
+func TestHomeThatARouteHasRegisteredSurvivesAKill(t *testing.T) {
+	nodes := startServers(t)
+	killed, others := split(t, nodes, func(n *node) bool { return !n.JetStreamIsLeader() })
+	home, err := others[0].Homes().Open(7)
+	must(t, err)
+	subscribe(t, home.JetStream.Conn(), "anything")
+	for _, n := range []*node{killed, others[1]} {
+		until(t, func(context.Context) error {
+			if _, err := n.LookupAccount(home.Name); !errors.Is(err, server.ErrAccountExpired) {
+				return fmt.Errorf("the account gives %w", err)
+			}
+			return nil
+		})
+		must(t, n.Homes().OpenAll([]int64{home.ID}))
+	}
+	until(t, func(ctx context.Context) error {
+		_, err := home.JetStream.CreateStream(ctx, jetstream.StreamConfig{Name: "S", Replicas: 3})
+		return err
+	})
+	awaitLook(nodes)
+	killed.cut()
+	killed.unwatch()
+	for i := range 20 {
+		request := fmt.Appendf(nil, `{"stream_name":"S","config":{"name":"o_%d","ack_policy":"none","num_replicas":1,"mem_storage":true,"inactive_threshold":%d}}`, i, time.Hour)
+		must(t, home.JetStream.Conn().PublishRequest(fmt.Sprint(createPrefix, "S.o_", i), "unheard", request))
+	}
+	for i := range 20 {
+		until(t, func(ctx context.Context) error {
+			_, err := home.JetStream.CreateOrUpdateConsumer(ctx, "S", orderedConfig(fmt.Sprint("o_", i)))
+			return err
+		})
+	}
+}
