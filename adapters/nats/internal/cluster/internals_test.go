@@ -134,14 +134,16 @@ func TestRemoveCopyFindsTheFoldersOfTheServer(t *testing.T) {
 	until(t, "both copies", func() bool {
 		copies = nil
 		for group := range c.raftGroups(server.DEFAULT_GLOBAL_ACCOUNT) {
-			copies = append(copies, (&inspector{cluster: c}).describe(group)...)
+			copies = append(copies, (&inspector{cluster: c, account: server.DEFAULT_GLOBAL_ACCOUNT}).describe(group)...)
 		}
 		return len(copies) == 2
 	})
 	c.server.Stop()
 
 	d := dirs(c.server.Dir())
-	noError(t, (&repairs{due: copies}).run(d))
+	for _, b := range copies {
+		noError(t, d.removeCopy(b.group, server.DEFAULT_GLOBAL_ACCOUNT, b.stream, b.consumer))
+	}
 	var left []string
 	noError(t, filepath.WalkDir(d.clustered(), func(path string, entry os.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() && !strings.Contains(path, metaGroup) {
