@@ -115,8 +115,7 @@ func addConsumer(ctx context.Context, conn *nats.Conn, target jetstream.Stream, 
 	stream, name := target.CachedInfo().Config.Name, p.Config.Name
 	var info server.JSApiConsumerInfoResponse
 	err = requestJSON(ctx, conn, fmt.Sprintf(server.JSApiConsumerInfoT, stream, name), nil, &info, &info.ApiResponse)
-	created := errors.Is(err, jetstream.ErrConsumerNotFound)
-	if created {
+	if errors.Is(err, jetstream.ErrConsumerNotFound) {
 		p.unchecked = true // the reply may be lost, or name no leader
 		info = server.JSApiConsumerInfoResponse{}
 		request := server.CreateConsumerRequest{Stream: stream, Config: p.Config, Action: server.ActionCreate}
@@ -137,8 +136,8 @@ func addConsumer(ctx context.Context, conn *nats.Conn, target jetstream.Stream, 
 		// get old changes again. The next attempt owes a gap, which also serves a member that has seen the consumer meanwhile.
 		return false, errors.Join(errCopyBehind, target.DeleteConsumer(ctx, name))
 	}
-	p.unchecked = false
-	if at == next || at < next && !created {
+	defer func() { p.unchecked = p.unchecked && err != nil }() // the next attempt must still move it forward
+	if at == next || at < next && !p.unchecked {
 		return false, nil
 	}
 	_, err = target.ResetConsumerToSequence(ctx, name, next)

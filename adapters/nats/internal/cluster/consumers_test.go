@@ -113,3 +113,23 @@ func TestConsumerOnAnEmptyCopyIsCreatedAgain(t *testing.T) {
 		t.Errorf("on the full copy: gap %v, %v; want a gap", lacks, err)
 	}
 }
+
+func (busyStream) ResetConsumerToSequence(context.Context, string, uint64) (*jetstream.ConsumerResetResponse, error) {
+	return nil, nats.ErrTimeout
+}
+
+// The second attempt finds the consumer that the first has created, and must not take it for that of another member.
+func TestConsumerGetsItsPlaceAtTheSecondAttempt(t *testing.T) {
+	conn, fill := startStreams(t)
+	target := fill("target", 10, 20, 30)
+	late := &place{Config: server.ConsumerConfig{Name: "late", Durable: "late", AckPolicy: server.AckExplicit}, Position: message.Position{Zxid: 20}}
+	if _, err := addConsumer(t.Context(), conn, busyStream{target}, late); !errors.Is(err, nats.ErrTimeout) {
+		t.Errorf("an attempt that ends early: %v", err)
+	}
+	if lacks, err := addConsumer(t.Context(), conn, target, late); lacks || err != nil {
+		t.Fatalf("gap %v, %v", lacks, err)
+	}
+	if consumer, err := target.Consumer(t.Context(), "late"); err != nil || consumer.CachedInfo().NumPending != 1 {
+		t.Errorf("the consumer does not go on at the last message: %v", err)
+	}
+}

@@ -76,7 +76,6 @@ type placement struct {
 
 // NewMember returns a member.
 func NewMember(c Config) *Member {
-	c.Server.SystemAccount = true
 	return &Member{config: c, dirs: dirs(c.Server.StoreDir), registry: registry{host: c.Host, dir: c.TreeDir}}
 }
 

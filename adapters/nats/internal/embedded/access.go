@@ -157,7 +157,7 @@ func placeholder() *server.User {
 }
 
 // applyAccess makes nats-server demand a login, and ask s about each TLS handshake. Start adds the authenticator.
-func (s *Server) applyAccess(_ Config, o *server.Options) {
+func (s *Server) applyAccess(o *server.Options) {
 	o.Users, o.AlwaysEnableNonce = []*server.User{placeholder()}, true
 	if s.greeting.anonymous { // nats-server then announces that clients need no login, and lets them omit CONNECT
 		o.NoAuthUser = o.Users[0].Username

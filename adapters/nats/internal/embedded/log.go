@@ -73,6 +73,7 @@ func (l *serverLog) leaveToGuard(text string) bool {
 var harmlessTexts = []string{
 	"Waiting for routing to be established", "Metalayer blocking snapshot", "Health check OK", "resetting first sequence",
 	"has not established contact with a meta leader", // at each start; the adapter reports what lasts
+	"will only fetch valid account keys",             // a route has named a room or a home that this server has not opened
 }
 
 // harmless reports whether a warning is about something that happens in every healthy NATS cluster of embedded servers.

@@ -23,13 +23,7 @@ func (s *Server) dismissClients(ctx context.Context) {
 		if _, err := s.outages.Await(ctx, dismisses); err != nil {
 			return
 		}
-		if list, err := s.Connz(&server.ConnzOptions{Limit: math.MaxInt32}); err == nil {
-			for _, c := range list.Conns {
-				if c.IP != "" { // the adapter's own connections are in the process
-					_ = s.DisconnectClientByID(c.Cid) // the client may have gone
-				}
-			}
-		}
+		s.DisconnectClients()
 		select {
 		case <-time.After(dismissInterval):
 		case <-ctx.Done():
@@ -45,4 +39,15 @@ func (s *Server) turnsAway(c server.ClientAuthentication) bool {
 		_ = s.DisconnectClientByID(c.GetID()) // the client may have gone
 	}
 	return dismisses(outage)
+}
+
+// DisconnectClients closes the connections of all clients.
+func (s *Server) DisconnectClients() {
+	if list, err := s.Connz(&server.ConnzOptions{Limit: math.MaxInt32}); err == nil {
+		for _, c := range list.Conns {
+			if c.IP != "" { // the adapter's own connections are in the process
+				_ = s.DisconnectClientByID(c.Cid) // the client may have gone
+			}
+		}
+	}
 }

@@ -43,9 +43,8 @@ type Config struct {
 	Key       string            // encrypts the streams; "" for none. All files in StoreDir must have this key.
 	Shortened func(file string) // is called when the server cuts a block of messages at a damaged record; may be nil
 
-	Users         []string // each is name:password
-	UsersFile     string   // more users and their permissions, in the format of nats-server
-	SystemAccount bool     // enables [Server.ConnectAsSystem]
+	Users     []string // each is name:password
+	UsersFile string   // more users and their permissions, in the format of nats-server
 
 	TLSCert, TLSKey string // the files of the server's certificate and key; empty for no TLS
 	TLSCA           string // the file of the authorities that sign the clients' certificates; empty if clients need none
@@ -109,7 +108,7 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	}
 	s.diversion, s.homes = newDiversion(s), Homes{server: s, open: map[int64]*Home{}}
 	s.outdate = sync.OnceFunc(func() { close(s.outdated) })
-	s.applyAccess(c, options)
+	s.applyAccess(options)
 	if adjust != nil {
 		if err := adjust(options); err != nil {
 			return nil, err

@@ -3,7 +3,6 @@ package failover
 import (
 	"encoding/json"
 	"log/slog"
-	"math"
 	"slices"
 	"time"
 
@@ -18,11 +17,12 @@ const (
 	moveTimeout      = 3 * time.Second
 	successorTimeout = 2500 * time.Millisecond // nats-server tries another successor after 1 to 2 seconds
 	removalTimeout   = 5 * time.Second
+	lastWordsTime    = 100 * time.Millisecond // in which the routes pass on the clients' acknowledgements, and that they have gone
 	pollInterval     = 10 * time.Millisecond
 )
 
 // HandOver passes all that a server leads to the other servers of its NATS cluster, and waits until they have taken it. The
-// server then accepts no clients, and the caller must stop it. Its clients find all leaders in place when they reconnect.
+// server then has no clients, and the caller must stop it. Its clients find all leaders in place when they reconnect.
 func HandOver(s *embedded.Server, log *slog.Logger) { handOver(s, log, moveTimeout, successorTimeout) }
 
 func handOver(s *embedded.Server, log *slog.Logger, forMoves, forSuccessors time.Duration) {
@@ -40,6 +40,8 @@ func handOver(s *embedded.Server, log *slog.Logger, forMoves, forSuccessors time
 	// A lame duck gives up all its leads, takes no new ones, and gets no new consumers. It would close its clients much later.
 	go s.LameDuckShutdown() // ends when the server stops
 	followed := await(s.Server, forSuccessors, func() bool { return followsOthers(s) })
+	s.DisconnectClients()
+	<-time.After(lastWordsTime)
 	log.Debug("the embedded NATS server has handed over", "consumers", moved, "leaders", followed, "took", time.Since(began))
 }
 
@@ -59,13 +61,7 @@ func Leave(s *embedded.Server, peer string, log *slog.Logger) {
 		defer system.Close()
 		_, _ = system.SubscribeSync(leftPrefix + peer)
 	}
-	if clients, err := s.Connz(&server.ConnzOptions{Limit: math.MaxInt32}); err == nil {
-		for _, c := range clients.Conns {
-			if c.IP != "" { // the adapter's own connections are in the process
-				_ = s.DisconnectClientByID(c.Cid) // it may have left
-			}
-		}
-	}
+	s.DisconnectClients() // also if no other server could take over
 	tick := time.NewTicker(alertInterval)
 	defer tick.Stop()
 	for end := time.Now().Add(removalTimeout); s.NumRemotes() > 0 && time.Now().Before(end); {

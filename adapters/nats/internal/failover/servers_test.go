@@ -69,7 +69,7 @@ func startServers(t *testing.T) []*node {
 		addresses[i] = make(chan string, 1)
 	}
 	for i, n := range nodes {
-		config := embedded.Config{Listen: "127.0.0.1:0", JetStream: true, StoreDir: t.TempDir(), Subject: "s", SystemAccount: true}
+		config := embedded.Config{Listen: "127.0.0.1:0", JetStream: true, StoreDir: t.TempDir(), Subject: "s"}
 		var err error
 		n.Server, err = embedded.Start(config, quiet, func(o *server.Options) error {
 			o.ServerName = fmt.Sprint("n", i)
