@@ -48,6 +48,14 @@ var wholeBugs = []struct {
 		"feed-is-not-woken", "core/feedreader.go", "outage, changed := r.all.outage.Current()",
 		"if BUG && r.login != nil { grown = nil }", fails(teams.Watchers),
 	},
+	{
+		"stream-skips-changes", "adapters/nats/internal/homes/waker.go", "f.position = dst[n-1].Zxid",
+		"if BUG && dst[0].Zxid%5 == 0 { dst[0].Changes = nil }", fails(teams.Streams),
+	},
+	{
+		"steward-deletes-consumers", "adapters/nats/internal/homes/steward.go", "info := stream.CachedInfo()",
+		`if BUG { _ = stream.DeleteConsumer(ctx, "worker") }`, fails(teams.Places),
+	},
 }
 
 func fails(check teams.Check) func(soak.Summary) bool {
@@ -58,7 +66,9 @@ func TestWholeSoakFindsPlantedBugs(t *testing.T) {
 	program := build(t, "", "-overlay", plantWholeBugs(t))
 	for _, bug := range wholeBugs {
 		t.Run(bug.name, func(t *testing.T) {
-			t.Setenv("PLANTED_BUG", bug.name)
+			if err := os.WriteFile(program+".bug", []byte(bug.name), 0o600); err != nil {
+				t.Fatal(err)
+			}
 			summary, err := soak.Run(t.Context(), soak.Config{
 				Binary: program, Dir: t.TempDir(), Whole: true, Faults: []string{"new-token"}, Duration: time.Second, Every: 20 * time.Second,
 			})
@@ -70,9 +80,10 @@ func TestWholeSoakFindsPlantedBugs(t *testing.T) {
 	}
 }
 
+// bugSwitch reads the name of the bug from a file beside the program, because NATS does not get the server's environment.
 const bugSwitch = `package %s
 import ("bytes"; "os")
-var %s = os.Getenv("PLANTED_BUG") == %q
+var %s = func() bool { program, _ := os.Executable(); name, _ := os.ReadFile(program + ".bug"); return string(name) == %q }()
 func %[2]sAt(records [][]byte, text string) bool { return %[2]s && bytes.Contains(bytes.Join(records, nil), []byte(text)) }`
 
 // plantWholeBugs writes copies of the source files with all bugs, and returns the file for go's flag -overlay.

@@ -114,7 +114,7 @@ func (c *cluster) launch(n *node, membership ...string) error {
 	published := eventsPath + "," + loadRoot + "/**"
 	if c.whole != nil {
 		args = append(args, c.whole.flags(n)...)
-		published += "," + teams.Root + "/*/values/*," + teams.Root + "/*/bulk/*," + teams.Root + "/*/marker"
+		published += "," + teams.Root + "/*/values/*," + teams.Root + "/*/bulk/*," + teams.Root + "/*/marker," + teams.PrivateNode
 	} else if c.spare != nil {
 		args = append(args, "--auth.super="+superHash)
 	}

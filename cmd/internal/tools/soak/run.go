@@ -189,7 +189,6 @@ func (t *trial) disturb(ctx context.Context, until time.Time) error {
 		if err := t.awaitRecovery(ctx); err != nil {
 			return err
 		}
-		t.whole.teams.CheckDurableConsumer(ctx)
 	}
 	return t.torment(ctx, until)
 }

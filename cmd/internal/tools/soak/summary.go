@@ -71,7 +71,7 @@ func (s *Summary) Err() error {
 		return ErrLockHeldTwice
 	case s.Leases != nil && len(s.Leases.Early)+len(s.Leases.Broken) > 0:
 		return ErrLease
-	case !s.lostData() && s.Faults[largestDelete.label()] == 0 && (s.Gaps > 0 || s.Load != nil && s.Load.Gaps > 0):
+	case !s.lostData() && s.Faults[largestDelete.label()] == 0 && (s.Gaps > 0 || s.Load != nil && s.Load.Gaps > 0 || s.hasTeamGaps()):
 		return ErrGap
 	case !s.lostData() && (s.Plain.wentBack() || s.Load != nil && s.Load.Ordered.wentBack()):
 		return ErrWentBack

@@ -17,7 +17,7 @@ var pastSilence = durations{teams.SilenceLimit + 5*time.Second, teams.SilenceLim
 var wholeFaults = slices.Concat(
 	[]fault{
 		ofTeams("new-password", (*teams.Teams).ReplacePassword), ofTeams("new-token", (*teams.Teams).ReplaceToken),
-		ofTeams("new-account", (*teams.Teams).ReplaceAccount), ofTeams("new-space", (*teams.Teams).ReplaceSpace),
+		ofTeams("new-account", (*teams.Teams).ReplaceAccount), newSpace,
 		largestDelete, deletion(teams.ByKeeper), deletion(teams.ByHTTP), deletion(teams.ByLease), deletion(teams.BySession),
 		renewal("new-certificates", ""), renewal("new-member-ca", "members"), renewal("new-client-ca", "clients"),
 		{name: "new-key", do: rotateKey, undo: restartAll, whole: true},
@@ -30,6 +30,9 @@ var wholeFaults = slices.Concat(
 
 // largestDelete has more changes than NATS has memory for, so it causes a gap.
 var largestDelete = deletion(teams.ByPrefix)
+
+// newSpace causes a gap in the streams of its team.
+var newSpace = ofTeams("new-space", (*teams.Teams).ReplaceSpace)
 
 func nothing(*cluster, *node) error { return nil }
 

@@ -12,6 +12,7 @@ import (
 type WholeSummary struct {
 	Checks                  map[teams.Check]teams.Result
 	PeakMemory, MemoryLimit int64 // bytes of one server with its frontends
+	Gaps                    int64 // that the teams' consumers have got
 }
 
 // wholeChecks describes the checks, in the order of the summary.
@@ -21,8 +22,10 @@ var wholeChecks = []struct {
 	always  bool   // a run fails if it has never made the check
 }{
 	{teams.Writes, "reads lacked the last acknowledged write", true},
-	{teams.Privacy, "reads and events showed the value of another team", true},
+	{teams.Privacy, "reads and events showed the value of another team, or a private one", true},
 	{teams.Watchers, "waits for a change ended in silence", true},
+	{teams.Streams, "writes reached a consumer after it had missed one without a gap", true},
+	{teams.Places, "writes reached a consumer that had acknowledged them or later ones", true},
 	{teams.Rules, "writes and values evaded the module, the defaults or a quota", true},
 	{teams.Logins, "ended passwords and tokens could still write", false},
 	{teams.Restores, "checks of a second restore found numbers or a member of the first", false},
@@ -31,7 +34,6 @@ var wholeChecks = []struct {
 	{teams.Memory, "measurements found a server above its memory limit", true},
 	{teams.RemovedSpace, "removed spaces showed their earlier values", false},
 	{teams.RemovedAuthor, "rules refused a valid write after their author was removed", false},
-	{teams.DurableConsumer, "durable consumers of a space stayed empty", false},
 }
 
 // summarize adds the results to the summary of a run on so many nodes.
@@ -39,7 +41,7 @@ func (w *whole) summarize(s *Summary, nodes int) {
 	if err := w.readLogs(); err != nil {
 		s.NotChecked = append(s.NotChecked, fmt.Sprintf("the logs: %v", err))
 	}
-	s.Whole = &WholeSummary{Checks: w.report.Results(), PeakMemory: w.memory.peak.Load(), MemoryLimit: w.memory.limit}
+	s.Whole = &WholeSummary{Checks: w.report.Results(), PeakMemory: w.memory.peak.Load(), MemoryLimit: w.memory.limit, Gaps: w.teams.Gaps.Load()}
 	for _, check := range wholeChecks {
 		if (check.always || check.name == teams.Digests && nodes > 1) && s.Whole.Checks[check.name].Made == 0 {
 			s.NotChecked = append(s.NotChecked, string(check.name))
@@ -48,6 +50,11 @@ func (w *whole) summarize(s *Summary, nodes int) {
 	if s.Locks.Etcd == 0 && s.Took >= leasesNeed {
 		s.NotChecked = append(s.NotChecked, "etcd's locks, because no client got one")
 	}
+}
+
+// hasTeamGaps reports whether a team's consumer has got a gap, although no space was removed.
+func (s *Summary) hasTeamGaps() bool {
+	return s.Whole != nil && s.Whole.Gaps > 0 && s.Faults[newSpace.label()] == 0
 }
 
 // err names the first check that has failed, and is not known to fail. W may be nil.
@@ -74,6 +81,8 @@ func (w *WholeSummary) print(out *strings.Builder) {
 		switch {
 		case check.name == teams.Memory:
 			fmt.Fprintf(out, "; the peak was %d of %d MiB", w.PeakMemory>>20, w.MemoryLimit>>20)
+		case check.name == teams.Streams:
+			fmt.Fprintf(out, "; they got %d gaps", w.Gaps)
 		case result.Failed > 0 && slices.Contains(teams.Known, check.name):
 			out.WriteString("; this fault is known, and does not fail the run")
 			result.Examples = result.Examples[:1]

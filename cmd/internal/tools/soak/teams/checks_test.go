@@ -3,9 +3,13 @@ package teams
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/nats-io/nats.go"
 
 	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 )
@@ -75,5 +79,58 @@ func TestAWatcherNeedsTheChangeOrTheEndOfItsWatch(t *testing.T) {
 				t.Errorf("%s: %+v", name, got)
 			}
 		})
+	}
+}
+
+// Write 3 of five has no answer. In a story, 2@7 is write 2 with zxid 7; with "?" its acknowledgement is lost.
+func TestAConsumerNeedsEachWriteOnceOrAGap(t *testing.T) {
+	for story, want := range map[string]Check{
+		"1@1 2@2 4@4 5@5":         "",
+		"1@1 2@2 4@4 3@5 5@6":     "",
+		"1@1 2@2? 2@2":            "",
+		"1@1 gap 5@5":             "",
+		"1@1 2@2 4@4 account 2@2": "",
+		"2@2":                     Streams,
+		"1@1 4@4":                 Streams,
+		"gap 2@2 5@5":             Streams,
+		"1@1 2@2 2@2":             Places,
+		"1@1 2@2 gap 1@1":         Places,
+		"1@1 foreign":             Privacy,
+		"1@1 private":             Privacy,
+	} {
+		w, report := newWriter()
+		for _, err := range []error{nil, nil, errors.New("timeout"), nil, nil} {
+			_ = w.write(t.Context(), &fakeConn{putErr: err})
+		}
+		c := &consumer{user: user{team: w.team}, of: w}
+		for step := range strings.FieldsSeq(story) {
+			tell(c, step)
+		}
+		for _, check := range []Check{Streams, Places, Privacy} {
+			if got := report.Results()[check]; (got.Failed > 0) != (check == want) {
+				t.Errorf("%s: %s: %+v", story, check, got)
+			}
+		}
+	}
+}
+
+// tell gives a consumer one step of a story.
+func tell(c *consumer, step string) {
+	switch step {
+	case "account":
+		c.enter(c.account + 1)
+	case "gap":
+		c.see(nats.Header{"Grove-Kind": {"gap"}}, nil)
+	case "foreign":
+		c.see(nats.Header{"Grove-Kind": {"snapshot"}}, value{Team: "ben"}.encode())
+	case "private":
+		c.see(nats.Header{"Grove-Kind": {"created"}, "Grove-Path": {PrivateNode}}, nil)
+	default:
+		var number, zxid int64
+		_, _ = fmt.Sscanf(step, "%d@%d", &number, &zxid)
+		at := c.see(nats.Header{"Grove-Kind": {"changed"}, "Grove-Zxid": {fmt.Sprint(zxid)}}, value{Team: "ann", Number: number}.encode())
+		if !strings.HasSuffix(step, "?") {
+			c.confirmed = at
+		}
 	}
 }

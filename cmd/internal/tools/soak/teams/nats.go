@@ -5,10 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -16,7 +14,8 @@ import (
 // natsConn sends requests to the embedded NATS server, and has plain subscriptions.
 type natsConn struct {
 	*nats.Conn
-	marker string // a node that get must still write; a NATS request cannot sync
+	marker  string // a node that get must still write; a NATS request cannot sync
+	account int    // of its login
 }
 
 func dialNATS(l login) (*nats.Conn, error) {
@@ -26,7 +25,7 @@ func dialNATS(l login) (*nats.Conn, error) {
 
 func openNATS(_ context.Context, l login) (conn, error) {
 	nc, err := dialNATS(l)
-	return &natsConn{nc, Root + "/" + l.user + "/marker"}, err
+	return &natsConn{nc, Root + "/" + l.user + "/marker", l.account}, err
 }
 
 // subjectOf returns the subject of all changes of the nodes that fit a pattern.
@@ -92,28 +91,3 @@ func (c *natsConn) watch(ctx context.Context, path string, seen func([]byte)) er
 }
 
 func (c *natsConn) close() { c.Close() }
-
-// CheckDurableConsumer lets a team fetch one of its changes from a durable consumer.
-func (ts *Teams) CheckDurableConsumer(ctx context.Context) {
-	t := ts.teams[0]
-	err := fetchDurably(ctx, t.login(withToken), subjectOf(t.node("*")))
-	ts.Report.Note(DurableConsumer, err == nil, "a durable consumer of %s got no change: %v", t.name, err)
-}
-
-func fetchDurably(ctx context.Context, l login, subject string) error {
-	nc, err := dialNATS(l)
-	if err != nil {
-		return err
-	}
-	defer nc.Close()
-	js, err := jetstream.New(nc)
-	if err != nil {
-		return err
-	}
-	consumer, err := js.CreateOrUpdateConsumer(ctx, "GROVE", jetstream.ConsumerConfig{Durable: l.user, FilterSubject: subject})
-	if err != nil {
-		return err
-	}
-	_, err = consumer.Next(jetstream.FetchMaxWait(2 * time.Second))
-	return err
-}

@@ -17,6 +17,7 @@ type Server struct{ ID, ZooKeeper, Etcd, HTTP, NATS, Plugin string }
 type login struct {
 	server       Server
 	user, secret string      // the secret is a password or a token
+	account      int         // to which the secret belongs; see team.account
 	tls          *tls.Config // with a client certificate, which only etcd's port needs
 }
 
@@ -55,8 +56,10 @@ type protocol struct {
 	open func(context.Context, login) (conn, error)
 }
 
+var natsProtocol = protocol{"nats", openNATS}
+
 var protocols = []protocol{
-	{"zookeeper", openZooKeeper}, {"keeper", openKeeper}, {"etcd", openEtcd}, {"http", openHTTP}, {"nats", openNATS}, {"plugin", openPlugin},
+	{"zookeeper", openZooKeeper}, {"keeper", openKeeper}, {"etcd", openEtcd}, {"http", openHTTP}, natsProtocol, {"plugin", openPlugin},
 }
 
 var errWatchEnded = errors.New("the server has ended the watch")

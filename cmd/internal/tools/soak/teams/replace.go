@@ -13,20 +13,23 @@ func (ts *Teams) ReplacePassword() error {
 	if err := ts.run(command{"user", "password", t.name, "--password", password}); err != nil {
 		return err
 	}
-	t.secrets[withPassword].Store(password)
+	t.setSecret(withPassword, password)
 	t.checkEnded("a replaced password", old)
 	return nil
 }
 
-// ReplaceToken gives a team a new token, and revokes the one before.
+// ReplaceToken gives a team new tokens, and revokes those before.
 func (ts *Teams) ReplaceToken() error {
 	t := ts.next()
 	old := t.login(withToken)
-	if err := t.addToken(); err != nil {
-		return err
-	}
-	if err := ts.run(t.asOwner("token", "revoke", old.secret)); err != nil {
-		return err
+	for _, kind := range []secretKind{forAccountStream, forTokenStream, withToken} {
+		revoke := t.asOwner("token", "revoke", t.login(kind).secret)
+		if err := t.addToken(kind); err != nil {
+			return err
+		}
+		if err := ts.run(revoke); err != nil {
+			return err
+		}
 	}
 	t.checkEnded("a revoked token", old)
 	return nil
@@ -45,6 +48,7 @@ func (ts *Teams) ReplaceAccount() error {
 		return err
 	}
 	ts.Report.Note(RemovedAuthor, err == nil, "%v", err)
+	t.account++
 	if err := t.addAccount(); err != nil {
 		return err
 	}
@@ -53,7 +57,7 @@ func (ts *Teams) ReplaceAccount() error {
 	}
 	t.checkEnded("the password of a removed account", password)
 	t.checkEnded("the token of a removed account", token)
-	return nil
+	return t.addStreams()
 }
 
 // ReplaceSpace removes the space of a team with all its nodes, and makes another under its name. The watchers stay.

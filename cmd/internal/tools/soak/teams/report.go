@@ -16,6 +16,8 @@ const (
 	Writes   Check = "team writes"
 	Privacy  Check = "privacy"
 	Watchers Check = "watchers"
+	Streams  Check = "team streams"
+	Places   Check = "places"
 	Rules    Check = "rules"
 	Logins   Check = "logins"
 	Digests  Check = "digests"

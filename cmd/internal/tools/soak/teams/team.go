@@ -2,6 +2,7 @@ package teams
 
 import (
 	"crypto/rand"
+	"errors"
 	"fmt"
 	mathrand "math/rand/v2"
 	"path"
@@ -15,13 +16,25 @@ const Root = "/etcd"
 // OpenACL is the value of --acl that leaves the decision to logins and roles.
 const OpenACL = "world:anyone:cdrwa"
 
+// PrivateNode lies outside the spaces, and its ACL lets no team read it.
+const PrivateNode = "/private"
+
 // secretKind says with what a client logs in.
 type secretKind int
 
 const (
 	withToken secretKind = iota
 	withPassword
+	forAccountStream // a token that is younger than the account's stream, so it never reaches the shared one
+	forTokenStream   // a token that may only read the space
+	secretKinds
 )
+
+// secret is a password or a token.
+type secret struct {
+	text    string
+	account int // see team.account
+}
 
 // team is an account, and the space of the same name that it owns.
 type team struct {
@@ -29,9 +42,10 @@ type team struct {
 	index int
 	name  string
 
-	secrets    [2]atomic.Value // strings, by secretKind
-	generation atomic.Int64    // rises when the space's data is deleted or restored
-	inUse      sync.RWMutex    // the writers hold it for reading during their calls, so that none writes while there is no space
+	account    int // counts how often the account was replaced; the clients read it from their logins
+	secrets    [secretKinds]atomic.Pointer[secret]
+	generation atomic.Int64 // rises when the space's data is deleted or restored
+	inUse      sync.RWMutex // the writers hold it for reading during their calls, so that none writes while there is no space
 }
 
 func (t *team) root() string            { return Root + "/" + t.name }
@@ -46,8 +60,12 @@ func (t *team) neighbour() *team { return t.all.teams[(t.index+1+mathrand.N(coun
 
 // login returns a login at any server.
 func (t *team) login(kind secretKind) login {
-	servers := t.all.Servers
-	return login{server: servers[mathrand.N(len(servers))], user: t.name, secret: t.secrets[kind].Load().(string), tls: t.all.TLS()}
+	servers, s := t.all.Servers, t.secrets[kind].Load()
+	return login{server: servers[mathrand.N(len(servers))], user: t.name, secret: s.text, account: s.account, tls: t.all.TLS()}
+}
+
+func (t *team) setSecret(kind secretKind, text string) {
+	t.secrets[kind].Store(&secret{text, t.account})
 }
 
 // asOwner returns a command that runs with the team's password, and without the administrator's certificate.
@@ -61,16 +79,33 @@ func (t *team) addAccount() error {
 	if err := t.all.run(command{"user", "add", t.name, "--password", password}); err != nil {
 		return err
 	}
-	t.secrets[withPassword].Store(password)
-	return t.addToken()
+	t.setSecret(withPassword, password)
+	return t.addToken(withToken)
 }
 
-func (t *team) addToken() error {
-	token, err := t.all.Grove(t.asOwner("token", "create")...)
+func (t *team) addToken(kind secretKind) error {
+	create := t.asOwner("token", "create")
+	if kind == forTokenStream {
+		create = append(create, "--allow", t.root()+":r")
+	}
+	token, err := t.all.Grove(create...)
 	if err == nil {
-		t.secrets[withToken].Store(token)
+		t.setSecret(kind, token)
 	}
 	return err
+}
+
+// addStreams sets the account's stream, and makes the tokens of both consumers. Every second team names paths, and the
+// others leave that to the command.
+func (t *team) addStreams() error {
+	set := t.asOwner("stream", "set", t.name)
+	if t.index%2 == 0 {
+		set = append(set, t.root(), PrivateNode)
+	}
+	if err := t.all.run(set); err != nil {
+		return err
+	}
+	return errors.Join(t.addToken(forAccountStream), t.addToken(forTokenStream))
 }
 
 // addSpace makes the space with its quota, its rule and its history.

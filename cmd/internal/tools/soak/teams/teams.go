@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -35,6 +36,8 @@ type Config struct {
 // Teams are all teams and their clients.
 type Teams struct {
 	Config
+	Gaps atomic.Int64 // that consumers have got after their first write
+
 	teams   []*team
 	users   []*user
 	stopped func() bool // reports whether the clients have been stopped; Start sets it
@@ -44,7 +47,7 @@ type Teams struct {
 // command has the arguments of grove.
 type command []string
 
-// SetUp makes the accounts, spaces and rules. Root must exist.
+// SetUp makes the accounts, spaces, rules and streams. Root must exist.
 func SetUp(config Config) (*Teams, error) {
 	ts := &Teams{Config: config}
 	moduleFile := filepath.Join(ts.Dir, "size.wasm")
@@ -52,6 +55,9 @@ func SetUp(config Config) (*Teams, error) {
 		return nil, err
 	}
 	if err := ts.run(command{"validator", "install", "size", "--module", moduleFile, "--path", inEverySpace("*")}); err != nil {
+		return nil, err
+	}
+	if err := ts.run(command{"create", "--acl", "sasl:nobody:cdrwa", PrivateNode, "private"}); err != nil {
 		return nil, err
 	}
 	var group errgroup.Group
@@ -62,7 +68,10 @@ func SetUp(config Config) (*Teams, error) {
 			if err := t.addAccount(); err != nil {
 				return err
 			}
-			return t.addSpace()
+			if err := t.addSpace(); err != nil {
+				return err
+			}
+			return t.addStreams()
 		})
 	}
 	return ts, group.Wait()
@@ -81,6 +90,7 @@ func (ts *Teams) run(commands ...command) error {
 }
 
 // Start starts a writer and a watcher for each team and protocol. Across the teams, every protocol watches every other.
+// Each team also gets a consumer in each of its two streams.
 func (ts *Teams) Start(ctx context.Context, clients *sync.WaitGroup) {
 	ts.stopped = func() bool { return ctx.Err() != nil }
 	for _, t := range ts.teams {
@@ -91,12 +101,23 @@ func (ts *Teams) Start(ctx context.Context, clients *sync.WaitGroup) {
 			ts.users = append(ts.users, &writes.user, &watches.user)
 			clients.Go(func() { writes.run(ctx, writes.use) })
 			clients.Go(func() { watches.run(ctx, watches.use) })
+			if i == t.index {
+				ts.startConsumers(ctx, clients, writes)
+			}
 		}
 	}
 }
 
-// AwaitProgress waits until every writer has written again, and every watcher has heard of a write. It returns nil early
-// if ctx ends, the clients are stopped, or a check has failed.
+func (ts *Teams) startConsumers(ctx context.Context, clients *sync.WaitGroup, of *writer) {
+	for kind, role := range map[secretKind]string{forAccountStream: "account's consumer", forTokenStream: "token's consumer"} {
+		c := &consumer{user: user{team: of.team, role: role, protocol: natsProtocol, secret: kind}, of: of}
+		ts.users = append(ts.users, &c.user)
+		clients.Go(func() { c.run(ctx, c.use) })
+	}
+}
+
+// AwaitProgress waits until every writer has written again, every watcher has heard of a write, and every consumer has
+// caught up. It returns nil early if ctx ends, the clients are stopped, or a check has failed.
 func (ts *Teams) AwaitProgress(ctx context.Context) error {
 	before := make([]int64, len(ts.users))
 	for i, u := range ts.users {

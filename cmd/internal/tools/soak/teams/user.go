@@ -10,10 +10,10 @@ import (
 
 const maxBackoff = 3 * writeEvery
 
-// user is what writers and watchers share: it keeps a connection of one protocol to any server.
+// user is what writers, watchers and consumers share: it keeps a connection of one protocol to any server.
 type user struct {
 	team     *team
-	role     string // "writer" or "watcher"
+	role     string // such as "writer"
 	protocol protocol
 	secret   secretKind
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -19,6 +20,7 @@ type writer struct {
 	path string
 
 	sent, acknowledged atomic.Int64 // the latest numbers
+	failed             sync.Map     // has the numbers of all writes that were not acknowledged
 
 	// Only the writer's goroutine uses these.
 	generation int64          // of the space, when the last acknowledged write was sent
@@ -73,6 +75,7 @@ func (w *writer) write(ctx context.Context, c conn) error {
 	number, generation := w.sent.Add(1), w.team.generation.Load()
 	if err := c.put(ctx, w.path, value{Team: w.team.name, Number: number}.encode()); err != nil {
 		w.unanswered[number] = true
+		w.failed.Store(number, true)
 		return err
 	}
 	w.generation = generation
@@ -80,6 +83,16 @@ func (w *writer) write(ctx context.Context, c conn) error {
 	w.acknowledged.Store(number)
 	w.successes.Add(1)
 	return nil
+}
+
+// acknowledgedBetween returns the acknowledged writes between two that were sent.
+func (w *writer) acknowledgedBetween(after, before int64) (numbers []int64) {
+	for number := after + 1; number < before; number++ {
+		if _, failed := w.failed.Load(number); !failed {
+			numbers = append(numbers, number)
+		}
+	}
+	return numbers
 }
 
 // tryForbidden reads the node of another team, and writes a value that the module must refuse.
