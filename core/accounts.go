@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -48,6 +49,7 @@ type accountEditor struct {
 	catchUp    func(wait bool)
 	use        *gate.SpaceUse
 	shortage   func() string
+	memory     func() int64 // returns the smallest memory limit of the members, or 0
 	pace       changePace
 
 	mu      sync.Mutex // guards the fields below; taken after the state
@@ -66,6 +68,7 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 	e.catchUp(true)
 	var refusal *access.Error
 	var caller access.Caller
+	memory := e.memory()
 	e.store.View(func(s *fsm.State) {
 		if request.Do.Reads() {
 			result.Reply = s.Accounts.Answer(s.Tree, by.Identities, request, e.server(s))
@@ -73,6 +76,7 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 		} else {
 			caller = s.Accounts.Caller(by.Identities)
 			refusal = s.Accounts.Authorize(by.Identities, &caller, request)
+			refusal = cmp.Or(refusal, checkStreamMemory(accounts.StreamsAfter(s.Accounts, &caller, request), memory))
 		}
 	})
 	if refusal == nil && !caller.Admin && !request.Do.Reads() && (len(caller.Accounts) > 0 || request.Keys != "") {

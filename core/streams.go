@@ -2,6 +2,7 @@ package core
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/fsm"
@@ -47,4 +48,17 @@ func (n *Node) StreamOf(ctx context.Context, who []sdk.Identity, add bool) (foun
 		return found, err
 	}
 	return n.StreamOf(ctx, who, false)
+}
+
+// limitPerStream is the part of the members' memory limit that each stream needs. NATS gets a quarter of that limit, and
+// keeps a copy of each stream on each member.
+const limitPerStream = 8 << 20
+
+// checkStreamMemory refuses a number of streams for which a memory limit is too low. The limit is 0 for none.
+func checkStreamMemory(streams int, limit int64) *access.Error {
+	if limit <= 0 || int64(streams)*limitPerStream <= limit {
+		return nil
+	}
+	return &access.Error{Code: sdk.CodeBadArguments, Message: fmt.Sprintf(
+		"a member's memory limit of %d MiB allows %d streams of accounts: raise it, or remove one with 'grove stream remove'", limit>>20, limit/limitPerStream)}
 }

@@ -111,7 +111,8 @@ func (n *Node) wireAccounts(ctx context.Context) {
 	cfg := &n.cfg
 	n.accounts = &accountEditor{
 		cfg: cfg, store: n.store, proposer: n.proposer, leadership: n.leadership, catchUp: func(wait bool) { n.log.CatchUp(wait) },
-		use: n.spaceUse, shortage: n.shortage.reason, waiting: make(map[uint64]changeWaiter), request: uint64(time.Now().UnixNano()),
+		use: n.spaceUse, shortage: n.shortage.reason, memory: n.memory.gate.SmallestLimit,
+		waiting: make(map[uint64]changeWaiter), request: uint64(time.Now().UnixNano()),
 	}
 	revocations := login.NewRevocations()
 	n.logins = &logins{

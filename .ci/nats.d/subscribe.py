@@ -1,4 +1,7 @@
-"""A plain, an ordered and a durable subscriber of nats-py, for cmd/internal/checks/subscribers: subscribe.py SERVERS ACK_WAIT"""
+"""A plain, an ordered and a durable subscriber of nats-py, for cmd/internal/checks/subscribers.
+
+subscribe.py SERVERS ACK_WAIT
+"""
 
 import asyncio
 import sys

@@ -315,10 +315,14 @@ func TestSuddenLossOfMessagesGivesAGap(t *testing.T) {
 			o.setStream("ann", "/open")
 			o.write("/open/job", "")
 			declare(t, o.connect(c.login), "away", "grove.created.open.job", "grove.gap")
+			declare(t, o.connect(c.login), "idle", "grove.created.open.rare")
 			c.lose(o, dir)
 			conn := o.connect(c.login)
 			await(t, "the status names the consumer", func() bool { return strings.Contains(findings(t, conn)["away"], "got a gap") })
 			takes(t, declare(t, conn, "away", "grove.created.open.job", "grove.gap"), "gap=")
+			if problem := findings(t, conn)["idle"]; problem != "" {
+				t.Errorf("a consumer that has missed nothing: %s", problem)
+			}
 		})
 	}
 }
@@ -415,6 +419,7 @@ func TestStatusNamesTheConsumersThatGetNothing(t *testing.T) {
 	o.url, _ = o.adapter.Ready()
 	ann, ben, token := o.connect("ann"), o.connect("ben"), o.connect(o.tokenFor("ann", "/red"))
 	declare(t, ann, "space", "grove.*.red.>", "grove.gap")
+	declare(t, ann, "all")
 	declare(t, ann, "typo", "grove.app.>")
 	declare(t, ann, "changed", "grove.*.a")
 	declare(t, ann, "changed", "grove.*.b")
@@ -438,8 +443,9 @@ func TestStatusNamesTheConsumersThatGetNothing(t *testing.T) {
 	check(ben)
 	check(o.connect(""))
 	want["outside"], want["push"] = "grove.*.blue.> asks for nodes that the stream lacks", "below _INBOX"
-	check(ann)
 	check(token)
+	want["all"] = "misses your space /red"
+	check(ann)
 }
 
 func TestConsumerBehindTheStreamGetsAGap(t *testing.T) {

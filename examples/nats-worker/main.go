@@ -32,6 +32,9 @@ const (
 	ackWait  = 5 * time.Second // after which NATS delivers a change again; work must take less
 )
 
+// maxAttempts is how often the first request may time out, while NATS elects its leaders or Grove fills a new stream.
+const maxAttempts = 12
+
 func main() {
 	url := flag.String("url", nats.DefaultURL, "NATS server")
 	stream := flag.String("stream", "GROVE", "JetStream stream of the changes")
@@ -70,21 +73,17 @@ func withGaps(subject string) []string {
 func run(ctx context.Context, url, stream string, count int, config jetstream.ConsumerConfig) error {
 	conn, err := nats.Connect(url, nats.PingInterval(pullTime))
 	if err != nil {
-		return fmt.Errorf("connect to %s: %w", url, err)
+		return fmt.Errorf("connect to %s: %w", url[strings.LastIndexByte(url, '@')+1:], err) // without the login
 	}
 	defer conn.Close()
 	js, err := jetstream.New(conn)
 	if err != nil {
 		return err
 	}
-	if existing, err := js.Consumer(ctx, stream, config.Durable); err == nil {
-		// NATS refuses another start than the stored one, which Grove 0.3.0 changed when it formed a cluster.
-		stored := existing.CachedInfo().Config
-		config.DeliverPolicy, config.OptStartSeq, config.OptStartTime = stored.DeliverPolicy, stored.OptStartSeq, stored.OptStartTime
-	} else if !errors.Is(err, jetstream.ErrConsumerNotFound) {
-		return fmt.Errorf("stream %s: %w", stream, err)
+	consumer, err := declare(ctx, js, stream, config)
+	for attempts := 1; errors.Is(err, context.DeadlineExceeded) && attempts < maxAttempts; attempts++ {
+		consumer, err = declare(ctx, js, stream, config)
 	}
-	consumer, err := js.CreateOrUpdateConsumer(ctx, stream, config)
 	if err != nil {
 		return fmt.Errorf("stream %s: %w", stream, err)
 	}
@@ -107,6 +106,18 @@ func run(ctx context.Context, url, stream string, count int, config jetstream.Co
 		}
 	}
 	return nil
+}
+
+// declare creates the consumer, or updates the one that exists.
+func declare(ctx context.Context, js jetstream.JetStream, stream string, config jetstream.ConsumerConfig) (jetstream.Consumer, error) {
+	if existing, err := js.Consumer(ctx, stream, config.Durable); err == nil {
+		// NATS refuses another start than the stored one, which Grove 0.3.0 changed when it formed a cluster.
+		stored := existing.CachedInfo().Config
+		config.DeliverPolicy, config.OptStartSeq, config.OptStartTime = stored.DeliverPolicy, stored.OptStartSeq, stored.OptStartTime
+	} else if !errors.Is(err, jetstream.ErrConsumerNotFound) {
+		return nil, err
+	}
+	return js.CreateOrUpdateConsumer(ctx, stream, config)
 }
 
 // acknowledge repeats an acknowledgement until NATS confirms it, because a consumer hears none while it elects a leader.

@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -107,4 +108,13 @@ func (e *edit) removeStream(name string) *access.Error {
 	e.Table.putAccount(&a)
 	e.StreamsChanged = e.at.Zxid
 	return nil
+}
+
+// StreamsAfter returns the number of streams after a request that adds one, and 0 for any other request.
+func StreamsAfter(t *Table, c *access.Caller, r *access.Request) int {
+	want := wantedStream(c)
+	if a := t.accounts[cmp.Or(r.Name, want.Account)]; r.Do != access.SetStream || a == nil || a.streamLike(&want) >= 0 {
+		return 0
+	}
+	return len(t.streams) + 1
 }

@@ -64,7 +64,8 @@ type block struct {
 	offset int64
 	before amount // of the blocks before it, from an arbitrary start
 
-	page weak.Pointer[Page] // readers share it until a garbage collection finds it unused; Log.mu guards it
+	page    weak.Pointer[Page] // readers share it until a garbage collection finds it unused; Log.mu guards it
+	loading chan struct{}      // see Log.turnAt
 }
 
 // end returns the offset after the block.

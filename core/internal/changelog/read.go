@@ -61,6 +61,13 @@ func (l *Log) Read(ctx context.Context, p Place) (*Page, error) {
 	if page := l.shared(b); page != nil {
 		return page, nil
 	}
+	turn := l.turnAt(b)
+	select {
+	case turn <- struct{}{}:
+		defer func() { <-turn }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
 	if err := l.folder.BeginRead(ctx); err != nil {
 		return nil, err
 	}
@@ -80,6 +87,17 @@ func (l *Log) Read(ctx context.Context, p Place) (*Page, error) {
 	defer l.mu.Unlock()
 	b.page = weak.Make(page)
 	return page, nil
+}
+
+// turnAt returns the channel that lets one reader at a time load a block. The others then share its page, which a large
+// delete can make many megabytes long.
+func (l *Log) turnAt(b *block) chan struct{} {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if b.loading == nil {
+		b.loading = make(chan struct{}, 1)
+	}
+	return b.loading
 }
 
 // shared returns the page of a block if it is still in memory.

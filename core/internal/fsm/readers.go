@@ -59,6 +59,9 @@ func (s *State) Horizon() int64 {
 	return max(s.Feed.Horizon(), s.Accounts.FormerFloor(), s.closings.forgotten())
 }
 
+// manyKept is the number of changes at which KeepReadable makes room for all. Growing in steps allocates five times as much.
+const manyKept = 256
+
 // KeepReadable removes, from a transaction of the feed, the changes that some identities may not read. It changes a copy,
 // because the feed shares its changes with all readers. It reports false if it cannot tell for one of them. aclOf
 // works like ACLOf.
@@ -68,6 +71,9 @@ func (s *State) KeepReadable(t *sdk.Transaction, who []sdk.Identity, aclOf func(
 	}
 	var kept []sdk.Change
 	for i, c := range t.Changes {
+		if len(kept) == manyKept {
+			kept = slices.Grow(kept, len(t.Changes)-i)
+		}
 		most, least := s.Accounts.Rights(who, c.Path)
 		if most&sdk.PermRead == 0 || s.Accounts.WasInSpace(c.Path, t.Zxid) {
 			continue

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/errgroup"
@@ -42,6 +43,13 @@ type Finding struct {
 type Stream struct {
 	sdk.Stream // zero for the shared one
 	JetStream  jetstream.JetStream
+	Asker      Asker // zero for a client without an account
+}
+
+// Asker is the login that asks about the shared stream.
+type Asker struct {
+	Account string
+	Rights  sdk.Rights
 }
 
 // Inspector looks at the consumers of streams. Many goroutines may use it at once.
@@ -116,13 +124,16 @@ func (in *Inspector) inspect(ctx context.Context, s Stream, add func(consumer, p
 	if in.Host != nil {
 		rights, _ = sdk.Complete(in.Host).AwaitRights(ctx, s.Reader, 0) // a host without accounts has none
 	}
-	var replaced map[string]time.Time
+	var declared map[string]declaration
 	if s.ID == 0 && in.Names != nil {
-		replaced, err = in.Names.replaced(ctx, all)
+		declared, err = in.Names.read(ctx, all)
 	}
 	for _, c := range all {
 		problems := []string{in.checkFilters(c, rights, s.ID == 0), in.checkPlace(stream.CachedInfo(), c), checkDelivery(c, s.ID == 0)}
-		if at, ok := replaced[c.Name]; ok {
+		if problems[0] == "" && declared[c.Name].Account == digest(c.Name, s.Asker.Account) {
+			problems[0] = in.checkSpaces(c, rights, s.Asker.Rights)
+		}
+		if at := declared[c.Name].Replaced; time.Since(at) < replacedMemory {
 			problems = append(problems, "another account replaced it at "+at.Format(time.RFC3339)+
 				": give each account its own stream with 'grove stream set', or each consumer its own name")
 		}
@@ -156,7 +167,20 @@ func (in *Inspector) checkFilters(c *jetstream.ConsumerInfo, rights sdk.Rights, 
 		case shared:
 			return which + " asks for a space, which the shared stream lacks: run 'grove stream set USER', or use a token that is limited to the space"
 		default:
-			return which + " asks for nodes that the stream lacks: give the account a role there, and add the path with 'grove stream set' or to the token"
+			return which + " asks for nodes that the stream lacks: add the path with 'grove stream set' or to the token; a space needs a role too"
+		}
+	}
+	return ""
+}
+
+// checkSpaces names a space that lies within a filter of the asker's own consumer on the shared stream, and that the asker
+// may read. It returns "" if there is none.
+func (in *Inspector) checkSpaces(c *jetstream.ConsumerInfo, shared, asker sdk.Rights) string {
+	for _, space := range shared.Subtrees {
+		below := message.Subject(in.Prefix, "*", space.Path) + ".>"
+		covers := func(filter string) bool { return server.SubjectsCollide(filter, below) }
+		if space.Perms == 0 && slices.ContainsFunc(jsapi.Filters(c.Config), covers) && spaces.ReadsBelow(asker, space.Path) {
+			return fmt.Sprintf("it misses your space %.200s, which the shared stream lacks: run 'grove stream set USER'", space.Path)
 		}
 	}
 	return ""
@@ -172,7 +196,7 @@ func (in *Inspector) checkPlace(stream *jetstream.StreamInfo, c *jetstream.Consu
 	if _, hears := message.GapSubjectOf(in.Prefix, jsapi.Filters(c.Config)); !hears {
 		return problem + ", and its filters hide the gap: read the nodes again, and add " + in.Prefix + ".gap to them"
 	}
-	return problem + ", and got a gap: let its program run, or delete it"
+	return problem + ", and got a gap: delete it if no program reads it"
 }
 
 // checkDelivery describes a push consumer that the clients with an account cannot hear, or returns "".

@@ -171,8 +171,8 @@ func (n *Names) dropUnused(ctx context.Context, session *treeclient.Session, js 
 	return err
 }
 
-// replaced returns when each of some consumers was last replaced by another account, within replacedMemory.
-func (n *Names) replaced(ctx context.Context, consumers []*jetstream.ConsumerInfo) (map[string]time.Time, error) {
+// read returns the declarations of some consumers, by their names.
+func (n *Names) read(ctx context.Context, consumers []*jetstream.ConsumerInfo) (map[string]declaration, error) {
 	session, err := treeclient.Open(ctx, treeclient.WithoutIdentity(n.host))
 	if err != nil {
 		return nil, err
@@ -183,12 +183,12 @@ func (n *Names) replaced(ctx context.Context, consumers []*jetstream.ConsumerInf
 		reads = append(reads, sdk.Op{Kind: sdk.OpGetData, Path: n.path(c.Name)})
 	}
 	replies, err := session.CallAll(ctx, reads...)
-	times := map[string]time.Time{}
+	declared := map[string]declaration{}
 	for i, reply := range replies {
 		var d declaration
-		if json.Unmarshal(reply.Result.Data, &d) == nil && time.Since(d.Replaced) < replacedMemory {
-			times[consumers[i].Name] = d.Replaced
+		if json.Unmarshal(reply.Result.Data, &d) == nil {
+			declared[consumers[i].Name] = d
 		}
 	}
-	return times, err
+	return declared, err
 }

@@ -25,6 +25,9 @@ const homePrefix = "grove-home-"
 // It differs between members, so that they do not restart together.
 var maxAccounts = 8192 + rand.IntN(4096)
 
+// syncQueue is how many answers wait for a publisher in a home. The default takes half a megabyte.
+const syncQueue = 4096
+
 // Home is a NATS account with JetStream, which holds one stream of a Grove account and its consumers. It has the same name
 // on all members. No client logs in to it: the rooms of its logins import from it.
 type Home struct {
@@ -83,7 +86,8 @@ func (h *Homes) Open(id int64) (*Home, error) {
 		return home, nil
 	}
 	conn, err := h.server.ConnectAsPublisher(nats.Name(account.Name), nats.Timeout(loginTimeout), nats.MaxReconnects(-1),
-		nats.ReconnectBufSize(-1), nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
+		nats.SyncQueueLen(syncQueue), nats.ReconnectBufSize(-1),
+		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 			h.server.log.log.Debug("error of a connection to NATS", "stream", id, "error", err)
 		}))
 	if err != nil {

@@ -85,8 +85,9 @@ func (f *feeder) attempt(ctx context.Context) (stored int, err error) {
 		return 0, err
 	}
 	defer stopWaiting()
-	if _, err := jsapi.StreamInfo(ctx, target.Stream); err != nil { // for an update before that subscription
-		return 0, err
+	info, err := jsapi.StreamInfo(ctx, target.Stream) // for an update before that subscription
+	if err != nil || resized(info.Config) {
+		return 0, cmp.Or(err, errors.New("the stream has another size now"))
 	}
 	within, stopWatching := f.untilOtherScope(ctx, sc, record.Zxid)
 	defer stopWatching()

@@ -47,18 +47,29 @@ func (f *follower) next(ctx context.Context, feed sdk.Feed, dst []sdk.Transactio
 	return n, err
 }
 
-// tellLaggards publishes a gap for the consumers that have fallen behind the stream, if it is time to look for them. No
-// snapshot follows, because it would push more messages out.
-func (f *follower) tellLaggards(ctx context.Context, coming []sdk.Change) error {
-	if !f.laggards.isDue(coming) || !f.position.EndsTransaction() {
+// watchLaggards looks at the consumers if that is due; see laggards.isDue.
+func (f *follower) watchLaggards(ctx context.Context, coming int) error {
+	if !f.laggards.isDue(coming) {
 		return nil
 	}
 	if err := f.awaitStored(ctx); err != nil {
 		return err
 	}
-	behind, err := f.laggards.look(ctx)
-	if len(behind) == 0 {
+	return f.laggards.look(ctx)
+}
+
+// tellLaggards publishes a gap for the consumers that have fallen behind the stream, between two transactions. No snapshot
+// follows, because it would push more messages out.
+func (f *follower) tellLaggards(ctx context.Context) error {
+	if f.laggards == nil || !f.laggards.found || !f.position.EndsTransaction() {
+		return nil
+	}
+	if err := f.awaitStored(ctx); err != nil { // only the start of a batch can be quiet
 		return err
+	}
+	behind := f.laggards.take()
+	if len(behind) == 0 { // they were deleted
+		return nil
 	}
 	bySubject := map[string][]string{}
 	for _, name := range behind {

@@ -76,7 +76,10 @@ func (f *follower) run(ctx context.Context) error {
 func (f *follower) publishFeed(ctx context.Context, feed sdk.Feed) error {
 	txns := make([]sdk.Transaction, transactionBatch)
 	for {
-		if err := f.tellLaggards(ctx, nil); err != nil {
+		if err := f.watchLaggards(ctx, 0); err != nil {
+			return err
+		}
+		if err := f.tellLaggards(ctx); err != nil {
 			return err
 		}
 		f.counters.waiting.Store(true)
@@ -109,7 +112,10 @@ func (f *follower) resume(ctx context.Context, txn *sdk.Transaction, shortened b
 			return err
 		}
 	}
-	if err := f.tellLaggards(ctx, txn.Changes); err != nil {
+	if err := f.watchLaggards(ctx, 1); err != nil { // so the gap for what the last message has dropped comes first
+		return err
+	}
+	if err := f.tellLaggards(ctx); err != nil {
 		return err
 	}
 	return f.publishTransaction(ctx, txn)
@@ -167,6 +173,9 @@ func (f *follower) publishChange(ctx context.Context, txn *sdk.Transaction, inde
 			"zxid", txn.Zxid, "path", txn.Changes[index].Path, "bytes", size, "limit", f.Format.MaxPayload)
 		msg = f.Format.SkippedChange(txn, index, size)
 	}
+	if err := f.watchLaggards(ctx, msg.Bytes()); err != nil {
+		return err
+	}
 	return f.send(msg, txn.Time)
 }
 
@@ -185,6 +194,7 @@ func (f *follower) send(msg *message.Message, millis int64) error {
 	}
 	if f.laggards != nil {
 		f.laggards.sent += int64(msg.Bytes())
+		f.laggards.last++
 	}
 	f.lastSent, msg.Time = time.Now(), millis
 	return f.sink.publish(msg)

@@ -173,23 +173,9 @@ func (f *follower) openSnapshot(ctx context.Context) (sdk.Snapshot, error) {
 	return snapshot, nil
 }
 
-// beginSnapshot notes what the stream holds and where its consumers are, because a snapshot can push out its own gap.
-func (f *follower) beginSnapshot(ctx context.Context) error {
-	if f.laggards == nil || f.laggards.limit <= 0 {
-		return nil
-	}
-	if err := f.awaitStored(ctx); err != nil {
-		return err
-	}
-	if _, err := f.laggards.look(ctx); err != nil { // those that are behind have just got a gap
-		return err
-	}
-	return f.completeAudience(ctx)
-}
-
 // publishSnapshot publishes the nodes of a snapshot from the core, and the end marker.
 func (f *follower) publishSnapshot(ctx context.Context, snapshot sdk.Snapshot) error {
-	if err := f.beginSnapshot(ctx); err != nil {
+	if err := f.completeAudience(ctx); err != nil {
 		return err
 	}
 	nodes := make([]sdk.Change, nodeBatch)
@@ -226,6 +212,9 @@ func (f *follower) publishNode(ctx context.Context, path string, newMessage func
 			"path", path, "bytes", size, "limit", f.Format.MaxPayload)
 		msg = f.Format.SkippedNode(f.position.Zxid, size)
 	}
+	if err := f.watchLaggards(ctx, msg.Bytes()); err != nil {
+		return err
+	}
 	return f.send(msg, 0)
 }
 
@@ -254,5 +243,8 @@ func (f *follower) endSnapshot(ctx context.Context, unreadable int) error {
 	}
 	f.counters.snapshots.Add(1)
 	f.position = message.After(f.position.Zxid)
-	return f.send(f.Format.SnapshotEnd(f.position.Zxid, unreadable), 0)
+	if err := f.send(f.Format.SnapshotEnd(f.position.Zxid, unreadable), 0); err != nil {
+		return err
+	}
+	return f.tellLaggards(ctx) // a large snapshot pushes out its own gap
 }

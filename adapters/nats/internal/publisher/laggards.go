@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"time"
 
@@ -12,7 +11,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
-	"github.com/grove-coordination/grove/sdk"
 )
 
 // A full stream drops its oldest messages, and NATS moves a consumer past them without a word. Afterwards nothing shows
@@ -25,8 +23,6 @@ const (
 	silencePause   = 10 * time.Second
 	parallelLooks  = 32
 	maxFilterReads = 16 // a consumer with more filters counts as one without
-
-	usualHeaderBytes = 256
 )
 
 // reading is what the publisher knows of a consumer.
@@ -34,6 +30,7 @@ type reading struct {
 	filters []string
 	needs   uint64    // it needs no message before this one; 0 until it has answered
 	told    uint64    // its last gap, which stands for all earlier messages
+	behind  bool      // it is owed a gap
 	stuck   bool      // it has needed the same message at two looks
 	asked   int64     // laggards.sent at its last answer
 	silent  time.Time // when it has last failed to answer
@@ -48,6 +45,8 @@ type laggards struct {
 	looked    int64 // sent at the last look
 	lookedAt  time.Time
 	silent    time.Time // when NATS has last failed to name the consumers
+	last      uint64    // the sequence number of the last message that was sent
+	found     bool      // a consumer is behind
 	consumers map[string]*reading
 }
 
@@ -61,45 +60,53 @@ func (l *laggards) isStale() bool {
 	return l != nil && l.limit > 0 && l.size+l.sent-l.looked > l.limit/2 && (l.sent > l.looked || l.lookedAt.IsZero())
 }
 
-// isDue reports whether it is time for a look before some changes are published. It accepts nil.
-func (l *laggards) isDue(coming []sdk.Change) bool {
-	if l == nil || l.limit <= 0 {
-		return false
+// isDue reports whether it is time for a look before so many bytes are published. With 0, the clock decides. It accepts nil.
+func (l *laggards) isDue(coming int) bool {
+	if coming == 0 || l == nil || l.limit <= 0 {
+		return l.isStale() && time.Since(l.lookedAt) >= lookInterval
 	}
-	unseen := l.sent - l.looked
-	for i := range coming {
-		unseen += int64(len(coming[i].Data) + 2*len(coming[i].Path) + usualHeaderBytes)
-	}
-	return l.size+unseen > l.limit/2 && unseen >= l.limit/looksPerStream || l.isStale() && time.Since(l.lookedAt) >= lookInterval
+	unseen := l.sent - l.looked + int64(coming)
+	return l.size+unseen > l.limit/2 && (unseen >= l.limit/looksPerStream || l.lookedAt.IsZero())
 }
 
-// look returns the consumers that may have lost a message since the last look, or that stand still just before the stream
-// drops one. The stream must have all messages that were sent. The caller publishes a gap next.
-func (l *laggards) look(ctx context.Context) (behind []string, err error) {
+// look marks the consumers that may have lost a message since the last look, or that stand still just before the stream
+// drops one. The stream must have all messages that were sent.
+func (l *laggards) look(ctx context.Context) error {
 	info, err := jsapi.StreamInfo(ctx, l.target.Stream)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer func() { l.lookedAt = time.Now() }()
 	state := info.State
 	l.size, l.limit, l.looked = int64(state.Bytes), info.Config.MaxBytes, l.sent
 	l.readNames(ctx, state.Consumers)
-	lost := map[string]bool{}
-	for name, c := range l.consumers {
-		lost[name] = c.needs != 0 && c.needs < state.FirstSeq
+	for _, c := range l.consumers {
+		c.behind = c.behind || c.needs != 0 && c.needs < state.FirstSeq
 	}
 	l.askConsumers(ctx, state)
 	edge := state.FirstSeq
 	if l.size >= l.limit-2*l.limit/looksPerStream {
 		edge += 2 * state.Msgs / looksPerStream
 	}
-	for _, name := range slices.Sorted(maps.Keys(l.consumers)) {
-		if c := l.consumers[name]; lost[name] || c.stuck && c.needs < edge {
+	l.last = state.LastSeq
+	for _, c := range l.consumers {
+		c.behind = c.behind || c.stuck && c.needs < edge
+		l.found = l.found || c.behind
+	}
+	return nil
+}
+
+// take returns the sorted names of the marked consumers, and clears the marks. The caller publishes a gap next.
+func (l *laggards) take() (behind []string) {
+	for name, c := range l.consumers {
+		if c.behind {
 			behind = append(behind, name)
-			c.needs, c.told = state.LastSeq+1, state.LastSeq+1
+			c.behind, c.needs, c.told = false, l.last+1, l.last+1
 		}
 	}
-	return behind, nil
+	l.found = false
+	slices.Sort(behind)
+	return behind
 }
 
 // readNames adds the new consumers, and forgets the deleted ones.

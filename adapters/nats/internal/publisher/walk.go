@@ -34,7 +34,7 @@ func (f *follower) openReader(ctx context.Context) (*treeclient.Session, error) 
 // publishWalk publishes a snapshot that it reads node by node. All reads are later than the end of the gap, so a subscriber
 // that applies the snapshot and then the changes after the gap arrives at the state of the tree.
 func (f *follower) publishWalk(ctx context.Context, session *treeclient.Session) error {
-	if err := f.beginSnapshot(ctx); err != nil {
+	if err := f.completeAudience(ctx); err != nil {
 		return err
 	}
 	w := &walk{session: session, todo: []string{f.Filter.Root()}, visit: func(path string, node *sdk.Result) error {

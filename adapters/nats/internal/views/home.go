@@ -142,8 +142,15 @@ func (l *homeLink) forward(request embedded.WaitingRequest) {
 // visibleStreams returns the shared stream, and those of accounts whose consumers the login may see.
 func (w *view) visibleStreams(ctx context.Context, server *embedded.Server) ([]consumers.Stream, error) {
 	streams := w.SharedStream()
+	rights, err := sdk.Complete(w.Config.Host).AwaitRights(ctx, w.host.who, 0)
+	if err != nil || len(streams) == 0 {
+		return nil, err
+	}
 	own, err := w.streamOf(ctx, false)
-	if err != nil || len(own.Visible) == 0 || len(streams) == 0 {
+	if own.ID == 0 && !own.OnDemand {
+		streams[0].Asker = consumers.Asker{Account: w.account, Rights: rights}
+	}
+	if err != nil || len(own.Visible) == 0 {
 		return streams, err
 	}
 	all, err := sdk.Complete(w.Config.Host).AwaitStreams(ctx, 0)

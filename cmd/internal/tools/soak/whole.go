@@ -78,6 +78,10 @@ func (w *whole) flags(n *node) []string {
 // of the capacity.
 const bytesPerBulkNode = 2 << 10
 
+// busyStreamsLimit is the memory limit from which the large subtrees go into their team's two streams. NATS needs about
+// 20 MB for each busy stream, and at the default limit it has room only for the shared one.
+const busyStreamsLimit = 512 << 20
+
 // setUp makes the nodes below the closed root that the clients need, and the teams.
 func (w *whole) setUp(ctx context.Context, c *cluster) error {
 	paths := []string{"/soak", sharedLockPath, sharedGuardedPath}
@@ -97,7 +101,7 @@ func (w *whole) setUp(ctx context.Context, c *cluster) error {
 		return err
 	}
 	w.teams, err = teams.SetUp(teams.Config{Servers: w.servers[:len(c.nodes)], TLS: w.tls.Load, Dir: c.cfg.Dir, Grove: w.administer,
-		BulkNodes: int(c.cfg.MemoryLimit / bytesPerBulkNode), Report: &w.report})
+		BulkNodes: int(c.cfg.MemoryLimit / bytesPerBulkNode), BulkInStreams: c.cfg.MemoryLimit >= busyStreamsLimit, Report: &w.report})
 	return err
 }
 

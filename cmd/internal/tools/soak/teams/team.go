@@ -86,7 +86,7 @@ func (t *team) addAccount() error {
 func (t *team) addToken(kind secretKind) error {
 	create := t.asOwner("token", "create")
 	if kind == forTokenStream {
-		create = append(create, "--allow", t.root()+":r")
+		create = append(create, "--allow", t.streamRoot()+":r")
 	}
 	token, err := t.all.Grove(create...)
 	if err == nil {
@@ -95,12 +95,20 @@ func (t *team) addToken(kind secretKind) error {
 	return err
 }
 
-// addStreams sets the account's stream, and makes the tokens of both consumers. Every second team names paths, and the
-// others leave that to the command.
+// streamRoot returns the subtree that the team's streams have.
+func (t *team) streamRoot() string {
+	if t.all.BulkInStreams {
+		return t.root()
+	}
+	return t.root() + "/values"
+}
+
+// addStreams sets the account's stream, and makes the tokens of both consumers. With Config.BulkInStreams, every second
+// team leaves the paths to the command.
 func (t *team) addStreams() error {
 	set := t.asOwner("stream", "set", t.name)
-	if t.index%2 == 0 {
-		set = append(set, t.root(), PrivateNode)
+	if t.index%2 == 0 || !t.all.BulkInStreams {
+		set = append(set, t.streamRoot(), PrivateNode)
 	}
 	if err := t.all.run(set); err != nil {
 		return err

@@ -23,11 +23,12 @@ const timeout = 2 * time.Minute
 
 // Config says how the teams reach their cluster.
 type Config struct {
-	Servers   []Server
-	TLS       func() *tls.Config // returns the present authorities, and a certificate that etcd's port accepts
-	Dir       string             // for the files of rules
-	BulkNodes int                // of the largest delete
-	Report    *Report
+	Servers       []Server
+	TLS           func() *tls.Config // returns the present authorities, and a certificate that etcd's port accepts
+	Dir           string             // for the files of rules
+	BulkNodes     int                // of the largest delete
+	BulkInStreams bool               // the streams of a team have its whole space, and not only its values
+	Report        *Report
 
 	// Grove runs a command as the administrator until it has succeeded, and returns its output.
 	Grove func(args ...string) (string, error)
