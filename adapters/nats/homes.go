@@ -1,6 +1,7 @@
 package nats
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -24,6 +25,8 @@ import (
 // catchUpTimeout is how long a member that returns to its NATS cluster waits for the streams that were added meanwhile.
 // Without them, its server needs a repair and one more restart.
 const catchUpTimeout = 3 * time.Second
+
+const defaultAccountMaxBytes = 64 << 20
 
 // listHomes returns the IDs of the accounts' streams. It first waits a moment for the member to serve.
 func (f *Frontend) listHomes(ctx context.Context) (ids []int64) {
@@ -74,7 +77,7 @@ func (f *Frontend) startHomes(ctx context.Context, b *broker) (watched context.C
 			Filter: f.filter.With(sdk.ACLChanged), Snapshots: true, Format: s.format(message.ShowAll), ProgressInterval: f.progressInterval / 5,
 		},
 	}
-	c.Disk.MaxBytes = min(s.MaxBytes, s.AccountMaxBytes)
+	c.Disk.MaxBytes = min(s.MaxBytes, cmp.Or(s.AccountMaxBytes, defaultAccountMaxBytes))
 	watched, cancel := context.WithCancelCause(ctx)
 	stopKeeper := f.homes.Start(watched, c)
 	var running sync.WaitGroup

@@ -29,8 +29,8 @@ type Settings struct {
 	MinFree  int64  `json:"min_free"`  // embedded: bytes of the disk that the stream leaves free
 	Replicas int    `json:"replicas"`  // of a stream that is created
 
-	AccountMaxBytes int64  `json:"account_max_bytes,omitempty"` // embedded: of each stream that an account has for itself, up to max_bytes
-	Token           string `json:"token,omitempty"`             // with url: file with a token of Grove; the adapter publishes what that may read
+	AccountMaxBytes int64  `json:"account_max_bytes"` // embedded: of each stream that an account has for itself; 0: 64 MiB
+	Token           string `json:"token"`             // with url: file with a token of Grove; the adapter publishes what that may read
 
 	Founders []string `json:"founders"` // with relay: the ids of a new cluster's members, so that clients can connect before it serves
 
@@ -71,7 +71,7 @@ const (
 
 func defaults() Settings {
 	return Settings{
-		Listen: "127.0.0.1:4222", Subject: "grove", Stream: "GROVE", MaxBytes: 1 << 30, AccountMaxBytes: 64 << 20, Replicas: 1,
+		Listen: "127.0.0.1:4222", Subject: "grove", Stream: "GROVE", MaxBytes: 1 << 30, Replicas: 1,
 		JetStream: true, Body: message.BodyRaw, Data: dataPublic, Snapshot: true, Elect: true, Service: "grove-service", KVPath: "/",
 	}
 }
@@ -101,8 +101,8 @@ func (s Settings) check() error {
 		return fmt.Errorf("cluster: %q contains white space", s.Cluster)
 	case s.MaxBytes <= 0:
 		return fmt.Errorf("max_bytes: %d is not positive", s.MaxBytes)
-	case s.AccountMaxBytes <= 0:
-		return fmt.Errorf("account_max_bytes: %d is not positive", s.AccountMaxBytes)
+	case s.AccountMaxBytes < 0:
+		return fmt.Errorf("account_max_bytes: %d is negative", s.AccountMaxBytes)
 	case s.Token != "" && (s.KV != "" || s.Requests):
 		return errors.New("token: cannot be set together with kv or requests")
 	case s.MinFree < 0:

@@ -11,7 +11,7 @@ import (
 )
 
 // asToken returns a host that shows what the token in Settings.Token may read. It reads the file again for each feed, so
-// the publisher goes on with the next token when one ends.
+// the publisher continues with the next token when one ends.
 func (s Settings) asToken(host sdk.Host) sdk.Host {
 	return spaces.As(host, func(ctx context.Context) ([]sdk.Identity, error) {
 		text, err := textfile.Read(s.Token)

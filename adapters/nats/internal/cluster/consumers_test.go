@@ -130,6 +130,6 @@ func TestConsumerGetsItsPlaceAtTheSecondAttempt(t *testing.T) {
 		t.Fatalf("gap %v, %v", lacks, err)
 	}
 	if consumer, err := target.Consumer(t.Context(), "late"); err != nil || consumer.CachedInfo().NumPending != 1 {
-		t.Errorf("the consumer does not go on at the last message: %v", err)
+		t.Errorf("the consumer does not continue at the last message: %v", err)
 	}
 }

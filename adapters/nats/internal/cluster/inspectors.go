@@ -26,7 +26,7 @@ type inspectors struct {
 	delayed int // rounds in a row that have found a broken copy
 }
 
-// check does one round. What has broken one copy has often broken others, so it waits until their inspectors have caught up,
+// check does one round. A power cut can break many copies, so it waits until their inspectors have caught up,
 // and one restart repairs them all.
 func (all *inspectors) check(ctx context.Context, required int) (broken []*brokenCopy, err error) {
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)

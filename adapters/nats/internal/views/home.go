@@ -20,7 +20,7 @@ import (
 // readyTimeout is how long the requests of a room wait for its stream. Later ones are refused until it is ready.
 const readyTimeout = time.Minute
 
-var errStreamChanged = errors.New("the account has got or lost a stream of its own")
+var errStreamChanged = errors.New("the account has got or lost its stream")
 
 // streamOf returns the streams of the view's login. It has none without JetStream, or if the host keeps none.
 func (w *view) streamOf(ctx context.Context, add bool) (sdk.LoginStream, error) {
