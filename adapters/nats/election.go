@@ -26,13 +26,13 @@ func (s Settings) treeDir() string {
 	return sdk.FrontendsRoot + "/nats/" + hex.EncodeToString(sum[:8])
 }
 
-// lockPath returns the node that the publisher holds.
+// lockPath returns the node that the publisher for an external server holds.
 func (s Settings) lockPath() string { return s.treeDir() + "/owner" }
 
 // joinLeaders returns this member's part in publishing to an embedded stream. The caller must close it.
 func (f *Frontend) joinLeaders(host sdk.Host, b *broker) (*leader.Member, error) {
 	c := leader.Config{
-		Conn: b.conn, JetStream: b.js, Stream: f.settings.Stream, Ledger: f.ledger, Host: host, LockHost: f.own, LockPath: f.settings.lockPath(),
+		Conn: b.conn, JetStream: b.js, Stream: f.settings.Stream, Ledger: f.ledger, Host: host,
 		StandBy: func(publisher string) { f.standBy(b.address(), publisher) }, Log: f.log,
 	}
 	if b.cluster != nil {

@@ -306,35 +306,3 @@ func (f *trio) gaps() (n int64) {
 	}
 	return n
 }
-
-// The test takes the lock as a member of 0.3.0 does. The leader keeps it out, but yields if it gets the lock.
-func TestLeaderRespectsTheLockOfAnEarlierRelease(t *testing.T) {
-	t.Parallel()
-	f := openTrio(t)
-	leader := f.publisher()
-	own := treeclient.NewOwnHost(t.Context(), fleetHost{f.tree, f.fleet, "old"}, quiet)
-	defer own.Close()
-	path := f.adapters[leader].settings.lockPath()
-	session, err := treeclient.Open(t.Context(), own)
-	f.must(err)
-	defer session.Close(t.Context())
-	until(t, "the leader has the lock", func() bool {
-		_, err := session.Do(t.Context(), sdk.Op{Kind: sdk.OpGetData, Path: path})
-		return err == nil
-	})
-	until(t, "the lock changes hands", func() bool {
-		_, err := session.Do(t.Context(), sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{
-			{Kind: sdk.OpDelete, Path: path, Version: sdk.AnyVersion},
-			{Kind: sdk.OpCreate, Path: path, Data: []byte("old"), Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()},
-		}})
-		return err == nil
-	})
-	until(t, "the leader stands by", func() bool {
-		return slices.ContainsFunc(f.members, func(id string) bool {
-			where, _ := f.adapters[id].Ready()
-			return strings.HasSuffix(where, "(old publishes)")
-		})
-	})
-	session.Close(t.Context())
-	f.write()
-}

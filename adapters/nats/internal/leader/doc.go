@@ -19,18 +19,13 @@
 //   - A change is new if a majority has not noted it, because two majorities share a member.
 //
 // A subscriber misses the batch that was noted and did not reach it. It can hear a batch late, and so out of order, only
-// if the publisher's process is suspended between the note and the batch, until another has taken over. Members of 0.3.0
-// note nothing, so a term relies on those that answer if they are too few.
+// if the publisher's process is suspended between the note and the batch, until another has taken over. A member notes
+// nothing while it moves its own streams into the NATS cluster, so a term relies on those that answer if they are too few.
 //
 // # Handing over
 //
 // The leader asks the other members how far their change logs reach. It passes the stream to one of them if its own log
 // stays behind, or lacks changes that the other has.
-//
-// # Members of earlier releases
-//
-// They publish while they hold a lock in the tree. The leader stands by while one of them has it. Otherwise it takes the
-// lock to keep them out, but does not wait for it, so the session of a killed leader delays nothing.
 //
 // # Goroutines
 //

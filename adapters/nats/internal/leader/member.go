@@ -35,8 +35,6 @@ type Config struct {
 	Stream    string
 	Ledger    *Ledger
 	Host      sdk.Host
-	LockHost  sdk.Host // for the node at LockPath
-	LockPath  string
 	StandBy   func(publisher string) // is told that another member publishes
 	Log       *slog.Logger
 }

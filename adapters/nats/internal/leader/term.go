@@ -62,9 +62,6 @@ func (t *Term) begin(ctx context.Context) (err error) {
 	m := t.member
 	if m.Server != nil {
 		t.running.Go(func() { t.end(m.awaitDefeat(t.life)) })
-		if err := t.keepLock(ctx); err != nil {
-			return err
-		}
 	}
 	if t.caller, err = newCaller(m.Conn); err != nil {
 		return err
@@ -83,7 +80,7 @@ func (t *Term) begin(ctx context.Context) (err error) {
 }
 
 // claim collects the notes of a majority. It makes do with fewer if the others replicate the stream and still do not
-// answer, because they are of an earlier release.
+// answer, because they have not called [Join] yet.
 func (t *Term) claim(ctx context.Context) error {
 	for began := time.Now(); ; {
 		waited := time.Since(began)

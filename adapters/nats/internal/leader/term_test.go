@@ -59,8 +59,6 @@ func (seat) Status(context.Context) (sdk.Status, error) {
 	return sdk.Status{Serving: true, Last: 100}, nil
 }
 
-func (seat) Open(context.Context, sdk.Login) (sdk.Session, error) { return nil, sdk.CodeNoAuth }
-
 func must[T any](value T, err error) T {
 	if err != nil {
 		panic(err)
@@ -84,7 +82,7 @@ func (c *crew) start(id string, zxid int64) {
 	conn, s := must(c.server.ConnectAsPublisher()), seat{crew: c, id: id}
 	c.t.Cleanup(conn.Close)
 	c.members[id] = must(Join(Config{
-		Self: id, Server: s, Conn: conn, JetStream: s, Stream: "GROVE", Ledger: &Ledger{started: time.UnixMilli(zxid)}, Host: s, LockHost: s,
+		Self: id, Server: s, Conn: conn, JetStream: s, Stream: "GROVE", Ledger: &Ledger{started: time.UnixMilli(zxid)}, Host: s,
 		StandBy: func(string) {}, Log: slog.New(slog.DiscardHandler),
 	}))
 	must(conn.RTT())
@@ -231,7 +229,7 @@ func TestSnapshotIsHeardAtThePlaceOfItsGap(t *testing.T) {
 	}
 }
 
-// Members of an earlier release replicate the stream, and do not answer.
+// Members that still move their own streams replicate the stream, and do not answer.
 func TestLeaderRelaxesUntilAMajorityAnswers(t *testing.T) {
 	t.Parallel()
 	c := newCrew(t, "a")

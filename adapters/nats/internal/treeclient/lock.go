@@ -16,18 +16,13 @@ var errLockLost = errors.New("this server is no longer the publisher")
 //
 // The context that Lock returns ends when the lock is lost. Unlock deletes the node.
 func Lock(ctx context.Context, host sdk.Host, path string, waiting func(owner string)) (held context.Context, unlock func(), err error) {
-	return LockAs(ctx, host, path, "", waiting)
-}
-
-// LockAs is like [Lock], and writes a suffix after the id.
-func LockAs(ctx context.Context, host sdk.Host, path, suffix string, waiting func(owner string)) (held context.Context, unlock func(), err error) {
 	s, err := Open(ctx, host)
 	if err != nil {
 		return nil, nil, err
 	}
 	status, err := host.Status(ctx)
 	if err == nil {
-		err = s.acquire(ctx, path, status.NodeID+suffix, waiting)
+		err = s.acquire(ctx, path, status.NodeID, waiting)
 	}
 	if err != nil {
 		s.Close(ctx)
