@@ -5,6 +5,7 @@ import (
 	"net"
 	"os/exec"
 	"sync"
+	"sync/atomic"
 	"testing"
 )
 
@@ -62,15 +63,18 @@ func awaitClosed(t *testing.T, address string) {
 	})
 }
 
+// It is not parallel, because it keeps a processor busy. It ends after 50 processes or 400 addresses.
 func TestReservedAddressIsFreeWhileProcessesStart(t *testing.T) {
 	var starting sync.WaitGroup
+	var done atomic.Bool
 	t.Cleanup(starting.Wait)
 	starting.Go(func() {
-		for t.Context().Err() == nil {
+		defer done.Store(true)
+		for i := 0; i < 50 && t.Context().Err() == nil; i++ {
 			_ = exec.Command("true").Run()
 		}
 	})
-	for range 400 {
+	for i := 0; i < 400 && !done.Load(); i++ {
 		listener, err := net.Listen("tcp", ReserveAddress(t))
 		if err != nil {
 			t.Fatal(err)

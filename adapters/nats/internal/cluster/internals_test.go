@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"log/slog"
 	"net"
 	"net/url"
@@ -142,6 +144,12 @@ func TestRemoveCopyFindsTheFoldersOfTheServer(t *testing.T) {
 
 	d := dirs(c.server.Dir())
 	for _, b := range copies {
+		var group struct{ Metadata map[string]string }
+		stored, err := os.ReadFile(filepath.Join(d.clustered(), "jetstream/$SYS/_js_", b.group, server.JetStreamMetaFile))
+		noError(t, errors.Join(err, json.Unmarshal(stored, &group)))
+		if m := group.Metadata; m["account"] != server.DEFAULT_GLOBAL_ACCOUNT || m["stream"] != b.stream || m["consumer"] != b.consumer {
+			t.Errorf("the group of %q has the labels %v, but package store reads account, stream and consumer", b.consumer, m)
+		}
 		noError(t, d.removeCopy(b.group, server.DEFAULT_GLOBAL_ACCOUNT, b.stream, b.consumer))
 	}
 	var left []string

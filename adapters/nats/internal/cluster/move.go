@@ -25,7 +25,7 @@ import (
 
 // The keys in the metadata of a restored stream.
 const (
-	metadataOrigin = "grove.from"   // the member that has restored it; releases up to 0.3.0 wait for that one
+	metadataOrigin = "grove.from"   // the member that has restored it; releases up to 0.3.0 store and read it
 	metadataMerged = "grove.merged" // the standalone streams whose consumers it has
 )
 

@@ -76,7 +76,7 @@ func (r registry) ensureFounders(ctx context.Context, members []string) error {
 	return ignoreNoAuth(err)
 }
 
-// foundersData returns the data of the node founders.
+// foundersData returns the data of the node founders, which a cluster reads that goes back to 0.3.0.
 func foundersData(members []string) []byte {
 	return []byte("1 " + strings.Join(slices.Sorted(slices.Values(members)), " "))
 }

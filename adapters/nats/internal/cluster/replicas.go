@@ -94,7 +94,12 @@ func (c *Cluster) adjustReplicas(ctx context.Context, js jetstream.JetStream) er
 	for _, stream := range streams {
 		if config := stream.CachedInfo().Config; config.Replicas != want && restore.Complete(stream.CachedInfo()) {
 			if want < config.Replicas {
-				c.warnOfFixedReplicas(ctx, stream, want)
+				c.WarnOfFixedReplicas(ctx, stream, want)
+				info, err := stream.Info(ctx) // another member may have changed the metadata meanwhile
+				if err != nil {
+					return fmt.Errorf("stream %s: %w", config.Name, err)
+				}
+				config = info.Config
 			}
 			config.Replicas = want
 			if _, err := js.UpdateStream(ctx, config); err != nil {
@@ -106,13 +111,15 @@ func (c *Cluster) adjustReplicas(ctx context.Context, js jetstream.JetStream) er
 	return err
 }
 
-// warnOfFixedReplicas names the consumers that ask for more replicas than a stream is about to have.
-func (c *Cluster) warnOfFixedReplicas(ctx context.Context, stream jetstream.Stream, replicas int) {
+// WarnOfFixedReplicas names the consumers that ask for more replicas than a stream is about to have. The log also gets
+// the attributes in where.
+func (c *Cluster) WarnOfFixedReplicas(ctx context.Context, stream jetstream.Stream, replicas int, where ...any) {
 	ctx, cancel := context.WithTimeout(ctx, checkInterval)
 	defer cancel()
 	for consumer := range stream.ListConsumers(ctx).Info() {
 		if consumer.Config.Replicas > replicas {
-			c.log.Warn("a consumer asks for more replicas than there are members: it keeps its place, but its program must leave num_replicas out",
+			c.log.With(where...).Warn(
+				"a consumer asks for more replicas than there are members: it keeps its place, but its program must leave num_replicas out",
 				"stream", consumer.Stream, "consumer", consumer.Name, "replicas", consumer.Config.Replicas, "members", replicas)
 		}
 	}

@@ -78,16 +78,18 @@ func (f *feeder) attempt(ctx context.Context) (stored int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	limit := target.Stream.CachedInfo().Config.MaxBytes
-	resized := func(c jetstream.StreamConfig) bool { return c.MaxBytes != limit }
-	ctx, stopWaiting, err := publisher.UntilUpdate(ctx, f.home.JetStream, f.Stream.Name, resized)
+	fitted := target.Stream.CachedInfo().Config
+	differs := func(c jetstream.StreamConfig) bool { // an update of the steward can overwrite the fitting, and its owed gap
+		return c.MaxBytes != fitted.MaxBytes || c.Metadata[metadataFitted] != fitted.Metadata[metadataFitted]
+	}
+	ctx, stopWaiting, err := publisher.UntilUpdate(ctx, f.home.JetStream, f.Stream.Name, differs)
 	if err != nil {
 		return 0, err
 	}
 	defer stopWaiting()
 	info, err := jsapi.StreamInfo(ctx, target.Stream) // for an update before that subscription
-	if err != nil || resized(info.Config) {
-		return 0, cmp.Or(err, errors.New("the stream has another size now"))
+	if err != nil || differs(info.Config) {
+		return 0, cmp.Or(err, errors.New("the stream has other settings now"))
 	}
 	within, stopWatching := f.untilOtherScope(ctx, sc, record.Zxid)
 	defer stopWatching()

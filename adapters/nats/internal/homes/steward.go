@@ -166,6 +166,10 @@ func (s *steward) provide(ctx context.Context, home *embedded.Home, g goal, stat
 		if err := s.Cluster.Introduce(ctx, home); err != nil {
 			return err
 		}
+	} else if config.Replicas > g.replicas && s.Cluster != nil {
+		s.Cluster.WarnOfFixedReplicas(ctx, stream, g.replicas, "home", home.ID)
+	}
+	if config.Replicas != g.replicas {
 		info, err = stream.Info(ctx) // the feeder may have changed the metadata meanwhile
 		if err != nil {
 			return err

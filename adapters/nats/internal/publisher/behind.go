@@ -67,8 +67,9 @@ func (f *follower) tellLaggards(ctx context.Context) error {
 	if err := f.awaitStored(ctx); err != nil { // only the start of a batch can be quiet
 		return err
 	}
-	behind := f.laggards.take()
+	behind, first := f.laggards.marked(), f.laggards.last+1
 	if len(behind) == 0 { // they were deleted
+		f.laggards.unmark(first)
 		return nil
 	}
 	bySubject := map[string][]string{}
@@ -84,16 +85,20 @@ func (f *follower) tellLaggards(ctx context.Context) error {
 			}
 		}
 	}
+	if err := f.awaitStored(ctx); err != nil { // the next attempt still has the marks
+		return err
+	}
+	f.laggards.unmark(first)
 	f.Log.Warn("NATS consumers have fallen behind the stream, which drops changes that they have not read", "consumers", behind)
 	if t := f.laggards.target; !t.Shared {
 		noteBehind(ctx, t, behind)
 	}
-	return f.sink.checkpoint(ctx, f.position)
+	return nil
 }
 
 // noteBehind records the consumers for the status, unless the stream has noted them within the last hour.
 func noteBehind(ctx context.Context, t Target, consumers []string) {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout(t))
 	defer cancel()
 	info, err := t.Stream.Info(ctx)
 	if err != nil {

@@ -49,10 +49,10 @@ func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored i
 	reader := tailReader{stream: t.Stream, signer: t.Signer, foundForeign: func(n, last uint64) { p.countForeign(ctx, c, name, n, last) }}
 	end, err := reader.findTail(ctx)
 	original := t // the loop may set t.Shared
-	laggards := newLaggards(t)
+	p.laggards.begin(t)
 	for err == nil {
 		f := p.newFollower(c, jsapi.MessageLimit(t.Conn, t.Stream.CachedInfo().Config))
-		f.position, f.term, f.laggards = end.position, t.Term, laggards
+		f.position, f.term, f.laggards = end.position, t.Term, &p.laggards
 		f.refreshLimit = func(ctx context.Context, previous int) int {
 			return jsapi.RefreshMessageLimit(ctx, t.Conn, t.Stream, previous)
 		}

@@ -19,45 +19,88 @@ import (
 const (
 	looksPerStream = 64          // the publisher looks at the consumers so often while it publishes the stream's size
 	lookInterval   = time.Second // and after this time, if it has published anything
-	lookTimeout    = time.Second // for the answers; publishing waits meanwhile
-	silencePause   = 10 * time.Second
+	lookTimeout    = time.Second // for the answers of a NATS cluster; publishing waits meanwhile
+	longestSilence = 10 * time.Second
 	parallelLooks  = 32
 	maxFilterReads = 16 // a consumer with more filters counts as one without
 )
 
+// silence spaces the requests that get no answer. Its pause doubles with each failure.
+type silence struct {
+	until time.Time
+	pause time.Duration
+}
+
+func (s *silence) lasts() bool { return time.Now().Before(s.until) }
+
+// note records the result of a request.
+func (s *silence) note(err error) {
+	if err == nil {
+		*s = silence{}
+		return
+	}
+	s.pause = min(max(2*s.pause, lookInterval), longestSilence)
+	s.until = time.Now().Add(s.pause)
+}
+
 // reading is what the publisher knows of a consumer.
 type reading struct {
 	filters []string
-	needs   uint64    // it needs no message before this one; 0 until it has answered
-	told    uint64    // its last gap, which stands for all earlier messages
-	behind  bool      // it is owed a gap
-	stuck   bool      // it has needed the same message at two looks
-	asked   int64     // laggards.sent at its last answer
-	silent  time.Time // when it has last failed to answer
+	since   uint64 // the start of the stream at the first look that should have read it
+	needs   uint64 // it needs no message before this one; 0 until it has answered
+	told    uint64 // its last gap, which covers all earlier messages
+	behind  bool   // it is owed a gap
+	stuck   bool   // it has needed the same message at two looks
+	asked   int64  // laggards.sent at its last answer
+	silence silence
 }
 
-// laggards finds the consumers that fall behind a stream with a size limit. One goroutine uses it.
+// laggards finds the consumers that fall behind a stream with a size limit. It outlives an attempt. One goroutine uses it.
 type laggards struct {
 	target    Target
-	size      int64 // of the stream at the last look
-	limit     int64 // of that size; not positive for none
-	sent      int64 // the bytes that the attempt has published
-	looked    int64 // sent at the last look
+	created   time.Time // identifies the stream
+	size      int64     // of the stream at the last look
+	limit     int64     // of that size; not positive for none
+	sent      int64     // the bytes that were published
+	looked    int64     // sent at the last look
 	lookedAt  time.Time
-	silent    time.Time // when NATS has last failed to name the consumers
-	last      uint64    // the sequence number of the last message that was sent
-	found     bool      // a consumer is behind
+	silence   silence // of the request for the names
+	unlisted  uint64  // the start of the stream at the first of the latest looks that have got no names; otherwise 0
+	unsure    bool    // the stream has dropped messages while a consumer was unknown, and still is
+	last      uint64  // the sequence number of the last message that was sent
+	found     bool    // a consumer is behind
 	consumers map[string]*reading
 }
 
-func newLaggards(t Target) *laggards {
+// begin starts an attempt. It keeps the marks, and also the readings unless another publisher has outdated them.
+func (l *laggards) begin(t Target) {
 	info := t.Stream.CachedInfo()
-	return &laggards{target: t, size: int64(info.State.Bytes), limit: info.Config.MaxBytes}
+	if !info.Created.Equal(l.created) || info.State.LastSeq > l.last+1 { // an anchor can stand between two attempts
+		l.unlisted, l.unsure = 0, false
+		for name, c := range l.consumers {
+			if c.behind {
+				*c = reading{filters: c.filters, behind: true}
+			} else {
+				delete(l.consumers, name)
+			}
+		}
+	}
+	l.target, l.created, l.last = t, info.Created, info.State.LastSeq
+	l.size, l.limit, l.looked, l.lookedAt = int64(info.State.Bytes), info.Config.MaxBytes, l.sent, time.Time{}
 }
 
-// isStale reports whether the stream is half full, and has grown since the last look. It accepts nil.
+// answerTimeout returns how long the publisher waits for answers about consumers. A standalone embedded server has no
+// elections, so it is only slow when the publisher is too.
+func answerTimeout(t Target) time.Duration {
+	if group := t.Stream.CachedInfo().Cluster; !t.Shared && (group == nil || group.Name == "") {
+		return jsapi.RequestTimeout
+	}
+	return lookTimeout
+}
+
+// isStale reports whether the stream is half full, and the last look is outdated or lacks an answer. It accepts nil.
 func (l *laggards) isStale() bool {
-	return l != nil && l.limit > 0 && l.size+l.sent-l.looked > l.limit/2 && (l.sent > l.looked || l.lookedAt.IsZero())
+	return l != nil && l.limit > 0 && l.size+l.sent-l.looked > l.limit/2 && (l.sent > l.looked || l.unsure || l.lookedAt.IsZero())
 }
 
 // isDue reports whether it is time for a look before so many bytes are published. With 0, the clock decides. It accepts nil.
@@ -79,7 +122,7 @@ func (l *laggards) look(ctx context.Context) error {
 	defer func() { l.lookedAt = time.Now() }()
 	state := info.State
 	l.size, l.limit, l.looked = int64(state.Bytes), info.Config.MaxBytes, l.sent
-	l.readNames(ctx, state.Consumers)
+	l.readNames(ctx, state)
 	for _, c := range l.consumers {
 		c.behind = c.behind || c.needs != 0 && c.needs < state.FirstSeq
 	}
@@ -88,81 +131,97 @@ func (l *laggards) look(ctx context.Context) error {
 	if l.size >= l.limit-2*l.limit/looksPerStream {
 		edge += 2 * state.Msgs / looksPerStream
 	}
-	l.last = state.LastSeq
+	l.last, l.unsure = state.LastSeq, l.unlisted != 0 && l.unlisted < state.FirstSeq
 	for _, c := range l.consumers {
 		c.behind = c.behind || c.stuck && c.needs < edge
 		l.found = l.found || c.behind
+		l.unsure = l.unsure || c.needs == 0 && c.since < state.FirstSeq
 	}
 	return nil
 }
 
-// take returns the sorted names of the marked consumers, and clears the marks. The caller publishes a gap next.
-func (l *laggards) take() (behind []string) {
+// marked returns the sorted names of the consumers that are owed a gap.
+func (l *laggards) marked() (behind []string) {
 	for name, c := range l.consumers {
 		if c.behind {
 			behind = append(behind, name)
-			c.behind, c.needs, c.told = false, l.last+1, l.last+1
 		}
 	}
-	l.found = false
 	slices.Sort(behind)
 	return behind
 }
 
+// unmark clears the marks, because the stream has the gaps from a sequence number on.
+func (l *laggards) unmark(gap uint64) {
+	for _, c := range l.consumers {
+		if c.behind {
+			c.behind, c.needs, c.told = false, gap, gap
+		}
+	}
+	l.found = false
+}
+
 // readNames adds the new consumers, and forgets the deleted ones.
-func (l *laggards) readNames(ctx context.Context, count int) {
-	if time.Since(l.silent) < silencePause {
+func (l *laggards) readNames(ctx context.Context, state jetstream.StreamState) {
+	l.unlisted = cmp.Or(l.unlisted, state.FirstSeq, 1)
+	if l.silence.lasts() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout(l.target))
 	defer cancel()
-	names, present := l.target.Stream.ConsumerNames(ctx), make(map[string]*reading, count)
+	names, present := l.target.Stream.ConsumerNames(ctx), make(map[string]*reading, state.Consumers)
 	for name := range names.Name() {
-		present[name] = cmp.Or(l.consumers[name], new(reading))
+		present[name] = cmp.Or(l.consumers[name], &reading{since: l.unlisted})
 	}
-	if names.Err() != nil {
-		l.silent = time.Now()
-		return
+	l.silence.note(names.Err())
+	if names.Err() == nil {
+		l.consumers, l.unlisted = present, 0
 	}
-	l.consumers = present
 }
 
 // askConsumers updates the readings that are old, or that lie in the oldest quarter of the stream.
 func (l *laggards) askConsumers(ctx context.Context, state jetstream.StreamState) {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout(l.target))
 	defer cancel()
 	var asking errgroup.Group
 	asking.SetLimit(parallelLooks)
 	for name, c := range l.consumers {
-		if c.needs > state.FirstSeq+state.Msgs/4 && l.sent-c.asked < l.limit/4 || time.Since(c.silent) < silencePause || ctx.Err() != nil {
+		if c.needs > state.FirstSeq+state.Msgs/4 && l.sent-c.asked < l.limit/4 || c.silence.lasts() || ctx.Err() != nil {
 			continue
 		}
 		asking.Go(func() error {
-			if l.ask(ctx, name, c, state.LastSeq) != nil {
-				c.silent = time.Now()
-			}
+			c.silence.note(l.ask(ctx, name, c, state))
 			return nil
 		})
 	}
 	_ = asking.Wait() // a consumer that does not answer keeps its reading
 }
 
-// ask updates the reading of one consumer. Last is the end of the stream.
-func (l *laggards) ask(ctx context.Context, name string, c *reading, last uint64) error {
+// ask updates the reading of one consumer.
+func (l *laggards) ask(ctx context.Context, name string, c *reading, state jetstream.StreamState) error {
 	info, err := jsapi.ConsumerInfo(ctx, l.target.Conn, l.target.Stream.CachedInfo().Config.Name, name)
 	if err != nil {
 		return err
 	}
 	c.filters = jsapi.Filters(info.Config)
-	needs := last + 1
+	needs := state.LastSeq + 1
 	if info.NumPending > 0 || info.NumAckPending > 0 {
-		needs, err = l.firstMatch(ctx, c.filters, max(firstOpen(info), c.told), last)
+		needs, err = l.firstMatch(ctx, c.filters, max(firstOpen(info), c.told), state.LastSeq)
 	}
 	if err != nil {
 		return err
 	}
+	c.behind = c.behind || c.needs == 0 && mayHaveSkipped(firstOpen(info), c.since, state)
 	c.needs, c.stuck, c.asked = needs, needs == c.needs, l.sent
 	return nil
+}
+
+// mayHaveSkipped reports whether a consumer that first answers with the place open may lack a message that the stream has
+// dropped from the sequence number since on. NATS may have moved it past those, and it may have read on. So only a place
+// beyond the oldest quarter clears it, and only if the stream has dropped less than a quarter.
+func mayHaveSkipped(open, since uint64, state jetstream.StreamState) bool {
+	quarter := state.Msgs / 4
+	return since < state.FirstSeq && (open <= state.FirstSeq+quarter || state.FirstSeq-since > quarter)
 }
 
 // firstOpen returns the sequence number before which a consumer is done with all messages.

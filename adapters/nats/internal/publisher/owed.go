@@ -2,15 +2,18 @@ package publisher
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
 	"math"
+	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/sdk"
@@ -19,7 +22,15 @@ import (
 // A running nats-server skips a damaged message when it delivers. So a subscriber may have missed a change although the
 // repaired stream is complete, and Grove owes it a gap. The member that has found the damage notes that in the stream's
 // metadata, because another member may be the publisher.
-const metadataOwed = "grove.gap"
+const (
+	metadataOwed     = "grove.gap"      // a random mark, until the stream has that gap
+	metadataLastOwed = "grove.gap.last" // the same, and it stays
+	constantMark     = "owed"           // release 0.4.0 writes this mark each time
+)
+
+// overwriteDelay is how long [OweGap] waits for an update that another member has prepared before the mark. NATS has no
+// conditional update of a stream, so that one would drop the mark.
+const overwriteDelay = 250 * time.Millisecond
 
 var errOwed = errors.New("the subscribers must be told of a gap")
 
@@ -28,31 +39,55 @@ func IsOwed(err error) bool { return errors.Is(err, errOwed) }
 
 // OweGap makes the publisher of an embedded stream publish a gap and a snapshot after the changes that exist.
 func OweGap(ctx context.Context, js jetstream.JetStream, stream string) error {
-	return setOwed(ctx, js, stream, true)
+	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout+overwriteDelay)
+	defer cancel()
+	config, err := readConfig(ctx, js, stream)
+	for before := config.Metadata[metadataLastOwed]; err == nil && config.Metadata[metadataLastOwed] == before; {
+		_, err = js.UpdateStream(ctx, OweSnapshot(config))
+		if err == nil {
+			sleep.For(ctx, overwriteDelay)
+			config, err = readConfig(ctx, js, stream)
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("stream %s: %w", stream, err)
+	}
+	return nil
 }
 
-// OweSnapshot returns the configuration for a stream that begins with a gap. Its publisher adds a gap and a snapshot.
+// OweSnapshot returns a configuration with a new mark. The stream's publisher then adds a gap and a snapshot.
 func OweSnapshot(config jetstream.StreamConfig) jetstream.StreamConfig {
-	metadata := map[string]string{metadataOwed: "owed"}
-	maps.Copy(metadata, config.Metadata)
-	config.Metadata = metadata
+	mark := rand.Text()
+	config.Metadata = maps.Collect(maps.All(config.Metadata))
+	config.Metadata[metadataOwed], config.Metadata[metadataLastOwed] = mark, mark
 	return config
 }
 
-func setOwed(ctx context.Context, js jetstream.JetStream, name string, owed bool) error {
+// readConfig asks for the configuration of a stream.
+func readConfig(ctx context.Context, js jetstream.JetStream, name string) (jetstream.StreamConfig, error) {
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
 	stream, err := js.Stream(ctx, name)
 	if err != nil {
-		return fmt.Errorf("stream %s: %w", name, err)
+		return jetstream.StreamConfig{}, err
 	}
-	config := stream.CachedInfo().Config
-	config.Metadata = map[string]string{}
-	maps.Copy(config.Metadata, stream.CachedInfo().Config.Metadata)
-	if delete(config.Metadata, metadataOwed); owed {
-		config.Metadata[metadataOwed] = "owed"
+	return stream.CachedInfo().Config, nil
+}
+
+// clearMark removes the mark whose gap is published. It returns errOwed if the stream has a newer one.
+func clearMark(ctx context.Context, js jetstream.JetStream, name, published string) error {
+	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
+	defer cancel()
+	config, err := readConfig(ctx, js, name)
+	if mark := config.Metadata[metadataOwed]; mark != "" {
+		if mark != published {
+			return errOwed
+		}
+		config.Metadata = maps.Clone(config.Metadata)
+		delete(config.Metadata, metadataOwed)
+		_, err = js.UpdateStream(ctx, config)
 	}
-	if _, err := js.UpdateStream(ctx, config); err != nil {
+	if err != nil {
 		return fmt.Errorf("stream %s: %w", name, err)
 	}
 	return nil
@@ -68,11 +103,12 @@ func UntilOwed(ctx context.Context, js jetstream.JetStream, name string) (_ cont
 
 // UntilUpdate works like [UntilOwed], and also ends with an update of the stream that matters.
 func UntilUpdate(ctx context.Context, js jetstream.JetStream, name string, matters func(jetstream.StreamConfig) bool) (context.Context, func(), error) {
+	known, _ := readConfig(ctx, js, name) // the attempt publishes this mark's gap; after an error each mark counts as new
 	ctx, cancel := context.WithCancelCause(ctx)
 	updates, err := js.Conn().Subscribe(server.JSAdvisoryStreamUpdatedPre+"."+name, func(*nats.Msg) {
-		asking, done := context.WithTimeout(ctx, jsapi.RequestTimeout)
-		defer done()
-		if stream, err := js.Stream(asking, name); err == nil && (isOwed(stream.CachedInfo()) || matters(stream.CachedInfo().Config)) {
+		config, err := readConfig(ctx, js, name)
+		mark := config.Metadata[metadataOwed]
+		if err == nil && (mark == constantMark || mark != "" && mark != known.Metadata[metadataOwed] || matters(config)) {
 			cancel(errOwed)
 		}
 	})
@@ -86,6 +122,7 @@ func UntilUpdate(ctx context.Context, js jetstream.JetStream, name string, matte
 // publishOwedGap catches up with the change log, and publishes a gap and a snapshot. Catching up comes first, so that the
 // gap follows the last message that a subscriber can have seen before the repair.
 func (f *follower) publishOwedGap(ctx context.Context, t Target) error {
+	config := t.Stream.CachedInfo().Config
 	err := f.finishSnapshot(ctx)
 	if err != nil {
 		return err
@@ -107,7 +144,7 @@ func (f *follower) publishOwedGap(ctx context.Context, t Target) error {
 	if err != nil {
 		return err
 	}
-	return setOwed(ctx, js, t.Stream.CachedInfo().Config.Name, false)
+	return clearMark(ctx, js, config.Name, config.Metadata[metadataOwed])
 }
 
 // catchUp publishes the transactions that the change log has now, up to a zxid.

@@ -33,6 +33,7 @@ type Config struct {
 // one goroutine at a time may call the other methods.
 type Publisher struct {
 	counters      counters
+	laggards      laggards
 	plainPosition *message.Position // what a plain NATS server has received; nil before the first message
 	lastWarning   time.Time         // when the log last warned of foreign messages
 	warnUnlinked  sync.Once

@@ -1,0 +1,166 @@
+package publisher
+
+import (
+	"context"
+	"slices"
+	"testing"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// watched is a stream that is full with 100 messages, and the publisher's view of its consumers.
+type watched struct {
+	jetstream.Stream
+	t        *testing.T
+	js       jetstream.JetStream
+	electing bool // NATS does not name the consumers
+	laggards laggards
+}
+
+func (w *watched) ConsumerNames(ctx context.Context) jetstream.ConsumerNameLister {
+	if w.electing {
+		return noNames{}
+	}
+	return w.Stream.ConsumerNames(ctx)
+}
+
+type noNames struct{}
+
+func (noNames) Err() error { return context.DeadlineExceeded }
+
+func (noNames) Name() <-chan string {
+	names := make(chan string)
+	close(names)
+	return names
+}
+
+func newWatched(t *testing.T) *watched {
+	w := &watched{t: t}
+	w.js, w.Stream = openStream(t)
+	w.publish(100)
+	info, err := w.Info(t.Context())
+	check(t, err)
+	info.Config.MaxBytes = int64(info.State.Bytes)
+	_, err = w.js.UpdateStream(t.Context(), info.Config)
+	check(t, err)
+	return w
+}
+
+// begin starts an attempt.
+func (w *watched) begin() {
+	_, err := w.Info(w.t.Context())
+	check(w.t, err)
+	w.laggards.begin(Target{Conn: w.js.Conn(), Stream: w})
+}
+
+func (w *watched) publish(n int) {
+	for range n {
+		_, err := w.js.Publish(w.t.Context(), "grove.changed.a", nil)
+		check(w.t, err)
+		w.laggards.sent += w.laggards.limit / 100
+		w.laggards.last++
+	}
+}
+
+func (w *watched) addConsumer(name, filter string, start uint64) {
+	_, err := w.CreateConsumer(w.t.Context(), jetstream.ConsumerConfig{
+		Durable: name, FilterSubject: filter, DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: start,
+		AckPolicy: jetstream.AckNonePolicy,
+	})
+	check(w.t, err)
+}
+
+func (w *watched) read(name string, n int) {
+	consumer, err := w.Consumer(w.t.Context(), name)
+	check(w.t, err)
+	batch, err := consumer.Fetch(n)
+	check(w.t, err)
+	for range batch.Messages() {
+		n--
+	}
+	if n != 0 {
+		w.t.Fatalf("%s lacks %d messages: %v", name, n, batch.Error())
+	}
+}
+
+// finds looks at the consumers as if each pause had ended, and checks the marks.
+func (w *watched) finds(want ...string) {
+	w.t.Helper()
+	w.laggards.silence = silence{}
+	check(w.t, w.laggards.look(w.t.Context()))
+	if got := w.laggards.marked(); !slices.Equal(got, want) {
+		w.t.Fatalf("%q are owed a gap, want %q", got, want)
+	}
+}
+
+func TestConsumerThatIsSkippedDuringAnElectionIsMarked(t *testing.T) {
+	for dropped, want := range map[int][]string{0: nil, 10: {"away", "slow"}, 40: {"away", "current", "slow"}} {
+		w := newWatched(t)
+		w.addConsumer("away", "", 1)
+		w.addConsumer("slow", "", 1)
+		w.addConsumer("current", "", 100)
+		w.electing = true
+		w.begin()
+		w.finds()
+		w.publish(dropped)
+		w.finds()
+		if w.laggards.isStale() != (dropped > 0) {
+			t.Errorf("after %d dropped messages, another look is wanted: %v", dropped, w.laggards.isStale())
+		}
+		w.electing = false
+		w.read("slow", 5) // NATS moves it past the dropped messages
+		w.finds(want...)
+	}
+}
+
+func TestIdleConsumerThatAnswersLateGetsOneGap(t *testing.T) {
+	w := newWatched(t)
+	w.addConsumer("idle", "grove.*.rare", 1)
+	w.electing = true
+	w.begin()
+	w.finds()
+	w.publish(10)
+	w.electing = false
+	w.finds("idle")
+	w.laggards.unmark(w.laggards.last + 1)
+	for range 12 {
+		w.publish(10)
+		w.begin()
+		w.finds()
+	}
+}
+
+func TestNextAttemptKnowsWhoHasFallenBehind(t *testing.T) {
+	w := newWatched(t)
+	w.addConsumer("first", "", 1)
+	w.addConsumer("second", "", 15)
+	w.addConsumer("third", "", 30)
+	w.begin()
+	w.finds()
+	w.publish(10)
+	w.finds("first")
+	w.publish(10) // the attempt ends before its next look
+	w.begin()
+	w.finds("first", "second")
+
+	w.read("third", 80)
+	last := w.laggards.last
+	w.publish(20)
+	w.laggards.last = last // another member has published them
+	w.begin()
+	w.finds("first", "second")
+}
+
+func TestBusyStandaloneServerGetsTimeToAnswer(t *testing.T) {
+	_, stream := openStream(t)
+	if own, other := answerTimeout(Target{Stream: stream}), answerTimeout(Target{Stream: stream, Shared: true}); own <= other {
+		t.Errorf("the publisher waits %v for its own server, and %v for an external one", own, other)
+	}
+}
