@@ -237,9 +237,9 @@ func limitChanges(got []sdk.Transaction) []sdk.Transaction {
 func (r *feedReader) keepReadable(s *fsm.State, got []sdk.Transaction, aclOf aclFinder) (int, error) {
 	for i := range got {
 		switch {
-		case s.KeepReadable(&got[i], r.login.who, aclOf):
-		case len(r.filter.Pick(got[i]).Changes) == 0:
+		case !r.filter.FitsAny(got[i].Changes): // which costs less than the rights
 			got[i] = sdk.Transaction{Zxid: got[i].Zxid}
+		case s.KeepReadable(&got[i], r.login.who, aclOf):
 		case i == 0:
 			return 0, &sdk.CompactedError{Floor: got[0].Zxid}
 		default:

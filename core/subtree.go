@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/tree"
@@ -23,9 +24,10 @@ var (
 )
 
 const (
-	maxSnapshots   = 8               // at a time
-	maxSnapshotsAs = 4               // for identities, besides those: clients ask for them, and must not take the places of NATS
-	snapshotTime   = 2 * time.Minute // after which the server closes one for identities, or another that nobody reads
+	maxSnapshots       = 8               // at a time
+	maxStreamSnapshots = 4               // for the streams of accounts, besides those
+	maxSnapshotsAs     = 4               // for clients, which must not take the places of NATS
+	snapshotTime       = 2 * time.Minute // after which the server closes one for a client, or another that nobody reads
 )
 
 // Snapshot implements sdk.Snapshotter. As long as it is open the tree keeps aside what is written and what is deleted, so
@@ -39,7 +41,11 @@ func (n *Node) SnapshotAs(_ context.Context, who []sdk.Identity, path string) (s
 	if !n.logins.revocations.Holds(who) {
 		return nil, sdk.ErrRevoked
 	}
-	return n.subtrees.show(n.logins.newReader(who), path, &n.subtrees.filtered)
+	pool := &n.subtrees.filtered
+	if accounts.IsStream(who) {
+		pool = &n.subtrees.streams
+	}
+	return n.subtrees.show(n.logins.newReader(who), path, pool)
 }
 
 // show opens a snapshot of what some identities may read at and below a path.
@@ -62,6 +68,7 @@ type subtrees struct {
 	// The lock of the state guards all below.
 	open            map[*subtree]struct{}
 	whole, filtered snapshotPool // for Snapshot and for SnapshotAs
+	streams         snapshotPool // for SnapshotAs with the identities of a stream
 }
 
 // snapshotPool counts the open snapshots that share a limit.
@@ -71,6 +78,7 @@ func newSubtrees(s *store.Store) *subtrees {
 	return &subtrees{
 		store: s, open: make(map[*subtree]struct{}),
 		whole: snapshotPool{limit: maxSnapshots}, filtered: snapshotPool{limit: maxSnapshotsAs},
+		streams: snapshotPool{limit: maxStreamSnapshots},
 	}
 }
 
@@ -129,13 +137,13 @@ var errSnapshotOver = fmt.Errorf("the snapshot is closed: its reader closed it, 
 func (s *subtree) Next(ctx context.Context, dst []sdk.Change) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.pool == &s.all.whole {
-		s.until.Store(new(time.Now().Add(snapshotTime)))
-	}
 	if cap(s.batch) < len(dst) {
 		s.batch = make([]tree.Node, len(dst))
 	}
 	for s.walk != nil {
+		if s.pool != &s.all.filtered {
+			s.until.Store(new(time.Now().Add(snapshotTime)))
+		}
 		got := s.walk.Next(s.batch[:len(dst)])
 		switch {
 		case ctx.Err() != nil:

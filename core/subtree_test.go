@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // A snapshot and the feed from its zxid on, taken while others write, give what a follower from the beginning has.
@@ -124,6 +125,45 @@ func TestSnapshotsForIdentitiesHaveTheirOwnLimit(t *testing.T) {
 		}
 		if _, err := n.SnapshotAs(t.Context(), nil, "/"); err == nil {
 			t.Error("the limit does not hold")
+		}
+	})
+}
+
+// Clients hold all their places, and a stream needs longer for its snapshot than a client may.
+func TestStreamKeepsItsSnapshotWhileItReads(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		withTeam(t, n)
+		mustAccess(t, n, access.Request{Do: access.SetStream, Name: "ann"})
+		all, _ := n.AwaitStreams(t.Context(), 0)
+		open := func(who []sdk.Identity, count int) (last sdk.Snapshot) {
+			for range count {
+				var err error
+				last, err = n.SnapshotAs(t.Context(), who, "/")
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			return last
+		}
+		isOver := func(s sdk.Snapshot) bool {
+			n.subtrees.takeBack(time.Now())
+			_, err := s.Next(t.Context(), make([]sdk.Change, 1))
+			return errors.Is(err, errSnapshotOver)
+		}
+		ofClient, ofStream := open(nil, maxSnapshotsAs), open(all.List[0].Reader, maxStreamSnapshots)
+		if _, err := n.Snapshot(t.Context(), "/"); err != nil {
+			t.Errorf("the shared stream gets no snapshot: %v", err)
+		}
+		for round := range 2 {
+			time.Sleep(snapshotTime * 2 / 3)
+			if client, stream := isOver(ofClient), isOver(ofStream); client != (round == 1) || stream {
+				t.Fatalf("round %d: the client's snapshot is over: %v, and the stream's: %v", round, client, stream)
+			}
+		}
+		time.Sleep(snapshotTime + time.Second)
+		if !isOver(ofStream) {
+			t.Error("a stream keeps a snapshot that it does not read")
 		}
 	})
 }

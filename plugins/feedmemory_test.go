@@ -41,3 +41,38 @@ func TestFeedsTakeALargeTransactionInTurn(t *testing.T) {
 		synctest.Wait()
 	})
 }
+
+// streamsHost has one stream, and a large delete in each feed.
+type streamsHost struct {
+	sdk.CompleteHost
+	reader []sdk.Identity
+}
+
+func (streamsHost) Status(context.Context) (sdk.Status, error) { return sdk.Status{}, nil }
+
+func (h streamsHost) AwaitStreams(context.Context, uint64) (sdk.Streams, error) {
+	return sdk.Streams{List: []sdk.Stream{{Reader: h.reader}}}, nil
+}
+
+func (streamsHost) FollowAs(context.Context, []sdk.Identity, sdk.Following) (sdk.Feed, error) {
+	return deletesFeed(2000), nil
+}
+
+func TestStreamGetsNoGapBehindAStalledClient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		reader := []sdk.Identity{{Scheme: sdk.SchemeCredential, ID: "ann/stream-7"}}
+		grant, _ := ParseGrant([]string{"feed", "streams", "as:world:anyone"})
+		host := newLimited(streamsHost{reader: reader}, "nats", grant, feedPace{})
+		host.feedMemory = newFeedMemory(3000 * changeMemory)
+		_, _ = host.AwaitStreams(t.Context(), 0)
+		for i, who := range [][]sdk.Identity{nil, reader, nil} {
+			feed, err := host.FollowAs(t.Context(), who, sdk.Following{})
+			if err == nil {
+				_, err = feed.Next(t.Context(), make([]sdk.Transaction, 2))
+			}
+			if (err != nil) != (i == 2) {
+				t.Errorf("feed %d: %v", i, err)
+			}
+		}
+	})
+}

@@ -36,6 +36,7 @@ type limited struct {
 	strangers  *strangers
 	feedMemory *feedMemory // nil for no limit
 	traffic    *traffic
+	streams    atomic.Pointer[[]sdk.Stream] // that the plugin has been told last
 }
 
 // feedPace holds the fields of sdk.Following that the operator decides on.
@@ -139,12 +140,13 @@ func (l *limited) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, err
 // FollowAs implements sdk.IdentityReader. The identities need no grant, because they only hide changes. A credential
 // needs its login, and so does the client if the server requires one.
 func (l *limited) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
+	ofClient := !l.isStream(who)
 	return openAs(l.logins, who, func(c claim) (sdk.Feed, error) {
 		who, err := l.strangers.admit(ctx, l.grant, c)
 		if err != nil {
 			return nil, err
 		}
-		return l.follow(want, true, func(want sdk.Following) (sdk.Feed, error) { return sdk.Complete(l.Host).FollowAs(ctx, who, want) })
+		return l.follow(want, ofClient, func(want sdk.Following) (sdk.Feed, error) { return sdk.Complete(l.Host).FollowAs(ctx, who, want) })
 	})
 }
 

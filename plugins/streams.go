@@ -2,6 +2,7 @@ package plugins
 
 import (
 	"context"
+	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -15,7 +16,16 @@ func (l *limited) AwaitStreams(ctx context.Context, known uint64) (sdk.Streams, 
 	for _, s := range all.List {
 		l.logins.remember(s.Reader)
 	}
+	if err == nil {
+		l.streams.Store(&all.List)
+	}
 	return all, err
+}
+
+// isStream reports whether some identities are the reader of a stream, whose feed is the plugin's own.
+func (l *limited) isStream(who []sdk.Identity) bool {
+	all := l.streams.Load()
+	return all != nil && slices.ContainsFunc(*all, func(s sdk.Stream) bool { return slices.Equal(s.Reader, who) })
 }
 
 // StreamOf implements sdk.StreamKeeper.

@@ -40,6 +40,11 @@ func openNode(t testing.TB, limits feed.Limits) *core.Node {
 	if _, benchmark := t.(*testing.B); !benchmark {
 		config.Disk, config.SegmentSize = disktest.New(), 1<<20
 	}
+	return openConfigured(t, config)
+}
+
+func openConfigured(t testing.TB, config core.Config) *core.Node {
+	t.Helper()
 	node, err := core.Open(config)
 	if err != nil {
 		t.Fatal(err)

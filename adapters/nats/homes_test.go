@@ -1,7 +1,6 @@
 package nats_test
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -501,31 +500,4 @@ func TestPublisherCarriesOneTeamToAnExternalServer(t *testing.T) {
 	})
 	renew()
 	takes(t, worker, "changed.red.a=2")
-}
-
-func TestDamagedMessageOfATeamGivesThatTeamAGap(t *testing.T) {
-	t.Parallel() // it mostly waits for the scrub
-	dir := t.TempDir()
-	o := openTeams(t, map[string]any{"store_dir": dir, "listen": nats.ReserveAddress(t)})
-	block := filepath.Join(dir, fmt.Sprint("jetstream/grove-home-", o.setStream("ann").ID), "streams/GROVE/msgs/1.blk")
-	o.write("/red/a", "the value")
-	o.write("/red/b", "end")
-	ann := o.connect("ann")
-	keepsValues(t, ann, "the value", "end")
-	stored, err := os.ReadFile(block)
-	if err != nil {
-		t.Fatal(err)
-	}
-	file, err := os.OpenFile(block, os.O_WRONLY, 0)
-	if err == nil {
-		_, err = file.WriteAt([]byte("X"), int64(bytes.Index(stored, []byte("the value"))))
-	}
-	if err := errors.Join(err, file.Close()); err != nil {
-		t.Fatal(err)
-	}
-	await(t, "the server restarts", ann.IsClosed)
-	await(t, "the repair is done", func() bool { return o.adapter.Warning() != "" && o.adapter.publishes() })
-	takes(t, declare(t, o.connect("ann"), "worker", "grove.gap", "grove.created.red.a"), "created.red.a=the value", "gap=")
-	o.write("/open", "")
-	takes(t, declare(t, o.connect(""), "worker", "grove.gap", "grove.*.open"), "created.open=")
 }

@@ -34,7 +34,7 @@ func (s Settings) newStore(scrubPause time.Duration) (*store.Store, error) {
 	config, err := json.Marshal(s.streamSpec(true).Config(1))
 	return store.New(store.Config{
 		Roots: cluster.Roots(s.StoreDir), Keys: store.Keys{Current: s.StoreKey, Old: s.OldStoreKeys}, Stream: s.Stream, StreamConfig: config,
-		SignerKey: message.KeyFile(s.StoreDir), ScrubPause: scrubPause,
+		SignerKey: message.KeyFile(s.StoreDir), ScrubPause: scrubPause, OweGap: s.oweGap,
 	}), err
 }
 
@@ -70,7 +70,7 @@ func (f *Frontend) untilDamaged(ctx context.Context) (_ context.Context, stop fu
 		defer close(done)
 		err := f.store.Scrub(ctx)
 		if account, skipped := store.SkippedIn(err); skipped {
-			if err := os.WriteFile(f.owedGapFile(account), nil, 0o600); err != nil {
+			if err := f.settings.oweGap(account); err != nil {
 				f.log.Warn("subscribers may have missed a damaged message, and get no gap", "error", err)
 			}
 		}
@@ -101,24 +101,29 @@ func (f *Frontend) unlessStuck(serve func() error) error {
 	}
 }
 
+// oweGap notes on disk that the subscribers of an account's stream are owed a gap.
+func (s Settings) oweGap(account string) error {
+	return os.WriteFile(s.owedGapFile(account), nil, 0o600)
+}
+
 // owedGapFile returns the file that exists from when the embedded server has run with a damaged message until noteOwedGap.
-func (f *Frontend) owedGapFile(account string) string {
+func (s Settings) owedGapFile(account string) string {
 	if account == server.DEFAULT_GLOBAL_ACCOUNT {
-		return filepath.Join(f.settings.StoreDir, "gap-owed")
+		return filepath.Join(s.StoreDir, "gap-owed")
 	}
-	return filepath.Join(f.settings.StoreDir, "gap-owed-"+account)
+	return filepath.Join(s.StoreDir, "gap-owed-"+account)
 }
 
 // noteOwedGap asks the publisher, which may be another member, for the gap that this member's subscribers are owed.
 func (f *Frontend) noteOwedGap(ctx context.Context, account string, js jetstream.JetStream) error {
-	if _, err := os.Stat(f.owedGapFile(account)); f.store == nil || err != nil {
+	if _, err := os.Stat(f.settings.owedGapFile(account)); f.store == nil || err != nil {
 		return nil
 	}
 	err := publisher.OweGap(ctx, js, f.settings.Stream)
 	if err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) { // the consumers of a lost stream have gone with it
 		return err
 	}
-	return os.Remove(f.owedGapFile(account))
+	return os.Remove(f.settings.owedGapFile(account))
 }
 
 // checkSignerKey gives a new key of the signer its spare copy.

@@ -42,7 +42,12 @@ func openTeams(t *testing.T, settings map[string]any) *teams {
 
 func openWithoutTeams(t *testing.T, limits feed.Limits) *teams {
 	t.Helper()
-	o := &teams{t: t, node: openNode(t, limits)}
+	return teamsOf(t, openNode(t, limits))
+}
+
+func teamsOf(t *testing.T, node *core.Node) *teams {
+	t.Helper()
+	o := &teams{t: t, node: node}
 	session, err := o.node.Open(t.Context(), sdk.Login{Timeout: 60 * patience, Identities: []sdk.Identity{sdk.Super}})
 	if err != nil {
 		t.Fatal(err)

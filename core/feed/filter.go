@@ -2,14 +2,38 @@ package feed
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // Filter is what a follower wants to see. The zero value lets everything through.
 type Filter struct {
-	paths []sdk.Glob
-	kinds []sdk.ChangeKind
+	subtrees subtrees   // from the patterns /PATH/** without another star
+	paths    []sdk.Glob // the other patterns
+	kinds    []sdk.ChangeKind
+}
+
+// subtrees is a set of subtrees. The cost of a lookup does not grow with their number.
+type subtrees struct {
+	roots   map[string]bool // "" stands for "/"
+	longest int             // of the roots
+}
+
+func (s *subtrees) add(root string) {
+	if s.roots == nil {
+		s.roots = map[string]bool{}
+	}
+	s.roots[root], s.longest = true, max(s.longest, len(root))
+}
+
+func (s *subtrees) contain(path string) bool {
+	for end := range min(len(path), s.longest) + 1 {
+		if (end == len(path) || path[end] == '/') && s.roots[path[:end]] {
+			return true
+		}
+	}
+	return false
 }
 
 // NewFilter reads the patterns of want. The error names the one that cannot be read.
@@ -20,20 +44,36 @@ func NewFilter(want sdk.Following) (Filter, error) {
 		if err != nil {
 			return Filter{}, err
 		}
-		f.paths = append(f.paths, glob)
+		if root, deep := strings.CutSuffix(pattern, "/**"); deep && !strings.Contains(root, "*") {
+			f.subtrees.add(root)
+		} else {
+			f.paths = append(f.paths, glob)
+		}
 	}
 	return f, nil
 }
 
 // Open reports whether the filter lets everything through.
-func (f *Filter) Open() bool { return len(f.paths) == 0 && len(f.kinds) == 0 }
+func (f *Filter) Open() bool { return f.passesAllPaths() && len(f.kinds) == 0 }
+
+func (f *Filter) passesAllPaths() bool { return len(f.paths) == 0 && f.subtrees.roots == nil }
 
 // Fits reports whether the filter lets a change through.
 func (f *Filter) Fits(c *sdk.Change) bool {
 	if len(f.kinds) > 0 && !slices.Contains(f.kinds, c.Kind) {
 		return false
 	}
-	return len(f.paths) == 0 || slices.ContainsFunc(f.paths, func(g sdk.Glob) bool { return g.Match(c.Path) })
+	return f.passesAllPaths() || f.subtrees.contain(c.Path) || slices.ContainsFunc(f.paths, func(g sdk.Glob) bool { return g.Match(c.Path) })
+}
+
+// FitsAny reports whether the filter lets one of some changes through.
+func (f *Filter) FitsAny(changes []sdk.Change) bool {
+	for i := range changes {
+		if f.Fits(&changes[i]) {
+			return true
+		}
+	}
+	return false
 }
 
 // Pick gives t with the changes that fit, in their order; t itself, which may be shared, is left alone.

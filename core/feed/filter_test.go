@@ -54,3 +54,17 @@ func words(t sdk.Transaction) string {
 	}
 	return strings.Join(list, ", ")
 }
+
+func TestSubtreesMatchLikeTheirGlobs(t *testing.T) {
+	for _, pattern := range []string{"/**", "/a/**", "/a/b/**", "/ab/**", "/a*/**", "/**/b/**", "/a"} {
+		glob, _ := sdk.ParseGlob(pattern)
+		for _, patterns := range [][]string{{pattern}, {"/another/root/**", pattern, "/x/*"}} {
+			f, err := NewFilter(sdk.Following{Paths: patterns})
+			for _, path := range []string{"/", "/a", "/ab", "/a/b", "/a/bc", "/a/b/c", "/b/a"} {
+				if got := f.FitsAny([]sdk.Change{{Path: path}}); err != nil || got != glob.Match(path) {
+					t.Errorf("%q lets %s through: %v, %v", patterns, path, got, err)
+				}
+			}
+		}
+	}
+}

@@ -45,14 +45,29 @@ func (d Disk) NewStreamLimit() int64 {
 
 // ShareOf returns the size limit for one of several streams of accounts, which holds used bytes. Together they take at
 // most a quarter of the space above MinFree, unless that leaves one less than it holds, or less than two of the largest
-// messages. The limit only halves, so small changes of the free space leave it as it is.
-func (d Disk) ShareOf(streams int, used int64) int64 {
-	limit := d.MaxBytes
+// messages. Present is its limit now, or 0 for a new stream.
+func (d Disk) ShareOf(streams int, used, present int64) int64 {
 	free, err := freeBytes(d.Dir)
-	for err == nil && limit > (free-d.MinFree)/4/int64(streams) && limit/2 >= max(used, 2*MaxPayload) {
-		limit /= 2
+	if err != nil {
+		return d.MaxBytes
 	}
-	return limit
+	return d.share((free-d.MinFree)/4/int64(streams), used, present)
+}
+
+// share halves MaxBytes until it fits into room. It raises the present limit only to one that fits twice, so that small
+// changes of the free space, or another member's disk, do not move it up and down.
+func (d Disk) share(room, used, present int64) int64 {
+	fit := func(room int64) int64 {
+		limit := d.MaxBytes
+		for limit > room && limit/2 >= max(used, 2*MaxPayload) {
+			limit /= 2
+		}
+		return limit
+	}
+	if present > 0 && fit(room) > present {
+		return max(present, fit(room/2))
+	}
+	return fit(room)
 }
 
 // hasSpace reports whether the disk has space for more messages.

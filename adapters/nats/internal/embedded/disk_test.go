@@ -23,3 +23,16 @@ func TestStreamLimitFitsTheDisk(t *testing.T) {
 		}
 	}
 }
+
+func TestShareOfAStreamDoesNotFlap(t *testing.T) {
+	const mib = 1 << 20
+	d, limit := Disk{MaxBytes: 64 * mib}, int64(0)
+	for i, step := range []struct{ room, used, want int64 }{
+		{65, 0, 64}, {63, 0, 32}, {65, 0, 32}, {127, 0, 32}, {128, 0, 64}, {0, 33, 64}, {0, 20, 32}, {0, 0, 16}, {64, 16, 32},
+	} {
+		limit = d.share(step.room*mib, step.used*mib, limit)
+		if limit != step.want*mib {
+			t.Fatalf("step %d: %d MiB, want %d", i, limit/mib, step.want)
+		}
+	}
+}

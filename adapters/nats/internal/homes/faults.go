@@ -15,8 +15,18 @@ type finder int
 
 const (
 	ofFeeder finder = iota
+	ofWaker
+	ofRecord // has the stream allStreams
 	ofSteward
+	ofSnapshot // an attempt has ended within a snapshot
+	ofTurn     // a feeder waits for its turn to read one
 )
+
+// allStreams stands in for the ID of a stream if a fault concerns all.
+const allStreams = 0
+
+// clears reports whether a finder clears each of its faults. They do not expire, because it may need long to find one again.
+func (by finder) clears() bool { return by >= ofSteward }
 
 type faultKey struct {
 	stream int64
@@ -26,6 +36,7 @@ type faultKey struct {
 type fault struct {
 	first, last time.Time
 	lasting     bool
+	err         error
 }
 
 // faults collects what keeps streams from working. Many goroutines use it at once.
@@ -42,17 +53,23 @@ func (all *faults) note(stream int64, by finder, err error) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	key, now := faultKey{stream, by}, time.Now()
-	f := all.open[key]
-	if now.Sub(f.last) > faultMemory {
+	f, known := all.open[key]
+	if !known || !by.clears() && now.Sub(f.last) > faultMemory {
 		f = fault{first: now}
 	}
 	all.log.Debug("an attempt at the stream of an account has failed", "stream", stream, "error", err)
-	if !f.lasting && now.Sub(f.first) >= all.timeout {
-		f.lasting = true
-		all.log.Warn("the stream of an account is unwell", "stream", stream, "error", err)
-	}
-	f.last = now
+	f.last, f.err = now, err
 	all.open[key] = f
+	all.age(key)
+}
+
+// age marks and logs a fault that has lasted for the timeout. The caller holds mu.
+func (all *faults) age(key faultKey) {
+	if f := all.open[key]; !f.lasting && time.Since(f.first) >= all.timeout {
+		f.lasting = true
+		all.open[key] = f
+		all.log.Warn("the stream of an account is unwell", "stream", key.stream, "error", f.err)
+	}
 }
 
 func (all *faults) clear(stream int64, by finder) {
@@ -66,9 +83,12 @@ func (all *faults) lasting() (ids []int64) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	for key, f := range all.open {
-		if time.Since(f.last) > faultMemory {
+		if key.by.clears() {
+			all.age(key)
+		} else if time.Since(f.last) > faultMemory {
 			delete(all.open, key)
-		} else if f.lasting {
+		}
+		if all.open[key].lasting {
 			ids = append(ids, key.stream)
 		}
 	}

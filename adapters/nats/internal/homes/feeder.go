@@ -36,26 +36,40 @@ type feeder struct {
 	reader []sdk.Identity
 	log    *slog.Logger
 
-	publisher publisher.Publisher
-	offered   bool // it has offered the stream to another member
+	publisher  publisher.Publisher
+	offered    bool        // it has offered the stream to another member
+	inSnapshot atomic.Bool // the attempt has asked for a snapshot, and does not follow the change log yet
 }
 
 // keepFeeding repeats its attempts until ctx ends.
 func (f *feeder) keepFeeding(ctx context.Context) {
 	defer f.faults.clear(f.home.ID, ofFeeder)
+	defer f.endSnapshot()
 	for delay := jsapi.MinRetryDelay; ; delay = min(2*delay, jsapi.MaxRetryDelay) {
 		stored, err := f.attempt(ctx)
-		switch {
-		case ctx.Err() != nil:
+		if ctx.Err() != nil {
 			return
-		case stored > 0, errors.Is(err, errScopeChanged), publisher.IsOwed(err):
+		}
+		if failed := f.judge(stored, err); !failed {
 			delay = jsapi.MinRetryDelay
-			f.faults.clear(f.home.ID, ofFeeder)
-		default:
-			f.faults.note(f.home.ID, ofFeeder, err)
 		}
 		sleep.For(ctx, delay)
 	}
+}
+
+// judge notes the fault of an attempt that has ended, or clears it if the stream has advanced.
+func (f *feeder) judge(stored int, err error) (failed bool) {
+	inSnapshot, planned := f.inSnapshot.Swap(false), errors.Is(err, errScopeChanged) || publisher.IsOwed(err)
+	switch {
+	case inSnapshot && !planned: // the next attempt repeats what this one has stored
+		f.faults.note(f.home.ID, ofSnapshot, err)
+	case stored > 0, planned:
+		f.faults.clear(f.home.ID, ofFeeder)
+		return false
+	default:
+		f.faults.note(f.home.ID, ofFeeder, err)
+	}
+	return true
 }
 
 // attempt fits the stream to its scope, and publishes until that changes or something fails.
@@ -178,17 +192,20 @@ func (f *feeder) publish(ctx context.Context, t publisher.Target, sc scope, last
 		return 0, fmt.Errorf("subscribe: %w", err)
 	}
 	defer stopAnswering()
-	alarm := f.waker.add(sc.roots, last)
+	alarm := f.waker.add(sc.roots, last, func(err error) { f.faults.note(f.home.ID, ofWaker, err) })
 	defer alarm.remove()
 
 	c := f.Publisher
-	c.Log, c.Ready, t.Term = f.log, func() {}, term{ctx, f}
-	c.Host = streamHost{spaces.As(f.Host, func(context.Context) ([]sdk.Identity, error) { return f.reader, nil }), sc.top(), f.snapshots}
+	c.Log, c.Ready, t.Term = f.log, f.endSnapshot, term{ctx, f}
+	c.Host = streamHost{spaces.As(f.Host, func(context.Context) ([]sdk.Identity, error) { return f.reader, nil }), sc.top(), f}
 	c.Login = &publisher.Login{
 		Erase: func(ctx context.Context, path string) error {
 			return eraser.Erase(ctx, t.Stream, f.Stream.Prefix, path, math.MaxInt64)
 		},
 		Follow: func(ctx context.Context, want sdk.Following) (_ sdk.Feed, err error) {
+			if len(want.Paths) == 0 { // so the core need not check the rights for the changes of other teams
+				want.Paths = patternsOf(sc.roots)
+			}
 			feed := &sleepingFeed{alarm: alarm, progress: c.ProgressInterval, position: want.From}
 			feed.passed = func(zxid int64) { passed.Store(zxid >= last) }
 			feed.open = func(from int64) (sdk.Feed, error) {

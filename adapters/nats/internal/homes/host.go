@@ -5,8 +5,6 @@ import (
 	"errors"
 	"sync"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
@@ -14,24 +12,26 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// maxSnapshots is how many streams of a member read a snapshot at once. The core allows eight for all readers, and after a
-// restore every stream needs one.
+// maxSnapshots is how many streams of a member read a snapshot at once. The core allows four for all streams, and after
+// a restore every stream needs one.
 const maxSnapshots = 2
 
 // streamHost is the host of one stream's publisher.
 type streamHost struct {
 	sdk.Host        // from spaces.As
 	top      string // see scope.top
-	turns    *semaphore.Weighted
+	feeder   *feeder
 }
+
+var errNoTurn = errors.New("it waits for the snapshots of other streams")
 
 // Snapshot implements sdk.Snapshotter. It waits for its turn, and reads no more of the tree than the stream can show. If
 // that subtree is missing, it reads an ancestor, so the publisher learns that the nodes are gone.
 func (h streamHost) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
-	if err := h.turns.Acquire(ctx, 1); err != nil {
+	release, err := h.feeder.beginSnapshot(ctx)
+	if err != nil {
 		return nil, err
 	}
-	release := sync.OnceFunc(func() { h.turns.Release(1) })
 	if sdk.Below(h.top, path) {
 		path = h.top
 	}
@@ -45,6 +45,25 @@ func (h streamHost) Snapshot(ctx context.Context, path string) (sdk.Snapshot, er
 			return nil, err
 		}
 	}
+}
+
+// beginSnapshot waits for the feeder's turn to read a snapshot. A long wait counts as a fault.
+func (f *feeder) beginSnapshot(ctx context.Context) (release func(), err error) {
+	f.inSnapshot.Store(true)
+	if !f.snapshots.TryAcquire(1) {
+		f.faults.note(f.home.ID, ofTurn, errNoTurn)
+		defer f.faults.clear(f.home.ID, ofTurn)
+		if err := f.snapshots.Acquire(ctx, 1); err != nil {
+			return nil, err
+		}
+	}
+	return sync.OnceFunc(func() { f.snapshots.Release(1) }), nil
+}
+
+// endSnapshot notes that the stream lacks no snapshot.
+func (f *feeder) endSnapshot() {
+	f.inSnapshot.Store(false)
+	f.faults.clear(f.home.ID, ofSnapshot)
 }
 
 // countedSnapshot gives its turn back when it is closed.

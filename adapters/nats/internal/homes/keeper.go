@@ -62,19 +62,20 @@ type record struct {
 
 // Start keeps the streams until ctx ends or stop is called. The server must have the whole shared stream.
 func (k *Keeper) Start(ctx context.Context, c Config) (stop func()) {
-	first, err := sdk.Complete(c.Host).AwaitStreams(ctx, 0)
-	if err != nil { // the host has no such streams, or stops
-		return func() {}
-	}
 	r := &run{Config: c, waker: newWaker(c.Host), snapshots: semaphore.NewWeighted(maxSnapshots)}
 	r.faults = faults{timeout: c.FaultTimeout, log: c.Log, open: map[faultKey]fault{}}
-	r.record.Store(&record{first, make(chan struct{})})
+	r.record.Store(&record{outdated: make(chan struct{})})
 	k.current.Store(r)
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
-	for _, part := range []func(context.Context){r.followRecord, r.followLeaders, r.waker.run, (&steward{run: r}).keepChecking} {
-		running.Go(func() { part(ctx) })
-	}
+	running.Go(func() {
+		if err := r.readFirstRecord(ctx); err != nil {
+			return
+		}
+		for _, part := range []func(context.Context){r.followRecord, r.followLeaders, r.waker.run, (&steward{run: r}).keepChecking} {
+			running.Go(func() { part(ctx) })
+		}
+	})
 	return func() {
 		cancel()
 		running.Wait()
@@ -97,19 +98,50 @@ func (k *Keeper) Warning() string {
 	if len(unwell) == 0 {
 		return ""
 	}
+	if unwell[0] == allStreams {
+		return "the list of the streams of accounts cannot be read: see this member's log"
+	}
 	return fmt.Sprintf("streams of accounts get no changes or lack a copy (%d, such as %v in 'grove stream list'): see this member's log",
 		len(unwell), unwell[:min(len(unwell), namedStreams)])
 }
 
+// readFirstRecord retries until it has the record, unless the host lacks it or refuses it.
+func (r *run) readFirstRecord(ctx context.Context) error {
+	for {
+		err := r.readRecord(ctx)
+		switch {
+		case err == nil, ctx.Err() != nil, errors.Is(err, sdk.CodeUnimplemented):
+			return err
+		case errors.Is(err, sdk.CodeNoAuth):
+			r.Log.Info("accounts get no streams of their own, because this frontend lacks the grant streams")
+			return err
+		}
+		r.pauseAfter(ctx, err)
+	}
+}
+
 func (r *run) followRecord(ctx context.Context) {
 	for ctx.Err() == nil {
-		next, err := sdk.Complete(r.Host).AwaitStreams(ctx, r.record.Load().Version)
-		if err != nil {
-			sleep.For(ctx, jsapi.MaxRetryDelay)
-			continue
+		if err := r.readRecord(ctx); err != nil && ctx.Err() == nil {
+			r.pauseAfter(ctx, err)
 		}
+	}
+}
+
+// readRecord waits for the next record, and stores it.
+func (r *run) readRecord(ctx context.Context) error {
+	next, err := sdk.Complete(r.Host).AwaitStreams(ctx, r.record.Load().Version)
+	if err == nil {
+		r.faults.clear(allStreams, ofRecord)
 		close(r.record.Swap(&record{next, make(chan struct{})}).outdated)
 	}
+	return err
+}
+
+// pauseAfter notes that the record cannot be read, and waits for the next attempt.
+func (r *run) pauseAfter(ctx context.Context, err error) {
+	r.faults.note(allStreams, ofRecord, fmt.Errorf("list the streams: %w", err))
+	sleep.For(ctx, jsapi.MaxRetryDelay)
 }
 
 // followLeaders opens the homes, and runs a feeder for each stream that this server leads.

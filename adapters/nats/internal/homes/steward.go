@@ -67,7 +67,21 @@ func (s *steward) keepChecking(ctx context.Context) {
 				}
 			})
 		}
+		s.forget(former)
 		record.await(ctx, checkInterval)
+	}
+}
+
+// forget clears the faults of the homes for which this member no longer has work, once their last check has ended.
+func (s *steward) forget(former map[*embedded.Home]*checkState) {
+	for home, state := range former {
+		switch {
+		case s.states[home] != nil:
+		case state.busy.Load():
+			s.states[home] = state
+		default:
+			s.faults.clear(home.ID, ofSteward)
+		}
 	}
 }
 
@@ -152,13 +166,15 @@ func (s *steward) remove(ctx context.Context, home *embedded.Home, leads bool) e
 // provide creates or updates a stream, and returns an error unless it has all its copies.
 func (s *steward) provide(ctx context.Context, home *embedded.Home, g goal, state *checkState) error {
 	stream, err := s.lookUp(ctx, home)
-	if errors.Is(err, jetstream.ErrStreamNotFound) {
+	if errors.Is(err, errIncomplete) {
+		return s.deleteIncomplete(ctx, home)
+	} else if errors.Is(err, jetstream.ErrStreamNotFound) {
 		return s.create(ctx, home, g)
 	} else if err != nil {
 		return err
 	}
 	info := stream.CachedInfo()
-	config, limit := info.Config, s.Disk.ShareOf(g.streams, int64(info.State.Bytes))
+	config, limit := info.Config, s.Disk.ShareOf(g.streams, int64(info.State.Bytes), info.Config.MaxBytes)
 	if config.Replicas == g.replicas && config.MaxBytes == limit {
 		return state.checkCopies(info)
 	}
@@ -176,7 +192,8 @@ func (s *steward) provide(ctx context.Context, home *embedded.Home, g goal, stat
 		}
 		config = info.Config
 	}
-	if limit < config.MaxBytes && limit < 2*int64(info.State.Bytes) { // it can drop messages before the feeder has seen the consumers
+	nearlyFull := int64(info.State.Bytes) > limit/4*3
+	if limit < config.MaxBytes && nearlyFull { // it can drop messages before the feeder has seen the consumers
 		config = publisher.OweSnapshot(config)
 	}
 	config.Replicas, config.MaxBytes, config.MaxConsumers = g.replicas, limit, maxConsumers
@@ -186,11 +203,27 @@ func (s *steward) provide(ctx context.Context, home *embedded.Home, g goal, stat
 	return errors.New("its copies are being changed") // so the next check comes soon
 }
 
+// deleteIncomplete deletes a stream whose move into the NATS cluster no member can finish. It always returns an error,
+// so the next check comes soon.
+func (s *steward) deleteIncomplete(ctx context.Context, home *embedded.Home) error {
+	if s.Cluster != nil && s.Cluster.MayBeMoving(ctx) {
+		return errIncomplete
+	}
+	if _, err := s.lookUp(ctx, home); !errors.Is(err, errIncomplete) { // the move may have ended before the roll call
+		return cmp.Or(err, errIncomplete)
+	}
+	if err := home.JetStream.DeleteStream(ctx, s.Stream.Name); err != nil {
+		return fmt.Errorf("%w: delete it: %w", errIncomplete, err)
+	}
+	s.Log.Warn("the stream of an account begins again, because no member finishes its move into the NATS cluster", "stream", home.ID)
+	return errIncomplete
+}
+
 func (s *steward) create(ctx context.Context, home *embedded.Home, g goal) error {
 	create := func(replicas int) error {
 		config := s.Stream.Config(replicas)
 		config.Description = "the changes of the Grove tree that one account may read, in order"
-		config.MaxBytes, config.MaxConsumers = s.Disk.ShareOf(g.streams, 0), maxConsumers
+		config.MaxBytes, config.MaxConsumers = s.Disk.ShareOf(g.streams, 0, 0), maxConsumers
 		_, err := home.JetStream.CreateStream(ctx, config)
 		return err
 	}

@@ -3,6 +3,8 @@ package homes
 import (
 	"context"
 	"errors"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -32,8 +34,9 @@ type waker struct {
 type alarm struct {
 	waker *waker
 	roots []string
-	last  int64      // no later change that the waker has seen lies below a root
-	rung  chan int64 // while its owner sleeps: gets the zxid up to which nothing has changed
+	fail  func(error) // is told each time that the waker cannot read the change log
+	last  int64       // no later change that the waker has seen lies below a root
+	rung  chan int64  // while its owner sleeps: gets the zxid up to which nothing has changed
 }
 
 func newWaker(host sdk.Host) *waker {
@@ -41,13 +44,13 @@ func newWaker(host sdk.Host) *waker {
 }
 
 // add returns an alarm for the changes after the end of the change log, which is at zxid. The caller must remove it.
-func (w *waker) add(roots []string, zxid int64) *alarm {
+func (w *waker) add(roots []string, zxid int64, fail func(error)) *alarm {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(w.alarms) == 0 {
 		w.read = zxid
 	}
-	a := &alarm{waker: w, roots: roots, last: max(w.read, zxid)}
+	a := &alarm{waker: w, roots: roots, fail: fail, last: max(w.read, zxid)}
 	for _, root := range roots {
 		w.alarms[root] = append(w.alarms[root], a)
 	}
@@ -80,6 +83,8 @@ func (w *waker) run(ctx context.Context) {
 		err := w.follow(current, want)
 		if compacted, ok := errors.AsType[*sdk.CompactedError](err); ok {
 			w.skipTo(compacted.Floor)
+		} else if current.Err() == nil {
+			w.fail(fmt.Errorf("watch the change log: %w", err))
 		}
 		sleep.For(current, leaderInterval)
 		cancel()
@@ -90,17 +95,33 @@ func (w *waker) run(ctx context.Context) {
 func (w *waker) begin(outdate context.CancelFunc) (want sdk.Following, needed bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.outdate, want = outdate, sdk.Following{From: w.read, Patient: true}
-	for root := range w.alarms {
+	w.outdate = outdate
+	return sdk.Following{From: w.read, Patient: true, Paths: patternsOf(slices.Collect(maps.Keys(w.alarms)))}, len(w.alarms) > 0
+}
+
+// patternsOf returns a filter that passes at least the changes below some roots.
+func patternsOf(roots []string) (patterns []string) {
+	if len(roots) > maxPatterns {
+		return nil
+	}
+	for _, root := range roots {
 		for strings.Contains(root, "*") || len(root) > maxPatternRoot {
 			root, _ = sdk.SplitPath(root)
 		}
-		want.Paths = append(want.Paths, sdk.JoinPath(root, "**"))
+		patterns = append(patterns, sdk.JoinPath(root, "**"))
 	}
-	if len(want.Paths) > maxPatterns {
-		want.Paths = nil
+	return patterns
+}
+
+// fail tells all alarms of an error.
+func (w *waker) fail(err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, alarms := range w.alarms {
+		for _, a := range alarms {
+			a.fail(err)
+		}
 	}
-	return want, len(w.alarms) > 0
 }
 
 func (w *waker) follow(ctx context.Context, want sdk.Following) error {

@@ -77,7 +77,7 @@ func TestStreamSleepsThroughTheChangesOfOthers(t *testing.T) {
 		go w.run(t.Context())
 		read := func(root, pattern string) (expect func(...string)) {
 			events := make(chan string, 1000)
-			f := &sleepingFeed{alarm: w.add([]string{root}, int64(len(log.paths))), progress: time.Minute, passed: func(int64) {}}
+			f := &sleepingFeed{alarm: w.add([]string{root}, int64(len(log.paths)), nil), progress: time.Minute, passed: func(int64) {}}
 			f.open = func(from int64) (sdk.Feed, error) {
 				events <- fmt.Sprint("opens after ", from)
 				return log.Follow(t.Context(), sdk.Following{From: from, Paths: []string{pattern}})

@@ -8,6 +8,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
@@ -170,8 +171,17 @@ func (f *follower) openSnapshot(ctx context.Context) (sdk.Snapshot, error) {
 		return nil, errors.Join(fmt.Errorf("the snapshot ends with zxid %d, and the stream with %d: this server has not caught up yet",
 			snapshot.Zxid(), f.position.Zxid), snapshot.Close())
 	}
-	return snapshot, nil
+	return closedOnce{snapshot, sync.OnceValue(snapshot.Close)}, nil
 }
+
+// closedOnce is a snapshot that may be closed twice.
+type closedOnce struct {
+	sdk.Snapshot
+	close func() error
+}
+
+// Close implements sdk.Snapshot.
+func (s closedOnce) Close() error { return s.close() }
 
 // publishSnapshot publishes the nodes of a snapshot from the core, and the end marker.
 func (f *follower) publishSnapshot(ctx context.Context, snapshot sdk.Snapshot) error {
@@ -191,6 +201,7 @@ func (f *follower) publishSnapshot(ctx context.Context, snapshot sdk.Snapshot) e
 		clear(nodes[:n])
 		switch {
 		case errors.Is(err, io.EOF):
+			_ = snapshot.Close() // the deletions can take long, and others wait for its place; the caller's Close has the error
 			return f.endSnapshot(ctx, 0)
 		case err != nil:
 			return fmt.Errorf("snapshot: %w", err)

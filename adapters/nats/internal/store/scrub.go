@@ -43,7 +43,12 @@ func SkippedIn(err error) (account string, ok bool) {
 
 // Scrub checks the files of the running server again and again. It returns [ErrDamaged] with the name of a file, or the
 // cause of the end of ctx.
-func (s *Store) Scrub(ctx context.Context) error {
+func (s *Store) Scrub(ctx context.Context) (err error) {
+	defer func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.ranDamaged = s.ranDamaged || errors.Is(err, ErrDamaged)
+	}()
 	for {
 		if err := s.wait(ctx, s.config.ScrubPause); err != nil {
 			return err

@@ -22,6 +22,10 @@ type Config struct {
 
 	SignerKey  string        // the file with the key of the publisher's signatures
 	ScrubPause time.Duration // before each pass of [Store.Scrub]
+
+	// OweGap notes that the subscribers of an account's stream may have missed a message. After Scrub has found damage, Prepare
+	// calls it before it repairs a block of that stream. It may be nil.
+	OweGap func(account string) error
 }
 
 // Store looks after the files of an embedded server, across its restarts. Prepare, Scrub and KeepSpares must not
@@ -30,11 +34,12 @@ type Store struct {
 	config  Config
 	suspect chan string // passes a shortened block to Scrub
 
-	mu        sync.Mutex      // guards the fields below
-	shortened map[string]bool // see Shortened
-	damaged   int64
-	latest    string // describes the last repair
-	repaired  time.Time
+	mu         sync.Mutex      // guards the fields below
+	shortened  map[string]bool // see Shortened
+	ranDamaged bool            // Scrub has found damage since the last Prepare
+	damaged    int64
+	latest     string // describes the last repair
+	repaired   time.Time
 }
 
 // New returns a Store. It touches no file.
@@ -57,7 +62,7 @@ func (s *Store) Prepare(log *slog.Logger) error {
 		if err := keys.restoreSpares(root, report); err != nil {
 			return err
 		}
-		if err := s.repairAll(root, report); err != nil {
+		if err := s.repairAll(root, report, log); err != nil {
 			return err
 		}
 		converted, err := keys.convert(root)
@@ -70,6 +75,7 @@ func (s *Store) Prepare(log *slog.Logger) error {
 	}
 	s.mu.Lock()
 	clear(s.shortened)
+	s.ranDamaged = false
 	s.mu.Unlock()
 	return s.CheckSignerKey(log)
 }
@@ -80,7 +86,7 @@ func (s *Store) CheckSignerKey(log *slog.Logger) error {
 	return checkConstant(s.config.SignerKey, s.reporter(log))
 }
 
-func (s *Store) repairAll(root string, report func(file, done string)) error {
+func (s *Store) repairAll(root string, report func(file, done string), log *slog.Logger) error {
 	assets, err := listAssets(root)
 	if err != nil {
 		return err
@@ -97,6 +103,9 @@ func (s *Store) repairAll(root string, report func(file, done string)) error {
 			}
 		}
 		for _, f := range faults {
+			if err := s.oweGap(f); err != nil {
+				log.Warn("subscribers may have missed a damaged message, and get no gap", "error", err)
+			}
 			if _, err := os.Stat(f.file); err != nil { // an earlier repair has removed it
 				continue
 			}
@@ -110,6 +119,18 @@ func (s *Store) repairAll(root string, report func(file, done string)) error {
 		}
 	}
 	return nil
+}
+
+// oweGap calls Config.OweGap if the server has run with a fault in its changes. Scrub has only named the first such stream.
+func (s *Store) oweGap(f fault) error {
+	s.mu.Lock()
+	ranDamaged := s.ranDamaged
+	s.mu.Unlock()
+	account, skipped := SkippedIn(s.damage(f.file, f.part == inBlock))
+	if !ranDamaged || !skipped || f.torn || s.config.OweGap == nil {
+		return nil
+	}
+	return s.config.OweGap(account)
 }
 
 // KeepSpares copies the small files of a server that has stopped, so that Prepare can restore them.
