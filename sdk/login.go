@@ -90,6 +90,7 @@ type Rights struct {
 	Version  uint64        // is never 0, and changes with the other fields
 	Subtrees []SubtreePerm // in the order of their paths; the first is "/"
 	Keys     []KeyPerm     // what the client may do besides; in the order of their roots and keys, and none overlap
+	Admin    bool          // no ACL allows less, as the client or the account of its limited token is an administrator
 }
 
 // KeyPerm is what a client may do to the nodes of some keys.

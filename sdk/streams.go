@@ -43,4 +43,8 @@ type LoginStream struct {
 	ID       int64   // of its stream; 0 for none
 	OnDemand bool    // it is a token with a limit, and gets its stream when it first needs one
 	Visible  []int64 // its stream, and those that it manages
+
+	// Only a Stream.Reader gets these.
+	Paths []string // of its stream
+	Lacks []string // the spaces in which the account has roles, and its stream no path; none for the stream of tokens
 }

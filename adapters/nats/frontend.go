@@ -22,6 +22,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
 	"github.com/grove-coordination/grove/adapters/nats/internal/store"
+	"github.com/grove-coordination/grove/adapters/nats/internal/token"
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -57,6 +58,7 @@ type Frontend struct {
 	wrapSender       func(publisher.Sender) publisher.Sender // injects faults; usually nil
 
 	publisher      publisher.Publisher
+	token          token.Carrier
 	mirror         kv.Mirror
 	monitor        health.Monitor
 	homes          homes.Keeper

@@ -105,7 +105,7 @@ func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.M
 	ctx, stopMirror := f.startMirror(ctx, host, b)
 	defer stopMirror()
 	if !f.settings.JetStream {
-		return f.publisher.RunPlain(ctx, f.publisherConfig(host, b), b.conn)
+		return f.runPlain(ctx, host, b)
 	}
 	stopEraser, err := f.startEraser(ctx, host, b)
 	if err != nil {
@@ -123,5 +123,5 @@ func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.M
 	if f.wrapSender != nil {
 		target.Sender = f.wrapSender(target.Sender)
 	}
-	return f.publisher.RunStream(ctx, f.publisherConfig(host, b), target)
+	return f.runStream(ctx, host, b, target)
 }

@@ -195,7 +195,8 @@ const (
 	MaxWeight        = 1000
 
 	MaxStreams        = 256
-	MaxAccountStreams = 16 // of one account
+	MaxAccountStreams = 16       // of one account
+	MaxStreamBytes    = 64 << 10 // of the paths of those streams together
 
 	DefaultTTL = 30 * 24 * 3600 * 1000   // of a token
 	MaxTTL     = 3650 * 24 * 3600 * 1000 // of a token, and of a replaced password

@@ -26,7 +26,10 @@ func (r *remote) AwaitStreams(ctx context.Context, known uint64) (sdk.Streams, e
 func (r *remote) StreamOf(ctx context.Context, who []sdk.Identity, add bool) (sdk.LoginStream, error) {
 	answer, err := r.maintain(ctx, &pluginpb.Maintain{Do: pluginpb.Maintain_STREAM_OF, Operator: each(who, identity), Add: add})
 	s := answer.GetLoginStream()
-	return sdk.LoginStream{ID: s.GetId(), OnDemand: s.GetOnDemand(), Visible: s.GetVisible()}, err
+	text := func(path []byte) string { return string(path) }
+	return sdk.LoginStream{
+		ID: s.GetId(), OnDemand: s.GetOnDemand(), Visible: s.GetVisible(), Paths: each(s.GetPaths(), text), Lacks: each(s.GetLacks(), text),
+	}, err
 }
 
 func answerStreams(ctx context.Context, host sdk.CompleteHost, request *pluginpb.Maintain) (*pluginpb.AccountStreams, error) {
@@ -42,5 +45,6 @@ func answerStreams(ctx context.Context, host sdk.CompleteHost, request *pluginpb
 
 func answerStreamOf(ctx context.Context, host sdk.CompleteHost, request *pluginpb.Maintain) (*pluginpb.LoginStream, error) {
 	s, err := host.StreamOf(ctx, each(request.GetOperator(), identityOf), request.GetAdd())
-	return &pluginpb.LoginStream{Id: s.ID, OnDemand: s.OnDemand, Visible: s.Visible}, err
+	raw := func(path string) []byte { return []byte(path) }
+	return &pluginpb.LoginStream{Id: s.ID, OnDemand: s.OnDemand, Visible: s.Visible, Paths: each(s.Paths, raw), Lacks: each(s.Lacks, raw)}, err
 }

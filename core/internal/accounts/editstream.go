@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/sdk"
@@ -20,9 +21,10 @@ func (e *edit) setStream(r *access.Request) *access.Error {
 		return err
 	}
 	a := *e.accounts[s.Account]
+	var former []string
 	switch i := a.streamLike(&s); {
 	case i >= 0:
-		a.Streams = slices.Clone(a.Streams)
+		former, a.Streams = a.Streams[i].Paths, slices.Clone(a.Streams)
 		a.Streams[i].Paths = s.Paths
 		s = a.Streams[i]
 	case len(a.Streams) >= access.MaxAccountStreams:
@@ -33,10 +35,34 @@ func (e *edit) setStream(r *access.Request) *access.Error {
 		s.ID, s.Created = e.at.Zxid, e.at.Time
 		a.Streams = append(slices.Clip(a.Streams), s)
 	}
+	if pathBytes(a.Streams) > access.MaxStreamBytes {
+		return invalid("the streams of an account can have %d bytes of paths together: remove one with 'grove stream remove'", access.MaxStreamBytes)
+	}
 	e.Table.putAccount(&a)
 	e.StreamsChanged, e.Reply.Streams = e.at.Zxid, []access.Stream{s}
 	e.warnOfUnreadable(&s)
+	e.warnOfDropped(former, s.Paths)
 	return nil
+}
+
+func pathBytes(streams []access.Stream) (bytes int) {
+	for _, s := range streams {
+		for _, path := range s.Paths {
+			bytes += len(path)
+		}
+	}
+	return bytes
+}
+
+// warnOfDropped names the former paths of a stream that its new paths do not cover.
+func (e *edit) warnOfDropped(former, paths []string) {
+	dropped := slices.DeleteFunc(slices.Clone(former), func(old string) bool {
+		return slices.ContainsFunc(paths, func(path string) bool { return sdk.Below(old, path) })
+	})
+	if len(dropped) > 0 {
+		e.warn(fmt.Sprintf("the new paths replace %.600s, and the stream loses the values that they do not cover, even unread ones",
+			strings.Join(dropped, " ")))
+	}
 }
 
 // requestedStream returns the stream that a request describes, if the caller may set it.

@@ -182,6 +182,10 @@ func (t *Table) AllRights(who []sdk.Identity) sdk.Rights {
 	for _, k := range all.Keys {
 		fmt.Fprintf(sum, "%q%q%d", k.Root, k.Span, k.Perms)
 	}
+	all.Admin = t.Valid(who) && (sdk.IsSuper(who) || t.standing(who).admin)
+	if all.Admin {
+		sum.Write([]byte("admin"))
+	}
 	all.Version = sum.Sum64() | 1
 	return all
 }

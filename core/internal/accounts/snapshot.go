@@ -17,9 +17,6 @@ import (
 // its keys. A list is a count and its entries; an entry is a length and that much JSON. Counts and lengths have 4 bytes,
 // big-endian. The texts have no control characters, which are all that versions of Go escape differently.
 
-// maxEntry limits the bytes of a saved entry.
-const maxEntry = 1 << 20
-
 // Image is a table at one moment. It can be saved while the table changes.
 type Image struct {
 	head     head
@@ -80,7 +77,8 @@ func Load(r io.Reader) (*Table, error) {
 	return t, nil
 }
 
-// loader reads numbers and entries until the first error.
+// loader reads numbers and entries until the first error. It takes an entry of any size, as Save does. A damaged length
+// costs no more memory than the input has bytes, because the buffer grows as they arrive.
 type loader struct {
 	from io.Reader
 	buf  bytes.Buffer
@@ -99,7 +97,7 @@ func loadList[T any](l *loader, add func(*T)) {
 	for count := l.number(); count > 0 && l.err == nil; count-- {
 		size, entry := l.number(), new(T)
 		if l.buf.Reset(); l.err == nil {
-			_, l.err = io.CopyN(&l.buf, l.from, int64(min(size, maxEntry)))
+			_, l.err = io.CopyN(&l.buf, l.from, int64(size))
 		}
 		if l.err == nil {
 			if l.err = json.Unmarshal(l.buf.Bytes(), entry); l.err == nil {

@@ -11,19 +11,16 @@ import (
 // has left changes out meanwhile. So Apply notes when a stream gains nodes.
 
 // streamRights is what a stream may read.
-type streamRights struct {
-	sdk.Rights
-	admin bool // no ACL narrows it
-}
+type streamRights struct{ sdk.Rights }
 
 func rightsOfStream(t *Table, s *access.Stream) streamRights {
-	return streamRights{t.AllRights(Proves(streamCredential(s))), slices.Contains(t.accounts[s.Account].Roles, access.AdminRole)}
+	return streamRights{t.AllRights(Proves(streamCredential(s)))}
 }
 
 // exceeds reports whether some rights include a node that others do not.
 func (r streamRights) exceeds(other streamRights) bool {
 	gained := func(s sdk.SubtreePerm) bool { return r.At(s.Path)&^other.At(s.Path)&sdk.PermRead != 0 }
-	return r.admin && !other.admin || slices.ContainsFunc(r.Subtrees, gained) || slices.ContainsFunc(other.Subtrees, gained) ||
+	return r.Admin && !other.Admin || slices.ContainsFunc(r.Subtrees, gained) || slices.ContainsFunc(other.Subtrees, gained) ||
 		slices.ContainsFunc(r.Keys, func(k sdk.KeyPerm) bool { return !slices.Contains(other.Keys, k) })
 }
 
@@ -46,9 +43,9 @@ func (e *edit) noteStreamRights(before map[string]streamRights) {
 	for name, was := range before { // the order changes nothing
 		s := *e.streams[name]
 		switch now := rightsOfStream(e.Table, &s); {
-		case was.admin && !now.admin:
+		case was.Admin && !now.Admin:
 			s.Demoted = e.at.Zxid
-		case now.Version == was.Version && now.admin == was.admin, !now.exceeds(was):
+		case now.Version == was.Version, !now.exceeds(was):
 			continue
 		}
 		a := *e.accounts[s.Account]

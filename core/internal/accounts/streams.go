@@ -75,6 +75,9 @@ func managesStreams(c *access.Caller, account string) bool {
 
 // StreamOf returns the streams that concern a client.
 func StreamOf(t *Table, who []sdk.Identity) (found sdk.LoginStream) {
+	if _, name, _ := strings.Cut(CredentialOf(who), streamKind); IsStream(who) && t.streams[name] != nil {
+		return streamOfReader(t, t.streams[name])
+	}
 	caller := t.Caller(who)
 	want := wantedStream(&caller)
 	if a := t.accounts[want.Account]; a != nil {
@@ -89,6 +92,17 @@ func StreamOf(t *Table, who []sdk.Identity) (found sdk.LoginStream) {
 		}
 	}
 	slices.Sort(found.Visible)
+	return found
+}
+
+// streamOfReader describes a stream to its own reader.
+func streamOfReader(t *Table, s *access.Stream) sdk.LoginStream {
+	found := sdk.LoginStream{ID: s.ID, OnDemand: s.OfTokens, Visible: []int64{s.ID}, Paths: slices.Clone(s.Paths)}
+	if !s.OfTokens {
+		found.Lacks = slices.DeleteFunc(spacesOf(t, t.accounts[s.Account]), func(space string) bool {
+			return slices.ContainsFunc(s.Paths, func(path string) bool { return sdk.Below(space, path) || sdk.Below(path, space) })
+		})
+	}
 	return found
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/grove-coordination/grove/core/internal/feature"
@@ -112,6 +113,19 @@ func TestStreamNotesWhenItGainsNodes(t *testing.T) {
 		s.must(super, step.Request)
 		if got := AllStreams(s.table, 0).List[0]; got.Widened == s.at.Zxid != step.widened || got.Demoted == s.at.Zxid != step.demoted {
 			t.Errorf("step %d at zxid %d gives %+v", i, s.at.Zxid, got)
+		}
+	}
+}
+
+func TestOtherPathsWarnOfTheValuesThatGo(t *testing.T) {
+	s := newStory(t)
+	s.at.Level = feature.Newest
+	for _, step := range [][2]string{
+		{"/a/x", ""}, {"/a /open", ""}, {"/open", "replace /a,"}, {"/a", "replace /open,"}, {"/a/x", "replace /a,"}, {"/", ""},
+	} {
+		got := s.must(s.as("ann"), setStream("", strings.Fields(step[0])...)).Warning
+		if !strings.Contains(got, step[1]) || (got == "") != (step[1] == "") {
+			t.Errorf("the paths %s give the warning %q, want %q", step[0], got, step[1])
 		}
 	}
 }

@@ -3,6 +3,6 @@
 // An [Inspector] looks at the consumers of some streams when a client asks. [Names] remembers which account has declared
 // each durable consumer of the shared stream, because NATS lets another one replace it without a trace.
 //
-// Package nats answers the clients without an account, and package views the others. Names has one goroutine, which ends
+// Package nats answers the clients without an account, and package views the others. Names has two goroutines, which end
 // with [Names.Run].
 package consumers

@@ -124,20 +124,24 @@ func (in *Inspector) inspect(ctx context.Context, s Stream, add func(consumer, p
 	if in.Host != nil {
 		rights, _ = sdk.Complete(in.Host).AwaitRights(ctx, s.Reader, 0) // a host without accounts has none
 	}
+	var own ownStream
+	if s.ID != 0 {
+		own.account = s.Account
+		own.LoginStream, err = sdk.Complete(in.Host).StreamOf(ctx, s.Reader, false)
+	}
 	var declared map[string]declaration
 	if s.ID == 0 && in.Names != nil {
 		declared, err = in.Names.read(ctx, all)
 	}
 	for _, c := range all {
-		problems := []string{in.checkFilters(c, rights, s.ID == 0), in.checkPlace(stream.CachedInfo(), c), checkDelivery(c, s.ID == 0)}
+		problems := []string{in.checkFilters(c, rights, s.ID == 0, own), in.checkPlace(stream.CachedInfo(), c), checkDelivery(c, s.ID == 0)}
 		if problems[0] == "" && declared[c.Name].Account == digest(c.Name, s.Asker.Account) {
-			problems[0] = in.checkSpaces(c, rights, s.Asker.Rights)
+			problems[0] = in.checkSpaces(c, rights, s.Asker)
 		}
-		if at := declared[c.Name].Replaced; time.Since(at) < replacedMemory {
-			problems = append(problems, "another account replaced it at "+at.Format(time.RFC3339)+
-				": give each account its own stream with 'grove stream set', or each consumer its own name")
+		if problems[0] == "" {
+			problems[0] = in.checkLacks(c, own)
 		}
-		for _, problem := range problems {
+		for _, problem := range append(problems, declared[c.Name].problem(c.Created)) {
 			if problem != "" {
 				add(c.Name, problem)
 			}
@@ -148,7 +152,7 @@ func (in *Inspector) inspect(ctx context.Context, s Stream, add func(consumer, p
 
 // checkFilters describes the first filter of a consumer that no message can pass, or returns "". It names no filter of the
 // shared stream, whose findings every client gets.
-func (in *Inspector) checkFilters(c *jetstream.ConsumerInfo, rights sdk.Rights, shared bool) string {
+func (in *Inspector) checkFilters(c *jetstream.ConsumerInfo, rights sdk.Rights, shared bool, own ownStream) string {
 	for _, filter := range jsapi.Filters(c.Config) {
 		which := "a filter"
 		if !shared {
@@ -165,9 +169,10 @@ func (in *Inspector) checkFilters(c *jetstream.ConsumerInfo, rights sdk.Rights, 
 		case shared && in.Names == nil:
 			return which + " asks for a space, which this stream lacks: add a publisher with that team's token"
 		case shared:
-			return which + " asks for a space, which the shared stream lacks: run 'grove stream set USER', or use a token that is limited to the space"
+			return which + " asks for a space, which the shared stream lacks: use a token that is limited to the space, or run " +
+				"'grove stream set USER PATH...' with the space and each public path that the account's consumers read"
 		default:
-			return which + " asks for nodes that the stream lacks: add the path with 'grove stream set' or to the token; a space needs a role too"
+			return which + " asks for nodes that the stream lacks: " + own.remedyFor(root)
 		}
 	}
 	return ""
@@ -175,15 +180,30 @@ func (in *Inspector) checkFilters(c *jetstream.ConsumerInfo, rights sdk.Rights, 
 
 // checkSpaces names a space that lies within a filter of the asker's own consumer on the shared stream, and that the asker
 // may read. It returns "" if there is none.
-func (in *Inspector) checkSpaces(c *jetstream.ConsumerInfo, shared, asker sdk.Rights) string {
+func (in *Inspector) checkSpaces(c *jetstream.ConsumerInfo, shared sdk.Rights, asker Asker) string {
 	for _, space := range shared.Subtrees {
-		below := message.Subject(in.Prefix, "*", space.Path) + ".>"
-		covers := func(filter string) bool { return server.SubjectsCollide(filter, below) }
-		if space.Perms == 0 && slices.ContainsFunc(jsapi.Filters(c.Config), covers) && spaces.ReadsBelow(asker, space.Path) {
-			return fmt.Sprintf("it misses your space %.200s, which the shared stream lacks: run 'grove stream set USER'", space.Path)
+		if space.Perms == 0 && in.asksFor(c, space.Path) && spaces.ReadsBelow(asker.Rights, space.Path) {
+			return fmt.Sprintf("it misses your space %.200s, which the shared stream lacks: for your spaces and all public nodes, run: %s",
+				space.Path, setCommand(asker.Account, "/"))
 		}
 	}
 	return ""
+}
+
+// checkLacks names a space of the account that lies within a filter of a consumer, and that its own stream lacks. It returns
+// "" if there is none.
+func (in *Inspector) checkLacks(c *jetstream.ConsumerInfo, own ownStream) string {
+	missed := slices.DeleteFunc(slices.Clone(own.Lacks), func(space string) bool { return !in.asksFor(c, space) })
+	if len(missed) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("it misses the account's space %.200s, which the stream lacks: narrow its filter, or %s", missed[0], own.adding(missed...))
+}
+
+// asksFor reports whether a filter of a consumer matches a node below a path.
+func (in *Inspector) asksFor(c *jetstream.ConsumerInfo, path string) bool {
+	below := message.Subject(in.Prefix, "*", path) + ".>"
+	return slices.ContainsFunc(jsapi.Filters(c.Config), func(filter string) bool { return server.SubjectsCollide(filter, below) })
 }
 
 // checkPlace says when a consumer has fallen behind the stream, or returns "".

@@ -8,7 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
+	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -24,16 +24,56 @@ const (
 	maxRequest     = 64 << 10
 	maxNodes       = 2000 // twice the consumers of the shared stream
 	replacedMemory = 7 * 24 * time.Hour
+
+	maxCreationDelay = 200 * time.Millisecond // the last pause before a consumer counts as refused
 )
 
 // declaration says what an account has last asked of a consumer. Every user may read it, so it has only hashes.
 type declaration struct {
 	Account  string    `json:"account"`
 	Filters  string    `json:"filters"`
-	Replaced time.Time `json:"replaced,omitzero"` // when one account has last changed the filters of another
+	Created  time.Time `json:"created,omitzero"`  // of the consumer; a later one of the same name has another time
+	Replaced time.Time `json:"replaced,omitzero"` // when an account has last changed filters that it had not declared
+	Unowned  bool      `json:"unowned,omitempty"` // no account had declared those filters
 
-	consumer, by string // the names, for the log
-	onlyNew      bool   // NATS refuses the request if the consumer has other settings
+	consumer, by string       // the names, for the log
+	onlyNew      bool         // NATS refuses the request if the consumer has other settings
+	before       *declaration // what the census knew when the request came, or nil
+}
+
+// after returns d as it follows the last declaration of that name, which may be zero, and whether that needs a write.
+func (d declaration) after(last declaration) (_ declaration, differs bool) {
+	stored := last.Account != "" && last.Created.Equal(d.Created)
+	if !stored {
+		if d.before == nil || !d.before.Created.Equal(d.Created) {
+			return d, true
+		}
+		last = *d.before
+	}
+	switch {
+	case d.Filters == last.Filters:
+		return d, !stored
+	case d.onlyNew && d.Account != last.Account:
+		return d, false
+	case d.Account == last.Account:
+		d.Replaced, d.Unowned = last.Replaced, last.Unowned
+	default:
+		d.Replaced, d.Unowned = time.Now().UTC(), !stored
+	}
+	return d, true
+}
+
+// problem says when an account has replaced the consumer that was created at a time, or returns "".
+func (d declaration) problem(created time.Time) string {
+	const remedy = "give each account its own stream with 'grove stream set', or each consumer its own name"
+	switch at := d.Replaced.Format(time.RFC3339); {
+	case time.Since(d.Replaced) > replacedMemory || d.Replaced.Before(created) && !d.Created.Equal(created):
+		return ""
+	case d.Unowned:
+		return "an account changed its filters at " + at + ", and its earlier user is unknown: if that is another program, " + remedy
+	default:
+		return "another account replaced it at " + at + ": " + remedy
+	}
 }
 
 // Names keeps a declaration for each durable consumer of the shared stream, in a node below dir that is named by a hash.
@@ -43,6 +83,7 @@ type Names struct {
 	stream string
 	log    *slog.Logger
 	queue  chan declaration
+	census census
 }
 
 // NewNames returns the names of a stream's consumers. The host writes the adapter's own nodes.
@@ -70,8 +111,8 @@ func (n *Names) Declare(account string, body []byte) {
 	name := request.Config.Durable
 	select {
 	case n.queue <- declaration{
-		Account: digest(name, account), Filters: digest(slices.Sorted(slices.Values(jsapi.Filters(request.Config)))...),
-		consumer: name, by: account, onlyNew: request.Action == "create",
+		Account: digest(name, account), Filters: filtersOf(request.Config),
+		consumer: name, by: account, onlyNew: request.Action == "create", before: n.census.find(name),
 	}:
 	default:
 	}
@@ -79,6 +120,13 @@ func (n *Names) Declare(account string, body []byte) {
 
 // Run stores the declarations until ctx ends. JetStream reaches the shared stream.
 func (n *Names) Run(ctx context.Context, js jetstream.JetStream) {
+	var counting sync.WaitGroup
+	defer counting.Wait()
+	counting.Go(func() {
+		if err := n.census.run(ctx, js, n.stream); err != nil {
+			n.log.Debug("the consumers that no account has declared are not known", "error", err)
+		}
+	})
 	for {
 		select {
 		case d := <-n.queue:
@@ -92,41 +140,65 @@ func (n *Names) Run(ctx context.Context, js jetstream.JetStream) {
 	}
 }
 
-func (n *Names) store(ctx context.Context, js jetstream.JetStream, d declaration) error {
+func (n *Names) store(ctx context.Context, js jetstream.JetStream, d declaration) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
+	d.Created, err = n.createdAt(ctx, js, d.consumer)
+	if err != nil {
+		return err
+	}
 	session, err := treeclient.Open(ctx, n.host)
 	if err != nil {
 		return err
 	}
 	defer session.Close(ctx)
 	for {
-		err := n.update(ctx, session, d)
-		if errors.Is(err, sdk.CodeNoNode) {
-			err = n.add(ctx, session, js, d)
-		}
+		err := n.update(ctx, session, js, d)
 		if !errors.Is(err, sdk.CodeNodeExists) && !errors.Is(err, sdk.CodeBadVersion) { // otherwise another member was faster
 			return err
 		}
 	}
 }
 
-// update replaces the declaration of a consumer if it differs.
-func (n *Names) update(ctx context.Context, session *treeclient.Session, d declaration) error {
+// createdAt returns when a consumer was created. It waits a moment for one that is missing, because NATS gets the request
+// at the same time as Declare.
+func (n *Names) createdAt(ctx context.Context, js jetstream.JetStream, name string) (time.Time, error) {
+	for delay := jsapi.MinRetryDelay; ; delay *= 2 {
+		var c interface {
+			CachedInfo() *jetstream.ConsumerInfo
+		}
+		c, err := js.Consumer(ctx, n.stream, name)
+		if errors.Is(err, jetstream.ErrNotPullConsumer) {
+			c, err = js.PushConsumer(ctx, n.stream, name)
+		}
+		if err == nil {
+			return c.CachedInfo().Created, nil
+		}
+		if !errors.Is(err, jetstream.ErrConsumerNotFound) || delay > maxCreationDelay || !sleep.For(ctx, delay) {
+			return time.Time{}, err
+		}
+	}
+}
+
+// update writes the declaration of a consumer if it differs from the stored one.
+func (n *Names) update(ctx context.Context, session *treeclient.Session, js jetstream.JetStream, d declaration) error {
 	node, err := session.Do(ctx, sdk.Op{Kind: sdk.OpGetData, Path: n.path(d.consumer)})
-	if err != nil {
+	missing := errors.Is(err, sdk.CodeNoNode)
+	if err != nil && !missing {
 		return err
 	}
 	var last declaration
 	_ = json.Unmarshal(node.Data, &last) // only adapters write the node
-	if d.Filters == last.Filters || d.onlyNew && d.Account != last.Account {
+	d, differs := d.after(last)
+	if !differs {
 		return nil
 	}
-	d.Replaced = last.Replaced
-	if d.Account != last.Account {
-		d.Replaced = time.Now().UTC()
-		n.log.Warn("an account replaces the NATS consumer of another: give each its own stream with 'grove stream set'",
+	if d.Replaced.After(last.Replaced) {
+		n.log.Warn("an account replaces a NATS consumer that it has not declared: give each its own stream with 'grove stream set'",
 			"consumer", d.consumer, "account", d.by)
+	}
+	if missing {
+		return n.add(ctx, session, js, d)
 	}
 	data, _ := json.Marshal(d) // cannot fail
 	_, err = session.Do(ctx, sdk.Op{Kind: sdk.OpSetData, Path: n.path(d.consumer), Data: data, Version: node.Stat.Version})

@@ -26,3 +26,11 @@ func ReadsBelow(rights sdk.Rights, path string) bool {
 	overlaps := func(k sdk.KeyPerm) bool { return sdk.Below(path, string(k.Root)) || sdk.Below(string(k.Root), path) }
 	return rights.At(path)&sdk.PermRead != 0 || slices.ContainsFunc(rights.Subtrees, opens) || slices.ContainsFunc(rights.Keys, overlaps)
 }
+
+// AccountOf returns the name of the account that some identities prove.
+func AccountOf(who []sdk.Identity) string {
+	if i := slices.IndexFunc(who, func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeSASL }); i >= 0 {
+		return who[i].ID
+	}
+	return ""
+}

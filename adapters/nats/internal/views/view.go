@@ -15,6 +15,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/service"
 	"github.com/grove-coordination/grove/adapters/nats/internal/snapshot"
+	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -37,7 +38,7 @@ type view struct {
 }
 
 func newView(ctx context.Context, c Config, who []sdk.Identity) *view {
-	w := &view{Config: c, host: &loginHost{Host: c.Host, who: who}, account: accountOf(who), clients: map[uint64]struct{}{}, ready: make(chan struct{})}
+	w := &view{Config: c, host: &loginHost{Host: c.Host, who: who}, account: spaces.AccountOf(who), clients: map[uint64]struct{}{}, ready: make(chan struct{})}
 	w.streamsChanged = make(chan struct{}, 1)
 	w.life, w.end = context.WithCancelCause(ctx)
 	return w

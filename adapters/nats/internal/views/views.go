@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/snapshot"
+	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -104,7 +105,7 @@ func (v *Views) join(who []sdk.Identity, client uint64) (*view, error) {
 	defer v.mu.Unlock()
 	w := v.byLogin[login]
 	if w == nil || w.life.Err() != nil {
-		if err := v.checkRoom(accountOf(who)); err != nil {
+		if err := v.checkRoom(spaces.AccountOf(who)); err != nil {
 			return nil, err
 		}
 		w = newView(v.life, v.config, who)
@@ -134,14 +135,6 @@ func (v *Views) checkRoom(account string) error {
 		return fmt.Errorf("this member has clients with %d passwords and tokens, which is the limit", maxViews)
 	}
 	return context.Cause(v.life)
-}
-
-// accountOf returns the name of the account that some identities prove.
-func accountOf(who []sdk.Identity) string {
-	if i := slices.IndexFunc(who, func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeSASL }); i >= 0 {
-		return who[i].ID
-	}
-	return ""
 }
 
 // remove disconnects the clients of a view that has ended, and forgets it.

@@ -27,9 +27,11 @@ func streamCommand(env *cli.Env) *cobra.Command {
 
 func setStreamCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "set USER [PATH...]", Short: "Give an account its own stream, or change the paths of that stream", Args: names(1, anyNumber),
-		Long: "Give an account its own stream, or change the paths of that stream. Without paths, it has the spaces in which the\n" +
-			"account has roles now. The account's NATS clients reconnect, and no longer reach the shared stream, their consumers\n" +
+		Use: "set USER [PATH...]", Short: "Give an account its own stream, or replace the paths of that stream", Args: names(1, anyNumber),
+		Long: "Give an account its own stream, or replace the paths of that stream. Without paths, it has the spaces in which the\n" +
+			"account has roles now, and no public nodes. The list replaces the former one: the stream loses the values below a\n" +
+			"path that you leave out, even unread ones.\n\n" +
+			"With a new stream, the account's NATS clients reconnect, and no longer reach the shared stream, their consumers\n" +
 			"there, or the bucket. It needs that account's login, or the role admin.",
 		Example:           "  grove stream set web\n  grove stream set web /shop /config",
 		ValidArgsFunction: complete(env, access.ListAccounts, ""),

@@ -1,0 +1,50 @@
+package consumers
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// maxCommand limits the bytes of a command in a finding.
+const maxCommand = 400
+
+// ownStream is the stream of an account, as its reader sees it. It is zero for the shared stream.
+type ownStream struct {
+	sdk.LoginStream
+	account string
+}
+
+// remedyFor says how the stream gets the nodes below a path.
+func (s ownStream) remedyFor(path string) string {
+	switch {
+	case slices.ContainsFunc(s.Paths, func(own string) bool { return sdk.Below(path, own) }):
+		return "give the account a role that reads them"
+	case s.OnDemand:
+		return "use a token that also allows them, which gets another stream; a space needs a role too"
+	}
+	return "a space needs a role; " + s.adding(path)
+}
+
+// adding says how to add paths to the stream. The command replaces the paths, so it must name the present ones too.
+func (s ownStream) adding(paths ...string) string {
+	command := setCommand(s.account, slices.Concat(s.Paths, paths)...)
+	if len(s.Paths) == 0 || len(command) > maxCommand {
+		return "run 'grove stream set' with that path and all that 'grove stream list' prints"
+	}
+	return "run: " + command
+}
+
+// setCommand returns the line for a shell that gives the stream of an account some paths.
+func setCommand(account string, paths ...string) string {
+	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:@"
+	line := "grove stream set"
+	for _, word := range append([]string{account}, paths...) {
+		if strings.Trim(word, plain) != "" {
+			word = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+		}
+		line += " " + word
+	}
+	return line
+}
