@@ -37,12 +37,12 @@ def run(*command: str) -> str:
     return subprocess.check_output(command, text=True).strip()
 
 
-def start_secured(grove: str, folder: pathlib.Path, ports: list[str]) -> list[Node]:
+def start_secured(grove: str, folder: pathlib.Path, ports: list[str], host: str = "localhost") -> list[Node]:
     """Start three members from grove init on 15 ports. The last three are those of NATS."""
-    run(grove, "init", "--dir", str(folder), "--members", "localhost,localhost,localhost")
+    run(grove, "init", "--dir", str(folder), "--members", ",".join([host] * 3))
     usual = [str(first + i) for first in (2281, 2888, 4768, 9180, 4222) for i in range(3)]
     for file in folder.rglob("*.yaml"):  # grove init can only take ports in a row
-        file.write_text(re.sub(r"(?<=localhost:)\d+", lambda port: ports[usual.index(port[0])], file.read_text()))
+        file.write_text(re.sub(rf"(?<={host}:)\d+", lambda port: ports[usual.index(port[0])], file.read_text()))
     return [SecuredNode(grove, member) for member in sorted((folder / "members").iterdir())]
 
 
@@ -170,6 +170,18 @@ async def await_refusal(examples: list[Example]) -> None:
             raise RuntimeError(f"{example.name} has not said that its login is refused")
 
 
+async def await_distrust(folder: pathlib.Path, commands: list[str], url: str) -> None:
+    """Wait until all programs, without the cluster's authority, have said that they cannot verify the certificate."""
+    for command in commands:
+        example = Example(f"env -u SSL_CERT_FILE -u NODE_EXTRA_CA_CERTS {command}", folder, -1, url)
+        try:
+            while "certificate" not in example.log.read_text():
+                await asyncio.sleep(0.1)
+        finally:
+            example.process.kill()
+            example.process.wait()
+
+
 async def without_login(grove: str, folder: pathlib.Path, ports: list[str], commands: list[str]) -> None:
     """Check the copies that read the shared stream."""
     nodes = start_cluster(grove, folder, " ".join(ports))
@@ -184,13 +196,13 @@ async def without_login(grove: str, folder: pathlib.Path, ports: list[str], comm
 
 async def with_account(grove: str, folder: pathlib.Path, ports: list[str], commands: list[str]) -> None:
     """Check the copies of an account that may read a space, with its password and with a limited token."""
-    nodes, admin = start_secured(grove, folder, ports), folder / "users" / "admin"
+    nodes, admin = start_secured(grove, folder, ports, "127.0.0.1"), folder / "users" / "admin"
     os.environ["SSL_CERT_FILE"] = os.environ["NODE_EXTRA_CA_CERTS"] = str(admin / "ca.pem")
     tree = Tree(grove, "--profile", str(admin / "profile.yaml"))
     async with supervise(nodes, tree) as examples:
 
         def start(login: str) -> list[Example]:
-            urls = ",".join(f"tls://{login}@localhost:{port}" for port in ports[-3:])
+            urls = ",".join(f"tls://{login}@127.0.0.1:{port}" for port in ports[-3:])
             examples.extend([Example(command, folder, i, urls) for i, command in enumerate(commands, len(examples))])
             return examples[-len(commands) :]
 
@@ -205,6 +217,7 @@ async def with_account(grove: str, folder: pathlib.Path, ports: list[str], comma
         ):
             run(*tree.command, *line.split())
         token = run(*tree.command, "--user", "web:p@ssword", "token", "create", "--allow", f"{ROOT}:r")
+        await await_distrust(folder, commands, f"tls://{token}@127.0.0.1:{ports[-1]}")
         by_password, by_token = start("web:p%40ssword"), start(token)
         await kill_each(nodes, tree, examples)
 

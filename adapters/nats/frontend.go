@@ -107,6 +107,9 @@ func (f *Frontend) Configure(settings []byte) (err error) {
 		return err
 	}
 	f.filter, err = publisher.ParseFilter(f.settings.Paths, f.settings.Kinds)
+	if f.settings.Token != "" {
+		f.filter = f.filter.WithoutZooKeeper() // like the stream that the token has at the embedded server
+	}
 	return err
 }
 

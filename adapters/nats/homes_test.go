@@ -441,10 +441,14 @@ func TestStatusNamesTheConsumersThatGetNothing(t *testing.T) {
 	}
 	check(ben)
 	check(o.connect(""))
-	want["outside"], want["push"] = "grove.*.blue.> asks for nodes that the stream lacks", "below _INBOX"
-	check(token)
-	want["all"] = "misses your space /red"
+	own := map[string]string{"outside": "grove.*.blue.> asks for nodes that the stream lacks", "push": "below _INBOX"}
+	maps.Copy(want, own)
+	want["all"], want["space"] = "misses your space /red", "run: grove stream set ann /"
 	check(ann)
+	want = own // a limited token learns nothing of the shared stream
+	check(token)
+	want = nil
+	check(o.connect(o.tokenFor("ben", "/blue")))
 }
 
 func TestConsumerBehindTheStreamGetsAGap(t *testing.T) {
@@ -465,9 +469,13 @@ func TestConsumerBehindTheStreamGetsAGap(t *testing.T) {
 		gap := takes(t, away, "gap."+root+".jobs.%gap=")
 		takes(t, away, "created."+root+".jobs.2=")
 		hears(t, "a plain subscriber", plain, "grove.created."+root+".jobs.1=", "grove.created."+root+".jobs.2=")
-		want := map[string]string{"away": "got a gap", "deaf": "its filters hide the gap"}
+		want := map[string]string{"away": "got a gap: its program must read the nodes again", "deaf": "its filters hide the gap"}
 		if got := findings(t, conn); !maps.EqualFunc(got, want, strings.Contains) || gap.Headers().Get("Grove-Gap-Consumers") != "away" {
 			t.Errorf("in /%s the findings are %q, and the gap has %v", root, got, gap.Headers())
+		}
+		key := map[string]string{"open": "raise nats.max_bytes", "red": "raise nats.account_max_bytes"}[root]
+		if got := findings(t, conn)["away"]; !strings.Contains(got, key) {
+			t.Errorf("in /%s the remedy is %q", root, got)
 		}
 	}
 }

@@ -178,6 +178,11 @@ func TestRemedyKeepsThePathsOfAStream(t *testing.T) {
 	if got := findings(t, ann); !strings.Contains(got["narrow"], "give the account a role") {
 		t.Errorf("without the role the findings are %q", got)
 	}
+	token := o.connect(o.tokenFor("ann", "/red"))
+	declare(t, token, "wide", "grove.>")
+	if got := findings(t, token); !strings.HasSuffix(got["wide"], "lacks: give the account a role that reads them") {
+		t.Errorf("for a token without the role the findings are %q", got)
+	}
 }
 
 func TestOnlyAnExistingConsumerCountsAsReplaced(t *testing.T) {

@@ -21,7 +21,15 @@ func main() {
 	if len(os.Args) < 2 || len(os.Args) > 3 {
 		log.Fatal("usage: nats-copy PATH [URL,URL...]")
 	}
+	said := map[string]bool{} // the causes since the last connection; nats.go runs one handler at a time
+	report := func(_ *nats.Conn, err error) {
+		if !said[err.Error()] {
+			log.Print("cannot connect, trying again: ", err)
+		}
+		said[err.Error()] = true
+	}
 	conn, err := nats.Connect(strings.Join(os.Args[2:], ""), nats.MaxReconnects(-1), nats.RetryOnFailedConnect(true),
+		nats.ReconnectErrHandler(report), nats.ReconnectHandler(func(*nats.Conn) { clear(said) }),
 		// With these times the client soon leaves a member that has died or hangs.
 		nats.Timeout(5*time.Second), nats.ReconnectWait(500*time.Millisecond), nats.PingInterval(2*time.Second))
 	if err != nil {

@@ -2,6 +2,7 @@
 //
 //   node nats-copy.mjs PATH [URL,URL...]
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@nats-io/transport-node";
 import { mirror } from "./grove-nats.mjs";
 
@@ -10,16 +11,40 @@ if (!root?.startsWith("/") || more.length > 0) {
   console.error("usage: node nats-copy.mjs PATH [URL,URL...]");
   process.exit(1);
 }
+
+// connectPatiently tries until a server answers, and prints each new cause. The option waitOnFirstConnect would hide them.
+async function connectPatiently(options) {
+  for (const said = new Set(); ; await sleep(options.reconnectTimeWait)) {
+    try {
+      return await connect(options);
+    } catch (error) {
+      if (error.name === "AuthorizationError") throw new Error(`the login is wrong or revoked: ${error.message}`);
+      if (!said.has(error.message)) console.error(`cannot connect, trying again: ${error.message}`);
+      said.add(error.message);
+    }
+  }
+}
+
+// tlsOptions returns the options for TLS. For a server with an IP address, nats.js gives Node.js no name, which then
+// expects a certificate for localhost. So these options name the host before each attempt.
+function tlsOptions() {
+  const tls = {};
+  const reconnectToServer = ([next]) => {
+    tls.host = next.hostname;
+    return next;
+  };
+  return { tls, reconnectToServer };
+}
+
 try {
   // nats.js takes neither the login nor the demand for TLS from a URL.
   const urls = list.split(",").map((url) => new URL(url.includes("://") ? url : `nats://${url}`));
   const [user, pass] = [urls[0].username, urls[0].password].map(decodeURIComponent);
-  const connection = await connect({
+  const connection = await connectPatiently({
     servers: urls.map((url) => url.host),
     ...(pass ? { user, pass } : user && { token: user }),
-    ...(urls.some((url) => url.protocol === "tls:") && { tls: {} }),
+    ...(urls.some((url) => url.protocol === "tls:") && tlsOptions()),
     maxReconnectAttempts: -1,
-    waitOnFirstConnect: true,
     // With these times the client soon leaves a member that has died or hangs.
     timeout: 5000,
     reconnectTimeWait: 500,

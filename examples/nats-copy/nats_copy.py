@@ -7,6 +7,7 @@ import asyncio
 import asyncio.constants
 import contextlib
 import json
+import logging
 import pathlib
 import sys
 from typing import Any
@@ -23,17 +24,27 @@ async def connect(urls: list[str]) -> Any:
     first, connection = urlsplit(urls[0]), None
     user, password = unquote(first.username or ""), unquote(first.password or "")
     login: dict[str, Any] = {"user": user, "password": password} if password else {"token": user or None}
+    said: set[str] = set()  # the causes since the last connection
 
     async def report(error: Exception) -> None:
-        if connection is None and "Authorization" in str(error):  # nats-py would try again forever
+        cause = "refused" if "Authorization" in str(error) else str(error) or repr(error)
+        if cause == "refused" and connection is None:  # nats-py would try again forever
             raise grove_nats.Refused(f"the login is wrong or revoked: {error}")
-        print(f"connection: {error!r}", file=sys.stderr)
+        if cause != "refused" and not said & {cause, "refused"}:  # grove_nats.mirror reports a refusal
+            print(f"connection failed, trying again: {cause}", file=sys.stderr)
+        said.add(cause)
+
+    async def forget() -> None:
+        said.clear()
 
     # With these times the client soon leaves a member that has died or hangs.
     times: dict[str, Any] = {"connect_timeout": 5, "reconnect_time_wait": 0.5, "ping_interval": 2}
     # nats-py has no setting for the 30 seconds in which it waits for such a member to end TLS.
     asyncio.constants.SSL_SHUTDOWN_TIMEOUT = 1.0  # type: ignore[misc,unused-ignore]
-    connection = await nats.connect(urls, max_reconnect_attempts=-1, error_cb=report, **login, **times)
+    logging.getLogger("asyncio").setLevel(logging.ERROR)  # it warns about nats-py whenever a server ends TLS
+    callbacks: dict[str, Any] = {"error_cb": report, "reconnected_cb": forget}
+    connection = await nats.connect(urls, max_reconnect_attempts=-1, **callbacks, **login, **times)
+    said.clear()
     return connection
 
 

@@ -174,6 +174,15 @@ func TestStartingFrontendIsNoProblemJustAfterAStart(t *testing.T) {
 	expect(t, check("waiting", now), "problem nats n1 publishes nothing to NATS (waiting): why")
 }
 
+func TestPublisherWithARevokedTokenNeedsANewOne(t *testing.T) {
+	var found Findings
+	refused := Frontend{Name: "shop", State: "starting", LastError: "token: /etc/shop.token: " + sdk.ErrWrongLogin.Error()}
+	checkFrontends(&found, &Probe{ID: "n1", Vitals: Vitals{Frontends: []Frontend{refused}}}, true)
+	if len(found) != 1 || found[0].State != Problem || !strings.HasPrefix(found[0].Help, "put a new token into that file") {
+		t.Errorf("got %v", found)
+	}
+}
+
 func TestShortageThatStopsWritesIsAProblem(t *testing.T) {
 	var found Findings
 	checkShortages(&found, &Probe{ID: "n1", Vitals: Vitals{Warnings: []string{

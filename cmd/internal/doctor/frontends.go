@@ -2,9 +2,11 @@ package doctor
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/grove-coordination/grove/plugins"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // startTime is how long after the start of a member the frontends may be starting without a problem.
@@ -27,6 +29,8 @@ func checkFrontends(found *Findings, p *Probe, justStarted bool) {
 			check = "nats"
 		}
 		switch {
+		case f.State != plugins.Running && refusedToken(f.LastError):
+			found.fail(check, "put a new token into that file, on each member", "%s: the frontend %s cannot log in: %s", p.ID, f.Name, f.LastError)
 		case f.State == plugins.Starting && justStarted:
 			found.warn(check, "check again in a minute", "%s: the frontend %s is still starting: %s", p.ID, f.Name, f.LastError)
 		case f.State != plugins.Running && isNATS:
@@ -41,6 +45,11 @@ func checkFrontends(found *Findings, p *Probe, justStarted bool) {
 			found.warn("frontends", "read the log of this member", "%s: the frontend %s warns: %s", p.ID, f.Name, f.Warning)
 		}
 	}
+}
+
+// refusedToken reports whether the error of a NATS publisher says that the token in its file is wrong or has ended.
+func refusedToken(err string) bool {
+	return strings.Contains(err, "token: ") && strings.Contains(err, sdk.CodeAuthFailed.Error())
 }
 
 // confirmFrontends records the checks of the frontends as passed, if a member has such frontends and none has a finding.

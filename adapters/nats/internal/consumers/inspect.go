@@ -39,6 +39,22 @@ type Finding struct {
 	Problem  string `json:"problem"`            // with the remedy
 }
 
+// Progress says how far the stream of an account has come.
+type Progress struct {
+	Stream      int64     `json:"stream"`
+	Account     string    `json:"account"`
+	Messages    uint64    `json:"messages"`
+	Bytes       uint64    `json:"bytes"`
+	Consumers   int       `json:"consumers"`
+	LastMessage time.Time `json:"last_message,omitzero"`
+}
+
+// reply is the answer to a request for the findings.
+type reply struct {
+	Findings []Finding  `json:"findings"`
+	Streams  []Progress `json:"streams,omitempty"`
+}
+
 // Stream is a stream to inspect.
 type Stream struct {
 	sdk.Stream // zero for the shared one
@@ -82,7 +98,7 @@ func (in *Inspector) answer(ctx context.Context, list func(context.Context) ([]S
 	if err != nil {
 		return service.ErrorReply(sdk.CodeConnectionLoss, err.Error())
 	}
-	found := make([][]Finding, len(streams))
+	found, progress := make([][]Finding, len(streams)), make([]Progress, len(streams))
 	var inspecting errgroup.Group
 	inspecting.SetLimit(parallelStreams)
 	for i, s := range streams {
@@ -90,7 +106,13 @@ func (in *Inspector) answer(ctx context.Context, list func(context.Context) ([]S
 			add := func(consumer, problem string) {
 				found[i] = append(found[i], Finding{s.ID, s.Account, consumer, problem})
 			}
-			if err := in.inspect(ctx, s, add); err != nil {
+			stream, err := s.JetStream.Stream(ctx, in.Name)
+			if err == nil {
+				state := stream.CachedInfo().State
+				progress[i] = Progress{s.ID, s.Account, state.Msgs, state.Bytes, state.Consumers, state.LastTime}
+				err = in.inspect(ctx, s, stream, add)
+			}
+			if err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) { // a new one has no consumers
 				add("", "its consumers cannot be read now: "+err.Error())
 			}
 			return nil
@@ -101,18 +123,13 @@ func (in *Inspector) answer(ctx context.Context, list func(context.Context) ([]S
 	if len(all) > maxFindings {
 		all = append(all[:maxFindings], Finding{Problem: fmt.Sprintf("%d more findings are left out", len(all)-maxFindings)})
 	}
-	body, _ := json.Marshal(map[string][]Finding{"findings": all}) // cannot fail
+	progress = slices.DeleteFunc(progress, func(p Progress) bool { return p.Stream == 0 })
+	body, _ := json.Marshal(reply{all, progress}) // cannot fail
 	return &nats.Msg{Data: body}
 }
 
 // inspect calls add for each problem of a stream's consumers.
-func (in *Inspector) inspect(ctx context.Context, s Stream, add func(consumer, problem string)) error {
-	stream, err := s.JetStream.Stream(ctx, in.Name)
-	if errors.Is(err, jetstream.ErrStreamNotFound) { // it is new
-		return nil
-	} else if err != nil {
-		return err
-	}
+func (in *Inspector) inspect(ctx context.Context, s Stream, stream jetstream.Stream, add func(consumer, problem string)) (err error) {
 	lister, all := stream.ListConsumers(ctx), []*jetstream.ConsumerInfo(nil)
 	for c := range lister.Info() {
 		all = append(all, c)
@@ -134,8 +151,12 @@ func (in *Inspector) inspect(ctx context.Context, s Stream, add func(consumer, p
 		declared, err = in.Names.read(ctx, all)
 	}
 	for _, c := range all {
-		problems := []string{in.checkFilters(c, rights, s.ID == 0, own), in.checkPlace(stream.CachedInfo(), c), checkDelivery(c, s.ID == 0)}
-		if problems[0] == "" && declared[c.Name].Account == digest(c.Name, s.Asker.Account) {
+		shared, asker := s.ID == 0, "" // the asker's account, if it has declared this consumer
+		if declared[c.Name].Account == digest(c.Name, s.Asker.Account) {
+			asker = s.Asker.Account
+		}
+		problems := []string{in.checkFilters(c, rights, own, asker), in.checkPlace(stream.CachedInfo(), c, shared), checkDelivery(c, shared)}
+		if problems[0] == "" && asker != "" {
 			problems[0] = in.checkSpaces(c, rights, s.Asker)
 		}
 		if problems[0] == "" {
@@ -151,8 +172,9 @@ func (in *Inspector) inspect(ctx context.Context, s Stream, add func(consumer, p
 }
 
 // checkFilters describes the first filter of a consumer that no message can pass, or returns "". It names no filter of the
-// shared stream, whose findings every client gets.
-func (in *Inspector) checkFilters(c *jetstream.ConsumerInfo, rights sdk.Rights, shared bool, own ownStream) string {
+// shared stream, whose findings all its clients get.
+func (in *Inspector) checkFilters(c *jetstream.ConsumerInfo, rights sdk.Rights, own ownStream, asker string) string {
+	shared := own.account == ""
 	for _, filter := range jsapi.Filters(c.Config) {
 		which := "a filter"
 		if !shared {
@@ -169,8 +191,7 @@ func (in *Inspector) checkFilters(c *jetstream.ConsumerInfo, rights sdk.Rights, 
 		case shared && in.Names == nil:
 			return which + " asks for a space, which this stream lacks: add a publisher with that team's token"
 		case shared:
-			return which + " asks for a space, which the shared stream lacks: use a token that is limited to the space, or run " +
-				"'grove stream set USER PATH...' with the space and each public path that the account's consumers read"
+			return which + " asks for a space, which the shared stream lacks: " + remedyForSpace(asker)
 		default:
 			return which + " asks for nodes that the stream lacks: " + own.remedyFor(root)
 		}
@@ -207,16 +228,23 @@ func (in *Inspector) asksFor(c *jetstream.ConsumerInfo, path string) bool {
 }
 
 // checkPlace says when a consumer has fallen behind the stream, or returns "".
-func (in *Inspector) checkPlace(stream *jetstream.StreamInfo, c *jetstream.ConsumerInfo) string {
+func (in *Inspector) checkPlace(stream *jetstream.StreamInfo, c *jetstream.ConsumerInfo, shared bool) string {
 	at := publisher.FellBehind(stream, c.Name)
 	if at.Before(c.Created) {
 		return ""
 	}
 	problem := "it fell behind the stream at " + at.Format(time.RFC3339)
-	if _, hears := message.GapSubjectOf(in.Prefix, jsapi.Filters(c.Config)); !hears {
-		return problem + ", and its filters hide the gap: read the nodes again, and add " + in.Prefix + ".gap to them"
+	limit := "nats.account_max_bytes (up to nats.max_bytes)"
+	if in.Names == nil {
+		limit = "the stream's max_bytes in your NATS"
+	} else if shared {
+		limit = "nats.max_bytes"
 	}
-	return problem + ", and got a gap: delete it if no program reads it"
+	more := "; for more room, raise " + limit
+	if _, hears := message.GapSubjectOf(in.Prefix, jsapi.Filters(c.Config)); !hears {
+		return problem + ", and its filters hide the gap: read the nodes again, and add " + in.Prefix + ".gap to them" + more
+	}
+	return problem + ", and got a gap: its program must read the nodes again, or delete it if it has none" + more
 }
 
 // checkDelivery describes a push consumer that the clients with an account cannot hear, or returns "".

@@ -19,12 +19,20 @@ type ownStream struct {
 // remedyFor says how the stream gets the nodes below a path.
 func (s ownStream) remedyFor(path string) string {
 	switch {
-	case slices.ContainsFunc(s.Paths, func(own string) bool { return sdk.Below(path, own) }):
+	case slices.ContainsFunc(s.Paths, func(own string) bool { return sdk.Below(path, own) || sdk.Below(own, path) }):
 		return "give the account a role that reads them"
 	case s.OnDemand:
 		return "use a token that also allows them, which gets another stream; a space needs a role too"
 	}
 	return "a space needs a role; " + s.adding(path)
+}
+
+// remedyForSpace says how a consumer of the shared stream gets a space. The account is "" unless it is the asker's.
+func remedyForSpace(account string) string {
+	if account == "" {
+		return "its program needs a token that is limited to the space, or its account a stream: see 'grove stream set --help'"
+	}
+	return "use a token that is limited to the space, or for your spaces and all public nodes, run: " + setCommand(account, "/")
 }
 
 // adding says how to add paths to the stream. The command replaces the paths, so it must name the present ones too.

@@ -13,6 +13,8 @@ import (
 type Filter struct {
 	globs []sdk.Glob       // empty for all paths
 	kinds []sdk.ChangeKind // empty for all kinds
+
+	noZooKeeper bool // leaves out the nodes below /zookeeper; Following cannot ask for that, so a feed needs trim
 }
 
 // ParseFilter returns the filter for patterns of paths and names of kinds. An empty list selects all.
@@ -46,9 +48,29 @@ func (f *Filter) Following(from int64) sdk.Following {
 	return want
 }
 
+// WithoutZooKeeper returns a filter that leaves out the nodes below /zookeeper, which every token may read.
+func (f *Filter) WithoutZooKeeper() Filter {
+	without := *f
+	without.noZooKeeper = true
+	return without
+}
+
+// excludes reports whether a path belongs to the server's own nodes that the filter leaves out.
+func (f *Filter) excludes(path string) bool {
+	return sdk.Below(path, sdk.GroveRoot) || f.noZooKeeper && sdk.Below(path, sdk.ZooKeeperRoot)
+}
+
+// trim removes the changes that a feed has although the filter leaves them out. It does not alter the feed's own list.
+func (f *Filter) trim(txn *sdk.Transaction) {
+	excluded := func(c sdk.Change) bool { return f.excludes(c.Path) }
+	if f.noZooKeeper && slices.ContainsFunc(txn.Changes, excluded) {
+		txn.Changes = slices.DeleteFunc(slices.Clone(txn.Changes), excluded)
+	}
+}
+
 // Includes reports whether a node belongs in a snapshot.
 func (f *Filter) Includes(path string) bool {
-	if sdk.Below(path, sdk.GroveRoot) {
+	if f.excludes(path) {
 		return false
 	}
 	return len(f.globs) == 0 || slices.ContainsFunc(f.globs, func(g sdk.Glob) bool { return g.Match(path) })
@@ -64,7 +86,7 @@ func (f *Filter) With(kind sdk.ChangeKind) Filter {
 	if f.Passes(kind) {
 		return *f
 	}
-	return Filter{globs: f.globs, kinds: append(slices.Clip(f.kinds), kind)}
+	return Filter{globs: f.globs, kinds: append(slices.Clip(f.kinds), kind), noZooKeeper: f.noZooKeeper}
 }
 
 // Reaches reports whether the filter may select a node at or below a path.
@@ -73,7 +95,7 @@ func (f *Filter) Reaches(path string) bool {
 		root := literalPrefix(g.String())
 		return sdk.Below(path, root) || sdk.Below(root, path)
 	}
-	return !sdk.Below(path, sdk.GroveRoot) && (len(f.globs) == 0 || slices.ContainsFunc(f.globs, overlaps))
+	return !f.excludes(path) && (len(f.globs) == 0 || slices.ContainsFunc(f.globs, overlaps))
 }
 
 // Root returns the root of the smallest subtree that contains all selected nodes.

@@ -139,7 +139,7 @@ func (l *homeLink) forward(request embedded.WaitingRequest) {
 	}
 }
 
-// visibleStreams returns the shared stream, and those of accounts whose consumers the login may see.
+// visibleStreams returns the shared stream if the login reaches it, and those of accounts whose consumers the login may see.
 func (w *view) visibleStreams(ctx context.Context, server *embedded.Server) ([]consumers.Stream, error) {
 	streams := w.SharedStream()
 	rights, err := sdk.Complete(w.Config.Host).AwaitRights(ctx, w.host.who, 0)
@@ -147,8 +147,9 @@ func (w *view) visibleStreams(ctx context.Context, server *embedded.Server) ([]c
 		return nil, err
 	}
 	own, err := w.streamOf(ctx, false)
-	if own.ID == 0 && !own.OnDemand {
-		streams[0].Asker = consumers.Asker{Account: w.account, Rights: rights}
+	streams[0].Asker = consumers.Asker{Account: w.account, Rights: rights}
+	if !w.shared {
+		streams = nil
 	}
 	if err != nil || len(own.Visible) == 0 {
 		return streams, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -32,9 +33,10 @@ type view struct {
 
 	streamsChanged chan struct{} // gets a value when the accounts have other streams, unless one waits
 
-	ready chan struct{}  // is closed when the relay follows the change log and requests are answered
-	room  *embedded.Room // is set before that
-	stops []func()       // end what start has begun, the last one first
+	ready  chan struct{}  // is closed when the relay follows the change log and requests are answered
+	room   *embedded.Room // is set before that
+	shared bool           // is set before that too: the room reaches the shared stream
+	stops  []func()       // end what start has begun, the last one first
 }
 
 func newView(ctx context.Context, c Config, who []sdk.Identity) *view {
@@ -76,11 +78,11 @@ func (w *view) start(server *embedded.Server) error {
 	if err != nil {
 		return err
 	}
-	own, shared := stream.ID != 0 || stream.OnDemand, false
+	own, refusal := stream.ID != 0 || stream.OnDemand, ""
 	if own {
 		w.room, err = server.TakeHomeRoom(stream.ID)
 	} else {
-		shared, err = w.takeRoom(server, rights)
+		refusal, err = w.takeRoom(server, rights)
 	}
 	if err != nil {
 		return err
@@ -97,9 +99,12 @@ func (w *view) start(server *embedded.Server) error {
 	running.Go(func() { w.end(relay(w.life, changes, publishing)) })
 	running.Go(func() { w.end(w.host.followRights(w.life)) })
 	link := &homeLink{view: w, server: server, running: &running}
-	if own {
+	switch {
+	case own:
 		err = link.start(publishing)
-	} else if shared {
+	case refusal != "":
+		err = w.refuseJetStream(publishing, refusal)
+	case w.shared:
 		err = w.room.Overhear(publishing, func(body []byte) { w.Consumers.Names.Declare(w.account, body) })
 	}
 	if err != nil {
@@ -119,18 +124,39 @@ func (w *view) start(server *embedded.Server) error {
 	return answering.FlushTimeout(time.Minute)
 }
 
-// takeRoom takes the room of a login without a stream of its own, and reports whether it reaches the shared one.
-func (w *view) takeRoom(server *embedded.Server, rights sdk.Rights) (jetStream bool, err error) {
-	jetStream = rights.At("/")&sdk.PermRead != 0 // only the limit of a token takes this away
-	if jetStream && w.SharesPrivate && !server.IsOpen() {
-		var stop func()
-		if jetStream, stop, err = watchAdmin(w.life, w.host, w.end); err != nil {
-			return false, err
+// takeRoom takes the room of a login without a stream of its own, and says why it does not reach the shared one.
+func (w *view) takeRoom(server *embedded.Server, rights sdk.Rights) (refusal string, err error) {
+	if rights.At("/")&sdk.PermRead == 0 { // only the limit of a token takes this away
+		refusal = "this token may read no path, so it has no stream: create one with --allow PATH:r"
+	} else if w.SharesPrivate && !server.IsOpen() {
+		admin, stop, err := watchAdmin(w.life, w.host, w.end)
+		if err != nil {
+			return "", err
 		}
 		w.stops = append(w.stops, stop)
+		if !admin {
+			refusal = "with nats.data: all, only administrators reach the shared stream: see 'grove stream set --help'"
+		}
 	}
-	w.room, err = server.TakeRoom(jetStream)
-	return jetStream && w.Consumers != nil, err
+	if refusal != "" && w.Consumers != nil {
+		w.room, err = server.TakeHomeRoom(0) // no home is attached, so its JetStream requests only reach refuseJetStream
+		return refusal, err
+	}
+	w.shared = refusal == "" && w.Consumers != nil
+	w.room, err = server.TakeRoom(refusal == "")
+	return "", err
+}
+
+// refuseJetStream answers the JetStream requests of the room with an error. Without an answer, a client would take the
+// status 503 for an election.
+func (w *view) refuseJetStream(publishing *nats.Conn, why string) error {
+	conn, err := w.connect(w.room.ConnectAsService)
+	if err != nil {
+		return err
+	}
+	return w.room.Waiting(publishing, func(request embedded.WaitingRequest) {
+		_ = request.Refuse(conn, http.StatusBadRequest, why) // a failure of the connection ends the view
+	})
 }
 
 // awaitServing returns the member's zxid as soon as it serves. Before that it may not know of a revocation.

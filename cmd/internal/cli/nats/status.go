@@ -31,7 +31,8 @@ const replyGap = 300 * time.Millisecond
 // publisher is what one server has answered.
 type publisher struct {
 	adapter.Metrics
-	Consumers []finding `json:"consumers,omitempty"` // only of the first server of each service
+	Consumers []finding  `json:"consumers,omitempty"` // only of the first server of each service
+	Streams   []progress `json:"streams,omitempty"`   // likewise
 
 	service string // the prefix of its requests
 }
@@ -45,8 +46,9 @@ func statusCommand(env *cli.Env) *cobra.Command {
 			"in zxids from the last published change to the last change, and BEHIND the time since that change was made.\n" +
 			"NOTE says why nothing is published, and which copies of the stream are behind. The other columns count since\n" +
 			"the start: SKIPPED the changes that no message could hold, and STRAYS the messages of others in the stream.\n\n" +
-			"A second table names each consumer whose filter can get nothing, that has fallen behind, or that another account\n" +
-			"has replaced, with the remedy. It covers the shared stream and those in your 'grove stream list'.\n\n" +
+			"That table leaves out the streams of accounts. The next one has a line for each in your 'grove stream list'.\n\n" +
+			"The last table names each consumer whose filter can get nothing, that has fallen behind, or that another account\n" +
+			"has replaced, with the remedy. It covers those streams, and the shared one if your login reaches it.\n\n" +
 			"--json also has resting and filling, which say that the stream waits for its first client or is being filled,\n" +
 			"kv_unnamed for the nodes whose key would be too long for the bucket, and kv_why for why the bucket is behind.\n" +
 			"The command does not wake a server that rests. The request grove-service.status asks a single member.",
@@ -77,17 +79,18 @@ func printStatus(ctx context.Context, env *cli.Env, server target) error {
 		return err
 	}
 	var findings []finding
+	var streams []progress
 	for i := range publishers {
 		p := &publishers[i]
 		if p.service != "" && !slices.ContainsFunc(publishers[:i], func(other publisher) bool { return other.service == p.service }) {
-			p.Consumers = fetchFindings(ctx, conn, p.service, env.Conn.Timeout)
+			p.Consumers, p.Streams = fetchFindings(ctx, conn, p.service, env.Conn.Timeout)
 		}
-		findings = append(findings, p.Consumers...)
+		findings, streams = append(findings, p.Consumers...), append(streams, p.Streams...)
 	}
 	if env.Out.JSON {
 		return env.Out.PrintJSON(publishers)
 	}
-	return errors.Join(printPublishers(env.Out, publishers), printFindings(env.Out, findings))
+	return errors.Join(printPublishers(env.Out, publishers), printProgress(env.Out, streams), printFindings(env.Out, findings))
 }
 
 // fetchPublishers asks all publishers for their metrics, and sorts the replies by server.

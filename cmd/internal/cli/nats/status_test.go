@@ -37,6 +37,15 @@ func TestNatsStatus(t *testing.T) {
 	if got, err := status(true); err != nil || !strings.HasPrefix(got, `[{"node":"n1","publishes":true,`) {
 		t.Errorf("%s, %v", got, err)
 	}
+	_, err := conn.Subscribe("asks.n1.consumers", func(m *nats.Msg) {
+		_ = m.Respond([]byte(`{"findings":[],"streams":[{"stream":7,"account":"ann","messages":3,"bytes":90,"consumers":1}]}`))
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := status(false); err != nil || !strings.HasSuffix(got, "LAST MESSAGE\n7 of ann  3         90     1          -\n") {
+		t.Errorf("with a stream of an account: %s, %v", got, err)
+	}
 }
 
 // addPublisher answers each request for metrics after a delay.

@@ -1,0 +1,68 @@
+package nats_test
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/grove-coordination/grove/adapters/nats"
+	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
+	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+)
+
+func TestTokenThatOnlyWritesIsToldWhyItHasNoStream(t *testing.T) {
+	nats.Parallel(t)
+	o := openTeams(t, nil)
+	token, _ := o.addToken("ann", &access.Limit{Grants: []access.Grant{{Path: "/red", Perms: access.Perms(sdk.PermWrite)}}})
+	_, err := jetStream(t, o.connect(token)).Stream(untilHang(t), "GROVE")
+	if err == nil || !strings.Contains(err.Error(), "this token may read no path") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestTokenSeesTheProgressOfItsStreamAlone(t *testing.T) {
+	nats.Parallel(t)
+	o := openTeams(t, nil)
+	ann := o.connect(o.tokenFor("ann", "/red"))
+	declare(t, o.connect(o.tokenFor("ben", "/blue")), "worker")
+	o.write("/red/a", "1")
+	takes(t, declare(t, ann, "worker"), "created.red=", "created.red.a=1")
+	var reply struct{ Streams []consumers.Progress }
+	msg, err := ann.Request("grove-service.consumers", nil, patience)
+	if err != nil || json.Unmarshal(msg.Data, &reply) != nil || len(reply.Streams) != 1 {
+		t.Fatal(reply, err)
+	}
+	if s := reply.Streams[0]; s.Account != "ann" || s.Messages < 2 || s.Consumers != 1 || s.LastMessage.IsZero() {
+		t.Errorf("got %+v", s)
+	}
+}
+
+func TestPublisherWithATokenLeavesOutTheServersOwnNodes(t *testing.T) {
+	nats.Parallel(t)
+	o, url, file := openWithoutTeams(t, feed.Limits{}), startServer(t, nil).ClientURL(), filepath.Join(t.TempDir(), "token")
+	o.addTeam("ann", "red")
+	change := func(data string) {
+		o.super.do(sdk.Op{Kind: sdk.OpSetData, Path: "/zookeeper/config", Data: []byte(data), Version: sdk.AnyVersion})
+	}
+	change("before")
+	if err := os.WriteFile(file, []byte(o.tokenFor("ann", "/red")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	a := start(t, o.node, []string{"feed", "read"}, map[string]any{"url": url, "token": file})
+	await(t, "adapter publishes", a.publishes)
+	conn := connect(t, url)
+	change("after")
+	o.write("/red/a", "1")
+	takes(t, declare(t, conn, "worker"), "created.red=", "created.red.a=1")
+	msg, err := conn.Request("grove-service.snapshot", []byte(`{"path":"/"}`), patience)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if strings.Contains(string(msg.Data), "/zookeeper") {
+		t.Errorf("the snapshot is %s", msg.Data)
+	}
+}
