@@ -247,7 +247,7 @@ func smallPast(t *testing.T) Config {
 }
 
 func pastFiles(dir string) []string {
-	files, _ := filepath.Glob(filepath.Join(dir, "revisions", "*"))
+	files, _ := filepath.Glob(filepath.Join(dir, "revisions", "*-*")) // not those of the index
 	return files
 }
 

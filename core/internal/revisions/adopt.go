@@ -45,7 +45,7 @@ func (k *Archive) adopt(s *fsm.State) {
 // begin starts the history of a root with those of some blocks that lead to the state, and with what the change log has
 // after them. The caller holds the state and mu.
 func (k *Archive) begin(s *fsm.State, root sdk.KeyRoot, czxid, revision int64, blocks []*block) *history {
-	h := &history{id: idOf(string(root), czxid), czxid: czxid, blocks: blocks, revision: revision, base: 1}
+	h := &history{id: idOf(string(root), czxid), czxid: czxid, blocks: blocks, index: new(index), revision: revision, base: 1}
 	k.roots[root] = h
 	delete(k.ignored, root)
 	end, reached := position{revision, 0}, int64(0)
@@ -102,6 +102,7 @@ func (k *Archive) Distrust() {
 		for _, b := range h.blocks {
 			b.gone = true
 		}
+		k.dropIndex(h)
 		k.arrange(h)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
@@ -42,23 +43,26 @@ type Archive struct {
 	cfg       Config
 	folder    *blockfiles.Folder
 	blockSize int
-	lacking   chan struct{} // of capacity one: the fetcher has work
-	writer    chan *writer  // of capacity one: a goroutine takes it out to change the files
+	lacking   chan struct{}                         // of capacity one: the fetcher has work
+	unindexed chan struct{}                         // of capacity one: the indexer may have work
+	writer    chan *writer                          // of capacity one: a goroutine takes it out to change the files
+	work      struct{ events, leaves atomic.Int64 } // that scans and cursors have read, for the tests of cost
 
-	mu       sync.Mutex                 // guards all below
-	window   *feed.Window               // of the state
-	roots    map[sdk.KeyRoot]*history   // those that have or had a retention in the state with that window
-	ignored  map[sdk.KeyRoot]int64      // the other roots, with the mzxid of their data
-	found    []*block                   // from Load until the first state
-	torn     []tornFile                 // likewise
-	trash    []string                   // the names of the files to delete
-	changed  chan struct{}              // closed when the fetcher has news for the readers that wait
-	recent   [blockfiles.MaxReads]*page // keeps the last used pages from the garbage collector for a moment
-	pasts    []*past                    // that no reader uses now, the last used at the end
-	dropped  uint64                     // see Health
-	crowded  bool                       // a quarter of maxBacklog is reached
-	changes  []sdk.Change
-	previous []sdk.Previous // buffers of Record
+	mu        sync.Mutex                 // guards all below
+	window    *feed.Window               // of the state
+	roots     map[sdk.KeyRoot]*history   // those that have or had a retention in the state with that window
+	ignored   map[sdk.KeyRoot]int64      // the other roots, with the mzxid of their data
+	found     []*block                   // from Load until the first state
+	torn      []tornFile                 // likewise
+	trash     []string                   // the names of the files to delete
+	changed   chan struct{}              // closed when the fetcher has news for the readers that wait
+	recent    [blockfiles.MaxReads]*page // keeps the last used pages from the garbage collector for a moment
+	pasts     []*past                    // that no reader uses now, the last used at the end
+	indexRoom int64                      // the bytes that the files of the indexes may take
+	dropped   uint64                     // see Health
+	crowded   bool                       // a quarter of maxBacklog is reached
+	changes   []sdk.Change
+	previous  []sdk.Previous // buffers of Record
 }
 
 // Health says how the files are, and what has happened to them since the start.
@@ -77,7 +81,7 @@ func New(cfg Config) *Archive {
 	k := &Archive{
 		cfg: cfg, folder: folder, blockSize: int(min(max(cfg.Bytes/64, minBlock), maxBlock)),
 		lacking: make(chan struct{}, 1), writer: make(chan *writer, 1), changed: make(chan struct{}),
-		roots: make(map[sdk.KeyRoot]*history), ignored: make(map[sdk.KeyRoot]int64),
+		roots: make(map[sdk.KeyRoot]*history), ignored: make(map[sdk.KeyRoot]int64), unindexed: make(chan struct{}, 1),
 	}
 	k.writer <- &writer{Archive: k, room: math.MaxInt64}
 	return k
@@ -157,6 +161,8 @@ func (k *Archive) limitBacklog(h *history, entryTime int64) {
 // arrange brings the blocks of a history in order after a change, and wakes all whom that concerns. The caller holds mu.
 func (k *Archive) arrange(h *history) {
 	k.discard(h.arrange())
+	k.dropSummaries(h, func(s *summary) bool { return !h.serves(s.after) })
+	k.wakeIndexer()
 	if h.incomplete() {
 		select {
 		case k.lacking <- struct{}{}:

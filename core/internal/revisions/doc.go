@@ -2,6 +2,9 @@
 // events of each revision with the values that they have replaced. The keys at a revision are the tree with all later events
 // undone, so the package holds no key in memory.
 //
+// An index tells which keys the events have changed, so a reader need not look at all of them (index.go). It is made from
+// the blocks, again after each start, and a reader gets the same answer without it.
+//
 // Apply appends the events to a block in memory, and waits for the disk only within a large delete (large.go). Each full
 // block becomes a file. Package blockfiles seals, checks and syncs the files, and gives them their share of the disk.
 //
@@ -11,8 +14,9 @@
 //
 // # Goroutines and locks
 //
-// [Archive.Run] writes, deletes and checks the files, and [Archive.Fetch] asks the other members. The lock of the state is
-// taken before Archive.mu, and neither is held during I/O, except the state in a large delete.
+// [Archive.Run] writes, deletes and checks the files, and has a second goroutine for the index. [Archive.Fetch] asks the
+// other members. The lock of the state is taken before Archive.mu, and neither is held during I/O, except the
+// state in a large delete.
 //
 // # Format
 //
@@ -35,4 +39,7 @@
 //
 //	event  revision; key; the value after it; the value before it
 //	value  writes; unless that is 0: created, modified, lease and data
+//
+// The files named *.index have the leaves of one summary each, compressed and encrypted like a block. Only the process that
+// has written one can read it. A start deletes them, in release 0.4.0 too.
 package revisions

@@ -31,6 +31,7 @@ type history struct {
 	retained  int64 // the Compacted of that data; it counts when the root has reached it
 
 	blocks    []*block // both their starts and their ends ascend
+	index     *index
 	revision  int64    // the newest
 	begin     position // the blocks have no gap from here on
 	compacted int64    // the oldest revision that clients want
@@ -48,6 +49,11 @@ func idOf(path string, czxid int64) int64 {
 
 // wanted returns the position from which the history should have all events. A watcher can start at the compacted revision.
 func (h *history) wanted() position { return position{max(h.compacted-1, h.base), 0} }
+
+// serves reports whether a reader can need the events from a position on, and finds them.
+func (h *history) serves(at position) bool {
+	return !h.gone && !at.before(h.wanted()) && !at.before(h.begin)
+}
 
 // incomplete reports whether events are missing that another member may have.
 func (h *history) incomplete() bool { return h.wanted().before(h.begin) }

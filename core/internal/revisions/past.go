@@ -44,7 +44,10 @@ type past struct {
 	allData  bool // it ignores maxPastData
 	undos    btree.Map[string, *undo]
 
-	// A past that outgrows its room keeps only the first keys.
+	spoiled bool // it has taken only a part of a summary
+
+	// A past that outgrows its room keeps only the first keys. So does one that crosses summaries with more than it needs.
+	wanted int    // the undos that its reader is likely to need
 	cut    string // it has no undos from this key on; "" if it has all
 	beyond int64  // how many more keys there were from cut on than where the scan is
 
@@ -60,6 +63,15 @@ func (k *Archive) pastRoom() int {
 	return int(min(k.cfg.Capacity/4, math.MaxInt/4))
 }
 
+// want makes the past keep some more undos than it has. It ignores a number that is a large part of the room, so that short
+// pasts do not use up the room of a reading.
+func (p *past) want(more int) {
+	p.wanted = math.MaxInt
+	if more <= p.archive.pastRoom()/undoOverhead/8 {
+		p.wanted = p.undos.Len() + more
+	}
+}
+
 // covers reports whether the past can count the keys of a span, and has the first of them.
 func (p *past) covers(span sdk.KeySpan) bool {
 	if p.span.Single() || span.Single() {
@@ -73,32 +85,92 @@ func (p *past) covers(span sdk.KeySpan) bool {
 
 var noEnd = sdk.KeyPrefix("").End
 
-// advance reads the events up to a revision; see scan.run. For a single key, only the first one counts.
-func (p *past) advance(ctx context.Context, until int64) error {
-	if p.settled() {
-		return nil
+// advance brings the past to a revision, by summaries where it can; see scan.run. For a single key, only the first change counts.
+func (p *past) advance(ctx context.Context, until int64) (err error) {
+	if p.spoiled {
+		return errGap
 	}
-	return p.run(ctx, until, func(e *event) bool {
-		if !p.span.Has(e.after.Key) {
-			return true
+	for end := (position{until, 0}); err == nil && p.at.before(end) && !p.settled(); {
+		var s *summary
+		stop, most := end, math.MaxInt
+		if !p.allData { // a summary has no data
+			s, stop = p.step(end)
 		}
-		if p.cut != "" && e.after.Key >= p.cut {
-			p.beyond += min(e.before.Writes, 1) - min(e.after.Writes, 1)
-			return true
+		if s != nil || stop != end { // else the next page would have to read the same blocks again
+			most = p.wanted
 		}
-		u, known := p.undos.Get(e.after.Key)
-		if !known {
-			u = p.add(e)
+		if s != nil {
+			err = p.cross(ctx, s, most)
+			continue
 		}
-		u.exists = e.after.Writes > 0
-		p.shrink()
-		return !p.settled()
-	})
+		err = p.runTo(ctx, stop, func(e *event) bool {
+			if p.span.Has(e.after.Key) {
+				p.note(changeOf(e), most)
+			}
+			return !p.settled()
+		})
+	}
+	if err == nil {
+		p.wanted = math.MaxInt // the cut stays, so the past that begins there fits the next attempt too
+	}
+	return err
 }
 
-// shrink drops the last undos while the past exceeds its room.
-func (p *past) shrink() {
-	for p.bytes > p.archive.pastRoom() && p.undos.Len() > 1 {
+// cross takes the changes of a summary up to the cut, and only counts the others.
+func (p *past) cross(ctx context.Context, s *summary, most int) error {
+	if ctx == nil {
+		return errOnDisk
+	}
+	k := p.archive
+	if err := k.folder.BeginRead(ctx); err != nil {
+		return err
+	}
+	defer k.folder.EndRead()
+	c := k.seek(s, p.span.Start)
+	for ; !c.done && p.span.Has(c.before.Key) && !p.isBeyond(c.before.Key); c.next() {
+		found := c.change
+		if found.before.Writes > 0 {
+			found.before.Data = unloaded
+		}
+		p.note(found, most)
+	}
+	if !c.done && p.span.Has(c.before.Key) {
+		p.beyond += c.passed
+		if p.span.End == noEnd {
+			c.passed = s.growth
+		} else {
+			c = k.seek(s, p.span.End)
+		}
+		p.beyond -= c.passed
+	}
+	if c.err != nil {
+		k.noteUnreadable(p.history, s, c.err)
+		p.spoiled = true
+		return errGap
+	}
+	p.at = s.last
+	return nil
+}
+
+func (p *past) isBeyond(key string) bool { return p.cut != "" && key >= p.cut }
+
+// note takes the next change of a key of the span, and keeps at most some undos.
+func (p *past) note(c change, most int) {
+	if p.isBeyond(c.before.Key) {
+		p.beyond -= c.growth()
+		return
+	}
+	u, known := p.undos.Get(c.before.Key)
+	if !known {
+		u = p.add(&c)
+	}
+	u.exists = c.exists
+	p.shrink(most)
+}
+
+// shrink drops the last undos while the past exceeds its room, or has more than some.
+func (p *past) shrink(most int) {
+	for (p.bytes > p.archive.pastRoom() || p.undos.Len() > most) && p.undos.Len() > 1 {
 		key, u, _ := p.undos.PopMax()
 		p.cut, p.beyond = key, p.beyond+min(u.Writes, 1)
 		if u.exists {
@@ -110,9 +182,10 @@ func (p *past) shrink() {
 
 func (p *past) settled() bool { return p.span.Single() && p.undos.Len() > 0 }
 
-func (p *past) add(e *event) *undo {
-	u := &undo{Key: e.before, at: e.at}
-	if u.Key.Key = strings.Clone(u.Key.Key); p.allData || p.span.Single() || p.data+len(u.Data) <= maxPastData {
+func (p *past) add(c *change) *undo {
+	u := &undo{Key: c.before, at: c.at}
+	u.Key.Key = strings.Clone(u.Key.Key)
+	if !isUnloaded(u.Data) && (p.allData || p.span.Single() || p.data+len(u.Data) <= maxPastData) {
 		u.Data = bytes.Clone(u.Data) // the original would keep its page alive
 	} else {
 		u.Data = unloaded

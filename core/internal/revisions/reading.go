@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"strings"
 
@@ -14,6 +15,13 @@ import (
 // maxLocked is the number of revisions, and of changed keys, that a view may look at while its reader holds the state.
 const maxLocked = 2048
 
+// The first past of a range keeps a page of undos, but at least leastWanted. Each further one keeps wantedGrowth times as many.
+const (
+	leastWanted  = 32
+	wantedGrowth = 4
+	mostWanted   = math.MaxInt32 / wantedGrowth
+)
+
 // Reading serves one transaction that reads earlier revisions. Only its evaluation shows which keys it needs, and that may
 // hold the state. So a view notes what is not in memory and gives a wrong answer, and Finish loads that and asks for another
 // attempt. An attempt calls Begin, evaluates with the views of At, and calls Finish. One goroutine uses a Reading.
@@ -21,6 +29,7 @@ type Reading struct {
 	archive *Archive
 	root    sdk.KeyRoot
 	allData bool // the evaluation looks at data
+	page    int  // the keys that its first attempt at a range expects to need
 	pasts   []*past
 
 	// of the present attempt
@@ -31,7 +40,11 @@ type Reading struct {
 
 // Read begins a reading, which must be closed.
 func (k *Archive) Read(root sdk.KeyRoot, txn *sdk.KeyTxn) *Reading {
-	return &Reading{archive: k, root: root, allData: looksAtData(txn)}
+	page := int64(leastWanted)
+	for step := range txn.Steps {
+		page = max(page, min(step.Query.Limit, mostWanted)+1)
+	}
+	return &Reading{archive: k, root: root, allData: looksAtData(txn), page: int(page)}
 }
 
 func looksAtData(txn *sdk.KeyTxn) bool {
@@ -71,8 +84,9 @@ func (r *Reading) At(newest keys.View, revision int64) (keys.View, error) {
 	return &view{r, newest, revision}, nil
 }
 
-// past returns a past that has reached the newest revision, or nil if the attempt has failed.
-func (r *Reading) past(revision int64, span sdk.KeySpan) *past {
+// past returns a past that has reached the newest revision, or nil if the attempt has failed. A new one keeps the wanted
+// number of undos.
+func (r *Reading) past(revision int64, span sdk.KeySpan, wanted int) *past {
 	fits := func(p *past) bool {
 		return p.history == r.history && p.revision == revision && p.allData == r.allData && p.covers(span) &&
 			!(position{r.revision, 0}).before(p.at)
@@ -86,6 +100,7 @@ func (r *Reading) past(revision int64, span sdk.KeySpan) *past {
 			span = sdk.KeySpan{Start: strings.Clone(span.Start), End: strings.Clone(span.End)}
 			p = &past{scan: scan{r.archive, r.history, position{revision, 0}, probeOf(span)}, revision: revision, span: span, allData: r.allData}
 		}
+		p.want(wanted)
 		r.pasts = append(r.pasts, p)
 	}
 	near := r.ctx != nil || p.settled() || r.revision-p.at.revision <= maxLocked
@@ -202,7 +217,7 @@ func (v *view) Get(name string) (sdk.Key, bool) {
 	if key, found := v.newest.Get(name); found && key.Modified <= v.revision {
 		return key, true
 	}
-	if p := v.reading.past(v.revision, sdk.KeySpan{Start: name}); p != nil {
+	if p := v.reading.past(v.revision, sdk.KeySpan{Start: name}, 1); p != nil {
 		if u, _ := p.undos.Get(name); u != nil && u.Writes > 0 {
 			return u.Key, true
 		}
@@ -212,7 +227,7 @@ func (v *view) Get(name string) (sdk.Key, bool) {
 
 // Count implements keys.View.
 func (v *view) Count(span sdk.KeySpan) int64 {
-	if p := v.reading.past(v.revision, span); p != nil {
+	if p := v.reading.past(v.revision, span, v.reading.page); p != nil {
 		return p.count(v.newest, span)
 	}
 	return 0
@@ -220,8 +235,8 @@ func (v *view) Count(span sdk.KeySpan) int64 {
 
 // Ascend implements keys.View.
 func (v *view) Ascend(span sdk.KeySpan, yield func(sdk.Key) bool) {
-	for {
-		p := v.reading.past(v.revision, span)
+	for wanted := v.reading.page; ; wanted = min(wanted, mostWanted) * wantedGrowth {
+		p := v.reading.past(v.revision, span, wanted)
 		if p == nil || !p.ascend(v.newest, span, yield) || p.cut == "" {
 			return
 		}

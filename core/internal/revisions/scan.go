@@ -26,8 +26,15 @@ type scan struct {
 // run visits the events up to a revision. If visit returns false, the scan stops before that event. With a nil ctx it does
 // no I/O, and the caller may hold the state.
 func (s *scan) run(ctx context.Context, until int64, visit func(*event) bool) error {
-	for s.at.revision < until {
-		b, p, end, err := s.next(position{until, 0})
+	return s.runTo(ctx, position{until, 0}, visit)
+}
+
+// runTo works like run up to a position.
+func (s *scan) runTo(ctx context.Context, until position, visit func(*event) bool) error {
+	visited := int64(0)
+	defer func() { s.archive.work.events.Add(visited) }()
+	for s.at.before(until) {
+		b, p, end, err := s.next(until)
 		if b != nil && ctx == nil {
 			err = errOnDisk
 		} else if b != nil {
@@ -40,6 +47,7 @@ func (s *scan) run(ctx context.Context, until int64, visit func(*event) bool) er
 			if !e.at.before(end) {
 				break
 			}
+			visited++
 			if !visit(e) {
 				s.at = e.at
 				return nil
@@ -48,6 +56,13 @@ func (s *scan) run(ctx context.Context, until int64, visit func(*event) bool) er
 		s.at = end
 	}
 	return nil
+}
+
+// step works like index.step at the position of the scan.
+func (s *scan) step(end position) (*summary, position) {
+	s.archive.mu.Lock()
+	defer s.archive.mu.Unlock()
+	return s.history.index.step(s.at, end)
 }
 
 // next returns the page with the next events or else their block, and the position up to which to read it.

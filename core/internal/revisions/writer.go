@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 	"weak"
 
@@ -25,8 +26,11 @@ type writer struct {
 	warned     time.Time
 }
 
-// Run writes and checks the files until ctx ends.
+// Run writes, indexes and checks the files until ctx ends.
 func (k *Archive) Run(ctx context.Context) {
+	var indexing sync.WaitGroup
+	defer indexing.Wait()
+	indexing.Go(func() { (&indexer{Archive: k, places: make(map[string]int)}).run(ctx) })
 	write := func(ctx context.Context) bool { return k.flush(ctx, false) }
 	k.folder.Run(ctx, blockfiles.Owner{Tick: k.expireCaches, Write: write, Blocks: k.toScrub})
 }
@@ -189,7 +193,7 @@ func (w *writer) weight(b *block) int64 {
 }
 
 // trim drops the oldest full blocks while the files exceed the quota or their share of the disk. Without any room, it also
-// drops those that wait for the disk.
+// drops those that wait for the disk. The indexes get the room that the blocks leave.
 func (w *writer) trim() error {
 	if err := w.emptyTrash(); err != nil {
 		return err
@@ -199,13 +203,18 @@ func (w *writer) trim() error {
 	for _, b := range full { // only the writer changes a size
 		weight, stored = weight+w.weight(b), stored+b.size
 	}
-	w.folder.SetStored(stored)
+	w.mu.Lock()
+	indexed := w.indexBytes()
+	w.mu.Unlock()
+	w.folder.SetStored(stored + indexed)
 	if len(full) == 0 {
 		w.room = math.MaxInt64
 		return nil
 	}
 	w.room = w.folder.Room()
 	w.mu.Lock()
+	w.limitIndexes(min(w.cfg.Bytes, w.room-stored))
+	w.wakeIndexer()
 	if limit := min(w.cfg.Bytes, w.room); weight > limit || limit <= 0 {
 		w.dropOldest(full, weight-limit)
 	}

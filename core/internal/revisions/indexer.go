@@ -1,0 +1,200 @@
+package revisions
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/grove-coordination/grove/core/internal/sleep"
+)
+
+// indexPause is the time for which the indexer rests after a failure.
+const indexPause = 10 * time.Second
+
+// indexer makes the summaries. It has a goroutine of its own, so no block waits for it.
+type indexer struct {
+	*Archive
+	made    int // summaries; it names their files
+	changes []change
+	places  map[string]int // of the keys in changes
+}
+
+// job is a summary that an index lacks.
+type job struct {
+	history     *history
+	index       *index
+	level       int
+	after, last position
+	parts       []*summary // of the level below; nil at level 0
+}
+
+// wakeIndexer makes the indexer look for work. It does not wait.
+func (k *Archive) wakeIndexer() {
+	select {
+	case k.unindexed <- struct{}{}:
+	default:
+	}
+}
+
+// run completes the indexes whenever it is woken, until ctx ends.
+func (x *indexer) run(ctx context.Context) {
+	for failed := false; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-x.unindexed:
+		}
+		err := x.complete(ctx)
+		if err != nil && !failed && ctx.Err() == nil {
+			x.cfg.Logger.Warn("the index of earlier revisions cannot be written: reads of old revisions are slow", "error", err)
+		}
+		failed = err != nil
+		if failed && sleep.For(ctx, indexPause) {
+			x.wakeIndexer()
+		}
+	}
+}
+
+// complete makes the missing summaries level by level, as far as they have room.
+func (x *indexer) complete(ctx context.Context) error {
+	for level := 0; ; level++ {
+		jobs, exists := x.jobs(level)
+		if !exists {
+			return nil
+		}
+		for _, j := range slices.Backward(jobs) { // clients read the newest revisions most
+			if !x.hasRoom() {
+				return nil
+			}
+			err := x.do(ctx, &j)
+			if err != nil && !errors.Is(err, errGap) {
+				return err
+			}
+		}
+	}
+}
+
+// hasRoom reports whether another summary fits. It can be as large as all others together.
+func (x *indexer) hasRoom() bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return 2*x.indexBytes()+int64(x.blockSize) <= x.indexRoom
+}
+
+// jobs returns the summaries that a level lacks, and whether the level can have any.
+func (x *indexer) jobs(level int) (jobs []job, exists bool) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for _, h := range x.roots {
+		if level > len(h.index.levels) {
+			continue
+		}
+		exists = true
+		if level > 0 {
+			for _, parts := range h.index.groups(level - 1) {
+				jobs = append(jobs, job{h, h.index, level, parts[0].after, parts[fanOut-1].last, parts})
+			}
+			continue
+		}
+		indexed := h.index.overlaps(0)
+		for i, b := range h.blocks {
+			after := b.after
+			if i > 0 && after.before(h.blocks[i-1].last) { // blocks may overlap
+				after = h.blocks[i-1].last
+			}
+			if b.page == nil && h.serves(after) && !indexed(after, b.last) {
+				jobs = append(jobs, job{h, h.index, 0, after, b.last, nil})
+			}
+		}
+	}
+	return jobs, exists
+}
+
+// do makes one summary, and adds it to its index. It returns errGap if the events or the parts are gone.
+func (x *indexer) do(ctx context.Context, j *job) error {
+	x.made++
+	s := &summary{after: j.after, last: j.last, name: fmt.Sprintf("%d.index", x.made)}
+	w, fill := &summaryWriter{archive: x.Archive, summary: s}, x.merge
+	if j.level == 0 {
+		fill = x.summarize
+	}
+	err := w.finish(fill(ctx, j, w))
+	if err != nil {
+		return err
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if j.history.index == j.index && j.history.serves(j.after) {
+		j.index.insert(j.level, s)
+	} else {
+		x.discardSummary(s)
+	}
+	return nil
+}
+
+// summarize writes the changes that the events of a job make.
+func (x *indexer) summarize(ctx context.Context, j *job, w *summaryWriter) error {
+	defer func() { // the keys would keep their page alive
+		clear(x.places)
+		clear(x.changes)
+		x.changes = x.changes[:0]
+	}()
+	events := scan{archive: x.Archive, history: j.history, at: j.after}
+	err := events.runTo(ctx, j.last, func(e *event) bool {
+		if i, known := x.places[e.after.Key]; known {
+			x.changes[i].exists = e.after.Writes > 0
+		} else {
+			x.places[e.after.Key] = len(x.changes)
+			x.changes = append(x.changes, changeOf(e))
+		}
+		return true
+	})
+	if err != nil {
+		return err
+	}
+	sorted := make([]*change, len(x.changes))
+	for i := range sorted {
+		sorted[i] = &x.changes[i]
+	}
+	slices.SortFunc(sorted, func(a, b *change) int { return strings.Compare(a.before.Key, b.before.Key) })
+	for _, c := range sorted {
+		w.add(c)
+	}
+	return nil
+}
+
+// merge writes the changes that the parts of a job make together.
+func (x *indexer) merge(ctx context.Context, j *job, w *summaryWriter) error {
+	var parts []*cursor
+	for _, s := range j.parts {
+		parts = append(parts, x.seek(s, ""))
+	}
+	for ctx.Err() == nil && w.err == nil {
+		var first *cursor // the earliest part with the least key
+		for _, c := range parts {
+			if c.err != nil {
+				x.noteUnreadable(j.history, c.summary, c.err)
+				return errGap
+			}
+			if !c.done && (first == nil || c.before.Key < first.before.Key) {
+				first = c
+			}
+		}
+		if first == nil {
+			return nil
+		}
+		merged := first.change
+		for _, c := range parts {
+			if !c.done && c.before.Key == merged.before.Key {
+				merged.exists = c.exists
+				c.next()
+			}
+		}
+		w.add(&merged)
+	}
+	return cmp.Or(ctx.Err(), w.err)
+}
