@@ -99,8 +99,8 @@ func (x *index) groups(level int) (groups [][]*summary) {
 	return groups
 }
 
-// dropSummaries removes the summaries of a history that pass a test, and has the writer delete their files. It reports whether
-// there were any. The caller holds mu.
+// dropSummaries removes the summaries of a history that pass a test, and has the writer delete their files. It reports
+// whether there were any. The caller holds mu.
 func (k *Archive) dropSummaries(h *history, test func(*summary) bool) bool {
 	removed := h.index.remove(test)
 	for _, s := range removed {

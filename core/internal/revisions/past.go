@@ -85,7 +85,8 @@ func (p *past) covers(span sdk.KeySpan) bool {
 
 var noEnd = sdk.KeyPrefix("").End
 
-// advance brings the past to a revision, by summaries where it can; see scan.run. For a single key, only the first change counts.
+// advance brings the past to a revision, by summaries where it can; see scan.run. For a single key, only the first change
+// counts.
 func (p *past) advance(ctx context.Context, until int64) (err error) {
 	if p.spoiled {
 		return errGap

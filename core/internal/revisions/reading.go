@@ -15,7 +15,7 @@ import (
 // maxLocked is the number of revisions, and of changed keys, that a view may look at while its reader holds the state.
 const maxLocked = 2048
 
-// The first past of a range keeps a page of undos, but at least leastWanted. Each further one keeps wantedGrowth times as many.
+// The first past of a range keeps a page of undos, but at least leastWanted. Each further one keeps wantedGrowth times more.
 const (
 	leastWanted  = 32
 	wantedGrowth = 4

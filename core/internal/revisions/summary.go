@@ -11,8 +11,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// summary has one change for each key that the events between two positions have changed, in the order of the keys. It leaves
-// out a key that exists neither before nor after them. A summary never changes.
+// summary has one change for each key that the events between two positions have changed, in the order of the keys. It
+// leaves out a key that exists neither before nor after them. A summary never changes.
 type summary struct {
 	after, last position
 	leaves      []leaf
