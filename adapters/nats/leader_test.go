@@ -68,8 +68,11 @@ func (l listener) isKnownAt(a *adapter) bool {
 	if err := other.conn.Publish(subject, nil); err != nil {
 		l.t.Fatal(err)
 	}
+	ctx, cancel := context.WithTimeout(l.t.Context(), time.Second) // for all messages together: others keep arriving
+	defer cancel()
 	for {
-		if msg, err := l.sub.NextMsg(time.Second); err != nil || msg.Subject == subject {
+		msg, err := l.sub.NextMsgWithContext(ctx)
+		if err != nil || msg.Subject == subject {
 			return err == nil
 		}
 	}
