@@ -110,8 +110,9 @@ session:
   # Writes a second of one session. Further writes wait; renewals of leases and deletes do not. 0: no limit.
   max_write_rate: 0
   # Small writes a second that clients may pipeline at this server while other clients wait for single writes. A higher rate
-  # makes bulk loads faster, and single writes slower. Spaces that compete divide this rate by their weights. 0: no limit.
-  shared_write_rate: 16000
+  # makes bulk loads faster, and single writes slower. Spaces that compete divide this rate by their weights.
+  # Empty: as many as the cluster makes without a long delay. 0: no limit.
+  shared_write_rate: ""
   # Watches of one session. The server closes a session that asks for more, or whose watched paths take more than 64 MiB.
   max_watches: 1048576
 

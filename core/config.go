@@ -134,8 +134,8 @@ type Config struct {
 	Memory func(data int64) MemoryBudget
 
 	// SharedWriteRate is how many small writes a second the sessions of this node may pipeline together while other clients
-	// wait for single writes. The default is 16,000; negative: no limit.
-	// Spaces that compete divide the same rate, in the whole cluster.
+	// wait for single writes. Spaces that compete divide the same rate, in the whole cluster. By default the node finds the
+	// rate from the delay of its writes; negative: no limit.
 	SharedWriteRate int
 
 	// ClientMemory is the budget, in bytes, for all that clients make the node hold besides the data. The default is a quarter
@@ -179,7 +179,6 @@ func (c *Config) applyDefaultsAndValidate() error {
 	setDefault(&c.Tick, min(500*time.Millisecond, c.MinTimeout/8))
 	setDefault(&c.MaxUnanswered, session.DefaultWindow)
 	setDefault(&c.MaxWatches, 1<<20)
-	setDefault(&c.SharedWriteRate, 16_000)
 	setDefault(&c.Sweep, time.Minute)
 	setDefault(&c.Compare, 10*time.Minute)
 	setDefault(&c.JoinTime, 30*time.Second)

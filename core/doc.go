@@ -16,6 +16,7 @@
 //
 //	session/served.go       Served.Submit waits while the gate says that the session has too much or is too fast
 //	session/write.go        Served.submitWrite asks for a verdict, at once or later (session/rejudge.go)
+//	internal/gate/turns.go  Session.TryTurn asks package scheduler for a turn, while the write competes with others
 //	internal/gate/judge.go  Session.JudgeEagerly runs the checks and the validators, and audits a refusal
 //	session/write.go        Served.propose numbers the write and encodes a txn.Txn
 //	proposer.go             proposer.offer gives it to replica.Log, which commits it on a majority

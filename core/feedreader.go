@@ -10,7 +10,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/backpressure"
 	"github.com/grove-coordination/grove/core/internal/changelog"
 	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/gate"
+	"github.com/grove-coordination/grove/core/internal/scheduler"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -19,11 +19,11 @@ var _ sdk.Feed = (*feedReader)(nil)
 
 // feedReaders holds what all readers of the feed share.
 type feedReaders struct {
-	share  *gate.Share
-	store  *store.Store
-	files  *changelog.Log
-	outage *sdk.OutageSignal
-	grown  change // a reader begins to wait while it holds the state, so it misses no batch
+	scheduler *scheduler.Scheduler
+	store     *store.Store
+	files     *changelog.Log
+	outage    *sdk.OutageSignal
+	grown     change // a reader begins to wait while it holds the state, so it misses no batch
 }
 
 // wake wakes the readers that wait for the feed to grow. The caller holds the state.
@@ -85,7 +85,8 @@ func (r *feedReader) Next(ctx context.Context, dst []sdk.Transaction) (int, erro
 		count, moved, err := r.take(ctx, dst)
 		if count > 0 || err != nil {
 			now := time.Now()
-			if r.linger.record(now, count, r.atEnd && count < len(dst)); r.all.share.Active() {
+			r.linger.record(now, count, r.atEnd && count < len(dst))
+			if r.all.scheduler.PipelinesYield() {
 				r.linger.shorten(now)
 			}
 			return r.pick(dst[:count]), err

@@ -5,6 +5,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/compound"
 	"github.com/grove-coordination/grove/core/internal/gate"
+	"github.com/grove-coordination/grove/core/internal/scheduler"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/budget"
@@ -35,11 +36,10 @@ type SpaceStats = gate.SpaceStats
 // SpaceStats returns the use of all spaces, in the order of their names.
 func (n *Node) SpaceStats() []SpaceStats { return store.Get(n.store, n.spaceUse.Stats) }
 
-// wireShares makes the parts that divide the write path, between sessions and between spaces.
-func (n *Node) wireShares() {
-	rate, others := max(n.cfg.SharedWriteRate, 0), func() []string { return n.store.OtherMembers(n.cfg.ID) }
-	n.share, n.spaceShare = gate.NewShare(rate, n.log, others), gate.NewSpaceShare(n.cfg.ID, rate, n.log, others)
-	n.spaceUse = gate.NewSpaceUse(n.spaceShare)
+// wireScheduler makes the parts that divide the write path.
+func (n *Node) wireScheduler() {
+	n.scheduler = scheduler.New(n.cfg.ID, n.cfg.SharedWriteRate, n.log, func() []string { return n.store.OtherMembers(n.cfg.ID) })
+	n.spaceUse = gate.NewSpaceUse(n.scheduler)
 }
 
 // wireGate makes the gate, which every request passes.
@@ -47,8 +47,8 @@ func (n *Node) wireGate() {
 	cfg := &n.cfg
 	n.gate = gate.New(gate.Config{
 		MaxWrite: cfg.MaxData, MaxWriteOf: cfg.MaxDataOf, MaxWriteRate: cfg.MaxWriteRate,
-		Budget: budget.New(cmp.Or(cfg.ClientMemory, n.memory.own.Load().Limit/4, unlimitedClientMemory)), Share: n.share,
-		Spaces: n.spaceShare, Use: n.spaceUse,
+		Budget:    budget.New(cmp.Or(cfg.ClientMemory, n.memory.own.Load().Limit/4, unlimitedClientMemory)),
+		Scheduler: n.scheduler, Use: n.spaceUse,
 		Store: n.store, Validators: n.door, Operators: n.control, Backpressure: n.backpressure, Contention: n.sessions.contention,
 		Logins: n.logins.checker, IsSuper: cfg.isSuper, HasSuper: func() bool { return cfg.hasSuper() || n.AccountCounts().Admins > 0 },
 		MaxUserSessions: cfg.MaxUserSessions,

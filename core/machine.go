@@ -47,7 +47,7 @@ func (n machine) Apply(batch []replica.Entry) error {
 			entry, own := &batch[i], records[:len(batch[i].Records)]
 			timeEntry(n.opener.stopwatch, entry.Index, arrived)
 			n.counts.activity.count(own)
-			n.share.Applying(own, arrived)
+			n.scheduler.Applying(own, arrived)
 			if err = m.Apply(entry, own); err != nil {
 				return
 			}
@@ -61,6 +61,7 @@ func (n machine) Apply(batch []replica.Entry) error {
 		n.backpressure.AfterBatch(m.Feed)
 		n.feeds.wake()
 	})
+	n.scheduler.AfterBatch()
 	return err
 }
 

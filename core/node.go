@@ -24,6 +24,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/reconfig"
 	"github.com/grove-coordination/grove/core/internal/resume"
 	"github.com/grove-coordination/grove/core/internal/revisions"
+	"github.com/grove-coordination/grove/core/internal/scheduler"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/disk"
@@ -86,8 +87,7 @@ type Node struct {
 
 	// for clients
 	gate         *gate.Gate
-	share        *gate.Share
-	spaceShare   *gate.SpaceShare
+	scheduler    *scheduler.Scheduler
 	spaceUse     *gate.SpaceUse
 	opener       *opener
 	connections  *connections

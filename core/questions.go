@@ -9,7 +9,7 @@ func questions(n *Node) question.Handlers {
 	return question.Handlers{
 		question.Audited:        n.ends.chooser.Answer,
 		question.Clients:        n.connections.answer,
-		question.Demands:        n.spaceShare.Answer,
+		question.Demands:        n.scheduler.Answer,
 		question.Denials:        denialLister{door: n.door}.answer,
 		question.EnsembleLink:   n.migration.AnswerLink,
 		question.Frontends:      n.frontends.Answer,
@@ -19,7 +19,7 @@ func questions(n *Node) question.Handlers {
 		question.Permit:         n.backpressure.Answer,
 		question.Revisions:      n.revisions.Answer,
 		question.Room:           n.room.answer,
-		question.SingleWrites:   n.share.Answer,
+		question.SingleWrites:   n.scheduler.AnswerSingleWrites,
 		question.StorePositions: n.resume.AnswerStore,
 		question.Vitals:         n.cfg.answerVitals,
 	}

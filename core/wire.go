@@ -52,8 +52,8 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.connections.resume, n.connections.plugins = n.resume, plugins
 	n.wireChanges()
 	n.keys = newKeyReader(n.store, n.revisions)
-	n.wireShares()
-	n.feeds, n.subtrees = &feedReaders{store: n.store, files: n.changes, share: n.share, outage: &n.leadership.outage}, newSubtrees(n.store)
+	n.wireScheduler()
+	n.feeds, n.subtrees = &feedReaders{store: n.store, files: n.changes, scheduler: n.scheduler, outage: &n.leadership.outage}, newSubtrees(n.store)
 	n.shortage = shortage{memory: n.memory, minFree: cfg.MinFree}
 	n.wireAccounts(ctx)
 	n.wireOperators(ctx)

@@ -39,7 +39,7 @@
 // # Goroutines
 //
 // A Served starts one goroutine at most. It judges the writes that must be judged again, that take long to judge (see
-// [Core].JudgeLater), or that wait for a turn of their space. It also takes the renewals of leases to the leader. It ends
+// [Core].JudgeLater), or that wait long for their turn. It also takes the renewals of leases to the leader. It ends
 // with the last of them or with the session. A write that it is judging at that moment is given up. The node waits for the
 // goroutine when it closes.
 //

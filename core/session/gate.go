@@ -19,7 +19,6 @@ type gate interface {
 	CheckStranger(op *sdk.Op) *sdk.Rejection
 	Delay(op *sdk.Op) time.Duration
 	HasRoom(op *sdk.Op, held, inLog int) bool
-	HasShare(inLog int) bool
 	Waits() bool
 	SlowLog() bool
 	TryTurn(who []sdk.Identity, op *sdk.Op) (end func(applied bool), waits bool)
@@ -31,27 +30,10 @@ type gate interface {
 	Applied(kind sdk.OpKind, took time.Duration, alone bool)
 	Answered(kind sdk.OpKind, code sdk.Code, refusal *sdk.Refusal, took time.Duration)
 
-	Holds(work, inLog, replies int)
+	Holds(work, replies int)
 	MaxMemory() int64
 	Exceeds(use sdk.MemoryUse)
 	Release()
-}
-
-// turn is the place of a write in the share of its space. It is nil for a write that needs none.
-type turn func(applied bool)
-
-// end gives the turn back, if it is still held.
-func (t *turn) end(applied bool) {
-	if *t != nil {
-		(*t)(applied)
-		*t = nil
-	}
-}
-
-// take returns the turn, and leaves none.
-func (t *turn) take() (taken turn) {
-	taken, *t = *t, nil
-	return taken
 }
 
 // openGate is the gate of a session whose Core has none. It only asks Core.Judge.
@@ -79,14 +61,13 @@ func (openGate) Welcome(_, _ []sdk.Identity)                                   {
 func (openGate) CheckStranger(*sdk.Op) *sdk.Rejection                          { return nil }
 func (openGate) Delay(*sdk.Op) time.Duration                                   { return 0 }
 func (openGate) HasRoom(*sdk.Op, int, int) bool                                { return true }
-func (openGate) HasShare(int) bool                                             { return true }
 func (openGate) TryTurn([]sdk.Identity, *sdk.Op) (func(bool), bool)            { return nil, false }
 func (openGate) AwaitTurn(context.Context, []sdk.Identity, *sdk.Op) func(bool) { return nil }
 func (openGate) SlowLog() bool                                                 { return false }
 func (openGate) Waits() bool                                                   { return false }
 func (openGate) Applied(sdk.OpKind, time.Duration, bool)                       {}
 func (openGate) Answered(sdk.OpKind, sdk.Code, *sdk.Refusal, time.Duration)    {}
-func (openGate) Holds(int, int, int)                                           {}
+func (openGate) Holds(int, int)                                                {}
 func (openGate) MaxMemory() int64                                              { return math.MaxInt64 }
 func (openGate) Exceeds(sdk.MemoryUse)                                         {}
 func (openGate) Release()                                                      {}

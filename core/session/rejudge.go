@@ -30,17 +30,9 @@ type rejudger struct {
 	cameBack bool // Apply has returned a write since that goroutine took its current one
 }
 
-// next returns the ready write, unless the session has its share of the log already. The caller holds Served.mu.
-func (r *rejudger) next() *pending {
-	if r.s.waiting.count(unjudged) == 0 || !r.s.gate.HasShare(r.s.waiting.weights[proposed]) {
-		return nil
-	}
-	return r.s.waiting.ready()
-}
-
 // resume starts the goroutine if a write is ready. The caller holds Served.mu.
 func (r *rejudger) resume() {
-	if !r.running && r.next() != nil {
+	if !r.running && r.s.waiting.ready() != nil {
 		r.running = true
 		life := r.s.lifetime()
 		r.s.core.Go(func() { r.run(life) })
@@ -51,7 +43,7 @@ func (r *rejudger) resume() {
 func (r *rejudger) run(life context.Context) {
 	for {
 		r.s.mu.Lock()
-		p := r.next()
+		p := r.s.waiting.ready()
 		if p == nil {
 			r.running = false
 			r.s.mu.Unlock()

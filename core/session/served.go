@@ -39,6 +39,7 @@ type Served struct {
 	epoch  uint32
 	watch  uint64 // who it is in the watch table
 	since  time.Time
+	turns  turnTaker
 
 	window       int          // how many operations may be unanswered before Submit waits
 	heard        atomic.Bool  // something was submitted since Heard was last asked
@@ -77,7 +78,7 @@ func NewServed(core Core, info sdk.SessionInfo, epoch uint32, watch uint64, wind
 		timer: timer{session: info.ID},
 		wake:  make(chan struct{}, 1), room: make(chan struct{}, 1), notify: func() {},
 	}
-	s.rejudger.s, s.gate = s, openGate{s}
+	s.rejudger.s, s.turns.s, s.gate = s, s, openGate{s}
 	if g, ok := core.(gate); ok {
 		s.gate = g
 	}
@@ -191,7 +192,7 @@ func (s *Served) look(op *sdk.Op) (error, bool) {
 // charge tells the gate how much memory the session holds now. The caller holds mu.
 func (s *Served) charge() {
 	spared := s.outbox.spared * messageBytes // they are the server's work, which is no reason to disconnect the client
-	s.gate.Holds(s.waiting.weight+spared, s.waiting.weights[proposed], s.outbox.memory()-spared)
+	s.gate.Holds(s.waiting.weight+spared, s.outbox.memory()-spared)
 }
 
 // wakeFrontend signals that the outbox has messages. The caller holds mu.

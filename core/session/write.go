@@ -13,6 +13,7 @@ import (
 // Apply answers it through Applied.
 func (s *Served) submitWrite(ctx context.Context, cookie uint64, op *sdk.Op) error {
 	op = txn.WithoutStrayModes(op)
+	s.turns.letCatchUp()
 	s.mu.Lock()
 	who, behindUnjudged := s.login.who, s.waiting.count(unjudged) > 0
 	s.mu.Unlock()
@@ -29,7 +30,8 @@ func (s *Served) submitWrite(ctx context.Context, cookie uint64, op *sdk.Op) err
 	case s.core.JudgeLater(op):
 		verdict.Early = true
 	case !behindUnjudged:
-		if held, aside = s.gate.TryTurn(who, op); !aside { // or it waits beside the connection, so that pings are answered
+		held, aside = s.turns.get(who, op)
+		if !aside {
 			verdict = s.gate.JudgeEagerly(ctx, who, op, beforeNew{s})
 		}
 	}

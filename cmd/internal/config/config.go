@@ -130,7 +130,7 @@ type SessionLimits struct {
 	MaxUnanswered   int // with this many unanswered requests, the server reads no more of them
 	MaxPerUser      int // 0: no limit
 	MaxWriteRate    int // writes a second; 0: no limit
-	SharedWriteRate int // the same for all pipelines together, beside single writes
+	SharedWriteRate int // the same for all pipelines together, beside single writes; 0: by their delay; -1: no limit
 	MaxWatches      int // the server disconnects a client that asks for more watches
 }
 

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -66,6 +67,15 @@ func parseClientMemory(value any) (int64, error) {
 		err = errors.New("must be empty, or at least 16MiB")
 	}
 	return n, err
+}
+
+// parseSharedWriteRate parses session.shared_write_rate into a value of core.Config.SharedWriteRate.
+func parseSharedWriteRate(value any) (int, error) {
+	if value == nil || value == "" {
+		return 0, nil
+	}
+	n, err := parse.Number(value)
+	return cmp.Or(n, -1), err
 }
 
 // These values of FeedLimits.DiskBytes are not sizes.

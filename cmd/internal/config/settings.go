@@ -107,8 +107,8 @@ var settings = []setting{
 		into(func(c *Config) *int { return &c.Session.MaxPerUser }, parse.Number)},
 	{"session.max_write_rate", "0", "writes a second of a session, beyond which they wait; 0: no limit",
 		into(func(c *Config) *int { return &c.Session.MaxWriteRate }, parse.Number)},
-	{"session.shared_write_rate", "16000", "writes a second of pipelines beside single writes, and of spaces that compete; 0: no limit",
-		into(func(c *Config) *int { return &c.Session.SharedWriteRate }, parse.Number)},
+	{"session.shared_write_rate", "", "writes a second of pipelines beside single writes, and of spaces that compete; empty: by their delay; 0: no limit",
+		into(func(c *Config) *int { return &c.Session.SharedWriteRate }, parseSharedWriteRate)},
 	{"session.max_watches", "1048576", "watches that a session can have",
 		into(func(c *Config) *int { return &c.Session.MaxWatches }, parse.UpTo(1<<30))},
 

@@ -172,7 +172,7 @@ func coreConfig(cfg *config.Config, ports *listeners, log *slog.Logger) core.Con
 		MaxUnanswered:   cfg.Session.MaxUnanswered,
 		MaxUserSessions: cfg.Session.MaxPerUser,
 		MaxWriteRate:    cfg.Session.MaxWriteRate,
-		SharedWriteRate: cmp.Or(cfg.Session.SharedWriteRate, -1),
+		SharedWriteRate: cfg.Session.SharedWriteRate,
 		ClientMemory:    cfg.ClientMemory,
 		MaxWatches:      cfg.Session.MaxWatches,
 		MaxData:         cfg.ZooKeeper.MaxFrame,

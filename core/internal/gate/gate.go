@@ -6,9 +6,8 @@
 //  1. Identity (login.go): a password or a token logs in to an account, and the names of a client have a largest size.
 //     A session whose frontend requires a login is refused until it has one. A user has only so many sessions and
 //     leases (holdings.go).
-//  2. Rate and share (session.go, share.go): a write waits while its session is too fast, or has more than its share of the
-//     writes in flight. While spaces compete, it waits for a turn of its space instead (turns.go, spaceshare.go).
-//     Any request waits while its session holds too much memory.
+//  2. Rate and share (session.go, turns.go): a write waits while its session is too fast. While it competes with others,
+//     it waits for a turn from package scheduler. Any request waits while its session holds too much memory.
 //  3. Checks and validators (judge.go): a write is refused, or admitted to the log.
 //  4. Audit (judge.go): a refused write gets its line here. Apply decides about all others, and reports them.
 //  5. Counts (stats.go): the latency of each request, and each limit that a client meets, by frontend. The writes of
@@ -18,8 +17,8 @@
 //
 // # Goroutines
 //
-// Gate.Run has three: one disconnects the clients that the budget gives up, and two keep the shares up to date. They end
-// with its context.
+// Gate.Run has two: one disconnects the clients that the budget gives up, and one runs the scheduler. They end with its
+// context.
 package gate
 
 import (
@@ -34,6 +33,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/contention"
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/login"
+	"github.com/grove-coordination/grove/core/internal/scheduler"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/budget"
@@ -48,8 +48,7 @@ type Config struct {
 	MaxUserSessions int // 0: no limit
 
 	Budget       *budget.Budget
-	Share        *Share
-	Spaces       *SpaceShare
+	Scheduler    *scheduler.Scheduler
 	Use          *SpaceUse
 	Store        *store.Store
 	Logins       *login.Checker
@@ -92,11 +91,10 @@ func New(cfg Config) *Gate { return &Gate{cfg: cfg} }
 // Budget returns the memory for all clients.
 func (g *Gate) Budget() *budget.Budget { return g.cfg.Budget }
 
-// Run runs the budget and the shares until ctx ends.
+// Run runs the budget and the scheduler until ctx ends.
 func (g *Gate) Run(ctx context.Context) {
-	var share sync.WaitGroup
-	share.Go(func() { g.cfg.Share.run(ctx) })
-	share.Go(func() { g.cfg.Spaces.run(ctx) })
+	var scheduling sync.WaitGroup
+	scheduling.Go(func() { g.cfg.Scheduler.Run(ctx) })
 	g.cfg.Budget.Run(ctx)
-	share.Wait()
+	scheduling.Wait()
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/keys"
+	"github.com/grove-coordination/grove/core/internal/scheduler"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -17,6 +18,9 @@ var outside = &access.Space{Weight: 1}
 // bystanders is the party for the syncs and lease grants of clients that write in no space. So these do not wait behind the
 // large or refused writes outside. No space can have its name.
 var bystanders = &access.Space{Name: "/", Weight: 1}
+
+// pipelines is the party of the pipelined writes while they yield to single writes.
+var pipelines = &access.Space{Name: scheduler.Pipelines, Weight: 1}
 
 // A multi counts as the release of locks only up to this size. It could repeat one delete.
 const (
@@ -65,14 +69,14 @@ func appendCharges(charges []charge, state *fsm.State, who []sdk.Identity, op *s
 			at, charges = len(charges), append(charges, charge{party: party})
 		}
 		charges[at].bytes += part.Size()
-		charges[at].cost += max(part.Size(), smallWrite)
+		charges[at].cost += max(part.Size(), scheduler.SmallWrite)
 	}
 	return charges
 }
 
 // isBystander reports whether a write is a small sync or lease grant for which no space pays.
 func isBystander(op *sdk.Op, c charge) bool {
-	return (op.Kind == sdk.OpSync || op.Kind == sdk.OpGrantLease) && c.party == outside && c.cost <= smallWrite
+	return (op.Kind == sdk.OpSync || op.Kind == sdk.OpGrantLease) && c.party == outside && c.cost <= scheduler.SmallWrite
 }
 
 // isInsider reports whether a client's roles let it change something at the path of an operation. Others must not be able

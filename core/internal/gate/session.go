@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/scheduler"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/budget"
 )
@@ -19,6 +20,8 @@ const (
 	maxIdentityBytes = 16 << 10
 	// singleRun is how many writes in a row must come alone after a pipeline, in which one may do so by chance.
 	singleRun = 4
+	// pipelineBytes is how much a session holds in operations that wait when it begins to count as a pipeline.
+	pipelineBytes = 2 << 10
 	// rateBurst is the time whose writes a session may send at once after a pause.
 	rateBurst = time.Second
 	// ownWrite is the size of a write that is never too large for a frontend that keeps its own nodes.
@@ -38,15 +41,16 @@ type Session struct {
 	require    sdk.Requirement
 	anyKeyUser bool // see sdk.Login
 
-	nextWrite time.Time    // by the rate limit; only the goroutine that submits uses it
-	stranger  atomic.Bool  // the client has not met require yet
-	throttled atomic.Bool  // its last write had to wait for a turn of its space
+	nextWrite time.Time   // by the rate limit; only the goroutine that submits uses it
+	stranger  atomic.Bool // the client has not met require yet
+	throttled atomic.Bool // its last write had to wait for a turn
+	pipelines atomic.Bool // it has held pipelineBytes since its last pause
+	seat      scheduler.Seat
 	releases  atomic.Int32 // of locks, in flight without a turn
 	watches   *budget.Hold // the lock of the watch table guards it
 
 	// The lock of the session guards the rest.
 	work, replies *budget.Hold
-	pipelines     bool // the share counts the session
 	unsure        int  // writes that must still come alone until the client counts as one that waits for each
 	slowed        bool // the last call of HasRoom has returned false
 	closed        bool
@@ -103,9 +107,9 @@ func (s *Session) OnGiveUp(end func(why error)) {
 }
 
 // Release frees the memory of a session that its frontend has closed, except that of its watches. The caller holds the
-// lock of the session, as for the next three methods.
+// lock of the session, as for the next two methods.
 func (s *Session) Release() {
-	s.Holds(0, 0, 0)
+	s.Holds(0, 0)
 	s.closed = true
 	c := s.client
 	if s.own {
@@ -116,17 +120,15 @@ func (s *Session) Release() {
 	c.sessions = slices.DeleteFunc(c.sessions, func(other *Session) bool { return other == s })
 }
 
-// Holds notes the bytes of the session's operations that wait for their outcome, of those among them that are in
-// the log, and of its outbox.
-func (s *Session) Holds(work, inLog, replies int) {
+// Holds notes the bytes of the session's operations that wait for their outcome, and of its outbox.
+func (s *Session) Holds(work, replies int) {
 	if s.closed {
 		return
 	}
 	s.work.Note(sdk.ForWork, work)
 	s.replies.Note(sdk.ForReply, replies)
-	if s.pipelines && inLog == 0 || !s.pipelines && inLog >= minShare {
-		s.pipelines = !s.pipelines
-		s.cfg.Share.count(s.pipelines)
+	if was := s.pipelines.Load(); was && work == 0 || !was && work >= pipelineBytes {
+		s.pipelines.Store(!was)
 	}
 }
 
@@ -135,18 +137,12 @@ func (s *Session) Holds(work, inLog, replies int) {
 func (s *Session) HasRoom(op *sdk.Op, held, inLog int) bool {
 	info := op.Kind.Info()
 	room := (held < scarceBytes || !s.cfg.Budget.UsedUp()) &&
-		(!info.Writes || info.KeepsAlive || s.HasShare(inLog) && !s.hasBacklog(held-inLog))
+		(!info.Writes || info.KeepsAlive || !s.hasBacklog(held-inLog))
 	if !room && !s.slowed {
 		s.client.frontend.limited[tooFast].Add(1)
 	}
 	s.slowed = !room
 	return room
-}
-
-// HasShare reports whether a session with so many bytes in the log may add a write. While spaces compete, their turns
-// decide instead: a share for each session would favour the space that has most of them.
-func (s *Session) HasShare(inLog int) bool {
-	return inLog < minShare || s.cfg.Spaces.active.Load() || s.cfg.Share.allows(inLog)
 }
 
 // Waits reports whether the session's frontend waits for the budget, and so cannot hear the client.
@@ -163,7 +159,9 @@ func (s *Session) Applied(kind sdk.OpKind, took time.Duration, alone bool) {
 	if s.unsure = max(s.unsure-1, 0); !alone {
 		s.unsure = singleRun
 	}
-	s.cfg.Share.written(took, s.unsure == 0 && !kind.Info().KeepsAlive && kind != sdk.OpCloseSession)
+	if s.unsure == 0 && !kind.Info().KeepsAlive && kind != sdk.OpCloseSession {
+		s.cfg.Scheduler.AnsweredSingle(took)
+	}
 }
 
 // Delay counts a write against the rate limit, and returns how long it has to wait. Renewals, releases and other writes

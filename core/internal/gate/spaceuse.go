@@ -8,6 +8,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/keys"
+	"github.com/grove-coordination/grove/core/internal/scheduler"
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
@@ -21,7 +22,7 @@ const rateSeconds = 10
 // SpaceUse counts the writes of each space as this member applies them, whichever member they came through. Nothing of it
 // is replicated.
 type SpaceUse struct {
-	share *SpaceShare
+	scheduler *scheduler.Scheduler
 
 	mu      sync.Mutex        // guards the fields below; taken after the state
 	tallies map[string]*tally // by the name of the space
@@ -38,14 +39,14 @@ type tally struct {
 // second has the writes of one second of session.Elapsed.
 type second struct{ number, writes, bytes int64 }
 
-// NewSpaceUse returns a counter that also tells a share which parties write.
-func NewSpaceUse(share *SpaceShare) *SpaceUse {
-	return &SpaceUse{share: share, tallies: make(map[string]*tally)}
+// NewSpaceUse returns a counter that also tells a scheduler which parties write.
+func NewSpaceUse(s *scheduler.Scheduler) *SpaceUse {
+	return &SpaceUse{scheduler: s, tallies: make(map[string]*tally)}
 }
 
 // Written counts a write that was applied, with or without success. The caller holds the state.
 func (u *SpaceUse) Written(state *fsm.State, t *txn.Txn, reply *sdk.Message) {
-	if state.Accounts.Counts().Spaces == 0 || isFree(t.Op.Kind) {
+	if state.Accounts.Counts().Spaces == 0 && !u.scheduler.Active() || isFree(t.Op.Kind) {
 		return
 	}
 	failed, code := keys.Blamed(&t.Op, reply.Result.Path), reply.Code
@@ -57,7 +58,7 @@ func (u *SpaceUse) Written(state *fsm.State, t *txn.Txn, reply *sdk.Message) {
 	defer u.mu.Unlock()
 	u.charges = appendCharges(u.charges[:0], state, t.Identities, &t.Op, code == sdk.OK)
 	for _, c := range u.charges {
-		u.share.written(c.party.Name, c.cost, now)
+		u.scheduler.Written(c.party.Name, c.cost, now)
 		u.tally(c.party).add(int64(now/time.Second), int64(c.bytes))
 	}
 	if code == sdk.CodeQuotaExceeded {
@@ -67,7 +68,7 @@ func (u *SpaceUse) Written(state *fsm.State, t *txn.Txn, reply *sdk.Message) {
 	}
 }
 
-// throttle counts a write that has to wait for its turn.
+// throttle counts a write that has waited for its turn.
 func (u *SpaceUse) throttle(party *access.Space) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -118,7 +119,7 @@ func (t *tally) load() (bytes int64) {
 	now := int64(session.Elapsed() / time.Second)
 	for _, s := range t.seconds {
 		if s.number >= now-rateSeconds {
-			bytes += s.bytes + s.writes*smallWrite
+			bytes += s.bytes + s.writes*scheduler.SmallWrite
 		}
 	}
 	return bytes
@@ -163,7 +164,7 @@ type SpaceStats struct {
 // Stats returns the use of all spaces, in the order of their names. The caller holds the state.
 func (u *SpaceUse) Stats(state *fsm.State) (list []SpaceStats) {
 	for _, space := range state.Accounts.Spaces() {
-		s := SpaceStats{Space: *space, Waiting: u.share.waiting(space.Name)}
+		s := SpaceStats{Space: *space, Waiting: u.scheduler.Waiting(space.Name)}
 		s.Nodes, s.Bytes = tree.Use(state.Tree, space.Path)
 		u.mu.Lock()
 		t := u.tally(space)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/scheduler"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -16,7 +17,7 @@ const (
 	maxBacklog = 64 << 10
 )
 
-// TryTurn takes the turn of a write in its space, or reports that the write has to wait for it. The caller calls end, unless
+// TryTurn takes the turn of a write, or reports that the write has to wait for it. The caller calls end, unless
 // it is nil, when the write has left the log or will not enter it. It holds no lock now.
 func (s *Session) TryTurn(who []sdk.Identity, op *sdk.Op) (end func(applied bool), waits bool) {
 	charges, end := s.charges(who, op)
@@ -24,7 +25,7 @@ func (s *Session) TryTurn(who []sdk.Identity, op *sdk.Op) (end func(applied bool
 		return end, false
 	}
 	if len(charges) == 1 {
-		if turn := s.cfg.Spaces.try(charges[0]); turn != nil {
+		if turn := s.cfg.Scheduler.Try(s.bill(charges[0])); turn != nil {
 			s.throttled.Store(false)
 			return turn.End, false
 		}
@@ -40,13 +41,14 @@ func (s *Session) TryTurn(who []sdk.Identity, op *sdk.Op) (end func(applied bool
 func (s *Session) AwaitTurn(ctx context.Context, who []sdk.Identity, op *sdk.Op) (end func(applied bool)) {
 	charges, end := s.charges(who, op)
 	for i, c := range charges {
-		turn := s.cfg.Spaces.try(c)
+		turn := s.cfg.Scheduler.Try(s.bill(c))
 		if turn == nil {
 			s.throttled.Store(true)
-			s.cfg.Use.throttle(c.party)
-			if turn = s.cfg.Spaces.await(ctx, c); turn == nil {
+			turn = s.cfg.Scheduler.Await(ctx, s.bill(c))
+			if turn == nil {
 				return nil
 			}
+			s.countWait(c)
 		}
 		if i == len(charges)-1 && !s.cfg.Validators.Slow(op) {
 			return turn.End
@@ -56,10 +58,25 @@ func (s *Session) AwaitTurn(ctx context.Context, who []sdk.Identity, op *sdk.Op)
 	return end
 }
 
+// countWait counts a write that has waited for its turn.
+func (s *Session) countWait(c charge) {
+	if c.party == pipelines {
+		s.client.frontend.limited[tooFast].Add(1)
+	} else {
+		s.cfg.Use.throttle(c.party)
+	}
+}
+
+// bill returns a charge of this session in the form of the scheduler.
+func (s *Session) bill(c charge) scheduler.Charge {
+	return scheduler.Charge{Party: c.party.Name, Weight: c.party.Weight, Cost: c.cost, Seat: &s.seat, Pipelined: s.pipelines.Load()}
+}
+
 // charges returns the parties for whose turn a write has to wait. The one that pays most comes last. For the release of a
-// lock it returns a function instead, like that of TryTurn.
+// lock it returns a function instead, like that of TryTurn. Unless spaces compete, only pipelines pay.
 func (s *Session) charges(who []sdk.Identity, op *sdk.Op) (charges []charge, end func(applied bool)) {
-	if !s.cfg.Spaces.active.Load() || isFree(op.Kind) {
+	bySpace := s.cfg.Scheduler.SpacesCompete()
+	if !bySpace && !(s.cfg.Scheduler.PipelinesYield() && s.pipelines.Load()) || isFree(op.Kind) {
 		return nil, nil
 	}
 	state, lock := s.cfg.Store.Shared()
@@ -70,6 +87,13 @@ func (s *Session) charges(who []sdk.Identity, op *sdk.Op) (charges []charge, end
 		return nil, func(bool) { s.releases.Add(-1) }
 	}
 	charges = appendCharges(nil, state, who, op, false)
+	if !bySpace {
+		for _, c := range charges[1:] {
+			charges[0].cost += c.cost
+		}
+		charges[0].party = pipelines
+		return charges[:1], nil
+	}
 	if isBystander(op, charges[0]) {
 		charges[0].party = bystanders
 	}
@@ -80,7 +104,7 @@ func (s *Session) charges(who []sdk.Identity, op *sdk.Op) (charges []charge, end
 // waitsForReader reports whether a write has to wait for a slow reader of the feed. A space that has written little beside
 // the others has not made the reader fall behind, and does not wait.
 func (s *Session) waitsForReader(op *sdk.Op) bool {
-	return s.cfg.Backpressure.Holds(op) && !(s.cfg.Spaces.active.Load() && store.Get(s.cfg.Store, func(state *fsm.State) bool {
+	return s.cfg.Backpressure.Holds(op) && !(s.cfg.Scheduler.SpacesCompete() && store.Get(s.cfg.Store, func(state *fsm.State) bool {
 		return s.cfg.Use.areLight(appendCharges(nil, state, nil, op, true))
 	}))
 }
@@ -88,5 +112,5 @@ func (s *Session) waitsForReader(op *sdk.Op) bool {
 // hasBacklog reports whether a session whose writes wait for their turns holds enough of them. The rest stays with its
 // client, and out of the budget that all spaces share.
 func (s *Session) hasBacklog(bytes int) bool {
-	return bytes >= maxBacklog && s.throttled.Load() && s.cfg.Spaces.active.Load()
+	return bytes >= maxBacklog && s.throttled.Load() && s.cfg.Scheduler.Active()
 }

@@ -18,7 +18,7 @@ type Name string
 const (
 	Audited        Name = "audited"         // for which transactions the member has written audit lines; see package auditonce
 	Clients        Name = "clients"         // who the member's clients are
-	Demands        Name = "demands"         // how much the spaces want to write through the asker; see package gate
+	Demands        Name = "demands"         // how much the spaces want to write through the asker; see package scheduler
 	Denials        Name = "denials"         // which writes the member has refused
 	EnsembleLink   Name = "ensemble-link"   // how the leader is connected to a ZooKeeper ensemble; see package migrate
 	Frontends      Name = "frontends"       // an operator's request about plugins; see package frontends
@@ -28,7 +28,7 @@ const (
 	Permit         Name = "permit"          // how much the member may write while a reader is slow; see package backpressure
 	Revisions      Name = "revisions"       // earlier revisions of keys; see package revisions
 	Room           Name = "room"            // exchanges the capacity.Condition of two members
-	SingleWrites   Name = "single-writes"   // the asker has clients that send one write at a time; see package gate
+	SingleWrites   Name = "single-writes"   // an asker of release 0.4.0 has delayed single writes; see package scheduler
 	StorePositions Name = "store-positions" // the answer to GetPositions, from a member that stops
 	Vitals         Name = "vitals"          // the member's health
 )

@@ -4,11 +4,11 @@
 //
 //	spaces flood SERVERS     floods /flood until the input ends, and fails unless it has met the quota
 //	spaces measure SERVERS   prints how floods of /flood affect the writers of /orders
-//	spaces write SERVER      is that writer
+//	spaces weights SERVERS   prints how near the busy spaces /team0 to /team19 come to their weights, 1 to 4 in turn
+//	spaces write SERVER      is the writer of /orders
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,7 +26,7 @@ const span, settle = 3 * time.Second, 2 * time.Second
 func main() {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
-	err := errors.New("usage: spaces flood|measure|write SERVERS")
+	err := errors.New("usage: spaces flood|measure|weights|write SERVERS")
 	if len(os.Args) == 3 {
 		switch servers := strings.Split(os.Args[2], ","); os.Args[1] {
 		case "flood":
@@ -35,6 +35,8 @@ func main() {
 			err = write(ctx, servers[0])
 		case "measure":
 			err = measure(ctx, servers)
+		case "weights":
+			err = weights(ctx, servers)
 		}
 	}
 	if err != nil {
@@ -68,15 +70,25 @@ func flood(ctx context.Context, servers []string) error {
 }
 
 func measure(ctx context.Context, servers []string) error {
-	fmt.Println("| one writer beside | median, ms | p99, ms | median, times that alone | writes of the flood per second |")
-	fmt.Println("|---|---|---|---|---|")
-	var alone float64
-	for _, l := range []*load{
+	floods := []*load{
 		{},
 		{space: "flood", sessions: 500, depth: 1, size: 100},
 		{space: "flood", sessions: 8, depth: 500, size: 100},
 		{space: "flood", sessions: 16, depth: 1, size: 512 << 10},
-	} {
+	}
+	alone := make(map[*load]float64) // measured first, because a write of /orders has an effect for 10 s
+	for _, l := range floods[1:] {
+		err := during(ctx, servers, []*load{l}, func() error {
+			alone[l] = ratesOf(l)[0]
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	fmt.Println("| one writer beside | median, ms | p99, ms | writes of the flood per second | the flood alone |")
+	fmt.Println("|---|---|---|---|---|")
+	for _, l := range floods {
 		err := during(ctx, servers, []*load{l}, func() error {
 			// In this process, the writer would wait for the goroutines of the flood.
 			writer := exec.CommandContext(ctx, os.Args[0], "write", servers[0])
@@ -91,8 +103,7 @@ func measure(ctx context.Context, servers []string) error {
 			}
 			var median, p99 float64
 			_, err := fmt.Sscan(string(printed), &median, &p99)
-			alone = cmp.Or(alone, median)
-			fmt.Printf("| %v | %.2f | %.1f | %.1f | %.0f |\n", l, median, p99, median/alone, rates[0])
+			fmt.Printf("| %v | %.2f | %.1f | %.0f | %.0f |\n", l, median, p99, rates[0], alone[l])
 			return err
 		})
 		if err != nil {
@@ -104,6 +115,24 @@ func measure(ctx context.Context, servers []string) error {
 		rates := ratesOf(few, many)
 		fmt.Printf("\nTwo spaces of one weight: %v makes %.0f writes per second, and %v makes %.0f; the ratio is %.2f.\n\n",
 			few, rates[0], many, rates[1], rates[0]/rates[1])
+		return nil
+	})
+}
+
+// weights floods twenty spaces, with 3 to 21 sessions each.
+func weights(ctx context.Context, servers []string) error {
+	var loads []*load
+	for i := range 20 {
+		loads = append(loads, &load{space: fmt.Sprint("team", i), sessions: 3 + i%3*9, depth: 16, size: 100})
+	}
+	return during(ctx, servers, loads, func() error {
+		rates, sum, weights := ratesOf(loads...), 0.0, 0.0
+		for i := range rates {
+			sum, weights = sum+rates[i], weights+float64(1+i%4)
+			rates[i] /= float64(1 + i%4)
+		}
+		fmt.Printf("Twenty spaces make %.0f writes per second. Each gets %.2f to %.2f times the share of its weight.\n\n",
+			sum, slices.Min(rates)*weights/sum, slices.Max(rates)*weights/sum)
 		return nil
 	})
 }

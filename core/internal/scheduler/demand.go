@@ -1,4 +1,4 @@
-package gate
+package scheduler
 
 import "time"
 
@@ -13,13 +13,16 @@ type demand struct {
 type notice struct {
 	Member  string            `json:"member"`
 	Demands map[string]demand `json:"demands"`
+	Delayed bool              `json:"delayed,omitempty"` // a pipeline has delayed a single write
+	delays                    // zero unless a party is hungry
 
 	arrived time.Time
 }
 
-// division says how the rate is divided until the next period. The zero value gives each party all of it.
+// division says how the write path is divided until the next period. The zero value gives each party all of it.
 type division struct {
 	weights int64 // of the parties that are hungry at any member
+	remote  bool  // a party is hungry at another member
 	parties map[string]claim
 }
 
@@ -43,8 +46,10 @@ func (d *division) add(party string, asked demand, remote bool) {
 		d.weights += asked.Weight
 	}
 	if remote {
-		if c.members++; asked.Hungry {
+		c.members++
+		if asked.Hungry {
 			c.hungryMembers++
+			d.remote = true
 		} else {
 			c.modest += asked.Rate
 		}
@@ -52,13 +57,13 @@ func (d *division) add(party string, asked demand, remote bool) {
 	d.parties[party] = c
 }
 
-// rateOf returns the part of a total rate that a party gets at this member. Only hungry parties take something from the
+// shareOf returns the fraction of a total rate that a party gets at this member. Only hungry parties take something from the
 // others, so a share that is not used is not lost. The members divide the share of one party likewise.
-func (d *division) rateOf(party string, weight int64, total float64) float64 {
+func (d *division) shareOf(party string, weight int64, total float64) float64 {
 	c, weights := d.parties[party], d.weights
 	if !c.hungry {
 		weights += weight
 	}
-	share := total * float64(weight) / float64(max(weights, weight))
-	return max((share-c.modest)/float64(1+c.hungryMembers), share/float64(1+c.members))
+	share := float64(weight) / float64(max(weights, weight))
+	return max((share-c.modest/max(total, 1))/float64(1+c.hungryMembers), share/float64(1+c.members))
 }

@@ -17,16 +17,22 @@ import (
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
-// narrowDisk takes a millisecond for each sync, and a microsecond for each byte.
-type narrowDisk struct{ *disktest.Disk }
+// narrowDisk takes some time for each sync, and for each byte.
+type narrowDisk struct {
+	*disktest.Disk
+	diskSpeed
+}
+
+type diskSpeed struct{ perSync, perByte time.Duration }
 
 func (d narrowDisk) Create(dir, name string, size uint64) (types.WritableFile, error) {
 	file, err := d.Disk.Create(dir, name, size)
-	return &narrowFile{WritableFile: file}, err
+	return &narrowFile{WritableFile: file, diskSpeed: d.diskSpeed}, err
 }
 
 type narrowFile struct {
 	types.WritableFile
+	diskSpeed
 	unsynced atomic.Int64
 }
 
@@ -36,7 +42,7 @@ func (f *narrowFile) WriteAt(p []byte, offset int64) (int, error) {
 }
 
 func (f *narrowFile) Sync() error {
-	time.Sleep(time.Millisecond + time.Duration(f.unsynced.Swap(0))*time.Microsecond)
+	time.Sleep(f.perSync + time.Duration(f.unsynced.Swap(0))*f.perByte)
 	return f.WritableFile.Sync()
 }
 
@@ -50,12 +56,19 @@ type sharedCluster struct {
 // testShareRate is a rate of small writes that narrow disks can take.
 const testShareRate = 1000
 
+// autoRate lets the scheduler find the rate.
+const autoRate = 0
+
 func openSharedCluster(t *testing.T, rate int, ids ...string) *sharedCluster {
+	return openSharedClusterOn(t, diskSpeed{time.Millisecond, time.Microsecond}, rate, ids...)
+}
+
+func openSharedClusterOn(t *testing.T, speed diskSpeed, rate int, ids ...string) *sharedCluster {
 	c := &sharedCluster{t: t, tokens: make(map[string]string)}
 	listeners, list := members(t, ids...)
 	for i, m := range list {
 		c.nodes = append(c.nodes, openQuiet(t, Config{
-			ID: m.ID, Dir: t.TempDir(), Disk: narrowDisk{disktest.New()}, Members: list, PeerListener: listeners[i], SharedWriteRate: rate,
+			ID: m.ID, Dir: t.TempDir(), Disk: narrowDisk{disktest.New(), speed}, Members: list, PeerListener: listeners[i], SharedWriteRate: rate,
 		}))
 	}
 	awaitNewCluster(t, c.nodes)
@@ -203,16 +216,22 @@ func TestSpacesWriteByWeight(t *testing.T) {
 		rival  writeLoad
 		counts float64 // as so many small writes
 	}{
-		"many sessions":              {three[:1], testShareRate, writeLoad{"rival", nil, 100, 1, small}, 1},
-		"pipelines":                  {three[:1], testShareRate, writeLoad{"rival", nil, 4, 200, small}, 1},
-		"large values":               {three[:1], testShareRate, writeLoad{"rival", nil, 8, 1, setSized("/rival", 8<<10)}, 16},
-		"multis":                     {three[:1], testShareRate, writeLoad{"rival", nil, 8, 1, multiOf(slices.Repeat([]sdk.Op{small}, 10)...)}, 10},
-		"deletes of nothing":         {three[:1], testShareRate, writeLoad{"rival", nil, 4, 100, remove("/rival/none")}, 1},
-		"writes outside all spaces":  {three[:1], testShareRate, writeLoad{"", nil, 100, 1, set("/", "x")}, 1},
-		"writes that aim at it":      {three[:1], testShareRate, writeLoad{"rival", nil, 100, 1, set("/few", "x")}, 1},
-		"at all members":             {three, testShareRate, writeLoad{"rival", []int{0, 1, 2}, 60, 1, small}, 1},
-		"at another member":          {three, testShareRate, writeLoad{"rival", []int{1}, 60, 1, small}, 1},
-		"a disk that lacks the rate": {three[:1], 16_000, writeLoad{"rival", nil, 4, 200, small}, 1},
+		"many sessions":                   {three[:1], testShareRate, writeLoad{"rival", nil, 100, 1, small}, 1},
+		"pipelines":                       {three[:1], testShareRate, writeLoad{"rival", nil, 4, 200, small}, 1},
+		"large values":                    {three[:1], testShareRate, writeLoad{"rival", nil, 8, 1, setSized("/rival", 8<<10)}, 16},
+		"no rate, many sessions":          {three[:1], autoRate, writeLoad{"rival", nil, 100, 1, small}, 1},
+		"no rate, one pipeline":           {three[:1], autoRate, writeLoad{"rival", nil, 1, 200, small}, 1},
+		"no rate, large values":           {three[:1], autoRate, writeLoad{"rival", nil, 8, 1, setSized("/rival", 32<<10)}, 64},
+		"no rate, at all members":         {three, autoRate, writeLoad{"rival", []int{0, 1, 2}, 60, 1, small}, 1},
+		"no rate, at another member":      {three, autoRate, writeLoad{"rival", []int{1}, 60, 1, small}, 1},
+		"no rate, large values elsewhere": {three, autoRate, writeLoad{"rival", []int{1}, 8, 1, setSized("/rival", 32<<10)}, 64},
+		"multis":                          {three[:1], testShareRate, writeLoad{"rival", nil, 8, 1, multiOf(slices.Repeat([]sdk.Op{small}, 10)...)}, 10},
+		"deletes of nothing":              {three[:1], testShareRate, writeLoad{"rival", nil, 4, 100, remove("/rival/none")}, 1},
+		"writes outside all spaces":       {three[:1], testShareRate, writeLoad{"", nil, 100, 1, set("/", "x")}, 1},
+		"writes that aim at it":           {three[:1], testShareRate, writeLoad{"rival", nil, 100, 1, set("/few", "x")}, 1},
+		"at all members":                  {three, testShareRate, writeLoad{"rival", []int{0, 1, 2}, 60, 1, small}, 1},
+		"at another member":               {three, testShareRate, writeLoad{"rival", []int{1}, 60, 1, small}, 1},
+		"a disk that lacks the rate":      {three[:1], 16_000, writeLoad{"rival", nil, 4, 200, small}, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
@@ -356,11 +375,10 @@ func TestWhatPassesWhileASpaceWaits(t *testing.T) {
 		holder.must(setSized("/a", 40<<10))
 		const ahead = 7 // each closes the space for another second
 		for range ahead {
-			c.login("a", 0, 0).submitAll(setSized("/a", 40<<10))
+			go c.login("a", 0, 0).submitAll(setSized("/a", 40<<10))
 		}
-		letPass(time.Millisecond)
+		letPass(200 * time.Millisecond)
 
-		start := time.Now()
 		for i, op := range []sdk.Op{set("/a", "1"), get("/a"), set("/a", "2"), get("/a")} {
 			if err := waiter.Submit(within(t), uint64(10+i), &op); err != nil {
 				t.Fatal(err)
@@ -371,6 +389,7 @@ func TestWhatPassesWhileASpaceWaits(t *testing.T) {
 		}
 		letPass(time.Millisecond)
 		_ = leaver.Close()
+		start := time.Now()
 		for _, op := range []sdk.Op{
 			{Kind: sdk.OpRenewLease, Lease: lease}, {Kind: sdk.OpRevokeLease, Lease: lease}, remove("/a/lock"), {Kind: sdk.OpCloseSession},
 		} {

@@ -1,0 +1,99 @@
+package core
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+)
+
+// Whatever limits the log, a busy space keeps most of its rate, and a quiet one beside it waits for two short entries.
+func TestSchedulerFindsTheRateOfTheLog(t *testing.T) {
+	for name, test := range map[string]struct {
+		disk   diskSpeed
+		flood  writeLoad
+		settle time.Duration
+		most   time.Duration // for a write of the quiet space
+	}{
+		"slow syncs":   {diskSpeed{100 * time.Millisecond, 0}, writeLoad{"loud", nil, 4, 200, set("/loud", "x")}, 12 * time.Second, 250 * time.Millisecond},
+		"slow bytes":   {diskSpeed{time.Millisecond, 2 * time.Microsecond}, writeLoad{"loud", nil, 4, 200, set("/loud", "x")}, time.Second, 20 * time.Millisecond},
+		"large values": {diskSpeed{time.Millisecond, 100}, writeLoad{"loud", nil, 16, 1, setSized("/loud", 128<<10)}, time.Second, 20 * time.Millisecond},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				c := openSharedClusterOn(t, test.disk, autoRate, "n1")
+				c.addSpace("quiet", 1)
+				c.addSpace("loud", 1)
+				quiet, write := c.login("quiet", 0, 0), set("/quiet", "x")
+				replies, _ := c.start(test.flood)
+				letPass(time.Second)
+				replies[0].Store(0)
+				letPass(time.Second)
+				alone := float64(replies[0].Load())
+				for start := time.Now(); time.Since(start) < test.settle; {
+					quiet.meanWrite(write)
+				}
+				replies[0].Store(0)
+				start := time.Now()
+				took := quiet.meanWrite(write)
+				beside := float64(replies[0].Load()) / time.Since(start).Seconds()
+				t.Logf("the flood makes %.0f writes a second alone, and %.0f beside a write of %v", alone, beside, took)
+				if beside < 0.7*alone || took > test.most {
+					t.Error("one of them is too slow")
+				}
+			})
+		})
+	}
+}
+
+// The window of each team has room for a write or two.
+func TestTwentyBusySpacesGetTheirWeights(t *testing.T) {
+	for _, ids := range [][]string{{"n1"}, {"n1", "n2", "n3"}} {
+		simulate(t, func(t *testing.T) {
+			c := openSharedCluster(t, autoRate, ids...)
+			loads := make([]writeLoad, 20)
+			for i := range loads {
+				space := fmt.Sprint("team", i)
+				c.addSpace(space, int64(1+i%4))
+				loads[i] = writeLoad{space, []int{0, 1, 2}[:len(ids)], 3 + i%3*9, 8, set("/"+space, "x")}
+			}
+			rates := c.rates(time.Second, loads...)
+			for i := range rates {
+				rates[i] /= float64(1 + i%4)
+			}
+			checkNear(t, fmt.Sprint("on ", ids, " the most for one weight : the least"), slices.Max(rates)/slices.Min(rates), 1)
+		})
+	}
+}
+
+// The session that the scheduler wakes first does not take the whole window.
+func TestPipelinesOfOnePartyWriteEqually(t *testing.T) {
+	for name, single := range map[string]string{"beside another space": "b", "beside a single writer of their space": "a"} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				c := openSharedCluster(t, autoRate, "n1")
+				c.addSpace("a", 1)
+				c.addSpace("b", 1)
+				pipeline := writeLoad{"a", nil, 1, 200, set("/a", "x")}
+				rates := c.rates(time.Second, pipeline, pipeline, pipeline, writeLoad{single, nil, 1, 1, set("/"+single, "x")})
+				checkNear(t, "the fastest : the slowest", slices.Max(rates[:3])/slices.Min(rates[:3]), 1)
+				if t.Logf("%.0f", rates); rates[3] < 50 {
+					t.Error("the single writer waits behind long pipelines")
+				}
+			})
+		})
+	}
+}
+
+// An operator's rate holds for the pipelines of each member, and single writes do not count.
+func TestRateLimitsPipelinesBesideSingleWrites(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		const rate = 3000
+		c := openSharedClusterOn(t, diskSpeed{2 * time.Millisecond, 0}, rate, "n1", "n2")
+		c.addSpace("a", 1)
+		write := set("/a", "x")
+		rates := c.rates(time.Second, writeLoad{"a", []int{0}, 2, 200, write}, writeLoad{"a", []int{1}, 2, 200, write}, writeLoad{"a", nil, 1, 1, write})
+		checkNear(t, "pipelined at one member", rates[0], rate)
+		checkNear(t, "pipelined at the other", rates[1], rate)
+	})
+}
