@@ -20,6 +20,10 @@ type kind struct {
 	extra   bool                                              // only the tasks that name this kind run on it
 	program string                                            // of Grove; "" for the other systems
 
+	// secured replaces speaks in a real installation, and place gives a server its folder and addresses there.
+	secured securedProtocol
+	place   func(s *server)
+
 	// prepare sets up a cluster that has started. It is nil if there is nothing to set up.
 	prepare func(ctx context.Context, s *server) error
 
@@ -28,6 +32,14 @@ type kind struct {
 
 	// settle waits until the servers have finished the work that a load has left them. It is nil if loads leave none.
 	settle func(ctx context.Context, all []*server) error
+}
+
+// driver returns what loads the servers.
+func (k kind) driver() driver {
+	if k.secured != nil {
+		return k.secured
+	}
+	return k.speaks
 }
 
 // server is one server. Its addresses stay the same from one process to the next.
@@ -51,6 +63,9 @@ func startCluster(ctx context.Context, k kind, dir string, size int) (*cluster, 
 	c := &cluster{kind: k}
 	for i := range size {
 		s := &server{number: i + 1, dir: filepath.Join(dir, fmt.Sprintf("%s-%d", k.name, i+1))}
+		if k.place != nil {
+			k.place(s)
+		}
 		if err := os.MkdirAll(s.dir, 0o700); err != nil {
 			return c, err
 		}
@@ -81,10 +96,13 @@ func startCluster(ctx context.Context, k kind, dir string, size int) (*cluster, 
 	return c, c.settled(ctx)
 }
 
-// chooseAddresses gives the servers free ports on loopback. It holds each port until it has all, so that no two are equal.
+// chooseAddresses replaces empty addresses by free ports on loopback. It holds each until it has all, so that no two are equal.
 func (c *cluster) chooseAddresses() error {
 	for _, s := range c.servers {
 		for _, address := range []*string{&s.client, &s.peer, &s.second, &s.http, &s.nats, &s.spare} {
+			if *address != "" {
+				continue
+			}
 			l, err := net.Listen("tcp", "127.0.0.1:0")
 			if err != nil {
 				return err
@@ -157,7 +175,7 @@ func (c *cluster) await(ctx context.Context) error {
 // answers waits until a server answers a read.
 func (c *cluster) answers(ctx context.Context, s *server) error {
 	return until(ctx, fmt.Sprintf("%s %d answers, see %s.log", c.name, s.number, s.dir), func(ctx context.Context) bool {
-		return c.speaks.read(ctx, s.client) == nil
+		return c.driver().read(ctx, s.client) == nil
 	})
 }
 
@@ -165,7 +183,7 @@ func (c *cluster) answers(ctx context.Context, s *server) error {
 func (c *cluster) leader(ctx context.Context) (leader *server, err error) {
 	err = until(ctx, c.name+" has a leader", func(ctx context.Context) bool {
 		for _, s := range c.servers {
-			if leader = s; s.process != nil && c.speaks.leads(ctx, s.client) {
+			if leader = s; s.process != nil && c.driver().leads(ctx, s.client) {
 				return true
 			}
 		}

@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"syscall"
 	"time"
@@ -48,17 +50,44 @@ func syncTime(dir string) (time.Duration, error) {
 	if err := f.Sync(); err != nil {
 		return 0, err
 	}
-	record, times := make([]byte, diskRecord), make([]time.Duration, diskSyncs)
+	record := make([]byte, diskRecord)
+	return medianTime(diskSyncs, func(i int) error {
+		if _, err := f.WriteAt(record, int64(i*diskRecord)); err != nil {
+			return err
+		}
+		return syscall.Fdatasync(int(f.Fd()))
+	})
+}
+
+// directWriteTime returns the median time of a write with O_DIRECT and O_DSYNC, which Grove uses for small entries.
+func directWriteTime(dir string) (time.Duration, error) {
+	f, err := os.OpenFile(filepath.Join(dir, "direct"), os.O_CREATE|os.O_WRONLY|syscall.O_DIRECT|syscall.O_DSYNC, 0o600)
+	if err != nil {
+		return 0, err
+	}
+	defer os.Remove(f.Name())
+	defer f.Close()
+	block, err := syscall.Mmap(-1, 0, 4096, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_PRIVATE|syscall.MAP_ANONYMOUS) // aligned
+	if err != nil {
+		return 0, err
+	}
+	took, err := medianTime(diskSyncs, func(int) error {
+		_, err := f.WriteAt(block, 0)
+		return err
+	})
+	return took, errors.Join(err, syscall.Munmap(block))
+}
+
+// medianTime does something so many times, and returns the median of its times.
+func medianTime(count int, do func(i int) error) (time.Duration, error) {
+	times := make([]time.Duration, count)
 	for i := range times {
 		start := time.Now()
-		if _, err := f.WriteAt(record, int64(i*diskRecord)); err != nil {
-			return 0, err
-		}
-		if err := syscall.Fdatasync(int(f.Fd())); err != nil {
+		if err := do(i); err != nil {
 			return 0, err
 		}
 		times[i] = time.Since(start)
 	}
 	slices.Sort(times)
-	return times[len(times)/2], nil
+	return times[count/2], nil
 }

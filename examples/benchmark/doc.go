@@ -22,6 +22,11 @@
 //	plugin.go, redisload.go   compare the Redis example with the built-in frontend
 //	etcdport.go, etcdkeys.go  compare Grove's frontend for etcd's clients with etcd: rates, and memory
 //	locks.go, rivals.go, Rivals.java   locks and elections, with what programs use for them
+//	real.go, realkinds.go     the part "real": its rows, and the three systems with TLS and logins
+//	teams.go, teamsjute.go, teamsetcd.go   its accounts and their loads
+//	crowd.go     the clients of a killed member
+//	site.go      its namespaces, link and disks
+//	delay.go, delaylink.go, delaydisk.go   the process that delays packets and syncs
 //
 // The command ends every process that it starts, however it ends itself. It needs Linux, because it reads /proc.
 package main

@@ -41,7 +41,7 @@ func (e *etcd) put(ctx context.Context, servers []string, l load) (measured, err
 	if l.what == "watch" {
 		return fanOut(ctx, clients, l)
 	}
-	return pump(ctx, clients, l)
+	return pump(l, func(i, _ int) error { return ask(ctx, clients[i%len(clients)], l.what) })
 }
 
 // lay makes the keys, unless an earlier load has. So Grove's publisher has no work left when a load of reads begins.
@@ -60,8 +60,8 @@ func lay(ctx context.Context, c *clientv3.Client) error {
 	})
 }
 
-// pump has a goroutine for each request that is to be unanswered at a time.
-func pump(ctx context.Context, clients []*clientv3.Client, l load) (measured, error) {
+// pump has a goroutine for each request that is to be unanswered at a time. Goroutine i makes its request n with ask.
+func pump(l load, ask func(i, n int) error) (measured, error) {
 	var over atomic.Bool
 	times := make([][]time.Duration, l.sessions*l.depth)
 	start := time.Now()
@@ -69,7 +69,7 @@ func pump(ctx context.Context, clients []*clientv3.Client, l load) (measured, er
 	err := together(len(times), func(i int) error {
 		for !over.Load() {
 			began := time.Now()
-			if err := ask(ctx, clients[i%len(clients)], l.what); err != nil {
+			if err := ask(i, len(times[i])); err != nil {
 				return err
 			}
 			times[i] = append(times[i], time.Since(began))

@@ -95,9 +95,14 @@ func zookeepers(grove, jars, classes string) kind {
 		},
 		command: func(s *server, all []*server) (*exec.Cmd, error) {
 			file, err := zooCfg(s, all)
-			return exec.Command("java", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Dzookeeper.jmx.log4j.disable=true",
-				"-cp", jars, "org.apache.zookeeper.server.quorum.QuorumPeerMain", file), err
+			return zooCommand(jars, file), err
 		}}
+}
+
+// zooCommand returns the command that starts ZooKeeper with a configuration file.
+func zooCommand(jars, file string) *exec.Cmd {
+	return exec.Command("java", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Dzookeeper.jmx.log4j.disable=true",
+		"-cp", jars, "org.apache.zookeeper.server.quorum.QuorumPeerMain", file)
 }
 
 // zooCfg writes ZooKeeper's sample configuration.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
@@ -30,10 +31,15 @@ func dial(ctx context.Context, server string) (*line, error) {
 	if err != nil {
 		return nil, err
 	}
+	return openSession(ctx, nc)
+}
+
+// openSession opens a session on a new connection, and closes that if it fails.
+func openSession(ctx context.Context, nc net.Conn) (*line, error) {
 	l := &line{nc: nc, frames: wire.NewReader(nc, 1<<20)}
 	if err := l.login(ctx); err != nil {
 		nc.Close()
-		return nil, fmt.Errorf("%s: no session: %w", server, err)
+		return nil, fmt.Errorf("%s: no session: %w", nc.RemoteAddr(), err)
 	}
 	return l, nil
 }
@@ -64,7 +70,11 @@ func (l *line) bound(ctx context.Context) {
 // ask puts a request in line; flush sends what is.
 func (l *line) ask(op *sdk.Op) (err error) {
 	l.xid++
-	l.out, err = wire.AppendRequest(l.out, l.xid, op)
+	xid := l.xid
+	if op.Kind == sdk.OpAuth {
+		xid = wire.XidAuth
+	}
+	l.out, err = wire.AppendRequest(l.out, xid, op)
 	return err
 }
 
@@ -85,12 +95,28 @@ func (l *line) hear() error {
 	return errors.Join(err, h.Code.Err())
 }
 
+// hearReplyTo is hear for a request that may be a multi, whose failure does not show in the header.
+func (l *line) hearReplyTo(kind sdk.OpKind) error {
+	if kind != sdk.OpMulti {
+		return l.hear()
+	}
+	frame, err := l.frames.Next()
+	if err != nil {
+		return err
+	}
+	h, body, err := wire.DecodeReplyHeader(frame)
+	if err == nil && len(body) >= 4 && sdk.OpKind(binary.BigEndian.Uint32(body)) == sdk.OpError {
+		err = errors.New("a multi has failed")
+	}
+	return errors.Join(err, h.Code.Err())
+}
+
 // do asks one thing and waits for its answer.
 func (l *line) do(ctx context.Context, op *sdk.Op) error {
 	if err := errors.Join(l.ask(op), l.flush(ctx)); err != nil {
 		return err
 	}
-	return l.hear()
+	return l.hearReplyTo(op.Kind)
 }
 
 // close ends the session.

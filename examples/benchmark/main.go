@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -25,6 +26,8 @@ func main() {
 	case len(os.Args) > 3 && os.Args[1] == floorName:
 		stop() // so that a signal ends it
 		err = serveFloor(os.Args[2], os.Args[3], os.Args[4:])
+	case len(os.Args) == 4 && os.Args[1] == delayCommand:
+		err = delay(os.Args[2:])
 	default:
 		err = run(ctx, os.Args[1:], os.Stdout)
 	}
@@ -42,7 +45,7 @@ const rivalsCommand = "rivals"
 // the default parts.
 const (
 	defaultParts = "one,three,locks,full"
-	allParts     = defaultParts + ",writes,nats,fairness,events,rules,plugin,etcd,keys"
+	allParts     = defaultParts + ",writes,nats,fairness,events,rules,plugin,etcd,keys," + realPart
 )
 
 // run does all there is to do, and prints what was measured even when not all could be.
@@ -60,7 +63,10 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	nodes := flags.Int("nodes", 0, "that a server is filled with; default a million")
 	parts := flags.String("parts", defaultParts,
 		"what to do: one server, three, locks on three, and one that is full; or only the writes, fairness, events, rules, plugin or etcd "+
-			"of one and three; nats compares Grove without and with a subscriber; keys fills one server by etcd's client")
+			"of one and three; nats compares Grove without and with a subscriber; keys fills one server by etcd's client; "+
+			"real, which needs root and runs alone, has TLS, logins, distant members and slow disks")
+	roundTrip := flags.Duration("round-trip", time.Millisecond, "between the members of the part real")
+	sync := flags.Duration("sync", 2*time.Millisecond, "what a disk of the part real adds to each sync")
 	rows := flags.String("rows", "", "only the rows whose names contain this text")
 	validator := flags.String("validator", "size.wasm", "the module built from examples/validators/size")
 	redis := flags.String("redis", "frontend-redis", "the program built from examples/frontend-redis")
@@ -78,6 +84,17 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		b.sizes = quick
 	}
 	b.sizes.take(sizes{rounds: *rounds, duration: *duration, nodes: *nodes})
+	if slices.Contains(strings.Split(*parts, ","), realPart) {
+		plan := installation{grove: *grove, zookeeper: *zookeeper, etcd: *etcd, systems: strings.Split(*systems, ","),
+			roundTrip: *roundTrip, sync: *sync}
+		if err := plan.check(*parts); err != nil {
+			return err
+		}
+		if os.Getenv(insideVariable) == "" {
+			return enterNamespaces(ctx, cmp.Or(*dir, "."), args, out)
+		}
+		return plan.run(ctx, b, out)
+	}
 	for _, name := range strings.Split(*systems, ",") {
 		all := map[string]kind{
 			"grove": groves(*grove), "zookeeper": zookeepers(*grove, *zookeeper, *curator), "etcd": etcds(*etcd),

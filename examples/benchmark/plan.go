@@ -16,13 +16,14 @@ type sizes struct {
 	nodes     int           // that a server is filled with
 	sessions  int           // that connect
 	watchers  int
+	crowd     int // clients that log in again at once
 }
 
 var (
 	whole = sizes{rounds: 3, duration: 1500 * time.Millisecond, sustained: 15 * time.Second, warmUp: 15 * time.Second,
-		nodes: 1_000_000, sessions: 10_000, watchers: 10_000}
+		nodes: 1_000_000, sessions: 10_000, watchers: 10_000, crowd: 5_000}
 	quick = sizes{rounds: 1, duration: time.Second, sustained: 2 * time.Second, warmUp: 5 * time.Second,
-		nodes: 50_000, sessions: 1_000, watchers: 1_000}
+		nodes: 50_000, sessions: 1_000, watchers: 1_000, crowd: 500}
 )
 
 // task is one load. It runs on every system, round by round, and each round returns a number for each metric.
@@ -110,7 +111,7 @@ func steady(in table, name string, l load, where string) task {
 		}
 		var m measured
 		u, err := c.usageDuring(func() (err error) {
-			m, err = c.speaks.put(ctx, servers, l)
+			m, err = c.driver().put(ctx, servers, l)
 			return err
 		})
 		numbers := u.rates(m)

@@ -7,7 +7,7 @@ import (
 
 // load is a steady load.
 type load struct {
-	what     string // get, set, mixed (nine reads to a write), watch; for etcd's client also linearizable
+	what     string // get, set, mixed (nine reads to a write), watch; for etcd's client also linearizable; for teams also clickhouse
 	sessions int
 	depth    int    // requests that each keeps unanswered
 	data     string // what is written; "": 100 random bytes
@@ -25,21 +25,27 @@ type measured struct {
 	took     time.Duration
 }
 
-// protocol is what generates load. The servers are host:port. All methods may be called at any time, one at a time.
-type protocol interface {
+// driver is what a cluster needs to start and to take a steady load. The servers are host:port.
+type driver interface {
 	// put puts a load on servers, sessions spread over them.
 	put(ctx context.Context, servers []string, l load) (measured, error)
+	// read reads once, on a connection of its own.
+	read(ctx context.Context, server string) error
+	// leads reports whether a server leads its cluster. One that does not serve does not.
+	leads(ctx context.Context, server string) bool
+}
+
+// protocol generates all loads of an open cluster. All methods may be called at any time, one at a time.
+type protocol interface {
+	driver
 	// fill makes so many nodes of 100 bytes, and leaves them there.
 	fill(ctx context.Context, server string, nodes int) error
 	// hold opens so many sessions, many at a time, and gives them.
 	hold(ctx context.Context, servers []string, sessions int) (held, error)
-	// read and write do so once, on a connection of their own.
-	read(ctx context.Context, server string) error
+	// write writes once, on a connection of its own.
 	write(ctx context.Context, server string) error
 	// writer connects a client that writes one node again and again.
 	writer(ctx context.Context, server string) (writer, error)
-	// leads reports whether a server leads its cluster. One that does not serve does not.
-	leads(ctx context.Context, server string) bool
 }
 
 // held is sessions that are there and do nothing but stay.

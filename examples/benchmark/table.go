@@ -163,15 +163,20 @@ func printTables(w io.Writer, outcomes []*outcome) error {
 	}
 	text.WriteString(fairnessTable(outcomes) + eventsTable(outcomes) + rulesTable(outcomes) + pluginTable(outcomes))
 	text.WriteString(etcdTable(outcomes, etcdRates) + etcdTable(outcomes, etcdMemory))
+	_, err := io.WriteString(w, text.String()+failures(outcomes))
+	return err
+}
+
+// failures returns a line for each load in which a system failed.
+func failures(outcomes []*outcome) (text string) {
 	for _, o := range outcomes {
 		for _, kind := range slices.Sorted(maps.Keys(o.failures)) {
 			if n := o.failures[kind]; n > 0 {
-				fmt.Fprintf(&text, "\n%s: %s failed in %d rounds.\n", o.task.title(), kind, n)
+				text += fmt.Sprintf("\n%s: %s failed in %d rounds.\n", o.task.title(), kind, n)
 			}
 		}
 	}
-	_, err := io.WriteString(w, text.String())
-	return err
+	return text
 }
 
 // printDetails writes every metric of every kind with its range, also those that the tables leave out.
