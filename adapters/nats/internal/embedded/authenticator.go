@@ -94,7 +94,10 @@ func (a authenticator) ownUser(c server.ClientAuthentication) (user *server.User
 	if user == nil || !hasSigned(c) {
 		return nil
 	}
-	if name := c.GetOpts().Name; strings.HasPrefix(name, RoomPrefix) || strings.HasPrefix(name, homePrefix) {
+	switch name := c.GetOpts().Name; {
+	case strings.HasPrefix(name, homePrefix): // LookupAccount would refuse it while it counts as expired; see Homes.Open
+		user.Account, _ = a.LookupOrRegisterAccount(name)
+	case strings.HasPrefix(name, RoomPrefix):
 		room, err := a.LookupAccount(name)
 		if err != nil {
 			return nil

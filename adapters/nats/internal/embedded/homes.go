@@ -93,7 +93,8 @@ func (h *Homes) Open(id int64) (*Home, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to the account of stream %d: %w", id, err)
 	}
-	js, _ := jetstream.New(conn) // fails only for a wrong option
+	registerHome(h.server.Server, id) // a route that has registered the account first marks it as expired a moment later
+	js, _ := jetstream.New(conn)      // fails only for a wrong option
 	h.open[id] = &Home{ID: id, Name: account.Name, JetStream: js, account: account}
 	h.opened++
 	if h.opened > maxAccounts {

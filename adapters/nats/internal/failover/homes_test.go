@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
 
@@ -26,6 +27,9 @@ func TestHomeThatARouteHasRegisteredSurvivesAKill(t *testing.T) {
 			}
 			return nil
 		})
+		early, err := n.ConnectAsPublisher(nats.Name(home.Name)) // as Open does when the route comes at the same moment
+		must(t, err)
+		early.Close()
 		must(t, n.Homes().OpenAll([]int64{home.ID}))
 	}
 	until(t, func(ctx context.Context) error {
