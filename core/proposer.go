@@ -95,8 +95,8 @@ func (p *proposer) adoptLevel(level feature.Level) { p.large.Store(level.Has(fea
 // ForgetPending empties the window, because the records in it may be lost.
 func (p *proposer) ForgetPending() { p.window.Clear() }
 
-// allowedSilence returns how long a member may be silent before an election begins, or 0 for the default. Go cannot
-// interrupt the copying of a large write, and its collector makes the whole process wait for that, heartbeats included.
+// allowedSilence returns how long a member may be silent before an election begins, or 0 for the default. Libraries copy a
+// large write without interruption, which holds up the heartbeats; see package bulk.
 func allowedSilence(maxData int) time.Duration {
 	if maxData <= replica.MaxRecord {
 		return 0

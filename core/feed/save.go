@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 
+	"github.com/grove-coordination/grove/core/internal/bulk"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -114,7 +115,7 @@ func appendChange(dst []byte, c *sdk.Change, marks bool) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, uint64(c.Owner))
 	dst = binary.BigEndian.AppendUint32(dst, uint32(len(c.Path)))
 	dst = binary.BigEndian.AppendUint32(dst, uint32(dataLength(c.Data)))
-	dst = append(append(dst, c.Path...), c.Data...)
+	dst = bulk.Append(append(dst, c.Path...), c.Data)
 	if c.Counted != nil {
 		dst = appendCounted(dst, c)
 	}

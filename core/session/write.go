@@ -3,8 +3,8 @@ package session
 import (
 	"context"
 	"fmt"
-	"slices"
 
+	"github.com/grove-coordination/grove/core/internal/bulk"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -106,7 +106,7 @@ func (s *Served) awaitLog(ctx context.Context, room <-chan struct{}) error {
 // encode makes the record of a write, in spare if it has room there. mu is held.
 func (s *Served) encode(p *pending, verdict *Verdict, op *sdk.Op, spare []byte) {
 	p.rests = p.rests || len(verdict.Guards) > 0
-	p.record = txn.Append(slices.Grow(spare[:0], 96+op.Size()), &txn.Txn{
+	p.record = txn.Append(bulk.Grow(spare[:0], 96+op.Size()), &txn.Txn{
 		Kind: txn.Write, Session: s.info.ID, Epoch: s.epoch, Seq: p.seq,
 		Rules: verdict.Rules, Guards: verdict.Guards, Identities: p.who, Op: *op,
 	})

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"math/bits"
 	"unsafe"
+
+	"github.com/grove-coordination/grove/core/internal/bulk"
 )
 
 // records holds what is of variable size, the name and the data of every node, in blocks that are appended to and never
@@ -51,7 +53,7 @@ func (r *records) add(of number, name string, data []byte, rev revision) address
 	b := binary.LittleEndian.AppendUint32(r.blocks[a.block].bytes, uint32(of))
 	b = append(appendString(b, name), byte(len(stat)))
 	b = binary.AppendUvarint(append(b, stat...), length)
-	r.blocks[a.block].bytes = append(b, data...)
+	r.blocks[a.block].bytes = bulk.Append(b, data)
 	return a
 }
 
@@ -61,7 +63,7 @@ func uvarintSize(v uint64) int { return (bits.Len64(v|1) + 6) / 7 }
 func (r *records) move(record []byte) address {
 	a := r.room(&r.moved, len(record))
 	b := &r.blocks[a.block].bytes
-	*b = append(*b, record...)
+	*b = bulk.Append(*b, record)
 	return a
 }
 

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"hash/fnv"
 	"io"
+
+	"github.com/grove-coordination/grove/core/internal/bulk"
 )
 
 // The snapshot of a tree is a section of its own: no version is ever changed, a new layout gets a new number, and Load reads
@@ -143,5 +145,5 @@ func appendData(dst, data []byte) []byte {
 		return append(dst, 0)
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(data))+1)
-	return append(dst, data...)
+	return bulk.Append(dst, data)
 }

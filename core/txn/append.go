@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/grove-coordination/grove/core/internal/bulk"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -212,7 +213,7 @@ func appendData(dst, data []byte) []byte {
 		return append(dst, 0)
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(data))+1)
-	return append(dst, data...)
+	return bulk.Append(dst, data)
 }
 
 func appendString[T string | []byte](dst []byte, s T) []byte {

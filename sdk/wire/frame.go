@@ -138,6 +138,9 @@ func (r *Reader) makeRoom(n int) {
 		copy(r.buf, r.buf[r.start:r.end])
 	} else {
 		grown := make([]byte, size)
+		for at := 0; at < have; at += 4 << 10 { // Go can interrupt these page faults, and not those of the copy
+			grown[at] = 0
+		}
 		copy(grown, r.buf[r.start:r.end])
 		r.buf = grown
 	}

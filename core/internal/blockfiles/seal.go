@@ -9,6 +9,7 @@ import (
 
 	"github.com/klauspost/compress/s2"
 
+	"github.com/grove-coordination/grove/core/internal/bulk"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
@@ -67,6 +68,7 @@ func Compress(room, content []byte) ([]byte, error) {
 	if s2.MaxEncodedLen(len(content)) < 0 {
 		return nil, tooLarge(content)
 	}
+	room = bulk.Grow(room[:0], s2.MaxEncodedLen(len(content)))
 	//lint:ignore SA1019 the files have this format, and nats-server needs the package anyway
 	return s2.Encode(room[:cap(room)], content), nil
 }

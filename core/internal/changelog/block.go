@@ -6,6 +6,7 @@ import (
 	"weak"
 
 	"github.com/grove-coordination/grove/core/internal/blockfiles"
+	"github.com/grove-coordination/grove/core/internal/bulk"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
@@ -54,7 +55,7 @@ func seal(room []byte, h *header, compressed []byte, cipher disk.Cipher) (stored
 		return nil, err
 	}
 	h.length, h.checksum = uint32(len(sealed)), checksum
-	return append(h.appendTo(room[:0]), sealed...), nil
+	return bulk.Append(h.appendTo(room[:0]), sealed), nil
 }
 
 // block says where a block is.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/core/internal/blockfiles"
+	"github.com/grove-coordination/grove/core/internal/bulk"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -121,7 +122,7 @@ func appendData(b, data []byte) []byte {
 	if data == nil {
 		return append(b, 0)
 	}
-	return append(binary.AppendUvarint(b, uint64(len(data))+1), data...)
+	return bulk.Append(binary.AppendUvarint(b, uint64(len(data))+1), data)
 }
 
 // position names a transaction of one history.

@@ -7,6 +7,7 @@ import (
 	"sort"
 
 	"github.com/grove-coordination/grove/core/internal/blockfiles"
+	"github.com/grove-coordination/grove/core/internal/bulk"
 	"github.com/grove-coordination/grove/core/internal/varint"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -66,7 +67,7 @@ func appendValue(b []byte, k *sdk.Key) []byte {
 	for _, n := range [...]int64{k.Writes, k.Created, k.Modified, k.Lease, int64(len(k.Data))} {
 		b = binary.AppendUvarint(b, uint64(n))
 	}
-	return append(b, k.Data...)
+	return bulk.Append(b, k.Data)
 }
 
 // newPage checks the content of a block that begins at a position, and returns it as a page.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/grove-coordination/grove/core/internal/bulk"
 	"github.com/grove-coordination/grove/core/internal/varint"
 )
 
@@ -48,7 +49,7 @@ func New(size int, term uint64) []byte {
 
 // AppendRecord appends a record behind its length.
 func AppendRecord(dst, record []byte) []byte {
-	return append(binary.AppendUvarint(dst, uint64(len(record))), record...)
+	return bulk.Append(binary.AppendUvarint(dst, uint64(len(record))), record)
 }
 
 // SetTime sets the time of a batch.

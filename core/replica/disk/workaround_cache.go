@@ -22,6 +22,7 @@ type cache struct {
 
 const (
 	cacheBytes    = 4 << 20
+	afterLarge    = 64  // the entries that may follow one above cacheBytes before that is dropped
 	entryOverhead = 128 // memory of an entry without its data, about
 )
 
@@ -44,8 +45,12 @@ func (c *cache) add(entries []*raft.Log) {
 }
 
 // trim drops the oldest entries above the limit. The newest stays, whatever its size: a leader reads it for every message to
-// a follower, also for the hundred each second that have no entries. The caller holds mu.
+// a follower, also for the hundred each second that have no entries. Such a large entry also stays while a few small ones
+// follow, because raft still has to send and apply it, and raft-wal would copy it without interruption. The caller holds mu.
 func (c *cache) trim() {
+	if first := memoryOf(c.entries[0]); first > cacheBytes && c.bytes-first <= cacheBytes && len(c.entries) <= 1+afterLarge {
+		return
+	}
 	dropped := 0
 	for ; c.bytes > cacheBytes && dropped < len(c.entries)-1; dropped++ {
 		c.bytes -= memoryOf(c.entries[dropped])

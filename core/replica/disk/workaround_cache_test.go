@@ -26,12 +26,17 @@ func TestCacheHoldsTheNewestEntries(t *testing.T) {
 	c.add([]*raft.Log{{Index: 8, Data: make([]byte, 2*cacheBytes)}})
 	check("an entry larger than the cache", 7, false)
 	check("an entry larger than the cache", 8, true)
-	c.add(entries(20, 21))
-	for index, want := range map[uint64]bool{8: false, 20: true, 21: true} {
+	c.add(entries(9, 8+afterLarge))
+	check("a few small entries", 8, true)
+	c.add(entries(9+afterLarge, 9+afterLarge))
+	check("many small entries", 8, false)
+	check("many small entries", 9, true)
+	c.add(entries(200, 201))
+	for index, want := range map[uint64]bool{9: false, 200: true, 201: true} {
 		check("entries behind a gap", index, want)
 	}
 	c.clear()
-	check("clear", 21, false)
+	check("clear", 201, false)
 	if c.bytes != 0 {
 		t.Errorf("the empty cache counts %d bytes", c.bytes)
 	}

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"slices"
 
+	"github.com/grove-coordination/grove/core/internal/bulk"
 	"github.com/grove-coordination/grove/core/replica/batch"
 )
 
@@ -102,7 +102,7 @@ func (f *frameReader) fill(length int) error {
 	}
 	for have := 0; have < length; have = len(f.buf) {
 		part := min(length-have, step)
-		f.buf = slices.Grow(f.buf, part)[:have+part]
+		f.buf = bulk.Grow(f.buf, part)[:have+part]
 		if _, err := io.ReadFull(f.r, f.buf[have:]); err != nil {
 			return fmt.Errorf("%w: %w", io.ErrUnexpectedEOF, err)
 		}

@@ -1,10 +1,11 @@
 package peer
 
 import (
-	"bytes"
 	"slices"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/grove-coordination/grove/core/internal/bulk"
 )
 
 // Workaround: the decoder of raft's messages enlarges the buffer for an entry by 256 KiB at a time, and copies it each time.
@@ -43,8 +44,20 @@ func joinPieces(req *raft.AppendEntriesRequest) {
 		if e.Type == pieceType {
 			pieces = append(pieces, e.Data)
 		} else if pieces != nil {
-			e.Data, pieces = bytes.Join(append(pieces, e.Data), nil), nil
+			e.Data, pieces = join(append(pieces, e.Data)), nil
 		}
 		return e.Type == pieceType
 	})
+}
+
+func join(pieces [][]byte) []byte {
+	size := 0
+	for _, piece := range pieces {
+		size += len(piece)
+	}
+	joined := bulk.Grow(nil, size)
+	for _, piece := range pieces {
+		joined = append(joined, piece...)
+	}
+	return joined
 }

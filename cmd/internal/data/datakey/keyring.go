@@ -1,6 +1,8 @@
 package datakey
 
 import (
+	"crypto/cipher"
+	"crypto/rand"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -8,13 +10,16 @@ import (
 	"slices"
 	"strings"
 
-	aead "github.com/tink-crypto/tink-go/v2/aead/subtle"
 	streaming "github.com/tink-crypto/tink-go/v2/streamingaead/subtle"
+	"golang.org/x/crypto/chacha20poly1305"
 
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
 const segmentSize = 64 << 10
+
+// An encrypted record has the ID of its key and a random nonce, which are its head, and then the output of XChaCha20-Poly1305.
+const recordHead = idSize + chacha20poly1305.NonceSizeX
 
 var (
 	// ErrUnknownKey is in the error about data that names a key which the Keyring does not have.
@@ -36,13 +41,13 @@ type ciphers struct {
 	key     *key
 	id      string
 	prefix  [idSize]byte // the ID, with which all encrypted data begin
-	records *aead.XChaCha20Poly1305
+	records cipher.AEAD
 	streams *streaming.AESGCMHKDF
 }
 
 func newCiphers(k *key) (c *ciphers, err error) {
 	c = &ciphers{key: k, id: k.id(), prefix: [idSize]byte(k.derive("id"))}
-	if c.records, err = aead.NewXChaCha20Poly1305(k.derive("records")); err != nil {
+	if c.records, err = chacha20poly1305.NewX(k.derive("records")); err != nil {
 		return nil, err
 	}
 	c.streams, err = streaming.NewAESGCMHKDF(k.derive("streams"), "SHA256", keySize, segmentSize, 0)
@@ -129,11 +134,20 @@ func (r *Keyring) Encrypt(plain, context []byte) ([]byte, error) {
 	if r.KeyID() == "" {
 		return nil, errNoKey
 	}
-	encrypted, err := r.current.records.Encrypt(plain, context)
-	if err != nil {
-		return nil, err
+	head := mapped(recordHead + len(plain) + chacha20poly1305.Overhead)[:recordHead]
+	copy(head, r.current.prefix[:])
+	_, _ = rand.Read(head[idSize:]) // it never fails
+	return r.current.records.Seal(head, head[idSize:], plain, context), nil
+}
+
+// mapped returns new memory without page faults. Go cannot interrupt the cipher, so those of a large record would hold up the
+// collector, and with it the heartbeats.
+func mapped(size int) []byte {
+	b := make([]byte, size)
+	for at := 0; at < size; at += 4 << 10 {
+		b[at] = 0
 	}
-	return slices.Concat(r.current.prefix[:], encrypted), nil
+	return b
 }
 
 // Decrypt implements disk.Cipher.
@@ -145,7 +159,11 @@ func (r *Keyring) Decrypt(encrypted, context []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	plain, err := c.records.Decrypt(encrypted[idSize:], context)
+	size := len(encrypted) - recordHead - chacha20poly1305.Overhead
+	if size < 0 {
+		return nil, errChanged
+	}
+	plain, err := c.records.Open(mapped(size)[:0], encrypted[idSize:recordHead], encrypted[recordHead:], context)
 	if err != nil {
 		return nil, errChanged
 	}
