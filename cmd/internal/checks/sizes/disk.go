@@ -2,7 +2,6 @@ package sizes
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"time"
@@ -21,12 +20,12 @@ func (s *server) diskAlone(during time.Duration) {
 		return
 	}
 	defer file.Close()
-	var worst time.Duration
-	for end := time.Now().Add(during); s.err == nil && time.Now().Before(end); time.Sleep(probePause) {
+	var writes []time.Duration
+	for end := time.Now().Add(during); len(writes) == 0 || s.err == nil && time.Now().Before(end); time.Sleep(probePause) {
 		began := time.Now()
 		_, err := file.WriteAt(make([]byte, 300), 0)
 		s.err = errors.Join(err, file.Sync())
-		worst = max(worst, time.Since(began))
+		writes = append(writes, time.Since(began))
 	}
-	s.print("the disk alone", 1, during, 0, fmt.Sprintf("%.1f", worst.Seconds()*1e3))
+	s.print("the disk alone", 1, during, 0, slowest(writes))
 }

@@ -24,18 +24,23 @@ func nodes(s *server, n int) {
 	s.restart("kill -9, restart", n)
 	s.step("finish the snapshot", n, s.awaitSnapshot)
 	s.step("rest", n, rest)
-	c, large := s.dial(), make([]byte, 100_000)
-	for i := 0; s.err == nil && !s.writesSnapshot(); i++ {
-		if s.err = c.do(set("/", large)); i == 10_000 {
-			s.err = errors.New("no snapshot was seen during a gigabyte of writes")
-		}
-	}
+	s.causeSnapshot()
 	began := time.Now()
 	s.step("write a snapshot", n, s.awaitSnapshot)
 	took := time.Since(began)
 	s.restart("kill -9, restart from the snapshot", n)
 	s.step("rest", n, rest)
 	s.diskAlone(took)
+}
+
+// causeSnapshot writes until the server begins a snapshot. A failure is in s.err.
+func (s *server) causeSnapshot() {
+	c, large := s.dial(), make([]byte, 100_000)
+	for i := 0; s.err == nil && !s.writesSnapshot(); i++ {
+		if s.err = c.do(set("/", large)); i == 10_000 {
+			s.err = errors.New("no snapshot was seen during a gigabyte of writes")
+		}
+	}
 }
 
 // fill has eight sessions create nodes of 100 bytes, a thousand below each parent.

@@ -1,6 +1,7 @@
 package sizes
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -19,10 +20,13 @@ type server struct {
 	*testcluster.Server
 	work string // holds the data folder and the files of the loads
 	err  error  // the first failure
+
+	members []*server // of its cluster, with itself
+	flags   []string  // of its processes
 }
 
-// withServer runs a server in a temporary folder until use returns.
-func withServer(use func(*server)) error {
+// withServers runs a cluster in a temporary folder until use returns. That gets the leader.
+func withServers(count int, use func(*server)) error {
 	dir, err := os.MkdirTemp("", "grove-sizes")
 	if err != nil {
 		return err
@@ -35,24 +39,44 @@ func withServer(use func(*server)) error {
 	if err != nil {
 		return err
 	}
-	cluster, err := testcluster.New(testcluster.Options{Program: path, Dir: dir, Servers: 1})
+	cluster, err := testcluster.New(testcluster.Options{Program: path, Dir: dir, Servers: count})
 	if err != nil {
 		return err
 	}
 	defer cluster.Close()
-	s := &server{Server: cluster.Servers[0], work: dir}
-	s.Prepare = func(cmd *exec.Cmd) { cmd.Stderr = os.Stderr }
-	if s.err = s.start(); s.err == nil {
-		use(s)
+	flags := []string{"--nats.enabled=false", "--log.level=error", "--listen.http=", "--zookeeper.max_per_address=0"}
+	if count > 1 {
+		flags = append(flags, "--cluster.members="+testcluster.Members(cluster.Servers))
 	}
-	return s.err
+	members := make([]*server, count)
+	for i, process := range cluster.Servers {
+		members[i] = &server{Server: process, work: dir, members: members, flags: flags}
+		process.Prepare = func(cmd *exec.Cmd) { cmd.Stderr = os.Stderr }
+		err = errors.Join(err, process.Start(flags...))
+	}
+	leader := members[0]
+	for _, s := range members {
+		err = cmp.Or(err, s.awaitSession())
+		if s.Status().Leads() {
+			leader = s
+		}
+	}
+	if err != nil {
+		return err
+	}
+	use(leader)
+	return leader.err
 }
 
 // start returns when the server has opened a session.
 func (s *server) start() error {
-	if err := s.Start("--nats.enabled=false", "--log.level=error", "--listen.http="); err != nil {
+	if err := s.Start(s.flags...); err != nil {
 		return err
 	}
+	return s.awaitSession()
+}
+
+func (s *server) awaitSession() error {
 	return s.await("a session", func() bool {
 		c := &session{}
 		return c.connect(s.ZooKeeper) == nil && c.conn.Close() == nil
@@ -91,10 +115,12 @@ func (s *server) writesSnapshot() bool {
 }
 
 // awaitSnapshot returns when the server has written no snapshot for half a second. It deletes old files in that time.
-func (s *server) awaitSnapshot() error {
+func (s *server) awaitSnapshot() error { return s.awaitEnd(s.writesSnapshot) }
+
+func (s *server) awaitEnd(writesSnapshot func() bool) error {
 	seen := time.Now()
 	return s.await("the end of the snapshot", func() bool {
-		if s.writesSnapshot() {
+		if writesSnapshot() {
 			seen = time.Now()
 		}
 		return time.Since(seen) > time.Second/2

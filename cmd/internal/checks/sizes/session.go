@@ -116,14 +116,14 @@ func (c *session) expectEvents(want int) error {
 	return nil
 }
 
-// probe writes with pauses of 5 ms until done is closed, and notes the slowest write.
-func (c *session) probe(done <-chan struct{}, worst *time.Duration) error {
+// probe writes with pauses of 5 ms until done is closed, and notes the time of each write.
+func (c *session) probe(done <-chan struct{}, writes *[]time.Duration) error {
 	for {
 		began := time.Now()
 		if err := c.do(set("/", nil)); err != nil {
 			return err
 		}
-		*worst = max(*worst, time.Since(began))
+		*writes = append(*writes, time.Since(began))
 		select {
 		case <-done:
 			return nil
