@@ -1,8 +1,8 @@
 // Package bulk copies large values so that the rest of the process keeps running.
 //
 // Go cannot interrupt a copy, and its collector stops all other goroutines until the copy ends, heartbeats included. A copy
-// into new memory spends most of its time on page faults: for 64 MiB that is seconds on a busy machine. This package takes the
-// faults in a loop that Go can interrupt, and copies in pieces.
+// into new memory spends most of its time on page faults: for 64 MiB that is seconds on a busy machine. This package takes
+// the faults in a loop that Go can interrupt, and copies in pieces.
 package bulk
 
 import "slices"

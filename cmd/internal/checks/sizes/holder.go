@@ -17,8 +17,8 @@ import (
 // holdCommand is the first argument of a holder.
 const holdCommand = "hold-sessions"
 
-// holder is a process of this program that keeps the sessions of one member. So no process needs more file descriptors than a
-// member does.
+// holder is a process of this program that keeps the sessions of one member. So no process needs more file descriptors
+// than a member does.
 type holder struct {
 	process *testcluster.Process
 	output  *os.File
@@ -81,8 +81,8 @@ func hold(address, sessions string) error {
 	return <-failed
 }
 
-// keep opens a session with an ephemeral node and a watch, and resumes it whenever its connection ends. It connects only while
-// it has one of the turns.
+// keep opens a session with an ephemeral node and a watch, and resumes it whenever its connection ends. It connects only
+// while it has one of the turns.
 func (c *session) keep(address string, turns chan struct{}, connected func()) error {
 	for {
 		known := c.info.SessionID

@@ -4,8 +4,8 @@
 //
 // The loads are nodes, children, multi, watches, rules and cluster. It starts a server on loopback for each, or three for
 // cluster, and prints a line for each step: the time, the processor time of the server, the p99 and the slowest write of
-// another client during the step, and the resident memory after it. Cluster runs at a tenth of its size first, and the others
-// but nodes at a quarter. A cost is linear if the processor time for one item is about the same at both sizes.
+// another client during the step, and the resident memory after it. Cluster runs at a tenth of its size first, and the
+// others but nodes at a quarter. A cost is linear if the processor time for one item is about the same at both sizes.
 package sizes
 
 import (

@@ -18,7 +18,8 @@ import (
 
 const segmentSize = 64 << 10
 
-// An encrypted record has the ID of its key and a random nonce, which are its head, and then the output of XChaCha20-Poly1305.
+// An encrypted record has the ID of its key and a random nonce, which are its head, and then the output of
+// XChaCha20-Poly1305.
 const recordHead = idSize + chacha20poly1305.NonceSizeX
 
 var (
@@ -140,8 +141,8 @@ func (r *Keyring) Encrypt(plain, context []byte) ([]byte, error) {
 	return r.current.records.Seal(head, head[idSize:], plain, context), nil
 }
 
-// mapped returns new memory without page faults. Go cannot interrupt the cipher, so those of a large record would hold up the
-// collector, and with it the heartbeats.
+// mapped returns new memory without page faults. Go cannot interrupt the cipher, so those of a large record would hold up
+// the collector, and with it the heartbeats.
 func mapped(size int) []byte {
 	b := make([]byte, size)
 	for at := 0; at < size; at += 4 << 10 {
