@@ -24,7 +24,7 @@ var errSessionLost = errors.New("the session is lost")
 type crowd []resident
 
 // logInAgain returns the task that kills a member with many clients, which all turn to the other members at once. Role is
-// "leader" or "follower".
+// "leader" or "follower". The member stays down.
 func logInAgain(clients int, role string) task {
 	name := fmt.Sprintf("%s clients of a killed %s work again, ms", thousands(clients), role)
 	return task{table: realCrowd, name: name, once: true, measure: func(ctx context.Context, c *cluster) (map[string]float64, error) {
@@ -35,13 +35,7 @@ func logInAgain(clients int, role string) task {
 		if role != "leader" {
 			victim = c.servers[victim.number%len(c.servers)]
 		}
-		numbers, err := c.scatter(ctx, victim, clients)
-		if victim.process == nil {
-			if err := c.start(victim); err != nil {
-				return nil, err
-			}
-		}
-		return numbers, errors.Join(err, c.await(ctx))
+		return c.scatter(ctx, victim, clients)
 	}}
 }
 

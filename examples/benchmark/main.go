@@ -67,6 +67,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 			"real, which needs root and runs alone, has TLS, logins, distant members and slow disks")
 	roundTrip := flags.Duration("round-trip", time.Millisecond, "between the members of the part real")
 	sync := flags.Duration("sync", 2*time.Millisecond, "what a disk of the part real adds to each sync")
+	victim := flags.String("kill", "follower", "the member whose clients log in again in the part real: follower or leader")
 	rows := flags.String("rows", "", "only the rows whose names contain this text")
 	validator := flags.String("validator", "size.wasm", "the module built from examples/validators/size")
 	redis := flags.String("redis", "frontend-redis", "the program built from examples/frontend-redis")
@@ -86,7 +87,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	b.sizes.take(sizes{rounds: *rounds, duration: *duration, nodes: *nodes})
 	if slices.Contains(strings.Split(*parts, ","), realPart) {
 		plan := installation{grove: *grove, zookeeper: *zookeeper, etcd: *etcd, systems: strings.Split(*systems, ","),
-			roundTrip: *roundTrip, sync: *sync}
+			roundTrip: *roundTrip, sync: *sync, victim: *victim}
 		if err := plan.check(*parts); err != nil {
 			return err
 		}

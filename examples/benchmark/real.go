@@ -35,6 +35,7 @@ type installation struct {
 	grove, zookeeper, etcd string // the programs, and ZooKeeper's class path
 	systems                []string
 	roundTrip, sync        time.Duration
+	victim                 string // the role of the member that is killed
 }
 
 // check refuses what the part cannot measure.
@@ -47,6 +48,8 @@ func (in installation) check(parts string) error {
 		return fmt.Errorf("--round-trip: must be from 0s to %v, and is %v", longest, in.roundTrip)
 	case in.sync < 0 || in.sync > longest:
 		return fmt.Errorf("--sync: must be from 0s to %v, and is %v", longest, in.sync)
+	case in.victim != "follower" && in.victim != "leader":
+		return fmt.Errorf("--kill: must be follower or leader, and is %q", in.victim)
 	case !slices.ContainsFunc(in.systems, func(name string) bool { return slices.Contains(compared, name) }):
 		return fmt.Errorf("--systems: the part real needs one of %s", strings.Join(compared, ", "))
 	}
@@ -73,7 +76,7 @@ func (in installation) run(ctx context.Context, b *bench, out io.Writer) (err er
 	b.kinds = slices.DeleteFunc([]kind{
 		securedGroves(in.grove, s, files), securedZooKeepers(in.zookeeper, s, files), securedEtcds(in.etcd, s, files),
 	}, func(k kind) bool { return !slices.Contains(in.systems, k.name) })
-	outcomes, err := b.phase(ctx, members, realTasks(b.sizes, s))
+	outcomes, err := b.phase(ctx, members, realTasks(b.sizes, s, in.victim))
 	if err != nil || failures(outcomes) != "" {
 		s.printLogs(os.Stderr)
 	}
@@ -104,8 +107,8 @@ func (s *site) printLogs(w io.Writer) {
 	}
 }
 
-// realTasks returns the rows of the table.
-func realTasks(s sizes, at *site) []task {
+// realTasks returns the rows of the table. Victim is as for logInAgain.
+func realTasks(s sizes, at *site, victim string) []task {
 	tasks := []task{
 		realWarmUp(s),
 		s.writes(realLoads, 1, 1, "leader"),
@@ -119,7 +122,7 @@ func realTasks(s sizes, at *site) []task {
 	for i, t := range tasks {
 		tasks[i] = at.beside(t, strings.HasPrefix(t.name, "writes") && !strings.HasSuffix(t.name, "× 16"))
 	}
-	return append(tasks, logInAgain(s.crowd, "follower"), logInAgain(s.crowd, "leader")) // last: a restarted ZooKeeper is cold
+	return append(tasks, logInAgain(s.crowd, victim)) // last, because it leaves two members
 }
 
 // realWarmUp runs each kind of request. It pipelines them, so that Java compiles ZooKeeper also when the members are far apart.

@@ -17,6 +17,7 @@ func TestRealPartRefusesBadFlags(t *testing.T) {
 	for flags, want := range map[string]string{
 		"--parts=real,one":               "real runs alone",
 		"--parts=real --round-trip=-1ms": "--round-trip: must be from",
+		"--parts=real --kill=all":        "--kill: must be",
 		"--parts=real --sync=1s":         "--sync: must be from",
 		"--parts=real --systems=floor":   "--systems: the part real needs",
 	} {
