@@ -88,12 +88,53 @@ func TestPipelinesOfOnePartyWriteEqually(t *testing.T) {
 // An operator's rate holds for the pipelines of each member, and single writes do not count.
 func TestRateLimitsPipelinesBesideSingleWrites(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		const rate = 3000
-		c := openSharedClusterOn(t, diskSpeed{2 * time.Millisecond, 0}, rate, "n1", "n2")
+		const rate = testShareRate
+		c := openSharedCluster(t, rate, "n1", "n2")
 		c.addSpace("a", 1)
 		write := set("/a", "x")
-		rates := c.rates(time.Second, writeLoad{"a", []int{0}, 2, 200, write}, writeLoad{"a", []int{1}, 2, 200, write}, writeLoad{"a", nil, 1, 1, write})
+		rates := c.rates(time.Second, writeLoad{"a", []int{0}, 2, 200, write}, writeLoad{"a", []int{1}, 20, 20, write}, writeLoad{"a", nil, 1, 1, write})
 		checkNear(t, "pipelined at one member", rates[0], rate)
 		checkNear(t, "pipelined at the other", rates[1], rate)
+	})
+}
+
+// A bulk load of large values yields to one single write, and then runs at full speed again. Its own writes, of which it has
+// only one in the log meanwhile, are no single ones.
+func TestBulkLoadRecoversFromASingleWrite(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openSharedClusterOn(t, diskSpeed{10 * time.Millisecond, 0}, testShareRate, "n1")
+		c.addSpace("a", 1)
+		replies, _ := c.start(writeLoad{"a", nil, 1, 4, setSized("/a", 16<<10)})
+		measure := func() float64 {
+			letPass(time.Second)
+			replies[0].Store(0)
+			letPass(time.Second)
+			return float64(replies[0].Load())
+		}
+		alone := measure()
+		c.login("a", 0, 0).must(set("/a", "x"))
+		checkNear(t, "after a single write", measure(), testShareRate/32)
+		letPass(time.Second)
+		if again := measure(); again < alone/2 { // the rate depends on whether its writes share an entry
+			t.Errorf("alone again, it makes %.0f of %.0f writes", again, alone)
+		}
+	})
+}
+
+// The disk becomes four times as slow. The window does not stay small until later probes.
+func TestWindowFollowsASlowerLog(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openSharedClusterOn(t, diskSpeed{10 * time.Millisecond, 0}, autoRate, "n1")
+		c.addSpace("a", 1)
+		c.addSpace("b", 1)
+		replies, _ := c.start(writeLoad{"a", nil, 2, 60, set("/a", "x")}, writeLoad{"b", nil, 1, 1, set("/b", "x")})
+		letPass(time.Second)
+		c.disks[0].Slow(30 * time.Millisecond)
+		letPass(5 * time.Second)
+		replies[0].Store(0)
+		letPass(time.Second)
+		if got := replies[0].Load(); got < 1000 {
+			t.Errorf("%d writes a second, as with the smallest window", got)
+		}
 	})
 }

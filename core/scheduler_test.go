@@ -50,6 +50,7 @@ func (f *narrowFile) Sync() error {
 type sharedCluster struct {
 	t      *testing.T
 	nodes  []*Node
+	disks  []*disktest.Disk
 	tokens map[string]string // by account
 }
 
@@ -67,8 +68,9 @@ func openSharedClusterOn(t *testing.T, speed diskSpeed, rate int, ids ...string)
 	c := &sharedCluster{t: t, tokens: make(map[string]string)}
 	listeners, list := members(t, ids...)
 	for i, m := range list {
+		c.disks = append(c.disks, disktest.New())
 		c.nodes = append(c.nodes, openQuiet(t, Config{
-			ID: m.ID, Dir: t.TempDir(), Disk: narrowDisk{disktest.New(), speed}, Members: list, PeerListener: listeners[i], SharedWriteRate: rate,
+			ID: m.ID, Dir: t.TempDir(), Disk: narrowDisk{c.disks[i], speed}, Members: list, PeerListener: listeners[i], SharedWriteRate: rate,
 		}))
 	}
 	awaitNewCluster(t, c.nodes)

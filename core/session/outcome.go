@@ -41,7 +41,7 @@ func (s *Served) Applied(seq uint64, reply sdk.Message) {
 	now := Elapsed()
 	s.timer.applied(head, now)
 	head.turn.end(true)
-	s.gate.Applied(head.kind, now-head.came, head.alone && s.unanswered == 1)
+	s.gate.Applied(head.kind, now-head.came, head.alone && s.unanswered == 1 && !s.turns.waits)
 	s.waiting.set(head, decided)
 	s.waiting.untrack(head)
 	head.extras.deliver(head, &reply)

@@ -192,7 +192,11 @@ func (s *Served) look(op *sdk.Op) (error, bool) {
 // charge tells the gate how much memory the session holds now. The caller holds mu.
 func (s *Served) charge() {
 	spared := s.outbox.spared * messageBytes // they are the server's work, which is no reason to disconnect the client
-	s.gate.Holds(s.waiting.weight+spared, s.outbox.memory()-spared)
+	work := s.waiting.weight + spared
+	if s.turns.waits {
+		work += opBytes
+	}
+	s.gate.Holds(work, s.outbox.memory()-spared)
 }
 
 // wakeFrontend signals that the outbox has messages. The caller holds mu.

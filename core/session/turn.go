@@ -36,6 +36,7 @@ func (t *turn) take() (taken turn) {
 type turnTaker struct {
 	s       *Served
 	catchUp time.Duration // by Elapsed, when to wait for the writes beside the connection; 0: none is there for its turn
+	waits   bool          // a write waits that the session's queue does not have yet; Served.mu guards it, and others read it
 }
 
 // get returns the turn of a write, or reports that the write has to wait for it beside the connection.
@@ -45,9 +46,8 @@ func (t *turnTaker) get(who []sdk.Identity, op *sdk.Op) (held turn, aside bool) 
 	if !waits {
 		return held, false
 	}
-	t.s.mu.Lock()
-	t.s.wakeFrontend() // replies may be ready that nobody has signalled
-	t.s.mu.Unlock()
+	t.noteWait(true)
+	defer t.noteWait(false)
 	brief, cancel := context.WithTimeout(context.Background(), briefWait)
 	defer cancel()
 	held = t.s.gate.AwaitTurn(brief, who, op)
@@ -56,6 +56,16 @@ func (t *turnTaker) get(who []sdk.Identity, op *sdk.Op) (held turn, aside bool) 
 	}
 	t.catchUp = Elapsed() + catchUpEvery
 	return nil, true
+}
+
+// noteWait notes that a wait begins or ends. It wakes the frontend, because replies may be ready that nobody has signalled.
+func (t *turnTaker) noteWait(begins bool) {
+	t.s.mu.Lock()
+	defer t.s.mu.Unlock()
+	t.waits = begins
+	if begins {
+		t.s.wakeFrontend()
+	}
 }
 
 // letCatchUp waits briefly until no write is beside the connection, if that is due. A pipeline would otherwise keep some

@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
 
@@ -30,9 +31,6 @@ func (c *contest) review(now time.Duration) bool {
 
 // extend begins a contest, or lets it go on.
 func (s *Scheduler) extend(c *contest, until time.Duration) {
-	if s.rate < 0 {
-		return
-	}
 	c.until.Store(int64(until))
 	c.on.Store(true)
 	select {
@@ -42,16 +40,16 @@ func (s *Scheduler) extend(c *contest, until time.Duration) {
 }
 
 // SpacesCompete reports whether several parties have written lately.
-func (s *Scheduler) SpacesCompete() bool { return s.spaces.on.Load() }
+func (s *Scheduler) SpacesCompete() bool { return s.rate >= 0 && s.spaces.on.Load() }
 
 // PipelinesYield reports whether a pipeline has delayed a single write lately, at any member.
-func (s *Scheduler) PipelinesYield() bool { return s.pipelines.on.Load() }
+func (s *Scheduler) PipelinesYield() bool { return s.rate >= 0 && s.pipelines.on.Load() }
 
 // Active reports whether writes may need turns now.
 func (s *Scheduler) Active() bool { return s.SpacesCompete() || s.PipelinesYield() }
 
 // Applying takes note of the records of an entry, which has arrived at a time of session.Elapsed. Two writes of one
-// session in a row come from a pipeline, and a large one may. The caller holds the state, as for the next two methods.
+// session in a row come from a pipeline, and a large one may. The caller holds the state.
 func (s *Scheduler) Applying(records []txn.Txn, arrived time.Duration) {
 	for i := range records {
 		if t := &records[i]; t.Kind == txn.Write && (i > 0 && t.Session == records[i-1].Session || t.Op.Size() >= largeWrite) {
@@ -61,7 +59,8 @@ func (s *Scheduler) Applying(records []txn.Txn, arrived time.Duration) {
 	}
 }
 
-// AnsweredSingle takes note of a write whose client has sent nothing else while it waited for so long.
+// AnsweredSingle takes note of a write whose client has sent nothing else while it waited for so long. The caller
+// holds the state.
 func (s *Scheduler) AnsweredSingle(took time.Duration) {
 	if now := session.Elapsed(); s.lastPipeline >= now-took {
 		s.delayed.Store(true)
@@ -69,7 +68,13 @@ func (s *Scheduler) AnsweredSingle(took time.Duration) {
 	}
 }
 
-// Written takes note that a write of a party was applied, whichever member it came through.
+// AnswerSingleWrites takes question.SingleWrites from another member.
+func (s *Scheduler) AnswerSingleWrites(context.Context, []byte) ([]byte, error) {
+	s.extend(&s.pipelines, session.Elapsed()+singleMemory)
+	return nil, nil
+}
+
+// Written takes note that a write of a party was applied, whichever member it came through. The caller holds the state.
 func (s *Scheduler) Written(party string, cost int, now time.Duration) {
 	if s.Active() {
 		s.applied.Add(int64(cost))

@@ -13,7 +13,6 @@ type demand struct {
 type notice struct {
 	Member  string            `json:"member"`
 	Demands map[string]demand `json:"demands"`
-	Delayed bool              `json:"delayed,omitempty"` // a pipeline has delayed a single write
 	delays                    // zero unless a party is hungry
 
 	arrived time.Time

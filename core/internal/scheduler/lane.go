@@ -14,10 +14,11 @@ const (
 // lane holds the writes of one party at this member to a window, and to a rate if the operator has set one. A session has at
 // most one write waiting, so the sessions of a party take turns. Scheduler.mu guards a lane.
 type lane struct {
-	weight int64
-	share  float64 // of the whole write path
-	window float64 // cost in flight from which on writes wait
-	rate   float64 // cost a second; 0: no limit
+	weight    int64
+	share     float64 // of the whole write path
+	window    float64 // cost in flight from which on writes wait
+	rate      float64 // cost a second; 0: no limit
+	maxCharge int     // the most that one write takes of the rate
 
 	inFlight   int
 	lead       float64     // cost by which the party is ahead of the others; it counts as in flight
@@ -83,7 +84,7 @@ func (l *lane) try(t *Turn, now time.Time) bool {
 // pass lets a write pass.
 func (l *lane) pass(t *Turn, now time.Time) {
 	if l.rate > 0 {
-		l.credit -= float64(t.cost)
+		l.credit -= float64(min(t.cost, l.maxCharge))
 	}
 	l.inFlight += t.cost
 	l.passed += t.cost

@@ -26,7 +26,7 @@ type lanes struct {
 func (ls *lanes) of(c Charge, now time.Time) *lane {
 	l := ls.byParty[c.Party]
 	if l == nil {
-		l = &lane{weight: c.Weight, updated: now, credit: math.MaxFloat64}
+		l = &lane{weight: c.Weight, updated: now, credit: math.MaxFloat64, maxCharge: math.MaxInt}
 		l.timer = time.AfterFunc(math.MaxInt64, func() {
 			ls.mu.Lock()
 			defer ls.mu.Unlock()
@@ -47,8 +47,9 @@ func (ls *lanes) size(party string, l *lane) {
 	}
 	l.share = ls.division.shareOf(party, l.weight, total)
 	l.window, l.rate = l.share*ls.window.size(), l.share*ls.rate
-	if party == Pipelines {
-		l.rate = ls.rate // the operator's rate is that of one member
+	if party == Pipelines && ls.rate > 0 { // that rate is one member's, counts writes, and may be more than the window gives
+		l.rate, l.maxCharge = ls.rate, largeWrite
+		l.window = max(l.window, ls.rate*ls.window.own.Fastest.Seconds())
 	}
 	l.perSession = l.window
 }

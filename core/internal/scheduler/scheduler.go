@@ -20,6 +20,8 @@ const (
 
 	period     = 100 * time.Millisecond // between two divisions
 	noticeLife = 4 * period             // for which the notice of another member counts
+
+	singleNotices = time.Second // between two notices of delayed single writes
 )
 
 // Scheduler gives the writes of this member their turns. Many goroutines may use it at once.
@@ -30,7 +32,7 @@ type Scheduler struct {
 	others func() []string // returns the ids of the other members
 
 	spaces, pipelines contest
-	delayed           atomic.Bool   // a pipeline has delayed a single write of this member in this period
+	delayed           atomic.Bool   // a pipeline has delayed a single write of this member since the last notice
 	applied           atomic.Int64  // cost of the writes that were applied since the last call of AfterBatch
 	wake              chan struct{} // of capacity one: Run has work
 
@@ -162,23 +164,14 @@ func (s *Scheduler) Waiting(party string) int {
 }
 
 // Answer takes the notice of another member, in the body of a question.Demands.
-func (s *Scheduler) Answer(ctx context.Context, body []byte) ([]byte, error) {
+func (s *Scheduler) Answer(_ context.Context, body []byte) ([]byte, error) {
 	n := notice{arrived: time.Now()}
 	if err := json.Unmarshal(body, &n); err != nil {
 		return nil, err
 	}
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.notices[n.Member] = n
-	s.mu.Unlock()
-	if n.Delayed {
-		return s.AnswerSingleWrites(ctx, nil)
-	}
-	return nil, nil
-}
-
-// AnswerSingleWrites takes question.SingleWrites, which a member of release 0.4.0 sends in place of notice.Delayed.
-func (s *Scheduler) AnswerSingleWrites(context.Context, []byte) ([]byte, error) {
-	s.extend(&s.pipelines, session.Elapsed()+singleMemory)
 	return nil, nil
 }
 
@@ -187,17 +180,27 @@ func (s *Scheduler) Run(ctx context.Context) {
 	var telling sync.WaitGroup // each notice ends within question.Timeout
 	defer telling.Wait()
 	defer s.dissolve()
+	tell := func(name question.Name, body []byte) {
+		for _, member := range s.others() {
+			telling.Go(func() { _, _ = question.Ask(ctx, s.peers, member, name, body) }) // the next one follows soon
+		}
+	}
 	for s.awaitContest(ctx) {
-		began := time.Now()
-		s.tell(ctx, &telling, notice{Delayed: s.delayed.Swap(false)}) // a pipeline elsewhere yields at once
-		for s.review() {
+		for began, told := time.Now(), (time.Time{}); s.review(); {
+			if began.Sub(told) >= singleNotices && s.delayed.Swap(false) { // the pipeline may be at another member
+				tell(question.SingleWrites, nil)
+				told = began
+			}
 			select {
 			case <-time.After(period):
 			case <-ctx.Done():
 				return
 			}
 			now := time.Now()
-			s.tell(ctx, &telling, s.divide(now, now.Sub(began)))
+			if own := s.divide(now, now.Sub(began)); len(own.Demands) > 0 || own.Fastest > 0 {
+				body, _ := json.Marshal(own) // texts and finite numbers cannot fail
+				tell(question.Demands, body)
+			}
 			began = now
 		}
 	}
@@ -223,18 +226,6 @@ func (s *Scheduler) review() bool {
 	return spaces || pipelines
 }
 
-// tell sends a notice to the other members, unless it has nothing that matters to them.
-func (s *Scheduler) tell(ctx context.Context, telling *sync.WaitGroup, own notice) {
-	if len(own.Demands) == 0 && !own.Delayed && own.Fastest == 0 {
-		return
-	}
-	own.Member = s.id
-	body, _ := json.Marshal(own) // texts and finite numbers cannot fail
-	for _, member := range s.others() {
-		telling.Go(func() { _, _ = question.Ask(ctx, s.peers, member, question.Demands, body) }) // the next one follows soon
-	}
-}
-
 // divide ends a period, and returns the notice of this member.
 func (s *Scheduler) divide(now time.Time, length time.Duration) notice {
 	s.mu.Lock()
@@ -245,7 +236,7 @@ func (s *Scheduler) divide(now time.Time, length time.Duration) notice {
 		}
 	}
 	own := s.lanes.divide(now, length, s.notices)
-	own.Delayed = s.delayed.Swap(false)
+	own.Member = s.id
 	return own
 }
 

@@ -13,6 +13,8 @@ const (
 	probeLength = 300 * time.Millisecond // of these probes
 	firstProbe  = 500 * time.Millisecond // it also has to outlast what a flood had in flight when the parties began to compete
 
+	flooredPeriods = 3 // see window.measure
+
 	// A write may take stretch times as long as with the smallest window, plus slack. core/DESIGN.md has the curve.
 	stretch = 1.25
 	slack   = time.Millisecond
@@ -36,7 +38,8 @@ type window struct {
 	fastest lowest        // of a write
 	mean    lowest        // of the writes of a period in which the window was full
 	own     delays        // of the last period
-	common  time.Duration // the mean of the members' bases; 0: none
+	base    time.Duration // from which the window follows; 0: none
+	floored int           // periods in a row in which the smallest window was full outside a probe
 }
 
 // delays has the times of writes at one member. Members send it in JSON.
@@ -73,7 +76,7 @@ func (w *window) written(took time.Duration) {
 // advance ends a period.
 func (w *window) advance(now time.Time, l load) {
 	if l.full && w.writes > 0 {
-		w.mean.add(w.took / time.Duration(w.writes))
+		w.measure(w.took / time.Duration(w.writes))
 	}
 	w.took, w.writes = 0, 0
 	if l.rate > w.reached || l.hungry && w.open { // a lower rate says nothing while the clients or a probe cause it
@@ -83,16 +86,34 @@ func (w *window) advance(now time.Time, l load) {
 	w.probe(now, l.hungry || l.full)
 }
 
-// agree finds the base of this member, and the mean of all bases. A base counts at least the fastest write of its member and
-// one short entry before it: the writes of a probe may have moved in step, and never waited for another entry.
+// measure takes the mean time of a period in which the window was full. A window that stays at its smallest is as good as a
+// probe: the log has become slower, for example because a near member has failed.
+func (w *window) measure(mean time.Duration) {
+	w.floored++
+	if !w.open || w.size() > minWindow {
+		w.floored = 0
+	}
+	if w.floored >= flooredPeriods {
+		w.floored, w.mean, w.fastest = 0, lowest{}, lowest{}
+	}
+	w.mean.add(mean)
+}
+
+// agree finds the base of this member. It counts at least the member's fastest write and one short entry before it: the
+// writes of a probe may have moved in step, and never waited for another entry. Members with similar bases use their mean,
+// so that chance favours none. A distant member keeps about its own.
 func (w *window) agree(l load) {
 	w.own = delays{Fastest: w.fastest.get()}
 	entry := w.own.Fastest
 	for _, other := range l.others {
 		entry = least(entry, other.Fastest)
 	}
-	if l.full && w.mean.get() > 0 {
-		w.own.Base = max(w.mean.get(), w.own.Fastest+entry)
+	var base time.Duration
+	if w.mean.get() > 0 {
+		base = max(w.mean.get(), w.own.Fastest+entry)
+	}
+	if l.full {
+		w.own.Base = base
 	}
 	var sum, count time.Duration
 	for _, d := range append(l.others, w.own) {
@@ -100,8 +121,9 @@ func (w *window) agree(l load) {
 			sum, count = sum+d.Base, count+1
 		}
 	}
+	w.base = base
 	if count > 0 {
-		w.common = sum / count
+		w.base = min(max(sum/count, base*7/8), cmp.Or(base*3/2, sum))
 	}
 }
 
@@ -114,12 +136,14 @@ func (w *window) probe(now time.Time, busy bool) {
 		w.began = now
 	}
 	wasDue := w.due
-	w.due = now.Sub(now.Truncate(probeEvery)) < max(probeLength, min(4*w.common, probeEvery/4))
+	w.due = now.Sub(now.Truncate(probeEvery)) < max(probeLength, min(4*w.base, probeEvery/4))
 	switch {
 	case w.due && !wasDue && busy && w.open:
 		w.open = false
 		w.fastest.age()
 		w.mean.age()
+	case w.due && !wasDue && !busy:
+		w.mean = lowest{0, w.mean[0]} // or the time of a stall could stay for ever
 	case !w.due && now.Sub(w.began) >= firstProbe:
 		w.open = true
 	}
@@ -127,8 +151,8 @@ func (w *window) probe(now time.Time, busy bool) {
 
 // size returns the window.
 func (w *window) size() float64 {
-	if !w.open || w.common == 0 {
+	if !w.open || w.base == 0 {
 		return minWindow
 	}
-	return min(max(w.reached*(stretch*w.common.Seconds()+slack.Seconds()), minWindow), maxWindow)
+	return min(max(w.reached*(stretch*w.base.Seconds()+slack.Seconds()), minWindow), maxWindow)
 }
