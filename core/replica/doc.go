@@ -42,6 +42,7 @@
 //  1. [Log.Propose] takes the record. On the leader it goes to the [proposer]. On a follower it goes to a peer.Forwarder,
 //     which sends it to the leader, where [leadership] passes it to the same proposer.
 //  2. The proposer packs all records that arrive while an entry is being written into the next entry, and gives it to raft.
+//     It may first wait for the writers of the last entry (groupcommit.go).
 //  3. Raft appends the entry to the log (disk.Store). At the same time peer.Transport sends it to the followers
 //     (peer/early_append.go).
 //  4. When a majority has written it, raft commits the entry. The leader applies it, and tells the followers that it is

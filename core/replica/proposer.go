@@ -28,6 +28,7 @@ type proposer struct {
 	mu        sync.Mutex // guards all below
 	queue     batch.Queue
 	inFlight  inFlight
+	group     groupCommit
 	taken     int                          // bytes that have left the queue
 	forwarded share                        // of the queue: what followers have sent
 	from      string                       // the follower that has sent the newest record; "" for this node
@@ -54,6 +55,7 @@ func newProposer(
 		queue: batch.NewQueue(term, maxEntry), streams: make(map[string]*registeredStream),
 	}
 	p.next.L, p.drained.L = &p.mu, &p.mu
+	p.group.expired = p.endHold
 	go p.run()
 	go p.awaitOutcomes()
 	return p
@@ -79,6 +81,7 @@ func (p *proposer) nextEntry() []byte {
 		return nil
 	}
 	p.inFlight.submitted++
+	p.group.noteEntry()
 	entry := p.queue.Take()
 	p.taken += len(entry)
 	if p.forwarded.take(p.taken); p.forwarded.size < maxForwarded {
@@ -91,13 +94,22 @@ func (p *proposer) nextEntry() []byte {
 }
 
 // canSubmit reports whether records wait and raft may get them. The caller holds mu.
-func (p *proposer) canSubmit() bool { return p.queue.Size() > 0 && p.inFlight.mayGrow() }
+func (p *proposer) canSubmit() bool {
+	return p.cause == nil && p.queue.Size() > 0 && p.inFlight.mayGrow() && !p.group.holds(p.queue.Size())
+}
 
 // wake wakes run if it has something to do. The caller holds mu.
 func (p *proposer) wake() {
 	if p.canSubmit() {
 		p.next.Signal()
 	}
+}
+
+// endHold wakes run when the records that an entry waited for have not come.
+func (p *proposer) endHold() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.wake()
 }
 
 // Propose implements route.
@@ -127,6 +139,7 @@ func (p *proposer) accept(record []byte) error {
 		return ErrBusy
 	}
 	p.queue.Add(record)
+	p.group.noteRecord()
 	p.wake()
 	return nil
 }
@@ -145,6 +158,7 @@ func (p *proposer) forward(from string, record []byte) error {
 	p.from = from
 	before := p.queue.Size()
 	p.queue.Add(record)
+	p.group.noteRecord()
 	p.wake()
 	p.forwarded.add(p.taken+p.queue.Size(), p.queue.Size()-before)
 	return nil
@@ -178,6 +192,7 @@ func (p *proposer) breakOff(cause error) {
 		return
 	}
 	p.cause = cause
+	p.group.stop()
 	p.next.Broadcast()
 	p.drained.Broadcast()
 	p.room.Release()
@@ -235,6 +250,13 @@ func (p *proposer) hasQueued() bool {
 	return p.queue.Size() > 0
 }
 
+// noteStoredNotice says that a follower learns of the commit of the newest entry before this node does.
+func (p *proposer) noteStoredNotice() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.group.noteStoredNotice()
+}
+
 // hasInFlight reports whether raft has an entry of this proposer that is not applied yet.
 func (p *proposer) hasInFlight() bool {
 	p.mu.Lock()
@@ -261,6 +283,7 @@ func (p *proposer) onCommit(entries []*raft.Log) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.inFlight.committed = p.inFlight.submitted
+	p.group.noteCommit()
 	p.wake()
 }
 

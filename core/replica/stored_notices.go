@@ -23,6 +23,7 @@ func (l *leadership) afterAppend(entries []*raft.Log) {
 	}
 	if origin := p.lastFollower(); origin != "" && (areMajority(l.raft.servers(), l.cfg.ID, origin) || planted.Is("notice-to-anyone")) {
 		l.noticed.Store(entry.Index)
+		p.noteStoredNotice()
 		l.transport.AnnounceStored(entry, origin)
 	}
 }

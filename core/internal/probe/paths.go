@@ -24,6 +24,7 @@ const (
 	LeavingMember
 	DirectWrite
 	BufferedWrite
+	GroupCommit
 
 	Paths // the number of paths
 )
@@ -46,6 +47,7 @@ var names = [Paths]string{
 	LeavingMember:   "entries for a removed member",
 	DirectWrite:     "direct log write",
 	BufferedWrite:   "buffered log write",
+	GroupCommit:     "entry held for more records",
 }
 
 // String returns the name of the path.
