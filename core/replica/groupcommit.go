@@ -9,7 +9,7 @@ import (
 // Limits of a hold.
 const (
 	maxGroup      = 64                    // records: a larger entry gains little from more
-	maxGroupBytes = 64 << 10              // in the queue
+	maxGroupBytes = 64 << 10              // in the queue, and in the last entry
 	maxCommitTime = 10 * time.Millisecond // a slower commit counts as this
 	returnCommits = 4                     // after so many commit times, the writers of an entry are no longer expected
 )
@@ -26,6 +26,7 @@ type groupCommit struct {
 
 	queued     int           // records for the next entry
 	inEntry    int           // records of the last entry
+	large      bool          // that entry was large, so its writers would slow down the next one
 	noticed    bool          // a follower may answer its writers before the commit
 	submitted  time.Time     // of the last entry
 	committed  time.Time     // of the last entry
@@ -49,7 +50,7 @@ func (g *groupCommit) noteCommit() {
 	if !g.noticed {
 		writers += g.queued
 	}
-	if writers <= maxGroup && g.backoff.allows() {
+	if writers <= maxGroup && !g.large && g.backoff.allows() {
 		g.expected = writers
 	}
 }
@@ -67,8 +68,9 @@ func (g *groupCommit) holds(bytes int) bool {
 	return now.Before(g.deadline)
 }
 
-// noteEntry says that the queued records go to raft, and ends the hold.
-func (g *groupCommit) noteEntry() {
+// noteEntry says that the queued records, which have so many bytes, go to raft. It ends the hold.
+func (g *groupCommit) noteEntry(bytes int) {
+	g.large = bytes > maxGroupBytes
 	g.submitted = time.Now()
 	if !g.deadline.IsZero() {
 		g.backoff.note(g.submitted.Before(g.deadline))

@@ -81,7 +81,7 @@ func (p *proposer) nextEntry() []byte {
 		return nil
 	}
 	p.inFlight.submitted++
-	p.group.noteEntry()
+	p.group.noteEntry(p.queue.Size())
 	entry := p.queue.Take()
 	p.taken += len(entry)
 	if p.forwarded.take(p.taken); p.forwarded.size < maxForwarded {
