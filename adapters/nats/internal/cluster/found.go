@@ -80,6 +80,7 @@ type founding struct {
 	*Member
 	cluster *Cluster
 	ready   readiness
+	absent  lostRoute
 	mayForm bool
 	follows bool      // the NATS cluster exists
 	decided time.Time // when this server became ready to turn JetStream on
@@ -145,8 +146,11 @@ func (f *founding) awaitTurn(ctx context.Context) error {
 			return restart{errAbsent}
 		}
 	}
-	if f.cluster.countsAbsent() {
+	absent := f.cluster.countsAbsent()
+	if f.absent.lasts(absent) {
 		return restart{errAbsent}
+	} else if absent {
+		return waiting{errors.New("the route to another member is closed")}
 	}
 	// The first election must find all servers running, or the next one comes only after 4 to 9 seconds.
 	if f.decided.IsZero() {

@@ -25,6 +25,7 @@ func (m *Member) Rest(ctx context.Context, c *Cluster, client <-chan struct{}) e
 		return nil
 	}
 	var routed []string
+	var absent lostRoute
 	var called <-chan struct{}
 	resting, cancel := context.WithCancel(ctx)
 	used := make(chan struct{})
@@ -53,7 +54,7 @@ func (m *Member) Rest(ctx context.Context, c *Cluster, client <-chan struct{}) e
 			if _, others, err := m.members(ctx); err == nil && !slices.Equal(others, routed) {
 				return restart{errNewMembers}
 			}
-			if c != nil && c.countsAbsent() { // now, because a later restart would disconnect the first clients
+			if c != nil && absent.lasts(c.countsAbsent()) { // now, because a later restart would disconnect the first clients
 				return restart{errAbsent}
 			}
 		}
@@ -68,6 +69,19 @@ func (c *Cluster) countsAbsent() bool {
 	return slices.ContainsFunc(c.others, func(id string) bool {
 		return !slices.Contains(connected, id) && slices.Contains(counted, peerID(id))
 	})
+}
+
+// lostRoute tells a server that is gone from one whose route has collided, and returns after redialDelay.
+type lostRoute struct{ since time.Time }
+
+// lasts takes the result of countsAbsent, and reports whether that has been true for too long.
+func (a *lostRoute) lasts(absent bool) bool {
+	if !absent {
+		a.since = time.Time{}
+	} else if a.since.IsZero() {
+		a.since = time.Now()
+	}
+	return absent && time.Since(a.since) >= absentTimeout
 }
 
 // awaitUse returns when the tree says that a member is or was awake, or when ctx ends. While the tree gives no session, it

@@ -1,0 +1,22 @@
+package cluster
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// Routes collide again and again while a cluster starts. That restarts no server, which would disconnect its first client.
+func TestOnlyALastingAbsenceCounts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var a lostRoute
+		for second, look := range []struct{ absent, lasts bool }{
+			{true, false}, {true, false}, {false, false}, {true, false}, {true, false}, {true, false}, {true, true}, {false, false},
+		} {
+			if got := a.lasts(look.absent); got != look.lasts {
+				t.Errorf("in second %d the absence lasts: %v", second, got)
+			}
+			<-time.After(checkInterval)
+		}
+	})
+}
