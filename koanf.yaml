@@ -324,6 +324,7 @@ etcd:
   # Only superusers and etcd's clients may read a root that the frontend creates: true, false, or auto: if tls is want or need.
   private: auto
   # Disk space for earlier revisions of the keys. Beyond it, the oldest count as compacted.
+  # Their index may take as much again.
   max_history: 2GiB
   # Size of the largest write, at most 10MiB; compares of a transaction, or operations of a branch.
   max_request_bytes: 1536KiB

@@ -153,7 +153,7 @@ type Config struct {
 	FeedDiskAge   time.Duration // after which those files drop a change; 0: no limit
 
 	// KeyHistoryBytes limits the files with the earlier revisions of keys; see sdk.KeyRetention. Beyond it, the oldest count as
-	// compacted. The default is 2 GiB.
+	// compacted. Their index may take as much again. The default is 2 GiB.
 	KeyHistoryBytes int64
 
 	Feed   feed.Limits

@@ -388,9 +388,10 @@ func TestCompactionAndQuotaFreeTheDisk(t *testing.T) {
 		cfg := smallPast(t)
 		n := openNode(t, cfg)
 		m := newPastModel(t, n, 1)
-		onDisk := func() (size int64) {
+		onDisk := func(pattern string) (size int64) {
 			synctest.Wait()
-			for _, path := range pastFiles(cfg.Dir) {
+			files, _ := filepath.Glob(filepath.Join(cfg.Dir, "revisions", pattern))
+			for _, path := range files {
 				info, err := os.Stat(path)
 				must(t, err)
 				size += info.Size()
@@ -398,15 +399,16 @@ func TestCompactionAndQuotaFreeTheDisk(t *testing.T) {
 			return size
 		}
 		for range 200 {
-			m.write(putData("/a", m.noise(8000)))
+			m.write(putData("/a-key-that-is-so-long-that-the-index-needs-files", m.noise(8000)))
 		}
-		size, vitals := onDisk(), n.Vitals()
+		size, index, vitals := onDisk("*"), onDisk("*.index"), n.Vitals()
 		floor := m.checkAfterLoss(n)
-		if size > 1<<20 || size < 1<<19 || vitals.KeyHistoryBytes != size || vitals.KeyHistoryDropped != uint64(floor-1) {
-			t.Errorf("%d bytes, the floor %d, %+v", size, floor, vitals)
+		if index == 0 || size-index > 1<<20 || size < 1<<19 || vitals.KeyHistoryBytes != size ||
+			vitals.KeyHistoryDropped != uint64(floor-1) {
+			t.Errorf("%d bytes, of which the index has %d, the floor %d, %+v", size, index, floor, vitals)
 		}
-		if m.compact(m.revision()); onDisk() > 40<<10 || pastStatus(t, n).HistoryBytes > 40<<10 {
-			t.Errorf("the compaction has left %d bytes", onDisk())
+		if m.compact(m.revision()); onDisk("*") > 40<<10 || pastStatus(t, n).HistoryBytes > 40<<10 {
+			t.Errorf("the compaction has left %d bytes", onDisk("*"))
 		}
 		m.check(n)
 	})

@@ -26,7 +26,7 @@ type Vitals struct {
 	FeedFailure   string // why it is not written now; "" if it is
 	FeedHoles     uint64 // how often it had to begin again because it was not written in time
 
-	KeyHistoryBytes   int64  // that the earlier revisions of keys take on disk
+	KeyHistoryBytes   int64  // that the earlier revisions of keys and their index take on disk
 	KeyHistoryFailure string // why they are not written now; "" if they are
 	KeyHistoryDropped uint64 // the revisions that count as compacted for lack of room
 }

@@ -28,7 +28,7 @@ const (
 type Config struct {
 	ID    string           // of this member
 	Disk  *blockfiles.Disk // gets the folder with the files
-	Bytes int64            // that the files may take
+	Bytes int64            // that the files of the blocks may take; those of the index may take as much again
 
 	Capacity int64 // the bytes of data for which the server has memory; 0: no limit
 
@@ -58,7 +58,7 @@ type Archive struct {
 	changed   chan struct{}              // closed when the fetcher has news for the readers that wait
 	recent    [blockfiles.MaxReads]*page // keeps the last used pages from the garbage collector for a moment
 	pasts     []*past                    // that no reader uses now, the last used at the end
-	indexRoom int64                      // the bytes that the files of the indexes may take
+	indexRoom int64                      // the bytes that the files of the indexes may take; 0 until the writer has measured
 	dropped   uint64                     // see Health
 	crowded   bool                       // a quarter of maxBacklog is reached
 	changes   []sdk.Change
@@ -68,7 +68,7 @@ type Archive struct {
 // Health says how the files are, and what has happened to them since the start.
 type Health struct {
 	blockfiles.Health
-	Bytes   int64  // on disk
+	Bytes   int64  // on disk, with the index
 	Dropped uint64 // the revisions that no client had compacted, and that were dropped for lack of room
 }
 
@@ -91,7 +91,7 @@ func New(cfg Config) *Archive {
 func (k *Archive) Health() Health {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	report := Health{Health: k.folder.Health(), Dropped: k.dropped}
+	report := Health{Health: k.folder.Health(), Bytes: k.indexBytes(), Dropped: k.dropped}
 	for _, h := range k.roots {
 		for _, b := range h.blocks {
 			report.Bytes += b.size

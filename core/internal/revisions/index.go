@@ -1,18 +1,29 @@
 package revisions
 
 import (
+	"errors"
+	"fmt"
 	"slices"
 	"sort"
+
+	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
 // fanOut is the number of summaries that one of the next level combines.
 const fanOut = 8
+
+// The indexes get no further summary once their memory has reached this part of the capacity, or this number of bytes.
+const (
+	indexPerCapacity = 16
+	maxIndexMemory   = 64 << 20
+)
 
 // index has the summaries of a history. One of level 0 covers a block. A reader crosses any number of blocks with fewer than
 // 2*fanOut summaries of each level, and reads the blocks that have none. Archive.mu guards it.
 type index struct {
 	levels [][]*summary // each ascends, and its summaries do not overlap
 	bytes  int64        // of the files
+	memory int64        // the bytes that the summaries keep in memory
 }
 
 // firstFrom returns the place of the first summary of a level that does not begin before a position.
@@ -58,6 +69,7 @@ func (x *index) insert(level int, s *summary) {
 		x.levels = append(x.levels, nil)
 	}
 	x.levels[level] = slices.Insert(x.levels[level], firstFrom(x.levels[level], s.after), s)
+	x.memory += s.memory()
 	if s.name != "" {
 		x.bytes += s.size
 	}
@@ -71,6 +83,7 @@ func (x *index) remove(test func(*summary) bool) (removed []*summary) {
 				return false
 			}
 			removed = append(removed, s)
+			x.memory -= s.memory()
 			if s.name != "" {
 				x.bytes -= s.size
 			}
@@ -123,8 +136,12 @@ func (k *Archive) dropIndex(h *history) {
 	h.index = new(index)
 }
 
-// noteUnreadable drops a summary that has failed a reader. The indexer makes it again.
-func (k *Archive) noteUnreadable(h *history, s *summary, err error) {
+// noteUnreadable drops a summary that is damaged or missing, and returns errGap. The indexer makes it again. After any other
+// error, such as a lack of file descriptors, it keeps the summary and returns that error.
+func (k *Archive) noteUnreadable(h *history, s *summary, err error) error {
+	if !errors.Is(err, disk.ErrDamaged) {
+		return fmt.Errorf("earlier revisions: %w", err)
+	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	dropped := k.dropSummaries(h, func(other *summary) bool { return other == s })
@@ -132,6 +149,7 @@ func (k *Archive) noteUnreadable(h *history, s *summary, err error) {
 		k.cfg.Logger.Warn("a file of the index of earlier revisions cannot be read: the server makes it again", "error", err)
 		k.wakeIndexer()
 	}
+	return errGap
 }
 
 // indexBytes returns the size of the files of all indexes. The caller holds mu.
@@ -140,6 +158,22 @@ func (k *Archive) indexBytes() (bytes int64) {
 		bytes += h.index.bytes
 	}
 	return bytes
+}
+
+// indexMemory returns the bytes that all indexes keep in memory. The caller holds mu.
+func (k *Archive) indexMemory() (bytes int64) {
+	for _, h := range k.roots {
+		bytes += h.index.memory
+	}
+	return bytes
+}
+
+// indexMemoryRoom returns the memory at which the indexes stop growing.
+func (k *Archive) indexMemoryRoom() int64 {
+	if k.cfg.Capacity <= 0 {
+		return maxIndexMemory
+	}
+	return min(k.cfg.Capacity/indexPerCapacity, maxIndexMemory)
 }
 
 // limitIndexes sets the bytes that the indexes may take, and drops them if they take more. The caller holds mu.

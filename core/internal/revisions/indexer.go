@@ -12,8 +12,10 @@ import (
 	"github.com/grove-coordination/grove/core/internal/sleep"
 )
 
-// indexPause is the time for which the indexer rests after a failure.
-const indexPause = 10 * time.Second
+const (
+	indexPause    = 10 * time.Second // the time for which the indexer rests after a round with a failure
+	maxFailedJobs = 8                // end a round, because the cause is then unlikely to lie in single files
+)
 
 // indexer makes the summaries. It has a goroutine of its own, so no block waits for it.
 type indexer struct {
@@ -21,6 +23,7 @@ type indexer struct {
 	made    int // summaries; it names their files
 	changes []change
 	places  map[string]int // of the keys in changes
+	warned  bool           // the log has said that the indexes have no room
 }
 
 // job is a summary that an index lacks.
@@ -59,30 +62,49 @@ func (x *indexer) run(ctx context.Context) {
 	}
 }
 
-// complete makes the missing summaries level by level, as far as they have room.
-func (x *indexer) complete(ctx context.Context) error {
-	for level := 0; ; level++ {
+// complete makes the missing summaries level by level, as far as they have room. It goes on after a job has failed, and
+// returns the first error.
+func (x *indexer) complete(ctx context.Context) (first error) {
+	for level, failed := 0, 0; ; level++ {
 		jobs, exists := x.jobs(level)
 		if !exists {
-			return nil
+			return first
 		}
 		for _, j := range slices.Backward(jobs) { // clients read the newest revisions most
 			if !x.hasRoom() {
-				return nil
+				return first
 			}
 			err := x.do(ctx, &j)
 			if err != nil && !errors.Is(err, errGap) {
-				return err
+				first, failed = cmp.Or(first, err), failed+1
+			}
+			if failed == maxFailedJobs || ctx.Err() != nil {
+				return cmp.Or(first, ctx.Err())
 			}
 		}
 	}
 }
 
-// hasRoom reports whether another summary fits. It can be as large as all others together.
+// hasRoom reports whether another summary fits, and warns the first time that none does. Its file can be as large as all
+// others together.
 func (x *indexer) hasRoom() bool {
 	x.mu.Lock()
-	defer x.mu.Unlock()
-	return 2*x.indexBytes()+int64(x.blockSize) <= x.indexRoom
+	stored, memory, room := x.indexBytes(), x.indexMemory(), x.indexRoom
+	x.mu.Unlock()
+	onDisk, inMemory := 2*stored+int64(x.blockSize) <= room, memory < x.indexMemoryRoom()
+	if onDisk && inMemory {
+		return true
+	}
+	if !x.warned && room != 0 {
+		x.warned = true
+		lacks := "memory"
+		if inMemory {
+			lacks = "disk space"
+		}
+		x.cfg.Logger.Warn("the index of earlier revisions has no room: reads of old revisions are slow until a compaction",
+			"lacks", lacks, "disk_bytes", stored, "memory_bytes", memory)
+	}
+	return false
 }
 
 // jobs returns the summaries that a level lacks, and whether the level can have any.
@@ -177,8 +199,7 @@ func (x *indexer) merge(ctx context.Context, j *job, w *summaryWriter) error {
 		var first *cursor // the earliest part with the least key
 		for _, c := range parts {
 			if c.err != nil {
-				x.noteUnreadable(j.history, c.summary, c.err)
-				return errGap
+				return x.noteUnreadable(j.history, c.summary, c.err)
 			}
 			if !c.done && (first == nil || c.before.Key < first.before.Key) {
 				first = c

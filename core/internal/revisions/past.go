@@ -18,6 +18,10 @@ const (
 	maxPastData  = 2 << 20 // the data that a past keeps; it finds the rest in the blocks again
 	undoOverhead = 160     // about the bytes of an undo beside its key and data
 
+	// maxRescanned is the number of blocks that each page of a list may read again. Even a complete index leaves two: the
+	// one with the revision, and the open one.
+	maxRescanned = 4
+
 	// The limits of the pasts that wait for the next page of a list. The newest is kept whatever its size.
 	maxPasts     = 32
 	maxPastBytes = 16 << 20
@@ -91,7 +95,11 @@ func (p *past) advance(ctx context.Context, until int64) (err error) {
 	if p.spoiled {
 		return errGap
 	}
-	for end := (position{until, 0}); err == nil && p.at.before(end) && !p.settled(); {
+	end := position{until, 0}
+	if p.wanted < math.MaxInt && !p.allData && !p.span.Single() && p.readsMoreThan(maxRescanned, end) {
+		p.wanted = math.MaxInt
+	}
+	for err == nil && p.at.before(end) && !p.settled() {
 		var s *summary
 		stop, most := end, math.MaxInt
 		if !p.allData { // a summary has no data
@@ -145,9 +153,8 @@ func (p *past) cross(ctx context.Context, s *summary, most int) error {
 		p.beyond -= c.passed
 	}
 	if c.err != nil {
-		k.noteUnreadable(p.history, s, c.err)
 		p.spoiled = true
-		return errGap
+		return k.noteUnreadable(p.history, s, c.err)
 	}
 	p.at = s.last
 	return nil

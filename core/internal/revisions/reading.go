@@ -43,8 +43,17 @@ func (k *Archive) Read(root sdk.KeyRoot, txn *sdk.KeyTxn) *Reading {
 	page := int64(leastWanted)
 	for step := range txn.Steps {
 		page = max(page, min(step.Query.Limit, mostWanted)+1)
+		if needsEveryKey(step) {
+			page = max(page, mostWanted)
+		}
 	}
 	return &Reading{archive: k, root: root, allData: looksAtData(txn), page: int(page)}
+}
+
+// needsEveryKey reports whether a step gets a range, and cannot stop before its end.
+func needsEveryKey(step *sdk.KeyStep) bool {
+	q := &step.Query
+	return step.Kind == sdk.KeyGet && !step.Span.Single() && !q.CountOnly && (q.Limit == 0 || q.SortBy != sdk.KeyName || q.Descending)
 }
 
 func looksAtData(txn *sdk.KeyTxn) bool {
@@ -58,7 +67,7 @@ func looksAtData(txn *sdk.KeyTxn) bool {
 // Close keeps what the next page of a list can use.
 func (r *Reading) Close() {
 	for _, p := range r.pasts {
-		if !p.span.Single() && !p.allData {
+		if !p.span.Single() && !p.allData && !p.spoiled {
 			r.archive.keepPast(p)
 		}
 	}

@@ -65,6 +65,21 @@ func (s *scan) step(end position) (*summary, position) {
 	return s.history.index.step(s.at, end)
 }
 
+// readsMoreThan reports whether the summaries leave more than some blocks to read between the scan and an end.
+func (s *scan) readsMoreThan(blocks int, end position) bool {
+	s.archive.mu.Lock()
+	defer s.archive.mu.Unlock()
+	h := s.history
+	for at := s.at; at.before(end) && blocks >= 0; {
+		crossed, stop := h.index.step(at, end)
+		if crossed == nil {
+			blocks -= h.search(stop) - h.search(at)
+		}
+		at = stop
+	}
+	return blocks < 0
+}
+
 // next returns the page with the next events or else their block, and the position up to which to read it.
 func (s *scan) next(until position) (onDisk *block, p page, end position, err error) {
 	s.archive.mu.Lock()

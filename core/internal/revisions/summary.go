@@ -25,10 +25,22 @@ type summary struct {
 
 // leaf describes some changes of a summary that are compressed and encrypted together.
 type leaf struct {
-	first          string // key
+	first          string // key; "" in the first leaf, where seek begins anyway
 	growth         int64  // by the changes of the earlier leaves
 	offset         int64
 	size, checksum uint32
+}
+
+// About the bytes of a summary and of a leaf, without what they point to.
+const summaryOverhead, leafOverhead = 144, 48
+
+// memory returns about the bytes that a summary keeps in memory.
+func (s *summary) memory() int64 {
+	bytes := int64(summaryOverhead + len(s.held))
+	for i := range s.leaves {
+		bytes += int64(leafOverhead + len(s.leaves[i].first))
+	}
+	return bytes
 }
 
 // leafContext is what the encryption of a leaf authenticates. The checksum in memory binds a leaf to its place.
@@ -106,30 +118,40 @@ func (c *cursor) next() {
 	k.Key, c.exists, c.at = c.rest.Text(), number() > 0, position{number(), number()}
 	k.Writes, k.Created, k.Modified, k.Lease = number(), number(), number(), number()
 	if c.rest.Err() != nil {
-		c.done, c.err = true, blockfiles.ErrFormat
+		c.done, c.err = true, c.archive.damaged(c.summary, 0, blockfiles.ErrFormat)
 	}
 }
 
-// readLeaf returns the encoded changes of a leaf.
+// readLeaf returns the encoded changes of a leaf. Its error is disk.ErrDamaged if another attempt cannot succeed.
 func (k *Archive) readLeaf(s *summary, l *leaf) ([]byte, error) {
 	k.work.leaves.Add(1)
 	sealed := make([]byte, l.size)
 	if s.name == "" {
 		copy(sealed, s.held[l.offset:])
 	} else {
-		f, err := os.Open(filepath.Join(k.folder.Path, s.name))
+		path := filepath.Join(k.folder.Path, s.name)
+		f, err := os.Open(path)
 		if err != nil {
-			return nil, err
+			return nil, blockfiles.ReadError(path, 0, err)
 		}
 		defer f.Close()
 		_, err = f.ReadAt(sealed, l.offset)
 		if err != nil {
-			return nil, err
+			return nil, blockfiles.ReadError(path, l.offset, err)
 		}
 	}
 	compressed, err := blockfiles.Unseal(sealed, l.checksum, blockfiles.KeyOf(k.folder.Cipher), leafContext, k.folder.Cipher)
 	if err != nil {
-		return nil, err
+		return nil, k.damaged(s, l.offset, err)
 	}
-	return blockfiles.Decompress(compressed)
+	content, err := blockfiles.Decompress(compressed)
+	if err != nil {
+		return nil, k.damaged(s, l.offset, err)
+	}
+	return content, nil
+}
+
+// damaged returns the error for a summary whose content is wrong from an offset on.
+func (k *Archive) damaged(s *summary, offset int64, cause error) error {
+	return blockfiles.Damaged(filepath.Join(k.folder.Path, s.name), offset, cause)
 }

@@ -24,6 +24,7 @@ type summaryWriter struct {
 	err     error
 
 	content, compressed []byte // of the last leaf
+	full                int    // the size of its content at which that leaf ends
 	unwritten           []byte
 	file                *os.File // nil before the first write
 }
@@ -35,10 +36,14 @@ func (w *summaryWriter) add(c *change) {
 	}
 	s := w.summary
 	if len(w.content) == 0 {
-		s.leaves = append(s.leaves, leaf{first: strings.Clone(c.before.Key), growth: s.growth, offset: s.size})
+		l := leaf{growth: s.growth, offset: s.size}
+		if len(s.leaves) > 0 {
+			l.first = strings.Clone(c.before.Key)
+		}
+		s.leaves, w.full = append(s.leaves, l), max(w.archive.blockSize/leavesPerBlock, leafPerKey*len(c.before.Key))
 	}
 	w.content, s.growth = c.appendTo(w.content), s.growth+c.growth()
-	if len(w.content) >= max(w.archive.blockSize/leavesPerBlock, leafPerKey*len(s.leaves[len(s.leaves)-1].first)) {
+	if len(w.content) >= w.full {
 		w.err = w.endLeaf()
 	}
 }

@@ -28,7 +28,7 @@ func (m *Metrics) ObserveIntegrity(node *core.Node) {
 			Name: "grove_feed_holes_total", Help: "How often the change log on disk began again because it was not written in time.",
 		}, func() float64 { return float64(node.Vitals().FeedHoles) }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "grove_revisions_disk_bytes", Help: "Bytes that the earlier revisions of etcd's keys take on disk.",
+			Name: "grove_revisions_disk_bytes", Help: "Bytes that the earlier revisions of etcd's keys and their index take on disk.",
 		}, func() float64 { return float64(node.Vitals().KeyHistoryBytes) }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "grove_revisions_disk_failing", Help: "1 while the earlier revisions of etcd's keys cannot be written to disk.",
