@@ -25,7 +25,7 @@ var (
 
 const (
 	maxSnapshots       = 8               // at a time
-	maxStreamSnapshots = 4               // for the streams of accounts, besides those
+	maxStreamSnapshots = 4               // for the streams of accounts and of tokens, besides those
 	maxSnapshotsAs     = 4               // for clients, which must not take the places of NATS
 	snapshotTime       = 2 * time.Minute // after which the server closes one for a client, or another that nobody reads
 )
@@ -38,11 +38,14 @@ func (n *Node) Snapshot(_ context.Context, path string) (sdk.Snapshot, error) {
 
 // SnapshotAs implements sdk.IdentityReader.
 func (n *Node) SnapshotAs(_ context.Context, who []sdk.Identity, path string) (sdk.Snapshot, error) {
+	isFrontend := func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeFrontend }
+	ofFrontend := slices.ContainsFunc(who, isFrontend)
+	who = slices.DeleteFunc(slices.Clone(who), isFrontend)
 	if !n.logins.revocations.Holds(who) {
 		return nil, sdk.ErrRevoked
 	}
 	pool := &n.subtrees.filtered
-	if accounts.IsStream(who) {
+	if ofFrontend || accounts.IsStream(who) {
 		pool = &n.subtrees.streams
 	}
 	return n.subtrees.show(n.logins.newReader(who), path, pool)
@@ -68,7 +71,7 @@ type subtrees struct {
 	// The lock of the state guards all below.
 	open            map[*subtree]struct{}
 	whole, filtered snapshotPool // for Snapshot and for SnapshotAs
-	streams         snapshotPool // for SnapshotAs with the identities of a stream
+	streams         snapshotPool // for SnapshotAs with the identities of a stream or of a frontend
 }
 
 // snapshotPool counts the open snapshots that share a limit.

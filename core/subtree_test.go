@@ -151,7 +151,8 @@ func TestStreamKeepsItsSnapshotWhileItReads(t *testing.T) {
 			_, err := s.Next(t.Context(), make([]sdk.Change, 1))
 			return errors.Is(err, errSnapshotOver)
 		}
-		ofClient, ofStream := open(nil, maxSnapshotsAs), open(all.List[0].Reader, maxStreamSnapshots)
+		ofClient, ofStream := open(nil, maxSnapshotsAs), open(all.List[0].Reader, maxStreamSnapshots-1)
+		ofPublisher := open([]sdk.Identity{{Scheme: sdk.SchemeFrontend, ID: "nats"}}, 1)
 		if _, err := n.Snapshot(t.Context(), "/"); err != nil {
 			t.Errorf("the shared stream gets no snapshot: %v", err)
 		}
@@ -159,6 +160,9 @@ func TestStreamKeepsItsSnapshotWhileItReads(t *testing.T) {
 			time.Sleep(snapshotTime * 2 / 3)
 			if client, stream := isOver(ofClient), isOver(ofStream); client != (round == 1) || stream {
 				t.Fatalf("round %d: the client's snapshot is over: %v, and the stream's: %v", round, client, stream)
+			}
+			if isOver(ofPublisher) {
+				t.Fatalf("round %d: the snapshot of a frontend's publisher is over", round)
 			}
 		}
 		time.Sleep(snapshotTime + time.Second)

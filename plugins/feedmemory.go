@@ -44,13 +44,22 @@ func memoryOf(t *sdk.Transaction) (bytes int64) {
 	return bytes
 }
 
+// feedOwner says for whom a feed reads, and so what it does while other feeds have the memory.
+type feedOwner int
+
+const (
+	ofPlugin feedOwner = iota // these are few, so one that has waited in vain continues uncounted
+	ofClient                  // ends with a gap after the wait
+	ofStream                  // of an account; waits until it gets the memory
+)
+
 // boundedFeed is a feed that ends with a gap at a transaction for which its plugin has no memory.
 type boundedFeed struct {
 	sdk.Feed
-	memory   *feedMemory
-	ofClient bool  // the plugin's own feeds are few, so one that has waited in vain continues without a gap
-	held     int64 // until the next call of Next, which comes when the plugin has taken the last result
-	gap      error
+	memory *feedMemory
+	owner  feedOwner
+	held   int64 // until the next call of Next, which comes when the plugin has taken the last result
+	gap    error
 }
 
 // Next implements sdk.Feed.
@@ -75,10 +84,16 @@ func (f *boundedFeed) acquire(ctx context.Context, need int64) bool {
 	if need > f.memory.size {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, feedMemoryWait)
-	defer cancel()
+	if f.owner == ofStream { // it holds nothing while it waits, or it could wait for itself or for another that waits
+		need = min(f.held+need, f.memory.size)
+		f.release()
+	} else {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, feedMemoryWait)
+		defer cancel()
+	}
 	if f.memory.free.Acquire(ctx, need) != nil {
-		return !f.ofClient
+		return f.owner != ofClient
 	}
 	f.held += need
 	return true

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -22,8 +23,8 @@ func (deletesFeed) Close() error { return nil }
 func TestFeedsTakeALargeTransactionInTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		memory := newFeedMemory(3000 * changeMemory)
-		read := func(who string, changes int, ofClient, wantGap bool) sdk.Feed {
-			feed := &boundedFeed{Feed: deletesFeed(changes), memory: memory, ofClient: ofClient}
+		read := func(who string, changes int, owner feedOwner, wantGap bool) sdk.Feed {
+			feed := &boundedFeed{Feed: deletesFeed(changes), memory: memory, owner: owner}
 			n, err := feed.Next(t.Context(), make([]sdk.Transaction, 2))
 			gap, isGap := errors.AsType[*sdk.CompactedError](err)
 			if isGap != wantGap || isGap && (n != 1 || gap.Floor != 2) || !isGap && n != 2 {
@@ -31,11 +32,11 @@ func TestFeedsTakeALargeTransactionInTurn(t *testing.T) {
 			}
 			return feed
 		}
-		read("a feed of a delete that never fits", 3001, false, true)
-		stalled := read("the first client", 2000, true, false)
-		read("a client behind the stalled one", 2000, true, true)
-		read("the plugin itself", 2000, false, false)
-		go read("a client whose turn comes in time", 2000, true, false)
+		read("a feed of a delete that never fits", 3001, ofPlugin, true)
+		stalled := read("the first client", 2000, ofClient, false)
+		read("a client behind the stalled one", 2000, ofClient, true)
+		read("the plugin itself", 2000, ofPlugin, false)
+		go read("a client whose turn comes in time", 2000, ofClient, false)
 		synctest.Wait()
 		_ = stalled.Close()
 		synctest.Wait()
@@ -58,20 +59,43 @@ func (streamsHost) FollowAs(context.Context, []sdk.Identity, sdk.Following) (sdk
 	return deletesFeed(2000), nil
 }
 
-func TestStreamGetsNoGapBehindAStalledClient(t *testing.T) {
+func TestStreamWaitsBehindAStalledClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		reader := []sdk.Identity{{Scheme: sdk.SchemeCredential, ID: "ann/stream-7"}}
 		grant, _ := ParseGrant([]string{"feed", "streams", "as:world:anyone"})
 		host := newLimited(streamsHost{reader: reader}, "nats", grant, feedPace{})
 		host.feedMemory = newFeedMemory(3000 * changeMemory)
 		_, _ = host.AwaitStreams(t.Context(), 0)
-		for i, who := range [][]sdk.Identity{nil, reader, nil} {
+		read := func(who []sdk.Identity) (sdk.Feed, error) {
 			feed, err := host.FollowAs(t.Context(), who, sdk.Following{})
 			if err == nil {
 				_, err = feed.Next(t.Context(), make([]sdk.Transaction, 2))
 			}
-			if (err != nil) != (i == 2) {
-				t.Errorf("feed %d: %v", i, err)
+			return feed, err
+		}
+		stalled, _ := read(nil)
+		done := make(chan error, 1)
+		go func() {
+			_, err := read(reader)
+			done <- err
+		}()
+		time.Sleep(2 * feedMemoryWait)
+		if _, err := read(nil); err == nil || len(done) > 0 {
+			t.Errorf("another client gets the error %v, and the stream has continued: %v", err, len(done) > 0)
+		}
+		_ = stalled.Close()
+		if err := <-done; err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestStreamDoesNotWaitForItsOwnMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		feed := &boundedFeed{memory: newFeedMemory(3), owner: ofStream}
+		for range 2 {
+			if !feed.acquire(t.Context(), 2) {
+				t.Error("the stream gets a gap")
 			}
 		}
 	})

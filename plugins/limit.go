@@ -134,23 +134,26 @@ func (c limitedClient) RefuseLarge(who []sdk.Identity, op *sdk.Op) *sdk.Rejectio
 
 // Follow implements sdk.Host.
 func (l *limited) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
-	return l.follow(want, false, func(want sdk.Following) (sdk.Feed, error) { return l.Host.Follow(ctx, want) })
+	return l.follow(want, ofPlugin, func(want sdk.Following) (sdk.Feed, error) { return l.Host.Follow(ctx, want) })
 }
 
 // FollowAs implements sdk.IdentityReader. The identities need no grant, because they only hide changes. A credential
 // needs its login, and so does the client if the server requires one.
 func (l *limited) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
-	ofClient := !l.isStream(who)
+	owner := ofClient
+	if l.isStream(who) {
+		owner = ofStream
+	}
 	return openAs(l.logins, who, func(c claim) (sdk.Feed, error) {
 		who, err := l.strangers.admit(ctx, l.grant, c)
 		if err != nil {
 			return nil, err
 		}
-		return l.follow(want, ofClient, func(want sdk.Following) (sdk.Feed, error) { return sdk.Complete(l.Host).FollowAs(ctx, who, want) })
+		return l.follow(want, owner, func(want sdk.Following) (sdk.Feed, error) { return sdk.Complete(l.Host).FollowAs(ctx, who, want) })
 	})
 }
 
-func (l *limited) follow(want sdk.Following, ofClient bool, open func(sdk.Following) (sdk.Feed, error)) (sdk.Feed, error) {
+func (l *limited) follow(want sdk.Following, owner feedOwner, open func(sdk.Following) (sdk.Feed, error)) (sdk.Feed, error) {
 	if len(l.grant.feed) == 0 {
 		return nil, fmt.Errorf("feed is not granted to this plugin: %w", sdk.CodeNoAuth)
 	}
@@ -164,7 +167,7 @@ func (l *limited) follow(want sdk.Following, ofClient bool, open func(sdk.Follow
 	if l.feedMemory == nil {
 		return granted, nil
 	}
-	return &boundedFeed{Feed: granted, memory: l.feedMemory, ofClient: ofClient}, nil
+	return &boundedFeed{Feed: granted, memory: l.feedMemory, owner: owner}, nil
 }
 
 // Snapshot implements sdk.Snapshotter: of what may be followed, all of it.

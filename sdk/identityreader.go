@@ -16,5 +16,8 @@ type IdentityReader interface {
 
 	// SnapshotAs works like [Snapshotter.Snapshot], and leaves out each node that the identities may not read, also the one
 	// at path. Nodes below such a node are shown if their own ACLs allow that.
+	//
+	// A client's snapshot has a limited time. A frontend that reads for itself adds an identity of [SchemeFrontend], which
+	// reveals no node: its snapshot then lasts while it reads.
 	SnapshotAs(ctx context.Context, who []Identity, path string) (Snapshot, error)
 }

@@ -87,10 +87,14 @@ func LinkedLogin(ctx context.Context, host Host, link Identity) ([]Identity, err
 
 // Rights are the most that roles and the limit of a token allow a client. ACLs may allow less.
 type Rights struct {
-	Version  uint64        // is never 0, and changes with the other fields
+	Version  uint64        // is never 0, and changes with Subtrees, Keys and Admin
 	Subtrees []SubtreePerm // in the order of their paths; the first is "/"
 	Keys     []KeyPerm     // what the client may do besides; in the order of their roots and keys, and none overlap
 	Admin    bool          // no ACL allows less, as the client or the account of its limited token is an administrator
+
+	// SpaceRemoved is the last zxid at which a space was removed where the client may now read, or 0. Its feeds leave out
+	// that space's changes up to this zxid.
+	SpaceRemoved int64
 }
 
 // KeyPerm is what a client may do to the nodes of some keys.

@@ -120,9 +120,9 @@ func (f *Frontend) newInspector() *consumers.Inspector {
 	if !s.JetStream {
 		return nil
 	}
-	in := &consumers.Inspector{Name: s.Stream, Prefix: s.Subject, Filter: f.filter}
-	if s.Token == "" {
-		in.Host = f.whole
+	in := &consumers.Inspector{Name: s.Stream, Prefix: s.Subject, Filter: f.filter, Host: f.whole}
+	if s.Token != "" {
+		in.Token = func(ctx context.Context) ([]sdk.Identity, error) { return s.logIn(ctx, f.whole) }
 	}
 	if s.URL == "" {
 		in.Names = consumers.NewNames(f.own, s.treeDir()+"/consumers", s.Stream, f.log)

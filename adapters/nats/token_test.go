@@ -66,3 +66,28 @@ func TestPublisherWithATokenLeavesOutTheServersOwnNodes(t *testing.T) {
 		t.Errorf("the snapshot is %s", msg.Data)
 	}
 }
+
+// The change log hides the changes of a removed space, also from a publisher that has not read them yet.
+func TestPublisherWithATokenGivesAGapWhenItsSpaceIsRemoved(t *testing.T) {
+	nats.Parallel(t)
+	c := openCarrier(t)
+	c.give("ann", "blue.owner")
+	c.renew(readsOf("/red", "/blue"))
+	c.start(c.file, true)
+	conn := connect(t, c.url)
+	worker := declare(t, conn, "worker", "grove.gap", "grove.created.*.a", "grove.snapshot.*.a")
+	declare(t, conn, "outside", "grove.*.open.>")
+	c.write("/red/a", "1")
+	takes(t, worker, "created.red.a=1")
+	if got := findings(t, conn); len(got) != 1 || !strings.Contains(got["outside"], "token may not read") {
+		t.Errorf("the findings are %q", got)
+	}
+	c.adapter.stop()
+	c.write("/red/a", "2")
+	c.do(access.Request{Do: access.RemoveSpace, Name: "red", Force: true})
+	c.start(c.file, true)
+	takes(t, worker, "gap=", "snapshot.red.a=2")
+	c.do(access.Request{Do: access.RemoveSpace, Name: "blue", Force: true})
+	c.write("/red/a", "3") // a running publisher notices the removal when it next reads the change log
+	takes(t, worker, "gap=", "snapshot.red.a=3")
+}

@@ -24,6 +24,8 @@ func answerRights(ctx context.Context, host sdk.CompleteHost, request *pluginpb.
 	keys := each(rights.Keys, func(k sdk.KeyPerm) *pluginpb.KeyPerm {
 		return &pluginpb.KeyPerm{Root: []byte(k.Root), Start: []byte(k.Span.Start), End: []byte(k.Span.End), Perms: int32(k.Perms)}
 	})
-	answer := &pluginpb.Rights{Version: rights.Version, Subtrees: subtrees, Keys: keys, Admin: rights.Admin}
+	answer := &pluginpb.Rights{
+		Version: rights.Version, Subtrees: subtrees, Keys: keys, Admin: rights.Admin, SpaceRemoved: rights.SpaceRemoved,
+	}
 	return &pluginpb.Frame{Body: &pluginpb.Frame_Rights{Rights: answer}}, err
 }

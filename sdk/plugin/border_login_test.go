@@ -22,7 +22,10 @@ type accountsCore struct {
 	waiting atomic.Int64
 }
 
-var newRights = sdk.Rights{Version: 3, Admin: true, Subtrees: []sdk.SubtreePerm{{Path: "/", Perms: sdk.PermAll}, {Path: "/team", Perms: sdk.PermRead}}}
+var newRights = sdk.Rights{
+	Version: 3, Admin: true, SpaceRemoved: 7,
+	Subtrees: []sdk.SubtreePerm{{Path: "/", Perms: sdk.PermAll}, {Path: "/team", Perms: sdk.PermRead}},
+}
 
 func (c *accountsCore) LogIn(_ context.Context, given sdk.Credentials) ([]sdk.Identity, error) {
 	return []sdk.Identity{{Scheme: "given", ID: fmt.Sprint(given)}}, c.refusal

@@ -78,7 +78,10 @@ func (l *remoteLogins) AwaitRights(ctx context.Context, who []sdk.Identity, know
 		span := sdk.KeySpan{Start: string(k.GetStart()), End: string(k.GetEnd())}
 		return sdk.KeyPerm{Root: sdk.KeyRoot(k.GetRoot()), Span: span, Perms: sdk.Perm(k.GetPerms())}
 	})
-	return sdk.Rights{Version: w.rights.GetVersion(), Subtrees: subtrees, Keys: keys, Admin: w.rights.GetAdmin()}, w.err
+	return sdk.Rights{
+		Version: w.rights.GetVersion(), Subtrees: subtrees, Keys: keys, Admin: w.rights.GetAdmin(),
+		SpaceRemoved: w.rights.GetSpaceRemoved(),
+	}, w.err
 }
 
 func (l *remoteLogins) askRights(ctx context.Context, request *pluginpb.AwaitRights) (*pluginpb.Rights, error) {

@@ -186,8 +186,23 @@ func (t *Table) AllRights(who []sdk.Identity) sdk.Rights {
 	if all.Admin {
 		sum.Write([]byte("admin"))
 	}
-	all.Version = sum.Sum64() | 1
+	all.Version, all.SpaceRemoved = sum.Sum64()|1, lastRemoval(t.spaces.former, all)
 	return all
+}
+
+// lastRemoval returns the zxid of the last removal of a space in which some rights may allow to read, or 0.
+func lastRemoval(former []formerSpace, rights sdk.Rights) int64 {
+	for _, f := range slices.Backward(former) {
+		opens := func(s sdk.SubtreePerm) bool { return s.Perms&sdk.PermRead != 0 && sdk.Below(s.Path, f.Path) }
+		hasKeys := func(k sdk.KeyPerm) bool {
+			return sdk.Below(f.Path, string(k.Root)) || sdk.Below(string(k.Root), f.Path)
+		}
+		if rights.At(f.Path)&sdk.PermRead != 0 || slices.ContainsFunc(rights.Subtrees, opens) ||
+			slices.ContainsFunc(rights.Keys, hasKeys) {
+			return f.Until
+		}
+	}
+	return 0
 }
 
 // HasRight reports whether a client has a right of operators.

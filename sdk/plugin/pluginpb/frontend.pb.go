@@ -3784,9 +3784,10 @@ func (x *AwaitRights) GetKnown() uint64 {
 type Rights struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
-	Subtrees      []*SubtreePerm         `protobuf:"bytes,2,rep,name=subtrees,proto3" json:"subtrees,omitempty"` // in the order of their paths; the last one that contains a node decides
-	Keys          []*KeyPerm             `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`         // what the client may do besides; in the order of their roots and keys, and none overlap
-	Admin         bool                   `protobuf:"varint,4,opt,name=admin,proto3" json:"admin,omitempty"`      // no ACL allows less
+	Subtrees      []*SubtreePerm         `protobuf:"bytes,2,rep,name=subtrees,proto3" json:"subtrees,omitempty"`                              // in the order of their paths; the last one that contains a node decides
+	Keys          []*KeyPerm             `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`                                      // what the client may do besides; in the order of their roots and keys, and none overlap
+	Admin         bool                   `protobuf:"varint,4,opt,name=admin,proto3" json:"admin,omitempty"`                                   // no ACL allows less
+	SpaceRemoved  int64                  `protobuf:"varint,5,opt,name=space_removed,json=spaceRemoved,proto3" json:"space_removed,omitempty"` // the last zxid at which a space was removed where it may read; does not change version
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3847,6 +3848,13 @@ func (x *Rights) GetAdmin() bool {
 		return x.Admin
 	}
 	return false
+}
+
+func (x *Rights) GetSpaceRemoved() int64 {
+	if x != nil {
+		return x.SpaceRemoved
+	}
+	return 0
 }
 
 // KeyPerm is what a client may do to the nodes of the keys from start up to end.
@@ -7207,12 +7215,13 @@ const file_frontend_proto_rawDesc = "" +
 	"\n" +
 	"identities\x18\x01 \x03(\v2\x1b.grove.frontend.v1.IdentityR\n" +
 	"identities\x12\x14\n" +
-	"\x05known\x18\x02 \x01(\x04R\x05known\"\xa4\x01\n" +
+	"\x05known\x18\x02 \x01(\x04R\x05known\"\xc9\x01\n" +
 	"\x06Rights\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12:\n" +
 	"\bsubtrees\x18\x02 \x03(\v2\x1e.grove.frontend.v1.SubtreePermR\bsubtrees\x12.\n" +
 	"\x04keys\x18\x03 \x03(\v2\x1a.grove.frontend.v1.KeyPermR\x04keys\x12\x14\n" +
-	"\x05admin\x18\x04 \x01(\bR\x05admin\"[\n" +
+	"\x05admin\x18\x04 \x01(\bR\x05admin\x12#\n" +
+	"\rspace_removed\x18\x05 \x01(\x03R\fspaceRemoved\"[\n" +
 	"\aKeyPerm\x12\x12\n" +
 	"\x04root\x18\x01 \x01(\fR\x04root\x12\x14\n" +
 	"\x05start\x18\x02 \x01(\fR\x05start\x12\x10\n" +

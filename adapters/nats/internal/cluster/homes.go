@@ -65,8 +65,9 @@ func (c *Cluster) CreateInHome(ctx context.Context, home *embedded.Home, want in
 // MayBeMoving reports whether a connected member may still move a stream into the NATS cluster. It also does so if this
 // server cannot tell.
 func (c *Cluster) MayBeMoving(ctx context.Context) bool {
-	all := c.callRoll(ctx)
-	return len(all) < len(c.Servers(ctx)) || !c.server.JetStreamIsCurrent() || all.any(func(p presence) bool { return p.Own || p.Busy })
+	all, servers := c.callRoll(ctx), c.Servers(ctx)
+	return len(servers) == 0 || len(all) < len(servers) || !c.server.JetStreamIsCurrent() ||
+		all.any(func(p presence) bool { return p.Own || p.Busy })
 }
 
 // WithChangesAfter returns another member whose change log has all changes after a zxid, or "".

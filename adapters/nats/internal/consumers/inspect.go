@@ -75,6 +75,9 @@ type Inspector struct {
 	Prefix string   // of their subjects
 	Filter publisher.Filter
 	Names  *Names // nil for an external server
+
+	// Token returns the identities of the publisher's token. It is nil without one.
+	Token func(ctx context.Context) ([]sdk.Identity, error)
 }
 
 // Handler returns what answers a request with the findings in some streams.
@@ -138,7 +141,11 @@ func (in *Inspector) inspect(ctx context.Context, s Stream, stream jetstream.Str
 		return lister.Err()
 	}
 	var rights sdk.Rights // the zero value allows all
-	if in.Host != nil {
+	var ended error
+	if in.Token != nil {
+		s.Reader, ended = in.Token(ctx) // the publisher reports a token that has ended
+	}
+	if in.Host != nil && ended == nil {
 		rights, _ = sdk.Complete(in.Host).AwaitRights(ctx, s.Reader, 0) // a host without accounts has none
 	}
 	var own ownStream
@@ -188,6 +195,8 @@ func (in *Inspector) checkFilters(c *jetstream.ConsumerInfo, rights sdk.Rights, 
 		case kind != 0 && !in.Filter.Passes(kind), !in.Filter.Reaches(root):
 			return which + " asks for changes that are not published: see the keys nats.paths and nats.kinds"
 		case spaces.ReadsBelow(rights, root):
+		case in.Token != nil:
+			return which + " asks for nodes that the publisher's token may not read: give it one that allows them; a space needs a role too"
 		case shared && in.Names == nil:
 			return which + " asks for a space, which this stream lacks: add a publisher with that team's token"
 		case shared:
@@ -204,8 +213,7 @@ func (in *Inspector) checkFilters(c *jetstream.ConsumerInfo, rights sdk.Rights, 
 func (in *Inspector) checkSpaces(c *jetstream.ConsumerInfo, shared sdk.Rights, asker Asker) string {
 	for _, space := range shared.Subtrees {
 		if space.Perms == 0 && in.asksFor(c, space.Path) && spaces.ReadsBelow(asker.Rights, space.Path) {
-			return fmt.Sprintf("it misses your space %.200s, which the shared stream lacks: for your spaces and all public nodes, run: %s",
-				space.Path, setCommand(asker.Account, "/"))
+			return fmt.Sprintf("it misses your space %.200s, which the shared stream lacks: %s", space.Path, ownStreamFor(asker.Account))
 		}
 	}
 	return ""
@@ -227,7 +235,7 @@ func (in *Inspector) asksFor(c *jetstream.ConsumerInfo, path string) bool {
 	return slices.ContainsFunc(jsapi.Filters(c.Config), func(filter string) bool { return server.SubjectsCollide(filter, below) })
 }
 
-// checkPlace says when a consumer has fallen behind the stream, or returns "".
+// checkPlace says when a consumer has fallen behind an embedded stream, or returns "".
 func (in *Inspector) checkPlace(stream *jetstream.StreamInfo, c *jetstream.ConsumerInfo, shared bool) string {
 	at := publisher.FellBehind(stream, c.Name)
 	if at.Before(c.Created) {
@@ -235,16 +243,14 @@ func (in *Inspector) checkPlace(stream *jetstream.StreamInfo, c *jetstream.Consu
 	}
 	problem := "it fell behind the stream at " + at.Format(time.RFC3339)
 	limit := "nats.account_max_bytes (up to nats.max_bytes)"
-	if in.Names == nil {
-		limit = "the stream's max_bytes in your NATS"
-	} else if shared {
+	if shared {
 		limit = "nats.max_bytes"
 	}
 	more := "; for more room, raise " + limit
 	if _, hears := message.GapSubjectOf(in.Prefix, jsapi.Filters(c.Config)); !hears {
 		return problem + ", and its filters hide the gap: read the nodes again, and add " + in.Prefix + ".gap to them" + more
 	}
-	return problem + ", and got a gap: its program must read the nodes again, or delete it if it has none" + more
+	return problem + ", and got a gap: its program must read the nodes again; if no program uses the consumer, delete it" + more
 }
 
 // checkDelivery describes a push consumer that the clients with an account cannot hear, or returns "".

@@ -32,7 +32,12 @@ func remedyForSpace(account string) string {
 	if account == "" {
 		return "its program needs a token that is limited to the space, or its account a stream: see 'grove stream set --help'"
 	}
-	return "use a token that is limited to the space, or for your spaces and all public nodes, run: " + setCommand(account, "/")
+	return "use a token that is limited to the space, or " + ownStreamFor(account)
+}
+
+// ownStreamFor says how an account leaves the shared stream.
+func ownStreamFor(account string) string {
+	return "for a stream with your spaces and all public nodes, in which your consumers start over, run: " + setCommand(account, "/")
 }
 
 // adding says how to add paths to the stream. The command replaces the paths, so it must name the present ones too.

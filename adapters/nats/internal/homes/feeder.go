@@ -195,9 +195,9 @@ func (f *feeder) publish(ctx context.Context, t publisher.Target, sc scope, last
 	alarm := f.waker.add(sc.roots, last, func(err error) { f.faults.note(f.home.ID, ofWaker, err) })
 	defer alarm.remove()
 
-	c := f.Publisher
+	c, top := f.Publisher, spaces.Top(sc.roots)
 	c.Log, c.Ready, t.Term = f.log, f.endSnapshot, term{ctx, f}
-	c.Host = streamHost{spaces.As(f.Host, func(context.Context) ([]sdk.Identity, error) { return f.reader, nil }), sc.top(), f}
+	c.Host = streamHost{spaces.As(f.Host, func(context.Context) ([]sdk.Identity, error) { return f.reader, nil }), top, f}
 	c.Login = &publisher.Login{
 		Erase: func(ctx context.Context, path string) error {
 			return eraser.Erase(ctx, t.Stream, f.Stream.Prefix, path, math.MaxInt64)

@@ -17,20 +17,6 @@ type scope struct {
 
 func newScope(rights sdk.Rights) scope { return scope{rights, spaces.Readable(rights)} }
 
-// top returns the root of the smallest subtree with all readable nodes.
-func (s scope) top() string {
-	if len(s.roots) == 0 {
-		return "/"
-	}
-	top := s.roots[0]
-	for _, root := range s.roots[1:] {
-		for !sdk.Below(root, top) {
-			top, _ = sdk.SplitPath(top)
-		}
-	}
-	return top
-}
-
 // changesAfter reports whether a stream needs a snapshot for what the record says after a zxid, and returns the subtrees
 // whose earlier values it must lose before.
 func (s scope) changesAfter(zxid int64, record sdk.Streams, id int64) (snapshot bool, forfeited []string) {

@@ -72,10 +72,12 @@ type laggards struct {
 	consumers map[string]*reading
 }
 
-// begin starts an attempt. It keeps the marks, and also the readings unless another publisher has outdated them.
+// begin starts an attempt. It keeps the marks, and also the readings unless another publisher or a purge has outdated them.
 func (l *laggards) begin(t Target) {
 	info := t.Stream.CachedInfo()
-	if !info.Created.Equal(l.created) || info.State.LastSeq > l.last+1 { // an anchor can stand between two attempts
+	hasRoom := int64(info.State.Bytes) <= info.Config.MaxBytes/2 // so only a purge can have moved its start
+	// An anchor can stand between two attempts.
+	if hasRoom || !info.Created.Equal(l.created) || info.State.LastSeq > l.last+1 {
 		l.unlisted, l.unsure = 0, false
 		for name, c := range l.consumers {
 			if c.behind {

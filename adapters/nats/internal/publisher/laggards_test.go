@@ -158,6 +158,19 @@ func TestNextAttemptKnowsWhoHasFallenBehind(t *testing.T) {
 	w.finds("first", "second")
 }
 
+func TestConsumerThatKeepsUpGetsNoGapAfterAPurge(t *testing.T) {
+	w := newWatched(t)
+	w.addConsumer("current", "", 100)
+	w.begin()
+	w.finds()
+	w.publish(1)
+	w.read("current", 2)
+	check(t, w.Purge(t.Context()))
+	w.begin()
+	w.publish(60)
+	w.finds()
+}
+
 func TestBusyStandaloneServerGetsTimeToAnswer(t *testing.T) {
 	_, stream := openStream(t)
 	if own, other := answerTimeout(Target{Stream: stream}), answerTimeout(Target{Stream: stream, Shared: true}); own <= other {

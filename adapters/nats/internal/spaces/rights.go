@@ -20,6 +20,20 @@ func Readable(rights sdk.Rights) (roots []string) {
 	return slices.Compact(roots)
 }
 
+// Top returns the root of the smallest subtree that has some paths, or "/" for none.
+func Top(paths []string) string {
+	if len(paths) == 0 {
+		return "/"
+	}
+	top := paths[0]
+	for _, path := range paths[1:] {
+		for !sdk.Below(path, top) {
+			top, _ = sdk.SplitPath(top)
+		}
+	}
+	return top
+}
+
 // ReadsBelow reports whether some rights may allow to read a node at or below a path.
 func ReadsBelow(rights sdk.Rights, path string) bool {
 	opens := func(s sdk.SubtreePerm) bool { return s.Perms&sdk.PermRead != 0 && sdk.Below(s.Path, path) }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
@@ -11,6 +12,9 @@ import (
 )
 
 var errOtherRights = errors.New("the token has other rights now")
+
+// ownReader tells the host that a snapshot is for the publisher and not for a client, so it lasts while it is read.
+var ownReader = sdk.Identity{Scheme: sdk.SchemeFrontend, ID: "nats"}
 
 // Publish runs a publisher until ctx ends or something fails, and returns the number of its messages.
 type Publish func(ctx context.Context, turn Turn) (int, error)
@@ -62,20 +66,32 @@ func (c *Carrier) takeTurn(ctx context.Context, host sdk.Host, who []sdk.Identit
 	defer func() { end(nil); watching.Wait() }()
 	check := func() error {
 		now, err := sdk.Complete(host).AwaitRights(ctx, who, 0)
-		if err == nil && now.Version != rights.Version {
+		if err == nil && (now.Version != rights.Version || now.SpaceRemoved != rights.SpaceRemoved) {
 			return errOtherRights
 		}
 		return cmp.Or(context.Cause(ctx), err)
 	}
-	n, err := publish(ctx, Turn{checkedHost{as, check}, c, reach{rights, spaces.AccountOf(who)}})
+	snapshot := func(ctx context.Context, path string) (sdk.Snapshot, error) {
+		if top := spaces.Top(spaces.Readable(rights)); sdk.Below(top, path) {
+			path = top
+		}
+		return sdk.Complete(host).SnapshotAs(ctx, append(slices.Clip(who), ownReader), path)
+	}
+	n, err := publish(ctx, Turn{checkedHost{as, check, snapshot}, c, reach{rights, spaces.AccountOf(who)}})
 	return n, cmp.Or(context.Cause(ctx), err)
 }
 
 // checkedHost gives out only the transactions after whose reading check succeeds. So the publisher's position never passes
-// a change that a lost right has hidden, unless the stream has the digest of the smaller rights.
+// a change that a lost right or a removed space has hidden, unless the stream has the digest of the new rights.
 type checkedHost struct {
 	sdk.CompleteHost
-	check func() error
+	check    func() error
+	snapshot func(ctx context.Context, path string) (sdk.Snapshot, error)
+}
+
+// Snapshot implements sdk.Snapshotter.
+func (h checkedHost) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
+	return h.snapshot(ctx, path)
 }
 
 // Follow implements sdk.Host.

@@ -32,10 +32,7 @@ func (t Turn) Note(ctx context.Context, js jetstream.JetStream, stream jetstream
 
 // Forget prepares a stream for a publisher without a token. If one with a token has filled it, it is owed a snapshot.
 func Forget(ctx context.Context, js jetstream.JetStream, stream jetstream.Stream) error {
-	if stream.CachedInfo().Config.Metadata[metadataReach] == "" {
-		return nil
-	}
-	info, err := jsapi.StreamInfo(ctx, stream)
+	info, err := jsapi.StreamInfo(ctx, stream) // another member may have published since it was opened
 	if err != nil || info.Config.Metadata[metadataReach] == "" {
 		return err
 	}
