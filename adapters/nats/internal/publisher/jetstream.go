@@ -49,7 +49,7 @@ func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored i
 	reader := tailReader{stream: t.Stream, signer: t.Signer, foundForeign: func(n, last uint64) { p.countForeign(ctx, c, name, n, last) }}
 	end, err := reader.findTail(ctx)
 	original := t // the loop may set t.Shared
-	p.laggards.begin(t)
+	p.laggards.begin(t, err == nil && !end.position.EndsTransaction())
 	for err == nil {
 		f := p.newFollower(c, jsapi.MessageLimit(t.Conn, t.Stream.CachedInfo().Config))
 		f.position, f.term, f.laggards = end.position, t.Term, &p.laggards

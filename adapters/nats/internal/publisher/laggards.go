@@ -73,12 +73,18 @@ type laggards struct {
 }
 
 // begin starts an attempt. It keeps the marks, and also the readings unless another publisher or a purge has outdated them.
-func (l *laggards) begin(t Target) {
+//
+// Midway says that the stream ends within a transaction or a snapshot. If another publisher has stopped there, it may have
+// owed gaps. So all that the stream has dropped counts as dropped before any consumer has answered.
+func (l *laggards) begin(t Target, midway bool) {
 	info := t.Stream.CachedInfo()
 	hasRoom := int64(info.State.Bytes) <= info.Config.MaxBytes/2 // so only a purge can have moved its start
 	// An anchor can stand between two attempts.
 	if hasRoom || !info.Created.Equal(l.created) || info.State.LastSeq > l.last+1 {
 		l.unlisted, l.unsure = 0, false
+		if midway && !hasRoom {
+			l.unlisted = 1
+		}
 		for name, c := range l.consumers {
 			if c.behind {
 				*c = reading{filters: c.filters, behind: true}

@@ -21,6 +21,7 @@ type watched struct {
 	t        *testing.T
 	js       jetstream.JetStream
 	electing bool // NATS does not name the consumers
+	midway   bool // the stream ends within a transaction
 	laggards laggards
 }
 
@@ -57,7 +58,7 @@ func newWatched(t *testing.T) *watched {
 func (w *watched) begin() {
 	_, err := w.Info(w.t.Context())
 	check(w.t, err)
-	w.laggards.begin(Target{Conn: w.js.Conn(), Stream: w})
+	w.laggards.begin(Target{Conn: w.js.Conn(), Stream: w}, w.midway)
 }
 
 func (w *watched) publish(n int) {
@@ -134,6 +135,18 @@ func TestIdleConsumerThatAnswersLateGetsOneGap(t *testing.T) {
 		w.publish(10)
 		w.begin()
 		w.finds()
+	}
+}
+
+// A large transaction pushes out messages that a consumer needs, and the publisher dies before it can give the gap.
+func TestPublisherThatTakesOverWithinATransactionGivesTheGap(t *testing.T) {
+	for midway, want := range map[bool][]string{false: nil, true: {"skipped"}} {
+		w := newWatched(t)
+		w.addConsumer("skipped", "", 1)
+		w.publish(50)
+		w.midway = midway
+		w.begin()
+		w.finds(want...)
 	}
 }
 
