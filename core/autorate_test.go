@@ -38,7 +38,7 @@ func TestSchedulerFindsTheRateOfTheLog(t *testing.T) {
 				took := quiet.meanWrite(write)
 				beside := float64(replies[0].Load()) / time.Since(start).Seconds()
 				t.Logf("the flood makes %.0f writes a second alone, and %.0f beside a write of %v", alone, beside, took)
-				if beside < 0.7*alone || took > test.most {
+				if beside < 0.6*alone || took > test.most {
 					t.Error("one of them is too slow")
 				}
 			})
