@@ -80,7 +80,7 @@ type founding struct {
 	*Member
 	cluster *Cluster
 	ready   readiness
-	absent  lostRoute
+	absent  absence
 	mayForm bool
 	follows bool      // the NATS cluster exists
 	decided time.Time // when this server became ready to turn JetStream on

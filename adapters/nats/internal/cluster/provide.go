@@ -55,7 +55,8 @@ func (b *busyMember) holds(all attendance, connected []string, now time.Time) bo
 	return now.Sub(b.heard) < silenceTimeout
 }
 
-// absence measures for how long members have missed the roll calls. One missed call says little: the member may be busy.
+// absence measures for how long members have missed the roll calls, or had no route. One missed call says little:
+// the member may be busy.
 type absence struct{ since time.Time }
 
 // note takes the result of a roll call.

@@ -25,7 +25,7 @@ func (m *Member) Rest(ctx context.Context, c *Cluster, client <-chan struct{}) e
 		return nil
 	}
 	var routed []string
-	var absent lostRoute
+	var absent absence
 	var called <-chan struct{}
 	resting, cancel := context.WithCancel(ctx)
 	used := make(chan struct{})
@@ -71,16 +71,10 @@ func (c *Cluster) countsAbsent() bool {
 	})
 }
 
-// lostRoute tells a server that is gone from one whose route has collided, and returns after redialDelay.
-type lostRoute struct{ since time.Time }
-
-// lasts takes the result of countsAbsent, and reports whether that has been true for too long.
-func (a *lostRoute) lasts(absent bool) bool {
-	if !absent {
-		a.since = time.Time{}
-	} else if a.since.IsZero() {
-		a.since = time.Now()
-	}
+// lasts takes the result of countsAbsent, and reports whether that has been true for too long. A route that has only
+// collided returns after redialDelay.
+func (a *absence) lasts(absent bool) bool {
+	a.note(!absent, time.Now())
 	return absent && time.Since(a.since) >= absentTimeout
 }
 

@@ -9,7 +9,7 @@ import (
 // Routes collide again and again while a cluster starts. That restarts no server, which would disconnect its first client.
 func TestOnlyALastingAbsenceCounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var a lostRoute
+		var a absence
 		for second, look := range []struct{ absent, lasts bool }{
 			{true, false}, {true, false}, {false, false}, {true, false}, {true, false}, {true, false}, {true, true}, {false, false},
 		} {
