@@ -377,7 +377,8 @@ func TestWhatPassesWhileASpaceWaits(t *testing.T) {
 		holder.must(setSized("/a", 40<<10))
 		const ahead = 7 // each closes the space for another second
 		for range ahead {
-			go c.login("a", 0, 0).submitAll(setSized("/a", 40<<10))
+			large := c.login("a", 0, 0)
+			go func() { _ = large.Submit(t.Context(), 1, new(setSized("/a", 40<<10))) }() // the count of waiting sessions shows a failure
 		}
 		letPass(200 * time.Millisecond)
 
