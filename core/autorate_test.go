@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Whatever limits the log, a busy space keeps most of its rate, and a quiet one beside it waits for two short entries.
+// On each kind of slow disk, a busy space keeps most of its rate, and a quiet one beside it waits for two short entries.
 func TestSchedulerFindsTheRateOfTheLog(t *testing.T) {
 	for name, test := range map[string]struct {
 		disk   diskSpeed

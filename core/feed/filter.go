@@ -16,7 +16,7 @@ type Filter struct {
 
 // subtrees is a set of subtrees. The cost of a lookup does not grow with their number.
 type subtrees struct {
-	roots   map[string]bool // "" stands for "/"
+	roots   map[string]bool // the key of "/" is ""
 	longest int             // of the roots
 }
 

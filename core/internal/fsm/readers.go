@@ -141,8 +141,8 @@ func MarkShutOut(s *State, transactions []sdk.Transaction, who []sdk.Identity) {
 	}
 }
 
-// isShutOut reports whether an ACL from a zxid on has kept a reader from a node. The present ACL stands in for an unknown
-// one.
+// isShutOut reports whether an ACL from a zxid on has kept a reader from a node. If that ACL is unknown, it
+// uses the present one.
 func isShutOut(s *State, who []sdk.Identity, path string, zxid int64) bool {
 	if _, least := s.Accounts.Rights(who, path); least&sdk.PermRead != 0 {
 		return false

@@ -22,7 +22,7 @@ const (
 
 // window finds how much the parties may have in flight together: the rate that the cluster reaches, times the time that a
 // write may take. While writes are faster, that is more than they had in flight, so the window and the rate grow. While they
-// are slower, the window shrinks. All members see the same rate in the log, and so get the same window.
+// are slower, the window shrinks. All members see the same rate in the log, and so get similar windows.
 //
 // The time of a write under load includes the queue that the window causes. So a probe makes the window as small as possible
 // now and then. The zero value begins with one.

@@ -22,7 +22,7 @@ const (
 	ofTurn     // a feeder waits for its turn to read one
 )
 
-// allStreams stands in for the ID of a stream if a fault concerns all.
+// allStreams is the stream ID of a fault that concerns all streams.
 const allStreams = 0
 
 // clears reports whether a finder clears each of its faults. They do not expire, because it may need long to find one again.

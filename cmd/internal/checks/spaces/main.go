@@ -4,7 +4,7 @@
 //
 //	spaces flood SERVERS     floods /flood until the input ends, and fails unless it has met the quota
 //	spaces measure SERVERS   prints how floods of /flood affect the writers of /orders
-//	spaces weights SERVERS   prints how near the busy spaces /team0 to /team19 come to their weights, 1 to 4 in turn
+//	spaces weights SERVERS   floods /team0 to /team19, and compares their rates with their weights, 1 to 4 in turn
 //	spaces write SERVER      is the writer of /orders
 package main
 
