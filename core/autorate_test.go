@@ -138,3 +138,20 @@ func TestWindowFollowsASlowerLog(t *testing.T) {
 		}
 	})
 }
+
+// One team has opened the window. Twenty others follow, and each alone would fit into it.
+func TestManyModestSpacesDivideAnOpenWindow(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openSharedClusterOn(t, diskSpeed{10 * time.Millisecond, 200}, autoRate, "n1")
+		loads := make([]writeLoad, 20)
+		for i := range loads {
+			space := fmt.Sprint("team", i)
+			c.addSpace(space, int64(1+i%2))
+			loads[i] = writeLoad{space, nil, 1, 120, set("/"+space, "x")}
+		}
+		c.rates(time.Second, writeLoad{"team0", nil, 1, 400, set("/team0", "x")}, writeLoad{"team1", nil, 1, 1, set("/team1", "x")})
+		letPass(time.Second)
+		rates := c.rates(time.Second, loads...)
+		checkNear(t, "weight 2 : weight 1", rates[1]/rates[0], 2)
+	})
+}

@@ -75,8 +75,16 @@ func (w *window) written(took time.Duration) {
 
 // advance ends a period.
 func (w *window) advance(now time.Time, l load) {
-	if l.full && w.writes > 0 {
-		w.measure(w.took / time.Duration(w.writes))
+	if w.writes > 0 {
+		mean := w.took / time.Duration(w.writes)
+		if l.full {
+			w.measure(mean)
+		}
+		if w.isOverrun(mean, l) {
+			w.open, w.began = false, now
+			w.fastest.age()
+			w.mean.age()
+		}
 	}
 	w.took, w.writes = 0, 0
 	if l.rate > w.reached || l.hungry && w.open { // a lower rate says nothing while the clients or a probe cause it
@@ -84,6 +92,12 @@ func (w *window) advance(now time.Time, l load) {
 	}
 	w.agree(l)
 	w.probe(now, l.hungry || l.full)
+}
+
+// isOverrun reports whether many parties fill the log together. While none is hungry, each has the whole window, so only a
+// probe makes them divide it.
+func (w *window) isOverrun(mean time.Duration, l load) bool {
+	return w.open && w.base > 0 && !l.hungry && l.rate*mean.Seconds() > 2*w.size()
 }
 
 // measure takes the mean time of a period in which the window was full. A window that stays at its smallest is as good as a
