@@ -17,6 +17,7 @@ func TestSchedulerFindsTheRateOfTheLog(t *testing.T) {
 	}{
 		"slow syncs":   {diskSpeed{100 * time.Millisecond, 0}, writeLoad{"loud", nil, 4, 200, set("/loud", "x")}, 12 * time.Second, 250 * time.Millisecond},
 		"slow bytes":   {diskSpeed{time.Millisecond, 2 * time.Microsecond}, writeLoad{"loud", nil, 4, 200, set("/loud", "x")}, time.Second, 20 * time.Millisecond},
+		"1 KiB values": {diskSpeed{time.Millisecond, 300}, writeLoad{"loud", nil, 4, 100, setSized("/loud", 1<<10)}, time.Second, 20 * time.Millisecond},
 		"large values": {diskSpeed{time.Millisecond, 100}, writeLoad{"loud", nil, 16, 1, setSized("/loud", 128<<10)}, time.Second, 20 * time.Millisecond},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -38,7 +39,7 @@ func TestSchedulerFindsTheRateOfTheLog(t *testing.T) {
 				took := quiet.meanWrite(write)
 				beside := float64(replies[0].Load()) / time.Since(start).Seconds()
 				t.Logf("the flood makes %.0f writes a second alone, and %.0f beside a write of %v", alone, beside, took)
-				if beside < 0.6*alone || took > test.most {
+				if beside < 0.7*alone || took > test.most {
 					t.Error("one of them is too slow")
 				}
 			})

@@ -9,7 +9,7 @@ import (
 // Limits of a hold.
 const (
 	maxGroup      = 24                    // records; fewer than the smallest window of the scheduler, which wants short entries
-	maxGroupBytes = 64 << 10              // in the queue, and in the last entry
+	maxGroupBytes = 12 << 10              // in the queue, and in the last entry; likewise less than that window
 	maxCommitTime = 10 * time.Millisecond // a slower commit counts as this
 	returnCommits = 4                     // after so many commit times, the writers of an entry are no longer expected
 )

@@ -75,8 +75,10 @@ func (w *window) written(took time.Duration) {
 
 // advance ends a period.
 func (w *window) advance(now time.Time, l load) {
+	limited := l.hungry // by the log, and not by the clients
 	if w.writes > 0 {
 		mean := w.took / time.Duration(w.writes)
+		limited = limited || w.isQueued(mean, l)
 		if l.full {
 			w.measure(mean)
 		}
@@ -87,11 +89,17 @@ func (w *window) advance(now time.Time, l load) {
 		}
 	}
 	w.took, w.writes = 0, 0
-	if l.rate > w.reached || l.hungry && w.open { // a lower rate says nothing while the clients or a probe cause it
+	if l.rate > w.reached || limited && w.open { // a lower rate says nothing while the clients or a probe cause it
 		w.reached += (l.rate - w.reached) / 2
 	}
 	w.agree(l)
 	w.probe(now, l.hungry || l.full)
+}
+
+// isQueued reports whether many writes take longer than they may. Nobody needs to be hungry then: the window may stem from
+// an earlier load whose writes were cheaper.
+func (w *window) isQueued(mean time.Duration, l load) bool {
+	return w.base > 0 && mean.Seconds() > w.allowed() && l.rate*mean.Seconds() > minWindow
 }
 
 // isOverrun reports whether many parties fill the log together. While none is hungry, each has the whole window, so only a
@@ -168,5 +176,8 @@ func (w *window) size() float64 {
 	if !w.open || w.base == 0 {
 		return minWindow
 	}
-	return min(max(w.reached*(stretch*w.base.Seconds()+slack.Seconds()), minWindow), maxWindow)
+	return min(max(w.reached*w.allowed(), minWindow), maxWindow)
 }
+
+// allowed returns the seconds that a write may take.
+func (w *window) allowed() float64 { return stretch*w.base.Seconds() + slack.Seconds() }
