@@ -441,6 +441,23 @@ func TestLargeDeleteLosesNoValue(t *testing.T) {
 	})
 }
 
+// The event of the second write has both values, which are more than may wait for the disk.
+func TestOneLargeValueDropsNoRevision(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, smallPast(t))
+		m := newPastModel(t, n, 1)
+		for range 2 {
+			m.write(putData("/b/0", m.noise(10)))
+			m.write(putData("/a/0", bytes.Repeat(m.noise(100), 25_000)))
+			synctest.Wait()
+		}
+		if dropped := n.Vitals().KeyHistoryDropped; dropped > 0 {
+			t.Fatalf("%d revisions are dropped", dropped)
+		}
+		m.wantEvents(n, everyKey, 2)
+	})
+}
+
 // A folder of release 0.3.0 has no files, but its snapshot has the change log. Then that release runs in between.
 func TestRevisionsComeFromTheChangeLogOfAnEarlierRelease(t *testing.T) {
 	simulate(t, func(t *testing.T) {

@@ -145,8 +145,8 @@ func (k *Archive) skipTo(h *history, revision int64) {
 // limitBacklog wakes the writer, and drops the blocks that wait for it if they are too many. The caller holds mu.
 func (k *Archive) limitBacklog(h *history, entryTime int64) {
 	k.folder.Wake()
-	blocks, size := h.backlog()
-	k.crowded = size > maxBacklog/4*k.blockSize
+	blocks, size := h.backlog(k.blockSize)
+	k.crowded = size >= maxBacklog/4*k.blockSize
 	if size <= maxBacklog*k.blockSize || k.replays(entryTime) {
 		return
 	}

@@ -153,12 +153,13 @@ func (h *history) openBlock(at position, zxid int64, blockSize int) *block {
 	return b
 }
 
-// backlog returns the newest blocks that wait for the writer, and their size.
-func (h *history) backlog() (blocks []*block, size int) {
+// backlog returns the newest blocks that wait for the writer, and their size. A block counts for a quarter of maxBacklog at
+// most, so that a large value and the one that it replaces do not push themselves out.
+func (h *history) backlog(blockSize int) (blocks []*block, size int) {
 	first := len(h.blocks)
 	for ; first > 0 && h.blocks[first-1].dirty; first-- {
 		if b := h.blocks[first-1]; !b.excess {
-			size += len(b.page.content)
+			size += min(len(b.page.content), maxBacklog/4*blockSize)
 		}
 	}
 	return h.blocks[first:], size

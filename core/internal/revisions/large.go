@@ -70,7 +70,7 @@ func (r *largeRevision) addPart(last bool) {
 	if !filled {
 		return
 	}
-	_, size := r.history.backlog()
+	_, size := r.history.backlog(k.blockSize)
 	if size >= min(largeBacklog, maxBacklog/4*k.blockSize) && !r.failed && !k.folder.Failed() {
 		k.mu.Unlock()
 		r.failed = !k.flush(context.Background(), false)
