@@ -47,3 +47,12 @@ func (t *Tree) DataSize() int64 { return t.nodes.text + t.nodes.extent(t.nodes.r
 
 // Holder returns the lease to which the node at a path is attached, or 0.
 func (t *Tree) Holder(path string) int64 { return t.holders.of(t.nodes.find(path)) }
+
+// NextSequence returns the number that the next sequential child of a node gets, or 0 if there is no such node.
+func NextSequence(t *Tree, path string) int64 {
+	at := t.nodes.find(path)
+	if at == 0 {
+		return 0
+	}
+	return t.nodes.creations(t.nodes.at(at))
+}

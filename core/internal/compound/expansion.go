@@ -25,7 +25,7 @@ type expansion struct {
 	origin   int
 	known    map[string]node // as the operations so far have left it
 	created  []string
-	prefixes []string // of the sequential creates
+	numbered []numbered
 	compared int
 	budget   tree.Budget
 	expires  []attachment
@@ -38,6 +38,7 @@ type node struct {
 	acl    []sdk.ACL
 	lease  int64
 
+	created bool // by one of the operations
 	emptied bool // a put has deleted its value, and no later operation has set one
 }
 
@@ -103,9 +104,9 @@ func (e *expansion) add(op sdk.Op) {
 	switch op.Kind.Info().Change {
 	case sdk.Created:
 		if op.Mode.Sequential() {
-			e.prefixes = append(e.prefixes, op.Path)
+			e.numbered = append(e.numbered, e.number(op.Path))
 		} else {
-			e.known[op.Path] = node{exists: true, acl: op.ACL}
+			e.known[op.Path] = node{exists: true, acl: op.ACL, created: true}
 			e.created = append(e.created, op.Path)
 		}
 	case sdk.Changed:
@@ -169,24 +170,6 @@ func (e *expansion) put(op *sdk.Op) {
 	for _, create := range creates {
 		e.add(create)
 	}
-}
-
-// canLook reports whether the expansion can know if a node exists. Otherwise it refuses the write.
-func (e *expansion) canLook(path string) bool {
-	if e.compared += len(e.prefixes); e.compared > maxCompared {
-		e.refusal = &sdk.Rejection{Op: e.origin, Code: sdk.CodeTooLarge}
-	} else if slices.ContainsFunc(e.prefixes, func(prefix string) bool { return mayName(prefix, path) }) {
-		const reason = "a sequential create in this transaction may create a node that a later operation needs: use two transactions"
-		e.refusal = &sdk.Rejection{Op: e.origin, Code: sdk.CodeBadArguments, Reason: reason}
-	}
-	return e.refusal == nil
-}
-
-// mayName reports whether a sequential create with a prefix may create the node at a path, or one of its parents.
-func mayName(prefix, path string) bool {
-	const digits = 10
-	rest, ok := strings.CutPrefix(path, prefix)
-	return ok && len(rest)-len(strings.TrimLeft(rest, "0123456789")) >= digits
 }
 
 func (e *expansion) set(op *sdk.Op) {

@@ -75,6 +75,44 @@ func TestValidatorsSeeExactlyWhatKeepersWritesChange(t *testing.T) {
 	}
 }
 
+// A log gets a new entry and loses old ones in one write. The validators see the deletes, because the new name is higher.
+func TestAWriteAddsToALogAndTrimsIt(t *testing.T) {
+	entry := func(n int) string { return fmt.Sprintf("/q/log-%010d", n) }
+	add := sdk.Op{Kind: sdk.OpCreate, Path: "/q/log-", Mode: sdk.ModePersistentSequential, ACL: sdk.OpenACL()}
+	trim := func(n int) sdk.Op { return sdk.Op{Kind: sdk.OpTryRemove, Path: entry(n), Version: -1} }
+	drop, remake := sdk.Op{Kind: sdk.OpDeleteTree, Path: "/q"}, sdk.Op{Kind: sdk.OpCreate, Path: "/q", ACL: sdk.OpenACL()}
+	multi := func(ops ...sdk.Op) *sdk.Op { return &sdk.Op{Kind: sdk.OpMulti, Ops: ops} }
+	s := &fsm.State{Tree: tree.New()}
+	apply(s, multi(remake, add, add, add, trim(0)))
+
+	e := expand(s, multi(add, trim(0), trim(1), sdk.Op{Kind: sdk.OpRemoveRecursive, Path: entry(2), Limit: 1}))
+	if e.refusal != nil || !slices.Equal(e.origins, []int{0, 2, 3}) {
+		t.Fatalf("the validators see the operations %v, and the refusal is %+v", e.origins, e.refusal)
+	}
+	for what, write := range map[string]*sdk.Op{
+		"its new entry":             multi(add, trim(3)),
+		"a later entry":             multi(add, trim(99)), // other writes may come first
+		"the entry of its new log":  multi(drop, remake, add, trim(0)),
+		"a child of its new entry":  multi(add, sdk.Op{Kind: sdk.OpTryRemove, Path: entry(3) + "/part"}),
+		"an entry with many digits": multi(add, sdk.Op{Kind: sdk.OpTryRemove, Path: "/q/log-99999999999999999999"}),
+	} {
+		if expand(s, write).refusal == nil {
+			t.Errorf("a write may remove %s unseen", what)
+		}
+	}
+
+	e = expand(s, multi(add, trim(0))) // the entry is gone, so the validators see no delete
+	holds := func() bool { return !slices.ContainsFunc(e.guards, func(g txn.Guard) bool { return !s.Holds(&g) }) }
+	apply(s, &add)
+	if !holds() {
+		t.Error("another writer's entry has ended the verdict")
+	}
+	apply(s, multi(drop, remake))
+	if holds() {
+		t.Error("the verdict holds although the numbers begin again")
+	}
+}
+
 // Apply accepts both writes, so the validators must see their last operation, or the expansion must refuse them.
 func TestNoWriteOfKeeperHidesAChange(t *testing.T) {
 	for _, ops := range [][]sdk.Op{
