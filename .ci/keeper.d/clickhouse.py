@@ -179,6 +179,19 @@ def check_rule(db: ClickHouse) -> None:
     print("ok: a rule refuses a parent that ClickHouse creates")
 
 
+def check_quota(db: ClickHouse) -> None:
+    """A full quota refuses ClickHouse's writes. ClickHouse would crash on ZooKeeper's code for that."""
+    db.create_map("tight", 0)
+    grove("quota", "set", f"{ROOT}/maps/tight", "--nodes", "20")
+    insert = "INSERT INTO d.tight SELECT number, number FROM numbers(50)"
+    db.refuses(insert, "Bad arguments")
+    expect("the rows beyond the quota", db.sql("SELECT count() FROM d.tight"), "0")
+    grove("quota", "set", f"{ROOT}/maps/tight", "--nodes", "100")
+    db.sql(insert)
+    expect("the rows within the quota", db.sql("SELECT count() FROM d.tight"), "50")
+    print("ok: a full quota refuses an insert")
+
+
 def check_kills(db: ClickHouse, cluster: Cluster) -> None:
     """While each member is killed, no acknowledged insert is lost, and no scan sees a part of one."""
     db.create_map("live", 0)
@@ -228,6 +241,7 @@ def main(cluster: Cluster) -> None:
     check_replicated_table(db)
     check_rule(db)
     check_replicated_table(db)
+    check_quota(db)
     check_kills(db, cluster)
     assert len(db.flags()) >= FLAGS and set(db.flags()) == {"enabled"}, f"the feature flags are {db.flags()}"
     assert "keeper" not in grove("ls", "/").split(), "/keeper is among the children of /"

@@ -24,6 +24,8 @@ func settingOf(why error) string {
 		return "zookeeper.max_connections"
 	case errors.Is(why, errTooManyEach):
 		return "zookeeper.max_per_address"
+	case errors.Is(why, errUserSessions):
+		return "session.max_per_user"
 	case errors.Is(why, errAuthRequired):
 		return "zookeeper.require"
 	case errors.Is(why, errNoKerberos):

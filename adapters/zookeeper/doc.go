@@ -36,7 +36,7 @@
 //   - the server does not serve clients;
 //   - the first frame does not arrive in time;
 //   - the client does not read, or the host's gate gives it up because it holds too much memory;
-//   - there are too many connections.
+//   - there are too many connections, or a login would give its user too many sessions.
 //
 // If the session has expired, the server answers with an empty session, as ZooKeeper does, and then closes the
 // connection. It logs errors of clients, at most one line a second for each address.

@@ -50,6 +50,14 @@ func (c *conn) handshake(ctx context.Context, host sdk.Host) (sdk.Session, error
 	return session, err
 }
 
+// The versions of ClickHouse's handshake that have additional fields, and announce other headers for all requests.
+const (
+	protocolLongXids = 11
+	protocolTracing  = 12
+)
+
+var errLongXids = errors.New("ClickHouse wants 64-bit xids or tracing: turn off its use_xid_64 and pass_opentelemetry_tracing_context")
+
 // greeting waits for the first frame, so long as a client without a session may stay.
 func (c *conn) greeting() (*wire.ConnectRequest, error) {
 	if err := c.socket.SetDeadline(time.Now().Add(c.server.cfg.HandshakeTimeout)); err != nil {
@@ -60,7 +68,11 @@ func (c *conn) greeting() (*wire.ConnectRequest, error) {
 		return nil, err
 	}
 	request := new(wire.ConnectRequest)
-	if err := wire.DecodeConnectRequest(frame, request); err != nil {
+	err = wire.DecodeConnectRequest(frame, request)
+	if request.ProtocolVersion == protocolLongXids || request.ProtocolVersion == protocolTracing {
+		return nil, errLongXids
+	}
+	if err != nil {
 		return nil, err
 	}
 	return request, c.socket.SetDeadline(time.Time{})

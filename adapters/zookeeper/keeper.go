@@ -47,19 +47,20 @@ type leveled interface{ Level() int }
 // keeper decides whether a connection speaks the protocol of ClickHouse Keeper; DESIGN.md has the reasons. The reader of the
 // connection uses it, and its outlet calls only answer.
 type keeper struct {
-	host     leveled // nil: the connection stays one of ZooKeeper
+	host     leveled // nil: the connection does not get the operations
 	readOnly bool    // the session is
 	on       bool    // the client was told of the operations
 	busy     bool    // it has sent something that ClickHouse does not send before it asks for them
 
-	asked atomic.Pointer[keeperQuestion] // the last one; the reader waits for its answer
+	clickHouse atomic.Bool                    // the client is taken for ClickHouse; the outlet sets it with an answer
+	asked      atomic.Pointer[keeperQuestion] // the last one; the reader waits for its answer
+	multis     openMultis
 }
 
-// keeperQuestion is a request whose reply the outlet changes: a getData of a path that Keeper has, or a multi that is too
-// long. The outlet owns it until it closes answered.
+// keeperQuestion is a getData of a path that Keeper has. The outlet changes its reply, and owns it until it closes answered.
 type keeperQuestion struct {
-	parts    int    // of the multi; 0 for a getData
 	value    []byte // nil: there is no such node
+	foreign  bool   // it asks for the operations, and does not come from Grove's own client
 	ownRoot  bool   // the tree has a node /keeper of an application
 	told     bool   // the client got the value
 	answered chan struct{}
@@ -67,10 +68,14 @@ type keeperQuestion struct {
 
 // decode decodes a request in the form that the connection has.
 func (k *keeper) decode(kind sdk.OpKind, body []byte, op *sdk.Op) error {
-	if k.on {
-		return wire.DecodeKeeperRequest(kind, body, op)
+	if !k.on {
+		return wire.DecodeRequest(kind, body, op)
 	}
-	return wire.DecodeRequest(kind, body, op)
+	err := wire.DecodeKeeperRequest(kind, body, op)
+	if err == nil && k.clickHouse.Load() {
+		openEmptyACLs(op)
+	}
+	return err
 }
 
 // works reports whether the connection can use an operation. The feature level never goes down, so that stays true.
@@ -79,14 +84,15 @@ func (k *keeper) works(kind sdk.OpKind) bool {
 }
 
 // notice looks at a request, and returns the question that it asks, or nil.
-func (k *keeper) notice(op *sdk.Op) *keeperQuestion {
+func (k *keeper) notice(xid int32, op *sdk.Op) *keeperQuestion {
 	var value []byte
 	switch {
-	case k.host == nil, op.Kind == sdk.OpAuth, op.Kind == sdk.OpSASL, op.Kind == sdk.OpPing:
+	case op.Kind == sdk.OpAuth, op.Kind == sdk.OpSASL, op.Kind == sdk.OpPing:
 		return nil
 	case op.Kind != sdk.OpGetData || op.Watch:
 		k.busy = true
 		return nil
+	case k.host == nil && wire.AsksForKeeper(op): // ClickHouse gets no operations, but its codes
 	case op.Path == wire.KeeperFlagsPath:
 		value = make([]byte, 2)
 		for flag, needs := range keeperFlags {
@@ -105,18 +111,31 @@ func (k *keeper) notice(op *sdk.Op) *keeperQuestion {
 		k.busy = true
 		return nil
 	}
-	return &keeperQuestion{value: value, answered: make(chan struct{})}
+	return &keeperQuestion{value: value, foreign: asksAsClickHouse(xid, op), answered: make(chan struct{})}
 }
 
-// noticeLong returns the question for a request that is too long, or nil. ClickHouse reports a logical error if a multi
-// fails and none of its operations does, so the reply must blame one.
-func (k *keeper) noticeLong(kind sdk.OpKind, body []byte) *keeperQuestion {
-	if k.on && kind == sdk.OpMulti {
-		if parts := countParts(body); parts > 0 {
-			return &keeperQuestion{parts: parts, answered: make(chan struct{})}
-		}
+// asksAsClickHouse reports whether a request is the one by which ClickHouse asks for Keeper's operations.
+func asksAsClickHouse(xid int32, op *sdk.Op) bool {
+	return xid != wire.XidGrove && wire.AsksForKeeper(op)
+}
+
+// refuseLogin returns the code for a request of a client that lacks a required login.
+func refuseLogin(h wire.RequestHeader, body []byte) sdk.Code {
+	var op sdk.Op
+	if h.Kind == sdk.OpGetData && wire.DecodeRequest(h.Kind, body, &op) == nil && asksAsClickHouse(h.Xid, &op) {
+		return forClickHouse(sdk.CodeAuthRequired)
 	}
-	return nil
+	return sdk.CodeAuthRequired
+}
+
+// openEmptyACLs gives the open ACL to each operation that has an empty one, which in Keeper allows everything.
+func openEmptyACLs(op *sdk.Op) {
+	if op.Kind.Info().Request.ACL && len(op.ACL) == 0 && !op.Kind.IsExtension() {
+		op.ACL = append(op.ACL, sdk.OpenACL()...)
+	}
+	for i := range op.Ops {
+		openEmptyACLs(&op.Ops[i])
+	}
 }
 
 // askKeeper prepares the outlet for the reply to a question. Unless the client behaves like ClickHouse, it first submits a
@@ -144,25 +163,38 @@ func (c *conn) awaitKeeper(ctx context.Context) error {
 	}
 }
 
-// answer changes the reply to a question. A getData gets Keeper's value if the tree has no node there, or the client has no
-// role for it. answer reports false for the reply to the look for /keeper, which the client must not get. The outlet adds
-// the results of the skipped operations of a multi.
+// answer changes a reply for ClickHouse. It reports false for a reply that the client must not get. The outlet adds the
+// results of the skipped operations of a multi.
 func (k *keeper) answer(m *sdk.Message) (send bool, skipped int) {
+	if isOpenMulti(m) {
+		skipped = k.multis.answer(m)
+	} else if m.Cookie&cookie.Keeper != 0 && !k.answerQuestion(m) {
+		return false, 0
+	}
+	if k.clickHouse.Load() {
+		translateForClickHouse(m)
+	}
+	return true, skipped
+}
+
+// answerQuestion gives a getData Keeper's value if the tree has no node there, or the client has no role for it. It reports
+// false for the reply to the look for /keeper.
+func (k *keeper) answerQuestion(m *sdk.Message) (send bool) {
 	q := k.asked.Load()
 	missing := m.Code == sdk.CodeNoNode || m.Result.Refusal != nil && m.Result.Refusal.NoRole
 	if m.Kind == sdk.OpExists {
 		q.ownRoot = !missing
-		return false, 0
+		return false
 	}
-	if q.parts > 0 && m.Code == sdk.CodeBadArguments {
-		m.Kind, m.Code, m.Result = sdk.OpMulti, sdk.OK, sdk.Result{Multi: []sdk.OpResult{{Kind: sdk.OpError, Code: m.Code}}}
-		skipped = q.parts - 1
-	} else if q.parts == 0 && missing && !q.ownRoot {
+	if q.foreign && !q.ownRoot && (missing || m.Code == sdk.CodeAuthRequired) {
+		k.clickHouse.Store(true)
+	}
+	if missing && !q.ownRoot {
 		m.Code, m.Result = sdk.CodeNoNode, sdk.Result{}
 		if q.told = q.value != nil; q.told {
 			m.Code, m.Result = sdk.OK, sdk.Result{Data: q.value, Stat: sdk.Stat{DataLength: int32(len(q.value))}}
 		}
 	}
 	close(q.answered)
-	return true, skipped
+	return true
 }

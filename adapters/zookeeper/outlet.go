@@ -1,6 +1,7 @@
 package zookeeper
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -165,11 +166,12 @@ func (o *outlet) write(b *batch, n int, flush func(*batch) error) error {
 			close(o.drained)
 			continue
 		}
-		send, skipped := true, 0
-		if m := &b.messages[i]; m.Cookie&cookie.Keeper != 0 {
-			if send, skipped = o.keeper.answer(m); !send {
-				continue
-			}
+		if withholds(&b.messages[i]) {
+			return cmp.Or(flush(b), errUserSessions)
+		}
+		send, skipped := o.keeper.answer(&b.messages[i])
+		if !send {
+			continue
 		}
 		if size += skipped * len(skippedPart); size > fullBatch { // the session no longer counts the messages
 			o.taken.Note(sdk.ForReply, left+len(b.out))

@@ -28,7 +28,7 @@ func (c *conn) submit(ctx context.Context, session sdk.Session, frame []byte, cl
 	if err != nil {
 		return hangUp, err
 	}
-	next, flags := c.admit(ctx, h.Kind, len(frame), body, op)
+	next, flags := c.admit(ctx, h, len(frame), body, op)
 	if next == cutOff {
 		return hangUp, sdk.ErrTooManyLogins
 	}
@@ -48,11 +48,12 @@ func (c *conn) submit(ctx context.Context, session sdk.Session, frame []byte, cl
 	if next == hangUp {
 		flags |= cookie.Last
 	}
-	q := c.out.keeper.notice(op)
-	if len(frame) > c.server.cfg.FrameLimit && next == goOn {
-		q = c.out.keeper.noticeLong(h.Kind, body)
+	k := &c.out.keeper
+	if h.Kind == sdk.OpMulti && next == goOn && (k.clickHouse.Load() || k.on && len(frame) > c.server.cfg.FrameLimit) {
+		k.multis.add(op, body)
+		flags |= cookie.Keeper
 	}
-	if q != nil {
+	if q := k.notice(h.Xid, op); q != nil {
 		if err := c.askKeeper(ctx, session, q, clock); err != nil {
 			return hangUp, err
 		}
@@ -94,11 +95,12 @@ func (c *conn) auditRefusal(session sdk.Session, kind sdk.OpKind, body []byte, r
 }
 
 // admit is decode for a request that may be made by this client and at this length; of any other it makes a refusal.
-func (c *conn) admit(ctx context.Context, kind sdk.OpKind, length int, body []byte, op *sdk.Op) (next sequel, flags uint64) {
+func (c *conn) admit(ctx context.Context, h wire.RequestHeader, length int, body []byte, op *sdk.Op) (next sequel, flags uint64) {
+	kind := h.Kind
 	switch tooLong := checkLength(kind, length, body, c.frameLimit(kind)); {
 	case !c.auth.lets(kind):
 		c.server.complain(ctx, c, "request refused", errAuthRequired)
-		refuse(op, sdk.CodeAuthRequired)
+		refuse(op, refuseLogin(h, body))
 		return hangUp, 0
 	case tooLong != nil:
 		c.server.complain(ctx, c, "request refused", tooLong)

@@ -127,7 +127,7 @@ func (o *outlet) writeShared() {
 	}
 	b := batches.Get().(*batch)
 	n := o.poller.Poll(b.messages[:])
-	if n == len(b.messages) || encodedSize(b.messages[:n]) > fullBatch {
+	if n == len(b.messages) || encodedSize(b.messages[:n]) > fullBatch || mayExpand(b.messages[:n]) {
 		go o.finish(b, func() error { return cmp.Or(o.write(b, n, o.flush), o.flush(b)) })
 		return
 	}

@@ -15,7 +15,7 @@ import (
 func (s *Server) tell(ctx context.Context, c *conn, what string, why error) {
 	count, blame := &s.stats.Malformed, s.cfg.Metrics.Malformed
 	switch {
-	case errors.Is(why, errTooMany):
+	case errors.Is(why, errTooMany), errors.Is(why, errUserSessions):
 		count, blame = &s.stats.Refused, s.cfg.Metrics.Refused
 	case errors.Is(why, sdk.ErrRevoked):
 		s.log.InfoContext(ctx, "connection closed, because its login was revoked or has changed", "remote", c.socket.RemoteAddr(), "user", c.auth.user)
@@ -23,6 +23,7 @@ func (s *Server) tell(ctx context.Context, c *conn, what string, why error) {
 	case errors.Is(why, errSlow), errors.Is(why, sdk.ErrOverwhelmed), errors.Is(why, errWatchesLate):
 		count, blame = &s.stats.Slow, s.cfg.Metrics.Slow
 	case isFrameError(why), errors.Is(why, wire.ErrMalformed), errors.Is(why, errClientTLS), errors.Is(why, errClientPlain):
+	case errors.Is(why, errLongXids):
 	case errors.Is(why, errHandshakeTLS) && sdk.ReportCertificate(s.cfg.Logins, s.Name(), c.address, why):
 		return
 	case errors.Is(why, os.ErrDeadlineExceeded) && !s.draining.Load(): // only the handshake has one for reading

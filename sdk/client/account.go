@@ -18,7 +18,7 @@ func (a Credential) isChecked() bool {
 // logInAccount logs in to an account, on a connection that has its session and nothing else on its way. It waits for the
 // answer, so that no call is sent without the login.
 func logInAccount(line *patient, frames *wire.Reader, a Credential) error {
-	request, err := wire.AppendRequest(nil, wire.XidAuth, &sdk.Op{Kind: sdk.OpAuth, Scheme: a.Scheme, Data: a.Secret})
+	request, err := wire.AppendRequest(nil, wire.XidGrove, &sdk.Op{Kind: sdk.OpAuth, Scheme: a.Scheme, Data: a.Secret})
 	if err != nil {
 		return err
 	}

@@ -7,14 +7,15 @@ import (
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/wire"
 )
 
 // answerLogin gives the next connection its session, and answers its login with a code.
 func (s *server) answerLogin(code sdk.Code) *peer {
 	p, _ := s.accept()
 	xid, op := p.welcome(time.Minute).expect(sdk.OpAuth)
-	if op.Scheme != sdk.SchemeAccount || string(op.Data) != "ann:secret" {
-		s.t.Errorf("the login is %s %s", op.Scheme, op.Data)
+	if xid != wire.XidGrove || op.Scheme != sdk.SchemeAccount || string(op.Data) != "ann:secret" {
+		s.t.Errorf("the login is %s %s, with the xid %d", op.Scheme, op.Data, xid)
 	}
 	p.reply(xid, sdk.Message{Kind: sdk.OpAuth, Code: code})
 	return p
@@ -52,6 +53,24 @@ func TestRevokedLoginEndsTheClient(t *testing.T) {
 		}
 		if got := c.AliveUntil(); !got.Equal(until) {
 			t.Errorf("the refused connection has added %v", got.Sub(until))
+		}
+	})
+}
+
+// The server would take the client for ClickHouse, and give it other codes.
+func TestClientNamesItselfWhenItAsksForKeepersFlags(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		s := newServer(t)
+		ready := dial(t, s.config(ann))
+		p := s.answerLogin(sdk.OK)
+		c := <-ready
+		read := later(func() (sdk.Result, error) {
+			return c.Do(t.Context(), sdk.Op{Kind: sdk.OpGetData, Path: wire.KeeperFlagsPath})
+		})
+		xid, _ := p.expect(sdk.OpGetData)
+		p.reply(xid, sdk.Message{Kind: sdk.OpGetData})
+		if _, err := read(); err != nil || xid != wire.XidGrove {
+			t.Errorf("the read has the xid %d: %v", xid, err)
 		}
 	})
 }

@@ -101,14 +101,18 @@ func (c *conn) send(op *sdk.Op, watch watcher) (*call, error) {
 		return nil, errBroken
 	}
 	next := c.xid%math.MaxInt32 + 1
-	out, err := wire.AppendRequest(c.out, next, op)
+	xid := next
+	if wire.AsksForKeeper(op) { // or the server would give this client only the codes that ClickHouse knows
+		xid = wire.XidGrove
+	}
+	out, err := wire.AppendRequest(c.out, xid, op)
 	if err != nil {
 		return nil, err
 	}
 	if size := len(out) - len(c.out); size > c.limit {
 		return nil, fmt.Errorf("request of %d bytes, limit %d: %w", size, c.limit, sdk.CodeBadArguments)
 	}
-	call := &call{xid: next, kind: op.Kind, path: op.Path, watch: watch, sent: time.Now(), done: make(chan struct{})}
+	call := &call{xid: xid, kind: op.Kind, path: op.Path, watch: watch, sent: time.Now(), done: make(chan struct{})}
 	c.xid, c.out, c.calls, c.ended = next, out, append(c.calls, call), op.Kind == sdk.OpCloseSession
 	c.stir()
 	return call, nil

@@ -24,7 +24,7 @@ func (s *server) awaitSecret(secret string) *peer {
 }
 
 func (p *peer) answerSecret(code sdk.Code) *peer {
-	p.reply(wire.XidAuth, sdk.Message{Kind: sdk.OpAuth, Code: code})
+	p.reply(wire.XidGrove, sdk.Message{Kind: sdk.OpAuth, Code: code})
 	return p
 }
 

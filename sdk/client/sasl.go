@@ -57,7 +57,7 @@ func logInSASL(line *patient, frames *wire.Reader, secret []byte) error {
 
 // stepSASL sends a token and waits for the server's.
 func stepSASL(line *patient, frames *wire.Reader, token []byte) ([]byte, error) {
-	request, err := wire.AppendRequest(nil, 0, &sdk.Op{Kind: sdk.OpSASL, Data: token})
+	request, err := wire.AppendRequest(nil, wire.XidGrove, &sdk.Op{Kind: sdk.OpSASL, Data: token})
 	if err != nil {
 		return nil, err
 	}

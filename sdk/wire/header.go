@@ -15,6 +15,11 @@ const (
 	XidSetWatches int32 = -8 // likewise
 )
 
+// XidGrove is the xid by which a server recognizes Grove's own client, which knows all of Grove's codes. The client uses it
+// for a login whose reply it waits for, and for a request of which [AsksForKeeper] is true. To other servers it is an
+// ordinary xid.
+const XidGrove int32 = 0x47726f76 // "Grov"
+
 // ErrMalformed is wrapped by the errors of every decoder but [DecodeRequest], whose errors wrap the [sdk.Code] that
 // the client gets.
 var ErrMalformed = errors.New("malformed record")

@@ -12,13 +12,29 @@ const (
 	KeeperVersionPath = "/keeper/api_version" // for releases before the flags
 )
 
+// AsksForKeeper reports whether a request asks which of Keeper's operations the server has.
+func AsksForKeeper(op *sdk.Op) bool {
+	return op.Kind == sdk.OpGetData && !op.Watch && (op.Path == KeeperFlagsPath || op.Path == KeeperVersionPath)
+}
+
 // DecodeKeeperRequest is [DecodeRequest] for a client that takes the server for ClickHouse Keeper. It also reads Keeper's
 // operations, and returns a multiRead as an [sdk.OpKeeperMultiRead]. The other functions of the package need no second form,
 // because the kind of an operation or a message tells them which one it has.
+//
+// Keeper accepts a check outside a multi. DecodeKeeperRequest returns it as an [sdk.OpCheckStat] that any Stat passes.
 func DecodeKeeperRequest(kind sdk.OpKind, body []byte, op *sdk.Op) error {
 	switch kind {
 	case sdk.OpMultiRead:
 		kind = sdk.OpKeeperMultiRead
+	case sdk.OpCheck:
+		d := decoder{rest: body}
+		*op = sdk.Op{Kind: kind}
+		d.fields(op)
+		op.Kind, op.Stat = sdk.OpCheckStat, &sdk.Stat{
+			Czxid: -1, Mzxid: -1, Pzxid: -1, Ctime: -1, Mtime: -1, Version: -1, Cversion: -1, Aversion: -1,
+			EphemeralOwner: -1, DataLength: -1, NumChildren: -1,
+		}
+		return d.requestErr(kind)
 	case sdk.OpKeeperMultiRead: // no client sends this number
 		return DecodeRequest(kind, body, op)
 	}

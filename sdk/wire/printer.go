@@ -53,7 +53,7 @@ func (p *Printer) Client(frame []byte) Line {
 	} else {
 		err = DecodeRequest(h.Kind, body, &op)
 	}
-	p.keeper = p.keeper || op.Kind == sdk.OpGetData && (op.Path == KeeperFlagsPath || op.Path == KeeperVersionPath)
+	p.keeper = p.keeper || AsksForKeeper(&op)
 	p.ask(RequestHeader{h.Xid, op.Kind})
 	line := Line{Xid: h.Xid, Kind: h.Kind}
 	if err != nil {
