@@ -133,3 +133,23 @@ func TestJavaFlags(t *testing.T) {
 		}
 	}
 }
+
+func TestServerLeavesTheFolderOfEtcdAlone(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		dir := t.TempDir()
+		clitest.WriteFile(t, dir, "member/snap/db", "")
+		ctx, cancel := context.WithTimeout(networktest.Context(t), time.Minute)
+		defer cancel()
+		var log logBuffer
+		status := run(ctx, []string{"serve", "--data.dir", dir, "--nats.enabled=false"}, nil, &log, &log)
+		if status == cli.ExitOK || !strings.Contains(log.text.String(), "'grove etcd copy'") {
+			t.Errorf("status %d: %s", status, log.text.String())
+		}
+		if out, _, _ := runGrove(t, "doctor", "--data", dir); !strings.Contains(out, "has the data of etcd") {
+			t.Errorf("the doctor says %s", out)
+		}
+		if entries, err := os.ReadDir(dir); len(entries) != 1 {
+			t.Errorf("the folder has %v: %v", entries, err)
+		}
+	})
+}

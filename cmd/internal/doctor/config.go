@@ -9,6 +9,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/access/identity"
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/data/foreign"
 	"github.com/grove-coordination/grove/sdk/pemfile"
 )
 
@@ -18,6 +19,9 @@ func CheckConfig(found *Findings, file string) {
 	if err != nil {
 		found.fail("settings", "grove manual configuration", "%w", err)
 		return
+	}
+	if err := foreign.Check(cfg.DataDir); err != nil {
+		found.fail("settings", "grove manual migration", "data.dir: %w", err)
 	}
 	checkIneffective(found, &cfg)
 	checkKeys(found, &cfg)

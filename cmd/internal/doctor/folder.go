@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/data/foreign"
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
@@ -19,6 +20,10 @@ import (
 func CheckFolder(found *Findings, dir, configFile string) {
 	if _, err := os.Stat(dir); err != nil {
 		found.fail("data", "check the path", "%w", err)
+		return
+	}
+	if err := foreign.Check(dir); err != nil {
+		found.fail("data", "grove manual migration", "%w", err)
 		return
 	}
 	report, err := offline.Source{Name: dir, Keys: folderKeys(found, configFile)}.Inspect()

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/access/openid"
 	"github.com/grove-coordination/grove/cmd/internal/access/recovery"
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/data/foreign"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 	"github.com/grove-coordination/grove/cmd/internal/server/gcpacer"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
@@ -54,6 +56,9 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	log := newLogger(cfg.Log, level, logOut)
 	if opts.OwnsProcess {
 		captureLibraries(log)
+	}
+	if err := foreign.Check(cfg.DataDir); err != nil {
+		return fmt.Errorf("data.dir: %w", err)
 	}
 	warnAboutNames(&cfg, log)
 	if opts.Reload == nil {

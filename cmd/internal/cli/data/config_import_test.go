@@ -11,7 +11,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/cmd/internal/setup/zoocfg"
+	"github.com/grove-coordination/grove/cmd/internal/setup/imported"
 )
 
 // fullZooCfg has every setting that Grove translates, except the properties that only Java's command line can set.
@@ -86,11 +86,7 @@ func importAndLoad(t *testing.T, name string) config.Config {
 	for _, p := range commandLine {
 		properties = append(properties, strings.ReplaceAll(p, "DIR", filepath.Dir(name)))
 	}
-	source, err := zoocfg.Read(name, properties, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	translation, err := source.Translate()
+	translation, err := (&importFlags{defines: properties}).translate(name)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,7 +96,7 @@ func importAndLoad(t *testing.T, name string) config.Config {
 	}
 	for _, note := range translation.Notes {
 		switch note.Key {
-		case "dataDir", "snapCount", "dynamicConfigFile", "admin.serverPort":
+		case "dataDir", "tickTime", "snapCount", "dynamicConfigFile", "admin.serverPort":
 		default:
 			t.Errorf("noted: %s", note)
 		}
@@ -117,7 +113,7 @@ func TestAllFilesOrNoneAreWritten(t *testing.T) {
 	dir := t.TempDir()
 	first, second := filepath.Join(dir, "grove.yaml"), filepath.Join(dir, "grove-server.pem")
 	clitest.WriteFile(t, dir, "grove-server.pem", "mine")
-	if err := createFiles([]zoocfg.File{{Name: first}, {Name: second, Text: []byte("new")}}); err == nil {
+	if err := createFiles([]imported.File{{Name: first}, {Name: second, Text: []byte("new")}}); err == nil {
 		t.Error("an existing file is no error")
 	}
 	if text, err := os.ReadFile(second); string(text) != "mine" {

@@ -2,6 +2,7 @@
 // import.
 //
 // The package parses flags, prints results and chooses exit statuses. Other packages in cmd/internal do the work: backup
-// reads a running cluster, offline reads and writes Grove's files, migration those of ZooKeeper, and zoocfg translates a
-// zoo.cfg. For a live migration, grove migrate only sends requests to the cluster. cmd/grove calls [Commands].
+// reads a running cluster, offline reads and writes Grove's files, migration those of ZooKeeper, and zoocfg and etcdcfg
+// translate configurations. For a live migration, grove migrate only sends requests to the cluster. cmd/grove calls
+// [Commands].
 package data

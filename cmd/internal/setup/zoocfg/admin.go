@@ -17,13 +17,12 @@ const (
 // ZooKeeper runs without it if another server has the port, but Grove would not start.
 func (t *translation) admin(clients ...*address) error {
 	if enabled, ok := t.truth(adminEnabled); ok && !enabled {
-		t.set("listen.admin", "off", "admin.enableServer")
 		for _, name := range []string{adminPort, adminAddress} {
 			if e, ok := t.get(name); ok {
 				t.note(e, "left out: admin.enableServer is false")
 			}
 		}
-		return nil
+		return t.adminForMetrics(clients)
 	}
 	port, ok := t.property(adminPort)
 	host, told := t.take(adminAddress)
@@ -33,7 +32,7 @@ func (t *translation) admin(clients ...*address) error {
 		t.defaultAdmin(clients)
 		return nil
 	case !ok:
-		port = 8080
+		port, e = 8080, host
 	case port < 0 || port > 65535:
 		return fmt.Errorf("%s: admin.serverPort: %d is not a port", e.where, port)
 	}
@@ -46,10 +45,11 @@ func (t *translation) admin(clients ...*address) error {
 	} else {
 		t.note(e, "listen.admin is on 127.0.0.1, because it asks for no login; admin.serverAddress sets another address")
 	}
-	if ok && t.taken(port, clients) {
+	if t.taken(port, clients) {
 		address.port = 0
 		t.note(e, "this server has another use for port %d, so listen.admin is any free port", port)
 	}
+	t.adminAt = address
 	t.set("listen.admin", address.String(), "admin.serverPort")
 	return nil
 }
@@ -61,6 +61,10 @@ func (t *translation) defaultAdmin(clients []*address) {
 	a := &address{host: "127.0.0.1", port: adminDefault + before}
 	for t.taken(a.port, clients) {
 		a.port += others + 1
+	}
+	t.adminAt = a
+	if e, ok := t.get(adminEnabled); ok {
+		t.note(e, "listen.admin is %s, and not port 8080 of all interfaces; admin.serverAddress sets another address", a)
 	}
 	if others > 0 || a.port != adminDefault {
 		t.set("listen.admin", a.String(), "a port that no other server uses")

@@ -3,6 +3,7 @@ package zoocfg
 import (
 	"encoding/base64"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk/digest"
@@ -89,14 +90,17 @@ func isHash(text string, algorithm digest.Algorithm) bool {
 	return user != "" && err == nil && len(sum) == algorithm.Size()
 }
 
-// providers looks through authProvider.N: those of ZooKeeper's own are always there.
+// builtinProvider matches the classes of ZooKeeper whose schemes Grove has.
+var builtinProvider = regexp.MustCompile(`^org\.apache\.zookeeper\.server\.auth\.(Digest|IP|X509|SASL)AuthenticationProvider$`)
+
+// providers notes each authProvider.N.
 func (t *translation) providers() {
 	for _, e := range t.entries {
 		if !strings.HasPrefix(e.name, "zookeeper.authProvider.") {
 			continue
 		}
 		text := "left out: Grove has no authentication plug-ins"
-		if strings.HasPrefix(e.value, "org.apache.zookeeper.server.auth.") {
+		if builtinProvider.MatchString(e.value) {
 			text = "left out: digest, ip, x509 and SASL are always available"
 		}
 		t.note(e, "%s", text)
@@ -112,6 +116,9 @@ func (t *translation) required() error {
 	enforced, _ := t.truth(requireAuth)
 	schemes, ok := t.take(requiredSchemes)
 	if !enforced {
+		if ok {
+			t.note(schemes, "left out: enforce.auth.enabled is not true, so clients need no login")
+		}
 		return nil
 	}
 	if !ok {

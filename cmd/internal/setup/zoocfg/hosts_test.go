@@ -81,7 +81,7 @@ func setting(t *testing.T, text, host, id, key string) any {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "zoo.cfg")
 	write(t, name, text)
-	source, err := Read(name, nil, id)
+	source, err := read(name, nil, id)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,10 +1,13 @@
 package zoocfg
 
-import "strings"
+import "regexp"
 
-// keeperAdvice returns the next steps for an XML file of ClickHouse Keeper, and "" for any other.
+// keeperSection matches the section of Keeper's settings, in XML or YAML.
+var keeperSection = regexp.MustCompile(`(?m)<keeper_server|^\s*keeper_server:`)
+
+// keeperAdvice returns the next steps for a file of ClickHouse Keeper, and "" for any other.
 func keeperAdvice(text string) string {
-	if !strings.Contains(text, "<keeper_server") {
+	if !keeperSection.MatchString(text) {
 		return ""
 	}
 	return ". For ClickHouse Keeper, set listen.zookeeper to its tcp_port, cluster.members to the servers of raft_configuration, " +

@@ -1,6 +1,10 @@
 package zoocfg
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/grove-coordination/grove/cmd/internal/setup/imported"
+)
 
 // listen translates the addresses for clients and for people.
 func (t *translation) listen() error {
@@ -49,7 +53,7 @@ func (t *translation) listen() error {
 func (t *translation) unnamed() *address {
 	before, _ := t.neighbours()
 	a := &address{host: "127.0.0.1", port: 2181 + before, from: "no clientPort"}
-	t.out.Notes = append(t.out.Notes, Note{t.name, "clientPort", fmt.Sprintf(
+	t.out.Notes = append(t.out.Notes, imported.Note{Where: t.name, Key: "clientPort", Text: fmt.Sprintf(
 		"is missing, so ZooKeeper has no port for clients; listen.zookeeper is %s, for clients on this machine", a)})
 	return a
 }

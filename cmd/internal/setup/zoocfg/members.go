@@ -136,6 +136,8 @@ func (t *translation) clusterModes() error {
 func (t *translation) noteServer(s *server) {
 	t.take(s.entry.name)
 	switch {
+	case !t.distributed:
+		t.note(s.entry, "its ports for other servers are left out: a single server gets a free loopback port in listen.peer")
 	case s.others:
 		t.note(s.entry, "Grove uses only its first address")
 	case s.observer && s.id != t.id:

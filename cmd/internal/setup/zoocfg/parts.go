@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/cmd/internal/setup/imported"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -40,6 +41,7 @@ func (t *translation) sessions() error {
 		return fmt.Errorf("%s: tickTime must be more than 0", t.name)
 	}
 	var limits []int
+	usesTick := false
 	for _, bound := range []struct {
 		key, from string
 		ticks     int
@@ -52,8 +54,16 @@ func (t *translation) sessions() error {
 		if !told || millis == -1 {
 			millis, from = bound.ticks*tick, "tickTime"
 		}
+		if millis < 1 {
+			e, _ := t.get(from)
+			t.note(e, "%s is 1ms, because it must be more than 0", bound.key)
+		}
+		usesTick = usesTick || from == "tickTime"
 		limits = append(limits, millis)
 		t.set(bound.key, (time.Duration(max(millis, 1)) * time.Millisecond).String(), from)
+	}
+	if e, ok := t.get("tickTime"); ok && !usesTick {
+		t.note(e, "left out: both session time-outs are set, and time-outs between nodes are fixed")
 	}
 	if limits[0] > limits[1] {
 		return fmt.Errorf("%s: minSessionTimeout is %d ms, and maxSessionTimeout only %d ms", t.name, limits[0], limits[1])
@@ -91,7 +101,7 @@ func (t *translation) frame() {
 		t.note(e, "Grove takes it, although ZooKeeper reads it only from the command line of Java")
 	} else if !isProperty && t.isPulsar() {
 		t.set("zookeeper.max_frame", pulsarFrame, "Pulsar's scripts")
-		t.out.Notes = append(t.out.Notes, Note{Where: t.name, Text: "this looks like Pulsar's file, so zookeeper.max_frame is the 10 MiB that its scripts set"})
+		t.out.Notes = append(t.out.Notes, imported.Note{Where: t.name, Text: "this looks like Pulsar's file, so zookeeper.max_frame is the 10 MiB that its scripts set"})
 	}
 	n, ok := t.property(name)
 	if !ok {

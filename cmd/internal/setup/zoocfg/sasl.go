@@ -2,10 +2,13 @@ package zoocfg
 
 import (
 	"fmt"
+	"maps"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
+	"github.com/grove-coordination/grove/cmd/internal/setup/imported"
 )
 
 const (
@@ -21,14 +24,13 @@ const (
 // saslUsers reads the users of DIGEST-MD5, and the keytab of Kerberos, from the file that Java's logins are configured with.
 // They are options of the modules in the section Server, or in the section that sasl.serverconfig names.
 func (t *translation) saslUsers() error {
-	name := "Server"
-	if e, ok := t.take(loginSection); ok {
-		name = e.value
-	}
-	password, replaced := t.take(superPassword)
 	e, ok := t.take(loginConfig)
 	if !ok {
 		return nil
+	}
+	name := "Server"
+	if section, ok := t.take(loginSection); ok {
+		name = section.value
 	}
 	file, err := expand(strings.TrimPrefix(e.value, "="), t.javaProperty) // ==FILE on the command line: no other file
 	if err != nil {
@@ -41,16 +43,21 @@ func (t *translation) saslUsers() error {
 	if err != nil {
 		return fmt.Errorf("%s: %s: %w", e.where, e.key, err)
 	}
+	t.noteSections(sections, name)
 	keytab := t.kerberos(sections[name])
 	var users []string
 	for _, option := range userOptions(sections[name]) {
 		user, _ := strings.CutPrefix(option.key, userPrefix)
-		if user == "super" && replaced {
-			option.value = password.value
+		if user == "super" {
+			if password, replaced := t.take(superPassword); replaced {
+				option.value = password.value
+			}
 		}
 		text := user + ":" + option.value
 		if known, err := sasl.ParseUsers([]string{text}); err != nil || len(known) != 1 || known[0] != (sasl.User{Name: user, Password: option.value}) {
-			t.out.Notes = append(t.out.Notes, Note{option.where, option.key, "left out: Grove cannot have a user with such a name or password"})
+			t.out.Notes = append(t.out.Notes, imported.Note{
+				Where: option.where, Key: option.key, Text: "left out: Grove cannot have a user with such a name or password",
+			})
 			continue
 		}
 		users = append(users, text)
@@ -62,6 +69,16 @@ func (t *translation) saslUsers() error {
 		t.note(e, "left out: its section %s has neither users for DIGEST-MD5 nor a keytab for Kerberos", name)
 	}
 	return nil
+}
+
+// noteSections notes each section of the file of logins except the one for clients.
+func (t *translation) noteSections(sections map[string][]loginOption, used string) {
+	for _, name := range slices.Sorted(maps.Keys(sections)) {
+		if options := sections[name]; name != used && len(options) > 0 {
+			text := "left out: Grove takes its logins only from the section " + used
+			t.out.Notes = append(t.out.Notes, imported.Note{Where: options[0].where, Key: name, Text: text})
+		}
+	}
 }
 
 // kerberos translates the keytab in a section, and how users are named. It reports whether there is a keytab.

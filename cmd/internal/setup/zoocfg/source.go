@@ -6,9 +6,12 @@ import (
 	"io/fs"
 	"net"
 	"net/netip"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/grove-coordination/grove/cmd/internal/setup/imported"
 )
 
 // Source is what a ZooKeeper server is started with.
@@ -20,16 +23,16 @@ type Source struct {
 	here    []netip.Prefix   // networks of this machine, if it is the server; see readID
 	host    string           // by which the other servers connect, "" for the host of its own line
 	pemBase string           // how the names of converted key stores begin, "" for no conversion
-	aside   []Note           // about paths and options of Java
+	aside   []imported.Note  // about paths and options of Java
 }
 
-// Read collects the configuration file, the file of dynamicConfigFile, the number of the server from the file myid in its
-// data folder, and the arguments of Java. An argument is a system property "name=value", or another option, which begins
-// with a dash. An id that is not "" replaces the file myid. Relative paths start from the working folder, as for
+// Parse collects the configuration in data, the file of dynamicConfigFile, the number of the server from the file myid
+// in its data folder, and the arguments of Java. An argument is a system property "name=value", or another option, which
+// begins with a dash. An id that is not "" replaces the file myid. Relative paths start from the working folder, as for
 // ZooKeeper. The error names the file and the line.
-func Read(name string, java []string, id string) (*Source, error) {
+func Parse(name string, data []byte, java []string, id string) (*Source, error) {
 	s := &Source{name: filepath.Base(name), byName: make(map[string]entry)}
-	static, err := readProperties(name)
+	static, err := decodeProperties(name, data)
 	if err != nil {
 		return nil, err
 	}
@@ -49,12 +52,24 @@ func (s *Source) NameHost(host string) { s.host = plainHost(host) }
 
 // readProperties reads a file in the format of java.util.Properties.
 func readProperties(name string) ([]entry, error) {
-	text, err := readLatin(name)
+	data, err := os.ReadFile(name)
+	if err != nil {
+		return nil, err
+	}
+	return decodeProperties(name, data)
+}
+
+// decodeProperties returns the entries in the contents of such a file.
+func decodeProperties(name string, data []byte) ([]entry, error) {
+	text, err := decodeLatin(name, data)
 	if err != nil {
 		return nil, err
 	}
 	if strings.HasPrefix(strings.TrimSpace(text), "<") {
 		return nil, fmt.Errorf("%s is XML, and no file of ZooKeeper%s", name, keeperAdvice(text))
+	}
+	if advice := keeperAdvice(text); advice != "" && !strings.Contains(text, "dataDir") {
+		return nil, fmt.Errorf("%s is YAML, and no file of ZooKeeper%s", name, advice)
 	}
 	entries, err := parseProperties(filepath.Base(name), text)
 	for i := range entries {
@@ -93,7 +108,7 @@ func membership(e entry) bool {
 // readJava takes one argument of Java. Options that are no properties have no meaning in Grove.
 func (s *Source) readJava(argument string) {
 	if strings.HasPrefix(argument, "-") {
-		s.aside = append(s.aside, Note{Where: argument, Text: optionReason(argument)})
+		s.aside = append(s.aside, imported.Note{Where: argument, Text: optionReason(argument)})
 		return
 	}
 	key, value, _ := strings.Cut(argument, "=")
@@ -161,7 +176,7 @@ func (s *Source) find(from entry, config, path string) string {
 	if exists(path) || !exists(beside) || filepath.IsAbs(path) && from.key != "dynamicConfigFile" {
 		return path
 	}
-	s.aside = append(s.aside, Note{from.where, from.key, fmt.Sprintf(
+	s.aside = append(s.aside, imported.Note{Where: from.where, Key: from.key, Text: fmt.Sprintf(
 		"reads %s, because there is no file %s; ZooKeeper would look only there", beside, path)})
 	return beside
 }

@@ -3,17 +3,13 @@ package zoocfg
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
+	"github.com/grove-coordination/grove/cmd/internal/setup/imported"
 	"github.com/grove-coordination/grove/cmd/internal/setup/keystore"
 	"github.com/grove-coordination/grove/sdk/textfile"
 )
-
-// File is a file that the translation needs beside it.
-type File struct {
-	Name string
-	Text []byte
-}
 
 // ConvertStores has the translation convert the key stores of Java to PEM files whose names begin with base. Without it, the
 // translation leaves such stores out.
@@ -30,6 +26,7 @@ type store struct {
 func (t *translation) pem(s store) string {
 	location, ok := t.take(s.name + ".location")
 	if !ok || location.value == "" {
+		t.leaveOut(s, "there is no "+strings.TrimPrefix(s.name, prefix)+".location")
 		return ""
 	}
 	kind, told := t.take(s.name + ".type")
@@ -52,6 +49,20 @@ func (t *translation) pem(s store) string {
 	}
 	return ""
 }
+
+// leaveOut notes the keys of a store that the configuration does not use, unless they have a reason already. It also drops
+// the store's converted file.
+func (t *translation) leaveOut(s store, why string) {
+	for _, e := range t.entries {
+		if strings.HasPrefix(e.name, s.name+".") && !strings.HasPrefix(t.why[e], "left out") {
+			t.note(e, "left out: %s", why)
+		}
+	}
+	t.out.Files = slices.DeleteFunc(t.out.Files, func(f imported.File) bool { return f.Name == t.pemName(s) })
+}
+
+// pemName returns the name of the file to which a store is converted.
+func (t *translation) pemName(s store) string { return fmt.Sprintf("%s-%s.pem", t.pemBase, s.file) }
 
 // password is that of a key store. It is never printed, and the PEM files of Grove need none.
 func (t *translation) password(s store) (string, error) {
@@ -81,8 +92,8 @@ func (t *translation) convert(s store, location entry, password string) string {
 		t.note(location, "left out: it cannot be converted to PEM: %v", err)
 		return ""
 	}
-	name := fmt.Sprintf("%s-%s.pem", t.pemBase, s.file)
-	t.out.Files = append(t.out.Files, File{name, data})
+	name := t.pemName(s)
+	t.out.Files = append(t.out.Files, imported.File{Name: name, Text: data})
 	t.note(location, "converted to %s, which Grove reads; convert it again when a certificate is renewed", name)
 	return name
 }

@@ -30,7 +30,7 @@ func TestStoresAreConverted(t *testing.T) {
 		client: nil,
 	} {
 		write(t, "zoo.cfg", text)
-		source, err := Read("zoo.cfg", nil, "")
+		source, err := read("zoo.cfg", nil, "")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -89,7 +89,7 @@ func TestCertificateOfNodeIsChecked(t *testing.T) {
 		"ssl.quorum.trustStore.location=store.jks\nssl.quorum.trustStore.password=secret\n")
 	for host, refused := range map[string]bool{"zk1": false, "zk2": true, "": false} {
 		write(t, "store.jks", string(storeFor(t, strings.Fields(host)...)))
-		source, err := Read("zoo.cfg", nil, "1")
+		source, err := read("zoo.cfg", nil, "1")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -15,6 +15,11 @@ func readLatin(name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	return decodeLatin(name, data)
+}
+
+// decodeLatin returns the text in the contents of such a file.
+func decodeLatin(name string, data []byte) (string, error) {
 	utf16 := bytes.HasPrefix(data, []byte{0xff, 0xfe}) || bytes.HasPrefix(data, []byte{0xfe, 0xff})
 	if !utf16 && !utf8.Valid(data) {
 		runes := make([]rune, len(data))

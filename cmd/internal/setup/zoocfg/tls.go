@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/access/commonname"
+	"github.com/grove-coordination/grove/cmd/internal/setup/imported"
 )
 
 var (
@@ -42,12 +43,13 @@ func (t *translation) listenTLS(port *address, only bool) error {
 		t.set("listen.zookeeper_tls", port.String(), port.from)
 		return nil
 	}
-	t.out.Files = nil // of the other store
 	e, _ := t.get(port.from)
 	if only {
 		return fmt.Errorf("%s: %s: %s%s", e.where, e.key, missing, t.whyNot(clientKeys, clientTrusted))
 	}
 	t.note(e, "the port for TLS is left out: it %s", missing)
+	t.leaveOut(clientKeys, "there is no port for TLS")
+	t.leaveOut(clientTrusted, "there is no port for TLS")
 	if told {
 		t.note(auth, "left out with the port for TLS")
 	}
@@ -89,6 +91,8 @@ func (t *translation) peerTLS() error {
 		return fmt.Errorf("%s: sslQuorum: %s%s", e.where, missing, t.whyNot(peerKeys, peerTrusted))
 	}
 	t.note(e, "left out: it %s", missing)
+	t.leaveOut(peerKeys, "there is no TLS between nodes")
+	t.leaveOut(peerTrusted, "there is no TLS between nodes")
 	return nil
 }
 
@@ -122,7 +126,7 @@ func (t *translation) checkName(file string) {
 // certificateIn is the first certificate of a PEM file, which may still have to be written.
 func (t *translation) certificateIn(file string) (*x509.Certificate, error) {
 	var text []byte
-	if i := slices.IndexFunc(t.out.Files, func(f File) bool { return f.Name == file }); i >= 0 {
+	if i := slices.IndexFunc(t.out.Files, func(f imported.File) bool { return f.Name == file }); i >= 0 {
 		text = t.out.Files[i].Text
 	} else if text, _ = os.ReadFile(file); text == nil {
 		return nil, os.ErrNotExist

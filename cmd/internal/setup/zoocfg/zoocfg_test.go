@@ -43,9 +43,17 @@ func write(t *testing.T, name, text string) {
 	}
 }
 
+func read(name string, java []string, id string) (*Source, error) {
+	data, err := os.ReadFile(name)
+	if err != nil {
+		return nil, err
+	}
+	return Parse(name, data, java, id)
+}
+
 func translated(t *testing.T, name string, properties []string, id string) string {
 	t.Helper()
-	source, err := Read(name, properties, id)
+	source, err := read(name, properties, id)
 	if err != nil {
 		return "error: " + err.Error()
 	}
@@ -76,7 +84,7 @@ func TestEveryEntryIsAccountedFor(t *testing.T) {
 		if r.key == "dynamicConfigFile" {
 			continue
 		}
-		source, err := Read(name, nil, "")
+		source, err := read(name, nil, "")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,4 +1,4 @@
-package zoocfg
+package imported
 
 import (
 	"bytes"
@@ -8,11 +8,11 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// YAML is the settings as a file that `grove serve --config` reads, each with a remark of where it comes from.
-func (t *Translation) YAML() ([]byte, error) {
+// YAML returns the settings as a file for `grove serve --config`. A comment behind each names its source.
+func (c *Config) YAML() ([]byte, error) {
 	root := &yaml.Node{Kind: yaml.MappingNode}
-	root.HeadComment = fmt.Sprintf("Translated from %s by grove config import. All other keys have their defaults.", t.Source)
-	for _, s := range t.Settings {
+	root.HeadComment = fmt.Sprintf("Translated from %s by grove config import. All other keys have their defaults.", c.Source)
+	for _, s := range c.Settings {
 		if err := place(root, s); err != nil {
 			return nil, err
 		}
@@ -44,7 +44,7 @@ func place(root *yaml.Node, s Setting) error {
 	return nil
 }
 
-// mapping is the section of that name, made when it is not there.
+// mapping returns the section of that name, and adds it if it is missing.
 func mapping(root *yaml.Node, name string) *yaml.Node {
 	for i := 0; i+1 < len(root.Content); i += 2 {
 		if root.Content[i].Value == name {
