@@ -6,6 +6,7 @@
 
 [ "$$" = 1 ] || { echo 'run this judge with .ci/kubernetes'; exit 1; }
 patience=300 gateway=10.244.0.1
+cluster=grove # the name of the StatefulSet with which the functions below work
 export HOME=$work KUBECONFIG=$work/kubeconfig PATH=$work/bin:$PATH
 
 # start_kubernetes NAME=ARCHIVE...: starts the cluster with these images. The first one must be of this version.
@@ -58,12 +59,12 @@ secret() { kubectl get secret "$1" -o json | jq -r ".data[\"$2\"] | @base64d"; }
 in_pod() { "$work/pods/$1/exec" "${@:2}"; }
 
 # client ARGUMENT...: runs grove with the name of the service, and TLS.
-client() { grove --server grove.shop.svc:2281 --tls-ca "$work/grove-ca.crt" --retry --timeout ${patience}s "$@"; }
+client() { grove --server "$cluster.shop.svc:2281" --tls-ca "$work/grove-ca.crt" --retry --timeout ${patience}s "$@"; }
 
-rollout() { kubectl rollout status statefulset/grove --timeout "$((2 * patience))s"; }
-pod_ids() { kubectl get pods -l app.kubernetes.io/name=grove -o 'jsonpath={.items[*].metadata.uid}'; }
+rollout() { kubectl rollout status "statefulset/$cluster" --timeout "$((2 * patience))s"; }
+pod_ids() { kubectl get pods -l "app.kubernetes.io/name=$cluster" -o 'jsonpath={.items[*].metadata.uid}'; }
 count_pods() { pod_ids | wc -w; }
-voters() { client get /zookeeper/config | sed -n 's/^server\.\([0-9]*\)=grove-\1\.grove-servers:.*:participant.*/\1/p' | xargs; }
+voters() { client get /zookeeper/config | sed -n "s/^server\.\([0-9]*\)=$cluster-\1\.$cluster-servers:.*:participant.*/\1/p" | xargs; }
 
 # has_members COUNT: waits until so many pods are ready, and exactly they vote.
 has_members() {
@@ -74,7 +75,7 @@ has_members() {
 
 # run_job NAME: starts a job from the CronJob, and waits for its success.
 run_job() {
-  kubectl create job "$1" --from cronjob/grove-backup
+  kubectl create job "$1" --from "cronjob/$cluster-backup"
   kubectl wait "job/$1" --for condition=complete --timeout ${patience}s
 }
 
@@ -92,7 +93,7 @@ keep_writing() {
 # start_clients starts one client that holds a lock, and another that writes.
 start_clients() {
   eventually client create -p /written/first
-  spawn session.log grove --server grove.shop.svc:2281 --tls-ca "$work/grove-ca.crt" --retry --timeout ${patience}s \
+  spawn session.log grove --server "$cluster.shop.svc:2281" --tls-ca "$work/grove-ca.crt" --retry --timeout ${patience}s \
     lock --session-timeout 30s /worker -- sleep infinity
   holder=$last
   eventually owner

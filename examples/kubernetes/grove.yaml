@@ -5,6 +5,10 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: "grove"
+  labels:
+    app.kubernetes.io/component: member
+    app.kubernetes.io/instance: grove
+    app.kubernetes.io/name: grove
 spec:
   maxUnavailable: 1
   selector:
@@ -14,22 +18,38 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: "grove"
+  labels:
+    app.kubernetes.io/component: member
+    app.kubernetes.io/instance: grove
+    app.kubernetes.io/name: grove
 ---
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: grove-secrets
+  name: "grove-secrets"
+  labels:
+    app.kubernetes.io/component: secrets
+    app.kubernetes.io/instance: grove
+    app.kubernetes.io/name: grove
 ---
 # The servers record the id of their cluster here, so that they start no empty one when volumes are lost.
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: grove-cluster
+  name: "grove-cluster"
+  labels:
+    app.kubernetes.io/component: member
+    app.kubernetes.io/instance: grove
+    app.kubernetes.io/name: grove
 ---
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: grove-config
+  name: "grove-config"
+  labels:
+    app.kubernetes.io/component: member
+    app.kubernetes.io/instance: grove
+    app.kubernetes.io/name: grove
 data:
   koanf.yaml: |
     auth:
@@ -66,6 +86,9 @@ apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: "grove-backups"
+  labels:
+    app.kubernetes.io/component: backup
+    app.kubernetes.io/instance: grove
   annotations: {helm.sh/resource-policy: keep}
 spec:
   accessModes: [ReadWriteOnce]
@@ -77,6 +100,10 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: "grove"
+  labels:
+    app.kubernetes.io/component: member
+    app.kubernetes.io/instance: grove
+    app.kubernetes.io/name: grove
 rules:
   - {apiGroups: [apps], resources: [statefulsets], resourceNames: ["grove"], verbs: [get]}
   - {apiGroups: [""], resources: [configmaps], resourceNames: [grove-cluster], verbs: [get, patch]}
@@ -85,7 +112,11 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
-  name: grove-secrets
+  name: "grove-secrets"
+  labels:
+    app.kubernetes.io/component: secrets
+    app.kubernetes.io/instance: grove
+    app.kubernetes.io/name: grove
 rules:
   - {apiGroups: [""], resources: [secrets], verbs: [create]}
 ---
@@ -93,6 +124,10 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: "grove"
+  labels:
+    app.kubernetes.io/component: member
+    app.kubernetes.io/instance: grove
+    app.kubernetes.io/name: grove
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: "grove"}
 subjects:
   - {kind: ServiceAccount, name: "grove"}
@@ -100,7 +135,11 @@ subjects:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
-  name: grove-secrets
+  name: "grove-secrets"
+  labels:
+    app.kubernetes.io/component: secrets
+    app.kubernetes.io/instance: grove
+    app.kubernetes.io/name: grove
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: grove-secrets}
 subjects:
   - {kind: ServiceAccount, name: grove-secrets}
@@ -110,8 +149,12 @@ apiVersion: v1
 kind: Service
 metadata:
   name: "grove"
-  labels: {app.kubernetes.io/name: "grove"}
+  labels:
+    app.kubernetes.io/component: member
+    app.kubernetes.io/instance: grove
+    app.kubernetes.io/name: grove
 spec:
+  type: ClusterIP
   selector: {app.kubernetes.io/name: "grove"}
   ports:
     - {name: client, port: 2181}
@@ -124,8 +167,11 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: grove-servers
-  labels: {app.kubernetes.io/name: "grove"}
+  name: "grove-servers"
+  labels:
+    app.kubernetes.io/component: member
+    app.kubernetes.io/instance: grove
+    app.kubernetes.io/name: grove
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -143,7 +189,10 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: "grove"
-  labels: {app.kubernetes.io/name: "grove"}
+  labels:
+    app.kubernetes.io/component: member
+    app.kubernetes.io/instance: grove
+    app.kubernetes.io/name: grove
 spec:
   serviceName: grove-servers
   replicas: 3
@@ -155,7 +204,10 @@ spec:
     matchLabels: {app.kubernetes.io/name: "grove"}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: "grove"}
+      labels:
+        app.kubernetes.io/component: member
+        app.kubernetes.io/instance: grove
+        app.kubernetes.io/name: grove
       annotations:
         checksum/config: 8902e8961843cb9fefbe99f981d230f6fe81e655fb89537aa617bcc6c5debea6
         prometheus.io/port: "9180"
@@ -256,13 +308,18 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: grove-secrets-749bae97
-  labels: {app.kubernetes.io/instance: "grove", app.kubernetes.io/component: secrets}
+  name: "grove-secrets-82669b9b"
+  labels:
+    app.kubernetes.io/component: secrets
+    app.kubernetes.io/instance: grove
+    app.kubernetes.io/name: grove
 spec:
   ttlSecondsAfterFinished: 30
   template:
     metadata:
-      labels: {app.kubernetes.io/instance: "grove", app.kubernetes.io/component: secrets}
+      labels:
+        app.kubernetes.io/component: secrets
+        app.kubernetes.io/instance: grove
     spec:
       serviceAccountName: grove-secrets
       restartPolicy: OnFailure
@@ -305,22 +362,30 @@ spec:
 apiVersion: batch/v1
 kind: CronJob
 metadata:
-  name: grove-backup
-  labels: {app.kubernetes.io/instance: "grove", app.kubernetes.io/component: backup}
+  name: "grove-backup"
+  labels:
+    app.kubernetes.io/component: backup
+    app.kubernetes.io/instance: grove
+    app.kubernetes.io/name: grove
 spec:
   schedule: "0 3 * * *"
   suspend: false
   concurrencyPolicy: Forbid
   jobTemplate:
     metadata:
-      labels: {app.kubernetes.io/instance: "grove", app.kubernetes.io/component: backup}
+      labels:
+        app.kubernetes.io/component: backup
+        app.kubernetes.io/instance: grove
+        app.kubernetes.io/name: grove
     spec:
       backoffLimit: 3
       # A job that hangs, or whose pod cannot start, must not keep all later ones from running.
       activeDeadlineSeconds: 72000
       template:
         metadata:
-          labels: {app.kubernetes.io/instance: "grove", app.kubernetes.io/component: backup}
+          labels:
+            app.kubernetes.io/component: backup
+            app.kubernetes.io/instance: grove
         spec:
           automountServiceAccountToken: false
           restartPolicy: Never

@@ -1,4 +1,17 @@
-# All objects are named after the release. Below, that name is NAME.
+# With false, the chart makes no objects. An application's chart can name this value in the condition of its dependency.
+enabled: true
+
+# All objects are named after the cluster. Below, that name is NAME. It is that of the release, and in a dependency RELEASE-grove
+# or RELEASE-ALIAS. Choose it before you install: another name makes another, empty cluster.
+nameOverride: ""      # NAME becomes RELEASE-THIS
+fullnameOverride: ""  # NAME becomes this
+
+# An application's chart shares these with its dependencies:
+#   imageRegistry: registry.example.com  replaces the registry of image, or precedes an image without one
+#   imagePullSecrets: [registry]         adds to imagePullSecrets; [{name: registry}] works too
+#   storageClass: fast                   is for new volumes whose class below is empty; "-" means no class.
+#                                        defaultStorageClass works too
+global: {}
 
 # The image in your registry: 'grove manual install' says how to build it.
 image: grove:VERSION
@@ -18,6 +31,8 @@ resources:
 # For all pods, as in Kubernetes. The members are spread over machines and zones where that is possible.
 nodeSelector: {}
 tolerations: []
+priorityClassName: ""
+podLabels: {}
 # On OpenShift, which chooses the ids itself, set this to null. Elsewhere the pods need fsGroup to read their secrets.
 podSecurityContext: {runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532}
 # For the members alone.
@@ -32,7 +47,10 @@ extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
 
-# The ports of the service NAME. ZooKeeper's clients always have 2281 with TLS, and with plaintext also 2181.
+# The service NAME. NodePort and LoadBalancer open its ports outside Kubernetes: require a login first, as README.md says.
+service: {type: ClusterIP, annotations: {}, loadBalancerSourceRanges: []}
+
+# The ports of that service. ZooKeeper's clients always have 2281 with TLS, and with plaintext also 2181.
 zookeeper: {plaintext: true}
 etcd: {enabled: true, tls: true}  # 2379
 nats: {enabled: true, tls: true}  # 4222

@@ -1,11 +1,9 @@
-{{/* The label that selects the members. The pods of jobs and the volume of the backups must not have it. */}}
-{{- define "grove.selector" -}}
-{app.kubernetes.io/name: {{ quote .Release.Name }}}
-{{- end }}
+{{/* Is not empty if the chart makes objects. After 'helm upgrade --reuse-values', this value and all others that 0.4.0 lacks are missing. */}}
+{{- define "grove.isEnabled" }}{{ if ne (toString .Values.enabled) "false" }}true{{ end }}{{ end }}
 
-{{- define "grove.tlsSecret" }}{{ .Values.tls.existingSecret | default (print .Release.Name "-tls") | quote }}{{ end }}
-{{- define "grove.adminSecret" }}{{ .Values.admin.existingSecret | default (print .Release.Name "-admin") | quote }}{{ end }}
-{{- define "grove.backupClaim" }}{{ .Values.backup.existingClaim | default (print .Release.Name "-backups") | quote }}{{ end }}
+{{- define "grove.tlsSecret" }}{{ .Values.tls.existingSecret | default (print (include "grove.clusterName" .) "-tls") | quote }}{{ end }}
+{{- define "grove.adminSecret" }}{{ .Values.admin.existingSecret | default (print (include "grove.clusterName" .) "-admin") | quote }}{{ end }}
+{{- define "grove.backupClaim" }}{{ .Values.backup.existingClaim | default (print (include "grove.clusterName" .) "-backups") | quote }}{{ end }}
 
 {{/* The ports for clients, as a list in JSON. */}}
 {{- define "grove.clientPorts" }}
@@ -30,7 +28,7 @@ OpenSSL ignores a wildcard before a single label, so the short names of the pods
 */}}
 {{- define "grove.certifiedNames" }}
   {{- $ := first . }}
-  {{- $name := $.Release.Name }}
+  {{- $name := include "grove.clusterName" $ }}
   {{- include "grove.names" (list $ $name (last .)) }},{{ include "grove.names" (list $ (print "*." $name "-servers") (last .)) }}
   {{- range until 5 }},{{ $name }}-{{ . }}.{{ $name }}-servers{{ end }},localhost
   {{- range $.Values.tls.extraNames }},{{ . }}{{ end }}
@@ -45,15 +43,28 @@ securityContext:
     {{- if not (kindIs "invalid" $value) }}{{ $_ := set $context $key $value }}{{ end }}
   {{- end }}
   {{- toYaml $context | nindent 2 }}
-{{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" }}
+{{- $secrets := .Values.imagePullSecrets | default list }}
+{{- range (.Values.global).imagePullSecrets }}
+  {{- $secrets = append $secrets (kindIs "map" . | ternary . (dict "name" (toString .))) }}
+{{- end }}
+{{- with $secrets }}
+imagePullSecrets: {{ uniq . | toJson }}
+{{- end }}
+{{- range $key := list "nodeSelector" "tolerations" "priorityClassName" }}
 {{- with get $.Values $key }}
 {{ $key }}: {{ toJson . }}
 {{- end }}
 {{- end }}
 {{- end }}
 
-{{- define "grove.container" -}}
-image: {{ quote .Values.image }}
+{{/* global.imageRegistry replaces the image's registry: a first part that is localhost, or has a dot or a port. */}}
+{{- define "grove.container" }}
+{{- $image := .Values.image }}
+{{- with (.Values.global).imageRegistry }}
+  {{- $registry := print (trimSuffix "/" .) "/" }}
+  {{- $image = print $registry (regexReplaceAll "^(localhost|[^/]*[.:][^/]*)/" (trimPrefix $registry $image) "") }}
+{{- end -}}
+image: {{ quote $image }}
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
@@ -75,14 +86,9 @@ resources:
   {{- range first . }}{{ print "- " (toJson .) | nindent (last $) }}{{ end }}
 {{- end }}
 
-{{/* The labels of a job and its pods. Takes the list: chart, task. */}}
-{{- define "grove.jobLabels" -}}
-{app.kubernetes.io/instance: {{ quote (first .).Release.Name }}, app.kubernetes.io/component: {{ last . }}}
-{{- end }}
-
 {{/* The flags and the volume with which a job logs in. It is the user super, so that a new password of admin breaks no job. */}}
 {{- define "grove.loginArgs" -}}
-- --server={{ .Release.Name }}:2281
+- --server={{ include "grove.clusterName" . }}:2281
 - --tls-ca=/etc/grove-login/ca.crt
 - --sasl=@/etc/grove-login/login
 - --retry
@@ -95,17 +101,31 @@ resources:
     defaultMode: 0440
     sources:
       - secret: {name: {{ include "grove.tlsSecret" . }}, items: [{key: ca.crt, path: ca.crt}]}
-      - secret: {name: {{ .Release.Name }}-super}
+      - secret: {name: {{ include "grove.clusterName" . }}-super}
 {{- end }}
 
-{{/* The spec of a volume claim. Takes a size and a class. */}}
-{{- define "grove.claim" -}}
+{{/*
+The spec of a volume claim. Takes the list: chart, size and class, and the kind and name of the object that has the claim.
+Kubernetes cannot change a class, so an object that exists keeps its own in place of the global one.
+*/}}
+{{- define "grove.claim" }}
+{{- $ := first . }}
+{{- $storage := index . 1 }}
+{{- $class := $storage.class }}
+{{- $global := ($.Values.global).storageClass | default ($.Values.global).defaultStorageClass }}
+{{- if and $global (not $class) }}
+  {{- $class = $global }}
+  {{- $kind := index . 2 }}
+  {{- with lookup (eq $kind "StatefulSet" | ternary "apps/v1" "v1") $kind $.Release.Namespace (last .) }}
+    {{- $class = (.spec.volumeClaimTemplates | default (list .) | first).spec.storageClassName }}
+  {{- end }}
+{{- end -}}
 accessModes: [ReadWriteOnce]
-{{- with .class }}
-storageClassName: {{ quote . }}
+{{- if $class }}
+storageClassName: {{ eq $class "-" | ternary "" $class | quote }}
 {{- end }}
 resources:
-  requests: {storage: {{ .size }}}
+  requests: {storage: {{ $storage.size }}}
 {{- end }}
 
 {{/* The servers' koanf.yaml. It does not depend on replicas, so that scaling restarts no member. */}}
@@ -119,7 +139,7 @@ resources:
   {{- $nats := dict "enabled" $v.nats.enabled "listen" "0.0.0.0:4222" }}
   {{- if $v.nats.tls }}{{ $_ = merge $nats (dict "tls_cert" $certificate "tls_key" $key) }}{{ end }}
   {{- $config := dict "listen" $listen "nats" $nats
-      "kubernetes" (dict "service" (print .Release.Name "-servers") "api" "https://kubernetes.default.svc"
+      "kubernetes" (dict "service" (print (include "grove.clusterName" .) "-servers") "api" "https://kubernetes.default.svc"
         "account" "/var/run/secrets/kubernetes.io/serviceaccount")
       "auth" (dict "first_admin" "/etc/grove-admin/login")
       "sasl" (dict "users_file" "/etc/grove-super/login")

@@ -1,23 +1,25 @@
-{{- if .Values.backup.enabled -}}
+{{- if and (include "grove.isEnabled" .) .Values.backup.enabled }}
+{{- $name := include "grove.clusterName" . }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
-  name: {{ .Release.Name }}-backup
-  labels: {{ include "grove.jobLabels" (list . "backup") }}
+  {{- include "grove.metadata" (list . "backup" "-backup") | nindent 2 }}
 spec:
   schedule: {{ toJson .Values.backup.schedule }}
   suspend: {{ not (empty .Values.restore) }}
   concurrencyPolicy: Forbid
   jobTemplate:
     metadata:
-      labels: {{ include "grove.jobLabels" (list . "backup") }}
+      labels:
+        {{- include "grove.objectLabels" (list . "backup") | nindent 8 }}
     spec:
       backoffLimit: 3
       # A job that hangs, or whose pod cannot start, must not keep all later ones from running.
       activeDeadlineSeconds: 72000
       template:
         metadata:
-          labels: {{ include "grove.jobLabels" (list . "backup") }}
+          labels:
+            {{- include "grove.labelsOfPod" (list . "backup") | nindent 12 }}
         spec:
           automountServiceAccountToken: false
           restartPolicy: Never
@@ -48,8 +50,11 @@ apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: {{ include "grove.backupClaim" . }}
+  {{- /* Without the name, so that deleting the members' volumes by their selector spares the backups. */}}
+  labels:
+    {{- omit (include "grove.objectLabels" (list . "backup") | fromYaml) "app.kubernetes.io/name" | toYaml | nindent 4 }}
   annotations: {helm.sh/resource-policy: keep}
 spec:
-  {{- include "grove.claim" .Values.backup.storage | nindent 2 }}
+  {{- include "grove.claim" (list . .Values.backup.storage "PersistentVolumeClaim" (print $name "-backups")) | nindent 2 }}
 {{- end }}
 {{- end }}

@@ -1,6 +1,22 @@
 {{- /* Refuses what values.schema.json cannot see. */}}
-{{- if not (regexMatch "^[a-z]([a-z0-9-]{0,38}[a-z0-9])?$" .Release.Name) }}
-  {{- fail "the name of the release must begin with a letter, and have at most 40 small letters, digits and dashes" }}
+{{- if include "grove.isEnabled" . }}
+{{- $name := include "grove.clusterName" . }}
+{{- if not (regexMatch "^[a-z]([a-z0-9-]{0,38}[a-z0-9])?$" $name) }}
+  {{- fail (printf "the cluster's name %q must begin with a letter, and have at most 40 small letters, digits and dashes: change the name of the release, or set fullnameOverride" $name) }}
+{{- end }}
+{{- /* The charts of a release share .Release, so each alias marks its name there. */}}
+{{- $mark := print "grove/" $name }}
+{{- with get .Release $mark }}
+  {{- fail (printf "%s and %s would both make the cluster %s: give each its own fullnameOverride" . $.Chart.Name $name) }}
+{{- end }}
+{{- $_ := set .Release $mark .Chart.Name }}
+{{- range $label, $_ := include "grove.componentLabels" (list . "member") | fromJson }}
+  {{- if hasKey ($.Values.podLabels | default dict) $label }}
+    {{- fail (print "podLabels cannot have " $label ", because the chart selects its pods by that label") }}
+  {{- end }}
+{{- end }}
+{{- if and (.Values.service).loadBalancerSourceRanges (ne (toString .Values.service.type) "LoadBalancer") }}
+  {{- fail "service.loadBalancerSourceRanges needs the service.type LoadBalancer" }}
 {{- end }}
 {{- if and .Values.tls.existingSecret .Values.tls.issuerRef }}
   {{- fail "tls.existingSecret and tls.issuerRef are two sources of the certificate: set only one" }}
@@ -11,12 +27,13 @@
 {{- if and .Values.restore .Release.IsUpgrade }}
   {{- fail "restore is for 'helm install' alone, as README.md shows: to upgrade, add --set restore=" }}
 {{- end }}
-{{- if and .Values.rescue (not (regexMatch (print "^" .Release.Name "-[0-4]$") .Values.rescue)) }}
-  {{- fail (printf "rescue must name a member, from %s-0 to %s-4" .Release.Name .Release.Name) }}
+{{- if and .Values.rescue (not (regexMatch (print "^" $name "-[0-4]$") .Values.rescue)) }}
+  {{- fail (printf "rescue must name a member, from %s-0 to %s-4" $name $name) }}
 {{- end }}
 {{- range $key := list "node.id" "data.dir" "cluster.members" "cluster.join" "listen.zookeeper_tls" "listen.peer" "listen.admin" "sasl.users_file" "tls.admin" }}
   {{- $section := get ($.Values.config | default dict) (first (splitList "." $key)) }}
   {{- if and (kindIs "map" $section) (hasKey $section (last (splitList "." $key))) }}
     {{- fail (print "config." $key " cannot be set, because the pods, probes and jobs of the chart depend on it") }}
   {{- end }}
+{{- end }}
 {{- end }}

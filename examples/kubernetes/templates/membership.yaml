@@ -1,27 +1,30 @@
+{{- if include "grove.isEnabled" . }}
+{{- $name := include "grove.clusterName" . }}
 # The servers record the id of their cluster here, so that they start no empty one when volumes are lost.
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ .Release.Name }}-cluster
+  {{- include "grove.metadata" (list . "member" "-cluster") | nindent 2 }}
 ---
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: {{ quote .Release.Name }}
+  {{- include "grove.metadata" (list . "member" "") | nindent 2 }}
 ---
 # The servers read the number of replicas, and add and remove members to match it.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
-  name: {{ quote .Release.Name }}
+  {{- include "grove.metadata" (list . "member" "") | nindent 2 }}
 rules:
-  - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ quote .Release.Name }}], verbs: [get]}
-  - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ .Release.Name }}-cluster], verbs: [get, patch]}
+  - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ quote $name }}], verbs: [get]}
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ $name }}-cluster], verbs: [get, patch]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
-  name: {{ quote .Release.Name }}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ quote .Release.Name }}}
+  {{- include "grove.metadata" (list . "member" "") | nindent 2 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ quote $name }}}
 subjects:
-  - {kind: ServiceAccount, name: {{ quote .Release.Name }}}
+  - {kind: ServiceAccount, name: {{ quote $name }}}
+{{- end }}

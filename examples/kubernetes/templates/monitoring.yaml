@@ -1,11 +1,14 @@
+{{- if include "grove.isEnabled" . }}
+{{- $name := include "grove.clusterName" . }}
 {{- /* The alerts group the servers by job, so each cluster has its own. */}}
-{{- $job := print .Release.Namespace "/" .Release.Name }}
-{{- if .Values.monitoring.serviceMonitor -}}
+{{- $job := print .Release.Namespace "/" $name }}
+{{- $labels := mergeOverwrite (include "grove.objectLabels" (list . "monitoring") | fromYaml) .Values.monitoring.labels }}
+{{- if .Values.monitoring.serviceMonitor }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  name: {{ quote .Release.Name }}
-  labels: {{ toJson .Values.monitoring.labels }}
+  name: {{ quote $name }}
+  labels: {{ toJson $labels }}
 spec:
   selector:
     matchLabels: {{ include "grove.selector" . }}
@@ -21,8 +24,8 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ quote .Release.Name }}
-  labels: {{ toJson .Values.monitoring.labels }}
+  name: {{ quote $name }}
+  labels: {{ toJson $labels }}
 spec:
   {{- $alerts := .Files.Get "alerts.yaml" | replace `job="grove"` (printf "job=%q" $job)
     | replace "'journalctl -u grove', and start it with 'systemctl start grove'" "'kubectl logs {{ $labels.pod }}', and at 'kubectl describe pod {{ $labels.pod }}'"
@@ -32,4 +35,5 @@ spec:
     {{- range .rules }}{{ $_ := set . "expr" (printf "(%s) and on (job) up{job=%q}" .expr $job) }}{{ end }}
   {{- end }}
   {{- toYaml $alerts | nindent 2 }}
+{{- end }}
 {{- end }}

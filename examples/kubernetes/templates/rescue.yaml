@@ -1,15 +1,15 @@
-{{- if .Values.rescue -}}
+{{- if and (include "grove.isEnabled" .) .Values.rescue }}
 # Saves the volume of a stopped member among the backups.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ .Release.Name }}-rescue
-  labels: {{ include "grove.jobLabels" (list . "rescue") }}
+  {{- include "grove.metadata" (list . "rescue" "-rescue") | nindent 2 }}
 spec:
   backoffLimit: 0
   template:
     metadata:
-      labels: {{ include "grove.jobLabels" (list . "rescue") }}
+      labels:
+        {{- include "grove.labelsOfPod" (list . "rescue") | nindent 8 }}
     spec:
       automountServiceAccountToken: false
       restartPolicy: Never

@@ -1,5 +1,6 @@
-{{- if .Values.restore }}
-{{- $first := print .Release.Name "-0" -}}
+{{- if and (include "grove.isEnabled" .) .Values.restore }}
+{{- $name := include "grove.clusterName" . }}
+{{- $first := print $name "-0" }}
 # The volume of the first member. The others copy its data when they start.
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -8,18 +9,18 @@ metadata:
   labels: {{ include "grove.selector" . }}
   annotations: {helm.sh/resource-policy: keep}
 spec:
-  {{- include "grove.claim" .Values.storage | nindent 2 }}
+  {{- include "grove.claim" (list . .Values.storage "StatefulSet" $name) | nindent 2 }}
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ .Release.Name }}-restore
-  labels: {{ include "grove.jobLabels" (list . "restore") }}
+  {{- include "grove.metadata" (list . "restore" "-restore") | nindent 2 }}
 spec:
   backoffLimit: 0
   template:
     metadata:
-      labels: {{ include "grove.jobLabels" (list . "restore") }}
+      labels:
+        {{- include "grove.labelsOfPod" (list . "restore") | nindent 8 }}
     spec:
       automountServiceAccountToken: false
       restartPolicy: Never
@@ -36,7 +37,7 @@ spec:
             - /backups/{{ .Values.restore }}
             - --data=/var/lib/grove
             - --node={{ $first }}
-            - --members={{ $first }}={{ $first }}.{{ .Release.Name }}-servers:2888
+            - --members={{ $first }}={{ $first }}.{{ $name }}-servers:2888
           volumeMounts:
             - {name: backups, mountPath: /backups, readOnly: true}
             - {name: data, mountPath: /var/lib/grove}

@@ -1,8 +1,9 @@
-{{- if and (kindIs "map" .Values.rules) (not .Values.restore) -}}
+{{- if and (include "grove.isEnabled" .) (kindIs "map" .Values.rules) (not .Values.restore) }}
+{{- $name := include "grove.clusterName" . }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ .Release.Name }}-rules
+  {{- include "grove.metadata" (list . "rules" "-rules") | nindent 2 }}
 data:
   {{- range $file, $content := .Values.rules }}
   {{- if not (kindIs "string" $content) }}{{ $content = toPrettyJson $content }}{{ end }}
@@ -13,8 +14,7 @@ data:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ .Release.Name }}-rules
-  labels: {{ include "grove.jobLabels" (list . "rules") }}
+  {{- include "grove.metadata" (list . "rules" "-rules") | nindent 2 }}
   annotations:
     helm.sh/hook: post-install,post-upgrade,post-rollback
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -22,7 +22,8 @@ spec:
   backoffLimit: 2
   template:
     metadata:
-      labels: {{ include "grove.jobLabels" (list . "rules") }}
+      labels:
+        {{- include "grove.labelsOfPod" (list . "rules") | nindent 8 }}
     spec:
       automountServiceAccountToken: false
       restartPolicy: Never
@@ -40,6 +41,6 @@ spec:
             - {name: rules, mountPath: /rules, readOnly: true}
             - {name: login, mountPath: /etc/grove-login, readOnly: true}
       volumes:
-        - {name: rules, configMap: {name: {{ .Release.Name }}-rules}}
+        - {name: rules, configMap: {name: {{ $name }}-rules}}
         {{- include "grove.loginVolume" . | nindent 8 }}
 {{- end }}

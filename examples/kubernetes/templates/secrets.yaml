@@ -1,9 +1,11 @@
 {{- define "grove.secretsPod" }}
+{{- $name := include "grove.clusterName" . }}
 {{- $ownsBackups := and .Values.backup.enabled (not .Values.backup.existingClaim) -}}
 metadata:
-  labels: {{ include "grove.jobLabels" (list . "secrets") }}
+  labels:
+    {{- include "grove.labelsOfPod" (list . "secrets") | nindent 4 }}
 spec:
-  serviceAccountName: {{ .Release.Name }}-secrets
+  serviceAccountName: {{ $name }}-secrets
   restartPolicy: OnFailure
   {{- include "grove.pod" . | nindent 2 }}
   containers:
@@ -16,12 +18,12 @@ spec:
         - secrets
         - --api=https://kubernetes.default.svc
         - --account=/var/run/secrets/kubernetes.io/serviceaccount
-        - --login={{ .Release.Name }}-super=super
+        - --login={{ $name }}-super=super
         {{- if not .Values.admin.existingSecret }}
-        - --login={{ .Release.Name }}-admin=admin
+        - --login={{ $name }}-admin=admin
         {{- end }}
         {{- if not (or .Values.tls.existingSecret .Values.tls.issuerRef) }}
-        - --certificate={{ .Release.Name }}-tls
+        - --certificate={{ $name }}-tls
         - --hosts={{ include "grove.certifiedNames" (list . "$(POD_NAMESPACE)") }}
         {{- end }}
   {{- if $ownsBackups }}
@@ -32,14 +34,15 @@ spec:
     - {name: backups, persistentVolumeClaim: {claimName: {{ include "grove.backupClaim" . }}}}
   {{- end }}
 {{- end }}
-{{- $pod := include "grove.secretsPod" . -}}
+{{- if include "grove.isEnabled" . }}
+{{- $name := include "grove.clusterName" . }}
+{{- $pod := include "grove.secretsPod" . }}
 # Makes the certificates and the passwords, unless their secrets exist. The servers wait for those.
 apiVersion: batch/v1
 kind: Job
 metadata:
   {{- /* Kubernetes cannot change a job, so each revision has its own. */}}
-  name: {{ .Release.Name }}-secrets-{{ print .Release.Revision $pod | sha256sum | trunc 8 }}
-  labels: {{ include "grove.jobLabels" (list . "secrets") }}
+  {{- include "grove.metadata" (list . "secrets" (print "-secrets-" (print .Release.Revision $pod | sha256sum | trunc 8))) | nindent 2 }}
 spec:
   {{- with .Values.secretsJobTTL }}
   ttlSecondsAfterFinished: {{ . }}
@@ -50,33 +53,33 @@ spec:
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: {{ .Release.Name }}-secrets
+  {{- include "grove.metadata" (list . "secrets" "-secrets") | nindent 2 }}
 ---
 # The job can neither read nor change a secret.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
-  name: {{ .Release.Name }}-secrets
+  {{- include "grove.metadata" (list . "secrets" "-secrets") | nindent 2 }}
 rules:
   - {apiGroups: [""], resources: [secrets], verbs: [create]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
-  name: {{ .Release.Name }}-secrets
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ .Release.Name }}-secrets}
+  {{- include "grove.metadata" (list . "secrets" "-secrets") | nindent 2 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-secrets}
 subjects:
-  - {kind: ServiceAccount, name: {{ .Release.Name }}-secrets}
+  - {kind: ServiceAccount, name: {{ $name }}-secrets}
 {{- with .Values.tls.issuerRef }}
 ---
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
-  name: {{ quote $.Release.Name }}
+  {{- include "grove.metadata" (list $ "secrets" "") | nindent 2 }}
 spec:
   secretName: {{ include "grove.tlsSecret" $ }}
   issuerRef: {{ toJson . }}
-  commonName: {{ quote $.Release.Name }}
+  commonName: {{ quote $name }}
   {{- $names := include "grove.certifiedNames" (list $ $.Release.Namespace) | splitList "," }}
   {{- $addresses := list }}
   {{- range $.Values.tls.extraNames }}
@@ -90,4 +93,5 @@ spec:
   renewBefore: 960h
   usages: [digital signature, server auth, client auth]
   privateKey: {algorithm: ECDSA, encoding: PKCS8}
+{{- end }}
 {{- end }}

@@ -1,12 +1,13 @@
-{{- $name := .Release.Name }}
+{{- if include "grove.isEnabled" . }}
+{{- $name := include "grove.clusterName" . }}
 {{- $config := include "grove.config" . }}
 {{- $keys := .Values.config | default dict }}
-{{- $host := print "$(POD_NAME)." $name "-servers" -}}
+{{- $host := print "$(POD_NAME)." $name "-servers" }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   {{- /* The pods of release 0.3.0 read the ConfigMap NAME until they are replaced, and would refuse these keys. */}}
-  name: {{ $name }}-config
+  {{- include "grove.metadata" (list . "member" "-config") | nindent 2 }}
 data:
   {{- dict "koanf.yaml" (print $config "\n") | toYaml | nindent 2 }}
 ---
@@ -14,7 +15,7 @@ data:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ quote $name }}
+  {{- include "grove.metadata" (list . "member" "") | nindent 2 }}
 spec:
   maxUnavailable: 1
   selector:
@@ -23,8 +24,7 @@ spec:
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ quote $name }}
-  labels: {{ include "grove.selector" . }}
+  {{- include "grove.metadata" (list . "member" "") | nindent 2 }}
 spec:
   serviceName: {{ $name }}-servers
   replicas: {{ if .Values.restore }}0{{ else }}{{ .Values.replicas }}{{ end }}
@@ -36,7 +36,8 @@ spec:
     matchLabels: {{ include "grove.selector" . }}
   template:
     metadata:
-      labels: {{ include "grove.selector" . }}
+      labels:
+        {{- include "grove.labelsOfPod" (list . "member") | nindent 8 }}
       annotations:
         {{- $annotations := dict "checksum/config" (sha256sum $config) }}
         {{- if not .Values.monitoring.serviceMonitor }}
@@ -123,4 +124,5 @@ spec:
     - metadata:
         name: data
       spec:
-        {{- include "grove.claim" .Values.storage | nindent 8 }}
+        {{- include "grove.claim" (list . .Values.storage "StatefulSet" $name) | nindent 8 }}
+{{- end }}

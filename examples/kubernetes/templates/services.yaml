@@ -1,11 +1,18 @@
-{{- $ports := include "grove.clientPorts" . | fromJsonArray -}}
+{{- if include "grove.isEnabled" . }}
+{{- $ports := include "grove.clientPorts" . | fromJsonArray }}
 # The address for clients. Only servers that serve clients are behind it.
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ quote .Release.Name }}
-  labels: {{ include "grove.selector" . }}
+  {{- include "grove.metadata" (list . "member" "") | nindent 2 }}
+  {{- with (.Values.service).annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 spec:
+  type: {{ (.Values.service).type | default "ClusterIP" }}
+  {{- with (.Values.service).loadBalancerSourceRanges }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
   selector: {{ include "grove.selector" . }}
   ports:
     {{- range $ports }}
@@ -16,8 +23,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-servers
-  labels: {{ include "grove.selector" . }}
+  {{- include "grove.metadata" (list . "member" "-servers") | nindent 2 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -28,3 +34,4 @@ spec:
     {{- end }}
     - {name: peer, port: 2888}
     - {name: admin, port: 9180}
+{{- end }}
