@@ -118,6 +118,7 @@ Kubernetes cannot change a class, so an object that exists keeps its own in plac
   {{- $kind := index . 2 }}
   {{- with lookup (eq $kind "StatefulSet" | ternary "apps/v1" "v1") $kind $.Release.Namespace (last .) }}
     {{- $class = (.spec.volumeClaimTemplates | default (list .) | first).spec.storageClassName }}
+    {{- if kindIs "string" $class }}{{ $class = $class | default "-" }}{{ end }}
   {{- end }}
 {{- end -}}
 accessModes: [ReadWriteOnce]
