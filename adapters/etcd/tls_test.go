@@ -8,6 +8,7 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"encoding/pem"
 	"io"
 	"net"
@@ -27,20 +28,38 @@ import (
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
-// serveTLS starts a frontend with TLS, and returns a function that connects to it with an offer of protocols.
-func serveTLS(t *testing.T) (f *frontend, dial func(offer ...string) *tls.Conn) {
+// selfSigned returns a file with a new certificate and its key.
+func selfSigned(t *testing.T, subject pkix.Name) string {
 	public, private, _ := ed25519.GenerateKey(nil)
-	template := &x509.Certificate{NotAfter: time.Now().AddDate(1, 0, 0)}
-	file := filepath.Join(t.TempDir(), "server.pem")
+	template := &x509.Certificate{Subject: subject, NotAfter: time.Now().AddDate(1, 0, 0)}
+	file := filepath.Join(t.TempDir(), "pair.pem")
 	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: must(x509.CreateCertificate(rand.Reader, template, template, public, private))})
 	text = append(text, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(private))})...)
 	expect(t, "writing the certificate", os.WriteFile(file, text, 0o600), nil)
+	return file
+}
+
+// serveTLS starts a frontend with TLS, and returns a function that connects to it with an offer of protocols.
+func serveTLS(t *testing.T) (f *frontend, dial func(offer ...string) *tls.Conn) {
+	file := selfSigned(t, pkix.Name{})
 	f = serve(t, openNode(t), map[string]any{"tls_cert": file, "tls_key": file})
 	return f, func(offer ...string) *tls.Conn {
 		conn := tls.Client(simtest.Dial(t, strings.TrimPrefix(f.url, "https://")), &tls.Config{InsecureSkipVerify: true, NextProtos: offer})
 		expect(t, "the handshake", conn.Handshake(), nil)
 		return conn
 	}
+}
+
+// connectByTLS replaces the gRPC connection of a frontend's client with one that offers protocols, and may have a certificate.
+func (f *frontend) connectByTLS(offer []string, own ...tls.Certificate) {
+	security := credentials.NewTLS(&tls.Config{InsecureSkipVerify: true, NextProtos: offer, Certificates: own})
+	dial := func(ctx context.Context, address string) (net.Conn, error) {
+		return simtest.NetworkOf(f.t).DialContext(ctx, "tcp", address)
+	}
+	_ = f.conn.Close()
+	address := "passthrough:///" + strings.TrimPrefix(f.url, "https://")
+	f.conn = must(grpc.NewClient(address, grpc.WithTransportCredentials(security), grpc.WithContextDialer(dial)))
+	f.KVClient, f.LeaseClient = pb.NewKVClient(f.conn), pb.NewLeaseClient(f.conn)
 }
 
 // httpOver returns a client that has one connection.
@@ -81,14 +100,7 @@ func TestGRPCWorksWithEveryOfferOfHTTP2(t *testing.T) {
 		for _, idle := range []time.Duration{0, time.Minute} {
 			simtest.Run(t, func(t *testing.T) {
 				f, _ := serveTLS(t)
-				_ = f.conn.Close()
-				security := credentials.NewTLS(&tls.Config{InsecureSkipVerify: true, NextProtos: strings.Fields(offer)})
-				f.conn = must(grpc.NewClient("passthrough:///"+strings.TrimPrefix(f.url, "https://"), grpc.WithTransportCredentials(security),
-					grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
-						return simtest.NetworkOf(t).DialContext(ctx, "tcp", address)
-					})))
-				defer f.conn.Close()
-				f.KVClient = pb.NewKVClient(f.conn)
+				f.connectByTLS(strings.Fields(offer))
 				f.conn.Connect()
 				<-time.After(idle)
 				watch := f.watch(0)

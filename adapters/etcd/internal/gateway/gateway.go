@@ -3,11 +3,7 @@
 package gateway
 
 import (
-	"bufio"
-	"context"
 	"encoding/json"
-	"io"
-	"net"
 	"net/http"
 	"strings"
 
@@ -27,9 +23,6 @@ import (
 
 // jsonGrowth is about how many times its size in gRPC a message takes while it is encoded.
 const jsonGrowth = 3
-
-// maxEncoded is about the largest part of a message that is encoded at once, which is one value.
-const maxEncoded = 2 << 20
 
 var (
 	encoding = protojson.MarshalOptions{UseProtoNames: true}
@@ -59,7 +52,7 @@ func (g *Gateway) RegisterService(description *grpc.ServiceDesc, service any) {
 		g.handle(description.ServiceName+"."+method.MethodName, func(w http.ResponseWriter, r *http.Request) {
 			response, err := method.Handler(service, r.Context(), newDecoder(r, g).decodeOne, g.Unary)
 			if err == nil {
-				err = write(r.Context(), w, "", response, "")
+				err = writeReply(r.Context(), w, response.(proto.Message))
 			}
 			if err != nil {
 				writeError(w, err)
@@ -105,25 +98,6 @@ func (g *Gateway) handle(method string, handler http.HandlerFunc) {
 			g.Mux.HandleFunc("POST /v3beta/"+path, withMetadata)
 		}
 	}
-}
-
-// write waits until there is room for the JSON of a message, and writes it between two texts.
-func write(ctx context.Context, w io.Writer, before string, message any, after string) error {
-	size := proto.Size(message.(proto.Message))
-	sent, err := client.CallOf(ctx).Reply(ctx, size+min(size, maxEncoded)*(jsonGrowth-1))
-	if err != nil {
-		return err
-	}
-	defer sent()
-	if size > largeMessage {
-		buffered := bufio.NewWriterSize(w, client.Small)
-		_, _ = buffered.WriteString(before) // Flush returns the error
-		writeLarge(buffered, message.(proto.Message).ProtoReflect())
-		_, _ = buffered.WriteString(after)
-		return buffered.Flush()
-	}
-	_, err = (&net.Buffers{[]byte(before), encode(message), []byte(after)}).WriteTo(w)
-	return err
 }
 
 // encode returns the JSON of a message on one line, without the blanks that protojson adds at random.

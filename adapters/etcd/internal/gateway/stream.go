@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/proto"
 )
 
 // stream is a grpc.ServerStream whose requests are the JSON objects in a body. Each response is a line {"result": …}.
@@ -52,7 +53,7 @@ func (s *stream) RecvMsg(message any) error {
 
 func (s *stream) SendMsg(message any) error {
 	s.begun = true
-	if err := write(s.ctx, s.w, `{"result":`, message, "}\n"); err != nil {
+	if err := writeResult(s.ctx, s.w, message.(proto.Message)); err != nil {
 		return err
 	}
 	return s.control.Flush()
