@@ -137,7 +137,7 @@ func TestSpaceOnARunningFrontendChecksEveryCall(t *testing.T) {
 	withShared(t, func(t *testing.T, s shared) {
 		revision, before := s.put("/b/secret", "1", 0), s.watch(0)
 		s.manage(access.Request{Do: access.AddSpace, Name: "etcd", Path: "/etcd"})
-		expect(t, "the open watch ends", must(before.Recv()).CancelReason, rpctypes.ErrGRPCUserEmpty.Error())
+		expect(t, "the open watch ends", status.Code(errOf(before.Recv())), codes.Unavailable)
 		ann, owner := s.user("ann", "/etcd/teams/a", sdk.PermAll), s.user("olga", "/etcd", sdk.PermAll)
 		s.expectOfEveryCall("ann", ann, "/teams/a", nil)
 		s.expectOfEveryCall("ann", ann, "/b", rpctypes.ErrGRPCPermissionDenied)

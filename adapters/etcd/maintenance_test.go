@@ -105,6 +105,7 @@ func TestHashOfTheKeys(t *testing.T) {
 		hash := func(at int, revision int64) (*pb.HashKVResponse, error) {
 			return m.at[at].operate().HashKV(t.Context(), &pb.HashKVRequest{Revision: revision})
 		}
+		expect(t, "an empty store has a hash", must(hash(leader, 0)).Hash != 0, true)
 		for i := range 11 { // more than a page
 			fill := new(pb.TxnRequest)
 			for k := range 100 {
@@ -123,6 +124,12 @@ func TestHashOfTheKeys(t *testing.T) {
 		must(f.Compact(t.Context(), &pb.CompactionRequest{Revision: last}))
 		expectError(t, "a compacted revision", errOf(hash(leader, last-1)), rpctypes.ErrGRPCCompacted)
 		expectError(t, "a future revision", errOf(hash(leader, last+1)), rpctypes.ErrGRPCFutureRev)
+
+		next := f.put("/10/99", "", 0)
+		must(f.Compact(t.Context(), &pb.CompactionRequest{Revision: next}))
+		time.Sleep(time.Second)
+		expect(t, "the compaction that a hash at the last one names", must(hash(follower, next)).CompactRevision, last)
+		expect(t, "the one that the newest hash names", must(hash(follower, 0)).CompactRevision, next)
 	})
 }
 

@@ -137,9 +137,7 @@ func (s *server) port(probes *health.Server) port.Port {
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /version", serveVersion)
-	for _, path := range []string{"/health", "/readyz", "/livez"} {
-		mux.HandleFunc("GET "+path, s.operators.ServeHealth)
-	}
+	s.operators.HandleProbes(mux)
 	mux.Handle("GET /metrics", s.forListed(s.metrics.Handler()))
 	register(&gateway.Gateway{Mux: mux, Unary: unary, Stream: stream, MaxMessage: 2 * maxMessage, TooLarge: tooLarge})
 	p := port.Port{
@@ -158,7 +156,9 @@ func (s *server) services() func(grpc.ServiceRegistrar) {
 	settings := &s.frontend.settings
 	limits := kv.Limits{MaxRequestBytes: settings.MaxRequestBytes, MaxTxnOps: settings.MaxTxnOps}
 	values, leases := kv.New(s.keys, s.monitor, limits), &lease.Service{Store: s.keys, Cluster: s.monitor}
-	watches := &watch.Service{Hub: s.keys.Hub, Cluster: s.monitor, Progress: settings.progress, FragmentBytes: limits.MaxRequestBytes}
+	watches := &watch.Service{
+		Hub: s.keys.Hub, Store: s.keys, Cluster: s.monitor, Progress: settings.progress, FragmentBytes: limits.MaxRequestBytes,
+	}
 	queue := &contest.Queue{KV: values, Leases: leases, Store: s.keys, Cluster: s.monitor, Sweeper: s.sweeper}
 	logins := auth.NewService(s.guard)
 	return func(to grpc.ServiceRegistrar) {

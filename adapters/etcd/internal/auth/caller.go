@@ -25,6 +25,8 @@ type Caller struct {
 	sessions  *store.Sessions                // nil without a login
 	alone     *store.Sessions                // without the frontend's identity; nil unless byAccount
 	byAccount bool                           // only its login has let it in; see actsAlone
+	byToken   bool                           // otherwise the client may have a password that it has not needed yet
+	nameless  bool                           // its certificate has no common name, and so names none of etcd's users
 	entry     *bylogin.Entry[login, *Caller] // nil without a login
 	life      context.Context                // ends with the login
 	end       context.CancelFunc
@@ -87,7 +89,7 @@ func (c *Caller) CatchUp(ctx context.Context) error {
 
 // Denial returns etcd's error for a missing right. That for a client without a login makes it authenticate.
 func (c *Caller) Denial() error {
-	if c.proved == nil {
+	if c.proved == nil || c.nameless {
 		return rpctypes.ErrGRPCUserEmpty
 	}
 	return rpctypes.ErrGRPCPermissionDenied

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -52,8 +53,8 @@ func tokenOf(ctx context.Context) string {
 }
 
 // enter finds the caller of a call, and counts the call until leave. As in etcd, a token comes before a certificate, and
-// a wrong one is ignored while the keys need no login.
-func (g *Guard) enter(ctx context.Context) (*Caller, error) {
+// a wrong one is ignored while the keys need no login. A call lasts if it may wait for ever.
+func (g *Guard) enter(ctx context.Context, lasts bool) (*Caller, error) {
 	token, from, listed := tokenOf(ctx), client.Of(ctx), g.isListed(ctx)
 	open := listed && !g.anonymous.Rights().Limited()
 	if token != "" && (!open || access.IsToken(token) || strings.Count(token, ".") == 2 && g.monitor.HasAccounts()) {
@@ -64,7 +65,7 @@ func (g *Guard) enter(ctx context.Context) (*Caller, error) {
 		}
 	}
 	if open && !g.monitor.HasAccounts() {
-		return g.anonymous, nil
+		return g.enterWithoutAccounts(ctx, from.Certificate, lasts), nil
 	}
 	linked, err := g.linkedLogin(ctx, from, listed)
 	key := login{certificate: from.Certificate}
@@ -85,6 +86,20 @@ func (g *Guard) enter(ctx context.Context) (*Caller, error) {
 		return g.add(ctx, key, linked, !listed)
 	}
 	return g.add(ctx, key, g.identitiesOf(from.Certificate), false)
+}
+
+// enterWithoutAccounts is enter while nobody has an account. A certificate then matters only to a call that may last until
+// its user exists, and needs a login. Beyond MaxCallers, such a call goes on without its name.
+func (g *Guard) enterWithoutAccounts(ctx context.Context, certificate client.Certificate, lasts bool) *Caller {
+	if !lasts || certificate.CommonName == "" {
+		return g.anonymous
+	}
+	key := login{certificate: certificate}
+	if entry := g.callers.Join(key); entry != nil {
+		return entry.Value
+	}
+	c, _ := g.add(ctx, key, g.identitiesOf(certificate), false)
+	return cmp.Or(c, g.anonymous)
 }
 
 // isListed reports whether the client of a call gets in without a login.
@@ -149,7 +164,8 @@ func (g *Guard) credentials(ctx context.Context, user, secret string) sdk.Creden
 func (g *Guard) add(ctx context.Context, key login, proved []sdk.Identity, byAccount bool) (*Caller, error) {
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
-	fresh := &Caller{guard: g, proved: proved, byAccount: byAccount}
+	fresh := &Caller{guard: g, proved: proved, byAccount: byAccount, byToken: key.token != [sha256.Size]byte{}}
+	fresh.nameless = key.certificate.Subject != "" && key.certificate.CommonName == ""
 	if err := fresh.refresh(ctx); err != nil {
 		return nil, store.Failure(err)
 	}

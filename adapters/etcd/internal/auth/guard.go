@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -100,9 +101,15 @@ func isAboutCluster(method string) bool {
 	return strings.HasPrefix(method, "/etcdserverpb.Cluster/") || strings.HasPrefix(method, "/etcdserverpb.Maintenance/")
 }
 
+// lastingMethods are those whose calls may wait for ever.
+var lastingMethods = map[string]bool{
+	pb.Watch_Watch_FullMethodName: true, pb.Lease_LeaseKeepAlive_FullMethodName: true, v3lockpb.Lock_Lock_FullMethodName: true,
+	v3electionpb.Election_Campaign_FullMethodName: true, v3electionpb.Election_Observe_FullMethodName: true,
+}
+
 // admit returns the caller of a call, and a context that has it and its sessions. Call leave afterwards.
 func (g *Guard) admit(ctx context.Context, method string) (context.Context, *Caller, error) {
-	c, err := g.enter(ctx)
+	c, err := g.enter(ctx, lastingMethods[method])
 	if err != nil {
 		return nil, nil, err
 	}
@@ -206,12 +213,17 @@ func (g *Guard) Stream(service any, stream grpc.ServerStream, info *grpc.StreamS
 		return err
 	}
 	defer func() { g.leave(c, err) }()
-	ctx, follow, stop := c.whileAllowed(ctx)
+	opening := c.Opening()
+	allowed, follow, stop := c.whileAllowed(ctx)
 	defer stop()
 	if info.IsClientStream {
 		follow = nil
 	}
-	return handle(service, &guardedStream{ServerStream: stream, ctx: ctx, caller: c, follow: follow})
+	err = handle(service, &guardedStream{ServerStream: stream, ctx: allowed, caller: c, follow: follow})
+	if info.FullMethod == v3electionpb.Election_Observe_FullMethodName && errors.Is(err, c.Denial()) {
+		return cmp.Or(opening.LoginDue(ctx), err)
+	}
+	return err
 }
 
 // guardedStream checks each request, and sends nothing after its context has ended.

@@ -55,7 +55,7 @@ func (s *Service) do(ctx context.Context, request access.Request) (_ access.Repl
 	if _, err := s.enabled(ctx); err != nil {
 		return access.Reply{}, err
 	}
-	c, err := g.enter(ctx)
+	c, err := g.enter(ctx, false)
 	if err != nil {
 		return access.Reply{}, err
 	}

@@ -133,6 +133,7 @@ func (s *Service) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.Com
 		case revision > root.Revision:
 			return rpctypes.ErrGRPCFutureRev
 		}
+		root.CompactedBefore = root.Compacted
 		root.Compacted = r.GetRevision()
 		return nil
 	})

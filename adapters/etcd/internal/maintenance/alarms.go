@@ -2,8 +2,6 @@ package maintenance
 
 import (
 	"context"
-	"encoding/json"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -96,40 +94,5 @@ func (s *Service) Defragment(ctx context.Context, _ *pb.DefragmentRequest) (*pb.
 	if _, err := s.awaitEnd(ctx, pb.AlarmType_NOSPACE); err != nil {
 		return nil, err
 	}
-	return &pb.DefragmentResponse{Header: s.header()}, nil
-}
-
-// ServeHealth answers /health, /readyz and /livez with 200 or 503.
-func (s *Service) ServeHealth(w http.ResponseWriter, r *http.Request) {
-	w.Header().Set("Content-Type", "application/json")
-	answer := map[string]string{"health": "true", "reason": s.whyUnhealthy(r)}
-	if answer["reason"] != "" {
-		answer["health"] = "false"
-		w.WriteHeader(http.StatusServiceUnavailable)
-	}
-	_ = json.NewEncoder(w).Encode(answer) // fails only if the client is gone
-}
-
-// whyUnhealthy returns "" if there is no alarm, and a linearizable read succeeds. As in etcd, /livez needs neither, /readyz
-// ignores NOSPACE, and the query can leave out both.
-func (s *Service) whyUnhealthy(r *http.Request) string {
-	if r.URL.Path == "/livez" {
-		return ""
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), store.Timeout)
-	defer cancel()
-	query := r.URL.Query()
-	alarms, err := s.alarms(ctx, pb.AlarmType_NONE)
-	for _, a := range alarms {
-		if !slices.Contains(query["exclude"], a.Alarm.String()) && (r.URL.Path != "/readyz" || a.Alarm != pb.AlarmType_NOSPACE) {
-			return "ALARM " + a.Alarm.String()
-		}
-	}
-	if err == nil && query.Get("serializable") != "true" && !slices.Contains(query["exclude"], "linearizable_read") {
-		if outage, _ := s.Monitor.Outages.Current(); outage != sdk.NoOutage {
-			return outage.Error()
-		}
-		_, err = s.Store.Sync(ctx)
-	}
-	return status.Convert(err).Message()
+	return new(pb.DefragmentResponse), nil // etcd's has no header either
 }

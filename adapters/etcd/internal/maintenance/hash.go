@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -16,6 +17,9 @@ import (
 // hashPage is the number of keys that hash reads at a time.
 const hashPage = 1000
 
+// emptyHash stands for the checksum 0 of an empty store. Clients take 0 for a missing hash.
+const emptyHash = 1
+
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // HashKV implements pb.MaintenanceServer. The hash covers the keys at one revision, and not their history.
@@ -24,10 +28,12 @@ func (s *Service) HashKV(ctx context.Context, r *pb.HashKVRequest) (*pb.HashKVRe
 	if err != nil {
 		return nil, err
 	}
-	response := &pb.HashKVResponse{Header: s.header(), Hash: sum, HashRevision: revision, CompactRevision: s.Store.Shared().Compacted}
-	if response.CompactRevision == 0 {
-		response.CompactRevision = -1
+	shared := s.Store.Shared()
+	compacted := shared.Compacted
+	if r.GetRevision() > 0 && r.GetRevision() == compacted { // as in etcd, a compaction does not change the answer for its revision
+		compacted = shared.CompactedBefore
 	}
+	response := &pb.HashKVResponse{Header: s.header(), Hash: sum, HashRevision: revision, CompactRevision: cmp.Or(compacted, -1)}
 	if r.GetRevision() <= 0 { // older clients take the revision of the hash from the header
 		response.Header.Revision = revision
 	}
@@ -71,7 +77,7 @@ func (s *Service) hash(ctx context.Context, revision int64) (sum uint32, _ int64
 			sum = crc32.Update(crc32.Update(sum, castagnoli, head), castagnoli, k.Data)
 		}
 		if !page.More {
-			return sum, revision, nil
+			return cmp.Or(sum, emptyHash), revision, nil
 		}
 		span.Start = page.Keys[len(page.Keys)-1].Key + "\x00"
 	}

@@ -23,6 +23,7 @@ import (
 type Service struct {
 	pb.UnimplementedWatchServer
 	Hub      *events.Hub
+	Store    *store.Store
 	Cluster  *cluster.Monitor
 	Progress time.Duration // between two progress messages for a watcher that asks for them
 
@@ -52,7 +53,7 @@ func (s *Service) Watch(connection grpc.BidiStreamingServer[pb.WatchRequest, pb.
 		case <-w.subscriber.Wake():
 			err = w.deliver(ctx)
 		case <-w.rights.Replaced:
-			err = w.dropForbidden()
+			err = w.dropForbidden(ctx, nil)
 		case <-tick.C:
 			err = w.notifyIdle()
 		case <-ctx.Done():

@@ -1,8 +1,8 @@
 package watch
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -24,8 +24,6 @@ const (
 	watcherBytes = 640
 	// eventBytes is about the memory that an event of a response takes beside its keys and values.
 	eventBytes = 400
-	// keptReads is the number of events for whose check a stream keeps the memory.
-	keptReads = 16
 	// noID is the id in a response for the whole stream, and for a watcher that was refused.
 	noID = -1
 )
@@ -35,6 +33,7 @@ type stream struct {
 	*Service
 	call       *client.Call
 	caller     *auth.Caller
+	opening    auth.Opening
 	rights     *auth.Rights // with which all watchers were checked last
 	send       func(*pb.WatchResponse) error
 	subscriber *events.Subscriber
@@ -49,14 +48,15 @@ type watcher struct {
 	id      int64
 	request *pb.WatchCreateRequest
 	span    sdk.KeySpan
-	active  bool // it has got events since the last tick
+	active  bool  // it has got events since the last tick
+	resumes int64 // the revision from which its client would watch again
 }
 
 func newStream(ctx context.Context, s *Service, send func(*pb.WatchResponse) error) *stream {
 	caller := auth.CallerOf(ctx)
 	return &stream{
-		Service: s, call: client.CallOf(ctx), caller: caller, rights: caller.Rights(), send: send, subscriber: s.Hub.Subscribe(),
-		byID: map[int64]*events.Watcher{}, watchers: map[*events.Watcher]*watcher{},
+		Service: s, call: client.CallOf(ctx), caller: caller, opening: caller.Opening(), rights: caller.Rights(), send: send,
+		subscriber: s.Hub.Subscribe(), byID: map[int64]*events.Watcher{}, watchers: map[*events.Watcher]*watcher{},
 	}
 }
 
@@ -82,6 +82,11 @@ func (s *stream) create(ctx context.Context, r *pb.WatchCreateRequest) error {
 		span.Start = "\x00"
 	}
 	if reason := s.objection(ctx, r, span); reason != "" {
+		if reason == s.caller.Denial().Error() {
+			if err := s.endForLogin(ctx, nil); err != nil {
+				return err
+			}
+		}
 		if err := s.subscriber.CatchUp(ctx); err != nil {
 			return store.Failure(err)
 		}
@@ -100,7 +105,7 @@ func (s *stream) create(ctx context.Context, r *pb.WatchCreateRequest) error {
 	if err != nil {
 		return store.Failure(err)
 	}
-	s.byID[id], s.watchers[w] = w, &watcher{id: id, request: r, span: span}
+	s.byID[id], s.watchers[w] = w, &watcher{id: id, request: r, span: span, resumes: cmp.Or(r.GetStartRevision(), revision)}
 	return s.send(&pb.WatchResponse{Header: s.Cluster.Header(revision), WatchId: id, Created: true})
 }
 
@@ -137,52 +142,6 @@ func (s *stream) remove(id int64) {
 	delete(s.byID, id)
 }
 
-// dropForbidden cancels the watchers whose keys the caller may no longer read.
-func (s *stream) dropForbidden() error {
-	if s.rights == s.caller.Rights() {
-		return nil
-	}
-	s.rights = s.caller.Rights()
-	for _, w := range s.watchers {
-		if s.rights.Allow(w.span, sdk.PermRead) {
-			continue
-		}
-		if err := s.refuse(w, sdk.CodeNoAuth); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// checkEvents returns the error of auth.Caller.CheckReads for some events.
-func (s *stream) checkEvents(ctx context.Context, all []sdk.KeyEvent) error {
-	s.reads = s.reads[:0]
-	for i := range all {
-		s.reads = append(s.reads, sdk.KeyRead{Span: sdk.KeySpan{Start: all[i].Key.Key}, Revision: max(all[i].Key.Modified-1, 1)})
-	}
-	err := s.caller.CheckReads(ctx, s.reads)
-	clear(s.reads)
-	if cap(s.reads) > keptReads {
-		s.reads = nil
-	}
-	return err
-}
-
-// refuse cancels a watcher whose caller may not see its keys, or not at those revisions. It returns any other reason as the
-// error of the stream.
-func (s *stream) refuse(w *watcher, why error) error {
-	response := &pb.WatchResponse{Header: s.Cluster.Header(s.Hub.Revision()), WatchId: w.id, Canceled: true}
-	if compacted, ok := errors.AsType[*sdk.KeysCompactedError](why); ok {
-		response.CompactRevision = compacted.Floor + 1
-	} else if errors.Is(why, sdk.CodeNoAuth) && !errors.Is(why, sdk.ErrRevoked) {
-		response.CancelReason = s.caller.Denial().Error()
-	} else {
-		return store.Failure(why)
-	}
-	s.remove(w.id)
-	return s.send(response)
-}
-
 // deliver sends the next batch of events.
 func (s *stream) deliver(ctx context.Context) error {
 	batch, err := s.subscriber.Next(ctx)
@@ -192,7 +151,7 @@ func (s *stream) deliver(ctx context.Context) error {
 	if err := s.caller.CatchUp(ctx); err != nil {
 		return err
 	}
-	if err := s.dropForbidden(); err != nil {
+	if err := s.dropForbidden(ctx, batch.Watcher); err != nil {
 		return err
 	}
 	w := s.watchers[batch.Watcher]
@@ -205,8 +164,9 @@ func (s *stream) deliver(ctx context.Context) error {
 // sendBatch sends a batch and the rest of its revision. If the client has no memory for one response, it gets fragments even
 // if it has not asked for them.
 func (s *stream) sendBatch(ctx context.Context, w *watcher, batch events.Batch) (err error) {
+	served := batch.Watcher
 	if err := s.checkEvents(ctx, batch.Events); err != nil {
-		return s.refuse(w, err)
+		return s.refuse(ctx, w, err, served)
 	}
 	header, fragments, size := s.Cluster.Header(batch.Revision), w.request.GetFragment(), 0
 	pending := w.messages(batch.Events)
@@ -218,7 +178,7 @@ func (s *stream) sendBatch(ctx context.Context, w *watcher, batch events.Batch) 
 			return store.Failure(err)
 		}
 		if err := s.checkEvents(ctx, batch.Events); err != nil {
-			return s.refuse(w, err)
+			return s.refuse(ctx, w, err, served)
 		}
 		more := w.messages(batch.Events)
 		for _, event := range more {
@@ -240,7 +200,7 @@ func (s *stream) sendBatch(ctx context.Context, w *watcher, batch events.Batch) 
 	if len(pending) == 0 {
 		return nil
 	}
-	w.active = true
+	w.active, w.resumes = true, pending[len(pending)-1].GetKv().GetModRevision()+1
 	response := &pb.WatchResponse{Header: header, WatchId: w.id, Events: pending}
 	if fragments {
 		return s.sendFragments(response)

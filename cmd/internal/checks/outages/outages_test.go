@@ -129,6 +129,9 @@ func checkEtcd(ctx context.Context, t *testing.T, p *ports, outage sdk.Outage) {
 	if _, err := stream(ctx, "GET", p.etcd+"/readyz", ""); !strings.HasPrefix(fmt.Sprint(err), "503") {
 		t.Errorf("/readyz: %v", err)
 	}
+	if _, err := stream(ctx, "GET", p.etcd+"/readyz/serializable_read", ""); (err == nil) != (outage == sdk.OutageCutOff) {
+		t.Errorf("the probe for serializable reads: %v", err)
+	}
 	health, err := grpc_health_v1.NewHealthClient(p.grpc).Check(ctx, new(grpc_health_v1.HealthCheckRequest))
 	if health.GetStatus() != grpc_health_v1.HealthCheckResponse_NOT_SERVING {
 		t.Errorf("gRPC's health: %v, %v", health, err)
