@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -80,4 +81,12 @@ func TestStreamsThatRequireALeaderOutlastAnElection(t *testing.T) {
 		pass(false, time.Second)
 		check("a stream after the majority has returned", begin(), nil)
 	})
+}
+
+func TestOnlyRenewalsEndWithNoLeaderUnasked(t *testing.T) {
+	for method, want := range map[string]bool{pb.Lease_LeaseKeepAlive_FullMethodName: true, pb.Watch_Watch_FullMethodName: false} {
+		if err := streamEnd(t.Context(), method, sdk.OutageCutOff); errors.Is(err, rpctypes.ErrGRPCNoLeader) != want {
+			t.Errorf("%s ends with %v", method, err)
+		}
+	}
 }

@@ -44,11 +44,15 @@ func isForOperators(method string) bool {
 		method == pb.Cluster_MemberList_FullMethodName || method == pb.Auth_Authenticate_FullMethodName
 }
 
-// streamEnd returns the error that ends a stream. Clients open it again, except after "no leader".
-func streamEnd(ctx context.Context, outage sdk.Outage) error {
-	if outage.Leaderless() && requiresLeader(ctx) {
+// streamEnd returns the error that ends a stream. Clients open it again, except a watch after "no leader".
+func streamEnd(ctx context.Context, method string, outage sdk.Outage) error {
+	if outage.Leaderless() && (requiresLeader(ctx) || method == pb.Lease_LeaseKeepAlive_FullMethodName) {
 		return rpctypes.ErrGRPCNoLeader
 	}
+	return unavailable(outage)
+}
+
+func unavailable(outage sdk.Outage) error {
 	return status.Error(codes.Unavailable, "etcdserver: "+outage.Error())
 }
 
@@ -60,7 +64,7 @@ func refusal(ctx context.Context, request any, outage sdk.Outage) error {
 	case outage.Leaderless():
 		return rpctypes.ErrGRPCNoLeader
 	}
-	return streamEnd(ctx, outage)
+	return unavailable(outage)
 }
 
 // answers reports whether a member answers a request in a state.
@@ -119,10 +123,10 @@ func (r redirector) stream(service any, stream grpc.ServerStream, info *grpc.Str
 		err = handle(service, streamWithContext{stream, serving})
 	}
 	if outage, ok := errors.AsType[sdk.Outage](context.Cause(serving)); ok && err != nil {
-		return streamEnd(serving, outage)
+		return streamEnd(serving, info.FullMethod, outage)
 	}
 	if errors.Is(err, rpctypes.ErrGRPCNoLeader) { // the handler has noticed it first
-		return streamEnd(serving, sdk.OutageCutOff)
+		return streamEnd(serving, info.FullMethod, sdk.OutageCutOff)
 	}
 	return err
 }

@@ -50,7 +50,7 @@ func serveTLS(t *testing.T) (f *frontend, dial func(offer ...string) *tls.Conn) 
 	}
 }
 
-// connectByTLS replaces the gRPC connection of a frontend's client with one that offers protocols, and may have a certificate.
+// connectByTLS gives a frontend's client a new gRPC connection, which offers protocols and may have a certificate.
 func (f *frontend) connectByTLS(offer []string, own ...tls.Certificate) {
 	security := credentials.NewTLS(&tls.Config{InsecureSkipVerify: true, NextProtos: offer, Certificates: own})
 	dial := func(ctx context.Context, address string) (net.Conn, error) {
