@@ -3,7 +3,7 @@
 
 # The longest parts come first, so that no row has to wait long for the other.
 short_tier=(race tests manual simulation last-release whole-soak lint short-oracle etcd-oracle builds)
-long_tier=(race tests whole-soak-long etcd upgrade etcd-robust kubernetes suites applications fuzz long-race long-tests measurements install oracle migration
+long_tier=(race tests whole-soak-long etcd upgrade etcd-suite etcd-robust kubernetes suites applications fuzz long-race long-tests measurements install oracle migration
   lint console guests simulation planted manual nats-stories subscribers arm64 clients keeper nats frontends soak model builds powercut registry)
 export short_tier long_tier
 
@@ -115,6 +115,7 @@ part_applications() { once .ci/applications; }
 part_console() { repeatable .ci/console; }
 part_etcd() { once .ci/etcd judges; }
 part_etcd-robust() { once .ci/etcd-robust; }
+part_etcd-suite() { once .ci/etcd-suite; }
 part_frontends() { repeatable .ci/frontends; }
 part_fuzz() { once .ci/fuzz; }
 part_guests() { once .ci/guests; }
