@@ -70,6 +70,9 @@ func compareCan(t *testing.T, random *rand.Rand, loginRequired bool) {
 			if code == sdk.CodeBadArguments || path == "/" && op.Kind.Info().OnParent { // no client can do that
 				continue
 			}
+			if code == sdk.CodeNodeExists && sdk.Below(path, "/team") && (name == "ann" || name == "ben") {
+				continue // on the way to its rights, a member of the team gets that answer also if it may not create
+			}
 			if random.IntN(2) == 0 && !strings.Contains(name, ":") {
 				name = "sasl:" + name // as in an ACL
 			}

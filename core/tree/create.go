@@ -7,6 +7,21 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
+// createOrReport creates a node. If only the parent's ACL forbids that, a writer with a role at that node or below learns
+// that it exists. Programs such as HBase create their base node at every start, and continue only after that answer. The
+// write fails with either code, so the choice needs no feature level.
+func (w *write) createOrReport(op *sdk.Op) (sdk.Result, sdk.Code) {
+	result, code := w.create(op)
+	if code != sdk.CodeNoAuth || op.Mode.Sequential() || sdk.ValidatePath(op.Path) != nil {
+		return result, code
+	}
+	roles, who := w.tree.roles, w.who.Identities
+	if w.tree.nodes.find(op.Path) != 0 && !RolesRefuse(roles, who, op) && roles.LeadsTo(who, op.Path) {
+		return result, sdk.CodeNodeExists
+	}
+	return result, code
+}
+
 // create makes a node. Clients observe the order of the checks.
 func (w *write) create(op *sdk.Op) (sdk.Result, sdk.Code) {
 	if code := w.checkMode(op); code != sdk.OK {

@@ -27,7 +27,7 @@ type Roles interface {
 type noRoles struct{}
 
 func (noRoles) Rights([]sdk.Identity, string) (most, least sdk.Perm) { return sdk.PermAll, 0 }
-func (noRoles) LeadsTo([]sdk.Identity, string) bool                  { return true }
+func (noRoles) LeadsTo([]sdk.Identity, string) bool                  { return false }
 func (noRoles) Quota(string) (root string, nodes, bytes int64)       { return "", 0, 0 }
 func (noRoles) Allowance(*Tree, string) ([]string, int64, int64)     { return nil, 0, 0 }
 func (noRoles) Closed([]sdk.Identity, string, sdk.Perm) []string     { return nil }

@@ -81,7 +81,7 @@ func (w *write) apply(op *sdk.Op) (sdk.Result, sdk.Code) {
 	}
 	switch op.Kind {
 	case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL:
-		return w.create(op)
+		return w.createOrReport(op)
 	case sdk.OpDelete:
 		return sdk.Result{}, w.delete(op)
 	case sdk.OpSetData:
