@@ -17,9 +17,16 @@ start_broker() {
   eventually http --fail http://127.0.0.1:8080/admin/v2/brokers/ready
 }
 
-# start_pulsar URL: starts Pulsar with this store for its metadata. The bookie ignores what follows a comma, so it gets semicolons.
+# start_pulsar URL [FILE]: starts Pulsar with this store for its metadata, and this file of settings for the store's client.
+# BookKeeper, which also runs in the setup, takes the file from the URL. The bookie ignores what follows a comma, so it gets
+# semicolons.
 start_pulsar() {
-  cat >"$work/broker.conf" <<CONF
+  local query='' files=()
+  if [ $# = 2 ]; then
+    query="?configFilePath=$2" files=(--metadata-store-config-path "$2" --configuration-metadata-store-config-path "$2")
+    printf '%s\n' {metadata,configuration}"StoreConfigPath=$2" >"$work/broker.conf"
+  fi
+  cat >>"$work/broker.conf" <<CONF
 metadataStoreUrl=$1
 configurationMetadataStoreUrl=$1
 clusterName=test
@@ -32,7 +39,7 @@ managedLedgerDefaultAckQuorum=1
 managedLedgerCacheSizeMB=16
 CONF
   cat >"$work/bookkeeper.conf" <<CONF
-metadataServiceUri=metadata-store:${1//,/;}
+metadataServiceUri=metadata-store:${1//,/;}$query
 advertisedAddress=127.0.0.1
 allowLoopback=true
 zkTimeout=30000
@@ -42,8 +49,9 @@ diskUsageThreshold=0.999
 diskUsageWarnThreshold=0.999
 CONF
   check 'Pulsar writes the metadata of a new cluster'
-  timeout "$patience" "${java[@]}" org.apache.pulsar.PulsarClusterMetadataSetup --cluster test --metadata-store "$1" \
-    --configuration-metadata-store "$1" --web-service-url http://127.0.0.1:8080 --broker-service-url pulsar://127.0.0.1:6650
+  timeout "$patience" "${java[@]}" org.apache.pulsar.PulsarClusterMetadataSetup --cluster test \
+    --metadata-store "$1$query" --configuration-metadata-store "$1" "${files[@]}" \
+    --web-service-url http://127.0.0.1:8080 --broker-service-url pulsar://127.0.0.1:6650
 
   check 'the bookie and the broker start'
   spawn bookie.log "${java[@]}" org.apache.bookkeeper.server.Main --conf bookkeeper.conf

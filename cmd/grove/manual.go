@@ -22,7 +22,8 @@ var manual embed.FS
 var contents = []string{
 	"tutorial", "concepts", "compare",
 	"install", "configuration", "cluster", "backup", "integrity", "upgrade", "monitoring", "security", "encryption",
-	"commands", "zookeeper", "etcd", "http", "migration", "validators", "rules", "modules", "frontends", "nats", "history", "recipes",
+	"commands", "zookeeper", "etcd", "applications", "http", "migration",
+	"validators", "rules", "modules", "frontends", "nats", "history", "recipes",
 	"troubleshooting", "limits", "benchmarks", "design", "contributing",
 }
 
