@@ -143,6 +143,8 @@ var operations = [...]OpInfo{
 	{kind: OpGrantLease, Name: "grantLease", Writes: true, Level: 3, Grows: true,
 		Audit: "grantLease", Request: requestFields{ACL: true, TTL: true, Lease: true}, Reply: leaseState},
 	{kind: OpRenewLease, Name: "renewLease", Writes: true, Level: 3, KeepsAlive: true, Perm: PermWrite, Request: onlyLease, Reply: leaseState},
+	{kind: OpSetLeaseEnd, Name: "setLeaseEnd", Writes: true, Level: 5,
+		Audit: "setLeaseEnd", Perm: PermWrite, Request: requestFields{TTL: true, Lease: true}, Reply: leaseState},
 	{kind: OpRevokeLease, Name: "revokeLease", Writes: true, Level: 3, Modifies: true, Releases: true,
 		Audit: "revokeLease", Perm: PermWrite, Request: onlyLease},
 	{kind: OpGetLease, Name: "getLease", Reads: true, Perm: PermWrite, Costly: true, Heavy: true, Request: onlyLease, Reply: leaseState},

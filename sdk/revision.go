@@ -28,7 +28,15 @@ const (
 	// another store. It fails with CodeBadVersion unless that is above the counter. If Revisions.Writes is not 0, the value
 	// that the transaction writes at Path gets all of Revisions. It needs the permission to administer the root.
 	OpSetRevision OpKind = 1015
+
+	// OpSetLeaseEnd makes Lease end TTL milliseconds from now unless it is renewed, for a program that copies another store.
+	// More than LeaseHold beyond the lease's own time to live holds it. Only a lease that is held, and was not renewed
+	// since, can get less than its time to live. The operation needs the right to revoke the lease, and feature level 5.
+	OpSetLeaseEnd OpKind = 1017
 )
+
+// LeaseHold is the time in milliseconds by which [OpSetLeaseEnd] tells a hold from a late end.
+const LeaseHold = 3600 * 1000
 
 // AnyRevision makes [OpCheckRevision] ask only whether there is a value.
 const AnyRevision int64 = -1

@@ -10,13 +10,14 @@ import (
 // From feature level 4 on the leader renews the clients' leases in memory, and decides when they end
 // (core/internal/leasetime). The tree has only what the next leader needs, as decimal numbers: the data of sdk.LeasesRoot
 // is the time on the leaders' clock for leases, and the data of a long lease can be its end on that clock. A renewal in the
-// log clears that.
+// log clears that. From level 5 on the data can be negative: the time that sdk.OpSetLeaseEnd has left to the lease.
 
 // ClientLease is what the tree has of a client's lease.
 type ClientLease struct {
 	ID, TTL      int64
 	Mzxid, Mtime int64
 	End          int64 // 0 if none is noted
+	Left         int64 // from Mtime on, if sdk.OpSetLeaseEnd has written the lease last; otherwise 0
 }
 
 // LeaseAt returns the lease whose node has a path. If there is none, it still returns the ID.
@@ -34,7 +35,30 @@ func (t *Tree) clientLease(id int64, at number) (ClientLease, bool) {
 		return ClientLease{ID: id}, false
 	}
 	written := t.nodes.held(t.nodes.at(at))
-	return ClientLease{ID: id, TTL: l.ttl, Mzxid: written.Zxid, Mtime: written.Time, End: decimal(written.Data)}, true
+	noted := decimal(written.Data)
+	return ClientLease{ID: id, TTL: l.ttl, Mzxid: written.Zxid, Mtime: written.Time, End: max(noted, 0), Left: max(-noted, 0)}, true
+}
+
+// setLeaseEnd notes the time that a lease has left. The tree does not know when a client has renewed it last, so
+// only a lease that is held gets less than its whole time.
+func (w *write) setLeaseEnd(op *sdk.Op) (sdk.Result, sdk.Code) {
+	if op.TTL < 1 || op.TTL > sdk.MaxLeaseTTLAtLevel4 {
+		return sdk.Result{}, sdk.CodeBadArguments
+	}
+	t, left := w.tree, op.TTL
+	at, code := t.expiries.ofClient(w.who.Identities, op.Lease)
+	if code != sdk.OK {
+		return sdk.Result{}, code
+	}
+	if !w.mayEndLease(op.Lease) {
+		return sdk.Result{}, sdk.CodeNoAuth
+	}
+	if lease, _ := t.clientLease(op.Lease, at); lease.Left <= lease.TTL+sdk.LeaseHold {
+		left = max(left, lease.TTL)
+	}
+	n := t.nodes.at(at)
+	w.rewrite(at, leasePath(op.Lease), strconv.AppendInt(nil, -left, 10), t.nodes.revision(n), t.nodes.held(n))
+	return leaseResult(t, at, op.Lease), sdk.OK
 }
 
 // decimal returns the number in data, or 0.

@@ -104,6 +104,8 @@ func (w *write) apply(op *sdk.Op) (sdk.Result, sdk.Code) {
 		return w.grantLease(op)
 	case sdk.OpRenewLease, sdk.OpRevokeLease:
 		return w.useLease(op)
+	case sdk.OpSetLeaseEnd:
+		return w.setLeaseEnd(op)
 	case sdk.OpPut:
 		return w.put(op)
 	case sdk.OpDeleteTree:

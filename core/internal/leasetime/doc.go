@@ -12,6 +12,9 @@
 //     The renewal goes through the log, as below level 4, and clears the note.
 //   - Apply ignores a decision about a lease that the log has renewed since.
 //
+// sdk.OpSetLeaseEnd notes in the tree how much time a lease has left. Each leader counts that time anew until it has noted
+// the end, and the next renewal goes through the log.
+//
 // The package compares no clocks of different machines. It needs them to run at about the same rate.
 //
 // Locks are taken in this order: the state, then Timer.mu. [Asker.Run] is the only goroutine.

@@ -16,6 +16,7 @@ import (
 const (
 	renews      = 1
 	renewalSize = 16
+	noRenewal   = -1
 )
 
 var (
@@ -26,7 +27,7 @@ var (
 
 // renewal says when a lease was renewed last, in milliseconds.
 type renewal struct {
-	age  int64
+	age  int64 // negative if sdk.OpSetLeaseEnd has given the lease more than its time to live
 	wall int64 // by the leader's clock
 }
 
@@ -68,7 +69,9 @@ func (t *Timer) Answer(term uint64, state *fsm.State, question []byte) (answer [
 			r, ok = t.look(request.Op.Lease, request.Seq == renews, now, wall)
 		}
 		if !ok {
-			r.age = -1
+			r.age = noRenewal
+		} else if r.age == noRenewal {
+			r.age = 0
 		}
 		answer = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(answer, uint64(r.age)), uint64(r.wall))
 	}
@@ -87,5 +90,5 @@ func use(state *fsm.State, who []sdk.Identity, id int64) (sdk.Result, sdk.Code) 
 func renewalAt(answer []byte, i int) (r renewal, ok bool) {
 	answer = answer[i*renewalSize:]
 	r = renewal{age: int64(binary.BigEndian.Uint64(answer)), wall: int64(binary.BigEndian.Uint64(answer[8:]))}
-	return r, r.age >= 0
+	return r, r.age != noRenewal
 }

@@ -1,6 +1,7 @@
 package leasetime
 
 import (
+	"cmp"
 	"container/heap"
 	"strings"
 	"sync"
@@ -50,6 +51,7 @@ type lease struct {
 	due            int64 // when the timer looks at it next; a renewal does not move it
 	place          int   // in the queue
 	noted          bool  // the tree has its end
+	set            bool  // the tree has the time that it had left, which a renewal must clear
 	decided        bool  // a decision about it is or was in the log, so a renewal must follow it there
 }
 
@@ -87,7 +89,11 @@ func (t *Timer) start(term uint64, state *fsm.State, steady int64) {
 			left -= steady - state.Calendar.Steady(stored.Mzxid, stored.Mtime)
 		}
 		left = min(max(left, grace), stored.TTL)
+		if stored.Left > 0 {
+			left = max(stored.Left, min(grace, stored.TTL))
+		}
 		l := &lease{id: stored.ID, ttl: stored.TTL, mzxid: stored.Mzxid, end: now + left, wall: wall + left - stored.TTL, place: len(t.queue)}
+		l.set = stored.Left > 0
 		t.setNoted(l, stored.End > 0)
 		l.due = l.next()
 		t.leases[l.id], t.queue = l, append(t.queue, l)
@@ -145,8 +151,10 @@ func (t *Timer) Changed(state *fsm.State, effect *tree.Effect) {
 		t.leases[l.id] = l
 		heap.Push(&t.queue, l)
 	}
-	if l.mzxid = stored.Mzxid; stored.End == 0 { // granted or renewed
-		l.ttl, l.end, l.wall = stored.TTL, t.now()+stored.TTL, stored.Mtime
+	l.mzxid, l.set = stored.Mzxid, stored.Left > 0
+	if stored.End == 0 { // granted, renewed, or given another end
+		left := cmp.Or(stored.Left, stored.TTL)
+		l.ttl, l.end, l.wall = stored.TTL, t.now()+left, stored.Mtime+left-stored.TTL
 	}
 	t.setNoted(l, stored.End > 0)
 	t.schedule(l, l.next())
@@ -208,7 +216,7 @@ func (t *Timer) Decide() {
 // the lease, or if the renewal must go through the log. The caller holds mu.
 func (t *Timer) look(id int64, renew bool, now, wall int64) (renewal, bool) {
 	l := t.leases[id]
-	if l == nil || renew && l.decided {
+	if l == nil || renew && (l.decided || l.set) {
 		return renewal{}, false
 	}
 	if renew {

@@ -286,3 +286,41 @@ func TestDamagedQuestionsAreRefused(t *testing.T) {
 		}
 	})
 }
+
+// A copy of another store holds two leases of 10 s, and then gives each the 3 s that it has left there.
+func TestLeaseEndsWhenACopySays(t *testing.T) {
+	tell(t, 5, func(l *leader) {
+		setEnd := func(left time.Duration) {
+			for id := range int64(2) {
+				if code := l.write(sdk.Op{Kind: sdk.OpSetLeaseEnd, Lease: 1 + id, TTL: left.Milliseconds()}); code != sdk.OK {
+					l.Fatal(code)
+				}
+			}
+		}
+		want := func(when string, first, second bool) {
+			for id, wanted := range []bool{first, second} {
+				if _, lives := l.ask(int64(1+id), false); lives != wanted {
+					l.Fatalf("%s, lease %d lives: %v", when, 1+id, lives)
+				}
+			}
+		}
+		l.grant(1, 10*time.Second)
+		l.grant(2, 10*time.Second)
+		setEnd(2 * time.Hour)
+		l.pass(10 * time.Minute)
+		l.elect(time.Second)
+		l.pass(10 * time.Minute)
+		want("while both are held", true, true)
+
+		l.mustRenew(2, "in the log")
+		l.mustRenew(2, "in memory")
+		setEnd(3 * time.Second)
+		l.write(sdk.Op{Kind: sdk.OpSetLeaseEnd, Lease: 2, TTL: 3000}) // the copy repeats that request
+		l.pass(2 * time.Second)
+		want("after 2 s", true, true)
+		l.pass(7 * time.Second)
+		want("within the time that the renewal has promised", false, true)
+		l.pass(2 * time.Second)
+		want("after that time", false, false)
+	})
+}

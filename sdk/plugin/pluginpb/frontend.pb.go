@@ -64,6 +64,7 @@ const (
 	OpKind_OP_CHECK_REVISION          OpKind = 1014 // path, revisions.modified; only in a multi, before its writes
 	OpKind_OP_SET_REVISION            OpKind = 1015 // path, revisions; only in a multi
 	OpKind_OP_KEYS                    OpKind = 1016 // path (the root of a counted subtree), keys -> keys
+	OpKind_OP_SET_LEASE_END           OpKind = 1017 // lease, ttl (the time that it has left) -> attributes
 	OpKind_OP_CREATE                  OpKind = 1    // path, data, acl (not empty), mode -> path
 	OpKind_OP_DELETE                  OpKind = 2    // path, version
 	OpKind_OP_EXISTS                  OpKind = 3    // path, watch -> stat
@@ -116,6 +117,7 @@ var (
 		1014: "OP_CHECK_REVISION",
 		1015: "OP_SET_REVISION",
 		1016: "OP_KEYS",
+		1017: "OP_SET_LEASE_END",
 		1:    "OP_CREATE",
 		2:    "OP_DELETE",
 		3:    "OP_EXISTS",
@@ -165,6 +167,7 @@ var (
 		"OP_CHECK_REVISION":          1014,
 		"OP_SET_REVISION":            1015,
 		"OP_KEYS":                    1016,
+		"OP_SET_LEASE_END":           1017,
 		"OP_CREATE":                  1,
 		"OP_DELETE":                  2,
 		"OP_EXISTS":                  3,
@@ -7539,7 +7542,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04addr\x18\x02 \x01(\tR\x04addr\x12\x18\n" +
 	"\aclients\x18\x03 \x01(\tR\aclients\x12\x1a\n" +
-	"\bobserver\x18\x04 \x01(\bR\bobserver*\x8f\a\n" +
+	"\bobserver\x18\x04 \x01(\bR\bobserver*\xa6\a\n" +
 	"\x06OpKind\x12\v\n" +
 	"\aOP_NONE\x10\x00\x12\x10\n" +
 	"\vOP_GET_NODE\x10\xe9\a\x12\x16\n" +
@@ -7557,7 +7560,8 @@ const file_frontend_proto_rawDesc = "" +
 	"\x12OP_COUNT_REVISIONS\x10\xf5\a\x12\x16\n" +
 	"\x11OP_CHECK_REVISION\x10\xf6\a\x12\x14\n" +
 	"\x0fOP_SET_REVISION\x10\xf7\a\x12\f\n" +
-	"\aOP_KEYS\x10\xf8\a\x12\r\n" +
+	"\aOP_KEYS\x10\xf8\a\x12\x15\n" +
+	"\x10OP_SET_LEASE_END\x10\xf9\a\x12\r\n" +
 	"\tOP_CREATE\x10\x01\x12\r\n" +
 	"\tOP_DELETE\x10\x02\x12\r\n" +
 	"\tOP_EXISTS\x10\x03\x12\x0f\n" +
