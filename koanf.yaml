@@ -317,6 +317,10 @@ etcd:
   # TLS with tls.certificate: off; on; need: clients must have a certificate of tls.client_ca; or want: they must have one,
   # or log in to an account.
   tls: "off"
+  # PEM files for this port in place of tls.certificate, tls.key and tls.client_ca, for clients that have moved from an etcd.
+  certificate: ""
+  key: ""
+  client_ca: ""
   # With want or need: the common names of the certificates that get in without a login, and a file with more of them, one in
   # each line. Without both, every certificate of tls.client_ca does.
   clients: []

@@ -5,6 +5,7 @@ package main
 import (
 	"crypto/tls"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net"
 	"regexp"
@@ -207,6 +208,36 @@ func TestOnlyListedCertificatesReadPrivateEtcdKeys(t *testing.T) {
 	s.write("koanf.yaml", withEtcd+secured)
 	s.reload("level=INFO.*the configuration was reloaded")
 	expectAccepted("bob eve")
+}
+
+// Clients that have moved from an etcd know only its authority. A reload returns to the server's own files.
+func TestEtcdPortHasCertificatesOfItsOwn(t *testing.T) {
+	s := newReloadable(t)
+	s.certificate("server")
+	s.certificate("former")
+	_, ann := s.certificate("ann")
+	_, kube := s.certificate("kube")
+	const secured = "etcd.tls: need\ntls: {certificate: server.pem, key: server.pem, client_ca: ann.pem}\n"
+	s.write("koanf.yaml", withEtcd+secured+"etcd.certificate: former.pem\netcd.key: former.pem\netcd.client_ca: kube.pem\n")
+	s.start()
+	expect := func(server string, accepted, refused *tls.Config) {
+		t.Helper()
+		accepted.VerifyConnection = func(state tls.ConnectionState) error {
+			if name := state.PeerCertificates[0].Subject.CommonName; name != server {
+				return fmt.Errorf("the certificate is that of %s", name)
+			}
+			return nil
+		}
+		const request = "GET /version HTTP/1.0\r\n\r\n"
+		s.until("an answer of "+server, func() bool { return s.answers(s.etcdURL(), accepted, request) })
+		if refused.VerifyConnection = nil; s.answers(s.etcdURL(), refused, request) {
+			t.Errorf("%s accepts the other authority too", server)
+		}
+	}
+	expect("former", kube, ann)
+	s.write("koanf.yaml", withEtcd+secured)
+	s.reload("level=INFO.*the configuration was reloaded")
+	expect("server", ann, kube)
 }
 
 func TestCommonNameIsEtcdsUserAndPassesNoOtherLogin(t *testing.T) {

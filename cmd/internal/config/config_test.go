@@ -171,7 +171,7 @@ func TestEveryKindOfValue(t *testing.T) {
 		"nats.credentials": "a.creds", "nats.secret": "seal", "nats.token": "t", "nats.account_max_bytes": "1MiB", "nats.tls_ca": "ca.pem", "nats.tls_cert": "c.pem", "nats.tls_key": "k.pem",
 		"etcd.listen": ":2379", "etcd.advertise": "https://h2:2379", "etcd.root": "/keys", "etcd.tls": "need", "etcd.clients": "patroni,kube",
 		"etcd.clients_file": "clients", "etcd.private": "false", "etcd.max_history": "1GiB", "etcd.progress": "1m",
-		"etcd.max_request_bytes": "1MiB", "etcd.max_txn_ops": "500",
+		"etcd.certificate": "e.pem", "etcd.key": "ek.pem", "etcd.client_ca": "eca.pem", "etcd.max_request_bytes": "1MiB", "etcd.max_txn_ops": "500",
 		"listen.zookeeper_tls": ":2281", "listen.http": ":80", "listen.http_tls": ":443", "http.hosts": "grove,grove.example", "zookeeper.four_letter_words": "ruok,crst", "zookeeper.max_connections": "5000",
 		"zookeeper.max_per_address": "0", "tls.certificate": "s.pem", "tls.key": "sk.pem", "tls.client_ca": "cca.pem",
 		"tls.client_auth": "need", "sweep.interval": "2m", "log.level": "debug", "log.format": "json", "log.audit": "audit.log", "log.slow": "2s",

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -29,6 +30,16 @@ type Etcd struct {
 	Progress    time.Duration
 
 	MaxRequestBytes, MaxTxnOps int
+
+	Certificate, Key, ClientCA string // for this port alone; empty for those of the section tls
+}
+
+// EtcdFiles returns the certificate, its key and the authorities that the port for etcd's clients uses.
+func (c *Config) EtcdFiles() (certificate, key, authorities string) {
+	if certificate, key = c.Etcd.Certificate, c.Etcd.Key; certificate == "" {
+		certificate, key = c.TLS.Certificate, c.TLS.Key
+	}
+	return certificate, key, cmp.Or(c.Etcd.ClientCA, c.TLS.ClientCA)
 }
 
 // maxFrame replaces the default of zookeeper.max_frame, so that rollbacks and imports can write etcd's largest values.
@@ -102,11 +113,18 @@ func parseEtcdRequestBytes(value any) (int, error) {
 
 // etcdConflict works like conflict for the section etcd.
 func (c *Config) etcdConflict() (key string, err error) {
+	certificate, _, authorities := c.EtcdFiles()
 	switch e := &c.Etcd; {
 	case e.Listen == "":
-	case e.TLS != "off" && c.TLS.Certificate == "":
+	case e.Key != "" && e.Certificate == "":
+		return "etcd.key", errors.New("needs etcd.certificate")
+	case e.Certificate != "" && e.TLS == "off":
+		return "etcd.certificate", errors.New("needs etcd.tls with the value on, want or need")
+	case e.ClientCA != "" && !e.ChecksClients():
+		return "etcd.client_ca", errors.New("needs etcd.tls with the value want or need")
+	case e.TLS != "off" && certificate == "":
 		return "etcd.tls", errors.New("needs tls.certificate and tls.key")
-	case e.ChecksClients() && c.TLS.ClientCA == "":
+	case e.ChecksClients() && authorities == "":
 		return "etcd.tls", errors.New("needs tls.client_ca, the file with the authorities that sign the clients' certificates")
 	case len(e.Clients) > 0 && !e.ChecksClients():
 		return "etcd.clients", errors.New("needs etcd.tls with the value want or need")

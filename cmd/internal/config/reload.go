@@ -10,7 +10,8 @@ import (
 var reloadable = []string{
 	"auth.super", "sasl.users", "sasl.users_file", "sasl.ensemble_file", "oidc.providers",
 	"kerberos.keytab", "kerberos.principal", "kerberos.remove_host", "kerberos.remove_realm", "kerberos.auth_to_local",
-	"tls.certificate", "tls.key", "tls.client_ca", "etcd.clients", "etcd.clients_file", "frontends", "log.level",
+	"tls.certificate", "tls.key", "tls.client_ca", "frontends", "log.level",
+	"etcd.certificate", "etcd.key", "etcd.client_ca", "etcd.clients", "etcd.clients_file",
 }
 
 // canReload reports whether a server that runs with c can take over the value that a key has in next.

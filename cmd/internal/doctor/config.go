@@ -81,7 +81,8 @@ func checkIneffective(found *Findings, c *config.Config) {
 // otherPortsUse reports whether the admin port or the port for etcd's clients uses tls.certificate, and tls.client_ca.
 func otherPortsUse(c *config.Config) (certificate, authorities bool) {
 	etcd := c.Etcd.Listen != ""
-	return c.TLS.Admin != "off" || etcd && c.Etcd.TLS != "off", c.TLS.AdminUsesClientCA() || etcd && c.Etcd.ChecksClients()
+	return c.TLS.Admin != "off" || etcd && c.Etcd.TLS != "off" && c.Etcd.Certificate == "",
+		c.TLS.AdminUsesClientCA() || etcd && c.Etcd.ChecksClients() && c.Etcd.ClientCA == ""
 }
 
 // checkEtcd checks who may use the port for etcd's clients.
@@ -150,6 +151,8 @@ func CertificateFiles(cfg *config.Config) (files []CertificateFile) {
 	add(secured && tls.ClientAuth != "none" || otherNeed, "tls.client_ca", tls.ClientCA, "")
 	add(true, "tls.peer_certificate", tls.PeerCertificate, cmp.Or(tls.PeerKey, tls.PeerCertificate))
 	add(tls.PeerCertificate != "", "tls.peer_ca", tls.PeerCA, "")
+	add(cfg.Etcd.Listen != "", "etcd.certificate", cfg.Etcd.Certificate, cmp.Or(cfg.Etcd.Key, cfg.Etcd.Certificate))
+	add(cfg.Etcd.Listen != "", "etcd.client_ca", cfg.Etcd.ClientCA, "")
 	add(nats.Enabled, "nats.tls_cert", nats.TLSCert, cmp.Or(nats.TLSKey, nats.TLSCert))
 	add(nats.Enabled, "nats.tls_ca", nats.TLSCA, "")
 	return files

@@ -29,11 +29,12 @@ func etcdSpec(cfg *config.Config, memory memoryBudget) (spec plugins.Spec, err e
 		"private":           c.Private == "true" || c.Private == "auto" && c.ChecksClients(),
 		"max_request_bytes": c.MaxRequestBytes, "max_txn_ops": c.MaxTxnOps,
 	}
+	certificate, key, authorities := cfg.EtcdFiles()
 	if c.TLS != "off" {
-		settings["tls_cert"], settings["tls_key"] = cfg.TLS.Certificate, cfg.TLS.Key
+		settings["tls_cert"], settings["tls_key"] = certificate, key
 	}
 	if c.ChecksClients() {
-		settings["tls_ca"], settings["logins"] = cfg.TLS.ClientCA, c.TLS == "want"
+		settings["tls_ca"], settings["logins"] = authorities, c.TLS == "want"
 		if settings["clients"], err = c.AllClients(); err != nil {
 			return plugins.Spec{}, err
 		}
