@@ -1,5 +1,6 @@
 # shellcheck shell=bash
 # The cluster of a judge. Its members have the numbers from 0 on.
+[ -z "${members+set}" ] || return 0 # a judge with two applications reads this file twice
 # shellcheck source=.ci/etcd.d/judge.sh
 . .ci/etcd.d/judge.sh
 

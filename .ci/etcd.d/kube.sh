@@ -7,6 +7,7 @@
 patience=240
 port=$(spare_port 0) token=$(openssl rand -hex 16)
 apiserver='' # its process
+[ -n "${kube_store+set}" ] || kube_store=(--etcd-servers "$(joined http:// "${endpoints[@]}")")
 openssl ecparam -name prime256v1 -genkey -noout -out "$work/key"
 openssl req -x509 -key "$work/key" -subj /CN=judge -addext subjectAltName=IP:127.0.0.1 -days 1 -out "$work/certificate"
 echo "$token,admin,1,system:masters" >"$work/tokens"
@@ -37,7 +38,7 @@ is_ready_or_gone() { ! kill -0 "$apiserver" || api /readyz --fail; }
 
 # start_apiserver FLAG...
 start_apiserver() {
-  spawn apiserver.log kube-apiserver --etcd-servers "$(joined http:// "${endpoints[@]}")" --bind-address 127.0.0.1 \
+  spawn apiserver.log kube-apiserver "${kube_store[@]}" --bind-address 127.0.0.1 \
     --advertise-address 127.0.0.1 --secure-port "$port" --endpoint-reconciler-type none --cert-dir "$work" \
     --tls-cert-file "$work/certificate" --tls-private-key-file "$work/key" --service-account-key-file "$work/key" \
     --service-account-signing-key-file "$work/key" --service-account-issuer https://127.0.0.1 --token-auth-file "$work/tokens" \

@@ -7,6 +7,7 @@ ttl=20 # of the leader's lease; Patroni accepts no less
 folder=$work/patroni
 postgres=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1)
 nodes=()
+: "${patroni_store:="hosts: [$(joined '' "${endpoints[@]}")]"}" # the keys of its section etcd3
 as_owner=()
 mkdir "$folder"
 if [ "$(id -u)" = 0 ]; then # PostgreSQL refuses to run as root
@@ -21,7 +22,7 @@ start_node() {
   cat >"$folder/$1.yaml" <<YAML
 scope: judge
 name: pg$1
-etcd3: {hosts: "$(joined '' "${endpoints[@]}")"}
+etcd3: {$patroni_store}
 restapi: {listen: "$api", connect_address: "$api"}
 bootstrap: {dcs: {ttl: $ttl, loop_wait: 2, retry_timeout: 8}, initdb: [no-sync]}
 watchdog: {mode: "off"}

@@ -11,9 +11,9 @@ import (
 // Copied is what both stores have at the end of a copy.
 type Copied = copier.Result
 
-// Copy copies the keys and leases of a running etcd to this frontend, with their revisions. It follows etcd until stop is
-// closed; with a nil channel it ends when it has caught up. It tells report of each step. It succeeds only if both stores
-// had the same keys at the end.
+// Copy copies the keys, history and leases of a running etcd to this frontend, with their revisions. It follows etcd until
+// stop is closed; with a nil channel it ends when it has caught up. It tells report of each step. It succeeds only if both
+// stores had the same keys at the end.
 func Copy(ctx context.Context, from, to grpc.ClientConnInterface, stop <-chan struct{}, report func(string)) (Copied, error) {
 	return (&copier.Copy{From: from, To: to, Stop: stop, Report: report}).Run(ctx)
 }
@@ -22,4 +22,33 @@ func Copy(ctx context.Context, from, to grpc.ClientConnInterface, stop <-chan st
 // and roles of the keys. If etcd asks for logins, its last step enables them. It needs etcd's role root.
 func CopyWithUsers(ctx context.Context, from, to grpc.ClientConnInterface, stop <-chan struct{}, report func(string)) (Copied, error) {
 	return (&copier.Copy{From: from, To: to, Stop: stop, Report: report, Users: true}).Run(ctx)
+}
+
+// CopyOptions says how [CopyWithOptions] works. The zero value copies the keys once.
+type CopyOptions struct {
+	Users     bool         // as [CopyWithUsers]
+	NoHistory bool         // an empty Grove gets no earlier revisions
+	Report    func(string) // is told of each step, unless it is nil
+
+	// Stop is as for [Copy]. With Fence it interrupts the copy instead, which ends by itself.
+	Stop <-chan struct{}
+
+	// Fence makes etcd refuse writes of keys as soon as Grove has caught up. The copy then calls Switch, unless that is nil. It
+	// passes on the renewals of leases until etcd no longer answers, or all leases have run out there. Copied.Fenced says
+	// whether the fence stands, also with an error.
+	Fence  bool
+	Switch func(context.Context) error // sends the clients to Grove
+
+	// Answers reports whether a member of etcd still listens at one of its peer URLs. Without it, the copy ends when the one
+	// member that it uses no longer answers.
+	Answers func(ctx context.Context, peerURL string) bool
+}
+
+// CopyWithOptions is [Copy] with options.
+func CopyWithOptions(ctx context.Context, from, to grpc.ClientConnInterface, o CopyOptions) (Copied, error) {
+	run := copier.Copy{
+		From: from, To: to, Users: o.Users, NoHistory: o.NoHistory, Report: o.Report, Stop: o.Stop,
+		Fence: o.Fence, Switch: o.Switch, Answers: o.Answers,
+	}
+	return run.Run(ctx)
 }

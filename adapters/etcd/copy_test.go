@@ -59,8 +59,7 @@ func TestACopyKeepsRevisionsAndLeases(t *testing.T) {
 		must(from.LeaseRevoke(t.Context(), &pb.LeaseRevokeRequest{ID: lease}))
 		expect(t, "the result", must(finish()), etcd.Copied{Keys: 2, Leases: 2, Revision: 10})
 		expect(t, "the keys", to.all(0), "/queue/a=second@3/3/1* /queue/b=first again@2/5/2")
-		expect(t, "a watch that moves", fmt.Sprint(to.watch(8).until(10)), fmt.Sprint(from.watch(8).until(10)))
-		expect(t, "a watch from before the copy", fmt.Sprint(to.watch(6).until(10)), "[compacted at 7]")
+		expect(t, "a watch from before the copy", fmt.Sprint(to.watch(2).until(10)), fmt.Sprint(from.watch(2).until(10)))
 
 		from.put("/late", "", 0)
 		expect(t, "a second run", must(etcd.Copy(t.Context(), from.conn, to.conn, nil, func(string) {})).Keys, 3)
@@ -92,12 +91,18 @@ func TestACopySaysWhyItCannotContinue(t *testing.T) {
 			return fmt.Sprint(err)
 		}
 		expect(t, "the first run", again(), "<nil>")
+		to.put("/new", "", 0)
+		from.put("/next", "", 0)
+		from.put("/next", "", 0)
 		must(from.Compact(t.Context(), &pb.CompactionRequest{Revision: from.put("/next", "", 0)}))
 		const advice = "; if you need none of Grove's keys, delete its etcd.root with 'grove deleteall', and copy again"
-		expect(t, "after a compaction", again(), "etcd has compacted revision 7, at which Grove is, so the copy cannot continue"+advice)
-		to.put("/new", "", 0)
-		to.put("/new", "", 0)
-		if got := again(); !strings.HasSuffix(got, "has changed them since: Grove is at revision 9, and etcd at 8"+advice) {
+		if got := again(); !strings.HasSuffix(got, "changed them since: etcd has compacted revision 8, at which Grove is"+advice) {
+			t.Errorf("after a write to Grove and a compaction, the copy ends with %s", got)
+		}
+		for range 3 {
+			to.put("/new", "", 0)
+		}
+		if got := again(); !strings.HasSuffix(got, "has changed them since: Grove is at revision 11, and etcd at 10"+advice) {
 			t.Errorf("after the switch, the copy ends with %s", got)
 		}
 	})

@@ -25,6 +25,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/contest"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/copytarget"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/gateway"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/kv"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/lease"
@@ -131,6 +132,7 @@ func (s *server) port(probes *health.Server) port.Port {
 		roomy := counted
 		roomy.MaxMessage = maxCopied
 		kv.RegisterReceiver(roomy, s.keys)
+		copytarget.Register(counted, s.keys)
 		register(counted)
 		calls.announce(rpc)
 		return rpc

@@ -22,7 +22,7 @@ var manual embed.FS
 var contents = []string{
 	"tutorial", "concepts", "compare",
 	"install", "configuration", "cluster", "backup", "integrity", "upgrade", "monitoring", "security", "encryption",
-	"commands", "zookeeper", "etcd", "applications", "http", "migration",
+	"commands", "zookeeper", "etcd", "applications", "http", "migration", "etcd-move",
 	"validators", "rules", "modules", "frontends", "nats", "history", "recipes",
 	"troubleshooting", "limits", "benchmarks", "design", "contributing",
 }

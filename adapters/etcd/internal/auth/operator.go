@@ -4,16 +4,18 @@ import (
 	"context"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // isOperatorTask reports whether a request changes the store for all its clients.
-// A WatchResponse brings the copy of an etcd.
+// The last three types are the requests of a copy of another etcd.
 func isOperatorTask(request any) bool {
 	switch request.(type) {
-	case *pb.CompactionRequest, *pb.DefragmentRequest, *pb.MoveLeaderRequest, *pb.WatchResponse:
+	case *pb.CompactionRequest, *pb.DefragmentRequest, *pb.MoveLeaderRequest,
+		*pb.WatchResponse, *pb.LeaseTimeToLiveResponse, *wrapperspb.BytesValue:
 		return true
 	}
 	return false

@@ -2,211 +2,276 @@ package copier
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/copytarget"
 )
 
 const (
-	// leaseInterval is the time between two looks at the leases. The shortest lease has eight of them.
-	leaseInterval = 250 * time.Millisecond
-	// endedTTL is the time in seconds that Grove's copy gets of a lease which etcd no longer has.
+	// hold is the time in seconds that a lease gets beyond its TTL. A copy can be interrupted for three quarters of that.
+	hold = 24 * 3600
+	// endedTTL is the TTL that Grove's copy gets of a lease which etcd no longer has.
 	endedTTL = 60
+	// leaseInterval is the time between two looks for leases that are due. The shortest lease has eight of them.
+	leaseInterval = 250 * time.Millisecond
+	// leasesAtOnce limits the requests about leases that are in flight.
+	leasesAtOnce = 128
 )
 
-// leases keeps a lease alive in Grove for each of etcd's. A lease must not end in Grove by itself, because the copy deletes
-// its keys when etcd does.
+// leases holds a lease in Grove for each of etcd's. A lease must not end in Grove by itself, because the copy deletes its
+// keys when etcd does. Below feature level 5 Grove cannot hold a lease, and the copy has to renew it all the time.
+//
+// One goroutine runs keep, and one other calls the remaining methods.
 type leases struct {
 	from, to side
-	applied  atomic.Int64 // the revision of Grove
+	holds    bool // Grove can set the end of a lease
+	swept    bool // follow has looked for the leases of an earlier run
 
-	changing sync.Mutex // is held while need or drop talks to the stores, and guards lease.ended; taken before mu
-
-	mu    sync.Mutex // guards known, and lease.renewed
+	mu    sync.Mutex // guards known and its values
 	known map[int64]*lease
 }
 
+var errNegativeID = errors.New("its ID is negative, which Grove refuses; let its client choose another, and copy with --no-history")
+
 type lease struct {
-	ttl     time.Duration
-	renewed time.Time
-	ended   int64 // a revision at which etcd no longer had the lease; 0 while it has
+	ttl   int64     // seconds
+	due   time.Time // of its next hold
+	ended int64     // a revision at which etcd no longer had the lease; 0 while it has
 }
 
 func newLeases(from, to side) *leases { return &leases{from: from, to: to, known: map[int64]*lease{}} }
 
-func (l *leases) reached(revision int64) { l.applied.Store(revision) }
-
-// need grants a lease in Grove, unless id is 0 or the copy has granted it.
-func (l *leases) need(ctx context.Context, id int64) error {
-	if id == 0 {
-		return nil
-	}
-	l.changing.Lock()
-	defer l.changing.Unlock()
-	if l.has(id) {
-		return nil
-	}
-	theirs := new(pb.LeaseTimeToLiveResponse)
-	if err := l.from.ask(ctx, pb.Lease_LeaseTimeToLive_FullMethodName, &pb.LeaseTimeToLiveRequest{ID: id}, theirs); err != nil {
-		return err
-	}
-	request := &pb.LeaseGrantRequest{ID: id, TTL: theirs.GetGrantedTTL()}
-	if request.TTL <= 0 {
-		request.TTL = endedTTL
-	}
-	err := l.to.ask(ctx, pb.Lease_LeaseGrant_FullMethodName, request, new(pb.LeaseGrantResponse))
-	if err != nil && codeOf(err) != codes.FailedPrecondition { // which says that an earlier run has granted it
-		return fmt.Errorf("lease %x: %w", id, err)
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.known[id] = &lease{ttl: time.Duration(request.TTL) * time.Second}
-	return nil
-}
-
-// keep renews the leases, and follows etcd's list of them, until ctx ends or a store fails. A slow etcd does not hold up the
-// renewals.
-func (l *leases) keep(ctx context.Context) error {
-	var running sync.WaitGroup
-	defer running.Wait()
-	ctx, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
-	every := func(interval time.Duration, step func(context.Context) error) {
-		for ctx.Err() == nil {
-			if err := step(ctx); err != nil {
-				fail(err)
+// each calls a function for several leases at a time, and returns the first error.
+func each(ctx context.Context, ids []int64, do func(context.Context, int64) error) error {
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(leasesAtOnce)
+	for _, id := range ids {
+		group.Go(func() error {
+			if err := do(ctx, id); err != nil {
+				return fmt.Errorf("lease %x: %w", id, err)
 			}
-			select {
-			case <-time.After(interval):
-			case <-ctx.Done():
-			}
-		}
+			return nil
+		})
 	}
-	running.Go(func() { every(4*leaseInterval, l.list) })
-	every(leaseInterval, func(ctx context.Context) error { return l.renew(ctx, false) })
-	return context.Cause(ctx)
+	return group.Wait()
 }
 
-// list grants etcd's new leases, and revokes those that have ended once the copy has deleted their keys.
-func (l *leases) list(ctx context.Context) error {
-	l.mu.Lock()
-	missing := maps.Clone(l.known)
-	l.mu.Unlock()
-	listed := new(pb.LeaseLeasesResponse)
-	if err := l.from.ask(ctx, pb.Lease_LeaseLeases_FullMethodName, new(pb.LeaseLeasesRequest), listed); err != nil {
-		return err
-	}
-	for _, entry := range listed.GetLeases() {
-		delete(missing, entry.GetID())
-		if err := l.need(ctx, entry.GetID()); err != nil {
-			return err
-		}
-	}
-	for id, known := range missing {
-		if err := l.drop(ctx, id, known); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// drop revokes a lease that etcd has not listed, if etcd confirms its end and the copy has reached that.
-func (l *leases) drop(ctx context.Context, id int64, known *lease) error {
-	l.changing.Lock()
-	defer l.changing.Unlock()
-	if known.ended == 0 { // the list may come from a member that is behind
-		theirs := new(pb.LeaseTimeToLiveResponse)
-		err := l.from.ask(ctx, pb.Lease_LeaseTimeToLive_FullMethodName, &pb.LeaseTimeToLiveRequest{ID: id}, theirs)
-		if err != nil || theirs.GetGrantedTTL() > 0 {
-			return err
-		}
-		if known.ended, err = l.from.revision(ctx); err != nil {
-			return err
-		}
-	}
-	if l.applied.Load() < known.ended {
-		return nil
-	}
-	l.mu.Lock()
-	delete(l.known, id)
-	l.mu.Unlock()
-	err := l.to.ask(ctx, pb.Lease_LeaseRevoke_FullMethodName, &pb.LeaseRevokeRequest{ID: id}, new(pb.LeaseRevokeResponse))
-	if codeOf(err) == codes.NotFound {
+// open finds out whether Grove can hold leases.
+func (l *leases) open(ctx context.Context) error {
+	err := l.to.ask(ctx, copytarget.LeaseMethod, &pb.LeaseTimeToLiveResponse{ID: -1}, new(pb.ResponseHeader))
+	if l.holds = err == nil; codeOf(err) == codes.Unimplemented {
 		return nil
 	}
 	return err
 }
 
-// due returns the leases that have used a quarter of their time, or all, and counts them as renewed.
-func (l *leases) due(all bool) (ids []int64) {
+// ids returns the leases that Grove has.
+func (l *leases) ids() []int64 { return l.which(func(*lease) bool { return true }) }
+
+func (l *leases) which(test func(*lease) bool) (ids []int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for id, known := range l.known {
-		if all || time.Since(known.renewed) > known.ttl/4 {
-			ids, known.renewed = append(ids, id), time.Now()
+		if test(known) {
+			ids = append(ids, id)
 		}
 	}
 	return ids
 }
 
-func (l *leases) renew(ctx context.Context, all bool) error {
-	for ids := range slices.Chunk(l.due(all), batchEvents) {
-		for began := time.Now(); ; {
-			err := l.renewSome(ctx, ids)
-			if err == nil {
-				break
-			}
-			if !retry(ctx, err, began) {
-				return sideError{l.to.name, status.Convert(err)}
-			}
-		}
-	}
-	return nil
+// forget takes note that Grove no longer has a lease.
+func (l *leases) forget(id int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.known, id)
 }
 
-func (l *leases) renewSome(ctx context.Context, ids []int64) error {
+// adopt takes etcd's leases as known, and changes nothing in Grove.
+func (l *leases) adopt(ctx context.Context) error {
+	listed, err := l.from.leases(ctx)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for id := range listed {
+		l.known[id] = new(lease)
+	}
+	return err
+}
+
+// need grants the leases of some events in Grove.
+func (l *leases) need(ctx context.Context, events []*mvccpb.Event) error {
+	missing := map[int64]bool{}
+	l.mu.Lock()
+	for _, event := range events {
+		id := event.GetKv().GetLease()
+		if known := l.known[id]; known == nil && id != 0 {
+			missing[id] = true
+		} else if known != nil && revisionOf(event) > known.ended { // a client has granted that ID again
+			known.ended = 0
+		}
+	}
+	l.mu.Unlock()
+	return each(ctx, slices.Collect(maps.Keys(missing)), l.grant)
+}
+
+// grant gives Grove a lease with etcd's TTL, and holds it.
+func (l *leases) grant(ctx context.Context, id int64) error {
+	if id < 0 {
+		return errNegativeID
+	}
+	theirs, err := l.from.timeToLive(ctx, id)
+	if err != nil {
+		return err
+	}
+	known := &lease{ttl: theirs.GetGrantedTTL()}
+	if known.ttl <= 0 {
+		known.ttl = endedTTL
+	}
+	if l.holds {
+		request := &pb.LeaseTimeToLiveResponse{ID: id, GrantedTTL: known.ttl, TTL: known.ttl + hold}
+		err, known.due = l.to.ask(ctx, copytarget.LeaseMethod, request, new(pb.ResponseHeader)), l.nextHold(known.ttl)
+	} else {
+		err = l.to.ask(ctx, pb.Lease_LeaseGrant_FullMethodName, &pb.LeaseGrantRequest{ID: id, TTL: known.ttl}, new(pb.LeaseGrantResponse))
+		if codeOf(err) == codes.FailedPrecondition { // an earlier run has granted it
+			err = nil
+		}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.known[id] = known
+	return err
+}
+
+// nextHold returns when a lease that is held now has used a quarter of its time.
+func (l *leases) nextHold(ttl int64) time.Time {
+	if l.holds {
+		ttl = hold
+	}
+	return time.Now().Add(time.Duration(min(ttl, hold)) * time.Second / 4)
+}
+
+// leave gives a lease so many more seconds, and at least its TTL unless it is held. Grove may lack the lease.
+func (l *leases) leave(ctx context.Context, id, seconds int64) error {
+	if l.holds {
+		return l.to.ask(ctx, copytarget.LeaseMethod, &pb.LeaseTimeToLiveResponse{ID: id, TTL: seconds}, new(pb.ResponseHeader))
+	}
+	for began := time.Now(); ; {
+		err := l.renew(ctx, id)
+		if err == nil {
+			return nil
+		}
+		if !retry(ctx, err, began) {
+			return sideError{l.to.name, status.Convert(err)}
+		}
+	}
+}
+
+func (l *leases) renew(ctx context.Context, id int64) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	stream, err := pb.NewLeaseClient(l.to.conn).LeaseKeepAlive(ctx)
 	if err != nil {
 		return err
 	}
-	for _, id := range ids {
-		_ = stream.Send(&pb.LeaseKeepAliveRequest{ID: id}) // Recv has the error
-	}
-	for range ids {
-		renewed, err := stream.Recv()
-		if err != nil {
+	_ = stream.Send(&pb.LeaseKeepAliveRequest{ID: id}) // Recv has the error
+	_, err = stream.Recv()
+	return err
+}
+
+// keep holds each lease again when that is due, until ctx ends or Grove fails. A slow etcd does not hold it up.
+func (l *leases) keep(ctx context.Context) error {
+	for {
+		select {
+		case <-time.After(leaseInterval):
+		case <-ctx.Done():
+			return nil
+		}
+		now, ttls := time.Now(), map[int64]int64{}
+		l.mu.Lock()
+		for id, known := range l.known {
+			if !known.due.After(now) {
+				ttls[id], known.due = known.ttl, l.nextHold(known.ttl)
+			}
+		}
+		l.mu.Unlock()
+		again := func(ctx context.Context, id int64) error { return l.leave(ctx, id, ttls[id]+hold) }
+		if err := each(ctx, slices.Collect(maps.Keys(ttls)), again); err != nil {
 			return err
 		}
-		if renewed.GetTTL() <= 0 && l.has(renewed.GetID()) {
-			return fmt.Errorf("lease %x has ended before etcd's", renewed.GetID())
+	}
+}
+
+// follow grants etcd's new leases. It revokes those that have ended, if the copy has deleted their keys by the revision at
+// which Grove is.
+func (l *leases) follow(ctx context.Context, reached int64) error {
+	listed, err := l.from.leases(ctx)
+	if err == nil && !l.swept {
+		l.swept, err = true, l.findHeld(ctx, listed)
+	}
+	if err != nil {
+		return err
+	}
+	now, err := l.from.revision(ctx)
+	if err != nil {
+		return err
+	}
+	l.mu.Lock()
+	for id, known := range l.known {
+		if listed[id] {
+			known.ended = 0
+		} else if known.ended == 0 {
+			known.ended = now
 		}
+		delete(listed, id)
 	}
-	return nil
+	l.mu.Unlock()
+	if err := each(ctx, slices.Collect(maps.Keys(listed)), l.grant); err != nil {
+		return err
+	}
+	return each(ctx, l.which(func(known *lease) bool { return known.ended != 0 && known.ended <= reached }), l.revoke)
 }
 
-func (l *leases) has(id int64) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.known[id] != nil
+// findHeld finds the leases that an earlier run holds, and that etcd no longer lists. Grove has those of others too.
+func (l *leases) findHeld(ctx context.Context, listed map[int64]bool) error {
+	others, err := l.to.leases(ctx)
+	if err != nil {
+		return err
+	}
+	maps.DeleteFunc(others, func(id int64, _ bool) bool { return listed[id] })
+	for _, id := range l.ids() {
+		delete(others, id)
+	}
+	return each(ctx, slices.Collect(maps.Keys(others)), func(ctx context.Context, id int64) error {
+		ours, err := l.to.timeToLive(ctx, id)
+		if isHeld(ours) {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			l.known[id] = &lease{ttl: ours.GetGrantedTTL()}
+		}
+		if codeOf(err) == codes.PermissionDenied {
+			return nil
+		}
+		return err
+	})
 }
 
-// finish brings the leases up to date for the last time, and returns their number.
-func (l *leases) finish(ctx context.Context, revision int64) (int, error) {
-	l.reached(revision)
-	if err := l.list(ctx); err != nil {
-		return 0, err
+func isHeld(l *pb.LeaseTimeToLiveResponse) bool { return l.GetTTL() > l.GetGrantedTTL() }
+
+func (l *leases) revoke(ctx context.Context, id int64) error {
+	l.forget(id)
+	err := l.to.ask(ctx, pb.Lease_LeaseRevoke_FullMethodName, &pb.LeaseRevokeRequest{ID: id}, new(pb.LeaseRevokeResponse))
+	if codeOf(err) == codes.NotFound {
+		return nil
 	}
-	err := l.renew(ctx, true)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.known), err
+	return err
 }

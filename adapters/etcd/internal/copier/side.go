@@ -1,9 +1,8 @@
 package copier
 
 import (
-	"cmp"
 	"context"
-	"fmt"
+	"errors"
 	"math"
 	"time"
 
@@ -12,7 +11,6 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 )
@@ -22,6 +20,8 @@ const (
 	firstPageKeys = 200
 	maxPageKeys   = 50_000
 	pageBytes     = 16 << 20
+
+	callTimeout = time.Minute
 
 	retryPause = 250 * time.Millisecond
 	retryTime  = 10 * time.Second // for which a store may be unavailable, as during an election
@@ -69,16 +69,50 @@ func retry(ctx context.Context, err error, began time.Time) bool {
 	}
 }
 
-func (s side) revision(ctx context.Context) (int64, error) {
+// header returns the header of a linearizable read. The member has applied all earlier writes then.
+func (s side) header(ctx context.Context) (*pb.ResponseHeader, error) {
 	response := new(pb.RangeResponse)
 	err := s.ask(ctx, pb.KV_Range_FullMethodName, &pb.RangeRequest{Key: everything, CountOnly: true}, response)
-	return response.GetHeader().GetRevision(), err
+	return response.GetHeader(), err
+}
+
+func (s side) revision(ctx context.Context) (int64, error) {
+	header, err := s.header(ctx)
+	return header.GetRevision(), err
+}
+
+// count returns the number of keys at a revision.
+func (s side) count(ctx context.Context, revision int64) (int, error) {
+	response := new(pb.RangeResponse)
+	request := &pb.RangeRequest{Key: everything, RangeEnd: everything, Revision: revision, CountOnly: true}
+	err := s.ask(ctx, pb.KV_Range_FullMethodName, request, response)
+	return int(response.GetCount()), err
+}
+
+// timeToLive returns the seconds of a lease. Its GrantedTTL is 0 if the store does not have it.
+func (s side) timeToLive(ctx context.Context, id int64) (*pb.LeaseTimeToLiveResponse, error) {
+	response := new(pb.LeaseTimeToLiveResponse)
+	return response, s.ask(ctx, pb.Lease_LeaseTimeToLive_FullMethodName, &pb.LeaseTimeToLiveRequest{ID: id}, response)
+}
+
+// leases returns the IDs of all leases.
+func (s side) leases(ctx context.Context) (map[int64]bool, error) {
+	if _, err := s.header(ctx); err != nil { // etcd lists what one member has
+		return nil, err
+	}
+	response, ids := new(pb.LeaseLeasesResponse), map[int64]bool{}
+	err := s.ask(ctx, pb.Lease_LeaseLeases_FullMethodName, new(pb.LeaseLeasesRequest), response)
+	for _, entry := range response.GetLeases() {
+		ids[entry.GetID()] = true
+	}
+	return ids, err
 }
 
 // cursor goes through all keys of one revision in their order.
 type cursor struct {
 	side    side
 	request *pb.RangeRequest // for the next page; nil after the last
+	total   int64            // of the keys; 0 before the first page
 	page    []*mvccpb.KeyValue
 	current *mvccpb.KeyValue // nil after the last key
 }
@@ -92,6 +126,7 @@ func (c *cursor) next(ctx context.Context, failure *error) bool {
 	if c.current = nil; len(c.page) == 0 && c.request != nil && *failure == nil {
 		response := new(pb.RangeResponse)
 		*failure = c.side.ask(ctx, pb.KV_Range_FullMethodName, c.request, response)
+		c.total = max(c.total, response.GetCount())
 		if c.page = response.GetKvs(); response.GetMore() && len(c.page) > 0 {
 			c.request.Key = []byte(string(c.page[len(c.page)-1].GetKey()) + "\x00")
 			c.request.Limit = min(max(c.request.Limit*pageBytes/int64(proto.Size(response)), 1), maxPageKeys)
@@ -105,49 +140,23 @@ func (c *cursor) next(ctx context.Context, failure *error) bool {
 	return c.current != nil
 }
 
-// watch sends the events of all keys from a revision on. It returns when ctx ends, or if the store stays unavailable.
-func (s side) watch(ctx context.Context, start int64, to chan<- []*mvccpb.Event) error {
-	ctx = metadata.AppendToOutgoingContext(ctx, rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader)
-	for seen := time.Now(); ; {
-		connected, err := s.watchOnce(ctx, &start, to)
-		if connected {
-			seen = time.Now()
-		}
-		if _, known := err.(sideError); !known {
-			err = sideError{s.name, status.Convert(err)}
-		}
-		if !retry(ctx, err, seen) {
-			return err
-		}
-	}
+// sideError is an error of one of the stores.
+type sideError struct {
+	side   string
+	status *status.Status
 }
 
-func (s side) watchOnce(ctx context.Context, start *int64, to chan<- []*mvccpb.Event) (connected bool, err error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stream, err := pb.NewWatchClient(s.conn).Watch(ctx, anySize)
-	if err != nil {
-		return false, err
+func (e sideError) Error() string { return e.side + ": " + e.status.Message() }
+
+func codeOf(err error) codes.Code {
+	if e, ok := errors.AsType[sideError](err); ok {
+		return e.status.Code()
 	}
-	create := &pb.WatchCreateRequest{Key: everything, RangeEnd: everything, StartRevision: *start}
-	_ = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}}) // Recv has the error
-	for ; ; connected = true {
-		response, err := stream.Recv()
-		switch {
-		case err != nil:
-			return connected, err
-		case response.GetCompactRevision() != 0:
-			return connected, errCompacted
-		case response.GetCanceled():
-			return connected, fmt.Errorf("the watch was canceled: %s", cmp.Or(response.GetCancelReason(), "no reason was given"))
-		case len(response.GetEvents()) == 0:
-			continue
-		}
-		select {
-		case to <- response.Events:
-			*start = response.Events[len(response.Events)-1].GetKv().GetModRevision() + 1
-		case <-ctx.Done():
-			return connected, ctx.Err()
-		}
-	}
+	return status.Code(err)
+}
+
+// isCompacted reports whether a store has refused to read a revision that it no longer has.
+func isCompacted(err error) bool {
+	e, ok := errors.AsType[sideError](err)
+	return ok && e.status.Message() == status.Convert(rpctypes.ErrGRPCCompacted).Message()
 }

@@ -192,18 +192,26 @@ func (u *users) passwords(ctx context.Context) (list []change) {
 	return list
 }
 
+// check returns an error if a password is not copied.
+func (u *users) check() error {
+	if len(u.lacking) == 0 {
+		return nil
+	}
+	return fmt.Errorf("not the passwords of %s, because %w", strings.Join(u.lacking, ", "), u.whyLacks)
+}
+
 // finish enables the logins if etcd has them. Grove may refuse the copy's own calls after that.
 func (u *users) finish(ctx context.Context, result *Result) error {
+	enabled := result.Logins
 	result.Users, result.Roles, result.Logins = len(u.theirs.users), len(u.theirs.roles), u.copied.Enabled
-	if len(u.lacking) > 0 {
+	if err := u.check(); err != nil {
 		advice := "set them with 'etcdctl user passwd'"
 		if result.Logins {
 			advice += ", and then run 'etcdctl auth enable'"
 		}
-		return fmt.Errorf("the keys, users and roles are copied, but not the passwords of %s, because %w; %s",
-			strings.Join(u.lacking, ", "), u.whyLacks, advice)
+		return fmt.Errorf("the keys, users and roles are copied, but %w; %s", err, advice)
 	}
-	if !result.Logins {
+	if !result.Logins || enabled {
 		return nil
 	}
 	if err := u.to.call(ctx, pb.Auth_AuthEnable_FullMethodName, &pb.AuthEnableRequest{}, new(pb.AuthEnableResponse)); err != nil {

@@ -2,6 +2,7 @@ package kv
 
 import (
 	"context"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -23,6 +24,9 @@ const ReceiveMethod = "/grove.etcd.Copy/Receive"
 // ErrOtherRevision is the error of ReceiveMethod if the store is not at the revision in the request.
 var ErrOtherRevision = status.Error(codes.FailedPrecondition, "another client has written to Grove")
 
+// receiveTimeout limits one request of ReceiveMethod.
+const receiveTimeout = time.Minute
+
 // markerName is that of a node without a key, with which a transaction takes a revision.
 const markerName = "%copy"
 
@@ -34,7 +38,17 @@ func RegisterReceiver(server grpc.ServiceRegistrar, s *store.Store) {
 			return nil, err
 		}
 		return intercept(ctx, request, &grpc.UnaryServerInfo{FullMethod: ReceiveMethod}, func(ctx context.Context, _ any) (any, error) {
-			return (&receiver{planner{store: s}}).receive(ctx, request.GetHeader().GetRevision(), request.GetEvents())
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), receiveTimeout) // so the note stays true if the copy dies
+			defer cancel()
+			r, before := &receiver{planner{store: s}}, request.GetHeader().GetRevision()
+			reached, err := r.receive(ctx, before, request.GetEvents())
+			if reached > before {
+				r.note(ctx, before, reached)
+			}
+			if err != nil {
+				return nil, err
+			}
+			return &pb.ResponseHeader{Revision: reached}, nil
 		})
 	}
 	methods := []grpc.MethodDesc{{MethodName: "Receive", Handler: handle}}
@@ -44,15 +58,27 @@ func RegisterReceiver(server grpc.ServiceRegistrar, s *store.Store) {
 // receiver carries out one request of ReceiveMethod.
 type receiver struct{ planner }
 
-// receive sends one multi for each revision, all at once. Each checks that the one before it was applied.
-func (r *receiver) receive(ctx context.Context, revision int64, events []*mvccpb.Event) (*pb.ResponseHeader, error) {
+// note moves the copy's note on to the revision that it has reached. Without that, another run must compare all keys.
+func (r *receiver) note(ctx context.Context, before, reached int64) {
+	_ = r.store.Update(ctx, func(root *store.Root) error {
+		if root.Copy.UpTo != before {
+			return store.ErrUnchanged
+		}
+		root.Copy.UpTo = reached
+		return nil
+	})
+}
+
+// receive sends one multi for each revision, all at once. Each checks that the one before it was applied. It returns the
+// last revision that is known to be written, also with an error.
+func (r *receiver) receive(ctx context.Context, revision int64, events []*mvccpb.Event) (int64, error) {
 	if len(events) == 0 {
 		if err := r.store.RewindUnused(ctx); err != nil {
-			return nil, err
+			return revision, err
 		}
 	}
 	if revision < 1 {
-		return nil, ErrOtherRevision
+		return revision, ErrOtherRevision
 	}
 	for failures := 0; len(events) > 0; {
 		groups := byRevision(events)
@@ -66,7 +92,7 @@ func (r *receiver) receive(ctx context.Context, revision int64, events []*mvccpb
 		}
 		replies, err := r.store.Write(ctx, multis...)
 		if err != nil {
-			return nil, err
+			return revision, err
 		}
 		for i := range replies {
 			code, _ := store.Outcome(&replies[i])
@@ -76,15 +102,15 @@ func (r *receiver) receive(ctx context.Context, revision int64, events []*mvccpb
 				continue
 			}
 			if failures++; code == sdk.CodeBadVersion || failures > maxAttempts {
-				return nil, ErrOtherRevision
+				return revision, ErrOtherRevision
 			}
 			if err := r.learn(ctx, &multis[i], &replies[i]); err != nil {
-				return nil, status.Errorf(status.Code(err), "%q: %s", groups[i][0].GetKv().GetKey(), status.Convert(err).Message())
+				return revision, status.Errorf(status.Code(err), "%q: %s", groups[i][0].GetKv().GetKey(), status.Convert(err).Message())
 			}
 			break
 		}
 	}
-	return &pb.ResponseHeader{Revision: revision}, nil
+	return revision, nil
 }
 
 func byRevision(events []*mvccpb.Event) (groups [][]*mvccpb.Event) {

@@ -211,7 +211,10 @@ func (s *Service) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequ
 		return nil, err
 	}
 	ttl, age := reply.Result.Attributes.TTL, time.Since(time.UnixMilli(reply.Result.Stat.Mtime)).Milliseconds()
-	response.GrantedTTL, response.TTL = ttl/second, min(max(ttl-age, 0), ttl)/second
+	if -age < sdk.LeaseHold { // it is a difference of the clocks
+		age = max(age, 0)
+	}
+	response.GrantedTTL, response.TTL = ttl/second, max(ttl-age, 0)/second
 	caller := auth.CallerOf(ctx)
 	for _, path := range reply.Result.Children {
 		if key, ok := s.Store.Root.Key(path); ok && r.GetKeys() {

@@ -3,7 +3,15 @@ package etcd
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
+	"net"
+	"net/url"
+	"os/exec"
+	"runtime"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -16,65 +24,125 @@ func Commands(env *cli.Env) []*cobra.Command {
 	return []*cobra.Command{cli.Parent(&cobra.Command{Use: "etcd", Short: "Move the keys of an etcd to Grove"}, copyCommand(env))}
 }
 
+// copyFlags has the flags and arguments of the command copy.
+type copyFlags struct {
+	from, to                         endpoint
+	once, keysOnly, noHistory, fence bool
+	switchCommand                    string
+}
+
 func copyCommand(env *cli.Env) *cobra.Command {
-	var from, to endpoint
-	var once, keysOnly bool
+	var f copyFlags
 	cmd := &cobra.Command{
 		Use:   "copy ETCD GROVE",
-		Short: "Copy the keys, leases and users of a running etcd, and follow it until Ctrl-C",
-		Long: "Copy the keys and leases of a running etcd to Grove's port for etcd's clients, with their revisions, and follow etcd\n" +
-			"until Ctrl-C. The status is 0 only if both had the same keys at the end. Grove must have no keys, or those of an\n" +
-			"earlier run.\n\n" +
+		Short: "Copy the keys, history, leases and users of a running etcd, and move its clients",
+		Long: "Copy the keys, history and leases of a running etcd to Grove's port for etcd's clients, with their revisions, and\n" +
+			"follow etcd until Ctrl-C. The status is 0 only if both had the same keys at the end. Grove must have no keys, or\n" +
+			"those of an earlier run, which the command continues.\n\n" +
+			"With --fence, the clients keep running. As soon as Grove has caught up, the command makes etcd refuse writes of keys, and\n" +
+			"you switch the clients' address to Grove; --switch does that without delay. Then stop etcd, which ends the command.\n" +
+			"'etcdctl alarm disarm' lifts the fence. ETCD must be the address of a member, and not the one that you switch.\n\n" +
 			"Grove also gets etcd's users and roles in place of its own for the keys, and in the end asks for logins if etcd does.\n" +
 			"That needs etcd's role root, and room in TMPDIR for a snapshot of etcd, which has the hashes of the passwords.",
-		Example: "  grove etcd copy http://etcd1:2379 http://grove1:2379",
-		Args:    cli.RangeArgs(2, 2),
+		Example: "  grove etcd copy http://etcd1:2379 http://grove1:2379\n" +
+			"  grove etcd copy --from-login @root.txt --switch ./to-grove.sh https://etcd1:2379 https://grove1:2379",
+		Args: cli.RangeArgs(2, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			from.url, to.url = args[0], args[1]
-			stop := cmd.Context().Done()
-			if once {
-				stop = nil
+			f.from.url, f.to.url = args[0], args[1]
+			if cmd.Flags().Changed("switch") && strings.TrimSpace(f.switchCommand) == "" {
+				return errors.New("--switch needs a command")
 			}
-			return cli.Fail(run(cmd.Context(), env, cmd, from, to, stop, keysOnly))
+			return cli.Fail(f.run(cmd.Context(), env, cmd))
 		},
 	}
-	from.addFlags(cmd.Flags(), "from", "etcd")
-	to.addFlags(cmd.Flags(), "to", "Grove")
-	cmd.Flags().BoolVar(&once, "once", false, "end when the copy has caught up")
-	cmd.Flags().BoolVar(&keysOnly, "keys-only", false, "copy no users and roles")
+	flags := cmd.Flags()
+	f.from.addFlags(flags, "from", "etcd")
+	f.to.addFlags(flags, "to", "Grove")
+	flags.BoolVar(&f.once, "once", false, "end when the copy has caught up")
+	flags.BoolVar(&f.keysOnly, "keys-only", false, "copy no users and roles")
+	flags.BoolVar(&f.noHistory, "no-history", false, "copy no earlier revisions; quiet watchers must then load their keys again")
+	flags.BoolVar(&f.fence, "fence", false, "when the copy has caught up, make etcd refuse writes of keys")
+	flags.StringVar(&f.switchCommand, "switch", "", "as --fence, and then run this shell `COMMAND`, which sends the clients to Grove")
 	return cmd
 }
 
-func run(ctx context.Context, env *cli.Env, cmd *cobra.Command, from, to endpoint, stop <-chan struct{}, keysOnly bool) error {
-	source, err := from.dial()
+func (f *copyFlags) run(ctx context.Context, env *cli.Env, cmd *cobra.Command) error {
+	source, err := f.from.dial(nil)
 	if err != nil {
 		return err
 	}
 	defer source.Close()
-	target, err := to.dial()
+	var spare *endpoint // Grove gets the password of that login, and asks for it from some moment on
+	if !f.keysOnly {
+		spare = &f.from
+	}
+	target, err := f.to.dial(spare)
 	if err != nil {
 		return err
 	}
 	defer target.Close()
 	if env.Conn.Retries() || cmd.Flags().Changed("timeout") {
-		if err := from.await(ctx, env.Conn, source); err != nil {
+		if err := f.from.await(ctx, env.Conn, source); err != nil {
 			return err
 		}
-		if err := to.await(ctx, env.Conn, target); err != nil {
+		if err := f.to.await(ctx, env.Conn, target); err != nil {
 			return err
 		}
 	}
-	copyAll := etcd.CopyWithUsers
-	if keysOnly {
-		copyAll = etcd.Copy
+	options := f.options(cmd)
+	if options.Fence || !f.once { // Ctrl-C only begins the end
+		options.Stop, ctx = ctx.Done(), context.WithoutCancel(ctx)
 	}
-	if stop != nil { // Ctrl-C only begins the end
-		ctx = context.WithoutCancel(ctx)
+	copied, err := etcd.CopyWithOptions(ctx, source, target, options)
+	switch {
+	case err != nil && copied.Fenced:
+		return fmt.Errorf("Grove has revision %d and etcd stays fenced, but %w", copied.Revision, err)
+	case err != nil:
+		return err
+	case !copied.Fenced:
+		cmd.PrintErrln("etcd is not fenced, so Grove will lack what clients write there from now on; --fence prevents that")
 	}
-	copied, err := copyAll(ctx, source, target, stop, func(step string) { cmd.PrintErrln(step) })
+	return env.Out.Print(describe(copied), copied)
+}
+
+func (f *copyFlags) options(cmd *cobra.Command) etcd.CopyOptions {
+	options := etcd.CopyOptions{
+		Users: !f.keysOnly, NoHistory: f.noHistory, Fence: f.fence || f.switchCommand != "", Answers: answers,
+		Report: func(step string) { cmd.PrintErrln(step) },
+	}
+	if f.switchCommand != "" {
+		options.Switch = func(ctx context.Context) error { return runShell(ctx, f.switchCommand, cmd.ErrOrStderr()) }
+	}
+	return options
+}
+
+// answers reports whether the port of a URL accepts a connection.
+func answers(ctx context.Context, address string) bool {
+	parsed, err := url.Parse(address)
 	if err != nil {
+		return false
+	}
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", parsed.Host)
+	if err == nil {
+		_ = conn.Close() // it has carried nothing
+	}
+	return err == nil
+}
+
+// runShell runs a command line. It does not wait for a program that the line leaves running.
+func runShell(ctx context.Context, line string, output io.Writer) error {
+	shell := exec.CommandContext(ctx, "/bin/sh", "-c", line)
+	if runtime.GOOS == "windows" {
+		shell = exec.CommandContext(ctx, "cmd", "/C", line)
+	}
+	shell.Stdout, shell.Stderr, shell.WaitDelay = output, output, time.Second
+	if err := shell.Run(); !errors.Is(err, exec.ErrWaitDelay) {
 		return err
 	}
+	return nil
+}
+
+func describe(copied etcd.Copied) string {
 	text := fmt.Sprintf("etcd and Grove have the same %d keys and %d leases at revision %d", copied.Keys, copied.Leases, copied.Revision)
 	if copied.Users+copied.Roles > 0 {
 		text += fmt.Sprintf(", and the same %d users and %d roles", copied.Users, copied.Roles)
@@ -82,5 +150,5 @@ func run(ctx context.Context, env *cli.Env, cmd *cobra.Command, from, to endpoin
 	if copied.Logins {
 		text += "; clients must log in"
 	}
-	return env.Out.Print(text, copied)
+	return text
 }

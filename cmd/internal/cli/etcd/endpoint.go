@@ -38,7 +38,8 @@ func (e *endpoint) addFlags(flags *pflag.FlagSet, flag, name string) {
 	flags.StringVar(&e.login, flag+"-login", "", "`USER:PASSWORD` for "+name+", or @FILE with them")
 }
 
-func (e endpoint) dial() (*grpc.ClientConn, error) {
+// dial connects. Without a login of its own, it uses that of spare, which may be nil, once the store asks for one.
+func (e endpoint) dial(spare *endpoint) (*grpc.ClientConn, error) {
 	if !strings.Contains(e.url, "://") {
 		e.url = "http://" + e.url
 	}
@@ -51,8 +52,11 @@ func (e endpoint) dial() (*grpc.ClientConn, error) {
 		return nil, err
 	}
 	options := []grpc.DialOption{grpc.WithTransportCredentials(security), grpc.WithNoProxy()}
-	if e.login != "" {
-		t := &token{flag: e.flag + "-login", source: e.login}
+	t := &token{flag: e.flag + "-login", source: e.login}
+	if e.login == "" && spare != nil {
+		t = &token{flag: spare.flag + "-login", source: spare.login, waits: true}
+	}
+	if t.source != "" {
 		if err := t.readLogin(); err != nil {
 			return nil, err
 		}
@@ -91,6 +95,7 @@ type token struct {
 	mu    sync.Mutex // guards the fields below, and is held during a login
 	login *pb.AuthenticateRequest
 	value string
+	waits bool // it logs in only after the store has refused a call
 }
 
 // readLogin reads the user and the password, which a file may have replaced. After an error it keeps those that it has.
@@ -107,6 +112,9 @@ func (t *token) readLogin() error {
 func (t *token) attach(ctx context.Context, conn *grpc.ClientConn, failed string) (_ context.Context, value string, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.waits {
+		return ctx, "", nil
+	}
 	if t.value == failed || t.value == "" {
 		_ = t.readLogin() // dial has read it once
 		response, err := pb.NewAuthClient(conn).Authenticate(ctx, t.login)
@@ -120,6 +128,17 @@ func (t *token) attach(ctx context.Context, conn *grpc.ClientConn, failed string
 	return metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, t.value), t.value, nil
 }
 
+// begin ends the wait if the store accepts the login, and reports whether there is a token.
+func (t *token) begin(ctx context.Context, conn *grpc.ClientConn) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.waits {
+		response, err := pb.NewAuthClient(conn).Authenticate(ctx, t.login)
+		t.value, t.waits = response.GetToken(), err != nil
+	}
+	return t.value != ""
+}
+
 func (t *token) unary(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
 	if method == pb.Auth_Authenticate_FullMethodName {
 		return invoke(ctx, method, request, reply, conn, options...)
@@ -130,6 +149,11 @@ func (t *token) unary(ctx context.Context, method string, request, reply any, co
 			return err
 		}
 		err = invoke(withToken, method, request, reply, conn, options...)
+		refused := errors.Is(err, rpctypes.ErrGRPCUserEmpty) || errors.Is(err, rpctypes.ErrGRPCPermissionDenied)
+		if value == "" && refused && failed == "" && t.begin(ctx, conn) {
+			failed = "none"
+			continue
+		}
 		if failed != "" || value == "" || status.Code(err) != codes.Unauthenticated && !errors.Is(err, rpctypes.ErrGRPCAuthOldRevision) {
 			return err
 		}

@@ -1,0 +1,139 @@
+package copier
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/copytarget"
+)
+
+// quickRound is the time within which the copy must catch up once, before it fences etcd.
+const quickRound = 250 * time.Millisecond
+
+// endWithFence does all that it can while etcd serves. Then it fences etcd, and copies the rest. If that fails, it lifts
+// the fence.
+func (c *Copy) endWithFence(ctx context.Context, f *follower, result *Result) error {
+	if err := c.prepare(ctx, f, result); err != nil {
+		return err
+	}
+	fence := fence{c.from}
+	c.fenced = time.Now()
+	err := fence.raise(ctx)
+	if err == nil {
+		err = c.complete(ctx, f, result)
+	}
+	if err != nil {
+		return fence.lift(ctx, err)
+	}
+	result.Fenced = true
+	return nil
+}
+
+// prepare brings the users and the leases up to date, and then follows until Grove is close behind etcd.
+func (c *Copy) prepare(ctx context.Context, f *follower, result *Result) error {
+	if err := c.finishUsers(ctx, result); err != nil {
+		return err
+	}
+	if err := c.target.record(ctx, false); err != nil { // Grove may ask for logins now
+		return err
+	}
+	for allowed := quickRound; ; allowed += quickRound / 10 { // a distant store needs longer
+		if err := c.leases.follow(ctx, c.target.revision); err != nil {
+			return err
+		}
+		began := time.Now()
+		if err := f.catchUp(ctx); err != nil || time.Since(began) < allowed {
+			return err
+		}
+	}
+}
+
+// complete copies what etcd has taken before the fence.
+func (c *Copy) complete(ctx context.Context, f *follower, result *Result) error {
+	if err := f.catchUp(ctx); err != nil {
+		return err
+	}
+	if err := c.leases.follow(ctx, c.target.revision); err != nil {
+		return err
+	}
+	if err := c.finishUsers(ctx, result); err != nil {
+		return err
+	}
+	return c.target.record(ctx, true)
+}
+
+func (c *Copy) finishUsers(ctx context.Context, result *Result) error {
+	if !c.Users {
+		return nil
+	}
+	if err := c.users.copy(ctx); err != nil {
+		return err
+	}
+	if err := c.users.check(); err != nil {
+		return fmt.Errorf("the copy has the keys, but %w; add the users to Grove yourself, and pass --keys-only", err)
+	}
+	return c.users.finish(ctx, result)
+}
+
+// switchOver sends the clients to Grove, and stays until none of them can renew a lease in etcd.
+func (c *Copy) switchOver(ctx context.Context, result *Result) error {
+	r := &relay{
+		from: c.from, note: c.target.note, handover: newHandover(c.leases, switchGrace), progress: c.progress,
+		stop: c.Stop, answers: c.Answers, members: c.members,
+	}
+	if c.users != nil {
+		r.users = c.users.copied
+	}
+	switchFailure := c.switchClients(ctx, result.Revision)
+	result.Leases = len(c.leases.ids())
+	var counting sync.WaitGroup
+	var difference error
+	counting.Go(func() { result.Keys, difference = c.countKeys(ctx) })
+	err := r.run(ctx, c.leases.ids())
+	if counting.Wait(); isGone(difference) {
+		difference = nil
+	}
+	result.Fenced = !r.lifted
+	return cmp.Or(err, difference, switchFailure)
+}
+
+// releaseWithoutEtcd ends the hold of the leases if etcd has stopped behind the fence of a run that has died. It gets the
+// error with which this run has failed to begin, and returns it.
+func (c *Copy) releaseWithoutEtcd(ctx context.Context, failure error) error {
+	if !c.Fence || !isGone(failure) {
+		return failure
+	}
+	note, err := c.target.exchange(ctx, copytarget.NoteRequest{})
+	if err != nil || !note.Fenced {
+		return failure
+	}
+	c.leases.holds = true
+	err = c.leases.findHeld(ctx, nil)
+	if err == nil {
+		err = newHandover(c.leases, switchGrace).pass(ctx, c.leases.ids(), false)
+	}
+	if err != nil {
+		return err
+	}
+	return fmt.Errorf("%w; an earlier run has completed the copy, and Grove no longer holds its leases: see that all of etcd is stopped", failure)
+}
+
+func (c *Copy) switchClients(ctx context.Context, revision int64) (err error) {
+	c.progress.say(fmt.Sprintf("etcd is fenced, and Grove has its last revision, %d; %s", revision, liftFence))
+	if c.Switch != nil {
+		err = c.Switch(ctx)
+	}
+	switch {
+	case err != nil:
+		err = fmt.Errorf("the switch has failed: %w", err)
+		c.progress.say(err.Error() + "; send the clients to Grove yourself, or lift the fence")
+	case c.Switch == nil:
+		c.progress.say("send the clients to Grove now")
+	case !c.fenced.IsZero():
+		c.progress.say(fmt.Sprintf("switched %v after the fence", time.Since(c.fenced).Round(time.Millisecond)))
+	}
+	return err
+}
