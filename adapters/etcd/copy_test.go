@@ -102,7 +102,7 @@ func TestACopySaysWhyItCannotContinue(t *testing.T) {
 		for range 3 {
 			to.put("/new", "", 0)
 		}
-		if got := again(); !strings.HasSuffix(got, "has changed them since: Grove is at revision 11, and etcd at 10"+advice) {
+		if got := again(); !strings.HasSuffix(got, "has changed them since: etcd is at revision 10, and Grove at 11"+advice) {
 			t.Errorf("after the switch, the copy ends with %s", got)
 		}
 	})

@@ -13,7 +13,7 @@ const startOver = "if you need none of Grove's keys, delete its etcd.root with '
 
 // notACopy returns the error for a difference between the stores.
 func notACopy(difference error) error {
-	return fmt.Errorf("Grove's keys are no copy of this etcd, or a client or the end of a lease has changed them since: %w; %s",
+	return fmt.Errorf("the keys of Grove are no copy of this etcd, or a client or the end of a lease has changed them since: %w; %s",
 		difference, startOver)
 }
 

@@ -47,7 +47,7 @@ func (f *follower) verify(ctx context.Context) (err error) {
 		return err
 	}
 	if ours > f.newest {
-		return notACopy(fmt.Errorf("Grove is at revision %d, and etcd at %d", ours, f.newest))
+		return f.ahead()
 	}
 	if !f.target.isCopy() {
 		_, err = compare(ctx, f.from, f.target.side, ours, f.progress)
@@ -63,6 +63,11 @@ func (f *follower) verify(ctx context.Context) (err error) {
 		f.progress.say(fmt.Sprintf("Grove has revision %d already", ours))
 	}
 	return f.target.record(ctx, false)
+}
+
+// ahead returns the error for a Grove that has a later revision than etcd.
+func (f *follower) ahead() error {
+	return notACopy(fmt.Errorf("etcd is at revision %d, and Grove at %d", f.newest, f.target.revision))
 }
 
 // begin brings Grove to etcd's revision, and compares all keys while it goes on following.
@@ -139,7 +144,7 @@ func (f *follower) jump(ctx context.Context, base int64) error {
 func (f *follower) catchUp(ctx context.Context) (err error) {
 	f.newest, err = f.from.revision(ctx)
 	if err == nil && f.newest < f.target.revision {
-		return notACopy(fmt.Errorf("Grove is at revision %d, and etcd at %d", f.target.revision, f.newest))
+		return f.ahead()
 	}
 	for err == nil && f.target.revision < f.newest {
 		before := f.target.revision

@@ -106,12 +106,12 @@ func (j *jump) readDifferences(ctx context.Context) (err error) {
 	for read := int64(0); theirs.next(ctx, &err); read++ {
 		kv := theirs.current
 		skipOurs(kv)
-		switch key := string(kv.GetKey()); {
+		switch {
 		case err != nil:
 			return err
 		case kv.GetModRevision() <= j.target.revision && !proto.Equal(kv, ours.current):
 			return notACopy(fmt.Errorf("etcd has %s and Grove has %s", describe(kv), describe(ours.current)))
-		case kv.GetModRevision() > j.target.revision && !inLast[key]:
+		case kv.GetModRevision() > j.target.revision && !inLast[string(kv.GetKey())]:
 			j.events = append(j.events, &mvccpb.Event{Kv: kv})
 		}
 		if bytes.Equal(ours.current.GetKey(), kv.GetKey()) {

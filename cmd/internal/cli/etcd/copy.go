@@ -96,7 +96,7 @@ func (f *copyFlags) run(ctx context.Context, env *cli.Env, cmd *cobra.Command) e
 	copied, err := etcd.CopyWithOptions(ctx, source, target, options)
 	switch {
 	case err != nil && copied.Fenced:
-		return fmt.Errorf("Grove has revision %d and etcd stays fenced, but %w", copied.Revision, err)
+		return fmt.Errorf("the copy is complete at revision %d and etcd stays fenced, but %w", copied.Revision, err)
 	case err != nil:
 		return err
 	case !copied.Fenced:
