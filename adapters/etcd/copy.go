@@ -27,7 +27,7 @@ func CopyWithUsers(ctx context.Context, from, to grpc.ClientConnInterface, stop 
 // CopyOptions says how [CopyWithOptions] works. The zero value copies the keys once.
 type CopyOptions struct {
 	Users     bool         // as [CopyWithUsers]
-	NoHistory bool         // an empty Grove gets no earlier revisions
+	NoHistory bool         // Grove gets no earlier revisions
 	Report    func(string) // is told of each step, unless it is nil
 
 	// Stop is as for [Copy]. With Fence it interrupts the copy instead, which ends by itself.

@@ -136,7 +136,7 @@ func TestACopyBringsTheHistoryFromTheCompaction(t *testing.T) {
 	}
 }
 
-// The copy breaks off twice. Each time etcd goes on for longer than its leases last, and compacts.
+// The copy breaks off twice. Each time etcd runs for longer than its leases last, and compacts.
 func TestACopyContinuesAfterAnInterruption(t *testing.T) {
 	t.Parallel()
 	simtest.Run(t, func(t *testing.T) {
@@ -220,6 +220,29 @@ func TestACopyFollowsLargeRevisions(t *testing.T) {
 		must(from.LeaseRevoke(t.Context(), &pb.LeaseRevokeRequest{ID: lease}))
 		last := from.deleteRange(prefix+"000001", prefix+"004398")
 		expect(t, "the result", must(copyOnce(t, from.conn, to.conn)), etcd.Copied{Keys: 11, Revision: last})
+	})
+}
+
+// Each put creates more parents than one operation may. Then the copy skips a revision that Grove would refuse.
+func TestACopyBringsDeepKeysAndSkipsHistory(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		from, to := serve(t, openNode(t), map[string]any{"max_request_bytes": 10 << 20}), serve(t, openNode(t), nil)
+		from.compact(from.put(strings.Repeat("/d", 600), "deep", 0))
+		from.put(strings.Repeat("/e", 300), "deep", 0)
+		must(copyOnce(t, from.conn, to.conn))
+		expect(t, "the keys", to.all(0), from.all(0))
+
+		from.put("/large", strings.Repeat("v", 9<<20), 0)
+		from.put("/large", "small", 0)
+		_, err := copyOnce(t, from.conn, to.conn)
+		if !strings.Contains(fmt.Sprint(err), `revision 4 has 9437190 bytes, most of them in "/large": raise etcd.max_request_bytes`) {
+			t.Errorf("the copy ends with %v", err)
+		}
+		must(etcd.CopyWithOptions(t.Context(), from.conn, to.conn, etcd.CopyOptions{NoHistory: true}))
+		expect(t, "the keys without that revision", to.all(0), from.all(0))
+		_, err = copyOnce(t, to.conn, to.conn)
+		expect(t, "a copy to itself", fmt.Sprint(err), "both addresses lead to the same cluster")
 	})
 }
 
@@ -329,7 +352,7 @@ func TestAMoveNoticesALiftedFence(t *testing.T) {
 			time.AfterFunc(3*time.Second, func() { source.fenced.Store(nil) })
 			return nil
 		}})
-		expect(t, "the error", fmt.Sprint(err), "somebody has lifted the fence: Grove lacks what etcd takes after revision 7")
+		expect(t, "the error", fmt.Sprint(err), "the fence is gone: Grove lacks what etcd takes after revision 7")
 		expect(t, "fenced", copied.Fenced, false)
 	})
 }

@@ -4,7 +4,7 @@
 // its watches. Each write checks that Grove is still at the revision of the copy, so a write of another client is found.
 //
 // The copy replays etcd's revisions from a watch. It jumps over those that etcd has compacted (jump.go). It compares all
-// keys once, while it goes on following, so the end takes no longer for a larger store. Until then the leases cannot end in
+// keys once, while it follows, so the end takes no longer for a larger store. Until then the leases cannot end in
 // Grove (leases.go). A note in the data of the root lets another run continue (target.go). The move ends with a fence
 // (switchover.go), behind which the copy passes on renewals (relay.go).
 //
@@ -21,13 +21,14 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 )
 
 // Copy is one run.
 type Copy struct {
 	From, To  grpc.ClientConnInterface
 	Users     bool         // also copy the users and roles, and whether etcd asks for logins
-	NoHistory bool         // an empty Grove gets no earlier revisions
+	NoHistory bool         // jump to etcd's newest revision
 	Report    func(string) // is told of each step, by one goroutine at a time
 
 	// Stop is closed when the copy shall catch up once more, and end; with nil it ends when it has caught up. With Fence it
@@ -67,17 +68,17 @@ func (c *Copy) Run(ctx context.Context) (result Result, err error) {
 	c.from, c.progress = side{"etcd", c.From}, newProgress(c.Report)
 	c.target = &target{side: side{"Grove", c.To}}
 	c.leases = newLeases(c.from, c.target.side)
-	c.target.leases = c.leases
+	c.target.leases, c.target.progress = c.leases, c.progress
 	if err := c.open(ctx); err != nil {
 		return result, c.releaseWithoutEtcd(ctx, err)
 	}
 	if result.Fenced, err = c.isComplete(ctx); err != nil {
-		return result, c.mentionFence(err)
+		return result, c.advise(err)
 	}
 	if result.Fenced {
 		c.progress.say("an earlier run has completed the copy, and fenced etcd")
 	} else if err := c.replicate(ctx, &result); err != nil {
-		return result, c.mentionFence(err)
+		return result, c.advise(err)
 	}
 	result.Revision = c.target.note.UpTo
 	if result.Fenced {
@@ -99,12 +100,12 @@ func (c *Copy) Run(ctx context.Context) (result Result, err error) {
 
 // open checks that etcd allows what the copy must read, before it changes Grove. Then it learns what Grove has.
 func (c *Copy) open(ctx context.Context) error {
-	if c.Users {
+	header, err := c.from.header(ctx)
+	if c.Users && !isGone(err) { // its error says which role is missing
 		if _, err := c.from.directory(ctx); err != nil {
 			return err
 		}
 	}
-	header, err := c.from.header(ctx)
 	if err != nil {
 		return err
 	}
@@ -141,8 +142,11 @@ func (c *Copy) isComplete(ctx context.Context) (_ bool, err error) {
 	return true, c.leases.adopt(ctx)
 }
 
-// mentionFence adds to an error that the fence of an earlier run stands.
-func (c *Copy) mentionFence(err error) error {
+// advise adds to an error whether another run can help, and whether the fence of an earlier run stands.
+func (c *Copy) advise(err error) error {
+	if code := codeOf(err); code == codes.Unavailable || code == codes.DeadlineExceeded {
+		err = fmt.Errorf("%w; the same command continues the copy, also at another member", err)
+	}
 	if !c.foundFence || errors.Is(err, errFenceStands) || errors.Is(err, errFenceLifted) {
 		return err
 	}
@@ -192,7 +196,7 @@ func (c *Copy) replicate(ctx context.Context, result *Result) (err error) {
 
 var errInterrupted = errors.New("interrupted before the switch; the same command continues the copy")
 
-// endWithoutFence follows until Stop is closed, and then until nothing changes in etcd. Its leases go on ending meanwhile.
+// endWithoutFence follows until Stop is closed, and then until nothing changes in etcd. Its leases still end meanwhile.
 func (c *Copy) endWithoutFence(ctx context.Context, f *follower) error {
 	if c.Stop != nil {
 		c.progress.say("following etcd: stop its clients, press Ctrl-C, and start them with Grove's address")

@@ -70,15 +70,15 @@ func (f *follower) ahead() error {
 	return notACopy(fmt.Errorf("etcd is at revision %d, and Grove at %d", f.newest, f.target.revision))
 }
 
-// begin brings Grove to etcd's revision, and compares all keys while it goes on following.
+// begin brings Grove to etcd's revision, and compares all keys while it follows.
 func (f *follower) begin(ctx context.Context, noHistory bool) (err error) {
 	switch base := f.target.note.Base; {
+	case noHistory && f.target.revision < f.newest:
+		err = f.jump(ctx, f.newest)
 	case f.target.revision < base:
 		err = f.jump(ctx, base)
 	case base > 0: // the earlier run may have ended before this
 		err = f.target.compact(ctx, base)
-	case noHistory && f.target.revision == 1 && f.newest > 1:
-		err = f.jump(ctx, f.newest)
 	}
 	for range maxAttempts {
 		if err == nil {

@@ -8,6 +8,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/grpc/codes"
 )
 
 // A small request can give etcd a revision of any size: it deletes a range, ends a lease, or puts keys without their values.
@@ -134,4 +135,26 @@ func (t *target) putOf(ctx context.Context, kv *mvccpb.KeyValue) (*pb.PutRequest
 		return &pb.PutRequest{Key: kv.GetKey(), Lease: kv.GetLease(), IgnoreValue: true}, err
 	}
 	return &pb.PutRequest{Key: kv.GetKey(), Lease: kv.GetLease(), Value: kv.GetValue()}, err
+}
+
+// defaultRequestBytes is the default of both stores for the largest write.
+const defaultRequestBytes = 1536 << 10
+
+// warnOfSize tells the operator of the first key that a client could not write with Grove's default settings.
+func (t *target) warnOfSize(kv *mvccpb.KeyValue) {
+	if size := len(kv.GetKey()) + len(kv.GetValue()); size > defaultRequestBytes && !t.warned {
+		t.warned = true
+		t.progress.say(fmt.Sprintf("%.200q has %d bytes: see that Grove's etcd.max_request_bytes is as large as etcd's limit", kv.GetKey(), size))
+	}
+}
+
+// explainSize adds the cause and the remedy to the error of a batch that was too large for Grove.
+func explainSize(err error, batch []*mvccpb.Event) error {
+	size := sizeOf(batch)
+	if code := codeOf(err); size <= defaultRequestBytes || code != codes.ResourceExhausted && code != codes.InvalidArgument {
+		return err
+	}
+	largest := slices.MaxFunc(batch, func(a, b *mvccpb.Event) int { return len(a.Kv.GetValue()) - len(b.Kv.GetValue()) })
+	return fmt.Errorf("%w; revision %d has %d bytes, most of them in %.200q: raise etcd.max_request_bytes, to 10MiB at most, "+
+		"or make the value smaller and pass --no-history", err, revisionOf(largest), size, largest.Kv.GetKey())
 }

@@ -12,7 +12,8 @@ import (
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 )
 
-var errStillRuns = errors.New("its clients can still renew leases there that will end in Grove: stop all members of etcd now")
+var errStillRuns = errors.New("its clients can still renew leases there that will end in Grove: " +
+	"stop all members of etcd if the clients have moved; otherwise " + liftFence)
 
 // relay watches a fenced etcd until it has stopped, or all its leases have run out.
 //
@@ -74,11 +75,11 @@ func (r *relay) check(ctx context.Context) error {
 		return err
 	}
 	if header.GetClusterId() != r.note.Cluster {
-		return errors.New("its address leads to another cluster now: stop all members of etcd now")
+		return errors.New("its address leads to another cluster now: stop all members of etcd if the clients have moved")
 	}
 	stands, err := fence{r.from}.stands(ctx)
 	if r.lifted = err == nil && !stands || header.GetRevision() != r.note.UpTo; r.lifted {
-		return fmt.Errorf("somebody has lifted the fence: Grove lacks what etcd takes after revision %d", r.note.UpTo)
+		return fmt.Errorf("the fence is gone: Grove lacks what etcd takes after revision %d", r.note.UpTo)
 	}
 	if err != nil || r.users == nil {
 		return err

@@ -96,7 +96,13 @@ func (c *Copy) switchOver(ctx context.Context, result *Result) error {
 	if counting.Wait(); isGone(difference) {
 		difference = nil
 	}
+	if err == nil {
+		_, err = c.target.header(ctx) // the clients depend on Grove now
+	}
 	result.Fenced = !r.lifted
+	if err != nil && switchFailure != nil {
+		return fmt.Errorf("%w, and %w", switchFailure, err)
+	}
 	return cmp.Or(err, difference, switchFailure)
 }
 
@@ -132,7 +138,9 @@ func (c *Copy) switchClients(ctx context.Context, revision int64) (err error) {
 		c.progress.say(err.Error() + "; send the clients to Grove yourself, or lift the fence")
 	case c.Switch == nil:
 		c.progress.say("send the clients to Grove now")
-	case !c.fenced.IsZero():
+	case c.fenced.IsZero():
+		c.progress.say("switched")
+	default:
 		c.progress.say(fmt.Sprintf("switched %v after the fence", time.Since(c.fenced).Round(time.Millisecond)))
 	}
 	return err

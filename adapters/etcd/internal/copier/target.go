@@ -26,25 +26,32 @@ const (
 	batchBytes  = 1 << 20
 )
 
-// target writes etcd's revisions to Grove. A note in Grove says how far they reach. So another run can tell that nobody
-// else has written, also when etcd no longer has the revision to compare. Grove itself moves the note on with each batch.
+// target writes etcd's revisions to Grove. A note in Grove says how far they reach. So another run can tell that no
+// client has written, also when etcd no longer has the revision to compare. Grove itself moves the note on with each batch.
 type target struct {
 	side
-	leases *leases
+	leases   *leases
+	progress *progress
 
 	revision int64          // of Grove
 	lastPut  int64          // the newest revision with a put that this run has written
 	note     store.CopyNote // as Grove has it, if it is about this etcd
 	hasNotes bool           // release 0.4.0 keeps none
+	warned   bool           // of a large value
 }
 
 // open tells Grove that a copy of a cluster begins, and reads its revision and its note. A Grove that goes back to
 // revision 1 for the copy is unavailable for a moment.
 func (t *target) open(ctx context.Context, cluster uint64) (err error) {
 	for began := time.Now(); ; {
-		if t.revision, err = t.side.revision(ctx); err != nil {
+		var header *pb.ResponseHeader
+		if header, err = t.header(ctx); err != nil {
 			return err
 		}
+		if header.GetClusterId() == cluster {
+			return errors.New("both addresses lead to the same cluster")
+		}
+		t.revision = header.GetRevision()
 		if err = t.receive(ctx, nil); !retry(ctx, err, began) {
 			break
 		}
@@ -98,12 +105,13 @@ func (t *target) apply(ctx context.Context, events []*mvccpb.Event, done func(wr
 			return err
 		}
 		if err := t.write(ctx, batch); err != nil {
-			return err
+			return explainSize(err, batch)
 		}
 		for _, event := range batch {
 			if event.GetType() == mvccpb.Event_PUT {
 				t.lastPut = revisionOf(event)
 			}
+			t.warnOfSize(event.GetKv())
 		}
 		written += len(batch)
 		done(written)

@@ -105,7 +105,7 @@ func (r *receiver) receive(ctx context.Context, revision int64, events []*mvccpb
 				return revision, ErrOtherRevision
 			}
 			if err := r.learn(ctx, &multis[i], &replies[i]); err != nil {
-				return revision, status.Errorf(status.Code(err), "%q: %s", groups[i][0].GetKv().GetKey(), status.Convert(err).Message())
+				return revision, status.Errorf(status.Code(err), "%.200q: %s", groups[i][0].GetKv().GetKey(), status.Convert(err).Message())
 			}
 			break
 		}
@@ -122,6 +122,23 @@ func byRevision(events []*mvccpb.Event) (groups [][]*mvccpb.Event) {
 		groups, events = append(groups, events[:n]), events[n:]
 	}
 	return groups
+}
+
+// appendParents appends the operations that create the upper parents of a path which is too deep for one put. They put and
+// delete a node without a key below each.
+func appendParents(ops []sdk.Op, path string) []sdk.Op {
+	depth := 0
+	for i := range len(path) {
+		if path[i] != '/' {
+			continue
+		}
+		if depth++; depth%sdk.MaxPutParents == 0 {
+			marker := sdk.JoinPath(path[:i], markerName)
+			ops = append(ops, sdk.Op{Kind: sdk.OpPut, Path: marker, Parents: sdk.ModeContainer},
+				sdk.Op{Kind: sdk.OpDelete, Path: marker, Version: sdk.AnyVersion})
+		}
+	}
+	return ops
 }
 
 // multiOf returns the transaction for the events of one revision.
@@ -142,6 +159,7 @@ func (r *receiver) multiOf(before int64, events []*mvccpb.Event) sdk.Op {
 		default:
 			revisions := sdk.Revisions{Created: kv.GetCreateRevision(), Modified: revision, Writes: kv.GetVersion()}
 			ops = append(ops, sdk.Op{Kind: sdk.OpSetRevision, Path: root.Path(key), Revisions: revisions})
+			ops = appendParents(ops, root.Path(key))
 			writes = append(writes, write{key: key, data: kv.GetValue(), lease: max(kv.GetLease(), 0)})
 		}
 	}

@@ -60,7 +60,7 @@ func copyCommand(env *cli.Env) *cobra.Command {
 	f.to.addFlags(flags, "to", "Grove")
 	flags.BoolVar(&f.once, "once", false, "end when the copy has caught up")
 	flags.BoolVar(&f.keysOnly, "keys-only", false, "copy no users and roles")
-	flags.BoolVar(&f.noHistory, "no-history", false, "copy no earlier revisions; quiet watchers must then load their keys again")
+	flags.BoolVar(&f.noHistory, "no-history", false, "skip the revisions before the newest; quiet watchers must then load their keys again")
 	flags.BoolVar(&f.fence, "fence", false, "when the copy has caught up, make etcd refuse writes of keys")
 	flags.StringVar(&f.switchCommand, "switch", "", "as --fence, and then run this shell `COMMAND`, which sends the clients to Grove")
 	return cmd
@@ -94,6 +94,7 @@ func (f *copyFlags) run(ctx context.Context, env *cli.Env, cmd *cobra.Command) e
 		options.Stop, ctx = ctx.Done(), context.WithoutCancel(ctx)
 	}
 	copied, err := etcd.CopyWithOptions(ctx, source, target, options)
+	err = f.to.advise(f.from.advise(err, "etcd"), "Grove")
 	switch {
 	case err != nil && copied.Fenced:
 		return fmt.Errorf("the copy is complete at revision %d and etcd stays fenced, but %w", copied.Revision, err)

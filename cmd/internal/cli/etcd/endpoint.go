@@ -65,6 +65,20 @@ func (e endpoint) dial(spare *endpoint) (*grpc.ClientConn, error) {
 	return grpc.NewClient("passthrough:///"+address, options...)
 }
 
+// advise adds the flag that helps to an error of the store with a name. The error may be nil.
+func (e endpoint) advise(err error, store string) error {
+	_, said, _ := strings.Cut(fmt.Sprint(err), store+": ")
+	switch {
+	case strings.HasPrefix(said, "etcdserver: user name is empty"):
+		return fmt.Errorf("%w; give a login with %s-login", err, e.flag)
+	case strings.Contains(said, "certificate signed by unknown authority"):
+		return fmt.Errorf("%w; give the authority of that port with %s-ca", err, e.flag)
+	case strings.Contains(said, "certificate required"):
+		return fmt.Errorf("%w; give one with %s-cert", err, e.flag)
+	}
+	return err
+}
+
 func (e endpoint) security(secure bool) (_ credentials.TransportCredentials, err error) {
 	if !secure && e.ca+e.cert+e.key != "" {
 		return nil, fmt.Errorf("%s-ca and %[1]s-cert need a URL with https://, and not %s", e.flag, e.url)
