@@ -154,7 +154,6 @@ metadata:
     app.kubernetes.io/instance: grove
     app.kubernetes.io/name: grove
 spec:
-  type: ClusterIP
   selector: {app.kubernetes.io/name: "grove"}
   ports:
     - {name: client, port: 2181}
@@ -206,7 +205,6 @@ spec:
     metadata:
       labels:
         app.kubernetes.io/component: member
-        app.kubernetes.io/instance: grove
         app.kubernetes.io/name: grove
       annotations:
         checksum/config: 8902e8961843cb9fefbe99f981d230f6fe81e655fb89537aa617bcc6c5debea6

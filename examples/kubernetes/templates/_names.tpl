@@ -72,9 +72,14 @@ labels:
 {{/*
 The labels of a pod. Takes the list: chart, component. They lack the chart's version, whose change alone must restart no member.
 The pods of jobs also lack the name, which may be the whole selector of the members.
+Members with the name of the release lack the instance: with both labels, the service of an application of that name would select them.
 */}}
 {{- define "grove.labelsOfPod" }}
   {{- $labels := merge (include "grove.componentLabels" . | fromJson) ((first .).Values.podLabels | default dict) }}
-  {{- if ne (last .) "member" }}{{ $labels = omit $labels "app.kubernetes.io/name" }}{{ end }}
+  {{- if ne (last .) "member" }}
+    {{- $labels = omit $labels "app.kubernetes.io/name" }}
+  {{- else if eq (include "grove.clusterName" (first .)) (first .).Release.Name }}
+    {{- $labels = omit $labels "app.kubernetes.io/instance" }}
+  {{- end }}
   {{- toYaml $labels }}
 {{- end }}

@@ -9,7 +9,10 @@ metadata:
   annotations: {{ toJson . }}
   {{- end }}
 spec:
-  type: {{ (.Values.service).type | default "ClusterIP" }}
+  {{- /* Without the default, an upgrade keeps a type that the operator has set with kubectl. */}}
+  {{- if ne ((.Values.service).type | default "ClusterIP") "ClusterIP" }}
+  type: {{ .Values.service.type }}
+  {{- end }}
   {{- with (.Values.service).loadBalancerSourceRanges }}
   loadBalancerSourceRanges: {{ toJson . }}
   {{- end }}
