@@ -52,7 +52,7 @@ type keeper struct {
 	on       bool    // the client was told of the operations
 	busy     bool    // it has sent something that ClickHouse does not send before it asks for them
 
-	clickHouse atomic.Bool                    // the client is taken for ClickHouse; the outlet sets it with an answer
+	clickHouse atomic.Bool                    // the client is taken for ClickHouse; the outlet sets it, and the reader clears it
 	asked      atomic.Pointer[keeperQuestion] // the last one; the reader waits for its answer
 	multis     openMultis
 }
@@ -60,7 +60,8 @@ type keeper struct {
 // keeperQuestion is a getData of a path that Keeper has. The outlet changes its reply, and owns it until it closes answered.
 type keeperQuestion struct {
 	value    []byte // nil: there is no such node
-	foreign  bool   // it asks for the operations, and does not come from Grove's own client
+	foreign  bool   // it asks for the operations as ClickHouse does
+	looking  bool   // the next reply is that to the look for /keeper
 	ownRoot  bool   // the tree has a node /keeper of an application
 	told     bool   // the client got the value
 	answered chan struct{}
@@ -68,14 +69,29 @@ type keeperQuestion struct {
 
 // decode decodes a request in the form that the connection has.
 func (k *keeper) decode(kind sdk.OpKind, body []byte, op *sdk.Op) error {
-	if !k.on {
-		return wire.DecodeRequest(kind, body, op)
+	var err error
+	if k.on {
+		err = wire.DecodeKeeperRequest(kind, body, op)
+	} else {
+		err = wire.DecodeRequest(kind, body, op)
 	}
-	err := wire.DecodeKeeperRequest(kind, body, op)
-	if err == nil && k.clickHouse.Load() {
+	if err != nil || !k.clickHouse.Load() {
+		return err
+	}
+	for i := range op.Ops {
+		k.noticeKind(op.Ops[i].Kind)
+	}
+	if k.on && k.clickHouse.Load() {
 		openEmptyACLs(op)
 	}
-	return err
+	return nil
+}
+
+// noticeKind stops taking the client for ClickHouse if it sends one of Grove's own operations, which ClickHouse lacks.
+func (k *keeper) noticeKind(kind sdk.OpKind) {
+	if kind.IsExtension() {
+		k.clickHouse.Store(false)
+	}
 }
 
 // works reports whether the connection can use an operation. The feature level never goes down, so that stays true.
@@ -111,18 +127,19 @@ func (k *keeper) notice(xid int32, op *sdk.Op) *keeperQuestion {
 		k.busy = true
 		return nil
 	}
-	return &keeperQuestion{value: value, foreign: asksAsClickHouse(xid, op), answered: make(chan struct{})}
+	return &keeperQuestion{value: value, foreign: k.asksAsClickHouse(xid, op), answered: make(chan struct{})}
 }
 
-// asksAsClickHouse reports whether a request is the one by which ClickHouse asks for Keeper's operations.
-func asksAsClickHouse(xid int32, op *sdk.Op) bool {
-	return xid != wire.XidGrove && wire.AsksForKeeper(op)
+// asksAsClickHouse reports whether a request is the one by which ClickHouse asks for Keeper's operations. It sends only
+// its login before that.
+func (k *keeper) asksAsClickHouse(xid int32, op *sdk.Op) bool {
+	return !k.busy && xid != wire.XidGrove && wire.AsksForKeeper(op)
 }
 
 // refuseLogin returns the code for a request of a client that lacks a required login.
-func refuseLogin(h wire.RequestHeader, body []byte) sdk.Code {
+func (k *keeper) refuseLogin(h wire.RequestHeader, body []byte) sdk.Code {
 	var op sdk.Op
-	if h.Kind == sdk.OpGetData && wire.DecodeRequest(h.Kind, body, &op) == nil && asksAsClickHouse(h.Xid, &op) {
+	if h.Kind == sdk.OpGetData && wire.DecodeRequest(h.Kind, body, &op) == nil && k.asksAsClickHouse(h.Xid, &op) {
 		return forClickHouse(sdk.CodeAuthRequired)
 	}
 	return sdk.CodeAuthRequired
@@ -130,7 +147,7 @@ func refuseLogin(h wire.RequestHeader, body []byte) sdk.Code {
 
 // openEmptyACLs gives the open ACL to each operation that has an empty one, which in Keeper allows everything.
 func openEmptyACLs(op *sdk.Op) {
-	if op.Kind.Info().Request.ACL && len(op.ACL) == 0 && !op.Kind.IsExtension() {
+	if op.Kind.Info().Request.ACL && len(op.ACL) == 0 {
 		op.ACL = append(op.ACL, sdk.OpenACL()...)
 	}
 	for i := range op.Ops {
@@ -142,7 +159,10 @@ func openEmptyACLs(op *sdk.Op) {
 // look for an application's own /keeper.
 func (c *conn) askKeeper(ctx context.Context, session sdk.Session, q *keeperQuestion, clock uint64) error {
 	k := &c.out.keeper
-	if k.asked.Store(q); k.on || !k.busy {
+	looks := k.busy && !k.on
+	q.looking = looks
+	k.asked.Store(q)
+	if !looks {
 		return nil
 	}
 	c.stats.CountRequests(1, clock) // its reply is counted too
@@ -166,10 +186,15 @@ func (c *conn) awaitKeeper(ctx context.Context) error {
 // answer changes a reply for ClickHouse. It reports false for a reply that the client must not get. The outlet adds the
 // results of the skipped operations of a multi.
 func (k *keeper) answer(m *sdk.Message) (send bool, skipped int) {
-	if isOpenMulti(m) {
-		skipped = k.multis.answer(m)
-	} else if m.Cookie&cookie.Keeper != 0 && !k.answerQuestion(m) {
-		return false, 0
+	if isForKeeper(m) {
+		// The kind does not tell a multi from a question, because each refusal of the gate is an OpError. The order does: the
+		// reader submits nothing behind an open question.
+		parts, isMulti := k.multis.take()
+		if isMulti {
+			skipped = blameFirst(m, parts)
+		} else if !k.answerQuestion(m) {
+			return false, 0
+		}
 	}
 	if k.clickHouse.Load() {
 		translateForClickHouse(m)
@@ -182,11 +207,11 @@ func (k *keeper) answer(m *sdk.Message) (send bool, skipped int) {
 func (k *keeper) answerQuestion(m *sdk.Message) (send bool) {
 	q := k.asked.Load()
 	missing := m.Code == sdk.CodeNoNode || m.Result.Refusal != nil && m.Result.Refusal.NoRole
-	if m.Kind == sdk.OpExists {
-		q.ownRoot = !missing
+	if q.looking {
+		q.looking, q.ownRoot = false, !missing
 		return false
 	}
-	if q.foreign && !q.ownRoot && (missing || m.Code == sdk.CodeAuthRequired) {
+	if q.foreign && (missing || m.Code == sdk.CodeAuthRequired) {
 		k.clickHouse.Store(true)
 	}
 	if missing && !q.ownRoot {

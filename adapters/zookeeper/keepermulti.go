@@ -27,13 +27,20 @@ func (o *openMultis) add(op *sdk.Op, body []byte) {
 	o.parts = append(o.parts, parts)
 }
 
-// answer changes the reply to the oldest multi if that has failed as a whole. It returns the number of skipped operations,
-// whose results the outlet adds.
-func (o *openMultis) answer(m *sdk.Message) (skipped int) {
+// take removes the oldest multi, and returns the number of its operations. It reports false if no multi is open.
+func (o *openMultis) take() (parts int, ok bool) {
 	o.mu.Lock()
-	parts := o.parts[0]
-	o.parts = o.parts[1:]
-	o.mu.Unlock()
+	defer o.mu.Unlock()
+	if len(o.parts) == 0 {
+		return 0, false
+	}
+	parts, o.parts = o.parts[0], o.parts[1:]
+	return parts, true
+}
+
+// blameFirst changes the reply to a multi if that has failed as a whole. It returns the number of skipped operations, whose
+// results the outlet adds.
+func blameFirst(m *sdk.Message, parts int) (skipped int) {
 	if parts == 0 || !needsBlame(m.Code) {
 		return 0
 	}
@@ -51,15 +58,15 @@ func needsBlame(code sdk.Code) bool {
 	return true
 }
 
-// isOpenMulti reports whether a reply belongs to one of the openMultis.
-func isOpenMulti(m *sdk.Message) bool {
-	return m.Cookie&cookie.Keeper != 0 && m.Cookie != cookie.Drained && (m.Kind == sdk.OpMulti || m.Kind == sdk.OpError)
+// isForKeeper reports whether a reply belongs to one of the openMultis, or to a keeperQuestion.
+func isForKeeper(m *sdk.Message) bool {
+	return m.Cookie&cookie.Keeper != 0 && m.Cookie != cookie.Drained
 }
 
 // mayExpand reports whether the outlet may add results to one of the messages, which encodedSize does not count.
 func mayExpand(messages []sdk.Message) bool {
 	for i := range messages {
-		if isOpenMulti(&messages[i]) && needsBlame(messages[i].Code) {
+		if isForKeeper(&messages[i]) && needsBlame(messages[i].Code) {
 			return true
 		}
 	}

@@ -97,10 +97,11 @@ func (c *conn) auditRefusal(session sdk.Session, kind sdk.OpKind, body []byte, r
 // admit is decode for a request that may be made by this client and at this length; of any other it makes a refusal.
 func (c *conn) admit(ctx context.Context, h wire.RequestHeader, length int, body []byte, op *sdk.Op) (next sequel, flags uint64) {
 	kind := h.Kind
+	c.out.keeper.noticeKind(kind)
 	switch tooLong := checkLength(kind, length, body, c.frameLimit(kind)); {
 	case !c.auth.lets(kind):
 		c.server.complain(ctx, c, "request refused", errAuthRequired)
-		refuse(op, refuseLogin(h, body))
+		refuse(op, c.out.keeper.refuseLogin(h, body))
 		return hangUp, 0
 	case tooLong != nil:
 		c.server.complain(ctx, c, "request refused", tooLong)
