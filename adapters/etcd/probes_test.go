@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
@@ -13,6 +15,16 @@ func expectPages(f *frontend, pages map[string]string) {
 		code, text := f.page(path)
 		expect(f.t, path, fmt.Sprint(code, " ", text), want)
 	}
+}
+
+func TestDefragmentAnswersWithAHeader(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		f := serve(t, openNode(t), nil)
+		f.put("/a", "", 0)
+		reply := must(f.operate().Defragment(t.Context(), &pb.DefragmentRequest{}))
+		expect(t, "the revision", reply.GetHeader().GetRevision(), f.status().Header.Revision)
+	})
 }
 
 func TestProbesAnswerLikeEtcd(t *testing.T) {
