@@ -52,7 +52,7 @@ func (t *translation) endpoints(e *entry, list string) (found []endpoint) {
 		}
 		port, err := strconv.ParseUint(u.Port(), 10, 16)
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Path != "" || u.User != nil {
-			t.fail(e.errorf("%.80q is not http://HOST:PORT or https://HOST:PORT", text))
+			t.fail(e.errorf("%.80q is not http://HOST:PORT or https://HOST:PORT", e.redactItem(text)))
 			continue
 		}
 		found = append(found, endpoint{tls: u.Scheme == "https", host: u.Hostname(), port: int(port)})

@@ -69,6 +69,21 @@ func TestAnUnknownEncodingIsNamed(t *testing.T) {
 	}
 }
 
+func TestNoMessageQuotesASecret(t *testing.T) {
+	for _, text := range []string{
+		"listen-client-urls: http://root:hunter2@a:1", "advertise-client-urls: root:hunter2@a:1", "listen-metrics-urls: http://hunter2@a:1",
+		"listen-client-urls: http://root:hunter2,hunter2@a:1", "listen-client-urls: http://root:1,hunter2@a:1",
+		"listen-client-urls: http://root:a@/%hunter2@a:1", "listen-client-urls: http://root:" + strings.Repeat("hunter2", 20) + "@a:1",
+		"listen-client-urls: unix://root:hunter2@a,http://a:1", "listen-client-urls: http://a/?token=hunter2",
+		"initial-cluster: http://root:hunter2@a:1", "initial-cluster: a=http://root:hunter2@a:1", "initial-cluster: http://root:a=hunter2@a:1",
+		"ETCD_LISTEN_CLIENT_URLS=http://a:1 ETCD_ROOT_PASSWORD=hunter2", "ETCD_CONFIG_FILE=https://root:hunter2@a/etcd.yml",
+	} {
+		if got := translated(t, text, Options{}); strings.Contains(got, "hunter") || !strings.Contains(got, "xxxxx") {
+			t.Errorf("%s: %s", text, got)
+		}
+	}
+}
+
 // TestEveryFlagIsBehindASettingOrHasANote tries the flags that the package knows, and one that it does not.
 func TestEveryFlagIsBehindASettingOrHasANote(t *testing.T) {
 	flags := append(strings.Fields("name data-dir max-txn-ops corrupt-check-time log-level log-format future"), peerTLSFlags...)

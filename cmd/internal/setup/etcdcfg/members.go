@@ -48,7 +48,7 @@ func (t *translation) readMembers(list *entry) {
 	for _, item := range items(list.value) {
 		name, url, ok := strings.Cut(item, "=")
 		if !ok {
-			t.fail(list.errorf("%.80q is not NAME=URL", item))
+			t.fail(list.errorf("%.80q is not NAME=URL", list.redactItem(item)))
 			return
 		}
 		m := member{name: strings.TrimSpace(name), peer: t.endpoints(list, url)[0]}

@@ -23,7 +23,7 @@ type entry struct {
 
 // errorf returns an error that begins with the place and the key.
 func (e *entry) errorf(format string, args ...any) error {
-	return fmt.Errorf("%s: %s: %s", e.where, e.key, fmt.Sprintf(format, args...))
+	return fmt.Errorf("%s: %s: %s", e.where, e.key, sprintf(format, args...))
 }
 
 var (

@@ -2,7 +2,6 @@ package etcdcfg
 
 import (
 	"cmp"
-	"fmt"
 	"path/filepath"
 	"strings"
 
@@ -92,7 +91,7 @@ func (t *translation) set(key string, value any, from *entry) {
 
 // note adds to what the import says about an entry. With nil, the note is about the whole file.
 func (t *translation) note(e *entry, format string, args ...any) {
-	text := fmt.Sprintf(format, args...)
+	text := sprintf(format, args...)
 	switch {
 	case e == nil:
 		t.out.Notes = append(t.out.Notes, imported.Note{Where: t.out.Source, Text: text})

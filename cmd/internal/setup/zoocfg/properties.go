@@ -1,6 +1,7 @@
 package zoocfg
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -115,5 +116,5 @@ func hexUnit(s string) (rune, error) {
 			return rune(n), nil
 		}
 	}
-	return 0, fmt.Errorf(`malformed \u in %.20q`, s)
+	return 0, errors.New(`malformed \u: it needs four hexadecimal digits`) // the text may be a password
 }
