@@ -47,6 +47,8 @@ type routes struct {
 
 	mu        sync.Mutex        // guards the fields below
 	expected  map[string]string // the password of each incoming route, by the address that the server sees
+	announced map[string]string // the last password of each member; it outlasts the route, and admits none
+	warned    time.Time         // when Check last logged a refusal
 	listeners []net.Listener
 	open      map[net.Conn]string // the member at the other end of each route
 }
@@ -56,7 +58,7 @@ var _ server.Authentication = (*routes)(nil)
 func newRoutes(self, relaySetting string, host sdk.Host, log *slog.Logger) *routes {
 	r := &routes{self: self, relay: relaySetting, host: host, password: rand.Text(), log: log, expected: map[string]string{}}
 	r.started, r.open = make(chan struct{}), map[net.Conn]string{}
-	r.closed = make(chan struct{}, 1)
+	r.closed, r.announced = make(chan struct{}, 1), map[string]string{}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	return r
 }
@@ -89,7 +91,7 @@ func (r *routes) configure(o *server.Options, members []string) error {
 }
 
 func (r *routes) url(address string) *url.URL {
-	return &url.URL{Scheme: "nats-route", Host: address, User: url.UserPassword("grove", r.password)}
+	return &url.URL{Scheme: "nats-route", Host: address, User: url.UserPassword(embedded.RouteUser, r.password)}
 }
 
 // start accepts the routes of other members. The server must be running, and accept routes at address.
@@ -195,7 +197,7 @@ func (r *routes) admit(conn net.Conn) {
 	}
 	from := own.LocalAddr().String()
 	r.mu.Lock()
-	r.expected[from] = password
+	r.expected[from], r.announced[member] = password, password
 	r.mu.Unlock()
 	r.splice(own, conn, member)
 	r.mu.Lock()
@@ -221,7 +223,28 @@ func (r *routes) Check(c server.ClientAuthentication) bool {
 	if !ok {
 		password = r.password // the server's route to itself, or that of its companion
 	}
-	return subtle.ConstantTimeCompare([]byte(password), []byte(c.GetOpts().Password)) == 1
+	given := c.GetOpts().Password
+	if samePassword(password, given) {
+		return true
+	}
+	r.logRefusal(from, given)
+	return false
+}
+
+func samePassword(a, b string) bool { return subtle.ConstantTimeCompare([]byte(a), []byte(b)) == 1 }
+
+// logRefusal warns of a wrong password, at most once a second. It skips that of a member, whose route has closed before
+// nats-server read its login. mu is held.
+func (r *routes) logRefusal(from net.Addr, given string) {
+	for _, password := range r.announced {
+		if samePassword(password, given) {
+			return
+		}
+	}
+	if time.Since(r.warned) >= time.Second {
+		r.warned = time.Now()
+		r.log.Warn("the embedded NATS server has refused a route with a wrong password", "from", from.String())
+	}
 }
 
 // splice copies between the two connections of a route to a member, until one ends or the routes are closed.

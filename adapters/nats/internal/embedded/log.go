@@ -21,6 +21,10 @@ import (
 // refuses to connect to a broadcast address, so nothing is sent. The log shows these failures only at the level debug.
 const UnreachableAddress = "255.255.255.255:1"
 
+// RouteUser is the user of the routes between members. The log shows its failed logins only at the level debug, because
+// nats-server also reports one for a route that closes during its login. The check of the password logs the real ones.
+const RouteUser = "grove"
+
 // badRecord matches the warning of nats-server before it cuts a block of messages, and captures the name of the file.
 var badRecord = regexp.MustCompile(`^Filestore \[\S+\] indexCacheBuf corrupt record state in (.+\.blk): `)
 
@@ -79,6 +83,9 @@ var harmlessTexts = []string{
 // harmless reports whether a warning is about something that happens in every healthy NATS cluster of embedded servers.
 func harmless(text string) bool {
 	has := func(part string) bool { return strings.Contains(text, part) }
+	if has(" - rid:") && strings.HasSuffix(text, server.ErrAuthentication.Error()+` - User "`+RouteUser+`"`) {
+		return true
+	}
 	return has(UnreachableAddress) || has(server.ErrStoreClosed.Error()) || slices.ContainsFunc(harmlessTexts, has)
 }
 
