@@ -24,7 +24,7 @@ var contents = []string{
 	"install", "configuration", "cluster", "backup", "integrity", "upgrade", "monitoring", "security", "encryption",
 	"commands", "zookeeper", "etcd", "applications", "http", "migration", "etcd-move",
 	"validators", "rules", "modules", "frontends", "nats", "history", "recipes",
-	"troubleshooting", "limits", "benchmarks", "design", "contributing",
+	"troubleshooting", "limits", "older", "benchmarks", "design", "contributing",
 }
 
 func manualCommand(out *cli.Output) *cobra.Command {
