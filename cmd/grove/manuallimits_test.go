@@ -14,7 +14,7 @@ import (
 // TestLimitsHaveTheDefaults: where the table of limits names a key, it has the key's default, too.
 func TestLimitsHaveTheDefaults(t *testing.T) {
 	found := 0
-	for _, row := range limitRows(t) {
+	for _, row := range limitRows(t, "limits") {
 		config.Flags().VisitAll(func(key *pflag.Flag) {
 			if key.DefValue == "true" || key.DefValue == "false" || !strings.Contains(row[2], "`"+key.Name+"`") {
 				return
@@ -49,6 +49,7 @@ func readable(value string) string {
 // fixedLimits are limits without a key: how the row of the page begins, or the heading of the section,
 // what it says, and where the source says it.
 var fixedLimits = []struct{ text, number, file, source string }{
+	{"[life of a token]", "30 days", "sdk/access/records.go", "DefaultTTL = 30 * 24 * 3600 * 1000"},
 	{"first request", "8 KiB", "adapters/zookeeper/source.go", "maxGreeting = 8 << 10"},
 	{"request, and so", "64 MiB", "sdk/wire/frame.go", "HighestFrameLimit = 64 << 20"},
 	{"paths and ACLs of a write", "8 MiB", "core/internal/gate/large.go", "maxNames = 8 << 20"},
@@ -204,7 +205,7 @@ var fixedLimits = []struct{ text, number, file, source string }{
 // TestLimitsAreThoseOfTheSource: limits without a key are constants. A constant that has changed is wrong here and in
 // limits.md.
 func TestLimitsAreThoseOfTheSource(t *testing.T) {
-	rows := limitRows(t)
+	rows := append(limitRows(t, "limits"), limitRows(t, "older")...)
 	p, _ := readPage("limits")
 	for _, limit := range fixedLimits {
 		text, err := os.ReadFile(filepath.Join("..", "..", limit.file))
@@ -225,17 +226,17 @@ func TestLimitsAreThoseOfTheSource(t *testing.T) {
 	}
 }
 
-// limitRows are the rows of all tables of the page, cut into cells; the first and the last are empty.
-func limitRows(t *testing.T) (rows [][]string) {
+// limitRows returns the rows of all tables of a page, cut into cells; the first and the last are empty.
+func limitRows(t *testing.T, page string) (rows [][]string) {
 	t.Helper()
-	p, _ := readPage("limits")
+	p, _ := readPage(page)
 	for line := range strings.Lines(p.Text) {
 		if strings.HasPrefix(line, "| ") {
 			rows = append(rows, strings.Split(line, "|"))
 		}
 	}
 	if len(rows) == 0 {
-		t.Fatal("limits.md has no tables")
+		t.Fatalf("%s.md has no tables", page)
 	}
 	return rows
 }
