@@ -54,8 +54,12 @@ func (e *HiddenACLError) Unwrap() error { return CodeNoAuth }
 // MissingParents returns the parents of a path that do not exist, from the top down. The number of its requests grows with
 // the logarithm of the depth.
 func MissingParents(ctx context.Context, c Doer, path string) (missing []string, err error) {
-	if _, err := c.Do(ctx, Op{Kind: OpSync, Path: "/"}); err != nil { // this server may not have a new parent yet
-		return nil, err
+	_, unsynced := c.Do(ctx, Op{Kind: OpSync, Path: "/"}) // this server may not have a new parent yet
+	if errors.Is(unsynced, CodeNoAuth) {                  // the grant of a frontend may leave out the root
+		_, unsynced = c.Do(ctx, Op{Kind: OpSync, Path: parentOfNew(path)})
+	}
+	if unsynced != nil {
+		return nil, unsynced
 	}
 	var parents []string
 	for i := 1; i < len(path); i++ {

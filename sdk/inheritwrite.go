@@ -3,7 +3,6 @@ package sdk
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 )
 
@@ -54,7 +53,7 @@ func (w *inheritingWrite) do(ctx context.Context, op Op) (Result, error) {
 	w.known, w.puts = make(map[string]parentACL), make(map[string][]ACL)
 	for i, part := range parts {
 		if err := w.add(ctx, i, part); err != nil {
-			return Result{}, fmt.Errorf("create %s: %w", part.Path, err)
+			return Result{}, &opError{what: "create " + part.Path, cause: err}
 		}
 	}
 	if op.Kind != OpMulti && len(w.ops) == 1 {
@@ -70,7 +69,7 @@ func (w *inheritingWrite) do(ctx context.Context, op Op) (Result, error) {
 		err = result.Refusal
 	}
 	if err != nil {
-		return Result{Refusal: result.Refusal}, fmt.Errorf("create %s: %w", op.Path, err)
+		return Result{Refusal: result.Refusal}, &opError{what: "create " + op.Path, cause: err}
 	}
 	return Result{Path: result.Multi[0].Path, Stat: result.Multi[0].Stat, Warnings: result.Warnings}, nil
 }
