@@ -9,7 +9,7 @@
 //	HTTP        adapters/http/data.go: nodes.putData, then put, doInheriting and caller.do
 //	a plugin    sdk/plugin/remote_session.go sends it to the server's process, where border_session.go submits it to the
 //	            limitedSession of plugins/limit.go, which checks the grant
-//	etcd        adapters/etcd/internal/kv/transaction.go: transaction.commit, then Store.Write; then as a plugin
+//	etcd        adapters/etcd/internal/kv/writer.go: writer.write, then Store.Write; then as a plugin
 //	NATS        adapters/nats/internal/service/requests.go: handler.serve, then session.Do; then as a plugin
 //
 // From there all writes go one way:
