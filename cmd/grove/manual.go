@@ -20,7 +20,7 @@ var manual embed.FS
 
 // contents is the order in which the pages are listed: getting started, running a server, using it, and looking things up.
 var contents = []string{
-	"tutorial", "concepts", "compare",
+	"tutorial", "team", "concepts", "compare",
 	"install", "configuration", "cluster", "backup", "integrity", "upgrade", "monitoring", "security", "encryption",
 	"commands", "zookeeper", "etcd", "applications", "http", "migration", "etcd-move",
 	"validators", "rules", "modules", "frontends", "nats", "history", "recipes",
