@@ -136,4 +136,5 @@ type Denial struct {
 	Reason    string     `json:"reason"`
 	Member    string     `json:"member,omitempty"`   // the server that judged the write, in a list for the whole cluster
 	Frontend  string     `json:"frontend,omitempty"` // the plugin through which the write came; "" for a built-in frontend
+	Trace     string     `json:"trace,omitempty"`    // the log lines and the panic of a failed module, for those who manage the rule
 }

@@ -14,7 +14,7 @@ import (
 // advice says what the author of a module has probably done, by a part of the reason for which the module is refused.
 var advice = []struct{ reason, text string }{
 	{"imports gojs.", "build Go with GOOS=wasip1 instead of GOOS=js"},
-	{"imports env.abort,", "compile AssemblyScript with --use abort="},
+	{"imports env.abort,", "compile AssemblyScript with --use abort=grove_abort"},
 	{"imports env.seed,", "a validator has no Math.random"},
 	{"imports env.Date", "a validator has no Date: the write has the time"},
 	{"imports env.console", "a validator has no console: use log"},

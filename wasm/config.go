@@ -16,7 +16,7 @@ type Config struct {
 	Damaged  interface{ Add() } // counts each damaged file in CacheDir, whose module is compiled again; may be nil
 
 	Fuel        uint64 // of one call, when the module does not say: 10 million
-	FuelPerByte uint64 // added to Fuel for each byte of the request: 5,000; none if Fuel is set
+	FuelPerByte uint64 // added to Fuel for each byte of the request and of the nodes read: 5,000; none if Fuel is set
 	MaxFuel     uint64 // the most a module may say, and the most that a call gets: 10 billion
 	Memory      uint64 // bytes of one instance, when the module does not say: 128 MiB, or MaxMemory if that is less
 	MaxMemory   uint64 // the most a module may say: 256 MiB
@@ -84,11 +84,14 @@ type limits struct {
 }
 
 // fuelFor returns the fuel of a call with a request of this size.
-func (l *limits) fuelFor(size int) uint64 {
-	if l.perByte > 0 && uint64(size) > (l.maxFuel-l.fuel)/l.perByte {
+func (l *limits) fuelFor(size int) uint64 { return l.raised(l.fuel, size) }
+
+// raised returns the fuel of a call that gets so many more bytes.
+func (l *limits) raised(fuel uint64, size int) uint64 {
+	if l.perByte > 0 && uint64(size) > (l.maxFuel-fuel)/l.perByte {
 		return l.maxFuel
 	}
-	return l.fuel + l.perByte*uint64(size)
+	return fuel + l.perByte*uint64(size)
 }
 
 // limitsOf takes the module's own where it has them, and refuses what is beyond the maximum.

@@ -26,7 +26,13 @@ var (
 type Fault struct {
 	Validator string // name of the rule
 	Err       error
+
+	trace string
 }
+
+// Trace returns the last lines that the module has printed in the call, its panic, and the functions that were running.
+// They can quote whatever the module has read, so Error leaves them out.
+func (f *Fault) Trace() string { return f.trace }
 
 // Error names the validator and what happened, in one line.
 func (f *Fault) Error() string { return fmt.Sprintf("validator %q: %v", f.Validator, f.Err) }

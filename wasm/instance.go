@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
@@ -16,6 +17,7 @@ import (
 // instance is a running copy of a module. One goroutine has it at a time.
 type instance struct {
 	ctx     context.Context // carries the instance to the host functions; it never ends
+	limits  *limits
 	module  api.Module
 	memory  api.Memory
 	current api.MutableGlobal // the slice of fuel under way
@@ -32,6 +34,9 @@ type instance struct {
 	started uint32 // bytes of memory before the first call
 	told    uint32 // bytes of memory that held knows of
 
+	granted map[reading]bool // the reads that have added to budget
+	ended   error            // the engine's description of what ended the last call by force; nil if nothing did
+
 	write  sdk.Write // that is judged; zero between calls
 	said   remarks
 	now    int64 // milliseconds since 1970: the guest's clock
@@ -45,11 +50,14 @@ func newInstance(v *Validator) (in *instance, err error) {
 	defer func() {
 		if err != nil && in != nil {
 			in.output.flush()
+			if in.output.call.panicked() { // the module has seen only its settings
+				err = fmt.Errorf("%w: %s", err, in.output.call.headline())
+			}
 			in.close()
 			in = nil
 		}
 	}()
-	in = &instance{random: rand.NewPCG(1, 2), output: output{lines: v.lines}}
+	in = &instance{limits: &v.limits, random: rand.NewPCG(1, 2), output: output{lines: v.lines}}
 	in.ctx = context.WithValue(context.Background(), instanceKey{}, in)
 	if err := in.start(v); err != nil {
 		return in, err
@@ -111,6 +119,8 @@ func (in *instance) judge(write *sdk.Write, limits *limits) (*sdk.Rejection, err
 	if in.calls++; in.calls == 1 {
 		in.started = in.memory.Size()
 	}
+	in.output.call.reset()
+	in.forgetGrants()
 	size := abi.RequestSize(write)
 	in.now, in.write, in.said.room = write.Time, *write, size+maxFilled
 	defer func() { in.write, in.said = sdk.Write{}, remarks{} }()
@@ -194,18 +204,29 @@ func (in *instance) verdict(place uint64, most uint32) (*sdk.Rejection, error) {
 // call runs a function of the guest within the fuel.
 func (in *instance) call(f api.Function, budget uint64, params ...uint64) (result uint64, err error) {
 	defer in.guard(&err)
+	in.budget = budget
 	first := min(budget, fuel.Slice)
 	in.current.Set(first)
 	in.reserve.Set(budget - first)
 	copy(in.stack[:], params)
-	err = f.CallWithStack(in.ctx, in.stack[:])
+	in.ended = f.CallWithStack(in.ctx, in.stack[:])
 	switch {
 	case in.exhausted():
-		return 0, fmt.Errorf("%w: %d", ErrFuel, budget)
-	case err != nil:
-		return 0, trap(err)
+		return 0, fmt.Errorf("%w: %d", ErrFuel, in.budget)
+	case in.ended != nil:
+		return 0, trap(in.ended)
 	}
 	return in.stack[0], nil
+}
+
+// trace returns what [Fault.Trace] tells of the last call.
+func (in *instance) trace(functions names) string {
+	in.output.flush()
+	lines := in.output.call.lines()
+	if in.ended != nil && !in.output.call.hasStack() {
+		lines = append(lines, functions.stack(in.ended)...)
+	}
+	return strings.Join(lines, "\n")
 }
 
 // exhausted holds when the fuel ended the call, and when the guest returned owing some.

@@ -17,6 +17,7 @@ const (
 type output struct {
 	lines *lines
 	line  []byte
+	call  transcript // of the call under way, or the last one
 }
 
 // write takes text in any pieces; what goes beyond the length of a line is dropped.
@@ -35,6 +36,7 @@ func (o *output) write(text []byte) {
 func (o *output) flush() {
 	if len(o.line) > 0 {
 		o.lines.log(string(o.line))
+		o.call.add(o.line)
 		o.line = o.line[:0]
 	}
 }

@@ -6,46 +6,53 @@ import (
 )
 
 // getNode is grove.get(path, size, into, room).
-func getNode(in *instance, stack []uint64) { in.readNode(in.write.Tree, stack) }
+func getNode(in *instance, stack []uint64) { in.readNode(nodeBefore, in.write.Tree, stack) }
 
 // getChildren is grove.children(path, size, into, room).
-func getChildren(in *instance, stack []uint64) { in.readChildren(in.write.Tree, stack) }
+func getChildren(in *instance, stack []uint64) { in.readChildren(childrenBefore, in.write.Tree, stack) }
 
 // getNodeAfter is grove.get_after(path, size, into, room).
-func getNodeAfter(in *instance, stack []uint64) { in.readNode(in.write.After, stack) }
+func getNodeAfter(in *instance, stack []uint64) { in.readNode(nodeAfter, in.write.After, stack) }
 
 // getChildrenAfter is grove.children_after(path, size, into, room).
-func getChildrenAfter(in *instance, stack []uint64) { in.readChildren(in.write.After, stack) }
+func getChildrenAfter(in *instance, stack []uint64) {
+	in.readChildren(childrenAfter, in.write.After, stack)
+}
 
 // getParams is grove.params(op, into, room).
 func getParams(in *instance, stack []uint64) {
-	node := in.write.Ops[in.operation(stack[0])].Params
+	op := &in.write.Ops[in.operation(stack[0])]
+	node := op.Params
 	if stack[0] = 0; node == nil {
 		return
 	}
+	in.grant(parameters, op.ParamsPath, abi.NodeSize(node))
 	if into := in.answer(stack, 1, abi.NodeSize(node)); into != nil {
 		abi.AppendNode(into, node)
 	}
 }
 
-func (in *instance) readNode(tree sdk.Tree, stack []uint64) {
+func (in *instance) readNode(from source, tree sdk.Tree, stack []uint64) {
 	path, ok := in.asked(tree, stack)
 	if !ok {
 		return
 	}
 	node := tree.Get(path)
+	in.grant(from, path, abi.NodeSize(&node))
 	if into := in.answer(stack, 2, abi.NodeSize(&node)); into != nil {
 		abi.AppendNode(into, &node)
 	}
 }
 
-func (in *instance) readChildren(tree sdk.Tree, stack []uint64) {
+func (in *instance) readChildren(from source, tree sdk.Tree, stack []uint64) {
 	path, ok := in.asked(tree, stack)
 	if !ok {
 		return
 	}
 	names := tree.Children(path)
-	if into := in.answer(stack, 2, abi.ChildrenSize(names)); into != nil {
+	size := abi.ChildrenSize(names)
+	in.grant(from, path, size)
+	if into := in.answer(stack, 2, size); into != nil {
 		abi.AppendChildren(into, names)
 	}
 }

@@ -25,6 +25,7 @@ type Validator struct {
 	name     string
 	settings []byte
 	limits   limits
+	names    names
 	runtime  wazero.Runtime
 	compiled wazero.CompiledModule
 	release  func() error // of the module
@@ -44,6 +45,7 @@ func newValidator(e *Engine, env *environment, release func() error, module *sdk
 		name:     module.Name,
 		settings: module.Settings,
 		limits:   limits,
+		names:    namesOf(module.Code),
 		runtime:  env,
 		compiled: env.compiled,
 		release:  release,
@@ -94,11 +96,17 @@ func (v *Validator) Measure(ctx context.Context, write sdk.Write) (fuel uint64, 
 		rejection, err = in.judge(&write, &v.limits)
 	}
 	fuel = in.used(in.budget)
-	v.give(in, err != nil)
-	switch {
-	case err != nil:
-		return fuel, &Fault{Validator: v.name, Err: err}
-	case rejection != nil:
+	in.tellUse(write.Listener)
+	if err != nil {
+		fault := &Fault{Validator: v.name, Err: err, trace: in.trace(v.names)}
+		if errors.Is(err, ErrTrap) && in.output.call.panicked() {
+			fault.Err = fmt.Errorf("%w, after a panic", err)
+		}
+		v.give(in, true)
+		return fuel, fault
+	}
+	v.give(in, false)
+	if rejection != nil {
 		return fuel, rejection
 	}
 	return fuel, nil

@@ -56,6 +56,7 @@ type denial struct {
 	Path      string   `json:"path"`
 	Op        string   `json:"op"`
 	Reason    string   `json:"reason"`
+	Trace     string   `json:"trace,omitempty"` // only for those who manage the rule
 	Member    string   `json:"member,omitempty"`
 	Frontend  string   `json:"frontend,omitempty"`
 	Session   string   `json:"session,omitempty"` // only with the right rules, like the next one
@@ -86,6 +87,7 @@ func (h rules) getDenials(c *call) (any, error) {
 			continue
 		}
 		shown := denial{Time: d.Time, Validator: d.Validator, Path: d.Path, Op: d.Op, Reason: d.Reason, Member: d.Member, Frontend: d.Frontend}
+		shown.Trace = d.Trace
 		if slices.Contains(me.Rights, access.RightRules) {
 			shown.Session, shown.Who = sessionID(d.Session), names(d.Who)
 		}

@@ -121,7 +121,7 @@ var fixedLimits = []struct{ text, number, file, source string }{
 	{"fuel of a call", "5,000", "wasm/config.go", "cmp.Or(c.FuelPerByte, 5000)"},
 	{"fuel for one write", "20,000,000 for a schema", "sdk/validators/schema/schema.go", "DefaultFuel = 20_000_000"},
 	{"fuel for one write", "10,000,000 for an expression", "core/internal/native/expression/expression.go", "defaultFuel = 10_000_000"},
-	{"fuel for one write", "100,000,000", "core/internal/native/native.go", "maxFuel = 100_000_000"},
+	{"fuel for one write", "100,000,000", "core/internal/native/expression/expression.go", "MaxFuel = 100_000_000"},
 	{"expressions", "16,384", "core/internal/native/expression/dialect.go", "maxText = 16 << 10"},
 	{"schema", "10,000 steps", "sdk/validators/schema/width.go", "maxWidth = 10_000"},
 	{"document that a schema", "100 levels", "sdk/validators/schema/json.go", "MaxDepth = 100"},

@@ -21,7 +21,11 @@ type call struct {
 	view  view
 	sight sight
 
-	failedOp int // the first operation of write on which the validator has failed
+	failedOp int    // the first operation of write on which the validator has failed
+	trace    string // of that failure
+
+	readsBefore int  // of view.guards, before the validator added to them
+	onlyWarns   bool // the validator has accepted the write, and runs the checks that warn
 
 	first   int // the operation of write that the validator sees as its first
 	remarks []remark
@@ -111,14 +115,21 @@ func setsNoData(op sdk.WriteOp) bool { return op.Kind == sdk.OpSetData && len(op
 
 func (c *call) validate(ctx context.Context, write sdk.Write) error {
 	remarks, fills := len(c.remarks), len(c.fills)
+	c.readsBefore = c.view.guards.reads
 	err := c.rule.counts.measure(ctx, c.rule.validator, write)
+	c.noteReads()
 	if write.Filling && c.rule.Module != "" && !failed(err) {
 		err = nil // its verdict counts when all rules have filled in their defaults
 	}
 	if c.view.err != nil || failed(err) {
 		c.remarks, c.fills = c.remarks[:remarks], c.fills[:fills]
 	}
-	return cmp.Or(c.view.err, err)
+	err = cmp.Or(c.view.err, err)
+	if rejection, refused := errors.AsType[*sdk.Rejection](err); refused && c.onlyWarns {
+		c.Warn(rejection.Op, rejection.Reason)
+		return nil
+	}
+	return err
 }
 
 // validateEach judges each operation alone, after the validator has failed on a multi. So only an operation on which it

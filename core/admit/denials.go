@@ -36,6 +36,7 @@ type Record struct {
 	Writer []sdk.Identity // what the writer has proved with a login
 	ACLs   [][]sdk.ACL    // those of the private nodes that the reason may quote
 	Secret bool           // there were too many of them to keep
+	Trace  string         `json:",omitempty"` // of a module that has failed
 
 	Paths   []string // on which a reader of the reason needs a role, if they are in a space
 	Subject string   // for a refused rule, module or policy: the space or the subtree that it is about, or ""
@@ -148,6 +149,7 @@ func (d *Door) Show(records []Record, who []sdk.Identity) []sdk.Denial {
 		if !quoted || !d.maySee(r, who) {
 			denial.Reason = r.Mark + hiddenReason
 		}
+		denial.Trace = d.traceFor(r, who)
 		if foreign {
 			denial.Who = []sdk.Identity{}
 		}
@@ -180,9 +182,11 @@ func (r *Record) openTo(t *accounts.Table, who []sdk.Identity, paths ...string) 
 
 // maySee reports whether a client made the write, or may read its nodes as they were then and its node as it is now.
 func (d *Door) maySee(r *Record, who []sdk.Identity) bool {
-	if sdk.IsSuper(who) || r.writtenBy(who) {
-		return true
-	}
+	return sdk.IsSuper(who) || r.writtenBy(who) || d.aclsAllow(r, who)
+}
+
+// aclsAllow reports whether ACLs let a client read the nodes of a record as they were then, and its node as it is now.
+func (d *Door) aclsAllow(r *Record, who []sdk.Identity) bool {
 	_, now := d.nodes.GetWithACL(r.Denial.Path)
 	return !r.Secret && mayRead(who, now) && !slices.ContainsFunc(r.ACLs, func(acl []sdk.ACL) bool { return !mayRead(who, acl) })
 }

@@ -70,6 +70,7 @@ type active struct {
 	author   fsm.Author // the rule sees only what the author could read
 	counts   counters
 	breaker  *breaker
+	trouble  *trouble
 	weakness func() (text string, strict bool) // see Rule.firstWeakness
 	hashes   func() map[string]bool            // see Rule.namedHashes
 }

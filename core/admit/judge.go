@@ -86,13 +86,14 @@ type judgement struct {
 	results []result // counted and listed when the verdict stands
 
 	warnings   []warning
-	warnGuards *guardSet // of the rules in mode warn, whose reads must not use up the limits of the others; nil for none
+	warnGuards *guardSet // of the rules and checks that only warn, whose reads must not use up the limits of the others; nil for none
 }
 
 // result is what one rule has done with a write, or with an operation that bypassed it.
 type result struct {
 	rule    *active
 	failure error   // of the validator
+	fault   *Record // of that failure, if the module has run
 	record  *Record // nil: the rule has accepted the write
 	code    sdk.Code
 }
@@ -139,9 +140,8 @@ func (j *judgement) ask(ctx context.Context, rule *active, filling bool) (reject
 	c.view = view{nodes: j.door.nodes, sight: &c.sight, pending: j.pending, guards: &j.guards}
 	if rule.Mode == Audit {
 		c.view.guards = new(guardSet) // what never refuses must not hold up either
-	} else if rule.Mode == Warn {
-		j.warnGuards = cmp.Or(j.warnGuards, new(guardSet))
-		c.view.guards = j.warnGuards
+	} else if rule.warnsOnly() {
+		c.view.guards = j.guardsOfWarnings()
 	}
 	err := c.run(ctx)
 	if len(c.fills) > 0 {
@@ -185,11 +185,16 @@ func (c *call) conclude(ctx context.Context, err error, acls [][]sdk.ACL) *sdk.R
 		done.failure, rejection = err, *refusal("validator failed: %v", err)
 		rejection.Op = c.failedOp
 	}
+	if fault, ok := errors.AsType[traced](err); ok {
+		c.trace = fault.Trace()
+		done.fault = c.record(c.at[c.failedOp], "", rejection.Reason, acls)
+		done.fault.Version = c.set.version
+	}
 	if done.failure != nil && c.passesOnError(ctx, err) {
 		mark = markAllowed
 	} else if c.rule.Mode == Audit {
 		mark = markAudit
-	} else if c.rule.Mode == Warn {
+	} else if c.rule.warnsOnly() {
 		c.keepWarning(remark{rejection.Op, rejection.Reason}, acls)
 		c.results = append(c.results, done)
 		return nil
@@ -222,7 +227,7 @@ func (c *call) record(place int, mark, reason string, acls [][]sdk.ACL) *Record 
 	if record.protect(acls); c.quotesPrivate() {
 		record.Writer = nil // the list must not show the writer what its reply hides
 	}
-	record.Paths = c.quotedPaths()
+	record.Paths, record.Trace = c.quotedPaths(), c.trace
 	return &record
 }
 
@@ -237,6 +242,7 @@ func (j *judgement) commit() {
 			counts.calls.Add(1)
 		}
 		if r.failure != nil {
+			r.rule.trouble.noteFailure(r.fault)
 			if times := counts.failed.Add(1); times&(times-1) == 0 { // the 1st, 2nd, 4th, 8th … time
 				logger.Warn("validator failed", "validator", r.rule.Name, "times", times, "on_error", r.rule.OnError, "error", r.failure)
 			}

@@ -42,6 +42,10 @@ type RuleStatus struct {
 	Quarantined int64       `json:"quarantined,omitempty"` // when it may run again, milliseconds since the Unix epoch; 0: it is not quarantined
 	LastFault   string      `json:"last_fault,omitempty"`  // why the module itself failed last
 	LastDenial  *sdk.Denial `json:"last_denial,omitempty"` // that it refused, would have refused, or was not asked about
+
+	LastTrace string `json:"last_trace,omitempty"` // the log lines and the panic of LastFault, for those who manage the rule
+	Failing   bool   `json:"failing,omitempty"`    // it has failed in the last hour
+	NearLimit string `json:"near_limit,omitempty"` // how a write in the last hour came near a limit, or reached it
 }
 
 // sized is a validator that tells how much of it is in memory.
@@ -63,6 +67,9 @@ func (d *Door) RulesFor(who []sdk.Identity) []RuleStatus {
 		status := r.status(time.Now())
 		if r.space == "" && len(set.spaces) > 0 && !sdk.IsSuper(who) || r.space != "" && !d.mayReadAll(who, r.within) {
 			status.LastFault = "" // it may quote the data of a space
+		}
+		if fault := r.trouble.fault.Load(); fault != nil {
+			status.LastTrace = d.traceFor(fault, who)
 		}
 		status.Version = set.version
 		if last := r.counts.last.Load(); last != nil {
@@ -87,6 +94,7 @@ func (r *active) status(now time.Time) RuleStatus {
 	status.Denied = badArguments + noAuth
 	status.Codes = map[string]int64{sdk.CodeBadArguments.Error(): badArguments, sdk.CodeNoAuth.Error(): noAuth}
 	r.tellModule(&status)
+	r.trouble.tell(&status, now)
 	until, last := r.breaker.tell(now)
 	if status.LastFault = last; !until.IsZero() {
 		status.Quarantined = until.UnixMilli()

@@ -97,7 +97,10 @@ func (d *Door) activate(set *ruleset, name string, node ruleNode, author fsm.Aut
 		}
 	}
 	set.place(rule, author.Operator)
-	r := &active{Rule: rule, zxid: node.zxid, author: author, breaker: new(breaker), weakness: rule.firstWeakness(), hashes: rule.namedHashes()}
+	r := &active{
+		Rule: rule, zxid: node.zxid, author: author, breaker: new(breaker), trouble: new(trouble),
+		weakness: rule.firstWeakness(), hashes: rule.namedHashes(),
+	}
 	if err != nil {
 		r.loading = broken(err)
 	} else {
@@ -106,13 +109,13 @@ func (d *Door) activate(set *ruleset, name string, node ruleNode, author fsm.Aut
 	return r
 }
 
-// inherit takes over the counts of the rule that had the name before, and its quarantine if the rule has not changed.
+// inherit takes over the counts of the rule that had the name before, and its quarantine and trouble if it is the same.
 func (r *active) inherit(old *active) {
 	if old == nil {
 		return
 	}
 	r.counts.add(&old.counts)
 	if reflect.DeepEqual(r.Rule, old.Rule) {
-		r.breaker, r.weakness = old.breaker, old.weakness
+		r.breaker, r.trouble, r.weakness = old.breaker, old.trouble, old.weakness
 	}
 }

@@ -31,6 +31,34 @@ func (c *call) Warn(op int, reason string) {
 	}
 }
 
+// BeginWarnings notes that the rule has accepted the write, and now runs its checks that only warn. What they read does
+// not use up the limits of the other rules, and what they cannot read becomes a warning.
+func (c *call) BeginWarnings() {
+	if c.view.err != nil {
+		return
+	}
+	c.onlyWarns = true
+	if c.rule.Mode != Audit {
+		c.noteReads()
+		c.view.guards = c.guardsOfWarnings()
+		c.readsBefore = c.view.guards.reads
+	}
+}
+
+// guardsOfWarnings returns the set for the reads of all that only warns.
+func (j *judgement) guardsOfWarnings() *guardSet {
+	if j.warnGuards == nil {
+		j.warnGuards = new(guardSet)
+	}
+	return j.warnGuards
+}
+
+// warnsOnly reports whether a rule is in mode warn, or has nothing but checks that warn.
+func (r *Rule) warnsOnly() bool {
+	return r.Mode == Warn || r.Schema == nil && r.CEL == "" && len(r.Checks) > 0 &&
+		!slices.ContainsFunc(r.Checks, func(c Check) bool { return !c.Warn })
+}
+
 // keepWarnings adds the remarks of the validator to the judgement. acls protect what they may quote.
 func (c *call) keepWarnings(acls [][]sdk.ACL) {
 	for _, r := range c.remarks {

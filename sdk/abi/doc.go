@@ -39,6 +39,9 @@
 // WASI has a clock that shows the time of the write, random numbers that are always the same, and output that goes to the
 // server's log. All its other functions return an error, because there are no files, sockets or signals.
 //
+// If a call fails, those who manage the rule see the last lines that it has logged. A library reports a panic by logging
+// "panic: MESSAGE", then a tab and "FILE:LINE" as a second line, and then it traps.
+//
 // # Layout
 //
 // Numbers are little-endian and not aligned. A record begins with its size in bytes, including these four, so that later

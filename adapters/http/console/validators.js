@@ -26,10 +26,15 @@ function actions({ name, kind, mode }) {
       () => api.remove("node", { path: rulePath(name) })), "small danger"));
 }
 
+/** Shows the log lines and the panic of a module. The server sends them only to those who manage the rule. */
+function trace(text) {
+  return Boolean(text) && element("pre", { class: "scrolls" }, text);
+}
+
 function state(rule) {
-  const problem = rule.error || rule.last_fault;
+  const problem = rule.error || rule.last_fault || rule.near_limit;
   return [rule.ready ? badge({ enforce: "good", warn: "warning", audit: "warning" }[rule.mode] ?? "quiet", rule.mode) : !problem && badge("warning", "is being compiled"),
-    problem && element("span", { class: "error" }, " ", problem)];
+    problem && element("span", { class: "error" }, " ", problem), trace(rule.last_trace)];
 }
 
 function ruleTable(all) {
@@ -44,7 +49,7 @@ function denialTable({ denials: all, missing }) {
   const row = (denial) => {
     const [, mark, reason] = /^(?:(audit|warning|allowed|bypassed): ?)?(.*)$/s.exec(denial.reason);
     return [ago(denial.time), denial.member ?? "–", denial.validator, [denial.op, " ", nodeLink(denial.path)],
-      badge(mark ? "warning" : "error", mark ? `accepted (${mark})` : "refused"), reason, (denial.who ?? []).join(" ") || "–"];
+      badge(mark ? "warning" : "error", mark ? `accepted (${mark})` : "refused"), [reason, trace(denial.trace)], (denial.who ?? []).join(" ") || "–"];
   };
   return [missing.length > 0 && say("warning", `The list lacks the denials of ${missing.join(", ")}, which did not answer.`),
     all.length === 0 ? say("quiet", "There are none for nodes that you may read. Each member keeps its last 256 until it restarts.")

@@ -89,6 +89,15 @@ func TestDoctorReportsSettingsThatAreNotInForce(t *testing.T) {
 		"warning settings n2: changed keys are not in force: listen.http")
 }
 
+func TestDoctorNamesARuleInTrouble(t *testing.T) {
+	var found Findings
+	checkRules(&found, &Probe{ID: "n1", Vitals: Vitals{Rules: []Rule{
+		{Name: "ports", Failing: true, LastFault: "trap"}, {Name: "unique", NearLimit: "a write took 9 of 10 reads of nodes"},
+	}}})
+	expect(t, found, "warning validators n1: the validator ports has failed in the last hour: trap",
+		"warning validators n1: the validator unique has come near a limit in the last hour: a write took 9 of 10 reads of nodes")
+}
+
 func TestDoctorProbes(t *testing.T) {
 	var found Findings
 	checkProbes(&found, []Probe{

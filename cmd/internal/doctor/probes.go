@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -109,6 +110,11 @@ func checkRules(found *Findings, p *Probe) {
 			found.fail("validators", help, "%s: %s is quarantined: %s", p.ID, name, strings.TrimSpace(rule.LastFault))
 		case rule.Error != "":
 			found.fail("validators", help, "%s: %s does not run: %s", p.ID, name, rule.Error)
+		case rule.Failing:
+			found.warn("validators", help, "%s: %s has failed in the last hour: %s", p.ID, name, cmp.Or(rule.LastFault, "it did not run"))
+		case rule.NearLimit != "":
+			found.warn("validators", help+"; 'grove manual limits' says which limits you can raise",
+				"%s: %s has come near a limit in the last hour: %s", p.ID, name, rule.NearLimit)
 		}
 	}
 }

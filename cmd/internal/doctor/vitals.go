@@ -55,6 +55,8 @@ type Rule struct {
 	LastFault   string `json:"last_fault,omitempty"`
 	Weak        string `json:"weak,omitempty"`
 	WantStrict  bool   `json:"want_strict,omitempty"`
+	Failing     bool   `json:"failing,omitempty"`
+	NearLimit   string `json:"near_limit,omitempty"`
 }
 
 // Frontend holds the state of a plugin. Its JSON keys are those of the admin port's page /status.
@@ -101,7 +103,10 @@ func (p Probe) Redacted() Probe {
 	p.Accounts.Hidden.First, p.Accounts.Hashed.First = nil, nil
 	p.Accounts.Holders = withoutNames(p.Accounts.Holders)
 	for i, r := range p.Rules {
-		p.Rules[i] = Rule{Error: hide(r.Error), Quarantined: r.Quarantined, LastFault: hide(r.LastFault), Weak: hide(r.Weak)}
+		p.Rules[i] = Rule{
+			Error: hide(r.Error), Quarantined: r.Quarantined, LastFault: hide(r.LastFault), Weak: hide(r.Weak),
+			Failing: r.Failing, NearLimit: hide(r.NearLimit),
+		}
 	}
 	for i, f := range p.Frontends {
 		p.Frontends[i] = Frontend{Name: f.Name, State: f.State, CrashLoop: f.CrashLoop, Warning: hide(f.Warning), LastError: hide(f.LastError)}

@@ -23,8 +23,8 @@ import (
 )
 
 const (
-	maxFuel   = 100_000_000 // that a rule may ask for
-	maxReason = 512         // bytes
+	maxFuel   = expression.MaxFuel // that a rule may ask for
+	maxReason = 512                // bytes
 )
 
 var builtins = map[string]func(settings []byte) (validators.Validator, error){
@@ -82,7 +82,12 @@ func Load(r Rule) (sdk.Validator, error) {
 		if c.Ratchet = r.Ratchet; c.Ratchet {
 			reads = "old"
 		}
-		return withExpressions(&validator{r.Name, reads, c.Judge}, r)
+		judge := func(write *sdk.Write) (uint64, error) {
+			fuel, err := c.Judge(write)
+			expression.TellFuel(write, fuel, c.Fuel)
+			return fuel, err
+		}
+		return withExpressions(&validator{r.Name, reads, judge}, r)
 	case r.CEL != "" || len(r.Checks) > 0:
 		e, err := expression.Compile(r.expressions())
 		if err != nil {

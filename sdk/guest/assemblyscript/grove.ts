@@ -9,7 +9,7 @@
  *       return null;
  *     });
  *
- *     asc short.ts -o short.wasm -O3 --use abort=
+ *     asc short.ts -o short.wasm -O3 --debug --use abort=grove_abort
  *
  * A write, and everything in it, is used again for the next: text of it is copied with toString, bytes with keep. A
  * validator must not decide on what it saw in earlier calls. What throws or traps has failed to judge, which is not
@@ -309,6 +309,31 @@ export function log(line: string): void {
 /** The same for a line that is a part of the write. */
 export function logBytes(line: Bytes): void {
   hostLog(line.at, line.size);
+}
+
+const PANIC_CHARS: i32 = 480; // of a message or a file name
+const panicLine = memory.data(3 * PANIC_CHARS + 32);
+
+/** Copies the beginning of a text into panicLine, and returns where it ends there. */
+function putText(at: usize, text: string): usize {
+  return at + String.UTF8.encodeUnsafe(changetype<usize>(text), min(text.length, PANIC_CHARS), panicLine + at);
+}
+
+function putNumber(at: usize, n: u32): usize {
+  if (n >= 10) at = putNumber(at, n / 10);
+  store<u8>(panicLine + at, 48 + (n % 10));
+  return at + 1;
+}
+
+/**
+ * Tells the server the message and the place of an exception, if the module is compiled with --use abort=grove_abort. It
+ * allocates nothing, because a lack of memory ends here too.
+ */
+@global
+export function grove_abort(message: string | null = null, file: string | null = null, line: u32 = 0, column: u32 = 0): void {
+  hostLog(panicLine, <u32>putText(putText(0, "panic: "), message !== null ? message : "assertion failed"));
+  if (file !== null) hostLog(panicLine, <u32>putNumber(putText(putText(putText(0, "\t"), file), ":"), line));
+  unreachable();
 }
 
 /** The node at a path. Without write.tree a call of this is a trap. */

@@ -60,7 +60,7 @@ static void *take(uint32_t size) {
 	uint64_t end = (uint64_t)top + (((uint64_t)size + 7) & ~(uint64_t)7);
 	uint64_t have = (uint64_t)__builtin_wasm_memory_size(0) * PAGE;
 	if (end > have && (end > UINT32_MAX || __builtin_wasm_memory_grow(0, (size_t)((end - have + PAGE - 1) / PAGE)) == SIZE_MAX))
-		__builtin_trap();
+		GROVE_PANIC("out of memory");
 	void *at = (void *)top;
 	top = (uintptr_t)end;
 	return at;
@@ -313,6 +313,21 @@ grove_verdict grove_refuse(uint32_t op, const char *reason) {
 }
 
 void grove_log(grove_bytes line) { host_log(line.at, line.size); }
+
+void grove_panic_at(const char *message, const char *file, uint32_t line) {
+	grove_text text;
+	text.size = 0;
+	grove_put(&text, "panic: ");
+	grove_put(&text, message);
+	host_log(text.at, text.size);
+	text.size = 0;
+	grove_put(&text, "\t");
+	grove_put(&text, file);
+	grove_put(&text, ":");
+	grove_put_int(&text, line);
+	host_log(text.at, text.size);
+	__builtin_trap();
+}
 
 void grove_warn(uint32_t op, grove_bytes reason) { host_warn(op, reason.at, reason.size); }
 

@@ -11,10 +11,10 @@
  *         return GROVE_ADMIT;
  *     }
  *
- *     clang --target=wasm32 -O2 -nostdlib -Wl,--no-entry,--stack-first,--strip-all -o short.wasm short.c grove.c
+ *     clang --target=wasm32 -O2 -nostdlib -Wl,--no-entry,--stack-first,--strip-debug -o short.wasm short.c grove.c
  *
  * Everything a call gives is good until the call ends; then all memory of the call is free again. A validator must
- * not decide on what it saw in earlier calls. A module that has no memory left, or ends with __builtin_trap, has
+ * not decide on what it saw in earlier calls. A module that has no memory left, or ends with GROVE_PANIC, has
  * failed to judge, which is not the same as refusing.
  */
 #ifndef GROVE_H
@@ -138,6 +138,14 @@ grove_verdict grove_refuse_text(uint32_t op, int32_t code, const grove_text *tex
 
 /* grove_log writes a line to the server's log. Few lines a second are kept. */
 void grove_log(grove_bytes line);
+
+/* GROVE_PANIC ends the call as a failure, and tells the server a message and this place in the source. */
+#define GROVE_PANIC(message) grove_panic_at(message, __FILE__, __LINE__)
+
+/* GROVE_ASSERT panics unless a condition holds. */
+#define GROVE_ASSERT(condition) ((condition) ? (void)0 : GROVE_PANIC("assertion failed: " #condition))
+
+__attribute__((noreturn)) void grove_panic_at(const char *message, const char *file, uint32_t line);
 
 /* What one call may read of the tree, when write->tree says so; without it a call of these is a trap. */
 typedef struct grove_names {

@@ -25,7 +25,8 @@ func denialsCommand(env *cli.Env) *cobra.Command {
 			"does not answer. A reason can quote data: for a private node, give a login that may read it with --auth.\n\n" +
 			"Four marks before a reason mean that the write was accepted. \"audit:\": the rule is in mode audit. \"allowed:\":\n" +
 			"the module failed, and on_error is allow. \"bypassed:\": the rule does not check writes of auth.super.\n" +
-			"\"warning:\": the client got a warning. Of a multi, the list has only the operation that the validator named.",
+			"\"warning:\": the client got a warning. Of a multi, the list has only the operation that the validator named.\n\n" +
+			"Those who manage a rule also see the log lines and the panic of its module, if it has failed.",
 		Args: cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if follow {
@@ -37,17 +38,29 @@ func denialsCommand(env *cli.Env) *cobra.Command {
 			case env.Out.JSON:
 				err = env.Out.PrintJSON(all.Denials)
 			default:
-				err = env.Out.PrintTable("TIME\tVALIDATOR\tOP\tPATH\tWHO\tREASON", func(row func(...any)) {
-					for _, d := range all.Denials {
-						row(cli.FormatTime(d.Time), d.Validator, d.Op, d.Path, formatWriter(d.Who, d.Frontend), d.Reason)
-					}
-				})
+				err = printDenialTable(env.Out, all.Denials)
 			}
 			return cli.Fail(cmp.Or(err, incomplete(all.Missing)))
 		},
 	}
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "then print later refusals as they happen, until interrupted")
 	return cmd
+}
+
+// printDenialTable prints a row for each denial, and then each different trace once.
+func printDenialTable(out *cli.Output, denials []sdk.Denial) error {
+	err := out.PrintTable("TIME\tVALIDATOR\tOP\tPATH\tWHO\tREASON", func(row func(...any)) {
+		for _, d := range denials {
+			row(cli.FormatTime(d.Time), d.Validator, d.Op, d.Path, formatWriter(d.Who, d.Frontend), d.Reason)
+		}
+	})
+	for i, d := range denials {
+		repeats := func(later sdk.Denial) bool { return later.Validator == d.Validator && later.Trace == d.Trace }
+		if err == nil && d.Trace != "" && !slices.ContainsFunc(denials[i+1:], repeats) {
+			_, err = fmt.Fprintf(out.Stdout, "\nThe failure of %s at %s:%s\n", d.Validator, cli.FormatTime(d.Time), indented(d.Trace, "    "))
+		}
+	}
+	return err
 }
 
 // latestDenials fetches the denials of all members within --timeout.
@@ -143,7 +156,8 @@ func printDenials(out *cli.Output, denials []sdk.Denial) error {
 			}
 			continue
 		}
-		if _, err := fmt.Fprintln(out.Stdout, cli.FormatTime(d.Time), d.Validator, d.Op, d.Path, formatWriter(d.Who, d.Frontend), d.Reason); err != nil {
+		reason := d.Reason + indented(d.Trace, "    ")
+		if _, err := fmt.Fprintln(out.Stdout, cli.FormatTime(d.Time), d.Validator, d.Op, d.Path, formatWriter(d.Who, d.Frontend), reason); err != nil {
 			return err
 		}
 	}

@@ -33,13 +33,32 @@ func statusCommand(env *cli.Env) *cobra.Command {
 			case len(args) == 1:
 				return cli.Fail(printFields(env.Out, statusFields(&all[0])))
 			}
-			return cli.Fail(env.Out.PrintTable("NAME\tMODE\tCALLS\tDENIED\tAUDITED\tFAILED\tTIME\tSLOWEST\tFUEL\tMOST\tSTATE", func(row func(...any)) {
-				for _, r := range all {
-					row(r.Name, r.Mode, r.Calls, r.Denied, r.Audited, r.Failed, roundNanos(r.Nanos), roundNanos(r.MaxNanos), r.Fuel, r.MaxFuel, formatState(r))
-				}
-			}))
+			return cli.Fail(printRules(env.Out, all))
 		},
 	}
+}
+
+// printRules prints a row for each rule, and then the traces of the modules that have failed lately.
+func printRules(out *cli.Output, all []admit.RuleStatus) error {
+	err := out.PrintTable("NAME\tMODE\tCALLS\tDENIED\tAUDITED\tFAILED\tTIME\tSLOWEST\tFUEL\tMOST\tSTATE", func(row func(...any)) {
+		for _, r := range all {
+			row(r.Name, r.Mode, r.Calls, r.Denied, r.Audited, r.Failed, roundNanos(r.Nanos), roundNanos(r.MaxNanos), r.Fuel, r.MaxFuel, formatState(r))
+		}
+	})
+	for _, r := range all {
+		if err == nil && r.Failing && r.LastTrace != "" {
+			_, err = fmt.Fprintf(out.Stdout, "\nThe last failure of %s:%s\n", r.Name, indented(r.LastTrace, "    "))
+		}
+	}
+	return err
+}
+
+// indented returns the lines of a trace, each after a line break and a margin.
+func indented(trace, margin string) string {
+	if trace == "" {
+		return ""
+	}
+	return strings.ReplaceAll("\n"+trace, "\n", "\n"+margin)
 }
 
 // fetchRules reads the status of all rules, or of the named one, from the admin port.
@@ -92,7 +111,10 @@ func statusFields(r *admit.RuleStatus) []field {
 		{"fuel", fmt.Sprintf("%d in all, %d at most for a call", r.Fuel, r.MaxFuel)},
 		{"", formatHistogram(r.Fuels, func(bound int64) string { return fmt.Sprint(bound) })},
 		{"memory", fmt.Sprintf("%d bytes in %d instances", r.Memory, r.Instances)},
-		{"fault", cmp.Or(r.LastFault, "none")}, {"denial", formatDenial(r.LastDenial)},
+		{"fault", cmp.Or(r.LastFault, "none") + indented(r.LastTrace, "          ")}, {"denial", formatDenial(r.LastDenial)},
+	}
+	if r.NearLimit != "" {
+		lines = append(lines, field{"limit", r.NearLimit})
 	}
 	if r.Weak != "" {
 		lines = append(lines, field{"weak", r.Weak})

@@ -163,10 +163,10 @@ func (h *harness) mismatch(ctx context.Context, w *testCase) (string, error) {
 		return "", err
 	}
 	verdict, fault := h.judge(ctx, w.identities(), op)
-	got, reason := "admit", ""
+	got, reason, trace := "admit", "", ""
 	switch {
 	case fault != nil:
-		got, reason = "fail", fault.Error()
+		got, reason, trace = "fail", fault.Error(), h.admission.Rules()[0].LastTrace
 	case verdict.Refusal != nil:
 		got, reason = "deny", verdict.Refusal.Reason
 	case len(verdict.Warnings) > 0:
@@ -176,8 +176,8 @@ func (h *harness) mismatch(ctx context.Context, w *testCase) (string, error) {
 		}
 		got, reason = "warn", strings.Join(reasons, "; ")
 	}
-	if got != w.Expect || !strings.Contains(reason, w.Reason) {
-		return "got " + formatVerdict(got, reason) + ", expected " + formatVerdict(w.Expect, w.Reason), nil
+	if got != w.Expect || !strings.Contains(reason, w.Reason) && !strings.Contains(trace, w.Reason) {
+		return "got " + formatVerdict(got, reason) + ", expected " + formatVerdict(w.Expect, w.Reason) + indented(trace, "    "), nil
 	}
 	stored := cmp.Or(verdict.Filled, op)
 	for i, part := range w.parts() {

@@ -102,7 +102,7 @@ func (r *Reporter) Vitals() doctor.Vitals {
 		}
 	}
 	for _, rule := range s.Node.Rules() {
-		if rule.Error != "" || rule.Quarantined != 0 || rule.Weak != "" {
+		if rule.Error != "" || rule.Quarantined != 0 || rule.Weak != "" || rule.Failing || rule.NearLimit != "" {
 			v.Rules = append(v.Rules, publicRule(rule, s.Node.AccountCounts().Spaces > 0))
 		}
 	}
@@ -123,6 +123,9 @@ func publicRule(rule admit.RuleStatus, hasSpaces bool) doctor.Rule {
 	if hasSpaces && rule.LastFault != "" {
 		rule.LastFault = "'grove validator status' shows it to those who may read the data"
 	}
+	if hasSpaces && rule.NearLimit != "" {
+		rule.NearLimit = "'grove validator status' shows the limit to those who may read the rule"
+	}
 	if hasSpaces && rule.Weak != "" {
 		rule.Weak = "'grove validator status' shows the cause to those who may read the rule"
 	}
@@ -134,6 +137,7 @@ func publicRule(rule admit.RuleStatus, hasSpaces bool) doctor.Rule {
 	}
 	return doctor.Rule{
 		Name: rule.Name, Error: rule.Error, Quarantined: rule.Quarantined, LastFault: rule.LastFault, Weak: rule.Weak, WantStrict: rule.WantStrict,
+		Failing: rule.Failing, NearLimit: rule.NearLimit,
 	}
 }
 

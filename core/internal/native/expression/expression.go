@@ -12,6 +12,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/types"
@@ -21,7 +22,11 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
+// MaxFuel is the most that a rule without a module may ask for, and the most that reads make of the default.
+const MaxFuel = 100_000_000
+
 const (
+	readGain    = 10         // times its price, a read adds to the default fuel
 	defaultFuel = 10_000_000 // of one write, in CEL's units of cost
 	maxChecks   = 64         // of a rule
 )
@@ -41,14 +46,15 @@ type Config struct {
 type Expression struct {
 	parse  func(data []byte) (any, error)
 	fuel   uint64
+	grows  bool // see tank
 	checks []*check
 	reads  string
 }
 
 // Compile compiles the expressions and checks their cost. The error is one line that names the place of the mistake.
 func Compile(c Config) (*Expression, error) {
-	c.Fuel = cmp.Or(c.Fuel, defaultFuel)
-	e := &Expression{parse: c.Parse, fuel: c.Fuel, reads: "none"}
+	e := &Expression{parse: c.Parse, fuel: cmp.Or(c.Fuel, defaultFuel), grows: c.Fuel == 0, reads: "none"}
+	c.Fuel = e.fuel
 	checks := c.Checks
 	if c.Text != "" {
 		checks = []Check{{CEL: c.Text, Message: c.Message}}
@@ -82,31 +88,78 @@ func Compile(c Config) (*Expression, error) {
 // Reads returns what the expressions must see besides the write: none, old or tree.
 func (e *Expression) Reads() string { return e.reads }
 
-// Judge returns the cost of a write, and a *sdk.Rejection if an expression refuses one of its operations.
+// Judge returns the cost of a write, and a *sdk.Rejection if an expression refuses one of its operations. The checks that
+// only warn run last and have fuel of their own, so they change no verdict.
 func (e *Expression) Judge(write *sdk.Write) (cost uint64, err error) {
-	v := &variables{write: write, parse: e.parse, tank: tank{limit: e.fuel}}
-	for i := range write.Ops {
-		v.op, v.new, v.old = &write.Ops[i], forms{}, forms{}
+	v := &variables{write: write, parse: e.parse, tank: tank{limit: e.fuel, grows: e.grows}}
+	rejection := e.run(v, false)
+	v.tank.tell(write)
+	if rejection != nil {
+		return v.tank.used, rejection
+	}
+	if !slices.ContainsFunc(e.checks, func(c *check) bool { return c.warn }) {
+		return v.tank.used, nil
+	}
+	if l, ok := write.Listener.(interface{ BeginWarnings() }); ok {
+		l.BeginWarnings()
+	}
+	cost, v.tank.used = v.tank.used, 0
+	if rejection := e.run(v, true); rejection != nil {
+		write.Warn(rejection.Op, rejection.Reason)
+	}
+	v.tank.tell(write)
+	return cost + v.tank.used, nil
+}
+
+// run runs either the checks that warn or the others, on all operations. It stops at a refusal, or when the fuel ends.
+func (e *Expression) run(v *variables, warnings bool) *sdk.Rejection {
+	for i := range v.write.Ops {
+		if op := &v.write.Ops[i]; op != v.op {
+			v.op, v.new, v.old = op, forms{}, forms{}
+		}
 		for _, c := range e.checks {
+			if c.warn != warnings {
+				continue
+			}
 			holds, problem := c.judge(v)
 			if v.tank.empty() {
-				return v.tank.used, v.tank.refusal(i, v.op.Path)
+				return v.tank.refusal(i, v.op.Path)
 			}
 			if holds {
 				continue
 			}
 			reason := v.op.Path + ": " + problem + c.message.render(v)
 			if !c.warn {
-				return v.tank.used, &sdk.Rejection{Op: i, Code: sdk.CodeBadArguments, Reason: reason}
+				return &sdk.Rejection{Op: i, Code: sdk.CodeBadArguments, Reason: reason}
 			}
-			write.Warn(i, reason)
+			v.write.Warn(i, reason)
 		}
 	}
-	return v.tank.used, nil
+	return nil
 }
 
 // tank counts the fuel of one write.
-type tank struct{ used, limit uint64 }
+type tank struct {
+	used, limit uint64
+	grows       bool // the rule has the default fuel, to which reads add
+}
+
+// payRead charges for reading another node. If the tank grows, it gains several times that, to work on what was read.
+func (t *tank) payRead(price uint64) {
+	t.used += price
+	if t.grows {
+		t.limit = min(t.limit+readGain*price, MaxFuel)
+	}
+}
+
+func (t *tank) tell(write *sdk.Write) { TellFuel(write, t.used, t.limit) }
+
+// TellFuel tells the listener of a write how near the write has come to the limit, if the listener wants to know.
+func TellFuel(write *sdk.Write, used, limit uint64) {
+	if l, ok := write.Listener.(interface{ Used(string, uint64, uint64) }); ok {
+		l.Used("fuel", used, limit)
+	}
+}
 
 func (t *tank) empty() bool { return t.used > t.limit }
 
@@ -117,12 +170,15 @@ func (t *tank) evaluate(program cel.Program, values interpreter.Activation) (ref
 		t.used += *used
 	}
 	if _, cancelled := errors.AsType[interpreter.EvalCancelledError](err); cancelled {
+		if t.grows { // one evaluation keeps its limit, and the refusal names that
+			t.limit = defaultFuel
+		}
 		t.used = max(t.used, t.limit+1)
 	}
 	return result, err
 }
 
-func (t *tank) refusal(op int, path string) error {
+func (t *tank) refusal(op int, path string) *sdk.Rejection {
 	return &sdk.Rejection{Op: op, Code: sdk.CodeBadArguments,
 		Reason: fmt.Sprintf("%s: checking the write takes more than %d fuel: write less at once, or raise the rule's fuel", path, t.limit)}
 }

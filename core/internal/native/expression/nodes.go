@@ -71,7 +71,9 @@ func (o *others) form(n *node, form, path string) ref.Val {
 		payer = &o.messages
 	}
 	if !n.paid {
-		if payer.used, n.paid = payer.used+uint64(len(n.Data)), !o.quoting; payer.empty() {
+		payer.payRead(uint64(len(n.Data)))
+		n.paid = !o.quoting
+		if payer.empty() {
 			return types.WrapErr(errNoFuel)
 		}
 	}
@@ -111,7 +113,8 @@ func (t *tree) begin(path string) error {
 	if t.others.quoting {
 		return errors.New("no check has read this")
 	}
-	if t.others.tank.used += readFuel; t.others.tank.empty() {
+	t.others.tank.payRead(readFuel)
+	if t.others.tank.empty() {
 		return errNoFuel
 	}
 	return sdk.ValidatePath(strings.ReplaceAll(path, sdk.UnknownNumber, "0"))
@@ -157,7 +160,8 @@ func (t *tree) children(path string) ref.Val {
 		}
 		var paths []string
 		for _, name := range t.source.Children(path) {
-			if t.others.tank.used += uint64(len(path) + len(name)); t.others.tank.empty() {
+			t.others.tank.payRead(uint64(len(path) + len(name)))
+			if t.others.tank.empty() {
 				return types.WrapErr(errNoFuel)
 			}
 			paths = append(paths, sdk.JoinPath(path, name))

@@ -32,6 +32,7 @@ func (v *Validations) Reads() string {
 // Judge returns the cost of a write, and a *sdk.Rejection if an expression refuses one of its operations.
 func (v *Validations) Judge(write *sdk.Write) (cost uint64, err error) {
 	w := &walk{ratchet: v.ratchet, tank: tank{limit: v.fuel}}
+	defer w.tank.tell(write)
 	for i := range write.Ops {
 		op := &write.Ops[i]
 		if !validators.HasData(op) {

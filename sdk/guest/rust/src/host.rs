@@ -31,6 +31,10 @@ impl<V: Validator> Module<V> {
     /// Gives the host room to write to, which stays where it is until it asks for more.
     pub fn alloc(&self, size: u32) -> u32 {
         let state = unsafe { &mut *self.state.get() };
+        #[cfg(feature = "std")]
+        if state.buffer.is_empty() {
+            report_panics(); // the host calls this function first
+        }
         if state.buffer.len() < size as usize {
             state.buffer = Vec::new();
             state.buffer.resize(size as usize, 0);
@@ -63,6 +67,16 @@ impl<V: Validator> Module<V> {
             }
         }
     }
+}
+
+/// Makes a panic tell the server its message and its place. Otherwise `std` drops both on this target.
+#[cfg(feature = "std")]
+fn report_panics() {
+    std::panic::set_hook(alloc::boxed::Box::new(|info| {
+        let formatted = info.payload().downcast_ref::<alloc::string::String>().map(|text| text.as_str());
+        let message = formatted.or_else(|| info.payload().downcast_ref::<&str>().copied());
+        crate::log_panic(message.unwrap_or("a value that is no text"), info.location());
+    }));
 }
 
 /// The tree of the server.

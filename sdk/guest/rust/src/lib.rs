@@ -25,12 +25,15 @@
 //! A validator must not decide on what it saw in earlier calls: there are several instances, and they are replaced now
 //! and then. A panic, or memory that has run out, ends the instance and counts as a failure of the validator, which
 //! is not the same as a refusal. The crate needs an allocator and nothing else: with `std`, which brings one, there is
-//! nothing to do; a `no_std` validator brings its own, and its panic handler.
+//! nothing to do; a `no_std` validator brings its own, and its panic handler. With the feature `std`, the server
+//! learns the message and the place of a panic.
 
 #![no_std]
 #![warn(missing_docs)]
 
 extern crate alloc;
+#[cfg(feature = "std")]
+extern crate std;
 
 mod json;
 mod read;
@@ -57,6 +60,14 @@ pub fn log(line: impl AsRef<[u8]>) {
     host::log(line.as_ref());
     #[cfg(not(target_arch = "wasm32"))]
     let _ = line;
+}
+
+/// Tells the server the message and the place of a panic. It is for the panic handler of a validator without `std`.
+pub fn log_panic(message: impl core::fmt::Display, place: Option<&core::panic::Location>) {
+    log(alloc::format!("panic: {}", message));
+    if let Some(place) = place {
+        log(alloc::format!("\t{}:{}", place.file(), place.line()));
+    }
 }
 
 // A module that calls one of the next four needs feature level 4. `op` is the index of an operation in `Write::ops`.

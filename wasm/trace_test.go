@@ -1,0 +1,88 @@
+package wasm
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/grove-coordination/grove/sdk"
+	. "github.com/grove-coordination/grove/wasm/wasmtest"
+)
+
+func TestATranscriptKeepsTheLinesAroundTheBeginningOfAPanic(t *testing.T) {
+	var call transcript
+	for i := range 5000 {
+		call.add(fmt.Appendf(nil, "line %d\x1b", i))
+	}
+	for _, line := range []string{"panic: no port", "panic({0x1})", "\t/go/src/runtime/panic.go:860 +0x1", "main.judge()", "\tmain.go:7 +0x2"} {
+		call.add([]byte(line))
+	}
+	for range 5000 {
+		call.add([]byte("main.recurse()"))
+	}
+	text := strings.Join(call.lines(), "\n")
+	if !strings.HasPrefix(text, "(earlier lines are left out)\nline 4") || !strings.Contains(text, "line 4999 \npanic: no port\n") ||
+		len(text) > maxLogged+maxPanic+100 {
+		t.Errorf("%d bytes:\n%s", len(text), text)
+	}
+	if got := call.headline(); got != "panic: no port at main.go:7" {
+		t.Errorf("the headline is %q", got)
+	}
+}
+
+// A module that prints nothing may still have the names of its functions. Damaged names cost only the trace.
+func TestATrapNamesTheFunction(t *testing.T) {
+	functions := []byte{4}
+	for index := range byte(4) {
+		functions = append(functions, index, 5, 'c', 'h', 'e', 'c', 'k')
+	}
+	section := append([]byte{4, 'n', 'a', 'm', 'e', 1, byte(len(functions))}, functions...)
+	e := newEngine(t, Config{})
+	for size := 5; size <= len(section); size++ {
+		code := append(append(Guest(Code(0x00)).Encode(), 0, byte(size)), section[:size]...)
+		fault, ok := errors.AsType[*Fault](load(t, e, sdk.Module{Code: code}).Validate(t.Context(), set("/a", "x")))
+		if !ok || (fault.Trace() == "in check") != (size == len(section)) {
+			t.Fatalf("with %d bytes of names: %v, %q", size, fault, fault.Trace())
+		}
+	}
+}
+
+// siblings is a tree in which /dir has so many small children.
+type siblings int
+
+func (siblings) Get(string) sdk.Node { return sdk.Node{Present: true, Data: []byte("small")} }
+
+func (s siblings) Children(path string) (names []string) {
+	for i := 0; i < int(s) && path == "/dir"; i++ {
+		names = append(names, fmt.Sprint("s", i))
+	}
+	return names
+}
+
+// shares holds the last share of each limit that a call has used.
+type shares map[string]float64
+
+func (shares) Warn(int, string)                       {}
+func (shares) Fill(int, []byte)                       {}
+func (s shares) Used(unit string, used, limit uint64) { s[unit] = float64(used) / float64(limit) }
+
+func TestTheDefaultFuelGrowsWithTheNodesRead(t *testing.T) {
+	e := newEngine(t, Config{FuelPerByte: 5000, MaxFuel: 10_000_000_000, Instances: 1})
+	used := shares{}
+	write := set("/tree", "x")
+	write.Ops[0].Old, write.Tree, write.Listener = &sdk.Node{}, siblings(9_990), used
+	code := Build(t, "./testdata/probe")
+	err := load(t, e, sdk.Module{Code: code}).Validate(t.Context(), write)
+	if _, judged := errors.AsType[*sdk.Rejection](err); !judged || used["fuel"] > 0.1 || used["bytes of memory"] == 0 {
+		t.Errorf("with the default: %v, having used %v", err, used)
+	}
+	err = load(t, e, sdk.Module{Code: code, Fuel: 10_000_000}).Validate(t.Context(), write)
+	if !errors.Is(err, ErrFuel) || used["fuel"] != 1 {
+		t.Errorf("with a fixed limit: %v, having used %v", err, used)
+	}
+	fuel, err := load(t, e, sdk.Module{Code: reader("get", 4, 10, true)}).Measure(t.Context(), write)
+	if !errors.Is(err, ErrFuel) || fuel > 12_000_000 {
+		t.Errorf("a loop that reads one node ends after %d fuel: %v", fuel, err)
+	}
+}

@@ -1,0 +1,69 @@
+package wasm
+
+import (
+	"bytes"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+const (
+	maxLogged = 2 << 10 // bytes of the last lines before a panic that a trace has
+	maxPanic  = 2 << 10 // bytes of the first lines of the panic
+)
+
+// transcript keeps what a module prints in one call, in case the call fails. Go's runtime and the kits print a panic as a
+// line with its message, and then indented lines with places in the source.
+type transcript struct {
+	logged []byte // whole lines
+	cut    bool   // earlier lines were dropped
+	panic  []byte // whole lines
+	full   bool   // later lines of the panic are dropped
+}
+
+func (t *transcript) reset() { *t = transcript{logged: t.logged[:0], panic: t.panic[:0]} }
+
+// add takes a line without its end.
+func (t *transcript) add(line []byte) {
+	if t.panicked() || bytes.HasPrefix(line, []byte("panic: ")) || bytes.HasPrefix(line, []byte("fatal error: ")) {
+		t.full = t.full || len(t.panic)+len(line) >= maxPanic
+		if !t.full {
+			t.panic = append(append(t.panic, line...), '\n')
+		}
+		return
+	}
+	t.logged = append(append(t.logged, line...), '\n')
+	if excess := len(t.logged) - maxLogged; excess > 0 {
+		end := excess + bytes.IndexByte(t.logged[excess-1:], '\n')
+		t.logged, t.cut = slices.Delete(t.logged, 0, end), true
+	}
+}
+
+func (t *transcript) panicked() bool { return len(t.panic) > 0 }
+
+// hasStack reports whether Go's runtime has printed the stack, which has more than the names of the functions.
+func (t *transcript) hasStack() bool { return bytes.Contains(t.panic, []byte("\ngoroutine ")) }
+
+// lines returns the lines as valid UTF-8 without control characters.
+func (t *transcript) lines() (lines []string) {
+	if t.cut {
+		lines = append(lines, "(earlier lines are left out)")
+	}
+	for line := range strings.Lines(string(t.logged) + string(t.panic)) {
+		lines = append(lines, oneLine(strings.ReplaceAll(line[:len(line)-1], "\t", "    "), maxLine))
+	}
+	return lines
+}
+
+var placeLine = regexp.MustCompile(`(?m)^\t(\S.*:\d+)( \+0x\w+)?$`)
+
+// headline returns the message of the panic and its first place outside Go's runtime, in one line.
+func (t *transcript) headline() string {
+	message, _, _ := strings.Cut(string(t.panic), "\n")
+	for _, match := range placeLine.FindAllStringSubmatch(string(t.panic), -1) {
+		if place := match[1]; !strings.HasPrefix(place, "runtime/") && !strings.Contains(place, "/src/runtime/") {
+			return oneLine(message+" at "+place, 2*maxLine)
+		}
+	}
+	return oneLine(message, maxLine)
+}
