@@ -220,7 +220,7 @@ func (in *instance) call(f api.Function, budget uint64, params ...uint64) (resul
 }
 
 // trace returns what [Fault.Trace] tells of the last call.
-func (in *instance) trace(functions names) string {
+func (in *instance) trace(functions symbols) string {
 	in.output.flush()
 	lines := in.output.call.lines()
 	if in.ended != nil && !in.output.call.hasStack() {

@@ -25,7 +25,7 @@ type Validator struct {
 	name     string
 	settings []byte
 	limits   limits
-	names    names
+	symbols  symbols
 	runtime  wazero.Runtime
 	compiled wazero.CompiledModule
 	release  func() error // of the module
@@ -45,7 +45,7 @@ func newValidator(e *Engine, env *environment, release func() error, module *sdk
 		name:     module.Name,
 		settings: module.Settings,
 		limits:   limits,
-		names:    namesOf(module.Code),
+		symbols:  symbolsOf(module.Code),
 		runtime:  env,
 		compiled: env.compiled,
 		release:  release,
@@ -98,7 +98,7 @@ func (v *Validator) Measure(ctx context.Context, write sdk.Write) (fuel uint64, 
 	fuel = in.used(in.budget)
 	in.tellUse(write.Listener)
 	if err != nil {
-		fault := &Fault{Validator: v.name, Err: err, trace: in.trace(v.names)}
+		fault := &Fault{Validator: v.name, Err: err, trace: in.trace(v.symbols)}
 		if errors.Is(err, ErrTrap) && in.output.call.panicked() {
 			fault.Err = fmt.Errorf("%w, after a panic", err)
 		}

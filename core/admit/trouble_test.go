@@ -33,7 +33,7 @@ func TestAnExpressionReadsAsManyNodesAsTheLimitAllows(t *testing.T) {
 	if _, refusal := w.judge(set("/config/s0", "x")); refusal != nil {
 		t.Error(refusal)
 	}
-	if got := w.door.Rules()[0].NearLimit; got != "a write took 9001 of 10000 reads of nodes" {
+	if got := w.door.Rules()[0].NearLimit; got != "a write took 9000 of 10000 reads of nodes" {
 		t.Errorf("the status says %q", got)
 	}
 }

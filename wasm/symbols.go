@@ -14,12 +14,12 @@ const (
 	maxFrames = 8   // functions in a trace
 )
 
-// names holds the names of a module's functions, as the section "name" encodes them. Metering drops that section, and
+// symbols holds the names of a module's functions, as the section "name" encodes them. Metering drops that section, and
 // keeps the indices of the functions.
-type names []byte
+type symbols []byte
 
-// namesOf returns the names in a module that [fuel.Rewrite] has accepted. It returns nil if they are missing or malformed.
-func namesOf(module []byte) names {
+// symbolsOf returns the names in a module that [fuel.Rewrite] has accepted. It returns nil if they are missing or malformed.
+func symbolsOf(module []byte) symbols {
 	const header, customSection, functionNames = 8, 0, 1
 	for id, section := range entries(module[header:]) {
 		parts, isNames := bytes.CutPrefix(section, []byte("\x04name"))
@@ -57,7 +57,7 @@ func entries(data []byte) func(yield func(uint64, []byte) bool) {
 var frameLine = regexp.MustCompile(`(?m)^\t\.\$(\d+)\(`)
 
 // stack returns a line for each function with a name that was running at a trap, the innermost first.
-func (n names) stack(trap error) []string {
+func (n symbols) stack(trap error) []string {
 	var frames []uint64
 	for _, match := range frameLine.FindAllStringSubmatch(trap.Error(), maxFrames) {
 		index, _ := strconv.ParseUint(match[1], 10, 64)
