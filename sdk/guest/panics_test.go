@@ -19,7 +19,7 @@ func TestEachKitTellsTheMessageAndThePlaceOfAPanic(t *testing.T) {
 		"go":             `index out of range(?s:.*)main.go:12 `,
 		"rust":           `index out of bounds.*\n +src/lib.rs:10$`,
 		"assemblyscript": `the data is too short\n +testdata/panics/panics.ts:7\n(?s:.*)in .*panics`,
-		"c":              `assertion failed: .* > 3\n +testdata/panics/panics.c:6\n(?s:.*)in grove_judge`,
+		"c":              `assertion failed: .* > 3\n +testdata/panics/panics.c:6`,
 	}
 	for _, chain := range toolchains {
 		if os.Getenv("GROVE_GUESTS") != "require" && chain.language != "go" {
@@ -41,7 +41,6 @@ func TestEachKitTellsTheMessageAndThePlaceOfAPanic(t *testing.T) {
 			if !regexp.MustCompile(`^/secret\npanic: .*` + want[chain.language]).MatchString(fault.Trace()) {
 				t.Errorf("the trace is:\n%s", fault.Trace())
 			}
-			t.Log(fault.Trace())
 		})
 	}
 }

@@ -6,7 +6,7 @@ struct Panics;
 
 impl Validator for Panics {
     fn judge_op(&self, op: &Op) -> Result<(), Refusal> {
-        log(op.path);
+        log(op.path.0);
         if op.data()[3] != b':' {
             return Err("needs a colon".into());
         }
