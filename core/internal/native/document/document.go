@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"math/big"
 	"strings"
 	"unicode/utf8"
 
@@ -135,6 +136,22 @@ func (c *converter) mapping(n *yaml.Node, depth int) (any, error) {
 	return object, nil
 }
 
+// largeInteger returns all digits of a number that the library has rounded to a double, if it is a large one.
+func largeInteger(text string, rounded float64) (json.Number, bool) {
+	if math.Abs(rounded) < 1<<53 || len(text) > maxDigits {
+		return "", false
+	}
+	text = strings.TrimPrefix(strings.ReplaceAll(text, "_", ""), "+")
+	if whole, ok := new(big.Int).SetString(text, 10); ok {
+		return json.Number(whole.String()), true
+	}
+	_, err := schema.ParseJSON([]byte(text))
+	return json.Number(text), err == nil
+}
+
+// maxDigits limits the text that largeInteger parses. A double has up to 309 digits, with _ between them in YAML.
+const maxDigits = 1000
+
 // scalar converts null, booleans and numbers. Everything else, also a date, is text.
 func scalar(n *yaml.Node) (any, error) {
 	switch n.ShortTag() {
@@ -152,6 +169,9 @@ func scalar(n *yaml.Node) (any, error) {
 	case float64:
 		if math.IsInf(number, 0) || math.IsNaN(number) {
 			return nil, fmt.Errorf("line %d: JSON has no number %s", n.Line, n.Value)
+		}
+		if digits, ok := largeInteger(n.Value, number); ok {
+			return digits, nil
 		}
 		if text := fmt.Sprint(number); !strings.ContainsAny(text, ".e") {
 			return json.Number(text + ".0"), nil

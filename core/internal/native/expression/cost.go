@@ -154,6 +154,8 @@ func textSize(value ref.Val) uint64 {
 		return uint64(len(text) / bytesPerUnit)
 	case types.Bytes:
 		return uint64(len(text) / bytesPerUnit)
+	case bigInt:
+		return uint64(text.n.BitLen() / bytesPerUnit)
 	}
 	return 0
 }

@@ -109,7 +109,8 @@ func (s *source) plan(fuel uint64, change func(*ast.AST)) (cel.Program, error) {
 	if issues.Err() != nil {
 		return nil, s.dialect.firstIssue(issues)
 	}
-	return s.env.Program(checked, cel.EvalOptions(cel.OptOptimize), cel.CostTracking(meter{fuel}), cel.CostLimit(fuel))
+	return s.env.Program(checked, cel.EvalOptions(cel.OptOptimize), cel.CostTracking(meter{fuel}), cel.CostLimit(fuel),
+		cel.CustomDecoratorV2(withExactOperators))
 }
 
 func (d *dialect) firstIssue(issues *cel.Issues) error {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"cel.dev/cel-go/cel"
+	"cel.dev/cel-go/common/operators"
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/common/types/traits"
@@ -46,14 +47,6 @@ func items(list ref.Val) (all []ref.Val) {
 
 func text(value ref.Val) string { return string(value.(types.String)) }
 
-// compare returns -1, 0 or 1, or an error if two values have no order.
-func compare(a, b ref.Val) ref.Val {
-	if comparer, ok := a.(traits.Comparer); ok {
-		return comparer.Compare(b)
-	}
-	return types.NewErr("a %s has no order", a.Type().TypeName())
-}
-
 func listFunctions() []cel.EnvOption {
 	extreme := func(better types.Int) func(...ref.Val) ref.Val {
 		return func(args ...ref.Val) ref.Val {
@@ -74,7 +67,7 @@ func listFunctions() []cel.EnvOption {
 		return func(args ...ref.Val) ref.Val {
 			found := -1
 			for i, item := range items(args[0]) {
-				if (last || found < 0) && item.Equal(args[1]) == types.True {
+				if (last || found < 0) && equal(item, args[1]) == types.True {
 					found = i
 				}
 			}
@@ -91,7 +84,7 @@ func listFunctions() []cel.EnvOption {
 			})))
 	}
 	some := func(of, in ref.Val, contained ref.Val) bool {
-		return slices.ContainsFunc(items(of), func(item ref.Val) bool { return in.(traits.Lister).Contains(item) == contained })
+		return slices.ContainsFunc(items(of), func(item ref.Val) bool { return contains(in, item) == contained })
 	}
 	return []cel.EnvOption{
 		method("sum", "list_sum", sum, cel.DynType, anyList), method("isSorted", "list_is_sorted", isSorted, cel.BoolType, anyList),
@@ -122,9 +115,7 @@ func sum(args ...ref.Val) ref.Val {
 		case i == 0:
 			total = item
 		case kind == types.DoubleType || total.Type() == types.DoubleType:
-			if total = total.ConvertToType(types.DoubleType); !types.IsError(total) {
-				total = total.(traits.Adder).Add(item.ConvertToType(types.DoubleType))
-			}
+			total = addMixed(total, item)
 		default:
 			total = total.(traits.Adder).Add(item)
 		}
@@ -133,6 +124,24 @@ func sum(args ...ref.Val) ref.Val {
 		}
 	}
 	return total
+}
+
+// addMixed adds two values, of which at least one is a double. It rounds no integer first.
+func addMixed(a, b ref.Val) ref.Val {
+	if isBig(a) || isBig(b) || isInteger(a) && isLarge(a) || isInteger(b) && isLarge(b) {
+		if isInteger(a) {
+			a, b = b, a
+		}
+		if isInteger(b) { // the sum must be a double
+			n, _ := exactly(b).Int(nil)
+			b = bigInt{n}
+		}
+		return calculate(operators.Add, a, b)
+	}
+	if a = a.ConvertToType(types.DoubleType); types.IsError(a) {
+		return a
+	}
+	return a.(traits.Adder).Add(b.ConvertToType(types.DoubleType))
 }
 
 func isSorted(args ...ref.Val) ref.Val {

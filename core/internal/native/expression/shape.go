@@ -81,7 +81,11 @@ func (s *shape) typed(value any, fuel *tank, depth int) any {
 		return list
 	case int64:
 		if s.kind == "number" {
-			return float64(value)
+			return asDouble(value)
+		}
+	case bigInt:
+		if s.kind == "integer" && value.n.IsInt64() {
+			return value.n.Int64()
 		}
 	case float64:
 		if s.kind == "integer" && value == math.Trunc(value) && math.Abs(value) < math.MaxInt64 {

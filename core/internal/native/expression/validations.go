@@ -186,7 +186,7 @@ func (w *walk) unchanged(p *place) bool {
 	if !p.compared && p.old != nil {
 		self := types.DefaultTypeAdapter.NativeToValue(p.self)
 		meter{w.tank.limit}.weigh(self, &w.tank.used)
-		p.compared, p.equal = true, self.Equal(types.DefaultTypeAdapter.NativeToValue(p.old)) == types.True
+		p.compared, p.equal = true, equal(self, types.DefaultTypeAdapter.NativeToValue(p.old)) == types.True
 	}
 	return p.equal
 }

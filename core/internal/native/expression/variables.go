@@ -1,7 +1,6 @@
 package expression
 
 import (
-	"encoding/json"
 	"errors"
 	"unicode/utf8"
 
@@ -118,27 +117,6 @@ func (f *forms) get(form string, data []byte, parse func([]byte) (any, error)) a
 		return f.text
 	}
 	return f.parsed
-}
-
-// withNumbers replaces each number in a value by an int64 if it is written as one, and otherwise by a float64.
-func withNumbers(value any) any {
-	switch value := value.(type) {
-	case json.Number:
-		if n, err := value.Int64(); err == nil {
-			return n
-		}
-		f, _ := value.Float64() // a number beyond the range is an infinity
-		return f
-	case []any:
-		for i := range value {
-			value[i] = withNumbers(value[i])
-		}
-	case map[string]any:
-		for key := range value {
-			value[key] = withNumbers(value[key])
-		}
-	}
-	return value
 }
 
 func (v *variables) identities() []string {
