@@ -69,7 +69,7 @@ func (m *Module) upload(ctx context.Context, c *client.Client, space string) err
 		i++
 	}
 	for _, stray := range names {
-		if err := subtree.DeleteTree(ctx, c, sdk.JoinPath(path, stray)); err != nil {
+		if _, err := subtree.DeleteTree(ctx, c, sdk.JoinPath(path, stray)); err != nil {
 			return err
 		}
 	}
@@ -145,7 +145,7 @@ func deleteUnusedModule(ctx context.Context, c *client.Client, space, digest str
 	if slices.ContainsFunc(rules, func(r Named) bool { return r.usesModule(digest) && SpacePrefix(r.Name) == space }) {
 		return nil
 	}
-	err = subtree.DeleteTree(ctx, c, modulePath(space, digest))
+	_, err = subtree.DeleteTree(ctx, c, modulePath(space, digest))
 	if errors.Is(err, sdk.CodeNoNode) {
 		return nil
 	}

@@ -148,7 +148,7 @@ func (s *tripServer) must(op sdk.Op) sdk.Result {
 }
 
 func (s *tripServer) deleteTree(root string) {
-	if err := subtree.DeleteTree(s.t.Context(), s.super, root); err != nil {
+	if _, err := subtree.DeleteTree(s.t.Context(), s.super, root); err != nil {
 		s.t.Fatal(err)
 	}
 }

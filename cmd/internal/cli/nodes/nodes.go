@@ -82,7 +82,7 @@ func setCommand(env *cli.Env) *cobra.Command {
 
 func deleteCommand(env *cli.Env) *cobra.Command {
 	var version int32
-	var recursive bool
+	var recursive, split bool
 	cmd := &cobra.Command{
 		Use:   "delete PATH",
 		Short: "Delete a node",
@@ -91,6 +91,9 @@ func deleteCommand(env *cli.Env) *cobra.Command {
 			if recursive && args[0] == "/" {
 				return errors.New("delete: the root / cannot be deleted; name the nodes below it")
 			}
+			if split && !recursive {
+				return errors.New("delete: --split needs --recursive")
+			}
 			if recursive && version != sdk.AnyVersion {
 				return errors.New("delete: --recursive and --version cannot be used together")
 			}
@@ -98,13 +101,14 @@ func deleteCommand(env *cli.Env) *cobra.Command {
 		},
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			if recursive {
-				return subtree.DeleteTree(ctx, c, args[0])
+				return deleteTree(ctx, env.Out, c, args[0], split)
 			}
 			return c.Delete(ctx, args[0], version)
 		}),
 	}
 	versionFlag(cmd, &version)
-	cmd.Flags().BoolVarP(&recursive, "recursive", "r", false, "delete everything below the node too, children first and not in one transaction")
+	cmd.Flags().BoolVarP(&recursive, "recursive", "r", false, "delete everything below the node too, in one transaction if it fits one")
+	cmd.Flags().BoolVar(&split, "split", false, "for --recursive: delete the nodes one by one, children first")
 	return cmd
 }
 

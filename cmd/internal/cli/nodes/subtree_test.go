@@ -85,7 +85,7 @@ func TestSubtreeOutlastsTimeout(t *testing.T) {
 		command("setacl", 0, func(ctx context.Context) (int, error) {
 			return 0, aclChange{client: k, acl: sdk.OpenACL(), working: sdk.OpenACL()}.run(ctx, "/big")
 		})
-		command("delete", 0, func(ctx context.Context) (int, error) { return 0, subtree.DeleteTree(ctx, k, "/big") })
+		command("delete", 0, func(ctx context.Context) (int, error) { return 0, deleteTree(ctx, nil, k, "/big", true) })
 		if _, there, err := k.Exists(t.Context(), "/big"); there || err != nil {
 			t.Errorf("after the delete: exists %v, %v", there, err)
 		}

@@ -7,4 +7,5 @@
 // cluster may also be ZooKeeper, or Grove below feature level 3.
 //
 // [ListTree] and [DeleteTree] walk a subtree. They keep many requests in flight with [Parallel].
+// [DeleteAtOnce] deletes a subtree in one transaction.
 package subtree

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/grove-coordination/grove/cmd/internal/system/retry"
@@ -72,29 +71,6 @@ func changeTree(ctx context.Context, c *client.Client, root string, change func(
 		}
 	}
 	return nil
-}
-
-// maxDeletePasses limits how often DeleteTree walks a subtree in which other clients keep creating nodes.
-const maxDeletePasses = 100
-
-// DeleteTree deletes a node and everything below it. Other clients may create and delete nodes there at the same time.
-func DeleteTree(ctx context.Context, c *client.Client, root string) (err error) {
-	for pass := range maxDeletePasses {
-		err = changeTree(ctx, c, root, func(ctx context.Context, path string) error {
-			err := c.Delete(ctx, path, sdk.AnyVersion)
-			if errors.Is(err, sdk.CodeNotEmpty) && path != root { // the next pass deletes it
-				return nil
-			}
-			return err
-		})
-		if pass > 0 && errors.Is(err, sdk.CodeNoNode) {
-			return nil
-		}
-		if !errors.Is(err, sdk.CodeNotEmpty) {
-			return err
-		}
-	}
-	return fmt.Errorf("%w: other clients still create nodes below it after %d passes", err, maxDeletePasses)
 }
 
 // ComparePaths orders paths depth first: the nodes below /a come between /a and /a-b.

@@ -1,0 +1,66 @@
+package subtree
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/clienttest"
+)
+
+// Both ways to delete at once leave all nodes if one may not be deleted, and survive a lost reply.
+func TestDeleteIsAllOrNothing(t *testing.T) {
+	for kind, remove := range map[sdk.OpKind]func(scene) error{
+		sdk.OpDeleteTree: func(s scene) error { return DeleteAtOnce(s.t.Context(), s.client, "/app") },
+		sdk.OpMulti:      func(s scene) error { return s.deleteByMulti(s.t.Context(), "/app") },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := start(t)
+			for _, path := range []string{"/app", "/app/a", "/app/a/deep", "/app/kept", "/app/kept/b", "/app/z"} {
+				s.create(path, sdk.ModePersistent, nil)
+			}
+			allow := func(perms sdk.Perm) {
+				if _, err := s.client.SetACL(t.Context(), "/app/kept", []sdk.ACL{{Perms: perms, Identity: sdk.Anyone}}, sdk.AnyVersion); err != nil {
+					t.Fatal(err)
+				}
+			}
+			allow(sdk.PermAll &^ sdk.PermDelete)
+			err := remove(s)
+			if left, _ := ListTree(t.Context(), s.client, "/app"); !errors.Is(err, sdk.CodeNoAuth) || len(left) != 6 {
+				t.Fatalf("%v: %v, and %v are left", kind, err, left)
+			}
+			allow(sdk.PermAll)
+			lost := false
+			s.server.Intercept("a", func(sent sdk.OpKind) clienttest.Fault {
+				if sent != kind || lost {
+					return clienttest.NoFault
+				}
+				lost = true
+				return clienttest.LoseReply
+			})
+			if err := remove(s); err != nil || !lost || s.node("/app") != nil {
+				t.Errorf("%v: %v; a reply was lost: %v", kind, err, lost)
+			}
+		})
+	}
+}
+
+func TestSubtreeTooLargeForAMulti(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := start(t)
+		s.create("/app", sdk.ModePersistent, nil)
+		const children = maxDeleteBytes >> 10
+		for i := range children {
+			s.create(fmt.Sprint("/app/", strings.Repeat("x", 1<<10), i), sdk.ModePersistent, nil)
+		}
+		if err := s.deleteByMulti(t.Context(), "/app"); !errors.Is(err, ErrNotAtOnce) {
+			t.Fatal(err)
+		}
+		if deleted, err := DeleteTree(t.Context(), s.client, "/app"); deleted != children+1 || err != nil {
+			t.Errorf("%d deleted, %v", deleted, err)
+		}
+	})
+}
