@@ -28,6 +28,8 @@ type Rule struct {
 
 	Checks []RuleCheck `json:"checks"` // instead of CEL, or beside Schema
 	Params string      `json:"params"` // the path of the node with their parameters
+
+	Warnings []string `json:"-"` // Install and Rewrite can set them for the answer, such as the weaknesses of the rule
 }
 
 // RuleCheck is one of several expressions of a [Rule].
@@ -54,7 +56,16 @@ type RefusedNode struct {
 
 // ruleWritten is the answer to a change of a rule.
 type ruleWritten struct {
-	Name string `json:"name"`
+	Name     string        `json:"name"`
+	Warnings []sdk.Warning `json:"warnings,omitempty"`
+}
+
+func ruleAnswer(rule *Rule) ruleWritten {
+	answer := ruleWritten{Name: rule.Name}
+	for _, reason := range rule.Warnings {
+		answer.Warnings = append(answer.Warnings, sdk.Warning{Validator: rule.Name, Reason: reason, Path: sdk.JoinPath(rulesRoot, rule.Name)})
+	}
+	return answer
 }
 
 func (h rules) tryRule(c *call, rule *Rule) (any, error) {
@@ -65,7 +76,8 @@ func (h rules) tryRule(c *call, rule *Rule) (any, error) {
 
 func (h rules) installRule(c *call, rule *Rule) (any, error) {
 	return h.ruleTask(c, false, func(ctx context.Context, caller Caller) (any, error) {
-		return created{ruleWritten{rule.Name}}, h.work.Install(ctx, caller, rule)
+		err := h.work.Install(ctx, caller, rule)
+		return created{ruleAnswer(rule)}, err
 	})
 }
 
@@ -77,11 +89,11 @@ type ruleChange struct {
 
 // changeRule sets the mode of a rule, or rewrites it.
 func (h rules) changeRule(c *call, wanted *ruleChange) (any, error) {
-	done := ruleWritten{wanted.Name}
 	switch {
 	case wanted.Mode == "":
 		return h.ruleTask(c, false, func(ctx context.Context, caller Caller) (any, error) {
-			return done, h.work.Rewrite(ctx, caller, &wanted.Rule)
+			err := h.work.Rewrite(ctx, caller, &wanted.Rule)
+			return ruleAnswer(&wanted.Rule), err
 		})
 	case !slices.Contains([]string{"enforce", "warn", "audit", "off"}, wanted.Mode):
 		return nil, bad("mode: %q is none of enforce, warn, audit, off", wanted.Mode)
@@ -89,7 +101,7 @@ func (h rules) changeRule(c *call, wanted *ruleChange) (any, error) {
 		return nil, bad("a request with mode has only the name beside it")
 	}
 	return h.ruleTask(c, false, func(ctx context.Context, caller Caller) (any, error) {
-		return done, h.work.SetMode(ctx, caller, wanted.Name, wanted.Mode)
+		return ruleAnswer(&wanted.Rule), h.work.SetMode(ctx, caller, wanted.Name, wanted.Mode)
 	})
 }
 

@@ -46,6 +46,7 @@ func (f tasks) Try(ctx context.Context, c http.Caller, r *http.Rule) (*http.Tria
 }
 
 func (f tasks) Install(ctx context.Context, c http.Caller, r *http.Rule) error {
+	r.Warnings = []string{"it is weak"}
 	return f.note(ctx, c, "install", r.Name, r.Schema)
 }
 
@@ -79,6 +80,13 @@ func TestTasks(t *testing.T) {
 			}
 			a.fails(test[0], test[1], test[2], 403, "NoAuth")
 			without.fails(test[0], test[1], test[2], 501, "Unimplemented")
+		}
+		var installed struct {
+			Warnings []struct{ Validator, Reason string }
+		}
+		ann.ask("POST", "/v1/validators", `{"name":"r","paths":["/a"],"schema":"{}"}`, &installed)
+		if <-f.asked; len(installed.Warnings) != 1 || installed.Warnings[0].Reason != "it is weak" {
+			t.Errorf("the answer has the warnings %+v", installed.Warnings)
 		}
 		for _, test := range [][3]string{
 			{"GET", "/v1/export?path=/a&format=xml"}, {"POST", "/v1/import", `{}`}, {"POST", "/v1/copy", `{"from":"/a","to":"/a"}`},

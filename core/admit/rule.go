@@ -95,7 +95,7 @@ func ParseRule(name string, data []byte) (*Rule, error) {
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(r); err != nil {
-		return nil, fmt.Errorf("rule %s: %w", name, err)
+		return nil, fmt.Errorf("rule %s: %w", name, withoutGoTypes(err))
 	}
 	if decoder.More() {
 		return nil, fmt.Errorf("rule %s: more than one JSON value", name)

@@ -83,7 +83,7 @@ func checkRuleText(data []byte) error {
 	}
 	var all map[string]json.RawMessage
 	if err := json.Unmarshal(data, &all); err != nil {
-		return err
+		return errors.New("a rule must be an object")
 	}
 	for key := range all {
 		if !slices.Contains(ruleKeys, key) {

@@ -326,7 +326,7 @@ func TestErrorsOfTheFile(t *testing.T) {
 		{"node:\n  id: {a: b}", "node.id.a (file F): unknown key"},
 		{"session:\n  min_timeout:", `session.min_timeout (file F): "" is not a time such as 500ms, 4s or 1h`},
 		{"a\nb: c", "file F: yaml: line 2: mapping values are not allowed in this context"},
-		{"- a", "file F: yaml: unmarshal errors: line 1: cannot unmarshal !!seq into map[string]interface {}"},
+		{"- a", "file F: line 1: expected a mapping, and found a list"},
 	}
 	for _, test := range tests {
 		name := written(t, test.content)

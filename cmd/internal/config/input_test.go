@@ -104,7 +104,7 @@ func TestConfigurationFilesAsPeopleSaveThem(t *testing.T) {
 	}
 	for content, want := range map[string]string{
 		"data: {min_free: 1GiB}\n---\nnode: {id: n7}\n": "file F: line 3: a second YAML document begins here, and only one is allowed",
-		"node:\n  id: n7\n  id: n8\n":                   `file F: yaml: unmarshal errors: line 3: mapping key "id" already defined at line 2`,
+		"node:\n  id: n7\n  id: n8\n":                   `file F: line 3: mapping key "id" already defined at line 2`,
 		"node:\n\tid: n7\n": "file F: yaml: line 2: found character that cannot start any token; " +
 			"line 2 is indented with a tab, and YAML needs blanks",
 		"node: {id: n7}\nnode.id: n8\n": "node.id (file F): the file has this key twice",

@@ -67,7 +67,7 @@ func SetMode(ctx context.Context, c Session, name, mode string) error {
 // Rewrite gives a rule the paths, the schema, the expressions and the parameters of another one. The rule keeps its other
 // settings, and a record of itself for a rollback. Without a list of checks, even an empty one, it also keeps its checks,
 // and its parameters unless it gets others: a client of release 0.3.0 knows neither.
-func Rewrite(ctx context.Context, c Session, name string, next *admit.Rule) error {
+func Rewrite(ctx context.Context, c Session, name string, next *admit.Rule, v *Vetting) error {
 	paths, err := json.Marshal(next.Paths)
 	if err != nil {
 		return err
@@ -87,7 +87,7 @@ func Rewrite(ctx context.Context, c Session, name string, next *admit.Rule) erro
 	if len(next.Checks) > 0 {
 		wanted["checks"], _ = json.Marshal(next.Checks) // texts cannot fail
 	}
-	return Edit(ctx, c, name, new(Vetting).Edit(wanted))
+	return Edit(ctx, c, name, v.Edit(wanted))
 }
 
 // Remove deletes a rule, and its modules unless another rule uses them.

@@ -9,26 +9,30 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // maxNamed limits the weaknesses that one error names.
 const maxNamed = 3
 
-// ErrWeak begins the error of [Vet].
-var ErrWeak = errors.New("the rule checks less than it seems to")
-
-// Vet gives a rule the key strict if that makes it check more. It refuses a rule that still checks less than it seems to,
-// or with allowWeak returns these weaknesses.
-func Vet(r *admit.Rule, allowWeak bool) (warnings []string, err error) {
+// Vet gives a rule the key strict if that makes it check more. It returns the ways in which the rule still checks less than
+// it seems to.
+func Vet(r *admit.Rule) (weaknesses []string) {
 	always, unlessStrict := r.Weaknesses()
 	r.Strict = len(unlessStrict) > 0
-	if allowWeak || len(always) == 0 {
-		return append(always, untyped(r.Schema)...), nil
+	return append(always, untyped(r.Schema)...)
+}
+
+// RefuseWeak returns an error if a rule checks less than it seems to, even with the key strict.
+func RefuseWeak(r *admit.Rule) error {
+	always, _ := r.Weaknesses()
+	if len(always) == 0 {
+		return nil
 	}
 	if more := len(always) - maxNamed; more > 0 {
 		always = append(always[:maxNamed], fmt.Sprintf("and %d more", more))
 	}
-	return nil, fmt.Errorf("%w: %s", ErrWeak, strings.Join(always, "; "))
+	return fmt.Errorf("the rule checks less than it seems to: %s", strings.Join(always, "; "))
 }
 
 // untyped returns a warning for a schema that describes an object and accepts every other value. It is no refusal, because
@@ -45,26 +49,43 @@ func untyped(schema json.RawMessage) []string {
 	return []string{`schema: without "type": "object", all data that is no object passes, such as a line of text`}
 }
 
-// Vetting vets the rule that one command or request writes.
+// Vetting vets the rule that one command or request writes. It warns of a weak rule and accepts it, as release 0.3.0 did.
 type Vetting struct {
-	AllowWeak bool
-	Lenient   bool       // the cluster does not know the key strict
-	Rule      admit.Rule // the last one that was vetted
-	Warnings  []string   // about that rule
+	AllowWeak bool     // the weaknesses give no warnings
+	Strict    bool     // the user has asked for the key strict
+	Warnings  []string // about the last rule that was vetted
+
+	lenient bool // the cluster does not know the key strict
+}
+
+// Run calls write, which vets a rule and stores it. If the cluster does not know the key strict, Run tries again without it.
+func (v *Vetting) Run(write func() error) error {
+	err := write()
+	refusal, refused := errors.AsType[*sdk.Refusal](err)
+	if !refused || v.Strict {
+		return err
+	}
+	if NeedsLevel(err) && strings.Contains(refusal.Reason, "the key strict") || strings.Contains(refusal.Reason, `unknown field "strict"`) {
+		v.lenient = true
+		err = write()
+		v.lenient = false
+	}
+	return err
 }
 
 // Check vets a rule, and remembers its weaknesses.
-func (v *Vetting) Check(r *admit.Rule) (err error) {
-	v.Warnings, err = Vet(r, v.AllowWeak)
-	if v.Lenient && r.Strict {
+func (v *Vetting) Check(r *admit.Rule) {
+	v.Warnings = Vet(r)
+	if v.lenient && r.Strict {
 		_, unlessStrict := r.Weaknesses()
 		for _, weakness := range unlessStrict {
 			v.Warnings = append(v.Warnings, weakness+", because the cluster is below feature level 4")
 		}
 		r.Strict = false
 	}
-	v.Rule = *r
-	return err
+	if v.AllowWeak {
+		v.Warnings = nil
+	}
 }
 
 // Edit returns the change of a rule that applies some edits and vets the result.
@@ -78,9 +99,7 @@ func (v *Vetting) Edit(wanted Edits) Change {
 		if err := json.Unmarshal(next, &r); err != nil {
 			return nil, err
 		}
-		if err := v.Check(&r); err != nil {
-			return nil, err
-		}
+		v.Check(&r)
 		if was := new(Named); json.Unmarshal(current, was) == nil {
 			v.Warnings = append(v.Warnings, surprises(*was, Named{Rule: r})...)
 		}

@@ -105,7 +105,11 @@ func parseForms(settings []byte, strict bool) (forms []form, err error) {
 	}
 	decoder := json.NewDecoder(bytes.NewReader(settings))
 	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&list); err != nil {
+	err = decoder.Decode(&list)
+	if _, wrong := errors.AsType[*json.UnmarshalTypeError](err); wrong {
+		return nil, errors.New("each entry of the list must be an object with a text as path, and a schema")
+	}
+	if err != nil {
 		return nil, err
 	}
 	if _, err := decoder.Token(); err != io.EOF {

@@ -2,6 +2,7 @@ package validator
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,12 +22,16 @@ import (
 type application struct {
 	folder, space                   string
 	dryRun, force, split, allowWeak bool
+	exitCode                        bool
 }
 
 const (
 	spaceUsage     = "take the rules of the space `NAME` (default: those of no space, or of the one space that you own)"
-	allowWeakUsage = "accept a rule that checks less than it seems to, and print its weaknesses"
+	allowWeakUsage = "accept a rule that checks less than it seems to, without a warning"
 )
+
+// exitDiffers is the exit status of --exit-code for a difference. A script can tell it from a failure.
+const exitDiffers = 3
 
 func applyCommand(env *cli.Env) *cobra.Command {
 	var a application
@@ -37,6 +42,9 @@ func applyCommand(env *cli.Env) *cobra.Command {
 			"folder's files NAME.rule.yaml. 'grove manual rules' explains the folder.",
 		Args: cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if a.exitCode && !a.dryRun {
+				return errors.New("validator apply: --exit-code needs --dry-run")
+			}
 			env.Conn.RequestLimit = wire.HighestFrameLimit // the server knows its own limit
 			err := a.run(cmd.Context(), env)
 			if err != nil {
@@ -49,6 +57,7 @@ func applyCommand(env *cli.Env) *cobra.Command {
 	flags.StringVarP(&a.folder, "folder", "f", "", "`FOLDER` with the rules")
 	flags.StringVar(&a.space, "space", "", spaceUsage)
 	flags.BoolVar(&a.dryRun, "dry-run", false, "change nothing: print the difference, and the existing nodes that the new rules would refuse")
+	flags.BoolVar(&a.exitCode, "exit-code", false, "for --dry-run: exit with status 3 if the installed rules differ from the folder")
 	flags.BoolVar(&a.force, "force", false, "accept a folder that has none of the installed rules")
 	flags.BoolVar(&a.split, "split", false, "use several transactions if the change is too large for one")
 	flags.BoolVar(&a.allowWeak, "allow-weak", false, allowWeakUsage)
@@ -91,6 +100,9 @@ func (a *application) run(ctx context.Context, env *cli.Env) error {
 		}
 		if err := env.Out.PrintList(result.lines(), result); err != nil || result.Preview == nil {
 			return err
+		}
+		if result.Preview.err == nil && a.exitCode && !p.IsEmpty() {
+			return &cli.ExitError{Err: fmt.Errorf("the installed rules differ from %s", a.folder), Status: exitDiffers}
 		}
 		return result.Preview.err
 	})

@@ -2,7 +2,6 @@ package validator
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -21,44 +20,47 @@ import (
 
 // caseFile holds a file of test cases: writes, and the verdicts that a module should give.
 type caseFile struct {
-	Rule  *caseRule         `yaml:"rule"`
-	Tree  map[string]string `yaml:"tree"` // data by path: the nodes that exist before each case
-	Cases []testCase        `yaml:"cases"`
+	Rule  *caseRule           `yaml:"rule"`
+	Tree  map[string]caseData `yaml:"tree"` // data by path: the nodes that exist before each case
+	Cases []testCase          `yaml:"cases"`
 }
 
 // caseRule describes the rule under which the module runs. Without paths, it matches every write.
 type caseRule struct {
-	Paths    []string `yaml:"paths"`
-	Kinds    []string `yaml:"kinds"`
-	Mode     string   `yaml:"mode"`
-	Params   string   `yaml:"params"`
-	Reads    string   `yaml:"reads"`
-	Fuel     uint64   `yaml:"fuel"`
-	Settings any      `yaml:"settings"`
+	Paths    []string  `yaml:"paths"`
+	Kinds    []string  `yaml:"kinds"`
+	Mode     string    `yaml:"mode"`
+	Params   string    `yaml:"params"`
+	Reads    string    `yaml:"reads"`
+	Fuel     uint64    `yaml:"fuel"`
+	Format   string    `yaml:"format"`
+	Defaults bool      `yaml:"defaults"`
+	Ratchet  bool      `yaml:"ratchet"`
+	Settings yaml.Node `yaml:"settings"`
 }
 
 // testCase holds one write and the expected verdict: admit, warn, deny, or fail if the module itself should fail.
 type testCase struct {
 	Name   string `yaml:"name"`
 	caseOp `yaml:",inline"`
-	Multi  []caseOp          `yaml:"multi"`
-	As     []string          `yaml:"as"`   // identities, scheme:id
-	Tree   map[string]string `yaml:"tree"` // nodes in addition to those of the file
-	Expect string            `yaml:"expect"`
-	Reason string            `yaml:"reason"` // part of the reason for a refusal or a warning
+	Multi  []caseOp            `yaml:"multi"`
+	As     []string            `yaml:"as"`   // identities, scheme:id
+	Tree   map[string]caseData `yaml:"tree"` // nodes in addition to those of the file
+	Expect string              `yaml:"expect"`
+	Reason string              `yaml:"reason"` // part of the reason for a refusal or a warning
 }
 
 // caseOp describes one operation. Exactly one of the first four fields has its path.
 type caseOp struct {
-	Create     string  `yaml:"create"`
-	Set        string  `yaml:"set"`
-	Delete     string  `yaml:"delete"`
-	ACL        string  `yaml:"acl"`
-	Data       *string `yaml:"data"`
-	Stored     *string `yaml:"stored"` // the data after the rule has filled in its defaults
-	Ephemeral  bool    `yaml:"ephemeral"`
-	Sequential bool    `yaml:"sequential"`
-	Version    *int32  `yaml:"version"`
+	Create     string    `yaml:"create"`
+	Set        string    `yaml:"set"`
+	Delete     string    `yaml:"delete"`
+	ACL        string    `yaml:"acl"`
+	Data       *caseData `yaml:"data"`
+	Stored     *caseData `yaml:"stored"` // the data after the rule has filled in its defaults
+	Ephemeral  bool      `yaml:"ephemeral"`
+	Sequential bool      `yaml:"sequential"`
+	Version    *int32    `yaml:"version"`
 
 	Grant []string `yaml:"grant"` // the ACL for create and acl, each entry as "rwcda scheme:id"
 }
@@ -107,14 +109,15 @@ func (c *caseFile) rule() (admit.Rule, error) {
 	given := cmp.Or(c.Rule, new(caseRule))
 	r := admit.Rule{
 		Paths: given.Paths, Kinds: given.Kinds, Mode: admit.Mode(given.Mode), Params: given.Params, Reads: admit.Reads(given.Reads), Fuel: given.Fuel,
+		Format: given.Format, Defaults: given.Defaults, Ratchet: given.Ratchet,
 	}
 	if r.Paths == nil {
 		r.Paths = []string{"/**"}
 	}
-	if given.Settings != nil {
-		settings, err := json.Marshal(given.Settings)
+	if !given.Settings.IsZero() && given.Settings.ShortTag() != "!!null" {
+		settings, err := nodeToJSON(&given.Settings)
 		if err != nil {
-			return r, fmt.Errorf("settings: %w", err)
+			return r, fmt.Errorf("settings: %s", parse.OneLine(err))
 		}
 		r.Settings = settings
 	}

@@ -31,7 +31,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 			switch {
 			case err != nil:
 				return err
-			case len(wanted) == 0 && !v.strict:
+			case len(wanted) == 0 && !v.Strict:
 				return errors.New("name what changes: --schema, --cel, --message, --format, --builtin, --module or --settings")
 			}
 			change := func(s rules.Succession, current []byte) ([]byte, error) {
@@ -48,7 +48,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 	}
 	from.addFlags(cmd.Flags())
 	v.addFlag(cmd.Flags())
-	cmd.Flags().BoolVar(&v.strict, "strict", false, "enforce what release 0.3.0 has ignored in the rule; every other change does so too")
+	cmd.Flags().BoolVar(&v.Strict, "strict", false, "enforce what release 0.3.0 has ignored in the rule; every other change does so too")
 	return cmd
 }
 

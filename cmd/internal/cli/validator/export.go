@@ -80,7 +80,7 @@ func exportRule(ctx context.Context, c *client.Client, space, name string, data 
 	// The file has the key strict only if apply would choose otherwise, as for a rule of an earlier release.
 	strict, usual := rules.Edits{"strict": nil}, r.Rule
 	usual.Strict = false
-	if _, _ = rules.Vet(&usual, true); usual.Strict != r.Strict {
+	if rules.Vet(&usual); usual.Strict != r.Strict {
 		strict["strict"] = json.RawMessage(strconv.FormatBool(r.Strict))
 	}
 	if data, err = strict.Apply(data); err != nil {

@@ -99,7 +99,7 @@ func (r *fileRule) load(ctx context.Context, f *rulefolder.Rule, modules map[str
 		return errors.New(oneLine(strings.TrimPrefix(err.Error(), "rule "+f.Name+": ")))
 	}
 	r.Named = rules.Named{Name: f.Name, Rule: *parsed}
-	r.weaknesses, _ = rules.Vet(&r.Rule, true) // check refuses them, and only in a rule that changes
+	r.weaknesses = rules.Vet(&r.Rule) // they matter only in a rule that changes
 	if _, given := keys["strict"]; given {
 		if r.Strict = parsed.Strict; !r.Strict {
 			_, unlessStrict := r.Weaknesses()
@@ -111,12 +111,12 @@ func (r *fileRule) load(ctx context.Context, f *rulefolder.Rule, modules map[str
 	return nil
 }
 
-// check returns an error if install would refuse the rule.
-func (r *fileRule) check(out *cli.Output, allowWeak bool) error {
-	if _, err := rules.Vet(new(r.Rule), allowWeak); err != nil {
-		return fmt.Errorf("%s: %w", r.file, weakError{err})
+// refuseWeak returns an error if the rule is weak. It prints the doubts that are no reason to refuse it.
+func (r *fileRule) refuseWeak(out *cli.Output) error {
+	if err := rules.RefuseWeak(&r.Rule); err != nil {
+		return fmt.Errorf("%s: %w; --allow-weak accepts it", r.file, err)
 	}
-	if strings.Contains(r.Message, "{{") && !allowWeak { // release 0.3.0 has given that key its meaning
+	if strings.Contains(r.Message, "{{") { // release 0.3.0 has given that key its meaning
 		return fmt.Errorf("%s: message: to quote values with {{ }}, write the expression as checks: [{cel: …, message: …}]", r.file)
 	}
 	for _, warning := range r.weaknesses {
@@ -126,17 +126,18 @@ func (r *fileRule) check(out *cli.Output, allowWeak bool) error {
 }
 
 // testFolder runs the cases of all rules, and returns their number. It checks the rules for which isNew reports true as
-// install and a server would. So a rule that an earlier release has accepted can stay as it is.
+// a server would, and refuses weak ones. So a rule that an earlier release has accepted can stay as it is.
 func testFolder(ctx context.Context, out *cli.Output, all []*fileRule, isNew func(*fileRule) bool, allowWeak bool) (int, error) {
 	defer timeout.Pause(ctx)()
 	cases, mismatches := 0, 0
 	for _, r := range all {
 		list := r.cases
-		if isNew(r) {
-			if err := r.check(out, allowWeak); err != nil {
+		if isNew(r) && !allowWeak {
+			if err := r.refuseWeak(out); err != nil {
 				return 0, err
 			}
-		} else if list == nil {
+		}
+		if !isNew(r) && list == nil {
 			continue
 		}
 		if list == nil {

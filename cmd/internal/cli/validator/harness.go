@@ -29,7 +29,7 @@ type layer struct {
 	children map[string][]string // also for the ancestors of the nodes
 }
 
-func newLayer(tree map[string]string) layer {
+func newLayer(tree map[string]caseData) layer {
 	l := layer{make(map[string]sdk.Node, len(tree)), make(map[string][]string)}
 	for path, data := range tree {
 		l.add(path, sdk.Node{Present: true, Data: []byte(data), Stat: sdk.Stat{DataLength: int32(len(data))}})
@@ -64,7 +64,7 @@ func openHarness(ctx context.Context, from *source, c *caseFile) (*harness, erro
 }
 
 // newHarness installs a rule beside a tree. The rule judges even if its mode is audit or off.
-func newHarness(ctx context.Context, r admit.Rule, m *rules.Module, tree map[string]string) (*harness, error) {
+func newHarness(ctx context.Context, r admit.Rule, m *rules.Module, tree map[string]caseData) (*harness, error) {
 	if r.OnError = "deny"; r.Mode == admit.Audit || r.Mode == admit.Off {
 		r.Mode = admit.Enforce
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"path/filepath"
 	"strings"
 
@@ -134,8 +135,8 @@ func (s *source) addTo(ctx context.Context, r *admit.Rule) (*rules.Module, error
 	if err := json.Unmarshal(data, r); err != nil {
 		return nil, err
 	}
-	_, err = rules.Vet(r, true)
-	return m, err
+	rules.Vet(r)
+	return m, nil
 }
 
 // readSchema returns the schema in a file as JSON, with the parts of other files that it refers to.
@@ -160,13 +161,16 @@ func readDocument(file string) (json.RawMessage, error) {
 	return schema, nil
 }
 
-// datesAsText keeps the dates in a document as they are written, as the server does with data.
-func datesAsText(node *yaml.Node) {
-	if node.Kind == yaml.ScalarNode && node.ShortTag() == "!!timestamp" {
-		node.Tag = "!!str"
+// shortenFractions spells each number with a fraction in one way, such as 1 for 1.0. It leaves large numbers as they are,
+// because a double would round them.
+func shortenFractions(node *yaml.Node) {
+	var f float64
+	if node.Kind == yaml.ScalarNode && node.ShortTag() == "!!float" && node.Decode(&f) == nil && math.Abs(f) < 1<<53 {
+		text, _ := json.Marshal(f) // a finite number cannot fail
+		node.Value = string(text)
 	}
 	for _, child := range node.Content {
-		datesAsText(child)
+		shortenFractions(child)
 	}
 }
 
@@ -178,14 +182,10 @@ func yamlToJSON(text string) (json.RawMessage, error) {
 	if document == nil {
 		return nil, errors.New("the file is empty")
 	}
-	datesAsText(document)
-	var value any
-	if err := document.Decode(&value); err != nil {
+	shortenFractions(document)
+	value, err := parse.YAMLValue(document)
+	if err != nil {
 		return nil, err
 	}
-	data, err := json.Marshal(value)
-	if _, unsupported := errors.AsType[*json.UnsupportedTypeError](err); unsupported {
-		return nil, errors.New("a key is not a text: put it in quotes")
-	}
-	return data, err
+	return json.Marshal(value)
 }

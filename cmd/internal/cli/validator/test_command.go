@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"reflect"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"go.yaml.in/yaml/v3"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/rules/modulefile"
@@ -24,12 +22,13 @@ func testCommand(out *cli.Output) *cobra.Command {
 		Long: "Let a validator judge the writes in a YAML file like a server, and compare the verdicts with those that the file\n" +
 			"expects. The validator is a module in a file, or one of --schema, --cel and --builtin. 'grove manual validators'\n" +
 			"has an example of the file, whose keys are:\n\n" +
-			"  rule   paths, kinds, mode, params, reads, fuel and settings; settings in YAML become JSON\n" +
+			"  rule   paths, kinds, mode, params, reads, fuel, format, defaults, ratchet and settings\n" +
 			"  tree   the data of the nodes that exist before each case, by path\n" +
 			"  cases  a list, each with one operation or a list of them in multi, and expect: admit, warn, deny or fail\n\n" +
 			"A case can also have a name, as (identities), tree (more nodes) and reason (a part of the reason or the warning).\n" +
 			"An operation is create, set, delete or acl with a path. It can also have data, version, ephemeral, sequential,\n" +
-			"grant (ACL entries such as \"rw digest:joe:HASH\") and stored (its data after the defaults).",
+			"grant (ACL entries such as \"rw digest:joe:HASH\") and stored (its data after the defaults).\n" +
+			"Data and settings that are written as a mapping or a list become JSON.",
 	})
 	folder := cmd.Flags().StringP("folder", "f", "", "check all rules in `FOLDER` and run their cases, as apply does")
 	allowWeak := cmd.Flags().Bool("allow-weak", false, "for --folder: "+allowWeakUsage)
@@ -185,17 +184,11 @@ func (h *harness) mismatch(ctx context.Context, w *testCase) (string, error) {
 		if stored.Kind == sdk.OpMulti {
 			data = stored.Ops[i].Data
 		}
-		if part.Stored != nil && !sameData(string(data), *part.Stored) {
+		if part.Stored != nil && !sameData(string(data), string(*part.Stored)) {
 			return fmt.Sprintf("stored %#q, expected %#q", data, *part.Stored), nil
 		}
 	}
 	return "", nil
-}
-
-// sameData reports whether two texts are equal, or are objects in JSON or YAML with the same values.
-func sameData(a, b string) bool {
-	var x, y map[string]any
-	return a == b || yaml.Unmarshal([]byte(a), &x) == nil && yaml.Unmarshal([]byte(b), &y) == nil && x != nil && reflect.DeepEqual(x, y)
 }
 
 func formatVerdict(verdict, reason string) string {

@@ -18,18 +18,18 @@ func TestAClusterWithoutTheKeyStrict(t *testing.T) {
 	typed, schema := admit.Rule{Builtin: "typed"}, admit.Rule{Schema: json.RawMessage(`{"format": "int32"}`)}
 	for _, reason := range []string{admit.NeedsLevel + " 4 for the key strict", `rule r: json: unknown field "strict"`} {
 		for _, test := range []struct {
-			rule                         admit.Rule
-			allowWeak, strict, installed bool
-		}{{typed, false, false, true}, {typed, false, true, false}, {schema, false, false, false}, {schema, true, false, true}} {
+			rule                      admit.Rule
+			allowWeak, strict, warned bool
+		}{{typed, false, false, true}, {typed, false, true, false}, {schema, false, false, true}, {schema, true, false, false}} {
 			var stderr strings.Builder
-			v := vetting{Vetting: rules.Vetting{AllowWeak: test.allowWeak}, strict: test.strict}
+			v := vetting{rules.Vetting{AllowWeak: test.allowWeak, Strict: test.strict}}
 			err := v.run(&cli.Output{Stderr: &stderr}, func() error {
-				if err := v.Check(&test.rule); err != nil || !test.rule.Strict {
-					return err
+				if v.Check(&test.rule); !test.rule.Strict {
+					return nil
 				}
 				return &sdk.Refusal{Reason: reason}
 			})
-			if warned := strings.Contains(stderr.String(), "below feature level 4"); warned != test.installed || (err == nil) != test.installed {
+			if warned := strings.Contains(stderr.String(), "below feature level 4"); warned != test.warned || (err != nil) != test.strict {
 				t.Errorf("%+v: %v, %q", test, err, &stderr)
 			}
 		}

@@ -64,6 +64,3 @@ func explainTabs(text string, err error) error {
 	}
 	return err
 }
-
-// OneLine returns the message of err on one line. The errors of YAML have several.
-func OneLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }

@@ -163,45 +163,25 @@ func typeName(t reflect.Type) string {
 // source holds the lines of a YAML text.
 type source []string
 
-// value returns a node as a value for JSON. Numbers keep their digits, and dates stay strings.
-func (s source) value(n *yaml.Node) (value any, err error) {
-	if s.hasTag(n) {
-		return nil, fmt.Errorf("line %d: YAML drops a ! at the start of a value: put the value in quotes", n.Line)
+// value returns a node as a value for JSON. It refuses a tag, which is more likely the beginning of an expression.
+func (s source) value(n *yaml.Node) (any, error) {
+	if tagged := s.firstTagged(n); tagged != nil {
+		return nil, fmt.Errorf("line %d: YAML drops a ! at the start of a value: put the value in quotes", tagged.Line)
 	}
-	switch tag := n.ShortTag(); {
-	case n.Kind == yaml.AliasNode:
-		return s.value(n.Alias)
-	case n.Kind == yaml.MappingNode:
-		return s.mapping(n)
-	case n.Kind == yaml.SequenceNode:
-		list := make([]any, len(n.Content))
-		for i := 0; i < len(list) && err == nil; i++ {
-			list[i], err = s.value(n.Content[i])
-		}
-		return list, err
-	case tag == "!!timestamp":
-		return n.Value, nil
-	case (tag == "!!int" || tag == "!!float") && json.Valid([]byte(n.Value)):
-		return json.Number(n.Value), nil
-	}
-	err = n.Decode(&value)
-	return value, err
+	return parse.YAMLValue(n)
 }
 
-func (s source) mapping(n *yaml.Node) (map[string]any, error) {
-	var nodes map[string]yaml.Node
-	if err := n.Decode(&nodes); err != nil {
-		return nil, err
+// firstTagged returns the first node in a value that has a tag, or nil.
+func (s source) firstTagged(n *yaml.Node) *yaml.Node {
+	if s.hasTag(n) {
+		return n
 	}
-	values := make(map[string]any, len(nodes))
-	for key, node := range nodes {
-		value, err := s.value(&node)
-		if err != nil {
-			return nil, err
+	for _, part := range n.Content {
+		if tagged := s.firstTagged(part); tagged != nil {
+			return tagged
 		}
-		values[key] = value
 	}
-	return values, nil
+	return nil
 }
 
 // hasTag reports whether a value begins with "!". The parser keeps no trace of the one in "! has(new.a)", although it

@@ -57,10 +57,18 @@ func (Rules) Install(ctx context.Context, c http.Caller, r *http.Rule) error {
 	if err := checkName(r.Name); err != nil {
 		return err
 	}
-	if _, err := rules.Vet(&rule, false); err != nil {
-		return err
-	}
-	return rules.Add(ctx, &session{caller: c}, rules.Named{Name: r.Name, Rule: rule})
+	return vetted(r, func(v *rules.Vetting) error {
+		v.Check(&rule)
+		return rules.Add(ctx, &session{caller: c}, rules.Named{Name: r.Name, Rule: rule})
+	})
+}
+
+// vetted calls write, which vets a rule and stores it, and passes the warnings on to the client.
+func vetted(r *http.Rule, write func(*rules.Vetting) error) error {
+	var v rules.Vetting
+	err := v.Run(func() error { return write(&v) })
+	r.Warnings = v.Warnings
+	return err
 }
 
 // Rewrite implements http.Rules.
@@ -72,7 +80,7 @@ func (Rules) Rewrite(ctx context.Context, c http.Caller, r *http.Rule) error {
 	if err := checkName(r.Name); err != nil {
 		return err
 	}
-	return rules.Rewrite(ctx, &session{caller: c}, r.Name, &rule)
+	return vetted(r, func(v *rules.Vetting) error { return rules.Rewrite(ctx, &session{caller: c}, r.Name, &rule, v) })
 }
 
 // SetMode implements http.Rules.
@@ -89,7 +97,7 @@ func (Rules) Try(ctx context.Context, c http.Caller, r *http.Rule) (*http.Trial,
 	if err != nil {
 		return nil, err
 	}
-	_, _ = rules.Vet(&rule, true) // it sets the key strict; a weak rule can be tried
+	rules.Vet(&rule) // it sets the key strict
 	rehearsal, err := rehearse.Open(ctx, nil, rule, nil)
 	if err != nil {
 		return nil, err

@@ -250,3 +250,16 @@ func TestRules(t *testing.T) {
 		}
 	})
 }
+
+// Release 0.3.0 has installed weak rules, so they get a warning and no refusal.
+func TestWeakRulesGetWarnings(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		c := start(t)
+		for i, write := range []func(context.Context, http.Caller, *http.Rule) error{Rules{}.Install, Rules{}.Rewrite} {
+			rule := &http.Rule{Name: "r", Paths: []string{"/a"}, Schema: `{"type": "object", "requierd": ["n"]}`}
+			if err := write(t.Context(), c, rule); err != nil || !strings.Contains(strings.Join(rule.Warnings, ""), "requierd") {
+				t.Errorf("write %d: %v, %q", i, err, rule.Warnings)
+			}
+		}
+	})
+}
