@@ -256,8 +256,8 @@ func TestWeakRulesGetWarnings(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		c := start(t)
 		for i, write := range []func(context.Context, http.Caller, *http.Rule) error{Rules{}.Install, Rules{}.Rewrite} {
-			rule := &http.Rule{Name: "r", Paths: []string{"/a"}, Schema: `{"type": "object", "requierd": ["n"]}`}
-			if err := write(t.Context(), c, rule); err != nil || !strings.Contains(strings.Join(rule.Warnings, ""), "requierd") {
+			rule := &http.Rule{Name: "r", Paths: []string{"/a"}, Schema: `{"type": "integer", "maxLength": 5}`}
+			if err := write(t.Context(), c, rule); err != nil || !strings.Contains(strings.Join(rule.Warnings, ""), "maxLength") {
 				t.Errorf("write %d: %v, %q", i, err, rule.Warnings)
 			}
 		}
