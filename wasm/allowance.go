@@ -26,7 +26,7 @@ type reading struct {
 var pathSeed = maphash.MakeSeed()
 
 // grant adds fuel for an answer, as for the same bytes in the request. So the default fuel grows with the tree. Only the
-// first read of a path counts, so a loop that reads for ever still ends.
+// first read of a path counts, so an endless loop of reads still runs out of fuel.
 func (in *instance) grant(from source, path string, size int) {
 	key := reading{from, maphash.String(pathSeed, path)}
 	if in.limits.perByte == 0 || in.granted[key] || len(in.granted) >= maxGrants {
@@ -49,7 +49,7 @@ func (in *instance) forgetGrants() {
 	clear(in.granted)
 }
 
-// gauge is a listener of a write that wants to know how near a call has come to its limits.
+// gauge is a listener of a write that records how much of each limit a call has used.
 type gauge interface {
 	Used(unit string, used, limit uint64)
 }

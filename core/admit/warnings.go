@@ -31,8 +31,8 @@ func (c *call) Warn(op int, reason string) {
 	}
 }
 
-// BeginWarnings notes that the rule has accepted the write, and now runs its checks that only warn. What they read does
-// not use up the limits of the other rules, and what they cannot read becomes a warning.
+// BeginWarnings notes that the rule has accepted the write, and now runs its checks that only warn. Their reads do
+// not use up the limits of the other rules, and a read that the server refuses becomes a warning.
 func (c *call) BeginWarnings() {
 	if c.view.err != nil {
 		return

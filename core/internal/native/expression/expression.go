@@ -154,7 +154,7 @@ func (t *tank) payRead(price uint64) {
 
 func (t *tank) tell(write *sdk.Write) { TellFuel(write, t.used, t.limit) }
 
-// TellFuel tells the listener of a write how near the write has come to the limit, if the listener wants to know.
+// TellFuel tells the listener of a write how much of its fuel the write has used, if the listener has the method Used.
 func TellFuel(write *sdk.Write, used, limit uint64) {
 	if l, ok := write.Listener.(interface{ Used(string, uint64, uint64) }); ok {
 		l.Used("fuel", used, limit)
