@@ -31,7 +31,7 @@ func TestBadCases(t *testing.T) {
 		"cases: [{set: [/a], version: x}]": `expected a text, and found a list; line 1: expected a whole number, and found "x"`,
 		"rule: {defaults: 3}":              `expected true or false, and found "3"`,
 		"tree: {/a: {n: .inf}}":            "line 1: JSON has no number .inf",
-		"tree: {/a: {{ n }}}":              "expected a text, and found a mapping",
+		"tree: {/a: {{ n }}}":              "line 1: a key must be a text",
 		"cases: [{create: /a}]":            "case 1: expect",
 		"cases: [{name: x, create: /a, expect: yes}]":          "case 1 x: expect",
 		"cases: [{name: x, expect: deny}]":                     "one of create, set, delete and acl",

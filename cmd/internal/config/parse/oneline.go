@@ -5,11 +5,14 @@ import (
 	"strings"
 )
 
+// goType matches the name of a type, and not the advice that a caller has put behind it.
+const goType = `\S*struct \{.*\}|[^;\n]*`
+
 // These match the errors of the YAML library that name a type of Go.
 var (
-	wrongKind  = regexp.MustCompile("(?m)cannot unmarshal (\\S+)(?: `((?s:.{0,10}))`)? into (.*)$")
-	unknownKey = regexp.MustCompile(`(?m)field (.*) not found in type .*$`)
-	keyTwice   = regexp.MustCompile(`(?m)field (.*) already set in type .*$`)
+	wrongKind  = regexp.MustCompile("cannot unmarshal (\\S+)(?: `((?s:.{0,10}))`)? into (" + goType + ")")
+	unknownKey = regexp.MustCompile(`field (.*) not found in type (?:` + goType + `)`)
+	keyTwice   = regexp.MustCompile(`field (.*) already set in type (?:` + goType + `)`)
 	nestedKey  = regexp.MustCompile(`(?m)invalid map key: .*$`)
 )
 
@@ -30,19 +33,19 @@ func OneLine(err error) string {
 }
 
 // expectedKind describes the values of a type of Go.
-func expectedKind(goType string) string {
-	switch goType = strings.TrimLeft(goType, "*"); {
-	case goType == "string":
+func expectedKind(name string) string {
+	switch name = strings.TrimLeft(name, "*"); {
+	case name == "string":
 		return "a text"
-	case goType == "bool":
+	case name == "bool":
 		return "true or false"
-	case strings.HasPrefix(goType, "[]"):
+	case strings.HasPrefix(name, "[]"):
 		return "a list"
-	case strings.HasPrefix(goType, "uint"):
+	case strings.HasPrefix(name, "uint"):
 		return "a whole number from 0"
-	case strings.HasPrefix(goType, "int") && !strings.HasPrefix(goType, "interface"):
+	case strings.HasPrefix(name, "int") && !strings.HasPrefix(name, "interface"):
 		return "a whole number"
-	case strings.HasPrefix(goType, "float"):
+	case strings.HasPrefix(name, "float"):
 		return "a number"
 	}
 	return "a mapping"

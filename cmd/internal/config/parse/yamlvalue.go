@@ -43,6 +43,11 @@ func YAMLValue(n *yaml.Node) (value any, err error) {
 }
 
 func yamlMapping(n *yaml.Node) (map[string]any, error) {
+	for i := 0; i < len(n.Content); i += 2 {
+		if key := n.Content[i]; key.Kind == yaml.MappingNode || key.Kind == yaml.SequenceNode {
+			return nil, fmt.Errorf("line %d: a key must be a text", key.Line)
+		}
+	}
 	var nodes map[string]yaml.Node // follows merge keys
 	if err := n.Decode(&nodes); err != nil {
 		return nil, err

@@ -29,7 +29,7 @@ var ErrNotAtOnce = errors.New("the subtree does not fit one transaction")
 
 // DeleteAtOnce deletes a node and everything below it in one transaction. It uses a multi if the server lacks
 // [sdk.OpDeleteTree].
-func DeleteAtOnce(ctx context.Context, c *client.Client, root string) error {
+func DeleteAtOnce(ctx context.Context, c Session, root string) error {
 	defer timeout.Pause(ctx)()
 	cluster, err := Open(ctx, c, nil)
 	if err != nil {

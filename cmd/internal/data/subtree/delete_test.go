@@ -1,6 +1,7 @@
 package subtree
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -11,11 +12,21 @@ import (
 	"github.com/grove-coordination/grove/sdk/clienttest"
 )
 
+// belowLevel3 is a session of a cluster that knows deleteTree, and may not use it yet.
+type belowLevel3 struct{ Session }
+
+func (s belowLevel3) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
+	if op.Kind == sdk.OpDeleteTree {
+		return sdk.Result{}, sdk.CodeUnimplemented
+	}
+	return s.Session.Do(ctx, op)
+}
+
 // Both ways to delete at once leave all nodes if one may not be deleted, and survive a lost reply.
 func TestDeleteIsAllOrNothing(t *testing.T) {
 	for kind, remove := range map[sdk.OpKind]func(scene) error{
 		sdk.OpDeleteTree: func(s scene) error { return DeleteAtOnce(s.t.Context(), s.client, "/app") },
-		sdk.OpMulti:      func(s scene) error { return s.deleteByMulti(s.t.Context(), "/app") },
+		sdk.OpMulti:      func(s scene) error { return DeleteAtOnce(s.t.Context(), belowLevel3{s.client}, "/app") },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := start(t)

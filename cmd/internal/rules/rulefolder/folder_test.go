@@ -73,6 +73,8 @@ func TestMistakesGetOneLine(t *testing.T) {
 		{"b.rule.yaml", clean + "---\n" + clean, "a second YAML document"},
 		{"b.rule.yaml", clean + "message: M\xfcnchen", "b.rule.yaml:3:11: byte 0xFC is not UTF-8"},
 		{"b.rule.yaml", clean + "schema:", "line 3: schema: the key has no value"},
+		{"b.rule.yaml", clean + "message: {{ new.a }}", "a key must be a text; if a message begins with {{"},
+		{"b.rule.yaml", "[a]: 1", "line 1: expected a text, and found a list"},
 		{"b.rule.yaml", "paths: /a", "paths: expected a list, and found string"},
 		{"b.rule.yaml", "cel: !has(new.a) || new.b", "put the value in quotes"},
 		{"b.rule.yaml", "checks:\n- {message: é, cel: ! has(new.a)}", "line 2: YAML drops a !"},
