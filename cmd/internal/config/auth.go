@@ -45,7 +45,7 @@ func parseIdentities(value any) ([]sdk.Identity, error) {
 	var out []sdk.Identity
 	for _, item := range items {
 		scheme, id, _ := strings.Cut(item, ":")
-		scheme, id = strings.TrimSpace(scheme), strings.TrimSpace(id)
+		scheme, id = strings.ToLower(strings.TrimSpace(scheme)), strings.TrimSpace(id)
 		if id == "" || !slices.Contains([]string{"digest", "x509", "sasl"}, scheme) {
 			return nil, errors.New("must be digest:user:hash, x509:subject or sasl:user") // the value may hold a hash
 		}
@@ -59,7 +59,7 @@ func parseMonitors(value any) (monitors []sdk.Identity, err error) {
 	items, err := parse.List(value)
 	for _, item := range items {
 		scheme, id, _ := strings.Cut(item, ":")
-		monitor := sdk.Identity{Scheme: strings.TrimSpace(scheme), ID: strings.TrimSpace(id)}
+		monitor := sdk.Identity{Scheme: strings.ToLower(strings.TrimSpace(scheme)), ID: strings.TrimSpace(id)}
 		if monitor != sdk.Anyone && (monitor.ID == "" || monitor.Scheme != "x509" && monitor.Scheme != sdk.SchemeSASL) {
 			return nil, errors.New("must be x509:subject, sasl:user or world:anyone")
 		}

@@ -44,10 +44,10 @@ const (
 
 // parseMemoryLimit parses memory.limit: a size, nothing for MemoryAuto, or "off" for MemoryOff.
 func parseMemoryLimit(value any) (int64, error) {
-	switch s, _ := parse.Text(value); { // parse.Size reports a value that is not a text
+	switch {
 	case value == nil || value == "":
 		return MemoryAuto, nil
-	case s == parse.Off || value == false:
+	case parse.IsOff(value):
 		return MemoryOff, nil
 	}
 	n, err := parse.Size(value)
@@ -86,10 +86,10 @@ const (
 
 // parseFeedDisk parses feed.disk_bytes: a size, nothing for FeedDiskAuto, or "off" for FeedDiskOff.
 func parseFeedDisk(value any) (int64, error) {
-	switch s, _ := parse.Text(value); { // parse.Size reports a value that is not a text
+	switch {
 	case value == nil || value == "":
 		return FeedDiskAuto, nil
-	case s == parse.Off || value == false:
+	case parse.IsOff(value):
 		return FeedDiskOff, nil
 	}
 	n, err := parse.Size(value)

@@ -232,7 +232,7 @@ var settings = []setting{
 	{"nats.paths", "", "patterns of paths whose changes are published; empty: all",
 		into(func(c *Config) *[]string { return &c.NATS.Paths }, parse.List)},
 	{"nats.kinds", "", "kinds of changes that are published: created, changed, deleted, acl; empty: all",
-		into(func(c *Config) *[]string { return &c.NATS.Kinds }, parse.List)},
+		into(func(c *Config) *[]string { return &c.NATS.Kinds }, parse.Words)},
 	{"nats.snapshot", "true", "publish all nodes after a gap, and answer requests for a snapshot",
 		into(func(c *Config) *bool { return &c.NATS.Snapshot }, parse.Bool)},
 	{"nats.backpressure", "auto", "slow down writes that NATS cannot keep up with: true, false, or auto: unless nats.url is set",

@@ -13,7 +13,7 @@ import (
 
 // parseFourLetterWords parses a list of the words that the ZooKeeper frontend knows.
 func parseFourLetterWords(value any) ([]string, error) {
-	words, err := parse.List(value)
+	words, err := parse.Words(value)
 	if err == nil {
 		err = zookeeper.CheckWords(words)
 	}
@@ -22,7 +22,7 @@ func parseFourLetterWords(value any) ([]string, error) {
 
 // parseSchemes parses a list of authentication schemes.
 func parseSchemes(value any) ([]string, error) {
-	items, err := parse.List(value)
+	items, err := parse.Words(value)
 	for _, item := range items {
 		if !slices.Contains(zookeeper.Schemes(), item) {
 			return nil, fmt.Errorf("%q is none of %s", item, strings.Join(zookeeper.Schemes(), ", "))

@@ -3,6 +3,7 @@ package parse
 import (
 	"fmt"
 	"net"
+	"net/netip"
 	"strconv"
 	"strings"
 )
@@ -49,4 +50,35 @@ func IsWildcard(address string) bool {
 	host, _, _ := net.SplitHostPort(address)
 	ip := net.ParseIP(host)
 	return host == "" || ip != nil && ip.IsUnspecified()
+}
+
+// The usual ports, which a command adds to a host without one.
+const (
+	PlainPort  = "2181" // for ZooKeeper's clients
+	SecurePort = "2281" // likewise, with TLS
+	PeerPort   = "2888"
+	AdminPort  = "9180"
+)
+
+// WithPorts adds a port to each HOST and SCHEME://HOST in a list with commas. An IPv6 address needs no brackets. It
+// leaves all other items as they are, also the wrong ones.
+func WithPorts(list, port string) string {
+	items := strings.Split(list, ",")
+	for i, item := range items {
+		item = strings.TrimSpace(item)
+		host := item
+		if _, after, isURL := strings.Cut(item, "://"); isURL {
+			host = after
+		}
+		if bare := strings.TrimSuffix(strings.TrimPrefix(host, "["), "]"); isHost(bare) {
+			items[i] = strings.TrimSuffix(item, host) + net.JoinHostPort(bare, port)
+		}
+	}
+	return strings.Join(items, ",")
+}
+
+// isHost reports whether a text is a name or an IP address. A number is neither: the user has meant a port.
+func isHost(text string) bool {
+	_, err := netip.ParseAddr(text)
+	return err == nil || strings.Trim(text, "0123456789") != "" && !strings.ContainsAny(text, ":/@[]= ")
 }

@@ -44,14 +44,18 @@ func Name(value any) (string, error) {
 	return s, err
 }
 
-// OneOf returns a parser that accepts only the given words.
+// OneOf returns a parser that accepts only the given words, in any case. It returns the word as it is given here.
 func OneOf(words ...string) func(any) (string, error) {
 	return func(value any) (string, error) {
 		s, err := Text(value)
-		if err == nil && !slices.Contains(words, s) {
-			err = fmt.Errorf("%q is none of %s", s, strings.Join(words, ", "))
+		if err != nil {
+			return "", err
 		}
-		return s, err
+		i := slices.IndexFunc(words, func(word string) bool { return strings.EqualFold(word, s) })
+		if i < 0 {
+			return s, fmt.Errorf("%q is none of %s", s, strings.Join(words, ", "))
+		}
+		return words[i], nil
 	}
 }
 
@@ -83,11 +87,25 @@ func OrEmpty(read func(any) (string, error)) func(any) (string, error) {
 // Off is the word that switches a port or a limit off.
 const Off = "off"
 
-// OrOff returns a parser that turns an empty value and Off into "", and passes any other value to read. It treats the
-// boolean false as Off, because YAML can read the unquoted word so.
+// IsOff reports whether a value is Off in any case, or the boolean false, because YAML can read the unquoted word so.
+func IsOff(value any) bool {
+	s, _ := Text(value) // other values are not Off
+	return strings.EqualFold(s, Off) || value == false
+}
+
+// Words returns a list of words in lower case.
+func Words(value any) ([]string, error) {
+	words, err := List(value)
+	for i, word := range words {
+		words[i] = strings.ToLower(word)
+	}
+	return words, err
+}
+
+// OrOff returns a parser that turns an empty value and Off into "", and passes any other value to read.
 func OrOff(read func(any) (string, error)) func(any) (string, error) {
 	return func(value any) (string, error) {
-		if s, err := Text(value); err == nil && (s == "" || s == Off || value == false) {
+		if s, err := Text(value); err == nil && (s == "" || IsOff(value)) {
 			return "", nil
 		}
 		return read(value)
