@@ -25,7 +25,8 @@ func newRoot(env *cli.Env) *cobra.Command {
 		Use:   "grove",
 		Short: "A coordination server that speaks ZooKeeper's protocol, and its command line",
 		Long: "Grove is a coordination server that speaks ZooKeeper's protocol.\n\n" +
-			"'grove serve' runs a server, and most other commands work with one. 'grove manual' lists the pages of the manual.",
+			"'grove serve' runs a server, and most other commands work with one. 'grove manual' lists the pages of the manual,\n" +
+			"and 'grove --version' prints the version.",
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	}
@@ -37,8 +38,14 @@ func newRoot(env *cli.Env) *cobra.Command {
 		if cmd.Name() == serveName { // serve has other flags and variables
 			return nil
 		}
+		if cmd.Name() == cobra.ShellCompRequestCmd { // it has not read the flags yet, and --server decides on the profile
+			return nil
+		}
 		env.LoadSettings(cmd.Flags())
-		return checkSharedFlags(env, cmd)
+		if err := checkSharedFlags(env, cmd); err != nil {
+			return err
+		}
+		return askPasswords(env, cmd)
 	}
 	addGroup(root, "servers", "Servers and clusters:", append(cluster.Commands(env), serveCommand(env.Out), setup.Command(env.Out), keys.Command(env))...)
 	addGroup(root, "nodes", "Nodes and their history:", append(nodes.Commands(env), quota.Command(env))...)

@@ -68,3 +68,22 @@ func checkSharedFlags(env *cli.Env, cmd *cobra.Command) error {
 	}
 	return nil
 }
+
+// askPasswords asks for the missing passwords of the logins that a command uses.
+func askPasswords(env *cli.Env, cmd *cobra.Command) error {
+	name := strings.TrimPrefix(cmd.CommandPath(), "grove ")
+	printsHelp := cmd.HasSubCommands() && cmd.Flags().NArg() == 0
+	if whyServerless(cmd, name) != "" && !cmd.Flags().Changed("keeper") || printsHelp || name == "etcd copy" || cmd.DisableFlagParsing {
+		return nil
+	}
+	if login := cmd.Flags().Lookup("login"); login != nil && login.Changed && strings.HasPrefix(name, "nats ") {
+		value := login.Value.String()
+		if err := env.AskPassword(cmd.Context(), "--login", &value); err != nil {
+			return err
+		}
+		if err := login.Value.Set(value); err != nil {
+			return err
+		}
+	}
+	return env.AskPasswords(cmd.Context())
+}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -25,6 +26,20 @@ func versionCommand(out *cli.Output) *cobra.Command {
 			return cli.Fail(err)
 		},
 	}
+}
+
+// rewriteVersionFlag replaces --version with the command version if the arguments name no command. The root cannot have
+// such a flag, because it would hide that of a command, as in 'grove --version 3 set /app x'.
+func rewriteVersionFlag(root *cobra.Command, args []string) []string {
+	i := slices.Index(args, "--version")
+	if i < 0 {
+		return args
+	}
+	others := slices.Delete(slices.Clone(args), i, i+1)
+	if cmd, _, err := root.Find(others); err != nil || cmd != root {
+		return args
+	}
+	return append([]string{"version"}, others...)
 }
 
 // build is what a binary knows of its making.

@@ -39,7 +39,7 @@ func (a *AdminClient) Locate(ctx context.Context) (string, error) {
 	case a.conn.settingsErr != nil:
 		return "", a.conn.settingsErr
 	case a.Explicit || a.Address != defaultAdmin:
-		return a.Address, nil
+		return a.Named(ctx), nil
 	case a.located != "":
 		return a.located, nil
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/grove-coordination/grove/core/roster"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -16,13 +17,36 @@ import (
 // completionTimeout limits how long a shell waits for completions.
 const completionTimeout = 2 * time.Second
 
-// CompletePaths lets a shell complete the first argument of the commands that take a path.
+// CompletePaths lets a shell complete the first argument of the commands that take a path, and of those below them.
 func (e *Env) CompletePaths(commands ...*cobra.Command) {
 	for _, cmd := range commands {
 		if _, after, _ := strings.Cut(cmd.Use, " "); strings.HasPrefix(after, "PATH") {
 			cmd.ValidArgsFunction = e.CompletePath
 		}
+		e.CompletePaths(cmd.Commands()...)
 	}
+}
+
+// CompleteEach returns a function that completes each argument with its own function, and offers nothing for later ones.
+func CompleteEach(each ...cobra.CompletionFunc) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		if len(args) >= len(each) {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		return each[len(args)](cmd, nil, typed)
+	}
+}
+
+// CompleteMembers returns a function that completes the ID of a member.
+func (e *Env) CompleteMembers() cobra.CompletionFunc {
+	return e.CompleteNames(func(ctx context.Context, c *client.Client, _ []string) (ids []string) {
+		text, _, _ := c.Get(ctx, sdk.ZooKeeperRoot+"/config") // a shell shows no error
+		members, _ := roster.Parse(string(text))
+		for _, member := range members {
+			ids = append(ids, member.ID)
+		}
+		return ids
+	})
 }
 
 // CompleteNames returns a function that completes an argument with the names that list returns. It offers none if no server

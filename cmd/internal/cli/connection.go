@@ -46,6 +46,9 @@ func (c *Connection) ClientConfig() (config client.Config, err error) {
 
 // credentials returns the logins for ZooKeeper's protocol.
 func (c *Connection) credentials() (all []client.Credential, err error) {
+	if err := CheckLogin("--sasl", c.sasl); err != nil {
+		return nil, err
+	}
 	for _, login := range []struct{ flag, scheme, value string }{{"--auth", "digest", c.auth}, {"--sasl", "sasl", c.sasl}} {
 		secret, err := ReadSecret(login.flag, login.value)
 		if err != nil {

@@ -54,7 +54,7 @@ func (c *Connection) Endpoint(ctx context.Context, port Port) (Endpoint, error) 
 	if err != nil {
 		return Endpoint{}, AdviseTLS(err)
 	}
-	found, err := PortURL(report, server, port, c.tls != (tlsFlags{}))
+	found, err := PortURL(report, server, port, c.speaksTLS())
 	if err != nil {
 		return Endpoint{}, err
 	}

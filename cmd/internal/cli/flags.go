@@ -31,12 +31,12 @@ const (
 // AddFlags defines the flags that all client commands share. [config.ClientFlags] lists their names.
 func (e *Env) AddFlags(flags *pflag.FlagSet) {
 	conn := e.Conn
-	flags.StringVar(&conn.Servers, "server", DefaultServers, "connect to the server at `HOST:PORT`, or to one of several, separated by commas")
-	flags.StringVar(&e.Admin.Address, "admin", defaultAdmin, "admin port of the server at `HOST:PORT`, or https://HOST:PORT, which tells the reasons of errors and the state of validators; without this flag the server at --server says where it is")
-	flags.StringVar(&conn.user, "user", "", "log in to an account as `USER:PASSWORD`; @FILE reads both from a file")
+	flags.StringVar(&conn.Servers, "server", DefaultServers, "connect to the server at `HOST[:PORT]`, or to one of several, separated by commas; the port is 2181, or 2281 with TLS")
+	flags.StringVar(&e.Admin.Address, "admin", defaultAdmin, "admin port of the server at `HOST[:PORT]`, or https://HOST[:PORT], which tells the reasons of errors and the state of validators; without this flag the server at --server says where it is")
+	flags.StringVar(&conn.user, "user", "", "log in to an account as `USER[:PASSWORD]`; a terminal asks for a missing password, and @FILE reads both from a file")
 	flags.StringVar(&conn.token, "token", "", "log in to an account with a `TOKEN`; @FILE reads it from a file")
 	flags.StringVar(&conn.auth, "auth", "", "log in as `USER:PASSWORD` (scheme digest); @FILE reads both from a file")
-	flags.StringVar(&conn.sasl, "sasl", "", "log in as `USER:PASSWORD` by SASL; @FILE reads both from a file")
+	flags.StringVar(&conn.sasl, "sasl", "", "log in as `USER[:PASSWORD]` by SASL; a terminal asks for a missing password, and @FILE reads both from a file")
 	flags.BoolVar(&conn.tls.enabled, "tls", false, "speak TLS; each of the next four flags implies it")
 	flags.StringVar(&conn.tls.ca, "tls-ca", "", "PEM `FILE` with the authorities that sign the server's certificate; default: those of the system")
 	flags.StringVar(&conn.tls.cert, "tls-cert", "", "PEM `FILE` with your certificate")
@@ -56,6 +56,7 @@ func (e *Env) LoadSettings(flags *pflag.FlagSet) {
 	if err == nil {
 		err = e.setFromProfile(flags)
 	}
+	e.Conn.completeServers()
 	e.Conn.settingsErr, e.Admin.Explicit = err, flags.Changed("admin")
 }
 
@@ -105,6 +106,9 @@ func (e *Env) setFromProfile(flags *pflag.FlagSet) error {
 	servers := ""
 	if flags.Changed("server") {
 		servers = e.Conn.Servers
+	}
+	if e.Conn.speaksTLS() { // a profile for the plain port does not fit
+		servers = parse.WithPorts(servers, parse.SecurePort)
 	}
 	chosen, err := profile.Choose(e.profile, servers)
 	if err != nil {

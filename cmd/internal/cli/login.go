@@ -26,8 +26,7 @@ func (c *Connection) AccountLogin() (user, secret string, err error) {
 	case c.user == "":
 		return "", "", nil
 	}
-	login, err := ReadSecret("--user", c.user)
-	user, secret, _ = strings.Cut(string(login), ":")
+	user, secret, err = ReadLogin("--user", c.user)
 	if err == nil && (user == "" || secret == "") {
 		err = UsageError(errors.New("--user takes USER:PASSWORD or @FILE, and --token takes a token"))
 	}
@@ -47,7 +46,7 @@ func (c *Connection) passwordLogin(port Port, secure bool) (user, secret string,
 	case c.auth != "" && port != PortNATS:
 		login, err = ReadSecret("--auth", c.auth)
 	case secure && (port != PortNATS || c.sources["sasl"] > fromProfile):
-		login, err = ReadSecret("--sasl", c.sasl)
+		return ReadLogin("--sasl", c.sasl)
 	}
 	user, secret, ok := strings.Cut(string(login), ":")
 	if !ok {
@@ -65,11 +64,11 @@ func (c *Connection) LoginOverrides(key string) bool {
 
 // ReadLogin returns the user and the password in the value of a flag, which is USER:PASSWORD or @FILE.
 func ReadLogin(flag, value string) (user, password string, err error) {
-	login, err := ReadSecret(flag, value)
-	user, password, ok := strings.Cut(string(login), ":")
-	if err == nil && !ok {
-		err = UsageError(fmt.Errorf("%s: it has no colon between USER and PASSWORD", flag))
+	if err := CheckLogin(flag, value); err != nil {
+		return "", "", err
 	}
+	login, err := ReadSecret(flag, value)
+	user, password, _ = strings.Cut(string(login), ":")
 	return user, password, err
 }
 

@@ -132,7 +132,7 @@ func (p prober) awaitFrontends(ctx context.Context) []doctor.Probe {
 func (p prober) all(ctx context.Context) []doctor.Probe {
 	admin := cli.ReachableAddress(p.report.Admin, p.server)
 	if p.env.Admin.Explicit {
-		admin = p.env.Admin.Address
+		admin = p.env.Admin.Named(ctx)
 	}
 	relayed, own := p.readVitals(ctx, admin, p.report)
 	running := slices.DeleteFunc(slices.Clone(p.report.Members), func(m zookeeper.MemberReport) bool { return m.Problem != "" })

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/core/roster"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -30,11 +31,14 @@ func memberCommand(env *cli.Env) *cobra.Command {
 func memberAddCommand(env *cli.Env) *cobra.Command {
 	var observer bool
 	cmd := &cobra.Command{
-		Use: "add ID HOST:PORT", Short: "Add a server by its peer address (listen.peer)", Args: cli.RangeArgs(2, 2),
+		Use: "add ID HOST[:PORT]", Short: "Add a server by its peer address (listen.peer)", Args: cli.RangeArgs(2, 2),
 		Long: "Add a server by its peer address (listen.peer). The server must run with --cluster.join; without it, it is a cluster\n" +
 			"of its own. The command waits until a voter has copied the data, and does not wait for an observer, which may\n" +
 			"start later. A server with --cluster.join also adds itself, so you seldom need this command.",
-		PreRunE: func(_ *cobra.Command, args []string) error { return checkNewMember(args[0], args[1]) },
+		PreRunE: func(_ *cobra.Command, args []string) error {
+			args[1] = parse.WithPorts(args[1], parse.PeerPort)
+			return checkNewMember(args[0], args[1])
+		},
 		RunE: reconfigAction(env, func(known *roster.Roster, args []string) (memberChange, error) {
 			role := ":participant"
 			if observer {
@@ -53,6 +57,8 @@ func memberAddCommand(env *cli.Env) *cobra.Command {
 
 func memberPromoteCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
+		ValidArgsFunction: cli.CompleteEach(env.CompleteMembers()),
+
 		Use: "promote ID", Short: "Make an observer a voting member, and wait until it has the data", Args: cli.RangeArgs(1, 1),
 		RunE: reconfigAction(env, func(known *roster.Roster, args []string) (memberChange, error) { return planPromotion(known, args[0]) }),
 	}
@@ -71,6 +77,8 @@ func planPromotion(known *roster.Roster, id string) (memberChange, error) {
 
 func memberRemoveCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
+		ValidArgsFunction: cli.CompleteEach(env.CompleteMembers()),
+
 		Use: "remove ID", Short: "Remove a member from the cluster", Args: cli.RangeArgs(1, 1),
 		Long: "Remove a member from the cluster. Its server keeps running, but serves no clients; its log and /readyz say that\n" +
 			"it is not a member. To add it again, restart it with --cluster.join.",

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
@@ -37,10 +38,10 @@ func migrateStartCommand(env *cli.Env) *cobra.Command {
 			if from == "" {
 				return errors.New("--from is missing: give the quorum ports of the ensemble, such as --from zk1:2888,zk2:2888,zk3:2888")
 			}
-			return runMigrationStep(cmd.Context(), env, core.MigrationRequest{Do: "start", From: from})
+			return runMigrationStep(cmd.Context(), env, core.MigrationRequest{Do: "start", From: parse.WithPorts(from, parse.PeerPort)})
 		},
 	}
-	cmd.Flags().StringVar(&from, "from", "", "`HOST:PORT` of the quorum port of each server of the ensemble, with commas between them")
+	cmd.Flags().StringVar(&from, "from", "", "`HOST[:PORT]` of the quorum port (2888) of each server of the ensemble, with commas between them")
 	return cmd
 }
 

@@ -129,7 +129,7 @@ func snapshotRestoreCommand(env *cli.Env) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&from.Data, "zookeeper", "", "`FOLDER` with the snapshots of a stopped ZooKeeper server (its dataDir)")
-	cmd.Flags().StringVar(&keeper, "keeper", "", "`HOST:PORT` for clients of a running ClickHouse Keeper; --auth and the TLS flags apply to it")
+	cmd.Flags().StringVar(&keeper, "keeper", "", "`HOST[:PORT]` for clients of a running ClickHouse Keeper; --auth and the TLS flags apply to it")
 	cmd.Flags().StringVar(&from.Logs, "zookeeper-logs", "", "`FOLDER` with its logs (dataLogDir), if that is another one")
 	restoreFlags(cmd, &dir, &node, &list)
 	keys = addKeyFlags(cmd).toRestore()

@@ -56,6 +56,7 @@ func dialKeeper(ctx context.Context, env *cli.Env, servers string) (*client.Clie
 	if err != nil {
 		return nil, err
 	}
+	servers = env.Conn.WithPorts(servers, "9181", "9281")
 	config.Servers, config.RequestLimit, config.OnWarning = strings.Split(servers, ","), wire.HighestFrameLimit, nil
 	config.Auth = slices.DeleteFunc(config.Auth, func(c client.Credential) bool { return c.Scheme != "digest" })
 	ctx, cancel := context.WithTimeout(ctx, env.Conn.Timeout)

@@ -52,6 +52,11 @@ func copyCommand(env *cli.Env) *cobra.Command {
 			if cmd.Flags().Changed("switch") && strings.TrimSpace(f.switchCommand) == "" {
 				return errors.New("--switch needs a command")
 			}
+			for _, store := range []*endpoint{&f.from, &f.to} {
+				if err := env.AskPassword(cmd.Context(), store.flag+"-login", &store.login); err != nil {
+					return err
+				}
+			}
 			return cli.Fail(f.run(cmd.Context(), env, cmd))
 		},
 	}

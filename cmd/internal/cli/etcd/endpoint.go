@@ -21,6 +21,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/etcd"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/sdk/pemfile"
 )
 
@@ -35,18 +36,19 @@ func (e *endpoint) addFlags(flags *pflag.FlagSet, flag, name string) {
 	flags.StringVar(&e.ca, flag+"-ca", "", "PEM `FILE` with the authorities of "+name+"'s certificate")
 	flags.StringVar(&e.cert, flag+"-cert", "", "PEM `FILE` with a client certificate for "+name)
 	flags.StringVar(&e.key, flag+"-key", "", "PEM `FILE` with its key, if that is in another file")
-	flags.StringVar(&e.login, flag+"-login", "", "`USER:PASSWORD` for "+name+", or @FILE with them")
+	flags.StringVar(&e.login, flag+"-login", "", "`USER[:PASSWORD]` for "+name+", or @FILE with them")
 }
 
 // dial connects. Without a login of its own, it uses that of spare, which may be nil, once the store asks for one.
 func (e endpoint) dial(spare *endpoint) (*grpc.ClientConn, error) {
+	e.url = parse.WithPorts(strings.TrimSuffix(e.url, "/"), "2379")
 	if !strings.Contains(e.url, "://") {
 		e.url = "http://" + e.url
 	}
-	if err := etcd.CheckURL(strings.TrimSuffix(e.url, "/")); err != nil {
+	if err := etcd.CheckURL(e.url); err != nil {
 		return nil, err
 	}
-	scheme, address, _ := strings.Cut(strings.TrimSuffix(e.url, "/"), "://")
+	scheme, address, _ := strings.Cut(e.url, "://")
 	security, err := e.security(scheme == "https")
 	if err != nil {
 		return nil, err
@@ -114,9 +116,8 @@ type token struct {
 
 // readLogin reads the user and the password, which a file may have replaced. After an error it keeps those that it has.
 func (t *token) readLogin() error {
-	secret, err := cli.ReadSecret(t.flag, t.source)
+	user, password, err := cli.ReadLogin(t.flag, t.source)
 	if err == nil {
-		user, password, _ := strings.Cut(string(secret), ":")
 		t.login = &pb.AuthenticateRequest{Name: user, Password: password}
 	}
 	return err

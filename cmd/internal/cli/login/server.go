@@ -17,12 +17,6 @@ import (
 	"github.com/grove-coordination/grove/sdk/pemfile"
 )
 
-// The usual ports for ZooKeeper's clients.
-const (
-	securePort = "2281"
-	plainPort  = "2181"
-)
-
 // server is the member at which the user logs in.
 type server struct {
 	address string
@@ -41,14 +35,14 @@ func parseHosts(list string) (addresses []string, label string, err error) {
 		if err != nil {
 			host, port = strings.Trim(item, "[]"), ""
 		}
-		_, number, err := parse.HostPort(net.JoinHostPort(host, cmp.Or(port, securePort)))
+		_, number, err := parse.HostPort(net.JoinHostPort(host, cmp.Or(port, parse.SecurePort)))
 		if err != nil || number == 0 || host == "" || strings.ContainsAny(host, "/@ ") || strings.Contains(host, ":") && net.ParseIP(host) == nil {
 			return nil, "", fmt.Errorf("%.80q is no HOST or HOST:PORT", item)
 		}
 		switch port {
 		case "":
-			addresses, label = append(addresses, net.JoinHostPort(host, securePort), net.JoinHostPort(host, plainPort)), cmp.Or(label, host)
-		case securePort, plainPort:
+			addresses, label = append(addresses, net.JoinHostPort(host, parse.SecurePort), net.JoinHostPort(host, parse.PlainPort)), cmp.Or(label, host)
+		case parse.SecurePort, parse.PlainPort:
 			addresses, label = append(addresses, item), cmp.Or(label, host)
 		default:
 			addresses, label = append(addresses, item), cmp.Or(label, host+"-"+port)

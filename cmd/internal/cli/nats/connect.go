@@ -12,6 +12,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/cli/profile"
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -21,7 +22,7 @@ type target struct{ url, login string }
 func (s *target) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.url, "url", "", "`URL` of the NATS server, or of several, separated by commas; in a profile: nats-url; without it, that of the cluster at --server")
 	flags.Lookup("url").DefValue = nats.DefaultURL // see clusterEndpoint
-	flags.StringVar(&s.login, "login", "", "log in to the NATS server as `USER:PASSWORD`, in place of --user; @FILE reads both from a file; in a profile: nats-login")
+	flags.StringVar(&s.login, "login", "", "log in to the NATS server as `USER[:PASSWORD]`, in place of --user; @FILE reads both from a file; in a profile: nats-login")
 }
 
 // connect connects to a NATS server. If the server requires TLS, it uses the files of --tls-ca, --tls-cert and --tls-key.
@@ -53,7 +54,7 @@ func (s target) explainRefusal(conn *cli.Connection, err error) error {
 // endpoint returns the NATS server of --url, or else that of the cluster, with the login for it.
 func (s target) endpoint(ctx context.Context, conn *cli.Connection) (endpoint cli.Endpoint, err error) {
 	if s.url != "" {
-		endpoint, err = conn.EndpointAt(cli.PortNATS, strings.Split(s.url, ","))
+		endpoint, err = conn.EndpointAt(cli.PortNATS, strings.Split(withPorts(s.url), ","))
 	} else {
 		endpoint, err = clusterEndpoint(ctx, conn)
 	}
@@ -63,6 +64,17 @@ func (s target) endpoint(ctx context.Context, conn *cli.Connection) (endpoint cl
 		endpoint.Login = func() (string, string, error) { return "", "", nil }
 	}
 	return endpoint, err
+}
+
+// withPorts adds the usual port to each host in a list that is no URL. The client knows that of each scheme.
+func withPorts(list string) string {
+	servers := strings.Split(list, ",")
+	for i, server := range servers {
+		if !strings.Contains(server, "://") {
+			servers[i] = parse.WithPorts(server, "4222")
+		}
+	}
+	return strings.Join(servers, ",")
 }
 
 // clusterEndpoint returns the NATS server of the cluster that the command addresses. It takes the default URL only if the

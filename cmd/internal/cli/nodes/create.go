@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -98,6 +99,9 @@ func (opts *createOptions) create(ctx context.Context, env *cli.Env, c *client.C
 	op := opts.op(path, data)
 	if !opts.parents {
 		result, err := createNode(ctx, c, op, env.Out.Stderr)
+		if errors.Is(err, sdk.CodeNoNode) {
+			err = fmt.Errorf("%w: its parent %s is missing; add -p to create the parents too", err, path[:max(strings.LastIndexByte(path, '/'), 1)])
+		}
 		return result.Path, err
 	}
 	working, err := workingACL(ctx, env.Conn, c, opts.acl, sdk.PermCreate)

@@ -31,7 +31,7 @@ func editCommand(env *cli.Env) *cobra.Command {
 			var stat sdk.Stat
 			err := env.Action(func(ctx context.Context, c *client.Client, args []string) (err error) {
 				data, stat, err = c.Get(ctx, args[0])
-				return err
+				return adviseCreate(err)
 			})(cmd, args)
 			if err != nil {
 				return err

@@ -69,7 +69,7 @@ func setCommand(env *cli.Env) *cobra.Command {
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			stat, err := c.Set(ctx, args[0], data.data, version)
 			if err != nil {
-				return data.explain(err)
+				return adviseCreate(data.explain(err))
 			}
 			return printChanged(env.Out, args[0], stat, withStat)
 		}),

@@ -71,3 +71,11 @@ func (p *parentCreator) createParent(ctx context.Context, path string) error {
 	}
 	return err
 }
+
+// adviseCreate extends the error of a command that changes only nodes that exist.
+func adviseCreate(err error) error {
+	if errors.Is(err, sdk.CodeNoNode) {
+		return fmt.Errorf("%w; 'grove create -p' creates it with its parents", err)
+	}
+	return err
+}

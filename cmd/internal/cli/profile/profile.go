@@ -131,10 +131,25 @@ func (p Profile) Value(key string) (value string, ok bool) {
 	return prefix + value, ok
 }
 
-// Serves reports whether the profile lists each of some servers, which commas separate.
+// Serves reports whether the profile lists each of some servers, which commas separate. A host without a port stands for
+// the usual ports.
 func (p Profile) Serves(servers string) bool {
-	own := addresses(p.Values["server"])
-	return !slices.ContainsFunc(addresses(servers), func(server string) bool { return !slices.Contains(own, server) })
+	list := p.Values["server"]
+	own := addresses(parse.WithPorts(list, parse.PlainPort) + "," + parse.WithPorts(list, parse.SecurePort))
+	return !slices.ContainsFunc(addresses(servers), func(server string) bool {
+		return !slices.Contains(own, addresses(parse.WithPorts(server, parse.PlainPort))[0]) &&
+			!slices.Contains(own, addresses(parse.WithPorts(server, parse.SecurePort))[0])
+	})
+}
+
+// Complete returns a server with the usual port that the profile names for it, or "".
+func (p Profile) Complete(server string) string {
+	for _, port := range []string{parse.SecurePort, parse.PlainPort} {
+		if whole := parse.WithPorts(server, port); slices.Contains(addresses(p.Values["server"]), addresses(whole)[0]) {
+			return whole
+		}
+	}
+	return ""
 }
 
 // addresses splits a list of addresses, and gives each its usual spelling.

@@ -3,6 +3,7 @@ package tools
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -48,6 +49,9 @@ func benchCommand(env *cli.Env) *cobra.Command {
 				return cli.Fail(cli.AdviseTLS(err))
 			}
 			report, err := bench.Run(cmd.Context(), config)
+			if report == nil && errors.Is(err, sdk.CodeNoNode) {
+				err = fmt.Errorf("%w; create the node of --below first: 'grove create -p %s'", err, config.Parent)
+			}
 			if report != nil {
 				err = errors.Join(printReport(env.Out, report), err)
 			}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -32,7 +33,8 @@ func frontendListCommand(env *cli.Env) *cobra.Command {
 func frontendRestartCommand(env *cli.Env) *cobra.Command {
 	return frontendRequestCommand(env, printEach(describeRestart), &cobra.Command{
 		Use: "restart NAME", Short: "Restart a frontend on all members that have it", Args: cli.RangeArgs(1, 1),
-		Long: "Restart a frontend with the settings that it has. Its clients lose their connections.\n\n" + changeHelp,
+		ValidArgsFunction: cli.CompleteEach(env.CompleteNames(frontendNames)),
+		Long:              "Restart a frontend with the settings that it has. Its clients lose their connections.\n\n" + changeHelp,
 	})
 }
 
@@ -52,6 +54,7 @@ type memberPrinter func(out *cli.Output, members []core.MemberFrontends) error
 func frontendRequestCommand(env *cli.Env, show memberPrinter, cmd *cobra.Command) *cobra.Command {
 	request := core.FrontendRequest{Do: cmd.Name()}
 	cmd.Flags().StringVar(&request.Member, "member", "", "ask only the member with this `ID`")
+	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("member", env.CompleteMembers()))
 	action := env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
 		reply, err := askFrontends(ctx, c, request)
 		switch {
@@ -101,6 +104,18 @@ func askFrontends(ctx context.Context, c *client.Client, request core.FrontendRe
 		return reply, fmt.Errorf("frontend %s: %w", request.Do, err)
 	}
 	return reply, nil
+}
+
+// frontendNames returns the frontends that any member has.
+func frontendNames(ctx context.Context, c *client.Client, _ []string) (names []string) {
+	reply, _ := askFrontends(ctx, c, core.FrontendRequest{Do: "list"}) // a shell shows no error
+	for _, m := range reply.Members {
+		for _, f := range m.Frontends {
+			names = append(names, f.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 func printFrontends(out *cli.Output, members []core.MemberFrontends) error {

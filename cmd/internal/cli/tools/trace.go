@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/cmd/internal/tools/trace"
 )
 
@@ -34,7 +35,8 @@ func traceCommand(env *cli.Env) *cobra.Command {
 			if !cmd.Flags().Changed("to") {
 				to = config.Servers[0]
 			}
-			listener, err := net.Listen("tcp", listen)
+			to = env.Conn.WithPorts(to, parse.PlainPort, parse.SecurePort)
+			listener, err := net.Listen("tcp", parse.WithPorts(listen, "2182"))
 			if err != nil {
 				return cli.Fail(err)
 			}
@@ -43,8 +45,8 @@ func traceCommand(env *cli.Env) *cobra.Command {
 				Listener: listener, To: to, TLS: config.TLS, Out: env.Out.Stdout, Data: data, JSON: env.Out.JSON}))
 		},
 	}
-	cmd.Flags().StringVar(&listen, "listen", "127.0.0.1:2182", "`HOST:PORT` for the clients")
-	cmd.Flags().StringVar(&to, "to", cli.DefaultServers, "`HOST:PORT` of the server; without this flag the first address in --server")
+	cmd.Flags().StringVar(&listen, "listen", "127.0.0.1:2182", "`HOST[:PORT]` for the clients")
+	cmd.Flags().StringVar(&to, "to", cli.DefaultServers, "`HOST[:PORT]` of the server; without this flag the first address in --server")
 	cmd.Flags().IntVar(&data, "data", 64, "bytes of a node's data that are printed; 0: only the length")
 	return cmd
 }

@@ -13,7 +13,9 @@ import (
 )
 
 // Commands returns the command validator with its subcommands.
-func Commands(env *cli.Env) []*cobra.Command { return []*cobra.Command{validatorCommand(env)} }
+func Commands(env *cli.Env) []*cobra.Command {
+	return []*cobra.Command{withCompletions(env, validatorCommand(env))}
+}
 
 func validatorCommand(env *cli.Env) *cobra.Command {
 	return refuseRepeats(cli.Parent(
