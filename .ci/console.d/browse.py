@@ -12,6 +12,7 @@ from typing import Any
 import behind_proxy
 import secured_cluster
 import view_access
+import view_consumers
 import view_keys
 import view_lists
 import view_nodes
@@ -61,7 +62,8 @@ def main() -> None:
         flags = "--nats.enabled=true", "--nats.listen=127.0.0.1:0", f"--http.hosts={PROXY_HOST}"
         with server(grove, folder / "single", *flags) as api:
             view_nodes.fill(api)
-            for view in (view_overview, view_nodes, view_subtrees, view_search, view_validators, view_lists, behind_proxy):
+            views = view_overview, view_nodes, view_subtrees, view_search, view_validators, view_lists, view_consumers
+            for view in (*views, behind_proxy):
                 run(view.CHECKS, page, api)
         with server(grove, folder / "keys", "--etcd.listen=127.0.0.1:0") as api:
             view_keys.fill(api)

@@ -73,11 +73,25 @@ class Page:
         return self.browser.execute_script(script, *arguments)
 
     def leave(self) -> None:
-        """Closes the console, and keeps the record of its controls."""
+        """Closes the console, and makes the tab forget its login."""
         if self.url:
-            shown, used = self.run("return [[...controls.shown], [...controls.used]]")
-            self.url, self.shown, self.used = "", self.shown | set(shown), self.used | set(used)
+            self.note_controls()
+            self.run("sessionStorage.clear()")
+            self.url = ""
             self.browser.get("about:blank")
+
+    def note_controls(self) -> None:
+        """Keeps the record of the controls, which ends with the page."""
+        shown, used = self.run("return [[...controls.shown], [...controls.used]]")
+        self.shown, self.used = self.shown | set(shown), self.used | set(used)
+
+    def reload(self) -> None:
+        self.note_controls()
+        self.browser.refresh()
+
+    def stored(self) -> str:
+        """Returns all that the page has in the browser's storage and cookies, or "" if it has nothing."""
+        return str(self.run("return [localStorage, sessionStorage].flatMap(Object.values).join() + document.cookie"))
 
     def load(self, url: str, place: str = "") -> None:
         """Loads a console anew, without a login."""
@@ -193,6 +207,14 @@ class Page:
         self.browser.execute_cdp_cmd("Fetch.enable", {"patterns": [{"urlPattern": f"*/v1/{route}*"}]})
         yield
         self.browser.execute_cdp_cmd("Fetch.disable", {})
+
+    @contextmanager
+    def blocking(self, route: str) -> Iterator[None]:
+        """Lets the requests of a route fail until the block ends."""
+        self.browser.execute_cdp_cmd("Network.enable", {})
+        self.browser.execute_cdp_cmd("Network.setBlockedURLs", {"urls": [f"*/v1/{route}*"]})
+        yield
+        self.browser.execute_cdp_cmd("Network.setBlockedURLs", {"urls": []})
 
     def picture(self, name: str) -> None:
         self.browser.save_screenshot(str(self.pictures / f"{name}.png"))

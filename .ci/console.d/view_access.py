@@ -46,12 +46,13 @@ def works(api: Api, login: str) -> bool:
 
 
 def adds_first_administrator(page: Page, api: Api) -> None:
-    """A superuser adds an account. The page exchanges its password for a token, and a logout or a reload revokes that."""
+    """A superuser adds an account. The page exchanges its password for a token, which a reload keeps and a logout revokes."""
     page.load(api.url)
     page.click("Access", "nav")
     page.sees("main section", "Log in to an account")
     assert not buttons(page)
     log_in(page, "super", "admin")
+    assert not page.stored()  # this user has no account, and so no token
     page.click("New user")
     enter(page, name="root", password="first", roles="admin", identities="CN=root")
     page.press("dialog [name=sasl]")
@@ -74,15 +75,31 @@ def adds_first_administrator(page: Page, api: Api) -> None:
     page.click("Tokens", ".pages")
     page.sees("tbody", "this page")
     assert page.run("return [...sent]") == ["Bearer"]
-    assert page.run("return localStorage.length + sessionStorage.length") == 0
+    assert page.stored() and "first" not in page.stored() and page.run("return localStorage.length") == 0
+    page.reload()
+    page.sees("#login", "root (superuser)")
+    page.sees("tbody", "this page")
     [own] = tokens(api, "root")
     assert own["bound"] and own["expires"] - own["created"] == 3600_000, own
     page.click("Log out")
     wait(lambda: not tokens(api, "root"), "the logout revokes the token")
+    assert not page.stored()
+    page.reload()
+    page.sees("#login", "Log in")
+
     log_in(page, "root", "first")
-    page.load(api.url, "spaces")
-    wait(lambda: not tokens(api, "root"), "closing the page revokes the token")
-    log_in(page, "root", "first")
+    with page.blocking("whoami"):
+        page.reload()
+        page.sees("main", "Log in to an account")
+    page.sees("#login", "root (superuser)")  # the token has outlasted the outage
+    with page.blocking(""):
+        api.send("DELETE", f"tokens?id={tokens(api, 'root')[0]['id']}")
+        page.reload()
+    page.sees("dialog .why", "You are logged out")
+    assert not page.stored()
+    page.log_in("root", "first")
+    page.lacks("dialog")
+    page.open("spaces")
 
 
 def manages_spaces(page: Page, api: Api) -> None:

@@ -134,7 +134,9 @@ def logs_in_at_provider(page: Page, dex: Dex) -> None:
         page.sees("#login", "dex:ann@example.com (superuser)")
         page.sees("tbody tr", "this page")
         own = page.text("tbody code")
-        assert page.run("return sessionStorage.length") == 0
+        assert page.run("return sessionStorage.length") == 1  # the token, and nothing of the way to it
+        page.reload()
+        page.sees("#login", "dex:ann@example.com (superuser)")
         page.picture("tokens-of-provider")
         page.click("Log out")
         listed = "tokens?user=dex:ann@example.com"

@@ -64,7 +64,9 @@ type Config struct {
 	// ValidatorsFor is used instead of Validators: it lists the rules that a caller with these identities may see. Only a
 	// trusted one, who has the right rules, may see writes and data. The identities of a superuser include sdk.Super.
 	ValidatorsFor func(who []sdk.Identity, trusted bool) any
-	Denials       func() []sdk.Denial // refused writes, the newest last
+	// ValidatorsAt is ValidatorsFor with only the rules that cover a node. If it is nil, no caller can ask for those.
+	ValidatorsAt func(who []sdk.Identity, trusted bool, path string) any
+	Denials      func() []sdk.Denial // refused writes, the newest last
 	// ClusterDenials is used instead of Denials: it lists those of all members, with the reasons that a caller may see. The
 	// caller has these identities, and that of the scheme digest for the user and the password, which may be empty.
 	ClusterDenials func(ctx context.Context, who []sdk.Identity, user, password string) sdk.ClusterDenials
@@ -73,6 +75,8 @@ type Config struct {
 	Rules     Rules                // nil: rules can only be listed
 	Counters  func() Counters      // what this server has done since its start
 	Frontends func(super bool) any // lists the plugin processes, shown as JSON; super says that the caller has the right members
+
+	Consumers ConsumerLister // nil: /v1/consumers is not implemented
 
 	KeyRoot sdk.KeyRoot // of etcd's clients; "": /v1/keys is not implemented
 

@@ -12,16 +12,17 @@ import (
 // rulesRoot is the node whose children are the rules of validators.
 const rulesRoot = sdk.GroveRoot + "/validators"
 
-// rules lists, tries and writes the rules of validators. Config describes the first three fields.
+// rules lists, tries and writes the rules of validators. Config describes the fields.
 type rules struct {
 	list    func(who []sdk.Identity, trusted bool) any
+	listAt  func(who []sdk.Identity, trusted bool, path string) any
 	denials func(ctx context.Context, who []sdk.Identity, user, password string) sdk.ClusterDenials
 	work    Rules
 }
 
 func (h rules) routes() []route {
 	return []route{
-		{"GET /v1/validators", "", plain, h.getValidators},
+		{"GET /v1/validators", "path", plain, h.getValidators},
 		{"POST /v1/validators", "", working, withBody(h.installRule)},
 		{"PUT /v1/validators", "", working, withBody(h.changeRule)},
 		{"POST /v1/validators/try", "", working, withBody(h.tryRule)},
@@ -29,7 +30,8 @@ func (h rules) routes() []route {
 	}
 }
 
-// getValidators answers with the rules and their counters on this node, if the caller can list the rules.
+// getValidators answers with the rules and their counters on this node, if the caller can list the rules. With the
+// parameter path it answers with the rules of that node.
 func (h rules) getValidators(c *call) (any, error) {
 	_, err := c.do(sdk.Op{Kind: sdk.OpGetChildren, Path: rulesRoot})
 	if err != nil && explained(err).name != "NoNode" {
@@ -46,7 +48,31 @@ func (h rules) getValidators(c *call) (any, error) {
 	if me.Admin {
 		who = append(who, sdk.Super)
 	}
-	return map[string]any{"validators": h.list(who, slices.Contains(me.Rights, access.RightRules))}, nil
+	trusted := slices.Contains(me.Rights, access.RightRules)
+	if !c.query.Has("path") {
+		return map[string]any{"validators": h.list(who, trusted)}, nil
+	}
+	path := c.query.Get("path")
+	if err := h.checkNode(c, path); err != nil {
+		return nil, err
+	}
+	return map[string]any{"validators": h.listAt(who, trusted, path)}, nil
+}
+
+// checkNode returns an error unless the caller may ask for the rules of a node. They would reveal where a space begins,
+// so it must be able to read the node.
+func (h rules) checkNode(c *call, path string) error {
+	if err := validPath(path); err != nil {
+		return err
+	}
+	if h.listAt == nil {
+		return explained(sdk.CodeUnimplemented).saying("this server cannot tell the rules of a node")
+	}
+	may, err := c.mayLearn(path)
+	if err == nil && !may {
+		return explained(sdk.CodeNoAuth).saying("you may read neither this node nor, if it is missing, its parent")
+	}
+	return err
 }
 
 // denial is a write that a validator has refused.

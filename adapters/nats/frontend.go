@@ -161,6 +161,7 @@ func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 		host = f.settings.asToken(f.whole)
 	}
 	f.consumers = f.newInspector()
+	defer f.startListings(ctx)()
 	if f.lobby = f.openLobby(host); f.lobby != nil {
 		defer f.lobby.Close()
 		defer f.wakeForHomes(ctx)()

@@ -218,6 +218,11 @@ func (r *Rule) matches(op *sdk.Op) bool {
 	if kind == "" || r.Mode == Off || (len(r.Kinds) > 0 && !slices.Contains(r.Kinds, kind)) {
 		return false
 	}
+	return r.covers(op)
+}
+
+// covers reports whether the node of an operation is one of the rule's.
+func (r *Rule) covers(op *sdk.Op) bool {
 	if r.within != "" && !sdk.Below(tree.TargetOf(op), r.within) || len(r.skips) > 0 && r.skips.of(tree.TargetOf(op)) != "" {
 		return false
 	}

@@ -46,6 +46,14 @@ type RuleStatus struct {
 	LastTrace string `json:"last_trace,omitempty"` // the log lines and the panic of LastFault, for those who manage the rule
 	Failing   bool   `json:"failing,omitempty"`    // it has failed in the last hour
 	NearLimit string `json:"near_limit,omitempty"` // how a write in the last hour came near a limit, or reached it
+
+	rule *Rule
+}
+
+// Covers reports whether the rule is meant for a node, whatever its mode and its kinds are.
+func (s *RuleStatus) Covers(path string) bool {
+	op := &sdk.Op{Kind: sdk.OpSetData, Path: path}
+	return s.rule != nil && !exempt(op) && s.rule.covers(op)
 }
 
 // sized is a validator that tells how much of it is in memory.
@@ -71,7 +79,7 @@ func (d *Door) RulesFor(who []sdk.Identity) []RuleStatus {
 		if fault := r.trouble.fault.Load(); fault != nil {
 			status.LastTrace = d.traceFor(fault, who)
 		}
-		status.Version = set.version
+		status.Version, status.rule = set.version, r.Rule
 		if last := r.counts.last.Load(); last != nil {
 			if shown := d.Show([]Record{*last}, who); len(shown) > 0 {
 				status.LastDenial = &shown[0]

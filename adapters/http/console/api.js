@@ -1,4 +1,4 @@
-// Requests to the server. The login stays in the memory of this page.
+// Requests to the server. Each carries the login of the page.
 
 import { showWarnings } from "./notice.js";
 

@@ -1,9 +1,11 @@
 // Who uses the page. The scheme digest accepts every password, and a wrong one is merely another identity. So the page
 // asks what a login opens, and says so if it finds nothing. The password of an account is exchanged for a token at once.
+// Only a token outlasts a reload.
 
 import * as api from "./api.js";
 import { Dialog } from "./dialog.js";
 import { button, count, element, field, fill, say } from "./dom.js";
+import { keepToken, keptToken } from "./kept.js";
 import { fail, inform } from "./notice.js";
 import { Poll } from "./poll.js";
 import { beginLogin, finishLogin, offeredProviders } from "./provider.js";
@@ -48,7 +50,6 @@ export class Account {
     this.arrival = finishLogin();
     this.view = document.getElementById("account");
     this.draw();
-    addEventListener("pagehide", () => this.dropToken().catch(() => {})); // otherwise it expires
   }
 
   /** Asks the server who the caller is, and asks the user for a login if the server demands one. The login page then shows news. */
@@ -57,12 +58,34 @@ export class Account {
     this.arrival = null;
     try {
       if (arrival) return await this.useToken(await arrival, true);
+      if (!login && await this.resume()) return;
       const caller = await api.get("whoami");
       if (login === this.login) this.caller = caller;
       this.draw();
     } catch (error) {
       if (error.status !== 401 && !arrival || !await this.logIn(news ?? error.message)) fail(error);
     }
+  }
+
+  /**
+   * Logs in with the token that the tab has kept, and reports whether there is one. It tries again while the server cannot
+   * check the token, and forgets one that the server refuses.
+   */
+  async resume() {
+    const kept = keptToken();
+    if (!kept) return false;
+    try {
+      await this.useToken(kept.token, kept.own, () => keptToken()?.token === kept.token);
+    } catch (error) {
+      if (keptToken()?.token !== kept.token) return true; // the user has logged in meanwhile
+      if (error.status === 0 || error.status >= 500) {
+        setTimeout(() => this.identify(), 3000);
+        return true;
+      }
+      keepToken("");
+      if (!await this.logIn(`You are logged out: ${error.message}`)) return false;
+    }
+    return true;
   }
 
   /** Reads the roles of an account again. */
@@ -123,7 +146,7 @@ export class Account {
       const { caller } = tried, gain = gainOf(caller, user);
       if (caller.wrong_password) throw new Error("The password is wrong."); // each further request would be a failed login
       if (!dialog.element.open) return false;
-      if (caller.account?.token) return this.become(login, caller); // the password is a token
+      if (caller.account?.token) return this.useToken(password, false); // the password is a token
       if (caller.account?.accounts.includes(user)) return this.usePassword(user, password);
       if (!gain.confirmed && !repeated) {
         dialog.show("Continue anyway", element("p", { class: "warning" }, gain.text));
@@ -148,7 +171,9 @@ export class Account {
   async useToken(token, own, wanted = () => true) {
     if (!/^[!-~]+$/.test(token)) throw new Error("A token has only letters, digits and punctuation.");
     const login = api.bearer(token), caller = await api.tryLogin(login, "/");
-    if (wanted()) this.become(login, caller, { ownToken: own ? caller.account.token.id : "" });
+    if (!wanted()) return;
+    this.become(login, caller, { ownToken: own ? caller.account.token.id : "" });
+    keepToken(token, own);
   }
 
   /** Runs a change that may end the password behind the page's token, and then logs in with the new password. */
@@ -168,6 +193,7 @@ export class Account {
 
   /** Makes a login that of the page. */
   become(login, caller, more = {}) {
+    keepToken("");
     this.dropToken().catch(() => {}); // otherwise it expires
     Object.assign(this, { login, caller, user: "", gain: null, ownToken: "", grants: [], granted: [] }, more);
     this.send(login);

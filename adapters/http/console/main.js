@@ -3,6 +3,7 @@
 import { accessViews } from "./access.js";
 import { Browser } from "./browser.js";
 import { Can } from "./can.js";
+import { consumersView } from "./consumers.js";
 import { element, fill, patch, say } from "./dom.js";
 import { Keys } from "./keys.js";
 import { leasesView, locksView, sessionsView, watchesView } from "./lists.js";
@@ -21,7 +22,7 @@ import { validatorsView } from "./validators.js";
 // Each of these views has polls, and a function that draws their values for a caller and its Account.
 const lists = new Map(Object.entries({
   overview, validators: validatorsView, locks: locksView, sessions: sessionsView, watches: watchesView, members: membersView,
-  users: usersView, roles: rolesView, tokens: tokensView, spaces: spacesView, leases: leasesView,
+  users: usersView, roles: rolesView, tokens: tokensView, spaces: spacesView, leases: leasesView, consumers: consumersView,
 }));
 const unknownView = { polls: [], draw: () => say("", "There is no such view.") };
 const aliases = new Map([["", "overview"], ["figures", "overview"], ["tree", "nodes"]]);

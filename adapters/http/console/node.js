@@ -4,14 +4,20 @@ import { createChild, editPermissions } from "./acl.js";
 import * as api from "./api.js";
 import { bytesOf, isHuge, show, textOf } from "./data.js";
 import { ask } from "./dialog.js";
-import { ago, button, bytes, count, element, fill, join, link, nodeLink, parentOf, say, table } from "./dom.js";
+import { ago, badge, button, bytes, count, element, fill, join, link, nodeLink, parentOf, say, table } from "./dom.js";
 import { mayDrop } from "./drafts.js";
 import { Editor, mixesLineEnds } from "./editor.js";
 import { history } from "./history.js";
 import { isDocument, lines } from "./json.js";
 import { fail, inform } from "./notice.js";
 import { askPermissions, may } from "./permissions.js";
+import { rulePath } from "./ruleform.js";
 import { copyTree, deleteTree, exportTree } from "./subtree.js";
+
+/** Returns the rules of a node that the caller may see, or the reason why there is no list. */
+const rulesOf = (path) => api.get("validators", { path }).then(
+  (answer) => answer.validators.map(({ name, kind, mode, paths }) => ({ name, kind, mode, paths })),
+  (error) => (error.name === "NoAuth" ? "You may not list the rules." : error.message));
 
 export class NodeView {
   /** account says who uses the page. changed(path) is called after the user has changed a node, and gone(path) for a missing one. */
@@ -38,12 +44,12 @@ export class NodeView {
     const mine = ++this.opened, latest = () => mine === this.opened && !this.editor, parent = parentOf(path);
     const acl = (of) => api.get("acl", { path: of }).then((answer) => answer.acl, () => null);
     try {
-      const [node, own, above, letters] = await Promise.all([
-        api.get("node", { path }), acl(path), parent ? acl(parent) : null, askPermissions(this.account.caller, path)]);
+      const [node, own, above, letters, rules] = await Promise.all([
+        api.get("node", { path }), acl(path), parent ? acl(parent) : null, askPermissions(this.account.caller, path), rulesOf(path)]);
       if (!latest()) return;
-      Object.assign(this, { node, acl: own, above, letters, data: bytesOf(node) });
+      Object.assign(this, { node, acl: own, above, letters, rules, data: bytesOf(node) });
       this.account.learn(path, own);
-      const state = JSON.stringify([node.stat, own, above, letters, this.account.caller]);
+      const state = JSON.stringify([node.stat, own, above, letters, rules, this.account.caller]);
       if (state !== this.drawn) this.draw(); // otherwise a comparison and the selected text stay
       this.drawn = state;
     } catch (error) {
@@ -97,7 +103,7 @@ export class NodeView {
         stat.numChildren > 0 && `, ${count(stat.numChildren, "child node")}`,
         stat.ephemeralOwner !== "0x0" && [", ephemeral of session ", element("a", { href: "#sessions" }, stat.ephemeralOwner)]),
       this.actions, this.content, element("h2", {}, "History"), this.past, element("h2", {}, "Permissions"), this.permissions(),
-      element("h2", {}, "Stat"), this.stat());
+      element("h2", {}, "Rules"), this.ruleTable(), element("h2", {}, "Stat"), this.stat());
     this.showData(this.form || (text === null ? "hex" : !huge && isDocument(text) ? "json" : "text"));
     this.showHistory(has("w"));
   }
@@ -123,6 +129,13 @@ export class NodeView {
     const words = { c: "create", d: "delete", r: "read", w: "write", a: "administer" };
     return table(["who", "may"], this.acl.map((entry) => [`${entry.scheme}:${entry.id}`, [...entry.perms].map((letter) => words[letter]).join(", ")]),
       { class: "acl" });
+  }
+
+  ruleTable() {
+    if (typeof this.rules === "string") return say("quiet", this.rules);
+    if (this.rules.length === 0) return say("quiet", "No rule that you may see covers this node.");
+    return table(["rule", "kind", "mode", "paths"], this.rules.map(({ name, kind, mode, paths }) => [nodeLink(rulePath(name), name), kind,
+      badge({ enforce: "good", off: "quiet" }[mode] ?? "warning", mode), element("code", {}, (paths ?? []).join(" "))]), { class: "node-rules" });
   }
 
   stat() {

@@ -34,6 +34,10 @@ func (f *frontends) addHTTP(cfg *config.Config, opts frontendOptions) {
 		WrongPassword: opts.credentials.WrongPassword,
 		ShowAddresses: zookeeper.Config{Words: cfg.ZooKeeper.Words, Require: cfg.ZooKeeper.Require}.Answers("cons"),
 		ValidatorsFor: func(who []sdk.Identity, trusted bool) any { return visibleRules(opts.node.RulesFor(who), trusted) },
+		ValidatorsAt: func(who []sdk.Identity, trusted bool, path string) any {
+			others := func(r admit.RuleStatus) bool { return !r.Covers(path) }
+			return visibleRules(slices.DeleteFunc(opts.node.RulesFor(who), others), trusted)
+		},
 		ClusterDenials: func(ctx context.Context, who []sdk.Identity, user, password string) sdk.ClusterDenials {
 			return opts.node.ClusterDenials(ctx, opts.credentials.WithLogin(who, user, password))
 		},
@@ -44,6 +48,11 @@ func (f *frontends) addHTTP(cfg *config.Config, opts frontendOptions) {
 		Rules:     httptasks.Rules{},
 		Counters:  opts.metrics.Counters(opts.node),
 		Frontends: func(super bool) any { return visibleFrontends(opts.pluginStates(), super) },
+	}
+	if opts.consumers != nil {
+		conf.Consumers = func(ctx context.Context, admin bool, accounts []string, streams []int64) (any, error) {
+			return opts.consumers.List(ctx, admin, accounts, streams)
+		}
 	}
 	if opts.ports.httpTLS != nil {
 		secure := conf

@@ -71,6 +71,22 @@ func newRelay(c config.NATS) (*nats.Relay, error) {
 	return nats.NewRelay()
 }
 
+// openConsumerPort opens the port at which the console gets the consumers, and names it in the spec of the NATS frontend. It
+// returns nil without a stream or without HTTP.
+func (b *backend) openConsumerPort(cfg *config.Config, specs []plugins.Spec) (*nats.ConsumerPort, error) {
+	i := slices.IndexFunc(specs, func(spec plugins.Spec) bool { return spec.Name == natsName })
+	if i < 0 || !cfg.NATS.Enabled || !cfg.NATS.JetStream || cfg.Listen.HTTP+cfg.Listen.HTTPTLS == "" {
+		return nil, nil
+	}
+	port, err := nats.NewConsumerPort()
+	if err != nil {
+		return nil, err
+	}
+	b.closeLater("port for the list of NATS consumers", port)
+	specs[i].Env = append(specs[i].Env, port.Variable())
+	return port, nil
+}
+
 // checkNATSLevel returns an error if the feature level is too low for a NATS cluster, whose data a member of an earlier
 // release could not read.
 func checkNATSLevel(node *core.Node) error {

@@ -123,6 +123,10 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	if err != nil {
 		return err
 	}
+	consumers, err := backend.openConsumerPort(&cfg, specs)
+	if err != nil {
+		return err
+	}
 	meters.Registry.MustRegister(followEtcd(specs))
 	specsOf := func(now *config.Config) ([]plugins.Spec, error) { return reloadSpecs(&cfg, specs, now, memory) }
 	control.readSpecs.Store(new(func() ([]plugins.Spec, error) {
@@ -137,7 +141,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	builtin := newFrontends(&cfg, frontendOptions{
 		node: backend.node, ports: ports, metrics: meters, log: log, credentials: known, logins: frontGuard,
 		pluginStates: supervisor.Status, pluginMetrics: supervisor.Reported, version: opts.Version, built: opts.Built,
-		checkup: checkup, logs: logStates(logOut, backend.audit), providers: providers,
+		checkup: checkup, logs: logStates(logOut, backend.audit), providers: providers, consumers: consumers,
 	})
 	meters.Observe(backend.node, memory.watcher, builtin.commands)
 	meters.ObserveLogins(guard, supervisor.Reported)

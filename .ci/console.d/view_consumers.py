@@ -1,0 +1,39 @@
+"""Checks the view of the NATS consumers."""
+
+import json
+import socket
+
+from grove_api import Api, wait
+from page import Page
+
+
+def ask_nats(api: Api, subject: str, body: str = "") -> str:
+    """Sends one request to the embedded NATS server, and returns the body of the reply."""
+    port = int(api.told(r"nats://127\.0\.0\.1:(\d+)"))
+    with socket.create_connection(("127.0.0.1", port), timeout=60) as conn, conn.makefile(encoding="utf8") as lines:
+        request = f'CONNECT {{"verbose":false}}\r\nSUB _INBOX.a 1\r\nPUB {subject} _INBOX.a {len(body)}\r\n{body}\r\n'
+        conn.sendall(request.encode())
+        for line in lines:
+            if line.startswith("MSG"):
+                return lines.readline()
+    raise AssertionError(f"NATS does not answer {subject}")
+
+
+def shows_lag(page: Page, api: Api) -> None:
+    """The lag of a consumer grows with the changes, and the view follows."""
+    page.click("NATS", "nav")
+    page.sees("main", "There are none")
+    api.create("/orders", login="")
+    config = {"durable_name": "billing", "ack_policy": "explicit", "filter_subject": "grove.created.orders.*"}
+    request = json.dumps({"stream_name": "GROVE", "config": config})
+    wait(lambda: "error" not in ask_nats(api, "$JS.API.CONSUMER.DURABLE.CREATE.GROVE.billing", request), "the consumer exists")
+    page.sees(".consumers", "billing")
+    page.sees(".consumers .badge", "up to date")
+    for name in "abc":
+        api.create(f"/orders/{name}", login="")
+    page.sees(".consumers .badge", "3 messages")
+    page.picture("consumers")
+    api.send("DELETE", "node?path=/orders&recursive=true")
+
+
+CHECKS = (shows_lag,)

@@ -1,0 +1,25 @@
+// The view of the NATS consumers, and how far each is behind.
+
+import * as api from "./api.js";
+import { ago, badge, count, element, number, say, table } from "./dom.js";
+import { Poll } from "./poll.js";
+
+const consumers = new Poll((signal) => api.get("consumers", {}, signal).catch((error) => {
+  if (error.name !== "Unimplemented") throw error;
+  return { consumers: [], note: error.message };
+}), 3);
+
+function row(one) {
+  const lag = one.pending + one.ack_pending;
+  return [[element("strong", {}, one.name), !one.durable && [" ", badge("quiet", "ephemeral")]], one.stream ? `${one.stream} of ${one.account}` : "shared",
+    lag === 0 ? badge("good", "up to date") : badge("warning", count(lag, "message")),
+    number(one.pending), number(one.ack_pending), number(one.redelivered), one.last_delivery ? ago(one.last_delivery) : "–"];
+}
+
+export const consumersView = {
+  polls: [consumers],
+  draw: () => [element("h1", {}, "NATS consumers"), consumers.show(({ consumers: all, note }) => [
+    note && say("warning", note),
+    all.length === 0 ? !note && say("quiet", "There are none that you may see.")
+      : table(["consumer", "stream", "lag", "not delivered", "not acknowledged", "redelivered", "last delivery"], all.map(row), { class: "consumers" })])],
+};
