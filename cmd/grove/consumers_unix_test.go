@@ -77,7 +77,7 @@ func TestConsumersAndRulesOfEachAccount(t *testing.T) {
 		status           int
 	}{
 		{"super", "/public/a", "wide", 200}, {"super", "/public/b", "narrow wide", 200}, {"super", "/grove", "", 200},
-		{"super", "/shop/a", "shop:own wide", 200}, {"ann", "/shop/a", "shop:own", 200},
+		{"super", "/shop/a", "wide shop:own", 200}, {"ann", "/shop/a", "shop:own", 200},
 		{"bob", "/shop/a", "", 403}, {"bob", "shop", "", 400},
 	} {
 		var list struct{ Validators []entry }
