@@ -46,7 +46,7 @@ def works(api: Api, login: str) -> bool:
 
 
 def adds_first_administrator(page: Page, api: Api) -> None:
-    """A superuser adds an account. The page exchanges its password for a token, which a reload keeps and a logout revokes."""
+    """A superuser adds an account. The page gets a token, which a reload keeps and a logout revokes."""
     page.load(api.url)
     page.click("Access", "nav")
     page.sees("main section", "Log in to an account")

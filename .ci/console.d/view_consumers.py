@@ -26,7 +26,8 @@ def shows_lag(page: Page, api: Api) -> None:
     api.create("/orders", login="")
     config = {"durable_name": "billing", "ack_policy": "explicit", "filter_subject": "grove.created.orders.*"}
     request = json.dumps({"stream_name": "GROVE", "config": config})
-    wait(lambda: "error" not in ask_nats(api, "$JS.API.CONSUMER.DURABLE.CREATE.GROVE.billing", request), "the consumer exists")
+    subject = "$JS.API.CONSUMER.DURABLE.CREATE.GROVE.billing"
+    wait(lambda: "error" not in ask_nats(api, subject, request), "the consumer exists")
     page.sees(".consumers", "billing")
     page.sees(".consumers .badge", "up to date")
     for name in "abc":

@@ -36,7 +36,7 @@ func (h consumers) getConsumers(c *call) (any, error) {
 			return nil, err
 		}
 	}
-	if me.Token != nil && me.Token.Limit != nil { // it stands for less than its account
+	if me.Token != nil && me.Token.Limit != nil { // the account's consumers on the shared stream may exceed the limit
 		me.Accounts = nil
 	}
 	list, err := h.list(c.ctx, me.Admin, me.Accounts, streams)

@@ -55,7 +55,7 @@ func (p *ConsumerPort) Variable() string {
 }
 
 // List returns the consumers as JSON. With all it has every one. Otherwise it has those of some streams of accounts, and
-// of the shared stream those that some accounts have declared, or all if that stream is open to everybody.
+// of the shared stream those that some accounts have declared, or all if that stream is open to every client.
 func (p *ConsumerPort) List(ctx context.Context, all bool, accounts []string, streams []int64) (json.RawMessage, error) {
 	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
 	defer cancel()
