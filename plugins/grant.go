@@ -84,10 +84,6 @@ func (g Grant) need(word string) error {
 	return nil
 }
 
-func notGranted(what string) error {
-	return fmt.Errorf("%s is not granted to this plugin: %w", what, sdk.CodeNoAuth)
-}
-
 func addGlob(globs []sdk.Glob, word, text string) ([]sdk.Glob, error) {
 	if !strings.Contains(word, ":") {
 		text = "/**"
@@ -100,7 +96,7 @@ func addGlob(globs []sdk.Glob, word, text string) ([]sdk.Glob, error) {
 func (g Grant) login(who, proved []sdk.Identity) error {
 	for _, id := range who {
 		if id != sdk.Anyone && !g.mayBe(id) && !slices.Contains(proved, id) {
-			return fmt.Errorf("identity %s:%s is not granted to this plugin: %w", id.Scheme, id.Shown().ID, sdk.CodeNoAuth)
+			return fmt.Errorf("identity %s:%s: %w, or take the identities from a login", id.Scheme, id.Shown().ID, notGranted("as:"+id.Scheme))
 		}
 	}
 	return nil

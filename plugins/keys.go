@@ -13,7 +13,7 @@ import (
 func (l *limited) keysOf(ctx context.Context, root sdk.KeyRoot) (none sdk.CompleteHost, _ error) {
 	switch {
 	case allowBelow(l.grant.feed, string(root)) != sdk.OK:
-		return none, fmt.Errorf("the keys of %s are not granted to this plugin: %w", root, sdk.CodeNoAuth)
+		return none, fmt.Errorf("the keys of %s: %w", root, notGranted(below("feed", string(root))))
 	case !l.grant.mayBe(access.KeysFrontend(root)):
 		if _, err := l.strangers.admit(ctx, l.grant, claim{}); err != nil {
 			return none, fmt.Errorf("the keys of %s need the grant as:keys: %w", root, err)

@@ -33,6 +33,7 @@ type limited struct {
 	grant  Grant
 	pace   feedPace
 
+	explains   bool // see Spec.Explain
 	strangers  *strangers
 	feedMemory *feedMemory // nil for no limit
 	traffic    *traffic
@@ -77,18 +78,22 @@ func (l *limited) open(ctx context.Context, login sdk.Login, mustLogIn bool) (sd
 	if err != nil {
 		return nil, err
 	}
-	if !mustLogIn || session.Info().Guarded {
-		return l.limit(session, l.grant.op), nil
-	}
-	return l.limit(session, func(op *sdk.Op) sdk.Code { // a host for an earlier release would serve the stranger
-		if op.Kind.NeedsLogin() && !login.Require.Admits(identitiesOf(session)) {
-			return sdk.CodeAuthRequired
+	check := l.grant.op
+	if mustLogIn && !session.Info().Guarded { // a host for an earlier release would serve the stranger
+		check = func(op *sdk.Op) sdk.Code {
+			if op.Kind.NeedsLogin() && !login.Require.Admits(identitiesOf(session)) {
+				return sdk.CodeAuthRequired
+			}
+			return l.grant.op(op)
 		}
-		return l.grant.op(op)
-	}), nil
+	}
+	if l.explains {
+		return &explainingSession{limitedSession: l.limit(session, check), grant: l.grant, refusals: map[uint64]*sdk.Refusal{}}, nil
+	}
+	return l.limit(session, check), nil
 }
 
-func (l *limited) limit(session sdk.Session, check func(*sdk.Op) sdk.Code) sdk.Session {
+func (l *limited) limit(session sdk.Session, check func(*sdk.Op) sdk.Code) *limitedSession {
 	return &limitedSession{
 		Session: session, check: check, logins: l.logins, strangers: l.strangers, traffic: l.traffic, closed: count(&l.traffic.sessions),
 	}
@@ -155,7 +160,7 @@ func (l *limited) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Fol
 
 func (l *limited) follow(want sdk.Following, owner feedOwner, open func(sdk.Following) (sdk.Feed, error)) (sdk.Feed, error) {
 	if len(l.grant.feed) == 0 {
-		return nil, fmt.Errorf("feed is not granted to this plugin: %w", sdk.CodeNoAuth)
+		return nil, notGranted("feed:/PATH/**")
 	}
 	want.Linger, want.Backpressure = l.pace.linger, want.Backpressure && l.pace.backpressure
 	feed, err := open(want)
@@ -194,7 +199,7 @@ func (l *limited) SnapshotAs(ctx context.Context, who []sdk.Identity, path strin
 
 func (l *limited) checkSnapshot(path string) error {
 	if allowBelow(l.grant.feed, path) != sdk.OK {
-		return fmt.Errorf("snapshot of %s is not granted to this plugin, which needs feed:%s: %w", path, sdk.JoinPath(path, "**"), sdk.CodeNoAuth)
+		return fmt.Errorf("snapshot of %s: %w", path, notGranted(below("feed", path)))
 	}
 	return nil
 }

@@ -35,6 +35,10 @@ type Spec struct {
 	// DigestLogin says that every identity of the scheme digest counts as the login that the server requires.
 	DigestLogin bool
 
+	// Explain gives the reply to an operation that lacks a grant or an ACL an [sdk.Refusal] with the remedy. Grove's own
+	// frontends have their own words for that.
+	Explain bool
+
 	// Builtin replaces Command for a frontend that runs in this process. The supervisor calls it at each start. The grant
 	// holds, but nothing ends a frontend that hangs, and a panic outside its Serve ends the process.
 	Builtin func(*slog.Logger) sdk.Frontend

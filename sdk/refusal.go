@@ -11,7 +11,7 @@ type Refusal struct {
 	Reason    string `json:"reason"`
 	Op        int    `json:"op"`   // the index of the refused operation in a multi, from 0; otherwise 0
 	Path      string `json:"path"` // of that operation
-	Code      Code   `json:"code"` // CodeBadArguments, CodeNoAuth or CodeQuotaExceeded
+	Code      Code   `json:"code"` // CodeBadArguments, CodeNoAuth, CodeQuotaExceeded or CodeInvalidACL
 
 	// NoRole says that roles or the limit of a token have refused a read, whatever the ACL says.
 	NoRole bool `json:"noRole,omitempty"`

@@ -2,6 +2,8 @@ package sdk
 
 import "errors"
 
+const mayBeApplied = "the write may have been applied, so read the node before you repeat it"
+
 // opError says which operation has failed, why, and what helps.
 type opError struct {
 	what   string // the operation and its path
@@ -29,7 +31,7 @@ func remedy(op *Op, err error) string {
 	case errors.Is(err, ErrRevoked):
 		return "the client must log in again"
 	case errors.Is(err, ErrSessionClosed) && op.Kind.Writes() && !errors.Is(err, ErrNotSent):
-		return "the write may have been applied, so read the node before you repeat it"
+		return mayBeApplied
 	case errors.Is(err, ErrSessionClosed), errors.Is(err, CodeSessionExpired):
 		return "open another session, as a ReopeningCaller does until you close it"
 	}
@@ -42,6 +44,8 @@ func remedy(op *Op, err error) string {
 
 func codeRemedy(op *Op, code Code) string {
 	switch {
+	case (code == CodeNoAuth || code == CodeBadArguments) && op.Kind.Info().Compound && Below(op.Path, GroveRoot):
+		return "below " + GroveRoot + " use Create, Set and Delete"
 	case code == CodeNoNode && createsNode(op):
 		return "the parent is missing: create it first, or use Put"
 	case code == CodeNoNode && op.Kind == OpSetData:
@@ -58,6 +62,16 @@ func codeRemedy(op *Op, code Code) string {
 		return "log the client in with sdk.LogIn, or give a frontend that acts for itself the grant as:world:anyone"
 	case code == CodeNoAuth:
 		return "the ACL of the node or of its parent refuses this client: log in as a user that it names"
+	case code == CodeNoChildrenForEphemerals:
+		return "choose a persistent parent"
+	case code == CodeQuotaExceeded:
+		return "delete nodes, or ask for a higher quota"
+	case code == CodeTooLarge:
+		return "split the operation"
+	case code == CodeSystemError, code == CodeNotReadOnly:
+		return "grove doctor says what is wrong with the server"
+	case (code == CodeConnectionLoss || code == CodeOperationTimeout) && op.Kind.Writes():
+		return mayBeApplied
 	case code == CodeUnimplemented && op.Kind.IsExtension():
 		return "the cluster needs a higher feature level: see grove manual upgrade"
 	}

@@ -7,3 +7,10 @@ import "github.com/grove-coordination/grove/adapters/nats/internal/message"
 // the path. The root is "%". A subject that would be longer than 2000 bytes is <prefix>.<kind>.%long.<digest>, with the
 // first 16 bytes of the path's SHA-256 in hexadecimal.
 func Subject(prefix, kind, path string) string { return message.Subject(prefix, kind, path) }
+
+// FilterRoot returns the root of the subtree that has all nodes whose changes a filter matches. The root is "" for a filter
+// of markers such as gaps, or of a subject with a digest. It reports false if Grove publishes no message that matches.
+func FilterRoot(prefix, filter string) (root string, ok bool) {
+	_, root, ok = message.ParseFilter(prefix, filter)
+	return root, ok
+}

@@ -24,6 +24,7 @@ var errHungUp = errors.New("client hung up")
 type client struct {
 	conn   net.Conn
 	caller *sdk.Caller // makes the calls on the client's session, and keeps the session alive
+	nodes  sdk.Nodes   // as that session sees them
 	lines  chan string // closed when the client has hung up
 }
 
@@ -36,6 +37,7 @@ func serve(ctx context.Context, conn net.Conn, host sdk.Host) {
 		return
 	}
 	c := &client{conn: conn, caller: sdk.NewCaller(session), lines: make(chan string)}
+	c.nodes = sdk.NewNodes(c.caller)
 	life, stop := context.WithCancel(context.WithoutCancel(ctx)) // ends after the session, which ctx does not
 	defer stop()
 	go c.read(life)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -36,80 +37,44 @@ func (c *client) command(ctx context.Context, line string) error {
 
 // logIn logs the session in with USER:PASSWORD or a token.
 func (c *client) logIn(ctx context.Context, secret string) error {
-	reply, err := c.caller.Call(ctx, sdk.Op{Kind: sdk.OpAuth, Scheme: sdk.SchemeAccount, Data: []byte(secret)})
-	if err != nil {
-		return err
-	}
-	return c.done("login", &reply)
+	_, err := c.nodes.Do(ctx, sdk.Op{Kind: sdk.OpAuth, Scheme: sdk.SchemeAccount, Data: []byte(secret)})
+	return c.answer(err, "OK")
 }
 
 func (c *client) get(ctx context.Context, path string) error {
-	reply, err := c.caller.Call(ctx, sdk.Op{Kind: sdk.OpGetData, Path: path})
-	switch {
-	case err != nil:
-		return err
-	case reply.Code != sdk.OK:
-		return c.refuse(path, reply.Code)
-	}
-	return c.say("VALUE", show(reply.Result.Data))
+	node, err := c.nodes.Get(ctx, path)
+	return c.answer(err, "VALUE", show(node.Data))
 }
 
 func (c *client) del(ctx context.Context, path string) error {
-	reply, err := c.caller.Call(ctx, sdk.Op{Kind: sdk.OpDelete, Path: path, Version: sdk.AnyVersion})
-	if err != nil {
-		return err
-	}
-	return c.done(path, &reply)
+	_, err := c.nodes.Delete(ctx, path)
+	return c.answer(err, "OK")
 }
 
-// set changes the node; when it is missing it creates it; when somebody else has done that since, it changes it.
+// set changes the node, or creates it and its parents.
 func (c *client) set(ctx context.Context, path, text string) error {
 	data, err := parse(text)
+	if err == nil {
+		_, err = c.nodes.Put(ctx, path, data)
+	}
+	return c.answer(err, "OK")
+}
+
+// answer says the words, or why the request has failed.
+func (c *client) answer(err error, words ...any) error {
 	if err != nil {
-		return c.say("ERR", err)
+		return c.say("ERR", strings.Join(strings.Fields(err.Error()), " ")) // on one line
 	}
-	change := sdk.Op{Kind: sdk.OpSetData, Path: path, Data: data, Version: sdk.AnyVersion}
-	create := sdk.Op{Kind: sdk.OpCreate, Path: path, Data: data, ACL: sdk.OpenACL()}
-	var reply sdk.Message
-	for _, step := range []struct {
-		op      sdk.Op
-		another sdk.Code // what to take the next step for
-	}{{change, sdk.CodeNoNode}, {create, sdk.CodeNodeExists}, {change, sdk.OK}} {
-		if reply, err = c.caller.Call(ctx, step.op); err != nil {
-			return err
-		}
-		if reply.Code != step.another {
-			break
-		}
-	}
-	return c.done(path, &reply)
-}
-
-// done answers a write or a login. If a rule has refused the write, the client gets its reason.
-func (c *client) done(path string, reply *sdk.Message) error {
-	if why := reply.Result.Refusal; why != nil && why.Validator != "" {
-		return c.say("ERR", strings.Join(strings.Fields(why.Error()), " ")) // on one line
-	}
-	if reply.Code != sdk.OK {
-		return c.refuse(path, reply.Code)
-	}
-	return c.say("OK")
-}
-
-func (c *client) refuse(path string, code sdk.Code) error {
-	return c.say("ERR", path+":", code.Error())
+	return c.say(words...)
 }
 
 // watch says what the node is, now and after each change, until the client hangs up. A watch is good for one event,
 // so each look leaves a new one: no change goes unseen, but several may be seen as one.
 func (c *client) watch(ctx context.Context, path string) error {
 	for {
-		code, err := c.look(ctx, path)
-		switch {
-		case err != nil:
-			return err
-		case code != sdk.OK:
-			return c.refuse(path, code)
+		words, err := c.look(ctx, path)
+		if failed := c.answer(err, words); failed != nil || err != nil {
+			return failed
 		}
 		if err := c.event(ctx); err != nil {
 			return err
@@ -117,26 +82,19 @@ func (c *client) watch(ctx context.Context, path string) error {
 	}
 }
 
-// look says what the node is and leaves a watch on it, also when there is no node.
-func (c *client) look(ctx context.Context, path string) (sdk.Code, error) {
+// look returns what the node is and leaves a watch on it, also when there is no node.
+func (c *client) look(ctx context.Context, path string) (string, error) {
 	for {
-		reply, err := c.caller.Call(ctx, sdk.Op{Kind: sdk.OpGetData, Path: path, Watch: true})
-		switch {
-		case err != nil:
-			return 0, err
-		case reply.Code == sdk.OK:
-			return sdk.OK, c.say("VALUE", show(reply.Result.Data))
-		case reply.Code != sdk.CodeNoNode:
-			return reply.Code, nil
+		node, err := c.nodes.Do(ctx, sdk.Op{Kind: sdk.OpGetData, Path: path, Watch: true})
+		if !errors.Is(err, sdk.CodeNoNode) {
+			return "VALUE " + show(node.Data), err
 		}
-		reply, err = c.caller.Call(ctx, sdk.Op{Kind: sdk.OpExists, Path: path, Watch: true})
-		switch {
-		case err != nil:
-			return 0, err
-		case reply.Code == sdk.CodeNoNode:
-			return sdk.OK, c.say("NONE")
-		case reply.Code != sdk.OK:
-			return reply.Code, nil
+		_, err = c.nodes.Do(ctx, sdk.Op{Kind: sdk.OpExists, Path: path, Watch: true})
+		if errors.Is(err, sdk.CodeNoNode) {
+			return "NONE", nil
+		}
+		if err != nil {
+			return "", err
 		} // else it has been created since
 	}
 }

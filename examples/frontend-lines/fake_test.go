@@ -67,7 +67,7 @@ func (s *fakeSession) Info() sdk.SessionInfo { return sdk.SessionInfo{ID: 1, Tim
 func (s *fakeSession) Submit(_ context.Context, cookie uint64, op *sdk.Op) error {
 	reply := sdk.Message{Cookie: cookie, Kind: op.Kind}
 	reply.Result.Data, reply.Code = s.tree.apply(s, op)
-	if op.Kind == sdk.OpSetData || op.Kind == sdk.OpCreate || op.Kind == sdk.OpDelete {
+	if op.Kind == sdk.OpPut || op.Kind == sdk.OpDelete {
 		if reply.Code == sdk.OK {
 			s.tree.change(op.Path, op.Data)
 		}
@@ -92,9 +92,7 @@ func (t *fakeTree) apply(s *fakeSession, op *sdk.Op) ([]byte, sdk.Code) {
 		return nil, sdk.OK
 	case op.Path == "/secret":
 		return nil, sdk.CodeNoAuth
-	case op.Kind == sdk.OpCreate && there:
-		return nil, sdk.CodeNodeExists
-	case op.Kind != sdk.OpCreate && !there:
+	case op.Kind != sdk.OpPut && !there:
 		return nil, sdk.CodeNoNode
 	}
 	return data, sdk.OK

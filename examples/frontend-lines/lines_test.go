@@ -44,10 +44,11 @@ func dial(t *testing.T, tree sdk.Host) (say func(string), hear func() string, ha
 }
 
 func TestConversation(t *testing.T) {
+	const refused = "not authorized; the ACL of the node or of its parent refuses this client: log in as a user that it names"
 	tree := newTree()
 	say, hear, hangUp := dial(t, tree)
 	for _, step := range []struct{ say, hear string }{
-		{"GET /a", "ERR /a: node does not exist"},
+		{"GET /a", "ERR get /a: node does not exist"},
 		{"SET /a hello, world", "OK"},
 		{"get /a\r", "VALUE hello, world"},
 		{`SET /a "two\nlines"`, "OK"},
@@ -56,9 +57,9 @@ func TestConversation(t *testing.T) {
 		{"SET /a", "OK"},
 		{"GET /a", `VALUE ""`},
 		{"DEL /a", "OK"},
-		{"DEL /a", "ERR /a: node does not exist"},
-		{"SET /secret x", "ERR /secret: not authorized"},
-		{"WATCH /secret", "ERR /secret: not authorized"},
+		{"DEL /a", "ERR delete /a: node does not exist"},
+		{"SET /secret x", "ERR put /secret: " + refused},
+		{"WATCH /secret", "ERR getData /secret: " + refused},
 		{"GET a", `ERR invalid path "a": must start with /`},
 		{"GET", "ERR invalid path: empty"},
 		{"FROB /a", `ERR "FROB" is not LOGIN, GET, SET, DEL or WATCH`},

@@ -28,14 +28,24 @@ func TestOwnerOfASpaceOnASecuredServer(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	ann, err := sdk.LogIn(t.Context(), node, sdk.Credentials{Secret: token})
+	if err != nil {
+		t.Fatal(err)
+	}
+	session := sdk.NewReopeningCaller(node, sdk.Login{Identities: ann})
+	defer session.Close()
+	rule := `{"paths": ["/team/*"], "cel": "size(newText) < 2", "message": "too\nlong"}`
+	if _, err := sdk.NewNodes(session).Create(t.Context(), "/grove/validators/team:short", []byte(rule)); err != nil {
+		t.Fatal(err)
+	}
 	grant, _ := plugins.ParseGrant([]string{"read", "write"})
 	say, hear, hangUp := dial(t, plugins.Limit(node, grant))
 	defer hangUp()
 	for _, step := range [][2]string{
-		{"GET /team", "ERR /team: " + sdk.CodeAuthRequired.Error()},
+		{"GET /team", "ERR get /team: the server asks for a login first; log the client in with sdk.LogIn, " +
+			"or give a frontend that acts for itself the grant as:world:anyone"},
 		{"LOGIN " + token, "OK"},
-		{`SET /grove/validators/team:short {"paths": ["/team/*"], "cel": "size(newText) < 2", "message": "too\nlong"}`, "OK"},
-		{"SET /team/a 10", "ERR refused by team:short: /team/a: too long"},
+		{"SET /team/a 10", "ERR put /team/a: refused by team:short: /team/a: too long"},
 		{"SET /team/a 9", "OK"},
 		{"GET /team/a", "VALUE 9"},
 	} {

@@ -37,6 +37,9 @@ func refused(key string, m *sdk.Message) error {
 	}
 	switch code {
 	case sdk.CodeNoAuth:
+		if why := m.Result.Refusal; why != nil { // it names the missing grant or role
+			return refusal(fmt.Sprintf("NOPERM %s: %v: %s", key, code, why.Reason))
+		}
 		return refusal(fmt.Sprintf("NOPERM %s: %v", key, code))
 	case sdk.CodeAuthRequired:
 		return refusal("NOAUTH Authentication required.")

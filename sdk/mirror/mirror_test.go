@@ -209,7 +209,7 @@ func TestKeepReturnsWhatAnotherAttemptWouldNotMend(t *testing.T) {
 			s.Errorf("an error of the function: %v", err)
 		}
 		if err := mirror.Keep(s.Context(), mirror.Host(plugins.Limit(s.faults, plugins.Grant{})), "/", stop); !errors.Is(err, sdk.CodeNoAuth) ||
-			!strings.Contains(err.Error(), "needs feed:/**") {
+			!strings.Contains(err.Error(), "lacks the grant feed:/**") {
 			s.Errorf("without a grant: %v", err)
 		}
 		if err := mirror.Keep(s.Context(), mirror.Host(s.faults), "app", stop); err == nil || err == enough {

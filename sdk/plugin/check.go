@@ -2,16 +2,31 @@ package plugin
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"io/fs"
 	"os/exec"
+	"syscall"
 )
 
 // CheckFile returns an error unless the program exists, can be executed, and has the configured checksum.
 func (c *Client) CheckFile() error {
 	path, err := exec.LookPath(c.command.Path)
 	if err != nil {
-		return err
+		return withFileRemedy(err)
 	}
 	return checkPin(path, c.command.SHA256)
+}
+
+// withFileRemedy adds what helps to the error for a program that cannot be executed.
+func withFileRemedy(err error) error {
+	switch {
+	case errors.Is(err, exec.ErrNotFound), errors.Is(err, exec.ErrDot), errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("%w; give command the program's absolute path on this member", err)
+	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.ENOEXEC):
+		return fmt.Errorf("%w; command must be an executable program for this machine, or an interpreter with the script in args", err)
+	}
+	return err
 }
 
 // CheckSettings starts the program, gives it its settings and stops it again. The frontend does not serve, so another

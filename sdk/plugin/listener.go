@@ -3,6 +3,7 @@ package plugin
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -28,7 +29,7 @@ func (l *Listener) Ready() (where string, err error) {
 func (l *Listener) ListenAndServe(ctx context.Context, scheme, address string, handle func(context.Context, net.Conn)) error {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
-		return err
+		return fmt.Errorf("%w; give the frontend a free address as HOST:PORT", err)
 	}
 	var handlers sync.WaitGroup
 	defer handlers.Wait()

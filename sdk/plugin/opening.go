@@ -13,6 +13,9 @@ import (
 // shorter.
 const maxOpening = 8 << 10
 
+// mustServe is the remedy for a program that makes no handshake.
+const mustServe = "a frontend must call plugin.Serve or grove_frontend.serve"
+
 // opening is the standard output of a process. The first line is the handshake, which goes to who reads it; the rest
 // is noise, and goes to the log. It is read by one goroutine.
 type opening struct {
@@ -66,9 +69,9 @@ func (o *opening) fault() string {
 	parts := strings.Split(line, "|")
 	switch {
 	case line == "":
-		return "ended before the handshake: is it a plugin?"
+		return "ended before the handshake: " + mustServe + ", and the server's log has what it printed"
 	case len(parts) < 5 || parts[0] != strconv.Itoa(goPlugin):
-		return fmt.Sprintf("wrote %.80q to standard output before the handshake: a plugin must not print anything there", line)
+		return fmt.Sprintf("wrote %.80q to standard output before the handshake: %s, and print nothing before that", line, mustServe)
 	case parts[1] != strconv.Itoa(version):
 		return fmt.Sprintf("speaks version %.20q of the protocol, this server speaks %d", parts[1], version)
 	case parts[4] != "grpc":

@@ -40,7 +40,7 @@ var _ runner.Runner = (*process)(nil)
 func newProcess(command Command, dir string, log *slog.Logger) (*process, error) {
 	cmd := exec.Command(command.Path, command.Args...)
 	if cmd.Err != nil {
-		return nil, cmd.Err
+		return nil, withFileRemedy(cmd.Err)
 	}
 	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "TMPDIR=" + dir}, command.Env...)
 	stderr := &lineLog{log: log, stream: "stderr", level: slog.LevelWarn}
@@ -87,7 +87,7 @@ func (p *process) start() error {
 		return errors.New("stopped before it was started")
 	}
 	if err := p.cmd.Start(); err != nil {
-		return err
+		return withFileRemedy(err)
 	}
 	p.pid = p.cmd.Process.Pid
 	return nil

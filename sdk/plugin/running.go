@@ -88,7 +88,7 @@ func (r *running) explain(err error) error {
 	case errors.Is(err, errNoStart), !r.process.started(): // as when a full disk has no room for the socket's folder
 		return err
 	case strings.HasPrefix(err.Error(), "timeout"):
-		return fmt.Errorf("%s: no handshake within %v", r.process.Name(), startTimeout)
+		return fmt.Errorf("%s: no handshake within %v: %s before any slow work", r.process.Name(), startTimeout, mustServe)
 	case handshaken == "":
 		return errors.New(strings.ReplaceAll(err.Error(), "\n", ": ") + r.process.ended())
 	}

@@ -125,7 +125,8 @@ func parseFrontend(item any) (Frontend, error) {
 	for _, key := range slices.Sorted(maps.Keys(section)) {
 		set, ok := frontendKeys[key]
 		if !ok {
-			return f, fmt.Errorf("unknown key %s", key)
+			return f, fmt.Errorf("unknown key %s: an entry has %s, and the program's own settings go below config",
+				key, strings.Join(slices.Sorted(maps.Keys(frontendKeys)), ", "))
 		}
 		if err := set(&f, section[key]); err != nil {
 			return f, fmt.Errorf("%s: %w", key, err)

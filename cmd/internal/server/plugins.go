@@ -54,7 +54,7 @@ func appendSpecs(specs []plugins.Spec, frontends []config.Frontend, cfg *config.
 		if err != nil {
 			return nil, fmt.Errorf("frontends: %s: %w", f.Name, err)
 		}
-		spec.FeedMemory = memory.ofFeeds()
+		spec.FeedMemory, spec.Explain = memory.ofFeeds(), !isGrovesOwn(f)
 		spec.Folder, spec.DigestLogin = cfg.DataDir, slices.Contains(cfg.ZooKeeper.Require, sdk.SchemeDigest)
 		specs = append(specs, spec)
 	}
@@ -66,10 +66,15 @@ const anonymousGrant = "as:world:anyone"
 
 // withAnonymous adds that grant to Grove's own frontends for NATS and etcd, whose settings say who must log in.
 func withAnonymous(f config.Frontend) config.Frontend {
-	if len(f.Args) >= 2 && f.Args[0] == "frontend" && (f.Args[1] == natsName || f.Args[1] == config.EtcdName) {
+	if isGrovesOwn(f) {
 		f.Grant = append(slices.Clip(f.Grant), anonymousGrant)
 	}
 	return f
+}
+
+// isGrovesOwn reports whether an entry runs Grove's frontend for NATS or etcd.
+func isGrovesOwn(f config.Frontend) bool {
+	return len(f.Args) >= 2 && f.Args[0] == "frontend" && (f.Args[1] == natsName || f.Args[1] == config.EtcdName)
 }
 
 // pluginSpec describes the process of one frontend for the supervisor.

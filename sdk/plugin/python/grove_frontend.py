@@ -12,9 +12,9 @@ A frontend is a class with a name, and a method serve that runs until it should 
 
     grove_frontend.serve(Hello())
 
-Grove starts the program, and restarts it when it dies. Needs grpcio, protobuf and cryptography (Debian: python3-grpcio
-python3-protobuf python3-cryptography), and frontend.binpb beside this file, which describes the messages of
-frontend.proto. That file says what every field means.
+Grove starts the program, and restarts it when it dies. Install this library with pip, as "grove manual frontends" shows.
+A copy of this file needs grpcio, protobuf and cryptography (Debian: python3-grpcio python3-protobuf python3-cryptography),
+and frontend.binpb beside it, which describes the messages of frontend.proto. That file says what every field means.
 """
 
 import base64
@@ -92,11 +92,52 @@ class Compacted(Failed):
         self.floor = floor
 
 
+_CAUSES = {
+    UNIMPLEMENTED: "operation is not implemented; the cluster may need a higher feature level: see grove manual upgrade",
+    -1: "system error; grove doctor says what is wrong with the server",
+    -4: "connection loss; a write may have been applied, so read the node before you repeat it",
+    -7: "operation timed out; a write may have been applied, so read the node before you repeat it",
+    -8: "bad arguments; a path looks like /app/name",
+    NO_NODE: "node does not exist",
+    NO_AUTH: "not authorized; the ACL of the node or of its parent refuses this client: log in as a user that it names",
+    BAD_VERSION: "version does not match; read the node again and pass its stat.version, or pass no version",
+    -108: "ephemeral nodes have no children; choose a persistent parent",
+    NODE_EXISTS: "node already exists; put replaces its data",
+    NOT_EMPTY: "node has children; delete_tree deletes them too",
+    -112: "session expired; open another one, as a ReopeningSession does",
+    -114: "invalid ACL; an ACL needs at least one entry, each with a known scheme, and the scheme auth needs a login",
+    AUTH_FAILED: "authentication failed; check the user and the password, or the token",
+    -119: "server is read-only; grove doctor says why",
+    AUTH_REQUIRED: "the server asks for a login first; log the client in with host.log_in, "
+                   "or give a frontend that acts for itself the grant as:world:anyone",
+    -125: "quota exceeded; delete nodes, or ask for a higher quota",
+    -1001: "lease does not exist; grant another one",
+    -1002: "too many nodes or leases; split the operation",
+}
+_NO_NODE_REMEDIES = {CREATE: "; the parent is missing: create it first, or use put", SET: "; put creates a missing node"}
+
+
+def _refused(op, reply):
+    """Returns the error for a reply, with the cause and what helps. sdk/remedy.go gives the same advice."""
+    refusal, text = reply.result.refusal, _CAUSES.get(reply.code, f"code {reply.code}")
+    names = op.path.split(b"/")
+    if op.kind == CREATE and op.mode in (SEQUENTIAL, EPHEMERAL_SEQUENTIAL):
+        names[-1] += b"0"
+    if op.path not in (b"", b"/") and (names[0] or {b"", b".", b".."} & set(names[1:])):
+        text = "invalid path; a path looks like /app/name"
+    elif refusal.reason:
+        rule = f" by {refusal.validator.decode(errors='replace')}" if refusal.validator else ""
+        text = f"refused{rule}: {refusal.reason.decode(errors='replace')}"
+    elif reply.code == NO_NODE:
+        text += _NO_NODE_REMEDIES.get(op.kind, "")
+    return Failed(f"{op.path.decode(errors='replace')}: {text}" if op.path else text, reply.code)
+
+
 def _fault(fault):
     if fault.HasField("compacted_floor"):
         return Compacted(fault.text, fault.compacted_floor)
     if 9 in fault.kinds:  # REVOKED
-        return Revoked(fault.text, fault.code)
+        return Revoked(f"{fault.text}; the client must log in again", fault.code)
     if 3 in fault.kinds or 4 in fault.kinds:  # NOT_SERVING, SESSION_CLOSED
         return Closed(fault.text, fault.code)
     return Failed(fault.text, fault.code)
@@ -152,7 +193,9 @@ class Frontend:
         class Server(socketserver.ThreadingTCPServer):
             allow_reuse_address, daemon_threads, block_on_close, request_queue_size = True, True, False, 128
 
-        host, _, port = address.rpartition(":")
+        host, _, port = str(address).rpartition(":")
+        if ":" not in str(address) or not port.isdigit():
+            raise ValueError(f"cannot listen on {address}: write HOST:PORT, such as 127.0.0.1:7700")
         with Server((host, int(port)), Handler) as server:
             threading.Thread(target=server.serve_forever, args=(0.1,), daemon=True).start()
             self.where = "%s://%s:%d" % (self.name, *server.server_address)
@@ -270,8 +313,7 @@ class Session(_Operations):
         except concurrent.futures.TimeoutError:
             raise Failed(f"the server does not answer within {timeout} s") from None
         if reply.code != OK:
-            reason = reply.result.refusal.reason.decode(errors="replace")
-            raise Failed(f"{op.path.decode(errors='replace')}: code {reply.code}" + (reason and f": {reason}"), reply.code)
+            raise _refused(op, reply)
         return reply.result
 
     def log_in(self, user, secret):
@@ -294,7 +336,7 @@ class Session(_Operations):
     def close(self):
         """Lets go of the session, which lives on until its time-out."""
         self._call.close()
-        self._finish(Closed("session is closed"))
+        self._finish(Closed("session is closed; open another one, as a ReopeningSession does"))
 
     def _receive(self):
         try:
@@ -620,7 +662,9 @@ class _Service:
     def configure(self, request, context):
         try:
             self.frontend.configure(json.loads(request.settings or b"{}"))
-        except (ValueError, TypeError, KeyError) as e:
+        except KeyError as e:
+            context.abort(grpc.StatusCode.INVALID_ARGUMENT, f"the setting {e} is missing; add it to config")
+        except (ValueError, TypeError) as e:
             context.abort(grpc.StatusCode.INVALID_ARGUMENT, str(e))
         return pb.ConfigureReply()
 

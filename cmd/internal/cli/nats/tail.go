@@ -15,22 +15,22 @@ import (
 
 func tailCommand(env *cli.Env) *cobra.Command {
 	t := &tail{out: env.Out, conn: env.Conn}
-	var from string
+	var from, prefix string
 	cmd := &cobra.Command{
-		Use:   "tail [SUBJECT]",
+		Use:   "tail [PATH|SUBJECT]",
 		Short: "Print the changes that Grove publishes to NATS",
 		Long: "Print the changes that Grove publishes to NATS, one on each line: subject, zxid, path and data. The command runs\n" +
 			"until it is interrupted, or until it has printed -n messages.\n\n" +
-			"SUBJECT selects the changes. The default 'grove.>' selects all, 'grove.*.app.>' those below /app, and\n" +
-			"'grove.deleted.>' all deletions.\n\n" +
+			"PATH selects the changes of a node and of all nodes below it. SUBJECT selects them as in NATS: the default\n" +
+			"'grove.>' selects all, 'grove.*.app.>' those below /app, and 'grove.deleted.>' all deletions.\n\n" +
 			"Without --from, the command prints only messages that arrive while it is connected. With --from, it reads the\n" +
 			"stream, which also has earlier messages, and misses none when the connection breaks. A line on standard error\n" +
 			"that starts with 'gap:' says when changes may be missing, for example after a restore.\n\n" +
 			"With --user or --token, the command prints what that account may read, with private nodes and its spaces.\n" +
 			"--from then reads the change log in place of the stream.",
-		Example: "  grove nats tail 'grove.*.app.>'\n  grove nats tail --from all -n 10",
+		Example: "  grove nats tail /app\n  grove nats tail 'grove.deleted.>'\n  grove nats tail --from all -n 10",
 		Args:    cli.RangeArgs(0, 1),
-		PreRunE: func(*cobra.Command, []string) (err error) {
+		PreRunE: func(_ *cobra.Command, args []string) (err error) {
 			if t.from, err = parseFrom(from); err != nil {
 				return fmt.Errorf("nats tail: --from: %w", err)
 			}
@@ -38,20 +38,17 @@ func tailCommand(env *cli.Env) *cobra.Command {
 				return fmt.Errorf("nats tail: -n: %d is negative", t.count)
 			}
 			t.fromStream = from != ""
-			return nil
+			return t.choose(append(args, prefix+".>")[0], prefix)
 		},
-		RunE: func(cmd *cobra.Command, args []string) error {
-			subject := "grove.>"
-			if len(args) == 1 {
-				subject = args[0]
-			}
-			return cli.Fail(t.run(cmd.Context(), subject))
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return cli.Fail(t.run(cmd.Context()))
 		},
 	}
 	flags := cmd.Flags()
 	t.target.addFlags(flags)
 	flags.IntVarP(&t.count, "number", "n", 0, "end after this number of messages; 0: never")
 	flags.StringVar(&from, "from", "", "begin with the changes of this `ZXID`, or with all that are in the stream")
+	flags.StringVar(&prefix, "prefix", defaultPrefix, "the server's nats.subject, as the `PREFIX` of the subjects of changes")
 	flags.StringVar(&t.service, "service", "grove-service", "the server's nats.service, as the `PREFIX` of an account's requests")
 	return cmd
 }
@@ -73,13 +70,28 @@ type tail struct {
 	out  *cli.Output
 	conn *cli.Connection
 	target
+	selected   selection
 	count      int    // messages to print; 0: no limit
 	fromStream bool   // --from was given: read the stream, not only new messages
 	from       int64  // first zxid of the stream to print
 	service    string // prefix of the subjects of requests
 }
 
-func (t *tail) run(ctx context.Context, subject string) error {
+// choose selects the changes of a path or a subject, and warns if the subject seems wrong.
+func (t *tail) choose(text, prefix string) error {
+	selected, warning, err := parseSelection(text, prefix)
+	if err != nil {
+		return fmt.Errorf("nats tail: %w", err)
+	}
+	if warning != "" {
+		_, _ = fmt.Fprintln(t.out.Stderr, "warning:", warning)
+	}
+	t.selected = selected
+	return nil
+}
+
+func (t *tail) run(ctx context.Context) error {
+	subject := t.selected.subject
 	conn, err := connect(ctx, t.conn, t.target, nats.Name("grove nats tail"), nats.MaxReconnects(-1),
 		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { t.reportDisconnect(err) }))
 	if err != nil {
@@ -147,7 +159,7 @@ func (t *tail) printLive(ctx context.Context, conn *nats.Conn, subject string) e
 	if err := t.confirmSubscription(ctx, conn, subject); err != nil {
 		return err
 	}
-	for n := 1; ; n++ {
+	for n := 0; ; {
 		msg, err := subscription.NextMsgWithContext(ctx)
 		if errors.Is(err, nats.ErrSlowConsumer) {
 			return fmt.Errorf("%s: messages were lost because they arrived faster than they were printed; with --from none are lost", subject)
@@ -158,6 +170,10 @@ func (t *tail) printLive(ctx context.Context, conn *nats.Conn, subject string) e
 		if err != nil {
 			return fmt.Errorf("%s: %w", subject, err)
 		}
+		if !t.selected.matches(msg.Subject) {
+			continue
+		}
+		n++
 		if err := t.print(msg.Subject, msg.Header, msg.Data); err != nil || n == t.count {
 			return err
 		}
@@ -176,6 +192,6 @@ func (t *tail) confirmSubscription(ctx context.Context, conn *nats.Conn, subject
 	} else if err != nil { // the server refused the subscription
 		return fmt.Errorf("subscribe to %s: %w", subject, err)
 	}
-	_, err := fmt.Fprintln(t.out.Stderr, "listening to", subject, "at", conn.ConnectedUrlRedacted())
+	_, err := fmt.Fprintln(t.out.Stderr, "listening to", t.selected.name, "at", conn.ConnectedUrlRedacted())
 	return err
 }

@@ -41,10 +41,11 @@ func startTail(t *testing.T, url, subject string, fromStream bool) runningTail {
 	r, done := runningTail{t, lines{ctx, make(chan string)}}, make(chan struct{})
 	command := &tail{
 		out: &cli.Output{Stdout: r, Stderr: r}, conn: &cli.Connection{Timeout: time.Minute}, target: target{url: url}, fromStream: fromStream,
+		selected: selection{name: subject, subject: subject},
 	}
 	go func() {
 		defer close(done)
-		_, _ = fmt.Fprint(r, "ended: ", command.run(ctx, subject))
+		_, _ = fmt.Fprint(r, "ended: ", command.run(ctx))
 	}()
 	t.Cleanup(func() { stop(); <-done })
 	return r

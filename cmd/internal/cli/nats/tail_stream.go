@@ -45,7 +45,7 @@ func (t *tail) printStream(ctx context.Context, conn *nats.Conn, subject string)
 	if err := t.conn.AwaitStart(ctx, isForming, func() error { return r.open(ctx) }); err != nil {
 		return err
 	}
-	if _, err := fmt.Fprintln(t.out.Stderr, "reading", subject, "from stream", r.consumer.CachedInfo().Stream); err != nil {
+	if _, err := fmt.Fprintln(t.out.Stderr, "reading", t.selected.name, "from stream", r.consumer.CachedInfo().Stream); err != nil {
 		return err
 	}
 	for {
@@ -137,7 +137,7 @@ func (r *streamReader) create(ctx context.Context, name string) (err error) {
 			r.reportDropped(ctx, r.stream)
 		}
 		if r.gapSubject = unmatchedGap(info.Config.Subjects, r.subject); r.gapSubject != "" {
-			config.FilterSubject, config.FilterSubjects = "", []string{r.subject, r.gapSubject}
+			config.FilterSubject, config.FilterSubjects = "", append(r.selected.filters(), r.gapSubject)
 		}
 	}
 	config.OptStartSeq = r.place.begin(info)
@@ -224,6 +224,8 @@ func (r *streamReader) handle(msg jetstream.Msg) error {
 		return nil
 	case msg.Subject() == r.gapSubject:
 		r.printGap(msg.Headers())
+		return nil
+	case !r.selected.matches(msg.Subject()):
 		return nil
 	}
 	r.printed++

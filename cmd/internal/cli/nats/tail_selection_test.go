@@ -1,0 +1,68 @@
+package nats
+
+import (
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	adapter "github.com/grove-coordination/grove/adapters/nats"
+)
+
+// A path selects its node and those below it in their order, and no sibling, both live and from the stream.
+func TestNatsTailTakesAPath(t *testing.T) {
+	url, conn := natsServer(t, 0)
+	js, err := jetstream.New(conn)
+	if err != nil {
+		t.Fatal(err)
+	}
+	publish := func() {
+		for i, path := range []string{"/a.b/x", "/a.bc", "/a.b", "/a/b", "/a.b/x/y"} {
+			msg := &nats.Msg{Subject: adapter.Subject("grove", "changed", path), Header: change(i + 1).Header}
+			msg.Header.Del("Grove-Path")
+			if _, err := js.PublishMsg(t.Context(), msg); err != nil {
+				t.Error(err)
+			}
+		}
+	}
+	const want = `grove.changed.a%2Eb.x zxid=1 ""
+grove.changed.a%2Eb zxid=3 ""
+grove.changed.a%2Eb.x.y zxid=5 ""
+`
+	if got, err := natsTail(t.Context(), &notify{call: publish}, "--url", url, "-n", "3", "/a.b"); err != nil || got != want {
+		t.Errorf("live: %q, %v", got, err)
+	}
+	if got, err := natsTail(t.Context(), io.Discard, "--url", url, "--from", "all", "-n", "3", "/a.b"); err != nil || got != want {
+		t.Errorf("from the stream: %q, %v", got, err)
+	}
+}
+
+func TestNatsTailSaysWhenASubjectCanMatchNothing(t *testing.T) {
+	for text, want := range map[string]string{
+		"grove.>": "", ">": "", "grove.gap": "", "grove.*.app.>": "", "grove.deleted.>": "", "*.*.app": "", "/": "", "/app/a b": "",
+
+		"config":          "can match nothing that Grove publishes; give a path",
+		"grove.config":    "can match nothing that Grove publishes",
+		"grove.created":   "can match nothing that Grove publishes",
+		"grove.*./config": "can match nothing that Grove publishes",
+		"grove.config.>":  "unless the server's nats.subject is grove.config;",
+		"grve.*.app":      "unless the server's nats.subject is grve;",
+		"grove.*.grove.>": "does not publish the nodes below /grove",
+		"/grove/history":  "does not publish the nodes below /grove",
+		"/app/":           "must not end with /",
+		"/app/**":         "has no wildcards",
+	} {
+		_, said, err := parseSelection(text, defaultPrefix)
+		if err != nil {
+			said = err.Error()
+		}
+		if !strings.Contains(said, want) || want == "" && said != "" {
+			t.Errorf("%s: %q, want %q", text, said, want)
+		}
+	}
+	if s, warning, err := parseSelection("/app/db", "a.b"); s.subject != "a.b.*.app.>" || warning != "" || err != nil {
+		t.Errorf("with another prefix: %+v, %q, %v", s, warning, err)
+	}
+}
