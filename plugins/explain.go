@@ -150,6 +150,10 @@ func withRemedy(r sdk.Refusal) *sdk.Refusal {
 	switch {
 	case strings.HasPrefix(r.Reason, "no role of "):
 		r.Reason += "; an owner of the space or an administrator can give one with grove user grant"
+	case strings.HasPrefix(r.Reason, "the token "):
+		r.Reason += "; log in with a token whose --allow covers it"
+	case strings.HasSuffix(r.Reason, "has not logged in to an account"):
+		r.Reason += "; log the client in, and open its session with the identities of that login"
 	case strings.Contains(r.Reason, "the ACL of "):
 		r.Reason += "; grove setacl changes it"
 	}

@@ -29,7 +29,8 @@ func TestLoginOpensASpaceUntilItIsRevoked(t *testing.T) {
 	stranger.conversation([][2]string{{"GET grove/validators", "-ERR no such key is possible"}, subscribed})
 	listener.conversation([][2]string{subscribed, {"PUNSUBSCRIBE", `["punsubscribe" "*" 0]`}, {"AUTH " + token, "OK"}, subscribed})
 	ann.conversation([][2]string{
-		{"AUTH ann guess", "-WRONGPASS invalid username-password pair or user is disabled."}, {"GET team/a", "-NOPERM team/a: not authorized"},
+		{"AUTH ann guess", "-WRONGPASS invalid username-password pair or user is disabled."},
+		{"GET team/a", "-NOPERM team/a: not authorized: read on /team/a needs a role, and the user has not logged in to an account"},
 		{"AUTH ann secret", "OK"}, {"SET team/a 1", "OK"}, {"SET open 1 EX 100000", "OK"},
 	})
 	for p, key := range map[*person]string{listener: "team/a", stranger: "open"} {

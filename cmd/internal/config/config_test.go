@@ -306,7 +306,8 @@ func TestErrorsNameKeyAndSource(t *testing.T) {
 		{parsed(t, "--frontends=[{name: a}]"), "frontends (flag --frontends): entry 1: command is missing"},
 		{parsed(t, "--frontends=[{name: nats, command: x}]"), `frontends (flag --frontends): entry 1: name: "nats" is the name of a built-in frontend`},
 		{parsed(t, "--frontends=[{name: a, command: x}, {name: a, command: x}]"), `frontends (flag --frontends): entry 2: name: two frontends are called "a"`},
-		{parsed(t, "--frontends=[{name: a, comand: x}]"), "frontends (flag --frontends): entry 1: unknown key comand"},
+		{parsed(t, "--frontends=[{name: a, comand: x}]"), "frontends (flag --frontends): entry 1: unknown key comand: " +
+			"an entry has args, command, config, env, grant, name, sha256, and the program's own settings go below config"},
 		{parsed(t, "--frontends=[{name: a, command: x, grant: [everything]}]"), "frontends (flag --frontends): entry 1: grant: " + unknownGrant.Error()},
 		{parsed(t, "--frontends=[{name: a, command: x, sha256: 1}]"),
 			`frontends (flag --frontends): entry 1: sha256: "1" is not a checksum of 64 lower-case hexadecimal digits`},

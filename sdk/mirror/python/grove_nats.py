@@ -1,4 +1,4 @@
-"""Keeps a copy of a subtree of Grove through NATS. Install it with pip, or copy this file; it needs nats-py and Python 3.11.
+"""Keeps a copy of a subtree of Grove through NATS. Install it with pip, or copy it; it needs nats-py and Python 3.11.
 
 async for update in grove_nats.mirror(connection, "/app"):
     print(update.nodes)
