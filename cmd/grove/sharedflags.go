@@ -73,7 +73,7 @@ func checkSharedFlags(env *cli.Env, cmd *cobra.Command) error {
 func askPasswords(env *cli.Env, cmd *cobra.Command) error {
 	name := strings.TrimPrefix(cmd.CommandPath(), "grove ")
 	printsHelp := cmd.HasSubCommands() && cmd.Flags().NArg() == 0
-	if whyServerless(cmd, name) != "" && !cmd.Flags().Changed("keeper") || printsHelp || name == "etcd copy" || cmd.DisableFlagParsing {
+	if whyServerless(cmd, name) != "" && !cmd.Flags().Changed("keeper") || printsHelp || cmd.DisableFlagParsing {
 		return nil
 	}
 	if login := cmd.Flags().Lookup("login"); login != nil && login.Changed && strings.HasPrefix(name, "nats ") {
@@ -85,5 +85,23 @@ func askPasswords(env *cli.Env, cmd *cobra.Command) error {
 			return err
 		}
 	}
-	return env.AskPasswords(cmd.Context())
+	return env.AskPasswords(cmd.Context(), unusedLogins(env, cmd, name))
+}
+
+// unusedLogins returns the names of the shared flags whose logins a command does not use.
+func unusedLogins(env *cli.Env, cmd *cobra.Command, name string) []string {
+	all, given, nats := []string{"user", "sasl"}, cmd.Flags().Changed, strings.HasPrefix(name, "nats ")
+	switch {
+	case name == "ready", name == "member list", name == "logout", given("keeper"), nats && given("login"):
+		return all
+	case nats && given("url"): // that server gets only a login from the command line
+		return slices.DeleteFunc(all, func(flag string) bool { return !env.Conn.Inherited(flag) })
+	}
+	var unused []string
+	for _, ignored := range ignoredFlags {
+		if slices.Contains(ignored.commands, name) {
+			unused = append(unused, ignored.flags...)
+		}
+	}
+	return unused
 }

@@ -24,6 +24,8 @@ type Connection struct {
 	retry       bool  // the command waits for servers that are starting
 	settingsErr error // why the environment or the profile cannot be used
 
+	unused []string // names of the flags whose logins the command does not use
+
 	profile profile.Profile
 	sources map[string]source // of the flags, by name
 	demands *certificateDemands
@@ -46,10 +48,11 @@ func (c *Connection) ClientConfig() (config client.Config, err error) {
 
 // credentials returns the logins for ZooKeeper's protocol.
 func (c *Connection) credentials() (all []client.Credential, err error) {
-	if err := CheckLogin("--sasl", c.sasl); err != nil {
+	sasl := c.usable("sasl", c.sasl)
+	if err := CheckLogin("--sasl", sasl); err != nil {
 		return nil, err
 	}
-	for _, login := range []struct{ flag, scheme, value string }{{"--auth", "digest", c.auth}, {"--sasl", "sasl", c.sasl}} {
+	for _, login := range []struct{ flag, scheme, value string }{{"--auth", "digest", c.auth}, {"--sasl", "sasl", sasl}} {
 		secret, err := ReadSecret(login.flag, login.value)
 		if err != nil {
 			return nil, err

@@ -23,7 +23,7 @@ func (c *Connection) AccountLogin() (user, secret string, err error) {
 	case c.token != "":
 		secret, err = readToken(c.token)
 		return "", secret, err
-	case c.user == "":
+	case c.usable("user", c.user) == "":
 		return "", "", nil
 	}
 	user, secret, err = ReadLogin("--user", c.user)

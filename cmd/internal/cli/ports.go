@@ -3,8 +3,10 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
+	"io"
+	"net/http"
 	"strings"
+	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 )
@@ -29,30 +31,48 @@ func (c *Connection) completeServers() {
 	c.Servers = strings.Join(servers, ",")
 }
 
-// Named returns the value of --admin with a port. That is 9180, unless only the usual port of HTTP or HTTPS answers, as
-// that of a reverse proxy does.
+// probeTimeout limits the wait for a port that may drop packets. A probe also takes at most a quarter of the time left.
+const probeTimeout = time.Second
+
+// Named returns the address that --admin means. A URL without a port has that of its scheme. A bare host has port 80 if
+// an admin port answers there, as it does through a reverse proxy, and otherwise 9180.
 func (a *AdminClient) Named(ctx context.Context) string {
 	usual := parse.WithPorts(a.Address, parse.AdminPort)
-	if usual == a.Address {
-		return usual
-	}
-	if a.located != "" {
+	portless := strings.TrimSuffix(usual, ":"+parse.AdminPort) // an IPv6 address has got its brackets
+	switch {
+	case usual == a.Address:
+		return strings.TrimPrefix(a.Address, "http://")
+	case strings.Contains(a.Address, "://"):
+		return strings.TrimPrefix(portless, "http://")
+	case a.located != "":
 		return a.located
 	}
-	for _, address := range []string{usual, a.Address} {
+	for _, address := range []string{portless, usual} {
 		if a.answersAt(ctx, address) {
 			a.located = address
 			return address
 		}
 	}
-	return usual
+	return usual // the next call probes again, because the server may be starting
 }
 
-// answersAt reports whether an address leads to an admin port.
+// answersAt reports whether an address leads to an admin port. It sends no login.
 func (a *AdminClient) answersAt(ctx context.Context, address string) bool {
-	ctx, cancel := context.WithTimeout(ctx, explainTimeout)
+	limit := probeTimeout
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = min(limit, time.Until(deadline)/4)
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+	resp, err := a.get(ctx, address, "/status", "")
+	if err != nil {
+		return false
+	}
+	if resp.StatusCode == http.StatusUnauthorized && resp.TLS == nil { // behind a proxy, the port may ask for a login
+		defer resp.Body.Close()
+		why, _ := io.ReadAll(io.LimitReader(resp.Body, 100)) // a part is good enough
+		return strings.HasPrefix(string(why), "the admin port needs")
+	}
 	var status ServerStatus
-	err := a.GetJSON(ctx, address, "/status", &status)
-	return err == nil && status.Node != "" || errors.Is(err, errAdminLogin)
+	return decodePage(resp, &status) == nil && status.Node != ""
 }

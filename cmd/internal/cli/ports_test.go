@@ -1,10 +1,13 @@
 package cli
 
 import (
+	"context"
 	"io"
 	"net/http"
 	"path/filepath"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli/profile"
 	"github.com/grove-coordination/grove/cmd/internal/config"
@@ -57,20 +60,52 @@ func TestHostFindsItsProfile(t *testing.T) {
 	}
 }
 
-// --admin HOST means the usual admin port, and still finds a reverse proxy at port 80.
+// A URL means the port of its scheme. A bare host means port 80 if an admin port answers there, and otherwise 9180. No probe
+// has the login, or takes much of the timeout.
 func TestAdminHostGetsItsPort(t *testing.T) {
-	for listens, want := range map[string]string{"9180": "127.0.0.1:9180", "80": "127.0.0.1", "1": "127.0.0.1:9180"} {
+	admin := func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"node":"n1"}`) }
+	locked := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }
+	guarded := func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, "the admin port needs a login", http.StatusUnauthorized)
+	}
+	silent := func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
+	type ports = map[string]http.HandlerFunc
+	for i, c := range []struct {
+		given, want string
+		ports       ports
+	}{
+		{"127.0.0.1", "127.0.0.1", ports{"80": admin, "9180": admin}},
+		{"127.0.0.1", "127.0.0.1", ports{"80": guarded, "9180": admin}},
+		{"127.0.0.1", "127.0.0.1:9180", ports{"9180": admin}},
+		{"127.0.0.1", "127.0.0.1:9180", ports{"80": locked, "9180": admin}},
+		{"127.0.0.1", "127.0.0.1:9180", ports{"80": silent, "9180": admin}},
+		{"127.0.0.1", "127.0.0.1:9180", nil},
+		{"https://127.0.0.1", "https://127.0.0.1", ports{"443": admin, "9180": admin}},
+		{"https://::1", "https://[::1]", nil},
+		{"http://127.0.0.1", "127.0.0.1", ports{"80": admin, "9180": admin}},
+		{"http://127.0.0.1:9180", "127.0.0.1:9180", ports{"9180": admin}},
+	} {
 		simtest.Run(t, func(t *testing.T) {
-			ctx := networktest.Context(t)
-			listener, err := network.Listen(ctx, "127.0.0.1:"+listens)
-			if err != nil {
-				t.Fatal(err)
+			ctx, cancel := context.WithTimeout(networktest.Context(t), time.Second)
+			defer cancel()
+			for port, handler := range c.ports {
+				listener, err := network.Listen(ctx, "127.0.0.1:"+port)
+				if err != nil {
+					t.Fatal(err)
+				}
+				server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					if login := r.Header.Get("Authorization"); login != "" || strings.Contains(c.given, "://") {
+						t.Errorf("case %d: port %s has got a probe with the login %q", i, port, login)
+					}
+					handler(w, r)
+				})}
+				go func() { _ = server.Serve(listener) }() // Close ends it
+				defer server.Close()
 			}
-			server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"node":"n1"}`) })}
-			go func() { _ = server.Serve(listener) }() // Close ends it
-			defer server.Close()
-			if got, err := loadEnv(t, "--admin", "127.0.0.1").Admin.Locate(ctx); got != want || err != nil {
-				t.Errorf("with a server at port %s: got %s, %v", listens, got, err)
+			begun := time.Now()
+			got, err := loadEnv(t, "--admin", c.given, "--user", "ann:secret").Admin.Locate(ctx)
+			if took := time.Since(begun); got != c.want || err != nil || took > time.Second/2 {
+				t.Errorf("case %d: got %s after %v, want %s: %v", i, got, took, c.want, err)
 			}
 		})
 	}
