@@ -37,6 +37,13 @@ def buttons(page: Page, inside: str = "main") -> list[str]:
     return list(page.run(script, inside))
 
 
+def age_stored_token(page: Page, minutes: int) -> None:
+    page.run("""for (const [key, text] of Object.entries(sessionStorage)) {
+      const kept = JSON.parse(text);
+      sessionStorage.setItem(key, JSON.stringify({ ...kept, since: kept.since - arguments[0] * 60_000 }));
+    }""", minutes)
+
+
 def tokens(api: Api, user: str) -> list[Any]:
     return list(api.send("GET", f"tokens?user={user}")["tokens"])
 
@@ -245,6 +252,15 @@ def changes_own_secrets(page: Page, api: Api) -> None:
     wait(lambda: len(tokens(api, "ann")) == 1, "only the page's own token is revoked")
     [made] = tokens(api, "ann")
     assert made["expires"] - made["created"] == 7200_000, made
+    paste(page, secret)
+    page.sees("#login", "ann (limited)")
+    age_stored_token(page, minutes=40)
+    page.reload()
+    page.sees("#login", "ann (limited)")
+    age_stored_token(page, minutes=40)  # the reload has not begun a new hour
+    page.reload()
+    page.sees("main", "Log in to an account")
+    assert not page.stored()
     paste(page, secret)
     page.click("Revoke", "tbody")
     page.click("Revoke", "dialog")

@@ -75,7 +75,7 @@ export class Account {
     const kept = keptToken();
     if (!kept) return false;
     try {
-      await this.useToken(kept.token, kept.own, () => keptToken()?.token === kept.token);
+      await this.useToken(kept.token, kept.own, () => keptToken()?.token === kept.token, kept.since);
     } catch (error) {
       if (keptToken()?.token !== kept.token) return true; // the user has logged in meanwhile
       if (error.status === 0 || error.status >= 500) {
@@ -168,12 +168,12 @@ export class Account {
   }
 
   /** Logs in with a token, if that is still wanted when the server has answered. A logout revokes one that is the page's own. */
-  async useToken(token, own, wanted = () => true) {
+  async useToken(token, own, wanted = () => true, since = Date.now()) {
     if (!/^[!-~]+$/.test(token)) throw new Error("A token has only letters, digits and punctuation.");
     const login = api.bearer(token), caller = await api.tryLogin(login, "/");
     if (!wanted()) return;
     this.become(login, caller, { ownToken: own ? caller.account.token.id : "" });
-    keepToken(token, own);
+    keepToken(token, own, since);
   }
 
   /** Runs a change that may end the password behind the page's token, and then logs in with the new password. */
