@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/nats-io/nats.go"
 	"github.com/spf13/cobra"
@@ -152,7 +153,9 @@ func (t *tail) printLive(ctx context.Context, conn *nats.Conn, subject string) e
 	if err != nil {
 		return fmt.Errorf("subscribe to %s: %w", subject, err)
 	}
-	subscription, err := conn.SubscribeSync(subject)
+	filters := t.selected.filters()
+	subject = strings.Join(filters, " and ")
+	subscription, err := subscribe(conn, filters)
 	if err != nil {
 		return fmt.Errorf("subscribe to %s: %w", subject, err)
 	}
@@ -170,9 +173,6 @@ func (t *tail) printLive(ctx context.Context, conn *nats.Conn, subject string) e
 		if err != nil {
 			return fmt.Errorf("%s: %w", subject, err)
 		}
-		if !t.selected.matches(msg.Subject) {
-			continue
-		}
 		n++
 		if err := t.print(msg.Subject, msg.Header, msg.Data); err != nil || n == t.count {
 			return err
@@ -187,8 +187,9 @@ func (t *tail) confirmSubscription(ctx context.Context, conn *nats.Conn, subject
 	if err := conn.FlushWithContext(ctx); err != nil {
 		return fmt.Errorf("subscribe to %s: %w", subject, err)
 	}
-	if err := conn.LastError(); isRefusalOf(gapBeside(subject), err) {
-		_, _ = fmt.Fprintln(t.out.Stderr, "NATS refuses a subscription to", gapBeside(subject)+": gaps go unnoticed")
+	gaps := gapBeside(t.selected.subject)
+	if err := conn.LastError(); isRefusalOf(gaps, err) {
+		_, _ = fmt.Fprintln(t.out.Stderr, "NATS refuses a subscription to", gaps+": gaps go unnoticed")
 	} else if err != nil { // the server refused the subscription
 		return fmt.Errorf("subscribe to %s: %w", subject, err)
 	}

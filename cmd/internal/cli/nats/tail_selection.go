@@ -25,7 +25,7 @@ func (s selection) matches(subject string) bool {
 	return s.exact == nil || slices.ContainsFunc(s.exact, func(filter string) bool { return server.SubjectMatchesFilter(subject, filter) })
 }
 
-// filters returns the narrowest filters, for a consumer that may have several.
+// filters returns the narrowest filters, for a reader that may have several.
 func (s selection) filters() []string {
 	if s.exact == nil {
 		return []string{s.subject}
@@ -33,7 +33,7 @@ func (s selection) filters() []string {
 	return slices.Clone(s.exact)
 }
 
-// parseSelection reads a path or a subject. The warning is for a subject that needs another prefix.
+// parseSelection reads a path or a subject. The warning is for a subject that can match no change.
 func parseSelection(text, prefix string) (s selection, warning string, err error) {
 	if !server.IsValidLiteralSubject(prefix) {
 		return s, "", fmt.Errorf("--prefix: %q is no NATS subject without wildcards", prefix)
@@ -45,21 +45,20 @@ func parseSelection(text, prefix string) (s selection, warning string, err error
 	fits := fittingPrefix(text, prefix)
 	form := fmt.Sprintf("give a path such as /app, or a subject such as '%s.*.app.>' (%[1]s.KIND.PATH)", prefix)
 	switch root, _ := adapter.FilterRoot(fits, text); {
+	case !server.IsValidSubject(text):
+		return s, "", fmt.Errorf("%q is no NATS subject; %s", text, form)
 	case fits == "":
-		return s, "", fmt.Errorf("the subject %q can match nothing that Grove publishes; %s", text, form)
+		warning = fmt.Sprintf("the subject %q can match nothing that Grove publishes; %s", text, form)
 	case fits != prefix:
 		warning = fmt.Sprintf("the subject %q can match nothing, unless the server's nats.subject is %s; %s", text, fits, form)
 	case sdk.Below(root, sdk.GroveRoot):
-		return s, "", unpublished(text)
+		warning = unpublished(text).Error()
 	}
 	return selection{name: text, subject: text}, warning, nil
 }
 
 // fittingPrefix returns a prefix with which a filter can match a message, or "". It prefers the given one.
 func fittingPrefix(filter, given string) string {
-	if !server.IsValidSubject(filter) {
-		return ""
-	}
 	prefixes := []string{given}
 	for i, c := range filter {
 		if c == '.' && server.IsValidLiteralSubject(filter[:i]) {
@@ -74,8 +73,8 @@ func fittingPrefix(filter, given string) string {
 	return ""
 }
 
-// selectPath selects a node and all below it. No single filter matches just these, and two subscriptions would lose the
-// order. So the subject is that of all nodes below the parent.
+// selectPath selects a node and all below it. No single filter matches just these. So the subject, for a reader that may
+// have only one, is that of all nodes below the parent.
 func selectPath(path, prefix string) (selection, error) {
 	if err := sdk.ValidatePath(path); err != nil {
 		return selection{}, err

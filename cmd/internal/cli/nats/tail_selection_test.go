@@ -1,19 +1,23 @@
 package nats
 
 import (
+	"errors"
 	"io"
 	"strings"
 	"testing"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	adapter "github.com/grove-coordination/grove/adapters/nats"
 )
 
-// A path selects its node and those below it in their order, and no sibling, both live and from the stream.
+// A path selects its node and those below it in their order, and no sibling, both live and from the stream. Live, the
+// user needs no permission for other nodes.
 func TestNatsTailTakesAPath(t *testing.T) {
-	url, conn := natsServer(t, 0)
+	subtree := &server.SubjectPermission{Allow: []string{"grove.*.a%2Eb", "grove.*.a%2Eb.>"}}
+	url, conn := natsServer(t, 0, &server.User{Username: "ben", Password: "other", Permissions: &server.Permissions{Subscribe: subtree}})
 	js, err := jetstream.New(conn)
 	if err != nil {
 		t.Fatal(err)
@@ -31,7 +35,7 @@ func TestNatsTailTakesAPath(t *testing.T) {
 grove.changed.a%2Eb zxid=3 ""
 grove.changed.a%2Eb.x.y zxid=5 ""
 `
-	if got, err := natsTail(t.Context(), &notify{call: publish}, "--url", url, "-n", "3", "/a.b"); err != nil || got != want {
+	if got, err := natsTail(t.Context(), &notify{call: publish}, "--url", url, "--login", "ben:other", "-n", "3", "/a.b"); err != nil || got != want {
 		t.Errorf("live: %q, %v", got, err)
 	}
 	if got, err := natsTail(t.Context(), io.Discard, "--url", url, "--from", "all", "-n", "3", "/a.b"); err != nil || got != want {
@@ -58,11 +62,37 @@ func TestNatsTailSaysWhenASubjectCanMatchNothing(t *testing.T) {
 		if err != nil {
 			said = err.Error()
 		}
+		if err != nil && !strings.HasPrefix(text, "/") {
+			t.Errorf("%s: a subject gets only a warning, not the error %v", text, err)
+		}
 		if !strings.Contains(said, want) || want == "" && said != "" {
 			t.Errorf("%s: %q, want %q", text, said, want)
 		}
 	}
 	if s, warning, err := parseSelection("/app/db", "a.b"); s.subject != "a.b.*.app.>" || warning != "" || err != nil {
 		t.Errorf("with another prefix: %+v, %q, %v", s, warning, err)
+	}
+}
+
+// A subscription with two filters says when it has lost a message, and when its connection has ended.
+func TestJointSubscriptionReportsItsEnd(t *testing.T) {
+	_, conn := natsServer(t, 0)
+	conn.SetErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})
+	s, err := subscribe(conn, []string{"a", "a.>"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range nats.DefaultMaxChanLen + 1 {
+		_ = conn.Publish("a.b", nil) // otherwise Flush fails
+	}
+	if err := conn.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.NextMsgWithContext(t.Context()); !errors.Is(err, nats.ErrSlowConsumer) {
+		t.Errorf("after too many messages: %v", err)
+	}
+	conn.Close()
+	if _, err := s.NextMsgWithContext(t.Context()); !errors.Is(err, nats.ErrConnectionClosed) {
+		t.Errorf("after the end: %v", err)
 	}
 }

@@ -121,7 +121,7 @@ func TestNatsTailRefuses(t *testing.T) {
 		"usage:":            {"a", "b"},
 		"no stream has":     {"--from", "all", "--url", url, "other.>"},
 		"connect to":        {"--url", "nats://127.0.0.1:1"},
-		"can match nothing": {"--url", url, "a..b"},
+		"no NATS subject":   {"--url", url, "a..b"},
 	} {
 		if _, err := natsTail(t.Context(), io.Discard, args...); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", args, err, want)
