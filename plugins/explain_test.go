@@ -62,3 +62,11 @@ func TestRefusalsNameTheirCauseAndRemedy(t *testing.T) {
 		fails(sdk.CodeNoAuth, "lacks the grant as:sasl;")(sdk.Result{}, err)
 	})
 }
+
+func TestOnlyOtherFrontendsGetExplanations(t *testing.T) {
+	for args, want := range map[string]bool{"": true, "--port 1": true, "frontend": true, "frontend nats": false, "frontend etcd -v": false} {
+		if got := (Spec{Args: strings.Fields(args)}).explains(); got != want {
+			t.Errorf("with the arguments %q: %v", args, got)
+		}
+	}
+}

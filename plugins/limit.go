@@ -33,7 +33,7 @@ type limited struct {
 	grant  Grant
 	pace   feedPace
 
-	explains   bool // see Spec.Explain
+	explains   bool // see Spec.explains
 	strangers  *strangers
 	feedMemory *feedMemory // nil for no limit
 	traffic    *traffic

@@ -35,10 +35,6 @@ type Spec struct {
 	// DigestLogin says that every identity of the scheme digest counts as the login that the server requires.
 	DigestLogin bool
 
-	// Explain gives the reply to an operation that lacks a grant or an ACL an [sdk.Refusal] with the remedy. Grove's own
-	// frontends have their own words for that.
-	Explain bool
-
 	// Builtin replaces Command for a frontend that runs in this process. The supervisor calls it at each start. The grant
 	// holds, but nothing ends a frontend that hangs, and a panic outside its Serve ends the process.
 	Builtin func(*slog.Logger) sdk.Frontend
@@ -48,6 +44,13 @@ type Spec struct {
 func (s Spec) same(other Spec) bool {
 	s.Builtin, other.Builtin = nil, nil
 	return reflect.DeepEqual(s, other)
+}
+
+// explains reports whether the reply to an operation that lacks a grant or an ACL gets an [sdk.Refusal] with the remedy.
+// Grove's own frontends, and those in this process, have their own words for that.
+func (s Spec) explains() bool {
+	own := len(s.Args) >= 2 && s.Args[0] == "frontend" && (s.Args[1] == "nats" || s.Args[1] == "etcd")
+	return !own && s.Builtin == nil
 }
 
 // pin is the digest in bytes, nil for none.

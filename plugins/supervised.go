@@ -38,7 +38,7 @@ func (p *supervised) start(ctx context.Context, host sdk.Host) {
 	var running sync.WaitGroup
 	p.halt = func() { cancel(); running.Wait() }
 	limited := newLimited(host, p.spec.Name, p.spec.Grant, feedPace{p.spec.Linger, p.spec.Backpressure})
-	limited.feedMemory, limited.explains = newFeedMemory(p.spec.FeedMemory), p.spec.Explain
+	limited.feedMemory, limited.explains = newFeedMemory(p.spec.FeedMemory), p.spec.explains()
 	limited.strangers.digest, limited.strangers.log = p.spec.DigestLogin, p.log.With("plugin", p.spec.Name)
 	if b, ok := p.frontend.(*builtin); ok {
 		limited.traffic = &b.traffic

@@ -7,11 +7,11 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/access/openid"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
+	"github.com/grove-coordination/grove/cmd/internal/server/consumerport"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 	"github.com/grove-coordination/grove/cmd/internal/server/health"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
@@ -43,7 +43,7 @@ type frontendOptions struct {
 	checkup       *checkup
 	logs          func() doctor.Logs
 	providers     *openid.Verifier
-	consumers     *nats.ConsumerPort // nil without a stream or without HTTP
+	consumers     *consumerport.Port // nil without a stream or without HTTP
 }
 
 // newFrontends creates the built-in frontends. They accept no connections until their tasks run.

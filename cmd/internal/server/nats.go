@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -14,6 +15,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
+	"github.com/grove-coordination/grove/cmd/internal/server/consumerport"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
@@ -73,12 +75,12 @@ func newRelay(c config.NATS) (*nats.Relay, error) {
 
 // openConsumerPort opens the port at which the console gets the consumers, and names it in the spec of the NATS frontend. It
 // returns nil without a stream or without HTTP.
-func (b *backend) openConsumerPort(cfg *config.Config, specs []plugins.Spec) (*nats.ConsumerPort, error) {
+func (b *backend) openConsumerPort(ctx context.Context, cfg *config.Config, specs []plugins.Spec) (*consumerport.Port, error) {
 	i := slices.IndexFunc(specs, func(spec plugins.Spec) bool { return spec.Name == natsName })
 	if i < 0 || !cfg.NATS.Enabled || !cfg.NATS.JetStream || cfg.Listen.HTTP+cfg.Listen.HTTPTLS == "" {
 		return nil, nil
 	}
-	port, err := nats.NewConsumerPort()
+	port, err := consumerport.Open(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -54,7 +54,7 @@ func appendSpecs(specs []plugins.Spec, frontends []config.Frontend, cfg *config.
 		if err != nil {
 			return nil, fmt.Errorf("frontends: %s: %w", f.Name, err)
 		}
-		spec.FeedMemory, spec.Explain = memory.ofFeeds(), !isGrovesOwn(f)
+		spec.FeedMemory = memory.ofFeeds()
 		spec.Folder, spec.DigestLogin = cfg.DataDir, slices.Contains(cfg.ZooKeeper.Require, sdk.SchemeDigest)
 		specs = append(specs, spec)
 	}

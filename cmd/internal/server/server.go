@@ -123,7 +123,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	if err != nil {
 		return err
 	}
-	consumers, err := backend.openConsumerPort(&cfg, specs)
+	consumers, err := backend.openConsumerPort(ctx, &cfg, specs)
 	if err != nil {
 		return err
 	}
