@@ -24,7 +24,8 @@ const (
 	deleteOverhead = 64
 )
 
-// ErrNotAtOnce reports that a subtree is too large for one transaction, or changes too often. Nothing is deleted.
+// ErrNotAtOnce reports that a subtree is too large for one transaction or for a rule, or changes too often. Nothing is
+// deleted.
 var ErrNotAtOnce = errors.New("the subtree does not fit one transaction")
 
 // DeleteAtOnce deletes a node and everything below it in one transaction. It uses a multi if the server lacks
@@ -35,7 +36,7 @@ func DeleteAtOnce(ctx context.Context, c Session, root string) error {
 	if err != nil {
 		return err
 	}
-	if !cluster.kinds || sdk.Below(root, sdk.ZooKeeperRoot) { // the server refuses a deleteTree there
+	if !cluster.kinds || sdk.Below(root, sdk.ZooKeeperRoot) || sdk.Below(root, sdk.GroveRoot) { // the server refuses a deleteTree there
 		return cluster.deleteByMulti(ctx, root)
 	}
 	attempts := 0
@@ -47,7 +48,7 @@ func DeleteAtOnce(ctx context.Context, c Session, root string) error {
 	switch {
 	case errors.Is(err, sdk.CodeNoNode) && attempts > 1: // the attempt without a reply has deleted it
 		return nil
-	case errors.Is(err, sdk.CodeTooLarge):
+	case cluster.exceedsLimit(err):
 		return ErrNotAtOnce
 	case errors.Is(err, sdk.CodeUnimplemented): // the feature level is too low
 		return cluster.deleteByMulti(ctx, root)
@@ -72,6 +73,9 @@ func (c *Cluster) deleteByMulti(ctx context.Context, root string) error {
 			break
 		}
 		_, err = c.send(ctx, ops, false)
+		if c.exceedsLimit(err) {
+			break
+		}
 		if !errors.Is(err, sdk.CodeNoNode) && !errors.Is(err, sdk.CodeNotEmpty) && !errors.Is(err, sdk.CodeConnectionLoss) {
 			return err
 		}

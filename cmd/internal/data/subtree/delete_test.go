@@ -7,8 +7,10 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/clienttest"
 )
 
@@ -72,6 +74,74 @@ func TestSubtreeTooLargeForAMulti(t *testing.T) {
 		}
 		if deleted, err := DeleteTree(t.Context(), s.client, "/app"); deleted != children+1 || err != nil {
 			t.Errorf("%d deleted, %v", deleted, err)
+		}
+	})
+}
+
+func TestSubtreeForWhichARuleReadsTooMuch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := start(t)
+		time.Sleep(time.Minute) // the feature level rises
+		for _, path := range []string{"/grove", "/grove/validators", "/app"} {
+			s.create(path, sdk.ModePersistent, nil)
+		}
+		for i := range 101 {
+			s.create(fmt.Sprint("/app/", i), sdk.ModePersistent, nil)
+		}
+		const rule = `{"paths": ["/app/*"], "cel": "'0123456789'.split('').all(a, '0123456789'.split('').all(b, !before.has(path + '/' + a + b)))"}`
+		if _, err := s.client.Create(t.Context(), "/grove/validators/r", []byte(rule), sdk.ModePersistent, nil); err != nil {
+			t.Fatal(err)
+		}
+		for _, c := range []Session{s.client, belowLevel3{s.client}} {
+			if err := DeleteAtOnce(t.Context(), c, "/app"); !errors.Is(err, ErrNotAtOnce) {
+				t.Errorf("%T: %v", c, err)
+			}
+		}
+		if deleted, err := DeleteTree(t.Context(), s.client, "/app"); deleted != 102 || err != nil {
+			t.Errorf("%d deleted, %v", deleted, err)
+		}
+		if err := DeleteAtOnce(t.Context(), s.client, "/grove/validators/r"); err != nil {
+			t.Errorf("the rule stays: %v", err)
+		}
+	})
+}
+
+// refusing is a session whose deletes of subtrees end with an error.
+type refusing struct {
+	Session
+	err error
+}
+
+func (s refusing) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
+	if op.Kind == sdk.OpDeleteTree {
+		return sdk.Result{}, s.err
+	}
+	return s.Session.Do(ctx, op)
+}
+
+func TestOnlyALimitSplitsADelete(t *testing.T) {
+	because := func(reason string) error { return &sdk.Refusal{Code: sdk.CodeBadArguments, Reason: reason} }
+	synctest.Test(t, func(t *testing.T) {
+		s := start(t)
+		for _, test := range []struct {
+			err    error
+			splits bool
+		}{
+			{sdk.CodeTooLarge, true},
+			{sdk.CodeOperationTimeout, true},
+			{because("the history of so many deletes does not fit the memory below feature level 5: run"), true},
+			{because("the transaction is too large for the rule: split it (a cause)"), true},
+			{because(`validator failed: validator "r": fuel exhausted: 10000000`), true},
+			{because(`validator failed: validator "r": write is too large for the module`), true},
+			{because(`validator failed: validator "r": module trapped: unreachable, after a panic, perhaps for lack of memory`), true},
+			{because(`validator failed: validator "r": module trapped: unreachable, after a panic`), false},
+			{because("/app/tank: fuel exhausted"), false},
+			{fmt.Errorf("%w: %w", sdk.CodeOperationTimeout, client.ErrUnknownOutcome), false},
+			{context.DeadlineExceeded, false},
+		} {
+			if err := DeleteAtOnce(t.Context(), refusing{s.client, test.err}, "/app"); errors.Is(err, ErrNotAtOnce) != test.splits {
+				t.Errorf("%v becomes %v", test.err, err)
+			}
 		}
 	})
 }
