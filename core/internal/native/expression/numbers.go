@@ -51,7 +51,7 @@ func parseNumber(text json.Number) any {
 		return f
 	}
 	if strings.ContainsAny(string(text), ".eE") { // 1e23 must equal the same literal, which is a double
-		if shortest, ok := new(big.Rat).SetString(strconv.FormatFloat(f, 'e', -1, 64)); ok && shortest.Cmp(exact) == 0 {
+		if shortest := shortestDecimal(f); shortest != nil && shortest.Cmp(exact) == 0 {
 			return f
 		}
 	}
@@ -73,8 +73,11 @@ type bigInt struct{ n *big.Int }
 // Type implements ref.Val.
 func (bigInt) Type() ref.Type { return types.DoubleType }
 
-// Value implements ref.Val.
-func (b bigInt) Value() any { return b.n }
+// Value implements ref.Val. It returns the nearest float64, which CEL's function format expects of a double.
+func (b bigInt) Value() any {
+	f, _ := b.n.Float64()
+	return f
+}
 
 // String returns the digits.
 func (b bigInt) String() string { return b.n.String() }
@@ -149,12 +152,31 @@ func exactly(value ref.Val) *big.Float {
 	return nil
 }
 
+// operand returns the value of a number beside another one. Beside an integer beyond 64 bits a large double stands for its
+// shortest decimal: an expression can write 10^30 only as 1e30, whose binary value is a little more.
+func operand(value, other ref.Val) *big.Float {
+	f, isDouble := value.(types.Double)
+	n, isBigInt := other.(bigInt)
+	if isDouble && isBigInt && n.n.BitLen() > 64 && isLarge(f) {
+		if decimal := shortestDecimal(float64(f)); decimal != nil {
+			return new(big.Float).SetRat(decimal)
+		}
+	}
+	return exactly(value)
+}
+
+// shortestDecimal returns the number with the fewest digits that rounds to f, or nil if f is not finite.
+func shortestDecimal(f float64) *big.Rat {
+	decimal, _ := new(big.Rat).SetString(strconv.FormatFloat(f, 'e', -1, 64))
+	return decimal
+}
+
 // compareLarge returns the order of two numbers. It reports false unless both are numbers, and CEL's library could err.
 func compareLarge(a, b ref.Val) (order int, ok bool) {
 	if !isLarge(a) && !isLarge(b) {
 		return 0, false
 	}
-	x, y := exactly(a), exactly(b)
+	x, y := operand(a, b), operand(b, a)
 	if x == nil || y == nil {
 		return 0, false
 	}
@@ -164,7 +186,7 @@ func compareLarge(a, b ref.Val) (order int, ok bool) {
 // calculate applies an operator to two values, of which at least one is a bigInt. With an int or a uint it divides as
 // integers do. Otherwise the result is a double, unless it is a large integer.
 func calculate(operator string, a, b ref.Val) ref.Val {
-	x, y, whole := exactly(a), exactly(b), isInteger(a) || isInteger(b)
+	x, y, whole := operand(a, b), operand(b, a), isInteger(a) || isInteger(b)
 	divides := operator == operators.Divide || operator == operators.Modulo
 	switch {
 	case x == nil || y == nil || x.IsInf() || y.IsInf():
