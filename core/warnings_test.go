@@ -99,3 +99,36 @@ func TestAWarningIsHiddenLikeAReason(t *testing.T) {
 		}
 	})
 }
+
+func TestWhatOnlyAWarningReadsRefusesNoWrite(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		awaitLevel(t, n)
+		login := []sdk.Identity{{Scheme: "digest", ID: "alice:hash"}}
+		alice, author := openClient(t, n, sdk.Login{Identities: login}), openClient(t, n, sdk.Login{})
+		secret := create("/limits/closed", "3")
+		secret.ACL = []sdk.ACL{{Perms: sdk.PermAll, Identity: login[0]}}
+		alice.must(inOneMulti(create("/teams", ""), create("/limits", ""), create("/limits/open", "3"), secret))
+		warns := func(op sdk.Op, want string) {
+			t.Helper()
+			if got := alice.ask(op).Result; got.Refusal != nil || !strings.Contains(fmt.Sprint(got.Warnings), want) {
+				t.Errorf("%v, with the warnings %v; want %q", got.Refusal, got.Warnings, want)
+			}
+		}
+		const onTeams = `{"paths": ["/teams/*"], `
+		author.mustPutRule("r", onTeams+`"params": "/limits/{2}", "checks": [{"cel": "new > 0"}, {"warn": true, "cel": "new <= params"}]}`)
+		warns(create("/teams/open", "5"), "must satisfy new <= params")
+		warns(create("/teams/closed", "5"), "its author may not read")
+		alice.expectReason(set("/teams/closed", "0"), "must satisfy new > 0")
+
+		author.mustPutRule("r", onTeams+`"schema": {"type": "integer"}, "checks": [{"warn": true, "cel": "new > old"}]}`)
+		warns(set("/teams/open", "4"), "must satisfy new > old")
+		sequential := create("/teams/n", "1")
+		sequential.Mode = sdk.ModePersistentSequential
+		warns(inOneMulti(sequential, create("/teams/n9999999999", "1")), "use two transactions")
+
+		alice.must(create("/limits/own", `"digest:alice:hash"`))
+		author.mustPutRule("r", onTeams+`"params": "/limits/own", "checks": [{"cel": "caller != []"}, {"warn": true, "cel": "params in caller"}]}`)
+		checkWarnings(t, alice.must(set("/teams/open", "1")))
+	})
+}

@@ -26,6 +26,7 @@ type call struct {
 
 	readsBefore int  // of view.guards, before the validator added to them
 	onlyWarns   bool // the validator has accepted the write, and runs the checks that warn
+	later       laterReads
 
 	first   int // the operation of write that the validator sees as its first
 	remarks []remark
@@ -96,19 +97,32 @@ func (c *call) prepare() (err error) {
 			return errEarly
 		}
 	}
+	if err != nil {
+		return err
+	}
+	if v, ok := c.rule.validator.(warner); ok {
+		c.later.old, c.later.params = v.ReadsOnlyToWarn()
+	}
 	reads := c.rule.reads()
-	if reads == ReadsNone && c.rule.Module == "" && slices.ContainsFunc(c.write.Ops, setsNoData) {
-		reads = ReadsOld // such a set passes if the node is empty already
+	old := reads != ReadsNone && !c.later.old
+	if c.rule.Module == "" && slices.ContainsFunc(c.write.Ops, setsNoData) {
+		old, c.later.old = true, false // such a set passes if the node is empty already
 	}
-	if err == nil && reads != ReadsNone {
-		c.view.show(reads, &c.write, c.op, c.at)
-		err = c.view.err
+	if reads == ReadsTree {
+		c.view.showTree(&c.write, c.op)
 	}
-	if err == nil && c.rule.Params != "" {
+	c.read(old, c.rule.Params != "" && !c.later.params)
+	return c.view.err
+}
+
+// read adds the old nodes and the parameters to the operations of the write.
+func (c *call) read(old, params bool) {
+	if old {
+		c.view.showOld(&c.write, c.op, c.at)
+	}
+	if params && c.view.err == nil {
 		c.view.showParams(c.rule.Params, &c.write)
-		err = c.view.err
 	}
-	return err
 }
 
 func setsNoData(op sdk.WriteOp) bool { return op.Kind == sdk.OpSetData && len(op.Data) == 0 }

@@ -63,6 +63,17 @@ func (c *call) hideHashes() {
 	}
 }
 
+// hideHashesAgain decides anew about the writer's hashes, after the write has got more nodes that may name them. It changes
+// the list that the running validator has.
+func (c *call) hideHashesAgain() {
+	h := hashHider{call: c}
+	for i, id := range stable(c.who) {
+		if hasHash(id) { // so hideHashes has copied the list
+			c.write.Identities[i] = h.hide(id)
+		}
+	}
+}
+
 // hide returns what the validator gets for an identity. A placeholder names the session, so a validator that has stored
 // one finds it in the write of no other client.
 func (h *hashHider) hide(id sdk.Identity) sdk.Identity {

@@ -144,16 +144,18 @@ func unreadable(path string) *sdk.Rejection {
 	return refusal("%s: the rule cannot check this, because its author may not read the node: install it with a login that may", excerpt(path))
 }
 
-// show gives the write what the rule lets its module see. at says where in op the operations of the write stand.
-func (v *view) show(reads Reads, write *sdk.Write, op *sdk.Op, at []int) {
+// showOld gives the operations of the write the nodes that they meet. at says where in op they stand.
+func (v *view) showOld(write *sdk.Write, op *sdk.Op, at []int) {
 	if write.Multi {
 		v.showMulti(write.Ops, op.Ops, at)
 	} else if write.Ops[0].Old = new(sdk.Node); !op.Mode.Sequential() { // a sequential create meets no node
 		*write.Ops[0].Old = v.get(op.Path, false)
 	}
-	if reads == ReadsTree {
-		write.Tree, write.After = v, &afterView{before: v, write: op, who: write.Identities}
-	}
+}
+
+// showTree lets the validator read the tree before and after the write.
+func (v *view) showTree(write *sdk.Write, op *sdk.Op) {
+	write.Tree, write.After = v, &afterView{before: v, write: op, who: write.Identities}
 }
 
 // showMulti gives each operation that is judged the node that it meets after the operations before it. It reads each node

@@ -43,7 +43,17 @@ func (c *call) BeginWarnings() {
 		c.view.guards = c.guardsOfWarnings()
 		c.readsBefore = c.view.guards.reads
 	}
+	if c.later != (laterReads{}) {
+		c.read(c.later.old, c.later.params)
+		c.hideHashesAgain()
+	}
 }
+
+// warner is a validator that says whether only its checks that warn need the old nodes, and the parameters.
+type warner interface{ ReadsOnlyToWarn() (old, params bool) }
+
+// laterReads names the nodes that are read in BeginWarnings, so that a failure to read them refuses nothing.
+type laterReads struct{ old, params bool }
 
 // guardsOfWarnings returns the set for the reads of all that only warns.
 func (j *judgement) guardsOfWarnings() *guardSet {

@@ -32,6 +32,8 @@ func withExpressions(v *validator, r Rule) (sdk.Validator, error) {
 		if err != nil {
 			return nil, fmt.Errorf("cel: %w", err)
 		}
+		v.oldToWarn, v.paramsToWarn = checks.ReadsOnlyToWarn()
+		v.oldToWarn = v.oldToWarn && v.reads == "none" // the schema may need them too
 		v.then(checks.Reads(), checks.Judge)
 	}
 	return v, nil

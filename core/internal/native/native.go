@@ -59,6 +59,8 @@ type validator struct {
 	name  string
 	reads string
 	judge func(write *sdk.Write) (fuel uint64, err error)
+
+	oldToWarn, paramsToWarn bool // only checks that warn need these nodes
 }
 
 // Load returns the validator of a rule. The error is one line that names the mistake and its place.
@@ -87,13 +89,15 @@ func Load(r Rule) (sdk.Validator, error) {
 			expression.TellFuel(write, fuel, c.Fuel)
 			return fuel, err
 		}
-		return withExpressions(&validator{r.Name, reads, judge}, r)
+		return withExpressions(&validator{name: r.Name, reads: reads, judge: judge}, r)
 	case r.CEL != "" || len(r.Checks) > 0:
 		e, err := expression.Compile(r.expressions())
 		if err != nil {
 			return nil, fmt.Errorf("cel: %w", err)
 		}
-		return &validator{r.Name, e.Reads(), e.Judge}, nil
+		v := &validator{name: r.Name, reads: e.Reads(), judge: e.Judge}
+		v.oldToWarn, v.paramsToWarn = e.ReadsOnlyToWarn()
+		return v, nil
 	}
 	build := builtins[r.Builtin]
 	if r.Strict && strictBuiltins[r.Builtin] != nil {
@@ -106,7 +110,8 @@ func Load(r Rule) (sdk.Validator, error) {
 	if err != nil {
 		return nil, fmt.Errorf("settings of %s: %w", r.Builtin, err)
 	}
-	return &validator{r.Name, v.Reads, func(write *sdk.Write) (uint64, error) { return 0, v.Judge(write) }}, nil
+	judge := func(write *sdk.Write) (uint64, error) { return 0, v.Judge(write) }
+	return &validator{name: r.Name, reads: v.Reads, judge: judge}, nil
 }
 
 // Name implements sdk.Validator.
@@ -114,6 +119,9 @@ func (v *validator) Name() string { return v.name }
 
 // Reads returns what the validator must see besides the write: none, old or tree.
 func (v *validator) Reads() string { return v.reads }
+
+// ReadsOnlyToWarn reports whether only checks that warn need the old nodes, and whether only they need the parameters.
+func (v *validator) ReadsOnlyToWarn() (old, params bool) { return v.oldToWarn, v.paramsToWarn }
 
 // Validate implements sdk.Validator.
 func (v *validator) Validate(ctx context.Context, write sdk.Write) error {

@@ -49,7 +49,12 @@ type Expression struct {
 	grows  bool // see tank
 	checks []*check
 	reads  string
+
+	enforced, warned needs // of the checks that refuse, and of those that only warn
 }
+
+// needs says which nodes the server must read for some checks.
+type needs struct{ old, params bool }
 
 // Compile compiles the expressions and checks their cost. The error is one line that names the place of the mistake.
 func Compile(c Config) (*Expression, error) {
@@ -72,6 +77,11 @@ func Compile(c Config) (*Expression, error) {
 			return nil, err
 		}
 		e.checks = append(e.checks, compiled)
+		n := &e.enforced
+		if compiled.warn {
+			n = &e.warned
+		}
+		n.old, n.params = n.old || compiled.readsOld || compiled.readsTree, n.params || compiled.readsParams
 		old, tree, params = old || compiled.readsOld, tree || compiled.readsTree, params || compiled.readsParams
 	}
 	switch {
@@ -88,6 +98,11 @@ func Compile(c Config) (*Expression, error) {
 // Reads returns what the expressions must see besides the write: none, old or tree.
 func (e *Expression) Reads() string { return e.reads }
 
+// ReadsOnlyToWarn reports whether only checks that warn need the old nodes, and whether only they need the parameters.
+func (e *Expression) ReadsOnlyToWarn() (old, params bool) {
+	return e.warned.old && !e.enforced.old, e.warned.params && !e.enforced.params
+}
+
 // Judge returns the cost of a write, and a *sdk.Rejection if an expression refuses one of its operations. The checks that
 // only warn run last and have fuel of their own, so they change no verdict.
 func (e *Expression) Judge(write *sdk.Write) (cost uint64, err error) {
@@ -103,7 +118,7 @@ func (e *Expression) Judge(write *sdk.Write) (cost uint64, err error) {
 	if l, ok := write.Listener.(interface{ BeginWarnings() }); ok {
 		l.BeginWarnings()
 	}
-	cost, v.tank.used = v.tank.used, 0
+	cost, v.tank.used, v.caller = v.tank.used, 0, nil // BeginWarnings may have revealed an identity
 	if rejection := e.run(v, true); rejection != nil {
 		write.Warn(rejection.Op, rejection.Reason)
 	}
