@@ -33,10 +33,10 @@ func (f *frontends) addHTTP(cfg *config.Config, opts frontendOptions) {
 
 		WrongPassword: opts.credentials.WrongPassword,
 		ShowAddresses: zookeeper.Config{Words: cfg.ZooKeeper.Words, Require: cfg.ZooKeeper.Require}.Answers("cons"),
-		ValidatorsFor: func(who []sdk.Identity, trusted bool) any { return visibleRules(opts.node.RulesFor(who), trusted) },
+		ValidatorsFor: func(who []sdk.Identity, trusted bool) any { return visibleRules(opts.node.RulesFor(who), who, trusted) },
 		ValidatorsAt: func(who []sdk.Identity, trusted bool, path string) any {
 			others := func(r admit.RuleStatus) bool { return !r.Covers(path) }
-			return visibleRules(slices.DeleteFunc(opts.node.RulesFor(who), others), trusted)
+			return visibleRules(slices.DeleteFunc(opts.node.RulesFor(who), others), who, trusted)
 		},
 		ClusterDenials: func(ctx context.Context, who []sdk.Identity, user, password string) sdk.ClusterDenials {
 			return opts.node.ClusterDenials(ctx, opts.credentials.WithLogin(who, user, password))
@@ -71,15 +71,23 @@ func (f *frontends) addHTTP(cfg *config.Config, opts frontendOptions) {
 }
 
 // visibleRules returns a copy of rules. Only a trusted caller gets the last denial and the last fault, which can quote paths
-// and data.
-func visibleRules(rules []admit.RuleStatus, trusted bool) []admit.RuleStatus {
+// and data. Others need a login for the last trace, because everybody manages a rule with an open ACL.
+func visibleRules(rules []admit.RuleStatus, who []sdk.Identity, trusted bool) []admit.RuleStatus {
 	visible := append([]admit.RuleStatus{}, rules...)
 	for i := range visible {
 		if !trusted {
 			visible[i].LastDenial, visible[i].LastFault = nil, ""
 		}
+		if !trusted && !slices.ContainsFunc(who, isLogin) {
+			visible[i].LastTrace = ""
+		}
 	}
 	return visible
+}
+
+// isLogin reports whether an identity is one that a caller gets only by logging in.
+func isLogin(id sdk.Identity) bool {
+	return !slices.Contains([]string{sdk.Anyone.Scheme, "ip", sdk.SchemeFrontend, sdk.SchemeKeys}, id.Scheme)
 }
 
 // visibleFrontends returns a copy of states. Only an operator gets the messages, which can quote paths and passwords.
