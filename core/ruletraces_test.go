@@ -1,6 +1,7 @@
 package core
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -52,4 +53,21 @@ func TestOnlyThoseWhoManageARuleSeeItsPanic(t *testing.T) {
 			}
 		})
 	}
+}
+
+// tellsReadFuel is an engine whose modules refuse with the most fuel that their reads may add.
+type tellsReadFuel struct{}
+
+func (tellsReadFuel) Load(_ context.Context, m sdk.Module) (sdk.Validator, error) {
+	return judge(func(sdk.Write) error {
+		return &sdk.Rejection{Code: sdk.CodeBadArguments, Reason: fmt.Sprint("up to ", m.ReadFuel, " fuel")}
+	}), nil
+}
+
+func TestReadsAddLimitedFuelToTheModuleOfASpace(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		ruby := openTeamsOn(t, Config{ID: "n1", Engine: tellsReadFuel{}}).as("ruby")
+		ruby.installScript("red:", "tell", "tell", "/apps/red/*")
+		ruby.expectReason(create("/apps/red/a", "x"), "up to 500000000 fuel")
+	})
 }

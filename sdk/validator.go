@@ -110,6 +110,7 @@ type Module struct {
 	Settings []byte // handed to the module once, nil for none
 	Fuel     uint64 // of one call
 	Memory   uint64 // bytes of one instance
+	ReadFuel uint64 // the most that the nodes read add to the default fuel of a call
 }
 
 // Engine makes validators of modules. Load refuses, with the reason in one line, a module that does not compile,

@@ -36,7 +36,8 @@ func (in *instance) grant(from source, path string, size int) {
 		in.granted = make(map[reading]bool)
 	}
 	in.granted[key] = true
-	more := in.limits.raised(in.budget, size) - in.budget
+	more := min(in.limits.raised(in.budget, size)-in.budget, in.limits.readFuel-in.gained)
+	in.gained += more
 	in.budget += more
 	in.reserve.Set(in.reserve.Get() + more)
 }
@@ -47,6 +48,7 @@ func (in *instance) forgetGrants() {
 		in.granted = nil
 	}
 	clear(in.granted)
+	in.gained = 0
 }
 
 // gauge is a listener of a write that records how much of each limit a call has used.
@@ -60,4 +62,10 @@ func (in *instance) tellUse(listener any) {
 		g.Used("fuel", in.used(in.budget), in.budget)
 		g.Used("bytes of memory", uint64(in.memory.Size()), uint64(in.limits.pages)*pageSize)
 	}
+}
+
+// lacksMemory reports whether the memory has grown so far that it cannot double. A module traps when it gets no more.
+func (in *instance) lacksMemory() bool {
+	size := in.memory.Size()
+	return size > in.started && 2*uint64(size) > uint64(in.limits.pages)*pageSize
 }

@@ -79,6 +79,7 @@ func (c Config) validate() error {
 type limits struct {
 	fuel             uint64
 	perByte, maxFuel uint64
+	readFuel         uint64 // the most that the reads of a call add
 	pages            uint32
 	answer           uint32
 }
@@ -109,7 +110,7 @@ func (c Config) limitsOf(module *sdk.Module) (limits, error) {
 	}
 	l := limits{fuel: fuel, maxFuel: c.MaxFuel, pages: uint32(memory / pageSize), answer: c.MaxAnswer}
 	if module.Fuel == 0 {
-		l.perByte = c.FuelPerByte
+		l.perByte, l.readFuel = c.FuelPerByte, cmp.Or(module.ReadFuel, c.MaxFuel)
 	}
 	return l, nil
 }

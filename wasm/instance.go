@@ -35,6 +35,7 @@ type instance struct {
 	told    uint32 // bytes of memory that held knows of
 
 	granted map[reading]bool // the reads that have added to budget
+	gained  uint64           // what they have added
 	ended   error            // the engine's description of what ended the last call by force; nil if nothing did
 
 	write  sdk.Write // that is judged; zero between calls

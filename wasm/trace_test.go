@@ -73,7 +73,10 @@ func TestTheDefaultFuelGrowsWithTheNodesRead(t *testing.T) {
 	write := set("/tree", "x")
 	write.Ops[0].Old, write.Tree, write.Listener = &sdk.Node{}, siblings(9_990), used
 	code := Build(t, "./testdata/probe")
-	err := load(t, e, sdk.Module{Code: code}).Validate(t.Context(), write)
+	spent, err := load(t, e, sdk.Module{Code: code}).Measure(t.Context(), write)
+	if spent > 500_000_000 {
+		t.Errorf("the call takes %d fuel, more than reads add for the module of a space", spent)
+	}
 	if _, judged := errors.AsType[*sdk.Rejection](err); !judged || used["fuel"] > 0.1 || used["bytes of memory"] == 0 {
 		t.Errorf("with the default: %v, having used %v", err, used)
 	}
@@ -81,8 +84,24 @@ func TestTheDefaultFuelGrowsWithTheNodesRead(t *testing.T) {
 	if !errors.Is(err, ErrFuel) || used["fuel"] != 1 {
 		t.Errorf("with a fixed limit: %v, having used %v", err, used)
 	}
+	capped := load(t, e, sdk.Module{Code: code, ReadFuel: 1_000_000})
+	for range 2 {
+		if fuel, err := capped.Measure(t.Context(), write); !errors.Is(err, ErrFuel) || fuel < 11_000_000 || fuel > 12_000_000 {
+			t.Errorf("with a cap on what reads add: %v after %d fuel", err, fuel)
+		}
+	}
 	fuel, err := load(t, e, sdk.Module{Code: reader("get", 4, 10, true)}).Measure(t.Context(), write)
 	if !errors.Is(err, ErrFuel) || fuel > 12_000_000 {
 		t.Errorf("a loop that reads one node ends after %d fuel: %v", fuel, err)
+	}
+}
+
+func TestATrapSaysWhetherMemoryIsShort(t *testing.T) {
+	v := load(t, newEngine(t, Config{MaxFuel: 10_000_000_000}), sdk.Module{Code: Build(t, "./testdata/probe"), Fuel: 10_000_000_000, Memory: 32 << 20})
+	for path, want := range map[string]bool{"/memory": true, "/panic": false} {
+		err := v.Validate(t.Context(), set(path, "x"))
+		if !errors.Is(err, ErrTrap) || strings.HasSuffix(err.Error(), "perhaps for lack of memory") != want {
+			t.Errorf("%s: %v", path, err)
+		}
 	}
 }

@@ -102,6 +102,9 @@ func (v *Validator) Measure(ctx context.Context, write sdk.Write) (fuel uint64, 
 		if errors.Is(err, ErrTrap) && in.output.call.panicked() {
 			fault.Err = fmt.Errorf("%w, after a panic", err)
 		}
+		if errors.Is(err, ErrTrap) && in.lacksMemory() {
+			fault.Err = fmt.Errorf("%w, perhaps for lack of memory", fault.Err)
+		}
 		v.give(in, true)
 		return fuel, fault
 	}

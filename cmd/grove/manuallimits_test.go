@@ -119,6 +119,7 @@ var fixedLimits = []struct{ text, number, file, source string }{
 	{"fuel of a call", "10,000,000 plus", "wasm/config.go", "c.Fuel = cmp.Or(c.Fuel, 10_000_000)"},
 	{"fuel of a call", "10,000,000,000", "wasm/config.go", "c.MaxFuel = cmp.Or(c.MaxFuel, 10_000_000_000)"},
 	{"fuel of a call", "5,000", "wasm/config.go", "cmp.Or(c.FuelPerByte, 5000)"},
+	{"fuel that reads add", "500,000,000", "core/admit/spaces.go", "maxSpaceReadFuel = 500_000_000"},
 	{"fuel for one write", "20,000,000 for a schema", "sdk/validators/schema/schema.go", "DefaultFuel = 20_000_000"},
 	{"fuel for one write", "10,000,000 for an expression", "core/internal/native/expression/expression.go", "defaultFuel = 10_000_000"},
 	{"fuel for one write", "100,000,000", "core/internal/native/expression/expression.go", "MaxFuel = 100_000_000"},

@@ -1,6 +1,7 @@
 package admit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -108,13 +109,11 @@ func (d *Door) build(ctx context.Context, rule *Rule) (sdk.Validator, error) {
 	if err != nil {
 		return nil, err
 	}
-	memory := rule.Memory
-	if rule.space != "" && memory == 0 {
-		memory = maxSpaceMemory
+	module := sdk.Module{Name: rule.Name, Code: code, Settings: rule.settings(), Fuel: rule.Fuel, Memory: rule.Memory}
+	if rule.space != "" {
+		module.Memory, module.ReadFuel = cmp.Or(rule.Memory, maxSpaceMemory), maxSpaceReadFuel
 	}
-	return d.cfg.Engine.Load(ctx, sdk.Module{
-		Name: rule.Name, Code: code, Settings: rule.settings(), Fuel: rule.Fuel, Memory: memory,
-	})
+	return d.cfg.Engine.Load(ctx, module)
 }
 
 // discard closes the validators that no rule in force uses any more. mu is held.

@@ -21,6 +21,10 @@ const (
 	maxSpaceMemory = 64 << 20
 )
 
+// maxSpaceReadFuel is the most that reads add to the default fuel of a space's module. With it, a module in Go can check
+// 10,000 small nodes.
+const maxSpaceReadFuel = 500_000_000
+
 // roles is a Cluster that has accounts.
 type roles interface {
 	// ViewAccounts calls read while the table does not change.
