@@ -29,7 +29,7 @@ func TestLargeMultiReadsEachNodeOnce(t *testing.T) {
 		}
 		nodes := new(countedNodes)
 		v := view{nodes: openCluster{nodes}, guards: new(guardSet)}
-		if v.show(ReadsOld, write, multi, at); nodes.reads != want || v.err != nil {
+		if v.showOld(write, multi, at); nodes.reads != want || v.err != nil {
 			t.Fatalf("%d paths: %d reads, want %d; error %v", paths, nodes.reads, want, v.err)
 		}
 		if last := write.Ops[size-1].Old; v.err == nil && int(last.Stat.Version) != (size-1)/paths {
