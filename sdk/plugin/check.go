@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os/exec"
+	"strings"
 	"syscall"
 )
 
@@ -13,15 +14,18 @@ import (
 func (c *Client) CheckFile() error {
 	path, err := exec.LookPath(c.command.Path)
 	if err != nil {
-		return withFileRemedy(err)
+		return withFileRemedy(c.command.Path, err)
 	}
 	return checkPin(path, c.command.SHA256)
 }
 
 // withFileRemedy adds what helps to the error for a program that cannot be executed.
-func withFileRemedy(err error) error {
+func withFileRemedy(path string, err error) error {
+	missing := errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist)
 	switch {
-	case errors.Is(err, exec.ErrNotFound), errors.Is(err, exec.ErrDot), errors.Is(err, fs.ErrNotExist):
+	case missing && strings.Contains(path, " "):
+		return fmt.Errorf("%w; give command only the program's absolute path, and put its arguments into args", err)
+	case missing, errors.Is(err, exec.ErrDot):
 		return fmt.Errorf("%w; give command the program's absolute path on this member", err)
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.ENOEXEC):
 		return fmt.Errorf("%w; command must be an executable program for this machine, or an interpreter with the script in args", err)

@@ -46,6 +46,7 @@ type lineLog struct {
 	log    *slog.Logger
 	stream string     // the name of what the lines come from
 	level  slog.Level // of lines that do not say theirs
+	last   *lastLine  // gets each line too; nil for none
 	line   []byte
 }
 
@@ -74,11 +75,14 @@ func (w *lineLog) emit() {
 	if len(line) == 0 {
 		return
 	}
-	if level, text, attrs, ok := parseRecord(line); ok {
-		w.log.LogAttrs(context.Background(), level, text, attrs...)
-		return
+	level, text, attrs, ok := parseRecord(line)
+	if !ok {
+		level, text, attrs = w.level, string(line), []slog.Attr{slog.String("stream", w.stream)}
 	}
-	w.log.Log(context.Background(), w.level, string(line), "stream", w.stream)
+	if w.last != nil {
+		w.last.note(text)
+	}
+	w.log.LogAttrs(context.Background(), level, text, attrs...)
 }
 
 // parseRecord reads a line as hclog and newHostHandler write it.

@@ -40,10 +40,10 @@ var _ runner.Runner = (*process)(nil)
 func newProcess(command Command, dir string, log *slog.Logger) (*process, error) {
 	cmd := exec.Command(command.Path, command.Args...)
 	if cmd.Err != nil {
-		return nil, withFileRemedy(cmd.Err)
+		return nil, withFileRemedy(command.Path, cmd.Err)
 	}
 	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "TMPDIR=" + dir}, command.Env...)
-	stderr := &lineLog{log: log, stream: "stderr", level: slog.LevelWarn}
+	stderr := &lineLog{log: log, stream: "stderr", level: slog.LevelWarn, last: new(lastLine)}
 	cmd.Stderr = stderr
 	cmd.WaitDelay = goodbye // for a grandchild that holds stderr
 	isolate(cmd)
@@ -87,7 +87,7 @@ func (p *process) start() error {
 		return errors.New("stopped before it was started")
 	}
 	if err := p.cmd.Start(); err != nil {
-		return withFileRemedy(err)
+		return withFileRemedy(p.cmd.Path, err)
 	}
 	p.pid = p.cmd.Process.Pid
 	return nil

@@ -84,15 +84,16 @@ func clientConfig(p *process, secure *tls.Config, dir string, log *slog.Logger) 
 func (r *running) explain(err error) error {
 	handshaken := r.process.stdout.fault()
 	r.stop()
+	said := r.process.stderr.last.suffix()
 	switch {
 	case errors.Is(err, errNoStart), !r.process.started(): // as when a full disk has no room for the socket's folder
 		return err
 	case strings.HasPrefix(err.Error(), "timeout"):
-		return fmt.Errorf("%s: no handshake within %v: %s before any slow work", r.process.Name(), startTimeout, mustServe)
+		return fmt.Errorf("%s: no handshake within %v: %s before any slow work%s", r.process.Name(), startTimeout, mustServe, said)
 	case handshaken == "":
-		return errors.New(strings.ReplaceAll(err.Error(), "\n", ": ") + r.process.ended())
+		return errors.New(strings.ReplaceAll(err.Error(), "\n", ": ") + r.process.ended() + said)
 	}
-	return fmt.Errorf("%s %s%s", r.process.Name(), handshaken, r.process.ended())
+	return fmt.Errorf("%s %s%s%s", r.process.Name(), handshaken, r.process.ended(), said)
 }
 
 func (r *running) start(ctx context.Context) error {

@@ -30,8 +30,10 @@ import queue
 import signal
 import socketserver
 import sys
+import sysconfig
 import threading
 import time
+import traceback
 
 import grpc
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
@@ -647,6 +649,14 @@ class Host:
                 return
 
 
+def _place(error):
+    """Returns the innermost file and line of an exception that lie outside of libraries, as the end of a message, or ""."""
+    libraries = ("<", *(sysconfig.get_path(name) + os.sep for name in ("stdlib", "purelib", "platlib")))
+    frames = [frame for frame in traceback.extract_tb(error.__traceback__) if frame.filename != __file__]
+    own = [frame for frame in frames if not frame.filename.startswith(libraries)] or frames  # pip may have installed it
+    return f" ({own[-1].filename}, line {own[-1].lineno}, in {own[-1].name})" if own else ""
+
+
 class _Service:
     """The gRPC service: one frontend, attached once."""
 
@@ -664,8 +674,13 @@ class _Service:
             self.frontend.configure(json.loads(request.settings or b"{}"))
         except KeyError as e:
             context.abort(grpc.StatusCode.INVALID_ARGUMENT, f"the setting {e} is missing; add it to config")
-        except (ValueError, TypeError) as e:
+        except ValueError as e:
             context.abort(grpc.StatusCode.INVALID_ARGUMENT, str(e))
+        except TypeError as e:  # the fault of a setting or of the program
+            context.abort(grpc.StatusCode.INVALID_ARGUMENT, f"{e}{_place(e)}")
+        except Exception as e:
+            logging.exception("configure failed")
+            context.abort(grpc.StatusCode.UNKNOWN, f"{type(e).__name__}: {e}{_place(e)}")
         return pb.ConfigureReply()
 
     def drain(self, request, context):
@@ -686,7 +701,7 @@ class _Service:
             if self.frontend.where != "":
                 self.frontend.check_health()
         except Exception as e:
-            reply.problem = f"the health check fails: {e}"
+            reply.problem = f"the health check fails: {e}{_place(e)}"
         try:
             reply.metrics.extend(pb.Metric(name=name, labels=labels, value=value) for name, labels, value in self.frontend.metrics())
         except Exception:
@@ -727,7 +742,7 @@ class _Service:
         except Exception as e:
             if not self.stop.is_set():
                 logging.exception("frontend failed")
-                self.error = f"{type(e).__name__}: {e}"
+                self.error = f"{type(e).__name__}: {e}{_place(e)}"
         self.stop.set()
         self.host._queue.put(None)
         self.ended.set()
