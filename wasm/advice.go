@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/tetratelabs/wazero"
@@ -68,4 +70,19 @@ func explain(err error, code []byte, compiled wazero.CompiledModule) error {
 func isProgram(compiled wazero.CompiledModule) bool {
 	functions := compiled.ExportedFunctions()
 	return functions["_start"] != nil && functions[abi.ExportInitialize] == nil
+}
+
+// adviceToRead ends the trace of a module that may have failed because its rule gives it no tree.
+const adviceToRead = "note: the rule lacks 'reads: tree' (--reads tree), which a module needs if it reads other nodes"
+
+// missingValue matches the panics of Go, Rust and AssemblyScript at the use of a value that is not there.
+var missingValue = regexp.MustCompile("nil pointer dereference|on a `None` value|[Uu]nexpected '?null")
+
+// mayHaveRead reports whether a failed call may have tried to read other nodes. Every module in Go or Rust imports the
+// functions for that, so a panic must also be that of a missing value.
+func (v *Validator) mayHaveRead(call *transcript) bool {
+	if call.panicked() && !missingValue.Match(call.panic) {
+		return false
+	}
+	return slices.ContainsFunc([]string{abi.ImportGet, abi.ImportChildren, abi.ImportGetAfter, abi.ImportChildrenAfter}, v.Imports)
 }

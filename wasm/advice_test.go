@@ -1,6 +1,7 @@
 package wasm
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -63,5 +64,40 @@ func TestGoGuestWithoutBuildMode(t *testing.T) {
 	}
 	if _, err := newEngine(t, Config{Interpreter: true}).Load(t.Context(), sdk.Module{Code: code}); err == nil || !strings.Contains(err.Error(), "-buildmode=c-shared") {
 		t.Errorf("%v does not name the flag", err)
+	}
+}
+
+// The trace of a module that can read other nodes says that its rule does not let it.
+func TestATraceSaysThatTheRuleLacksReads(t *testing.T) {
+	m := Guest(Code(0x00))
+	m.Elements = []uint32{1}
+	m.Imports = []Import{{Module: abi.ModuleGrove, Name: abi.ImportGetAfter, Sig: "iiii:i"}}
+	e := newEngine(t, Config{})
+	reading, other := load(t, e, sdk.Module{Code: m.Encode()}), load(t, e, sdk.Module{Code: Guest(Code(0x00)).Encode()})
+	for i, c := range []struct {
+		v    *Validator
+		tree sdk.Tree
+		want bool
+	}{{reading, nil, true}, {reading, nodes{}, false}, {other, nil, false}} {
+		write := set("/a", "x")
+		write.Tree = c.tree
+		fault, ok := errors.AsType[*Fault](c.v.Validate(t.Context(), write))
+		if !ok {
+			t.Fatalf("case %d does not fail", i)
+		}
+		if strings.Contains(fault.Trace(), "lacks 'reads: tree'") != c.want {
+			t.Errorf("case %d has the trace %q", i, fault.Trace())
+		}
+	}
+	for message, want := range map[string]bool{
+		"runtime error: invalid memory address or nil pointer dereference": true,
+		"called `Option::unwrap()` on a `None` value":                      true,
+		"no port": false,
+	} {
+		var call transcript
+		call.add([]byte("panic: " + message))
+		if reading.mayHaveRead(&call) != want {
+			t.Errorf("the panic %q: want %v", message, want)
+		}
 	}
 }

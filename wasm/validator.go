@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/tetratelabs/wazero"
@@ -101,6 +102,9 @@ func (v *Validator) Measure(ctx context.Context, write sdk.Write) (fuel uint64, 
 		fault := &Fault{Validator: v.name, Err: err, trace: in.trace(v.symbols)}
 		if errors.Is(err, ErrTrap) && in.output.call.panicked() {
 			fault.Err = fmt.Errorf("%w, after a panic", err)
+		}
+		if errors.Is(err, ErrTrap) && write.Tree == nil && v.mayHaveRead(&in.output.call) {
+			fault.trace = strings.TrimPrefix(fault.trace+"\n"+adviceToRead, "\n")
 		}
 		if errors.Is(err, ErrTrap) && in.lacksMemory() {
 			fault.Err = fmt.Errorf("%w, perhaps for lack of memory", fault.Err)

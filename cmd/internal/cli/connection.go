@@ -24,6 +24,8 @@ type Connection struct {
 	retry       bool  // the command waits for servers that are starting
 	settingsErr error // why the environment or the profile cannot be used
 
+	bareHost string // the first host of --server for which the command has assumed the port without TLS
+
 	unused []string // names of the flags whose logins the command does not use
 
 	profile profile.Profile

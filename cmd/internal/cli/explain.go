@@ -26,12 +26,16 @@ func (a *AdminClient) ExplainFailure(ctx context.Context, err error) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), explainTimeout)
 	defer cancel()
+	unanswered := errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, client.ErrNoSession)
 	if silent && !a.Explicit {
 		quick, cancel := context.WithTimeout(ctx, explainTimeout/2)
 		report, _, reportErr := a.conn.ClusterReport(quick)
 		cancel()
 		if reason := NotServingReason(report); reason != "" {
 			return fmt.Errorf("%w; %s", err, reason)
+		}
+		if reportErr == nil && unanswered {
+			return a.explainCompiling(ctx, err)
 		}
 		if reportErr == nil {
 			return err
@@ -43,10 +47,28 @@ func (a *AdminClient) ExplainFailure(ctx context.Context, err error) error {
 	switch {
 	case known && silent && !status.Serving:
 		return fmt.Errorf("%w; %s says: %s", err, status.Node, status.Why)
+	case known && unanswered:
+		return a.explainCompiling(ctx, err)
 	case known && !silent && len(status.Warnings) > 0:
 		return fmt.Errorf("%w; %s says: %s", err, status.Node, strings.Join(status.Warnings, "; "))
 	case !known && (!silent || errors.Is(err, client.ErrNoSession)):
 		return fmt.Errorf("%w; the server's admin port tells why: name it with --admin HOST:PORT", err)
+	}
+	return err
+}
+
+// explainCompiling extends the error of a request without an answer if the server is compiling the module of a rule.
+func (a *AdminClient) explainCompiling(ctx context.Context, err error) error {
+	var rules []admit.RuleStatus
+	address, locateErr := a.Locate(ctx)
+	if locateErr != nil || a.GetJSONWithLogin(ctx, address, "/validators", &rules) != nil {
+		return err
+	}
+	for _, r := range rules {
+		if r.Module != "" && r.Mode != admit.Off && !r.Ready && r.Error == "" && r.Quarantined == 0 {
+			return fmt.Errorf("%w; the server is compiling the module of the rule %s, and a write that waits for it may still happen: "+
+				"if it does not, repeat the command or raise --timeout", err, r.Name)
+		}
 	}
 	return err
 }

@@ -86,6 +86,29 @@ func TestExplainFailure(t *testing.T) {
 	})
 }
 
+// A write that gets no answer names the rule whose module the server is compiling.
+func TestTimeoutNamesTheCompilingModule(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		for rule, compiling := range map[string]bool{
+			`"mode": "enforce"`:                    true,
+			`"mode": "enforce", "ready": true`:     false,
+			`"mode": "enforce", "error": "broken"`: false,
+			`"mode": "off"`:                        false,
+		} {
+			admin := networktest.ServeHTTP(t, func(w http.ResponseWriter, r *http.Request) {
+				fmt.Fprint(w, map[string]string{
+					"/status": `{"node": "n1", "serving": true}`, "/validators": `[{"name": "ports", "module": "ab12", ` + rule + `}]`,
+				}[r.URL.Path])
+			})
+			env := loadEnv(t, "--server", muteServer(t), "--admin", admin)
+			text := Fail(env.Admin.ExplainFailure(networktest.Context(t), context.DeadlineExceeded)).Error()
+			if !strings.HasPrefix(text, "no answer in time") || strings.Contains(text, "compiling the module of the rule ports") != compiling {
+				t.Errorf("%s: %s", rule, text)
+			}
+		}
+	})
+}
+
 // TestIsSameServer checks that a command never reports the reason of another server, unless the user names its admin port.
 func TestIsSameServer(t *testing.T) {
 	const elsewhere = `{"node": "n1", "members": [{"id": "n1", "clients": "127.0.0.1:2191"}, {"id": "n2", "clients": "127.0.0.1:2192"}]}`

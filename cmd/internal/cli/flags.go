@@ -44,7 +44,7 @@ func (e *Env) AddFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&conn.tls.serverName, "tls-name", "", "`NAME` in the server's certificate; default: the host in --server")
 	flags.BoolVar(&conn.readOnly, "read-only", false, "accept a server that only reads: without a quorum, or while its cluster follows a ZooKeeper ensemble")
 	flags.StringVar(&e.profile, "profile", "", "read these flags from the profile with this `NAME`, or from a YAML file; default: that of the last 'grove login'")
-	flags.DurationVar(&conn.Timeout, "timeout", 10*time.Second, "give up after this time, or in a subtree after this time without an answer; the time in which a module is compiled does not count")
+	flags.DurationVar(&conn.Timeout, "timeout", 10*time.Second, "give up after this time, or in a subtree after this time without an answer; only 'grove validator' does not count the time in which its module is compiled")
 	flags.BoolVar(&conn.retry, "retry", false, "if the servers are not running yet, try again until --timeout")
 	flags.BoolVar(&e.Out.JSON, "json", false, "print JSON")
 }

@@ -27,6 +27,9 @@ func (c *Connection) completeServers() {
 	servers := strings.Split(c.Servers, ",")
 	for i, server := range servers {
 		servers[i] = c.WithPorts(cmp.Or(c.profile.Complete(server), server), parse.PlainPort, parse.SecurePort)
+		if host := strings.TrimSpace(server); servers[i] != host && !c.speaksTLS() {
+			c.bareHost = cmp.Or(c.bareHost, host)
+		}
 	}
 	c.Servers = strings.Join(servers, ",")
 }

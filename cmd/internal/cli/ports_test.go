@@ -2,7 +2,10 @@ package cli
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -28,6 +31,20 @@ func TestServersGetTheUsualPort(t *testing.T) {
 	} {
 		if got := loadEnv(t, "--server", c.given, c.flag).Conn.Servers; got != c.want {
 			t.Errorf("--server %s %s: got %s, want %s", c.given, c.flag, got, c.want)
+		}
+	}
+}
+
+// If nothing listens at the port that the command has assumed, the error names the ways to the port with TLS.
+func TestRefusalAtTheAssumedPortAdvisesLogin(t *testing.T) {
+	for _, c := range []struct {
+		given, flag string
+		want        bool
+	}{{"zk1", "--json", true}, {"zk1:2181", "--json", false}, {"zk1", "--tls", false}} {
+		conn := loadEnv(t, "--server", c.given, c.flag).Conn
+		refused := fmt.Errorf("connect to %s: %w", conn.Servers, &net.OpError{Op: "dial", Err: errors.New("connection refused")})
+		if err := conn.AdviseLogin(Fail(refused)); strings.Contains(err.Error(), "run 'grove login zk1', or add --tls") != c.want {
+			t.Errorf("%+v: %v", c, err)
 		}
 	}
 }

@@ -4,10 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/pflag"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli/profile"
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -29,7 +31,8 @@ func ConnectionOf(p profile.Profile) *Connection {
 	return env.Conn
 }
 
-// AdviseLogin extends the error of a command whose saved profile has no valid token any more.
+// AdviseLogin extends the error of a command whose saved profile has no valid token any more, or that has found no
+// server at the port which it has assumed.
 func (c *Connection) AdviseLogin(err error) error {
 	name := c.profile.Name
 	switch {
@@ -37,6 +40,8 @@ func (c *Connection) AdviseLogin(err error) error {
 		return fmt.Errorf("%w; the token of the profile %s has ended: run 'grove login --profile %[2]s'", err, name)
 	case name != "" && c.user+c.token+c.sasl+c.auth == "" && errors.Is(err, sdk.CodeAuthRequired):
 		return fmt.Errorf("%w; run 'grove login --profile %s'", err, name)
+	case name == "" && c.bareHost != "" && IsUnreachable(err) && strings.Contains(err.Error(), ":"+parse.PlainPort):
+		return fmt.Errorf("%w; if the server speaks TLS, run 'grove login %s', or add --tls for the port %s", err, c.bareHost, parse.SecurePort)
 	}
 	return err
 }

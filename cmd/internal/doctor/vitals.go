@@ -86,26 +86,33 @@ func (p Probe) Starting() bool {
 	return slices.ContainsFunc(p.Frontends, func(f Frontend) bool { return f.State == plugins.Starting })
 }
 
-// withheld replaces a text that Redacted removes.
-const withheld = "only a superuser sees the reason"
+// These texts replace those that Redacted removes.
+const (
+	withheld       = "only a superuser sees the reason"
+	withheldFault  = "'grove validator denials' shows the reason to those who manage the rule"
+	withheldOfRule = "'grove validator status' shows the reason to those who manage the rule"
+)
+
+// replaced returns the substitute for a text, or "" for an empty text.
+func replaced(text, substitute string) string {
+	if text == "" {
+		return ""
+	}
+	return substitute
+}
 
 // Redacted returns a copy for a caller that is no superuser. It lacks the names of validators, users and certificates, and
 // the texts of validators and frontends, which can quote paths, data and passwords.
 func (p Probe) Redacted() Probe {
-	hide := func(text string) string {
-		if text == "" {
-			return ""
-		}
-		return withheld
-	}
+	hide := func(text string) string { return replaced(text, withheld) }
 	p.Partial = true
 	p.Rules, p.Frontends, p.Certificates = slices.Clone(p.Rules), slices.Clone(p.Frontends), slices.Clone(p.Certificates)
 	p.Accounts.Hidden.First, p.Accounts.Hashed.First = nil, nil
 	p.Accounts.Holders = withoutNames(p.Accounts.Holders)
 	for i, r := range p.Rules {
 		p.Rules[i] = Rule{
-			Error: hide(r.Error), Quarantined: r.Quarantined, LastFault: hide(r.LastFault), Weak: hide(r.Weak),
-			Failing: r.Failing, NearLimit: hide(r.NearLimit),
+			Error: replaced(r.Error, withheldOfRule), Quarantined: r.Quarantined, LastFault: replaced(r.LastFault, withheldFault),
+			Weak: replaced(r.Weak, withheldOfRule), Failing: r.Failing, NearLimit: replaced(r.NearLimit, withheldOfRule),
 		}
 	}
 	for i, f := range p.Frontends {

@@ -8,9 +8,9 @@ import (
 
 // Commands returns the commands that read and write nodes, and the hidden ones for users of zkCli.sh.
 func Commands(env *cli.Env) []*cobra.Command {
-	return append([]*cobra.Command{
+	return append(checkPaths(
 		createCommand(env), getCommand(env), setCommand(env), deleteCommand(env), lsCommand(env), statCommand(env),
 		getACLCommand(env), setACLCommand(env), editCommand(env), exportCommand(env), importCommand(env), watchCommand(env),
-		historyCommand(env), diffCommand(env), rollbackCommand(env), deleteAllCommand(env), syncCommand(env),
-	}, zkCliCommands()...)
+		historyCommand(env), diffCommand(env), rollbackCommand(env), deleteAllCommand(env),
+	), append(zkCliCommands(), syncCommand(env))...) // sync covers the whole tree, whatever its path
 }

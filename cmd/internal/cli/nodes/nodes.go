@@ -103,7 +103,11 @@ func deleteCommand(env *cli.Env) *cobra.Command {
 			if recursive {
 				return deleteTree(ctx, env.Out, c, args[0], split)
 			}
-			return c.Delete(ctx, args[0], version)
+			err := c.Delete(ctx, args[0], version)
+			if errors.Is(err, sdk.CodeNotEmpty) {
+				err = fmt.Errorf("%w; --recursive deletes them too", err)
+			}
+			return err
 		}),
 	}
 	versionFlag(cmd, &version)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
@@ -24,7 +25,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 	var v vetting
 	cmd := &cobra.Command{
 		Use:   "upgrade NAME --schema FILE | --cel EXPRESSION | --settings FILE | --module FILE ...",
-		Short: "Change the given parts of a rule, and keep the rule before for rollback",
+		Short: "Change what a rule checks, and keep the rule before for rollback",
 		Args:  cli.RangeArgs(1, 1),
 		RunE: ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
 			wanted, m, err := from.read(ctx)
@@ -49,7 +50,24 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 	from.addFlags(cmd.Flags())
 	v.addFlag(cmd.Flags())
 	cmd.Flags().BoolVar(&v.Strict, "strict", false, "enforce what release 0.3.0 has ignored in the rule; every other change does so too")
+	cmd.SetFlagErrorFunc(explainUpgradeFlag)
 	return cmd
+}
+
+// explainUpgradeFlag extends the error for a flag that only install has with the command that changes that part of a rule.
+func explainUpgradeFlag(cmd *cobra.Command, err error) error {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if !ok {
+		return err
+	}
+	install, _, findErr := cmd.Parent().Find([]string{"install"})
+	switch name := unknown.GetSpecifiedName(); {
+	case name == "mode":
+		return fmt.Errorf("%w; 'grove validator mode' changes that part of a rule", err)
+	case findErr == nil && install.Flags().Lookup(name) != nil:
+		return fmt.Errorf("%w; 'grove validator install' changes that part: it replaces the whole rule, so give it the other parts too", err)
+	}
+	return err
 }
 
 func rollbackCommand(env *cli.Env) *cobra.Command {

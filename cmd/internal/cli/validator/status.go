@@ -30,11 +30,24 @@ func statusCommand(env *cli.Env) *cobra.Command {
 				return cli.Fail(err)
 			case env.Out.JSON:
 				return cli.Fail(env.Out.PrintJSON(all))
-			case len(args) == 1:
+			}
+			noteMember(cmd.Context(), env)
+			if len(args) == 1 {
 				return cli.Fail(printFields(env.Out, statusFields(&all[0])))
 			}
 			return cli.Fail(printRules(env.Out, all))
 		},
+	}
+}
+
+// noteMember says on standard error which member the figures describe. It says nothing if the admin port does not tell.
+func noteMember(ctx context.Context, env *cli.Env) {
+	ctx, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
+	defer cancel()
+	var status cli.ServerStatus
+	address, err := env.Admin.Locate(ctx)
+	if err == nil && env.Admin.GetJSONWithLogin(ctx, address, "/status", &status) == nil && status.Node != "" {
+		fmt.Fprintf(env.Out.Stderr, "note: this describes the member %s, which counts only the writes of its own clients\n", status.Node)
 	}
 }
 
