@@ -32,7 +32,7 @@ var patchedBugs = []patchedBug{
 	},
 	{
 		"renewal-after-decision", "core/internal/leasetime/timer.go",
-		"renew && l.decided", "renew && l.decided && !BUG",
+		"renew && (l.decided || l.set)", "renew && (l.decided && !BUG || l.set)",
 		"TestStories/last_moment", "a lease ends too early",
 	},
 	{

@@ -193,6 +193,7 @@ var routesOfShop = []struct {
 	{"GET /frontends", 200, ""},
 	{"GET /openapi.json", 200, ""},
 
+	{"GET /consumers", 501, "-"}, // this server has no NATS; TestConsumersAndRulesOfEachAccount has one
 	{`POST /node {"path":"/shop/new"}`, 403, "zxid"},
 	{`PUT /node {"path":"/shop/new"}`, 403, "zxid"},
 	{"PUT /data?path=/shop/new x", 403, "zxid"},
@@ -247,7 +248,7 @@ func TestRoutesHideASpace(t *testing.T) {
 			for name, outsider := range outsiders {
 				status, text := outsider.send(request)
 				leaks := len(inside) > 1 && strings.Contains(text, inside) || strings.Contains(text, "secret") && words[1] != "/openapi.json"
-				if leaks || status >= 500 || route.status != 0 && status != route.status {
+				if leaks || status != route.status && (status >= 500 || route.status != 0) {
 					t.Errorf("%s: %s: %d %.400s", name, request, status, text)
 				}
 			}
