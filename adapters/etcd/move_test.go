@@ -326,6 +326,28 @@ func TestAMoveContinuesAfterTheFence(t *testing.T) {
 	})
 }
 
+// The holder stays at etcd, and renews its lease just before etcd stops. The copy has not asked about that lease since.
+func TestAMoveKeepsTheLastRenewalAtEtcd(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		from, to := serve(t, openNode(t), nil), serve(t, openNode(t), nil)
+		lease, ended := from.grantFor(60), make(chan etcd.Copied)
+		from.put("/lock", "", lease)
+		go func() {
+			ended <- must(etcd.CopyWithOptions(t.Context(), &tapped{ClientConnInterface: from.conn}, to.conn, etcd.CopyOptions{Fence: true}))
+		}()
+		time.Sleep(40 * time.Second)
+		trusted := time.Now().Add(60 * time.Second)
+		from.renewFor(1, lease)
+		from.stop()
+		<-ended
+		time.Sleep(time.Until(trusted))
+		expect(t, "the keys while the holder trusts its lock", to.all(0), "/lock=@2/2/1*")
+		time.Sleep(30 * time.Second)
+		expect(t, "the keys later", to.all(0), "")
+	})
+}
+
 func TestAMoveEndsItsHoldsWithoutEtcd(t *testing.T) {
 	t.Parallel()
 	simtest.Run(t, func(t *testing.T) {

@@ -44,9 +44,10 @@ type Copy struct {
 	leases     *leases
 	users      *users // nil without Users
 	progress   *progress
-	fenced     time.Time    // when this run has raised the fence
-	members    []*pb.Member // of etcd, with Fence
-	foundFence bool         // an earlier run has raised it
+	fenced     time.Time // when this run has raised the fence
+	members    *members
+	logins     *pb.AuthStatusResponse // of etcd, if this run began behind the fence and has Users
+	foundFence bool                   // an earlier run has raised it
 }
 
 // Result is what both stores have at the end.
@@ -67,9 +68,13 @@ type Result struct {
 func (c *Copy) Run(ctx context.Context) (result Result, err error) {
 	c.from, c.progress = side{"etcd", c.From}, newProgress(c.Report)
 	c.target = &target{side: side{"Grove", c.To}}
+	c.members = &members{answers: c.Answers, progress: c.progress}
 	c.leases = newLeases(c.from, c.target.side)
 	c.target.leases, c.target.progress = c.leases, c.progress
 	if err := c.open(ctx); err != nil {
+		if c.foundFence {
+			return result, c.advise(err)
+		}
 		return result, c.releaseWithoutEtcd(ctx, err)
 	}
 	if result.Fenced, err = c.isComplete(ctx); err != nil {
@@ -109,6 +114,15 @@ func (c *Copy) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if c.foundFence, err = (fence{c.from}).stands(ctx); err != nil && c.Fence {
+		return err
+	}
+	c.Fence = c.Fence || c.foundFence // behind the fence of an earlier run, this one ends with a fence too
+	if c.Fence {
+		if err := c.members.list(ctx, c.from); err != nil {
+			return err
+		}
+	}
 	if err := c.target.open(ctx, header.GetClusterId()); err != nil {
 		return err
 	}
@@ -121,23 +135,19 @@ func (c *Copy) open(ctx context.Context) error {
 	return nil
 }
 
-// isComplete reports whether an earlier run has done all but the switch. Clients may write to Grove already then. Behind
-// the fence of such a run, this one ends with a fence too.
-func (c *Copy) isComplete(ctx context.Context) (_ bool, err error) {
-	if c.foundFence, err = (fence{c.from}).stands(ctx); err != nil && c.Fence {
-		return false, err
-	}
-	if c.Fence = c.Fence || c.foundFence; !c.Fence {
+// isComplete reports whether an earlier run has done all but the switch. Clients may write to Grove already then.
+func (c *Copy) isComplete(ctx context.Context) (bool, error) {
+	if !c.foundFence || !c.target.note.Fenced {
 		return false, nil
-	}
-	listed := new(pb.MemberListResponse)
-	err = c.from.ask(ctx, pb.Cluster_MemberList_FullMethodName, new(pb.MemberListRequest), listed)
-	if c.members = listed.GetMembers(); err != nil || !c.foundFence || !c.target.note.Fenced {
-		return false, err
 	}
 	revision, err := c.from.revision(ctx)
 	if err != nil || revision != c.target.note.UpTo {
 		return false, err
+	}
+	if c.Users {
+		if c.logins, err = c.from.authStatus(ctx); err != nil {
+			return false, err
+		}
 	}
 	return true, c.leases.adopt(ctx)
 }

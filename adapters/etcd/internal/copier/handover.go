@@ -3,6 +3,8 @@ package copier
 import (
 	"cmp"
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,8 +16,8 @@ const (
 	switchGrace  = 5 // for one that connects again, and for the copy to notice a renewal in etcd
 )
 
-// askTimeout limits a question to etcd about a lease. Two of them fit into switchGrace.
-const askTimeout = 2 * time.Second
+// askTimeout limits a question to etcd about a lease. Three of them fit into switchGrace.
+const askTimeout = 1500 * time.Millisecond
 
 // handover lets Grove end the leases, each after the time that it has left in etcd. It remembers when that is over.
 type handover struct {
@@ -66,14 +68,21 @@ func (h *handover) follow(ctx context.Context, id, seconds int64) error {
 		h.next[id] = time.Now().Add(time.Duration(min(seconds+1, hold)) * time.Second)
 	}
 	h.mu.Unlock()
-	if again && seconds <= 0 { // nobody has renewed it
+	if again && seconds <= 0 { // it was not renewed
 		return nil
 	}
 	return h.leases.leave(ctx, id, max(seconds, 0)+1+h.grace)
 }
 
-// due returns the leases that have run out in etcd unless they were renewed, and how many have not ended there.
-func (h *handover) due() (ids []int64, open int) {
+// open returns the leases that have not ended in etcd.
+func (h *handover) open() []int64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.Collect(maps.Keys(h.next))
+}
+
+// due returns those of them that have run out unless they were renewed, and whether there is any open one.
+func (h *handover) due() (ids []int64, open bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for id, at := range h.next {
@@ -81,5 +90,5 @@ func (h *handover) due() (ids []int64, open int) {
 			ids = append(ids, id)
 		}
 	}
-	return ids, len(h.next)
+	return ids, len(h.next) > 0
 }

@@ -1,6 +1,7 @@
 package copier
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,9 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 )
+
+// portionLeases is how many leases the relay hands over between two looks at those that are due.
+const portionLeases = 1000
 
 var errStillRuns = errors.New("its clients can still renew leases there that will end in Grove: " +
 	"stop all members of etcd if the clients have moved; otherwise " + liftFence)
@@ -23,37 +27,54 @@ type relay struct {
 	from     side
 	note     store.CopyNote
 	users    *pb.AuthStatusResponse // of etcd when they were copied; nil if they were not
-	members  []*pb.Member
-	answers  func(context.Context, string) bool // see Copy.Answers
+	members  *members
 	handover *handover
 	progress *progress
 	stop     <-chan struct{}
 
-	lifted bool   // the fence is gone
-	waits  string // the name of the member for whose end it has said to wait
+	lifted bool    // the fence is gone
+	held   []int64 // the leases that are not handed over yet
 }
 
-// run hands the leases over, and passes on their renewals.
+// run hands the leases over, and passes on their renewals. In the end it cannot know which leases were renewed since it has
+// asked, so those that still run get their whole TTL.
 func (r *relay) run(ctx context.Context, leases []int64) error {
-	for due, heard, first := leases, time.Now(), true; ; first = false {
+	r.held = leases
+	failure := r.watch(ctx)
+	if err := r.handover.pass(ctx, append(r.handover.open(), r.held...), false); err != nil {
+		return cmp.Or(failure, errNotPassed(err))
+	}
+	return failure
+}
+
+func errNotPassed(cause error) error {
+	return fmt.Errorf("the copy cannot pass on the leases: %w; run it again", cause)
+}
+
+// watch passes on renewals until the relay ends.
+func (r *relay) watch(ctx context.Context) error {
+	r.progress.say("stop all members of etcd when the clients have moved; until then the copy passes on the renewals of leases")
+	for heard := time.Now(); ; {
 		failure := r.check(ctx)
-		if err := r.handover.pass(ctx, due, failure == nil); err != nil {
-			return fmt.Errorf("the copy cannot pass on the leases: %w; run it again", err)
-		}
-		_, open := r.handover.due()
-		switch {
-		case failure != nil && !isGone(failure):
+		if failure != nil && !isGone(failure) {
 			return failure
-		case failure == nil && open == 0:
+		}
+		due, _ := r.handover.due()
+		portion := min(len(r.held), portionLeases)
+		if err := r.handover.pass(ctx, append(due, r.held[:portion]...), failure == nil); err != nil {
+			return errNotPassed(err)
+		}
+		r.held = r.held[portion:]
+		switch _, open := r.handover.due(); {
+		case len(r.held) > 0:
+			continue
+		case failure == nil && !open:
 			return nil
 		case failure == nil:
 			heard = time.Now()
-		case time.Since(heard) > retryTime && r.haveAllStopped(ctx):
+		case time.Since(heard) > retryTime && r.members.haveStopped(ctx):
 			r.progress.say("etcd no longer answers")
-			return nil
-		}
-		if first {
-			r.progress.say("stop all members of etcd when the clients have moved; until then the copy passes on the renewals of leases")
+			return r.members.doubt()
 		}
 		select {
 		case <-time.After(leaseInterval):
@@ -62,7 +83,6 @@ func (r *relay) run(ctx context.Context, leases []int64) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		due, _ = r.handover.due()
 	}
 }
 
@@ -85,32 +105,10 @@ func (r *relay) check(ctx context.Context) error {
 		return err
 	}
 	users, err := r.from.authStatus(ctx)
-	if err == nil && users.GetAuthRevision() != r.users.GetAuthRevision() {
+	if err == nil && (users.GetAuthRevision() != r.users.GetAuthRevision() || users.GetEnabled() != r.users.GetEnabled()) {
 		return errors.New("its users or roles have changed since the copy: repeat that change at Grove, and run the copy again")
 	}
 	return err
-}
-
-// haveAllStopped reports whether no member of etcd answers.
-func (r *relay) haveAllStopped(ctx context.Context) bool {
-	if r.answers == nil {
-		return true
-	}
-	for _, member := range r.members {
-		for _, url := range member.GetPeerURLs() {
-			dialing, cancel := context.WithTimeout(ctx, askTimeout/2)
-			runs := r.answers(dialing, url)
-			if cancel(); !runs {
-				continue
-			}
-			if r.waits != member.GetName() {
-				r.waits = member.GetName()
-				r.progress.say(fmt.Sprintf("etcd does not answer, but its member %s still runs", r.waits))
-			}
-			return false
-		}
-	}
-	return true
 }
 
 // isGone reports whether etcd has not answered.

@@ -82,7 +82,7 @@ func (c *Copy) finishUsers(ctx context.Context, result *Result) error {
 func (c *Copy) switchOver(ctx context.Context, result *Result) error {
 	r := &relay{
 		from: c.from, note: c.target.note, handover: newHandover(c.leases, switchGrace), progress: c.progress,
-		stop: c.Stop, answers: c.Answers, members: c.members,
+		stop: c.Stop, members: c.members, users: c.logins,
 	}
 	if c.users != nil {
 		r.users = c.users.copied
@@ -124,7 +124,8 @@ func (c *Copy) releaseWithoutEtcd(ctx context.Context, failure error) error {
 	if err != nil {
 		return err
 	}
-	return fmt.Errorf("%w; an earlier run has completed the copy, and Grove no longer holds its leases: see that all of etcd is stopped", failure)
+	return fmt.Errorf("%w; an earlier run has fenced etcd at revision %d, and Grove no longer holds its leases: "+
+		"unless the fence was lifted since, see that all of etcd is stopped", failure, note.UpTo)
 }
 
 func (c *Copy) switchClients(ctx context.Context, revision int64) (err error) {
