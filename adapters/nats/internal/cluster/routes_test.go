@@ -39,7 +39,7 @@ func TestOnlyAWrongPasswordOfARouteIsLogged(t *testing.T) {
 		if r.Check(routeLogin{password: "of b"}) || log.Len() > 0 {
 			t.Errorf("a route that has ended is accepted, or logged: %s", &log)
 		}
-		if r.Check(routeLogin{password: "wrong"}) || r.Check(routeLogin{password: "wrong"}) || strings.Count(log.String(), "WARN") != 1 {
+		if r.Check(routeLogin{password: "wrong"}) || r.Check(routeLogin{password: "wrong again"}) || strings.Count(log.String(), "WARN") != 1 {
 			t.Errorf("a wrong password is accepted, or not logged once: %s", &log)
 		}
 	})
