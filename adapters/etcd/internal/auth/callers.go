@@ -53,7 +53,7 @@ func tokenOf(ctx context.Context) string {
 }
 
 // enter finds the caller of a call, and counts the call until leave. As in etcd, a token comes before a certificate, and
-// a wrong one is ignored while the keys need no login. A call lasts if it may wait for ever.
+// a wrong one is ignored while the keys need no login. A call lasts if its wait has no limit.
 func (g *Guard) enter(ctx context.Context, lasts bool) (*Caller, error) {
 	token, from, listed := tokenOf(ctx), client.Of(ctx), g.isListed(ctx)
 	open := listed && !g.anonymous.Rights().Limited()

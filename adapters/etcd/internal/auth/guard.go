@@ -101,7 +101,7 @@ func isAboutCluster(method string) bool {
 	return strings.HasPrefix(method, "/etcdserverpb.Cluster/") || strings.HasPrefix(method, "/etcdserverpb.Maintenance/")
 }
 
-// lastingMethods are those whose calls may wait for ever.
+// lastingMethods are those whose calls may wait without a limit.
 var lastingMethods = map[string]bool{
 	pb.Watch_Watch_FullMethodName: true, pb.Lease_LeaseKeepAlive_FullMethodName: true, v3lockpb.Lock_Lock_FullMethodName: true,
 	v3electionpb.Election_Campaign_FullMethodName: true, v3electionpb.Election_Observe_FullMethodName: true,

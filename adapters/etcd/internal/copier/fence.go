@@ -9,7 +9,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// fenceOwner is the member ID in the alarm of the fence. No member has it, so it tells the fence from a real alarm.
+// fenceOwner is the member ID in the alarm of the fence. A real alarm has the ID of an existing member.
 const fenceOwner = 0x67726f7665 // "grove"
 
 // liftFence says how the operator lifts the fence.

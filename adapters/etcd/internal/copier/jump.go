@@ -85,7 +85,7 @@ func (j *jump) readLast(ctx context.Context) error {
 
 // readDifferences goes through the keys of both stores.
 func (j *jump) readDifferences(ctx context.Context) (err error) {
-	inLast, lacked := map[string]bool{}, map[string]bool{} // lacked: base deletes the key, and Grove does not have it
+	inLast, lacked := map[string]bool{}, map[string]bool{} // lacked: deleted at base, and missing in Grove
 	for _, event := range j.last {
 		key := string(event.Kv.GetKey())
 		if !inLast[key] && event.GetType() == mvccpb.Event_DELETE {

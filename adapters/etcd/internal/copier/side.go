@@ -89,7 +89,7 @@ func (s side) count(ctx context.Context, revision int64) (int, error) {
 	return int(response.GetCount()), err
 }
 
-// timeToLive returns the seconds of a lease. Its GrantedTTL is 0 if the store does not have it.
+// timeToLive returns the seconds of a lease. GrantedTTL is 0 for an unknown lease.
 func (s side) timeToLive(ctx context.Context, id int64) (*pb.LeaseTimeToLiveResponse, error) {
 	response := new(pb.LeaseTimeToLiveResponse)
 	return response, s.ask(ctx, pb.Lease_LeaseTimeToLive_FullMethodName, &pb.LeaseTimeToLiveRequest{ID: id}, response)

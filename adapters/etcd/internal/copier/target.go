@@ -35,7 +35,7 @@ type target struct {
 
 	revision int64          // of Grove
 	lastPut  int64          // the newest revision with a put that this run has written
-	note     store.CopyNote // as Grove has it, if it is about this etcd
+	note     store.CopyNote // the stored note, if it names this etcd
 	hasNotes bool           // release 0.4.0 keeps none
 	warned   bool           // of a large value
 }
