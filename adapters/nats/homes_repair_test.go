@@ -28,6 +28,7 @@ func TestDamagedMessagesOfTwoTeamsGiveBothAGap(t *testing.T) {
 		o.write("/"+space+"/a", "the value")
 		o.write("/"+space+"/b", "end")
 		keepsValues(t, o.connect(account), "the value", "end")
+		declare(t, o.connect(account), "worker", "grove.gap", "grove.created."+space+".a") // not while the gap is noted: see INTERNALS.md
 	}
 	ann := o.connect("ann")
 	for _, block := range blocks {
