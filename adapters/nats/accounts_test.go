@@ -27,6 +27,12 @@ func TestSubscribersGetWhatTheirAccountsMayRead(t *testing.T) {
 			token, _ := o.addToken("ann", &access.Limit{Grants: []access.Grant{{Path: "/red/some", Perms: access.Perms(sdk.PermRead)}}})
 			ann, limited := subscribe(t, o.connect("ann"), "grove.>"), subscribe(t, o.connect(token), "grove.>")
 			ben, guest := subscribe(t, o.connect("ben"), ">"), subscribe(t, o.connect(""), "grove.*.*")
+			token, _ = o.addToken("ann", nil)
+			workers := o.connect(token) // the only subscription of this login is in a queue group
+			worker, err := workers.QueueSubscribeSync("grove.*.red.some", "workers")
+			if err = errors.Join(err, workers.FlushTimeout(patience)); err != nil {
+				t.Fatal(err)
+			}
 			o.write("/red/plan", "of ann")
 			o.write("/blue/plan", "of ben")
 			o.super.do(sdk.Op{Kind: sdk.OpCreate, Path: "/private", Data: []byte("for ann"), ACL: nobody})
@@ -34,6 +40,7 @@ func TestSubscribersGetWhatTheirAccountsMayRead(t *testing.T) {
 			o.write("/open", "all")
 			hears(t, "ann", ann, "grove.created.red.plan=of ann", "grove.created.private=for ann", "grove.created.red.some=part", "grove.created.open=all")
 			hears(t, "her token", limited, "grove.created.red.some=part")
+			hears(t, "her worker", worker, "grove.created.red.some=part")
 			hears(t, "a guest", guest, "grove.created.private=", "grove.created.open=all")
 			var changes []string // ben also hears JetStream's events
 			for !slices.Contains(changes, "grove.created.open") {

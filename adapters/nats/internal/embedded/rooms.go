@@ -144,6 +144,9 @@ func (im imports) share(shared, room *server.Account) (err error) {
 	return err
 }
 
+// Hears reports whether a client in the room subscribes to a subject.
+func (r *Room) Hears(subject string) bool { return r.account.SubscriptionInterest(subject) }
+
 // GiveBack makes the room available. Its connections must be closed.
 func (r *Room) GiveBack() {
 	all := &r.server.rooms

@@ -41,7 +41,7 @@ func (f Format) Change(txn *sdk.Transaction, index int) *Message {
 // change returns the message for a change with the given details.
 func (f Format) change(txn *sdk.Transaction, index int, d details) *Message {
 	c := &txn.Changes[index]
-	msg := f.newMessage(Subject(f.Prefix, c.Kind.String(), c.Path), positionIn(txn, index), c.Kind.String())
+	msg := f.newMessage(f.ChangeSubject(c), positionIn(txn, index), c.Kind.String())
 	msg.change = true
 	msg.setPath(c.Path)
 	msg.setNumber(headerVersion, int64(c.Version))
@@ -57,6 +57,12 @@ func (f Format) change(txn *sdk.Transaction, index int, d details) *Message {
 	f.setBody(msg, data, event)
 	return msg
 }
+
+// ChangeSubject returns the subject of the message that Change returns.
+func (f Format) ChangeSubject(c *sdk.Change) string { return Subject(f.Prefix, c.Kind.String(), c.Path) }
+
+// SkippedSubject returns the subject of the markers that replace messages that are too large.
+func (f Format) SkippedSubject() string { return f.Prefix + "." + kindSkipped }
 
 // SnapshotNode returns the message for a node of a consistent snapshot that the core took at zxid.
 func (f Format) SnapshotNode(zxid int64, c *sdk.Change) *Message {
@@ -88,7 +94,7 @@ func (f Format) ReadNode(zxid int64, path string, r *sdk.Result) *Message {
 
 // SkippedNode returns the marker that replaces a node of a snapshot whose message, of the given size, is too large.
 func (f Format) SkippedNode(zxid int64, size int) *Message {
-	msg := f.newMessage(f.Prefix+"."+kindSkipped, After(zxid), kindSkipped)
+	msg := f.newMessage(f.SkippedSubject(), After(zxid), kindSkipped)
 	msg.id = nil
 	msg.setSnapshot(snapshotNode)
 	msg.setNumber(headerBytes, int64(size))
@@ -107,7 +113,7 @@ func (f Format) SnapshotEnd(zxid int64, skipped int) *Message {
 // SkippedChange returns the marker that replaces a change whose message, of the given size, is too large. The marker has no
 // path, because the path may be what is too long.
 func (f Format) SkippedChange(txn *sdk.Transaction, index, size int) *Message {
-	msg := f.newMessage(f.Prefix+"."+kindSkipped, positionIn(txn, index), kindSkipped)
+	msg := f.newMessage(f.SkippedSubject(), positionIn(txn, index), kindSkipped)
 	msg.change = true
 	msg.setNumber(headerBytes, int64(size))
 	return f.finishMarker(msg, txn.Zxid, kindSkipped)

@@ -3,7 +3,7 @@
 // A view belongs to one login, which is a password or a token, and to one member. Its clients share a room of package
 // embedded, where the usual subjects show the login's own part of the tree:
 //
-//   - A relay publishes each change that the login may read, with its data (view.go).
+//   - A relay publishes each change that the login may read and a client subscribes to, with its data (view.go).
 //   - The request follow returns those changes from any place in the change log (follow.go). A copy's request gets a gap
 //     when the login's rights differ from those of its snapshot (readable.go).
 //   - Packages service and snapshot answer their requests with the login's identities (host.go).

@@ -20,6 +20,8 @@ type reader struct {
 	root   string           // of the subtree whose changes become messages; "" for all
 	at     message.Position // of the last message, or after the last transaction that had none
 
+	hears func(subject string) bool // whether anybody wants a message; nil if all are wanted
+
 	feed   sdk.Feed // nil while it is not open
 	buffer []sdk.Transaction
 	unread []sdk.Transaction // a part of buffer
@@ -32,7 +34,7 @@ func (w *view) newReader(at message.Position) *reader {
 }
 
 // next waits for the next change and returns its message, or a gap for changes that are no longer known. It returns nil
-// if it has only moved past changes that the login may not read, or that are outside the subtree.
+// if it has only moved past changes that the login may not read, that are outside the subtree, or that nobody hears.
 func (r *reader) next(ctx context.Context) (*nats.Msg, error) {
 	for len(r.unread) == 0 {
 		err := r.fill(ctx)
@@ -60,14 +62,28 @@ func (r *reader) next(ctx context.Context) (*nats.Msg, error) {
 	if r.at = (message.Position{Zxid: txn.Zxid, Index: index, Size: len(txn.Changes)}); r.at.EndsTransaction() {
 		r.unread = r.unread[1:]
 	}
-	if r.root != "" && !sdk.Below(txn.Changes[index].Path, r.root) {
-		return nil, nil
+	return r.message(txn, index), nil
+}
+
+// message returns the message of a change, or nil if nobody wants it. A subscriber of a few nodes must not wait while the
+// relay builds and publishes a large transaction on other nodes.
+func (r *reader) message(txn *sdk.Transaction, index int) *nats.Msg {
+	change := &txn.Changes[index]
+	if r.root != "" && !sdk.Below(change.Path, r.root) {
+		return nil
+	}
+	heard := r.hears == nil || r.hears(r.format.ChangeSubject(change))
+	if !heard && !r.hears(r.format.SkippedSubject()) {
+		return nil
 	}
 	msg := r.format.Change(txn, index)
 	if size, fits := r.format.Fits(msg); !fits {
-		msg = r.format.SkippedChange(txn, index, size)
+		return r.format.SkippedChange(txn, index, size).NATS()
 	}
-	return msg.NATS(), nil
+	if !heard {
+		return nil
+	}
+	return msg.NATS()
 }
 
 // fill reads the next transactions. It returns an error of the feed after those that came with it.

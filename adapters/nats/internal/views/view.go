@@ -96,6 +96,7 @@ func (w *view) start(server *embedded.Server) error {
 	var running sync.WaitGroup // its goroutines end with the view
 	w.stops = append(w.stops, running.Wait)
 	changes := w.newReader(message.After(zxid))
+	changes.hears = w.room.Hears
 	running.Go(func() { w.end(relay(w.life, changes, publishing)) })
 	running.Go(func() { w.end(w.host.followRights(w.life)) })
 	link := &homeLink{view: w, server: server, running: &running}

@@ -12,7 +12,7 @@ import (
 // SilenceLimit is how long a watcher may hear nothing of an acknowledged write. It is longer than any pause of a process.
 const SilenceLimit = 20 * time.Second
 
-// The watcher counts ticks, and not the time, so that a busy machine causes no false alarm.
+// The watcher counts ticks, and not the time, so that a pause of its own process causes no false alarm.
 const silenceTick = 250 * time.Millisecond
 
 // watcher watches the node of a writer. It must get each write or a later one, an error, or a closed connection.
