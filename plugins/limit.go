@@ -159,6 +159,9 @@ func (l *limited) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Fol
 }
 
 func (l *limited) follow(want sdk.Following, owner feedOwner, open func(sdk.Following) (sdk.Feed, error)) (sdk.Feed, error) {
+	if len(l.grant.feed) == 0 && !l.explains { // the tests of released frontends compare these words
+		return nil, fmt.Errorf("feed is not granted to this plugin: %w", sdk.CodeNoAuth)
+	}
 	if len(l.grant.feed) == 0 {
 		return nil, notGranted("feed:/PATH/**")
 	}

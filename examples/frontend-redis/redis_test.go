@@ -430,7 +430,7 @@ func TestGrants(t *testing.T) {
 		{"SET open/a 1", "OK"}, {"GET open/a", `"1"`}, {"GET closed", "-NOPERM closed: not authorized"},
 		{"SET closed 1", "-NOPERM closed: not authorized"}, {"KEYS *", "[]"}, // the root may not be looked at
 		{"EXPIRE open/a 5", "-NOPERM transaction: not authorized"},
-		{"SUBSCRIBE __keyspace@0__:a", "-ERR not authorized: the frontend lacks the grant feed:/PATH/**; add it to the frontend's entry in the server's configuration"},
+		{"SUBSCRIBE __keyspace@0__:a", "-ERR feed is not granted to this plugin: not authorized"},
 		{"MULTI", "OK"}, {"GET open/a", "QUEUED"}, {"GET closed", "QUEUED"}, {"EXEC", `["1" -NOPERM closed: not authorized]`},
 	})
 }
