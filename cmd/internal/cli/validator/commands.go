@@ -18,7 +18,7 @@ func Commands(env *cli.Env) []*cobra.Command {
 }
 
 func validatorCommand(env *cli.Env) *cobra.Command {
-	return refuseRepeats(cli.Parent(
+	return warnOfRepeats(env.Out, cli.Parent(
 		&cobra.Command{Use: "validator", Short: "Write, test, install and operate validators, which check the writes of clients"},
 		installCommand(env), upgradeCommand(env), rollbackCommand(env), modeCommand(env), removeCommand(env),
 		applyCommand(env), exportCommand(env), listCommand(env), showCommand(env), statusCommand(env), denialsCommand(env),

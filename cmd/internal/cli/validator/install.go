@@ -78,10 +78,8 @@ func (in *installation) check() error {
 		kindErr = cmp.Or(kindErr, errNoValidator)
 	}
 	errs := []error{err, kindErr}
-	for _, name := range []string{"settings", "format", "params"} { // an empty variable of a script must not select the default
-		if flags := in.source.flags; flags.Changed(name) && flags.Lookup(name).Value.String() == "" {
-			errs = append(errs, fmt.Errorf("--%s is empty", name))
-		}
+	if in.source.isEmpty("params") {
+		errs = append(errs, errors.New("--params is empty"))
 	}
 	for _, path := range in.Paths {
 		_, err := sdk.ParseGlob(path)
@@ -152,5 +150,10 @@ func explainRule(ctx context.Context, admin *cli.AdminClient, c *client.Client, 
 
 func (in *installation) install(ctx context.Context, c *client.Client, m *rules.Module) error {
 	in.vetting.Check(&in.Rule)
+	for _, name := range []string{"settings", "format"} { // release 0.3.0 took these, so they only warn
+		if in.source.isEmpty(name) && !in.vetting.AllowWeak {
+			in.vetting.Warnings = append(in.vetting.Warnings, fmt.Sprintf("--%s is empty, so the rule has the default", name))
+		}
+	}
 	return rules.Install(ctx, c, in.Named, m)
 }

@@ -53,6 +53,11 @@ func (s *source) removesSchema() bool {
 	return s.expressions.removable && s.flags.Changed("schema") && s.schemaFile == ""
 }
 
+// isEmpty reports whether a flag is given with an empty value, such as a variable that a script has not set.
+func (s *source) isEmpty(name string) bool {
+	return s.flags.Changed(name) && s.flags.Lookup(name).Value.String() == ""
+}
+
 // kind returns the name of the flag that selects the validator, or "" if there is none.
 func (s *source) kind() (kind string, err error) {
 	for _, name := range kindFlags {
@@ -62,7 +67,7 @@ func (s *source) kind() (kind string, err error) {
 		case kind == "schema" && name == "cel": // its checks run after the schema
 		case kind != "":
 			return "", fmt.Errorf("--%s and --%s exclude each other: install a rule for each", kind, name)
-		case s.flags.Lookup(name).Value.String() == "":
+		case s.isEmpty(name):
 			return "", fmt.Errorf("--%s is empty", name)
 		default:
 			kind = name
