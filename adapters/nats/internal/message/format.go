@@ -59,7 +59,9 @@ func (f Format) change(txn *sdk.Transaction, index int, d details) *Message {
 }
 
 // ChangeSubject returns the subject of the message that Change returns.
-func (f Format) ChangeSubject(c *sdk.Change) string { return Subject(f.Prefix, c.Kind.String(), c.Path) }
+func (f Format) ChangeSubject(c *sdk.Change) string {
+	return Subject(f.Prefix, c.Kind.String(), c.Path)
+}
 
 // SkippedSubject returns the subject of the markers that replace messages that are too large.
 func (f Format) SkippedSubject() string { return f.Prefix + "." + kindSkipped }
