@@ -14,7 +14,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/kerberos"
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
-	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
+	"github.com/grove-coordination/grove/cmd/internal/system/shell"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/digest"
@@ -182,7 +182,7 @@ func TestEveryKindOfValue(t *testing.T) {
 		Roles: []ClaimRoles{{"groups", "ops", []string{"admin"}}, {"kubernetes.io.namespace", "a:b=c", []string{"team.app", "b"}}}}}
 	values["oidc.providers"] = "[{name: corp, issuer: 'https://id.example', audience: grove, user_claim: email, ca_file: id.pem, token_file: token, " +
 		"console_scopes: [openid, email], roles: {groups=ops: admin, 'kubernetes.io.namespace=a:b=c': [team.app, b]}}]"
-	want.Keys.Command = datakey.Shell("cat a, b")
+	want.Keys.Command = shell.Command("cat a, b")
 	values["data.key_file"], values["data.key_command"] = "", "cat a, b"                              // they exclude each other: see TestKeySettings
 	values["kubernetes.service"], values["kubernetes.api"], values["kubernetes.account"] = "", "", "" // see TestKubernetesSettings
 	for _, s := range settings {

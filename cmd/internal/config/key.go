@@ -6,6 +6,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
+	"github.com/grove-coordination/grove/cmd/internal/system/shell"
 )
 
 func parseKeyFile(value any) (string, error) {
@@ -25,7 +26,7 @@ func parseKeyCommand(value any) ([]string, error) {
 	if line == "" || err != nil {
 		return nil, err
 	}
-	return datakey.Shell(line), nil
+	return shell.Command(line), nil
 }
 
 // LoadKeySource reads only data.key_file and data.key_command: from the environment, and from a file unless its name is "".

@@ -13,6 +13,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
+	"github.com/grove-coordination/grove/cmd/internal/system/shell"
 )
 
 // keyFlags holds the flags with which a command gets its keys.
@@ -102,7 +103,7 @@ func (k *keyFlags) loadRing(ctx context.Context) (ring *datakey.Keyring, err err
 	source, origin := datakey.Source{File: k.file}, "--key-file"
 	switch {
 	case k.command != "":
-		source.Command, origin = datakey.Shell(k.command), "--key-command"
+		source.Command, origin = shell.Command(k.command), "--key-command"
 	case k.file == "":
 		if source, err = config.LoadKeySource(k.config, os.Environ()); err != nil {
 			return nil, cli.UsageError(err)

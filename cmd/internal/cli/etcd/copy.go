@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/url"
 	"os/exec"
-	"runtime"
 	"strings"
 	"time"
 
@@ -17,6 +16,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/etcd"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/system/shell"
 )
 
 // Commands returns the command etcd with its subcommands.
@@ -137,12 +137,10 @@ func answers(ctx context.Context, address string) bool {
 
 // runShell runs a command line. It does not wait for a program that the line leaves running.
 func runShell(ctx context.Context, line string, output io.Writer) error {
-	shell := exec.CommandContext(ctx, "/bin/sh", "-c", line)
-	if runtime.GOOS == "windows" {
-		shell = exec.CommandContext(ctx, "cmd", "/C", line)
-	}
-	shell.Stdout, shell.Stderr, shell.WaitDelay = output, output, time.Second
-	if err := shell.Run(); !errors.Is(err, exec.ErrWaitDelay) {
+	args := shell.Command(line)
+	process := exec.CommandContext(ctx, args[0], args[1:]...)
+	process.Stdout, process.Stderr, process.WaitDelay = output, output, time.Second
+	if err := process.Run(); !errors.Is(err, exec.ErrWaitDelay) {
 		return err
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/system/shell"
 	"github.com/grove-coordination/grove/cmd/internal/tools/conform"
 	"github.com/grove-coordination/grove/plugins"
 )
@@ -88,7 +89,7 @@ func shellCommand(line string) []string {
 	if line == "" {
 		return nil
 	}
-	return []string{"/bin/sh", "-c", line}
+	return shell.Command(line)
 }
 
 func runConform(ctx context.Context, out *cli.Output, subject conform.Subject) error {

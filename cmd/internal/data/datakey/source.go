@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"runtime"
 	"strings"
 	"time"
 )
@@ -26,14 +25,6 @@ const (
 type Source struct {
 	File    string
 	Command []string // a program that prints the content of a key file, and its arguments
-}
-
-// Shell returns the Command that runs a line in the shell of the system.
-func Shell(line string) []string {
-	if runtime.GOOS == "windows" {
-		return []string{"cmd", "/C", line}
-	}
-	return []string{"/bin/sh", "-c", line}
 }
 
 // IsSet reports whether s names a file or a command.

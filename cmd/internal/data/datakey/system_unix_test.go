@@ -9,11 +9,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/system/shell"
 )
 
 func TestKeyCommand(t *testing.T) {
 	k := newKey()
-	if r, err := (Source{Command: Shell("echo unlocking >&2; echo " + k.text())}).Load(t.Context()); err != nil || r.KeyID() != k.id() {
+	if r, err := (Source{Command: shell.Command("echo unlocking >&2; echo " + k.text())}).Load(t.Context()); err != nil || r.KeyID() != k.id() {
 		t.Errorf("%v, %v", r, err)
 	}
 	for line, want := range map[string]string{
@@ -23,12 +25,12 @@ func TestKeyCommand(t *testing.T) {
 		"echo '{\"key\": \"" + k.text() + "\"}'":         "its output:1: a line must be",
 		"yes":                                            "its output is no key file",
 	} {
-		_, err := Source{Command: Shell(line)}.Load(t.Context())
+		_, err := Source{Command: shell.Command(line)}.Load(t.Context())
 		if err == nil || !strings.HasPrefix(err.Error(), want) || strings.Contains(err.Error(), k.text()[40:60]) {
 			t.Errorf("%s: %v", line, err)
 		}
 	}
-	if _, err := run(t.Context(), Shell("sleep 1000 | cat"), time.Millisecond); err == nil || !strings.Contains(err.Error(), "within 1ms") {
+	if _, err := run(t.Context(), shell.Command("sleep 1000 | cat"), time.Millisecond); err == nil || !strings.Contains(err.Error(), "within 1ms") {
 		t.Errorf("a command that hangs: %v", err)
 	}
 }
