@@ -35,8 +35,30 @@ func FullName(ctx context.Context, c *client.Client, name string) (string, error
 		return name, err
 	}
 	reply, err := access.Do(ctx, c, access.Request{Do: access.Self})
-	if err != nil || len(reply.Caller.Owns) != 1 || slices.Contains(reply.Caller.Rights, access.RightRules) {
+	if err != nil {
 		return name, err
 	}
-	return reply.Caller.Owns[0] + admit.SpaceMark + name, nil
+	owned := ownedSpaces(reply.Caller)
+	if len(owned) != 1 || slices.Contains(reply.Caller.Rights, access.RightRules) {
+		return name, nil
+	}
+	return owned[0] + admit.SpaceMark + name, nil
+}
+
+// ownedSpaces returns the spaces that a caller owns. A token with a limit owns none, and gets those of its account, unless that
+// also has a role outside the spaces.
+func ownedSpaces(caller *access.Caller) (owned []string) {
+	if caller.Token == nil || caller.Token.Limit == nil {
+		return caller.Owns
+	}
+	for _, role := range caller.Roles {
+		space, _, ofSpace := strings.Cut(role, ".")
+		if !ofSpace {
+			return nil
+		}
+		if role == access.OwnerRole(space) {
+			owned = append(owned, space)
+		}
+	}
+	return owned
 }
