@@ -52,7 +52,7 @@ func (a *AdminClient) Locate(ctx context.Context) (string, error) {
 	address := ReachableAddress(report.Admin, server)
 	var status ServerStatus
 	err = a.GetJSON(ctx, address, "/status", &status)
-	if IsTLSRefusal(err) || errors.Is(err, errAdminLogin) {
+	if IsTLSRefusal(err) || errors.Is(err, ErrLoginRefused) {
 		return "", fmt.Errorf("admin port: %w", err)
 	}
 	if err != nil || status.Instance != report.Instance {

@@ -30,12 +30,13 @@ func (a *AdminClient) Get(ctx context.Context, address, path string) (*http.Resp
 	resp, err = a.GetWithLogin(ctx, address, path)
 	if err == nil && resp.StatusCode == http.StatusUnauthorized {
 		resp.Body.Close()
-		return nil, errAdminLogin
+		return nil, ErrLoginRefused
 	}
 	return resp, err
 }
 
-var errAdminLogin = errors.New("the login is missing or wrong: give the right one with --user or --token, or a certificate with --tls-cert")
+// ErrLoginRefused stands for the refusal of a port that does not say whether it has got a login.
+var ErrLoginRefused = errors.New("the login is missing or wrong: give the right one with --user or --token, or a certificate with --tls-cert")
 
 // GetWithLogin requests a page with the login of --user, --token or else --auth. Without these flags it sends the login of
 // --sasl, but only over TLS, because SASL never reveals a password. The caller closes the body of the response.

@@ -35,10 +35,13 @@ func ConnectionOf(p profile.Profile) *Connection {
 // server at the port which it has assumed.
 func (c *Connection) AdviseLogin(err error) error {
 	name := c.profile.Name
+	refused := errors.Is(err, ErrLoginRefused)
 	switch {
 	case c.UsesSavedToken() && errors.Is(err, sdk.ErrWrongLogin):
 		return fmt.Errorf("%w; the token of the profile %s has ended: run 'grove login --profile %[2]s'", err, name)
-	case name != "" && c.user+c.token+c.sasl+c.auth == "" && errors.Is(err, sdk.CodeAuthRequired):
+	case c.UsesSavedToken() && refused:
+		return fmt.Errorf("%w; if the token of the profile %s has ended, run 'grove login --profile %[2]s'", err, name)
+	case name != "" && c.user+c.token+c.sasl+c.auth == "" && (refused || errors.Is(err, sdk.CodeAuthRequired)):
 		return fmt.Errorf("%w; run 'grove login --profile %s'", err, name)
 	case name == "" && c.bareHost != "" && IsUnreachable(err) && strings.Contains(err.Error(), ":"+parse.PlainPort):
 		return fmt.Errorf("%w; if the server speaks TLS, run 'grove login %s', or add --tls for the port %s", err, c.bareHost, parse.SecurePort)

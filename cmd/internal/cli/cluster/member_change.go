@@ -153,7 +153,7 @@ func (m *memberChange) advise(err error) error {
 	late := errors.Is(err, sdk.CodeNewConfigNoQuorum) || errors.Is(err, context.DeadlineExceeded)
 	switch {
 	case errors.Is(err, sdk.CodeNoAuth):
-		return fmt.Errorf("%w: only a user of auth.super or with the right members can change the members: add --user, --token or --auth", err)
+		return fmt.Errorf("%w: only an administrator or a user with the right members can change the members: log in as one with --user or --token", err)
 	case errors.Is(err, sdk.CodeBadVersion):
 		return fmt.Errorf("%w: another client changed the members at the same time: check 'grove member list', and try again", err)
 	case late && m.id != "":

@@ -98,7 +98,7 @@ func fetchTop(ctx context.Context, env *cli.Env, address string, interval time.D
 		top := new(zookeeper.Top)
 		return top, json.NewDecoder(io.LimitReader(resp.Body, cli.MaxAdminReply)).Decode(top)
 	case http.StatusUnauthorized:
-		return nil, errors.New("only a user of auth.super or with the role admin can see the paths; without a login the list has only clients")
+		return nil, errors.New("only an administrator can see the paths; without a login the list has only clients")
 	case http.StatusNotFound:
 		return nil, errors.New("the server belongs to an earlier release, which cannot count requests")
 	}
@@ -143,7 +143,7 @@ func writeTop(out *cli.Output, top *zookeeper.Top, rows int) error {
 		return err
 	}
 	if top.Paths == nil {
-		fmt.Fprintln(out.Stdout, "\nTo see paths, log in as a user of auth.super or with the role admin.")
+		fmt.Fprintln(out.Stdout, "\nTo see paths, log in as an administrator.")
 		return nil
 	}
 	fmt.Fprintln(out.Stdout)

@@ -37,8 +37,12 @@ func connect(ctx context.Context, conn *cli.Connection, s target, options ...nat
 		nc, err = dial(endpoint, append(options, nats.Timeout(conn.Timeout)))
 		return err
 	})
-	if errors.Is(err, nats.ErrAuthorization) && s.withholds(conn) {
+	switch {
+	case !errors.Is(err, nats.ErrAuthorization):
+	case s.withholds(conn):
 		err = fmt.Errorf("%w; the account of the profile or the environment is not sent to --url: add --login, --user or --token", err)
+	case s == (target{}) && !conn.UsesSavedToken():
+		err = fmt.Errorf("%w: %w", err, cli.ErrLoginRefused)
 	}
 	return nc, s.explainRefusal(conn, err)
 }

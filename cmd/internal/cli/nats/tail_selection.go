@@ -44,6 +44,9 @@ func parseSelection(text, prefix string) (s selection, warning string, err error
 	}
 	fits := fittingPrefix(text, prefix)
 	form := fmt.Sprintf("give a path such as /app, or a subject such as '%s.*.app.>' (%[1]s.KIND.PATH)", prefix)
+	if fits == "" && sdk.ValidatePath("/"+text) == nil && strings.Contains(text, "/") && !strings.Contains(text, "./") {
+		form = fmt.Sprintf("a path begins with a slash, as in /%s", text)
+	}
 	switch root, _ := adapter.FilterRoot(fits, text); {
 	case !server.IsValidSubject(text):
 		return s, "", fmt.Errorf("%q is no NATS subject; %s", text, form)

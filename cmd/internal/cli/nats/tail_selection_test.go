@@ -48,6 +48,7 @@ func TestNatsTailSaysWhenASubjectCanMatchNothing(t *testing.T) {
 		"grove.>": "", ">": "", "grove.gap": "", "grove.*.app.>": "", "grove.deleted.>": "", "*.*.app": "", "/": "", "/app/a b": "",
 
 		"config":          "can match nothing that Grove publishes; give a path",
+		"app/config":      "a path begins with a slash, as in /app/config",
 		"grove.config":    "can match nothing that Grove publishes",
 		"grove.created":   "can match nothing that Grove publishes",
 		"grove.*./config": "can match nothing that Grove publishes",

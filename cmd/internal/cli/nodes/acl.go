@@ -58,7 +58,12 @@ func setACLCommand(env *cli.Env) *cobra.Command {
 		Short:   "Change who may do what with a node",
 		Long: "Replace the ACL of a node. With --recursive, also replace the ACLs of the nodes below it. The command then\n" +
 			"continues after a node that it may not change, names each such node, and exits with status 1.\n\n" + aclHelp,
-		Args: cli.RangeArgs(2, 2),
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 2 && strings.Contains(args[2], ":") {
+				return fmt.Errorf("usage: %s; join the entries of the ACL with commas, and without spaces", cmd.UseLine())
+			}
+			return cli.RangeArgs(2, 2)(cmd, args)
+		},
 		PreRunE: func(_ *cobra.Command, args []string) (err error) {
 			if recursive && version != sdk.AnyVersion {
 				return errors.New("setacl: --recursive and --version cannot be used together")

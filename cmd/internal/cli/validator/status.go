@@ -47,7 +47,8 @@ func noteMember(ctx context.Context, env *cli.Env) {
 	var status cli.ServerStatus
 	address, err := env.Admin.Locate(ctx)
 	if err == nil && env.Admin.GetJSONWithLogin(ctx, address, "/status", &status) == nil && status.Node != "" {
-		fmt.Fprintf(env.Out.Stderr, "note: this describes the member %s, which counts only the writes of its own clients\n", status.Node)
+		fmt.Fprintf(env.Out.Stderr, "note: this describes the member %s, which counts only the writes of its own clients; "+
+			"--server names another\n", status.Node)
 	}
 }
 
