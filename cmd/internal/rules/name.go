@@ -45,8 +45,8 @@ func FullName(ctx context.Context, c *client.Client, name string) (string, error
 	return owned[0] + admit.SpaceMark + name, nil
 }
 
-// ownedSpaces returns the spaces that a caller owns. A token with a limit owns none, and gets those of its account, unless that
-// also has a role outside the spaces.
+// ownedSpaces returns the spaces that a caller owns. A token with a limit owns none, and gets those of its account, unless
+// that also has a role outside the spaces.
 func ownedSpaces(caller *access.Caller) (owned []string) {
 	if caller.Token == nil || caller.Token.Limit == nil {
 		return caller.Owns
