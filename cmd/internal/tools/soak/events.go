@@ -178,15 +178,16 @@ func (e *events) finish(ctx context.Context, servers client.Config, s *Summary) 
 	}
 	e.mu.Lock()
 	s.Repeats, s.Missed, s.Gaps = e.seen.repeats, e.seen.missed, e.seen.gaps
-	if e.seen.next != s.Events {
-		s.Missed += max(s.Events-e.seen.next, 1)
-	}
+	reached := e.seen.next
 	e.mu.Unlock()
 	if s.Plain = e.plain.summary(); s.Plain.Messages == 0 {
 		s.NotChecked = append(s.NotChecked, "the plain subscriber, because it has received nothing")
 	}
 	s.Stream, err = (&streamCheck{events: e, changes: s.Events}).run(ctx)
 	s.Unread = err != nil
+	if reached != s.Events && !s.Unread { // otherwise err is the fault: the consumer could not read either
+		s.Missed += max(s.Events-reached, 1)
+	}
 	return err
 }
 
