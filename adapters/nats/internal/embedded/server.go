@@ -196,6 +196,10 @@ func (s *Server) Stop() {
 	_ = s.lock.Close()
 }
 
+// maxCatchUp is how many bytes may be on their way to copies that catch up. The default of 64 MiB is all the memory that NATS
+// has on a small member.
+const maxCatchUp = 8 << 20
+
 // options returns the options of nats-server, without users and TLS.
 func (c Config) options() (*server.Options, error) {
 	host, text, err := net.SplitHostPort(c.Listen)
@@ -209,7 +213,7 @@ func (c Config) options() (*server.Options, error) {
 	options := &server.Options{
 		ServerName: "grove", Host: host, Port: int(port), NoSigs: true, MaxSubs: maxSubscriptions, MaxPayload: MaxPayload,
 		JetStream: c.JetStream, StoreDir: c.StoreDir, SyncInterval: syncInterval, DisableJetStreamBanner: true,
-		JetStreamMaxStore: noStoreLimit, JetStreamKey: c.Key, JetStreamCipher: server.ChaCha,
+		JetStreamMaxStore: noStoreLimit, JetStreamMaxCatchup: maxCatchUp, JetStreamKey: c.Key, JetStreamCipher: server.ChaCha,
 		NoSublistCache: true, // most subjects are those of paths, and come once
 	}
 	if port == 0 {
