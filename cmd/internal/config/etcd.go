@@ -47,6 +47,9 @@ func (e *Etcd) maxFrame() int {
 	return max(e.MaxRequestBytes+512<<10, 2<<20)
 }
 
+// listsClients reports whether only the certificates on a list may connect.
+func (e *Etcd) listsClients() bool { return len(e.Clients) > 0 || e.ClientsFile != "" }
+
 // AllClients returns the names of etcd.clients and of etcd.clients_file. It reads the file at each call.
 func (e *Etcd) AllClients() ([]string, error) {
 	if e.ClientsFile == "" {

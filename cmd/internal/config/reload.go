@@ -43,6 +43,10 @@ func (c *Config) Reloaded(next *Config) (merged Config, needRestart []string, er
 			needRestart = append(needRestart, s.key)
 		}
 	}
+	if c.Etcd.listsClients() && !merged.Etcd.listsClients() {
+		err = errors.New("without a name, every certificate of the authority may connect; if you want that, restart the server")
+		return Config{}, nil, &keyError{key: "etcd.clients", origin: "running server", err: err}
+	}
 	if key, err := merged.conflict(); err != nil {
 		err = errors.New(err.Error() + "; a change of " + strings.Join(needRestart, ", ") + " needs a restart")
 		return Config{}, nil, &keyError{key: key, origin: "running server", err: err}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -37,6 +38,10 @@ func TestReloaded(t *testing.T) {
 		}
 	}
 
+	const etcd = "--etcd.listen 127.0.0.1:2379 --etcd.tls need --tls.certificate c --tls.key k --tls.client_ca a"
+	if _, _, err := new(load(etcd + " --etcd.clients last")).Reloaded(new(load(etcd))); !strings.Contains(fmt.Sprint(err), "every certificate") {
+		t.Errorf("after the last name is taken from the list: %v", err)
+	}
 	old, next := load(""), load("--auth.digest SHA-256 --auth.super digest:a:"+strings.Repeat("A", 43)+"=")
 	if _, _, err := old.Reloaded(&next); err == nil || !strings.Contains(err.Error(), "auth.digest needs a restart") {
 		t.Errorf("a hash that the running server cannot check: %v", err)
