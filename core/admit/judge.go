@@ -87,6 +87,8 @@ type judgement struct {
 
 	warnings   []warning
 	warnGuards *guardSet // of the rules and checks that only warn, whose reads must not use up the limits of the others; nil for none
+
+	warnerFilled bool // such a rule has filled in defaults
 }
 
 // result is what one rule has done with a write, or with an operation that bypassed it.
@@ -117,7 +119,8 @@ func (j *judgement) askAll(ctx context.Context, rules []*active, verdict *Verdic
 			verdict.Filled = j.op
 		}
 	}
-	if verdict.Guards = append(verdict.Guards, j.guards.list...); j.warnGuards != nil {
+	verdict.Guards = append(verdict.Guards, j.guards.list...)
+	if j.warnerFilled { // otherwise only warnings depend on these reads, and busy nodes must not fail the write
 		verdict.Guards = append(verdict.Guards, j.warnGuards.list...)
 	}
 }
@@ -146,6 +149,7 @@ func (j *judgement) ask(ctx context.Context, rule *active, filling bool) (reject
 	err := c.run(ctx)
 	if len(c.fills) > 0 {
 		err = cmp.Or(c.applyFills(), err)
+		j.warnerFilled = j.warnerFilled || c.view.guards == j.warnGuards
 	}
 	obstacle, early := c.instead()
 	switch {

@@ -38,6 +38,32 @@ func TestAnExpressionReadsAsManyNodesAsTheLimitAllows(t *testing.T) {
 	}
 }
 
+// Large nodes give much fuel for their reads. The limit of one evaluation stays, and the status says when it comes near.
+func TestTheStatusNamesTheLimitOfOneEvaluation(t *testing.T) {
+	searches := `before.children(parent).all(p, before.text(p).indexOf('` + strings.Repeat("y", 400) + `') < 0)`
+	w := withSiblings(t, 1000, strings.Repeat("x", 2000), `"cel":"`+searches+`"`)
+	if _, refusal := w.judge(set("/config/s0", "x")); refusal != nil {
+		t.Fatal(refusal)
+	}
+	if got := w.door.Rules()[0].NearLimit; !strings.HasSuffix(got, " of 10000000 fuel") {
+		t.Errorf("the status says %q", got)
+	}
+}
+
+// The nodes that only a warning depends on may change all the time, so the write is not judged again for them.
+func TestACheckThatOnlyWarnsGuardsNothing(t *testing.T) {
+	for keys, want := range map[string]bool{
+		`"checks":[{"cel":"before.has('/config/s1')"}]`:             true,
+		`"checks":[{"warn":true,"cel":"before.has('/config/s1')"}]`: false,
+		`"mode":"warn","cel":"before.has('/config/s1')"`:            false,
+	} {
+		guards := withSiblings(t, 2, "x", keys).verdict(set("/config/s0", "x")).Guards
+		if strings.Contains(fmt.Sprint(guards), "/config/s1") != want {
+			t.Errorf("%s: the guards are %v", keys, guards)
+		}
+	}
+}
+
 func TestACheckThatOnlyWarnsNeverRefuses(t *testing.T) {
 	const enforced = `{"cel":"newText != 'bad'"}`
 	warns := func(cel string) string { return `{"warn":true,"cel":"` + cel + `"}` }

@@ -156,7 +156,8 @@ func (e *Expression) run(v *variables, warnings bool) *sdk.Rejection {
 // tank counts the fuel of one write.
 type tank struct {
 	used, limit uint64
-	grows       bool // the rule has the default fuel, to which reads add
+	grows       bool   // the rule has the default fuel, to which reads add
+	largest     uint64 // cost of one evaluation, whose limit does not grow
 }
 
 // payRead charges for reading another node. If the tank grows, it gains several times that, to work on what was read.
@@ -167,7 +168,13 @@ func (t *tank) payRead(price uint64) {
 	}
 }
 
-func (t *tank) tell(write *sdk.Write) { TellFuel(write, t.used, t.limit) }
+// tell tells the listener of a write about both limits.
+func (t *tank) tell(write *sdk.Write) {
+	TellFuel(write, t.used, t.limit)
+	if t.grows {
+		TellFuel(write, t.largest, defaultFuel)
+	}
+}
 
 // TellFuel tells the listener of a write how much of its fuel the write has used, if the listener has the method Used.
 func TellFuel(write *sdk.Write, used, limit uint64) {
@@ -182,7 +189,7 @@ func (t *tank) empty() bool { return t.used > t.limit }
 func (t *tank) evaluate(program cel.Program, values interpreter.Activation) (ref.Val, error) {
 	result, details, err := program.Eval(values)
 	if used := details.ActualCost(); used != nil {
-		t.used += *used
+		t.used, t.largest = t.used+*used, max(t.largest, *used)
 	}
 	if _, cancelled := errors.AsType[interpreter.EvalCancelledError](err); cancelled {
 		if t.grows { // one evaluation keeps its limit, and the refusal names that
