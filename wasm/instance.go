@@ -53,6 +53,9 @@ func newInstance(v *Validator) (in *instance, err error) {
 			in.output.flush()
 			if in.output.call.panicked() { // the module has seen only its settings
 				err = fmt.Errorf("%w: %s", err, in.output.call.headline())
+				if logged := in.output.call.lastLogged(); logged != "" {
+					err = fmt.Errorf("%w; it has logged: %s", err, logged)
+				}
 			}
 			in.close()
 			in = nil

@@ -15,7 +15,8 @@ func TestATranscriptKeepsTheLinesAroundTheBeginningOfAPanic(t *testing.T) {
 	for i := range 5000 {
 		call.add(fmt.Appendf(nil, "line %d\x1b", i))
 	}
-	for _, line := range []string{"panic: no port", "panic({0x1})", "\t/go/src/runtime/panic.go:860 +0x1", "main.judge()", "\tmain.go:7 +0x2"} {
+	for _, line := range []string{"panic: no port", "panic({0x1})", "\t/go/src/runtime/panic.go:860 +0x1",
+		"regexp.MustCompile()", "\tregexp/regexp.go:313 +0x3", "main.judge()", "\tmain.go:7 +0x2"} {
 		call.add([]byte(line))
 	}
 	for range 5000 {
@@ -28,6 +29,9 @@ func TestATranscriptKeepsTheLinesAroundTheBeginningOfAPanic(t *testing.T) {
 	}
 	if got := call.headline(); got != "panic: no port at main.go:7" {
 		t.Errorf("the headline is %q", got)
+	}
+	if got := strings.Join(strings.Fields(call.lastLogged()), " "); got != "line 4997 | line 4998 | line 4999" {
+		t.Errorf("the last lines are %q", got)
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 const (
 	maxLogged = 2 << 10 // bytes of the last lines before a panic that a trace has
 	maxPanic  = 2 << 10 // bytes of the first lines of the panic
+
+	headlineLogs = 3 // lines that the error of a failed start has
 )
 
 // transcript keeps what a module prints in one call, in case the call fails. Go's runtime and the kits print a panic as a
@@ -55,12 +57,23 @@ func (t *transcript) lines() (lines []string) {
 	return lines
 }
 
-var placeLine = regexp.MustCompile(`(?m)^\t(\S.*:\d+)( \+0x\w+)?$`)
+var (
+	placeLine = regexp.MustCompile(`(?m)^\t(\S.*:\d+)( \+0x\w+)?$`)
+	mainFrame = regexp.MustCompile(`(?m)^main\..*\n\t(\S.*:\d+)( \+0x\w+)?$`)
+)
 
-// headline returns the message of the panic and its first place outside Go's runtime, in one line.
+// lastLogged returns the last lines before the panic in one line, or "".
+func (t *transcript) lastLogged() string {
+	lines := strings.Split(strings.TrimSuffix(string(t.logged), "\n"), "\n")
+	return oneLine(strings.Join(lines[max(len(lines)-headlineLogs, 0):], " | "), 2*maxLine)
+}
+
+// headline returns the message of the panic and its place in one line. That is the first place in Go's package main, or
+// else the first outside Go's runtime.
 func (t *transcript) headline() string {
 	message, _, _ := strings.Cut(string(t.panic), "\n")
-	for _, match := range placeLine.FindAllStringSubmatch(string(t.panic), -1) {
+	text := string(t.panic)
+	for _, match := range slices.Concat(mainFrame.FindAllStringSubmatch(text, 1), placeLine.FindAllStringSubmatch(text, -1)) {
 		if place := match[1]; !strings.HasPrefix(place, "runtime/") && !strings.Contains(place, "/src/runtime/") {
 			return oneLine(message+" at "+place, 2*maxLine)
 		}
