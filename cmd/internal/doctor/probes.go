@@ -122,10 +122,10 @@ func checkRules(found *Findings, p *Probe) {
 // describe returns what a finding calls a validator, and the command that tells more.
 func (r Rule) describe() (name, help string) {
 	if r.Name == "" {
-		return "a validator", "grove validator list"
+		return "a validator", "grove validator status"
 	}
 	if space, ok := strings.CutSuffix(r.Name, ":"); ok {
-		return "a validator of the space " + space, "grove validator list"
+		return "a validator of the space " + space, "grove validator status"
 	}
 	return "the validator " + r.Name, "grove validator status " + r.Name
 }
