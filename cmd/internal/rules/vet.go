@@ -55,31 +55,38 @@ type Vetting struct {
 	Strict    bool     // the user has asked for the key strict
 	Warnings  []string // about the last rule that was vetted
 
-	lenient bool // the cluster does not know the key strict
+	madeStrict bool   // Check has given the last rule the key strict
+	lenient    string // why the rule must do without that key; "" if it need not
 }
 
-// Run calls write, which vets a rule and stores it. If the cluster does not know the key strict, Run tries again without it.
+// Run calls write, which vets a rule and stores it. If the cluster does not know the key strict, or cannot enforce
+// all that the key asks for, Run tries again without it.
 func (v *Vetting) Run(write func() error) error {
 	err := write()
 	refusal, refused := errors.AsType[*sdk.Refusal](err)
-	if !refused || v.Strict {
+	if !refused || v.Strict || !v.madeStrict {
 		return err
 	}
-	if NeedsLevel(err) && strings.Contains(refusal.Reason, "the key strict") || strings.Contains(refusal.Reason, `unknown field "strict"`) {
-		v.lenient = true
-		err = write()
-		v.lenient = false
+	switch reason := refusal.Reason; {
+	case NeedsLevel(err) && strings.Contains(reason, "the key strict"), strings.Contains(reason, `unknown field "strict"`):
+		v.lenient = "the cluster is below feature level 4"
+	case strings.Contains(reason, "x-kubernetes-validations"):
+		v.lenient = "the server cannot enforce all of the schema: " + reason
+	default:
+		return err
 	}
-	return err
+	defer func() { v.lenient = "" }()
+	return write()
 }
 
 // Check vets a rule, and remembers its weaknesses.
 func (v *Vetting) Check(r *admit.Rule) {
 	v.Warnings = Vet(r)
-	if v.lenient && r.Strict {
+	v.madeStrict = r.Strict
+	if v.lenient != "" && r.Strict {
 		_, unlessStrict := r.Weaknesses()
 		for _, weakness := range unlessStrict {
-			v.Warnings = append(v.Warnings, weakness+", because the cluster is below feature level 4")
+			v.Warnings = append(v.Warnings, weakness+", because "+v.lenient)
 		}
 		r.Strict = false
 	}

@@ -43,13 +43,21 @@ func warnOfRepeats(out *cli.Output, parent *cobra.Command) *cobra.Command {
 }
 
 func warnIfRepeated(out *cli.Output, flag *pflag.Flag) {
-	value, ok := flag.Value.(*counted)
-	if !ok || value.times < 2 {
+	times := 0
+	switch value := flag.Value.(type) {
+	case *counted:
+		times = value.times
+	case checkFlag:
+		if value.name == "message" {
+			times = value.all.repeatedMessages()
+		}
+	}
+	if times < 2 {
 		return
 	}
 	remedy := ""
 	if flag.Name == "schema" {
 		remedy = "; install a rule for each schema, or join them with allOf and $ref"
 	}
-	fmt.Fprintf(out.Stderr, "warning: --%s is given %d times, and only the last one counts%s\n", flag.Name, value.times, remedy)
+	fmt.Fprintf(out.Stderr, "warning: --%s is given %d times, and only the last one counts%s\n", flag.Name, times, remedy)
 }
