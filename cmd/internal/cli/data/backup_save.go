@@ -31,7 +31,7 @@ func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
 			"--key-file, --key-command, --config or --recipient encrypt the backup. Encrypted data need one of them, or --clear-text.\n\n" +
 			"With --keep, FILE is a folder. The backup is named after the time, and when it is complete, the oldest ones are deleted.\n\n" +
 			"FILE can be a pipe, or - for standard output; messages then go to standard error.\n\n" + exitStatusHelp,
-		Example: "  grove backup save monday.grove --auth @admin.login\n  grove backup save - --data /var/lib/grove | ssh vault 'cat >stopped.grove'",
+		Example: "  grove backup save monday.grove --user @admin.login\n  grove backup save - --data /var/lib/grove | ssh vault 'cat >stopped.grove'",
 		PreRunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("data") && dir == "" {
 				return errors.New("save: --data is empty: name the data folder of a stopped server")

@@ -71,7 +71,7 @@ func historyOnCommand(env *cli.Env) *cobra.Command {
 		Short: "Keep the changes of a node and of everything below it",
 		Long: "Create or replace the policy that keeps the changes of a node and of everything below it. The\n" +
 			"history has the changes that follow, and the data that a node has before the first of them.\n\n" +
-			"With a login, only that user and auth.super can change the policy. Without one, every client can, and the\n" +
+			"With a login, only that user and administrators can change the policy. Without one, every client can, and the\n" +
 			"command prints a warning.",
 		Args: cli.RangeArgs(1, 1),
 		PreRunE: func(*cobra.Command, []string) (err error) {

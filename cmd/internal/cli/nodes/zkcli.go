@@ -18,7 +18,7 @@ import (
 // the same name and flags here.
 var zkCliAdvice = map[string]string{
 	"addWatch":             "type 'grove watch PATH', which prints each change of a node",
-	"addauth":              "give the flag --auth USER:PASSWORD to the command that needs the login",
+	"addauth":              "log in with 'grove login' or --user USER:PASSWORD; a digest login without an account takes --auth",
 	"close":                noShellAdvice,
 	"connect":              "give the flag --server HOST:PORT to each command, or set the variable GROVE_SERVER",
 	"delquota":             quotaAdvice,

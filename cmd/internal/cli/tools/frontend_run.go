@@ -19,14 +19,14 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-const changeHelp = "The command needs a user of auth.super. It works on one member after the other, and waits until the frontends serve\n" +
-	"there; --timeout does not limit that. The exit status is 1 if a member has failed or could not be asked."
+const changeHelp = "The command needs the role admin or the right members. It works on one member after the other, and waits until the\n" +
+	"frontends serve there; --timeout does not limit that. The exit status is 1 if a member has failed or could not be asked."
 
 func frontendListCommand(env *cli.Env) *cobra.Command {
 	return frontendRequestCommand(env, printFrontends, &cobra.Command{
 		Use: "list", Short: "Print the state of the frontends on all members", Args: cli.RangeArgs(0, 0),
-		Long: "Print the state of the frontends on all members. Only a user of auth.super sees addresses, processes and problems.\n" +
-			"The exit status is 1 if a member could not be asked.",
+		Long: "Print the state of the frontends on all members. Only a user with the role admin or the right members sees addresses,\n" +
+			"processes and problems. The exit status is 1 if a member could not be asked.",
 	})
 }
 

@@ -22,9 +22,9 @@ func denialsCommand(env *cli.Env) *cobra.Command {
 		Use:   "denials",
 		Short: "Print the last writes that validators refused in the cluster",
 		Long: "Print the last writes that validators refused on all members, the newest last. The exit status is 1 if a member\n" +
-			"does not answer. A reason can quote data: for a private node, give a login that may read it with --auth.\n\n" +
+			"does not answer. A reason can quote data: for a private node, give a login that may read it with --user.\n\n" +
 			"Four marks before a reason mean that the write was accepted. \"audit:\": the rule is in mode audit. \"allowed:\":\n" +
-			"the module failed, and on_error is allow. \"bypassed:\": the rule does not check writes of auth.super.\n" +
+			"the module failed, and on_error is allow. \"bypassed:\": the rule does not check writes of superusers.\n" +
 			"\"warning:\": the client got a warning. Of a multi, the list has only the operation that the validator named.\n\n" +
 			"Those who manage a rule also see the log lines and the panic of its module, if it has failed.",
 		Args: cli.RangeArgs(0, 0),
