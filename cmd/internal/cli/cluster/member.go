@@ -18,7 +18,7 @@ func memberCommand(env *cli.Env) *cobra.Command {
 	return cli.Parent(&cobra.Command{
 		Use:   "member",
 		Short: "List, add, promote, remove and upgrade the members of a cluster",
-		Long: "List, add, promote and remove the members of a cluster. Only a user of auth.super, or an account with the\n" +
+		Long: "List, add, promote and remove the members of a cluster. Only an administrator, or an account with the\n" +
 			"right members, can change them.\n\n" +
 			"To add a server, start it with the peer address (listen.peer) of any member:\n" +
 			"  grove serve --node.id ID --listen.peer OWN_HOST:PORT --cluster.join HOST:PORT\n" +

@@ -43,7 +43,7 @@ func topCommand(env *cli.Env) *cobra.Command {
 		Use:   "top",
 		Short: "Show which clients and which paths keep the server busy, until interrupted",
 		Long: "Show which clients of the server at --server send the most requests, and which paths they read and write. The\n" +
-			"list is renewed until you interrupt the command. Only the role admin and users of auth.super see the paths.\n\n" +
+			"list is renewed until you interrupt the command. Only administrators see the paths.\n\n" +
 			"Requests over HTTP and of other frontends are not counted.",
 		Args: cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -21,7 +21,7 @@ func migrateCommand(env *cli.Env) *cobra.Command {
 	return cli.Parent(&cobra.Command{
 		Use:   "migrate",
 		Short: "Move a live ZooKeeper ensemble to this cluster",
-		Long: "Move a live ZooKeeper ensemble to this cluster, which must be new and empty. Only a user of auth.super, or an\n" +
+		Long: "Move a live ZooKeeper ensemble to this cluster, which must be new and empty. Only an administrator, or an\n" +
 			"account with the right members, can do it.\n\n" +
 			"The cluster copies the data and the sessions of the ensemble, and then every transaction. When you stop the ensemble,\n" +
 			"it takes over, and clients keep their sessions. 'grove manual migration' shows all steps.",
