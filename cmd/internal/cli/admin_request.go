@@ -35,7 +35,7 @@ func (a *AdminClient) Get(ctx context.Context, address, path string) (*http.Resp
 	return resp, err
 }
 
-// ErrLoginRefused stands for the refusal of a port that does not say whether it has got a login.
+// ErrLoginRefused means that a port has refused the client, and does not say whether the login is missing or wrong.
 var ErrLoginRefused = errors.New("the login is missing or wrong: give the right one with --user or --token, or a certificate with --tls-cert")
 
 // GetWithLogin requests a page with the login of --user, --token or else --auth. Without these flags it sends the login of
