@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"slices"
 	"syscall"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
@@ -164,12 +165,22 @@ func (r *run) compare(ctx context.Context, member *server, user, action string, 
 	return &difference{"the answer to " + action, got.String(), want.String()}
 }
 
+// longElection is the time after which members without a leader may have ended their watches: they do after 3 s. An election
+// takes that long if the program is built with longer timeouts.
+const longElection = 2500 * time.Millisecond
+
 func (r *run) restart(ctx context.Context, signal syscall.Signal, servers ...*server) error {
+	began := time.Now()
 	for _, s := range servers {
 		r.stop(s, signal)
 	}
 	if err := r.start(ctx, r.grove); err != nil {
 		return err
+	}
+	if time.Since(began) > longElection {
+		for _, member := range r.cluster {
+			r.closeWatches(member)
+		}
 	}
 	for _, member := range r.cluster {
 		for _, revision := range []int64{0, r.compacted, (r.compacted + r.revision) / 2} {
