@@ -55,7 +55,7 @@ type Vetting struct {
 	Strict    bool     // the user has asked for the key strict
 	Warnings  []string // about the last rule that was vetted
 
-	madeStrict bool   // Check has given the last rule the key strict
+	madeStrict bool   // the last rule has got the key strict, which it lacked
 	lenient    string // why the rule must do without that key; "" if it need not
 }
 
@@ -71,7 +71,7 @@ func (v *Vetting) Run(write func() error) error {
 	case NeedsLevel(err) && strings.Contains(reason, "the key strict"), strings.Contains(reason, `unknown field "strict"`):
 		v.lenient = "the cluster is below feature level 4"
 	case strings.Contains(reason, "x-kubernetes-validations"):
-		v.lenient = "the server cannot enforce all of the schema: " + reason
+		v.lenient = "the rule must do without all keywords of OpenAPI and Kubernetes: " + reason
 	default:
 		return err
 	}
@@ -109,6 +109,7 @@ func (v *Vetting) Edit(wanted Edits) Change {
 		v.Check(&r)
 		if was := new(Named); json.Unmarshal(current, was) == nil {
 			v.Warnings = append(v.Warnings, surprises(*was, Named{Rule: r})...)
+			v.madeStrict = v.madeStrict && !was.Strict // a typing error must not switch off what a rule has enforced
 		}
 		if next, err = (Edits{"strict": TrueOrNil(r.Strict)}).Apply(next); err != nil {
 			return nil, err

@@ -165,7 +165,7 @@ func formatState(r admit.RuleStatus) string {
 	switch {
 	case r.Quarantined > 0:
 		return "quarantined until it judges a write: " + r.LastFault
-	case r.Ready && r.NearLimit != "":
+	case r.Ready && r.NearLimit != "" && !r.Failing:
 		return "ready, and near a limit: " + r.NearLimit
 	case r.Ready:
 		return "ready"
