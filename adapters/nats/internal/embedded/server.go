@@ -196,8 +196,8 @@ func (s *Server) Stop() {
 	_ = s.lock.Close()
 }
 
-// maxCatchUp is how many bytes may be on their way to copies that catch up. The default of 64 MiB is all the memory that NATS
-// has on a small member.
+// maxCatchUp is how many bytes may be on their way to copies that catch up. The default of 64 MiB is all the memory
+// that NATS has on a small member.
 const maxCatchUp = 8 << 20
 
 // options returns the options of nats-server, without users and TLS.
