@@ -64,6 +64,19 @@ func TestACheckThatOnlyWarnsGuardsNothing(t *testing.T) {
 	}
 }
 
+// Defaults become part of the data, so the nodes that they come from must not change, also under a rule that only warns.
+func TestDefaultsOfARuleThatOnlyWarnsAreGuarded(t *testing.T) {
+	w := looking(t, `,"mode":"warn","defaults":true,"reads":"tree"`, func(write sdk.Write) error {
+		write.Tree.Get("/config/template")
+		write.Fill(0, []byte("filled"))
+		return nil
+	})
+	verdict := w.verdict(set("/config/a", "x"))
+	if verdict.Filled == nil || !strings.Contains(fmt.Sprint(verdict.Guards), "/config/template") {
+		t.Errorf("the write is %+v, and the guards are %v", verdict.Filled, verdict.Guards)
+	}
+}
+
 func TestACheckThatOnlyWarnsNeverRefuses(t *testing.T) {
 	const enforced = `{"cel":"newText != 'bad'"}`
 	warns := func(cel string) string { return `{"warn":true,"cel":"` + cel + `"}` }
