@@ -20,7 +20,7 @@ type reader struct {
 	root   string           // of the subtree whose changes become messages; "" for all
 	at     message.Position // of the last message, or after the last transaction that had none
 
-	hears func(subject string) bool // whether anybody wants a message; nil if all are wanted
+	hears func(subject string) bool // reports whether a client subscribes to it; nil if the caller wants all messages
 
 	feed   sdk.Feed // nil while it is not open
 	buffer []sdk.Transaction
@@ -34,7 +34,8 @@ func (w *view) newReader(at message.Position) *reader {
 }
 
 // next waits for the next change and returns its message, or a gap for changes that are no longer known. It returns nil
-// if it has only moved past changes that the login may not read, that are outside the subtree, or that nobody hears.
+// if it has only moved past changes that the login may not read, that are outside the subtree, or that no client
+// subscribes to.
 func (r *reader) next(ctx context.Context) (*nats.Msg, error) {
 	for len(r.unread) == 0 {
 		err := r.fill(ctx)
@@ -65,8 +66,8 @@ func (r *reader) next(ctx context.Context) (*nats.Msg, error) {
 	return r.message(txn, index), nil
 }
 
-// message returns the message of a change, or nil if nobody wants it. A subscriber of a few nodes must not wait while the
-// relay builds and publishes a large transaction on other nodes.
+// message returns the message of a change, or nil if no client wants it. A subscriber of a few nodes must not wait
+// while the relay builds and publishes a large transaction on other nodes.
 func (r *reader) message(txn *sdk.Transaction, index int) *nats.Msg {
 	change := &txn.Changes[index]
 	if r.root != "" && !sdk.Below(change.Path, r.root) {
