@@ -17,6 +17,8 @@ type stalledLog struct {
 	taken atomic.Int64
 }
 
+func (l *stalledLog) FoundingLevel() uint64 { return 0 }
+
 func (l *stalledLog) Propose([]byte) error {
 	l.taken.Add(1)
 	return nil

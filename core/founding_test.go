@@ -43,6 +43,29 @@ func TestNewClusterGetsItsLevelWhileAMemberStalls(t *testing.T) {
 	}
 }
 
+// A client comes after the first election and before the level of the new cluster is applied. Its session opens only when
+// the cluster has the level, so that it can use every operation. If the level never comes, only the first client waits.
+func TestFirstSessionWaitsForTheFoundingLevel(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		awaitLevel(t, n)
+		synctest.Wait()
+		n.store.Update(func(m *fsm.Machine) { m.Level = 1 })
+		time.AfterFunc(time.Second, n.levels.elected.send)
+		c := openClient(t, n, sdk.Login{})
+		c.must(create("/keys", ""))
+		c.must(sdk.Op{Kind: sdk.OpCountRevisions, Path: "/keys"})
+
+		n.store.Update(func(m *fsm.Machine) { m.Level = 1 }) // and this time no member raises it
+		for _, longest := range []time.Duration{firstLevelTimeout + time.Second, time.Second} {
+			began := time.Now()
+			if openClient(t, n, sdk.Login{}); time.Since(began) > longest {
+				t.Errorf("the session opened after %v, want at most %v", time.Since(began), longest)
+			}
+		}
+	})
+}
+
 // foundersLog is a log that loses all proposals, and counts them.
 type foundersLog struct {
 	log

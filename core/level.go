@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/feature"
@@ -32,6 +33,7 @@ type levelRaiser struct {
 	leadership *leadership
 	running    context.Context // ends when the server stops
 	elected    signal          // this node has a new leader, which may be itself
+	timedOut   atomic.Bool     // a client has waited in vain for the founding level
 }
 
 // raiseTimeout limits the wait until this server has applied a new level.
@@ -86,6 +88,20 @@ func (r *levelRaiser) raiseNewCluster(ctx context.Context) {
 			later = time.After(leaderFirst)
 		}
 	}
+}
+
+// awaitFounding waits until the cluster has the level with which it was founded. A new cluster serves before it has applied
+// that level, and its first clients must not be told that an operation needs an upgrade. After one timeout no client waits
+// again: a lower level is better than no service.
+func (r *levelRaiser) awaitFounding(ctx context.Context) error {
+	done := func() bool { return r.store.Level() >= feature.Level(r.log.FoundingLevel()) || r.timedOut.Load() }
+	if done() || poll.Until(ctx, firstLevelTimeout, done) {
+		return nil
+	}
+	if ctx.Err() == nil {
+		r.timedOut.Store(true)
+	}
+	return ctx.Err()
 }
 
 // Level returns the feature level of the cluster, as far as this node has applied its log.

@@ -32,6 +32,7 @@ type opener struct {
 	stopwatch   *session.Stopwatch // nil: requests are not timed. The state guards what it says of entries
 	stopped     <-chan struct{}    // closed when the server stops
 
+	levels     *levelRaiser
 	firstAdmin *firstAdminAdder // nil without Config.FirstAdmin
 	root       *rootCloser      // nil without Config.CloseRoot
 	plugins    *frontends.Names
@@ -93,6 +94,9 @@ func (o *opener) tryOpen(ctx context.Context, login sdk.Login) (sdk.Session, err
 			o.noteAhead(&login)
 			return nil, sdk.ErrAhead
 		}
+	}
+	if err := o.levels.awaitFounding(ctx); err != nil {
+		return nil, err
 	}
 	if err := o.firstAdmin.ensure(ctx); err != nil {
 		return nil, err

@@ -69,7 +69,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 		cfg: &n.cfg, logger: n.logger, store: n.store, leadership: n.leadership, proposer: n.proposer, connections: n.connections,
 		sessions: n.sessions, leases: lease.NewRenewer(n.log, cfg.Tick), turns: make(chan struct{}, maxOpening), stopped: ctx.Done(),
 		stopwatch: newStopwatch(cfg.SlowWrite, n.log, n.leadership, n.logger), pending: newPendingOpens(), plugins: plugins,
-		gate: n.gate,
+		gate: n.gate, levels: n.levels,
 	}
 	n.outages = outages{leadership: n.leadership, opener: n.opener, shortage: n.shortage, log: n.log}
 	if cfg.FirstAdmin != nil {
