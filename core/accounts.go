@@ -46,6 +46,7 @@ type accountEditor struct {
 	store      *store.Store
 	proposer   *proposer
 	leadership *leadership
+	levels     *levelRaiser
 	catchUp    func(wait bool)
 	use        *gate.SpaceUse
 	shortage   func() string
@@ -144,7 +145,11 @@ func (e *accountEditor) propose(ctx context.Context, by sdk.Operator, change *ac
 		return control.AccessResult{Reply: access.Reply{Code: code, Error: fmt.Sprintf(format, args...)}}
 	}
 	record := txn.Txn{Kind: txn.Access, Identities: by.Identities, Access: change.Encode()}
-	switch notServing := e.leadership.NotServing(); {
+	notServing := e.leadership.NotServing()
+	if notServing == nil {
+		notServing = e.levels.awaitFounding(ctx)
+	}
+	switch {
 	case notServing != nil:
 		return failed(sdk.CodeConnectionLoss, "%v", notServing)
 	case !e.store.Level().Has(feature.Accounts):

@@ -15,6 +15,7 @@ import (
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/simnet"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // One member of a new cluster stalls before the first election. The others reach the newest level without it, and it gets
@@ -63,6 +64,18 @@ func TestFirstSessionWaitsForTheFoundingLevel(t *testing.T) {
 				t.Errorf("the session opened after %v, want at most %v", time.Since(began), longest)
 			}
 		}
+	})
+}
+
+// An operator adds an account at the same moment, which needs no session. That request waits for the level too.
+func TestFirstAccountWaitsForTheFoundingLevel(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		awaitLevel(t, n)
+		synctest.Wait()
+		n.store.Update(func(m *fsm.Machine) { m.Level = 1 })
+		time.AfterFunc(time.Second, n.levels.elected.send)
+		mustAccess(t, n, access.Request{Do: access.AddAccount, Name: "ada", Password: hashed(t, "ada", "her password")})
 	})
 }
 

@@ -55,6 +55,9 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.wireScheduler()
 	n.feeds, n.subtrees = &feedReaders{store: n.store, files: n.changes, scheduler: n.scheduler, outage: &n.leadership.outage}, newSubtrees(n.store)
 	n.shortage = shortage{memory: n.memory, minFree: cfg.MinFree}
+	n.levels = &levelRaiser{
+		log: n.log, store: n.store, proposer: n.proposer, leadership: n.leadership, running: ctx, elected: make(signal, 1),
+	}
 	n.wireAccounts(ctx)
 	n.wireOperators(ctx)
 
@@ -111,7 +114,7 @@ func (n *Node) wireAccounts(ctx context.Context) {
 	cfg := &n.cfg
 	n.accounts = &accountEditor{
 		cfg: cfg, store: n.store, proposer: n.proposer, leadership: n.leadership, catchUp: func(wait bool) { n.log.CatchUp(wait) },
-		use: n.spaceUse, shortage: n.shortage.reason, memory: n.memory.gate.SmallestLimit,
+		use: n.spaceUse, shortage: n.shortage.reason, memory: n.memory.gate.SmallestLimit, levels: n.levels,
 		waiting: make(map[uint64]changeWaiter), request: uint64(time.Now().UnixNano()),
 	}
 	revocations := login.NewRevocations()
@@ -148,9 +151,6 @@ func (n *Node) wireOperators(ctx context.Context) {
 		ID: cfg.ID, Log: n.log, Store: n.store, Serves: n.connections.serves, Last: n.lastBackup,
 		Encrypted: cfg.Cipher != nil && cfg.Cipher.KeyID() != "",
 	})
-	n.levels = &levelRaiser{
-		log: n.log, store: n.store, proposer: n.proposer, leadership: n.leadership, running: ctx, elected: make(signal, 1),
-	}
 	n.frontends = &frontends.Service{ID: cfg.ID, Local: cfg.Frontends, Peers: n.log, Members: memberIDs}
 	n.control = control.New(n.store, control.Services{
 		Members: n.reconfig, RaiseLevel: n.levels.raise, Migrate: n.migration.Handle, Backup: n.backups.Handle, Frontends: n.frontends.Handle,
