@@ -145,7 +145,11 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	if err = s.runWithHomes(fatal, slices.Concat(c.Homes, StoredHomes(options.StoreDir)), options.JetStream); err == nil {
 		err = s.diversion.start(c.Hold && c.JetStream)
 	}
-	if options.JetStream = c.JetStream; err != nil { // from now on only the health check reads it
+	// From now on only the health check reads the option. A running JetStream calls that check itself, so a write would race.
+	if c.JetStream && c.Rest {
+		options.JetStream = true
+	}
+	if err != nil {
 		s.Stop()
 		return nil, fmt.Errorf("embedded server: %w", err)
 	}
