@@ -44,15 +44,22 @@ func TestNewClusterGetsItsLevelWhileAMemberStalls(t *testing.T) {
 	}
 }
 
+// openBeforeLevel returns a node that serves at level 1, and raises the level a second later.
+func openBeforeLevel(t *testing.T) *Node {
+	t.Helper()
+	n := openNode(t, Config{ID: "n1"})
+	awaitLevel(t, n)
+	synctest.Wait()
+	n.store.Update(func(m *fsm.Machine) { m.Level = 1 })
+	time.AfterFunc(time.Second, n.levels.elected.send)
+	return n
+}
+
 // A client comes after the first election and before the level of the new cluster is applied. Its session opens only when
 // the cluster has the level, so that it can use every operation. If the level never comes, only the first client waits.
 func TestFirstSessionWaitsForTheFoundingLevel(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		n := openNode(t, Config{ID: "n1"})
-		awaitLevel(t, n)
-		synctest.Wait()
-		n.store.Update(func(m *fsm.Machine) { m.Level = 1 })
-		time.AfterFunc(time.Second, n.levels.elected.send)
+		n := openBeforeLevel(t)
 		c := openClient(t, n, sdk.Login{})
 		c.must(create("/keys", ""))
 		c.must(sdk.Op{Kind: sdk.OpCountRevisions, Path: "/keys"})
@@ -70,11 +77,7 @@ func TestFirstSessionWaitsForTheFoundingLevel(t *testing.T) {
 // An operator adds an account at the same moment, which needs no session. That request waits for the level too.
 func TestFirstAccountWaitsForTheFoundingLevel(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		n := openNode(t, Config{ID: "n1"})
-		awaitLevel(t, n)
-		synctest.Wait()
-		n.store.Update(func(m *fsm.Machine) { m.Level = 1 })
-		time.AfterFunc(time.Second, n.levels.elected.send)
+		n := openBeforeLevel(t)
 		mustAccess(t, n, access.Request{Do: access.AddAccount, Name: "ada", Password: hashed(t, "ada", "her password")})
 	})
 }
