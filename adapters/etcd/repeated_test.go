@@ -25,12 +25,16 @@ type stallingMember struct {
 	frozen atomic.Bool // its next status takes two seconds, as if the process stood still
 	outage sdk.OutageSignal
 	mixed  atomic.Bool // the cluster has feature level 4, so other members may run 0.4.0
+	lags   atomic.Bool // it stands still for five seconds after it has next read the root
 }
 
 func (m *stallingMember) KeyStatus(ctx context.Context, root sdk.KeyRoot) (sdk.KeyStatus, error) {
 	status, err := m.Node.KeyStatus(ctx, root)
 	if m.mixed.Load() {
 		status.FeatureLevel = 4
+	}
+	if m.lags.Swap(false) {
+		time.Sleep(5 * time.Second)
 	}
 	return status, err
 }
@@ -218,17 +222,20 @@ func (s *lockStory) hold(at *frontend, lease int64) *v3lockpb.LockResponse {
 	return must(v3lockpb.NewLockClient(at.conn).Lock(ctx, &v3lockpb.LockRequest{Name: []byte("/l"), Lease: lease}))
 }
 
-// The network delivers a copy of an Unlock when its lease has the lock again, and nothing shows that the copy is old.
+// The network delivers a copy of an Unlock when its lease has the lock again. The key of 0.5.0 shows that the copy is old.
 func TestUnlockEndsOnlyItsOwnHold(t *testing.T) {
 	runLockStory(t, func(s *lockStory) {
-		first, repeated := s.hold(s.fast, s.ann), s.hold(s.slow, s.ann)
-		expect(s, "the key of a repetition", string(repeated.Key), string(first.Key))
-		expect(s, "the revision after a further repetition", repeated.Header.Revision, first.Header.Revision)
-		unlock := &v3lockpb.UnlockRequest{Key: first.Key}
-		must(v3lockpb.NewLockClient(s.fast.conn).Unlock(s.Context(), unlock))
-		second := s.hold(s.fast, s.ann)
-		must(v3lockpb.NewLockClient(s.slow.conn).Unlock(s.Context(), unlock))
-		expect(s, "the keys", s.fast.all(0), string(second.Key)+"=@5/5/1*")
+		old := string(lockKey(s.ben)) + "-hold-0123456789abcdef"
+		for _, named := range [][]byte{[]byte(old), lockKey(s.ben)} {
+			s.fast.put(old, "", s.ben)
+			s.unlock(s.fast, s.ann)
+			expect(s, "the key of a repetition", string(s.hold(s.slow, s.ben).Key), old)
+			must(v3lockpb.NewLockClient(s.fast.conn).Unlock(s.Context(), &v3lockpb.UnlockRequest{Key: named}))
+			expect(s, "the keys after Unlock", s.fast.all(0), "")
+		}
+		s.take(s.ben)
+		must(v3lockpb.NewLockClient(s.slow.conn).Unlock(s.Context(), &v3lockpb.UnlockRequest{Key: []byte(old)}))
+		expect(s, "the keys", s.fast.all(0), string(lockKey(s.ben))+"=@8/8/1*")
 	})
 }
 

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"maps"
 	"net"
 	"net/url"
 	"slices"
@@ -37,11 +36,10 @@ func (s *Members) Announce(ctx context.Context) (seen store.Root, err error) {
 		if err != nil {
 			return store.Failure(err)
 		}
-		urls := s.urls(&state, root.Members)
-		if maps.Equal(urls, root.Members) {
+		changed := root.SetMembers(s.urls(&state, root.Members), state.NodeID)
+		if !changed {
 			return store.ErrUnchanged
 		}
-		root.Members = urls
 		return nil
 	})
 	return seen, err

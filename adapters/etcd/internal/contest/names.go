@@ -2,7 +2,6 @@ package contest
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"strings"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -10,9 +9,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Unlock names only a key. If two holds of a lease had the same key, as in etcd, no member could tell a late copy of the
-// first Unlock from the second. So each hold has its own key: NAME/LEASE, holdMark and a random number. Resign names a
-// revision, so a candidate keeps NAME/LEASE.
+// A contender has the key NAME/LEASE, as in etcd. Release 0.5.0 gives each hold of a lock its own key: NAME/LEASE, holdMark
+// and a random number. Such a key keeps its place in the queue, and Lock and Unlock find it.
 const (
 	holdMark   = "-hold-"
 	holdDigits = 16
@@ -30,17 +28,8 @@ func belongsTo(key, base string) bool {
 
 // keyNames says which keys a lease can have in one queue.
 type keyNames struct {
-	base         string
-	findsHolds   bool // already one feature level earlier, because another member may learn of the upgrade first
-	createsHolds bool
-}
-
-// next returns the name for a new key.
-func (n keyNames) next() string {
-	if !n.createsHolds {
-		return n.base
-	}
-	return fmt.Sprintf("%s%s%0*x", n.base, holdMark, holdDigits, rand.Uint64())
+	base       string
+	findsHolds bool // from feature level 4 on, because a member of 0.5.0 may learn of level 5 first
 }
 
 // span returns a span that has all keys of the lease, and may have others.

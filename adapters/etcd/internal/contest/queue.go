@@ -20,7 +20,7 @@ import (
 // defaultTTL is the time in seconds for which a contender without a lease keeps its key.
 const defaultTTL = 60
 
-// repeatsLevel is the feature level at which every member finds the key of a hold, and claims a key before it wins with it.
+// repeatsLevel is the feature level at which every member claims a key before it wins with it.
 const repeatsLevel = 5
 
 var errExpired = status.Error(codes.Unknown, "mutex: session is expired")
@@ -46,7 +46,7 @@ func prefixOf(name []byte) string { return string(name) + "/" }
 type contender struct {
 	name, value []byte
 	lease       int64
-	unlocks     bool // it ends its hold with Unlock, which names only the key
+	keepsValue  bool // an existing key keeps its value
 }
 
 // win creates or updates the key of a contender, and waits until it is the oldest. If the client gives up, win deletes the
@@ -67,10 +67,10 @@ func (q *Queue) win(ctx context.Context, c contender) (place, *pb.ResponseHeader
 		}
 		lease = granted.GetID()
 	}
-	names := keyNames{base: baseKey(c.name, lease), findsHolds: member.Evaluates, createsHolds: c.unlocks && repeatable && upgraded}
+	names := keyNames{base: baseKey(c.name, lease), findsHolds: member.Evaluates}
 	for {
-		r := request{Queue: q, place: place{lease: lease}, contenders: sdk.KeyPrefix(prefixOf(c.name))}
-		if err := r.enter(ctx, names, c.value); err != nil {
+		r := request{Queue: q, place: place{lease: lease}, repeatable: repeatable, contenders: sdk.KeyPrefix(prefixOf(c.name))}
+		if err := r.enter(ctx, names, c); err != nil {
 			return place{}, nil, err
 		}
 		revision, err := r.await(ctx)

@@ -33,14 +33,15 @@ type Locks struct {
 
 // Lock implements v3lockpb.LockServer.
 func (l Locks) Lock(ctx context.Context, r *v3lockpb.LockRequest) (*v3lockpb.LockResponse, error) {
-	p, header, err := l.win(ctx, contender{name: r.GetName(), lease: r.GetLease(), unlocks: true})
+	p, header, err := l.win(ctx, contender{name: r.GetName(), lease: r.GetLease(), keepsValue: true})
 	if err != nil {
 		return nil, err
 	}
 	return &v3lockpb.LockResponse{Header: header, Key: []byte(p.key)}, nil
 }
 
-// Unlock implements v3lockpb.LockServer.
+// Unlock implements v3lockpb.LockServer. It deletes only the hold that it finds while its client waits, so a delay after
+// that cannot end the next hold of the lease.
 func (l Locks) Unlock(ctx context.Context, r *v3lockpb.UnlockRequest) (*v3lockpb.UnlockResponse, error) {
 	held, err := l.holdOf(ctx, string(r.GetKey()))
 	if err != nil {
@@ -57,7 +58,7 @@ func (l Locks) Unlock(ctx context.Context, r *v3lockpb.UnlockRequest) (*v3lockpb
 	return &v3lockpb.UnlockResponse{Header: deleted.GetHeader()}, nil
 }
 
-// holdOf returns the key that an Unlock means. A client that puts NAME/LEASE together itself means the lease's present hold.
+// holdOf returns the key that an Unlock means. NAME/LEASE also means a key that 0.5.0 has created for the lease.
 func (l Locks) holdOf(ctx context.Context, key string) (place, error) {
 	if key == "" {
 		return place{}, rpctypes.ErrGRPCEmptyKey

@@ -49,13 +49,18 @@ func (u *upkeep) hasSpace(ctx context.Context, path string) bool {
 	return err == nil && rights.At(path) == 0
 }
 
+// sessionAt returns the session for a path. Outside a space, it may do no more than a client without a login.
+func (u *upkeep) sessionAt(ctx context.Context, path string) *sdk.ReopeningCaller {
+	if u.hasSpace(ctx, path) {
+		return u.super
+	}
+	return u.plain
+}
+
 // CreateParent creates a node without a key, and the missing ones above it, for a client whose rights begin below it. It
 // does nothing if the node exists, or if the ACL of the nearest ancestor does not let the client create.
 func (s *Store) CreateParent(ctx context.Context, path string, who []sdk.Identity) error {
-	session := s.upkeep.plain // outside a space, it may do no more than a client without a login
-	if s.upkeep.hasSpace(ctx, path) {
-		session = s.upkeep.super
-	}
+	session := s.upkeep.sessionAt(ctx, path)
 	for {
 		missing, acl, err := s.firstMissing(ctx, session, path)
 		if err != nil || missing == "" || !letsCreate(acl, who) {
