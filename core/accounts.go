@@ -29,6 +29,12 @@ func (n *Node) AccountCounts() AccountCounts {
 	return store.Get(n.store, func(s *fsm.State) AccountCounts { return s.Accounts.Counts() })
 }
 
+// IsAdministrator reports whether a user has the role admin, or the configuration makes it a superuser.
+func (n *Node) IsAdministrator(user string) bool {
+	return n.logins.cfg.isSuper(sdk.Identity{Scheme: sdk.SchemeSASL, ID: user}) ||
+		store.Get(n.store, func(s *fsm.State) bool { return s.Accounts.HasAdminRole(user) })
+}
+
 // Access carries out a request about accounts, roles, tokens or spaces in the name of an operator, and audits it. A list
 // has one page. The error is that of the reply.
 func (n *Node) Access(ctx context.Context, by sdk.Operator, request access.Request) (access.Reply, error) {

@@ -9,6 +9,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
+	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -59,12 +60,18 @@ func (f *frontends) addAdmin(cfg *config.Config, opts frontendOptions) {
 	}))
 }
 
+// isAdminsCertificate reports whether a client has the certificate that 'grove init' issues to the user admin for the admin
+// port. That certificate is linked to no account. It counts while this is so, and admin is an administrator.
+func isAdminsCertificate(who []sdk.Identity, node *core.Node) bool {
+	return slices.Equal(who, []sdk.Identity{{Scheme: "x509", ID: "CN=admin"}}) && node.IsAdministrator("admin")
+}
+
 // adminTeams shows the names of all teams to superusers and monitors, and to every client of a cluster without spaces.
 func adminTeams(monitors []sdk.Identity, opts frontendOptions) *admin.Teams {
 	return &admin.Teams{
 		SeesNames: func(who []sdk.Identity) bool {
 			isMonitor := slices.ContainsFunc(monitors, func(id sdk.Identity) bool { return id == sdk.Anyone || slices.Contains(who, id) })
-			return isMonitor || sdk.IsSuper(who) || opts.node.AccountCounts().Spaces == 0
+			return isMonitor || sdk.IsSuper(who) || isAdminsCertificate(who, opts.node) || opts.node.AccountCounts().Spaces == 0
 		},
 		Certificate: func(rawSubject []byte) []sdk.Identity {
 			return opts.node.Identities([]sdk.Identity{{Scheme: "x509", ID: zookeeper.Subject(rawSubject)}})

@@ -32,6 +32,12 @@ func (t *Table) Passwords(name string) ([]Password, bool) {
 	return nil, false
 }
 
+// HasAdminRole reports whether an account exists and has the role admin.
+func (t *Table) HasAdminRole(name string) bool {
+	a := t.accounts[name]
+	return a != nil && slices.Contains(a.Roles, access.AdminRole)
+}
+
 // FindToken returns the token with a hash and the ID of its credential, or nil. The token may be revoked or have expired,
 // and must not be changed.
 func (t *Table) FindToken(hash []byte) (found *access.Token, credential string) {
