@@ -60,7 +60,7 @@ func (d *Door) judge(ctx context.Context, session int64, who []sdk.Identity, op 
 		verdict := Verdict{Rules: set.version, Guards: guards, Refusal: refusal}
 		var j *judgement
 		if rules := set.concerning(op); refusal == nil && slices.ContainsFunc(rules, func(r *active) bool { return r.touches(op) }) {
-			j = &judgement{door: d, set: set, session: session, who: who, op: op, sent: op, pending: pending}
+			j = &judgement{door: d, nodes: d.nodes, set: set, session: session, who: who, op: op, sent: op, pending: pending}
 			if j.askAll(ctx, rules, &verdict); verdict.Early {
 				return Verdict{Early: true}, nil
 			}
@@ -75,6 +75,7 @@ func (d *Door) judge(ctx context.Context, session int64, who []sdk.Identity, op 
 // judgement is the work of all rules on one write.
 type judgement struct {
 	door    *Door
+	nodes   Cluster // what the rules read
 	set     *ruleset
 	session int64
 	who     []sdk.Identity
@@ -140,7 +141,7 @@ func (j *judgement) ask(ctx context.Context, rule *active, filling bool) (reject
 	}
 	c.write.Time, c.write.Filling, c.write.Listener = time.Now().UnixMilli(), filling, c
 	c.sight = sight{roles: j.door.roles, set: j.set, write: j.op, within: rule.within, author: &rule.author}
-	c.view = view{nodes: j.door.nodes, sight: &c.sight, pending: j.pending, guards: &j.guards}
+	c.view = view{nodes: j.nodes, sight: &c.sight, pending: j.pending, guards: &j.guards}
 	if rule.Mode == Audit {
 		c.view.guards = new(guardSet) // what never refuses must not hold up either
 	} else if rule.warnsOnly() {

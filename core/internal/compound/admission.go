@@ -82,6 +82,19 @@ func isCompound(op *sdk.Op) bool {
 	return op.Kind.Info().Compound || slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return isCompound(&part) })
 }
 
+// onlySubtree returns the root of the subtree that a write deletes, or "" if the write may change anything else.
+func onlySubtree(op *sdk.Op) (root string) {
+	for i := range max(len(op.Ops), 1) {
+		switch part := partOf(op, i); {
+		case root == "" && (part.Kind == sdk.OpDeleteTree || part.Kind == sdk.OpRemoveRecursive):
+			root = part.Path
+		case part.Kind.Info().Modifies:
+			return ""
+		}
+	}
+	return root
+}
+
 // judgeExpanded judges the plain operations that result from a write. It reports false with a refusal that rests on nodes
 // which have changed since.
 func (a Admission) judgeExpanded(ctx context.Context, session int64, who []sdk.Identity, op *sdk.Op, pending footprint.Pending) (admit.Verdict, bool) {
@@ -107,7 +120,12 @@ func (a Admission) judgeExpanded(ctx context.Context, session int64, who []sdk.I
 	if op.Kind != sdk.OpMulti && len(e.ops) == 1 {
 		plain = &e.ops[0]
 	}
-	verdict := a.Door.JudgeEagerly(ctx, session, who, plain, pending)
+	var verdict admit.Verdict
+	if root := onlySubtree(op); root != "" && len(plain.Ops) > 1 {
+		verdict = admit.JudgeSubtree(ctx, a.Door, session, who, root, plain, pending)
+	} else {
+		verdict = a.Door.JudgeEagerly(ctx, session, who, plain, pending)
+	}
 	verdict.Guards = slices.Concat(verdict.Guards, e.guards)
 	if verdict.Refusal == nil {
 		return e.translate(verdict, op), true

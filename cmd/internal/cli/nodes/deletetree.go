@@ -28,10 +28,11 @@ func deleteTree(ctx context.Context, out *cli.Output, c *client.Client, root str
 	return err
 }
 
-// suggestSplit adds --split to the refusal of a rule, which may accept each delete and yet refuse them together.
+// suggestSplit adds --split to the refusal of a rule. A server tries the deletes one by one only within limits, and up to
+// release 0.5.0 not at all.
 func suggestSplit(err error) error {
 	if refusal, ok := errors.AsType[*sdk.Refusal](err); ok && refusal.Validator != "" {
-		return fmt.Errorf("%w (nothing is deleted; with --split the rule judges and may accept the deletes one by one)", err)
+		return fmt.Errorf("%w (nothing is deleted; with --split the nodes go one by one, as far as the rules accept that)", err)
 	}
 	return err
 }

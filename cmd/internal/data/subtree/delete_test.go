@@ -88,7 +88,7 @@ func TestSubtreeForWhichARuleReadsTooMuch(t *testing.T) {
 		for i := range 101 {
 			s.create(fmt.Sprint("/app/", i), sdk.ModePersistent, nil)
 		}
-		const rule = `{"paths": ["/app/*"], "cel": "'0123456789'.split('').all(a, '0123456789'.split('').all(b, !before.has(path + '/' + a + b)))"}`
+		const rule = `{"paths": ["/app/*"], "cel": "'0123456789'.split('').all(a, '0123456789'.split('').all(b, !before.has('/locks' + path + '/' + a + b)))"}`
 		if _, err := s.client.Create(t.Context(), "/grove/validators/r", []byte(rule), sdk.ModePersistent, nil); err != nil {
 			t.Fatal(err)
 		}
