@@ -50,6 +50,10 @@ func (a *AdminClient) Locate(ctx context.Context) (string, error) {
 		return a.tryDefault(ctx, err)
 	}
 	address := ReachableAddress(report.Admin, server)
+	a.located, err = a.findForwarded(ctx, portSearch{a.conn, report, server}, address)
+	if a.located != "" || err != nil {
+		return a.located, err
+	}
 	var status ServerStatus
 	err = a.GetJSON(ctx, address, "/status", &status)
 	if IsTLSRefusal(err) || errors.Is(err, ErrLoginRefused) {
@@ -60,6 +64,31 @@ func (a *AdminClient) Locate(ctx context.Context) (string, error) {
 	}
 	a.located = address
 	return address, nil
+}
+
+// findForwarded returns an address at which the server's own admin port answers, beginning with the one that it has named.
+// It returns "" if there is no other address to try, or if none answers soon.
+func (a *AdminClient) findForwarded(ctx context.Context, search portSearch, named string) (string, error) {
+	others := search.adminCandidates(named)
+	if len(others) == 0 {
+		return "", nil
+	}
+	for _, c := range append([]candidate{{address: named}}, others...) {
+		if c.address != named && search.isTaken(ctx, c, PortAdmin) {
+			continue
+		}
+		var status ServerStatus
+		quick, cancel := context.WithTimeout(ctx, 2*probeTimeout) // the port may ask for a login
+		err := a.GetJSON(quick, c.address, "/status", &status)
+		cancel()
+		if errors.Is(err, ErrLoginRefused) {
+			return "", fmt.Errorf("admin port: %w", err)
+		}
+		if err == nil && status.Instance == search.report.Instance {
+			return c.address, nil
+		}
+	}
+	return "", nil
 }
 
 // noAdminError means that the admin port which a server has named does not answer, or belongs to another process.

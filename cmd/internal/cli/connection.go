@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"crypto/tls"
+	"io"
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli/profile"
@@ -32,6 +33,7 @@ type Connection struct {
 	sources map[string]source // of the flags, by name
 	demands *certificateDemands
 
+	stderr    io.Writer
 	onWarning func(sdk.Warning) // see client.Config
 }
 

@@ -36,12 +36,16 @@ type Endpoint struct {
 	URLs []string    // SCHEME://HOST:PORT, of one or more members
 	TLS  *tls.Config // nil selects the system's authorities if the URLs ask for TLS
 
+	Assumed  bool // the port fits the cluster, but the cluster has not named this way to it
+	External bool // it is a NATS server that Grove does not run
+
 	// Login returns the user and the password, or only a token, or nothing. Each call reads the file with the secret again.
 	Login func() (user, secret string, err error)
 }
 
 // Endpoint returns a port of the cluster that the command addresses. It takes the URLs from the profile, or else asks the
-// server at --server. It never guesses, so the caller adds to an error with which flag the user can name the port.
+// server at --server. If that knows no sure way to NATS, Endpoint looks for one. The caller adds to an error with which flag
+// the user can name the port.
 //
 // For the admin port, [AdminClient] also obeys --admin, and checks that the port belongs to the server at --server.
 func (c *Connection) Endpoint(ctx context.Context, port Port) (Endpoint, error) {
@@ -55,6 +59,15 @@ func (c *Connection) Endpoint(ctx context.Context, port Port) (Endpoint, error) 
 		return Endpoint{}, AdviseTLS(err)
 	}
 	found, err := PortURL(report, server, port, c.speaksTLS())
+	search := portSearch{c, report, server}
+	if port == PortNATS && (err != nil || search.isForwarded()) {
+		other := search.findNATS(ctx, found)
+		if other != "" && other != found {
+			endpoint, err := c.EndpointAt(port, []string{other})
+			endpoint.Assumed, endpoint.External = true, report.Directory != nil && report.Directory.ExternalNATS
+			return endpoint, err
+		}
+	}
 	if err != nil {
 		return Endpoint{}, err
 	}

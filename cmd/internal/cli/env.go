@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
@@ -22,9 +23,12 @@ type Env struct {
 
 // NewEnv returns an Env with these streams. [Env.AddFlags] and [Env.LoadSettings] fill in its settings.
 func NewEnv(stdin io.Reader, stdout, stderr io.Writer) *Env {
-	conn := &Connection{onWarning: warningPrinter(stderr), sources: make(map[string]source), demands: new(certificateDemands)}
+	conn := &Connection{stderr: stderr, onWarning: warningPrinter(stderr), sources: make(map[string]source), demands: new(certificateDemands)}
 	return &Env{Stdin: stdin, Out: &Output{Stdout: stdout, Stderr: stderr}, Conn: conn, Admin: &AdminClient{conn: conn}}
 }
+
+// Note tells the user something about the connection, on standard error.
+func (c *Connection) Note(text string) { fmt.Fprintln(c.stderr, "note:", text) }
 
 // Action returns a cobra RunE function that calls body in a new session, within --timeout. An error of body counts as a
 // failed operation, and gets the validator's reason if a validator refused a write.

@@ -32,6 +32,8 @@ type Directory struct {
 	URLs map[string]string `json:"urls"`
 	// Authority is the certificate, in DER, that has signed the server's own. A client must not trust it unchecked.
 	Authority []byte `json:"authority,omitempty"`
+	// ExternalNATS says that the server publishes to a NATS server that it does not run itself.
+	ExternalNATS bool `json:"external_nats,omitempty"`
 }
 
 // MemberReport describes a member in the answer to memb.

@@ -34,7 +34,14 @@ func connect(ctx context.Context, conn *cli.Connection, s target, options ...nat
 		if err != nil {
 			return err
 		}
+		if endpoint.External { // it gets only the logins that --url gets
+			s.url = endpoint.URLs[0]
+			s.chooseLogin(conn, &endpoint)
+		}
 		nc, err = dial(endpoint, append(options, nats.Timeout(conn.Timeout)))
+		if err == nil && endpoint.Assumed {
+			conn.Note("using NATS at " + redactURLs(endpoint.URLs[0]) + ", which the server has not named; --url chooses another")
+		}
 		return err
 	})
 	switch {
@@ -62,12 +69,17 @@ func (s target) endpoint(ctx context.Context, conn *cli.Connection) (endpoint cl
 	} else {
 		endpoint, err = clusterEndpoint(ctx, conn)
 	}
+	s.chooseLogin(conn, &endpoint)
+	return endpoint, err
+}
+
+// chooseLogin gives an endpoint the login of --login, or none if the account is not meant for it.
+func (s target) chooseLogin(conn *cli.Connection, endpoint *cli.Endpoint) {
 	if s.login != "" {
 		endpoint.Login = func() (string, string, error) { return cli.ReadLogin("--login", s.login) }
 	} else if s.withholds(conn) {
 		endpoint.Login = func() (string, string, error) { return "", "", nil }
 	}
-	return endpoint, err
 }
 
 // withPorts adds the usual port to each host in a list that is no URL. The client knows that of each scheme.
@@ -89,7 +101,7 @@ func clusterEndpoint(ctx context.Context, conn *cli.Connection) (cli.Endpoint, e
 	}
 	endpoint, err := conn.Endpoint(ctx, cli.PortNATS)
 	switch {
-	case err == nil:
+	case err == nil && (!endpoint.Assumed || conn.NamesServers()):
 		return endpoint, nil
 	case !conn.NamesServers(), conn.Servers == cli.DefaultServers && errors.Is(err, cli.ErrPortsUnknown):
 		return conn.EndpointAt(cli.PortNATS, []string{nats.DefaultURL})

@@ -44,6 +44,8 @@ type Profile struct {
 	Name   string // "" unless 'grove login' has saved it
 	File   string
 	Values map[string]string
+
+	Doubtful map[string]string // the addresses that At has taken from Values
 }
 
 // Choose returns the profile of a command. choice is the value of --profile, and servers that of --server; each may be "".
@@ -170,8 +172,9 @@ func (p Profile) At(servers string) Profile {
 	if p.Values["server"] == "" || p.Serves(servers) {
 		return p
 	}
-	p.Values = maps.Clone(p.Values)
+	p.Values, p.Doubtful = maps.Clone(p.Values), make(map[string]string)
 	for _, key := range []string{"admin", AdminURL, HTTPURL, NATSURL, EtcdURL} {
+		p.Doubtful[key] = p.Values[key]
 		delete(p.Values, key)
 	}
 	return p
