@@ -17,6 +17,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -103,7 +104,7 @@ func (d *description) check(channel string, header client.Header, body []byte) {
 // In every body format, a running server sends a message on each channel of the description, and each message fits it.
 func TestAsyncAPIDescribesRealMessages(t *testing.T) {
 	for _, body := range message.Bodies {
-		t.Run(body, func(t *testing.T) {
+		natstest.Subtest(t, body, func(t *testing.T) {
 			d := describe(t, nats.Settings{Subject: "my.tree", Body: body, Service: "ask", Snapshot: true, Requests: true})
 			conn, messages := publishEveryKind(t, body)
 			for _, msg := range messages {
@@ -174,6 +175,7 @@ func publishEveryKind(t *testing.T, body string) (conn *client.Conn, messages []
 	w.do(sdk.Op{Kind: sdk.OpDelete, Path: "/app/" + strings.Repeat("skipped", 700), Version: sdk.AnyVersion})
 	w.do(sdk.Op{Kind: sdk.OpDelete, Path: "/app/a b", Version: sdk.AnyVersion})
 	collect("my.tree.deleted.app.a%20b")
+	time.Sleep(time.Millisecond) // the interval passes
 	w.create("/filtered", "")
 	collect("my.tree.progress")
 	a.stop()

@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/testhook"
 )
 
 const reconnectWait = 250 * time.Millisecond
@@ -123,5 +124,6 @@ func (f *Frontend) options(level slog.Level) []nats.Option {
 		nats.Name("grove"), nats.ErrorHandler(say), nats.MaxReconnects(-1), nats.ReconnectWait(reconnectWait), nats.RetryOnFailedConnect(true),
 		nats.IgnoreAuthErrorAbort(), // somebody will put the password right
 		nats.ReconnectBufSize(-1),   // nothing waits for a connection: it would be sent after what was decided since
+		nats.SetCustomDialer(testhook.Dialer),
 	}
 }

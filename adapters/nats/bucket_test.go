@@ -8,6 +8,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -50,9 +51,8 @@ func shows(t *testing.T, url string, want map[string]string) {
 
 // The bucket has what the subtree has: what was there before, what changes, and what changed while nobody mirrored.
 func TestBucketMirrorsSubtree(t *testing.T) {
-	parallel(t)
 	for _, shown := range []bool{true, false} {
-		t.Run(fmt.Sprint("shown by the core ", shown), func(t *testing.T) {
+		natstest.Subtest(t, fmt.Sprint("shown by the core ", shown), func(t *testing.T) {
 			opened, ns := openNode(t, feed.Limits{}), startServer(t, nil)
 			w := openWriter(t, opened)
 			node, words := sdk.Host(opened), []string{"feed"}
@@ -90,58 +90,31 @@ func TestBucketMirrorsSubtree(t *testing.T) {
 	}
 }
 
-// Copies that all mirror, as without the grants, end with what the tree has.
-func TestBucketWithManyCopies(t *testing.T) {
-	parallel(t)
-	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
-	w := openWriter(t, node)
-	for range 3 {
-		defer start(t, node, []string{"feed", "read"}, map[string]any{"url": ns.ClientURL(), "kv": "tree", "elect": false}).stop()
-	}
-	want := map[string]string{"zookeeper": "", "zookeeper.quota": ""}
-	config := string(w.do(sdk.Op{Kind: sdk.OpGetData, Path: "/zookeeper/config"}).Result.Data)
-	want["zookeeper.config"] = config
-	for i := range 300 {
-		path := fmt.Sprint("/n", i%20)
-		switch _, there := want[path[1:]]; {
-		case !there:
-			w.create(path, fmt.Sprint(i))
-			want[path[1:]] = fmt.Sprint(i)
-		case i%3 == 0:
-			w.do(sdk.Op{Kind: sdk.OpDelete, Path: path})
-			delete(want, path[1:])
-		default:
-			w.do(sdk.Op{Kind: sdk.OpSetData, Path: path, Data: []byte(fmt.Sprint(i))})
-			want[path[1:]] = fmt.Sprint(i)
-		}
-	}
-	shows(t, ns.ClientURL(), want)
-}
-
 // A bucket that others write to is left alone, and it is said why; the stream goes on.
 func TestOtherPeoplesBucket(t *testing.T) {
-	parallel(t)
-	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
-	w := openWriter(t, node)
-	w.create("/a", "")
-	js := jetStream(t, connect(t, ns.ClientURL()))
-	kv, err := js.CreateKeyValue(t.Context(), jetstream.KeyValueConfig{Bucket: "tree"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := kv.PutString(t.Context(), "mine", "x"); err != nil {
-		t.Fatal(err)
-	}
-	a := start(t, node, grants, map[string]any{"url": ns.ClientURL(), "kv": "tree"})
-	defer a.stop()
-	conn := connect(t, ns.ClientURL())
-	await(t, "it is said why", func() bool {
-		reply, _ := ask(t, conn, "grove-service.status", "")
-		why, _ := reply["kv_why"].(string)
-		return strings.Contains(why, "another program has written its entry mine")
+	natstest.Run(t, func(t *testing.T) {
+		node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
+		w := openWriter(t, node)
+		w.create("/a", "")
+		js := jetStream(t, connect(t, ns.ClientURL()))
+		kv, err := js.CreateKeyValue(t.Context(), jetstream.KeyValueConfig{Bucket: "tree"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := kv.PutString(t.Context(), "mine", "x"); err != nil {
+			t.Fatal(err)
+		}
+		a := start(t, node, grants, map[string]any{"url": ns.ClientURL(), "kv": "tree"})
+		defer a.stop()
+		conn := connect(t, ns.ClientURL())
+		await(t, "it is said why", func() bool {
+			reply, _ := ask(t, conn, "grove-service.status", "")
+			why, _ := reply["kv_why"].(string)
+			return strings.Contains(why, "another program has written its entry mine")
+		})
+		await(t, "adapter publishes", a.publishes)
+		if got := values(t, ns.ClientURL(), "tree"); len(got) != 1 {
+			t.Errorf("bucket has %q", got)
+		}
 	})
-	await(t, "adapter publishes", a.publishes)
-	if got := values(t, ns.ClientURL(), "tree"); len(got) != 1 {
-		t.Errorf("bucket has %q", got)
-	}
 }

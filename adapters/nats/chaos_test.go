@@ -6,11 +6,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 )
 
@@ -77,94 +77,93 @@ func sleeper(t *testing.T, strip ...string) error {
 }
 
 func TestSleeperRepeatsNothing(t *testing.T) {
-	Parallel(t)
-	if err := sleeper(t, message.HeaderID, jetstream.ExpectedLastMsgIDHeader); err != nil {
-		t.Error(err)
-	}
+	natstest.Run(t, func(t *testing.T) {
+		if err := sleeper(t, message.HeaderID, jetstream.ExpectedLastMsgIDHeader); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func TestSleeperIsFoundWithoutTheFence(t *testing.T) {
-	Parallel(t)
-	if err := sleeper(t, message.HeaderID, jetstream.ExpectedLastMsgIDHeader, jetstream.ExpectedLastSeqHeader); err == nil {
-		t.Error("the fence was taken away, and nothing was found wrong")
-	}
-}
-
-// Two adapters compete, each is stopped and started in turn, and the server goes away under them in mid-flight.
-func TestEveryChangeOnceThroughRestarts(t *testing.T) {
-	Parallel(t)
-	server, tree := newServer(t), newTree()
-	js := server.js()
-	start := func() *adapter { return run(t, configured(t, map[string]any{"url": server.url()}), tree) }
-	adapters := []*adapter{start(), start()}
-	for round := range 8 {
-		had := stored(js)
-		tree.grow(500)
-		until(t, "on its way", func() bool { return stored(js) > had })
-		switch round % 4 {
-		case 1:
-			server.stop()
-			server.start()
-		case 3:
-			adapters[round/4].stop(t)
-			adapters[round/4] = start()
+	natstest.Run(t, func(t *testing.T) {
+		if err := sleeper(t, message.HeaderID, jetstream.ExpectedLastMsgIDHeader, jetstream.ExpectedLastSeqHeader); err == nil {
+			t.Error("the fence was taken away, and nothing was found wrong")
 		}
-	}
-	want := tree.wants()
-	until(t, "all stored", func() bool { return stored(js) >= uint64(len(want)) })
-	for _, a := range adapters {
-		a.stop(t)
-	}
-	if err := compare(contents(t, js), want); err != nil {
-		t.Error(err)
-	}
+	})
 }
 
 // A server that has lost the end of its stream gets it again, behind what is left.
 func TestServerThatLostItsTail(t *testing.T) {
-	Parallel(t)
-	server, tree := newServer(t), newTree()
-	all := func(js jetstream.JetStream) {
-		t.Helper()
-		until(t, "all stored", func() bool { return stored(js) == uint64(len(tree.wants())) })
-	}
-	tree.grow(300)
-	a := run(t, configured(t, map[string]any{"url": server.url()}), tree)
-	js := server.js()
-	all(js)
-	server.stop()
-	early := t.TempDir()
-	if err := os.CopyFS(early, os.DirFS(server.settings.StoreDir)); err != nil {
-		t.Fatal(err)
-	}
-	server.start()
-	tree.grow(300)
-	all(js)
-	server.stop()
-	server.settings.StoreDir = early
-	server.start()
-	all(js)
-	tree.grow(1)
-	all(js)
-	a.stop(t)
-	if err := compare(contents(t, js), tree.wants()); err != nil {
-		t.Error(err)
+	natstest.Run(t, func(t *testing.T) {
+		server, tree := newServer(t), newTree()
+		all := func(js jetstream.JetStream) {
+			t.Helper()
+			until(t, "all stored", func() bool { return stored(js) == uint64(len(tree.wants())) })
+		}
+		tree.grow(300)
+		a := run(t, configured(t, map[string]any{"url": server.url()}), tree)
+		js := server.js()
+		all(js)
+		server.stop()
+		early := t.TempDir()
+		if err := os.CopyFS(early, os.DirFS(server.settings.StoreDir)); err != nil {
+			t.Fatal(err)
+		}
+		server.start()
+		tree.grow(300)
+		all(js)
+		server.stop()
+		server.settings.StoreDir = early
+		server.start()
+		all(js)
+		tree.grow(1)
+		all(js)
+		a.stop(t)
+		if err := compare(contents(t, js), tree.wants()); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// door is closed now and then: whoever publishes waits before it, with a message in his hands.
+type door struct {
+	mu   sync.Mutex // guards shut
+	shut chan struct{}
+}
+
+func (d *door) close() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.shut == nil {
+		d.shut = make(chan struct{})
 	}
 }
 
-// Much more than the window holds comes whole and in order.
-func TestPublishesFastInOrder(t *testing.T) {
-	Parallel(t)
-	server, tree := newServer(t), newTree()
-	tree.grow(5000)
-	began := time.Now()
-	run(t, configured(t, map[string]any{"url": server.url()}), tree)
-	js := server.js()
-	want := tree.wants()
-	until(t, "all stored", func() bool { return stored(js) == uint64(len(want)) })
-	t.Logf("%d changes in %v", len(want), time.Since(began).Round(time.Millisecond))
-	got := contents(t, js)
-	if !slices.Equal(got, want) {
-		t.Error(compare(got, want))
+func (d *door) open() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.shut != nil {
+		close(d.shut)
+		d.shut = nil
 	}
+}
+
+func (d *door) pass() {
+	d.mu.Lock()
+	shut := d.shut
+	d.mu.Unlock()
+	if shut != nil {
+		<-shut
+	}
+}
+
+// paused publishes through a door.
+type paused struct {
+	publisher.Sender
+	door *door
+}
+
+func (p paused) Send(w publisher.Wire) error {
+	p.door.pass()
+	return p.Sender.Send(w)
 }

@@ -1,3 +1,5 @@
+//go:build slow
+
 package nats
 
 import (
@@ -248,13 +250,6 @@ func take(t *testing.T, consumer jetstream.Consumer, n int) (subjects []string) 
 	return subjects
 }
 
-func same(t *testing.T, what string, got, want []string) {
-	t.Helper()
-	if !slices.Equal(got, want) {
-		t.Errorf("%s: %v, want %v", what, got, want)
-	}
-}
-
 // A durable consumer continues at another member when the server that it is connected to ends.
 func TestConsumerContinuesAtAnotherMember(t *testing.T) {
 	t.Parallel()
@@ -357,4 +352,10 @@ func TestGroupFollowsTheMembers(t *testing.T) {
 	}
 	c.write("c", 5)
 	same(t, "alone again", take(t, consumer, 10), slices.Concat(written("b", 5, 10), written("c", 0, 5)))
+}
+
+// attemptTimeout returns the timeout of a request that NATS may drop, and that the test has repeated since began. It grows,
+// because with a fixed one no answer would ever come in time on a slow machine.
+func attemptTimeout(first time.Duration, began time.Time) time.Duration {
+	return max(first, time.Since(began)/4)
 }

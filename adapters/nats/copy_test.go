@@ -14,6 +14,7 @@ import (
 
 	client "github.com/nats-io/nats.go"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
@@ -72,114 +73,118 @@ func continuation(t *testing.T, conn *client.Conn, root string) string {
 var forStranger = []sdk.ACL{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: sdk.SchemeSASL, ID: "stranger"}}}
 
 func TestCopyWithEveryLogin(t *testing.T) {
-	parallel(t)
-	o := openTeams(t, map[string]any{"users": []string{"cat:" + password}})
-	o.do(access.Request{Do: access.ChangeAccount, Name: "ann", Identities: []sdk.Identity{{Scheme: "ip", ID: "127.0.0.1"}}})
-	limitedTo := func(path string) string {
-		token, _ := o.addToken("ann", &access.Limit{Grants: []access.Grant{{Path: path, Perms: access.Perms(sdk.PermRead)}}})
-		return token
-	}
-	token, _ := o.addToken("ann", nil)
-	o.write("/open", "")
-	for _, root := range []string{"/red", "/open"} {
-		o.write(root+"/é .%", "1")
-		o.super.do(sdk.Op{Kind: sdk.OpCreate, Path: root + "/key", Data: []byte("key"), ACL: forStranger})
-	}
-	copies := map[*keptCopy]string{
-		keepCopy(t, o.connect("cat"), "/open"):                 "/open= /open/key= /open/é .%=",
-		keepCopy(t, o.connect("ann"), "/open"):                 "/open= /open/é .%=",
-		keepCopy(t, o.connect(limitedTo("/red/é .%")), "/red"): "/red/é .%=",
-	}
-	for _, login := range []string{"ann", token, limitedTo("/red"), ""} {
-		copies[keepCopy(t, o.connect(login), "/red")] = "/red= /red/é .%="
-	}
-	for c, want := range copies {
-		c.shows(want + "1")
-	}
-	for _, path := range []string{"/redder", "/red/key", "/open/key", "/red/é .%", "/open/é .%"} {
-		o.write(path, "\xff")
-	}
-	for c, want := range copies {
-		c.shows(want + "\xff")
-	}
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, map[string]any{"users": []string{"cat:" + password}})
+		o.do(access.Request{Do: access.ChangeAccount, Name: "ann", Identities: []sdk.Identity{{Scheme: "ip", ID: "127.0.0.1"}}})
+		limitedTo := func(path string) string {
+			token, _ := o.addToken("ann", &access.Limit{Grants: []access.Grant{{Path: path, Perms: access.Perms(sdk.PermRead)}}})
+			return token
+		}
+		token, _ := o.addToken("ann", nil)
+		o.write("/open", "")
+		for _, root := range []string{"/red", "/open"} {
+			o.write(root+"/é .%", "1")
+			o.super.do(sdk.Op{Kind: sdk.OpCreate, Path: root + "/key", Data: []byte("key"), ACL: forStranger})
+		}
+		copies := map[*keptCopy]string{
+			keepCopy(t, o.connect("cat"), "/open"):                 "/open= /open/key= /open/é .%=",
+			keepCopy(t, o.connect("ann"), "/open"):                 "/open= /open/é .%=",
+			keepCopy(t, o.connect(limitedTo("/red/é .%")), "/red"): "/red/é .%=",
+		}
+		for _, login := range []string{"ann", token, limitedTo("/red"), ""} {
+			copies[keepCopy(t, o.connect(login), "/red")] = "/red= /red/é .%="
+		}
+		for c, want := range copies {
+			c.shows(want + "1")
+		}
+		for _, path := range []string{"/redder", "/red/key", "/open/key", "/red/é .%", "/open/é .%"} {
+			o.write(path, "\xff")
+		}
+		for c, want := range copies {
+			c.shows(want + "\xff")
+		}
+	})
 }
 
 func TestCopyFollowsRights(t *testing.T) {
-	parallel(t)
-	o := openWithoutTeams(t, feed.Limits{})
-	o.addTeam("ann", "red") // with one space, its owner has the same sdk.Rights as an administrator
-	o.serve(map[string]any{"jetstream": false})
-	o.write("/red/a", "1")
-	c := keepCopy(t, o.connect("ann"), "/red")
-	c.shows("/red= /red/a=1")
-	o.super.do(sdk.Op{Kind: sdk.OpSetACL, Path: "/red/a", ACL: forStranger})
-	c.shows("/red=")
-	o.do(access.Request{Do: access.ChangeAccount, Name: "ann", Roles: []string{access.AdminRole}})
-	c.shows("/red= /red/a=1")
-	o.do(access.Request{Do: access.ChangeAccount, Name: "ann", RemoveRoles: []string{access.AdminRole}})
-	c.shows("/red=")
-	o.do(access.Request{Do: access.ChangeAccount, Name: "ann", RemoveRoles: []string{"red.owner"}})
-	c.shows("")
-	o.write("/red", "2")
-	o.do(access.Request{Do: access.ChangeAccount, Name: "ann", Roles: []string{"red.owner"}})
-	c.shows("/red=2")
+	natstest.Run(t, func(t *testing.T) {
+		o := openWithoutTeams(t, feed.Limits{})
+		o.addTeam("ann", "red") // with one space, its owner has the same sdk.Rights as an administrator
+		o.serve(map[string]any{"jetstream": false})
+		o.write("/red/a", "1")
+		c := keepCopy(t, o.connect("ann"), "/red")
+		c.shows("/red= /red/a=1")
+		o.super.do(sdk.Op{Kind: sdk.OpSetACL, Path: "/red/a", ACL: forStranger})
+		c.shows("/red=")
+		o.do(access.Request{Do: access.ChangeAccount, Name: "ann", Roles: []string{access.AdminRole}})
+		c.shows("/red= /red/a=1")
+		o.do(access.Request{Do: access.ChangeAccount, Name: "ann", RemoveRoles: []string{access.AdminRole}})
+		c.shows("/red=")
+		o.do(access.Request{Do: access.ChangeAccount, Name: "ann", RemoveRoles: []string{"red.owner"}})
+		c.shows("")
+		o.write("/red", "2")
+		o.do(access.Request{Do: access.ChangeAccount, Name: "ann", Roles: []string{"red.owner"}})
+		c.shows("/red=2")
+	})
 }
 
 // Neither another team's new space, nor a new connection, nor a body of JSON costs a snapshot.
 func TestCopyContinuesUntilItsLoginEnds(t *testing.T) {
-	parallel(t)
-	o := openTeams(t, map[string]any{"body": "json"})
-	token, id := o.addToken("ann", nil)
-	conn := connect(t, o.url, client.Token(token), client.ReconnectWait(time.Millisecond))
-	c := keepCopy(t, conn, "/red")
-	c.shows("/red=")
-	o.addTeam("cat", "green")
-	if err := conn.ForceReconnect(); err != nil {
-		t.Fatal(err)
-	}
-	o.write("/red/a", "1")
-	c.shows("/red= /red/a=1")
-	o.super.do(sdk.Op{Kind: sdk.OpDelete, Path: "/red/a"})
-	c.shows("/red=")
-	if n := c.snapshots.Load(); n != 1 {
-		t.Errorf("the copy has taken %d snapshots", n)
-	}
-	o.do(access.Request{Do: access.RevokeToken, Name: id})
-	await(t, "the copy ends", func() bool { return c.ended.Err() != nil })
-	if err := context.Cause(c.ended); !errors.Is(err, sdk.CodeAuthFailed) {
-		t.Errorf("the copy has ended with: %v", err)
-	}
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, map[string]any{"body": "json"})
+		token, id := o.addToken("ann", nil)
+		conn := connect(t, o.url, client.Token(token), client.ReconnectWait(time.Millisecond))
+		c := keepCopy(t, conn, "/red")
+		c.shows("/red=")
+		o.addTeam("cat", "green")
+		if err := conn.ForceReconnect(); err != nil {
+			t.Fatal(err)
+		}
+		o.write("/red/a", "1")
+		c.shows("/red= /red/a=1")
+		o.super.do(sdk.Op{Kind: sdk.OpDelete, Path: "/red/a"})
+		c.shows("/red=")
+		if n := c.snapshots.Load(); n != 1 {
+			t.Errorf("the copy has taken %d snapshots", n)
+		}
+		o.do(access.Request{Do: access.RevokeToken, Name: id})
+		await(t, "the copy ends", func() bool { return c.ended.Err() != nil })
+		if err := context.Cause(c.ended); !errors.Is(err, sdk.CodeAuthFailed) {
+			t.Errorf("the copy has ended with: %v", err)
+		}
+	})
 }
 
 // Copies take turns with their snapshots of two pages, and get changes while other requests wait in all 32 places.
 func TestCopySharesItsLogin(t *testing.T) {
-	parallel(t)
-	o := openTeams(t, nil)
-	conn := o.connect("ann")
-	for range 32 {
-		if err := conn.PublishRequest("grove-service.follow", "unread", []byte(`{"wait_ms":30000,"subject":"none"}`)); err != nil {
-			t.Fatal(err)
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, nil)
+		conn := o.connect("ann")
+		for range 32 {
+			if err := conn.PublishRequest("grove-service.follow", "unread", []byte(`{"wait_ms":30000,"subject":"none"}`)); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	if p := follow(t, conn, ``); p.Error.Code != sdk.CodeSystemError {
-		t.Errorf("a request that is not a copy's gets %+v", p)
-	}
-	if p := follow(t, conn, `%s,"wait_ms":30000}`, continuation(t, conn, "/red")); p.After == "" {
-		t.Fatalf("the request of a copy gets %+v", p)
-	}
-	o.write("/red", strings.Repeat("x", 300<<10))
-	o.write("/red/a", strings.Repeat("y", 300<<10))
-	var copies []*keptCopy
-	for range 8 {
-		copies = append(copies, keepCopy(t, conn, "/red"))
-	}
-	for _, c := range copies {
-		c.shows("/red=xxxx /red/a=yyyy")
-	}
-	o.write("/red/a", "1")
-	for _, c := range copies {
-		c.shows("/red=xxxx /red/a=1")
-	}
+		if p := follow(t, conn, ``); p.Error.Code != sdk.CodeSystemError {
+			t.Errorf("a request that is not a copy's gets %+v", p)
+		}
+		if p := follow(t, conn, `%s,"wait_ms":30000}`, continuation(t, conn, "/red")); p.After == "" {
+			t.Fatalf("the request of a copy gets %+v", p)
+		}
+		o.write("/red", strings.Repeat("x", 300<<10))
+		o.write("/red/a", strings.Repeat("y", 300<<10))
+		var copies []*keptCopy
+		for range 8 {
+			copies = append(copies, keepCopy(t, conn, "/red"))
+		}
+		for _, c := range copies {
+			c.shows("/red=xxxx /red/a=yyyy")
+		}
+		o.write("/red/a", "1")
+		for _, c := range copies {
+			c.shows("/red=xxxx /red/a=1")
+		}
+	})
 }
 
 // interruptedReads is a server that calls a function once, when it next opens a feed or a snapshot for a login.
@@ -215,31 +220,32 @@ func (h *interruptedReads) AwaitRights(ctx context.Context, who []sdk.Identity, 
 
 // A role that is missing during one request must not make a copy skip what it may read before and after.
 func TestCopyMissesNothingWhileARoleIsAway(t *testing.T) {
-	parallel(t)
-	o := openWithoutTeams(t, feed.Limits{})
-	o.addTeam("ann", "red")
-	o.addTeam("ben", "green") // so ann cannot be an administrator, and only the digest shows the change
-	host := &interruptedReads{Node: o.node}
-	_, o.url = embeddedAdapter(t, host, map[string]any{"jetstream": false})
-	conn := o.connect("ann")
-	request, sub := continuation(t, conn, "/red"), subscribe(t, conn, "grove.*.red.a")
-	o.write("/blue", "outside the subtree")
-	o.write("/red/a", "1")
-	heard(t, sub) // so the relay has opened its feed
-	revoke := func() {
-		o.do(access.Request{Do: access.ChangeAccount, Name: "ann", RemoveRoles: []string{"red.owner"}})
-	}
+	natstest.Run(t, func(t *testing.T) {
+		o := openWithoutTeams(t, feed.Limits{})
+		o.addTeam("ann", "red")
+		o.addTeam("ben", "green") // so ann cannot be an administrator, and only the digest shows the change
+		host := &interruptedReads{Node: o.node}
+		_, o.url = embeddedAdapter(t, host, map[string]any{"jetstream": false})
+		conn := o.connect("ann")
+		request, sub := continuation(t, conn, "/red"), subscribe(t, conn, "grove.*.red.a")
+		o.write("/blue", "outside the subtree")
+		o.write("/red/a", "1")
+		heard(t, sub) // so the relay has opened its feed
+		revoke := func() {
+			o.do(access.Request{Do: access.ChangeAccount, Name: "ann", RemoveRoles: []string{"red.owner"}})
+		}
 
-	host.next.Store(&revoke)
-	after := follow(t, conn, "%s}", request).After
-	o.do(access.Request{Do: access.ChangeAccount, Name: "ann", Roles: []string{"red.owner"}})
-	if got := follow(t, conn, `%s,"after":%q}`, request, after).lines(); !slices.Equal(got, []string{"grove.created.red.a=1"}) {
-		t.Errorf("with the role again: %q", got)
-	}
-	host.next.Store(&revoke)
-	if p := askPage(t, conn, snapshotSubject, `{"path":"/red"}`); !strings.Contains(p.Error.Text, "have changed") {
-		t.Errorf("the snapshot is %+v", p)
-	}
+		host.next.Store(&revoke)
+		after := follow(t, conn, "%s}", request).After
+		o.do(access.Request{Do: access.ChangeAccount, Name: "ann", Roles: []string{"red.owner"}})
+		if got := follow(t, conn, `%s,"after":%q}`, request, after).lines(); !slices.Equal(got, []string{"grove.created.red.a=1"}) {
+			t.Errorf("with the role again: %q", got)
+		}
+		host.next.Store(&revoke)
+		if p := askPage(t, conn, snapshotSubject, `{"path":"/red"}`); !strings.Contains(p.Error.Text, "have changed") {
+			t.Errorf("the snapshot is %+v", p)
+		}
+	})
 }
 
 // hangingMember is a server at which each question for the status reaches its deadline, while hangs is set.
@@ -256,31 +262,33 @@ func (h *hangingMember) Status(ctx context.Context) (sdk.Status, error) {
 }
 
 func TestCopyLeavesAMemberThatHangs(t *testing.T) {
-	parallel(t)
-	o := openWithoutTeams(t, feed.Limits{})
-	o.addTeam("ann", "red")
-	host := &hangingMember{Node: o.node}
-	_, o.url = embeddedAdapter(t, host, map[string]any{"jetstream": false})
-	conn := o.connect("ann")
-	keepCopy(t, conn, "/red").shows("/red=")
-	host.hangs.Store(true)
-	o.write("/red", "1")
-	await(t, "the connection ends", conn.IsClosed)
+	natstest.Run(t, func(t *testing.T) {
+		o := openWithoutTeams(t, feed.Limits{})
+		o.addTeam("ann", "red")
+		host := &hangingMember{Node: o.node}
+		_, o.url = embeddedAdapter(t, host, map[string]any{"jetstream": false})
+		conn := o.connect("ann")
+		keepCopy(t, conn, "/red").shows("/red=")
+		host.hangs.Store(true)
+		o.write("/red", "1")
+		await(t, "the connection ends", conn.IsClosed)
+	})
 }
 
 func TestCopyRequestsThatFail(t *testing.T) {
-	parallel(t)
-	conn := openTeams(t, nil).connect("ann")
-	request := continuation(t, conn, "/red")
-	for body, want := range map[string]sdk.Code{
-		request + `,"after":"9000000000000000000"}`: sdk.CodeConnectionLoss, // this member is behind the copy
-		request + `,"path":"red"}`:                  sdk.CodeBadArguments,
-		request + `,"path":""}`:                     sdk.CodeBadArguments,
-		request + `,"rights":""}`:                   sdk.CodeBadArguments,
-		`{"path":"/red","rights":"1"}`:              sdk.CodeBadArguments,
-	} {
-		if p := follow(t, conn, "%s", body); p.Error.Code != want {
-			t.Errorf("%s: %+v", body, p)
+	natstest.Run(t, func(t *testing.T) {
+		conn := openTeams(t, nil).connect("ann")
+		request := continuation(t, conn, "/red")
+		for body, want := range map[string]sdk.Code{
+			request + `,"after":"9000000000000000000"}`: sdk.CodeConnectionLoss, // this member is behind the copy
+			request + `,"path":"red"}`:                  sdk.CodeBadArguments,
+			request + `,"path":""}`:                     sdk.CodeBadArguments,
+			request + `,"rights":""}`:                   sdk.CodeBadArguments,
+			`{"path":"/red","rights":"1"}`:              sdk.CodeBadArguments,
+		} {
+			if p := follow(t, conn, "%s", body); p.Error.Code != want {
+				t.Errorf("%s: %+v", body, p)
+			}
 		}
-	}
+	})
 }

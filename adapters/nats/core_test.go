@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"net"
 	"strings"
 	"sync"
 	"testing"
@@ -16,26 +15,22 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats"
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // patience ends a wait that hangs. The defaults of the NATS client, of 2 to 5 seconds, are too short for a busy machine.
 const patience = time.Minute
 
-// parallel is nats.Parallel.
-var parallel = nats.Parallel
-
 // openNode opens a core of one node, and waits until it serves at the newest feature level.
 func openNode(t testing.TB, limits feed.Limits) *core.Node {
 	t.Helper()
-	peer, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	peer := simtest.Listen(t)
 	config := core.Config{ID: "n1", Dir: t.TempDir(), PeerListener: peer, Feed: limits, MaxTimeout: time.Hour}
 	if _, benchmark := t.(*testing.B); !benchmark {
 		config.Disk, config.SegmentSize = disktest.New(), 1<<20
@@ -61,9 +56,10 @@ func await(t testing.TB, what string, done func() bool) {
 	t.Helper()
 	tick := time.NewTicker(2 * time.Millisecond)
 	defer tick.Stop()
-	for deadline := time.After(patience); !done(); {
+	for began, deadline := time.Now(), time.After(patience); !done(); {
 		select {
 		case <-tick.C:
+			tick.Reset(2*time.Millisecond + time.Since(began)/8) // so a long wait costs few attempts
 		case <-deadline:
 			t.Fatal("waited in vain: ", what)
 		}
@@ -121,6 +117,7 @@ func startServer(t testing.TB, change func(*server.Options)) *server.Server {
 	if err != nil {
 		t.Fatal(err)
 	}
+	natstest.Listen(t, ns, options)
 	ns.Start()
 	t.Cleanup(func() { ns.Shutdown(); ns.WaitForShutdown() })
 	if !ns.ReadyForConnections(patience) {
@@ -131,7 +128,7 @@ func startServer(t testing.TB, change func(*server.Options)) *server.Server {
 
 func connect(t testing.TB, url string, options ...client.Option) *client.Conn {
 	t.Helper()
-	conn, err := client.Connect(url, append(options, client.Timeout(patience))...)
+	conn, err := natstest.Connect(url, append(options, client.Timeout(patience))...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -183,6 +180,7 @@ func start(t testing.TB, host sdk.Host, words []string, settings map[string]any)
 
 func (a *adapter) stop() {
 	a.t.Helper()
+	natstest.Settle()
 	a.end()
 	if err := <-a.done; err != nil {
 		a.t.Error(err)
@@ -212,41 +210,43 @@ func heard(t testing.TB, sub *client.Subscription) *client.Msg {
 // Of two copies one publishes, and when it ends the other. Plain NATS has no fence: whatever two copies published would
 // be heard twice.
 func TestOneCopyPublishes(t *testing.T) {
-	node, ns := openNode(t, feed.Limits{}), startServer(t, func(o *server.Options) { o.JetStream = false })
-	settings := map[string]any{"url": ns.ClientURL(), "jetstream": false}
-	conn := connect(t, ns.ClientURL())
-	sub, err := conn.SubscribeSync("grove.created.>")
-	if err != nil || conn.FlushTimeout(patience) != nil {
-		t.Fatal(err)
-	}
-	first := start(t, node, grants, settings)
-	await(t, "first publishes", first.publishes)
-	second := start(t, node, grants, settings)
-	await(t, "second stands by", second.standsBy)
-	w := openWriter(t, node)
-	say := func(round int) {
-		t.Helper()
-		for i := range 50 {
-			w.create(fmt.Sprintf("/r%d-%d", round, i), "x")
+	natstest.Run(t, func(t *testing.T) {
+		node, ns := openNode(t, feed.Limits{}), startServer(t, func(o *server.Options) { o.JetStream = false })
+		settings := map[string]any{"url": ns.ClientURL(), "jetstream": false}
+		conn := connect(t, ns.ClientURL())
+		sub, err := conn.SubscribeSync("grove.created.>")
+		if err != nil || conn.FlushTimeout(patience) != nil {
+			t.Fatal(err)
 		}
-		for i := range 50 {
-			if msg, want := heard(t, sub), fmt.Sprintf("grove.created.r%d-%d", round, i); msg.Subject != want {
-				t.Fatalf("heard %s, want %s", msg.Subject, want)
+		first := start(t, node, grants, settings)
+		await(t, "first publishes", first.publishes)
+		second := start(t, node, grants, settings)
+		await(t, "second stands by", second.standsBy)
+		w := openWriter(t, node)
+		say := func(round int) {
+			t.Helper()
+			for i := range 50 {
+				w.create(fmt.Sprintf("/r%d-%d", round, i), "x")
+			}
+			for i := range 50 {
+				if msg, want := heard(t, sub), fmt.Sprintf("grove.created.r%d-%d", round, i); msg.Subject != want {
+					t.Fatalf("heard %s, want %s", msg.Subject, want)
+				}
 			}
 		}
-	}
-	say(1)
-	first.stop()
-	await(t, "second publishes", second.publishes)
-	say(2)
-	w.do(sdk.Op{Kind: sdk.OpDelete, Path: ownerNode(t, w)}) // somebody deposes it: it comes back
-	await(t, "second publishes again", func() bool {
-		w.create("/probe", "")
-		w.do(sdk.Op{Kind: sdk.OpDelete, Path: "/probe"})
-		_, err := sub.NextMsg(100 * time.Millisecond)
-		return err == nil
+		say(1)
+		first.stop()
+		await(t, "second publishes", second.publishes)
+		say(2)
+		w.do(sdk.Op{Kind: sdk.OpDelete, Path: ownerNode(t, w)}) // somebody deposes it: it comes back
+		await(t, "second publishes again", func() bool {
+			w.create("/probe", "")
+			w.do(sdk.Op{Kind: sdk.OpDelete, Path: "/probe"})
+			_, err := sub.NextMsg(100 * time.Millisecond)
+			return err == nil
+		})
+		second.stop()
 	})
-	second.stop()
 }
 
 func ownerNode(t *testing.T, w writer) string {
@@ -260,21 +260,22 @@ func ownerNode(t *testing.T, w writer) string {
 
 // Without the grant nobody is elected, and the stream has each change once all the same.
 func TestCopiesWithoutGrant(t *testing.T) {
-	parallel(t)
-	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
-	for range 2 {
-		defer start(t, node, []string{"feed"}, map[string]any{"url": ns.ClientURL()}).stop()
-	}
-	w := openWriter(t, node)
-	for i := range 100 {
-		w.create(fmt.Sprint("/n", i), "")
-	}
-	list := stream(t, ns.ClientURL(), 100)
-	for i, msg := range list {
-		if want := fmt.Sprint("grove.created.n", i); msg.Subject() != want || len(list) != 100 {
-			t.Fatalf("message %d of %d is %s, want %s", i, len(list), msg.Subject(), want)
+	natstest.Run(t, func(t *testing.T) {
+		node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
+		for range 2 {
+			defer start(t, node, []string{"feed"}, map[string]any{"url": ns.ClientURL()}).stop()
 		}
-	}
+		w := openWriter(t, node)
+		for i := range 100 {
+			w.create(fmt.Sprint("/n", i), "")
+		}
+		list := stream(t, ns.ClientURL(), 100)
+		for i, msg := range list {
+			if want := fmt.Sprint("grove.created.n", i); msg.Subject() != want || len(list) != 100 {
+				t.Fatalf("message %d of %d is %s, want %s", i, len(list), msg.Subject(), want)
+			}
+		}
+	})
 }
 
 // askForStream gives up well before await does, because nats-server can drop a request while it creates the stream.
@@ -370,13 +371,12 @@ func check(t *testing.T, got, want map[string]string) {
 type mute struct{ sdk.Host }
 
 func TestSnapshotAfterGap(t *testing.T) {
-	parallel(t)
-	t.Run("shown by the core", func(t *testing.T) {
+	natstest.Subtest(t, "shown by the core", func(t *testing.T) {
 		node, w, want := grown(t)
 		want["/closed"] = "" // like the feed, it is for who may see everything
 		snapshotAfterGap(t, node, w, want)
 	})
-	t.Run("read", func(t *testing.T) {
+	natstest.Subtest(t, "read", func(t *testing.T) {
 		node, w, want := grown(t)
 		snapshotAfterGap(t, mute{node}, w, want)
 	})
@@ -404,37 +404,38 @@ func snapshotAfterGap(t *testing.T, node sdk.Host, w writer, want map[string]str
 
 // An adapter that finds a snapshot without an end takes it again.
 func TestSnapshotIsFinishedByTheNext(t *testing.T) {
-	parallel(t)
-	node, _, want := grown(t)
-	ns := startServer(t, nil)
-	js := jetStream(t, connect(t, ns.ClientURL()))
-	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "GROVE", Subjects: []string{"grove.>"}}); err != nil {
-		t.Fatal(err)
-	}
-	status, err := node.Status(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	left := client.NewMsg("grove.snapshot.open")
-	for key, value := range map[string]string{
-		"Grove-Zxid": fmt.Sprint(status.Floor), "Grove-Idx": "0", "Grove-Txn-Size": "1", "Grove-Kind": "snapshot", "Grove-Snapshot": "true",
-	} {
-		left.Header.Set(key, value)
-	}
-	left.Header.Set("Grove-Seal", nats.Signature("GROVE", 1, left.Header))
-	if _, err := js.PublishMsg(t.Context(), left); err != nil {
-		t.Fatal(err)
-	}
-	a := start(t, mute{node}, grants, map[string]any{"url": ns.ClientURL(), "elect": false})
-	var got map[string]string
-	var counts map[string]int
-	await(t, "subscriber knows all", func() bool {
-		got, counts = replay(stream(t, ns.ClientURL(), 1))
-		return counts["snapshotend"] > 0 && counts["deleted"] > 0 && got["/open/n9"] == ""
+	natstest.Run(t, func(t *testing.T) {
+		node, _, want := grown(t)
+		ns := startServer(t, nil)
+		js := jetStream(t, connect(t, ns.ClientURL()))
+		if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "GROVE", Subjects: []string{"grove.>"}}); err != nil {
+			t.Fatal(err)
+		}
+		status, err := node.Status(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		left := client.NewMsg("grove.snapshot.open")
+		for key, value := range map[string]string{
+			"Grove-Zxid": fmt.Sprint(status.Floor), "Grove-Idx": "0", "Grove-Txn-Size": "1", "Grove-Kind": "snapshot", "Grove-Snapshot": "true",
+		} {
+			left.Header.Set(key, value)
+		}
+		left.Header.Set("Grove-Seal", nats.Signature("GROVE", 1, left.Header))
+		if _, err := js.PublishMsg(t.Context(), left); err != nil {
+			t.Fatal(err)
+		}
+		a := start(t, mute{node}, grants, map[string]any{"url": ns.ClientURL(), "elect": false})
+		var got map[string]string
+		var counts map[string]int
+		await(t, "subscriber knows all", func() bool {
+			got, counts = replay(stream(t, ns.ClientURL(), 1))
+			return counts["snapshotend"] > 0 && counts["deleted"] > 0 && got["/open/n9"] == ""
+		})
+		a.stop()
+		check(t, got, want)
+		if counts["gap"]+counts["gapfollows"] != 0 {
+			t.Errorf("messages %v", counts)
+		}
 	})
-	a.stop()
-	check(t, got, want)
-	if counts["gap"]+counts["gapfollows"] != 0 {
-		t.Errorf("messages %v", counts)
-	}
 }

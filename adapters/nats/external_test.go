@@ -1,3 +1,5 @@
+//go:build slow
+
 package nats_test
 
 import (
@@ -67,7 +69,7 @@ func (e *external) kill() {
 // A server of another making and age, killed and started again while two copies publish to it: its stream has
 // every change once and in order.
 func TestExternalServerKilled(t *testing.T) {
-	parallel(t)
+	nats.Parallel(t)
 	ns, node := newExternal(t), openNode(t, feed.Limits{})
 	url := ns.start()
 	for range 2 {
@@ -96,7 +98,7 @@ func TestExternalServerKilled(t *testing.T) {
 
 // What wildcards of plain NATS select at a server of another making: a subtree, a kind, one node.
 func TestWildcardsAtExternalServer(t *testing.T) {
-	parallel(t)
+	nats.Parallel(t)
 	ns, node := newExternal(t), openNode(t, feed.Limits{})
 	url := ns.start()
 	conn := connect(t, url)

@@ -21,6 +21,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -199,15 +200,17 @@ func (s *testServer) start() {
 	// A process that another test starts has a copy of the old listener until it has called exec.
 	until(s.t, "the port of the NATS server is free", func() bool {
 		s.stop()
-		s.running, err = server.NewServer(&server.Options{
+		options := &server.Options{
 			Host: "127.0.0.1", Port: address.Port, NoSigs: true, MaxPayload: testPayload,
 			JetStream: true, StoreDir: s.settings.StoreDir, JetStreamMaxStore: 1 << 60,
-		})
+		}
+		s.running, err = server.NewServer(options)
 		if err != nil {
 			s.t.Fatal(err)
 		}
 		last = fatalLog{new(atomic.Value)}
 		s.running.SetLogger(last, false, false)
+		natstest.Listen(s.t, s.running, options)
 		s.running.Start()
 		return !strings.Contains(fmt.Sprint(last.text.Load()), "address already in use")
 	})
@@ -228,6 +231,7 @@ func (fatalLog) Tracef(string, ...any)            {}
 
 func (s *testServer) stop() {
 	if s.running != nil {
+		natstest.Settle()
 		s.running.Shutdown()
 		s.running.WaitForShutdown()
 		s.running = nil
@@ -244,7 +248,7 @@ func (s *testServer) js() jetstream.JetStream {
 
 func jsAt(t *testing.T, url string) jetstream.JetStream {
 	t.Helper()
-	conn, err := nats.Connect(url, nats.MaxReconnects(-1), nats.ReconnectWait(10*time.Millisecond), nats.Timeout(time.Minute))
+	conn, err := natstest.Connect(url, nats.MaxReconnects(-1), nats.ReconnectWait(10*time.Millisecond), nats.Timeout(time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -287,6 +291,7 @@ func run(t *testing.T, f *Frontend, tree sdk.Host) *adapter {
 
 func (a *adapter) stop(t *testing.T) {
 	t.Helper()
+	natstest.Settle()
 	a.cancel()
 	if err := <-a.done; err != nil {
 		t.Errorf("serve: %v", err)
@@ -295,16 +300,13 @@ func (a *adapter) stop(t *testing.T) {
 
 // hangTimeout returns how long a test may wait: until shortly before the -timeout of go test, so that it can still say why.
 func hangTimeout(t *testing.T) time.Duration {
+	if natstest.Simulated() {
+		return 10 * time.Minute
+	}
 	if end, ok := t.Deadline(); ok {
 		return time.Until(end) * 9 / 10
 	}
 	return time.Hour
-}
-
-// attemptTimeout returns the timeout of a request that NATS may drop, and that the test has repeated since began. It grows,
-// because with a fixed one no answer would ever come in time on a slow machine.
-func attemptTimeout(first time.Duration, began time.Time) time.Duration {
-	return max(first, time.Since(began)/4)
 }
 
 // until waits for something that others bring about.
@@ -381,3 +383,13 @@ func compare(got, want []string) error {
 }
 
 var errPlanted = errors.New("planted")
+
+func same(t *testing.T, what string, got, want []string) {
+	t.Helper()
+	if !slices.Equal(got, want) {
+		t.Errorf("%s: %v, want %v", what, got, want)
+	}
+}
+
+// The adapters log to the default logger.
+func init() { slog.SetDefault(quiet) }

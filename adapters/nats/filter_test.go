@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -16,29 +17,30 @@ import (
 // What passes the filter is published, and now and then, while nothing does, how far the adapter has looked; an adapter that
 // comes back goes on there, although the feed has lost what passed.
 func TestFilterAndProgress(t *testing.T) {
-	Parallel(t)
-	server, tree := newServer(t), newTree()
-	js := server.js()
-	start := func() *adapter {
-		f := configured(t, map[string]any{"url": server.url(), "paths": []string{"/app/**"}, "kinds": []string{"created"}})
-		f.progressInterval = 0
-		return run(t, f, tree)
-	}
-	a := start()
-	tree.add(sdk.Change{Kind: sdk.Created, Path: "/other"}, sdk.Change{Kind: sdk.Created, Path: "/app/a"}, sdk.Change{Kind: sdk.Deleted, Path: "/app/b"})
-	until(t, "the change is stored", func() bool { return stored(js) == 1 })
-	tree.add(sdk.Change{Kind: sdk.Deleted, Path: "/app/a"})
-	until(t, "progress is stored", func() bool { return stored(js) == 2 })
-	a.stop(t)
-	tree.compact(2)
-	a = start()
-	tree.add(sdk.Change{Kind: sdk.Created, Path: "/app/c"})
-	until(t, "the next change is stored", func() bool { return stored(js) == 3 })
-	a.stop(t)
-	want := []string{`1 0/1 grove.created.app.a created ""`, `2 0/1 grove.progress progress ""`, `3 0/1 grove.created.app.c created ""`}
-	if err := compare(contents(t, js), want); err != nil {
-		t.Error(err)
-	}
+	natstest.Run(t, func(t *testing.T) {
+		server, tree := newServer(t), newTree()
+		js := server.js()
+		start := func() *adapter {
+			f := configured(t, map[string]any{"url": server.url(), "paths": []string{"/app/**"}, "kinds": []string{"created"}})
+			f.progressInterval = 0
+			return run(t, f, tree)
+		}
+		a := start()
+		tree.add(sdk.Change{Kind: sdk.Created, Path: "/other"}, sdk.Change{Kind: sdk.Created, Path: "/app/a"}, sdk.Change{Kind: sdk.Deleted, Path: "/app/b"})
+		until(t, "the change is stored", func() bool { return stored(js) == 1 })
+		tree.add(sdk.Change{Kind: sdk.Deleted, Path: "/app/a"})
+		until(t, "progress is stored", func() bool { return stored(js) == 2 })
+		a.stop(t)
+		tree.compact(2)
+		a = start()
+		tree.add(sdk.Change{Kind: sdk.Created, Path: "/app/c"})
+		until(t, "the next change is stored", func() bool { return stored(js) == 3 })
+		a.stop(t)
+		want := []string{`1 0/1 grove.created.app.a created ""`, `2 0/1 grove.progress progress ""`, `3 0/1 grove.created.app.c created ""`}
+		if err := compare(contents(t, js), want); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // shown is a tree of which the core shows parts.
@@ -77,9 +79,8 @@ func (s *shot) Next(_ context.Context, dst []sdk.Change) (n int, err error) {
 // A core that shows a moment is believed: the gap ends there, and what follows repeats nothing of it. One that was not
 // shown to its end is shown again.
 func TestGapEndsWithTheCoresSnapshot(t *testing.T) {
-	Parallel(t)
 	for _, later := range []int64{20, 25} {
-		t.Run(fmt.Sprint("at 20, then at ", later), func(t *testing.T) { gapWithSnapshot(t, later) })
+		natstest.Subtest(t, fmt.Sprint("at 20, then at ", later), func(t *testing.T) { gapWithSnapshot(t, later) })
 	}
 }
 
@@ -133,28 +134,31 @@ func gapWithSnapshot(t *testing.T, later int64) {
 
 // A change that no message can hold is left out, and a mark stands in its place.
 func TestSkippedChangeIsMarked(t *testing.T) {
-	Parallel(t)
-	ns, err := server.NewServer(&server.Options{
-		Host: "127.0.0.1", Port: server.RANDOM_PORT, NoSigs: true, MaxPayload: 1000,
-		JetStream: true, StoreDir: t.TempDir(), JetStreamMaxStore: 1 << 60,
+	natstest.Run(t, func(t *testing.T) {
+		options := &server.Options{
+			Host: "127.0.0.1", Port: server.RANDOM_PORT, NoSigs: true, MaxPayload: 1000,
+			JetStream: true, StoreDir: t.TempDir(), JetStreamMaxStore: 1 << 60,
+		}
+		ns, err := server.NewServer(options)
+		if err != nil {
+			t.Fatal(err)
+		}
+		natstest.Listen(t, ns, options)
+		ns.Start()
+		t.Cleanup(func() { ns.Shutdown(); ns.WaitForShutdown() })
+		tree := newTree()
+		long := "/" + strings.Repeat("x", 950)
+		tree.add(sdk.Change{Kind: sdk.Created, Path: "/a", Data: make([]byte, 900)}, sdk.Change{Kind: sdk.Created, Path: long}, sdk.Change{Kind: sdk.Created, Path: "/b"})
+		a := run(t, configured(t, map[string]any{"url": ns.ClientURL()}), tree)
+		js := jsAt(t, ns.ClientURL())
+		until(t, "all stored and acknowledged", func() bool { return stored(js) == 3 && a.metrics(t.Context(), tree).Messages >= 3 })
+		a.stop(t)
+		got := contents(t, js)
+		if !strings.HasPrefix(got[0], "1 0/3 grove.created.a created ") || got[1] != `1 1/3 grove.skipped skipped ""` || got[2] != `1 2/3 grove.created.b created ""` {
+			t.Errorf("stored %q", got)
+		}
+		if m := a.metrics(t.Context(), tree); m.Skipped != 1 || m.Truncated != 1 || m.Messages != 3 || m.Zxid != 1 {
+			t.Errorf("metrics %+v", m)
+		}
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ns.Start()
-	t.Cleanup(func() { ns.Shutdown(); ns.WaitForShutdown() })
-	tree := newTree()
-	long := "/" + strings.Repeat("x", 950)
-	tree.add(sdk.Change{Kind: sdk.Created, Path: "/a", Data: make([]byte, 900)}, sdk.Change{Kind: sdk.Created, Path: long}, sdk.Change{Kind: sdk.Created, Path: "/b"})
-	a := run(t, configured(t, map[string]any{"url": ns.ClientURL()}), tree)
-	js := jsAt(t, ns.ClientURL())
-	until(t, "all stored and acknowledged", func() bool { return stored(js) == 3 && a.metrics(t.Context(), tree).Messages >= 3 })
-	a.stop(t)
-	got := contents(t, js)
-	if !strings.HasPrefix(got[0], "1 0/3 grove.created.a created ") || got[1] != `1 1/3 grove.skipped skipped ""` || got[2] != `1 2/3 grove.created.b created ""` {
-		t.Errorf("stored %q", got)
-	}
-	if m := a.metrics(t.Context(), tree); m.Skipped != 1 || m.Truncated != 1 || m.Messages != 3 || m.Zxid != 1 {
-		t.Errorf("metrics %+v", m)
-	}
 }

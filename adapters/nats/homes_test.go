@@ -15,7 +15,7 @@ import (
 	client "github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/grove-coordination/grove/adapters/nats"
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -128,161 +128,167 @@ func findings(t *testing.T, conn *client.Conn) map[string]string {
 }
 
 func TestTeamsHaveTheirOwnConsumers(t *testing.T) {
-	nats.Parallel(t)
-	o := openTeams(t, nil)
-	o.write("/red/old", "r0")
-	o.setStream("ann")
-	ann, ben, stranger := o.connect("ann"), o.connect(o.tokenFor("ben", "/blue")), o.connect("")
-	overheard, plain := subscribe(t, stranger, ">"), subscribe(t, ann, "grove.>")
-	pushed := subscribe(t, ben, "_INBOX.pushed") // before the token has its stream
-	bensInboxes := subscribe(t, ben, "_INBOX.>")
-	if n := len(o.do(access.Request{Do: access.ListStreams}).Streams); n != 1 {
-		t.Fatalf("%d streams before the token has used JetStream", n)
-	}
-	o.write("/blue/old", "b0")
-	push := jetstream.ConsumerConfig{Durable: "push", DeliverSubject: "_INBOX.pushed", DeliverPolicy: jetstream.DeliverNewPolicy}
-	if _, err := jetStream(t, ben).CreatePushConsumer(untilHang(t), "GROVE", push); err != nil {
-		t.Fatal(err)
-	}
-	anns, bens := declare(t, ann, "worker"), declare(t, ben, "worker")
-	o.write("/open", "public")
-	o.write("/red/a", "r1")
-	takes(t, anns, "created.red=", "created.red.old=r0", "created.red.a=r1")
-	o.write("/blue/a", "b1")
-	takes(t, bens, "created.blue=", "created.blue.old=b0", "created.blue.a=b1")
-	hears(t, "the push consumer", pushed, "grove.created.blue.a=b1")
-	o.write("/end", "")
-	hears(t, "a plain subscriber", plain, "grove.created.open=public", "grove.created.red.a=r1", "grove.created.end=")
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, nil)
+		o.write("/red/old", "r0")
+		o.setStream("ann")
+		ann, ben, stranger := o.connect("ann"), o.connect(o.tokenFor("ben", "/blue")), o.connect("")
+		overheard, plain := subscribe(t, stranger, ">"), subscribe(t, ann, "grove.>")
+		pushed := subscribe(t, ben, "_INBOX.pushed") // before the token has its stream
+		bensInboxes := subscribe(t, ben, "_INBOX.>")
+		if n := len(o.do(access.Request{Do: access.ListStreams}).Streams); n != 1 {
+			t.Fatalf("%d streams before the token has used JetStream", n)
+		}
+		o.write("/blue/old", "b0")
+		push := jetstream.ConsumerConfig{Durable: "push", DeliverSubject: "_INBOX.pushed", DeliverPolicy: jetstream.DeliverNewPolicy}
+		if _, err := jetStream(t, ben).CreatePushConsumer(untilHang(t), "GROVE", push); err != nil {
+			t.Fatal(err)
+		}
+		anns, bens := declare(t, ann, "worker"), declare(t, ben, "worker")
+		o.write("/open", "public")
+		o.write("/red/a", "r1")
+		takes(t, anns, "created.red=", "created.red.old=r0", "created.red.a=r1")
+		o.write("/blue/a", "b1")
+		takes(t, bens, "created.blue=", "created.blue.old=b0", "created.blue.a=b1")
+		hears(t, "the push consumer", pushed, "grove.created.blue.a=b1")
+		o.write("/end", "")
+		hears(t, "a plain subscriber", plain, "grove.created.open=public", "grove.created.red.a=r1", "grove.created.end=")
 
-	for msg := heard(t, overheard); msg.Subject != "grove.created.end"; msg = heard(t, overheard) {
-		if text := msg.Subject + string(msg.Data); strings.Contains(text, "worker") || strings.Contains(text, "red.a") {
-			t.Errorf("a stranger hears %s", text)
+		for msg := heard(t, overheard); msg.Subject != "grove.created.end"; msg = heard(t, overheard) {
+			if text := msg.Subject + string(msg.Data); strings.Contains(text, "worker") || strings.Contains(text, "red.a") {
+				t.Errorf("a stranger hears %s", text)
+			}
 		}
-	}
-	for msg := heard(t, bensInboxes); string(msg.Data) != "b1"; msg = heard(t, bensInboxes) {
-		if strings.Contains(msg.Subject, ".red") {
-			t.Errorf("the other team hears %s", msg.Subject)
+		for msg := heard(t, bensInboxes); string(msg.Data) != "b1"; msg = heard(t, bensInboxes) {
+			if strings.Contains(msg.Subject, ".red") {
+				t.Errorf("the other team hears %s", msg.Subject)
+			}
 		}
-	}
-	for _, other := range []*client.Conn{stranger, o.connect("ben"), o.connect(o.tokenFor("ben", "/red"))} {
-		if err := jetStream(t, other).DeleteConsumer(untilHang(t), "GROVE", "worker"); !errors.Is(err, jetstream.ErrConsumerNotFound) {
-			t.Errorf("another login deletes the consumer: %v", err)
+		for _, other := range []*client.Conn{stranger, o.connect("ben"), o.connect(o.tokenFor("ben", "/red"))} {
+			if err := jetStream(t, other).DeleteConsumer(untilHang(t), "GROVE", "worker"); !errors.Is(err, jetstream.ErrConsumerNotFound) {
+				t.Errorf("another login deletes the consumer: %v", err)
+			}
 		}
-	}
-	keepsValues(t, o.connect(o.tokenFor("ben", "/red")))
+		keepsValues(t, o.connect(o.tokenFor("ben", "/red")))
+	})
 }
 
 func TestTeamCannotAlterItsStream(t *testing.T) {
-	nats.Parallel(t)
-	o := openTeams(t, nil)
-	o.setStream("ann")
-	o.write("/red/a", "kept")
-	refused := make(chan error, 1)
-	ann := o.connect("ann", client.ErrorHandler(func(_ *client.Conn, _ *client.Subscription, err error) { refused <- err }))
-	keepsValues(t, ann, "kept")
-	for _, subject := range []string{
-		"$JS.API.STREAM.DELETE.GROVE", "$JS.API.STREAM.CREATE.MORE", "$JS.HELD.home.STREAM.PURGE.GROVE", "$JS.HELD.waiting.STREAM.PURGE.GROVE",
-		"grove.created.red.forged",
-	} {
-		if err := ann.PublishRequest(subject, "_INBOX.answer", nil); err != nil {
-			t.Fatal(err)
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, nil)
+		o.setStream("ann")
+		o.write("/red/a", "kept")
+		refused := make(chan error, 1)
+		ann := o.connect("ann", client.ErrorHandler(func(_ *client.Conn, _ *client.Subscription, err error) { refused <- err }))
+		keepsValues(t, ann, "kept")
+		for _, subject := range []string{
+			"$JS.API.STREAM.DELETE.GROVE", "$JS.API.STREAM.CREATE.MORE", "$JS.HELD.home.STREAM.PURGE.GROVE", "$JS.HELD.waiting.STREAM.PURGE.GROVE",
+			"grove.created.red.forged",
+		} {
+			if err := ann.PublishRequest(subject, "_INBOX.answer", nil); err != nil {
+				t.Fatal(err)
+			}
+			await(t, subject+" is refused", func() bool { return len(refused) > 0 && errors.Is(<-refused, client.ErrPermissionViolation) })
 		}
-		await(t, subject+" is refused", func() bool { return len(refused) > 0 && errors.Is(<-refused, client.ErrPermissionViolation) })
-	}
+	})
 }
 
 func TestConsumerOutlastsItsTokenAndARestart(t *testing.T) {
-	nats.Parallel(t)
-	settings := map[string]any{"store_dir": t.TempDir(), "store_key": "the first key"}
-	o := openTeams(t, settings)
-	token, id := o.addToken("ann", &access.Limit{Grants: readsOf("/red")})
-	first := o.connect(token)
-	o.write("/open", "")
-	takes(t, declare(t, first, "worker"), "created.red=")
-	takes(t, declare(t, o.connect("ben"), "shared", "grove.*.open"), "created.open=")
-	o.do(access.Request{Do: access.RevokeToken, Name: id})
-	await(t, "the revoked client is gone", first.IsClosed)
-	o.write("/red/a", "1")
-	o.adapter.stop()
-	o.write("/red/b", "2")
-	o.write("/open", "3")
-	settings["store_key"], settings["old_store_keys"] = "the second key", []string{"the first key"}
-	o.serve(settings)
-	takes(t, declare(t, o.connect(o.tokenFor("ann", "/red", "/red/a")), "worker"), "created.red.a=1", "created.red.b=2")
-	takes(t, declare(t, o.connect("ben"), "shared", "grove.*.open"), "changed.open=3")
+	natstest.Run(t, func(t *testing.T) {
+		settings := map[string]any{"store_dir": t.TempDir(), "store_key": "the first key"}
+		o := openTeams(t, settings)
+		token, id := o.addToken("ann", &access.Limit{Grants: readsOf("/red")})
+		first := o.connect(token)
+		o.write("/open", "")
+		takes(t, declare(t, first, "worker"), "created.red=")
+		takes(t, declare(t, o.connect("ben"), "shared", "grove.*.open"), "created.open=")
+		o.do(access.Request{Do: access.RevokeToken, Name: id})
+		await(t, "the revoked client is gone", first.IsClosed)
+		o.write("/red/a", "1")
+		o.adapter.stop()
+		o.write("/red/b", "2")
+		o.write("/open", "3")
+		settings["store_key"], settings["old_store_keys"] = "the second key", []string{"the first key"}
+		o.serve(settings)
+		takes(t, declare(t, o.connect(o.tokenFor("ann", "/red", "/red/a")), "worker"), "created.red.a=1", "created.red.b=2")
+		takes(t, declare(t, o.connect("ben"), "shared", "grove.*.open"), "changed.open=3")
+	})
 }
 
 func TestStreamFollowsTheRightsOfItsAccount(t *testing.T) {
-	nats.Parallel(t)
-	o := openTeams(t, nil)
-	o.do(access.Request{Do: access.AddRole, Name: "red.part", Grants: readsOf("/red/part")})
-	o.do(access.Request{Do: access.ChangeAccount, Name: "ben", Roles: []string{"red.part"}})
-	o.setStream("ben")
-	ben := o.connect("ben")
-	for _, path := range []string{"/blue/own", "/blue/closed", "/red/other", "/red/part/a.b/中文"} {
-		o.write(path, filepath.Base(path))
-	}
-	o.write("/red/part/"+strings.Repeat("long", 600), "long")
-	keepsValues(t, ben, "own", "closed", "中文", "long")
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, nil)
+		o.do(access.Request{Do: access.AddRole, Name: "red.part", Grants: readsOf("/red/part")})
+		o.do(access.Request{Do: access.ChangeAccount, Name: "ben", Roles: []string{"red.part"}})
+		o.setStream("ben")
+		ben := o.connect("ben")
+		for _, path := range []string{"/blue/own", "/blue/closed", "/red/other", "/red/part/a.b/中文"} {
+			o.write(path, filepath.Base(path))
+		}
+		o.write("/red/part/"+strings.Repeat("long", 600), "long")
+		keepsValues(t, ben, "own", "closed", "中文", "long")
 
-	o.do(access.Request{Do: access.ChangeAccount, Name: "ben", RemoveRoles: []string{"red.part"}})
-	o.write("/red/part/late", "late")
-	keepsValues(t, ben, "own", "closed")
+		o.do(access.Request{Do: access.ChangeAccount, Name: "ben", RemoveRoles: []string{"red.part"}})
+		o.write("/red/part/late", "late")
+		keepsValues(t, ben, "own", "closed")
 
-	o.allowOnly("/blue/own", "ben")
-	o.allowOnly("/blue/closed", "ann")
-	o.write("/blue/closed", "secret")
-	o.write("/blue/own", "own2")
-	keepsValues(t, ben, "own", "own2")
+		o.allowOnly("/blue/own", "ben")
+		o.allowOnly("/blue/closed", "ann")
+		o.write("/blue/closed", "secret")
+		o.write("/blue/own", "own2")
+		keepsValues(t, ben, "own", "own2")
 
-	worker := declare(t, ben, "worker", "grove.*.red.other")
-	o.do(access.Request{Do: access.AddRole, Name: "red.other", Grants: readsOf("/red/other")})
-	o.do(access.Request{Do: access.ChangeAccount, Name: "ben", Roles: []string{"red.other"}})
-	takes(t, worker, "gap.red.other=", "snapshot.red.other=other")
+		worker := declare(t, ben, "worker", "grove.*.red.other")
+		o.do(access.Request{Do: access.AddRole, Name: "red.other", Grants: readsOf("/red/other")})
+		o.do(access.Request{Do: access.ChangeAccount, Name: "ben", Roles: []string{"red.other"}})
+		takes(t, worker, "gap.red.other=", "snapshot.red.other=other")
+	})
 }
 
 func TestRegainedRightRepeatsNoChange(t *testing.T) {
-	nats.Parallel(t)
-	o := openTeams(t, nil)
-	ann := o.connect(o.tokenFor("ann", "/red"))
-	worker := declare(t, ann, "worker", "grove.*.red.a")
-	o.write("/red/a", "1")
-	takes(t, worker, "created.red.a=1")
-	o.do(access.Request{Do: access.ChangeAccount, Name: "ann", RemoveRoles: []string{"red.owner"}})
-	keepsValues(t, ann)
-	o.do(access.Request{Do: access.ChangeAccount, Name: "ann", Roles: []string{"red.owner"}})
-	takes(t, worker, "gap.red.a=", "snapshot.red.a=1")
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, nil)
+		ann := o.connect(o.tokenFor("ann", "/red"))
+		worker := declare(t, ann, "worker", "grove.*.red.a")
+		o.write("/red/a", "1")
+		takes(t, worker, "created.red.a=1")
+		o.do(access.Request{Do: access.ChangeAccount, Name: "ann", RemoveRoles: []string{"red.owner"}})
+		keepsValues(t, ann)
+		o.do(access.Request{Do: access.ChangeAccount, Name: "ann", Roles: []string{"red.owner"}})
+		takes(t, worker, "gap.red.a=", "snapshot.red.a=1")
+	})
 }
 
 func TestRemovedSpaceLeavesOnlyItsPresentValues(t *testing.T) {
-	nats.Parallel(t)
-	o := openTeams(t, nil)
-	ann := o.connect(o.tokenFor("ann", "/red"))
-	o.write("/red/a", "earlier")
-	o.write("/red/a", "present")
-	keepsValues(t, ann, "earlier", "present")
-	o.do(access.Request{Do: access.RemoveSpace, Name: "red", Force: true})
-	keepsValues(t, ann, "present")
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, nil)
+		ann := o.connect(o.tokenFor("ann", "/red"))
+		o.write("/red/a", "earlier")
+		o.write("/red/a", "present")
+		keepsValues(t, ann, "earlier", "present")
+		o.do(access.Request{Do: access.RemoveSpace, Name: "red", Force: true})
+		keepsValues(t, ann, "present")
+	})
 }
 
 func TestStreamOfAnAdministratorLosesPrivateValuesWithThatRole(t *testing.T) {
-	nats.Parallel(t)
-	o, admin := openTeams(t, nil), []string{access.AdminRole}
-	ann := o.connect(o.tokenFor("ann", "/red"))
-	o.write("/red/private", "")
-	o.allowOnly("/red/private", "ben")
-	o.write("/red/private", "secret")
-	o.write("/red", "open")
-	keepsValues(t, ann, "open")
-	o.do(access.Request{Do: access.ChangeAccount, Name: "ann", Roles: admin})
-	keepsValues(t, ann, "open", "open", "secret")
-	o.do(access.Request{Do: access.ChangeAccount, Name: "ann", RemoveRoles: admin})
-	keepsValues(t, ann, "open")
+	natstest.Run(t, func(t *testing.T) {
+		o, admin := openTeams(t, nil), []string{access.AdminRole}
+		ann := o.connect(o.tokenFor("ann", "/red"))
+		o.write("/red/private", "")
+		o.allowOnly("/red/private", "ben")
+		o.write("/red/private", "secret")
+		o.write("/red", "open")
+		keepsValues(t, ann, "open")
+		o.do(access.Request{Do: access.ChangeAccount, Name: "ann", Roles: admin})
+		keepsValues(t, ann, "open", "open", "secret")
+		o.do(access.Request{Do: access.ChangeAccount, Name: "ann", RemoveRoles: admin})
+		keepsValues(t, ann, "open")
+	})
 }
 
 // Each of these drops an unread message before the publisher's next regular look at the consumers.
 func TestSuddenLossOfMessagesGivesAGap(t *testing.T) {
-	nats.Parallel(t)
 	fill := func(o *teams, root string, nodes int) {
 		var ops []sdk.Op
 		for i := range nodes {
@@ -308,7 +314,7 @@ func TestSuddenLossOfMessagesGivesAGap(t *testing.T) {
 		"a lower limit":                      {"ann", lower},
 		"a lower limit of the shared stream": {"", lower},
 	} {
-		t.Run(name, func(t *testing.T) {
+		natstest.Subtest(t, name, func(t *testing.T) {
 			dir := t.TempDir()
 			o := openTeams(t, map[string]any{"store_dir": dir, "max_bytes": 256 << 10})
 			o.setStream("ann", "/open")
@@ -327,9 +333,10 @@ func TestSuddenLossOfMessagesGivesAGap(t *testing.T) {
 }
 
 func TestGapErasesANodeThatWasClosedInIt(t *testing.T) {
-	nats.Parallel(t)
-	closeInGap(t, 0)
-	closeInGap(t, 256) // the publisher cannot add a consumer to read the stream
+	natstest.Run(t, func(t *testing.T) {
+		closeInGap(t, 0)
+		closeInGap(t, 256) // the publisher cannot add a consumer to read the stream
+	})
 }
 
 func closeInGap(t *testing.T, consumers int) {
@@ -354,158 +361,163 @@ func closeInGap(t *testing.T, consumers int) {
 }
 
 func TestStreamGoesWithItsAccount(t *testing.T) {
-	nats.Parallel(t)
-	dir := t.TempDir()
-	o := openTeams(t, map[string]any{"store_dir": dir})
-	stored := func(n int) func() bool {
-		return func() bool {
-			found, _ := filepath.Glob(filepath.Join(dir, "jetstream/grove-home-*/streams/GROVE"))
-			return len(found) == n
+	natstest.Run(t, func(t *testing.T) {
+		dir := t.TempDir()
+		o := openTeams(t, map[string]any{"store_dir": dir})
+		stored := func(n int) func() bool {
+			return func() bool {
+				found, _ := filepath.Glob(filepath.Join(dir, "jetstream/grove-home-*/streams/GROVE"))
+				return len(found) == n
+			}
 		}
-	}
-	before := o.connect("ann")
-	o.write("/open", "1")
-	takes(t, declare(t, before, "worker", "grove.*.open"), "created.open=1")
-	stream := o.setStream("ann")
-	await(t, "the client of the shared stream must reconnect", before.IsClosed)
-	during := o.connect("ann")
-	takes(t, declare(t, during, "worker"), "created.red=")
-	declare(t, o.connect(o.tokenFor("ann", "/red")), "worker")
-	declare(t, o.connect(o.tokenFor("ben", "/blue")), "worker")
+		before := o.connect("ann")
+		o.write("/open", "1")
+		takes(t, declare(t, before, "worker", "grove.*.open"), "created.open=1")
+		stream := o.setStream("ann")
+		await(t, "the client of the shared stream must reconnect", before.IsClosed)
+		during := o.connect("ann")
+		takes(t, declare(t, during, "worker"), "created.red=")
+		declare(t, o.connect(o.tokenFor("ann", "/red")), "worker")
+		declare(t, o.connect(o.tokenFor("ben", "/blue")), "worker")
 
-	o.do(access.Request{Do: access.RemoveStream, Name: fmt.Sprint(stream.ID)})
-	await(t, "the client of the removed stream must reconnect", during.IsClosed)
-	await(t, "the removed stream is deleted", stored(2))
-	o.write("/open", "2")
-	takes(t, declare(t, o.connect("ann"), "worker", "grove.*.open"), "changed.open=2")
-	o.do(access.Request{Do: access.RemoveAccount, Name: "ann"})
-	await(t, "the stream of the removed account is deleted", stored(1))
+		o.do(access.Request{Do: access.RemoveStream, Name: fmt.Sprint(stream.ID)})
+		await(t, "the client of the removed stream must reconnect", during.IsClosed)
+		await(t, "the removed stream is deleted", stored(2))
+		o.write("/open", "2")
+		takes(t, declare(t, o.connect("ann"), "worker", "grove.*.open"), "changed.open=2")
+		o.do(access.Request{Do: access.RemoveAccount, Name: "ann"})
+		await(t, "the stream of the removed account is deleted", stored(1))
 
-	o.adapter.stop()
-	o.do(access.Request{Do: access.RemoveAccount, Name: "ben"})
-	o.serve(map[string]any{"store_dir": dir})
-	await(t, "a stream that has ended while NATS was down is deleted", stored(0))
+		o.adapter.stop()
+		o.do(access.Request{Do: access.RemoveAccount, Name: "ben"})
+		o.serve(map[string]any{"store_dir": dir})
+		await(t, "a stream that has ended while NATS was down is deleted", stored(0))
+	})
 }
 
 func TestTokenBeyondTheLimitOfStreamsIsToldWhy(t *testing.T) {
-	nats.Parallel(t)
-	o := openTeams(t, nil)
-	for i := range access.MaxAccountStreams {
-		who, err := o.node.LogIn(t.Context(), sdk.Credentials{Secret: o.tokenFor("ann", fmt.Sprint("/red/", i))})
-		if err == nil {
-			_, err = o.node.StreamOf(t.Context(), who, true)
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, nil)
+		for i := range access.MaxAccountStreams {
+			who, err := o.node.LogIn(t.Context(), sdk.Credentials{Secret: o.tokenFor("ann", fmt.Sprint("/red/", i))})
+			if err == nil {
+				_, err = o.node.StreamOf(t.Context(), who, true)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
 		}
-		if err != nil {
-			t.Fatal(err)
+		late := o.connect(o.tokenFor("ann", "/red"))
+		if _, err := jetStream(t, late).Stream(untilHang(t), "GROVE"); err == nil || !strings.Contains(err.Error(), "ann has 16 streams") {
+			t.Fatalf("got %v", err)
 		}
-	}
-	late := o.connect(o.tokenFor("ann", "/red"))
-	if _, err := jetStream(t, late).Stream(untilHang(t), "GROVE"); err == nil || !strings.Contains(err.Error(), "ann has 16 streams") {
-		t.Fatalf("got %v", err)
-	}
-	o.do(access.Request{Do: access.RemoveStream, Name: fmt.Sprint(o.do(access.Request{Do: access.ListStreams}).Streams[0].ID)})
-	takes(t, declare(t, late, "worker"), "created.red=")
+		o.do(access.Request{Do: access.RemoveStream, Name: fmt.Sprint(o.do(access.Request{Do: access.ListStreams}).Streams[0].ID)})
+		takes(t, declare(t, late, "worker"), "created.red=")
+	})
 }
 
 func TestStatusNamesTheConsumersThatGetNothing(t *testing.T) {
-	nats.Parallel(t)
-	o := openWithoutTeams(t, feed.Limits{})
-	o.addTeam("ann", "red")
-	o.addTeam("ben", "blue")
-	grant := []string{"feed", "read", "write", "streams", "as:frontend:nats"}
-	o.adapter = start(t, o.node, grant, map[string]any{"store_dir": t.TempDir(), "listen": "127.0.0.1:0"})
-	await(t, "adapter publishes", o.adapter.publishes)
-	o.url, _ = o.adapter.Ready()
-	ann, ben, token := o.connect("ann"), o.connect("ben"), o.connect(o.tokenFor("ann", "/red"))
-	declare(t, ann, "space", "grove.*.red.>", "grove.gap")
-	declare(t, ann, "all")
-	declare(t, ann, "typo", "grove.app.>")
-	declare(t, ann, "changed", "grove.*.a")
-	declare(t, ann, "changed", "grove.*.b")
-	declare(t, ann, "together", "grove.*.a")
-	declare(t, ben, "together", "grove.*.a")
-	declare(t, ann, "worker", "grove.*.a")
-	declare(t, ben, "worker", "grove.*.b")
-	declare(t, token, "fine", "grove.*.red.>", "grove.gap")
-	declare(t, token, "outside", "grove.*.blue.>")
-	if _, err := jetStream(t, token).CreatePushConsumer(untilHang(t), "GROVE", jetstream.ConsumerConfig{Durable: "push", DeliverSubject: "mine"}); err != nil {
-		t.Fatal(err)
-	}
-	await(t, "the replacement is noted", func() bool { return findings(t, ann)["worker"] != "" })
-	want := map[string]string{"space": "asks for a space", "typo": "matches no subject", "worker": "another account replaced it"}
-	check := func(conn *client.Conn) {
-		t.Helper()
-		if got := findings(t, conn); !maps.EqualFunc(got, want, strings.Contains) {
-			t.Errorf("got %q, want %q", got, want)
+	natstest.Run(t, func(t *testing.T) {
+		o := openWithoutTeams(t, feed.Limits{})
+		o.addTeam("ann", "red")
+		o.addTeam("ben", "blue")
+		grant := []string{"feed", "read", "write", "streams", "as:frontend:nats"}
+		o.adapter = start(t, o.node, grant, map[string]any{"store_dir": t.TempDir(), "listen": "127.0.0.1:0"})
+		await(t, "adapter publishes", o.adapter.publishes)
+		o.url, _ = o.adapter.Ready()
+		ann, ben, token := o.connect("ann"), o.connect("ben"), o.connect(o.tokenFor("ann", "/red"))
+		declare(t, ann, "space", "grove.*.red.>", "grove.gap")
+		declare(t, ann, "all")
+		declare(t, ann, "typo", "grove.app.>")
+		declare(t, ann, "changed", "grove.*.a")
+		declare(t, ann, "changed", "grove.*.b")
+		declare(t, ann, "together", "grove.*.a")
+		declare(t, ben, "together", "grove.*.a")
+		declare(t, ann, "worker", "grove.*.a")
+		declare(t, ben, "worker", "grove.*.b")
+		declare(t, token, "fine", "grove.*.red.>", "grove.gap")
+		declare(t, token, "outside", "grove.*.blue.>")
+		if _, err := jetStream(t, token).CreatePushConsumer(untilHang(t), "GROVE", jetstream.ConsumerConfig{Durable: "push", DeliverSubject: "mine"}); err != nil {
+			t.Fatal(err)
 		}
-	}
-	check(ben)
-	check(o.connect(""))
-	own := map[string]string{"outside": "grove.*.blue.> asks for nodes that the stream lacks", "push": "below _INBOX"}
-	maps.Copy(want, own)
-	want["all"], want["space"] = "misses your space /red", "run: grove stream set ann /"
-	check(ann)
-	want = own // a limited token learns nothing of the shared stream
-	check(token)
-	want = nil
-	check(o.connect(o.tokenFor("ben", "/blue")))
+		await(t, "the replacement is noted", func() bool { return findings(t, ann)["worker"] != "" })
+		want := map[string]string{"space": "asks for a space", "typo": "matches no subject", "worker": "another account replaced it"}
+		check := func(conn *client.Conn) {
+			t.Helper()
+			if got := findings(t, conn); !maps.EqualFunc(got, want, strings.Contains) {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		}
+		check(ben)
+		check(o.connect(""))
+		own := map[string]string{"outside": "grove.*.blue.> asks for nodes that the stream lacks", "push": "below _INBOX"}
+		maps.Copy(want, own)
+		want["all"], want["space"] = "misses your space /red", "run: grove stream set ann /"
+		check(ann)
+		want = own // a limited token learns nothing of the shared stream
+		check(token)
+		want = nil
+		check(o.connect(o.tokenFor("ben", "/blue")))
+	})
 }
 
 func TestConsumerBehindTheStreamGetsAGap(t *testing.T) {
-	nats.Parallel(t)
-	for _, root := range []string{"open", "red"} {
-		o := openTeams(t, map[string]any{"max_bytes": 256 << 10})
-		conn := o.connect(map[string]string{"red": o.tokenFor("ann", "/red")}[root])
-		plain := subscribe(t, conn, "grove.*."+root+".jobs.>")
-		away, idle := declare(t, conn, "away", "grove.*."+root+".jobs.>"), declare(t, conn, "idle", "grove.*."+root+".rare")
-		declare(t, conn, "deaf", "grove.created."+root+".jobs.>")
-		o.write("/"+root+"/jobs/1", "")
-		for range 40 { // the first gap is dropped too
-			o.write("/"+root+"/filler", strings.Repeat("x", 16<<10))
+	natstest.Run(t, func(t *testing.T) {
+		for _, root := range []string{"open", "red"} {
+			o := openTeams(t, map[string]any{"max_bytes": 256 << 10})
+			conn := o.connect(map[string]string{"red": o.tokenFor("ann", "/red")}[root])
+			plain := subscribe(t, conn, "grove.*."+root+".jobs.>")
+			away, idle := declare(t, conn, "away", "grove.*."+root+".jobs.>"), declare(t, conn, "idle", "grove.*."+root+".rare")
+			declare(t, conn, "deaf", "grove.created."+root+".jobs.>")
+			o.write("/"+root+"/jobs/1", "")
+			for range 40 { // the first gap is dropped too
+				o.write("/"+root+"/filler", strings.Repeat("x", 16<<10))
+			}
+			o.write("/"+root+"/jobs/2", "")
+			o.write("/"+root+"/rare", "")
+			takes(t, idle, "created."+root+".rare=")
+			gap := takes(t, away, "gap."+root+".jobs.%gap=")
+			takes(t, away, "created."+root+".jobs.2=")
+			hears(t, "a plain subscriber", plain, "grove.created."+root+".jobs.1=", "grove.created."+root+".jobs.2=")
+			want := map[string]string{"away": "got a gap: its program must read the nodes again", "deaf": "its filters hide the gap"}
+			if got := findings(t, conn); !maps.EqualFunc(got, want, strings.Contains) || gap.Headers().Get("Grove-Gap-Consumers") != "away" {
+				t.Errorf("in /%s the findings are %q, and the gap has %v", root, got, gap.Headers())
+			}
+			key := map[string]string{"open": "raise nats.max_bytes", "red": "raise nats.account_max_bytes"}[root]
+			if got := findings(t, conn)["away"]; !strings.Contains(got, key) {
+				t.Errorf("in /%s the remedy is %q", root, got)
+			}
 		}
-		o.write("/"+root+"/jobs/2", "")
-		o.write("/"+root+"/rare", "")
-		takes(t, idle, "created."+root+".rare=")
-		gap := takes(t, away, "gap."+root+".jobs.%gap=")
-		takes(t, away, "created."+root+".jobs.2=")
-		hears(t, "a plain subscriber", plain, "grove.created."+root+".jobs.1=", "grove.created."+root+".jobs.2=")
-		want := map[string]string{"away": "got a gap: its program must read the nodes again", "deaf": "its filters hide the gap"}
-		if got := findings(t, conn); !maps.EqualFunc(got, want, strings.Contains) || gap.Headers().Get("Grove-Gap-Consumers") != "away" {
-			t.Errorf("in /%s the findings are %q, and the gap has %v", root, got, gap.Headers())
-		}
-		key := map[string]string{"open": "raise nats.max_bytes", "red": "raise nats.account_max_bytes"}[root]
-		if got := findings(t, conn)["away"]; !strings.Contains(got, key) {
-			t.Errorf("in /%s the remedy is %q", root, got)
-		}
-	}
+	})
 }
 
 func TestPublisherCarriesOneTeamToAnExternalServer(t *testing.T) {
-	nats.Parallel(t)
-	o, url, file := openWithoutTeams(t, feed.Limits{}), startServer(t, nil).ClientURL(), filepath.Join(t.TempDir(), "token")
-	o.addTeam("ann", "red")
-	o.addTeam("ben", "blue")
-	renew := func() (id string) {
-		token, id := o.addToken("ann", &access.Limit{Grants: readsOf("/red")})
-		if err := os.WriteFile(file, []byte("\ufeff"+token+"\r\n"), 0o600); err != nil {
-			t.Fatal(err)
+	natstest.Run(t, func(t *testing.T) {
+		o, url, file := openWithoutTeams(t, feed.Limits{}), startServer(t, nil).ClientURL(), filepath.Join(t.TempDir(), "token")
+		o.addTeam("ann", "red")
+		o.addTeam("ben", "blue")
+		renew := func() (id string) {
+			token, id := o.addToken("ann", &access.Limit{Grants: readsOf("/red")})
+			if err := os.WriteFile(file, []byte("\ufeff"+token+"\r\n"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			return id
 		}
-		return id
-	}
-	first := renew()
-	a := start(t, o.node, []string{"feed", "read"}, map[string]any{"url": url, "token": file})
-	await(t, "adapter publishes", a.publishes)
-	worker := declare(t, connect(t, url), "worker")
-	o.write("/blue/a", "other")
-	o.write("/open", "public")
-	o.write("/red/a", "1")
-	takes(t, worker, "created.red=", "created.red.a=1")
-	o.do(access.Request{Do: access.RevokeToken, Name: first})
-	o.write("/red/a", "2")
-	await(t, "the adapter names the token", func() bool {
-		_, err := a.Ready()
-		return err != nil && strings.Contains(err.Error(), file)
+		first := renew()
+		a := start(t, o.node, []string{"feed", "read"}, map[string]any{"url": url, "token": file})
+		await(t, "adapter publishes", a.publishes)
+		worker := declare(t, connect(t, url), "worker")
+		o.write("/blue/a", "other")
+		o.write("/open", "public")
+		o.write("/red/a", "1")
+		takes(t, worker, "created.red=", "created.red.a=1")
+		o.do(access.Request{Do: access.RevokeToken, Name: first})
+		o.write("/red/a", "2")
+		await(t, "the adapter names the token", func() bool {
+			_, err := a.Ready()
+			return err != nil && strings.Contains(err.Error(), file)
+		})
+		renew()
+		takes(t, worker, "changed.red.a=2")
 	})
-	renew()
-	takes(t, worker, "changed.red.a=2")
 }

@@ -1,9 +1,10 @@
+//go:build slow
+
 package nats
 
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -140,6 +141,3 @@ func TestStreamSurvivesChangesOfMembers(t *testing.T) {
 		})
 	}
 }
-
-// The adapters log to the default logger.
-func init() { slog.SetDefault(quiet) }

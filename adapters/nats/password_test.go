@@ -7,6 +7,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/core/feed"
 )
 
@@ -20,19 +21,20 @@ func (p *passwordCheck) Check(c server.ClientAuthentication) bool {
 
 // A password that is wrong is told, and tried again until somebody has put it right.
 func TestWrongPassword(t *testing.T) {
-	parallel(t)
-	node := openNode(t, feed.Limits{})
-	accepts := new(passwordCheck)
-	ns := startServer(t, func(o *server.Options) { o.CustomClientAuthentication = accepts })
-	a := start(t, node, grants, map[string]any{"url": strings.Replace(ns.ClientURL(), "//", "//grove:secret@", 1)})
-	defer a.stop()
-	await(t, "it is told why", func() bool {
-		_, err := a.Ready()
-		return err != nil && strings.Contains(err.Error(), "Authorization Violation")
+	natstest.Run(t, func(t *testing.T) {
+		node := openNode(t, feed.Limits{})
+		accepts := new(passwordCheck)
+		ns := startServer(t, func(o *server.Options) { o.CustomClientAuthentication = accepts })
+		a := start(t, node, grants, map[string]any{"url": strings.Replace(ns.ClientURL(), "//", "//grove:secret@", 1)})
+		defer a.stop()
+		await(t, "it is told why", func() bool {
+			_, err := a.Ready()
+			return err != nil && strings.Contains(err.Error(), "Authorization Violation")
+		})
+		await(t, "it has tried often", func() bool { return tried(t, ns) > 5 })
+		accepts.Store(true)
+		await(t, "it publishes", a.publishes)
 	})
-	await(t, "it has tried often", func() bool { return tried(t, ns) > 5 })
-	accepts.Store(true)
-	await(t, "it publishes", a.publishes)
 }
 
 // tried is how many connections the server has seen.

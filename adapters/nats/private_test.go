@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -45,9 +46,8 @@ func secrets(list []jetstream.Msg) (wrong []string) {
 
 // NATS clients get the data that everybody may read from the tree, and of other nodes only what happened to them.
 func TestPrivateDataIsWithheld(t *testing.T) {
-	parallel(t)
 	for _, body := range []string{"raw", "json", "cloudevents", "cloudevents-binary"} {
-		t.Run(body, func(t *testing.T) {
+		natstest.Subtest(t, body, func(t *testing.T) {
 			node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
 			w := openWriter(t, node)
 			w.do(sdk.Op{Kind: sdk.OpCreate, Path: "/private", Data: []byte("secret"), ACL: nobody})
@@ -71,9 +71,8 @@ func TestPrivateDataIsWithheld(t *testing.T) {
 
 // The snapshot after a gap shows no more than the messages do.
 func TestPrivateDataIsWithheldFromSnapshots(t *testing.T) {
-	parallel(t)
 	for name, words := range map[string][]string{"of the core": grants, "read node by node": {"feed:/open/**", "read"}} {
-		t.Run(name, func(t *testing.T) {
+		natstest.Subtest(t, name, func(t *testing.T) {
 			node, ns := openNode(t, feed.Limits{Bytes: 1}), startServer(t, nil)
 			w := openWriter(t, node)
 			w.do(sdk.Op{Kind: sdk.OpCreate, Path: "/private", Data: []byte("secret"), ACL: nobody})
@@ -90,30 +89,31 @@ func TestPrivateDataIsWithheldFromSnapshots(t *testing.T) {
 
 // The bucket has a key for a node as long as everybody may read the node.
 func TestBucketFollowsACLs(t *testing.T) {
-	parallel(t)
-	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
-	w := openWriter(t, node)
-	w.create("/a", "shown")
-	w.do(sdk.Op{Kind: sdk.OpCreate, Path: "/b", Data: []byte("secret"), ACL: nobody})
-	settings := map[string]any{"url": ns.ClientURL(), "kv": "tree", "elect": false}
-	a := start(t, node, grants, settings)
-	shows(t, ns.ClientURL(), map[string]string{"a": "shown", "zookeeper": "", "zookeeper.config": configOf(t, w), "zookeeper.quota": ""})
-	acl := func(path string, acl []sdk.ACL) { w.do(sdk.Op{Kind: sdk.OpSetACL, Path: path, ACL: acl}) }
-	acl("/a", nobody)
-	w.do(sdk.Op{Kind: sdk.OpSetData, Path: "/a", Data: []byte("secret")})
-	acl("/b", anyone)
-	want := map[string]string{"b": "secret", "zookeeper": "", "zookeeper.config": configOf(t, w), "zookeeper.quota": ""}
-	shows(t, ns.ClientURL(), want)
-	a.stop()
-	acl("/b", nobody) // while nobody mirrors
-	acl("/a", anyone)
-	a = start(t, node, grants, settings)
-	delete(want, "b")
-	want["a"] = "secret"
-	shows(t, ns.ClientURL(), want)
-	a.stop()
-	start(t, closedHost{node, node}, grants, settings)
-	shows(t, ns.ClientURL(), map[string]string{})
+	natstest.Run(t, func(t *testing.T) {
+		node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
+		w := openWriter(t, node)
+		w.create("/a", "shown")
+		w.do(sdk.Op{Kind: sdk.OpCreate, Path: "/b", Data: []byte("secret"), ACL: nobody})
+		settings := map[string]any{"url": ns.ClientURL(), "kv": "tree", "elect": false}
+		a := start(t, node, grants, settings)
+		shows(t, ns.ClientURL(), map[string]string{"a": "shown", "zookeeper": "", "zookeeper.config": configOf(t, w), "zookeeper.quota": ""})
+		acl := func(path string, acl []sdk.ACL) { w.do(sdk.Op{Kind: sdk.OpSetACL, Path: path, ACL: acl}) }
+		acl("/a", nobody)
+		w.do(sdk.Op{Kind: sdk.OpSetData, Path: "/a", Data: []byte("secret")})
+		acl("/b", anyone)
+		want := map[string]string{"b": "secret", "zookeeper": "", "zookeeper.config": configOf(t, w), "zookeeper.quota": ""}
+		shows(t, ns.ClientURL(), want)
+		a.stop()
+		acl("/b", nobody) // while nobody mirrors
+		acl("/a", anyone)
+		a = start(t, node, grants, settings)
+		delete(want, "b")
+		want["a"] = "secret"
+		shows(t, ns.ClientURL(), want)
+		a.stop()
+		start(t, closedHost{node, node}, grants, settings)
+		shows(t, ns.ClientURL(), map[string]string{})
+	})
 }
 
 func configOf(t *testing.T, w writer) string {
@@ -123,30 +123,31 @@ func configOf(t *testing.T, w writer) string {
 
 // A server that lets in nobody without a login shows no data to NATS clients, whatever the ACLs say.
 func TestNothingIsPublicWhereLoginsAreRequired(t *testing.T) {
-	parallel(t)
-	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
-	w := openWriter(t, node)
-	w.create("/open", "secret")
-	settings := map[string]any{"url": ns.ClientURL(), "requests": true}
-	a := start(t, closedHost{node, node}, grants, settings)
-	if m := stream(t, ns.ClientURL(), 1)[0]; len(m.Data()) > 0 || m.Headers().Get("Grove-Withheld") != "true" {
-		t.Errorf("the stream shows %v %q", m.Headers(), m.Data())
-	}
-	conn := connect(t, ns.ClientURL())
-	for _, what := range []string{"get", "list"} {
-		if reply, code := ask(t, conn, "grove-service."+what, `{"path":"/open"}`); code != fmt.Sprint(int(sdk.CodeAuthRequired)) {
-			t.Errorf("%s: code %q, %v", what, code, reply)
+	natstest.Run(t, func(t *testing.T) {
+		node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
+		w := openWriter(t, node)
+		w.create("/open", "secret")
+		settings := map[string]any{"url": ns.ClientURL(), "requests": true}
+		a := start(t, closedHost{node, node}, grants, settings)
+		if m := stream(t, ns.ClientURL(), 1)[0]; len(m.Data()) > 0 || m.Headers().Get("Grove-Withheld") != "true" {
+			t.Errorf("the stream shows %v %q", m.Headers(), m.Data())
 		}
-	}
-	if reply, code := ask(t, conn, "grove-service.multi", `{"ops":[{"op":"check","path":"/open"}]}`); code != fmt.Sprint(int(sdk.CodeAuthRequired)) {
-		t.Errorf("check: code %q, %v", code, reply)
-	}
-	a.stop()
-	await(t, "no request is lost at the adapter that has stopped", func() bool { return !ns.GlobalAccount().SubscriptionInterest("grove-service.get") })
-	settings["data"] = "all"
-	start(t, closedHost{node, node}, grants, settings)
-	await(t, "requests are answered", func() bool {
-		_, code := ask(t, conn, "grove-service.get", `{"path":"/open"}`)
-		return code == ""
+		conn := connect(t, ns.ClientURL())
+		for _, what := range []string{"get", "list"} {
+			if reply, code := ask(t, conn, "grove-service."+what, `{"path":"/open"}`); code != fmt.Sprint(int(sdk.CodeAuthRequired)) {
+				t.Errorf("%s: code %q, %v", what, code, reply)
+			}
+		}
+		if reply, code := ask(t, conn, "grove-service.multi", `{"ops":[{"op":"check","path":"/open"}]}`); code != fmt.Sprint(int(sdk.CodeAuthRequired)) {
+			t.Errorf("check: code %q, %v", code, reply)
+		}
+		a.stop()
+		await(t, "no request is lost at the adapter that has stopped", func() bool { return !ns.GlobalAccount().SubscriptionInterest("grove-service.get") })
+		settings["data"] = "all"
+		start(t, closedHost{node, node}, grants, settings)
+		await(t, "requests are answered", func() bool {
+			_, code := ask(t, conn, "grove-service.get", `{"path":"/open"}`)
+			return code == ""
+		})
 	})
 }

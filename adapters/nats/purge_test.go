@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -51,8 +52,7 @@ func TestPurgedMessagesStayAway(t *testing.T) {
 		"the start":  {"grove.*.a", all[1:]},
 		"lost":       {"", all},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		natstest.Subtest(t, name, func(t *testing.T) {
 			node, url := openNode(t, feed.Limits{}), startServer(t, nil).ClientURL()
 			w := openWriter(t, node)
 			w.create("/a", "1")
@@ -105,8 +105,7 @@ func TestMessagesBehindTheIndexArePublishedAgain(t *testing.T) {
 		w.do(sdk.Op{Kind: sdk.OpSetData, Path: "/b", Data: []byte("4")})
 		return node, []string{"created.a 1", "created.b 2", "created.c 3", "changed.b 4"}
 	}
-	t.Run("embedded", func(t *testing.T) {
-		t.Parallel()
+	natstest.Subtest(t, "embedded", func(t *testing.T) {
 		node, all := write(t)
 		dir := t.TempDir()
 		a, url := embeddedAdapter(t, node, map[string]any{"store_dir": dir})
@@ -117,8 +116,7 @@ func TestMessagesBehindTheIndexArePublishedAgain(t *testing.T) {
 		defer a.stop()
 		holds(t, url, all...)
 	})
-	t.Run("own", func(t *testing.T) {
-		t.Parallel()
+	natstest.Subtest(t, "own", func(t *testing.T) {
 		node, all := write(t)
 		dir := t.TempDir()
 		ns := startServer(t, func(o *server.Options) { o.StoreDir = dir })
@@ -136,49 +134,51 @@ func TestMessagesBehindTheIndexArePublishedAgain(t *testing.T) {
 
 // When a node becomes private, its values leave the embedded stream. The messages without data, and other nodes, stay.
 func TestOldValuesOfPrivateNodesAreErased(t *testing.T) {
-	t.Parallel()
-	node := openNode(t, feed.Limits{})
-	w := openWriter(t, node)
-	settings := map[string]any{"store_dir": t.TempDir()}
-	a, url := embeddedAdapter(t, node, settings)
-	set := func(path, data string) { w.do(sdk.Op{Kind: sdk.OpSetData, Path: path, Data: []byte(data)}) }
-	acl := func(path string, acl []sdk.ACL) { w.do(sdk.Op{Kind: sdk.OpSetACL, Path: path, ACL: acl}) }
-	w.create("/a", "secret")
-	w.create("/a/child", "shown")
-	w.create("/b", "secret")
-	set("/a", "secret")
-	// A publisher that is late would withhold the values, and leave nothing to erase.
-	holds(t, url, "created.a secret", "created.a.child shown", "created.b secret", "changed.a secret")
-	acl("/a", nobody)
-	set("/a", "withheld")
-	acl("/a", nobody)
-	acl("/a", anyone)
-	set("/a", "public")
-	rest := []string{"acl.a", "changed.a", "acl.a", "acl.a", "changed.a public"}
-	holds(t, url, slices.Concat([]string{"created.a.child shown", "created.b secret"}, rest)...)
-	a.stop()
-	acl("/b", nobody)
-	a, url = embeddedAdapter(t, node, settings)
-	defer a.stop()
-	holds(t, url, slices.Concat([]string{"created.a.child shown"}, rest, []string{"acl.b"})...)
+	natstest.Run(t, func(t *testing.T) {
+		node := openNode(t, feed.Limits{})
+		w := openWriter(t, node)
+		settings := map[string]any{"store_dir": t.TempDir()}
+		a, url := embeddedAdapter(t, node, settings)
+		set := func(path, data string) { w.do(sdk.Op{Kind: sdk.OpSetData, Path: path, Data: []byte(data)}) }
+		acl := func(path string, acl []sdk.ACL) { w.do(sdk.Op{Kind: sdk.OpSetACL, Path: path, ACL: acl}) }
+		w.create("/a", "secret")
+		w.create("/a/child", "shown")
+		w.create("/b", "secret")
+		set("/a", "secret")
+		// A publisher that is late would withhold the values, and leave nothing to erase.
+		holds(t, url, "created.a secret", "created.a.child shown", "created.b secret", "changed.a secret")
+		acl("/a", nobody)
+		set("/a", "withheld")
+		acl("/a", nobody)
+		acl("/a", anyone)
+		set("/a", "public")
+		rest := []string{"acl.a", "changed.a", "acl.a", "acl.a", "changed.a public"}
+		holds(t, url, slices.Concat([]string{"created.a.child shown", "created.b secret"}, rest)...)
+		a.stop()
+		acl("/b", nobody)
+		a, url = embeddedAdapter(t, node, settings)
+		defer a.stop()
+		holds(t, url, slices.Concat([]string{"created.a.child shown"}, rest, []string{"acl.b"})...)
+	})
 }
 
 // Snapshot messages go too, and also if the change log has lost the change of the ACL.
 func TestOldValuesAreErasedAfterAGap(t *testing.T) {
-	t.Parallel()
-	node := openNode(t, feed.Limits{Bytes: 1})
-	w := openWriter(t, node)
-	w.create("/a", "secret")
-	w.create("/b", "")
-	w.create("/c", "")
-	settings := map[string]any{"store_dir": t.TempDir(), "paths": []string{"/a"}}
-	a, url := embeddedAdapter(t, node, settings)
-	holds(t, url, "gap", "snapshot.a secret", "snapshot")
-	a.stop()
-	w.do(sdk.Op{Kind: sdk.OpSetACL, Path: "/a", ACL: nobody})
-	w.create("/d", "")
-	w.create("/e", "")
-	a, url = embeddedAdapter(t, node, settings)
-	defer a.stop()
-	holds(t, url, "gap", "snapshot", "gap", "snapshot.a", "snapshot")
+	natstest.Run(t, func(t *testing.T) {
+		node := openNode(t, feed.Limits{Bytes: 1})
+		w := openWriter(t, node)
+		w.create("/a", "secret")
+		w.create("/b", "")
+		w.create("/c", "")
+		settings := map[string]any{"store_dir": t.TempDir(), "paths": []string{"/a"}}
+		a, url := embeddedAdapter(t, node, settings)
+		holds(t, url, "gap", "snapshot.a secret", "snapshot")
+		a.stop()
+		w.do(sdk.Op{Kind: sdk.OpSetACL, Path: "/a", ACL: nobody})
+		w.create("/d", "")
+		w.create("/e", "")
+		a, url = embeddedAdapter(t, node, settings)
+		defer a.stop()
+		holds(t, url, "gap", "snapshot", "gap", "snapshot.a", "snapshot")
+	})
 }

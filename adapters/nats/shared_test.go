@@ -11,6 +11,7 @@ import (
 	client "github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
@@ -33,7 +34,6 @@ func readOnly(path string) *access.Limit {
 
 // A login reaches the stream and the bucket only if they have nothing that it could not read otherwise.
 func TestWhoReachesJetStream(t *testing.T) {
-	parallel(t)
 	users, guests := []string{"cat:purr"}, filepath.Join(t.TempDir(), "users.conf")
 	text := `authorization {users: [{user: guest, password: x, permissions: {publish: {deny: ">"}}}]}` + "\nno_auth_user: guest\n"
 	if err := os.WriteFile(guests, []byte(text), 0o600); err != nil {
@@ -48,7 +48,7 @@ func TestWhoReachesJetStream(t *testing.T) {
 		"closed with all data":    {map[string]any{"users": users, "data": "all"}, false},
 		"with restricted guests":  {map[string]any{"users_file": guests, "data": "all"}, false},
 	} {
-		t.Run(name, func(t *testing.T) {
+		natstest.Subtest(t, name, func(t *testing.T) {
 			c.settings["kv"] = "tree"
 			o := openTeams(t, c.settings)
 			o.do(access.Request{Do: access.ChangeAccount, Name: "ben", Roles: []string{access.AdminRole}})
@@ -80,36 +80,38 @@ func TestWhoReachesJetStream(t *testing.T) {
 
 // Where only administrators reach JetStream, a connection ends when its account gains or loses that role.
 func TestJetStreamFollowsTheRoleAdmin(t *testing.T) {
-	parallel(t)
-	o := openTeams(t, map[string]any{"users": []string{"cat:purr"}, "data": "all"})
-	token, _ := o.addToken("ann", nil)
-	conn, admin := o.connect(token), []string{access.AdminRole}
-	for _, change := range []access.Request{{Roles: admin}, {RemoveRoles: admin}} {
-		change.Do, change.Name = access.ChangeAccount, "ann"
-		o.do(change)
-		await(t, "the connection ends", conn.IsClosed)
-		conn = o.connect(token)
-		if got := reachesJetStream(t, conn); got != (change.Roles != nil) {
-			t.Errorf("after %+v, ann reaches JetStream: %v", change, got)
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, map[string]any{"users": []string{"cat:purr"}, "data": "all"})
+		token, _ := o.addToken("ann", nil)
+		conn, admin := o.connect(token), []string{access.AdminRole}
+		for _, change := range []access.Request{{Roles: admin}, {RemoveRoles: admin}} {
+			change.Do, change.Name = access.ChangeAccount, "ann"
+			o.do(change)
+			await(t, "the connection ends", conn.IsClosed)
+			conn = o.connect(token)
+			if got := reachesJetStream(t, conn); got != (change.Roles != nil) {
+				t.Errorf("after %+v, ann reaches JetStream: %v", change, got)
+			}
 		}
-	}
-	o.write("/red/plan", "of ann")
-	if got := follow(t, conn, `{"after":0,"subject":"grove.*.red.plan"}`).lines(); len(got) != 1 {
-		t.Errorf("without JetStream, ann follows %q", got)
-	}
+		o.write("/red/plan", "of ann")
+		if got := follow(t, conn, `{"after":0,"subject":"grove.*.red.plan"}`).lines(); len(got) != 1 {
+			t.Errorf("without JetStream, ann follows %q", got)
+		}
+	})
 }
 
 // An account that reaches JetStream hears no reply to a user of the settings.
 func TestAccountsHearNoRepliesToUsers(t *testing.T) {
-	parallel(t)
-	o := openTeams(t, map[string]any{"users": []string{"cat:purr"}, "requests": true})
-	o.write("/open", "shown")
-	all, cat := subscribe(t, o.connect("ann"), ">"), connect(t, o.url, client.UserInfo("cat", "purr"))
-	ask(t, cat, "grove-service.get", `{"path":"/open"}`)
-	o.write("/end", "")
-	for msg := heard(t, all); msg.Subject != "grove.created.end"; msg = heard(t, all) {
-		if strings.HasPrefix(msg.Subject, client.InboxPrefix) {
-			t.Errorf("ann hears %s: %s", msg.Subject, msg.Data)
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, map[string]any{"users": []string{"cat:purr"}, "requests": true})
+		o.write("/open", "shown")
+		all, cat := subscribe(t, o.connect("ann"), ">"), connect(t, o.url, client.UserInfo("cat", "purr"))
+		ask(t, cat, "grove-service.get", `{"path":"/open"}`)
+		o.write("/end", "")
+		for msg := heard(t, all); msg.Subject != "grove.created.end"; msg = heard(t, all) {
+			if strings.HasPrefix(msg.Subject, client.InboxPrefix) {
+				t.Errorf("ann hears %s: %s", msg.Subject, msg.Data)
+			}
 		}
-	}
+	})
 }

@@ -16,6 +16,7 @@ import (
 	client "github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
@@ -92,49 +93,51 @@ func newConsumer(t *testing.T, conn *client.Conn, sequence uint64, filters ...st
 
 // A client reads a snapshot of several pages while the tree changes, and then gets exactly the later changes.
 func TestSnapshotOnRequestContinuesInTheStream(t *testing.T) {
-	node := openNode(t, feed.Limits{})
-	w, large := openWriter(t, node), strings.Repeat("x", 300_000)
-	want := map[string]string{"/app": "a", "/app/1": large, "/app/2": large, "/app/3 é.x": large}
-	for _, path := range []string{"/app", "/app/1", "/app/2", "/app/3 é.x", "/apple"} {
-		w.create(path, want[path])
-	}
-	conn := serving(t, node, startServer(t, nil), map[string]any{})
-	stream(t, conn.ConnectedUrl(), 5) // so the next message is the first one that the client needs
-	first := askPage(t, conn, snapshotSubject, `{"path":"/app"}`)
-	w.do(sdk.Op{Kind: sdk.OpDelete, Path: "/app/2"})
-	w.do(sdk.Op{Kind: sdk.OpSetData, Path: "/apple"})
-	w.do(sdk.Op{Kind: sdk.OpSetData, Path: "/app"})
-	w.create("/app/last", "")
-	got := map[string]string{}
-	for p := first; ; p = askPage(t, conn, p.Next, "") {
-		for _, n := range p.Nodes {
-			got[n.Path] = n.Data
+	natstest.Run(t, func(t *testing.T) {
+		node := openNode(t, feed.Limits{})
+		w, large := openWriter(t, node), strings.Repeat("x", 300_000)
+		want := map[string]string{"/app": "a", "/app/1": large, "/app/2": large, "/app/3 é.x": large}
+		for _, path := range []string{"/app", "/app/1", "/app/2", "/app/3 é.x", "/apple"} {
+			w.create(path, want[path])
 		}
-		if p.Next == "" {
-			break
+		conn := serving(t, node, startServer(t, nil), map[string]any{})
+		stream(t, conn.ConnectedUrl(), 5) // so the next message is the first one that the client needs
+		first := askPage(t, conn, snapshotSubject, `{"path":"/app"}`)
+		w.do(sdk.Op{Kind: sdk.OpDelete, Path: "/app/2"})
+		w.do(sdk.Op{Kind: sdk.OpSetData, Path: "/apple"})
+		w.do(sdk.Op{Kind: sdk.OpSetData, Path: "/app"})
+		w.create("/app/last", "")
+		got := map[string]string{}
+		for p := first; ; p = askPage(t, conn, p.Next, "") {
+			for _, n := range p.Nodes {
+				got[n.Path] = n.Data
+			}
+			if p.Next == "" {
+				break
+			}
 		}
-	}
-	if fmt.Sprint(got) != fmt.Sprint(want) {
-		t.Errorf("the snapshot has %d nodes, or other data: %.10q", len(got), got)
-	}
-	if again := askPage(t, conn, first.Next, ""); !strings.Contains(again.Error.Text, "already sent") {
-		t.Errorf("a page that was requested twice: %+v", again.Error)
-	}
-	var later []string
-	for _, msg := range readUntil(t, newConsumer(t, conn, first.Sequence, first.Subjects...), "/app/last") {
-		if zxid, _ := strconv.ParseInt(msg.Headers().Get("Grove-Zxid"), 10, 64); zxid > first.Zxid {
-			later = append(later, msg.Subject())
+		if fmt.Sprint(got) != fmt.Sprint(want) {
+			t.Errorf("the snapshot has %d nodes, or other data: %.10q", len(got), got)
 		}
-	}
-	if want := []string{"grove.deleted.app.2", "grove.changed.app", "grove.created.app.last"}; !slices.Equal(later, want) {
-		t.Errorf("the stream continues with %q, want %q", later, want)
-	}
+		if again := askPage(t, conn, first.Next, ""); !strings.Contains(again.Error.Text, "already sent") {
+			t.Errorf("a page that was requested twice: %+v", again.Error)
+		}
+		var later []string
+		for _, msg := range readUntil(t, newConsumer(t, conn, first.Sequence, first.Subjects...), "/app/last") {
+			if zxid, _ := strconv.ParseInt(msg.Headers().Get("Grove-Zxid"), 10, 64); zxid > first.Zxid {
+				later = append(later, msg.Subject())
+			}
+		}
+		if want := []string{"grove.deleted.app.2", "grove.changed.app", "grove.created.app.last"}; !slices.Equal(later, want) {
+			t.Errorf("the stream continues with %q, want %q", later, want)
+		}
+	})
 }
 
 // The SDK's copy is right with every body. A body that has more than the data costs it a new snapshot.
 func TestMirrorKeepsCopyThroughNATS(t *testing.T) {
 	for body, wantFresh := range map[string]bool{"raw": false, "cloudevents-binary": false, "json": true, "cloudevents": true} {
-		t.Run(body, func(t *testing.T) {
+		natstest.Subtest(t, body, func(t *testing.T) {
 			node := openNode(t, feed.Limits{})
 			w := openWriter(t, node)
 			w.create("/app", "a")
@@ -189,73 +192,79 @@ func (l *lagging) Status(ctx context.Context) (sdk.Status, error) {
 }
 
 func TestMemberBehindTheStreamGivesNoSnapshot(t *testing.T) {
-	member, ns := &lagging{Node: openNode(t, feed.Limits{})}, startServer(t, nil)
-	openWriter(t, member.Node).create("/app", "")
-	conn := serving(t, member, ns, map[string]any{})
-	stream(t, ns.ClientURL(), 1)
-	member.behind.Store(true)
-	if p := askPage(t, conn, snapshotSubject, `{"path":"/app"}`); !strings.Contains(p.Error.Text, "has not reached zxid") {
-		t.Errorf("behind: %+v", p)
-	}
-	member.behind.Store(false)
-	if p := askPage(t, conn, snapshotSubject, `{"path":"/app"}`); len(p.Nodes) != 1 || p.Sequence < 2 {
-		t.Errorf("caught up: %+v", p)
-	}
+	natstest.Run(t, func(t *testing.T) {
+		member, ns := &lagging{Node: openNode(t, feed.Limits{})}, startServer(t, nil)
+		openWriter(t, member.Node).create("/app", "")
+		conn := serving(t, member, ns, map[string]any{})
+		stream(t, ns.ClientURL(), 1)
+		member.behind.Store(true)
+		if p := askPage(t, conn, snapshotSubject, `{"path":"/app"}`); !strings.Contains(p.Error.Text, "has not reached zxid") {
+			t.Errorf("behind: %+v", p)
+		}
+		member.behind.Store(false)
+		if p := askPage(t, conn, snapshotSubject, `{"path":"/app"}`); len(p.Nodes) != 1 || p.Sequence < 2 {
+			t.Errorf("caught up: %+v", p)
+		}
+	})
 }
 
 func TestSnapshotOnRequestShowsWhatMessagesShow(t *testing.T) {
-	node := openNode(t, feed.Limits{})
-	w := openWriter(t, node)
-	w.create("/app", "open")
-	w.do(sdk.Op{Kind: sdk.OpCreate, Path: "/app/key", Data: []byte("secret"), ACL: nobody})
-	w.create("/other", "other")
-	for want, settings := range map[string]map[string]any{
-		"[{/app open false false} {/app/key  true false}]": {"paths": []string{"/app", "/app/**"}},
-		"[{/app/key secret false false}]":                  {"paths": []string{"/*/key"}, "data": "all"},
-		"[{/other  true false}]":                           {"paths": []string{"/other"}, "kinds": []string{"deleted"}},
-		"[{/other other false false}]":                     {"paths": []string{"/other"}, "jetstream": false},
-	} {
-		conn := serving(t, node, startServer(t, nil), settings)
-		if p := askPage(t, conn, snapshotSubject, `{"path":"/"}`); fmt.Sprint(p.Nodes) != want {
-			t.Errorf("%v: %+v, want %s", settings, p, want)
+	natstest.Run(t, func(t *testing.T) {
+		node := openNode(t, feed.Limits{})
+		w := openWriter(t, node)
+		w.create("/app", "open")
+		w.do(sdk.Op{Kind: sdk.OpCreate, Path: "/app/key", Data: []byte("secret"), ACL: nobody})
+		w.create("/other", "other")
+		for want, settings := range map[string]map[string]any{
+			"[{/app open false false} {/app/key  true false}]": {"paths": []string{"/app", "/app/**"}},
+			"[{/app/key secret false false}]":                  {"paths": []string{"/*/key"}, "data": "all"},
+			"[{/other  true false}]":                           {"paths": []string{"/other"}, "kinds": []string{"deleted"}},
+			"[{/other other false false}]":                     {"paths": []string{"/other"}, "jetstream": false},
+		} {
+			conn := serving(t, node, startServer(t, nil), settings)
+			if p := askPage(t, conn, snapshotSubject, `{"path":"/"}`); fmt.Sprint(p.Nodes) != want {
+				t.Errorf("%v: %+v, want %s", settings, p, want)
+			}
 		}
-	}
+	})
 }
 
 // Clients that never ask for their second page cannot take the snapshots that the publisher needs.
 func TestSnapshotsOnRequestAreBounded(t *testing.T) {
-	node := openNode(t, feed.Limits{})
-	w := openWriter(t, node)
-	w.create("/small", "")
-	w.create("/large", strings.Repeat("x", 9000))
-	w.create("/large/child", strings.Repeat("x", 9000))
-	conn := serving(t, node, startServer(t, func(o *server.Options) { o.MaxPayload = 4000 }), map[string]any{})
-	began := time.Now()
-	for i := range 10 {
-		p := askPage(t, conn, snapshotSubject, `{"path":"/large"}`)
-		if i >= 3 && p.Next != "" && time.Since(began) > 10*time.Second { // the first snapshot has expired
-			continue
+	natstest.Run(t, func(t *testing.T) {
+		node := openNode(t, feed.Limits{})
+		w := openWriter(t, node)
+		w.create("/small", "")
+		w.create("/large", strings.Repeat("x", 9000))
+		w.create("/large/child", strings.Repeat("x", 9000))
+		conn := serving(t, node, startServer(t, func(o *server.Options) { o.MaxPayload = 4000 }), map[string]any{})
+		began := time.Now()
+		for i := range 10 {
+			p := askPage(t, conn, snapshotSubject, `{"path":"/large"}`)
+			if i >= 3 && p.Next != "" && time.Since(began) > 10*time.Second { // the first snapshot has expired
+				continue
+			}
+			if i < 3 && (p.Next == "" || !p.Nodes[0].Truncated) || i >= 3 && !strings.Contains(p.Error.Text, "which is the limit") {
+				t.Errorf("request %d: %+v", i, p)
+			}
 		}
-		if i < 3 && (p.Next == "" || !p.Nodes[0].Truncated) || i >= 3 && !strings.Contains(p.Error.Text, "which is the limit") {
-			t.Errorf("request %d: %+v", i, p)
+		if p := askPage(t, connect(t, conn.ConnectedUrl()), snapshotSubject, `{"path":"/large"}`); p.Next == "" {
+			t.Errorf("another client gets no place: %+v", p)
 		}
-	}
-	if p := askPage(t, connect(t, conn.ConnectedUrl()), snapshotSubject, `{"path":"/large"}`); p.Next == "" {
-		t.Errorf("another client gets no place: %+v", p)
-	}
-	if snapshot, err := node.Snapshot(t.Context(), "/"); err != nil || snapshot.Close() != nil {
-		t.Errorf("the core has no snapshot left: %v", err)
-	}
-	for body, nodes := range map[string]int{`{"path":"/small"}`: 1, `{"path":"/missing"}`: 0} {
-		if p := askPage(t, conn, snapshotSubject, body); len(p.Nodes) != nodes || p.Zxid == 0 {
-			t.Errorf("%s: %+v", body, p)
+		if snapshot, err := node.Snapshot(t.Context(), "/"); err != nil || snapshot.Close() != nil {
+			t.Errorf("the core has no snapshot left: %v", err)
 		}
-	}
-	for _, body := range []string{"", "/app", `{"path":"app"}`, `{"path":"/","x":1}`, `{"path":"/"}}`} {
-		if p := askPage(t, conn, snapshotSubject, body); p.Error.Code != sdk.CodeBadArguments {
-			t.Errorf("%q: %+v", body, p)
+		for body, nodes := range map[string]int{`{"path":"/small"}`: 1, `{"path":"/missing"}`: 0} {
+			if p := askPage(t, conn, snapshotSubject, body); len(p.Nodes) != nodes || p.Zxid == 0 {
+				t.Errorf("%s: %+v", body, p)
+			}
 		}
-	}
+		for _, body := range []string{"", "/app", `{"path":"app"}`, `{"path":"/","x":1}`, `{"path":"/"}}`} {
+			if p := askPage(t, conn, snapshotSubject, body); p.Error.Code != sdk.CodeBadArguments {
+				t.Errorf("%q: %+v", body, p)
+			}
+		}
+	})
 }
 
 // Subscribers with a filter learn of a gap, and of the nodes that were deleted in it.
@@ -263,7 +272,7 @@ func TestFilteredSubscribersLearnOfAGap(t *testing.T) {
 	for name, wrap := range map[string]func(*core.Node) sdk.Host{
 		"snapshot of the core": func(n *core.Node) sdk.Host { return n }, "node by node": func(n *core.Node) sdk.Host { return mute{n} },
 	} {
-		t.Run(name, func(t *testing.T) { filteredGap(t, wrap) })
+		natstest.Subtest(t, name, func(t *testing.T) { filteredGap(t, wrap) })
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	client "github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
@@ -50,9 +51,8 @@ func create(path, data string) sdk.Op {
 
 // Neither a client without a login nor another team finds a name or a value of a space, whatever nats.data says.
 func TestNothingSharedShowsASpace(t *testing.T) {
-	parallel(t)
 	for _, data := range []string{"public", "all"} {
-		t.Run(data, func(t *testing.T) {
+		natstest.Subtest(t, data, func(t *testing.T) {
 			o := openTeams(t, map[string]any{"data": data, "kv": "tree", "requests": true, "details": true})
 			live := subscribe(t, o.connect(""), "grove.>")
 			o.write("/red/plan", "secret")
@@ -85,29 +85,30 @@ func TestNothingSharedShowsASpace(t *testing.T) {
 // The stream and the bucket lose what they have of a subtree that becomes a space, and the publisher continues after a
 // restart.
 func TestNewSpaceLeavesTheStreamAndTheBucket(t *testing.T) {
-	parallel(t)
-	o, settings := openWithoutTeams(t, feed.Limits{}), map[string]any{"store_dir": t.TempDir(), "kv": "tree", "data": "all"}
-	o.serve(settings)
-	long := "/red/" + strings.Repeat("long", 600)
-	for _, path := range []string{"/redder", "/red", long, "/red/plan"} {
-		o.write(path, "x")
-	}
-	stream(t, o.url, 4)
-	showsNodes(t, o.url, map[string]string{"redder": "x", "red": "x", "red.plan": "x"})
-	o.do(access.Request{Do: access.AddSpace, Name: "red", Path: "/red"})
-	js := jetStream(t, o.connect(""))
-	await(t, "the stream is purged", func() bool { return slices.Equal(storedSubjects(t, js), []string{"grove.created.redder"}) })
-	showsNodes(t, o.url, map[string]string{"redder": "x"})
+	natstest.Run(t, func(t *testing.T) {
+		o, settings := openWithoutTeams(t, feed.Limits{}), map[string]any{"store_dir": t.TempDir(), "kv": "tree", "data": "all"}
+		o.serve(settings)
+		long := "/red/" + strings.Repeat("long", 600)
+		for _, path := range []string{"/redder", "/red", long, "/red/plan"} {
+			o.write(path, "x")
+		}
+		stream(t, o.url, 4)
+		showsNodes(t, o.url, map[string]string{"redder": "x", "red": "x", "red.plan": "x"})
+		o.do(access.Request{Do: access.AddSpace, Name: "red", Path: "/red"})
+		js := jetStream(t, o.connect(""))
+		await(t, "the stream is purged", func() bool { return slices.Equal(storedSubjects(t, js), []string{"grove.created.redder"}) })
+		showsNodes(t, o.url, map[string]string{"redder": "x"})
 
-	o.adapter.stop()
-	o.write("/red/later", "secret")
-	o.do(access.Request{Do: access.RemoveSpace, Name: "red", Force: true})
-	o.write("/last", "x")
-	o.serve(settings)
-	stream(t, o.url, 2)
-	if got := storedSubjects(t, jetStream(t, o.connect(""))); !slices.Equal(got, []string{"grove.created.last", "grove.created.redder"}) {
-		t.Errorf("the stream has %q", got)
-	}
+		o.adapter.stop()
+		o.write("/red/later", "secret")
+		o.do(access.Request{Do: access.RemoveSpace, Name: "red", Force: true})
+		o.write("/last", "x")
+		o.serve(settings)
+		stream(t, o.url, 2)
+		if got := storedSubjects(t, jetStream(t, o.connect(""))); !slices.Equal(got, []string{"grove.created.last", "grove.created.redder"}) {
+			t.Errorf("the stream has %q", got)
+		}
+	})
 }
 
 // catchingUp is a member that starts with old spaces, and does not serve until it has the present ones. It is slow to tell
@@ -138,61 +139,62 @@ func (c catchingUp) AwaitRights(ctx context.Context, who []sdk.Identity, known u
 
 // A member that starts with a space which is already removed keeps the messages from after the removal.
 func TestRemovedSpaceIsNotPurgedAtAStart(t *testing.T) {
-	parallel(t)
-	o, settings := openWithoutTeams(t, feed.Limits{}), map[string]any{"store_dir": t.TempDir()}
-	o.serve(settings)
-	o.write("/red", "")
-	stream(t, o.url, 1)
-	o.write("/blue", "")
-	stream(t, o.url, 2)
-	o.adapter.stop()
-	o.do(access.Request{Do: access.AddSpace, Name: "blue", Path: "/blue"})
-	o.do(access.Request{Do: access.AddSpace, Name: "red", Path: "/red"})
-	old, err := o.node.AwaitRights(t.Context(), nil, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	o.do(access.Request{Do: access.RemoveSpace, Name: "blue", Force: true})
-	o.write("/blue/later", "valid")
+	natstest.Run(t, func(t *testing.T) {
+		o, settings := openWithoutTeams(t, feed.Limits{}), map[string]any{"store_dir": t.TempDir()}
+		o.serve(settings)
+		o.write("/red", "")
+		stream(t, o.url, 1)
+		o.write("/blue", "")
+		stream(t, o.url, 2)
+		o.adapter.stop()
+		o.do(access.Request{Do: access.AddSpace, Name: "blue", Path: "/blue"})
+		o.do(access.Request{Do: access.AddSpace, Name: "red", Path: "/red"})
+		old, err := o.node.AwaitRights(t.Context(), nil, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		o.do(access.Request{Do: access.RemoveSpace, Name: "blue", Force: true})
+		o.write("/blue/later", "valid")
 
-	caughtUp := new(atomic.Bool)
-	begin := sync.OnceFunc(func() { time.AfterFunc(2*time.Second, func() { caughtUp.Store(true) }) })
-	_, url := embeddedAdapter(t, catchingUp{o.node, old, begin, caughtUp}, settings)
-	js := jetStream(t, connect(t, url))
-	await(t, "the lasting space is purged", func() bool {
-		return caughtUp.Load() && !slices.Contains(storedSubjects(t, js), "grove.created.red")
-	})
-	await(t, "the stream has both nodes of the removed space", func() bool {
-		return slices.Equal(storedSubjects(t, js), []string{"grove.created.blue", "grove.created.blue.later"})
+		caughtUp := new(atomic.Bool)
+		begin := sync.OnceFunc(func() { time.AfterFunc(2*time.Second, func() { caughtUp.Store(true) }) })
+		_, url := embeddedAdapter(t, catchingUp{o.node, old, begin, caughtUp}, settings)
+		js := jetStream(t, connect(t, url))
+		await(t, "the lasting space is purged", func() bool {
+			return caughtUp.Load() && !slices.Contains(storedSubjects(t, js), "grove.created.red")
+		})
+		await(t, "the stream has both nodes of the removed space", func() bool {
+			return slices.Equal(storedSubjects(t, js), []string{"grove.created.blue", "grove.created.blue.later"})
+		})
 	})
 }
 
 // On an external NATS server, the snapshot after a gap has no space either.
 func TestSnapshotAfterGapHasNoSpace(t *testing.T) {
-	parallel(t)
-	o, ns := openWithoutTeams(t, feed.Limits{Bytes: 1}), startServer(t, nil)
-	o.addTeam("ann", "red")
-	for i := range 40 {
-		o.write(fmt.Sprint("/red/", i), "secret")
-	}
-	o.write("/open", "shown")
-	start(t, o.node, grants, map[string]any{"url": ns.ClientURL(), "data": "all"})
-	conn := connect(t, ns.ClientURL())
-	stream(t, ns.ClientURL(), 1)
-	await(t, "the snapshot ends", func() bool { return slices.Contains(storedSubjects(t, jetStream(t, conn)), "grove.snapshot") })
-	got := storedSubjects(t, jetStream(t, conn))
-	if !slices.Contains(got, "grove.snapshot.open") || strings.Contains(fmt.Sprint(got), ".red") {
-		t.Errorf("the stream has %q", got)
-	}
+	natstest.Run(t, func(t *testing.T) {
+		o, ns := openWithoutTeams(t, feed.Limits{Bytes: 1}), startServer(t, nil)
+		o.addTeam("ann", "red")
+		for i := range 40 {
+			o.write(fmt.Sprint("/red/", i), "secret")
+		}
+		o.write("/open", "shown")
+		start(t, o.node, grants, map[string]any{"url": ns.ClientURL(), "data": "all"})
+		conn := connect(t, ns.ClientURL())
+		stream(t, ns.ClientURL(), 1)
+		await(t, "the snapshot ends", func() bool { return slices.Contains(storedSubjects(t, jetStream(t, conn)), "grove.snapshot") })
+		got := storedSubjects(t, jetStream(t, conn))
+		if !slices.Contains(got, "grove.snapshot.open") || strings.Contains(fmt.Sprint(got), ".red") {
+			t.Errorf("the stream has %q", got)
+		}
+	})
 }
 
 // The stream ends inside a transaction, of which a new space then takes a part. The publisher publishes a gap and continues.
 func TestNewSpaceCutsTheLastTransaction(t *testing.T) {
-	parallel(t)
 	for name, ops := range map[string][]sdk.Op{
 		"a part": {create("/a", ""), create("/red/a", "")}, "all": {create("/red/a", ""), create("/red/b", "")},
 	} {
-		t.Run(name, func(t *testing.T) {
+		natstest.Subtest(t, name, func(t *testing.T) {
 			o, first, second := openWithoutTeams(t, feed.Limits{}), startServer(t, nil), startServer(t, nil)
 			o.write("/red", "")
 			o.super.do(sdk.Op{Kind: sdk.OpMulti, Ops: ops})

@@ -1,3 +1,5 @@
+//go:build slow
+
 package nats
 
 import (
@@ -15,49 +17,6 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/sdk"
 )
-
-// door is closed now and then: whoever publishes waits before it, with a message in his hands.
-type door struct {
-	mu   sync.Mutex // guards shut
-	shut chan struct{}
-}
-
-func (d *door) close() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.shut == nil {
-		d.shut = make(chan struct{})
-	}
-}
-
-func (d *door) open() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.shut != nil {
-		close(d.shut)
-		d.shut = nil
-	}
-}
-
-func (d *door) pass() {
-	d.mu.Lock()
-	shut := d.shut
-	d.mu.Unlock()
-	if shut != nil {
-		<-shut
-	}
-}
-
-// paused publishes through a door.
-type paused struct {
-	publisher.Sender
-	door *door
-}
-
-func (p paused) Send(w publisher.Wire) error {
-	p.door.pass()
-	return p.Sender.Send(w)
-}
 
 // upheaval is a cluster that is written to, two adapters at two of its nodes that compete for one stream, and everything
 // that goes wrong with them. What the fence would let through, message ids must not catch: they are stripped.

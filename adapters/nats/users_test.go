@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"encoding/json"
 	"errors"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,7 +15,9 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"github.com/grove-coordination/grove/adapters/nats"
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 func usersFile(t *testing.T, content string) string {
@@ -30,14 +31,7 @@ func usersFile(t *testing.T, content string) string {
 
 // Without a login nobody reads anything, and a user does what the permissions allow.
 func TestUsersOfTheEmbeddedServer(t *testing.T) {
-	parallel(t)
-	relay, err := nats.NewRelay()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer relay.Close()
-	t.Run("alone", func(t *testing.T) { testUsers(t, "") })
-	t.Run("with a relay", func(t *testing.T) { testUsers(t, relay.Setting()) })
+	natstest.Run(t, func(t *testing.T) { testUsers(t, "") })
 }
 
 func testUsers(t *testing.T, relay string) {
@@ -54,7 +48,7 @@ func testUsers(t *testing.T, relay string) {
 	for name, login := range map[string]client.Option{
 		"nobody": client.Name(""), "a wrong password": client.UserInfo("ann", "guess"), "a stranger": client.UserInfo("eve", "secret"),
 	} {
-		if conn, err := client.Connect(url, login, client.Timeout(patience)); !errors.Is(err, client.ErrAuthorization) {
+		if conn, err := natstest.Connect(url, login, client.Timeout(patience)); !errors.Is(err, client.ErrAuthorization) {
 			t.Errorf("%s: %v", name, err)
 			if err == nil {
 				conn.Close()
@@ -99,7 +93,6 @@ func testUsers(t *testing.T, relay string) {
 
 // The server has TLS, and with authorities it lets in only clients with a certificate.
 func TestTLSOfTheEmbeddedServer(t *testing.T) {
-	parallel(t)
 	cert, key, _ := selfSigned(t)
 	for _, test := range []struct {
 		about    string
@@ -112,14 +105,14 @@ func TestTLSOfTheEmbeddedServer(t *testing.T) {
 		{"certificates of both", map[string]any{"tls_cert": cert, "tls_key": key, "tls_ca": cert},
 			[]client.Option{client.RootCAs(cert), client.ClientCert(cert, key)}, []client.Option{client.RootCAs(cert)}},
 	} {
-		t.Run(test.about, func(t *testing.T) {
+		natstest.Subtest(t, test.about, func(t *testing.T) {
 			node := openNode(t, feed.Limits{})
 			test.settings["store_dir"] = t.TempDir()
 			a, url := embeddedAdapter(t, node, test.settings)
 			defer a.stop()
 			openWriter(t, node).create("/app", "")
 			consumes(t, connect(t, url, test.with...), 1)
-			if conn, err := client.Connect(url, test.without...); err == nil {
+			if conn, err := natstest.Connect(url, test.without...); err == nil {
 				t.Errorf("let in without %s", test.about)
 				conn.Close()
 			}
@@ -128,7 +121,6 @@ func TestTLSOfTheEmbeddedServer(t *testing.T) {
 }
 
 func TestUsersThatCannotBeRead(t *testing.T) {
-	parallel(t)
 	for want, settings := range map[string]map[string]any{
 		"is not NAME:PASSWORD":               {"users": []string{"secret"}},
 		"two users \"ann\"":                  {"users": []string{"ann:a"}, "users_file": usersFile(t, "authorization {user: ann, password: b}")},
@@ -158,101 +150,100 @@ func TestUsersThatCannotBeRead(t *testing.T) {
 
 // The adapter checks logins itself, so each kind of user of nats-server must work, and nothing else.
 func TestKindsOfUsers(t *testing.T) {
-	parallel(t)
-	newKey := func() (string, nkeys.KeyPair) {
-		pair, err := nkeys.CreateUser()
+	natstest.Run(t, func(t *testing.T) {
+		newKey := func() (string, nkeys.KeyPair) {
+			pair, err := nkeys.CreateUser()
+			if err != nil {
+				t.Fatal(err)
+			}
+			public, _ := pair.PublicKey()
+			return public, pair
+		}
+		known, knownPair := newKey()
+		unknown, unknownPair := newKey()
+		hash, err := bcrypt.GenerateFromPassword([]byte("secret"), bcrypt.MinCost)
 		if err != nil {
 			t.Fatal(err)
 		}
-		public, _ := pair.PublicKey()
-		return public, pair
-	}
-	known, knownPair := newKey()
-	unknown, unknownPair := newKey()
-	hash, err := bcrypt.GenerateFromPassword([]byte("secret"), bcrypt.MinCost)
-	if err != nil {
-		t.Fatal(err)
-	}
-	a, url := embeddedAdapter(t, openNode(t, feed.Limits{}), map[string]any{"store_dir": t.TempDir(), "users_file": usersFile(t, `
+		a, url := embeddedAdapter(t, openNode(t, feed.Limits{}), map[string]any{"store_dir": t.TempDir(), "users_file": usersFile(t, `
 		authorization {users: [
 			{nkey: `+known+`}, {user: hashed, password: "`+string(hash)+`"}, {user: guest, password: g},
 			{user: web, password: w, allowed_connection_types: [WEBSOCKET]}, {user: service, password: s, permissions: {allow_responses: true}}
 		]}
 		no_auth_user: guest`)})
-	defer a.stop()
-	for name, test := range map[string]struct {
-		login client.Option
-		works bool
-	}{
-		"a key":                      {client.Nkey(known, knownPair.Sign), true},
-		"a signature of another key": {client.Nkey(known, unknownPair.Sign), false},
-		"an unknown key":             {client.Nkey(unknown, unknownPair.Sign), false},
-		"a hashed password":          {client.UserInfo("hashed", "secret"), true},
-		"the hash as the password":   {client.UserInfo("hashed", string(hash)), false},
-		"a key as the name":          {client.UserInfo(known, ""), false},
-		"no login":                   {client.Name(""), true},
-		"the guest without password": {client.UserInfo("guest", ""), true},
-		"the guest, wrong password":  {client.UserInfo("guest", "x"), false},
-		"the user of nats-server":    {client.UserInfo("placeholder", "$2a$10$"), false},
-		"a token":                    {client.Token("g"), false},
-		"another kind of connection": {client.UserInfo("web", "w"), false},
-	} {
-		conn, err := client.Connect(url, test.login, client.Timeout(time.Minute))
-		conn.Close()
-		if test.works && err != nil || !test.works && !errors.Is(err, client.ErrAuthorization) {
-			t.Errorf("%s: %v", name, err)
+		defer a.stop()
+		for name, test := range map[string]struct {
+			login client.Option
+			works bool
+		}{
+			"a key":                      {client.Nkey(known, knownPair.Sign), true},
+			"a signature of another key": {client.Nkey(known, unknownPair.Sign), false},
+			"an unknown key":             {client.Nkey(unknown, unknownPair.Sign), false},
+			"a hashed password":          {client.UserInfo("hashed", "secret"), true},
+			"the hash as the password":   {client.UserInfo("hashed", string(hash)), false},
+			"a key as the name":          {client.UserInfo(known, ""), false},
+			"no login":                   {client.Name(""), true},
+			"the guest without password": {client.UserInfo("guest", ""), true},
+			"the guest, wrong password":  {client.UserInfo("guest", "x"), false},
+			"the user of nats-server":    {client.UserInfo("placeholder", "$2a$10$"), false},
+			"a token":                    {client.Token("g"), false},
+			"another kind of connection": {client.UserInfo("web", "w"), false},
+		} {
+			conn, err := natstest.Connect(url, test.login, client.Timeout(time.Minute))
+			conn.Close()
+			if test.works && err != nil || !test.works && !errors.Is(err, client.ErrAuthorization) {
+				t.Errorf("%s: %v", name, err)
+			}
 		}
-	}
 
-	// A user with allow_responses may publish only answers.
-	service := connect(t, url, client.UserInfo("service", "s"), client.ErrorHandler(func(*client.Conn, *client.Subscription, error) {}))
-	defer service.Close()
-	guest := connect(t, url)
-	defer guest.Close()
-	if _, err := service.Subscribe("ask", func(m *client.Msg) { _ = m.Respond(nil) }); err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(service.Publish("other", nil), service.FlushTimeout(time.Minute)); err != nil {
-		t.Fatal(err)
-	}
-	if err := service.LastError(); !errors.Is(err, client.ErrPermissionViolation) {
-		t.Errorf("a message that is no answer: %v", err)
-	}
-	if _, err := guest.Request("ask", nil, time.Minute); err != nil {
-		t.Errorf("an answer: %v", err)
-	}
+		// A user with allow_responses may publish only answers.
+		service := connect(t, url, client.UserInfo("service", "s"), client.ErrorHandler(func(*client.Conn, *client.Subscription, error) {}))
+		defer service.Close()
+		guest := connect(t, url)
+		defer guest.Close()
+		if _, err := service.Subscribe("ask", func(m *client.Msg) { _ = m.Respond(nil) }); err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(service.Publish("other", nil), service.FlushTimeout(time.Minute)); err != nil {
+			t.Fatal(err)
+		}
+		if err := service.LastError(); !errors.Is(err, client.ErrPermissionViolation) {
+			t.Errorf("a message that is no answer: %v", err)
+		}
+		if _, err := guest.Request("ask", nil, time.Minute); err != nil {
+			t.Errorf("an answer: %v", err)
+		}
+	})
 }
 
 // A client of no_auth_user may omit CONNECT, as a script with netcat does, or send it late. It gets that user's permissions.
 func TestClientsWithoutALibrary(t *testing.T) {
-	parallel(t)
-	const users, quiet = "authorization {users: [{user: guest, password: g, permissions: {publish: open}}]}\n", `CONNECT {"verbose":false}` + "\r\n"
-	for file, dialogues := range map[string]map[string]string{
-		users + "no_auth_user: guest": {
-			"PING\r\n":             "PONG",
-			"PUB closed 0\r\n\r\n": "-ERR 'Permissions Violation",
-			"PUB open 0\r\n\r\n" + quiet + "PING\r\n": "PONG",
-			quiet + quiet + "PING\r\n":                "PONG",
-		},
-		users: {"PING\r\n": "-ERR 'Authorization Violation"},
-	} {
-		a, url := embeddedAdapter(t, openNode(t, feed.Limits{}), map[string]any{"store_dir": t.TempDir(), "users_file": usersFile(t, file)})
-		for sent, want := range dialogues {
-			if got := firstAnswer(t, strings.TrimPrefix(url, "nats://"), sent); !strings.HasPrefix(got, want) {
-				t.Errorf("%q: got %q, want %q", sent, got, want)
+	natstest.Run(t, func(t *testing.T) {
+		const users, quiet = "authorization {users: [{user: guest, password: g, permissions: {publish: open}}]}\n", `CONNECT {"verbose":false}` + "\r\n"
+		for file, dialogues := range map[string]map[string]string{
+			users + "no_auth_user: guest": {
+				"PING\r\n":             "PONG",
+				"PUB closed 0\r\n\r\n": "-ERR 'Permissions Violation",
+				"PUB open 0\r\n\r\n" + quiet + "PING\r\n": "PONG",
+				quiet + quiet + "PING\r\n":                "PONG",
+			},
+			users: {"PING\r\n": "-ERR 'Authorization Violation"},
+		} {
+			a, url := embeddedAdapter(t, openNode(t, feed.Limits{}), map[string]any{"store_dir": t.TempDir(), "users_file": usersFile(t, file)})
+			for sent, want := range dialogues {
+				if got := firstAnswer(t, strings.TrimPrefix(url, "nats://"), sent); !strings.HasPrefix(got, want) {
+					t.Errorf("%q: got %q, want %q", sent, got, want)
+				}
 			}
+			a.stop()
 		}
-		a.stop()
-	}
+	})
 }
 
 // firstAnswer sends a text to a NATS server, and returns the first PONG or error.
 func firstAnswer(t *testing.T, address, text string) string {
 	t.Helper()
-	conn, err := net.Dial("tcp", address)
-	if err != nil {
-		t.Fatal(err)
-	}
+	conn := simtest.Dial(t, address)
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(time.Minute))
 	_, _ = conn.Write([]byte(text)) // the read fails too

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -20,6 +19,7 @@ import (
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // patience ends a wait that hangs.
@@ -59,8 +59,7 @@ type tree struct {
 
 func openTree(t testing.TB) *tree {
 	t.Helper()
-	peer, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
+	peer := simtest.Listen(t)
 	config := core.Config{ID: "n1", Dir: t.TempDir(), PeerListener: peer, MaxTimeout: time.Hour, Disk: disktest.New(), SegmentSize: 1 << 20}
 	config.Feed.Details = true
 	node, err := core.Open(config)
@@ -227,24 +226,6 @@ func (b *broker) subjects() string {
 		subjects = append(subjects, strings.TrimPrefix(msg.Subject, "grove."))
 	}
 	return strings.Join(subjects, " ")
-}
-
-// text returns all of a message but its time.
-func text(msg *jetstream.RawStreamMsg) string {
-	return fmt.Sprintf("%d %s %v %q", msg.Sequence, msg.Subject, msg.Header, msg.Data)
-}
-
-// wantSame compares two lists of messages, without their times.
-func wantSame(t *testing.T, got, want []*jetstream.RawStreamMsg) {
-	t.Helper()
-	for i := range min(len(got), len(want)) {
-		if text(got[i]) != text(want[i]) {
-			t.Fatalf("the filled stream has\n%.900s\nand the published one\n%.900s", text(got[i]), text(want[i]))
-		}
-	}
-	if len(got) != len(want) {
-		t.Fatalf("the filled stream has %d messages, and the published one %d", len(got), len(want))
-	}
 }
 
 func filterOf(t *testing.T, paths, kinds []string) publisher.Filter {

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 )
 
 // In a list of zxids, these stand for a deleted message and for one without a position.
@@ -57,18 +58,20 @@ func startStreams(t *testing.T) (_ *nats.Conn, fill func(name string, zxids ...i
 
 // A consumer keeps its place when the eraser has left holes in both streams, and clients have left strays.
 func TestSequenceIsTranslatedAcrossHoles(t *testing.T) {
-	_, fill := startStreams(t)
-	source := fill("source", 10, hole, 30, stray, 40, hole, stray)
-	target := fill("target", 5, 10, hole, stray, 30, 40, 50, hole)
-	for sequence, want := range map[uint64]uint64{1: 2, 2: 3, 3: 3, 4: 6, 5: 6, 6: 7, 8: 7} {
-		p, err := placeAt(t.Context(), source, sequence)
-		if err != nil {
-			t.Fatal(err)
+	natstest.Run(t, func(t *testing.T) {
+		_, fill := startStreams(t)
+		source := fill("source", 10, hole, 30, stray, 40, hole, stray)
+		target := fill("target", 5, 10, hole, stray, 30, 40, 50, hole)
+		for sequence, want := range map[uint64]uint64{1: 2, 2: 3, 3: 3, 4: 6, 5: 6, 6: 7, 8: 7} {
+			p, err := placeAt(t.Context(), source, sequence)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got, err := p.sequenceIn(t.Context(), target); got != want || err != nil {
+				t.Errorf("message %d of the source: %d, %v; want %d", sequence, got, err, want)
+			}
 		}
-		if got, err := p.sequenceIn(t.Context(), target); got != want || err != nil {
-			t.Errorf("message %d of the source: %d, %v; want %d", sequence, got, err, want)
-		}
-	}
+	})
 }
 
 // laggingCopy is a stream whose consumers start on one copy, while its leader answers from another.
@@ -96,22 +99,24 @@ func (busyStream) DeleteConsumer(context.Context, string) error { return nats.Er
 
 // A consumer of new messages starts on a server whose copy is still empty. It gets a gap, and not the whole stream again.
 func TestConsumerOnAnEmptyCopyIsCreatedAgain(t *testing.T) {
-	conn, fill := startStreams(t)
-	target := laggingCopy{Stream: fill("copy"), leader: fill("leader", 10, 20, 30, 40)}
-	late := &place{
-		Config:   server.ConsumerConfig{Name: "late", Durable: "late", DeliverPolicy: server.DeliverNew, AckPolicy: server.AckExplicit},
-		Position: message.Position{Zxid: 20},
-	}
-	if _, err := addConsumer(t.Context(), conn, busyStream{target}, late); !errors.Is(err, nats.ErrTimeout) {
-		t.Errorf("an attempt that ends early: %v", err)
-	}
-	if lacks, err := addConsumer(t.Context(), conn, target, late); !errors.Is(err, errCopyBehind) {
-		t.Errorf("on the empty copy: gap %v, %v; want %v", lacks, err, errCopyBehind)
-	}
-	fill("copy", 10, 20, 30, 40)
-	if lacks, err := addConsumer(t.Context(), conn, target, late); !lacks || err != nil {
-		t.Errorf("on the full copy: gap %v, %v; want a gap", lacks, err)
-	}
+	natstest.Run(t, func(t *testing.T) {
+		conn, fill := startStreams(t)
+		target := laggingCopy{Stream: fill("copy"), leader: fill("leader", 10, 20, 30, 40)}
+		late := &place{
+			Config:   server.ConsumerConfig{Name: "late", Durable: "late", DeliverPolicy: server.DeliverNew, AckPolicy: server.AckExplicit},
+			Position: message.Position{Zxid: 20},
+		}
+		if _, err := addConsumer(t.Context(), conn, busyStream{target}, late); !errors.Is(err, nats.ErrTimeout) {
+			t.Errorf("an attempt that ends early: %v", err)
+		}
+		if lacks, err := addConsumer(t.Context(), conn, target, late); !errors.Is(err, errCopyBehind) {
+			t.Errorf("on the empty copy: gap %v, %v; want %v", lacks, err, errCopyBehind)
+		}
+		fill("copy", 10, 20, 30, 40)
+		if lacks, err := addConsumer(t.Context(), conn, target, late); !lacks || err != nil {
+			t.Errorf("on the full copy: gap %v, %v; want a gap", lacks, err)
+		}
+	})
 }
 
 func (busyStream) ResetConsumerToSequence(context.Context, string, uint64) (*jetstream.ConsumerResetResponse, error) {
@@ -120,16 +125,18 @@ func (busyStream) ResetConsumerToSequence(context.Context, string, uint64) (*jet
 
 // The second attempt finds the consumer that the first has created, and must not take it for that of another member.
 func TestConsumerGetsItsPlaceAtTheSecondAttempt(t *testing.T) {
-	conn, fill := startStreams(t)
-	target := fill("target", 10, 20, 30)
-	late := &place{Config: server.ConsumerConfig{Name: "late", Durable: "late", AckPolicy: server.AckExplicit}, Position: message.Position{Zxid: 20}}
-	if _, err := addConsumer(t.Context(), conn, busyStream{target}, late); !errors.Is(err, nats.ErrTimeout) {
-		t.Errorf("an attempt that ends early: %v", err)
-	}
-	if lacks, err := addConsumer(t.Context(), conn, target, late); lacks || err != nil {
-		t.Fatalf("gap %v, %v", lacks, err)
-	}
-	if consumer, err := target.Consumer(t.Context(), "late"); err != nil || consumer.CachedInfo().NumPending != 1 {
-		t.Errorf("the consumer does not continue at the last message: %v", err)
-	}
+	natstest.Run(t, func(t *testing.T) {
+		conn, fill := startStreams(t)
+		target := fill("target", 10, 20, 30)
+		late := &place{Config: server.ConsumerConfig{Name: "late", Durable: "late", AckPolicy: server.AckExplicit}, Position: message.Position{Zxid: 20}}
+		if _, err := addConsumer(t.Context(), conn, busyStream{target}, late); !errors.Is(err, nats.ErrTimeout) {
+			t.Errorf("an attempt that ends early: %v", err)
+		}
+		if lacks, err := addConsumer(t.Context(), conn, target, late); lacks || err != nil {
+			t.Fatalf("gap %v, %v", lacks, err)
+		}
+		if consumer, err := target.Consumer(t.Context(), "late"); err != nil || consumer.CachedInfo().NumPending != 1 {
+			t.Errorf("the consumer does not continue at the last message: %v", err)
+		}
+	})
 }

@@ -2,16 +2,14 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"log/slog"
-	"net"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/adapters/nats/internal/relay"
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 const testDir = "/grove/frontends/nats/test"
@@ -36,10 +34,7 @@ func (m asMember) Status(context.Context) (sdk.Status, error) {
 // openTree opens a Grove server, and waits until it serves.
 func openTree(t *testing.T) sdk.Host {
 	t.Helper()
-	peer, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	peer := simtest.Listen(t)
 	node, err := core.Open(core.Config{ID: "tree", Dir: t.TempDir(), PeerListener: peer, Logger: quiet})
 	if err != nil {
 		t.Fatal(err)
@@ -65,55 +60,6 @@ func until(t *testing.T, what string, done func() bool) {
 	}
 }
 
-func newRelay(t *testing.T) *relay.Relay {
-	t.Helper()
-	r, err := relay.New()
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = r.Close() })
-	return r
-}
-
-// A server with a stream stays alone until the others can join it, and tells them of its stream before that.
-func TestServerWithAStreamWaitsForOthers(t *testing.T) {
-	tree, ids, now := openTree(t), []string{"n1", "n2", "n3"}, time.Now()
-	var level atomic.Int32
-	newFormation := func(self string, ids ...string) *formation {
-		r := newRelay(t)
-		r.Start(func(context.Context, string) (net.Conn, error) { return nil, errors.New("it has no routes") }, func() error {
-			if level.Load() < 2 {
-				return errors.New("the cluster has feature level 1")
-			}
-			return nil
-		})
-		m := NewMember(Config{Host: asMember{tree, self, ids}, Relay: r.Setting(), Form: true, TreeDir: testDir, Log: quiet})
-		f := &formation{Member: m, ready: readiness{registry: m.registry}}
-		t.Cleanup(func() { f.ready.withdraw(t.Context()) })
-		return f
-	}
-	expect := func(what string, f *formation, after time.Duration, want bool) {
-		t.Helper()
-		until(t, what, func() bool {
-			join, err := f.step(t.Context(), now.Add(after))
-			if join && !want {
-				t.Fatalf("%s: it joins", what)
-			}
-			return join == want && (err == nil) == (level.Load() == 2 || len(f.config.Host.(asMember).ids) == 1)
-		})
-	}
-	expect("as the only member", newFormation("n1", "n1"), 0, false)
-	n1, n2, n3 := newFormation("n1", ids...), newFormation("n2", ids...), newFormation("n3", ids...)
-	expect("with a member of release 0.1.0", n1, 0, false)
-	level.Store(2)
-	expect("before the others are ready", n1, 0, false)
-	expect("the second with a stream", n2, 0, false)
-	expect("two streams", n1, 0, false)
-	expect("two streams, much later", n1, time.Hour, false)
-	expect("the third", n3, 0, true)
-	expect("all three", n1, time.Hour, true)
-}
-
 // withoutSessions is a host that has lost its leader.
 type withoutSessions struct{ sdk.Host }
 
@@ -123,14 +69,16 @@ func (withoutSessions) Open(context.Context, sdk.Login) (sdk.Session, error) {
 
 // Settings that forbid a standalone server make it join at once, but not before the others can learn of its stream.
 func TestServerJoinsOnlyAfterItsClaim(t *testing.T) {
-	joins := func(tree sdk.Host) bool {
-		m := NewMember(Config{Host: asMember{tree, "n1", []string{"n1", "n2", "n3"}}, TreeDir: testDir, Log: quiet})
-		join, _ := (&formation{Member: m}).step(t.Context(), time.Now())
-		return join
-	}
-	tree := openTree(t)
-	if joins(withoutSessions{tree}) {
-		t.Error("it joins without a claim")
-	}
-	until(t, "it joins", func() bool { return joins(tree) })
+	natstest.Run(t, func(t *testing.T) {
+		joins := func(tree sdk.Host) bool {
+			m := NewMember(Config{Host: asMember{tree, "n1", []string{"n1", "n2", "n3"}}, TreeDir: testDir, Log: quiet})
+			join, _ := (&formation{Member: m}).step(t.Context(), time.Now())
+			return join
+		}
+		tree := openTree(t)
+		if joins(withoutSessions{tree}) {
+			t.Error("it joins without a claim")
+		}
+		until(t, "it joins", func() bool { return joins(tree) })
+	})
 }

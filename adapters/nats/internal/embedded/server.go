@@ -15,6 +15,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/testhook"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -121,6 +122,9 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 		}
 	}
 	ns, err := server.NewServer(options)
+	if err == nil && testhook.Listen != nil {
+		err = testhook.Listen(ns, options)
+	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("embedded server: %w", err), lock.Close())
 	}

@@ -14,6 +14,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 )
 
 // The bucket is a stream of its own, which can fail alone.
@@ -53,44 +55,46 @@ func TestStallIsARunOfFailures(t *testing.T) {
 
 // In a NATS cluster, StoreError checks the streams only after a write error in the log. So nats-server must log one.
 func TestStoreErrorNamesAFailedWrite(t *testing.T) {
-	dir := t.TempDir()
-	s, err := Start(Config{Listen: "127.0.0.1:0", JetStream: true, StoreDir: dir, Subject: "grove"}, slog.New(slog.DiscardHandler), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Stop()
-	conn, err := s.ConnectAsPublisher()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	js, err := jetstream.New(conn, jetstream.WithDefaultTimeout(time.Minute))
-	if err == nil { // a small stream has small files
-		_, err = js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "GROVE", Subjects: []string{"grove.>"}, MaxBytes: 100_000})
-	}
-	if err := errors.Join(err, s.StoreError()); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.RemoveAll(filepath.Join(dir, "jetstream", "$G", "streams", "GROVE", "msgs")); err != nil {
-		t.Fatal(err)
-	}
-	for range 10 {
-		if err := conn.Publish("grove.created.a", make([]byte, 20_000)); err != nil {
+	natstest.Run(t, func(t *testing.T) {
+		dir := t.TempDir()
+		s, err := Start(Config{Listen: "127.0.0.1:0", JetStream: true, StoreDir: dir, Subject: "grove"}, slog.New(slog.DiscardHandler), nil)
+		if err != nil {
 			t.Fatal(err)
 		}
-	}
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.After(time.Minute); s.StoreError() == nil; {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatal("the server cannot create files, and StoreError returns nil")
+		defer s.Stop()
+		conn, err := s.ConnectAsPublisher()
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	if err := s.StoreError(); !strings.Contains(err.Error(), writeError) || !s.log.writeFailed.Load() {
-		t.Errorf("StoreError returns %q; the server has logged a write error: %v", err, s.log.writeFailed.Load())
-	}
+		defer conn.Close()
+		js, err := jetstream.New(conn, jetstream.WithDefaultTimeout(time.Minute))
+		if err == nil { // a small stream has small files
+			_, err = js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "GROVE", Subjects: []string{"grove.>"}, MaxBytes: 100_000})
+		}
+		if err := errors.Join(err, s.StoreError()); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.RemoveAll(filepath.Join(dir, "jetstream", "$G", "streams", "GROVE", "msgs")); err != nil {
+			t.Fatal(err)
+		}
+		for range 10 {
+			if err := conn.Publish("grove.created.a", make([]byte, 20_000)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		tick := time.NewTicker(time.Millisecond)
+		defer tick.Stop()
+		for deadline := time.After(time.Minute); s.StoreError() == nil; {
+			select {
+			case <-tick.C:
+			case <-deadline:
+				t.Fatal("the server cannot create files, and StoreError returns nil")
+			}
+		}
+		if err := s.StoreError(); !strings.Contains(err.Error(), writeError) || !s.log.writeFailed.Load() {
+			t.Errorf("StoreError returns %q; the server has logged a write error: %v", err, s.log.writeFailed.Load())
+		}
+	})
 }
 
 func TestIgnoredErrorIsNoWriteError(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"sync"
@@ -19,10 +18,12 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/backlog"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 const (
@@ -124,7 +125,7 @@ func (f *fixture) start() {
 }
 
 func writeChanges(t *testing.T) backlog.Config {
-	peer := must(net.Listen("tcp", "127.0.0.1:0"))
+	peer := simtest.Listen(t)
 	node := must(core.Open(core.Config{ID: "n1", Dir: t.TempDir(), PeerListener: peer, MaxTimeout: never, Disk: disktest.New(), SegmentSize: 1 << 20}))
 	t.Cleanup(func() { _ = node.Close() })
 	await(t, "the node serves", func() bool {
@@ -153,7 +154,7 @@ func (f *fixture) connect(user string, options ...nats.Option) (conn *nats.Conn)
 	if user == "room" {
 		conn = must(must(f.server.TakeRoom(true)).ConnectAsService(options...))
 	} else {
-		conn = must(nats.Connect(f.server.ClientURL(), append(options, nats.UserInfo(user, "secret"))...))
+		conn = must(natstest.Connect(f.server.ClientURL(), append(options, nats.UserInfo(user, "secret"))...))
 	}
 	f.t.Cleanup(conn.Close)
 	return conn

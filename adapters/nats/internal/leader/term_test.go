@@ -14,6 +14,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -132,141 +133,159 @@ func beginsWith(t *testing.T, term *Term, zxid int64, index int) {
 }
 
 func TestSuccessorContinuesAfterTheLastBatch(t *testing.T) {
-	for _, successor := range []string{"b", "c"} { // only one of them has noted the batch
-		c := newCrew(t, "a", "b", "c")
-		first := c.lead("a")
-		beginsWith(t, first, 1, 0)
-		c.announce(first, change(7, 0).At)
-		beginsWith(t, first, 7, 1)
-		c.kill("a")
-		beginsWith(t, c.lead(successor), 7, 1)
-	}
+	natstest.Run(t, func(t *testing.T) {
+		for _, successor := range []string{"b", "c"} { // only one of them has noted the batch
+			c := newCrew(t, "a", "b", "c")
+			first := c.lead("a")
+			beginsWith(t, first, 1, 0)
+			c.announce(first, change(7, 0).At)
+			beginsWith(t, first, 7, 1)
+			c.kill("a")
+			beginsWith(t, c.lead(successor), 7, 1)
+		}
+	})
 }
 
 // The cluster shrinks to the leader, which must stop asking the former members.
 func TestTermEndsWhenTheStreamLosesItsReplicas(t *testing.T) {
-	c := newCrew(t, "a", "b", "c")
-	first := c.lead("a")
-	c.announce(first, change(7, 0).At)
-	c.kill("b")
-	c.kill("c")
-	c.alone.Store(true)
-	select {
-	case <-first.Life().Done():
-	case <-time.After(time.Minute):
-		t.Fatal("the term goes on")
-	}
-	second := c.lead("a")
-	beginsWith(t, second, 7, 1)
-	c.announce(second, change(8, 0).At)
+	natstest.Run(t, func(t *testing.T) {
+		c := newCrew(t, "a", "b", "c")
+		first := c.lead("a")
+		c.announce(first, change(7, 0).At)
+		c.kill("b")
+		c.kill("c")
+		c.alone.Store(true)
+		select {
+		case <-first.Life().Done():
+		case <-time.After(time.Minute):
+			t.Fatal("the term goes on")
+		}
+		second := c.lead("a")
+		beginsWith(t, second, 7, 1)
+		c.announce(second, change(8, 0).At)
+	})
 }
 
 func TestLeaderTurnsToAnotherMemberForItsNotes(t *testing.T) {
-	c := newCrew(t, "a", "b", "c")
-	term := c.lead("a")
-	noter, other := term.noters[0], term.noters[1]
-	c.kill(noter)
-	c.announce(term, message.After(9))
-	if got := c.members[other].Ledger.claim("").Sent; got != markOf(message.After(9)) {
-		t.Errorf("%s has noted %v", other, got)
-	}
+	natstest.Run(t, func(t *testing.T) {
+		c := newCrew(t, "a", "b", "c")
+		term := c.lead("a")
+		noter, other := term.noters[0], term.noters[1]
+		c.kill(noter)
+		c.announce(term, message.After(9))
+		if got := c.members[other].Ledger.claim("").Sent; got != markOf(message.After(9)) {
+			t.Errorf("%s has noted %v", other, got)
+		}
+	})
 }
 
 func TestDeposedLeaderAnnouncesNothing(t *testing.T) {
-	t.Parallel()
-	c := newCrew(t, "a", "b", "c")
-	deposed := c.lead("a")
-	c.kill("a") // it hears no claim, and can still send
-	c.lead("b")
-	if err := deposed.Announce(message.After(5)); err == nil {
-		t.Error("two terms may send to plain subscribers")
-	}
+	natstest.Run(t, func(t *testing.T) {
+		c := newCrew(t, "a", "b", "c")
+		deposed := c.lead("a")
+		c.kill("a") // it hears no claim, and can still send
+		c.lead("b")
+		if err := deposed.Announce(message.After(5)); err == nil {
+			t.Error("two terms may send to plain subscribers")
+		}
+	})
 }
 
 func TestBatchThatWasNeverSentIsHeardLater(t *testing.T) {
-	t.Parallel()
-	c := newCrew(t, "a", "b", "c")
-	term := c.lead("a")
-	c.announce(term, message.After(3))
-	c.kill("b")
-	c.kill("c")
-	if err := term.Announce(message.After(5)); err == nil {
-		t.Fatal("the leader sends without a majority")
-	}
-	_ = term.End()
-	c.start("b", 0)
-	beginsWith(t, c.lead("a"), 4, 0)
+	natstest.Run(t, func(t *testing.T) {
+		c := newCrew(t, "a", "b", "c")
+		term := c.lead("a")
+		c.announce(term, message.After(3))
+		c.kill("b")
+		c.kill("c")
+		if err := term.Announce(message.After(5)); err == nil {
+			t.Fatal("the leader sends without a majority")
+		}
+		_ = term.End()
+		c.start("b", 0)
+		beginsWith(t, c.lead("a"), 4, 0)
+	})
 }
 
 func TestRestartedMajoritySkipsWhatIsOlder(t *testing.T) {
-	c := newCrew(t, "a", "b", "c")
-	for id, zxid := range map[string]int64{"a": 30, "b": 20, "c": 60} {
-		c.kill(id)
-		c.start(id, zxid)
-	}
-	term := c.lead("c")
-	if len(term.known) == 3 { // a and b are a majority that has run since 30
-		beginsWith(t, term, 30, 0)
-	} else {
-		beginsWith(t, term, 60, 0)
-	}
+	natstest.Run(t, func(t *testing.T) {
+		c := newCrew(t, "a", "b", "c")
+		for id, zxid := range map[string]int64{"a": 30, "b": 20, "c": 60} {
+			c.kill(id)
+			c.start(id, zxid)
+		}
+		term := c.lead("c")
+		if len(term.known) == 3 { // a and b are a majority that has run since 30
+			beginsWith(t, term, 30, 0)
+		} else {
+			beginsWith(t, term, 60, 0)
+		}
+	})
 }
 
 func TestClockThatIsAheadHidesNoNewChange(t *testing.T) {
-	c := newCrew(t)
-	for id := range c.leaders {
-		c.start(id, 1000)
-	}
-	beginsWith(t, c.lead("a"), 101, 0)
+	natstest.Run(t, func(t *testing.T) {
+		c := newCrew(t)
+		for id := range c.leaders {
+			c.start(id, 1000)
+		}
+		beginsWith(t, c.lead("a"), 101, 0)
+	})
 }
 
 func TestSnapshotIsHeardAtThePlaceOfItsGap(t *testing.T) {
-	c, format := newCrew(t, "a", "b", "c"), message.Format{Prefix: "grove"}
-	term := c.lead("a")
-	c.announce(term, format.Gap(0, 9, true).At)
-	if term.Heard(format.SnapshotEnd(9, 0)) || !term.Heard(format.Gap(0, 8, false)) {
-		t.Error("only a marker with a smaller zxid takes a subscriber back")
-	}
+	natstest.Run(t, func(t *testing.T) {
+		c, format := newCrew(t, "a", "b", "c"), message.Format{Prefix: "grove"}
+		term := c.lead("a")
+		c.announce(term, format.Gap(0, 9, true).At)
+		if term.Heard(format.SnapshotEnd(9, 0)) || !term.Heard(format.Gap(0, 8, false)) {
+			t.Error("only a marker with a smaller zxid takes a subscriber back")
+		}
+	})
 }
 
 // Members that still move their own streams replicate the stream, and do not answer.
 func TestLeaderRelaxesUntilAMajorityAnswers(t *testing.T) {
-	t.Parallel()
-	c := newCrew(t, "a")
-	term := c.lead("a")
-	c.announce(term, message.After(3))
-	c.start("b", 0)
-	<-term.Life().Done()
-	if err := term.End(); !errors.Is(err, ErrChanged) {
-		t.Errorf("the term has ended with %v", err)
-	}
-	beginsWith(t, c.lead("a"), 4, 0)
+	natstest.Run(t, func(t *testing.T) {
+		c := newCrew(t, "a")
+		term := c.lead("a")
+		c.announce(term, message.After(3))
+		c.start("b", 0)
+		<-term.Life().Done()
+		if err := term.End(); !errors.Is(err, ErrChanged) {
+			t.Errorf("the term has ended with %v", err)
+		}
+		beginsWith(t, c.lead("a"), 4, 0)
+	})
 }
 
 func TestLeaderWithoutAQuorumBeginsNoTerm(t *testing.T) {
-	t.Parallel()
-	c := newCrew(t, "a")
-	c.silent.Store(true)
-	c.leaders["a"].Store(true)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*claimTimeout)
-	defer cancel()
-	if _, _, err := c.members["a"].Lead(ctx); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("Lead returns %v", err)
-	}
+	natstest.Run(t, func(t *testing.T) {
+		c := newCrew(t, "a")
+		c.silent.Store(true)
+		c.leaders["a"].Store(true)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*claimTimeout)
+		defer cancel()
+		if _, _, err := c.members["a"].Lead(ctx); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("Lead returns %v", err)
+		}
+	})
 }
 
 // A client can make JetStream send a node's data to any subject, with no reply subject or with that of an acknowledgement.
 func TestMemberIgnoresWhatJetStreamDelivers(t *testing.T) {
-	c := newCrew(t, "a", "b", "c")
-	conn := c.members["a"].Conn
-	forged := call{notes: notes{Sent: mark{Zxid: 150}}}.encode()
-	for _, reply := range []string{"", "$JS.ACK.GROVE.mine.1.1.1.1.0"} {
-		if err := conn.PublishMsg(&nats.Msg{Subject: subjectOf(askLedger, "b"), Reply: reply, Data: forged}); err != nil {
-			t.Fatal(err)
+	natstest.Run(t, func(t *testing.T) {
+		c := newCrew(t, "a", "b", "c")
+		conn := c.members["a"].Conn
+		forged := call{notes: notes{Sent: mark{Zxid: 150}}}.encode()
+		for _, reply := range []string{"", "$JS.ACK.GROVE.mine.1.1.1.1.0"} {
+			if err := conn.PublishMsg(&nats.Msg{Subject: subjectOf(askLedger, "b"), Reply: reply, Data: forged}); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	answers := c.members["a"].askAll(t.Context(), askLedger, call{Claim: true}, []string{"b"}, time.Minute) // follows them
-	if !slices.Equal(answers, []call{{From: "b"}}) {
-		t.Errorf("b answers %v", answers)
-	}
+		answers := c.members["a"].askAll(t.Context(), askLedger, call{Claim: true}, []string{"b"}, time.Minute) // follows them
+		if !slices.Equal(answers, []call{{From: "b"}}) {
+			t.Errorf("b answers %v", answers)
+		}
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 )
 
 // replacing sends a foreign message in place of the one with a zxid, as if that was lost and another program was quick.
@@ -39,7 +40,7 @@ func TestNothingIsStoredAfterALostMessage(t *testing.T) {
 		"one replica":          {jetstream.StreamConfig{Replicas: 1}, true},
 		"replicas, no batches": {jetstream.StreamConfig{Replicas: 3}, false},
 	} {
-		t.Run(name, func(t *testing.T) {
+		natstest.Subtest(t, name, func(t *testing.T) {
 			js, stream := openStream(t)
 			config := stream.CachedInfo().Config
 			config.AllowBatchPublish = test.config.AllowBatchPublish

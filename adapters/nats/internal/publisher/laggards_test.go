@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 )
 
 func check(t *testing.T, err error) {
@@ -102,91 +104,103 @@ func (w *watched) finds(want ...string) {
 }
 
 func TestConsumerThatIsSkippedDuringAnElectionIsMarked(t *testing.T) {
-	for dropped, want := range map[int][]string{0: nil, 10: {"away", "slow"}, 40: {"away", "current", "slow"}} {
-		w := newWatched(t)
-		w.addConsumer("away", "", 1)
-		w.addConsumer("slow", "", 1)
-		w.addConsumer("current", "", 100)
-		w.electing = true
-		w.begin()
-		w.finds()
-		w.publish(dropped)
-		w.finds()
-		if w.laggards.isStale() != (dropped > 0) {
-			t.Errorf("after %d dropped messages, another look is wanted: %v", dropped, w.laggards.isStale())
+	natstest.Run(t, func(t *testing.T) {
+		for dropped, want := range map[int][]string{0: nil, 10: {"away", "slow"}, 40: {"away", "current", "slow"}} {
+			w := newWatched(t)
+			w.addConsumer("away", "", 1)
+			w.addConsumer("slow", "", 1)
+			w.addConsumer("current", "", 100)
+			w.electing = true
+			w.begin()
+			w.finds()
+			w.publish(dropped)
+			w.finds()
+			if w.laggards.isStale() != (dropped > 0) {
+				t.Errorf("after %d dropped messages, another look is wanted: %v", dropped, w.laggards.isStale())
+			}
+			w.electing = false
+			w.read("slow", 5) // NATS moves it past the dropped messages
+			w.finds(want...)
 		}
-		w.electing = false
-		w.read("slow", 5) // NATS moves it past the dropped messages
-		w.finds(want...)
-	}
+	})
 }
 
 func TestIdleConsumerThatAnswersLateGetsOneGap(t *testing.T) {
-	w := newWatched(t)
-	w.addConsumer("idle", "grove.*.rare", 1)
-	w.electing = true
-	w.begin()
-	w.finds()
-	w.publish(10)
-	w.electing = false
-	w.finds("idle")
-	w.laggards.unmark(w.laggards.last + 1)
-	for range 12 {
-		w.publish(10)
+	natstest.Run(t, func(t *testing.T) {
+		w := newWatched(t)
+		w.addConsumer("idle", "grove.*.rare", 1)
+		w.electing = true
 		w.begin()
 		w.finds()
-	}
+		w.publish(10)
+		w.electing = false
+		w.finds("idle")
+		w.laggards.unmark(w.laggards.last + 1)
+		for range 12 {
+			w.publish(10)
+			w.begin()
+			w.finds()
+		}
+	})
 }
 
 // A large transaction pushes out messages that a consumer needs, and the publisher dies before it can give the gap.
 func TestPublisherThatTakesOverWithinATransactionGivesTheGap(t *testing.T) {
-	for midway, want := range map[bool][]string{false: nil, true: {"skipped"}} {
-		w := newWatched(t)
-		w.addConsumer("skipped", "", 1)
-		w.publish(50)
-		w.midway = midway
-		w.begin()
-		w.finds(want...)
-	}
+	natstest.Run(t, func(t *testing.T) {
+		for midway, want := range map[bool][]string{false: nil, true: {"skipped"}} {
+			w := newWatched(t)
+			w.addConsumer("skipped", "", 1)
+			w.publish(50)
+			w.midway = midway
+			w.begin()
+			w.finds(want...)
+		}
+	})
 }
 
 func TestNextAttemptKnowsWhoHasFallenBehind(t *testing.T) {
-	w := newWatched(t)
-	w.addConsumer("first", "", 1)
-	w.addConsumer("second", "", 15)
-	w.addConsumer("third", "", 30)
-	w.begin()
-	w.finds()
-	w.publish(10)
-	w.finds("first")
-	w.publish(10) // the attempt ends before its next look
-	w.begin()
-	w.finds("first", "second")
+	natstest.Run(t, func(t *testing.T) {
+		w := newWatched(t)
+		w.addConsumer("first", "", 1)
+		w.addConsumer("second", "", 15)
+		w.addConsumer("third", "", 30)
+		w.begin()
+		w.finds()
+		w.publish(10)
+		w.finds("first")
+		w.publish(10) // the attempt ends before its next look
+		w.begin()
+		w.finds("first", "second")
 
-	w.read("third", 80)
-	last := w.laggards.last
-	w.publish(20)
-	w.laggards.last = last // another member has published them
-	w.begin()
-	w.finds("first", "second")
+		w.read("third", 80)
+		last := w.laggards.last
+		w.publish(20)
+		w.laggards.last = last // another member has published them
+		w.begin()
+		w.finds("first", "second")
+	})
 }
 
 func TestConsumerThatKeepsUpGetsNoGapAfterAPurge(t *testing.T) {
-	w := newWatched(t)
-	w.addConsumer("current", "", 100)
-	w.begin()
-	w.finds()
-	w.publish(1)
-	w.read("current", 2)
-	check(t, w.Purge(t.Context()))
-	w.begin()
-	w.publish(60)
-	w.finds()
+	natstest.Run(t, func(t *testing.T) {
+		w := newWatched(t)
+		w.addConsumer("current", "", 100)
+		w.begin()
+		w.finds()
+		w.publish(1)
+		w.read("current", 2)
+		check(t, w.Purge(t.Context()))
+		w.begin()
+		w.publish(60)
+		w.finds()
+	})
 }
 
 func TestBusyStandaloneServerGetsTimeToAnswer(t *testing.T) {
-	_, stream := openStream(t)
-	if own, other := answerTimeout(Target{Stream: stream}), answerTimeout(Target{Stream: stream, Shared: true}); own <= other {
-		t.Errorf("the publisher waits %v for its own server, and %v for an external one", own, other)
-	}
+	natstest.Run(t, func(t *testing.T) {
+		_, stream := openStream(t)
+		if own, other := answerTimeout(Target{Stream: stream}), answerTimeout(Target{Stream: stream, Shared: true}); own <= other {
+			t.Errorf("the publisher waits %v for its own server, and %v for an external one", own, other)
+		}
+	})
 }

@@ -5,43 +5,47 @@ import (
 	"testing"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 )
 
 func TestOnlyANewMarkEndsTheAttempt(t *testing.T) {
-	js, stream := openStream(t)
-	update := func(config jetstream.StreamConfig) {
-		_, err := js.UpdateStream(t.Context(), config)
-		check(t, err)
-	}
-	first := OweSnapshot(stream.CachedInfo().Config)
-	update(first)
-	harmless := make(chan struct{})
-	ctx, stop, err := UntilUpdate(t.Context(), js, "GROVE", func(jetstream.StreamConfig) bool {
-		select {
-		case harmless <- struct{}{}:
-		case <-t.Context().Done():
+	natstest.Run(t, func(t *testing.T) {
+		js, stream := openStream(t)
+		update := func(config jetstream.StreamConfig) {
+			_, err := js.UpdateStream(t.Context(), config)
+			check(t, err)
 		}
-		return false
-	})
-	check(t, err)
-	defer stop()
-	noteBehind(ctx, Target{Conn: js.Conn(), Stream: stream}, []string{"slow"})
-	select {
-	case <-harmless:
-	case <-ctx.Done():
-		t.Fatal("the note of a consumer ends the attempt that publishes the snapshot")
-	}
+		first := OweSnapshot(stream.CachedInfo().Config)
+		update(first)
+		harmless := make(chan struct{})
+		ctx, stop, err := UntilUpdate(t.Context(), js, "GROVE", func(jetstream.StreamConfig) bool {
+			select {
+			case harmless <- struct{}{}:
+			case <-t.Context().Done():
+			}
+			return false
+		})
+		check(t, err)
+		defer stop()
+		noteBehind(ctx, Target{Conn: js.Conn(), Stream: stream}, []string{"slow"})
+		select {
+		case <-harmless:
+		case <-ctx.Done():
+			t.Fatal("the note of a consumer ends the attempt that publishes the snapshot")
+		}
 
-	second := OweSnapshot(first)
-	update(second)
-	<-ctx.Done()
-	if err := clearMark(t.Context(), js, "GROVE", first.Metadata[metadataOwed]); !IsOwed(err) {
-		t.Fatalf("the first snapshot clears the second mark: %v", err)
-	}
-	check(t, clearMark(t.Context(), js, "GROVE", second.Metadata[metadataOwed]))
-	if info, err := stream.Info(t.Context()); err != nil || isOwed(info) {
-		t.Errorf("the mark stays: %v", err)
-	}
+		second := OweSnapshot(first)
+		update(second)
+		<-ctx.Done()
+		if err := clearMark(t.Context(), js, "GROVE", first.Metadata[metadataOwed]); !IsOwed(err) {
+			t.Fatalf("the first snapshot clears the second mark: %v", err)
+		}
+		check(t, clearMark(t.Context(), js, "GROVE", second.Metadata[metadataOwed]))
+		if info, err := stream.Info(t.Context()); err != nil || isOwed(info) {
+			t.Errorf("the mark stays: %v", err)
+		}
+	})
 }
 
 // interfering is JetStream where another member acts right after the first update.
@@ -60,21 +64,23 @@ func (i *interfering) UpdateStream(ctx context.Context, config jetstream.StreamC
 }
 
 func TestMarkIsRepeatedOnlyIfItWasOverwritten(t *testing.T) {
-	js, stream := openStream(t)
-	outdated := stream.CachedInfo().Config
-	overwritten := &interfering{JetStream: js, act: func(jetstream.StreamConfig) {
-		_, err := js.UpdateStream(t.Context(), outdated)
-		check(t, err)
-	}}
-	check(t, OweGap(t.Context(), overwritten, "GROVE"))
-	if info, err := stream.Info(t.Context()); err != nil || !isOwed(info) {
-		t.Errorf("the mark is lost: %v", err)
-	}
-	published := &interfering{JetStream: js, act: func(written jetstream.StreamConfig) {
-		check(t, clearMark(t.Context(), js, "GROVE", written.Metadata[metadataOwed]))
-	}}
-	check(t, OweGap(t.Context(), published, "GROVE"))
-	if published.updates != 1 {
-		t.Errorf("a gap that is published at once is asked for %d times", published.updates)
-	}
+	natstest.Run(t, func(t *testing.T) {
+		js, stream := openStream(t)
+		outdated := stream.CachedInfo().Config
+		overwritten := &interfering{JetStream: js, act: func(jetstream.StreamConfig) {
+			_, err := js.UpdateStream(t.Context(), outdated)
+			check(t, err)
+		}}
+		check(t, OweGap(t.Context(), overwritten, "GROVE"))
+		if info, err := stream.Info(t.Context()); err != nil || !isOwed(info) {
+			t.Errorf("the mark is lost: %v", err)
+		}
+		published := &interfering{JetStream: js, act: func(written jetstream.StreamConfig) {
+			check(t, clearMark(t.Context(), js, "GROVE", written.Metadata[metadataOwed]))
+		}}
+		check(t, OweGap(t.Context(), published, "GROVE"))
+		if published.updates != 1 {
+			t.Errorf("a gap that is published at once is asked for %d times", published.updates)
+		}
+	})
 }

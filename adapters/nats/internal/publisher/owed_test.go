@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -49,19 +50,21 @@ func (s *subjects) publish(msg *message.Message) error {
 }
 
 func TestOwedGapHidesNoChangeBeforeItsSnapshot(t *testing.T) {
-	var sent subjects
-	format := message.Format{Prefix: "grove", MaxPayload: 1 << 20}
-	f := &follower{
-		Config: Config{Host: &lateWriter{last: 5}, Format: format, Snapshots: true, Log: slog.New(slog.DiscardHandler)},
-		sink:   &sent, counters: new(counters), position: message.After(5),
-	}
-	if err := f.repeatAll(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if err := f.finishSnapshot(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if len(sent) != 3 || !slices.Equal(sent[:2], subjects{"grove.changed.late", "grove.gap"}) {
-		t.Errorf("the stream gets %q", sent)
-	}
+	natstest.Run(t, func(t *testing.T) {
+		var sent subjects
+		format := message.Format{Prefix: "grove", MaxPayload: 1 << 20}
+		f := &follower{
+			Config: Config{Host: &lateWriter{last: 5}, Format: format, Snapshots: true, Log: slog.New(slog.DiscardHandler)},
+			sink:   &sent, counters: new(counters), position: message.After(5),
+		}
+		if err := f.repeatAll(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if err := f.finishSnapshot(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if len(sent) != 3 || !slices.Equal(sent[:2], subjects{"grove.changed.late", "grove.gap"}) {
+			t.Errorf("the stream gets %q", sent)
+		}
+	})
 }

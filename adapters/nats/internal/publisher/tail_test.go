@@ -13,6 +13,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -58,27 +59,29 @@ func publishForeign(t *testing.T, js jetstream.JetStream, n int) {
 
 // The reader finds the position behind any number of foreign messages, and reads only a few more messages than those.
 func TestTailReadsForeignMessagesOnce(t *testing.T) {
-	js, stream := openStream(t)
-	signer, err := message.SecretSigner("GROVE", "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	txn := &sdk.Transaction{Zxid: 5, Changes: []sdk.Change{{Kind: sdk.Created, Path: "/a"}}}
-	msg := message.Format{Prefix: "grove", MaxPayload: 1 << 20}.Change(txn, 0).NATS()
-	msg.Header.Set(message.HeaderSignature, signer.Sign(1, msg.Header))
-	if _, err := js.PublishMsg(t.Context(), msg); err != nil {
-		t.Fatal(err)
-	}
-	for _, n := range []int{0, 1, 7, 100, 5000} {
-		publishForeign(t, js, n)
-		counted := &counting{Stream: stream}
-		began := time.Now()
-		end, err := tailReader{stream: counted, signer: signer, foundForeign: func(_, _ uint64) {}}.findTail(t.Context())
-		t.Logf("behind %d foreign messages in %v", end.foreign, time.Since(began).Round(time.Microsecond))
-		if err != nil || end.position.Zxid != 5 || end.last != end.foreign+1 || counted.asked.Load() > 9*int64(end.foreign+1) {
-			t.Errorf("%+v after %d reads, %v", end, counted.asked.Load(), err)
+	natstest.Run(t, func(t *testing.T) {
+		js, stream := openStream(t)
+		signer, err := message.SecretSigner("GROVE", "")
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
+		txn := &sdk.Transaction{Zxid: 5, Changes: []sdk.Change{{Kind: sdk.Created, Path: "/a"}}}
+		msg := message.Format{Prefix: "grove", MaxPayload: 1 << 20}.Change(txn, 0).NATS()
+		msg.Header.Set(message.HeaderSignature, signer.Sign(1, msg.Header))
+		if _, err := js.PublishMsg(t.Context(), msg); err != nil {
+			t.Fatal(err)
+		}
+		for _, n := range []int{0, 1, 7, 100, 5000} {
+			publishForeign(t, js, n)
+			counted := &counting{Stream: stream}
+			began := time.Now()
+			end, err := tailReader{stream: counted, signer: signer, foundForeign: func(_, _ uint64) {}}.findTail(t.Context())
+			t.Logf("behind %d foreign messages in %v", end.foreign, time.Since(began).Round(time.Microsecond))
+			if err != nil || end.position.Zxid != 5 || end.last != end.foreign+1 || counted.asked.Load() > 9*int64(end.foreign+1) {
+				t.Errorf("%+v after %d reads, %v", end, counted.asked.Load(), err)
+			}
+		}
+	})
 }
 
 // counting counts the messages that are asked for.

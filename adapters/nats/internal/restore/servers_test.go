@@ -1,3 +1,5 @@
+//go:build slow
+
 package restore
 
 import (
@@ -15,9 +17,6 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 )
-
-// patience ends a wait that hangs.
-const patience = 2 * time.Minute
 
 // serverVariable makes the test binary a NATS server. Its value has the name, the folder, the port of the routes and the
 // routes.
@@ -46,26 +45,6 @@ func serve(settings []string) {
 	if s.Start(); s.ReadyForConnections(10 * time.Second) {
 		fmt.Println(s.ClientURL())
 		_, _ = io.Copy(io.Discard, os.Stdin)
-	}
-}
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func await(t testing.TB, what string, done func() bool) {
-	t.Helper()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.After(patience); !done(); {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatal("waited in vain: ", what)
-		}
 	}
 }
 
