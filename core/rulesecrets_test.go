@@ -113,9 +113,15 @@ func TestRulesStillTellDigestUsersApart(t *testing.T) {
 			t.Errorf("both clients are %s", a)
 		}
 
-		// No team can test the guess of a password, and nobody that of an account's.
+		// No team can test the guess of a password, and only an administrator that of an account's.
 		w.as("ruby").must(celRule("red:guess", "/apps/red/a", fmt.Sprintf("!(%q in caller)", full)))
-		olga.must(celRule("guess", "/apps/red/a", fmt.Sprintf("!(%q in caller)", "digest:ruby:"+hashOf("ruby:old"))))
-		w.withDigests("ruby", "joe:right", "ruby:old").must(create("/apps/red/a", "x"))
+		olga.must(celRule("guess", "/apps/red/a", fmt.Sprintf("!(%q in caller)", "digest:ruby:"+hashOf("ruby:right"))))
+		for _, name := range []string{"joe", "ruby"} {
+			right := w.withDigests("ruby", name+":right").gets(sdk.CodeBadArguments, create("/apps/red/a", "x"))
+			wrong := w.withDigests("ruby", name+":wrong").gets(sdk.CodeBadArguments, create("/apps/red/a", "x"))
+			if right != wrong {
+				t.Errorf("a right guess gives %q, and a wrong one %q", right, wrong)
+			}
+		}
 	})
 }

@@ -45,7 +45,6 @@ func (c *call) run(ctx context.Context) error {
 	if err := c.prepare(); err != nil {
 		return err
 	}
-	c.hideHashes()
 	// A write that on_error would accept unchecked does not wait for its turn: a client could flood the queue on purpose.
 	wait, err := c.rule.breaker.turn(c.session, time.Now())
 	if err == nil && wait > 0 {
@@ -61,9 +60,11 @@ func (c *call) run(ctx context.Context) error {
 	}
 	defer scope.leave()
 	began := time.Now()
-	err = c.validate(ctx, c.write)
-	if failed(err) && c.rule.allowsOnError() && len(c.write.Ops) > 1 {
-		err = c.validateEach(ctx, err)
+	hider := c.hideHashes()
+	if hider != nil && c.rule.seesIdentities() {
+		err = hider.judge(ctx)
+	} else {
+		err = c.validateAll(ctx)
 	}
 	switch logger := c.door.cfg.Logger; {
 	case c.view.err != nil, ctx.Err() != nil: // that says nothing about the module
@@ -126,6 +127,15 @@ func (c *call) read(old, params bool) {
 }
 
 func setsNoData(op sdk.WriteOp) bool { return op.Kind == sdk.OpSetData && len(op.Data) == 0 }
+
+// validateAll has the validator judge all operations of the write.
+func (c *call) validateAll(ctx context.Context) error {
+	err := c.validate(ctx, c.write)
+	if failed(err) && c.rule.allowsOnError() && len(c.write.Ops) > 1 {
+		return c.validateEach(ctx, err)
+	}
+	return err
+}
 
 func (c *call) validate(ctx context.Context, write sdk.Write) error {
 	remarks, fills := len(c.remarks), len(c.fills)

@@ -72,7 +72,6 @@ type active struct {
 	breaker  *breaker
 	trouble  *trouble
 	weakness func() (text string, strict bool) // see Rule.firstWeakness
-	hashes   func() map[string]bool            // see Rule.namedHashes
 }
 
 // reader is a validator that says itself what it must see besides the write: none, old or tree.

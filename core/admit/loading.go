@@ -16,6 +16,7 @@ type loading struct {
 	cancel    context.CancelFunc // it is no longer wanted
 	ready     chan struct{}
 	validator sdk.Validator
+	mentions  []mention // of hashes in the rule and its module
 	err       error
 }
 
@@ -44,7 +45,9 @@ func (d *Door) load(rule *Rule, slot chan struct{}) *loading {
 		case <-ctx.Done():
 		}
 		if l.err = ctx.Err(); l.err == nil {
-			l.validator, l.err = d.build(ctx, rule)
+			var code []byte
+			l.validator, code, l.err = d.build(ctx, rule)
+			l.mentions = rule.findMentions(code)
 		}
 		if l.err != nil && ctx.Err() == nil {
 			d.cfg.Logger.Error("validator does not load", "validator", rule.Name, "error", l.err)
@@ -94,26 +97,29 @@ func (r *Rule) native() native.Rule {
 	}
 }
 
-// build makes the validator of a rule, out of the rule itself or out of its module's nodes.
-func (d *Door) build(ctx context.Context, rule *Rule) (sdk.Validator, error) {
+// build makes the validator of a rule, out of the rule itself or out of its module's nodes. It also returns the module.
+func (d *Door) build(ctx context.Context, rule *Rule) (v sdk.Validator, code []byte, err error) {
 	if rule.Module == "" && rule.Defaults {
-		return native.LoadWithDefaults(rule.native())
+		v, err = native.LoadWithDefaults(rule.native())
+		return v, nil, err
 	}
 	if rule.Module == "" {
-		return native.Load(rule.native())
+		v, err = native.Load(rule.native())
+		return v, nil, err
 	}
 	if d.cfg.Engine == nil {
-		return nil, errors.New("this server runs no validators")
+		return nil, nil, errors.New("this server runs no validators")
 	}
-	code, err := readModule(d.cfg.Nodes, rule.modulePath(), rule.Module)
+	code, err = readModule(d.cfg.Nodes, rule.modulePath(), rule.Module)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	module := sdk.Module{Name: rule.Name, Code: code, Settings: rule.settings(), Fuel: rule.Fuel, Memory: rule.Memory}
 	if rule.space != "" {
 		module.Memory, module.ReadFuel = cmp.Or(rule.Memory, maxSpaceMemory), maxSpaceReadFuel
 	}
-	return d.cfg.Engine.Load(ctx, module)
+	v, err = d.cfg.Engine.Load(ctx, module)
+	return v, code, err
 }
 
 // discard closes the validators that no rule in force uses any more. mu is held.

@@ -1,6 +1,7 @@
 package admit
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -73,6 +74,10 @@ func (d *Door) RulesFor(who []sdk.Identity) []RuleStatus {
 			continue
 		}
 		status := r.status(time.Now())
+		if status.Ready {
+			hidden := d.hiddenHash(r)
+			status.Weak, status.WantStrict = cmp.Or(hidden, status.Weak), status.WantStrict && hidden == ""
+		}
 		if r.space == "" && len(set.spaces) > 0 && !sdk.IsSuper(who) || r.space != "" && !d.mayReadAll(who, r.within) {
 			status.LastFault = "" // it may quote the data of a space
 		}

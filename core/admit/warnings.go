@@ -45,7 +45,6 @@ func (c *call) BeginWarnings() {
 	}
 	if c.later != (laterReads{}) {
 		c.read(c.later.old, c.later.params)
-		c.hideHashesAgain()
 	}
 }
 

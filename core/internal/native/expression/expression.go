@@ -118,7 +118,7 @@ func (e *Expression) Judge(write *sdk.Write) (cost uint64, err error) {
 	if l, ok := write.Listener.(interface{ BeginWarnings() }); ok {
 		l.BeginWarnings()
 	}
-	cost, v.tank.used, v.caller = v.tank.used, 0, nil // BeginWarnings may have revealed an identity
+	cost, v.tank.used = v.tank.used, 0
 	if rejection := e.run(v, true); rejection != nil {
 		write.Warn(rejection.Op, rejection.Reason)
 	}
