@@ -56,7 +56,14 @@ var wholeBugs = []struct {
 		"steward-deletes-consumers", "adapters/nats/internal/homes/steward.go", "info := stream.CachedInfo()",
 		`if BUG { _ = stream.DeleteConsumer(ctx, "worker") }`, fails(teams.Places),
 	},
+	{
+		"removed-space-is-readable", "core/keychecker.go", "oldest := int64(math.MaxInt64)",
+		"if BUG { return nil }", fails(teams.RemovedSpace),
+	},
 }
+
+// neededFaults names the fault for each bug that shows only after one.
+var neededFaults = map[string]string{"removed-space-is-readable": "new-space"}
 
 func fails(check teams.Check) func(soak.Summary) bool {
 	return func(s soak.Summary) bool { return s.Whole != nil && s.Whole.Checks[check].Failed > 0 }
@@ -69,8 +76,9 @@ func TestWholeSoakFindsPlantedBugs(t *testing.T) {
 			if err := os.WriteFile(program+".bug", []byte(bug.name), 0o600); err != nil {
 				t.Fatal(err)
 			}
+			fault := cmp.Or(neededFaults[bug.name], "new-token")
 			summary, err := soak.Run(t.Context(), soak.Config{
-				Binary: program, Dir: t.TempDir(), Whole: true, Faults: []string{"new-token"}, Duration: time.Second, Every: 20 * time.Second,
+				Binary: program, Dir: t.TempDir(), Whole: true, Faults: []string{fault}, Duration: time.Second, Every: 20 * time.Second,
 			})
 			t.Log(summary.String(), err) // a bug may also keep the run from ending well
 			if !bug.isFound(summary) || summary.Good() {

@@ -2,7 +2,6 @@ package soak
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/tools/soak/teams"
@@ -57,13 +56,13 @@ func (s *Summary) hasTeamGaps() bool {
 	return s.Whole != nil && s.Whole.Gaps > 0 && s.Faults[newSpace.label()] == 0
 }
 
-// err names the first check that has failed, and is not known to fail. W may be nil.
+// err names the first check that has failed. W may be nil.
 func (w *WholeSummary) err() error {
 	if w == nil {
 		return nil
 	}
 	for _, check := range wholeChecks {
-		if result := w.Checks[check.name]; result.Failed > 0 && !slices.Contains(teams.Known, check.name) {
+		if result := w.Checks[check.name]; result.Failed > 0 {
 			return fmt.Errorf("%d of %d %s", result.Failed, result.Made, check.failure)
 		}
 	}
@@ -78,14 +77,11 @@ func (w *WholeSummary) print(out *strings.Builder) {
 			continue
 		}
 		fmt.Fprintf(out, "%-13s %d of %d %s", check.name, result.Failed, result.Made, check.failure)
-		switch {
-		case check.name == teams.Memory:
+		switch check.name {
+		case teams.Memory:
 			fmt.Fprintf(out, "; the peak was %d of %d MiB", w.PeakMemory>>20, w.MemoryLimit>>20)
-		case check.name == teams.Streams:
+		case teams.Streams:
 			fmt.Fprintf(out, "; they got %d gaps", w.Gaps)
-		case result.Failed > 0 && slices.Contains(teams.Known, check.name):
-			out.WriteString("; this fault is known, and does not fail the run")
-			result.Examples = result.Examples[:1]
 		}
 		out.WriteByte('\n')
 		printFindings(out, result.Examples)

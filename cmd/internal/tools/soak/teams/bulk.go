@@ -86,13 +86,17 @@ func (b *bulk) fill() error {
 			return err
 		}
 	}
-	if b.way == ByPrefix {
-		ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
-		defer cancel()
-		err := b.add(ctx, nodes, 2*bulkBatch)
-		b.team.all.Report.Note(Rules, err != nil, "%s has more nodes than its quota", b.team.name)
+	if b.way != ByPrefix {
+		return nil
 	}
-	return nil
+	return b.retry(func(ctx context.Context) error {
+		answer := b.add(ctx, nodes, 2*bulkBatch)
+		if err := overQuota.unexpected(answer); err != nil {
+			return err
+		}
+		b.team.all.Report.Note(Rules, answer != nil, "%s has more nodes than its quota", b.team.name)
+		return nil
+	})
 }
 
 func (b *bulk) prepare(ctx context.Context) error {

@@ -17,12 +17,13 @@ import (
 // fakeConn has one node, and gives each watch to a function.
 type fakeConn struct {
 	data    []byte
+	getErr  error
 	putErr  error
 	watches func(ctx context.Context, seen func([]byte))
 }
 
 func (c *fakeConn) put(context.Context, string, []byte) error   { return c.putErr }
-func (c *fakeConn) get(context.Context, string) ([]byte, error) { return c.data, nil }
+func (c *fakeConn) get(context.Context, string) ([]byte, error) { return c.data, c.getErr }
 func (c *fakeConn) close()                                      {}
 
 func (c *fakeConn) watch(ctx context.Context, _ string, seen func([]byte)) error {

@@ -6,7 +6,8 @@
 //	writer    writes one node through one protocol, reads it back, and tries to read the nodes of other teams
 //	watcher   watches the node of another protocol's writer, and must not fall silent
 //	consumer  reads the writes of a writer from a stream of its team, and must keep its place
-//	Report    what the clients have found; known.go lists the findings that do not fail a run yet
+//	refusal   the errors that a forbidden request must get
+//	Report    what the clients have found
 //	Plugin    the frontend that the servers run for the teams
 //
 // Each writer, watcher and consumer has a goroutine, which the context of Teams.Start ends. One goroutine calls the methods

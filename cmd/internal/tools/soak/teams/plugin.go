@@ -4,7 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net"
+
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // pluginConn is a client of Plugin.
@@ -39,6 +42,9 @@ func (c *pluginConn) receive(ctx context.Context) ([]byte, error) {
 	var reply pluginReply
 	if err := c.in.Decode(&reply); err != nil {
 		return nil, err
+	}
+	if reply.Code != sdk.OK {
+		return nil, fmt.Errorf("%w: %s", reply.Code, reply.Error)
 	}
 	if reply.Error != "" {
 		return nil, errors.New(reply.Error)

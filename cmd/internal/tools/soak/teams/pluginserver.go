@@ -27,6 +27,7 @@ type pluginRequest struct {
 type pluginReply struct {
 	Data  []byte
 	Error string
+	Code  sdk.Code // of the error, if it has one
 }
 
 // Name implements sdk.Frontend.
@@ -54,7 +55,8 @@ type pluginClient struct {
 
 func (c *pluginClient) reply(data []byte, err error) error {
 	if err != nil {
-		return c.out.Encode(pluginReply{Error: err.Error()})
+		code, _ := errors.AsType[sdk.Code](err)
+		return c.out.Encode(pluginReply{Error: err.Error(), Code: code})
 	}
 	return c.out.Encode(pluginReply{Data: data})
 }

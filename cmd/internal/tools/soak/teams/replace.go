@@ -3,6 +3,7 @@ package teams
 import (
 	"context"
 	"crypto/rand"
+	"fmt"
 	"strings"
 )
 
@@ -14,8 +15,7 @@ func (ts *Teams) ReplacePassword() error {
 		return err
 	}
 	t.setSecret(withPassword, password)
-	t.checkEnded("a replaced password", old)
-	return nil
+	return t.checkEnded("a replaced password", old)
 }
 
 // ReplaceToken gives a team new tokens, and revokes those before.
@@ -31,8 +31,7 @@ func (ts *Teams) ReplaceToken() error {
 			return err
 		}
 	}
-	t.checkEnded("a revoked token", old)
-	return nil
+	return t.checkEnded("a revoked token", old)
 }
 
 // ReplaceAccount removes the account of a team, and makes another under its name.
@@ -55,8 +54,12 @@ func (ts *Teams) ReplaceAccount() error {
 	if err := ts.run(t.grant(), t.installRule()); err != nil {
 		return err
 	}
-	t.checkEnded("the password of a removed account", password)
-	t.checkEnded("the token of a removed account", token)
+	if err := t.checkEnded("the password of a removed account", password); err != nil {
+		return err
+	}
+	if err := t.checkEnded("the token of a removed account", token); err != nil {
+		return err
+	}
 	return t.addStreams()
 }
 
@@ -79,8 +82,15 @@ func (ts *Teams) ReplaceSpace() error {
 	if err != nil {
 		return err
 	}
-	data, _, _ := t.neighbour().readAt(context.Background(), t.node("etcd"), revision)
-	ts.Report.Note(RemovedSpace, data == nil, "another team read %q at an earlier revision", data)
+	var data []byte
+	refused, err := compacted.await(func(ctx context.Context) (err error) {
+		data, _, err = t.neighbour().readAt(ctx, t.node("etcd"), revision)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("read the removed space %s: %w", t.name, err)
+	}
+	ts.Report.Note(RemovedSpace, refused, "another team read %q at an earlier revision", data)
 	return t.addSpace()
 }
 
@@ -96,16 +106,23 @@ func (t *team) readAt(ctx context.Context, path string, revision int64) (data []
 	return c.getAt(ctx, path, revision)
 }
 
-// checkEnded checks that a login can write through no protocol.
-func (t *team) checkEnded(what string, l login) {
+// checkEnded checks that every protocol refuses a login.
+func (t *team) checkEnded(what string, l login) error {
 	for _, p := range protocols {
-		ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
-		c, err := p.open(ctx, l)
-		if err == nil {
-			err = c.put(ctx, t.root()+"/marker", []byte(what))
-			c.close()
+		refused, err := wrongLogin.await(func(ctx context.Context) error {
+			ctx, cancel := context.WithTimeout(ctx, callTimeout)
+			defer cancel()
+			c, err := p.open(ctx, l)
+			if err != nil {
+				return err
+			}
+			defer c.close()
+			return c.put(ctx, t.root()+"/marker", []byte(what))
+		})
+		if err != nil {
+			return fmt.Errorf("try %s through %s: %w", what, p.name, err)
 		}
-		cancel()
-		t.all.Report.Note(Logins, err != nil, "%s of %s wrote through %s at %s", what, t.name, p.name, l.server.ID)
+		t.all.Report.Note(Logins, refused, "%s of %s wrote through %s at %s", what, t.name, p.name, l.server.ID)
 	}
+	return nil
 }

@@ -3,7 +3,6 @@ package teams
 import (
 	"fmt"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 )
@@ -24,6 +23,9 @@ const (
 	Memory   Check = "memory"
 	Panics   Check = "panics"
 	Restores Check = "restores"
+
+	RemovedSpace  Check = "removed space"
+	RemovedAuthor Check = "rule's author"
 )
 
 // Result says how often a check was made, and how often it has failed.
@@ -65,10 +67,10 @@ func (r *Report) Results() map[Check]Result {
 	return maps.Clone(r.results)
 }
 
-// Failed reports whether a check has failed that is not in Known.
+// Failed reports whether a check has failed.
 func (r *Report) Failed() bool {
-	for check, result := range r.Results() {
-		if result.Failed > 0 && !slices.Contains(Known, check) {
+	for _, result := range r.Results() {
+		if result.Failed > 0 {
 			return true
 		}
 	}

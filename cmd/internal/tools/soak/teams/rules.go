@@ -27,6 +27,9 @@ const schema = `{"type": "object", "required": ["team"], "properties": {"team": 
 // moduleLimit is the size of the largest request that the module accepts.
 const moduleLimit = 4096
 
+// moduleReason is what the module says of a larger one.
+const moduleReason = "too large"
+
 // module is a validator in WebAssembly, so that the soak needs no compiler. Each line is a section, or a part of one.
 const module = "\x00asm\x01\x00\x00\x00" +
 	"\x01\x0f\x03\x60\x00\x00\x60\x01\x7f\x01\x7f\x60\x02\x7f\x7f\x01\x7e" + // types: (), (i32) i32, (i32, i32) i64
@@ -37,4 +40,4 @@ const module = "\x00asm\x01\x00\x00\x00" +
 	"\x05\x00\x41\x80\x08\x0b" + // grove_alloc returns 1024
 	"\x0d\x00\x42\x19\x42\x00\x20\x01\x41\x80\x20\x4b\x1b\x0b" + // grove_validate: size > 4096 ? the 25 bytes at address 0 : 0
 	"\x0b\x1f\x01\x00\x41\x00\x0b\x19" + // data: 25 bytes at address 0
-	"\x19\x00\x00\x00\x00\x00\x00\x00\xf8\xff\xff\xff\x09\x00\x00\x00too large" // the verdict: operation 0, code -8
+	"\x19\x00\x00\x00\x00\x00\x00\x00\xf8\xff\xff\xff\x09\x00\x00\x00" + moduleReason // the verdict: operation 0, code -8

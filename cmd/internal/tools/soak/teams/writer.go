@@ -49,7 +49,9 @@ func (w *writer) step(ctx context.Context, c conn) error {
 		return err
 	}
 	if w.sent.Load()%8 == 0 {
-		w.tryForbidden(ctx, c)
+		if err := w.tryForbidden(ctx, c); err != nil {
+			return err
+		}
 	}
 	return w.write(ctx, c)
 }
@@ -95,15 +97,26 @@ func (w *writer) acknowledgedBetween(after, before int64) (numbers []int64) {
 	return numbers
 }
 
-// tryForbidden reads the node of another team, and writes a value that the module must refuse.
-func (w *writer) tryForbidden(ctx context.Context, c conn) {
+// tryForbidden reads the node of another team, and writes a value that the module must refuse. It returns any error
+// but the refusals, so the writer makes no progress until it has got them.
+func (w *writer) tryForbidden(ctx context.Context, c conn) error {
 	other := w.team.neighbour().node(w.protocol.name)
-	data, _ := c.get(ctx, other)
+	data, answer := c.get(ctx, other)
+	if err := noPermission.unexpected(answer); err != nil && len(data) == 0 {
+		return err
+	}
 	w.note(Privacy, len(data) == 0, "read %q from %s", data, other)
 	if s, ok := c.(searcher); ok {
-		found, _ := s.search(ctx, other)
+		found, answer := s.search(ctx, other)
+		if err := noPermission.unexpected(answer); err != nil && len(found) == 0 {
+			return err
+		}
 		w.note(Privacy, len(found) == 0, "found %s with %v", other, found)
 	}
-	err := c.put(ctx, w.path, value{Team: w.team.name, Padding: strings.Repeat("x", moduleLimit)}.encode())
-	w.note(Rules, err != nil, "wrote a value that the module refuses")
+	answer = c.put(ctx, w.path, value{Team: w.team.name, Padding: strings.Repeat("x", moduleLimit)}.encode())
+	if err := byModule.unexpected(answer); err != nil {
+		return err
+	}
+	w.note(Rules, answer != nil, "wrote a value that the module refuses")
+	return nil
 }
