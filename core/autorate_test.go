@@ -8,6 +8,7 @@ import (
 )
 
 // On each kind of slow disk, a busy space keeps most of its rate, and a quiet one beside it waits for two short entries.
+// limits.md promises the 70 %.
 func TestSchedulerFindsTheRateOfTheLog(t *testing.T) {
 	for name, test := range map[string]struct {
 		disk   diskSpeed

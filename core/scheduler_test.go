@@ -279,16 +279,16 @@ func (c *client) meanWrite(op sdk.Op) (mean time.Duration) {
 }
 
 // A single writer hardly notices the flood of another space, and the flood gets all that the writer leaves.
+// limits.md promises the factor 6.
 func TestQuietSpaceBesideAFlood(t *testing.T) {
 	for name, test := range map[string]struct {
 		flood  writeLoad
 		counts float64
-		most   time.Duration // for a write of the quiet space, as a multiple of its time alone
 	}{
-		"many sessions": {writeLoad{"loud", nil, 200, 1, set("/loud", "x")}, 1, 6},
-		"pipelines":     {writeLoad{"loud", nil, 50, 20, set("/loud", "x")}, 1, 6},
-		// One value takes as long as eight small entries. A write waits for one, and group commit may put it beside the next.
-		"large values": {writeLoad{"loud", nil, 20, 1, setSized("/loud", 8<<10)}, 16, 2 * 8},
+		"many sessions": {writeLoad{"loud", nil, 200, 1, set("/loud", "x")}, 1},
+		"pipelines":     {writeLoad{"loud", nil, 50, 20, set("/loud", "x")}, 1},
+		"medium values": {writeLoad{"loud", nil, 20, 1, setSized("/loud", 4<<10)}, 8},
+		"large values":  {writeLoad{"loud", nil, 20, 1, setSized("/loud", 8<<10)}, 16},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
@@ -302,7 +302,7 @@ func TestQuietSpaceBesideAFlood(t *testing.T) {
 				replies[0].Store(0)
 				start := time.Now()
 				beside := quiet.meanWrite(write)
-				if t.Logf("a write takes %v alone, and %v beside the flood", alone, beside); beside > test.most*alone {
+				if t.Logf("a write takes %v alone, and %v beside the flood", alone, beside); beside > 6*alone {
 					t.Error("that is too long")
 				}
 				checkNear(t, "the flood's rate", float64(replies[0].Load())*test.counts/time.Since(start).Seconds(), testShareRate)

@@ -10,6 +10,7 @@ import (
 const (
 	maxGroup      = 24                    // records; fewer than the smallest window of the scheduler, which wants short entries
 	maxGroupBytes = 12 << 10              // in the queue, and in the last entry; likewise less than that window
+	maxSizeGap    = 1 << 10               // bytes by which the expected records may be larger than the queued ones, on average
 	maxCommitTime = 10 * time.Millisecond // a slower commit counts as this
 	returnCommits = 4                     // after so many commit times, the writers of an entry are no longer expected
 )
@@ -26,6 +27,7 @@ type groupCommit struct {
 
 	queued     int           // records for the next entry
 	inEntry    int           // records of the last entry
+	recordSize int           // their mean size in bytes
 	large      bool          // that entry was large, so its writers would slow down the next one
 	noticed    bool          // a follower may answer its writers before the commit
 	submitted  time.Time     // of the last entry
@@ -57,7 +59,7 @@ func (g *groupCommit) noteCommit() {
 
 // holds reports whether the queue, which has so many bytes, must wait for more records. It begins a hold if one is due.
 func (g *groupCommit) holds(bytes int) bool {
-	if g.queued >= g.expected || bytes > maxGroupBytes {
+	if g.queued >= g.expected || bytes > maxGroupBytes || g.expectsLarger(bytes) {
 		return false
 	}
 	now := time.Now()
@@ -68,9 +70,15 @@ func (g *groupCommit) holds(bytes int) bool {
 	return now.Before(g.deadline)
 }
 
+// expectsLarger reports whether the records of the last entry were much larger than those in the queue, which has so many
+// bytes. A small write that has waited for one large write would then wait for the next one too.
+func (g *groupCommit) expectsLarger(bytes int) bool {
+	return g.recordSize > bytes/max(g.queued, 1)+maxSizeGap
+}
+
 // noteEntry says that the queued records, which have so many bytes, go to raft. It ends the hold.
 func (g *groupCommit) noteEntry(bytes int) {
-	g.large = bytes > maxGroupBytes
+	g.large, g.recordSize = bytes > maxGroupBytes, bytes/max(g.queued, 1)
 	g.submitted = time.Now()
 	if !g.deadline.IsZero() {
 		g.backoff.note(g.submitted.Before(g.deadline))

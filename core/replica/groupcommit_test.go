@@ -61,12 +61,14 @@ func (l *timedLog) answer(writes int) {
 	l.waiting = l.waiting[writes:]
 }
 
-// write proposes a record, and waits for its answer.
-func (l *timedLog) write() {
+// write proposes a small record, and waits for its answer.
+func (l *timedLog) write() { l.writeRecord([]byte("record")) }
+
+func (l *timedLog) writeRecord(record []byte) {
 	began, done := time.Now(), make(chan struct{})
 	l.mu.Lock()
 	l.waiting = append(l.waiting, done)
-	err := l.Propose([]byte("record"))
+	err := l.Propose(record)
 	l.mu.Unlock()
 	if err != nil {
 		l.t.Error(err)
@@ -122,6 +124,17 @@ func TestASingleWriterIsNotHeld(t *testing.T) {
 			l.expect(100, 1)
 		})
 	}
+}
+
+// A small write arrives during the commit of a large one. It does not wait for the writer of that one to return.
+func TestASmallWriteIsNotHeldForALargeOne(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := newTimedLog(t)
+		l.writers.Go(func() { l.writeRecord(make([]byte, 8<<10)) })
+		l.startWriter(1, commitTime/2)
+		l.expect(100, 1.5)
+	})
 }
 
 // One of two clients stops. The other waits for it once, for one commit time.
