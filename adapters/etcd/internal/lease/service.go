@@ -212,7 +212,7 @@ func (s *Service) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequ
 	}
 	ttl, age := reply.Result.Attributes.TTL, time.Since(time.UnixMilli(reply.Result.Stat.Mtime)).Milliseconds()
 	if -age < sdk.LeaseHold { // it is a difference of the clocks
-		age = max(age, 0)
+		age = max(age, 1) // as in etcd, some time has always passed, so a new lease of 90 s has 89 left
 	}
 	response.GrantedTTL, response.TTL = ttl/second, max(ttl-age, 0)/second
 	caller := auth.CallerOf(ctx)
