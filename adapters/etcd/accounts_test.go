@@ -175,8 +175,7 @@ func TestSpaceInsideTheRootLeavesTheRestOpen(t *testing.T) {
 		must(s.Put(ann, &pb.PutRequest{Key: []byte("/team/public-lease"), Lease: keys.ID}))
 		expect(t, "nobody revokes that", status.Code(errOf(s.LeaseRevoke(t.Context(), &pb.LeaseRevokeRequest{ID: keys.ID}))), codes.PermissionDenied)
 		expect(t, "the keys of a public lease for a reader", len(must(s.LeaseTimeToLive(bob, keys)).Keys), 1)
-		hidden, _ := s.LeaseTimeToLive(t.Context(), keys)
-		expect(t, "those for nobody", len(hidden.GetKeys()), 0)
+		expectError(t, "those for nobody", errOf(s.LeaseTimeToLive(t.Context(), keys)), rpctypes.ErrGRPCUserEmpty)
 		renewals := must(s.LeaseKeepAlive(bob))
 		_ = renewals.Send(&pb.LeaseKeepAliveRequest{ID: lease})
 		for call, err := range map[string]error{

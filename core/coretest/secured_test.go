@@ -171,15 +171,21 @@ func (x *secured) checkMember(ctx context.Context, c *Cluster, i int, committed 
 	}
 }
 
-// checkEncrypted returns an error if a file in a folder shows the value of a team.
+// checkEncrypted returns an error if a file in a folder shows the value of a team, or if it could read nothing.
 func checkEncrypted(dir string) error {
-	return filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error {
+	read := 0
+	err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error {
 		data, _ := os.ReadFile(path) // it may be a folder, or the member has deleted it
+		read += len(data)
 		if bytes.Contains(data, []byte(valuePrefix)) {
 			return fmt.Errorf("a file has clear text: %s", strings.TrimPrefix(path, dir))
 		}
 		return nil
 	})
+	if read == 0 {
+		return fmt.Errorf("%s has no data to check", dir)
+	}
+	return err
 }
 
 // The events that a run of many seeds must have had.

@@ -134,8 +134,9 @@ func TestDoubleBarrierSurvivesAFaultAtEveryStep(t *testing.T) {
 					}
 					all.Wait()
 					reached = requests.Load() >= step
-					if left, _, _ := open(t, s, "c").Children(ctx, "/b"); len(left) > 0 {
-						t.Errorf("fault %d at request %d of %s: %v stay", fault, step, victim, left)
+					left, _, err := open(t, s, "c").Children(ctx, "/b")
+					if len(left) > 0 || err != nil && !errors.Is(err, sdk.CodeNoNode) {
+						t.Errorf("fault %d at request %d of %s: %v stay; error %v", fault, step, victim, left, err)
 					}
 				})
 			}

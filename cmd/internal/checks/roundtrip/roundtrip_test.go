@@ -2,6 +2,7 @@ package roundtrip
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -154,7 +155,10 @@ func (s *tripServer) deleteTree(root string) {
 }
 
 func (s *tripServer) read(root string) map[string]tripNode {
-	paths, _ := subtree.ListTree(s.t.Context(), s.super, root) // none if the root is missing
+	paths, err := subtree.ListTree(s.t.Context(), s.super, root)
+	if err != nil && !errors.Is(err, sdk.CodeNoNode) {
+		s.t.Fatal(err)
+	}
 	nodes := make(map[string]tripNode)
 	for _, path := range paths {
 		r := s.must(sdk.Op{Kind: sdk.OpGetNode, Path: path})

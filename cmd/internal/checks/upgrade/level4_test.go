@@ -175,15 +175,20 @@ func (s *server) restoreEncrypted(v *version, settings ...string) *server {
 // secretWord is part of the values that the clients store.
 const secretWord = "confidential"
 
-// checkEncrypted fails the test if a file in a folder shows secretWord.
+// checkEncrypted fails the test if a file in a folder shows secretWord, or if it could read nothing.
 func checkEncrypted(t *testing.T, dir string) {
+	read := 0
 	must(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error {
 		data, _ := os.ReadFile(path) // it may be a folder, or the server has deleted it
+		read += len(data)
 		if bytes.Contains(data, []byte(secretWord)) {
 			return fmt.Errorf("%s has clear text", path)
 		}
 		return nil
 	}))
+	if read == 0 {
+		t.Fatalf("%s has no data to check", dir)
+	}
 }
 
 // compareDigests waits until the members, which log at the level debug, have found their data equal. Their digests also
