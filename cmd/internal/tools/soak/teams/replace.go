@@ -78,10 +78,11 @@ func (ts *Teams) ReplaceSpace() error {
 		return err
 	}
 	err = ts.run(t.asOwner("validator", "remove", t.rule()), t.asOwner("delete", "--recursive", t.root()+"/values"),
-		command{"space", "remove", t.name, "--force"}, command{"delete", "--recursive", t.root()})
+		command{"space", "remove", t.name, "--force"})
 	if err != nil {
 		return err
 	}
+	// The space's node stays for this read. Without it, the private ACL of etcd's root would hide the key anyway.
 	var data []byte
 	refused, err := compacted.await(func(ctx context.Context) (err error) {
 		data, _, err = t.neighbour().readAt(ctx, t.node("etcd"), revision)
@@ -91,6 +92,9 @@ func (ts *Teams) ReplaceSpace() error {
 		return fmt.Errorf("read the removed space %s: %w", t.name, err)
 	}
 	ts.Report.Note(RemovedSpace, refused, "another team read %q at an earlier revision", data)
+	if err := ts.run(command{"delete", "--recursive", t.root()}); err != nil {
+		return err
+	}
 	return t.addSpace()
 }
 
