@@ -43,8 +43,8 @@ func TestLevel3Folder(t *testing.T) {
 }
 
 // Three members with one NATS stream change their program one by one, and go back. After each change, the clients
-// continue at the member that has changed, and all members have the same data. An older release than the
-// one before is replaced on all members at once.
+// continue at the member that has changed, and all members have the same data. A release before 0.4.0
+// is replaced on all members at once.
 func TestLevel3Cluster(t *testing.T) {
 	t.Parallel()
 	release, today := programs(t)

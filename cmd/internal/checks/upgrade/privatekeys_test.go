@@ -32,7 +32,7 @@ func writePrivateKeys(s *server) privateKeys {
 	s.askEtcd("adds users", func(ctx context.Context, conn *grpc.ClientConn) error {
 		auth := pb.NewAuthClient(conn)
 		for _, name := range []string{"root", "app"} { // the grants fail unless this attempt or an earlier one has added both
-			_, _ = auth.UserAdd(ctx, &pb.AuthUserAddRequest{Name: name, Password: "password of " + name})
+			_, _ = auth.UserAdd(ctx, &pb.AuthUserAddRequest{Name: name, Password: passwordOf(name)})
 			_, _ = auth.RoleAdd(ctx, &pb.AuthRoleAddRequest{Name: name})
 		}
 		keys := &authpb.Permission{PermType: authpb.READWRITE, Key: []byte(appStart), RangeEnd: []byte(appEnd)}
@@ -59,11 +59,19 @@ func except(sign, err error) error {
 	return err
 }
 
-// askAsApp is askEtcd after a login.
+// askAsApp is askAs for the user app.
 func (s *server) askAsApp(what string, request func(context.Context, *grpc.ClientConn) error) {
 	s.t.Helper()
+	s.askAs("app", what, request)
+}
+
+func passwordOf(user string) string { return "password of " + user }
+
+// askAs is askEtcd after a login.
+func (s *server) askAs(user, what string, request func(context.Context, *grpc.ClientConn) error) {
+	s.t.Helper()
 	s.askEtcd(what, func(ctx context.Context, conn *grpc.ClientConn) error {
-		login, err := pb.NewAuthClient(conn).Authenticate(ctx, &pb.AuthenticateRequest{Name: "app", Password: "password of app"})
+		login, err := pb.NewAuthClient(conn).Authenticate(ctx, &pb.AuthenticateRequest{Name: user, Password: passwordOf(user)})
 		if err != nil {
 			return err
 		}

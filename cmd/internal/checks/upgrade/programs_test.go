@@ -35,6 +35,7 @@ func TestConfiguration(t *testing.T) {
 func TestFrontends(t *testing.T) {
 	t.Parallel()
 	release, today := programs(t)
+	must(t, release.build(nil, "", "./examples/frontend-lines", "./examples/frontend-redis"))
 	s := newServer(t, "n1", "--nats.enabled=false")
 	lines, redis := s.reserve(), s.reserve()
 	s.start(today, fmt.Sprintf(`--frontends=[{name: lines, command: %q, config: {listen: %q}, grant: [read, write]}, `+

@@ -5,6 +5,7 @@ package upgrade
 import (
 	"errors"
 	"flag"
+	"fmt"
 	"log"
 	"os"
 	"os/exec"
@@ -24,8 +25,8 @@ var (
 // firstRelease reports whether the release is 0.1.0. This version has no way back to it.
 func firstRelease() bool { return *levelOfRelease == 1 }
 
-// sharesClusters reports whether the release is the one before this version, so that both can run in one cluster.
-func sharesClusters() bool { return *levelOfRelease >= core.FeatureLevel-1 }
+// sharesClusters reports whether the release is 0.4.0 or later, so that it can run in one cluster with this version.
+func sharesClusters() bool { return *levelOfRelease >= 4 }
 
 // notApplicable returns patterns of the tests that do not apply to the release.
 func notApplicable() (tests []string) {
@@ -34,11 +35,8 @@ func notApplicable() (tests []string) {
 	} else {
 		tests = append(tests, "^TestRollingUpgrade$", "^TestMixedCluster$", "^TestLevelOfMixedFounders$")
 	}
-	if *levelOfRelease < 3 {
-		tests = append(tests, "^TestLevel3")
-	}
-	if *levelOfRelease < 4 {
-		tests = append(tests, "^TestLevel4")
+	for level := *levelOfRelease + 1; level <= core.FeatureLevel; level++ {
+		tests = append(tests, fmt.Sprint("^TestLevel", level))
 	}
 	if *levelOfRelease == core.FeatureLevel {
 		tests = append(tests, "^TestConfirmedUpgrade$")
@@ -106,7 +104,7 @@ var versions = sync.OnceValues(func() (both [2]*version, err error) {
 		release.flags = today.flags
 	}
 	return [2]*version{release, today}, errors.Join(
-		release.build(nil, "", "./cmd/grove", "./examples/frontend-lines", "./examples/frontend-redis", "./examples/nats-worker"),
+		release.build(nil, "", "./cmd/grove", "./examples/nats-worker"),
 		release.build([]string{"GOOS=wasip1", "GOARCH=wasm"}, "size.wasm", "-buildmode=c-shared", "./examples/validators/size"),
 		today.build(nil, "", "./cmd/grove"))
 })

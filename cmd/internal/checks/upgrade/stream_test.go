@@ -21,6 +21,7 @@ const streamName = "GROVE"
 // a program does that starts again.
 type subscriber struct {
 	node     string
+	login    []nats.Option
 	replicas int // of the stream
 	config   jetstream.ConsumerConfig
 	handled  []jetstream.Msg
@@ -29,10 +30,10 @@ type subscriber struct {
 }
 
 // askNATS repeats a request to the embedded NATS server until it succeeds.
-func (s *server) askNATS(what string, request func(context.Context, *nats.Conn, jetstream.Stream) error) {
+func (s *server) askNATS(what string, request func(context.Context, *nats.Conn, jetstream.Stream) error, login ...nats.Option) {
 	s.t.Helper()
 	succeeds(s.t, s.ID+" "+what, func(ctx context.Context) error {
-		conn, err := nats.Connect(s.NATS, nats.NoReconnect())
+		conn, err := nats.Connect(s.NATS, append(login, nats.NoReconnect())...)
 		if err != nil {
 			return err
 		}
@@ -48,11 +49,11 @@ func (s *server) askNATS(what string, request func(context.Context, *nats.Conn, 
 }
 
 // awaitStream waits until the stream has so many replicas, and all are up to date.
-func (s *server) awaitStream(replicas int) {
+func (s *server) awaitStream(replicas int, login ...nats.Option) {
 	s.t.Helper()
 	s.askNATS("has the stream", func(_ context.Context, _ *nats.Conn, stream jetstream.Stream) error {
 		return upToDate(stream.CachedInfo().Cluster, replicas)
-	})
+	}, login...)
 }
 
 // awaitSnapshotMessage waits until the stream has the end of a snapshot.
@@ -74,12 +75,12 @@ func upToDate(group *jetstream.ClusterInfo, replicas int) error {
 }
 
 // subscribe creates a node and a consumer of its changes. It handles one change, so that the consumer has a place to lose.
-func subscribe(s *server, replicas int) *subscriber {
+func subscribe(s *server, replicas int, login ...nats.Option) *subscriber {
 	name := "events-" + rand.Text()
-	r := &subscriber{node: "/" + name, replicas: replicas, config: jetstream.ConsumerConfig{
+	r := &subscriber{node: "/" + name, login: login, replicas: replicas, config: jetstream.ConsumerConfig{
 		Durable: name, FilterSubject: "grove.changed." + name, AckPolicy: jetstream.AckExplicitPolicy, MaxAckPending: 1, AckWait: 2 * time.Second,
 	}}
-	s.awaitStream(replicas)
+	s.awaitStream(replicas, login...)
 	must(s.t, do(s.t, s.dial(), sdk.Op{Kind: sdk.OpCreate, Path: r.node, ACL: sdk.OpenACL()}, sdk.CodeNodeExists))
 	r.write(s)
 	r.read(s)
@@ -96,7 +97,7 @@ func (r *subscriber) write(s *server) {
 // read checks that the consumer continues with the last change, and acknowledges it. It returns when all replicas are up to
 // date, so that the next member may stop.
 func (r *subscriber) read(s *server) {
-	s.awaitStream(r.replicas)
+	s.awaitStream(r.replicas, r.login...)
 	var msg jetstream.Msg
 	s.askNATS("delivers a change", func(ctx context.Context, _ *nats.Conn, stream jetstream.Stream) error {
 		consumer, err := stream.CreateOrUpdateConsumer(ctx, r.config)
@@ -104,7 +105,7 @@ func (r *subscriber) read(s *server) {
 			msg, err = consumer.Next(jetstream.FetchContext(ctx))
 		}
 		return err
-	})
+	}, r.login...)
 	if got := string(msg.Data()); got != fmt.Sprint(len(r.handled)) {
 		s.t.Fatalf("%s, %s: the consumer continues with change %s, want %d", s.ID, s.version.name, got, len(r.handled))
 	}
@@ -122,7 +123,7 @@ func (r *subscriber) read(s *server) {
 			return fmt.Errorf("%d messages are not acknowledged, and %d not delivered", info.NumAckPending, info.NumPending)
 		}
 		return upToDate(info.Cluster, r.replicas)
-	})
+	}, r.login...)
 	if !r.renumbered {
 		r.checkStream(s)
 	}
@@ -137,7 +138,7 @@ func (r *subscriber) checkStream(s *server) {
 		s.askNATS("has an earlier message", func(ctx context.Context, _ *nats.Conn, stream jetstream.Stream) error {
 			got, err = stream.GetMsg(ctx, place.Sequence.Stream)
 			return err
-		})
+		}, r.login...)
 		id := want.Headers().Get(nats.MsgIdHdr)
 		if !got.Time.Equal(place.Timestamp) || got.Header.Get(nats.MsgIdHdr) != id || !slices.Equal(got.Data, want.Data()) {
 			s.t.Errorf("%s, %s: the stream has %+v, want %s of %v with %q", s.ID, s.version.name, got, id, place.Timestamp, want.Data())
