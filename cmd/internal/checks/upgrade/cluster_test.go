@@ -66,8 +66,7 @@ func TestMixedCluster(t *testing.T) {
 	}
 	guest.settings = append(guest.settings, "--cluster.join="+voters[0].Peer+","+voters[1].Peer)
 	guest.start(today)
-	validator := filepath.Join(release.source, "sdk", "guest", "testdata", "probe.c.wasm") // small, as four servers compile it
-	c := openSessions(t, guest, release, today, validator)
+	c := openSessions(t, guest, release, today, release.smallValidator())
 	led := make(map[*version]bool)
 	for tries := 0; len(led) < 2 && tries < 20; tries++ { // an election on a busy machine can keep a version from leading
 		leader := leaderOf(t, voters)

@@ -18,7 +18,11 @@ func TestDataFolder(t *testing.T) {
 	s := newServer(t, "n1", "--snapshot.entries=20", "--snapshot.interval=1s", "--zookeeper.four_letter_words=*")
 	s.settings = append(s.settings, "--cluster.clients="+s.ZooKeeper) // without it, releases differ in /zookeeper/config
 	s.start(release)
-	c := openSessions(t, s, release, today, release.program("size.wasm"))
+	validator := release.program("size.wasm")
+	if *smallModule {
+		validator = release.smallValidator()
+	}
+	c := openSessions(t, s, release, today, validator)
 	s.awaitSnapshots()
 	c.goOn() // what this writes is in the log behind the snapshot
 	offered := c.surface()

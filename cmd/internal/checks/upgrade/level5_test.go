@@ -82,7 +82,7 @@ const (
 	linkedAddress = "127.0.0.9"
 	heldFor       = 10 * leaseTime
 
-	// cappedRule needs the rights of its author, because nobody else may read its parameters.
+	// cappedRule needs the rights of its author, because its parameters are private.
 	cappedRule = `{"paths": ["/capped"], "params": "/cap", "checks": [{"cel": "new.n <= params.n", "message": "over the cap"}]}`
 )
 

@@ -79,9 +79,16 @@ func TestConfirmedUpgrade(t *testing.T) {
 	s.awaitSnapshots()
 	s.restart(today)
 	before := s.level()
+	if sharesClusters() {
+		s.command(release, "backup", "save", "before")
+		s.command(release, "backup", "verify", "before")
+	}
 	s.command(today, "member", "upgrade")
 	if s.level() == before {
 		t.Fatalf("the feature level stays %s", before)
+	}
+	if sharesClusters() {
+		checkOldBackupHost(s, release)
 	}
 	for _, reason := range []string{newRecord, "no snapshot can be read|the snapshot has feature level"} {
 		nodes := tree(t, s.dial(super))
@@ -90,6 +97,17 @@ func TestConfirmedUpgrade(t *testing.T) {
 		s.start(today)
 		sameTree(t, today.name, tree(t, s.dial(super)), nodes)
 		s.awaitSnapshots()
+	}
+}
+
+// checkOldBackupHost checks that the release saves a backup at a higher level than its own, which only the server's program
+// verifies.
+func checkOldBackupHost(s *server, release *version) {
+	s.command(release, "backup", "save", "after")
+	s.command(s.version, "backup", "verify", "after")
+	_, err := s.try(release, "backup", "verify", "after")
+	if !regexp.MustCompile(newRecord).MatchString(fmt.Sprint(err)) {
+		s.t.Errorf("the release verifies a backup of a higher level with %v, want %s", err, newRecord)
 	}
 }
 

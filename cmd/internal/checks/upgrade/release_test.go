@@ -20,6 +20,7 @@ import (
 var (
 	sourceOfRelease = flag.String("release", "", "`FOLDER` with the source of an earlier release")
 	levelOfRelease  = flag.Int("level", 0, "the newest feature `LEVEL` that the release supports")
+	smallModule     = flag.Bool("small-module", false, "let TestDataFolder store a validator in C, which compiles faster than one in Go")
 )
 
 // firstRelease reports whether the release is 0.1.0. This version has no way back to it.
@@ -59,6 +60,11 @@ func (v *version) program(name string) string { return filepath.Join(v.bin, name
 
 // grove is the program that most tests need.
 func (v *version) grove() string { return v.program("grove") }
+
+// smallValidator returns the path of a module that a server compiles quickly.
+func (v *version) smallValidator() string {
+	return filepath.Join(v.source, "sdk", "guest", "testdata", "probe.c.wasm")
+}
 
 // build runs go build. With an empty name every program has the name of its package.
 func (v *version) build(environment []string, name string, args ...string) error {
