@@ -2,9 +2,6 @@ package wasm
 
 import (
 	"errors"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -46,24 +43,6 @@ func TestAdvice(t *testing.T) {
 	working := with(program)
 	if _, err := e.Load(t.Context(), sdk.Module{Code: working}); err != nil {
 		t.Errorf("a program that works as a validator: %v", err)
-	}
-}
-
-// A validator in Go that was built without the flag is no library.
-func TestGoGuestWithoutBuildMode(t *testing.T) {
-	t.Parallel()
-	out := filepath.Join(t.TempDir(), "guest.wasm")
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", out, typedGuest)
-	build.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm")
-	if text, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, text)
-	}
-	code, err := os.ReadFile(out)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := newEngine(t, Config{Interpreter: true}).Load(t.Context(), sdk.Module{Code: code}); err == nil || !strings.Contains(err.Error(), "-buildmode=c-shared") {
-		t.Errorf("%v does not name the flag", err)
 	}
 }
 

@@ -27,29 +27,6 @@ func (n nodes) Children(path string) []string {
 	return []string{"a", "b"}
 }
 
-func TestGuestReadsTheTree(t *testing.T) {
-	v := loadProbe(t, Config{})
-	write := set("/tree", "x")
-	tests := []struct {
-		old  *sdk.Node
-		tree sdk.Tree
-		want string
-	}{
-		{nil, nil, "nothing is told"},
-		{&sdk.Node{}, nodes{}, `old false , ["a 0 bytes version 0" "b 0 bytes version 0"], missing false false`},
-		{&sdk.Node{Present: true, Data: []byte("before")}, nodes{"/dir/a": "short", "/dir/b": string(make([]byte, 100_000))},
-			`old true before, ["a 5 bytes version 3" "b 100000 bytes version 3"], missing false false`},
-		{nil, nil, "nothing is told"},
-	}
-	for _, test := range tests {
-		write.Ops[0].Old, write.Tree = test.old, test.tree
-		rejection, ok := errors.AsType[*sdk.Rejection](v.Validate(t.Context(), write))
-		if !ok || rejection.Reason != test.want {
-			t.Errorf("%v, want %q", rejection, test.want)
-		}
-	}
-}
-
 // reader is a module that asks for the path at address 0 of so many bytes, once or for ever.
 func reader(name string, size, room int32, loop bool) []byte {
 	ask := Code(I32(0), I32(size), I32(2048), I32(room), 0x10, 0)

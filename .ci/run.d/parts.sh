@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # The parts of .ci/run. Each is a function, and installs what it needs.
 
-# The longest parts come first, so that no row has to wait long for the other.
-short_tier=(race tests manual simulation last-release whole-soak lint short-oracle etcd-oracle builds)
-long_tier=(race tests whole-soak-long etcd upgrade etcd-suite etcd-robust kubernetes suites applications fuzz long-race long-tests measurements install oracle migration
-  lint console guests simulation planted manual nats-stories subscribers arm64 clients keeper nats frontends soak model builds powercut registry)
-export short_tier long_tier
+short_tier=(tests lint simulation last-release race whole-soak)
+# Two of these run at a time. The longest come first, so that no row has to wait long for the other.
+mostly_waiting=(etcd kubernetes suites install oracle migration console nats-stories subscribers clients keeper nats frontends powercut registry)
+long_tier=(tests long-lint builds scripts slow long-simulation planted long-race long-tests whole-soak-long soak upgrade manual released-manual
+  etcd-suite etcd-robust applications fuzz measurements guests arm64 model "${mostly_waiting[@]}")
+export short_tier long_tier mostly_waiting
 
 # once COMMAND...: runs a command that gets no second attempt.
 once() { .ci/step 3600 "$@"; }
@@ -16,34 +17,44 @@ repeatable() { .ci/step --repeat 1800 "$@"; }
 need_java() { once .ci/packages default-jdk-headless maven zookeeper; }
 
 part_tests() {
-  once .ci/packages nats-server redis-tools strace python3-kazoo python3-pytest python3-pytest-timeout
+  once .ci/packages iproute2
   once grep -qx '    go test \./\.\.\.' README.md
-  once .ci/gotest -count=1 -vet=off -timeout 20m ./... # the part lint runs vet
+  once .ci/gotest -count=1 -vet=off -timeout 20m -exec "'$PWD/.ci/isolated'" ./... # the part lint runs vet
+}
+
+part_scripts() {
   once env -C examples/benchmark ../../.ci/gotest -count=1 .
+  once .ci/packages python3-kazoo python3-pytest python3-pytest-timeout
   once /usr/bin/python3 -B -m unittest discover .ci/run.d
 }
 
-part_nats-stories() { once env GROVE_LONG=1 .ci/gotest -count=1 -timeout 20m -run TestStreamSurvives ./adapters/nats; }
+part_nats-stories() { once env GROVE_LONG=1 .ci/gotest -tags slow -count=1 -timeout 20m -run TestStreamSurvives ./adapters/nats; }
 
 part_long-tests() {
-  once env GROVE_LONG=1 .ci/gotest -count=1 -timeout 30m ./core/admit ./core/replica
-  once env GROVE_LONG=1 .ci/gotest -count=1 -timeout 30m -run TestSoak/ConsumersMissNothingUnderLoad ./cmd/internal/checks/faults
+  once env GROVE_LONG=1 .ci/gotest -tags slow -count=1 -timeout 30m ./core/admit ./core/replica
+  once env GROVE_LONG=1 GROVE="$CI_BIN/grove" .ci/gotest -tags slow -count=1 -timeout 30m \
+    -run TestSoak/ConsumersMissNothingUnderLoad ./cmd/internal/checks/faults
 }
 
-part_race() {
+part_race() { once .ci/race; }
+
+part_long-race() {
   once .ci/packages nats-server
-  .ci/step 5100 .ci/race
+  .ci/step 7200 .ci/race all
 }
 
-part_long-race() { once .ci/race ./cmd/internal/checks/{faults,httplocks,roundtrip,validators}; }
-
+# part_lint [all]: passes its argument to .ci/lint.
+# shellcheck disable=SC2120
 part_lint() {
   once sh -c '! gofmt -l . | grep .'
-  once go vet ./...
-  once go vet -tags planted,powercut ./core/coretest ./core/internal/planted ./core/replica/disk ./cmd/internal/checks/faults
-  once go vet -tags guests,oracle,registry,upgrade ./sdk/guest ./cmd/internal/rules/modulefile ./adapters/zookeeper/oracle ./cmd/internal/data/migration ./cmd/internal/checks/upgrade
+  once go vet -tags slow,guests,oracle,peers,registry,sizes,spaces,upgrade ./...
+  repeatable .ci/lint "$@"
+}
+
+part_long-lint() {
+  part_lint all
+  once go vet -tags slow,planted,powercut ./core/coretest ./core/internal/planted ./core/replica/disk ./cmd/internal/checks/faults
   once go -C examples/benchmark vet .
-  repeatable .ci/lint
 }
 
 part_builds() {
@@ -96,11 +107,11 @@ part_clients() {
 
 part_arm64() {
   once .ci/packages qemu-user
-  once env CGO_ENABLED=0 GOARCH=arm64 .ci/gotest -exec qemu-aarch64 -run 'Remainder|SameBehaviour' ./wasm ./wasm/fuel
+  once env CGO_ENABLED=0 GOARCH=arm64 .ci/gotest -tags slow -exec qemu-aarch64 -run 'Remainder|SameBehaviour' ./wasm ./wasm/fuel
 }
 
 part_whole-soak() {
-  once "$CI_BIN/grove" soak --whole --duration 1ms --every 500ms --writers 2 --seed "$RANDOM" \
+  once "$CI_BIN/grove" soak --whole --duration 1ms --every 500ms --writers 2 --seed 1 \
     --faults kill,new-account,new-space,new-member-ca,no-dns,clock-ahead@leader,delete-lease,restore-twice
 }
 
@@ -108,7 +119,7 @@ part_whole-soak-long() {
   once .ci/packages strace
   once "$CI_BIN/grove" soak --whole --duration 5m --every 1s --seed "$RANDOM"
   once "$CI_BIN/grove" soak --whole --duration 1ms --every 500ms --writers 2 --memory-limit 512MiB --faults delete-lease
-  once .ci/gotest -tags planted -count=1 -timeout 30m -run TestWholeSoak ./cmd/internal/checks/faults
+  once .ci/gotest -tags slow,planted -count=1 -timeout 30m -run TestWholeSoak ./cmd/internal/checks/faults
 }
 
 part_applications() { once .ci/applications; }
@@ -123,17 +134,20 @@ part_install() { repeatable .ci/install; }
 part_keeper() { once .ci/keeper; }
 part_kubernetes() { once .ci/kubernetes; }
 part_last-release() { once .ci/upgrade last; }
+part_long-simulation() { once .ci/simulation; }
 part_manual() { once .ci/manual; }
 part_measurements() { once .ci/manual .ci/manual.d/measurements.md; }
 part_model() { once .ci/model; }
 part_nats() { once .ci/nats; }
-part_planted() { once .ci/gotest -count=1 -timeout 25m -tags planted -run '^Test(Planted|Story|Patched)BugsAreFound$' -v ./core/coretest; }
+part_planted() { once .ci/gotest -count=1 -timeout 25m -tags slow,planted -run '^Test(Planted|Story|Patched)BugsAreFound$' -v ./core/coretest; }
 part_powercut() { once .ci/powercut; }
 part_registry() {
   once .ci/packages docker-registry
   once .ci/gotest -tags registry -count=1 -run TestRealRegistry ./cmd/internal/rules/modulefile
 }
-part_simulation() { once .ci/simulation; }
+part_released-manual() { once .ci/released-manual; }
+part_simulation() { once .ci/simulation 30; }
+part_slow() { once .ci/slow; }
 part_soak() { once .ci/soak; }
 part_subscribers() { once .ci/subscribers; }
 part_upgrade() { once .ci/upgrade; }

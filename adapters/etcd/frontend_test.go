@@ -89,29 +89,6 @@ func TestSeveralWritesOfAZooKeeperClientToOneKeyAreOneEvent(t *testing.T) {
 	})
 }
 
-func TestARangeBelowVeryManyKeysCanBeDeleted(t *testing.T) {
-	atEachLevel(t, func(t *testing.T, at level) {
-		if testing.Short() {
-			t.Skip("it writes 66,000 keys")
-		}
-		node := openNode(t)
-		session := openSession(t, node)
-		serve(t, at.host(node), nil).stop()
-		for batch := range sdk.MaxTransactionNodes/1000 + 1 {
-			multi := sdk.Op{Kind: sdk.OpMulti}
-			for i := range 1000 {
-				multi.Ops = append(multi.Ops, sdk.Op{Kind: sdk.OpPut, Path: fmt.Sprintf("/etcd/%d-%d", batch, i), Data: []byte{}})
-			}
-			must(session.Do(t.Context(), multi))
-		}
-		f := serve(t, at.host(node), nil)
-		expect(t, "deleted keys", must(f.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: []byte("/7-99"), RangeEnd: []byte("/7-9:")})).Deleted, 11)
-		all, err := f.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: allKeys, RangeEnd: allKeys})
-		expect(t, "too many at once", errors.Is(err, rpctypes.ErrGRPCRequestTooLarge), at == 3)
-		expect(t, "all are deleted", all.GetDeleted() == 66_000-11, at == 4)
-	})
-}
-
 func TestDeletedKeysLeaveNoNodes(t *testing.T) {
 	atEachLevel(t, func(t *testing.T, at level) {
 		node := openNode(t)

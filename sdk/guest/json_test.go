@@ -1,4 +1,4 @@
-//go:build guests
+//go:build slow && guests
 
 package guest_test
 

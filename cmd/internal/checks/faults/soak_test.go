@@ -1,3 +1,5 @@
+//go:build slow
+
 package faults
 
 import (
@@ -8,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/checks/program"
 	"github.com/grove-coordination/grove/cmd/internal/tools/soak"
 )
 
@@ -19,10 +22,10 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// TestSoak builds the program once. Its longest part, which has few clients, runs beside the others.
+// The longest part of TestSoak, which has few clients, runs beside the others.
 func TestSoak(t *testing.T) {
 	t.Parallel()
-	binary := build(t, "")
+	binary := program.Grove(t)
 	var longest sync.WaitGroup
 	defer longest.Wait()
 	longest.Go(func() {
@@ -67,7 +70,8 @@ func consumersMissNothingUnderFaults(t *testing.T, binary string) {
 func TestEarlyAcknowledgementIsCaught(t *testing.T) {
 	t.Parallel()
 	summary, err := soak.Run(t.Context(), soak.Config{
-		Binary: build(t, "planted_early"), Dir: folder(t), Duration: time.Second, Every: time.Second, Faults: []string{"kill"},
+		Binary: program.Build(t, program.GrovePackage, "-tags", "planted_early"),
+		Dir:    folder(t), Duration: time.Second, Every: time.Second, Faults: []string{"kill"},
 	})
 	t.Log(summary.String(), err) // after a loss, the run gives the nodes only a few seconds to answer
 	if !errors.Is(summary.Err(), soak.ErrLost) {

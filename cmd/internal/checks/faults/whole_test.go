@@ -1,4 +1,4 @@
-//go:build planted
+//go:build slow && planted
 
 package faults
 
@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/checks/program"
 	"github.com/grove-coordination/grove/cmd/internal/tools/soak"
 	"github.com/grove-coordination/grove/cmd/internal/tools/soak/teams"
 )
@@ -70,15 +71,15 @@ func fails(check teams.Check) func(soak.Summary) bool {
 }
 
 func TestWholeSoakFindsPlantedBugs(t *testing.T) {
-	program := build(t, "", "-overlay", plantWholeBugs(t))
+	binary := program.Build(t, program.GrovePackage, "-overlay", plantWholeBugs(t))
 	for _, bug := range wholeBugs {
 		t.Run(bug.name, func(t *testing.T) {
-			if err := os.WriteFile(program+".bug", []byte(bug.name), 0o600); err != nil {
+			if err := os.WriteFile(binary+".bug", []byte(bug.name), 0o600); err != nil {
 				t.Fatal(err)
 			}
 			fault := cmp.Or(neededFaults[bug.name], "new-token")
 			summary, err := soak.Run(t.Context(), soak.Config{
-				Binary: program, Dir: t.TempDir(), Whole: true, Faults: []string{fault}, Duration: time.Second, Every: 20 * time.Second,
+				Binary: binary, Dir: t.TempDir(), Whole: true, Faults: []string{fault}, Duration: time.Second, Every: 20 * time.Second,
 			})
 			t.Log(summary.String(), err) // a bug may also keep the run from ending well
 			if !bug.isFound(summary) || summary.Good() {
@@ -104,7 +105,7 @@ func plantWholeBugs(t *testing.T) string {
 		return filepath.Join(dir, name)
 	}
 	for i, bug := range wholeBugs {
-		file, _ := filepath.Abs(filepath.Join(source, bug.file))
+		file, _ := filepath.Abs(filepath.Join("../../../..", bug.file))
 		text, err := os.ReadFile(cmp.Or(copies[file], file))
 		if err != nil || strings.Count(string(text), bug.before) != 1 {
 			t.Fatalf("%s: %s must have %q once; error %v", bug.name, bug.file, bug.before, err)

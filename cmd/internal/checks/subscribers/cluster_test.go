@@ -1,3 +1,5 @@
+//go:build slow
+
 package subscribers
 
 import (
@@ -19,6 +21,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/cmd/internal/checks/program"
 	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 )
 
@@ -72,15 +75,6 @@ type cluster struct {
 	members []*member
 }
 
-// build compiles a main package, and returns the program.
-func build(t *testing.T, main string) string {
-	program := filepath.Join(t.TempDir(), "server")
-	if out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", program, main).CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	return program
-}
-
 // reserve returns servers that do not run yet. The end of the test kills them.
 func reserve(t *testing.T, program string, count int) []*testcluster.Server {
 	all, err := testcluster.New(testcluster.Options{Program: program, Dir: t.TempDir(), Servers: count})
@@ -94,7 +88,7 @@ func reserve(t *testing.T, program string, count int) []*testcluster.Server {
 func newCluster(t *testing.T, size int) *cluster {
 	c := &cluster{t: t, grove: *groveFlag}
 	if c.grove == "" {
-		c.grove = build(t, "../../../grove")
+		c.grove = program.Grove(t)
 	}
 	all := reserve(t, c.grove, mostServers)
 	c.unused = all

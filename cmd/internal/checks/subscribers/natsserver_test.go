@@ -1,3 +1,5 @@
+//go:build slow
+
 package subscribers
 
 import (
@@ -12,12 +14,14 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/cmd/internal/checks/program"
 )
 
 // newNATSCluster starts three nats-servers of the version in go.mod with their default settings, and creates a stream
 // with the name, the subjects and the replicas of Grove's.
 func newNATSCluster(t *testing.T) *cluster {
-	c := &cluster{t: t, unused: reserve(t, build(t, "github.com/nats-io/nats-server/v2"), 3)}
+	c := &cluster{t: t, unused: reserve(t, program.Build(t, "github.com/nats-io/nats-server/v2"), 3)}
 	for len(c.unused) > 0 {
 		c.newMember()
 	}
