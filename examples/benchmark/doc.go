@@ -7,6 +7,7 @@
 //	phase.go     runs one part of the plan on all systems, round by round
 //	table.go     turns the numbers of several rounds into tables
 //	fairness.go  measures how much a client that pipelines writes delays another
+//	death.go     counts the connections and calls that the death of a leader costs
 //	publisher.go waits until Grove has published the changes of a load to NATS
 //	nats.go      compares Grove without NATS, without a NATS client and with a subscriber
 //	events.go, subscriber.go   measure what NATS subscribers get, and what that costs

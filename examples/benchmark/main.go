@@ -41,11 +41,11 @@ func main() {
 // rivalsCommand makes this program one of those that lock and lead, see rivals.go.
 const rivalsCommand = "rivals"
 
-// The names that --parts accepts. The parts "writes", "nats", "fairness", "events", "rules", "plugin" and "etcd" are rows of
-// the default parts.
+// The names that --parts accepts. The parts "writes", "nats", "fairness", "events", "rules", "plugin", "etcd" and "death" are
+// rows of the default parts.
 const (
 	defaultParts = "one,three,locks,full"
-	allParts     = defaultParts + ",writes,nats,fairness,events,rules,plugin,etcd,keys," + realPart
+	allParts     = defaultParts + ",writes,nats,fairness,events,rules,plugin,etcd,death,keys," + realPart
 )
 
 // run does all there is to do, and prints what was measured even when not all could be.
@@ -64,6 +64,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	parts := flags.String("parts", defaultParts,
 		"what to do: one server, three, locks on three, and one that is full; or only the writes, fairness, events, rules, plugin or etcd "+
 			"of one and three; nats compares Grove without and with a subscriber; keys fills one server by etcd's client; "+
+			"death counts what clients lose when the leader is killed; "+
 			"real, which needs root and runs alone, has TLS, logins, distant members and slow disks")
 	roundTrip := flags.Duration("round-trip", time.Millisecond, "between the members of the part real")
 	sync := flags.Duration("sync", 2*time.Millisecond, "what a disk of the part real adds to each sync")

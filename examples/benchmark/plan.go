@@ -186,7 +186,8 @@ func ofThree(s sizes) []task {
 	}, eventTasks(s, 3), etcdTasks(s, "three servers"), []task{
 		handOver(100).in("locks"),
 		election,
-		failover(), // last, because a restarted ZooKeeper is no longer warm
+		failover(), // at the end, because a restarted ZooKeeper is no longer warm
+		leaderDeath(),
 	})
 }
 

@@ -46,6 +46,8 @@ type protocol interface {
 	write(ctx context.Context, server string) error
 	// writer connects a client that writes one node again and again.
 	writer(ctx context.Context, server string) (writer, error)
+	// reconnecting returns a writer that outlives its connections, and opens each of them with dial.
+	reconnecting(ctx context.Context, servers []string, dial dialFunc) (writer, error)
 }
 
 // held is sessions that are there and do nothing but stay.

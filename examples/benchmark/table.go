@@ -32,6 +32,7 @@ var (
 	pluginCost   = table{heading: "A frontend as a plugin", main: rate}
 	etcdRates    = table{"etcd's clients", "per second (p99, ms)", rate, p99}
 	etcdMemory   = table{heading: "Keys of etcd's clients", unit: "memory, MB", main: bytes}
+	deathLosses  = table{heading: "A leader's death", main: failedAtSurvivors}
 
 	// These three share the table "Events", which has a column for each size of cluster.
 	eventRate    = table{heading: eventsHeading, main: rate, second: gaps}
@@ -162,7 +163,7 @@ func printTables(w io.Writer, outcomes []*outcome) error {
 		}
 	}
 	text.WriteString(fairnessTable(outcomes) + eventsTable(outcomes) + rulesTable(outcomes) + pluginTable(outcomes))
-	text.WriteString(etcdTable(outcomes, etcdRates) + etcdTable(outcomes, etcdMemory))
+	text.WriteString(etcdTable(outcomes, etcdRates) + etcdTable(outcomes, etcdMemory) + deathTable(outcomes))
 	_, err := io.WriteString(w, text.String()+failures(outcomes))
 	return err
 }

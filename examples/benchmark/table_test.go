@@ -156,7 +156,7 @@ func TestEventsTable(t *testing.T) {
 
 func TestPartsChooseTasks(t *testing.T) {
 	for parts, want := range map[string]int{
-		"one": 0, "locks": 2, "events": 4, "writes,events": 10, "etcd": 6, "fairness": 1, "three": 19, defaultParts: 21,
+		"one": 0, "locks": 2, "events": 4, "writes,events": 10, "etcd": 6, "fairness": 1, "death": 1, "three": 20, defaultParts: 22,
 	} {
 		if got := choose(ofThree(quick), "three", strings.Split(parts, ",")); len(got) != 1+want {
 			t.Errorf("--parts %s runs %d tasks on three servers after the warm-up, want %d", parts, len(got)-1, want)
