@@ -4,8 +4,8 @@
 short_tier=(tests lint simulation last-release race whole-soak)
 # Two of these run at a time. The longest come first, so that no row has to wait long for the other.
 mostly_waiting=(etcd kubernetes suites install oracle migration console nats-stories subscribers clients keeper nats frontends powercut registry)
-long_tier=(tests long-lint builds scripts slow long-simulation planted long-race long-tests whole-soak-long soak upgrade manual released-manual
-  etcd-suite etcd-robust applications fuzz measurements guests arm64 model "${mostly_waiting[@]}")
+long_tier=(tests long-lint builds scripts slow long-simulation planted long-race long-tests whole-soak-long crowd-soak soak upgrade manual
+  released-manual etcd-suite etcd-robust applications fuzz measurements guests arm64 model "${mostly_waiting[@]}")
 export short_tier long_tier mostly_waiting
 
 # once COMMAND...: runs a command that gets no second attempt.
@@ -120,6 +120,13 @@ part_whole-soak-long() {
   once "$CI_BIN/grove" soak --whole --duration 5m --every 1s --seed "$RANDOM"
   once "$CI_BIN/grove" soak --whole --duration 1ms --every 500ms --writers 2 --memory-limit 512MiB --faults delete-lease
   once .ci/gotest -tags slow,planted -count=1 -timeout 30m -run TestWholeSoak ./cmd/internal/checks/faults
+}
+
+part_crowd-soak() {
+  local soak=("$CI_BIN/grove" soak --whole --duration 1ms --every 8s --writers 2 --seed "$RANDOM")
+  once "${soak[@]}" --crowd 2000 --write-rate 500 --processors 0.5 --faults kill@leader,kill@follower,stop@leader,new-key
+  once "${soak[@]}" --crowd 1000 --write-rate 2000 --gomaxprocs 1 --faults kill@leader,stop@leader,new-key
+  once "${soak[@]}" --crowd 1000 --write-rate 2000 --gomaxprocs 32 --faults kill@leader,stop@leader,new-key
 }
 
 part_applications() { once .ci/applications; }

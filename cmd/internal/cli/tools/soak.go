@@ -21,7 +21,7 @@ not checked.
 --faults chooses other faults: "all" that the number of servers allows, or some of these. Add @leader or @follower to
 a name with * to make the fault only there. The run lasts until each fault was made once, also beyond --duration.
 
-  kill, stop, pause            as without --faults
+  kill *, stop *, pause *      as without --faults
   long-pause *                 pause a node until sessions expire
   slow-log *, hung-log *       delay the disk writes of a node
   slow-term *, hung-term *     delay its writes of the term and the vote, and cause an election
@@ -51,6 +51,9 @@ silent, members differ, or a server passes the limit. It implies --nats and --fa
   clock-ahead *, clock-behind *                      move the clock of a node by 400 days, and back
   cut-off *                                          separate a node from the others for 25 s (3 nodes or more)
   restore-twice                                      restore a backup twice, while one node keeps the first restore
+
+--crowd adds sessions with TLS and passwords to --whole, and --write-rate lets them write. The run then also fails if
+kill, stop or new-key ends one of these sessions, or if kill or stop disconnects a client of another server.
 
 --previous names the program of an earlier release. The cluster then starts with that release. The command upgrades
 and downgrades all nodes, one after the other, and prints the longest time without an acknowledged write. After
@@ -94,6 +97,10 @@ func soakCommand(out *cli.Output) *cobra.Command {
 		config.MemoryLimit, err = parse.Size(text)
 		return err
 	})
+	flags.IntVar(&config.Crowd, "crowd", 0, "with --whole, further sessions with TLS and passwords, at most 20000")
+	flags.IntVar(&config.WriteRate, "write-rate", 0, "writes a second that the sessions of --crowd make together")
+	flags.Float64Var(&config.Processors, "processors", 0, "limit each server with its frontends to this `NUMBER` of processors, such as 0.5; this needs root, and creates cgroups")
+	flags.IntVar(&config.GoMaxProcs, "gomaxprocs", 0, "GOMAXPROCS of the servers, without their frontends")
 	flags.BoolVar(&config.Load, "load", false, "with --nats, write as fast as possible too, and check that consumers which come late get every write")
 	flags.BoolVar(&config.Part, "partitions", false, "also cut the network between servers; this needs root, and creates network namespaces")
 	flags.StringVar(&config.Previous, "previous", "", "`PROGRAM` of an earlier release, to test a rolling upgrade too")

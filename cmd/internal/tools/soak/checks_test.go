@@ -155,7 +155,12 @@ func TestScheduleMakesEveryFaultOnce(t *testing.T) {
 func TestBadSettingsAreRefused(t *testing.T) {
 	for want, cfg := range map[string]Config{
 		`"slow-disk" is not a fault`:           {Faults: []string{"slow-disk"}},
-		`"kill@leader" is not a fault`:         {Faults: []string{"kill@leader"}},
+		`"add-member@leader" is not a fault`:   {Faults: []string{"kill@leader", "add-member@leader"}},
+		"--crowd needs --whole":                {Crowd: 1},
+		"--crowd must be from 0 to 20000":      {Crowd: -1},
+		"--write-rate needs --crowd":           {WriteRate: 1},
+		"--processors must be from 0.1":        {Processors: 0.01},
+		"--gomaxprocs must be from 1":          {GoMaxProcs: -1},
 		"no-send needs more nodes than 1":      {Faults: []string{"all", "no-send"}, Nodes: 1},
 		"--previous-nodes needs --previous":    {PreviousNodes: 1},
 		"--previous-nodes must be from 0 to 3": {PreviousNodes: 4},

@@ -49,12 +49,19 @@ var choosable = slices.Concat(faults,
 	atBoth(fault{name: "long-pause", do: (*cluster).suspend, undo: (*cluster).resume, lasts: pastSessions}),
 	diskFaults, damageFaults, linkFaults, memberFaults, wholeFaults)
 
+// aimed are kill, stop and pause with a target. Only their full names choose them.
+var aimed = slices.Concat(atBoth(faults[0]), atBoth(faults[1]), atBoth(faults[2]))
+
 // choose returns the faults of the names that a cluster of that size can have. Each name must stand for at least one.
 func choose(names []string, nodes int, whole bool) ([]fault, error) {
 	var chosen []fault
 	for _, name := range names {
 		known, possible := false, false
-		for _, f := range choosable {
+		candidates := choosable
+		if strings.Contains(name, "@") {
+			candidates = slices.Concat(choosable, aimed)
+		}
+		for _, f := range candidates {
 			if name != "all" && name != f.word() && name != f.word()+string(f.at) {
 				continue
 			}

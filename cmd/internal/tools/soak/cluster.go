@@ -26,6 +26,7 @@ type cluster struct {
 	members string
 	whole   *whole     // nil without Config.Whole
 	random  *rand.Rand // for the details of faults
+	limits  processorLimits
 
 	tracer *tracer // of the disk fault that lasts at the moment
 	missed bool    // the present fault had no effect
@@ -62,6 +63,10 @@ func startCluster(ctx context.Context, cfg *Config) (*cluster, error) {
 		} else {
 			c.spare = &node{Server: server}
 		}
+	}
+	err = c.limitProcessors()
+	if err != nil {
+		return c, err
 	}
 	if cfg.Whole {
 		if c.whole, err = newWhole(c); err != nil {
@@ -143,6 +148,7 @@ func (c *cluster) close() {
 		c.whole.memory.stop()
 	}
 	c.Close()
+	c.limits.remove()
 	c.unmountDisks()
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os/exec"
 	"path/filepath"
 	"runtime"
@@ -41,6 +42,11 @@ type Config struct {
 	// unless Faults names some.
 	Whole       bool
 	MemoryLimit int64 // with Whole: bytes of each server with its frontends; default 256 MiB
+	Crowd       int   // with Whole: further sessions, which must outlive kills and restarts
+	WriteRate   int   // writes a second of the whole crowd
+
+	Processors float64 // that each server may use with its frontends; 0 for no limit
+	GoMaxProcs int     // GOMAXPROCS of the servers; 0 leaves it as it is
 
 	Nodes    int           // default 3
 	Writers  int           // clients of each kind; default 4
@@ -67,6 +73,18 @@ func (c *Config) Check() (err error) {
 		return errors.New("--load needs --nats: it checks what NATS consumers receive")
 	case c.Writers < 0 || c.Writers > 64:
 		return errors.New("--writers must be from 1 to 64")
+	case c.Crowd < 0 || c.Crowd > maxCrowd:
+		return fmt.Errorf("--crowd must be from 0 to %d", maxCrowd)
+	case c.Crowd > 0 && (!c.Whole || nodes < 3):
+		return errors.New("--crowd needs --whole, and 3 nodes or more")
+	case c.WriteRate < 0 || c.WriteRate > maxWriteRate:
+		return fmt.Errorf("--write-rate must be from 0 to %d", maxWriteRate)
+	case c.WriteRate > 0 && c.Crowd == 0:
+		return errors.New("--write-rate needs --crowd, whose sessions make the writes")
+	case c.Processors != 0 && (math.IsNaN(c.Processors) || c.Processors < 0.1 || c.Processors > maxProcessors):
+		return fmt.Errorf("--processors must be from 0.1 to %d", maxProcessors)
+	case c.GoMaxProcs < 0 || c.GoMaxProcs > maxProcessors:
+		return fmt.Errorf("--gomaxprocs must be from 1 to %d", maxProcessors)
 	case c.PreviousNodes < 0 || c.PreviousNodes > nodes:
 		return fmt.Errorf("--previous-nodes must be from 0 to %d, the number of nodes", nodes)
 	case c.PreviousNodes > 0 && c.Previous == "":
@@ -105,6 +123,9 @@ const (
 	defaultNodes       = 3
 	defaultMemoryLimit = 256 << 20
 	minMemoryLimit     = 128 << 20
+	maxCrowd           = 20_000 // each takes a port of one address
+	maxWriteRate       = 1_000_000
+	maxProcessors      = 1024
 )
 
 // require runs a check of the machine if a fault that was asked for has a need. The error names these faults.

@@ -18,6 +18,7 @@
 //	load       a full write load, and NATS consumers that come late; a ledger matches their messages with the acknowledged writes
 //	upgrade    changes the nodes between two releases, and measures how long no write is acknowledged meanwhile
 //	whole      the files of "grove init" (installation), package teams, a memoryGuard, etcdLock, and the faults that need them
+//	crowd      many sessions with TLS that share a write load, and judge what each fault takes from them
 //
 // One goroutine makes the faults, one at a time, and repairs each before the next. Every client has a goroutine, and another
 // one checks the histories of the registers. The package measures how long writes wait, and does not judge that.

@@ -18,6 +18,8 @@ type fault struct {
 	at    target
 	lasts durations // zero: up to half of Config.Every
 
+	disruption disruption // of the crowd
+
 	// The needs of the fault.
 	nodes                  int
 	strace, relay, members bool
@@ -40,14 +42,14 @@ func (c *cluster) resume(n *node) error  { return n.Resume() }
 
 // faults are those that need nothing of the system.
 var faults = []fault{
-	{name: "kill -9", do: func(_ *cluster, n *node) error { return n.crash() }, undo: restart},
-	{name: "stop", do: func(_ *cluster, n *node) error { return n.Stop() }, undo: restart},
+	{name: "kill -9", do: func(_ *cluster, n *node) error { return n.crash() }, undo: restart, disruption: mayDisconnectOwn},
+	{name: "stop", do: func(_ *cluster, n *node) error { return n.Stop() }, undo: restart, disruption: mayDisconnectOwn},
 	{name: "pause", do: (*cluster).suspend, undo: (*cluster).resume},
 }
 
 // natsFaults are those of a cluster with NATS. The server starts the process again.
 var natsFaults = []fault{
-	{name: "kill -9 of NATS", do: func(_ *cluster, n *node) error { return n.KillFrontends() }, undo: nothing},
+	{name: "kill -9 of NATS", do: func(_ *cluster, n *node) error { return n.KillFrontends() }, undo: nothing, disruption: mayDisconnectNone},
 }
 
 // partings are those that need a network namespace for each node.
@@ -104,7 +106,7 @@ func (c *cluster) kinds() []fault {
 	if len(c.cfg.asked) > 0 {
 		kinds = c.cfg.asked
 	}
-	if c.cfg.NATS && c.cfg.Load && len(c.cfg.asked) > 0 { // without restores, no gap is excused
+	if c.cfg.NATS && (c.cfg.Load || c.cfg.Crowd > 0) && len(c.cfg.asked) > 0 { // without restores, no loss is excused
 		kinds = slices.Concat(kinds, natsFaults)
 	} else if c.cfg.NATS {
 		kinds = slices.Concat(kinds, natsFaults, restores)
@@ -173,6 +175,9 @@ func (t *trial) suffer(ctx context.Context, kind fault, n *node, lasts time.Dura
 	atPrevious, previousLeads := n.previous.Load(), t.cfg.PreviousNodes > 0 && t.leader().previous.Load()
 	t.missed = false
 	t.gap.next()
+	if t.crowd != nil {
+		t.crowd.expect(kind, n)
+	}
 	if err := kind.do(t.cluster, n); err != nil {
 		return err
 	}
@@ -185,7 +190,7 @@ func (t *trial) suffer(ctx context.Context, kind fault, n *node, lasts time.Dura
 		t.previous.count(atPrevious, previousLeads)
 	}
 	if err == nil {
-		err = t.awaitRecovery(ctx)
+		err = t.awaitClients(ctx)
 	}
 	t.waits[kind.label()] = max(t.waits[kind.label()], t.gap.next())
 	return err

@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -100,6 +101,13 @@ func (in *installation) loadTLS() error {
 	config.RootCAs.AppendCertsFromPEM(authorities)
 	in.tls.Store(config)
 	return nil
+}
+
+// dialWithoutCertificate connects with TLS for a client that logs in to an account.
+func (in *installation) dialWithoutCertificate(ctx context.Context, network, address string) (net.Conn, error) {
+	config := in.tls.Load().Clone()
+	config.Certificates = nil
+	return (&tls.Dialer{Config: config}).DialContext(ctx, network, address)
 }
 
 // renew replaces all certificates, and the authority of a group unless that is "". The members trust the authority before it

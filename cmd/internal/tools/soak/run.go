@@ -35,7 +35,14 @@ func Run(ctx context.Context, cfg Config) (Summary, error) {
 	if err != nil {
 		return Summary{}, err
 	}
-	return newTrial(c).run(ctx)
+	t := newTrial(c)
+	if cfg.Crowd > 0 {
+		t.crowd, err = setUpCrowd(t)
+		if err != nil {
+			return Summary{}, err
+		}
+	}
+	return t.run(ctx)
 }
 
 // trial is a cluster and the clients that try it.
@@ -47,6 +54,7 @@ type trial struct {
 	leases    *leases      // nil with an earlier release
 	events    *events      // nil without NATS
 	load      *load        // nil without Config.Load
+	crowd     *crowd       // nil without Config.Crowd
 	era       atomic.Int64 // how often older data were restored
 	gap       writeGap
 
@@ -127,14 +135,25 @@ func (t *trial) run(ctx context.Context) (Summary, error) {
 		}
 	}
 	eventually(patience, func() bool { return ctx.Err() != nil || t.clientsWork() }) // the summary names what never worked
-	err := t.disturb(ctx, time.Now().Add(t.cfg.Duration))
+	var err error
+	if t.crowd != nil {
+		t.crowd.start(loaded, &clients)
+		err = t.crowd.awaitRecovery(ctx)
+	}
+	if err == nil {
+		err = t.disturb(ctx, time.Now().Add(t.cfg.Duration))
+	}
 	if t.events != nil { // a short run may be over before NATS has started
 		eventually(patience, func() bool { return err != nil || ctx.Err() != nil || t.events.plain.summary().Messages > 0 })
 	}
 	stop()
+	stopped := time.Now()
 	clients.Wait()
 	t.registers.close()
 	s := t.summarize(time.Since(start), <-checked)
+	if t.crowd != nil {
+		t.crowd.summarize(&s, stopped)
+	}
 	if err == nil && t.load != nil {
 		if s.Load = t.load.finish(); s.Load.Writes == 0 {
 			s.NotChecked = append(s.NotChecked, "the load, because none of its writes was acknowledged")
@@ -191,6 +210,15 @@ func (t *trial) disturb(ctx context.Context, until time.Time) error {
 		}
 	}
 	return t.torment(ctx, until)
+}
+
+// awaitClients waits until every node serves, and the teams and the crowd work.
+func (t *trial) awaitClients(ctx context.Context) error {
+	err := t.awaitRecovery(ctx)
+	if err != nil || t.crowd == nil {
+		return err
+	}
+	return t.crowd.awaitRecovery(ctx)
 }
 
 // summarize checks what the clients saw, after they have stopped.

@@ -37,6 +37,7 @@ type Summary struct {
 	Plain      *OrderSummary            `json:",omitempty"` // of the plain NATS subscriber; nil without NATS
 	Load       *LoadSummary             `json:",omitempty"` // nil without Config.Load
 	Whole      *WholeSummary            `json:",omitempty"` // nil without Config.Whole
+	Crowd      *CrowdSummary            `json:",omitempty"` // nil without Config.Crowd
 	Waits      map[string]time.Duration // longest time without an acknowledged write, by kind of fault; it is not judged
 	Previous   *PreviousSummary         // nil unless some nodes kept the earlier release
 	NotChecked []string                 // what the run should have checked and has not, beside Undecided
@@ -172,6 +173,9 @@ func (s *Summary) String() string {
 	if s.Whole != nil {
 		fmt.Fprintf(&out, "etcd lock     %d of the holders used etcd's Lock service, and sent each request twice\n", s.Locks.Etcd)
 		s.Whole.print(&out)
+	}
+	if s.Crowd != nil {
+		fmt.Fprintf(&out, "crowd         %d sessions made %.0f writes a second\n", s.Crowd.Sessions, s.Crowd.WriteRate)
 	}
 	if s.Inequality != "" {
 		fmt.Fprintf(&out, "data          %s\n", s.Inequality)

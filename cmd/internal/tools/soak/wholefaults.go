@@ -20,7 +20,7 @@ var wholeFaults = slices.Concat(
 		ofTeams("new-account", (*teams.Teams).ReplaceAccount), newSpace,
 		largestDelete, deletion(teams.ByKeeper), deletion(teams.ByHTTP), deletion(teams.ByLease), deletion(teams.BySession),
 		renewal("new-certificates", ""), renewal("new-member-ca", "members"), renewal("new-client-ca", "clients"),
-		{name: "new-key", do: rotateKey, undo: restartAll, whole: true},
+		{name: "new-key", do: rotateKey, undo: restartAll, whole: true, disruption: mayDisconnectAll},
 		dnsFault("no-dns", machine.State{}), dnsFault("hung-dns", machine.State{DNSHangs: true}),
 		restoreTwice,
 	},

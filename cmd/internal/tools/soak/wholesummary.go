@@ -33,6 +33,9 @@ var wholeChecks = []struct {
 	{teams.Memory, "measurements found a server above its memory limit", true},
 	{teams.RemovedSpace, "removed spaces showed their earlier values", false},
 	{teams.RemovedAuthor, "rules refused a valid write after their author was removed", false},
+	{teams.CrowdSessions, "sessions of the crowd were lost", false},
+	{teams.CrowdConnections, "connections that the crowd lost were at a member that kept running", false},
+	{teams.CrowdWrites, "writes of the crowd were refused, lost or applied twice", false},
 }
 
 // summarize adds the results to the summary of a run on so many nodes.

@@ -26,6 +26,10 @@ const (
 
 	RemovedSpace  Check = "removed space"
 	RemovedAuthor Check = "rule's author"
+
+	CrowdSessions    Check = "sessions"
+	CrowdConnections Check = "connections"
+	CrowdWrites      Check = "crowd writes"
 )
 
 // Result says how often a check was made, and how often it has failed.

@@ -51,7 +51,7 @@ type command []string
 // SetUp makes the accounts, spaces, rules and streams. Root must exist.
 func SetUp(config Config) (*Teams, error) {
 	ts := &Teams{Config: config}
-	moduleFile := filepath.Join(ts.Dir, "size.wasm")
+	moduleFile := ts.ModuleFile()
 	if err := errors.Join(os.WriteFile(moduleFile, []byte(module), 0o600), os.WriteFile(ts.schemaFile(), []byte(schema), 0o600)); err != nil {
 		return nil, err
 	}
@@ -77,6 +77,9 @@ func SetUp(config Config) (*Teams, error) {
 	}
 	return ts, group.Wait()
 }
+
+// ModuleFile returns the file of the module that refuses large values.
+func (ts *Teams) ModuleFile() string { return filepath.Join(ts.Dir, "size.wasm") }
 
 func (ts *Teams) schemaFile() string { return filepath.Join(ts.Dir, "schema.json") }
 
