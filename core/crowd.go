@@ -8,10 +8,9 @@ import (
 	"github.com/grove-coordination/grove/core/session"
 )
 
-// When the leader dies, every client loses its connection and resumes its session. Go has no priorities: if a node woke the
+// When a member dies or is cut off, all its clients resume their sessions at once. Go has no priorities: if a node woke the
 // goroutines of tens of thousands of clients at once, raft's heartbeats would wait behind them for longer than their
-// time-out. The next election would then close all connections again, and so on. So a node ends and opens sessions some at
-// a time.
+// time-out. So a node ends and opens sessions some at a time.
 
 const (
 	maxOpening  = 128 // sessions that wait for a leader or for the log; further ones wait for their turn

@@ -31,6 +31,7 @@ func TestSessionsAreOpenedSomeAtATime(t *testing.T) {
 		stalled := new(stalledLog)
 		n := wired(t, Config{}, stalled)
 		n.leadership.become(nil)
+		n.leadership.noteLeader(1)
 		ctx, giveUp := context.WithCancel(t.Context())
 		var clients sync.WaitGroup
 		for range 5 * maxOpening {

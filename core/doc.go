@@ -19,7 +19,7 @@
 //	internal/gate/turns.go  Session.TryTurn asks package scheduler for a turn, while the write competes with others
 //	internal/gate/judge.go  Session.JudgeEagerly runs the checks and the validators, and audits a refusal
 //	session/write.go        Served.propose numbers the write and encodes a txn.Txn
-//	proposer.go             proposer.offer gives it to replica.Log, which commits it on a majority
+//	proposer.go             proposer.offer gives it to replica.Log, through a failover.Sender; a majority commits it
 //	machine.go              machine.Apply gets it on every member, and takes the lock of the state
 //	internal/fsm/write.go   Machine.applyWrite checks its number and verdict; tree.Tree.Write does the rest
 //	replies.go              replies.Changed sends the events; replies.Written audits the write and calls Served.Applied

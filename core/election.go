@@ -1,72 +1,55 @@
 package core
 
 import (
-	"context"
 	"errors"
-	"sync"
+	"fmt"
 	"time"
 
 	"github.com/grove-coordination/grove/core/replica"
+	"github.com/grove-coordination/grove/core/replica/membership"
+	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// When a leader dies, its clients connect to the other nodes at once, and these have no leader yet. A refused client tries
-// the next node, which refuses it too, and then many clients report an error to their program. So a node that has just lost
-// its leader lets clients wait for the next one. When an election takes longer than readOnlyWait, the node refuses them: it
-// may be cut off, and another node may serve.
+// leaderWait returns how long a member without a leader keeps its clients: enough for several rounds of an election.
+func (c *Config) leaderWait() time.Duration { return max(sdk.OutageDelay, 6*allowedSilence(c.MaxData)) }
 
-// A node notices only a moment after the leader's death that it has no leader. unnoticedTime is how long that takes at most.
-const unnoticedTime = 100 * time.Millisecond
+// election decides what becomes of the clients of a member that has lost its leader. The member cannot tell an election
+// from being cut off. So it keeps each client only as long as that client could still keep its session elsewhere.
+type election struct{ *Node }
 
-// change tells any number of goroutines that something has changed.
-type change struct {
-	mu   sync.Mutex
-	next chan struct{}
+var errSentAway = fmt.Errorf("%w: %w", sdk.ErrSessionClosed, errNoLeader)
+
+// unwell reports whether the cause lies with this member, so that its clients need not wait for the next leader.
+func (e election) unwell() bool {
+	log, trouble := e.log.Status(), e.log.Trouble()
+	return trouble != "" && trouble != replica.NoQuorum || log.DiskError != nil || log.Halted != nil ||
+		errors.Is(log.NoLeader, membership.ErrRemoved) || e.opener.isRemoved()
 }
 
-// wait returns a channel that is closed with the next change.
-func (c *change) wait() <-chan struct{} {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.next == nil {
-		c.next = make(chan struct{})
-	}
-	return c.next
+// dismissUrgent closes the connections of the sessions that have only a third of their timeout left.
+func (e election) dismissUrgent() {
+	e.connections.endEach(func(s *session.Served) {
+		if s.MustMove() {
+			e.dismiss(s)
+		}
+	})
 }
 
-func (c *change) signal() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.next != nil {
-		close(c.next)
-		c.next = nil
-	}
+// giveUp stops serving, and closes all connections.
+func (e election) giveUp() {
+	e.leadership.refuse(errNoLeader)
+	e.proposer.lost.Add(e.proposedWrites())
+	e.accounts.failAll()
+	e.opener.pending.failAll(errElecting)
+	e.connections.endEach(e.dismiss)
 }
 
-// awaitLeader waits until this node has a leader, or for readOnlyWait since it had one. It reports whether the session that
-// was refused with err should be opened again.
-func (l *leadership) awaitLeader(ctx context.Context, stopped <-chan struct{}, err error) bool {
-	changed := l.servingChanged.wait() // first, so that no change is missed
-	var within time.Duration
-	switch why := l.serving.Load(); {
-	case !errors.Is(err, sdk.ErrNotServing), why == &errStopping, l.hopeless() != nil:
-		return false
-	case !l.hadLeader.Load(): // it starts: the members of a new cluster have not told yet where clients find them
-		return false
-	case why != nil:
-		within = readOnlyWait - l.leaderless()
-	case errors.Is(err, replica.ErrNoLeader), errors.Is(err, errNoLeader):
-		within = unnoticedTime
+// dismiss closes a connection, unless it waits only for its change of the members.
+func (e election) dismiss(s *session.Served) {
+	if e.reconfig.Keeps(s.Info().ID) {
+		s.EndWaiting(errSentAway)
+		return
 	}
-	if within <= 0 {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, within)
-	defer cancel()
-	select {
-	case <-changed:
-	case <-stopped:
-	case <-ctx.Done():
-	}
-	return true
+	s.End(errSentAway)
 }

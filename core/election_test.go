@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -54,17 +55,19 @@ func TestClientsWaitForNothingElse(t *testing.T) {
 		if _, err := n.Open(within(t), sdk.Login{}); !errors.Is(err, errNoLeader) || n.leadership.leaderless() < readOnlyWait {
 			t.Errorf("without a majority: %v after %v", err, n.leadership.leaderless())
 		}
-		n.leadership.noteLeaderless()
+		c.restart(leader)
+		await(t, "the majority is back", func() bool { return n.leadership.LeaderTerm() != 0 })
+		c.stop(leader)
+		await(t, "the leader is lost", func() bool { return n.leadership.LeaderTerm() == 0 })
 		refused := make(chan error, 1)
 		go func() {
 			_, err := n.Open(within(t), sdk.Login{})
 			refused <- err
 		}()
-		await(t, "the client waits", func() bool {
-			n.leadership.servingChanged.mu.Lock()
-			defer n.leadership.servingChanged.mu.Unlock()
-			return n.leadership.servingChanged.next != nil
-		})
+		synctest.Wait()
+		if len(refused) > 0 {
+			t.Fatalf("the client has not waited: %v", <-refused)
+		}
 		c.stop(followers[0])
 		if err := <-refused; !errors.Is(err, errStopping) {
 			t.Errorf("the node stops: %v", err)

@@ -37,7 +37,7 @@ func TestGateRefusesWhatTheClusterCannotTake(t *testing.T) {
 		n.proposer.adoptLevel(n.store.Level())
 		refuses(create("/a", long[:12<<20]), "more than 12 MiB need feature level 4")
 		c.must(create("/a", long[:10<<20]))
-		if _, err := n.proposer.offer(0, []byte(long)); !errors.Is(err, replica.ErrTooLarge) {
+		if _, err := n.proposer.offer(0, []byte(long), nil); !errors.Is(err, replica.ErrTooLarge) {
 			t.Errorf("a record that release 0.3.0 cannot take: %v", err)
 		}
 	})

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -27,6 +28,8 @@ type leadership struct {
 }
 
 var errNoLeader = errors.New("the cluster has no leader")
+
+var errElecting = fmt.Errorf("%w: %w", sdk.ErrNotServing, errNoLeader)
 
 // errStopping is why a node that is being closed does not serve. It stays: what the log still tells of leaders changes
 // nothing.
@@ -90,6 +93,26 @@ func (l *leadership) noteLeader(term uint64) {
 	}
 }
 
+// awaitElection waits while this node has no leader and still keeps its clients. It fails if ctx or the timeout ends first.
+func (l *leadership) awaitElection(ctx context.Context, stopped <-chan struct{}, timeout <-chan time.Time) error {
+	for {
+		elected, gaveUp := l.leaderChanged.wait(), l.servingChanged.wait() // first, so that no change is missed
+		if l.LeaderTerm() != 0 || l.NotServing() != nil {
+			return nil
+		}
+		select {
+		case <-elected:
+		case <-gaveUp:
+		case <-stopped:
+			return l.NotServing()
+		case <-timeout:
+			return errElecting
+		case <-ctx.Done():
+			return errElecting
+		}
+	}
+}
+
 // loseLeader notes that this server has no leader.
 func (l *leadership) loseLeader() {
 	l.leaderTerm.Store(0)
@@ -102,8 +125,8 @@ func (l *leadership) noteLeaderless() {
 	l.leaderlessSince.Store(&now)
 }
 
-// readOnlyWait is how long a node is without a leader before it opens read-only sessions, as in ZooKeeper. An election
-// seldom takes a second: no client gets a read-only session during an election and loses it again at once.
+// readOnlyWait is how long a node is without a leader before it opens read-only sessions, as in ZooKeeper. While it keeps
+// its clients for an election it opens none either, because those would end at once.
 const readOnlyWait = 2 * time.Second
 
 // leaderless returns for how long this node has had no leader. Call it only while the node does not serve.

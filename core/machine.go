@@ -48,11 +48,11 @@ func (n machine) Apply(batch []replica.Entry) error {
 			timeEntry(n.opener.stopwatch, entry.Index, arrived)
 			n.counts.activity.count(own)
 			n.scheduler.Applying(own, arrived)
+			n.proposer.sender.Applying(entry.Records)
 			if err = m.Apply(entry, own); err != nil {
 				return
 			}
 			records = records[len(own):]
-			n.proposer.handover.Applied(entry.Records)
 		}
 		n.memory.applied(batch, m.Tree)
 		n.chores.expirer.batchApplied()
@@ -117,6 +117,7 @@ func (n machine) Restore(r io.Reader) error {
 // watches and learns what it has missed. The caller holds the state.
 func (n machine) stateReplaced(why error) {
 	state := n.sessions.state
+	n.proposer.sender.Forget()
 	n.connections.reset(why)
 	n.opener.pending.failAll(why)
 	n.accounts.failAll()
@@ -209,7 +210,7 @@ func (n machine) Notify(notice fsm.Notice) error {
 // Lead implements replica.Machine. Every session and lease gets its full time afresh: nothing expires because of an
 // election.
 func (n machine) Lead(term uint64) {
-	n.proposer.handover.LeaderFound()
+	n.proposer.sender.LeaderFound()
 	n.store.Update(func(m *fsm.Machine) {
 		n.chores.expirer.tracker.Reset()
 		n.leadership.ownTerm.Store(term)
@@ -229,28 +230,14 @@ func (n machine) Follow(leader string, term uint64) {
 	n.migration.Wake()
 	n.chores.expirer.tracker.Reset()
 	if leader != "" {
-		n.proposer.handover.LeaderFound()
+		n.proposer.sender.LeaderFound()
 		n.store.Update(func(m *fsm.Machine) { n.resumeServing(&m.State) })
 		n.leaderElected(term)
 		n.logger.Info("serving clients as a follower", "leader", leader, "term", term)
 		return
 	}
 	n.leadership.loseLeader()
-	n.proposer.handover.LeaderLost(n.stopServing)
-}
-
-// stopServing ends the sessions of a node that has no leader, and so no quorum. Their clients look for another server.
-func (n machine) stopServing() {
-	n.leadership.refuse(errNoLeader)
-	n.accounts.failAll()
-	n.opener.pending.failAll(fmt.Errorf("%w: %w", sdk.ErrNotServing, errNoLeader))
-	why := fmt.Errorf("%w: %w", sdk.ErrSessionClosed, errNoLeader)
-	n.connections.endEach(func(s *session.Served) {
-		if !n.reconfig.Keeps(s.Info().ID) {
-			s.End(why)
-		}
-		n.leadership.noteLeaderless() // the log tells of the next leader only after this call, so returning clients wait from its end
-	})
+	n.proposer.sender.LeaderLost()
 }
 
 // resumeServing serves from now on. It disconnects the read-only clients, which return with full sessions. The caller holds
@@ -266,22 +253,13 @@ func (n machine) resumeServing(state *fsm.State) {
 func (n machine) leaderElected(term uint64) {
 	n.reconfig.LeaderElected()
 	n.leadership.noteLeader(term)
+	n.opener.leases.ReportNow()
 	n.levels.elected.send()
 	n.chores.nudged.send()
 }
 
-// Lost implements replica.Machine. Writes that this node has proposed, and that are not applied yet, may be lost. Lost ends
-// the sessions that wait for such a write: their clients reconnect and read what became of it. The log calls Follow("")
-// next, which ends the other sessions.
-func (n machine) Lost(err error) {
-	err = fmt.Errorf("%w: %w", sdk.ErrSessionClosed, err)
-	n.proposer.ForgetPending()
-	n.proposer.lost.Add(n.proposedWrites())
-	if !n.proposer.handover.Quiet() {
-		n.opener.pending.failAll(fmt.Errorf("%w: %w: %w", sdk.ErrNotServing, errNoLeader, err))
-	}
-	n.connections.endEach(func(s *session.Served) { s.EndWaiting(err) })
-}
+// Lost implements replica.Machine. The log calls Follow("") next, and package failover then finds out what is lost.
+func (n machine) Lost(error) { n.proposer.ForgetPending() }
 
 // answerLeases answers, on the leader, the question of a member about leases.
 func (n machine) answerLeases(_ context.Context, term uint64, question []byte) (answer []byte, err error) {

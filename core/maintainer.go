@@ -121,7 +121,7 @@ func (n *Node) moveLeader(ctx context.Context, to string) error {
 		return nil
 	}
 	transfer := func(ctx context.Context) error { return n.log.HandOverTo(ctx, to) }
-	if err := n.proposer.handover.Run(ctx, term, transfer); errors.Is(err, replica.ErrNoVoter) {
+	if err := n.handover.Run(ctx, term, transfer); errors.Is(err, replica.ErrNoVoter) {
 		return fmt.Errorf("%w: %w", sdk.CodeBadArguments, err)
 	} else if err != nil {
 		return err

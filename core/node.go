@@ -15,6 +15,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/backup"
 	"github.com/grove-coordination/grove/core/internal/changelog"
 	"github.com/grove-coordination/grove/core/internal/control"
+	"github.com/grove-coordination/grove/core/internal/failover"
 	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/gate"
@@ -78,6 +79,7 @@ type Node struct {
 
 	leadership *leadership
 	proposer   *proposer
+	handover   *failover.Handover
 	memory     *memoryGuard
 	room       *roomWatcher
 	shortage   shortage
@@ -172,7 +174,7 @@ func (n *Node) openChanges(ctx context.Context, accepts func(key string) bool) e
 func (n *Node) start(ctx context.Context) {
 	for _, run := range []func(context.Context){
 		n.opener.leases.Run, n.chores.run, n.levels.raiseNewCluster, n.migration.Run, n.reconfig.GiveVotes, n.room.run,
-		n.gate.Run, n.backpressure.Run, n.lastBackup.Run, n.ends.chooser.Run, n.revisions.Fetch, n.outages.run,
+		n.gate.Run, n.backpressure.Run, n.lastBackup.Run, n.ends.chooser.Run, n.revisions.Fetch, n.outages.run, n.proposer.sender.Run,
 	} {
 		n.background.Go(func() { run(ctx) })
 	}
@@ -186,7 +188,7 @@ func (n *Node) Close() error {
 	n.background.Wait()
 	n.resume.HandOff()
 	err := n.log.Close()
-	n.proposer.handover.Cancel()
+	n.proposer.sender.Close()
 	n.chores.comparer.digesting.Wait()
 	for _, s := range n.connections.list() {
 		s.End(sdk.ErrSessionClosed)

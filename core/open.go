@@ -52,6 +52,13 @@ func (o *opener) open(ctx context.Context, login sdk.Login) (sdk.Session, error)
 	if err := gate.CheckLogin(&login); err != nil {
 		return nil, err
 	}
+	var within <-chan time.Time
+	if login.SessionID != 0 { // this member may be cut off, and the session's time is running
+		within = time.After(o.agreed(login.Timeout) / 3)
+	}
+	if err := o.leadership.awaitElection(ctx, o.stopped, within); err != nil {
+		return nil, err
+	}
 	if err := o.awaitTurn(ctx); err != nil {
 		return nil, err
 	}
@@ -62,12 +69,7 @@ func (o *opener) open(ctx context.Context, login sdk.Login) (sdk.Session, error)
 	if err := o.gate.CheckSessions(login.SessionID, login.Identities); err != nil {
 		return nil, err
 	}
-	for {
-		s, err := o.tryOpen(ctx, login)
-		if err == nil || !o.leadership.awaitLeader(ctx, o.stopped, err) || ctx.Err() != nil {
-			return s, err
-		}
-	}
+	return o.tryOpen(ctx, login)
 }
 
 func (o *opener) tryOpen(ctx context.Context, login sdk.Login) (sdk.Session, error) {

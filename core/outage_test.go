@@ -60,14 +60,14 @@ func TestHandoverThatFails(t *testing.T) {
 		n, client := c.nodes[leader], openClient(t, c.nodes[followers[0]], sdk.Login{Timeout: 40 * time.Second})
 
 		began := time.Now()
-		_ = n.proposer.handover.Run(t.Context(), n.leadership.OwnTerm(), func(context.Context) error { return errNoLeader })
+		_ = n.handover.Run(t.Context(), n.leadership.OwnTerm(), func(context.Context) error { return errNoLeader })
 		client.must(create("/a", ""))
 		if took := time.Since(began); took > time.Second {
 			t.Errorf("a write after a refused transfer took %v", took)
 		}
 
 		began = time.Now()
-		_ = n.proposer.handover.Run(t.Context(), n.leadership.OwnTerm(), func(context.Context) error {
+		_ = n.handover.Run(t.Context(), n.leadership.OwnTerm(), func(context.Context) error {
 			c.stop(followers[1])
 			return nil
 		})

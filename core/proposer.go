@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/capacity"
+	"github.com/grove-coordination/grove/core/internal/failover"
 	"github.com/grove-coordination/grove/core/internal/feature"
-	"github.com/grove-coordination/grove/core/internal/handover"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -17,12 +17,12 @@ import (
 
 // proposer puts the records of this server into the log.
 type proposer struct {
-	id       string // the origin of the records
-	log      log
-	handover *handover.Service
-	window   *capacity.Window // limits the memory of records that are proposed and not applied yet
-	lost     atomic.Uint64    // see sdk.Measures
-	large    atomic.Bool      // the cluster has feature.LargeRecords
+	id     string // the origin of the records
+	log    log
+	sender *failover.Sender
+	window *capacity.Window // limits the memory of records that are proposed and not applied yet
+	lost   atomic.Uint64    // see sdk.Measures
+	large  atomic.Bool      // the cluster has feature.LargeRecords
 }
 
 func (p *proposer) encode(record *txn.Txn) []byte {
@@ -30,7 +30,8 @@ func (p *proposer) encode(record *txn.Txn) []byte {
 	return txn.Append(nil, record)
 }
 
-// Propose puts a record into the log as soon as there is room. It does not wait for the commit.
+// Propose puts a record into the log as soon as there is room. It does not wait for the commit. If a change of the leader
+// loses the record before ctx ends, the sender proposes it again.
 func (p *proposer) Propose(ctx context.Context, record txn.Txn) error {
 	err := p.ProposeInTerm(ctx, 0, p.encode(&record))
 	if err != nil && !errors.Is(err, ctx.Err()) {
@@ -43,7 +44,7 @@ func (p *proposer) Propose(ctx context.Context, record txn.Txn) error {
 // only in that term of this leader.
 func (p *proposer) ProposeInTerm(ctx context.Context, term uint64, record []byte) error {
 	for {
-		room, err := p.offer(term, record)
+		room, err := p.offer(term, record, ctx.Done())
 		if errors.Is(err, replica.ErrNoLeader) {
 			p.lost.Add(1)
 		}
@@ -58,9 +59,9 @@ func (p *proposer) ProposeInTerm(ctx context.Context, term uint64, record []byte
 	}
 }
 
-// offer passes a record to the log unless the window or the log is full, or the leader hands over. Then it returns a channel
+// offer passes a record to the log unless the window or the log is full, or the leader changes. Then it returns a channel
 // that is closed when the caller should try again.
-func (p *proposer) offer(term uint64, record []byte) (room <-chan struct{}, err error) {
+func (p *proposer) offer(term uint64, record []byte, abandoned <-chan struct{}) (room <-chan struct{}, err error) {
 	if len(record) > replica.MaxRecord && !p.large.Load() {
 		return nil, fmt.Errorf("%w for a feature level below %d", replica.ErrTooLarge, feature.LargeRecords)
 	}
@@ -68,7 +69,7 @@ func (p *proposer) offer(term uint64, record []byte) (room <-chan struct{}, err 
 		return room, nil
 	}
 	if term == 0 {
-		room, err = p.handover.Propose(record)
+		room, err = p.sender.Propose(record, abandoned)
 	} else {
 		err = p.log.ProposeIn(term, record)
 	}

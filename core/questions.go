@@ -14,7 +14,7 @@ func questions(n *Node) question.Handlers {
 		question.EnsembleLink:   n.migration.AnswerLink,
 		question.Frontends:      n.frontends.Answer,
 		question.GetPositions:   n.resume.AnswerGet,
-		question.HandOver:       n.proposer.handover.Answer,
+		question.HandOver:       n.handover.Answer,
 		question.LastBackup:     n.lastBackup.Answer,
 		question.Permit:         n.backpressure.Answer,
 		question.Revisions:      n.revisions.Answer,

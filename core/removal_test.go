@@ -98,10 +98,13 @@ func (h *hustings) Status() replica.Status {
 	return replica.Status{Leader: "n2", Term: h.term, MembersIndex: 1}
 }
 
-// Remove takes away the leader, and brings the next one a second later.
+func (h *hustings) Trouble() replica.Trouble { return "" }
+
+// Remove takes away the leader, and brings the next one late.
 func (h *hustings) Remove(context.Context, string, uint64) (uint64, error) {
 	if h.node.leadership.LeaderTerm() == h.term {
 		machine{h.node}.Follow("", h.term)
+		time.Sleep(h.node.cfg.leaderWait() + time.Second) // the other clients are sent away
 		if h.kept.Ended() {
 			h.t.Error("it is not kept for its answer")
 		}
@@ -114,6 +117,7 @@ func (h *hustings) Remove(context.Context, string, uint64) (uint64, error) {
 
 func partFrom(t *testing.T, h *hustings) {
 	n := wired(t, Config{}, h)
+	go n.proposer.sender.Run(t.Context())
 	machine{n}.Members([]cluster.Member{{ID: "n1", Addr: "h1:1"}, {ID: "n2", Addr: "h2:1"}, {ID: "n3", Addr: "h3:1"}})
 	machine{n}.Follow("n2", 5)
 	h.node, h.kept = n, n.opener.serve(new(sdk.Login), sdk.SessionInfo{ID: 7}, 0)
@@ -125,6 +129,7 @@ func partFrom(t *testing.T, h *hustings) {
 		t.Errorf("ended when it is over: %v", h.kept.Ended())
 	}
 	machine{n}.Follow("", 7)
+	time.Sleep(n.cfg.leaderWait() + time.Second)
 	if !h.kept.Ended() {
 		t.Error("it is kept when the leader is lost much later")
 	}

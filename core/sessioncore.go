@@ -152,7 +152,7 @@ func (c *sessionCore) ResumeWatches(ctx context.Context, s *session.Served, who 
 
 // Propose implements session.Writer.
 func (c *sessionCore) Propose(record []byte) (room <-chan struct{}, err error) {
-	return c.proposer.offer(0, record)
+	return c.proposer.offer(0, record, nil)
 }
 
 // Go implements session.Core.

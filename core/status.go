@@ -66,6 +66,8 @@ func (n *Node) Status(context.Context) (sdk.Status, error) {
 		status.Why = err.Error() + " (no quorum)"
 	case err != nil:
 		status.Why = err.Error()
+	case n.leadership.LeaderTerm() == 0 && !n.proposer.sender.HandsOver():
+		status.Why = errElecting.Error()
 	default:
 		status.Serving = true
 	}

@@ -23,7 +23,7 @@ func (n *Node) PrepareStop(ctx context.Context) (left bool) {
 		return true
 	}
 	if term := n.leadership.OwnTerm(); term != 0 && len(n.store.OtherMembers(n.cfg.ID)) > 0 {
-		_ = n.proposer.handover.Run(ctx, term, n.log.HandOver) // Close tries again, and logs the failure
+		_ = n.handover.Run(ctx, term, n.log.HandOver) // Close tries again, and logs the failure
 	}
 	n.outages.drain(ctx)
 	return false

@@ -14,9 +14,9 @@ import (
 	"github.com/grove-coordination/grove/core/internal/changelog"
 	"github.com/grove-coordination/grove/core/internal/contention"
 	"github.com/grove-coordination/grove/core/internal/control"
+	"github.com/grove-coordination/grove/core/internal/failover"
 	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/handover"
 	"github.com/grove-coordination/grove/core/internal/lease"
 	"github.com/grove-coordination/grove/core/internal/leasetime"
 	"github.com/grove-coordination/grove/core/internal/login"
@@ -25,6 +25,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/resume"
 	"github.com/grove-coordination/grove/core/internal/revisions"
 	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -43,9 +44,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.memory = newMemoryGuard(&n.cfg, n.store, n.logger)
 	n.room = newRoomWatcher(cfg.ID, n.log, n.memory, n.leadership, n.logger)
 	n.proposer = &proposer{id: cfg.ID, log: n.log, window: &n.memory.window}
-	n.proposer.handover = &handover.Service{
-		Log: n.log, Others: func() []string { return n.store.OtherMembers(cfg.ID) }, LeaderTerm: n.leadership.LeaderTerm, NewMark: newMark,
-	}
+	n.wireFailover()
 	n.door = admit.New(admit.Config{Engine: cfg.Engine, Nodes: nodes{n.store}, Frontends: plugins, Logger: cfg.Logger.With("room", "admit")})
 	n.connections = newConnections(n.store, cfg.MaxWatches)
 	n.resume = resume.New(ctx, resume.Config{ID: cfg.ID, Peers: n.log, Store: n.store, WithConnection: n.connections.with})
@@ -87,6 +86,19 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.wireEnds(state)
 	n.store.Update(func(m *fsm.Machine) { m.Observe(replies{n}, machine{n}) })
 	return n
+}
+
+// wireFailover makes the parts that keep the clients through a change of the leader.
+func (n *Node) wireFailover() {
+	e := election{n}
+	n.proposer.sender = failover.NewSender(failover.Config{
+		Propose: func(record []byte) error { return n.log.Propose(record) }, NewMark: newMark,
+		Timeout: replica.Slowed(n.cfg.leaderWait()), Unwell: e.unwell, Waiting: e.dismissUrgent, GiveUp: e.giveUp,
+	})
+	n.handover = &failover.Handover{
+		Sender: n.proposer.sender, Peers: n.log, LeaderTerm: n.leadership.LeaderTerm,
+		Others: func() []string { return n.store.OtherMembers(n.cfg.ID) },
+	}
 }
 
 // wireChanges makes the parts that keep changes for readers that are behind.

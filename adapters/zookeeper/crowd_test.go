@@ -30,8 +30,8 @@ import (
 
 var crowdSize = flag.Int("crowd", 100_000, "sessions of BenchmarkFailoverOfACrowd")
 
-// Many clients have an ephemeral node and ten watches each, and the leader dies. All resume their sessions at once.
-// Afterwards every ephemeral node exists, and every client gets an event for a watch that it has set again.
+// Many clients have an ephemeral node and ten watches each, and the leader dies. Only its clients resume their sessions.
+// Afterwards every ephemeral node exists, and every client gets an event for one of its watches.
 func TestFailoverOfACrowd(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) { failOver(t, 300, crowdInMemory) })
 }
@@ -55,7 +55,8 @@ type crowd struct {
 	ctx           context.Context // ends with the first error of a client
 	servers       [3]crowdServer
 	killed        atomic.Bool
-	resumed, told chan struct{} // one token from each client
+	connected     [3]atomic.Int64 // the clients that have joined at each server
+	resumed, told chan struct{}   // one token from each client
 }
 
 // crowdServer is one of the servers of a crowd.
@@ -176,10 +177,10 @@ func failOver(t testing.TB, size int, start func(testing.TB) [3]crowdServer) tim
 		c.await(t, "have joined", joined, min(together, size-first))
 	}
 	leader := c.leader()
-	began := time.Now()
+	began, moving := time.Now(), int(c.connected[leader].Load())
 	c.killed.Store(true)
 	c.servers[leader].kill()
-	c.await(t, "have resumed", c.resumed, size)
+	c.await(t, "have resumed", c.resumed, moving)
 	took := time.Since(began)
 	observer := newClient(t, need(c.servers[(leader+1)%3].dial()))
 	observer.greet()
@@ -188,6 +189,9 @@ func failOver(t testing.TB, size int, start func(testing.TB) [3]crowdServer) tim
 	}
 	observer.create("/watched-by-all", 0)
 	c.await(t, "have got the event", c.told, size)
+	if moving == 0 || len(c.resumed) > 0 {
+		t.Errorf("%d clients of the leader have lost their connections, and %d others", moving, len(c.resumed))
+	}
 	return took
 }
 
@@ -220,6 +224,7 @@ func (c *crowdClient) run(joined chan struct{}) error {
 			err = errors.Join(c.do(sdk.Op{Kind: sdk.OpCreate, Path: "/crowd", ACL: sdk.OpenACL()}),
 				c.do(sdk.Op{Kind: sdk.OpCreate, Path: fmt.Sprint("/crowd/", c.number), ACL: sdk.OpenACL(), Mode: sdk.ModeEphemeral}))
 			if owns = err == nil; owns {
+				c.connected[server%3].Add(1)
 				joined <- struct{}{}
 			}
 		}

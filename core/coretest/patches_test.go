@@ -21,6 +21,26 @@ type patchedBug struct {
 
 var patchedBugs = []patchedBug{
 	{
+		"resend-without-mark", "core/internal/failover/records.go",
+		"r.doubted, r.mark = true, nil", "r.doubted, r.mark = true, nil; if BUG { r.lost += r.sent() }",
+		"TestStories/nobody_notices", "a client has noticed the election",
+	},
+	{
+		"lost-writes-stay-lost", "core/internal/failover/records.go",
+		"r.lost = len(r.list)", "if BUG { r.list = nil }; r.lost = len(r.list)",
+		"TestStories/nobody_notices", "a client has noticed the election",
+	},
+	{
+		"resend-in-reverse", "core/internal/failover/records.go",
+		"record.isAbandoned), 0", "record.isAbandoned), 0; if BUG { slices.Reverse(r.list) }",
+		"TestStories/nobody_notices", "a client has noticed the election",
+	},
+	{
+		"cut-off-member-keeps-clients", "core/election.go",
+		"s.MustMove()", "!BUG && s.MustMove()",
+		"TestStories/clients_away", "a client is sent away too late",
+	},
+	{
 		"expiry-ignores-resume", "core/internal/fsm/sessions.go",
 		"registration.Epoch != t.Epoch", "!BUG && registration.Epoch != t.Epoch",
 		"TestStories/last_moment", "a session ends too early",

@@ -31,6 +31,10 @@ var stories = []struct {
 	{"the majority pauses", false, func(s *story) { s.elect(s.pauseMajority) }},
 	{"the leader is elected again", false, func(s *story) { s.elect(s.electAgain) }},
 	{"all start from snapshots", false, func(s *story) { s.elect(s.restartAll) }},
+	{"nobody notices a crash", false, unnoticed(func(s *story, leader int) { s.Crash(leader); s.Start(leader) })},
+	{"nobody notices a partition", false, unnoticed(func(s *story, leader int) { s.separate(s.Cut, leader) })},
+	{"nobody notices broken routes", false, unnoticed((*story).breakRoutes)},
+	{"a follower sends its clients away", false, (*story).leaveInTime},
 	{"the clocks jump", true, (*story).jumpClocks},
 	{"a follower installs a snapshot", false, (*story).installSnapshot},
 }
@@ -48,7 +52,7 @@ func TestStories(t *testing.T) {
 		t.Run(one.name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				c := Open(t, *first, 3, brief)
+				c := Open(t, *first, 3, brief, judging)
 				defer c.Close()
 				c.latency.Store(int64(200 * time.Microsecond))
 				must(t, c.Serve(t.Context()), Prepare(t.Context(), c, 0))

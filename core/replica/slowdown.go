@@ -21,3 +21,6 @@ func SlowDown(factor time.Duration) {
 		*timeout *= factor
 	}
 }
+
+// Slowed returns a timeout of the caller, multiplied like those of the log.
+func Slowed(timeout time.Duration) time.Duration { return timeout * slowdown }

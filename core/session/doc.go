@@ -34,7 +34,8 @@
 //
 // Each write has the epoch of its session, which increases with every resumption, and its number within that epoch. Apply
 // accepts number n+1 only after number n. So when a write is lost on its way to the leader, every node refuses the later
-// writes of the same connection, and the connection is closed.
+// writes of the same connection, and the connection is closed. That is the last defence: after a change of the leader,
+// core/internal/failover proposes the lost writes again before any later one.
 //
 // # Goroutines
 //

@@ -16,6 +16,13 @@ func (s *Served) SetLease(l *lease.Lease) {
 	}
 }
 
+// MustMove reports whether the client needs the rest of the session's timeout to find another node, if this one is cut off.
+func (s *Served) MustMove() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.lease.IsShort()
+}
+
 // awaitLease waits until the lease allows a request, or the session has ended.
 func (s *Served) awaitLease(ctx context.Context, op *sdk.Op) error {
 	isPing := op.Kind == sdk.OpPing

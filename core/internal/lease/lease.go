@@ -44,6 +44,9 @@ func (l *Lease) Allows(isPing bool) bool {
 	return l.covers(k.now()) && (!isPing || k.log.IsRecent())
 }
 
+// IsShort reports whether less than a third of the timeout is left of the lease.
+func (l *Lease) IsShort() bool { return l != nil && l.age(l.renewer.now()) > l.timeout*2/3 }
+
 // Await has the session reported at once, and waits until Allows is true or ctx ends.
 func (l *Lease) Await(ctx context.Context, isPing bool) {
 	for next := l.renewer.hurry(l); !l.Allows(isPing); {

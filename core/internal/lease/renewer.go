@@ -32,6 +32,7 @@ type Renewer struct {
 	start     time.Time
 	confirmed atomic.Int64  // when the last confirmed report was sent
 	wanted    chan struct{} // of capacity one: a request waits for a report
+	elected   chan struct{} // of capacity one: the server has a new leader
 
 	mu       sync.Mutex // guards all below
 	leases   map[*Lease]struct{}
@@ -42,7 +43,7 @@ type Renewer struct {
 // NewRenewer returns a renewer that reports once in a tick.
 func NewRenewer(log Log, tick time.Duration) *Renewer {
 	return &Renewer{
-		log: log, tick: tick, start: time.Now(), wanted: make(chan struct{}, 1),
+		log: log, tick: tick, start: time.Now(), wanted: make(chan struct{}, 1), elected: make(chan struct{}, 1),
 		leases: make(map[*Lease]struct{}), reported: make(chan struct{}),
 	}
 }
@@ -110,10 +111,25 @@ func (k *Renewer) Run(ctx context.Context) {
 			return
 		case <-k.wanted:
 			k.report(ctx, k.takeUrgent())
+		case <-k.elected:
+			k.report(ctx, k.heard())
 		case <-ticker.C:
-			k.report(ctx, slices.DeleteFunc(k.all(), func(l *Lease) bool { return !l.session.Heard() }))
+			k.report(ctx, k.heard())
 		}
 	}
+}
+
+// ReportNow has the sessions reported to a new leader, so that their requests need not wait for the next tick.
+func (k *Renewer) ReportNow() {
+	select {
+	case k.elected <- struct{}{}:
+	default:
+	}
+}
+
+// heard returns the leases of the sessions that were heard since their last report.
+func (k *Renewer) heard() []*Lease {
+	return slices.DeleteFunc(k.all(), func(l *Lease) bool { return !l.session.Heard() })
 }
 
 // report tells the leader of sessions, and renews their leases. After an error it leaves them to the next tick.

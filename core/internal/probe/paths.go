@@ -25,6 +25,7 @@ const (
 	DirectWrite
 	BufferedWrite
 	GroupCommit
+	ResentRecord
 
 	Paths // the number of paths
 )
@@ -48,6 +49,7 @@ var names = [Paths]string{
 	DirectWrite:     "direct log write",
 	BufferedWrite:   "buffered log write",
 	GroupCommit:     "entry held for more records",
+	ResentRecord:    "record proposed again after a broken route",
 }
 
 // String returns the name of the path.

@@ -23,7 +23,7 @@ const (
 	EnsembleLink   Name = "ensemble-link"   // how the leader is connected to a ZooKeeper ensemble; see package migrate
 	Frontends      Name = "frontends"       // an operator's request about plugins; see package frontends
 	GetPositions   Name = "get-positions"   // which events the clients of some sessions have read; see package resume
-	HandOver       Name = "hand-over"       // a step in a planned change of the leader; see package handover
+	HandOver       Name = "hand-over"       // a step in a planned change of the leader; see package failover
 	LastBackup     Name = "last-backup"     // exchanges the time of the last backup; see package backup
 	Permit         Name = "permit"          // how much the member may write while a reader is slow; see package backpressure
 	Revisions      Name = "revisions"       // earlier revisions of keys; see package revisions

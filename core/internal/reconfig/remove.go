@@ -13,7 +13,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// A server that loses its leader ends all connections. So a client that removes the leader, or its own server, would get no
+// A server that gets no new leader ends all connections. So a client that removes the leader, or its own server, may get no
 // reply. The server therefore keeps this one session until it has answered. That is safe, because the session waits for the
 // reply, and reads and writes nothing before it.
 //

@@ -34,7 +34,7 @@ func notApplicable() (tests []string) {
 	if sharesClusters() {
 		tests = append(tests, "^TestOlderMembersAreRefused$")
 	} else {
-		tests = append(tests, "^TestRollingUpgrade$", "^TestMixedCluster$", "^TestLevelOfMixedFounders$")
+		tests = append(tests, "^TestRollingUpgrade$", "^TestMixedCluster$", "^TestLevelOfMixedFounders$", "^TestElectionBesideTheRelease$")
 	}
 	for level := *levelOfRelease + 1; level <= core.FeatureLevel; level++ {
 		tests = append(tests, fmt.Sprint("^TestLevel", level))
