@@ -2,7 +2,7 @@ package etcd_test
 
 import (
 	"context"
-	"encoding/json"
+	"fmt"
 	"testing"
 	"time"
 
@@ -10,7 +10,6 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 
-	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
@@ -125,41 +124,70 @@ func TestLateWithdrawalOfAWaiterLeavesTheWinner(t *testing.T) {
 	})
 }
 
+// At level 5, the level rises after the member has decided to delete the key.
 func TestLateWithdrawalInItsTurnLeavesTheWinner(t *testing.T) {
-	runLockStory(t, func(s *lockStory) {
-		s.sendBenAway()
-		time.Sleep(5900 * time.Millisecond)
-		s.member.lags.Store(true)
-		time.Sleep(time.Second)
-		expect(s, "the member has stalled", s.member.lags.Load(), false)
-		s.take(s.ben)
-		expect(s, "ben's place", s.place(s.ben), 3)
-	})
-}
-
-// startOlderMember writes the root as a member of 0.5.0 does when it starts.
-func (s *lockStory) startOlderMember() {
-	session := openSession(s.T, s.member.Node)
-	var root store.Shared
-	expect(s, "reading the root", json.Unmarshal(must(session.Do(s.Context(), sdk.Op{Kind: sdk.OpGetData, Path: "/etcd"})).Data, &root), nil)
-	root.Members, root.Claimed = map[string]string{"old": "http://localhost:2379"}, 0
-	must(session.Do(s.Context(), sdk.Op{Kind: sdk.OpSetData, Path: "/etcd", Data: must(json.Marshal(root)), Version: sdk.AnyVersion}))
+	for _, level := range []int32{5, 6} {
+		runLockStory(t, func(s *lockStory) {
+			s.member.level.Store(level)
+			s.sendBenAway()
+			time.Sleep(5900 * time.Millisecond)
+			s.member.lags.Store(true)
+			time.Sleep(time.Second)
+			expect(s, "the member has stalled", s.member.lags.Load(), false)
+			s.take(s.ben)
+			expect(s, fmt.Sprint("ben's place at level ", level), s.place(s.ben), 3)
+		})
+	}
 }
 
 // A failed request at a member of 0.5.0 deletes its key unless another request has written it.
-func TestRepetitionBesideAnOlderMemberWritesItsKey(t *testing.T) {
+func TestRepetitionBelowLevel6WritesItsKeyAndNotTheRoot(t *testing.T) {
 	runLockStory(t, func(s *lockStory) {
-		s.startOlderMember()
-		s.take(s.ann)
+		s.member.level.Store(5)
+		root := func() string { return string(must(s.member.KeyStatus(s.Context(), "/etcd")).Data) }
+		before := root()
+		s.hold(s.slow, s.ann)
+		s.hold(s.slow, s.ann)
 		expect(s, "the keys", s.fast.all(0), string(lockKey(s.ann))+"=@2/3/2*")
+		expect(s, "the root", root(), before)
 	})
 }
 
-func TestWinnerOutlastsTheStartOfAnOlderMember(t *testing.T) {
+func TestRepetitionBelowLevel6NeedsNoMorePermissions(t *testing.T) {
+	withShared(t, func(t *testing.T, s shared) {
+		s.manage(access.Request{Do: access.AddSpace, Name: "team", Path: "/etcd/team"})
+		worker := s.user("worker", "/etcd/team", sdk.PermCreate|sdk.PermRead)
+		member := &stallingMember{Node: s.node}
+		member.level.Store(5)
+		locks := v3lockpb.NewLockClient(serve(t, member, nil).conn)
+		must(s.LeaseGrant(worker, &pb.LeaseGrantRequest{ID: 1, TTL: 600}))
+		for i := range 2 {
+			_, err := locks.Lock(worker, &v3lockpb.LockRequest{Name: []byte("/team/l"), Lease: 1})
+			expect(t, fmt.Sprint("request ", i+1), err, nil)
+		}
+	})
+}
+
+// repeatOtherLocks lets ann take some other locks, and repeat each request.
+func (s *lockStory) repeatOtherLocks(count int) {
+	for i := range 2 * count {
+		must(v3lockpb.NewLockClient(s.fast.conn).Lock(s.Context(), &v3lockpb.LockRequest{Name: fmt.Append(nil, "/other", i/2), Lease: s.ann}))
+	}
+}
+
+func TestWaiterLeavesAfterRepetitionsAtOtherLocks(t *testing.T) {
+	runLockStory(t, func(s *lockStory) {
+		s.sendBenAway()
+		s.repeatOtherLocks(32)
+		expect(s, "ben's place", s.place(s.ben), 0)
+	})
+}
+
+func TestWinnerOutlastsMoreRepetitionsThanTheRootLists(t *testing.T) {
 	runLockStory(t, func(s *lockStory) {
 		s.sendBenAway()
 		s.take(s.ben)
-		s.startOlderMember()
+		s.repeatOtherLocks(40)
 		expect(s, "ben's place", s.place(s.ben), 3)
 	})
 }

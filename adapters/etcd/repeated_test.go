@@ -24,14 +24,14 @@ type stallingMember struct {
 	stalls atomic.Bool
 	frozen atomic.Bool // its next status takes two seconds, as if the process stood still
 	outage sdk.OutageSignal
-	mixed  atomic.Bool // the cluster has feature level 4, so other members may run 0.4.0
-	lags   atomic.Bool // it stands still for five seconds after it has next read the root
+	level  atomic.Int32 // the feature level that it reports, unless 0
+	lags   atomic.Bool  // it stands still for five seconds after it has next read the root
 }
 
 func (m *stallingMember) KeyStatus(ctx context.Context, root sdk.KeyRoot) (sdk.KeyStatus, error) {
 	status, err := m.Node.KeyStatus(ctx, root)
-	if m.mixed.Load() {
-		status.FeatureLevel = 4
+	if m.level.Load() != 0 {
+		status.FeatureLevel = int(m.level.Load())
 	}
 	if m.lags.Swap(false) {
 		time.Sleep(5 * time.Second)
@@ -253,7 +253,7 @@ func TestLockLeavesAKeyThatResemblesAHold(t *testing.T) {
 // A member of 0.4.0 knows only the key NAME/LEASE, and wins with it without a claim.
 func TestLocksBeforeTheUpgrade(t *testing.T) {
 	runLockStory(t, func(s *lockStory) {
-		s.member.mixed.Store(true)
+		s.member.level.Store(4)
 		expect(s, "ann's key at a member that lags", string(s.hold(s.slow, s.ann).Key), string(s.hold(s.fast, s.ann).Key))
 		s.lock(s.slow, s.ben)
 		s.slow.stop()

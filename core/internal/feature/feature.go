@@ -13,7 +13,7 @@ const (
 	First = 1
 	// Newest is the newest level that this release supports. A release that adds a kind of record, or changes the format of
 	// snapshots, needs a new one.
-	Newest = 5
+	Newest = 6
 )
 
 // Feature is a behaviour that all members of a cluster must share. Its value is the level that introduced it.
@@ -56,7 +56,7 @@ const (
 	RuleRemarks  Feature = 4 // a rule can warn and fill in defaults, and a module has calls for that and for what it reads
 )
 
-// The features of level 5.
+// The features of level 5, which release 0.5.0 introduced.
 const (
 	AddressLinks         Feature = 5 // an address can log in to an account
 	TeamKeys             Feature = 5 // spaces can lie in that of etcd's keys, and a removed space notes their revision
@@ -67,6 +67,11 @@ const (
 	HistoryRoom          Feature = 5 // deletes add only the history that fits, and the leader trims the history
 	Streams              Feature = 5 // an account can have NATS streams of its own
 	Holdings             Feature = 5 // sessions and leases belong to a user, and end with its login or its account
+)
+
+// The features of level 6.
+const (
+	LockClaims Feature = 6 // etcd's frontend, which has its own copy of this number, claims the key of a lock in the root
 )
 
 // Has reports whether a cluster at this level uses a feature.

@@ -15,8 +15,7 @@ import (
 )
 
 // Release 0.4.0 has no call streams. This file translates between calls and the forms in which that release asks and
-// answers, each on a new connection. A new question needs no old form. Delete the file when 0.4.0 is no longer the release
-// before.
+// answers, each on a new connection. A new question needs no old form. This release still runs in one cluster with 0.4.0.
 
 // oldForm is how release 0.4.0 carries a question. It has either a number or a kind.
 type oldForm struct {

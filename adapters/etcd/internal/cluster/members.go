@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"maps"
 	"net"
 	"net/url"
 	"slices"
@@ -36,10 +37,11 @@ func (s *Members) Announce(ctx context.Context) (seen store.Root, err error) {
 		if err != nil {
 			return store.Failure(err)
 		}
-		changed := root.SetMembers(s.urls(&state, root.Members), state.NodeID)
-		if !changed {
+		urls := s.urls(&state, root.Members)
+		if maps.Equal(urls, root.Members) {
 			return store.ErrUnchanged
 		}
+		root.Members = urls
 		return nil
 	})
 	return seen, err

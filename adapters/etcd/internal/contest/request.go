@@ -26,7 +26,7 @@ import (
 //     proves that no request has won with this one. It deletes the key if no other request claims it within claimTime.
 //   - The oldest key may have a holder, which must see no change. So a request claims that key in the root, with
 //     store.Claims. Each delete depends on an older key, or on the root. A member of 0.5.0 knows neither condition, so
-//     beside such a member a request writes the oldest key too.
+//     below feature level 6 a request writes the oldest key too.
 //
 // So a request that is not repeated writes once, and deletes its key at once when it fails.
 
@@ -163,10 +163,11 @@ func (r *request) may(ctx context.Context, perm sdk.Perm) bool {
 }
 
 // rewrite raises the version of the key if it is unchanged, and reports whether it did. Unless ahead is nil, that key must
-// exist too. The frontend writes for a client that has only the permissions for locks.
+// exist too. The frontend writes for a client that may not: a claim needs the permission to create, and a withdrawal,
+// which names ahead, also that to delete.
 func (r *request) rewrite(ctx context.Context, own *sdk.Key, ahead *place) (bool, error) {
 	write := r.rewriteAsClient
-	if !r.may(ctx, sdk.PermWrite) && r.may(ctx, sdk.PermCreate) && r.may(ctx, sdk.PermDelete) {
+	if !r.may(ctx, sdk.PermWrite) && r.may(ctx, sdk.PermCreate) && (ahead == nil || r.may(ctx, sdk.PermDelete)) {
 		write = r.rewriteAsFrontend
 	}
 	revision, err := write(context.WithoutCancel(ctx), own, ahead)

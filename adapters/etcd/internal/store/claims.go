@@ -3,50 +3,37 @@ package store
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
-	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// claimsMark follows the id of a member in an entry of Shared.Members, which says that the member respects Shared.Claimed.
-// The mark is in that map because releases up to 0.5.0 remove unknown entries from it when they start. So no mark outlasts
-// a return to such a release.
-const claimsMark = "/claims"
+const (
+	claimsLevel = 6  // the feature level from which on every member respects the claims in the root
+	maxClaims   = 32 // that the root lists one by one
+	claimTries  = 3  // after so many conflicts at the root, a request claims all keys
+)
 
 // ErrOlderMember says that a member may run 0.5.0 or earlier, and so ignore a claim in the root.
-var ErrOlderMember = errors.New("a member ignores the claims in the root")
+var ErrOlderMember = errors.New("a member may ignore the claims in the root")
 
-// SetMembers replaces the URLs of the members, and notes that the member self respects claims. It reports whether that has
-// changed the root.
-func (r *Root) SetMembers(urls map[string]string, self string) (changed bool) {
-	members := maps.Clone(urls)
-	for id := range urls {
-		if id == self || r.Members[id+claimsMark] != "" {
-			members[id+claimsMark] = "yes"
-		}
-	}
-	changed = r.Claimed == 0 || !maps.Equal(members, r.Members)
-	r.Members, r.Claimed = members, r.claimed()
-	return changed
+// ClaimedKeys names the keys that Claims.Delete leaves, each by the revision of its last write. It never forgets one.
+type ClaimedKeys struct {
+	UpTo  int64   `json:"up_to,omitempty"` // all revisions up to this one
+	Later []int64 `json:"later,omitempty"` // in rising order
 }
 
-// claimed returns the revision up to which keys count as claimed. If an earlier release has dropped the number, all do.
-func (r *Root) claimed() int64 {
-	if r.Claimed == 0 {
-		return r.Revision
-	}
-	return r.Claimed
+func (c *ClaimedKeys) has(revision int64) bool {
+	return revision <= c.UpTo || slices.Contains(c.Later, revision)
 }
 
-func (r *Root) hasOlderMember() bool {
-	for id := range r.Members {
-		if !strings.HasSuffix(id, claimsMark) && r.Members[id+claimsMark] == "" {
-			return true
-		}
+// add adds a revision that c lacks. If the list is full, UpTo rises to cover its lowest entry.
+func (c *ClaimedKeys) add(revision int64) {
+	c.Later = append(c.Later, revision)
+	slices.Sort(c.Later)
+	if len(c.Later) > maxClaims {
+		c.UpTo, c.Later = c.Later[0], c.Later[1:]
 	}
-	return false
 }
 
 // Claims lets the requests for a lock protect their key from each other. It writes as the frontend, so a client needs no
@@ -56,35 +43,38 @@ type Claims struct{ store *Store }
 // Claims returns the claims on the keys of the store.
 func (s *Store) Claims() Claims { return Claims{s} }
 
-// Add protects a key from Delete, without changing the key or the revision. The root has one number for all keys, so Add
-// also protects those that were written earlier. The caller must check afterwards that the key still exists.
+// Add protects a key from Delete, without changing the key or the revision. Among many claims it can protect other keys
+// too. The caller must check afterwards that the key still exists.
 func (c Claims) Add(key *sdk.Key) error {
 	ctx, cancel := context.WithTimeout(context.Background(), Timeout) // without a client, Update writes as the frontend
 	defer cancel()
-	contended := false
+	tries := 0
 	return c.store.Update(ctx, func(root *Root) error {
 		switch {
-		case root.hasOlderMember():
+		case root.level < claimsLevel:
 			return ErrOlderMember
-		case root.claimed() >= key.Modified:
+		case root.Claims.has(key.Modified):
 			return ErrUnchanged
-		case contended: // one write serves the whole crowd
-			root.Claimed = root.Revision
+		case tries >= claimTries: // one write serves the whole crowd
+			root.Claims = ClaimedKeys{UpTo: root.Revision}
 		default:
-			root.Claimed, contended = key.Modified, true
+			root.Claims.add(key.Modified)
 		}
+		tries++
 		return nil
 	})
 }
 
 // Delete deletes a key unless it has changed or is claimed. The caller checks that its client may delete the key.
+//
+// The delete depends on the root at every feature level, because the level can rise before the cluster applies it.
 func (c Claims) Delete(ctx context.Context, key *sdk.Key) error {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	path := c.store.Root.Path(key.Key)
 	for {
 		root, err := c.store.Sync(ctx)
-		if err != nil || root.claimed() >= key.Modified {
+		if err != nil || root.Claims.has(key.Modified) {
 			return err
 		}
 		reply, err := c.write(ctx, key, sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{
@@ -105,7 +95,7 @@ func (c Claims) Delete(ctx context.Context, key *sdk.Key) error {
 }
 
 // Rewrite raises the version of a key if it is unchanged and some conditions hold. It returns the revision of the write, or
-// 0. The caller checks that its client may create and delete the key.
+// 0. The caller checks that its client may create the key.
 func (c Claims) Rewrite(ctx context.Context, key *sdk.Key, conditions ...sdk.KeyComparison) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
