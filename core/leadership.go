@@ -93,8 +93,8 @@ func (l *leadership) noteLeader(term uint64) {
 	}
 }
 
-// awaitElection waits while this node has no leader and still keeps its clients. It fails if ctx or the timeout ends first.
-func (l *leadership) awaitElection(ctx context.Context, stopped <-chan struct{}, timeout <-chan time.Time) error {
+// awaitElection waits while this node has no leader and still keeps its clients. It fails if ctx ends first.
+func (l *leadership) awaitElection(ctx context.Context, stopped <-chan struct{}) error {
 	for {
 		elected, gaveUp := l.leaderChanged.wait(), l.servingChanged.wait() // first, so that no change is missed
 		if l.LeaderTerm() != 0 || l.NotServing() != nil {
@@ -105,8 +105,6 @@ func (l *leadership) awaitElection(ctx context.Context, stopped <-chan struct{},
 		case <-gaveUp:
 		case <-stopped:
 			return l.NotServing()
-		case <-timeout:
-			return errElecting
 		case <-ctx.Done():
 			return errElecting
 		}

@@ -2,6 +2,7 @@ package core
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync/atomic"
@@ -52,11 +53,27 @@ func (o *opener) open(ctx context.Context, login sdk.Login) (sdk.Session, error)
 	if err := gate.CheckLogin(&login); err != nil {
 		return nil, err
 	}
-	var within <-chan time.Time
-	if login.SessionID != 0 { // this member may be cut off, and the session's time is running
-		within = time.After(o.agreed(login.Timeout) / 3)
+	if login.SessionID == 0 {
+		return o.openInTurn(ctx, login)
 	}
-	if err := o.leadership.awaitElection(ctx, o.stopped, within); err != nil {
+	// This member may be cut off, and the session's time is running.
+	limited, cancel := context.WithCancel(ctx)
+	defer cancel()
+	timer := time.AfterFunc(o.agreed(login.Timeout)/3, func() {
+		if o.leadership.LeaderTerm() == 0 {
+			cancel()
+		}
+	})
+	defer timer.Stop()
+	s, err := o.openInTurn(limited, login)
+	if errors.Is(err, context.Canceled) && ctx.Err() == nil {
+		return nil, errElecting
+	}
+	return s, err
+}
+
+func (o *opener) openInTurn(ctx context.Context, login sdk.Login) (sdk.Session, error) {
+	if err := o.leadership.awaitElection(ctx, o.stopped); err != nil {
 		return nil, err
 	}
 	if err := o.awaitTurn(ctx); err != nil {

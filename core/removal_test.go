@@ -184,3 +184,24 @@ func TestRemovedNodeEndsItsSessionsAfterLeaveTime(t *testing.T) {
 		})
 	})
 }
+
+// dyingLeader is a log whose leader dies while it removes a member.
+type dyingLeader struct{ hustings }
+
+func (*dyingLeader) Remove(context.Context, string, uint64) (uint64, error) {
+	return 0, replica.ErrNoLeader
+}
+
+// The removal may have taken effect, so its client loses the connection and gets no refusal.
+func TestRemovalWithAnUnknownOutcome(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := wired(t, Config{}, new(dyingLeader))
+		machine{n}.Members([]cluster.Member{{ID: "n1", Addr: "h1:1"}, {ID: "n2", Addr: "h2:1"}, {ID: "n3", Addr: "h3:1"}})
+		machine{n}.Follow("n2", 5)
+		served := n.opener.serve(new(sdk.Login), sdk.SessionInfo{ID: 7}, 0)
+		_, err := n.reconfig.Change(t.Context(), 7, &sdk.Reshape{Leaving: "n3", Version: -1})
+		if !errors.Is(err, replica.ErrNoLeader) || !served.Ended() {
+			t.Errorf("the removal gives %v; the connection has ended: %v", err, served.Ended())
+		}
+	})
+}

@@ -152,7 +152,12 @@ func (c *sessionCore) ResumeWatches(ctx context.Context, s *session.Served, who 
 
 // Propose implements session.Writer.
 func (c *sessionCore) Propose(record []byte) (room <-chan struct{}, err error) {
-	return c.proposer.offer(0, record, nil)
+	return c.ProposeUntil(record, nil)
+}
+
+// ProposeUntil works like Propose. If the log loses the record after ended is closed, it stays lost.
+func (c *sessionCore) ProposeUntil(record []byte, ended <-chan struct{}) (room <-chan struct{}, err error) {
+	return c.proposer.offer(0, record, ended)
 }
 
 // Go implements session.Core.

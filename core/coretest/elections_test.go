@@ -98,3 +98,27 @@ func (s *story) leaveInTime() {
 	s.separate(s.Cut, follower)
 	s.separate(s.Break, follower)
 }
+
+// abandonRequests sends a write and a resumption to a follower that has not noticed yet that it is cut off. The follower
+// refuses the resumption in time. When it is back, it does not propose the write again, because its client has left.
+func (s *story) abandonRequests() {
+	leader := s.leaderOr(0)
+	follower := s.others(leader)[0]
+	writer, mover := s.arrive(follower, 3*timeout), s.arrive(leader, timeout)
+	mover.hangUp()
+	s.separate(s.Cut, follower)
+	must(s.t, writer.conn.Submit(s.ctx, 1, new(create("/abandoned"))))
+	time.AfterFunc(50*time.Millisecond, func() { s.separate(s.Break, follower) })
+	began := time.Now()
+	_, err := s.Node(follower).Open(s.ctx, sdk.Login{SessionID: mover.info.ID, Password: mover.info.Password[:], Timeout: timeout})
+	if !errors.Is(err, sdk.ErrNotServing) || time.Since(began) > timeout/3 {
+		s.t.Errorf("a client is sent away too late: its resumption gives %v after %v", err, time.Since(began))
+	}
+	writer.hangUp()
+	s.Heal()
+	must(s.t, s.Serve(s.ctx))
+	replies := s.once(s.ctx, follower, create("/abandoned"))
+	if replies == nil || replies[0].Code != sdk.OK {
+		s.t.Errorf("the write of a client that has left came back: %v", replies)
+	}
+}

@@ -36,6 +36,11 @@ var patchedBugs = []patchedBug{
 		"TestStories/nobody_notices", "a client has noticed the election",
 	},
 	{
+		"resend-after-hang-up", "core/session/write.go",
+		"ok && p.kind != sdk.OpCloseSession", "ok && !BUG && p.kind != sdk.OpCloseSession",
+		"TestStories/clients_leave", "a client that has left came back",
+	},
+	{
 		"cut-off-member-keeps-clients", "core/election.go",
 		"s.MustMove()", "!BUG && s.MustMove()",
 		"TestStories/clients_away", "a client is sent away too late",

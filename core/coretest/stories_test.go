@@ -35,6 +35,7 @@ var stories = []struct {
 	{"nobody notices a partition", false, unnoticed(func(s *story, leader int) { s.separate(s.Cut, leader) })},
 	{"nobody notices broken routes", false, unnoticed((*story).breakRoutes)},
 	{"a follower sends its clients away", false, (*story).leaveInTime},
+	{"clients leave a follower that is cut off", false, (*story).abandonRequests},
 	{"the clocks jump", true, (*story).jumpClocks},
 	{"a follower installs a snapshot", false, (*story).installSnapshot},
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// lifetime is a context that ends with the session's service here. Most sessions never need one. mu is held.
+// lifetime is a context that ends with the session's service here. A session that only reads needs none. mu is held.
 func (s *Served) lifetime() context.Context {
 	if s.life == nil {
 		s.life, s.over = context.WithCancel(context.Background())

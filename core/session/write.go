@@ -121,7 +121,7 @@ func (s *Served) propose(p *pending, verdict *Verdict, op *sdk.Op, spare []byte,
 	p.seq = s.nextSeq + uint64(s.waiting.count(proposed))
 	p.extras = newExtras(verdict, op)
 	s.encode(p, verdict, verdict.final(op), spare)
-	switch room, err = s.core.Propose(p.record); {
+	switch room, err = s.offer(p); {
 	case err != nil:
 		s.end(fmt.Errorf("%w: %w", sdk.ErrSessionClosed, err))
 		return nil, s.err
@@ -132,6 +132,20 @@ func (s *Served) propose(p *pending, verdict *Verdict, op *sdk.Op, spare []byte,
 		s.plantedEarlyAnswer(p)
 	}
 	return room, nil
+}
+
+// resender is a Core that proposes a lost record again, until ended is closed.
+type resender interface {
+	ProposeUntil(record []byte, ended <-chan struct{}) (room <-chan struct{}, err error)
+}
+
+// offer passes a record to the log. A lost write must not come back when its client has left and may have written elsewhere.
+// The caller holds mu.
+func (s *Served) offer(p *pending) (room <-chan struct{}, err error) {
+	if r, ok := s.core.(resender); ok && p.kind != sdk.OpCloseSession {
+		return r.ProposeUntil(p.record, s.lifetime().Done())
+	}
+	return s.core.Propose(p.record)
 }
 
 // refused is the reply to a write that was refused: in a multi, the operation named has failed; with none named (-1),

@@ -42,7 +42,7 @@ type hold struct {
 	over    chan struct{}
 	began   time.Time
 	planned bool // a handover has begun it
-	resumes bool // the member has a new route
+	resumes bool // the member has had a new route
 }
 
 // NewSender returns the sender of a member that has no leader yet. It needs a goroutine in Run.
@@ -91,7 +91,10 @@ func (s *Sender) LeaderLost() {
 	defer s.mu.Unlock()
 	s.routed = false
 	s.records.routeBroke()
-	s.begin().resumes = false
+	h := s.begin()
+	if !h.resumes { // the first loss: a handover's wait for the writes takes nothing from the election's time
+		h.began = time.Now()
+	}
 }
 
 // LeaderFound lets the sender use the new route. It calls none of the functions for a member without a leader afterwards.

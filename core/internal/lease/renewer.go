@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/probe"
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -112,7 +113,11 @@ func (k *Renewer) Run(ctx context.Context) {
 		case <-k.wanted:
 			k.report(ctx, k.takeUrgent())
 		case <-k.elected:
-			k.report(ctx, k.heard())
+			confirmed := k.report(ctx, k.heard())
+			if !confirmed { // a new leader takes reports a moment after it has begun to serve
+				sleep.For(ctx, k.tick/20)
+				k.report(ctx, k.heard())
+			}
 		case <-ticker.C:
 			k.report(ctx, k.heard())
 		}
@@ -133,7 +138,7 @@ func (k *Renewer) heard() []*Lease {
 }
 
 // report tells the leader of sessions, and renews their leases. After an error it leaves them to the next tick.
-func (k *Renewer) report(ctx context.Context, leases []*Lease) {
+func (k *Renewer) report(ctx context.Context, leases []*Lease) (confirmed bool) {
 	report := make([]byte, 0, 8*len(leases))
 	for _, l := range leases {
 		report = binary.BigEndian.AppendUint64(report, uint64(l.id))
@@ -144,7 +149,7 @@ func (k *Renewer) report(ctx context.Context, leases []*Lease) {
 		for _, l := range leases {
 			l.session.HearAgain()
 		}
-		return
+		return false
 	}
 	probe.Count(probe.ConfirmedReport)
 	k.confirmed.Store(int64(sent))
@@ -156,6 +161,7 @@ func (k *Renewer) report(ctx context.Context, leases []*Lease) {
 	defer k.mu.Unlock()
 	close(k.reported)
 	k.reported = make(chan struct{})
+	return true
 }
 
 // DecodeReport returns the ids of the sessions in a report. Each has 8 bytes, big-endian.

@@ -109,6 +109,7 @@ func (s *Service) Change(ctx context.Context, sessionID int64, request *sdk.Resh
 	defer s.busy.Store(false)
 	version := request.Version
 	for plans := 1; ; plans++ {
+		poll.Until(ctx, nextLeaderTimeout, func() bool { return s.cfg.Leadership.LeaderTerm() != 0 })
 		poll.Until(ctx, 2*holdTimeout, func() bool { return !s.cfg.held() }) // another server may be changing the members
 		request.Version = version
 		c, err := s.plan(request)
@@ -120,6 +121,9 @@ func (s *Service) Change(ctx context.Context, sessionID int64, request *sdk.Resh
 		}
 		c.session = sessionID
 		verdict, err := c.run(ctx)
+		if errors.Is(err, replica.ErrNoLeader) { // the step may have taken effect, so the client must not get a refusal
+			s.cfg.Disconnect(sessionID, fmt.Errorf("%w: %w", sdk.ErrSessionClosed, err))
+		}
 		// A follower may have planned with a list that the leader had already replaced. If the client asked for no
 		// particular version, and the log has refused the first step at once, that is no reason to refuse the client.
 		outdated := errors.Is(err, membership.ErrChanged) && version == anyVersion && !c.begun

@@ -40,7 +40,7 @@ type fakeLog struct {
 func newService(l *fakeLog) *Service {
 	l.store = store.New(feed.Default())
 	l.set(sdk.Member{ID: "n1", Addr: "h1:1"})
-	return New(Config{ID: "n1", JoinTimeout: 1, Log: l, Store: l.store, Logger: slog.New(slog.DiscardHandler)})
+	return New(Config{Leadership: steadyLeader{}, ID: "n1", JoinTimeout: 1, Log: l, Store: l.store, Logger: slog.New(slog.DiscardHandler)})
 }
 
 // replace replaces or removes a member, if the list still has the index after.
@@ -202,3 +202,8 @@ func TestChangeThatHasWaitedIsNotRepeated(t *testing.T) {
 		t.Errorf("%v, and the members are %q", err, l.others())
 	}
 }
+
+// steadyLeader is the leadership of a server that always has a leader.
+type steadyLeader struct{ Leadership }
+
+func (steadyLeader) LeaderTerm() uint64 { return 1 }

@@ -18,10 +18,10 @@ const pollInterval = 250 * time.Millisecond
 
 // Monitor follows the state of this member.
 type Monitor struct {
-	host                 sdk.Host
-	clusterID, memberID  uint64
-	term                 atomic.Uint64
-	serving, hasAccounts atomic.Bool
+	host                sdk.Host
+	clusterID, memberID uint64
+	term                atomic.Uint64
+	hasAccounts         atomic.Bool
 
 	Outages sdk.OutageSignal // the caller makes it follow the host
 	Stalls  Stalls
@@ -36,7 +36,6 @@ func NewMonitor(ctx context.Context, host sdk.Host, root sdk.Stat) (*Monitor, er
 	}
 	m := &Monitor{host: host, clusterID: clusterID(root, status.Term), memberID: ID(status.NodeID)}
 	m.term.Store(status.Term)
-	m.serving.Store(status.Serving)
 	m.hasAccounts.Store(status.HasAccounts)
 	return m, nil
 }
@@ -75,7 +74,7 @@ func (m *Monitor) Run(ctx context.Context) {
 	}
 }
 
-// poll reads the status. A server that does not answer is not serving.
+// poll reads the status.
 func (m *Monitor) poll(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, sdk.OutageDelay)
 	defer cancel()
@@ -84,11 +83,13 @@ func (m *Monitor) poll(ctx context.Context) {
 		m.term.Store(status.Term)
 		m.hasAccounts.Store(status.HasAccounts)
 	}
-	m.serving.Store(err == nil && status.Serving)
 }
 
-// HasLeader reports whether this member had a leader a moment ago.
-func (m *Monitor) HasLeader() bool { return m.serving.Load() }
+// HasLeader reports whether this member has a leader, or waits for the end of an election.
+func (m *Monitor) HasLeader() bool {
+	outage, _ := m.Outages.Current()
+	return outage == sdk.NoOutage || outage == sdk.OutageStopping
+}
 
 // HasAccounts reports whether the cluster had accounts a moment ago.
 func (m *Monitor) HasAccounts() bool { return m.hasAccounts.Load() }
