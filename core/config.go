@@ -66,6 +66,10 @@ type Config struct {
 	// also before Open has returned. Nil: the answer is empty.
 	Vitals func() []byte
 
+	// LastCrowded returns when this server last turned a client away, or let it wait long, for lack of processor time. While
+	// any member does, sessions and leases last up to a minute longer. Many goroutines may call it at once. Nil: never.
+	LastCrowded func() time.Time
+
 	FixedMembers bool           // refuse reconfigurations
 	ReadOnly     bool           // without a quorum, serve clients that are content with reading
 	Super        []sdk.Identity // who may do everything

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/grace"
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -16,6 +17,7 @@ type expirer struct {
 	choreBase
 	tick    time.Duration
 	tracker *session.Tracker
+	grace   *grace.Keeper
 
 	// The lock of the state guards these.
 	writers  []int64 // on the leader, the sessions whose writes the current batch has applied
@@ -57,10 +59,11 @@ func (e *expirer) batchApplied() {
 // earlier leader's proposal counts in its term.
 func (e *expirer) expire() {
 	term := e.leadership.OwnTerm()
-	for _, due := range e.tracker.Expired(time.Now()) {
+	cutoff := time.Now().Add(-e.grace.Current())
+	for _, due := range e.tracker.Expired(cutoff) {
 		err := e.proposer.TryInTerm(term, txn.Txn{Kind: txn.Expire, Session: due.Session, Epoch: due.Epoch})
 		if err != nil && term == e.leadership.OwnTerm() {
-			e.tracker.Track(due, e.tick, time.Now())
+			e.tracker.Track(due, e.tick, cutoff)
 		}
 	}
 }

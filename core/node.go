@@ -178,6 +178,7 @@ func (n *Node) start(ctx context.Context) {
 	} {
 		n.background.Go(func() { run(ctx) })
 	}
+	n.background.Go(func() { n.chores.expirer.grace.Run(ctx) })
 	n.sessions.Go(func() { n.sessions.Asker.Run(ctx) }) // its last question ends with the log
 }
 

@@ -9,6 +9,7 @@ func questions(n *Node) question.Handlers {
 	return question.Handlers{
 		question.Audited:        n.ends.chooser.Answer,
 		question.Clients:        n.connections.answer,
+		question.Crowded:        n.chores.expirer.grace.Answer,
 		question.Demands:        n.scheduler.Answer,
 		question.Denials:        denialLister{door: n.door}.answer,
 		question.EnsembleLink:   n.migration.AnswerLink,

@@ -183,10 +183,11 @@ func (n *Node) wireEnds(state *fsm.State) {
 // wireChores makes the parts that work at intervals.
 func (n *Node) wireChores(ctx context.Context) {
 	shared := choreBase{id: n.cfg.ID, store: n.store, leadership: n.leadership, proposer: n.proposer, logger: n.logger}
+	keeper := newGrace(n)
 	n.chores = &chores{
 		cfg: &n.cfg, nudged: make(signal, 1), lapsed: make(signal, 1),
-		leases:    &leasetime.Timer{Propose: n.proposer.TryInTerm, Now: n.cfg.now},
-		expirer:   &expirer{choreBase: shared, tick: n.cfg.Tick, tracker: session.NewTracker()},
+		leases:    &leasetime.Timer{Propose: n.proposer.TryInTerm, Now: n.cfg.now, Grace: keeper.Current},
+		expirer:   &expirer{choreBase: shared, tick: n.cfg.Tick, tracker: session.NewTracker(), grace: keeper},
 		announcer: &announcer{choreBase: shared, address: n.cfg.Clients},
 		sweeper:   &sweeper{choreBase: shared, interval: n.cfg.Sweep, more: make(signal, 1)},
 		trimmer:   &trimmer{choreBase: shared, gate: &n.memory.gate},

@@ -3,6 +3,7 @@ package etcd
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"log/slog"
 	"net"
@@ -41,6 +42,8 @@ type Frontend struct {
 	budget   *budget.Budget // the server's; nil if Serve makes one
 	clients  *client.Clients
 	listen   func(ctx context.Context, network, address string) (net.Listener, error)
+	admit    func(net.Conn) error // see AdmitWith
+	admitTLS func(*tls.ClientHelloInfo) error
 
 	mu       sync.Mutex // guards the fields below
 	serving  *server    // nil while it does not listen
@@ -64,6 +67,12 @@ func New(guard sdk.LoginGuard) *Frontend {
 // Embed gives the frontend the log of the server in whose process it runs, and the budget for the clients of that server,
 // which replaces Settings.MaxClientMemory. Call it before Configure.
 func (f *Frontend) Embed(log *slog.Logger, clients *budget.Budget) { f.log, f.budget = log, clients }
+
+// AdmitWith lets plain delay each connection of gRPC without TLS, and secure each handshake. An error turns the client away.
+// Call it before Serve.
+func (f *Frontend) AdmitWith(plain func(net.Conn) error, secure func(*tls.ClientHelloInfo) error) {
+	f.admit, f.admitTLS = plain, secure
+}
 
 // logger returns the log. A plugin gets its default logger after New.
 func (f *Frontend) logger() *slog.Logger { return cmp.Or(f.log, slog.Default()) }

@@ -144,7 +144,7 @@ func (s *server) port(probes *health.Server) port.Port {
 	register(&gateway.Gateway{Mux: mux, Unary: unary, Stream: stream, MaxMessage: 2 * maxMessage, TooLarge: tooLarge})
 	p := port.Port{
 		GRPC: newRPC, HTTP: http.NewCrossOriginProtection().Handler(mux), Bad: s.reportHandshake, Log: s.frontend.logger(),
-		Clients: clients, Outages: &s.monitor.Outages,
+		Clients: clients, Outages: &s.monitor.Outages, Admit: s.frontend.admit, AdmitTLS: s.frontend.admitTLS,
 	}
 	if s.frontend.settings.TLSCert != "" {
 		p.Subject = s.frontend.subject

@@ -72,6 +72,9 @@ func (c *connection) Read(into []byte) (int, error) {
 	return n, c.hold.Set(ctx, sdk.ForRequest, connectionCost+headerFactor*min(c.arrived-usualHeader, headerLimit))
 }
 
+// NetConn returns the socket, so that a hook of Config.TLS can see whether the client still waits.
+func (c *connection) NetConn() net.Conn { return c.Conn }
+
 // CloseWrite lets net/http end an answer before it closes a connection with unread bytes, which could destroy the answer.
 func (c *connection) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"sync"
 
+	"github.com/grove-coordination/grove/adapters/internal/accept"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -86,7 +87,7 @@ func (s *Server) Serve(ctx context.Context, host sdk.Host) error {
 		defer close(ended)
 		s.end(server)
 	})
-	err := s.run(server, listener{s.cfg.Listener, host})
+	err := s.run(server, listener{accept.InGroups(s.cfg.Listener), host})
 	if leave() { // nobody asked for the end
 		err = errors.Join(fmt.Errorf("http: %w", err), server.Close())
 	} else {

@@ -33,7 +33,11 @@ const DefaultMaxPerAddress = 60
 type Config struct {
 	Listen   string       // host:port
 	Listener net.Listener // instead of Listen, already listening; Serve closes it
-	TLS      *tls.Config  // nil serves in the clear; see CertificateFiles
+
+	// Admit may delay a client that asks for a session, or turn it away with an error. Nil admits all at once.
+	Admit func(net.Conn) error
+
+	TLS *tls.Config // nil serves in the clear; see CertificateFiles
 
 	FrameLimit       int           // longest request carried out, in bytes; wire.DefaultFrameLimit, wire.HighestFrameLimit at most
 	CutOversized     bool          // close the connection on a longer one; otherwise one of up to twice the limit is answered BADARGUMENTS

@@ -15,8 +15,11 @@ const lateOpening = 50 * time.Millisecond
 // open opens a session, which takes long during an election. It gives up when the client does: the client may have its
 // session on another server by then, and would lose it to this one.
 func (c *conn) open(ctx context.Context, host sdk.Host, login sdk.Login) (sdk.Session, error) {
-	c.server.opening.Add(1)
-	defer c.server.opening.Add(-1)
+	if admit := c.server.cfg.Admit; admit != nil {
+		if err := admit(c.socket); err != nil {
+			return nil, err
+		}
+	}
 	ctx, cancel := context.WithTimeout(ctx, c.server.cfg.HandshakeTimeout)
 	defer cancel()
 	watched := make(chan struct{})

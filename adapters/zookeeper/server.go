@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/adapters/internal/accept"
 	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/monitor"
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/stats"
@@ -36,7 +37,6 @@ type Server struct {
 
 	accounts   atomic.Pointer[accounts] // see SetUsers
 	writers    sharedWriters
-	opening    atomic.Int64  // clients that wait for their sessions
 	closing    chan struct{} // see paceClose
 	draining   atomic.Bool   // see drain
 	complaints complaints
@@ -92,7 +92,7 @@ func (s *Server) Serve(ctx context.Context, host sdk.Host) error {
 		end()
 		s.hangUp(listener)
 	})
-	err = s.accept(asked, listener, func(socket net.Conn) {
+	err = s.accept(asked, accept.InGroups(listener), func(socket net.Conn) {
 		running.Go(func() { s.serve(ctx, host, socket) })
 	})
 	cancel()
@@ -122,7 +122,7 @@ func (s *Server) listen(ctx context.Context) (net.Listener, error) {
 // passes, and must not take the server down.
 func (s *Server) accept(ctx context.Context, listener net.Listener, serve func(net.Conn)) error {
 	wait := firstAcceptWait
-	for accepted := 1; ; accepted++ {
+	for {
 		socket, err := listener.Accept()
 		switch {
 		case ctx.Err() != nil:
@@ -139,7 +139,6 @@ func (s *Server) accept(ctx context.Context, listener net.Listener, serve func(n
 		default:
 			wait = firstAcceptWait
 			serve(socket)
-			s.paceAccept(ctx, accepted)
 		}
 	}
 }

@@ -164,6 +164,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses connections because of a limit"
           action: "The log names the limit and the address of the client: raise the limit, or find out why the client leaks connections"
+      - alert: GroveLacksProcessorTime
+        expr: rate(grove_processor_starved_seconds_total[5m]) > 0.25
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} lacks processor time"
+          action: "Raise its CPU limit, or move other work off its machine"
+      - alert: GroveTurnsClientsAway
+        expr: rate(grove_admission_refused_total[5m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} turns new connections away for lack of processor time"
+          action: "Give it more processor time, or find the clients that connect again and again"
       - alert: GroveFileDescriptors
         expr: open_file_descriptor_count / max_file_descriptor_count > 0.8
         for: 5m

@@ -318,3 +318,29 @@ tests:
             exp_annotations:
               summary: "The space b uses more than 90 % of its quota"
               action: "See its use with 'grove space show b'. Delete nodes, or raise the quota with 'grove space set'"
+  - name: a member lacks processor time
+    interval: 1m
+    input_series:
+      - {series: 'grove_processor_starved_seconds_total{job="grove", instance="a:9180"}', values: 0+30x15}
+      - {series: 'grove_processor_starved_seconds_total{job="grove", instance="b:9180"}', values: 30x15}
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: GroveLacksProcessorTime
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove, instance: "a:9180"}
+            exp_annotations:
+              summary: "a:9180 lacks processor time"
+              action: "Raise its CPU limit, or move other work off its machine"
+  - name: a member turns new connections away for lack of processor time
+    interval: 1m
+    input_series:
+      - {series: 'grove_admission_refused_total{job="grove", instance="a:9180"}', values: 0+30x15}
+      - {series: 'grove_admission_refused_total{job="grove", instance="b:9180"}', values: 30x15}
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: GroveTurnsClientsAway
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove, instance: "a:9180"}
+            exp_annotations:
+              summary: "a:9180 turns new connections away for lack of processor time"
+              action: "Give it more processor time, or find the clients that connect again and again"

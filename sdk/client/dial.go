@@ -87,7 +87,12 @@ func (d *dialer) round(ctx context.Context) (c *conn, deaf bool, last error) {
 	for range d.config.Servers {
 		server := d.config.Servers[d.next]
 		d.next = (d.next + 1) % len(d.config.Servers)
+		began := time.Now()
 		nc, err := d.dial(ctx, server)
+		if isHangUp(err) && time.Since(began) >= busyWait {
+			deaf, last = false, fmt.Errorf("connect to %s: %w; the server may be too busy", server, err)
+			continue
+		}
 		if err != nil {
 			err, _ = explainTLS(err, d.config.TLS != nil)
 			last = fmt.Errorf("connect to %s: %w", server, err)

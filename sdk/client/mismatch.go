@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"syscall"
+	"time"
 
 	"github.com/grove-coordination/grove/sdk/wire"
 )
@@ -24,6 +25,11 @@ const (
 	majorVersion    = 3
 )
 
+// busyWait tells two servers apart that hang up in a handshake: one without TLS does so at once, and a busy one later.
+const busyWait = time.Second
+
+func isHangUp(err error) bool { return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) }
+
 // explainTLS says of an error whether only one side speaks TLS, or whether the server has refused the client in TLS. Another
 // attempt would end in the same way, so refused ends Dial.
 func explainTLS(err error, duringHandshake bool) (explained error, refused bool) {
@@ -36,7 +42,7 @@ func explainTLS(err error, duringHandshake bool) (explained error, refused bool)
 	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
 		return fmt.Errorf("%w: %w", ErrNoTLS, err), true
 	}
-	if duringHandshake && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)) {
+	if duringHandshake && isHangUp(err) {
 		return fmt.Errorf("%w; does the server speak TLS at this port?", err), true
 	}
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" { // crypto/tls has got an alert

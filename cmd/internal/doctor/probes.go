@@ -41,6 +41,7 @@ func checkProbes(found *Findings, probes []Probe) {
 		checkAccess(found, p)
 		checkReload(found, p)
 		checkLogs(found, p)
+		checkLoad(found, p)
 		checkProviders(found, p)
 	}
 	if least != nil && most.ClockOffset-least.ClockOffset > maxClockDrift {

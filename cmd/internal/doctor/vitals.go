@@ -36,6 +36,7 @@ type Vitals struct {
 	Frontends    []Frontend    `json:"frontends,omitempty"`
 	Reload       Reload        `json:"reload,omitzero"`
 	Logs         Logs          `json:"logs,omitzero"`
+	Load         Load          `json:"load,omitzero"`
 	Encryption   Encryption    `json:"encryption,omitzero"`
 
 	Providers []openid.State `json:"oidc_providers,omitempty"`

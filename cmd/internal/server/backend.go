@@ -93,6 +93,7 @@ func openBackend(ctx context.Context, cfg *config.Config, opts backendOptions) (
 	conf.Frontends = opts.plugins.handle
 	conf.Now = opts.now
 	conf.Vitals = opts.vitals
+	conf.LastCrowded = func() time.Time { return opts.ports.admission.State().LastCrowded }
 	conf.Cipher = opts.keys.Cipher()
 	conf.OnShortage = func(err error) { opts.exit(fmt.Errorf("exits to be restarted: %w", err)) }
 	conf.Timings = opts.metrics.Timings

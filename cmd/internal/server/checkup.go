@@ -32,10 +32,15 @@ func (c *checkup) start(cfg *config.Config, instance string, opts frontendOption
 		Providers:  opts.providers.States,
 		Accounts:   func() doctor.Accounts { return examineAccounts(opts.node, opts.credentials) },
 		Encryption: func() doctor.Encryption { return doctor.ExamineKeyFile(c.keyID, cfg.Keys.File, cfg.DataDir) },
+		Load: func() doctor.Load {
+			state := opts.ports.admission.State()
+			return doctor.Load{Starved: state.StarvedShare, Refused: state.Refused, LastRefused: state.LastRefused.UTC()}
+		},
 	})
 	opts.metrics.ObserveVitals(opts.node, opts.version, c.certificates.List)
 	opts.metrics.ObserveIntegrity(opts.node)
 	opts.metrics.ObserveLogs(opts.logs)
+	opts.metrics.ObserveAdmission(opts.ports.admission.State)
 	opts.metrics.ObserveProviders(opts.providers.States)
 	opts.metrics.ObserveDamagedModules(c.modules.Count)
 	return health.NewExaminer(opts.node, c.reporter.Vitals)

@@ -50,6 +50,7 @@ func etcdSpec(cfg *config.Config, memory memoryBudget) (spec plugins.Spec, err e
 	spec.Builtin = func(log *slog.Logger) sdk.Frontend {
 		frontend := etcdport.New(func() *slog.Logger { return log })
 		frontend.Embed(log, memory.clients)
+		frontend.AdmitWith(memory.admission.Admit, memory.admission.AdmitTLS)
 		return frontend
 	}
 	return spec, nil

@@ -57,7 +57,7 @@ func (f *frontends) addHTTP(cfg *config.Config, opts frontendOptions) {
 	if opts.ports.httpTLS != nil {
 		secure := conf
 		secure.Listener = opts.ports.httpTLS
-		secure.TLS = opts.credentials.ClientTLS(cfg.TLS.ClientAuth, "h2", "http/1.1")
+		secure.TLS = opts.ports.admission.LimitTLS(opts.credentials.ClientTLS(cfg.TLS.ClientAuth, "h2", "http/1.1"))
 		f.all = append(f.all, http.New(secure))
 	}
 	if opts.ports.http != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/server/admission"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
@@ -21,12 +22,14 @@ type listeners struct {
 	http, httpTLS           net.Listener
 	admin                   net.Listener
 	peer                    net.Listener
+
+	admission *admission.Controller // of the ports for clients, and of etcd's
 }
 
 // listen opens all ports, or none. The only exception is the default HTTP port: if it is in use, the server
 // starts without it, because the user did not ask for that port.
 func listen(ctx context.Context, addresses config.Listen, dataDir string, log *slog.Logger) (*listeners, error) {
-	l := &listeners{}
+	l := &listeners{admission: admission.New()}
 	for _, port := range []struct {
 		key, address string
 		into         *net.Listener

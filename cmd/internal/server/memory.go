@@ -5,6 +5,7 @@ import (
 	"os"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/server/admission"
 	"github.com/grove-coordination/grove/cmd/internal/system/memlimit"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
@@ -13,9 +14,10 @@ import (
 
 // memoryBudget fits the parts of a server into its memory limit.
 type memoryBudget struct {
-	watcher *memlimit.Watcher // nil if there is no limit; its methods accept that
-	clients *budget.Budget    // the core's; nil until that is open
-	log     *slog.Logger
+	watcher   *memlimit.Watcher     // nil if there is no limit; its methods accept that
+	clients   *budget.Budget        // the core's; nil until that is open
+	admission *admission.Controller // etcd's port shares it, like clients
+	log       *slog.Logger
 }
 
 // newMemoryBudget finds the server's memory limit and sets the garbage collector's limit accordingly. limit is the value of

@@ -117,7 +117,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 		return err
 	}
 	defer backend.close()
-	memory.clients = backend.node.ClientBudget()
+	memory.clients, memory.admission = backend.node.ClientBudget(), ports.admission
 
 	specs, err := pluginSpecs(&cfg, backend.relay, keys, memory.watcher.NATSLimit(), memory)
 	if err != nil {
@@ -160,6 +160,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 		func(ctx context.Context) error { return reloader.run(ctx, opts.Hangups, socket) },
 		stopAfter(ctx, backend.node, stop),
 		func(ctx context.Context) error { providers.Run(ctx); return nil },
+		func(ctx context.Context) error { ports.admission.Run(ctx); return nil },
 		func(ctx context.Context) error { recovery.Serve(ctx, cfg.DataDir, backend.node, log); return nil },
 		func(ctx context.Context) error { banner.print(ctx, &cfg); return nil },
 	))

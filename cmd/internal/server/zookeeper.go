@@ -38,11 +38,13 @@ func (f *frontends) addZooKeeper(cfg *config.Config, opts frontendOptions) {
 		Metrics: opts.metrics.ZooKeeper,
 	}
 	if conf.Listener = opts.ports.zookeeper; conf.Listener != nil {
+		conf.Admit = opts.ports.admission.Admit
 		f.commands.Plain = zookeeper.New(conf)
 		f.all = append(f.all, f.commands.Plain)
 	}
 	if conf.Listener = opts.ports.zookeeperTLS; conf.Listener != nil {
-		conf.TLS = opts.credentials.ClientTLS(cfg.TLS.ClientAuth)
+		conf.Admit = nil // a client waits only once, before its handshake
+		conf.TLS = opts.ports.admission.LimitTLS(opts.credentials.ClientTLS(cfg.TLS.ClientAuth))
 		f.commands.Secure = zookeeper.New(conf)
 		f.all = append(f.all, f.commands.Secure)
 	}

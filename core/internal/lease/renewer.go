@@ -139,12 +139,12 @@ func (k *Renewer) heard() []*Lease {
 
 // report tells the leader of sessions, and renews their leases. After an error it leaves them to the next tick.
 func (k *Renewer) report(ctx context.Context, leases []*Lease) (confirmed bool) {
-	report := make([]byte, 0, 8*len(leases))
-	for _, l := range leases {
-		report = binary.BigEndian.AppendUint64(report, uint64(l.id))
+	sessions := make([]int64, len(leases))
+	for i, l := range leases {
+		sessions[i] = l.id
 	}
 	sent := k.now()
-	_, err := k.log.Confirm(ctx, report)
+	_, err := k.log.Confirm(ctx, EncodeReport(sessions))
 	if err != nil {
 		for _, l := range leases {
 			l.session.HearAgain()
@@ -162,6 +162,15 @@ func (k *Renewer) report(ctx context.Context, leases []*Lease) (confirmed bool) 
 	close(k.reported)
 	k.reported = make(chan struct{})
 	return true
+}
+
+// EncodeReport returns the report that these sessions were heard.
+func EncodeReport(sessions []int64) []byte {
+	report := make([]byte, 0, 8*len(sessions))
+	for _, id := range sessions {
+		report = binary.BigEndian.AppendUint64(report, uint64(id))
+	}
+	return report
 }
 
 // DecodeReport returns the ids of the sessions in a report. Each has 8 bytes, big-endian.

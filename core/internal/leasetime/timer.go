@@ -31,6 +31,7 @@ const (
 type Timer struct {
 	Propose func(term uint64, record txn.Txn) error // must not wait
 	Now     func() time.Time                        // the wall clock
+	Grace   func() time.Duration                    // by how much decisions are delayed now; may be nil
 
 	mu       sync.Mutex       // guards all below
 	term     uint64           // 0 while the timer does not run
@@ -187,10 +188,18 @@ func (t *Timer) Decide() {
 	if t.noted > 0 && now-t.clockLog >= clockEvery {
 		record.Steady = now
 	}
-	for len(t.queue) > 0 && t.queue[0].due < now && len(record.Leases) < maxDecisions {
+	cutoff := now
+	if t.Grace != nil {
+		cutoff -= t.Grace().Milliseconds()
+	}
+	for len(t.queue) > 0 && t.queue[0].due < cutoff && len(record.Leases) < maxDecisions {
 		l := t.queue[0]
-		if next := l.next(); next >= now { // it was renewed
+		if next := l.next(); next >= cutoff { // it was renewed
 			t.schedule(l, next)
+			continue
+		}
+		if l.end >= cutoff && l.end < now { // too late for a note, and too early for the end
+			t.schedule(l, l.end)
 			continue
 		}
 		decision := txn.Lease{ID: l.id, Mzxid: l.mzxid}
@@ -208,7 +217,7 @@ func (t *Timer) Decide() {
 		return
 	}
 	for _, decision := range record.Leases { // the next call tries again
-		t.schedule(t.leases[decision.ID], now)
+		t.schedule(t.leases[decision.ID], cutoff)
 	}
 }
 

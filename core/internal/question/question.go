@@ -18,6 +18,7 @@ type Name string
 const (
 	Audited        Name = "audited"         // for which transactions the member has written audit lines; see package auditonce
 	Clients        Name = "clients"         // who the member's clients are
+	Crowded        Name = "crowded"         // the asker turns clients away; see package grace
 	Demands        Name = "demands"         // how much the spaces want to write through the asker; see package scheduler
 	Denials        Name = "denials"         // which writes the member has refused
 	EnsembleLink   Name = "ensemble-link"   // how the leader is connected to a ZooKeeper ensemble; see package migrate

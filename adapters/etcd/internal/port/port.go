@@ -24,6 +24,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
+	"github.com/grove-coordination/grove/adapters/internal/accept"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -46,6 +47,10 @@ type Port struct {
 
 	Subject func(raw []byte) string // names the subject of a client's certificate; nil ignores it
 
+	// These delay or refuse a connection of gRPC without TLS, and a handshake. Both may be nil.
+	Admit    func(net.Conn) error
+	AdmitTLS func(*tls.ClientHelloInfo) error
+
 	Clients *client.Clients // admits each connection
 	Outages *sdk.OutageSignal
 }
@@ -60,7 +65,7 @@ func (p Port) Serve(ctx context.Context, listener net.Listener) {
 	web := newWeb(p.HTTP, p.Log)
 	running.Go(func() { _ = web.Serve(forHTTP) }) // ends with Close
 	accepting.Go(func() {
-		p.accept(listener, func(conn net.Conn) { accepting.Go(func() { p.dispatch(ctx, conn, forGRPC, forHTTP) }) })
+		p.accept(accept.InGroups(listener), func(conn net.Conn) { accepting.Go(func() { p.dispatch(ctx, conn, forGRPC, forHTTP) }) })
 	})
 	p.followOutages(ctx, forGRPC, web)
 
@@ -124,6 +129,11 @@ func (p Port) dispatch(ctx context.Context, raw net.Conn, forGRPC *rpcServers, f
 	if p.TLS != nil {
 		secure := tls.Server(raw, &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 			mayMix = slices.Contains(hello.SupportedProtos, "http/1.1")
+			if p.AdmitTLS != nil {
+				if err := p.AdmitTLS(hello); err != nil {
+					return nil, err
+				}
+			}
 			return p.TLS(), nil
 		}})
 		if err := secure.Handshake(); err != nil {
@@ -143,6 +153,9 @@ func (p Port) dispatch(ctx context.Context, raw net.Conn, forGRPC *rpcServers, f
 		if onlyGRPC = false; !mayMix {
 			onlyGRPC, err = in.beginsWithGRPC()
 		}
+	}
+	if err == nil && onlyGRPC && p.TLS == nil && p.Admit != nil { // probes use HTTP/1
+		err = p.Admit(raw)
 	}
 	if err != nil || !keep() {
 		return

@@ -109,6 +109,11 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	}
 	s.diversion, s.homes = newDiversion(s), Homes{server: s, open: map[int64]*Home{}}
 	s.outdate = sync.OnceFunc(func() { close(s.outdated) })
+	if s.greeting.tls {
+		if err := limitHandshakes(options); err != nil {
+			return nil, err
+		}
+	}
 	s.applyAccess(options)
 	if adjust != nil {
 		if err := adjust(options); err != nil {

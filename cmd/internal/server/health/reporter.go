@@ -36,6 +36,7 @@ type Server struct {
 	Accounts     func() doctor.Accounts         // nil: none
 	Encryption   func() doctor.Encryption       // nil: none
 	Providers    func() []openid.State          // nil: none
+	Load         func() doctor.Load             // nil: none
 
 	started time.Time // set by Reporter.Start
 }
@@ -89,6 +90,9 @@ func (r *Reporter) Vitals() doctor.Vitals {
 	v.Integrity = &doctor.Integrity{Found: damage.Found, Last: damage.Last, Unrepaired: damage.Unrepaired}
 	if last := r.reload.Load(); last != nil {
 		v.Reload = *last
+	}
+	if s.Load != nil {
+		v.Load = s.Load()
 	}
 	if s.Logs != nil {
 		v.Logs = s.Logs()

@@ -1,0 +1,104 @@
+// Package grace delays the expiry of sessions and leases while a member turns clients away.
+//
+// A member cannot know whom it turns away, because it does so before the handshake. So it tells the leader, which then gives
+// every session and lease up to [Max] beyond its time. That counts from each one's own end, so a crowd that never leaves
+// cannot keep a dead client's lock for longer. A later expiry never gives a lock twice.
+//
+// A leader of release 0.5.0 does not know the question. The member then reports all sessions as heard, for a limited time.
+//
+// [Keeper.Run] is the only goroutine.
+package grace
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/grove-coordination/grove/core/internal/question"
+)
+
+// Max is the most that a session or a lease gets beyond its time.
+const Max = time.Minute
+
+const (
+	returnTime = 5 * time.Second // for a client that was turned away to try again
+	askTimeout = 2 * time.Second // both members may lack processor time
+)
+
+// Keeper tells the leader that this member is crowded, and knows on the leader whether any member is.
+type Keeper struct {
+	LastCrowded func() time.Time      // when this member last turned a client away; nil: it never does
+	Leader      func() string         // returns the leader's id, or ""
+	Members     func() int            // returns their number
+	ReportAll   func(context.Context) // tells the leader that every session was heard
+	Peers       question.Transport
+	ID          string
+	Tick        time.Duration
+	MaxTimeout  time.Duration // of a session
+
+	told     atomic.Pointer[time.Time] // when a member last said that it is crowded
+	vouching time.Time                 // when vouch last began; Run owns it
+}
+
+// Current returns how long after its time the leader ends a session or a lease now.
+func (k *Keeper) Current() time.Duration {
+	told := k.told.Load()
+	if told != nil && time.Since(*told) < returnTime || k.LastCrowded != nil && time.Since(k.LastCrowded()) < returnTime {
+		return Max
+	}
+	return 0
+}
+
+// Answer handles question.Crowded, which has no body and no answer.
+func (k *Keeper) Answer(context.Context, []byte) ([]byte, error) {
+	k.told.Store(new(time.Now()))
+	return nil, nil
+}
+
+// Run tells the leader of each tick in which this member was crowded, until ctx ends.
+func (k *Keeper) Run(ctx context.Context) {
+	if k.LastCrowded == nil {
+		return
+	}
+	ticker := time.NewTicker(k.Tick)
+	defer ticker.Stop()
+	var reported time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		last := k.LastCrowded()
+		if last.After(reported) && time.Since(last) < returnTime && k.tell(ctx) {
+			reported = last
+		}
+	}
+}
+
+// tell reports whether another member leads, and has got the message.
+func (k *Keeper) tell(ctx context.Context) bool {
+	leader := k.Leader()
+	if leader == "" || leader == k.ID {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	_, err := k.Peers.Call(ctx, leader, question.Crowded, nil)
+	if errors.Is(err, question.ErrUnknown) {
+		k.vouch(ctx)
+	}
+	return err == nil
+}
+
+// vouch renews all sessions at a leader of release 0.5.0. That leader sets no bound, so the member stops after Max. It then
+// pauses for so long that the longest session can expire even if all other members vouch at other times.
+func (k *Keeper) vouch(ctx context.Context) {
+	if time.Since(k.vouching) > time.Duration(k.Members())*(Max+k.MaxTimeout+returnTime) {
+		k.vouching = time.Now()
+	}
+	if time.Since(k.vouching) < Max {
+		k.ReportAll(ctx)
+	}
+}
