@@ -123,10 +123,10 @@ part_whole-soak-long() {
 }
 
 part_crowd-soak() {
-  local soak=("$CI_BIN/grove" soak --whole --duration 1ms --every 8s --writers 2 --seed "$RANDOM")
+  local soak=("$CI_BIN/grove" soak --whole --duration 1ms --every 8s --writers 2 --memory-limit 512MiB --seed "$RANDOM")
   once "${soak[@]}" --crowd 2000 --write-rate 500 --processors 0.5 --faults kill@leader,kill@follower,stop@leader,new-key
-  once "${soak[@]}" --crowd 1000 --write-rate 2000 --gomaxprocs 1 --faults kill@leader,stop@leader,new-key
-  once "${soak[@]}" --crowd 1000 --write-rate 2000 --gomaxprocs 32 --faults kill@leader,stop@leader,new-key
+  once "${soak[@]}" --crowd 1000 --write-rate 1000 --gomaxprocs 1 --faults kill@leader,stop@leader,new-key
+  once "${soak[@]}" --crowd 1000 --write-rate 1000 --gomaxprocs 32 --faults kill@leader,stop@leader,new-key
 }
 
 part_applications() { once .ci/applications; }

@@ -46,7 +46,7 @@ func newWhole(c *cluster) (*whole, error) {
 		if err := in.deploy(n, "koanf.yaml", fmt.Appendf(nil, pluginEntry, c.cfg.Binary, plugin)); err != nil {
 			return nil, err
 		}
-		_, port, _ := net.SplitHostPort(n.Advertised) // the relay's address is valid
+		_, port, _ := net.SplitHostPort(n.Advertised) // the address is valid
 		n.Advertised, n.AdminTLS = net.JoinHostPort(n.hostName(), port), in.tls.Load
 		w.servers = append(w.servers, teams.Server{ID: n.ID, ZooKeeper: n.ZooKeeper, Etcd: n.Etcd, HTTP: n.HTTP, NATS: n.NATS, Plugin: plugin})
 	}
