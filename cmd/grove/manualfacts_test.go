@@ -99,6 +99,7 @@ func metricHelp(t *testing.T) map[string]string {
 	all.ObserveIntegrity(nil)
 	all.ObserveLogins(nil, nil)
 	all.ObserveLogs(nil)
+	all.ObserveAdmission(nil)
 	all.ObserveProviders(nil)
 	described := make(chan *prometheus.Desc, 1000)
 	all.Registry.Describe(described)
