@@ -9,8 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/grove-coordination/grove/sdk"
-	. "github.com/grove-coordination/grove/wasm/wasmtest"
 )
 
 // A validator in Go that was built without the flag is no library.
