@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"net/http"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -49,6 +50,9 @@ type Config struct {
 
 	Commands Commands // /commands; nil: there are none
 
+	// Profiles answers the requests of superusers below /debug/pprof/; nil: there are no such pages.
+	Profiles http.Handler
+
 	// Top counts for a while what clients do, for /top; nil: there is no such page. With paths it counts requests by path,
 	// too.
 	Top func(ctx context.Context, during time.Duration, paths bool) any
@@ -72,7 +76,7 @@ type Config struct {
 	// RequireLogin refuses a request that has neither a verified client certificate nor a right password or token.
 	RequireLogin bool
 
-	Super  func(user, password string) bool // the login may see /feed and the paths of /top; nil: no login may
+	Super  func(user, password string) bool // the login may see /feed, the profiles and the paths of /top; nil: no login may
 	Logins sdk.LoginGuard                   // logs, counts and slows down failed logins; nil: nothing does
 
 	Logger *slog.Logger // slog.Default

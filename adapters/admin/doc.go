@@ -12,6 +12,7 @@
 //	/feed?from=ZXID       the change log after a zxid, up to the present: one transaction on each line, as JSON. path=GLOB,
 //	                      which may be repeated, selects changes. 410 if the log no longer reaches back so far
 //	/top?seconds=N        what clients do during this time, as JSON: their requests, and for super the paths
+//	/debug/pprof/         Go's profiles of the server, and below nats/ those of its NATS process; only for a superuser
 //	/commands             the commands of the AdminServer of Apache ZooKeeper. /commands/NAME answers one of them as JSON
 //
 // cmd/grove/manual/monitoring.md describes the pages for operators.

@@ -73,7 +73,7 @@ func (s *Server) logIn(r *http.Request) (login accountLogin) {
 }
 
 func usesLogin(r *http.Request) bool {
-	return slices.Contains([]string{"/feed", "/top", "/vitals", "/validators", "/validators/denials/cluster"}, r.URL.Path)
+	return isProfile(r) || slices.Contains([]string{"/feed", "/top", "/vitals", "/validators", "/validators/denials/cluster"}, r.URL.Path)
 }
 
 // superuser reports whether a request has a login, and whether that is one of a superuser.
@@ -113,7 +113,8 @@ func (s *Server) admit(r *http.Request) error {
 	}
 	address, _, _ := net.SplitHostPort(r.RemoteAddr) // "" if it is not known
 	attempt := sdk.LoginAttempt{Frontend: s.Name(), Mechanism: sdk.MechanismBasic, Address: address, User: user, Password: password}
-	if onlySuper := r.URL.Path == "/feed" || r.URL.Path == "/top"; onlySuper && !s.cfg.Super(user, password) {
+	onlySuper := r.URL.Path == "/feed" || r.URL.Path == "/top" || isProfile(r)
+	if onlySuper && !s.cfg.Super(user, password) {
 		return s.cfg.Logins.Admit(r.Context(), attempt, errNotSuper)
 	}
 	return s.cfg.Logins.AdmitPassword(r.Context(), attempt)

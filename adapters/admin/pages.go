@@ -30,6 +30,11 @@ func (s *Server) pages(host sdk.Host) http.Handler {
 	}
 	mux.HandleFunc("GET /feed", s.feed(host))
 	mux.HandleFunc("GET /top", s.top)
+	if s.cfg.Profiles != nil {
+		mux.HandleFunc("GET /debug/pprof/", s.profiles)
+		mux.HandleFunc("POST /debug/pprof/symbol", s.profiles)
+		mux.HandleFunc("POST /debug/pprof/nats/symbol", s.profiles)
+	}
 	mux.HandleFunc("GET /commands", s.listCommands)
 	mux.HandleFunc("GET /commands/{name}", s.command(host))
 	return mux

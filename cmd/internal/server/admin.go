@@ -9,6 +9,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
+	"github.com/grove-coordination/grove/cmd/internal/server/profiling"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
@@ -34,6 +35,7 @@ func (f *frontends) addAdmin(cfg *config.Config, opts frontendOptions) {
 		Vitals:   func(ctx context.Context) any { return f.examiner.Probes(ctx) },
 		Remarks:  func() []string { return opts.logs().Problems() },
 		Commands: f.commands,
+		Profiles: profiling.Pages(opts.natsProfiles),
 		Top: func(ctx context.Context, during time.Duration, paths bool) any {
 			return f.commands.Top(ctx, during, paths)
 		},

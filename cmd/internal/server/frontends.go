@@ -13,6 +13,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
 	"github.com/grove-coordination/grove/cmd/internal/server/consumerport"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
+	"github.com/grove-coordination/grove/cmd/internal/server/dialback"
 	"github.com/grove-coordination/grove/cmd/internal/server/health"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
 	"github.com/grove-coordination/grove/core"
@@ -44,6 +45,7 @@ type frontendOptions struct {
 	logs          func() doctor.Logs
 	providers     *openid.Verifier
 	consumers     *consumerport.Port // nil without a stream or without HTTP
+	natsProfiles  *dialback.Port     // nil without NATS
 }
 
 // newFrontends creates the built-in frontends. They accept no connections until their tasks run.

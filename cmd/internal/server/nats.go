@@ -16,6 +16,8 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
 	"github.com/grove-coordination/grove/cmd/internal/server/consumerport"
+	"github.com/grove-coordination/grove/cmd/internal/server/dialback"
+	"github.com/grove-coordination/grove/cmd/internal/server/profiling"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
@@ -85,6 +87,22 @@ func (b *backend) openConsumerPort(ctx context.Context, cfg *config.Config, spec
 		return nil, err
 	}
 	b.closeLater("port for the list of NATS consumers", port)
+	specs[i].Env = append(specs[i].Env, port.Variable())
+	return port, nil
+}
+
+// openProfilingPort opens the port at which the server gets the profiles of the NATS process, and names it in the spec of
+// that process. It returns nil without NATS or without the admin port.
+func (b *backend) openProfilingPort(ctx context.Context, cfg *config.Config, specs []plugins.Spec) (*dialback.Port, error) {
+	i := slices.IndexFunc(specs, func(spec plugins.Spec) bool { return spec.Name == natsName })
+	if i < 0 || !cfg.NATS.Enabled || cfg.Listen.Admin == "" {
+		return nil, nil
+	}
+	port, err := dialback.Open(ctx, profiling.Variable)
+	if err != nil {
+		return nil, fmt.Errorf("nats: open the port for profiles: %w", err)
+	}
+	b.closeLater("port for the profiles of NATS", port)
 	specs[i].Env = append(specs[i].Env, port.Variable())
 	return port, nil
 }

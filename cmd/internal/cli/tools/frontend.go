@@ -1,7 +1,9 @@
 package tools
 
 import (
+	"context"
 	"log/slog"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -11,6 +13,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/server/etcdport"
 	"github.com/grove-coordination/grove/cmd/internal/server/gcpacer"
+	"github.com/grove-coordination/grove/cmd/internal/server/profiling"
 	"github.com/grove-coordination/grove/cmd/internal/tools/soak/teams"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/plugin"
@@ -49,6 +52,8 @@ func frontendNATSCommand() *cobra.Command {
 				gcpacer.Limit(memory)
 			}
 			gcpacer.MakeRoom()
+			// The goroutine ends with the process.
+			go profiling.ServeNATS(context.Background(), os.Getenv(profiling.Variable))
 			plugin.Serve(newGuardedNATS()) // does not return
 		},
 	}

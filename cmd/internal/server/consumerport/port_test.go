@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/server/dialback"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
 	"github.com/grove-coordination/grove/sdk/simtest"
@@ -40,7 +41,7 @@ func TestStrangersDelayNoListing(t *testing.T) {
 		_ = connect(secret).Close() // a process that has ended
 		frontend := connect(secret)
 		wrong := connect(strings.Repeat("x", len(secret)))
-		for range 2 * maxGreetings {
+		for range 2 * dialback.MaxGreetings {
 			connect("")
 		}
 		go func() { // it ends with the connection

@@ -42,6 +42,7 @@ var reasons = []struct{ prefixes, why string }{
 	{"metrics", "etcd.listen and listen.admin always have all metrics at /metrics"},
 	{"logger log- enable-log-rotation debug", "Grove logs to standard error; see log.level and log.format"},
 	{"warning-apply-duration", "log.slow decides which requests Grove logs"},
+	{"enable-pprof", "listen.admin always has Go's profiles at /debug/pprof/, for administrators"},
 	{"enable-distributed-tracing distributed-tracing-", "Grove sends no traces"},
 }
 
