@@ -66,6 +66,9 @@ cluster:
   reconfig: true
   # Without a quorum, serve clients that accept read-only sessions (canBeReadOnly in ZooKeeper's clients).
   read_only: false
+  # How long the leader may be silent before the others elect a new one, from 100ms to 5s. Give every member the same value, and
+  # at least ten round trips between the members. Above 500ms, the other timeouts between members grow in proportion.
+  election_timeout: 500ms
   # How often the leader compares the data of all members. A member whose data differs from that of the majority stops serving and
   # copies the data of the leader. 0s: never.
   compare: 10m

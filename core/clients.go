@@ -26,7 +26,7 @@ type clientTold struct {
 // Clients implements sdk.Locator. Other members are asked at once. One that does not answer in time has no clients in the
 // result.
 func (n *Node) Clients(ctx context.Context) map[int64]sdk.ClientState {
-	ctx, cancel := context.WithTimeout(ctx, clientsTime)
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.scale().Of(clientsTime))
 	defer cancel()
 	clients := make(map[int64]sdk.ClientState)
 	var mu sync.Mutex // guards clients

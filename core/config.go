@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/timescale"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/roster"
@@ -36,6 +37,10 @@ type Config struct {
 	Serves   string           // host:port where this node listens for clients, told to those who ask for the members' state
 
 	Pods *cluster.StatefulSet // instead of Members and Join: the members follow this StatefulSet; may be nil
+
+	// ElectionTimeout is how long the leader may be silent before an election begins: from 100ms to 5s, by default 500ms.
+	// Above the default, the other timeouts between members grow in proportion.
+	ElectionTimeout time.Duration
 
 	LeaveTime time.Duration // how long a member that this node removes as the leader still serves its sessions; default 0
 
@@ -178,6 +183,7 @@ type Timings struct {
 var nodeName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
 
 func (c *Config) applyDefaultsAndValidate() error {
+	setDefault(&c.ElectionTimeout, timescale.Default)
 	setDefault(&c.MinTimeout, 4*time.Second)
 	setDefault(&c.MaxTimeout, 40*time.Second)
 	setDefault(&c.Tick, min(500*time.Millisecond, c.MinTimeout/8))
@@ -208,6 +214,8 @@ func (c *Config) applyDefaultsAndValidate() error {
 		return errors.New("the limits of the change log on disk must not be negative")
 	case c.KeyHistoryBytes < 0:
 		return errors.New("the limit of the earlier revisions of keys must not be negative")
+	case c.ElectionTimeout < minElectionTimeout || c.ElectionTimeout > maxElectionTimeout:
+		return fmt.Errorf("the election timeout is %v: it must be from %v to %v", c.ElectionTimeout, minElectionTimeout, maxElectionTimeout)
 	case c.Dir == "":
 		return errors.New("the data folder is not set")
 	case c.MinTimeout > c.MaxTimeout:

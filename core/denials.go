@@ -78,7 +78,7 @@ func (l denialLister) ask(ctx context.Context, id string) (records []admit.Recor
 	if id == l.id {
 		return l.door.Records(), nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, denialsTimeout)
+	ctx, cancel := context.WithTimeout(ctx, question.Scale(l.log, denialsTimeout))
 	defer cancel()
 	answer, err := l.log.Call(ctx, id, question.Denials, nil)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 )
 
 // leaderWait returns how long a member without a leader keeps its clients: enough for several rounds of an election.
-func (c *Config) leaderWait() time.Duration { return max(sdk.OutageDelay, 6*allowedSilence(c.MaxData)) }
+func (c *Config) leaderWait() time.Duration { return max(sdk.OutageDelay, 6*c.raftTimeout()) }
 
 // election decides what becomes of the clients of a member that has lost its leader. The member cannot tell an election
 // from being cut off. So it keeps each client only as long as that client could still keep its session elsewhere.

@@ -107,8 +107,14 @@ func (r *levelRaiser) awaitFounding(ctx context.Context) error {
 // Level returns the feature level of the cluster, as far as this node has applied its log.
 func (n *Node) Level() int { return int(n.store.Level()) }
 
+// levelTimeout is how long the other members may take to report their feature levels. It is short, because monitoring
+// programs wait for the answer too.
+const levelTimeout = 500 * time.Millisecond
+
 // FeatureLevels implements sdk.Leveler.
 func (n *Node) FeatureLevels(ctx context.Context) sdk.FeatureLevels {
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.scale().Of(levelTimeout))
+	defer cancel()
 	levels := sdk.FeatureLevels{Members: make(map[string]int)}
 	for id, supported := range n.log.Levels(ctx) {
 		levels.Members[id] = int(supported)

@@ -111,7 +111,7 @@ const moveTime = 10 * time.Second
 
 // moveLeader hands the leadership to a member, and waits until this server serves under it.
 func (n *Node) moveLeader(ctx context.Context, to string) error {
-	ctx, cancel := context.WithTimeout(ctx, moveTime)
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.scale().Of(moveTime))
 	defer cancel()
 	term := n.leadership.OwnTerm()
 	if term == 0 {

@@ -27,6 +27,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/revisions"
 	"github.com/grove-coordination/grove/core/internal/scheduler"
 	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/internal/timescale"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/membership"
@@ -64,7 +65,13 @@ type log interface {
 }
 
 // lateLog is a log that is set after the parts that use it are made: the log calls them while it opens.
-type lateLog struct{ log }
+type lateLog struct {
+	log
+	scale timescale.Scale
+}
+
+// Scale implements question.Scaled.
+func (l *lateLog) Scale() timescale.Scale { return l.scale }
 
 var _ sdk.Host = (*Node)(nil)
 
@@ -134,9 +141,9 @@ func Open(cfg Config) (*Node, error) {
 	n := wire(ctx, cfg)
 	n.dir, n.stop = dir, stop
 	n.lastBackup.Load()
-	silence := allowedSilence(cfg.MaxData)
+	silence := cfg.raftTimeout()
 	opened, err := replica.Open(replica.Config{
-		HeartbeatTimeout: silence, ElectionTimeout: silence, LeaseTimeout: silence / 10 * 9,
+		HeartbeatTimeout: silence, ElectionTimeout: silence, LeaseTimeout: silence / 10 * 9, Scale: cfg.scale(),
 		ID: cfg.ID, Listen: cmp.Or(cfg.Peer, "127.0.0.1:0"), Listener: cfg.PeerListener, Dir: cfg.Dir, TLS: cfg.PeerTLS,
 		Members: cfg.Members, Join: cfg.Join, Observer: cfg.Observer, GiveUp: cfg.GiveUp, Level: FeatureLevel, Serves: cfg.Serves,
 		LowSpace: cfg.MinFree, Pause: n.room.pause, SnapshotBytes: cfg.SnapshotBytes, LeaveTime: cfg.LeaveTime,

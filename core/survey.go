@@ -31,7 +31,7 @@ func (n *Node) PrepareStop(ctx context.Context) (left bool) {
 
 // MemberStates implements sdk.Surveyor.
 func (n *Node) MemberStates(ctx context.Context) []sdk.MemberState {
-	answers := n.log.Survey(ctx, surveyTime)
+	answers := n.log.Survey(ctx, n.cfg.scale().Of(surveyTime))
 	var known, waiting []sdk.Member
 	n.store.View(func(s *fsm.State) { known, waiting = s.Roster.Members(), s.Roster.Invited() })
 	leader := n.log.Status().Leader

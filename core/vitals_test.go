@@ -16,7 +16,7 @@ func TestDeadLeaderDoesNotLead(t *testing.T) {
 		leader, followers := c.leader()
 		n := c.nodes[followers[0]]
 		id := c.nodes[leader].cfg.ID
-		for _, m := range (&Node{log: &lateLog{silentMember{n.log, id}}, store: n.store}).MemberStates(within(t)) {
+		for _, m := range (&Node{log: &lateLog{log: silentMember{n.log, id}}, store: n.store}).MemberStates(within(t)) {
 			if m.ID == id && (m.Leads || m.Problem == "") {
 				t.Errorf("%+v", m)
 			}

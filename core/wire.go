@@ -38,7 +38,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 	if cfg.Memory != nil {
 		cfg.Feed.Capacity = cfg.Memory(0).Steady
 	}
-	n := &Node{cfg: cfg, logger: cfg.Logger.With("room", "core"), log: new(lateLog), store: store.New(cfg.Feed)}
+	n := &Node{cfg: cfg, logger: cfg.Logger.With("room", "core"), log: &lateLog{scale: cfg.scale()}, store: store.New(cfg.Feed)}
 	n.leadership = newLeadership(cfg.Timings.Election)
 	n.store.Leads = func() bool { return n.leadership.OwnTerm() != 0 }
 	n.memory = newMemoryGuard(&n.cfg, n.store, n.logger)
@@ -145,7 +145,8 @@ func (n *Node) wireAccounts(ctx context.Context) {
 func (n *Node) wireOperators(ctx context.Context) {
 	cfg := &n.cfg
 	n.reconfig = reconfig.New(reconfig.Config{
-		ID: cfg.ID, Disabled: cfg.FixedMembers, JoinTimeout: cfg.JoinTime, HandOver: cfg.LeaveTime > 0, Log: n.log,
+		Scale: n.cfg.scale(),
+		ID:    cfg.ID, Disabled: cfg.FixedMembers, JoinTimeout: cfg.JoinTime, HandOver: cfg.LeaveTime > 0, Log: n.log,
 		Proposer: n.proposer, Leadership: n.leadership, Store: n.store, Disconnect: n.connections.end, Logger: n.logger,
 	})
 	n.migration = migrate.New(ctx, migrate.Config{

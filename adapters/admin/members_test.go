@@ -107,3 +107,21 @@ func TestReadinessGivesEachAdviceOnce(t *testing.T) {
 		}
 	})
 }
+
+// distant is a host whose other members take longer to answer than any probe waits.
+type distant struct{ host }
+
+func (distant) MemberStates(ctx context.Context) []sdk.MemberState {
+	<-ctx.Done()
+	return []sdk.MemberState{{Problem: "no answer"}}
+}
+
+func TestReadinessDoesNotWaitForDistantMembers(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		url, _ := serve(t, admin.Config{}, distant{host{status: serving}})
+		code, body := get(t, url+"/readyz")
+		if code != 200 || body != "ok\nnot all members have answered within 900ms: 'grove doctor' waits longer\n" {
+			t.Errorf("%d %q", code, body)
+		}
+	})
+}

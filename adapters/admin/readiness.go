@@ -47,10 +47,26 @@ func (p *readiness) serve(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	if len(status.Members) != 1 {
-		for _, m := range sdk.Complete(p.host).MemberStates(r.Context()) {
-			if problem := memberProblem(m); problem != "" {
-				fmt.Fprintln(w, "member", m.ID, said.shorten(problem))
-			}
+		p.nameMembers(r.Context(), w, said)
+	}
+}
+
+// surveyTimeout keeps distant or silent members from failing a probe of this one that has a limit of one second.
+const surveyTimeout = 900 * time.Millisecond
+
+// nameMembers writes a line for each member that has a problem.
+func (p *readiness) nameMembers(ctx context.Context, w http.ResponseWriter, said sentences) {
+	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+	defer cancel()
+	states := sdk.Complete(p.host).MemberStates(ctx)
+	if ctx.Err() != nil {
+		fmt.Fprintf(w, "not all members have answered within %v: 'grove doctor' waits longer\n", surveyTimeout)
+		return
+	}
+	for _, m := range states {
+		problem := memberProblem(m)
+		if problem != "" {
+			fmt.Fprintln(w, "member", m.ID, said.shorten(problem))
 		}
 	}
 }

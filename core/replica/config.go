@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 
 	"github.com/grove-coordination/grove/core/internal/question"
+	"github.com/grove-coordination/grove/core/internal/timescale"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/peer"
@@ -81,6 +82,8 @@ type Config struct {
 	LeaseTimeout     time.Duration // without replies of a majority until a leader steps down; default 450ms
 	CommitTimeout    time.Duration // until an idle follower learns of a commit whose notice was lost; default 10ms
 	LeaveTime        time.Duration // for which a removed member still follows the leader; default 0
+
+	Scale timescale.Scale // lengthens the timeouts of the watchdog, and those for the answers of other members
 
 	SnapshotThreshold uint64        // entries since the last snapshot that make another one due; default 8192
 	SnapshotInterval  time.Duration // how often raft checks that; default 10s

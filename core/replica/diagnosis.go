@@ -3,6 +3,7 @@ package replica
 import (
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/timescale"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
 
@@ -40,7 +41,8 @@ const silenceTime = 3 * time.Second
 
 // diagnosis turns symptoms that last into verdicts. It reads no clock.
 type diagnosis struct {
-	last verdict
+	scale timescale.Scale
+	last  verdict
 
 	// The last times at which the symptom was absent.
 	diskWorked, committed, hadLeader time.Time
@@ -70,22 +72,22 @@ func (d *diagnosis) next(now time.Time, s symptoms) verdict {
 	resetUnless(&d.hadLeader, leaderless)
 	resetUnless(&d.hopeful, follows && d.last.trouble != DiskHangs && !d.last.trouble.pauses())
 	resetUnless(&d.serving, s.accepting)
-	cannotCommit := now.Sub(d.committed) >= commitTimeout+s.entryTime || d.lasts(CannotCommit, s.commitStalls)
+	cannotCommit := now.Sub(d.committed) >= d.scale.Of(commitTimeout)+s.entryTime || d.lasts(CannotCommit, s.commitStalls)
 	switch {
 	case now.Sub(d.diskWorked) >= hangTimeout+s.writeTime || d.lasts(DiskHangs, s.diskStalls):
 		// No other node can take over from the only voter, so it keeps its clients a little longer.
 		d.last = verdict{DiskHangs, !s.onlyVoter || cannotCommit, peer.Condition{Silent: !s.onlyVoter, DiskHangs: true}}
 	case s.pause.Why != "":
 		d.last = verdict{s.pause.Why, true, peer.Condition{Paused: s.pause.Spare}}
-	case now.Sub(d.resigned) < silenceTime && !follows:
+	case now.Sub(d.resigned) < d.scale.Of(silenceTime) && !follows:
 		d.last = verdict{d.why, true, peer.Condition{Silent: true}}
 	case cannotCommit:
 		d.last = d.resign(now, CannotCommit, s.othersCanElect)
-	case s.outOfReach && s.othersCanElect && now.Sub(d.serving) >= staleTimeout:
+	case s.outOfReach && s.othersCanElect && now.Sub(d.serving) >= d.scale.Of(staleTimeout):
 		d.last = d.resign(now, NotReachable, true)
 	case d.lasts(NotReachable, leaderless): // the next leader cannot reach it either
 		d.last = verdict{trouble: NotReachable}
-	case now.Sub(d.hadLeader) >= staleTimeout || d.lasts(NoQuorum, leaderless):
+	case now.Sub(d.hadLeader) >= d.scale.Of(staleTimeout) || d.lasts(NoQuorum, leaderless):
 		d.last = verdict{trouble: NoQuorum}
 	case follows && !s.absent:
 		d.last = d.judgeFollower(now, s)
@@ -109,15 +111,15 @@ func (d *diagnosis) resign(now time.Time, why Trouble, othersCanElect bool) verd
 // judgeFollower returns the verdict on a node that hears from a leader. A trouble ends only when the node has caught up by
 // half of the timeout, so that it does not come and go.
 func (d *diagnosis) judgeFollower(now time.Time, s symptoms) verdict {
-	age := now.Sub(s.recent)
+	age, stale := now.Sub(s.recent), d.scale.Of(staleTimeout)
 	switch was := d.last.trouble; {
-	case age < staleTimeout/2:
+	case age < stale/2:
 		return verdict{}
-	case was.pauses(), was == Behind && now.Sub(d.hopeful) < staleTimeout/2: // it has had no time for a report yet
+	case was.pauses(), was == Behind && now.Sub(d.hopeful) < stale/2: // it has had no time for a report yet
 		return verdict{trouble: Behind, stops: true}
-	case was != CannotReachLeader && was != Behind && min(age, now.Sub(d.hopeful)) < staleTimeout:
+	case was != CannotReachLeader && was != Behind && min(age, now.Sub(d.hopeful)) < stale:
 		return verdict{}
-	case now.Sub(s.confirmed) >= staleTimeout/2:
+	case now.Sub(s.confirmed) >= stale/2:
 		return verdict{CannotReachLeader, true, peer.Condition{CutOff: true}}
 	}
 	return verdict{trouble: Behind, stops: true}

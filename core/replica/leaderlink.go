@@ -17,6 +17,7 @@ type leaderLink struct {
 	leader  cluster.Member
 	term    uint64
 	records *peer.Forwarder
+	timeout time.Duration   // for which the stream of records may stand still
 	ctx     context.Context // ends with close
 	cancel  context.CancelFunc
 
@@ -26,8 +27,8 @@ type leaderLink struct {
 	moved     time.Time          // when the stream of records was last seen to work
 }
 
-func newLeaderLink(port *peer.Port, leader leaderInfo, records *peer.Forwarder) *leaderLink {
-	k := &leaderLink{port: port, leader: cluster.Member{ID: leader.id, Addr: leader.addr}, term: leader.term, records: records}
+func newLeaderLink(port *peer.Port, leader leaderInfo, records *peer.Forwarder, timeout time.Duration) *leaderLink {
+	k := &leaderLink{port: port, leader: cluster.Member{ID: leader.id, Addr: leader.addr}, term: leader.term, records: records, timeout: timeout}
 	k.ctx, k.cancel = context.WithCancel(context.Background())
 	k.turn = make(chan struct{}, 1)
 	return k
@@ -81,7 +82,7 @@ func (k *leaderLink) send(ctx context.Context, report []byte) (index uint64, err
 	if c.Forwarded >= queued || c.Forwarded != k.forwarded || k.moved.IsZero() {
 		k.forwarded, k.moved = c.Forwarded, time.Now()
 	}
-	if time.Since(k.moved) >= staleTimeout {
+	if time.Since(k.moved) >= k.timeout {
 		k.records.Break(errRecordsStuck)
 		return 0, errRecordsStuck
 	}

@@ -52,7 +52,7 @@ func (l *leadership) confirmReport(ctx context.Context, from string, term uint64
 	if len(report) > 0 {
 		l.fsm.machine.Report(from, slices.Clone(report))
 	}
-	ctx, cancel := context.WithTimeout(ctx, staleTimeout)
+	ctx, cancel := context.WithTimeout(ctx, l.cfg.Scale.Of(staleTimeout))
 	defer cancel()
 	l.transport.HeartbeatNow()
 	for {

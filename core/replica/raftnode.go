@@ -8,6 +8,8 @@ import (
 	"sync"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/grove-coordination/grove/core/internal/timescale"
 )
 
 // raftNode is this node's instance of hashicorp/raft, with the calls that the library lacks.
@@ -15,6 +17,7 @@ type raftNode struct {
 	*raft.Raft // nil until start
 	id         string
 	logger     *slog.Logger
+	scale      timescale.Scale // Config.Scale
 
 	tuning sync.Mutex // held while raft's settings are read and written back
 

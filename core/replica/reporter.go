@@ -44,10 +44,10 @@ func (l *Log) Confirm(ctx context.Context, report []byte) (earlierRelease bool, 
 	return false, l.reporter.confirm(ctx, report)
 }
 
-// IsRecent reports whether this node has applied everything that the leader had applied 3 s ago.
+// IsRecent reports whether this node has applied everything that the leader had applied 3 s ago, times Config.Scale.
 func (l *Log) IsRecent() bool {
 	_, recent := l.reporter.times()
-	return time.Since(recent) < staleTimeout
+	return time.Since(recent) < l.cfg.Scale.Of(staleTimeout)
 }
 
 // run sends an empty report when the machine sends none, until ctx ends.
@@ -93,7 +93,7 @@ func (r *reporter) note(t target) {
 	}
 	r.targets = append(r.targets, t)
 	r.passTargets()
-	r.targets = slices.DeleteFunc(r.targets, func(old target) bool { return t.at.Sub(old.at) > staleTimeout })
+	r.targets = slices.DeleteFunc(r.targets, func(old target) bool { return t.at.Sub(old.at) > r.raft.scale.Of(staleTimeout) })
 }
 
 // passTargets removes the targets that this node has reached. The caller holds mu.
@@ -128,7 +128,7 @@ func (r *reporter) wasRecent() bool {
 func (r *reporter) follow(leader leaderInfo, records *peer.Forwarder) {
 	var link *leaderLink
 	if records != nil {
-		link = newLeaderLink(r.port, leader, records)
+		link = newLeaderLink(r.port, leader, records, r.raft.scale.Of(staleTimeout))
 	}
 	if old := r.link.Swap(link); old != nil {
 		old.close()

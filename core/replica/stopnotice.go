@@ -25,7 +25,8 @@ type notices struct {
 
 // send tells all other members that this node stops or has started.
 func (n *notices) send(ctx context.Context, kind peer.RequestKind) {
-	ctx, cancel := context.WithTimeout(ctx, noticeTimeout)
+	timeout := n.raft.scale.Of(noticeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	request := peer.Request{Kind: kind, Cluster: n.port.Cluster(), Member: cluster.Member{ID: n.raft.id}}
 	var telling sync.WaitGroup
@@ -34,7 +35,7 @@ func (n *notices) send(ctx context.Context, kind peer.RequestKind) {
 			continue
 		}
 		telling.Go(func() {
-			if _, err := n.port.AskMember(ctx, m, request, noticeTimeout); err != nil {
+			if _, err := n.port.AskMember(ctx, m, request, timeout); err != nil {
 				n.raftlog.Logger.Debug("a member was not told that this node stops or has started", "member", m.ID, "error", err)
 			}
 		})

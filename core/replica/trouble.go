@@ -25,7 +25,7 @@ func Troubles() []Trouble {
 // pauses reports whether the trouble is a shortage, see pause.go.
 func (t Trouble) pauses() bool { return t == LittleSpace || t == LittleMemory }
 
-// How long a symptom lasts before it is a trouble.
+// How long a symptom lasts before it is a trouble. Config.Scale lengthens commitTimeout and staleTimeout.
 var (
 	hangTimeout   = 2 * time.Second * slowdown  // one write to the disk
 	commitTimeout = 4 * time.Second * slowdown  // an entry without a commit, plus its time on the slowest line
@@ -46,7 +46,7 @@ func (t Trouble) Error() string {
 	case NotReachable:
 		return "the leader is not reachable: its followers get its heartbeats, and cannot connect to it"
 	case CannotReachLeader:
-		return "the leader cannot be reached: its heartbeats arrive, and it has confirmed no report for " + staleTimeout.String()
+		return "the leader cannot be reached: its heartbeats arrive, and it has confirmed no report for at least " + staleTimeout.String()
 	case Behind:
 		return "the data are old: this server is more than " + staleTimeout.String() + " behind the leader"
 	case NoQuorum:

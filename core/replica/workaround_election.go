@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/grove-coordination/grove/core/internal/sleep"
+	"github.com/grove-coordination/grove/core/internal/timescale"
 )
 
 // Workaround: a follower of hashicorp/raft checks at random times, one to two heartbeat timeouts apart, whether it has heard
@@ -25,6 +26,15 @@ import (
 // candidateStep is the time between two followers: enough for one to be refused before the next one asks.
 const candidateStep = 25 * time.Millisecond
 
+// stepFor returns that time for an election timeout. A raised one stands for ten round trips, and a refusal takes two; see
+// peer.Transport.RequestPreVote. With a shorter step, distant followers often split their votes.
+func stepFor(scale timescale.Scale) time.Duration {
+	if time.Duration(scale) <= timescale.Default {
+		return candidateStep
+	}
+	return time.Duration(scale) / 5
+}
+
 // electSooner has raft check for a lost leader. Its goroutine ends after that, or when the log is closed.
 func (r *router) electSooner(lost leaderInfo) {
 	var voters []string
@@ -39,7 +49,7 @@ func (r *router) electSooner(lost leaderInfo) {
 		return
 	}
 	r.helpers.Go(func() {
-		silence := r.cfg.HeartbeatTimeout + time.Duration(place)*candidateStep
+		silence := r.cfg.HeartbeatTimeout + time.Duration(place)*stepFor(r.cfg.Scale)
 		if !sleep.For(r.ctx, silence) {
 			return
 		}

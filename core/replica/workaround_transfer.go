@@ -26,7 +26,7 @@ func (l *Log) HandOver(ctx context.Context) error { return l.raft.handOver(ctx, 
 
 func (r *raftNode) handOver(ctx context.Context, members *membership.Node) error {
 	err := errNoSuccessor
-	for _, m := range members.Successors(ctx, answerTime) {
+	for _, m := range members.Successors(ctx, r.scale.Of(answerTime)) {
 		to := m.Server()
 		if err = r.LeadershipTransferToServer(to.ID, to.Address).Error(); err == nil || r.State() != raft.Leader {
 			return nil

@@ -6,11 +6,26 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 )
+
+// The range of cluster.election_timeout.
+const (
+	MinElectionTimeout = 100 * time.Millisecond
+	MaxElectionTimeout = 5 * time.Second
+)
+
+func parseElectionTimeout(value any) (time.Duration, error) {
+	d, err := parse.Duration(value)
+	if err == nil && (d < MinElectionTimeout || d > MaxElectionTimeout) {
+		err = fmt.Errorf("%v is not between %v and %v", d, MinElectionTimeout, MaxElectionTimeout)
+	}
+	return d, err
+}
 
 // ParseMembers parses a value of cluster.members: a list of ID=HOST:PORT.
 func ParseMembers(value any) ([]Member, error) {

@@ -24,3 +24,12 @@ func TestNodeKeepsItsStoredName(t *testing.T) {
 		}
 	}
 }
+
+func TestRangeOfTheElectionTimeout(t *testing.T) {
+	for value, valid := range map[string]bool{"100ms": true, "5s": true, "99ms": false, "5001ms": false, "0s": false, "1000": false} {
+		_, err := Load(parsed(t, "--cluster.election_timeout="+value))
+		if (err == nil) != valid {
+			t.Errorf("%s: %v", value, err)
+		}
+	}
+}

@@ -90,6 +90,8 @@ type Cluster struct {
 	Reconfig bool          // clients may change the members
 	ReadOnly bool          // without a quorum, the server still serves read-only sessions
 	Compare  time.Duration // time between two comparisons of the members' data; 0 means never
+
+	ElectionTimeout time.Duration // for which the leader may be silent
 }
 
 // SASL lists the users who can log in by DIGEST-MD5.

@@ -76,6 +76,8 @@ var settings = []setting{
 		into(func(c *Config) *bool { return &c.Cluster.Reconfig }, parse.Bool)},
 	{"cluster.read_only", "false", "without a quorum, serve clients that accept read-only sessions",
 		into(func(c *Config) *bool { return &c.Cluster.ReadOnly }, parse.Bool)},
+	{"cluster.election_timeout", "500ms", "how long the leader may be silent before an election, from 100ms to 5s; at least ten round trips between the members",
+		into(func(c *Config) *time.Duration { return &c.Cluster.ElectionTimeout }, parseElectionTimeout)},
 	{"cluster.compare", "10m", "how often the leader compares the data of all members; 0s: never",
 		into(func(c *Config) *time.Duration { return &c.Cluster.Compare }, parse.DurationOrZero)},
 

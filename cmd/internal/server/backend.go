@@ -164,6 +164,8 @@ func coreConfig(cfg *config.Config, ports *listeners, log *slog.Logger) core.Con
 		Compare:      cmp.Or(cfg.Cluster.Compare, -1), // for the core, -1 means never
 		LeaveTime:    leaveTime,
 
+		ElectionTimeout: cfg.Cluster.ElectionTimeout,
+
 		CloseRoot:     cfg.CloseRoot,
 		Digest:        cfg.Digest,
 		LoginRequired: cfg.LoginRequired(),

@@ -139,7 +139,8 @@ func (s *Service) Receive(body []byte, arrived time.Time) error {
 	if err := json.Unmarshal(body, &p); err != nil {
 		return err
 	}
-	s.cfg.Store.View(func(state *fsm.State) { s.gate.grant(p, state.Feed, arrived.Add(permitLifetime)) })
+	expires := arrived.Add(question.Scale(s.cfg.Peers, permitLifetime)) // the next permit comes a round trip later
+	s.cfg.Store.View(func(state *fsm.State) { s.gate.grant(p, state.Feed, expires) })
 	s.signal()
 	return nil
 }

@@ -53,7 +53,7 @@ func (h *Handover) ask(ctx context.Context, members []string, step byte, term ui
 	var asking sync.WaitGroup
 	for i, member := range members {
 		asking.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, within)
+			ctx, cancel := context.WithTimeout(ctx, question.Scale(h.Peers, within))
 			defer cancel()
 			answer, err := h.Peers.Call(ctx, member, question.HandOver, body)
 			if err == nil && string(answer) == agreed {
@@ -75,7 +75,7 @@ func (h *Handover) Answer(ctx context.Context, body []byte) ([]byte, error) {
 	switch body[0] {
 	case stepHold:
 		h.Sender.planHold(func() bool { return h.LeaderTerm() == term })
-		poll.Until(ctx, drainTime, h.Sender.drained)
+		poll.Until(ctx, question.Scale(h.Peers, drainTime), h.Sender.drained)
 	case stepRelease:
 		h.Sender.cancelHold()
 	}

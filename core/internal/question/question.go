@@ -9,6 +9,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/grove-coordination/grove/core/internal/timescale"
 )
 
 // Name says what a member asks. A name never changes, because members of two releases can run in one cluster.
@@ -62,12 +64,24 @@ type Transport interface {
 	Call(ctx context.Context, member string, name Name, body []byte) (answer []byte, err error)
 }
 
-// Timeout limits the wait of Ask. A test may make it longer.
+// Scaled is a Transport whose members may need longer to answer.
+type Scaled interface{ Scale() timescale.Scale }
+
+// Scale returns what a timeout for an answer amounts to on a transport.
+func Scale(t Transport, timeout time.Duration) time.Duration {
+	scaled, ok := t.(Scaled)
+	if !ok {
+		return timeout
+	}
+	return scaled.Scale().Of(timeout)
+}
+
+// Timeout limits the wait of Ask, before Scale. A test may make it longer.
 var Timeout = 500 * time.Millisecond
 
 // Ask is Transport.Call for a question that the member answers at once.
 func Ask(ctx context.Context, t Transport, member string, name Name, body []byte) (answer []byte, err error) {
-	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	ctx, cancel := context.WithTimeout(ctx, Scale(t, Timeout))
 	defer cancel()
 	return t.Call(ctx, member, name, body)
 }

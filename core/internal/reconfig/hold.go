@@ -41,7 +41,7 @@ func (c *change) beginHold(ctx context.Context) {
 		return
 	}
 	if c.holds = c.Proposer.Propose(ctx, txn.Txn{Kind: txn.Hold, Timeout: holdTimeout.Milliseconds()}) == nil; c.holds {
-		poll.Until(ctx, applyTimeout, c.held)
+		poll.Until(ctx, c.Scale.Of(applyTimeout), c.held)
 	}
 }
 

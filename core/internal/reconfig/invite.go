@@ -81,7 +81,7 @@ func (c *change) invite(ctx context.Context) error {
 			return err
 		}
 		c.begun = true
-		if poll.Until(ctx, applyTimeout, func() bool { return store.Get(c.Store, c.allInvited) }) {
+		if poll.Until(ctx, c.Scale.Of(applyTimeout), func() bool { return store.Get(c.Store, c.allInvited) }) {
 			return nil
 		}
 		if ctx.Err() != nil {
@@ -134,5 +134,5 @@ func (c *change) checkRemovals(ctx context.Context) error {
 
 // awaitOwnSteps waits until this server has applied the steps so far, and reports whether it has in time.
 func (c *change) awaitOwnSteps(ctx context.Context) bool {
-	return poll.Until(ctx, applyTimeout, func() bool { return c.Log.Status().MembersIndex >= c.basedOn })
+	return poll.Until(ctx, c.Scale.Of(applyTimeout), func() bool { return c.Log.Status().MembersIndex >= c.basedOn })
 }

@@ -81,7 +81,7 @@ func (c *change) handOver(ctx context.Context) {
 
 // awaitNextLeader waits for a leader of a later term than the removed one had.
 func (c *change) awaitNextLeader(ctx context.Context) {
-	poll.Until(ctx, nextLeaderTimeout, func() bool { return c.Leadership.LeaderTerm() > c.term })
+	poll.Until(ctx, c.Scale.Of(nextLeaderTimeout), func() bool { return c.Leadership.LeaderTerm() > c.term })
 }
 
 // finishRemoval completes a change that has removed the leader or this server. A server that remains a member waits for the

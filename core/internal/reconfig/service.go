@@ -17,6 +17,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/poll"
 	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/internal/timescale"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/membership"
@@ -62,6 +63,8 @@ type Config struct {
 	Disabled    bool          // refuse every change
 	JoinTimeout time.Duration // how long a new voter may take to copy the log
 	HandOver    bool          // a leader that removes itself hands over first, so that it can serve its sessions a little longer
+
+	Scale timescale.Scale // lengthens the waits for the leader
 
 	Log        Log
 	Proposer   Proposer

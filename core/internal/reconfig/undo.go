@@ -54,7 +54,7 @@ func (c *change) undoAdd(ctx context.Context, m sdk.Member) (err error) {
 // awaitNewerList waits until this server has applied a newer member list, and bases the next step on it. It reports whether
 // there was one in time.
 func (c *change) awaitNewerList(ctx context.Context) bool {
-	return poll.Until(ctx, applyTimeout, func() bool {
+	return poll.Until(ctx, c.Scale.Of(applyTimeout), func() bool {
 		index := c.Log.Status().MembersIndex
 		newer := index > c.basedOn
 		c.basedOn = max(c.basedOn, index)

@@ -60,7 +60,7 @@ func (s *Service) AnswerStore(_ context.Context, body []byte) ([]byte, error) {
 
 // HandOff sends all positions to the other members, because this server stops and cannot be asked later.
 func (s *Service) HandOff() {
-	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), question.Scale(s.cfg.Peers, closeTimeout))
 	defer cancel()
 	var all []byte
 	s.mu.Lock()

@@ -103,7 +103,7 @@ func (a *asker) isUpToDate(ctx context.Context, m cluster.Member) bool {
 // progress asks a member for the last index of its log. It is an error when no node answers at its address, or another one.
 func (a *asker) progress(ctx context.Context, m cluster.Member) (lastIndex uint64, err error) {
 	request := peer.Request{Kind: peer.RequestProgress, Cluster: a.Port.Cluster(), Member: cluster.Member{ID: m.ID}}
-	reply, err := a.Port.AskAt(ctx, m, request, countTimeout)
+	reply, err := a.Port.AskAt(ctx, m, request, a.Scale.Of(countTimeout))
 	if err != nil {
 		return 0, err
 	}

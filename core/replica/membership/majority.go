@@ -43,7 +43,7 @@ func (n *Node) HaveMajority(ctx context.Context, voters []cluster.Member) bool {
 }
 
 func (a *asker) haveMajority(ctx context.Context, voters []cluster.Member) bool {
-	ctx, cancel := context.WithTimeout(ctx, countTimeout)
+	ctx, cancel := context.WithTimeout(ctx, a.Scale.Of(countTimeout))
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	defer cancel()

@@ -46,7 +46,7 @@ func (c *changer) checkMoved(ctx context.Context, m cluster.Member, addr string)
 	if _, err := c.ask.progress(ctx, cluster.Member{ID: m.ID, Addr: addr}); err != nil {
 		return fmt.Errorf("the leader does not reach %s at %s: %w", m.ID, addr, err)
 	}
-	reply, err := c.Port.AskAt(ctx, m, peer.Request{Kind: peer.RequestAddress, Cluster: c.Port.Cluster()}, oldAddressTimeout)
+	reply, err := c.Port.AskAt(ctx, m, peer.Request{Kind: peer.RequestAddress, Cluster: c.Port.Cluster()}, c.Scale.Of(oldAddressTimeout))
 	if err == nil && reply.Text != addr && !isOtherCluster(errOf(reply)) {
 		return errRunsTwice(m)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/grove-coordination/grove/core/internal/timescale"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/peer"
@@ -29,7 +30,8 @@ type Config struct {
 	// AnyPort says that the system has chosen the port of Self. A single node then keeps the address in its log.
 	AnyPort bool
 
-	LeaveTime time.Duration // how long a removed member still follows the leader, see leaving.go
+	LeaveTime time.Duration   // how long a removed member still follows the leader, see leaving.go
+	Scale     timescale.Scale // lengthens the timeouts for the answers of other members
 
 	// OnJoin is called on the leader when a server has asked to join or to move, with the outcome. It may be nil.
 	OnJoin func(cluster.Member, error)

@@ -51,7 +51,7 @@ func (w *leaderWatch) askAboutSelf(waited bool) {
 		w.setNoLeaderReason(errPodRemoved)
 	case reply.Value == 0:
 		w.setNoLeaderReason(ErrRemoved)
-	case waited && time.Since(w.raft.LastContact()) > leaderlessTime: // else this node is only busy, as with closing connections
+	case waited && time.Since(w.raft.LastContact()) > w.Scale.Of(leaderlessTime): // else this node is only busy, as with closing connections
 		w.setNoLeaderReason(fmt.Errorf("the leader cannot reach this node at %s, its address in the member list; this node's address is %s. "+
 			"Can the other nodes connect to it, with the same TLS setting?", reply.Text, w.Self.Addr))
 	}
@@ -59,7 +59,7 @@ func (w *leaderWatch) askAboutSelf(waited bool) {
 
 // countVoters finds out why there is no leader at all. A cause that lasts becomes the reason; others are only logged.
 func (w *leaderWatch) countVoters(waited bool) {
-	lasting, why := w.explainNoMajority(w.ask.survey(w.ctx, countTimeout))
+	lasting, why := w.explainNoMajority(w.ask.survey(w.ctx, w.Scale.Of(countTimeout)))
 	switch was := w.noLeader.Load(); {
 	case w.ctx.Err() != nil:
 	case lasting:

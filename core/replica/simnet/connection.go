@@ -79,6 +79,7 @@ type line struct {
 	way  direction
 
 	parts   [][]byte    // written and not read yet
+	due     []time.Time // for each part, when the latency has passed
 	moving  bool        // the first part is on its way
 	arrived bool        // the first part can be read
 	timer   *time.Timer // ends the way of the first part
@@ -99,6 +100,7 @@ func (l *line) advance() {
 		if cut {
 			return
 		}
+		delay = max(delay, time.Until(l.due[0]))
 		if l.moving = true; l.timer == nil {
 			l.timer = time.AfterFunc(delay, l.arrive)
 		} else {

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -25,6 +26,7 @@ type Network struct {
 	changed   chan struct{} // closed when cuts have changed
 	rand      *rand.Rand
 
+	latency atomic.Int64   // see SetLatency
 	running sync.WaitGroup // the connections
 }
 
@@ -85,6 +87,12 @@ func (n *Network) Delay(from, to string, most time.Duration) {
 	n.change(func() { n.late[direction{from, to}] = most })
 }
 
+// SetLatency makes all data take a time from one node to another, also after Heal. A dial then takes two round trips, as
+// TCP and TLS do together.
+func (n *Network) SetLatency(oneWay time.Duration) { n.latency.Store(int64(oneWay)) }
+
+func (n *Network) oneWay() time.Duration { return time.Duration(n.latency.Load()) }
+
 // Limit lets only so many bytes per second go to a node.
 func (n *Network) Limit(name string, bytesPerSecond int) {
 	n.change(func() { n.links[name] = &link{rate: bytesPerSecond} })
@@ -128,7 +136,7 @@ func (n *Network) reach(done <-chan struct{}, way direction) bool {
 	for {
 		cut, changed, delay := n.look(way, way, 0)
 		if !cut {
-			time.Sleep(delay)
+			time.Sleep(delay + 4*n.oneWay())
 			return true
 		}
 		select {

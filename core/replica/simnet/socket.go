@@ -35,7 +35,7 @@ func (s socket) Read(p []byte) (int, error) {
 		}
 		n := copy(p, in.parts[0])
 		if in.parts[0] = in.parts[0][n:]; len(in.parts[0]) == 0 {
-			in.parts, in.arrived = in.parts[1:], false
+			in.parts, in.due, in.arrived = in.parts[1:], in.due[1:], false
 			in.writing.Broadcast()
 			in.advance()
 		}
@@ -67,6 +67,7 @@ func (s socket) Write(p []byte) (n int, err error) {
 		}
 		part := p[n:min(len(p), n+maxPart)]
 		out.parts, n = append(out.parts, bytes.Clone(part)), n+len(part)
+		out.due = append(out.due, time.Now().Add(s.conn.network.oneWay()))
 		out.advance()
 	}
 }

@@ -4,14 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"sync"
-	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 )
-
-// levelTimeout is how long the other members may take to report their feature levels. It is short, because monitoring
-// programs wait for the answer too.
-const levelTimeout = 500 * time.Millisecond
 
 // clusterReport is the answer to memb. Clients decode it as a zookeeper.ClusterReport, which describes the fields.
 type clusterReport struct {
@@ -77,8 +72,6 @@ func (r *report) memb() {
 
 // fetchLevels asks the members for their feature levels, if the host can.
 func (r *report) fetchLevels(ctx context.Context, host sdk.Host) {
-	ctx, cancel := context.WithTimeout(ctx, levelTimeout)
-	defer cancel()
 	r.levels = sdk.Complete(host).FeatureLevels(ctx)
 }
 

@@ -16,9 +16,8 @@ import (
 )
 
 const (
-	maxAge        = 2 * time.Second        // of an examination that the HTTP API reuses
-	vitalsTimeout = 2 * time.Second        // for the answer of a member that has just answered the survey
-	levelTimeout  = 500 * time.Millisecond // for the feature levels, as in the four-letter word memb
+	maxAge        = 2 * time.Second // of an examination that the HTTP API reuses
+	vitalsTimeout = 2 * time.Second // for the answer of a member that has just answered the survey
 )
 
 // Cluster is the part of core.Node that an Examiner uses.
@@ -120,11 +119,7 @@ func (e *Examiner) examine(ctx context.Context) *examination {
 func (e *Examiner) survey(ctx context.Context) zookeeper.ClusterReport {
 	var levels sdk.FeatureLevels
 	var asking sync.WaitGroup
-	asking.Go(func() {
-		ctx, cancel := context.WithTimeout(ctx, levelTimeout)
-		defer cancel()
-		levels = e.cluster.FeatureLevels(ctx)
-	})
+	asking.Go(func() { levels = e.cluster.FeatureLevels(ctx) })
 	states := e.cluster.MemberStates(ctx)
 	asking.Wait()
 	status, _ := e.cluster.Status(ctx) // the core returns its own status without an error

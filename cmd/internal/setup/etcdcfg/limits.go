@@ -3,6 +3,8 @@ package etcdcfg
 import (
 	"strconv"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/config"
 )
 
 // limits translates the sizes and the times.
@@ -12,6 +14,26 @@ func (t *translation) limits() {
 	t.duration("watch-progress-notify-interval", "etcd.progress")
 	t.duration("corrupt-check-time", "cluster.compare")
 	t.duration("warning-unary-request-duration", "log.slow")
+	t.electionTimeout()
+}
+
+// electionTimeout translates etcd's milliseconds into the range that Grove allows.
+func (t *translation) electionTimeout() {
+	const key, least, most = "cluster.election_timeout", config.MinElectionTimeout, config.MaxElectionTimeout
+	e := t.get("election-timeout")
+	if e == nil {
+		return
+	}
+	millis, err := strconv.ParseUint(e.value, 0, 32)
+	if err != nil {
+		t.fail(e.errorf("%.20q is not a number of milliseconds", e.value))
+	}
+	given := time.Duration(millis) * time.Millisecond
+	allowed := min(max(given, least), most)
+	if allowed != given {
+		t.note(e, "%s is %s instead of %s, because it must be between %s and %s", key, allowed, given, least, most)
+	}
+	t.set(key, allowed.String(), e)
 }
 
 // count translates a number into the range that Grove allows.

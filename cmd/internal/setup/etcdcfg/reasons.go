@@ -8,7 +8,7 @@ var reasons = []struct{ prefixes, why string }{
 	{"wal-dir", "the log is in data.dir"},
 	{"snapshot-c", "snapshot.entries decides when a snapshot is written, and an entry can have many writes"},
 	{"max-snapshots max-wals", "Grove deletes old snapshots and logs by itself"},
-	{"heartbeat-interval election-timeout initial-election- raft- pre-vote", "elections and time-outs between members are fixed"},
+	{"heartbeat-interval initial-election- raft- pre-vote", "cluster.election_timeout is the only setting for elections and heartbeats"},
 	{"initial-advertise-peer-urls", "the others reach this member at its address in cluster.members"},
 	{"initial-cluster-state initial-cluster-token force-new-cluster", "Grove begins a cluster of its own, and never joins etcd's"},
 	{"discovery", "Grove finds its members only in cluster.members"},

@@ -63,7 +63,7 @@ func (t *translation) sessions() error {
 		t.set(bound.key, (time.Duration(max(millis, 1)) * time.Millisecond).String(), from)
 	}
 	if e, ok := t.get("tickTime"); ok && !usesTick {
-		t.note(e, "left out: both session time-outs are set, and time-outs between nodes are fixed")
+		t.note(e, "left out: both session time-outs are set, and time-outs between nodes follow cluster.election_timeout")
 	}
 	if limits[0] > limits[1] {
 		return fmt.Errorf("%s: minSessionTimeout is %d ms, and maxSessionTimeout only %d ms", t.name, limits[0], limits[1])

@@ -5,9 +5,9 @@ package zoocfg
 var reasons = []struct{ key, why string }{
 	{"dynamicConfigFile", "its lines are in this configuration"},
 	{"dataLogDir", "the log is in data.dir; 'grove snapshot restore' needs this folder as --zookeeper-logs"},
-	{"initLimit", "time-outs between nodes are fixed"},
-	{"syncLimit", "time-outs between nodes are fixed"},
-	{"connectToLearnerMasterLimit", "time-outs between nodes are fixed"},
+	{"initLimit", "time-outs between nodes follow cluster.election_timeout"},
+	{"syncLimit", "time-outs between nodes follow cluster.election_timeout"},
+	{"connectToLearnerMasterLimit", "time-outs between nodes follow cluster.election_timeout"},
 	{"electionAlg", "Grove elects leaders by raft"},
 	{"electionPortBindRetry", "elections need no separate port"},
 	{"leaderServes", "every node serves clients"},
