@@ -58,7 +58,7 @@ func TestStrangersDelayNoListing(t *testing.T) {
 				t.Errorf("a stranger has read %q", learned)
 			}
 		}
-		if waited := time.Since(begun); waited >= greetingTimeout {
+		if waited := time.Since(begun); waited >= dialback.GreetingTimeout {
 			t.Errorf("the strangers have cost %v", waited)
 		}
 		if got, err := port.List(ctx, true, nil, nil); err == nil {

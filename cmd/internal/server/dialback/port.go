@@ -23,8 +23,9 @@ import (
 // MaxGreetings limits the connections that have not sent the secret yet. One more closes the oldest.
 const MaxGreetings = 64
 
+// The times of a Port.
 const (
-	greetingTimeout = time.Second            // for the secret
+	GreetingTimeout = time.Second            // for the secret
 	acceptPause     = 100 * time.Millisecond // after an error, such as a lack of file descriptors
 )
 
@@ -96,7 +97,7 @@ func (p *Port) limitGreetings(n int) {
 // greet makes a connection the ready one if it sends the secret, and otherwise closes it.
 func (p *Port) greet(conn net.Conn) {
 	secret := make([]byte, len(p.secret))
-	_ = conn.SetDeadline(time.Now().Add(greetingTimeout)) // it fails only if the connection is closed
+	_ = conn.SetDeadline(time.Now().Add(GreetingTimeout)) // it fails only if the connection is closed
 	_, err := io.ReadFull(conn, secret)
 	p.mu.Lock()
 	defer p.mu.Unlock()
