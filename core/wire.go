@@ -93,6 +93,7 @@ func (n *Node) wireFailover() {
 	e := election{n}
 	n.proposer.sender = failover.NewSender(failover.Config{
 		Propose: func(record []byte) error { return n.log.Propose(record) }, NewMark: newMark,
+		Term:    func() uint64 { return n.log.Status().Term },
 		Timeout: replica.Slowed(n.cfg.leaderWait()), Unwell: e.unwell, Waiting: e.dismissUrgent, GiveUp: e.giveUp,
 	})
 	n.handover = &failover.Handover{

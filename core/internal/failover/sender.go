@@ -16,7 +16,8 @@ const checkInterval = 50 * time.Millisecond
 type Config struct {
 	Propose func(record []byte) error // passes a record to the log
 	NewMark func() []byte             // returns a unique record that has no effect
-	Timeout time.Duration             // after which a hold without a leader ends
+	Timeout time.Duration             // after which a hold ends that sees neither a leader nor a new term
+	Term    func() uint64             // returns the term of the log
 
 	// The sender calls these one at a time, and only while the member has no leader.
 	Unwell  func() bool // reports whether the member could not serve under a new leader either
@@ -30,6 +31,7 @@ type Sender struct {
 	changed chan struct{} // of capacity one: Run has something to do
 
 	changing sync.Mutex // is held while the member gets a leader, waits for one or gives up; taken before the state
+	term     uint64     // at the last look; changing guards it
 
 	mu      sync.Mutex // guards all below, and is held while a record goes to the log; taken after the state and a session
 	records records
@@ -145,8 +147,13 @@ func (s *Sender) Close() {
 func (s *Sender) advance() bool {
 	s.changing.Lock()
 	defer s.changing.Unlock()
+	before := s.term
+	s.term = s.cfg.Term()
 	s.mu.Lock()
 	h := s.hold
+	if h != nil && s.term > before { // only a majority begins a term, so this member is not cut off, and no other is better
+		h.began = time.Now()
+	}
 	late := h != nil && time.Since(h.began) >= s.cfg.Timeout
 	if h != nil && s.routed && (h.resumes || late) { // late: the leader has neither handed over nor called that off
 		s.resume()

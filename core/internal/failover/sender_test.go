@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,6 +20,7 @@ const timeout = 3 * time.Second
 // member has a sender, and a log that commits or loses records when the test says so.
 type member struct {
 	*Sender
+	term atomic.Uint64
 
 	mu      sync.Mutex // guards all below
 	refusal error      // of the log
@@ -31,7 +33,7 @@ type member struct {
 func newMember(t *testing.T) *member {
 	m := new(member)
 	m.Sender = NewSender(Config{
-		Propose: m.take, NewMark: func() []byte { return fmt.Append(nil, "mark ", rand.Uint64()) }, Timeout: timeout,
+		Propose: m.take, NewMark: func() []byte { return fmt.Append(nil, "mark ", rand.Uint64()) }, Timeout: timeout, Term: m.term.Load,
 		Unwell:  func() (unwell bool) { m.with(func() { unwell = m.unwell }); return unwell },
 		Waiting: func() {}, GiveUp: func() { m.with(func() { m.gaveUp = true }) },
 	})
@@ -156,4 +158,19 @@ func TestSenderGivesUp(t *testing.T) {
 			m.expect(t)
 		})
 	}
+}
+
+// Split votes make an election long. The member takes part in them, so it keeps its clients.
+func TestEachNewTermRestartsTheTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMember(t)
+		_, _ = m.Propose([]byte("awaited"), nil)
+		m.lose(0)
+		for range 3 {
+			m.term.Add(1)
+			time.Sleep(timeout * 3 / 4)
+		}
+		m.find()
+		m.expect(t, "awaited")
+	})
 }
