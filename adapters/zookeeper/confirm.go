@@ -66,7 +66,7 @@ func (c *conn) readLast(ctx context.Context, err error) {
 		if !c.out.closed.Load() {
 			return
 		}
-		if _, failed := io.Copy(io.Discard, c.socket); failed != nil {
+		if _, failed := io.Copy(io.Discard, c.in); failed != nil {
 			return
 		}
 	}

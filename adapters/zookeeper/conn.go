@@ -28,6 +28,8 @@ type conn struct {
 	address string // of the client, without its port
 	client  sdk.Client
 	request sdk.Hold // the memory of a large request
+	in      *readAhead
+	pings   earlyPings
 	source  source
 	frames  *wire.Reader
 	auth    authentication
@@ -51,11 +53,13 @@ type conn struct {
 func newConn(s *Server, socket net.Conn) *conn {
 	counters := stats.NewConn(socket.RemoteAddr())
 	from := address(socket.RemoteAddr())
+	in := newReadAhead(socket, &s.readAhead)
 	c := &conn{
 		server:  s,
 		socket:  socket,
 		address: from,
-		source:  source{socket: socket, count: &counters.BytesIn},
+		in:      in,
+		source:  source{socket: in, count: &counters.BytesIn},
 		auth:    newAuthentication(&s.cfg, &s.accounts, from),
 		out: outlet{
 			socket: socket, atOnce: withoutWaiting(socket), timeout: s.cfg.WriteTimeout, metrics: &s.cfg.Metrics, stats: counters,
@@ -105,6 +109,11 @@ func (c *conn) serve(ctx context.Context, host sdk.Host) error {
 		close(c.out.gone)
 		letGo()
 	})
+	c.pings.in, c.pings.out, c.pings.interval = c.in, &c.out, c.timeout/looksPerTimeout
+	if c.out.poller != nil {
+		c.pings.session, _ = session.(pingAdmitter)
+	}
+	defer c.in.close()
 	err = c.read(ctx, session)
 	c.server.paceClose()
 	c.out.startWriter()
@@ -192,7 +201,7 @@ func (c *conn) ignore() error {
 	if c.server.draining.Load() {
 		_ = c.socket.SetReadDeadline(time.Now().Add(drainTime)) // if that fails, so does the read
 	}
-	if _, err := io.Copy(io.Discard, c.socket); err != nil {
+	if _, err := io.Copy(io.Discard, c.in); err != nil {
 		return err
 	}
 	return errLast

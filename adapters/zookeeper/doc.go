@@ -15,6 +15,9 @@
 // A connection starts its writer only when it is busy, when its client reads slowly, or when it ends. Until then
 // goroutines that all connections share do the writer's work (sharedwriters.go).
 //
+// While the session holds the reader up, a timer answers the pings behind it (earlypings.go), and another goroutine reads
+// ahead to find them (readahead.go).
+//
 // If the session does not implement sdk.Poller, the writer alone receives messages, through Next.
 //
 // The reader ends when the socket or the session ends. It closes the session, which ends the writer. The writer ends with

@@ -67,7 +67,7 @@ func (c *conn) sayGoodbye(ctx context.Context, session sdk.Session) error {
 	if err := closeWrite(c.socket); err != nil {
 		return err
 	}
-	if _, err := io.Copy(io.Discard, c.socket); err != nil { // unread bytes would cause a reset, which can destroy replies
+	if _, err := io.Copy(io.Discard, c.in); err != nil { // unread bytes would cause a reset, which can destroy replies
 		return err
 	}
 	return io.EOF

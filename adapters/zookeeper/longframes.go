@@ -58,6 +58,7 @@ func (c *conn) nextFrame(session sdk.Session) ([]byte, error) {
 	if _, err := c.frames.Peek(min(length, keptBuffer/2)); err != nil {
 		return nil, err
 	}
+	c.pings.watch()
 	if err := c.out.await(c.request, sdk.ForRequest, length); err != nil {
 		return nil, err
 	}

@@ -53,6 +53,7 @@ type outlet struct {
 
 	mu    sync.Mutex // makes polling and writing one step; guards what is below
 	ended error      // why nothing more is written
+	pings pingReplies
 
 	told   atomic.Bool  // an event was written
 	pinged atomic.Int64 // zxid of the last reply to a ping
@@ -170,7 +171,7 @@ func (o *outlet) write(b *batch, n int, flush func(*batch) error) error {
 			return cmp.Or(flush(b), errUserSessions)
 		}
 		send, skipped := o.keeper.answer(&b.messages[i])
-		if !send {
+		if !send || b.messages[i].Kind == sdk.OpPing && o.pings.repeats() {
 			continue
 		}
 		if size += skipped * len(skippedPart); size > fullBatch { // the session no longer counts the messages

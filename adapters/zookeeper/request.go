@@ -61,7 +61,11 @@ func (c *conn) submit(ctx context.Context, session sdk.Session, frame []byte, cl
 	}
 	if h.Kind == sdk.OpPing {
 		h.Xid = wire.XidPing
-		c.cover.ping(c.out.pinged.Load(), clock, c.timeout)
+		if !c.pings.reach() { // an old ping does not show what the client has read since
+			c.cover.ping(c.out.pinged.Load(), clock, c.timeout)
+		}
+	} else {
+		c.pings.watch()
 	}
 	return next, session.Submit(ctx, cookie.New(h.Xid, flags, clock), op)
 }

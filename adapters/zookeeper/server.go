@@ -39,6 +39,7 @@ type Server struct {
 	writers    sharedWriters
 	closing    chan struct{} // see paceClose
 	draining   atomic.Bool   // see drain
+	readAhead  atomic.Int64  // bytes that all connections have read ahead
 	complaints complaints
 	stats      stats.Port
 

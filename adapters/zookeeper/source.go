@@ -2,7 +2,7 @@ package zookeeper
 
 import (
 	"encoding/binary"
-	"net"
+	"io"
 	"sync/atomic"
 
 	"github.com/grove-coordination/grove/sdk/wire"
@@ -14,7 +14,7 @@ const maxGreeting = 8 << 10
 // source is what a connection is read from. It looks at the length of the first frame, so that thousands who begin a
 // long one and never end it are told from clients at once, and hold nothing. The reader alone uses it.
 type source struct {
-	socket net.Conn
+	socket io.Reader
 	head   [4]byte       // the length of the first frame
 	have   int           // bytes of it
 	err    error         // why nothing more is read

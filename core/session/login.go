@@ -37,13 +37,17 @@ func (s *Served) checkLogin(ctx context.Context, op *sdk.Op) (proof, error) {
 	case op.Scheme != sdk.SchemeDigest && op.Scheme != sdk.SchemeAccount, op.Data == nil: // empty is a user without a name
 		return proof{code: sdk.CodeAuthFailed}, nil
 	}
-	s.waitsForNode.Store(true)
-	proved, err := s.gate.LogIn(ctx, op)
-	s.waitsForNode.Store(false)
+	wait, done := s.waitForNode(ctx) // no hash is computed for a client that has moved to another member
+	s.submitHeld.Store(true)
+	proved, err := s.gate.LogIn(wait, op)
+	s.submitHeld.Store(false)
+	done()
 	_, secret, _ := strings.Cut(string(op.Data), ":")
 	switch {
 	case errors.Is(err, sdk.ErrWrongLogin), err == nil && proved == nil && op.Scheme == sdk.SchemeAccount:
 		return proof{code: sdk.CodeAuthFailed}, nil
+	case errors.Is(err, sdk.ErrTooManyLogins) && errors.Is(err, sdk.CodeConnectionLoss):
+		return proof{code: sdk.CodeConnectionLoss}, nil
 	case err != nil:
 		err = fmt.Errorf("%w: %w", sdk.ErrSessionClosed, err)
 		s.End(err)

@@ -95,7 +95,7 @@ func (s *Served) submitRead(ctx context.Context, cookie uint64, op *sdk.Op) erro
 	s.waiting.push(pending{cookie: cookie, kind: kind, state: asked, op: cloneRead(op), who: s.login.who, weight: weight, came: clock.came})
 	s.charge()
 	if kind == sdk.OpPing {
-		time.AfterFunc(s.info.Timeout/6, s.answerPings)
+		s.answerPingsSoon()
 	}
 	return nil
 }
@@ -106,30 +106,6 @@ func (s *Served) idle() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.unanswered == 0
-}
-
-// answerPings answers the pings that wait, if a write in front of them waits for its verdict. A ping is answered in its
-// turn, so that the client of a cluster that is stuck notices. But a verdict may take long in a healthy cluster, above all
-// that of a reconfiguration, and clients close a connection on which nothing arrives for two thirds of the session
-// time-out. They ping after one third. Where large writes are allowed, any write may take that long behind one.
-func (s *Served) answerPings() {
-	s.core.RLock()
-	defer s.core.RUnlock()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.err != nil || s.waiting.count(unjudged) == 0 && !s.gate.SlowLog() {
-		return
-	}
-	for p := range s.waiting.all() {
-		if p.kind == sdk.OpPing && p.state == asked {
-			s.waiting.set(p, answered)
-			s.answerRead(p.cookie, p.kind, p.op, p.who, 0, 0)
-		}
-		if s.err != nil {
-			return // the outbox was full: nothing waits any more
-		}
-	}
-	s.wakeFrontend()
 }
 
 // answerRead puts the reply to anything but a write into the outbox; kind is what the client asked, which op may put

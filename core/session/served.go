@@ -44,6 +44,7 @@ type Served struct {
 	window       int          // how many operations may be unanswered before Submit waits
 	heard        atomic.Bool  // something was submitted since Heard was last asked
 	waitsForNode atomic.Bool  // Submit waits for this node, and not for the client: Heard counts that as heard
+	submitHeld   atomic.Bool  // Submit is at a step that HeldUp counts
 	full         atomic.Bool  // it watches more than it may
 	lease        *lease.Lease // nil: the session needs none
 	readAt       atomic.Int64 // by Elapsed, the last read that found nothing waiting
@@ -58,6 +59,7 @@ type Served struct {
 	outbox        outbox
 	frontendPolls bool   // the frontend polls after each Submit, so nobody has to wake it for what Submit itself answers
 	notify        func() // see Notify
+	pingsDue      bool   // a timer will call answerPings
 	rejudger      rejudger
 	refusals      refusals
 	warnings      warnings
@@ -139,7 +141,10 @@ func (s *Served) Submit(ctx context.Context, cookie uint64, op *sdk.Op) error {
 	if delay := s.gate.Delay(op); delay > 0 {
 		over := make(chan struct{})
 		defer time.AfterFunc(delay, func() { close(over) }).Stop()
-		if err := s.awaitNode(ctx, over); err != nil {
+		s.submitHeld.Store(true)
+		err := s.awaitNode(ctx, over)
+		s.submitHeld.Store(false)
+		if err != nil {
 			return err
 		}
 	}

@@ -30,10 +30,12 @@ func (s *Served) submitWrite(ctx context.Context, cookie uint64, op *sdk.Op) err
 	case s.core.JudgeLater(op):
 		verdict.Early = true
 	case !behindUnjudged:
+		s.submitHeld.Store(true)
 		held, aside = s.turns.get(who, op)
 		if !aside {
 			verdict = s.gate.JudgeEagerly(ctx, who, op, beforeNew{s})
 		}
+		s.submitHeld.Store(false)
 	}
 	for {
 		room, err := s.enter(&write, aside || verdict.Early, &verdict, op, &held)

@@ -1,0 +1,55 @@
+package zookeeper
+
+import (
+	"bytes"
+	"io"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/wire"
+)
+
+func TestPingsAreCountedHoweverTheyArrive(t *testing.T) {
+	ping, _ := wire.AppendRequest(nil, wire.XidPing, &sdk.Op{Kind: sdk.OpPing})
+	write, _ := wire.AppendRequest(nil, 1, &sdk.Op{Kind: sdk.OpSetData, Path: "/a", Data: ping})
+	greeting := wire.AppendConnectRequest(nil, &wire.ConnectRequest{LastZxidSeen: int64(sdk.OpPing) << 32})
+	stream := slices.Concat(greeting, ping, write, ping, ping, write, []byte{0x80, 0, 0, 0}, ping, ping)
+	for size := 1; size <= len(stream); size++ {
+		var c pingCounter
+		for part := range slices.Chunk(stream, size) {
+			c.scan(part)
+		}
+		if c.count.Load() != 3 {
+			t.Errorf("%d pings in parts of %d bytes", c.count.Load(), size)
+		}
+	}
+}
+
+func TestReadAheadKeepsItsLimits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sent := bytes.Repeat([]byte("seven b"), maxAhead/6)
+		var total atomic.Int64
+		var all []*readAhead
+		for _, want := range []int64{maxAhead, totalAhead, totalAhead + ownAhead} {
+			r := newReadAhead(bytes.NewReader(sent), &total)
+			all = append(all, r)
+			r.want(true)
+			synctest.Wait()
+			if got := total.Load(); got < want || got > want+3*aheadChunk {
+				t.Errorf("%d connections hold %d bytes, want %d", len(all), got, want)
+			}
+		}
+		got := make([]byte, 2*ownAhead)
+		if _, err := io.ReadFull(all[2], got); err != nil || !bytes.HasPrefix(sent, got) {
+			t.Errorf("the reader has got other bytes: %v", err)
+		}
+		all[0].close()
+		all[1].close()
+		if total.Load() != 0 {
+			t.Errorf("%d bytes are left", total.Load())
+		}
+	})
+}
