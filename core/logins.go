@@ -96,6 +96,7 @@ type logins struct {
 	cfg         *Config
 	store       *store.Store
 	checker     *login.Checker
+	exchange    *login.Exchange
 	revocations *login.Revocations // changes only under the lock of the state
 	connections *connections
 	watchers    watchRights

@@ -180,7 +180,7 @@ func (n *Node) openChanges(ctx context.Context, accepts func(key string) bool) e
 // start begins the goroutines of the parts, which run until ctx ends.
 func (n *Node) start(ctx context.Context) {
 	for _, run := range []func(context.Context){
-		n.opener.leases.Run, n.chores.run, n.levels.raiseNewCluster, n.migration.Run, n.reconfig.GiveVotes, n.room.run,
+		n.opener.leases.Run, n.chores.run, n.levels.raiseNewCluster, n.migration.Run, n.reconfig.GiveVotes, n.room.run, n.logins.exchange.Run,
 		n.gate.Run, n.backpressure.Run, n.lastBackup.Run, n.ends.chooser.Run, n.revisions.Fetch, n.outages.run, n.proposer.sender.Run,
 	} {
 		n.background.Go(func() { run(ctx) })

@@ -17,6 +17,7 @@ func questions(n *Node) question.Handlers {
 		question.GetPositions:   n.resume.AnswerGet,
 		question.HandOver:       n.handover.Answer,
 		question.LastBackup:     n.lastBackup.Answer,
+		question.Passwords:      n.logins.exchange.Answer,
 		question.Permit:         n.backpressure.Answer,
 		question.Revisions:      n.revisions.Answer,
 		question.Room:           n.room.answer,

@@ -140,6 +140,9 @@ func (n *Node) wireAccounts(ctx context.Context) {
 			Revocations: revocations, IsSuper: cfg.isSuper,
 		}),
 	}
+	n.logins.exchange = &login.Exchange{
+		Checker: n.logins.checker, Peers: n.log, Others: func() []string { return n.store.OtherMembers(cfg.ID) }, TLS: cfg.PeerTLS != nil,
+	}
 }
 
 // wireOperators makes the services for operators' requests, and the controller in front of them.

@@ -20,7 +20,7 @@ func (s *Server) feed(host sdk.Host) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		follow := s.follower(r, host)
 		if follow == nil {
-			askForLogin(w, "log in as an administrator, or as a user of auth.super, with basic authentication")
+			askForLogin(w, r, "log in as an administrator, or as a user of auth.super, with basic authentication")
 			return
 		}
 		from, err := strconv.ParseInt(r.URL.Query().Get("from"), 10, 64)

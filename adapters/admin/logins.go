@@ -32,7 +32,7 @@ func (s *Server) guardLogins(pages http.Handler) http.Handler {
 			return
 		}
 		if s.lacksCertificate(r) && len(s.proved(r)) == 0 {
-			askForLogin(w, "the admin port needs a client certificate, or the right password or token")
+			askForLogin(w, r, "the admin port needs a client certificate, or the right password or token")
 			return
 		}
 		pages.ServeHTTP(w, r)
@@ -93,7 +93,7 @@ func (s *Server) clusterDenials(w http.ResponseWriter, r *http.Request) {
 	login, isAccount := r.Context().Value(accountKey{}).(accountLogin)
 	switch user, password, given := r.BasicAuth(); {
 	case login.err != nil:
-		askForLogin(w, login.err.Error())
+		askForLogin(w, r, login.err.Error())
 	case isAccount, !given && s.cfg.Teams != nil:
 		s.show(w, s.cfg.AccountDenials(r.Context(), s.proved(r)))
 	default:
@@ -101,7 +101,14 @@ func (s *Server) clusterDenials(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func askForLogin(w http.ResponseWriter, why string) {
+// askForLogin refuses a request for its login. If the server could not check that login, it tells the client to try again.
+func askForLogin(w http.ResponseWriter, r *http.Request, why string) {
+	login, _ := r.Context().Value(accountKey{}).(accountLogin)
+	if login.err != nil && !errors.Is(login.err, sdk.ErrWrongLogin) {
+		w.Header().Set("Retry-After", "1")
+		http.Error(w, login.err.Error(), http.StatusServiceUnavailable)
+		return
+	}
 	w.Header().Set("WWW-Authenticate", `Basic realm="grove"`)
 	http.Error(w, why, http.StatusUnauthorized)
 }

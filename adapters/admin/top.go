@@ -21,7 +21,7 @@ func (s *Server) top(w http.ResponseWriter, r *http.Request) {
 	}
 	given, super := s.superuser(r)
 	if given && !super {
-		askForLogin(w, "only an administrator or a user of auth.super can see the paths")
+		askForLogin(w, r, "only an administrator or a user of auth.super can see the paths")
 		return
 	}
 	if s.cfg.Top == nil {

@@ -11,7 +11,7 @@ func (s *Server) validators(w http.ResponseWriter, r *http.Request) {
 	login, _ := r.Context().Value(accountKey{}).(accountLogin)
 	switch _, super := s.superuser(r); {
 	case login.err != nil:
-		askForLogin(w, login.err.Error())
+		askForLogin(w, r, login.err.Error())
 	case s.cfg.ValidatorsFor == nil:
 		s.show(w, s.cfg.Validators())
 	case super:

@@ -25,6 +25,8 @@ func (c *client) auth(ctx context.Context, args []string) (reply, error) {
 	switch {
 	case errors.Is(err, sdk.ErrWrongLogin):
 		return nil, refusal("WRONGPASS invalid username-password pair or user is disabled.")
+	case errors.Is(err, sdk.ErrTooManyLogins), errors.Is(err, sdk.ErrNotServing):
+		return nil, refusal("TRYAGAIN " + err.Error())
 	case err != nil:
 		return nil, refusal("ERR " + err.Error())
 	}

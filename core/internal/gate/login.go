@@ -16,7 +16,8 @@ import (
 // LogIn returns what an OpAuth proves beyond what ZooKeeper would accept. It may take a while; the caller holds no lock.
 //
 // The scheme digest accepts every password, as in ZooKeeper, and logs in to an account only if the password is right. The
-// error sdk.ErrWrongLogin refuses the login. Any other ends the connection, so that the client tries again.
+// error sdk.ErrWrongLogin refuses the login. A plugin gets sdk.CodeConnectionLoss for "later". Any other error ends the
+// connection, so that the client tries again.
 func (s *Session) LogIn(ctx context.Context, op *sdk.Op) ([]sdk.Identity, error) {
 	user, secret, hasUser := strings.Cut(string(op.Data), ":")
 	given := sdk.Credentials{
@@ -38,8 +39,8 @@ func (s *Session) LogIn(ctx context.Context, op *sdk.Op) ([]sdk.Identity, error)
 	switch {
 	case errors.Is(err, sdk.ErrNoAccount), given.AccountsOnly && !access.IsToken(secret) && errors.Is(err, sdk.ErrWrongLogin):
 		return nil, nil
-	case errors.Is(err, sdk.ErrTooManyLogins) && !given.AccountsOnly && s.plugin != "": // a plugin has no other way to tell its client
-		return nil, sdk.ErrWrongLogin
+	case errors.Is(err, sdk.ErrTooManyLogins) && !given.AccountsOnly && s.plugin != "": // its session goes on
+		return nil, errors.Join(err, sdk.CodeConnectionLoss)
 	}
 	return who, err
 }

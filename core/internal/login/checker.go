@@ -1,7 +1,7 @@
 // Package login checks the passwords and tokens of all frontends against the accounts of the cluster and the users of the
 // configuration. It also records which logins a change of the configuration has ended; see [Revocations].
 //
-// It has no goroutines: a login waits in the goroutine of its own connection.
+// A login waits in the goroutine of its own connection. Only [Exchange.Run] starts goroutines, and it waits for them.
 package login
 
 import (
@@ -69,12 +69,12 @@ func (c *Checker) LogIn(ctx context.Context, given sdk.Credentials) ([]sdk.Ident
 	if given.Link != (sdk.Identity{}) {
 		return c.byLink(given.Link)
 	}
-	who, err := c.check(ctx, &given)
+	who, mechanism, err := c.check(ctx, &given)
 	if err != nil && !errors.Is(err, errTokenRefused) { // the account may be a moment old, and have come through another member
 		version := c.version()
 		c.cfg.CatchUp()
 		if c.version() != version {
-			who, err = c.check(ctx, &given)
+			who, mechanism, err = c.check(ctx, &given)
 		}
 	}
 	if err != nil && !errors.Is(err, sdk.ErrWrongLogin) {
@@ -82,10 +82,7 @@ func (c *Checker) LogIn(ctx context.Context, given sdk.Credentials) ([]sdk.Ident
 	}
 	if c.cfg.Guard != nil {
 		attempt := sdk.LoginAttempt{
-			Frontend: given.Frontend, Mechanism: sdk.MechanismPassword, Address: given.Address, User: given.User, Password: given.Secret,
-		}
-		if isToken(&given) {
-			attempt.Mechanism = sdk.MechanismToken
+			Frontend: given.Frontend, Mechanism: mechanism, Address: given.Address, User: given.User, Password: given.Secret,
 		}
 		if err := c.cfg.Guard.Admit(ctx, attempt, err); err != nil {
 			return nil, err
@@ -112,16 +109,18 @@ func (c *Checker) version() uint64 {
 
 func isToken(given *sdk.Credentials) bool { return given.User == "" || access.IsAnyToken(given.Secret) }
 
-func (c *Checker) check(ctx context.Context, given *sdk.Credentials) ([]sdk.Identity, error) {
+// check returns what a secret proves, and whether it has counted as a token or as a password. A password may look like a
+// provider's token, and can still be guessed.
+func (c *Checker) check(ctx context.Context, given *sdk.Credentials) (who []sdk.Identity, mechanism string, err error) {
 	named := *given
 	if given.Keys != "" && given.User != "" {
 		c.cfg.Store.View(func(s *fsm.State) { named.User = s.Accounts.UserOfKeys(given.Keys, given.User) })
 	}
-	who, err := c.checkSecret(ctx, &named)
+	who, mechanism, err = c.checkSecret(ctx, &named)
 	if err == nil && who[0].Scheme == sdk.SchemeKeys && !c.admitsKeyUser(who[0].ID, given) {
-		return nil, wrong{errors.New("a user of etcd's keys cannot log in here")}
+		return nil, mechanism, wrong{errors.New("a user of etcd's keys cannot log in here")}
 	}
-	return who, err
+	return who, mechanism, err
 }
 
 // admitsKeyUser reports whether a user of keys may log in at a frontend. Anybody may have added that user, so besides the
@@ -131,20 +130,26 @@ func (c *Checker) admitsKeyUser(account string, given *sdk.Credentials) bool {
 	return given.Keys == root || given.AnyKeyUser && !c.cfg.LoginRequired
 }
 
-func (c *Checker) checkSecret(ctx context.Context, given *sdk.Credentials) ([]sdk.Identity, error) {
+func (c *Checker) checkSecret(ctx context.Context, given *sdk.Credentials) (who []sdk.Identity, mechanism string, err error) {
 	revocations := c.cfg.Revocations.Count() // before the check, which a reload or a new account may overtake
 	switch {
 	case access.IsToken(given.Secret):
-		return c.checkToken(ctx, given)
+		who, err = c.checkToken(ctx, given)
+		return who, sdk.MechanismToken, err
 	case isToken(given): // the token names its user, so a name beside it does not count
-		who, err := c.checkProviderToken(ctx, cmp.Or(access.ProviderToken(given.Secret), given.Secret))
+		who, err = c.checkProviderToken(ctx, cmp.Or(access.ProviderToken(given.Secret), given.Secret))
 		if err == nil {
-			return withLocal(who, revocations), nil // the token's own credential outlasts its provider
+			return withLocal(who, revocations), sdk.MechanismToken, nil // the token's own credential outlasts its provider
 		}
 		if given.User == "" || !errors.Is(err, ErrNoProvider) { // otherwise it may be a password
-			return nil, err
+			return nil, sdk.MechanismToken, err
 		}
 	}
+	who, err = c.checkPassword(ctx, given, revocations)
+	return who, sdk.MechanismPassword, err
+}
+
+func (c *Checker) checkPassword(ctx context.Context, given *sdk.Credentials, revocations uint64) ([]sdk.Identity, error) {
 	var passwords []accounts.Password
 	var exists bool
 	c.cfg.Store.View(func(s *fsm.State) { passwords, exists = s.Accounts.Passwords(given.User) })
@@ -156,9 +161,17 @@ func (c *Checker) checkSecret(ctx context.Context, given *sdk.Credentials) ([]sd
 			return withLocal(who, revocations), nil
 		}
 	}
+	if len(given.Secret) > access.MaxPassword {
+		return nil, sdk.ErrWrongLogin
+	}
+	for i := range passwords { // a known password does not wait for the hash of the account's other one
+		if p := &passwords[i]; !c.expired(p.Expires) && c.hashes.isRight(&p.Password, given.Secret) {
+			return c.prove(ctx, p.Credential)
+		}
+	}
 	for i := range passwords {
 		p := &passwords[i]
-		if c.expired(p.Expires) || len(given.Secret) > access.MaxPassword {
+		if c.expired(p.Expires) {
 			continue
 		}
 		if right, err := c.hashes.matches(ctx, &p.Password, given); err != nil {

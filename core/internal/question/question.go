@@ -28,6 +28,7 @@ const (
 	GetPositions   Name = "get-positions"   // which events the clients of some sessions have read; see package resume
 	HandOver       Name = "hand-over"       // a step in a planned change of the leader; see package failover
 	LastBackup     Name = "last-backup"     // exchanges the time of the last backup; see package backup
+	Passwords      Name = "passwords"       // which passwords the member has found right; see package login
 	Permit         Name = "permit"          // how much the member may write while a reader is slow; see package backpressure
 	Revisions      Name = "revisions"       // earlier revisions of keys; see package revisions
 	Room           Name = "room"            // exchanges the capacity.Condition of two members

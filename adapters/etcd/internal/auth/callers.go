@@ -221,13 +221,16 @@ func (s *loginSet) add(key login) {
 	s.all[key] = true
 }
 
+// errLater asks a client to repeat its login. Most clients go by the code, but etcd's Go client also needs this very text.
+var errLater = status.Error(codes.Unavailable, "there is no connection available")
+
 // loginFailure returns etcd's error for that of sdk.LogIn.
 func loginFailure(err, ifWrong error) error {
 	switch {
 	case errors.Is(err, sdk.ErrWrongLogin):
 		return ifWrong
 	case errors.Is(err, sdk.ErrTooManyLogins):
-		return status.Error(codes.ResourceExhausted, "etcdserver: "+err.Error())
+		return errLater
 	}
 	return store.Failure(err)
 }

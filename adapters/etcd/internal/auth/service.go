@@ -61,6 +61,9 @@ func (s *Service) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (
 	given := g.credentials(ctx, r.GetName(), token)
 	given.AccountsOnly = true
 	who, err := sdk.LogIn(ctx, g.host, given)
+	if errors.Is(err, sdk.ErrTooManyLogins) || errors.Is(err, context.DeadlineExceeded) { // the password may be right
+		return nil, errLater
+	}
 	if !enabled && g.isListed(ctx) && (err != nil || who[0].Scheme == sdk.SchemeKeys) {
 		return nil, rpctypes.ErrGRPCAuthNotEnabled
 	}

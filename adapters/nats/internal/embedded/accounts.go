@@ -49,11 +49,11 @@ func (a authenticator) admitAccount(c server.ClientAuthentication) error {
 	err := a.accounts.Admit(ctx, c.GetID(), credentials, func(r *Room) {
 		c.RegisterUser(&server.User{Username: accountUser, Account: r.account, Permissions: deny(nil, a.denied)})
 	})
-	if err != nil && !errors.Is(err, sdk.ErrNoAccount) && !errors.Is(err, sdk.ErrWrongLogin) && !errors.Is(err, sdk.ErrTooManyLogins) {
-		if a.life.Err() == nil && a.log.mayWarn(time.Now()) {
+	if err != nil && !errors.Is(err, sdk.ErrNoAccount) && !errors.Is(err, sdk.ErrWrongLogin) {
+		if a.life.Err() == nil && !errors.Is(err, sdk.ErrTooManyLogins) && a.log.mayWarn(time.Now()) {
 			a.log.log.Warn("a NATS client cannot log in to its account now", "address", credentials.Address, "error", err)
 		}
-		_ = a.DisconnectClientByID(c.GetID()) // without an error, because a client gives up after a refused login
+		a.postpone(c)
 	}
 	return err
 }

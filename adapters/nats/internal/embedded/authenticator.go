@@ -47,7 +47,11 @@ func (a authenticator) Check(c server.ClientAuthentication) bool {
 	if a.turnsAway(c) {
 		return false
 	}
-	admitted := a.diversion.awaitStart() && a.admitClient(c)
+	if !a.diversion.awaitStart() {
+		a.postpone(c)
+		return false
+	}
+	admitted := a.admitClient(c)
 	if admitted {
 		a.noteLogin(c)
 	}
@@ -69,7 +73,13 @@ func (a authenticator) admitClient(c server.ClientAuthentication) bool {
 			return err == nil
 		}
 	}
-	if a.guard != nil && a.guard.Admit(context.Background(), attemptOf(c), failure) != nil || failure != nil {
+	if a.guard != nil {
+		failure = cmp.Or(a.guard.Admit(context.Background(), attemptOf(c), failure), failure)
+	}
+	if errors.Is(failure, sdk.ErrTooManyLogins) {
+		a.postpone(c)
+	}
+	if failure != nil {
 		return false
 	}
 	a.access.mu.RLock() // a reload either sees the registered user, or is seen here
@@ -79,6 +89,11 @@ func (a authenticator) admitClient(c server.ClientAuthentication) bool {
 	}
 	c.RegisterUser(&server.User{Username: user.Username, Permissions: deny(user.Permissions, a.denied)})
 	return true
+}
+
+// postpone closes a connection without an error, so that its client tries again. A client gives up after a refused login.
+func (a authenticator) postpone(c server.ClientAuthentication) {
+	_ = a.DisconnectClientByID(c.GetID()) // the client may have gone
 }
 
 // ownUser returns the user of one of the adapter's own connections, or nil for another client.

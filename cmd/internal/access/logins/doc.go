@@ -6,7 +6,7 @@
 // other addresses do not wait.
 //
 // A client with a wrong configuration must not lock out a correct one of the same user and address, so only a guess uses up
-// the allowance. A ticket, a key or a certificate cannot be guessed, and a wrong password that comes again is no new guess.
+// the allowance. Nobody can guess a token, a ticket, a key or a certificate, and a repeated wrong password is no new guess.
 // DIGEST-MD5 hides whether a password comes again. There, clients that return to their sessions have an allowance of their
 // own, which a client that never gets in does not use.
 //

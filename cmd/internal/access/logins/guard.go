@@ -114,7 +114,11 @@ func (g *Guard) turn(attempt sdk.LoginAttempt, failed bool) (wait time.Duration,
 
 // mayBeGuess reports whether a login depends on a password.
 func mayBeGuess(attempt sdk.LoginAttempt) bool {
-	if attempt.Mechanism == sdk.MechanismKerberos || attempt.Mechanism == sdk.MechanismNKey {
+	switch attempt.Mechanism {
+	case sdk.MechanismKerberos, sdk.MechanismNKey, sdk.MechanismToken:
+		return false
+	}
+	if access.IsToken(attempt.Password) || access.IsAnyToken(attempt.User) { // some clients have no other field for a token
 		return false
 	}
 	return attempt.User != "" || attempt.Password != ""

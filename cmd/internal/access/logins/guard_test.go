@@ -222,7 +222,7 @@ func TestSessionOfAPlugin(t *testing.T) {
 			core := new(recordingSession)
 			session := GuardSession(core, sdk.Login{Frontend: "p", Identities: []sdk.Identity{{Scheme: "ip", ID: address}}}, g)
 			err := session.Submit(t.Context(), 1, &sdk.Op{Kind: sdk.OpAuth, Scheme: sdk.SchemeDigest, Data: []byte("ann:right")})
-			if err != nil || core.last.Kind != want {
+			if err != nil || core.last.Kind != want || want == sdk.OpError && sdk.Code(core.last.Version) != sdk.CodeConnectionLoss {
 				t.Errorf("%s: %v, %v", address, core.last.Kind, err)
 			}
 		}

@@ -25,11 +25,12 @@ type guardedSession struct {
 	frontend, address string
 }
 
-// Submit implements [sdk.Session]. It answers a login that the guard refuses with CodeAuthFailed, in its turn.
+// Submit implements [sdk.Session]. It answers a login that the guard refuses in its turn, with CodeConnectionLoss, at
+// which clients try again.
 func (s *guardedSession) Submit(ctx context.Context, cookie uint64, op *sdk.Op) error {
 	switch err := sdk.AdmitAuth(ctx, s.guard, s.frontend, s.address, op); {
 	case errors.Is(err, sdk.ErrTooManyLogins):
-		op = &sdk.Op{Kind: sdk.OpError, Version: int32(sdk.CodeAuthFailed)}
+		op = &sdk.Op{Kind: sdk.OpError, Version: int32(sdk.CodeConnectionLoss)}
 	case err != nil:
 		return err
 	}
