@@ -22,8 +22,8 @@ const (
 	chunkOverhead = 64      // that a chunk takes besides its contents
 )
 
-// readAhead is the input of a connection. It counts the pings in it. While the connection's reader is held up, it can read on
-// in a goroutine of its own, which ends when the reader has caught up, at a limit, or with the socket.
+// readAhead is the input of a connection, and counts its pings. While the connection's reader is held up, it can read
+// in another goroutine, which ends when the reader has caught up, at a limit, or with the socket.
 type readAhead struct {
 	socket io.Reader
 	total  *atomic.Int64 // the sum of held over all connections
@@ -32,7 +32,7 @@ type readAhead struct {
 	mu      sync.Mutex // guards the fields below
 	changed sync.Cond  // a read of the goroutine has ended
 	reading bool       // the reader or the goroutine reads the socket
-	wanted  bool       // the goroutine shall go on
+	wanted  bool       // the goroutine continues
 	chunks  [][]byte
 	held    int   // bytes in chunks, with their overhead
 	err     error // follows the chunks

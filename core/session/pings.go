@@ -6,9 +6,9 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// A ping is answered in its turn, so that the client of a cluster that is stuck notices. But some waits are long in a healthy
-// cluster, and clients close a connection on which nothing arrives for two thirds of the session timeout. They ping after one
-// third. So a ping overtakes a request that is held up.
+// A ping is answered in its turn, so that the client of a cluster that is stuck notices. But some waits are long in a
+// healthy cluster, and clients close a connection on which nothing arrives for two thirds of the session timeout.
+// They ping after one third. So a ping overtakes a request that is held up.
 
 // HeldUp reports whether a request waits for something that says nothing about the cluster: a password's check, a validator,
 // a rate limit, its share, or memory. Where large writes are allowed, any write may wait long behind one.

@@ -25,7 +25,7 @@ type guardedSession struct {
 	frontend, address string
 }
 
-// Submit implements [sdk.Session]. It answers a login that the guard refuses in its turn, with CodeConnectionLoss, at
+// Submit implements [sdk.Session]. It answers a login that the guard refuses with CodeConnectionLoss, at
 // which clients try again.
 func (s *guardedSession) Submit(ctx context.Context, cookie uint64, op *sdk.Op) error {
 	switch err := sdk.AdmitAuth(ctx, s.guard, s.frontend, s.address, op); {
