@@ -13,7 +13,7 @@ func (s *Server) profiles(w http.ResponseWriter, r *http.Request) {
 	given, super := s.superuser(r)
 	if !given || !super {
 		w.Header().Set("X-Go-Pprof", "1") // makes pprof print the text
-		askForLogin(w, "only an administrator or a user of auth.super gets profiles")
+		askForLogin(w, r, "only an administrator or a user of auth.super gets profiles")
 		return
 	}
 	s.cfg.Profiles.ServeHTTP(w, r)
