@@ -68,6 +68,30 @@ func TestSubtreeStaysUnlessAllRulesAcceptItInOneWay(t *testing.T) {
 	})
 }
 
+func TestSubtreeRefusalNamesTheRuleThatIsTheObstacle(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		ruby := openTeams(t).as("ruby")
+		plantRedTree(ruby)
+		keeps := func(path string) {
+			t.Helper()
+			ruby.must(celRule("red:zkeep", path, `op != "delete"`))
+			refusal := ruby.ask(deleteTree(redTree)).Result.Refusal
+			if refusal == nil || refusal.Validator != "red:zkeep" || !strings.HasPrefix(refusal.Reason, path+": ") {
+				t.Errorf("got %v, want a refusal of %s by red:zkeep", refusal, path)
+			}
+			ruby.must(deleteAny(admit.RulesRoot + "/red:zkeep"))
+		}
+		// The first of these rules accepts the deletes only one by one, and the second only together.
+		for _, text := range []string{onlyLeaves, `size(after.children(parent)) != 1`} {
+			ruby.must(celRule("red:other", redTree+"/*", text))
+			for _, path := range []string{"", "/a", "/a/x", "/b", "/b/y"} {
+				keeps(redTree + path)
+			}
+			ruby.must(deleteAny(admit.RulesRoot + "/red:other"))
+		}
+	})
+}
+
 // The module accepts only single deletes, while neither /t/a nor /lock has the data "keep".
 func TestStepsOfASubtreeHaveGuardsAndATimeout(t *testing.T) {
 	simulate(t, func(t *testing.T) {

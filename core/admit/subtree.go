@@ -75,7 +75,7 @@ func (s *steps) judge(ctx context.Context) (Verdict, *judgement) {
 		switch {
 		case verdict.Early:
 			return Verdict{Early: true}, nil
-		case verdict.Refusal != nil && s.passedRefusal():
+		case verdict.Refusal != nil && (s.passedRefusal() || s.refusesBothWays(ctx, verdict.Refusal)):
 			verdict.Refusal.Op, verdict.Guards = place, s.sum.guards.list
 			return verdict, j
 		case verdict.Refusal != nil, ctx.Err() != nil, time.Now().After(end), len(s.sum.guards.list) > maxReads, s.sum.guards.bytes > maxPaths:
@@ -92,6 +92,22 @@ func (s *steps) judge(ctx context.Context) (Verdict, *judgement) {
 func (s *steps) passedRefusal() bool {
 	r := s.refused.Refusal
 	return ExceedsLimit(r.Reason) || s.rest.deleted[s.whole.op.Ops[r.Op].Path]
+}
+
+// refusesBothWays reports whether the rule that has refused a step refuses the whole too. If it does not, as a rule for a
+// sum may, another rule is the obstacle. A limit does not count, because a client would answer it by deleting node by node.
+func (s *steps) refusesBothWays(ctx context.Context, step *sdk.Rejection) bool {
+	w := s.whole
+	i := slices.IndexFunc(w.set.rules, func(r *active) bool { return r.Name == step.Validator })
+	if i < 0 || ExceedsLimit(step.Reason) {
+		return false
+	}
+	if step.Validator == s.refused.Refusal.Validator {
+		return true
+	}
+	j := &judgement{door: w.door, nodes: w.nodes, set: w.set, session: w.session, who: w.who, op: w.op, sent: w.op, pending: w.pending}
+	rejection, early := j.ask(ctx, w.set.rules[i], false)
+	return rejection != nil || early
 }
 
 // add takes what the rules have read and done for one delete. Each rule counts the subtree as one write.
