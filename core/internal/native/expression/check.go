@@ -59,7 +59,7 @@ func compileCheck(from Check, rule Config) (c *check, err error) {
 	c.readsOld = s.usesAny(oldVariables...) || c.fields != nil
 	switch {
 	case from.Message == "":
-		c.message = message{{text: "must satisfy " + oneLine(from.CEL)}}
+		c.message = defaultMessage(from.CEL, s.uses["caller"])
 	case rule.Text != "":
 		c.message = message{{text: from.Message}}
 	default:

@@ -3,6 +3,7 @@ package expression
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"cel.dev/cel-go/cel"
@@ -23,6 +24,17 @@ type message []piece
 type piece struct {
 	text  string
 	value cel.Program
+}
+
+// hashPattern matches the hash of a digest login: after its name, or whole at the end of a string.
+var hashPattern = regexp.MustCompile(strings.ReplaceAll(`(digest:[^:'"]*:)B+=*|(['":])(?:B{22,}=+|B{64})(\$?['"])`, "B", `[A-Za-z0-9+/]`))
+
+// defaultMessage returns the message of a check that has none. Every writer gets it, so it hides the hashes of passwords.
+func defaultMessage(expression string, readsCaller bool) message {
+	if readsCaller {
+		expression = hashPattern.ReplaceAllString(expression, "${1}${2}…${3}")
+	}
+	return message{{text: "must satisfy " + oneLine(expression)}}
 }
 
 // compileMessage compiles a text with {{ EXPRESSION }} in it. It calls visit with each expression.
