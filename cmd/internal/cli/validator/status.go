@@ -52,16 +52,21 @@ func noteMember(ctx context.Context, env *cli.Env) {
 	}
 }
 
-// printRules prints a row for each rule, and then the traces of the modules that have failed lately.
+// printRules prints a row for each rule, and then the trace or cause for each one that has failed lately.
 func printRules(out *cli.Output, all []admit.RuleStatus) error {
 	err := out.PrintTable("NAME\tMODE\tCALLS\tDENIED\tAUDITED\tFAILED\tTIME\tSLOWEST\tFUEL\tMOST\tSTATE", func(row func(...any)) {
 		for _, r := range all {
-			row(r.Name, r.Mode, r.Calls, r.Denied, r.Audited, r.Failed, roundNanos(r.Nanos), roundNanos(r.MaxNanos), r.Fuel, r.MaxFuel, formatState(r))
+			state := formatState(r)
+			if r.Weak != "" {
+				state += "; weak: " + r.Weak
+			}
+			row(r.Name, r.Mode, r.Calls, r.Denied, r.Audited, r.Failed, roundNanos(r.Nanos), roundNanos(r.MaxNanos), r.Fuel, r.MaxFuel, state)
 		}
 	})
 	for _, r := range all {
-		if err == nil && r.Failing && r.LastTrace != "" {
-			_, err = fmt.Fprintf(out.Stdout, "\nThe last failure of %s:%s\n", r.Name, indented(r.LastTrace, "    "))
+		cause := cmp.Or(r.LastTrace, r.LastFault)
+		if err == nil && r.Failing && cause != "" {
+			_, err = fmt.Fprintf(out.Stdout, "\nThe last failure of %s:%s\n", r.Name, indented(cause, "    "))
 		}
 	}
 	return err
