@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // A validator in Go that was built without the flag is no library.

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/sdk"
-	. "github.com/grove-coordination/grove/wasm/wasmtest"
 )
 
 func TestGuestReadsTheTree(t *testing.T) {
