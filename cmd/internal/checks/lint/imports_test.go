@@ -59,7 +59,7 @@ var rules = []rule{
 	{rooms: []string{"core/internal/fsm"}, ours: append([]string{"sdk/access"}, replicated...), never: impure},
 	{rooms: []string{"core/internal/accounts"}, ours: []string{"sdk", "sdk/access", "core/history", "core/tree", "core/internal/feature"}, never: impure},
 	{rooms: []string{"core/replica/..."}, ours: []string{"core/internal/histogram", "core/internal/leap", "core/internal/planted", "core/internal/probe", "core/internal/question",
-		"core/internal/bulk", "core/internal/sleep", "core/internal/varint", "core/replica/..."}, others: everything},
+		"core/internal/bulk", "core/internal/sleep", "core/internal/timescale", "core/internal/varint", "core/replica/..."}, others: everything},
 	{rooms: []string{"core/internal/native/..."}, ours: []string{"sdk", "sdk/validators/...", "core/internal/native/..."}, others: everything},
 	{rooms: []string{"core/..."}, ours: []string{"sdk", "sdk/access", "sdk/budget", "sdk/digest", "core/..."}, others: everything},
 
