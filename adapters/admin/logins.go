@@ -104,7 +104,7 @@ func (s *Server) clusterDenials(w http.ResponseWriter, r *http.Request) {
 // askForLogin refuses a request for its login. If the server could not check that login, it tells the client to try again.
 func askForLogin(w http.ResponseWriter, r *http.Request, why string) {
 	login, _ := r.Context().Value(accountKey{}).(accountLogin)
-	if login.err != nil && !errors.Is(login.err, sdk.ErrWrongLogin) {
+	if login.err != nil && !errors.Is(login.err, sdk.CodeAuthFailed) {
 		w.Header().Set("Retry-After", "1")
 		http.Error(w, login.err.Error(), http.StatusServiceUnavailable)
 		return
