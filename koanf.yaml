@@ -250,6 +250,9 @@ nats:
   replicated: auto
   # The embedded server stores nothing until its first client comes, and then fills the stream from the change log.
   rest: true
+  # Close new TLS connections beyond a rate that fits the processors, so that a crowd cannot starve the member. Clients must then
+  # repeat even their first connect, as nats.go does with RetryOnFailedConnect.
+  limit_handshakes: false
   # First part of every subject: <subject>.<created|changed|deleted|acl>.<path, with dots for slashes>
   subject: grove
   # JetStream stream that keeps the messages. With jetstream: false only subscribers that are connected get them.

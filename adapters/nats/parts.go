@@ -25,6 +25,7 @@ func (s Settings) embeddedConfig() embedded.Config {
 	return embedded.Config{
 		Listen: s.Listen, JetStream: s.JetStream, StoreDir: s.StoreDir, Subject: s.Subject, Service: s.Service,
 		Users: s.Users, UsersFile: s.UsersFile, TLSCert: s.TLSCert, TLSKey: s.TLSKey, TLSCA: s.TLSCA, Key: s.StoreKey,
+		LimitHandshakes: s.LimitHandshakes,
 	}
 }
 

@@ -60,6 +60,8 @@ type Settings struct {
 	TLSCA       string `json:"tls_ca"`      // file with the authorities that sign certificates: the server's with url, else the clients'
 	TLSCert     string `json:"tls_cert"`    // file with the certificate of the adapter with url, else of the embedded server
 	TLSKey      string `json:"tls_key"`     // and its key
+
+	LimitHandshakes bool `json:"limit_handshakes"` // embedded, with TLS: close new connections beyond a rate that fits the processors
 }
 
 // The values of Settings.Data.

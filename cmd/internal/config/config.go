@@ -198,6 +198,7 @@ type NATS struct {
 	Replicas  int
 
 	AccountMaxBytes int64 // of each stream that an account has for itself
+	LimitHandshakes bool  // the embedded server closes new TLS connections beyond a rate
 
 	// These fields describe the messages.
 	Subject      string   // the prefix of every subject

@@ -208,6 +208,8 @@ var settings = []setting{
 		into(func(c *Config) *string { return &c.NATS.StoreDir }, parse.OrEmpty(parseDataFolder))},
 	{"nats.rest", "true", "the embedded NATS server stores nothing until its first client comes, and then fills the stream from the change log",
 		into(func(c *Config) *bool { return &c.NATS.Rest }, parse.Bool)},
+	{"nats.limit_handshakes", "false", "the embedded NATS server closes new TLS connections beyond a rate that fits its processors",
+		into(func(c *Config) *bool { return &c.NATS.LimitHandshakes }, parse.Bool)},
 	{"nats.replicated", "auto", "the embedded NATS servers of all members form one NATS cluster: true, false, or auto: if enough can",
 		into(func(c *Config) *string { return &c.NATS.Replicated }, parse.OneOf("auto", "true", "false"))},
 	{"nats.subject", "grove", "first part of every subject",

@@ -173,7 +173,7 @@ func natsSettings(c *config.NATS, relay *nats.Relay) map[string]any {
 		"stream": c.Stream, "jetstream": c.JetStream, "max_bytes": c.MaxBytes, "replicas": c.Replicas,
 		"subject": c.Subject, "body": c.Body, "cluster": c.Cluster, "data": c.Data, "details": c.Details,
 		"paths": c.Paths, "kinds": c.Kinds, "snapshot": c.Snapshot, "elect": c.Elect,
-		"account_max_bytes": c.AccountMaxBytes, "token": c.Token,
+		"account_max_bytes": c.AccountMaxBytes, "token": c.Token, "limit_handshakes": c.LimitHandshakes,
 		"kv": c.KV, "kv_path": c.KVPath,
 		"service": c.Service, "requests": c.Requests,
 		"users": c.Users, "users_file": c.UsersFile, "credentials": c.Credentials, "secret": c.Secret,

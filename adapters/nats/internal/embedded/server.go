@@ -31,6 +31,8 @@ const (
 
 // Config describes a server. Errors name its fields by their keys in the adapter's settings.
 type Config struct {
+	LimitHandshakes bool // with TLS: see limitHandshakes
+
 	Listen    string // host:port; the port 0 picks a free one
 	JetStream bool
 	StoreDir  string // the folder of the streams
@@ -109,7 +111,7 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	}
 	s.diversion, s.homes = newDiversion(s), Homes{server: s, open: map[int64]*Home{}}
 	s.outdate = sync.OnceFunc(func() { close(s.outdated) })
-	if s.greeting.tls {
+	if s.greeting.tls && c.LimitHandshakes {
 		if err := limitHandshakes(options); err != nil {
 			return nil, err
 		}
