@@ -99,11 +99,8 @@ func (s *steps) passedRefusal() bool {
 func (s *steps) refusesBothWays(ctx context.Context, step *sdk.Rejection) bool {
 	w := s.whole
 	i := slices.IndexFunc(w.set.rules, func(r *active) bool { return r.Name == step.Validator })
-	if i < 0 || ExceedsLimit(step.Reason) {
+	if i < 0 || ExceedsLimit(step.Reason) || step.Validator == s.refused.Refusal.Validator { // the last is named already
 		return false
-	}
-	if step.Validator == s.refused.Refusal.Validator {
-		return true
 	}
 	j := &judgement{door: w.door, nodes: w.nodes, set: w.set, session: w.session, who: w.who, op: w.op, sent: w.op, pending: w.pending}
 	rejection, early := j.ask(ctx, w.set.rules[i], false)
