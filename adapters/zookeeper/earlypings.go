@@ -2,6 +2,7 @@ package zookeeper
 
 import (
 	"bytes"
+	"math/bits"
 	"sync/atomic"
 	"time"
 
@@ -33,7 +34,7 @@ type earlyPings struct {
 	interval time.Duration
 
 	timer   atomic.Int32 // one of the constants below
-	wasHeld bool         // at the last look; only look uses it
+	held    uint8        // a bit for each of the last four looks: the session was held up. Only look uses it
 	reached int64        // pings that the reader has come to; only the reader uses it
 }
 
@@ -50,15 +51,20 @@ func (e *earlyPings) watch() {
 	}
 }
 
-// look reads ahead and answers pings if the session was held up at two looks in a row.
+// look reads ahead and answers pings if the session was held up at two of the last four looks. They need not be in a row,
+// because a look can fall between two throttled writes.
 func (e *earlyPings) look() {
-	needed, held := e.timer.Swap(timerOn) == timerNeeded, e.session.HeldUp()
-	e.in.want(held && e.wasHeld)
-	if held && e.wasHeld {
+	needed := e.timer.Swap(timerOn) == timerNeeded
+	e.held = e.held << 1 & 0b1111
+	if e.session.HeldUp() {
+		e.held |= 1
+	}
+	lasts := bits.OnesCount8(e.held) >= 2
+	e.in.want(lasts)
+	if lasts {
 		e.out.answerPings(e.in.pings.count.Load(), e.session)
 	}
-	e.wasHeld = held
-	if needed || held || e.session.Busy() || !e.timer.CompareAndSwap(timerOn, timerOff) {
+	if needed || e.held != 0 || e.session.Busy() || !e.timer.CompareAndSwap(timerOn, timerOff) {
 		time.AfterFunc(e.interval, e.look)
 	}
 }
