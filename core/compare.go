@@ -29,8 +29,9 @@ type comparer struct {
 	digesting sync.WaitGroup  // that computation; none begins once the log is closed
 
 	// The lock of the state guards these.
-	index   uint64            // of the entry that asked for it; 0: none
-	digests map[string]uint64 // by the id of the member
+	index   uint64             // of the entry that asked for it; 0: none
+	digests map[string]uint64  // by the id of the member
+	cancel  context.CancelFunc // ends the computation of its digest; nil before the first
 }
 
 // compare asks for a comparison, on the leader.
@@ -40,8 +41,14 @@ func (c *comparer) compare() {
 	}
 }
 
-// reset forgets the comparison. The caller holds the state.
-func (c *comparer) reset() { c.index, c.digests = 0, nil }
+// reset forgets the comparison, and ends the computation of its digest. No member would compare that digest, and on a slow
+// member the computations would pile up, each with an image of the state. The caller holds the state.
+func (c *comparer) reset() {
+	if c.cancel != nil {
+		c.cancel()
+	}
+	c.index, c.digests = 0, nil
+}
 
 // begin begins a comparison. A node that does not serve yet applies old entries, and computes nothing. The caller holds the
 // state.
@@ -49,6 +56,7 @@ func (c *comparer) begin(index uint64) {
 	if index == c.index {
 		return // a second one in the same entry would compare another state under the same index
 	}
+	c.reset()
 	c.index, c.digests = index, make(map[string]uint64)
 	if c.leadership.NotServing() != nil {
 		return
@@ -58,15 +66,17 @@ func (c *comparer) begin(index uint64) {
 		c.logger.Warn("this node takes no part in the comparison of the data", "error", err)
 		return
 	}
-	c.digesting.Go(func() { c.tellDigest(index, image) })
+	ctx, cancel := context.WithCancel(c.ctx)
+	c.cancel = cancel
+	c.digesting.Go(func() { c.tellDigest(ctx, index, image) })
 }
 
 // tellDigest computes the digest of an image and proposes it.
-func (c *comparer) tellDigest(index uint64, i *store.Snapshot) {
+func (c *comparer) tellDigest(ctx context.Context, index uint64, i *store.Snapshot) {
 	defer i.Release()
 	sum := sha256.New()
-	if _, err := i.WriteTo(untilDone{c.ctx, sum}); err != nil {
-		return // the node is being closed
+	if _, err := i.WriteTo(untilDone{ctx, sum}); err != nil {
+		return // the node is being closed, or the next comparison has begun
 	}
 	t := txn.Txn{Kind: txn.Digest, Index: index, Sum: binary.BigEndian.Uint64(sum.Sum(nil))}
 	if err := c.proposer.try(t); err != nil {

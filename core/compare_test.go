@@ -1,9 +1,11 @@
 package core
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
@@ -38,6 +40,36 @@ func TestNodeWithOtherDataCopiesTheLeader(t *testing.T) {
 				return string(data) == "right" && differs.leadership.NotServing() == nil
 			})
 			c.agree()
+		}
+	})
+}
+
+// digestCounter is a log that counts the proposals of a comparer.
+type digestCounter struct {
+	log
+	digests atomic.Int32
+}
+
+func (c *digestCounter) Propose([]byte) error {
+	c.digests.Add(1)
+	return nil
+}
+
+// Comparisons begin faster than a member computes digests. It gives up all but the last.
+func TestNextComparisonEndsTheEarlierDigest(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		openClient(t, n, sdk.Login{}).must(create("/a", "data"))
+		counter, c := new(digestCounter), &comparer{choreBase: n.chores.comparer.choreBase, ctx: t.Context()}
+		c.proposer = &proposer{log: counter}
+		n.store.Update(func(*fsm.Machine) {
+			for index := range uint64(5) {
+				c.begin(100 + index)
+			}
+		})
+		c.digesting.Wait()
+		if got := counter.digests.Load(); got != 1 {
+			t.Errorf("the member has finished %d digests", got)
 		}
 	})
 }
