@@ -208,7 +208,7 @@ func (r *feedReader) pass(s *fsm.State, got []sdk.Transaction, aclOf aclFinder) 
 		count, err = r.keepReadable(s, got, aclOf)
 	}
 	if count > 0 {
-		s.MarkPrivate(got[:count])
+		r.mark(s, got[:count])
 		if r.login != nil && accounts.IsStream(r.login.who) {
 			fsm.MarkShutOut(s, got[:count], r.login.who)
 		}
@@ -218,6 +218,24 @@ func (r *feedReader) pass(s *fsm.State, got []sdk.Transaction, aclOf aclFinder) 
 		}
 	}
 	return count, err
+}
+
+// mark sets the marks of privacy. The list of a large delete has megabytes and every reader gets it at the same moment, so
+// a reader copies it once, and not at all if its filter leaves nothing of it. The caller holds the state.
+func (r *feedReader) mark(s *fsm.State, got []sdk.Transaction) {
+	copied := r.login != nil && !sdk.IsSuper(r.login.who) // by KeepReadable
+	for i := range got {
+		t := &got[i]
+		if r.login == nil && !r.filter.Open() && !r.filter.FitsAny(t.Changes) {
+			t.Changes = nil
+		}
+		own := s.MarkPrivate(t, copied)
+		if own && r.plain {
+			for j := range t.Changes {
+				t.Changes[j].Previous = nil
+			}
+		}
+	}
 }
 
 // limitChanges ends a batch with the transaction that passes 1024 changes beyond the first of each, because a reader may

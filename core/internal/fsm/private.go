@@ -14,28 +14,26 @@ import (
 // IsPrivate reports whether an ACL keeps anybody from reading.
 func IsPrivate(acl []sdk.ACL) bool { return !tree.Permits(acl, nil, sdk.PermRead) }
 
-// MarkPrivate marks, in transactions from the feed, the changes of nodes that were closed since, and all
-// changes in spaces. It marks copies, because the feed shares its changes with all readers.
-func (s *State) MarkPrivate(transactions []sdk.Transaction) {
-	for i := range transactions {
-		t := &transactions[i]
-		open := t.Zxid > s.closings.last() || t.Zxid == s.Feed.Last()
-		if open && !s.Accounts.HasSpaces() {
-			return
-		}
-		copied := false
-		for j := range t.Changes {
-			c := &t.Changes[j]
-			inSpace := s.InSpace(c.Path, t.Zxid)
-			if !inSpace && (c.Private || open || !s.closings.has(c.Path, t.Zxid)) {
-				continue
-			}
-			if !copied {
-				t.Changes, copied = slices.Clone(t.Changes), true
-			}
-			t.Changes[j].Private, t.Changes[j].InSpace = true, inSpace
-		}
+// MarkPrivate marks, in a transaction from the feed, the changes of nodes that were closed since, and all changes in
+// spaces. The feed shares its list of changes with all readers, so MarkPrivate marks a copy unless the list is one already.
+// It reports whether the list is a copy now.
+func (s *State) MarkPrivate(t *sdk.Transaction, copied bool) bool {
+	open := t.Zxid > s.closings.last() || t.Zxid == s.Feed.Last()
+	if open && !s.Accounts.HasSpaces() {
+		return copied
 	}
+	for j := range t.Changes {
+		c := &t.Changes[j]
+		inSpace := s.InSpace(c.Path, t.Zxid)
+		if !inSpace && (c.Private || open || !s.closings.has(c.Path, t.Zxid)) {
+			continue
+		}
+		if !copied {
+			t.Changes, copied = slices.Clone(t.Changes), true
+		}
+		t.Changes[j].Private, t.Changes[j].InSpace = true, inSpace
+	}
+	return copied
 }
 
 // InSpace reports whether a change with a zxid belongs to a space, also to one that was removed since.
