@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/sdk"
@@ -169,9 +170,12 @@ func TestValidatorsJudgeTheWritesThatTakeEffect(t *testing.T) {
 		c.must(ifModified("/flag", 2, putKey("/jobs/b", "good"), putKey("/jobs/b", "bad")))
 		meanwhile(putKey("/flag", "v")) // the comparison fails after all
 		c.must(ifModified("/flag", 2, putKey("/jobs/b", "bad"), getKeys(oneKey("/flag"))))
+		synctest.Wait() // raft may count an entry after its reply
 		before := n.log.Status().LastIndex
 		meanwhile(putKey("/flag", "v")) // likewise, but Apply finds that out
-		if c.must(ifModified("/flag", 4, putKey("/jobs/b", "good"), getKeys(oneKey("/flag")))); n.log.Status().LastIndex != before+2 {
+		c.must(ifModified("/flag", 4, putKey("/jobs/b", "good"), getKeys(oneKey("/flag"))))
+		synctest.Wait()
+		if n.log.Status().LastIndex != before+2 {
 			t.Errorf("the two writes of a race take %d entries", n.log.Status().LastIndex-before)
 		}
 		meanwhile(putKey("/flag", "v")) // Apply would take the branch that no validator has seen

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/fsm"
@@ -196,6 +197,7 @@ func TestSnapshotHoldsMembers(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := openNode(t, Config{ID: "n1", Clients: "host1:2181"})
 		await(t, "the node has told where it listens", func() bool { return !store.Get(n.store, n.chores.announcer.addressDiffers) })
+		synctest.Wait() // a new node writes records itself
 		image, err := machine{n}.Snapshot()
 		if err != nil {
 			t.Fatal(err)

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -124,6 +125,7 @@ func TestComingBackMissesNothing(t *testing.T) {
 		}
 		close(stop)
 		<-done
+		synctest.Wait() // Apply still uses the change log after the last reply
 		var want []int64
 		batch := make([]sdk.Transaction, 1)
 		for at := first; at < seen; at = batch[0].Zxid {

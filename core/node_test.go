@@ -10,6 +10,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
@@ -260,6 +261,7 @@ func TestSnapshotRestoresTheSameState(t *testing.T) {
 		other := openNode(t, Config{ID: "n2"})
 		awaitLevel(t, other)
 		bystander := openClient(t, other, sdk.Login{})
+		synctest.Wait() // a new node writes records itself
 		if err := (machine{other}).Restore(bytes.NewReader(before)); err != nil {
 			t.Fatal(err)
 		}
@@ -340,6 +342,7 @@ func TestSnapshotIsOfOneMoment(t *testing.T) {
 		for i := range 200 {
 			c.must(create(fmt.Sprintf("/n%03d", i), "before"))
 		}
+		synctest.Wait() // a new node writes records itself
 		want := capture(t, n)
 		s, err := machine{n}.Snapshot()
 		if err != nil {

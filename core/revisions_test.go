@@ -637,6 +637,7 @@ func TestWritesDoNotWaitForTheFilesOfRevisions(t *testing.T) {
 		must(t, os.WriteFile(dir, nil, 0o600))
 		m := newPastModel(t, n, 1)
 		m.writeSome(60)
+		synctest.Wait() // the writer tries the disk
 		if m.check(n); n.Vitals().KeyHistoryFailure == "" {
 			t.Error("the failure is not reported")
 		}
@@ -652,6 +653,7 @@ func TestWritesDoNotWaitForTheFilesOfRevisions(t *testing.T) {
 		for range 24 { // more than memory keeps for the disk
 			m.write(putData("/a/0", bytes.Repeat(m.noise(100), 1000)))
 		}
+		synctest.Wait() // the fetcher finds that no member has the dropped revisions
 		if m.checkAfterLoss(n); n.Vitals().KeyHistoryDropped == 0 {
 			t.Errorf("%+v", n.Vitals())
 		}

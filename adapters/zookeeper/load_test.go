@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
@@ -127,6 +128,7 @@ func TestOneLineASecond(t *testing.T) {
 			}
 			c.expectClosed()
 		}
+		synctest.Wait() // the server may log after it has closed a connection
 		most := int(time.Since(began)/time.Second) + 1
 		if text := lines.String(); strings.Count(text, "\n") > most || !strings.Contains(text, "127.0.0.1") {
 			t.Errorf("want at most %d lines, got\n%s", most, text)

@@ -141,6 +141,7 @@ func TestSyncOfAFormerSingleVoter(t *testing.T) {
 		first := c.nodes[0]
 		first.write(t, "a")
 		first.mustSee(t, "a")
+		synctest.Wait() // the count includes the goroutines that finish the write
 		if allocs := testing.AllocsPerRun(10, func() { _ = first.log.Sync(t.Context()) }); allocs > 0 {
 			t.Errorf("a single voter allocates %v times", allocs)
 		}
