@@ -42,7 +42,8 @@ type conn struct {
 	ended   atomic.Bool           // the reader has read the end of the connection
 
 	greeted   atomic.Bool // the client has asked for a session
-	interrupt sync.Once   // wakes the reader when the server drains
+	dismissed atomic.Bool // see dismiss
+	interrupt sync.Once   // wakes the reader for dismiss
 
 	unconfirmed *sasl.Exchange // a login that is on its way to the session; see confirmSASL
 
@@ -143,11 +144,11 @@ func (c *conn) read(ctx context.Context, session sdk.Session) error {
 	var op sdk.Op
 	var clock uint64 // when the batch came
 	for batch := 1; ; batch++ {
-		if c.server.draining.Load() && !c.frames.Buffered() {
+		if c.dismissed.Load() && !c.frames.Buffered() {
 			return c.sayGoodbye(ctx, session)
 		}
 		frame, err := c.nextFrame(session)
-		if err != nil && c.server.draining.Load() && errors.Is(err, os.ErrDeadlineExceeded) {
+		if err != nil && c.dismissed.Load() && errors.Is(err, os.ErrDeadlineExceeded) {
 			return c.sayGoodbye(ctx, session)
 		}
 		if err != nil {
@@ -198,7 +199,7 @@ func (c *conn) answerBatch(ctx context.Context, batch int, clock uint64, next se
 // requests that nobody read. The writer ends it by closing the socket.
 func (c *conn) ignore() error {
 	c.interrupt.Do(func() {}) // the last reply must get out also while the server drains
-	if c.server.draining.Load() {
+	if c.dismissed.Load() {
 		_ = c.socket.SetReadDeadline(time.Now().Add(drainTime)) // if that fails, so does the read
 	}
 	if _, err := io.Copy(io.Discard, c.in); err != nil {

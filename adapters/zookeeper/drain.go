@@ -37,11 +37,17 @@ func awaitStop(ctx context.Context, host sdk.Host) bool {
 func (s *Server) drain() {
 	s.draining.Store(true)
 	for _, c := range s.withSessions() {
-		c.interrupt.Do(func() { _ = c.socket.SetReadDeadline(time.Now()) }) // fails only if it is closed
+		c.dismiss()
 	}
 	for began := time.Now(); len(s.withSessions()) > 0 && time.Since(began) < drainTime; {
 		sleep.For(context.Background(), drainInterval)
 	}
+}
+
+// dismiss tells the reader to answer what it has read, and to say goodbye. It does not wait.
+func (c *conn) dismiss() {
+	c.dismissed.Store(true)
+	c.interrupt.Do(func() { _ = c.socket.SetReadDeadline(time.Now()) }) // fails only if it is closed
 }
 
 // withSessions returns the connections that have a session, or are opening one.
@@ -53,7 +59,7 @@ func (s *Server) withSessions() []*conn {
 
 // sayGoodbye ends the connection after the last reply. It returns io.EOF if the client has closed its side too.
 func (c *conn) sayGoodbye(ctx context.Context, session sdk.Session) error {
-	c.interrupt.Do(func() {}) // from now on drain leaves the deadline alone
+	c.interrupt.Do(func() {}) // from now on dismiss leaves the deadline alone
 	if err := c.awaitReplies(ctx, session); err != nil {
 		return err
 	}

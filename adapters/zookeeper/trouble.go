@@ -26,7 +26,7 @@ func (s *Server) tell(ctx context.Context, c *conn, what string, why error) {
 	case errors.Is(why, errLongXids):
 	case errors.Is(why, errHandshakeTLS) && sdk.ReportCertificate(s.cfg.Logins, s.Name(), c.address, why):
 		return
-	case errors.Is(why, os.ErrDeadlineExceeded) && !s.draining.Load(): // only the handshake has one for reading
+	case errors.Is(why, os.ErrDeadlineExceeded) && !c.dismissed.Load(): // only the handshake has one for reading
 		s.stats.NoHandshake.Add(1)
 		fallthrough
 	case errors.Is(why, errHandshakeTLS):

@@ -163,6 +163,7 @@ var fixedLimits = []struct{ text, number, file, source string }{
 	{"open sessions", "16,384", "sdk/plugin/limits.go", "maxOpen = 1 << 14"},
 	{"operations that it has sent", "128 MiB", "sdk/plugin/limits.go", "maxHeld = 128 << 20"},
 	{"time to start", "15 s", "sdk/plugin/limits.go", "startTimeout = 15 * time.Second"},
+	{"it sends ZooKeeper's clients to the other members", "4 s", "adapters/zookeeper/shed.go", "shedTime = 4 * time.Second"},
 	{"time to stop", "10 s", "sdk/plugin/limits.go", "drainTimeout = 10 * time.Second"},
 	{"failed health checks", "3 of", "sdk/plugin/limits.go", "healthMisses = 3"},
 	{"## Frontends", "grows to 30 s", "plugins/backoff.go", "lastPause = 30 * time.Second"},

@@ -162,7 +162,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 			return supervisor.Run(ctx, pluginHost{backend.node, frontGuard}, specs)
 		},
 		func(ctx context.Context) error { return reloader.run(ctx, opts.Hangups, socket) },
-		stopAfter(ctx, backend.node, stop),
+		stopAfter(ctx, backend.node, builtin, stop),
 		func(ctx context.Context) error { providers.Run(ctx); return nil },
 		func(ctx context.Context) error { ports.admission.Run(ctx); return nil },
 		func(ctx context.Context) error { recovery.Serve(ctx, cfg.DataDir, backend.node, log); return nil },
@@ -170,15 +170,16 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	))
 }
 
-// stopAfter returns the task that calls stop when asked has ended. A pod first helps to finish a scale-down. If that removes
-// it, it keeps running while its clients move and its NATS server hands over.
-func stopAfter(asked context.Context, node *core.Node, stop context.CancelCauseFunc) task {
+// stopAfter returns the task that calls stop when asked has ended. A member first sheds a crowd of clients, and a pod helps
+// to finish a scale-down. If that removes it, it keeps running while its clients move and its NATS server hands over.
+func stopAfter(asked context.Context, node *core.Node, builtin *frontends, stop context.CancelCauseFunc) task {
 	return func(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-asked.Done():
 		}
+		builtin.shed(ctx, node)
 		if node.PrepareStop(ctx) {
 			select {
 			case <-ctx.Done():

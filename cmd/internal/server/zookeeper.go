@@ -1,6 +1,9 @@
 package server
 
 import (
+	"context"
+	"sync"
+
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/cmd/internal/config"
@@ -57,6 +60,21 @@ func (f *frontends) setUsers(next *credentials.Set) {
 			port.SetUsers(next.Users, next.Kerberos)
 		}
 	}
+}
+
+// shed sends the clients of the ZooKeeper ports away gradually, if the node serves and has other members to take them.
+func (f *frontends) shed(ctx context.Context, node *core.Node) {
+	status, err := node.Status(ctx)
+	if err != nil || !status.Serving || len(status.Members) < 2 {
+		return
+	}
+	var shedding sync.WaitGroup
+	for _, port := range []*zookeeper.Server{f.commands.Plain, f.commands.Secure} {
+		if port != nil {
+			shedding.Go(func() { port.Shed(ctx) })
+		}
+	}
+	shedding.Wait()
 }
 
 // saslAccounts returns the accounts of a cluster as DIGEST-MD5 needs them.
