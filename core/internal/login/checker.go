@@ -69,12 +69,12 @@ func (c *Checker) LogIn(ctx context.Context, given sdk.Credentials) ([]sdk.Ident
 	if given.Link != (sdk.Identity{}) {
 		return c.byLink(given.Link)
 	}
-	who, mechanism, err := c.check(ctx, &given)
+	who, mechanism, err := c.check(ctx, &given, false)
 	if err != nil && !errors.Is(err, errTokenRefused) { // the account may be a moment old, and have come through another member
 		version := c.version()
 		c.cfg.CatchUp()
 		if c.version() != version {
-			who, mechanism, err = c.check(ctx, &given)
+			who, mechanism, err = c.check(ctx, &given, false)
 		}
 	}
 	if err != nil && !errors.Is(err, sdk.ErrWrongLogin) {
@@ -88,10 +88,13 @@ func (c *Checker) LogIn(ctx context.Context, given sdk.Credentials) ([]sdk.Ident
 			return nil, err
 		}
 	}
-	if err != nil {
+	if errors.Is(err, errGuess) {
+		who, _, err = c.check(ctx, &given, true)
+	}
+	if errors.Is(err, sdk.ErrWrongLogin) {
 		return nil, sdk.ErrWrongLogin // only the log has the cause
 	}
-	return who, nil
+	return who, err
 }
 
 // byLink returns the identities of the account to which an address or a certificate is linked.
@@ -110,13 +113,13 @@ func (c *Checker) version() uint64 {
 func isToken(given *sdk.Credentials) bool { return given.User == "" || access.IsAnyToken(given.Secret) }
 
 // check returns what a secret proves, and whether it has counted as a token or as a password. A password may look like a
-// provider's token, and can still be guessed.
-func (c *Checker) check(ctx context.Context, given *sdk.Credentials) (who []sdk.Identity, mechanism string, err error) {
+// provider's token, and can still be guessed. It returns errGuess only if the guard has not counted the login yet.
+func (c *Checker) check(ctx context.Context, given *sdk.Credentials, counted bool) (who []sdk.Identity, mechanism string, err error) {
 	named := *given
 	if given.Keys != "" && given.User != "" {
 		c.cfg.Store.View(func(s *fsm.State) { named.User = s.Accounts.UserOfKeys(given.Keys, given.User) })
 	}
-	who, mechanism, err = c.checkSecret(ctx, &named)
+	who, mechanism, err = c.checkSecret(ctx, &named, counted)
 	if err == nil && who[0].Scheme == sdk.SchemeKeys && !c.admitsKeyUser(who[0].ID, given) {
 		return nil, mechanism, wrong{errors.New("a user of etcd's keys cannot log in here")}
 	}
@@ -130,7 +133,7 @@ func (c *Checker) admitsKeyUser(account string, given *sdk.Credentials) bool {
 	return given.Keys == root || given.AnyKeyUser && !c.cfg.LoginRequired
 }
 
-func (c *Checker) checkSecret(ctx context.Context, given *sdk.Credentials) (who []sdk.Identity, mechanism string, err error) {
+func (c *Checker) checkSecret(ctx context.Context, given *sdk.Credentials, counted bool) (who []sdk.Identity, mechanism string, err error) {
 	revocations := c.cfg.Revocations.Count() // before the check, which a reload or a new account may overtake
 	switch {
 	case access.IsToken(given.Secret):
@@ -145,11 +148,11 @@ func (c *Checker) checkSecret(ctx context.Context, given *sdk.Credentials) (who 
 			return nil, sdk.MechanismToken, err
 		}
 	}
-	who, err = c.checkPassword(ctx, given, revocations)
+	who, err = c.checkPassword(ctx, given, revocations, counted)
 	return who, sdk.MechanismPassword, err
 }
 
-func (c *Checker) checkPassword(ctx context.Context, given *sdk.Credentials, revocations uint64) ([]sdk.Identity, error) {
+func (c *Checker) checkPassword(ctx context.Context, given *sdk.Credentials, revocations uint64, counted bool) ([]sdk.Identity, error) {
 	var passwords []accounts.Password
 	var exists bool
 	c.cfg.Store.View(func(s *fsm.State) { passwords, exists = s.Accounts.Passwords(given.User) })
@@ -164,16 +167,17 @@ func (c *Checker) checkPassword(ctx context.Context, given *sdk.Credentials, rev
 	if len(given.Secret) > access.MaxPassword {
 		return nil, sdk.ErrWrongLogin
 	}
+	passwords = slices.DeleteFunc(slices.Clone(passwords), func(p accounts.Password) bool { return c.expired(p.Expires) })
 	for i := range passwords { // a known password does not wait for the hash of the account's other one
-		if p := &passwords[i]; !c.expired(p.Expires) && c.hashes.isRight(&p.Password, given.Secret) {
+		if p := &passwords[i]; c.hashes.isRight(&p.Password, given.Secret) {
 			return c.prove(ctx, p.Credential)
 		}
 	}
+	if !counted && c.hashes.isGuess(passwords, given.Secret) {
+		return nil, errGuess
+	}
 	for i := range passwords {
 		p := &passwords[i]
-		if c.expired(p.Expires) {
-			continue
-		}
 		if right, err := c.hashes.matches(ctx, &p.Password, given); err != nil {
 			return nil, err
 		} else if right {

@@ -13,6 +13,6 @@ func (c *Checker) IsEndedToken(ctx context.Context, given sdk.Credentials) bool 
 	if !isToken(&given) {
 		return false
 	}
-	_, _, err := c.check(ctx, &given)
+	_, _, err := c.check(ctx, &given, true)
 	return errors.Is(err, sdk.ErrWrongLogin)
 }

@@ -21,11 +21,14 @@ const (
 )
 
 // fingerprint stands for a secret together with a stored hash. That hash has a random salt, so a fingerprint is useless to
-// someone who lacks it, and to everybody once the password is replaced.
+// someone who lacks it, and to everybody once the password is replaced. It starts with the [hashID].
 type fingerprint [sha256.Size]byte
 
 func fingerprintOf(stored *access.Password, secret string) fingerprint {
-	return sha256.Sum256(append(append(append(make([]byte, 0, 256), stored.Hash...), 0), secret...))
+	text := append(append(append(make([]byte, 0, 256), stored.Hash...), 0), secret...)
+	key, id := sha256.Sum256(text), sha256.Sum256(text[:len(stored.Hash)])
+	copy(key[:], id[:len(hashID{})])
+	return key
 }
 
 // hashCache compares passwords with slow hashes, and remembers the results in memory, because HTTP sends its password with
@@ -37,6 +40,7 @@ type hashCache struct {
 	places  chan struct{}      // has a token for each hash that is being computed
 	queues  [256]chan struct{} // by address: one client that guesses delays the others by one hash
 	news    chan fingerprint   // of the passwords that this member has found right
+	guesses *guessIndex
 
 	mu           sync.RWMutex // guards the maps, and the counts in awaited
 	right, wrong map[fingerprint]struct{}
@@ -58,6 +62,7 @@ func newHashCache() *hashCache {
 		compare: (*access.Password).Matches, rests: processors <= 2, seed: maphash.MakeSeed(),
 		places: make(chan struct{}, min(max(processors/2, 1), maxHashing)), news: make(chan fingerprint, maxNews),
 		right: map[fingerprint]struct{}{}, wrong: map[fingerprint]struct{}{}, awaited: map[fingerprint]*result{},
+		guesses: newGuessIndex(),
 	}
 	for i := range c.queues {
 		c.queues[i] = make(chan struct{}, 1)
@@ -171,12 +176,20 @@ func (c *hashCache) add(key fingerprint, right bool) {
 	if right {
 		results, limit = c.right, maxRight
 	}
-	delete(results, key)
+	if _, known := results[key]; known {
+		return
+	}
 	for other := range results {
 		if len(results) < limit {
 			break
 		}
 		delete(results, other)
+		if right {
+			c.guesses.forget(other)
+		}
+	}
+	if right {
+		c.guesses.learn(key)
 	}
 	results[key] = struct{}{}
 	if r := c.awaited[key]; r != nil {

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -91,6 +92,9 @@ func TestMembersShareRightPasswords(t *testing.T) {
 		time.Sleep(2 * fetchInterval)
 		if !started.logIn(ctx, "ann", "right") || started.hashed.Load() != 0 {
 			t.Error("the member that has started does not know the password")
+		}
+		if !started.Checker.hashes.isGuess([]accounts.Password{{Password: access.Password{Hash: "ann"}}}, "guess") {
+			t.Error("the member that has started does not recognize a guess")
 		}
 		if started.logIn(ctx, "ann", "guess") || started.logIn(ctx, "bob", "guess") || !started.logIn(ctx, "bob", "right") || started.hashed.Load() != 3 {
 			t.Error("the fingerprint has served for another password or account")
