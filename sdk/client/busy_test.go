@@ -34,3 +34,36 @@ func TestDialTriesABusyServerAgain(t *testing.T) {
 		})
 	}
 }
+
+func TestDialGoesOnAfterHandshakesTimeOut(t *testing.T) {
+	const timeout = 6 * time.Second
+	for name, story := range map[string]struct {
+		listens        bool
+		deadline, want time.Duration
+	}{
+		"busy":                    {true, time.Minute, time.Minute},
+		"busy without a deadline": {true, 0, timeout},
+		"unreachable":             {false, time.Minute, timeout},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), story.deadline)
+			defer cancel()
+			if story.deadline == 0 {
+				ctx = t.Context()
+			}
+			dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+				if !story.listens {
+					<-ctx.Done()
+					return nil, ctx.Err()
+				}
+				near, _ := net.Pipe()
+				return near, nil
+			}
+			began := time.Now()
+			_, err := Dial(ctx, Config{Servers: []string{"a:2281", "b:2281"}, Timeout: timeout, TLS: new(tls.Config), Dial: dial})
+			if took := time.Since(began); err == nil || took != story.want {
+				t.Errorf("%s: Dial has ended after %v, want %v: %v", name, took, story.want, err)
+			}
+		})
+	}
+}

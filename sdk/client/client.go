@@ -32,7 +32,8 @@ type Client struct {
 }
 
 // Dial opens a session. It gives up at once when nobody listens at any of the addresses; while servers are there but
-// give no session, as without a quorum, it tries until ctx ends. The session outlives ctx.
+// give no session, as without a quorum, it tries until ctx ends. If ctx has no deadline, it tries servers that finish no
+// TLS handshake only for about Config.Timeout. The session outlives ctx.
 func Dial(ctx context.Context, config Config) (*Client, error) {
 	config, err := config.withDefaults()
 	if err != nil {

@@ -21,7 +21,8 @@ import (
 type dialer struct {
 	config Config
 	memory *memory
-	next   int // server to try
+	next   int       // server to try
+	began  time.Time // when Dial was called
 
 	logins logins
 
@@ -34,7 +35,7 @@ func newDialer(config Config, memory *memory) *dialer {
 	rand.Shuffle(len(config.Servers), func(i, j int) {
 		config.Servers[i], config.Servers[j] = config.Servers[j], config.Servers[i]
 	})
-	return &dialer{config: config, memory: memory, logins: logins{current: config.Auth, source: config.RenewAuth}}
+	return &dialer{config: config, memory: memory, began: time.Now(), logins: logins{current: config.Auth, source: config.RenewAuth}}
 }
 
 func (d *dialer) sessionID() int64 {
@@ -82,15 +83,17 @@ func final(err error) bool {
 }
 
 // round tries every server once. Deaf means that none took a connection, or only to refuse it in TLS.
+// A busy server counts as deaf once Dial has waited long enough for it.
 func (d *dialer) round(ctx context.Context) (c *conn, deaf bool, last error) {
 	deaf = true
+	busy := false
 	for range d.config.Servers {
 		server := d.config.Servers[d.next]
 		d.next = (d.next + 1) % len(d.config.Servers)
-		began := time.Now()
 		nc, err := d.dial(ctx, server)
-		if isHangUp(err) && time.Since(began) >= busyWait {
-			deaf, last = false, fmt.Errorf("connect to %s: %w; the server may be too busy", server, err)
+		if errors.Is(err, errBusy) {
+			busy = true
+			last = fmt.Errorf("connect to %s: %w", server, err)
 			continue
 		}
 		if err != nil {
@@ -109,7 +112,16 @@ func (d *dialer) round(ctx context.Context) (c *conn, deaf bool, last error) {
 			break
 		}
 	}
+	if busy && d.waitsForBusy(ctx) {
+		deaf = false
+	}
 	return nil, deaf, last
+}
+
+// waitsForBusy reports whether Dial tries a busy server again: until the deadline of ctx, or else for a session timeout.
+func (d *dialer) waitsForBusy(ctx context.Context) bool {
+	_, hasDeadline := ctx.Deadline()
+	return hasDeadline || time.Since(d.began) < d.config.Timeout
 }
 
 // patience is how long one server may take over one step of the way to a session.
@@ -117,23 +129,15 @@ func (d *dialer) patience() time.Duration {
 	return max(minAttempt, d.config.Timeout/time.Duration(len(d.config.Servers)))
 }
 
+// dial connects to a server, and makes the TLS handshake if there is one.
 func (d *dialer) dial(ctx context.Context, server string) (net.Conn, error) {
-	plain := &net.Dialer{Timeout: d.patience()}
-	if d.config.Dial != nil {
-		return d.dialCustom(ctx, server)
-	}
-	if d.config.TLS == nil {
-		return plain.DialContext(ctx, "tcp", server)
-	}
-	secure := &tls.Dialer{NetDialer: plain, Config: d.config.TLS}
-	return secure.DialContext(ctx, "tcp", server)
-}
-
-// dialCustom connects with the function of the configuration.
-func (d *dialer) dialCustom(ctx context.Context, server string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.patience())
 	defer cancel()
-	nc, err := d.config.Dial(ctx, "tcp", server)
+	open := d.config.Dial
+	if open == nil {
+		open = new(net.Dialer).DialContext
+	}
+	nc, err := open(ctx, "tcp", server)
 	if err != nil || d.config.TLS == nil {
 		return nc, err
 	}
@@ -141,9 +145,12 @@ func (d *dialer) dialCustom(ctx context.Context, server string) (net.Conn, error
 	if config.ServerName == "" {
 		config.ServerName, _, _ = net.SplitHostPort(server)
 	}
-	secure := tls.Client(nc, config)
+	secure, began := tls.Client(nc, config), time.Now()
 	if err := secure.HandshakeContext(ctx); err != nil {
 		nc.Close()
+		if errors.Is(err, context.DeadlineExceeded) || isHangUp(err) && time.Since(began) >= busyWait {
+			return nil, fmt.Errorf("%w; %w", err, errBusy)
+		}
 		return nil, err
 	}
 	return secure, nil

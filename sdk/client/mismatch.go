@@ -28,6 +28,9 @@ const (
 // busyWait tells two servers apart that hang up in a handshake: one without TLS does so at once, and a busy one later.
 const busyWait = time.Second
 
+// errBusy says that a server has accepted the connection, and has let the TLS handshake wait.
+var errBusy = errors.New("the server may be too busy")
+
 func isHangUp(err error) bool { return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) }
 
 // explainTLS says of an error whether only one side speaks TLS, or whether the server has refused the client in TLS. Another
