@@ -61,10 +61,13 @@ func (s *Service) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (
 	given := g.credentials(ctx, r.GetName(), token)
 	given.AccountsOnly = true
 	who, err := sdk.LogIn(ctx, g.host, given)
-	if errors.Is(err, sdk.ErrTooManyLogins) || errors.Is(err, context.DeadlineExceeded) { // the password may be right
+	optional := !enabled && g.isListed(ctx)
+	_, _, ofKeys := access.SplitKeyName(given.User)
+	undecided := errors.Is(err, sdk.ErrTooManyLogins) || errors.Is(err, context.DeadlineExceeded)
+	if undecided && (!optional || !ofKeys) { // after "not enabled", a client with the right password would stay anonymous
 		return nil, errLater
 	}
-	if !enabled && g.isListed(ctx) && (err != nil || who[0].Scheme == sdk.SchemeKeys) {
+	if optional && (err != nil || who[0].Scheme == sdk.SchemeKeys) {
 		return nil, rpctypes.ErrGRPCAuthNotEnabled
 	}
 	if errors.Is(err, sdk.ErrNoAccount) { // the server must count and delay it like a wrong password
