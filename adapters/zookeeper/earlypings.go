@@ -35,7 +35,7 @@ type earlyPings struct {
 
 	timer   atomic.Int32 // one of the constants below
 	held    uint8        // a bit for each of the last four looks: the session was held up. Only look uses it
-	reached int64        // pings that the reader has come to; only the reader uses it
+	reached int64        // the number of pings that the reader has read; only the reader uses it
 }
 
 const (
@@ -69,7 +69,7 @@ func (e *earlyPings) look() {
 	}
 }
 
-// reach notes that the reader has come to a ping, and reports whether that was answered already.
+// reach counts a ping that the reader has read, and reports whether answerPings has already replied to it.
 func (e *earlyPings) reach() (answered bool) {
 	e.reached++
 	return e.reached <= e.out.pings.early.Load()
@@ -81,7 +81,7 @@ type pingReplies struct {
 	early  atomic.Int64 // the number of the last ping that was answered ahead of its turn
 }
 
-// repeats counts a reply of the session, and reports whether the client has had it already.
+// repeats counts the session's reply to a ping, and reports whether answerPings has already replied to that ping.
 func (p *pingReplies) repeats() bool {
 	p.inTurn++
 	return p.inTurn <= p.early.Load()
