@@ -42,6 +42,7 @@ func (n machine) Apply(batch []replica.Entry) error {
 	}
 	arrived := session.Elapsed()
 	n.store.Update(func(m *fsm.Machine) {
+		m.SpareMemory = n.memory.spare.Load()
 		n.backpressure.BeforeBatch(m.Feed)
 		for i := range batch {
 			entry, own := &batch[i], records[:len(batch[i].Records)]

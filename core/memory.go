@@ -20,6 +20,7 @@ type MemoryBudget struct {
 	Limit    int64 // of the node's memory
 	Capacity int64 // of data, for which the node has room now
 	Steady   int64 // the same, while nothing else takes more memory than was planned
+	Spare    int64 // by which all memory in use may still grow; 0: unknown
 }
 
 // MemoryUse compares the data of a node with the memory of the cluster. All sizes are bytes.
@@ -50,6 +51,7 @@ type memoryGuard struct {
 	gate   capacity.Gate
 	window capacity.Window
 	own    atomic.Pointer[capacity.Report] // never nil
+	spare  atomic.Int64                    // see MemoryBudget
 
 	logged capacity.Level // the goroutine of watch owns it
 }
@@ -70,6 +72,7 @@ func (g *memoryGuard) readBudget() {
 	if g.cfg.Memory != nil {
 		b = g.cfg.Memory(g.gate.Data())
 	}
+	g.spare.Store(b.Spare)
 	g.own.Store(&capacity.Report{Limit: b.Limit, Now: b.Capacity, Steady: b.Steady})
 }
 

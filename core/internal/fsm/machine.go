@@ -18,6 +18,10 @@ import (
 type Machine struct {
 	State
 
+	// SpareMemory is the bytes that this server has left, or 0 if that is unknown. It decides only whether the server's own
+	// feed keeps a large delete.
+	SpareMemory int64
+
 	feedLimits feed.Limits
 	history    history.Keeper
 	clients    Clients

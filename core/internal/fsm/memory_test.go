@@ -104,6 +104,19 @@ func TestOnlyAServerWithRoomKeepsALargeDeleteInItsFeed(t *testing.T) {
 	}
 }
 
+// The data leaves room for the delete, but the server's memory may be in other use.
+func TestALargeDeleteNeedsSpareMemoryToStayInTheFeed(t *testing.T) {
+	each := sdk.Op{Kind: sdk.OpPut, Path: "/keys/" + strings.Repeat("f", 32<<10), Lease: 7}
+	for spare, wantGap := range map[int64]bool{12 << 20: true, 13 << 20: false} {
+		m, write := withKeys(t, feed.Limits{Bytes: 1, Capacity: 16 << 20}, 130, each)
+		m.SpareMemory = spare
+		write(sdk.Op{Kind: sdk.OpRevokeLease, Lease: 7})
+		if gap := m.Feed.Floor() == m.Zxid; gap != wantGap {
+			t.Errorf("with %d spare bytes, a gap: %t", spare, gap)
+		}
+	}
+}
+
 // The history measures its room in the middle of a condensed delete, and still records the right node.
 func TestALargeDeleteRecordsTheNodesOfAPolicy(t *testing.T) {
 	m, write := withKeys(t, feed.Limits{Bytes: 1}, 200, sdk.Op{Kind: sdk.OpPut, Path: "/keys/f", Lease: 7})

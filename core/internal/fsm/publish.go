@@ -52,11 +52,18 @@ func (m *Machine) roomFor(effects []tree.Effect) (count int, fits bool) {
 	data, weight := m.Tree.Footprint(), int64(0)
 	for e := range tree.All(effects) {
 		data, weight = data+tree.DeletedSize(e), weight+feed.Weight(&e.Change)
-		if weight > feed.Room(m.feedLimits, data) {
+		if weight > feed.Room(m.feedLimits, data) || !m.spares(weight) {
 			return 0, false
 		}
 	}
 	return tree.Count(effects), true
+}
+
+// spares reports whether the memory that is really left holds a list of changes, and twice as much for its readers.
+// feed.Room counts only the data, but sessions, rules and a snapshot take memory too.
+func (m *Machine) spares(weight int64) bool {
+	const always = 4 << 20
+	return m.SpareMemory == 0 || weight <= max(m.SpareMemory/3, always)
 }
 
 // broadcast reports the effects of a transaction to the clients, appends them to the feed, and clears them.

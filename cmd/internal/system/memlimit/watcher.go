@@ -156,7 +156,7 @@ func (w *Watcher) Budget(data int64) core.MemoryBudget {
 	defer w.mu.Unlock()
 	w.data = data
 	last := w.recent[len(w.recent)-1]
-	budget := core.MemoryBudget{Limit: last.limit, Steady: last.capacity(last.steady)}
+	budget := core.MemoryBudget{Limit: last.limit, Steady: last.capacity(last.steady), Spare: max(last.spare, 1)}
 	for _, s := range w.recent {
 		// Sessions, watches and validators take memory too. The data may grow only by what they leave.
 		budget.Capacity = max(budget.Capacity, min(s.capacity(s.heap), s.data+s.spare), s.leastCapacity())
