@@ -29,6 +29,8 @@ type Config struct {
 	Logger *slog.Logger
 
 	Frontends interface{ Of(session int64) string } // returns the plugin of a session, for a denial; may be nil
+
+	Unknown func() Unknown // returns what a scan does not know about the current write; nil on a server
 }
 
 // Door judges writes by the rules in force. All methods may be called by many goroutines.

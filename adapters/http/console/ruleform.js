@@ -18,9 +18,9 @@ function trialResult(trial, { cel, checks = [] }) {
   const partly = /\b(old|oldText|oldBytes|op|caller)\b/.test([cel, ...checks.map((check) => check.cel)].join(" "));
   const summary = trial.judged === 0 ? "No present node fits these paths." : `${count(trial.judged, "node")} judged, ${trial.refused.toLocaleString("en")} would be refused.`;
   return [say(trial.judged === 0 || trial.refused > 0 || partly ? "warning" : "good", summary),
-    say("quiet", "Each node was judged as if a client without a login created it now, with its present data."),
-    partly && say("warning", "So the trial says nothing about changes: there was no old data, op was “create”, and caller was empty. " +
-      "A condition that depends on absent data accepts the write. Audit mode shows what the rule says of real writes."),
+    say("quiet", "Each node was judged with its present data."),
+    partly && say("warning", "The trial does not know who has written a node, or its earlier data. " +
+      "It leaves out the refusals that depend on them. Audit mode shows what the rule says of real writes."),
     !trial.complete && say("warning", "The trial has stopped at its limit. “grove validator scan” judges all nodes."),
     trial.private > 0 && say("warning", `You may not read ${count(trial.private, "node")}, which the trial leaves out with all below.`),
     trial.findings.length > 0 && element("div", { class: "scrolls" }, table(["node", "reason"], trial.findings.map((finding) => [element("code", {}, finding.path), finding.reason]))),

@@ -63,11 +63,10 @@ type Vetting struct {
 // all that the key asks for, Run tries again without it.
 func (v *Vetting) Run(write func() error) error {
 	err := write()
-	refusal, refused := errors.AsType[*sdk.Refusal](err)
-	if !refused || v.Strict || !v.madeStrict {
+	if v.Strict || !v.madeStrict {
 		return err
 	}
-	switch reason := refusal.Reason; {
+	switch reason := reasonOf(err); {
 	case NeedsLevel(err) && strings.Contains(reason, "the key strict"), strings.Contains(reason, `unknown field "strict"`):
 		v.lenient = "the cluster is below feature level 4"
 	case strings.Contains(reason, "x-kubernetes-validations"):
@@ -77,6 +76,21 @@ func (v *Vetting) Run(write func() error) error {
 	}
 	defer func() { v.lenient = "" }()
 	return write()
+}
+
+// Invalid is the reason for which a server would refuse a rule.
+type Invalid string
+
+// Error implements error.
+func (i Invalid) Error() string { return string(i) }
+
+// reasonOf returns why a server has refused a rule, or would. It returns "" for other errors.
+func reasonOf(err error) string {
+	if refusal, ok := errors.AsType[*sdk.Refusal](err); ok {
+		return refusal.Reason
+	}
+	reason, _ := errors.AsType[Invalid](err)
+	return string(reason)
 }
 
 // Check vets a rule, and remembers its weaknesses.

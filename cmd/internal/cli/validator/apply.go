@@ -82,16 +82,20 @@ func (a *application) run(ctx context.Context, env *cli.Env) error {
 		if err != nil {
 			return err
 		}
+		around, err := surroundings(ctx, c, p.From.Space)
+		if err != nil {
+			return err
+		}
 		isNew := func(r *fileRule) bool { return p.Written(r.Name) != nil }
 		result := outcome{Plan: p, DryRun: a.dryRun}
-		if result.Cases, err = testFolder(ctx, env.Out, folder, isNew, a.allowWeak); err != nil {
+		if result.Cases, err = testFolder(ctx, env.Out, around, folder, isNew, a.allowWeak); err != nil {
 			return err
 		}
 		noteOthers(env.Out, p.From)
 		a.warn(env.Out, p)
 		switch {
 		case a.dryRun:
-			result.Preview, err = newPreview(ctx, cli.NodeReader{Client: c, Timeout: env.Conn.Timeout}, p, folder)
+			result.Preview = newPreview(ctx, cli.NodeReader{Client: c, Timeout: env.Conn.Timeout}, around, p, folder)
 		case !p.IsEmpty():
 			err = a.commit(ctx, env, c, p)
 		}

@@ -33,6 +33,9 @@ type caseRule struct {
 	Params   string    `yaml:"params"`
 	Reads    string    `yaml:"reads"`
 	Fuel     uint64    `yaml:"fuel"`
+	Memory   uint64    `yaml:"memory"`
+	Super    string    `yaml:"super"`
+	Space    string    `yaml:"space"` // the path of the space to which the rule belongs
 	Format   string    `yaml:"format"`
 	Defaults bool      `yaml:"defaults"`
 	Ratchet  bool      `yaml:"ratchet"`
@@ -111,8 +114,12 @@ func (c *caseFile) rule() (admit.Rule, error) {
 		Paths: given.Paths, Kinds: given.Kinds, Mode: admit.Mode(given.Mode), Params: given.Params, Reads: admit.Reads(given.Reads), Fuel: given.Fuel,
 		Format: given.Format, Defaults: given.Defaults, Ratchet: given.Ratchet,
 	}
+	r.Memory, r.Super = given.Memory, admit.Super(given.Super)
+	if given.Space != "" && (given.Space == "/" || sdk.ValidatePath(given.Space) != nil) {
+		return r, fmt.Errorf("space: %q is not the path of a space, such as /shop", given.Space)
+	}
 	if r.Paths == nil {
-		r.Paths = []string{"/**"}
+		r.Paths = []string{given.Space + "/**"}
 	}
 	if !given.Settings.IsZero() && given.Settings.ShortTag() != "!!null" {
 		settings, err := nodeToJSON(&given.Settings)

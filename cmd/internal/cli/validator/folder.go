@@ -13,6 +13,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/cmd/internal/rules/bundle"
 	"github.com/grove-coordination/grove/cmd/internal/rules/modulefile"
+	"github.com/grove-coordination/grove/cmd/internal/rules/rehearse"
 	"github.com/grove-coordination/grove/cmd/internal/rules/rulefolder"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/core/admit"
@@ -127,7 +128,7 @@ func (r *fileRule) refuseWeak(out *cli.Output) error {
 
 // testFolder runs the cases of all rules, and returns their number. It checks the rules for which isNew reports true as
 // a server would, and refuses weak ones. So a rule that an earlier release has accepted can stay as it is.
-func testFolder(ctx context.Context, out *cli.Output, all []*fileRule, isNew func(*fileRule) bool, allowWeak bool) (int, error) {
+func testFolder(ctx context.Context, out *cli.Output, around rehearse.Config, all []*fileRule, isNew func(*fileRule) bool, allowWeak bool) (int, error) {
 	defer timeout.Pause(ctx)()
 	cases, mismatches := 0, 0
 	for _, r := range all {
@@ -143,7 +144,7 @@ func testFolder(ctx context.Context, out *cli.Output, all []*fileRule, isNew fun
 		if list == nil {
 			list = new(caseFile)
 		}
-		h, err := newHarness(ctx, r.Rule, r.Code, list.Tree)
+		h, err := newHarness(ctx, anywhere(withRule(around, r.Rule, r.Code)), list.Tree)
 		if err != nil {
 			return 0, fmt.Errorf("%s: %w", r.file, err)
 		}

@@ -1,26 +1,21 @@
 package validator
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"log/slog"
 	"slices"
-	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/rules"
+	"github.com/grove-coordination/grove/cmd/internal/rules/rehearse"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/wasm"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
-// harness judges writes as a server would, with one module and a tree that each test case sets up.
+// harness judges writes as a server would, with one rule and a tree that each test case sets up.
 type harness struct {
-	engine      *wasm.Engine
-	admission   *admit.Door
-	module      *rules.Module // nil: the rule has none
-	shared, own layer         // the nodes of all cases, and those that the current one adds or replaces
+	rule        *localRule
+	shared, own layer // the nodes of all cases, and those that the current one adds or replaces
 }
 
 // layer holds nodes by their paths, and the names of the children of each path.
@@ -50,8 +45,8 @@ func (l layer) add(path string, node sdk.Node) {
 
 var _ admit.Nodes = (*harness)(nil)
 
-// openHarness installs a validator under the rule of the cases. It fails if a server would refuse the rule.
-func openHarness(ctx context.Context, from *source, c *caseFile) (*harness, error) {
+// openHarness installs a validator under the rule of the cases. It fails if install would.
+func openHarness(ctx context.Context, from *source, c *caseFile, v *rules.Vetting) (*harness, error) {
 	r, err := c.rule()
 	if err != nil {
 		return nil, err
@@ -60,61 +55,49 @@ func openHarness(ctx context.Context, from *source, c *caseFile) (*harness, erro
 	if err != nil {
 		return nil, err
 	}
-	return newHarness(ctx, r, m, c.Tree)
+	cfg := rehearse.Config{Vetting: v}
+	if c.Rule != nil && c.Rule.Space != "" {
+		cfg.Space = access.Space{Name: "test", Path: c.Rule.Space}
+	}
+	return newHarness(ctx, withRule(cfg, r, m), c.Tree)
 }
 
 // newHarness installs a rule beside a tree. The rule judges even if its mode is audit or off.
-func newHarness(ctx context.Context, r admit.Rule, m *rules.Module, tree map[string]caseData) (*harness, error) {
-	if r.OnError = "deny"; r.Mode == admit.Audit || r.Mode == admit.Off {
-		r.Mode = admit.Enforce
-	}
-	logger := slog.New(slog.DiscardHandler)
-	engine, err := wasm.New(wasm.Config{Logger: logger})
+func newHarness(ctx context.Context, cfg rehearse.Config, tree map[string]caseData) (*harness, error) {
+	cfg.KeepWarn = true
+	rule, err := openLocal(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
-	h := &harness{engine: engine, module: m, shared: newLayer(tree)}
+	h := &harness{rule: rule, shared: newLayer(tree)}
 	h.shared.add("/", sdk.Node{Present: true})
-	if m != nil {
-		path := sdk.JoinPath(admit.ModuleRoot, m.Digest)
-		h.shared.nodes[path] = sdk.Node{Present: true, Data: fmt.Appendf(nil, `{"size":%d,"chunks":1}`, len(m.Code))}
-		h.shared.nodes[sdk.JoinPath(path, "0000")] = sdk.Node{Present: true, Data: m.Code}
-		h.shared.children[path] = []string{"0000"}
-	}
-	h.admission = admit.New(admit.Config{Engine: engine, Nodes: h, Logger: logger})
-	if err := h.install(ctx, &r); err != nil {
-		return nil, errors.Join(err, h.close())
-	}
 	return h, nil
 }
 
-func (h *harness) install(ctx context.Context, r *admit.Rule) error {
-	rule, err := json.Marshal(r)
-	if err != nil {
+// judge returns the verdict on a write, and the fault if the module itself fails.
+func (h *harness) judge(ctx context.Context, who []sdk.Identity, op *sdk.Op) (admit.Verdict, *rehearse.Fault) {
+	verdict, fault := h.rule.Judge(ctx, h, 1, who, op)
+	if err := checkPaths(op); err != nil && verdict.Refusal == nil {
+		verdict.Refusal = &sdk.Rejection{Code: sdk.CodeBadArguments, Reason: err.Error()}
+	}
+	return verdict, fault
+}
+
+// checkPaths returns an error if a write has a path that a server refuses, whatever its rules say.
+func checkPaths(op *sdk.Op) (err error) {
+	switch {
+	case op.Kind == sdk.OpMulti:
+		for i := range op.Ops {
+			err = cmp.Or(err, checkPaths(&op.Ops[i]))
+		}
 		return err
+	case op.Mode.Sequential():
+		return sdk.ValidatePath(op.Path + "0")
 	}
-	op := &sdk.Op{Kind: sdk.OpCreate, Path: sdk.JoinPath(admit.RulesRoot, "test"), Data: rule}
-	if verdict := h.admission.Judge(ctx, 0, nil, op); verdict.Refusal != nil {
-		return errors.New(strings.TrimPrefix(verdict.Refusal.Reason, "rule test: "))
-	}
-	h.admission.Update(1, map[string][]byte{"test": rule})
-	return nil
+	return sdk.ValidatePath(op.Path)
 }
 
-// judge runs the module on a write. It returns an error only if the module itself fails.
-func (h *harness) judge(ctx context.Context, who []sdk.Identity, op *sdk.Op) (admit.Verdict, error) {
-	before := h.admission.Rules()[0].Failed
-	verdict := h.admission.Judge(ctx, 1, who, op)
-	if status := h.admission.Rules()[0]; status.Failed > before {
-		return admit.Verdict{}, errors.New(status.LastFault)
-	}
-	return verdict, nil
-}
-
-func (h *harness) close() error {
-	h.admission.Close()
-	return h.engine.Close()
-}
+func (h *harness) close() error { return h.rule.close() }
 
 // Get implements admit.Nodes. As on a server, the ancestors of a node exist; they are empty unless a tree names them.
 func (h *harness) Get(path string) sdk.Node {

@@ -3,8 +3,8 @@ package validator
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -16,7 +16,6 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/rules/rulefolder"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/core/admit"
-	"github.com/grove-coordination/grove/wasm"
 )
 
 // maxFindings limits the nodes that a preview lists for one rule.
@@ -38,12 +37,8 @@ type ruleScan struct {
 	Findings []rehearse.Finding `json:"findings"`
 }
 
-func newPreview(ctx context.Context, nodes rehearse.Source, p *rules.Plan, folder []*fileRule) (*preview, error) {
+func newPreview(ctx context.Context, nodes rehearse.Source, around rehearse.Config, p *rules.Plan, folder []*fileRule) *preview {
 	defer timeout.Pause(ctx)()
-	engine, err := wasm.New(wasm.Config{Logger: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		return nil, err
-	}
 	v := &preview{Scans: []ruleScan{}}
 	for _, name := range slices.Concat(p.Added, p.Changed, p.Removed) {
 		v.Diff += difference(name, p.From.Data(name), p.Written(name))
@@ -53,12 +48,12 @@ func newPreview(ctx context.Context, nodes rehearse.Source, p *rules.Plan, folde
 			continue
 		}
 		s := ruleScan{Rule: p.From.Space + r.Name, Mode: r.Mode, Findings: []rehearse.Finding{}}
-		if err := s.run(ctx, engine, nodes, r); err != nil {
+		if err := s.run(ctx, nodes, withRule(around, r.Rule, r.Code)); err != nil {
 			v.err = cmp.Or(v.err, fmt.Errorf("%s: cannot check all existing nodes: %w", r.file, err))
 		}
 		v.Scans = append(v.Scans, s)
 	}
-	return v, engine.Close()
+	return v
 }
 
 // difference returns the lines in which the files of two rules differ. If one of them is nil, it leaves out the schema and
@@ -79,23 +74,18 @@ func difference(name string, before, after []byte) string {
 	return all.String()
 }
 
-func (s *ruleScan) run(ctx context.Context, engine *wasm.Engine, nodes rehearse.Source, r *fileRule) error {
-	var code []byte
-	if r.Code != nil {
-		code = r.Code.Code
-	}
-	rehearsal, err := rehearse.Open(ctx, engine, r.Rule, code)
+func (s *ruleScan) run(ctx context.Context, nodes rehearse.Source, cfg rehearse.Config) error {
+	rule, err := openLocal(ctx, cfg)
 	if err != nil {
 		return err
 	}
-	defer rehearsal.Close()
-	s.Count, err = rehearsal.Scan(ctx, nodes, "/", func(f rehearse.Finding) error {
+	s.Count, err = rule.Scan(ctx, nodes, "/", func(f rehearse.Finding) error {
 		if len(s.Findings) < maxFindings {
 			s.Findings = append(s.Findings, f)
 		}
 		return nil
 	})
-	return err
+	return errors.Join(err, rule.close())
 }
 
 func (v *preview) lines() (lines []string) {
@@ -113,6 +103,9 @@ func (v *preview) lines() (lines []string) {
 			lines = append(lines, fmt.Sprintf("%s would %s %s: %s", s.Rule, verb, f.Path, oneLine(strings.TrimPrefix(f.Reason, f.Path+": "))))
 		}
 		lines = append(lines, fmt.Sprintf("%s: %d of %d existing nodes break the rule", s.Rule, s.Refused, s.Judged))
+		if s.Undecided > 0 {
+			lines = append(lines, fmt.Sprintf("%s: %d are undecided, because their writers or earlier data are not known", s.Rule, s.Undecided))
+		}
 	}
 	return lines
 }

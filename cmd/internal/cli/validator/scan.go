@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"strings"
 
@@ -17,13 +16,13 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
-	"github.com/grove-coordination/grove/wasm"
 )
 
 // dryRun holds a rule that scan and replay run locally: one that the flags describe, or an installed one.
 type dryRun struct {
 	rules.Named
-	source source
+	source  source
+	vetting vetting
 }
 
 // addFlags defines the flags that describe a rule that is not installed.
@@ -35,6 +34,7 @@ func (tr *dryRun) addFlags(cmd *cobra.Command) {
 	flags.StringVar((*string)(&tr.Reads), "reads", "none", "what the module sees besides the write: none, old or tree")
 	flags.Uint64Var(&tr.Fuel, "fuel", 0, "limit of the work for one write; 0: the default")
 	flags.Uint64Var(&tr.Memory, "memory", 0, "bytes of memory for the module; 0: the default")
+	tr.vetting.addFlag(flags)
 }
 
 // split returns the argument that names a module or a rule, and the other arguments. There is no such argument if a flag
@@ -64,58 +64,63 @@ func (tr *dryRun) args(others int) cobra.PositionalArgs {
 
 // run loads a validator and calls body with it. It uses the file with this name if there is one, and otherwise the installed
 // rule. The time that the module takes does not count towards --timeout.
-func (tr *dryRun) run(ctx context.Context, c *client.Client, fileOrRule string, body func(*rehearse.Rehearsal) error) error {
-	r, code, err := tr.load(ctx, c, fileOrRule)
+func (tr *dryRun) run(ctx context.Context, out *cli.Output, c *client.Client, fileOrRule string, body func(*rehearse.Rehearsal) error) error {
+	cfg, err := tr.load(ctx, c, fileOrRule)
 	if err != nil {
 		return err
 	}
 	defer timeout.Pause(ctx)()
-	engine, err := wasm.New(wasm.Config{Logger: slog.New(slog.DiscardHandler)})
+	rule, err := openLocal(ctx, cfg)
 	if err != nil {
 		return err
 	}
-	rehearsal, err := rehearse.Open(ctx, engine, r.Rule, code)
-	if err != nil {
-		return errors.Join(err, engine.Close())
-	}
-	err = body(rehearsal)
-	rehearsal.Close()
-	return errors.Join(err, engine.Close())
+	tr.vetting.warn(out)
+	return errors.Join(body(rule.Rehearsal), rule.close())
 }
 
-func (tr *dryRun) load(ctx context.Context, c *client.Client, fileOrRule string) (r rules.Named, code []byte, err error) {
+func (tr *dryRun) load(ctx context.Context, c *client.Client, fileOrRule string) (cfg rehearse.Config, err error) {
 	if fileOrRule != "" {
 		if _, err := os.Stat(fileOrRule); errors.Is(err, os.ErrNotExist) && !modulefile.IsAddress(fileOrRule) {
 			return loadInstalled(ctx, c, fileOrRule)
 		}
 		if err := tr.source.flags.Set("module", fileOrRule); err != nil {
-			return r, nil, err
+			return cfg, err
 		}
 	}
 	if len(tr.Paths) == 0 {
 		tr.Paths = []string{"/**"}
 	}
 	m, err := tr.source.addTo(ctx, &tr.Rule)
-	if m != nil {
-		code = m.Code
+	if err != nil {
+		return cfg, err
 	}
-	return tr.Named, code, err
+	prefix, err := rules.FullName(ctx, c, "") // of the space into which install would put the rule
+	if err != nil {
+		return cfg, err
+	}
+	cfg, err = surroundings(ctx, c, prefix)
+	cfg.Vetting = &tr.vetting.Vetting
+	return anywhere(withRule(cfg, tr.Rule, m)), err
 }
 
-func loadInstalled(ctx context.Context, c *client.Client, name string) (rules.Named, []byte, error) {
-	name, err := rules.FullName(ctx, c, name)
+func loadInstalled(ctx context.Context, c *client.Client, name string) (cfg rehearse.Config, err error) {
+	name, err = rules.FullName(ctx, c, name)
 	if err != nil {
-		return rules.Named{}, nil, err
+		return cfg, err
 	}
 	r, err := rules.Read(ctx, c, name)
 	if errors.Is(err, sdk.CodeNoNode) {
-		return r, nil, errors.New("there is neither a file nor a rule with this name")
+		return cfg, errors.New("there is neither a file nor a rule with this name")
 	}
-	if err != nil || r.Module == "" {
-		return r, nil, err
+	if err != nil {
+		return cfg, err
 	}
-	code, err := rules.Download(ctx, c, rules.SpacePrefix(name), r.Module)
-	return r, code, err
+	cfg, err = surroundings(ctx, c, rules.SpacePrefix(name))
+	if err == nil && r.Module != "" {
+		cfg.Code, err = rules.Download(ctx, c, rules.SpacePrefix(name), r.Module)
+	}
+	cfg.Rule = r.Rule
+	return cfg, err
 }
 
 func scanCommand(env *cli.Env) *cobra.Command {
@@ -125,13 +130,14 @@ func scanCommand(env *cli.Env) *cobra.Command {
 		Short: "Print the existing nodes that a validator would refuse",
 		Long: "Check every node from PATH down (default /) as if it were created now, and print those that the validator would\n" +
 			"refuse. The validator is a module in a file, an installed rule, or one of --schema, --cel and --builtin.\n" +
-			"The command changes nothing. The exit status is 1 if a node would be refused.",
+			"The command changes nothing. The exit status is 1 if a node would be refused.\n\n" +
+			"Nobody knows who has written a node, or its earlier data. If a refusal depends on them, the node is counted as undecided.",
 		Args: tr.args(1),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			name, rest, _ := tr.split(args, 1) // Args has checked them
 			root := append(rest, "/")[0]
 			var count rehearse.Count
-			err := tr.run(ctx, c, name, func(r *rehearse.Rehearsal) (err error) {
+			err := tr.run(ctx, env.Out, c, name, func(r *rehearse.Rehearsal) (err error) {
 				count, err = r.Scan(ctx, cli.NodeReader{Client: c, Timeout: env.Conn.Timeout}, root, findingPrinter(env.Out))
 				return err
 			})
@@ -163,7 +169,7 @@ func replayCommand(env *cli.Env) *cobra.Command {
 			var count rehearse.Count
 			log, err := fetchChangeLog(ctx, env, from)
 			if err == nil {
-				err = tr.run(ctx, c, name, func(r *rehearse.Rehearsal) (err error) {
+				err = tr.run(ctx, env.Out, c, name, func(r *rehearse.Rehearsal) (err error) {
 					count, err = r.Replay(ctx, cli.NodeReader{Client: c, Timeout: env.Conn.Timeout}, log, findingPrinter(env.Out))
 					return err
 				})

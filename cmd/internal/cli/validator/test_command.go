@@ -12,17 +12,19 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/rules/modulefile"
+	"github.com/grove-coordination/grove/cmd/internal/rules/rehearse"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 func testCommand(out *cli.Output) *cobra.Command {
-	cmd := casesCommand(out, compareCases, &cobra.Command{
+	var vet vetting
+	cmd := casesCommand(out, &vet, compareCases, &cobra.Command{
 		Use:   "test [MODULE] CASES | -f FOLDER",
 		Short: "Test a validator with the writes in a file, or a folder of rules, without a server",
 		Long: "Let a validator judge the writes in a YAML file like a server, and compare the verdicts with those that the file\n" +
 			"expects. The validator is a module in a file, or one of --schema, --cel and --builtin. 'grove manual validators'\n" +
 			"has an example of the file, whose keys are:\n\n" +
-			"  rule   paths, kinds, mode, params, reads, fuel, format, defaults, ratchet and settings\n" +
+			"  rule   paths, kinds, mode, params, reads, fuel, memory, super, space (its path), format, defaults, ratchet and settings\n" +
 			"  tree   the data of the nodes that exist before each case, by path\n" +
 			"  cases  a list, each with one operation or a list of them in multi, and expect: admit, warn, deny or fail\n\n" +
 			"A case can also have a name, as (identities), tree (more nodes) and reason (a part of the reason or the warning).\n" +
@@ -31,7 +33,7 @@ func testCommand(out *cli.Output) *cobra.Command {
 			"Data and settings that are written as a mapping or a list become JSON.",
 	})
 	folder := cmd.Flags().StringP("folder", "f", "", "check all rules in `FOLDER` and run their cases, as apply does")
-	allowWeak := cmd.Flags().Bool("allow-weak", false, "for --folder: "+allowWeakUsage)
+	cmd.Flags().BoolVar(&vet.AllowWeak, "allow-weak", false, allowWeakUsage)
 	args, run := cmd.Args, cmd.RunE
 	cmd.Args = func(cmd *cobra.Command, given []string) (err error) {
 		if *folder == "" {
@@ -48,7 +50,7 @@ func testCommand(out *cli.Output) *cobra.Command {
 		if *folder == "" {
 			return run(cmd, given)
 		}
-		return cli.Fail(compareFolder(cmd.Context(), out, *folder, *allowWeak))
+		return cli.Fail(compareFolder(cmd.Context(), out, *folder, vet.AllowWeak))
 	}
 	return cmd
 }
@@ -62,7 +64,7 @@ func compareFolder(ctx context.Context, out *cli.Output, folder string, allowWea
 	if len(rules) == 0 {
 		return fmt.Errorf("%s: %w", folder, errNoRules)
 	}
-	cases, err := testFolder(ctx, out, rules, func(*fileRule) bool { return true }, allowWeak)
+	cases, err := testFolder(ctx, out, rehearse.Config{}, rules, func(*fileRule) bool { return true }, allowWeak)
 	if err != nil {
 		return err
 	}
@@ -70,7 +72,7 @@ func compareFolder(ctx context.Context, out *cli.Output, folder string, allowWea
 }
 
 func benchCommand(out *cli.Output) *cobra.Command {
-	return casesCommand(out, measureCases, &cobra.Command{
+	return casesCommand(out, new(vetting), measureCases, &cobra.Command{
 		Use:   "bench [MODULE] CASES",
 		Short: "Measure the time and fuel of a validator for the writes in a file, without a server",
 	})
@@ -80,7 +82,7 @@ func benchCommand(out *cli.Output) *cobra.Command {
 type casesFunc func(context.Context, *cli.Output, *harness, *caseFile) error
 
 // casesCommand completes a command that takes a validator and a file of test cases.
-func casesCommand(out *cli.Output, do casesFunc, cmd *cobra.Command) *cobra.Command {
+func casesCommand(out *cli.Output, vet *vetting, do casesFunc, cmd *cobra.Command) *cobra.Command {
 	var from source
 	from.addFlags(cmd.Flags())
 	cmd.Args = cobra.MatchAll(cli.RangeArgs(1, 2), func(cmd *cobra.Command, args []string) error {
@@ -96,18 +98,18 @@ func casesCommand(out *cli.Output, do casesFunc, cmd *cobra.Command) *cobra.Comm
 		return err
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return cli.Fail(withCases(cmd.Context(), out, &from, args[len(args)-1], do))
+		return cli.Fail(withCases(cmd.Context(), out, vet, &from, args[len(args)-1], do))
 	}
 	return cmd
 }
 
 // withCases loads a validator and a file of test cases, and calls do with them.
-func withCases(ctx context.Context, out *cli.Output, from *source, file string, do casesFunc) error {
+func withCases(ctx context.Context, out *cli.Output, vet *vetting, from *source, file string, do casesFunc) error {
 	list, err := readCases(file)
 	if err != nil {
 		return err
 	}
-	h, err := openHarness(ctx, from, list)
+	h, err := openHarness(ctx, from, list, &vet.Vetting)
 	if err != nil && from.moduleFile != "" && !modulefile.IsAddress(from.moduleFile) {
 		err = fmt.Errorf("%s: %w", from.moduleFile, err)
 	}
@@ -115,6 +117,7 @@ func withCases(ctx context.Context, out *cli.Output, from *source, file string, 
 		return err
 	}
 	defer func() { _ = h.close() }() // only frees memory
+	vet.warn(out)
 	return do(ctx, out, h, list)
 }
 
@@ -165,7 +168,7 @@ func (h *harness) mismatch(ctx context.Context, w *testCase) (string, error) {
 	got, reason, trace := "admit", "", ""
 	switch {
 	case fault != nil:
-		got, reason, trace = "fail", fault.Error(), h.admission.Rules()[0].LastTrace
+		got, reason, trace = "fail", fault.Reason, fault.Trace
 	case verdict.Refusal != nil:
 		got, reason = "deny", verdict.Refusal.Reason
 	case len(verdict.Warnings) > 0:
@@ -218,11 +221,11 @@ func measureCases(ctx context.Context, out *cli.Output, h *harness, list *caseFi
 // measure returns the number of calls and the average time and fuel of one, from the counters that a server would show. It
 // stops when the module fails.
 func (h *harness) measure(ctx context.Context, who []sdk.Identity, op *sdk.Op) (calls int64, took time.Duration, fuel uint64) {
-	before := h.admission.Rules()[0]
-	for start := time.Now(); time.Since(start) < measureTime && h.admission.Rules()[0].Failed == before.Failed; {
-		h.admission.Judge(ctx, 1, who, op)
+	before := h.rule.Status()
+	for start := time.Now(); time.Since(start) < measureTime && h.rule.Status().Failed == before.Failed; {
+		h.judge(ctx, who, op)
 	}
-	after := h.admission.Rules()[0]
+	after := h.rule.Status()
 	if calls = after.Calls - before.Calls; calls == 0 {
 		return 0, 0, 0
 	}

@@ -23,10 +23,15 @@ func (v *vetting) run(out *cli.Output, write func() error) error {
 	if err := v.Run(write); err != nil {
 		return err
 	}
+	v.warn(out)
+	return nil
+}
+
+// warn prints the warnings about the last rule.
+func (v *vetting) warn(out *cli.Output) {
 	for _, warning := range v.Warnings {
 		fmt.Fprintln(out.Stderr, "warning:", warning)
 	}
-	return nil
 }
 
 // withoutPath returns the refusal of a rule without the path of its node, which tells the user nothing.

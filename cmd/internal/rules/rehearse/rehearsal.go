@@ -1,41 +1,74 @@
 package rehearse
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"strings"
 
+	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
-// name is that of the rule in its rehearsal.
-const name = "rehearsal"
+// Config describes the rule of a rehearsal.
+type Config struct {
+	Rule  admit.Rule
+	Code  []byte       // its module, if it has one
+	Space access.Space // to which it belongs; zero for none
 
-// Rehearsal is a door with one rule in force, as a server has it. One goroutine uses it at a time.
+	// Vetting vets the rule as install does, and gets the warnings. With nil, the rule stays as it is.
+	Vetting *rules.Vetting
+	// KeepWarn keeps the mode warn. A rule in any other mode is always enforced.
+	KeepWarn bool
+	// Writer holds the identities of a client that may have written the nodes of a scan.
+	Writer []sdk.Identity
+}
+
+// Rehearsal judges writes with one rule, as a server does. One goroutine uses it at a time.
 type Rehearsal struct {
-	door  *admit.Door
-	stage *stage
+	door   *admit.Door
+	stage  *stage
+	name   string            // of the rule
+	spaces map[string]string // the name of its space, by the path
+	writer []sdk.Identity
 
 	rule    admit.Rule
 	version int64
+	unknown admit.Unknown // about the write that is being judged
 }
 
-// Open puts a rule into force: code is its module, if it has one. What mode the rule has does not matter, it is always
-// enforced. The error says in one line why a server with this engine would refuse it. Whoever opened it closes it, before
-// the engine.
-func Open(ctx context.Context, engine sdk.Engine, rule admit.Rule, code []byte) (*Rehearsal, error) {
-	rule.Mode, rule.OnError = admit.Enforce, "deny"
-	r := &Rehearsal{stage: newStage(rule.Module, code), rule: rule}
-	r.door = admit.New(admit.Config{Engine: engine, Nodes: r.stage, Logger: slog.New(slog.DiscardHandler)})
-	if err := r.install(ctx); err != nil {
+// Open puts a rule into force. The error says in one line why a server with this engine would refuse it. The caller closes
+// the rehearsal, and then the engine.
+func Open(ctx context.Context, engine sdk.Engine, cfg Config) (*Rehearsal, error) {
+	r := &Rehearsal{name: "test", rule: cfg.Rule, writer: cfg.Writer}
+	r.rule.OnError = "deny"
+	if mode := r.rule.Mode; mode == admit.Audit || mode == admit.Off || mode == admit.Warn && !cfg.KeepWarn {
+		r.rule.Mode = admit.Enforce
+	}
+	if cfg.Space.Name != "" {
+		r.name, r.spaces = cfg.Space.Name+admit.SpaceMark+r.name, map[string]string{cfg.Space.Path: cfg.Space.Name}
+	}
+	r.stage = newStage(rules.SpacePrefix(r.name)+r.rule.Module, cfg.Code)
+	r.door = admit.New(admit.Config{
+		Engine: engine, Nodes: r.stage, Logger: slog.New(slog.DiscardHandler), Unknown: func() admit.Unknown { return r.unknown },
+	})
+	r.door.UpdateWithSpaces(0, nil, r.spaces)
+	if err := r.vetAndInstall(ctx, cfg.Vetting); err != nil {
 		r.Close()
 		return nil, err
 	}
 	return r, nil
+}
+
+func (r *Rehearsal) vetAndInstall(ctx context.Context, v *rules.Vetting) error {
+	if v == nil {
+		return r.install(ctx)
+	}
+	return v.Run(func() error {
+		v.Check(&r.rule)
+		return r.install(ctx)
+	})
 }
 
 func (r *Rehearsal) install(ctx context.Context) error {
@@ -43,12 +76,12 @@ func (r *Rehearsal) install(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	op := &sdk.Op{Kind: sdk.OpCreate, Path: sdk.JoinPath(admit.RulesRoot, name), Data: data}
+	op := &sdk.Op{Kind: sdk.OpCreate, Path: sdk.JoinPath(admit.RulesRoot, r.name), Data: data}
 	if verdict := r.door.Judge(ctx, 0, nil, op); verdict.Refusal != nil {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		return errors.New(strings.TrimPrefix(verdict.Refusal.Reason, "rule "+name+": "))
+		return rules.Invalid(strings.TrimPrefix(verdict.Refusal.Reason, "rule "+r.name+": "))
 	}
 	r.update(data)
 	return nil
@@ -56,29 +89,34 @@ func (r *Rehearsal) install(ctx context.Context) error {
 
 func (r *Rehearsal) update(data []byte) {
 	r.version++
-	r.door.Update(r.version, map[string][]byte{name: data})
+	r.door.UpdateWithSpaces(r.version, map[string][]byte{r.name: data}, r.spaces)
 }
 
 // renew changes the rule in what does not matter: that ends its quarantine.
-func (r *Rehearsal) renew() error {
+func (r *Rehearsal) renew() {
 	r.rule.Order++
-	data, err := encode(r.rule)
-	if err == nil {
-		r.update(data)
-	}
-	return err
+	data, _ := encode(r.rule) // install has encoded the same rule
+	r.update(data)
 }
 
-// judge is what the rule says of a write beside a tree: a verdict, or an error when the module itself has failed.
-func (r *Rehearsal) judge(ctx context.Context, tree admit.Nodes, session int64, who []sdk.Identity, op *sdk.Op) (admit.Verdict, error) {
+// Fault describes a failure of the module itself.
+type Fault struct{ Reason, Trace string }
+
+// Judge returns the verdict on a write beside a tree. If the module fails, it returns a refusal and the fault.
+func (r *Rehearsal) Judge(ctx context.Context, tree admit.Nodes, session int64, who []sdk.Identity, op *sdk.Op) (admit.Verdict, *Fault) {
 	r.stage.tree = tree
-	failed := r.door.Rules()[0].Failed
+	failed := r.Status().Failed
 	verdict := r.door.Judge(ctx, session, who, op)
-	if status := r.door.Rules()[0]; status.Failed > failed {
-		return admit.Verdict{}, cmp.Or(r.renew(), fmt.Errorf("the module failed: %s", status.LastFault))
+	status := r.Status()
+	if status.Failed == failed {
+		return verdict, nil
 	}
-	return verdict, nil
+	r.renew()
+	return admit.Verdict{Refusal: &sdk.Rejection{Reason: "the module failed: " + status.LastFault}}, &Fault{status.LastFault, status.LastTrace}
 }
+
+// Status returns the counters that a server would show for the rule.
+func (r *Rehearsal) Status() admit.RuleStatus { return r.door.Rules()[0] }
 
 // Close frees the module.
 func (r *Rehearsal) Close() { r.door.Close() }

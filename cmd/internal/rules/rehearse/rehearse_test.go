@@ -53,7 +53,7 @@ var modules = engine{
 // open rehearses a module under a rule for these paths.
 func open(t *testing.T, module string, reads admit.Reads, paths ...string) *Rehearsal {
 	t.Helper()
-	r, err := Open(t.Context(), modules, admit.Rule{Module: digest(module), Paths: paths, Reads: reads, Mode: admit.Audit}, []byte(module))
+	r, err := Open(t.Context(), modules, Config{Rule: admit.Rule{Module: digest(module), Paths: paths, Reads: reads, Mode: admit.Audit}, Code: []byte(module)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -167,7 +167,7 @@ func TestRefusedRules(t *testing.T) {
 		"paths: a rule must have 1 to 32 patterns": {Module: digest("no module")},
 		"is not a SHA-256":                         {Module: "x", Paths: []string{"/a"}},
 	} {
-		if _, err := Open(t.Context(), modules, rule, []byte("no module")); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := Open(t.Context(), modules, Config{Rule: rule, Code: []byte("no module")}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
 		}
 	}

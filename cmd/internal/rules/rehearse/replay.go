@@ -32,18 +32,16 @@ func (r *Rehearsal) Replay(ctx context.Context, source Source, log []Transaction
 func (r *Rehearsal) again(ctx context.Context, past *past, t *Transaction, op *sdk.Op, count *Count, report func(Finding) error) error {
 	before := r.calls()
 	past.unknown = false
-	verdict, fault := r.judge(ctx, past, t.Session, nil, op)
+	verdict, fault := r.Judge(ctx, past, t.Session, nil, op)
 	if r.calls() > before || fault != nil {
 		count.Judged++
 	}
 	switch {
 	case past.live.err != nil:
 		return past.live.err
-	case past.unknown, r.needsCaller(verdict):
+	case past.unknown, fault == nil && r.needsCaller(verdict):
 		count.Undecided++
 		return nil
-	case fault != nil:
-		verdict.Refusal = &sdk.Rejection{Reason: fault.Error()}
 	}
 	return count.add(verdict, t.Zxid, op, report)
 }

@@ -32,12 +32,11 @@ type Count struct {
 	Judged    int `json:"judged"`
 	Refused   int `json:"refused"`
 	Warned    int `json:"warned,omitempty"`
-	Undecided int `json:"undecided,omitempty"` // the module asked for what is not known any more
+	Undecided int `json:"undecided,omitempty"` // the verdict depends on what is not known any more
 }
 
-// Scan judges every matching node from root down as if an anonymous client created it now, and reports those that the rule
-// would refuse or warn of. The validator sees all nodes but that one. Scan skips a node that is deleted meanwhile. The error
-// is one of the source's, or of report.
+// Scan judges every matching node from root down, and reports those that the rule refuses or warns of, however they were
+// written. Scan skips a node that is deleted meanwhile. The error is one of the source's, or of report.
 func (r *Rehearsal) Scan(ctx context.Context, source Source, root string, report func(Finding) error) (count Count, err error) {
 	reach := newReach(r.rule.Paths)
 	for paths := []string{root}; len(paths) > 0; {
@@ -69,7 +68,7 @@ func (r *Rehearsal) Scan(ctx context.Context, source Source, root string, report
 }
 
 func (r *Rehearsal) scanNode(ctx context.Context, source Source, path string, count *Count, report func(Finding) error) error {
-	op, err := making(ctx, source, path)
+	op, stat, err := making(ctx, source, path)
 	switch {
 	case errors.Is(err, sdk.CodeNoNode):
 		return nil
@@ -77,16 +76,19 @@ func (r *Rehearsal) scanNode(ctx context.Context, source Source, path string, co
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	before := r.calls()
-	live := &live{ctx: ctx, source: source, hidden: path}
-	verdict, fault := r.judge(ctx, live, 0, nil, op)
-	switch {
-	case live.err != nil:
-		return live.err
-	case fault != nil:
-		verdict.Refusal = &sdk.Rejection{Reason: fault.Error()}
+	node := existing{Rehearsal: r, tree: &live{ctx: ctx, source: source, hidden: path}, create: *op, stat: stat}
+	verdict, undecided := node.verdict(ctx)
+	if node.tree.err != nil {
+		return node.tree.err
 	}
-	if r.calls() > before || fault != nil {
+	if r.calls() > before {
 		count.Judged++
+	}
+	if undecided {
+		count.Undecided++
+	}
+	if !r.door.Judges(op) {
+		op = node.set()
 	}
 	return count.add(verdict, 0, op, report)
 }
@@ -113,31 +115,32 @@ func (c *Count) add(verdict admit.Verdict, zxid int64, write *sdk.Op, report fun
 	return nil
 }
 
-// making is the create that would make a node as it is.
-func making(ctx context.Context, source Source, path string) (*sdk.Op, error) {
+// making returns the create that would make a node as it is, and the node's stat.
+func making(ctx context.Context, source Source, path string) (*sdk.Op, sdk.Stat, error) {
 	data, stat, err := source.Get(ctx, path)
 	if err != nil {
-		return nil, err
+		return nil, stat, err
 	}
 	acl, _, err := source.GetACL(ctx, path)
 	if err != nil && !errors.Is(err, sdk.CodeNoAuth) {
-		return nil, err
+		return nil, stat, err
 	}
 	op := &sdk.Op{Kind: sdk.OpCreate, Path: path, Data: data, ACL: acl}
 	if stat.EphemeralOwner > 0 {
 		op.Mode = sdk.ModeEphemeral
 	}
-	return op, nil
+	return op, stat, nil
 }
 
-func (r *Rehearsal) calls() int64 { return r.door.Rules()[0].Calls }
+func (r *Rehearsal) calls() int64 { return r.Status().Calls }
 
-// live is the tree as a source has it, without one node.
+// live is the tree as a source has it, except for one node.
 type live struct {
-	ctx    context.Context // of the scan
-	source Source
-	hidden string // "" for none
-	err    error  // the first, beside that there is no such node
+	ctx     context.Context // of the scan
+	source  Source
+	hidden  string   // "" for none
+	instead sdk.Node // of the hidden node
+	err     error    // the first, beside that there is no such node
 }
 
 var _ admit.Nodes = (*live)(nil)
@@ -145,7 +148,7 @@ var _ admit.Nodes = (*live)(nil)
 // Get implements admit.Nodes.
 func (l *live) Get(path string) sdk.Node {
 	if path == l.hidden {
-		return sdk.Node{}
+		return l.instead
 	}
 	data, stat, err := l.source.Get(l.ctx, path)
 	if l.failed(path, err) {
@@ -162,7 +165,7 @@ func (l *live) Children(path string) ([]string, int64) {
 	}
 	parent, hidden := sdk.SplitPath(l.hidden)
 	slices.Sort(names)
-	return slices.DeleteFunc(append([]string{}, names...), func(n string) bool { return path == parent && n == hidden }), stat.Pzxid
+	return slices.DeleteFunc(append([]string{}, names...), func(n string) bool { return path == parent && n == hidden && !l.instead.Present }), stat.Pzxid
 }
 
 // Allowed implements admit.Nodes.

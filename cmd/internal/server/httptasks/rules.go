@@ -97,8 +97,7 @@ func (Rules) Try(ctx context.Context, c http.Caller, r *http.Rule) (*http.Trial,
 	if err != nil {
 		return nil, err
 	}
-	rules.Vet(&rule) // it sets the key strict
-	rehearsal, err := rehearse.Open(ctx, nil, rule, nil)
+	rehearsal, err := rehearse.Open(ctx, nil, rehearse.Config{Rule: rule, Vetting: new(rules.Vetting)})
 	if err != nil {
 		return nil, err
 	}

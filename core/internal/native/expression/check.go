@@ -28,6 +28,7 @@ type check struct {
 	once    bool   // it has the same result for all children of a node that have the same parameters
 
 	readsOld, readsTree, readsParams bool // it or its message
+	readsCaller                      bool
 }
 
 var (
@@ -51,7 +52,7 @@ func compileCheck(from Check, rule Config) (c *check, err error) {
 	if err := checkCost(s.env, s.checked, rule.Fuel); err != nil {
 		return nil, err
 	}
-	c = &check{warn: from.Warn, readsTree: s.usesAny(treeVariables...), readsParams: s.uses["params"]}
+	c = &check{warn: from.Warn, readsTree: s.usesAny(treeVariables...), readsParams: s.uses["params"], readsCaller: s.uses["caller"]}
 	c.once = c.readsTree && !s.usesAny("op", "path", "name", "new", "newText", "newBytes") && !s.usesAny(oldVariables...)
 	if rule.Ratchet {
 		c.fields = fieldsOf(s)
@@ -103,6 +104,9 @@ func (c *check) judge(v *variables) (holds bool, problem string) {
 		judged[key] = true
 	}
 	result, err := v.tank.evaluate(c.program, v)
+	if err != nil && c.readsCaller && v.unknown.Caller { // for some callers, the error may not count
+		return true, ""
+	}
 	if errors.Is(err, errAbsent) { // CEL reports only the first error
 		if _, hidden := v.tank.evaluate(c.lenient, v); hidden != nil {
 			err = hidden

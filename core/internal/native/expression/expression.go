@@ -107,6 +107,7 @@ func (e *Expression) ReadsOnlyToWarn() (old, params bool) {
 // only warn run last and have fuel of their own, so they change no verdict.
 func (e *Expression) Judge(write *sdk.Write) (cost uint64, err error) {
 	v := &variables{write: write, parse: e.parse, tank: tank{limit: e.fuel, grows: e.grows}}
+	v.unknown = unknownOf(write)
 	rejection := e.run(v, false)
 	v.tank.tell(write)
 	if rejection != nil {

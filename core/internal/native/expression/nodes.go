@@ -45,6 +45,7 @@ type others struct {
 	before, after tree
 	params        map[*sdk.Node]*node
 	judged        map[family]bool
+	unknownOld    string // the path of a node whose data before the write is unknown, or ""
 }
 
 // others returns the other nodes of the write.
@@ -53,6 +54,9 @@ func (v *variables) others() *others {
 		v.read = &others{tank: &v.tank, messages: tank{limit: messageFuel}, params: map[*sdk.Node]*node{}, judged: map[family]bool{}}
 		v.read.before = tree{v.read, v.write.Tree, map[string]*node{}, map[string]ref.Val{}}
 		v.read.after = tree{v.read, v.write.After, map[string]*node{}, map[string]ref.Val{}}
+		if v.unknown.Old {
+			v.read.unknownOld = v.op.Path
+		}
 	}
 	return v.read
 }
@@ -143,6 +147,8 @@ func (t *tree) text(path string) ref.Val { return t.content(path, "Text", types.
 func (t *tree) content(path, form string, empty ref.Val) ref.Val {
 	return t.with(path, func(n *node) ref.Val {
 		switch {
+		case t == &t.others.before && path == t.others.unknownOld:
+			return types.WrapErr(errAbsent)
 		case !n.Present:
 			return types.WrapErr(fmt.Errorf("%s does not exist", path))
 		case len(n.Data) == 0:

@@ -31,7 +31,7 @@ func (v *Validations) Reads() string {
 
 // Judge returns the cost of a write, and a *sdk.Rejection if an expression refuses one of its operations.
 func (v *Validations) Judge(write *sdk.Write) (cost uint64, err error) {
-	w := &walk{ratchet: v.ratchet, tank: tank{limit: v.fuel}}
+	w := &walk{ratchet: v.ratchet, unknown: unknownOf(write), tank: tank{limit: v.fuel}}
 	defer w.tank.tell(write)
 	for i := range write.Ops {
 		op := &write.Ops[i]
@@ -97,6 +97,7 @@ func (p *place) pointer() string {
 // walk goes through the data of one write.
 type walk struct {
 	ratchet bool
+	unknown Unknown
 	tank    tank
 }
 
@@ -158,7 +159,7 @@ func (w *walk) visitItems(p *place, depth int) (reason string) {
 
 // judge returns the reason if an expression fails at a place, or "".
 func (w *walk) judge(rule *validation, p *place) string {
-	if p.optional = rule.optionalOld; rule.transition && p.old == nil && !p.optional {
+	if p.optional = rule.optionalOld; rule.transition && p.old == nil && (!p.optional || w.unknown.Old) {
 		return ""
 	}
 	result, err := w.tank.evaluate(rule.program, p)

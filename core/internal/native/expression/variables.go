@@ -39,6 +39,7 @@ type variables struct {
 	read     *others // nil until it is needed
 	caller   []string
 	new, old forms
+	unknown  Unknown
 }
 
 // forms holds the data of a node in the forms that the expression has asked for.
@@ -51,6 +52,9 @@ func (*variables) Parent() interpreter.Activation { return nil }
 
 // ResolveName implements interpreter.Activation.
 func (v *variables) ResolveName(name string) (any, bool) {
+	if v.unknown.hides(name) {
+		return types.WrapErr(errAbsent), true
+	}
 	switch name {
 	case "op":
 		return types.String(opName(v.op.Kind)), true
