@@ -198,6 +198,9 @@ func (d *Door) tryRule(ctx context.Context, set *ruleset, who []sdk.Identity, op
 	if err := rule.checkStrictLevel(feature.Level(d.nodes.FeatureLevel())); err != nil {
 		return nil, err
 	}
+	if err := rule.checkSchemaLevel(feature.Level(d.nodes.FeatureLevel())); err != nil {
+		return nil, err
+	}
 	if err := checkLaterKeys(op.Data, feature.Level(d.nodes.FeatureLevel())); err != nil {
 		return nil, err
 	}

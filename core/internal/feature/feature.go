@@ -72,6 +72,8 @@ const (
 // The features of level 6.
 const (
 	LockClaims Feature = 6 // etcd's frontend, which has its own copy of this number, claims the key of a lock in the root
+
+	MeteredSchemas Feature = 6 // a schema can have several branches that lead to the same part, and patterns of ECMAScript
 )
 
 // Has reports whether a cluster at this level uses a feature.

@@ -22,11 +22,16 @@ const (
 	maxPatternSteps = 200_000
 )
 
-// CheckNew refuses a rule that would take too long to compile. It is for new rules: those in force stay in force. It leaves
-// other mistakes to [Load].
+// CheckNew refuses a rule that would take too long to compile, or that names a wrong time zone. It is for new rules: those
+// in force stay in force. It leaves other mistakes to [Load].
 func CheckNew(r Rule) error {
 	if r.CEL != "" {
 		if err := expression.CheckTypes(r.CEL); err != nil {
+			return fmt.Errorf("cel: %w", err)
+		}
+	}
+	for _, check := range append([]expression.Check{{CEL: r.CEL}}, r.Checks...) {
+		if err := expression.CheckZones(check.CEL); err != nil {
 			return fmt.Errorf("cel: %w", err)
 		}
 	}

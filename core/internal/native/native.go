@@ -50,6 +50,7 @@ type Rule struct {
 	Params   bool               // the operations come with parameters
 	Format   string             // of the data: json, yaml, or "" for either
 	Fuel     uint64             // 0: the default
+	Count    bool               // see schema.Checker
 	Ratchet  bool               // spare the faults in what a set does not change
 	Strict   bool               // enforce what release 0.3.0 has ignored
 }
@@ -80,6 +81,7 @@ func Load(r Rule) (sdk.Validator, error) {
 			return nil, fmt.Errorf("schema: %w", err)
 		}
 		c := &schema.Checker{For: func(*sdk.WriteOp) *schema.Schema { return s }, Parse: parse, Fuel: cmp.Or(r.Fuel, schema.DefaultFuel)}
+		c.Count = r.Count
 		reads := "none"
 		if c.Ratchet = r.Ratchet; c.Ratchet {
 			reads = "old"

@@ -19,14 +19,17 @@ type Defaults struct {
 // plan is what one subschema does for the defaults. The order of its lists is fixed, so a document always gets the same
 // ones.
 type plan struct {
-	names    []string // of the properties that have a default, or lead to one
+	names    []string        // of the properties that have a default, or lead to one
+	values   map[string]*any // their defaults
 	patterns []jsonschema.Regexp
+	size     int // of the largest pattern, if the schema is metered
 }
 
 // Defaults returns the defaults of a schema. It is an error if there are none, or if one does not fit its own schema.
 func (s *Schema) Defaults() (*Defaults, error) {
 	all, parents := []*jsonschema.Schema{s.compiled}, map[*jsonschema.Schema][]*jsonschema.Schema{s.compiled: nil}
 	var leading []*jsonschema.Schema
+	known := knownDefaults{}
 	for i := 0; i < len(all); i++ {
 		for _, child := range fillable(all[i]) {
 			if _, seen := parents[child]; !seen {
@@ -35,7 +38,7 @@ func (s *Schema) Defaults() (*Defaults, error) {
 			parents[child] = append(parents[child], all[i])
 		}
 		for _, property := range all[i].Properties {
-			if defaultOf(property, 0) != nil {
+			if known.of(property, 0) != nil {
 				leading = append(leading, all[i])
 				break
 			}
@@ -52,9 +55,15 @@ func (s *Schema) Defaults() (*Defaults, error) {
 	}
 	for sub, p := range d.plans {
 		p.names = slices.DeleteFunc(slices.Sorted(maps.Keys(sub.Properties)), func(name string) bool {
-			return d.plans[sub.Properties[name]] == nil && defaultOf(sub.Properties[name], 0) == nil
+			return d.plans[sub.Properties[name]] == nil && known.of(sub.Properties[name], 0) == nil
 		})
-		p.patterns = slices.SortedFunc(maps.Keys(sub.PatternProperties), func(a, b jsonschema.Regexp) int { return cmp.Compare(a.String(), b.String()) })
+		p.values, p.patterns = map[string]*any{}, sortedPatterns(sub)
+		for _, name := range p.names {
+			p.values[name] = known.of(sub.Properties[name], 0)
+		}
+		for i := 0; i < len(p.patterns) && s.Metered(); i++ {
+			p.size = max(p.size, sizeOf(p.patterns[i]))
+		}
 	}
 	return d, d.checkValues()
 }
@@ -65,13 +74,14 @@ func (d *Defaults) checkValues() error {
 	for _, sub := range slices.SortedFunc(maps.Keys(d.plans), func(a, b *jsonschema.Schema) int { return cmp.Compare(a.Location, b.Location) }) {
 		for _, name := range d.plans[sub].names {
 			property := sub.Properties[name]
-			if given := defaultOf(property, 0); given != nil {
+			if given := d.plans[sub].values[name]; given != nil {
 				f.added = 0
 				value := f.clone(*given)
 				if f.fill(property, value, 0); f.err != nil {
 					return fmt.Errorf("the default of %.100q: %w", name, f.err)
 				}
-				if err := property.Validate(value); err != nil {
+				err := f.validate(property, value)
+				if err != nil {
 					return fmt.Errorf("the default of %.100q does not fit its schema: %s", name, reason(err))
 				}
 			}
@@ -126,17 +136,30 @@ func dependentSchemas(s *jsonschema.Schema) map[string]*jsonschema.Schema {
 	return all
 }
 
-// defaultOf returns the default of a property, also through references, or nil.
-func defaultOf(s *jsonschema.Schema, depth int) *any {
+// knownDefaults remembers the defaults of subschemas, because many references can lead to the same one.
+type knownDefaults map[nestedSchema]*any
+
+type nestedSchema struct {
+	schema subschema
+	depth  int
+}
+
+// of returns the default of a property, also through references, or nil.
+func (known knownDefaults) of(s *jsonschema.Schema, depth int) *any {
 	if s.Default != nil || depth == MaxDepth {
 		return s.Default
 	}
+	value, seen := known[nestedSchema{s, depth}]
+	if seen {
+		return value
+	}
 	for _, sub := range always(s) {
-		if value := defaultOf(sub, depth+1); value != nil {
-			return value
+		if value == nil {
+			value = known.of(sub, depth+1)
 		}
 	}
-	return nil
+	known[nestedSchema{s, depth}] = value
+	return value
 }
 
 // Fill adds the missing properties to a value of ParseJSON, in place. It reports whether it has added one, and returns its
@@ -168,6 +191,22 @@ func (f *filler) spend(cost uint64) bool {
 		f.err = errors.New("the defaults would add more than 1 MiB")
 	}
 	return f.err == nil
+}
+
+// validate returns the errors of a default under its subschema.
+func (f *filler) validate(s subschema, value any) error {
+	if !f.schema.Metered() {
+		return s.Validate(value)
+	}
+	g, _ := f.schema.graph() // prepare has seen the error
+	r, cost := g.evaluate(s, value, detailedCost, true)
+	switch {
+	case !f.spend(cost) || cost > detailedCost:
+		return errors.New("checking it takes too much fuel")
+	case r.failed:
+		return r.fault
+	}
+	return nil
 }
 
 func (f *filler) fill(s *jsonschema.Schema, value any, depth int) {
@@ -204,7 +243,7 @@ func (f *filler) fillObject(s *jsonschema.Schema, p *plan, object map[string]any
 	for i := 0; i < len(p.names) && f.spend(1); i++ {
 		name, property := p.names[i], s.Properties[p.names[i]]
 		if _, has := object[name]; !has {
-			if value := defaultOf(property, 0); value != nil {
+			if value := p.values[name]; value != nil {
 				object[name] = f.clone(*value)
 				f.added += len(name)
 			}
@@ -218,7 +257,7 @@ func (f *filler) fillObject(s *jsonschema.Schema, p *plan, object map[string]any
 	for _, name := range slices.Sorted(maps.Keys(object)) {
 		known := s.Properties[name] != nil
 		for _, pattern := range p.patterns {
-			if f.spend(1+uint64(len(name)/bytesPerStep)) && pattern.MatchString(name) {
+			if f.spend(1+uint64(1+p.size)*uint64(len(name))/bytesPerStep) && pattern.MatchString(name) {
 				known = true
 				f.fill(s.PatternProperties[pattern], object[name], depth+1)
 			}
@@ -231,7 +270,13 @@ func (f *filler) fillObject(s *jsonschema.Schema, p *plan, object map[string]any
 
 // fillBranches applies the subschemas that depend on the value. They see the defaults so far.
 func (f *filler) fillBranches(s *jsonschema.Schema, value any, depth int) {
-	fits := func(sub *jsonschema.Schema) bool { return f.spend(f.schema.Cost(value)) && sub.Validate(value) == nil }
+	fits := func(sub *jsonschema.Schema) bool {
+		if f.err != nil {
+			return false
+		}
+		fits, cost := f.schema.fits(sub, value, f.fuel-f.cost)
+		return f.spend(cost) && fits
+	}
 	switch {
 	case s.If == nil || f.plans[s.Then] == nil && f.plans[s.Else] == nil:
 	case fits(s.If):

@@ -25,10 +25,12 @@ type longEnum struct {
 // shortEnum is the most entries of an enum that the library checks.
 const shortEnum = 16
 
+func ofMetaschema(s subschema) bool { return strings.Contains(s.Location, "://json-schema.org/") }
+
 // replaceComparisons gives a subschema these two checks, and that of propertyNames. It leaves the metaschemas alone, which
 // all compilers share.
 func replaceComparisons(s subschema) {
-	if strings.Contains(s.Location, "://json-schema.org/") {
+	if ofMetaschema(s) {
 		return
 	}
 	if s.UniqueItems {

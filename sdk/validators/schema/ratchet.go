@@ -13,24 +13,38 @@ import (
 
 // checkChange is Check for a value that replaces another. It spares each fault that the old value has too, if the part with
 // the fault has not changed. So it does not spare a field that the change of another one has made wrong.
-func (s *Schema) checkChange(old, value any) string {
-	if max(s.Cost(old), s.Cost(value)) > detailedCost {
-		return s.Check(value)
+// Refusal is the result of Check, which stands if the errors cost too much.
+func (s *Schema) checkChange(old, value any, refusal string, fuel uint64) (why string, cost uint64) {
+	var errs [2]error
+	for i, each := range []any{old, value} {
+		var spent uint64
+		if s.Metered() {
+			spent, errs[i] = s.explain(each)
+		} else {
+			spent = s.Cost(each)
+			if spent <= detailedCost && cost+spent <= fuel {
+				errs[i] = s.compiled.Validate(each)
+			}
+		}
+		cost += spent
+	}
+	if errs[0] == nil || errs[1] == nil {
+		return refusal, cost
 	}
 	before := map[string]bool{}
-	for _, f := range faults(s.compiled.Validate(old)) {
+	for _, f := range faults(errs[0], map[error]bool{}) {
 		before[f.key(f.InstanceLocation)] = true
 	}
 	root, left := &pair{old: old, value: value}, new(jsonschema.ValidationError)
-	for _, f := range faults(s.compiled.Validate(value)) {
+	for _, f := range faults(errs[1], map[error]bool{}) {
 		if !root.spares(f, before) {
 			left.Causes = append(left.Causes, f.ValidationError)
 		}
 	}
 	if len(left.Causes) == 0 {
-		return ""
+		return "", cost
 	}
-	return reason(left)
+	return reason(left), cost
 }
 
 // fault is an error that makes a value invalid whatever the other errors are.
@@ -54,12 +68,13 @@ func (f fault) key(place []string) string {
 }
 
 // faults splits the error of a validation. Those of anyOf, oneOf and contains stay whole, because their causes are
-// alternatives.
-func faults(err error) (all []fault) {
+// alternatives. It skips the errors that it has seen, because those of an evaluation share their causes.
+func faults(err error, seen map[error]bool) (all []fault) {
 	e, ok := errors.AsType[*jsonschema.ValidationError](err)
-	if !ok {
+	if !ok || seen[e] {
 		return nil
 	}
+	seen[e] = true
 	each := func(names []string, whole bool, about func(name []string) jsonschema.ErrorKind) {
 		for _, name := range names {
 			single := *e
@@ -70,7 +85,7 @@ func faults(err error) (all []fault) {
 	switch k := e.ErrorKind.(type) {
 	case *kind.Schema, *kind.Group, *kind.Reference, *kind.AllOf:
 		for _, cause := range e.Causes {
-			all = append(all, faults(cause)...)
+			all = append(all, faults(cause, seen)...)
 		}
 	case *kind.Required:
 		each(k.Missing, false, func(name []string) jsonschema.ErrorKind { return &kind.Required{Missing: name} })

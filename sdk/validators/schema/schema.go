@@ -1,18 +1,21 @@
 // Package schema checks documents against a JSON Schema, of draft 4 to 2020-12, with formats. A schema never fetches
-// anything, the time for a document is linear in its size, and the same document always gets the same reason.
+// anything, fuel limits the time for a document, and the same document always gets the same cost and reason.
+//
+// Most schemas have a width, which bounds the cost of a document in advance, and the library checks those. The others are
+// metered: an evaluation counts the steps for the document at hand.
 package schema
 
 import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
+	"math"
 	"strings"
+	"sync"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
-	"github.com/santhosh-tekuri/jsonschema/v6/kind"
-	"golang.org/x/text/language"
-	"golang.org/x/text/message"
+
+	"github.com/grove-coordination/grove/sdk/validators/schema/internal/ecma"
 )
 
 // DefaultFuel is a good limit for the cost of one write.
@@ -31,9 +34,14 @@ const (
 // Schema is a compiled schema. Many goroutines may use it at once.
 type Schema struct {
 	compiled *jsonschema.Schema
-	negation *jsonschema.Schema // the library collects no errors below "not"
-	width    int                // the most steps that one value of a document can take
+	negation *jsonschema.Schema    // the library collects no errors below "not"
+	width    int                   // the most steps that one value of a document can take; 0 if the schema is metered
+	graph    func() (graph, error) // builds it once; a metered schema has one
 }
+
+// Metered reports whether the cost of a value is only known after checking it. That is so if several branches of the schema
+// lead back to the same part, or if a pattern is not RE2. Releases up to 0.5.0 refuse such a schema.
+func (s *Schema) Metered() bool { return s.width == 0 }
 
 // noLoader refuses to load another schema.
 type noLoader struct{}
@@ -61,7 +69,13 @@ func prepare(text []byte, strict bool) (*Schema, error) {
 		}
 		replaceComparisons(each)
 	}
-	return s, err
+	if err == nil && s.Metered() {
+		_, err = s.graph()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
 }
 
 // compile returns a schema as the library compiles it, its document, and the subschemas that it applies.
@@ -73,6 +87,8 @@ func compile(text []byte) (s *Schema, document any, reached map[subschema]bool, 
 	compiler.UseLoader(noLoader{})
 	compiler.DefaultDraft(jsonschema.Draft2020)
 	compiler.AssertFormat()
+	patterns := &patternCompiler{ecma: map[string]*ecma.Regexp{}}
+	compiler.UseRegexpEngine(patterns.compile)
 	negation := map[string]any{"not": map[string]any{"$ref": schemaURL}}
 	err = cmp.Or(misspelled(document, ""), compiler.AddResource(schemaURL, document), compiler.AddResource(negationURL, negation))
 	if err != nil {
@@ -85,8 +101,21 @@ func compile(text []byte) (s *Schema, document any, reached map[subschema]bool, 
 	if s.negation, err = compiler.Compile(negationURL); err != nil {
 		return nil, nil, nil, compileError(err)
 	}
-	if s.width, reached, err = measureWidth(s.compiled, document); err != nil {
-		return nil, nil, nil, err
+	anchors := map[string]int{}
+	countAnchors(document, anchors)
+	s.graph = sync.OnceValues(func() (graph, error) { return newGraph(s.compiled, anchors) })
+	if len(patterns.ecma) == 0 {
+		s.width, reached, err = measureWidth(s.compiled, anchors)
+		if err != nil && !errors.Is(err, errTooWide) {
+			return nil, nil, nil, err
+		}
+	}
+	patterns.finished, patterns.metered = true, s.Metered()
+	if s.Metered() {
+		reached = map[subschema]bool{}
+		for _, each := range reachable(s.compiled) {
+			reached[each] = true
+		}
 	}
 	return s, document, reached, nil
 }
@@ -98,8 +127,15 @@ func compileError(err error) error {
 	return errors.New(oneLine(strings.NewReplacer(schemaURL, "", baseURL, "").Replace(err.Error())))
 }
 
-// Cost returns an upper bound of the steps that Check takes for a value of ParseJSON.
-func (s *Schema) Cost(value any) uint64 { return uint64(s.width) * uint64(weigh(value)) }
+// Cost returns an upper bound of the steps that Check takes to judge a value of ParseJSON. A metered schema counts them, and
+// stops beyond DefaultFuel.
+func (s *Schema) Cost(value any) uint64 {
+	if s.Metered() {
+		_, cost := s.fits(s.compiled, value, DefaultFuel)
+		return cost
+	}
+	return uint64(s.width) * uint64(weigh(value))
+}
 
 // bytesPerStep is the length of a text that costs as much as one value.
 const bytesPerStep = 64
@@ -122,77 +158,83 @@ func weigh(value any) int {
 }
 
 // Check returns "" if a value of ParseJSON fits the schema. Otherwise it returns the place in the value and what is wrong
-// there.
+// there, for the first few places. A metered schema refuses a value that costs more than DefaultFuel.
 func (s *Schema) Check(value any) string {
-	if s.Cost(value) > detailedCost {
-		if s.negation.Validate(value) == nil {
-			return "does not fit the schema, and is too large to say where"
-		}
-		return ""
+	fuel := uint64(math.MaxUint64)
+	if s.Metered() {
+		fuel = DefaultFuel
 	}
-	if err := s.compiled.Validate(value); err != nil {
-		return reason(err)
-	}
-	return ""
+	why, _ := s.check(value, fuel)
+	return why
 }
 
-var (
-	english       = message.NewPrinter(language.English)
-	pointerEscape = strings.NewReplacer("~", "~0", "/", "~1")
-)
-
-// maxFaults is the number of errors that a reason names.
-const maxFaults = 3
-
-// reason describes the errors at the deepest place. It sorts them, because the library reports them in the order of a map.
-func reason(err error) string {
-	fault, ok := errors.AsType[*jsonschema.ValidationError](err)
-	if !ok {
-		return oneLine(err.Error())
-	}
-	deepest := deepestFaults(fault, nil)
-	texts := make([]string, len(deepest))
-	for i, each := range deepest {
-		if extra, ok := each.ErrorKind.(*kind.AdditionalProperties); ok {
-			slices.Sort(extra.Properties)
-		}
-		texts[i] = oneLine(each.ErrorKind.LocalizedString(english))
-	}
-	place := ""
-	for _, token := range deepest[0].InstanceLocation {
-		place += "/" + pointerEscape.Replace(token)
-	}
-	slices.Sort(texts)
-	texts = slices.Compact(texts)
-	return cmp.Or(place, "/") + " " + strings.Join(texts[:min(len(texts), maxFaults)], "; ")
-}
-
-// deepestFaults merges the causes of a fault into best, which holds the faults at the first of the deepest places.
-func deepestFaults(fault *jsonschema.ValidationError, best []*jsonschema.ValidationError) []*jsonschema.ValidationError {
-	if _, names := fault.ErrorKind.(*kind.PropertyNames); names {
-		fault.InstanceLocation = nil // the library shares that slice with its later work
-	} else if len(fault.Causes) > 0 {
-		for _, cause := range fault.Causes {
-			best = deepestFaults(cause, best)
-		}
-		return best
-	}
-	order := -1
-	if len(best) > 0 {
-		here, there := fault.InstanceLocation, best[0].InstanceLocation
-		order = cmp.Or(cmp.Compare(len(there), len(here)), slices.CompareFunc(here, there, compareTokens))
+// check is Check with a limit, and also returns the cost.
+func (s *Schema) check(value any, fuel uint64) (why string, cost uint64) {
+	fits := false
+	if s.Metered() {
+		fits, cost = s.fits(s.compiled, value, fuel)
+	} else {
+		cost = s.Cost(value)
 	}
 	switch {
-	case order < 0:
-		return append(best[:0], fault)
-	case order == 0:
-		return append(best, fault)
+	case cost > fuel:
+		return tooCostly(fuel), cost
+	case s.Metered():
+	case cost > detailedCost:
+		fits = s.negation.Validate(value) != nil
+	default:
+		return reason(s.compiled.Validate(value)), cost
 	}
-	return best
+	if fits {
+		return "", cost
+	}
+	_, err := s.explain(value)
+	return cmp.Or(reason(err), "does not fit the schema, and is too large to say where"), cost
 }
 
-// compareTokens puts the indexes of a list in their order.
-func compareTokens(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) }
+// cheapest returns the schema, or a metered copy if the bound for a value takes much of the fuel and the copy costs less.
+func (s *Schema) cheapest(value any, fuel uint64) *Schema {
+	if s.Metered() {
+		return s
+	}
+	bound := s.Cost(value)
+	if bound <= fuel/10 {
+		return s
+	}
+	g, _ := s.graph()
+	if g == nil { // see explain
+		return s
+	}
+	_, cost := g.evaluate(s.compiled, value, min(bound, fuel), false)
+	if cost >= bound {
+		return s
+	}
+	return &Schema{compiled: s.compiled, graph: s.graph}
+}
+
+// fits reports whether a value fits a subschema, at a cost within the fuel.
+func (s *Schema) fits(sub subschema, value any, fuel uint64) (fits bool, cost uint64) {
+	if !s.Metered() {
+		cost = s.Cost(value)
+		return cost <= fuel && sub.Validate(value) == nil, cost
+	}
+	g, _ := s.graph() // prepare has seen the error
+	r, cost := g.evaluate(sub, value, fuel, false)
+	return cost <= fuel && !r.failed, cost
+}
+
+// explain returns the errors that an evaluation finds in a value. It returns none if they cost more than detailedCost.
+func (s *Schema) explain(value any) (cost uint64, err error) {
+	g, _ := s.graph()
+	if g == nil { // only the library can follow the dynamic references of this schema
+		return 0, nil
+	}
+	r, cost := g.evaluate(s.compiled, value, detailedCost, true)
+	if cost > detailedCost || !r.failed {
+		return cost, nil
+	}
+	return cost, r.fault
+}
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 

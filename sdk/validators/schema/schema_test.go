@@ -3,7 +3,6 @@ package schema
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"reflect"
 	"regexp"
 	"strings"
@@ -58,15 +57,12 @@ func TestSettings(t *testing.T) {
 	}
 }
 
-func TestSchemasWithoutALinearBoundAreRefused(t *testing.T) {
-	doubling := `"d40": {}`
-	for i := range 40 {
-		doubling += fmt.Sprintf(`, "d%d": {"allOf": [{"$ref": "#/$defs/d%d"}, {"$ref": "#/$defs/d%[2]d"}]}`, i, i+1)
-	}
+func TestSchemasWithoutABoundAreRefused(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"$ref": "#"}`: "refers to itself without end",
-		`{"$ref": "#/$defs/d0", "$defs": {` + doubling + `}}`:                            "more than 10000 steps",
-		`{"anyOf": [{"items": {"$ref": "#"}}, {"items": {"$ref": "#"}, "minItems": 2}]}`: "/anyOf/",
+		`{"pattern": "(?!a)", "not": {"$ref": "#"}}`: "refers to itself without end",
+		`{"pattern": "(a)\\1"}`:                      "a backreference is not supported",
+		`{"pattern": "a{300000}"}`:                   "repeats written out",
 	} {
 		if _, err := Compile([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.60s: %v, want %q", text, err, want)
@@ -90,7 +86,7 @@ func TestTheReasonIsAlwaysTheSame(t *testing.T) {
 	}
 	value, _ := ParseJSON([]byte(`{"d": ["x"], "c": ["x"], "a": [1, "x", "x"], "b": ["x"]}`))
 	for range 50 {
-		if got := s.Check(value); got != "/a/1 got string, want integer" {
+		if got := s.Check(value); got != strings.ReplaceAll("/a/1 X; /a/2 X; /b/0 X; /c/0 X; /d/0 X", "X", "got string, want integer") {
 			t.Fatal(got)
 		}
 	}
@@ -101,7 +97,7 @@ func TestADocumentWithAHighCostIsStillChecked(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for last, want := range map[string]string{"true": "", "1": "does not fit the schema, and is too large to say where"} {
+	for last, want := range map[string]string{"true": "", "1": "/3000 got number, want boolean"} {
 		value, _ := ParseJSON([]byte("[" + strings.Repeat("true,", 3000) + last + "]"))
 		if got := s.Check(value); got != want {
 			t.Errorf("%q, want %q", got, want)

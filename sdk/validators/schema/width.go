@@ -1,12 +1,10 @@
 package schema
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
@@ -21,6 +19,9 @@ const (
 	enumPerStep = 8         // entries of an enum or of required that count as one step
 )
 
+// errTooWide says that a schema must be metered.
+var errTooWide = errors.New("the schema has no width within the limits")
+
 type subschema = *jsonschema.Schema
 
 type explorer struct {
@@ -33,25 +34,24 @@ type explorer struct {
 	effort  int
 }
 
-// measureWidth returns the width of a schema and the subschemas that it applies, or an error if the width is too large or
+// measureWidth returns the width of a schema and the subschemas that it applies, or errTooWide if the width is too large or
 // has no bound.
-func measureWidth(root subschema, document any) (width int, reached map[subschema]bool, err error) {
-	e := &explorer{root: root, anchors: map[string]int{}, numbers: map[subschema]int{}, reached: map[subschema]bool{}, seen: map[string]bool{}}
-	countAnchors(document, e.anchors)
+func measureWidth(root subschema, anchors map[string]int) (width int, reached map[subschema]bool, err error) {
+	e := &explorer{root: root, anchors: anchors, numbers: map[subschema]int{}, reached: map[subschema]bool{}, seen: map[string]bool{}}
 	for e.enqueue([]subschema{root}); len(e.todo) > 0; {
 		entered := e.todo[len(e.todo)-1]
 		e.todo = e.todo[:len(e.todo)-1]
 		var applied application
 		for _, s := range entered {
 			if err := e.apply(s, &applied, nil); err != nil {
-				return 0, nil, fmt.Errorf("%s: %w", cmp.Or(strings.TrimPrefix(s.Location, schemaURL+"#"), "/"), err)
+				return 0, nil, faultAt(s, err)
 			}
 		}
 		width = max(width, applied.steps)
 		e.enterProperties(applied.schemas)
 		e.enterItems(applied.schemas)
 		if e.effort > maxEffort {
-			return 0, nil, errors.New("the schema is too complex to limit its cost: use fewer references")
+			return 0, nil, errTooWide
 		}
 	}
 	return width, e.reached, nil
@@ -111,9 +111,9 @@ func (e *explorer) apply(s subschema, to *application, outer []subschema) error 
 	}
 	switch {
 	case slices.Contains(outer, s):
-		return errors.New("the schema refers to itself without end")
+		return errEndless
 	case to.steps > maxWidth:
-		return fmt.Errorf("one value can take more than %d steps: let fewer branches of allOf, anyOf and oneOf lead to the same part", maxWidth)
+		return errTooWide
 	}
 	dynamic, err := e.dynamicTargets(s)
 	if err != nil {

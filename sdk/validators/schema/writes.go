@@ -21,6 +21,9 @@ type Checker struct {
 	Fuel uint64
 	// Ratchet spares the faults in what a set does not change. The operations must come with their old nodes.
 	Ratchet bool
+	// Count charges the steps for the value at hand where the schema's bound would take much of the fuel. Without it, only a
+	// metered schema counts them.
+	Count bool
 }
 
 // Judge returns the cost of a write, and a *sdk.Rejection if its data does not fit.
@@ -34,17 +37,19 @@ func (c *Checker) Judge(write *sdk.Write) (cost uint64, err error) {
 		if err != nil {
 			return op.Path + ": " + err.Error()
 		}
-		if cost += s.Cost(value); cost > c.Fuel {
-			return op.Path + ": " + tooCostly(c.Fuel)
+		if c.Count {
+			s = s.cheapest(value, c.Fuel-cost)
 		}
-		reason := s.Check(value)
-		if reason != "" && c.Ratchet && op.Kind == sdk.OpSetData && op.Old != nil && len(op.Old.Data) > 0 {
+		reason, spent := s.check(value, c.Fuel-cost)
+		cost += spent
+		if reason != "" && cost <= c.Fuel && c.Ratchet && op.Kind == sdk.OpSetData && op.Old != nil && len(op.Old.Data) > 0 {
 			if old, err := c.Parse(op.Old.Data); err == nil {
-				if cost += s.Cost(old) + s.Cost(value); cost > c.Fuel {
-					return op.Path + ": " + tooCostly(c.Fuel)
-				}
-				reason = s.checkChange(old, value)
+				reason, spent = s.checkChange(old, value, reason, c.Fuel-cost)
+				cost += spent
 			}
+		}
+		if cost > c.Fuel {
+			reason = tooCostly(c.Fuel)
 		}
 		if reason != "" {
 			return op.Path + ": " + reason

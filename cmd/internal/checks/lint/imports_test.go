@@ -41,7 +41,7 @@ var rules = []rule{
 	{rooms: []string{"sdk/access"}, ours: []string{"sdk"}, others: []string{"golang.org/x/crypto/argon2", "golang.org/x/crypto/bcrypt"}},
 	{rooms: []string{"sdk/guest/..."}, ours: []string{"sdk", "sdk/abi", "sdk/guest/..."}},
 	{rooms: []string{"sdk/validators"}, ours: []string{"sdk", "sdk/guest"}},
-	{rooms: []string{"sdk/validators/schema"}, ours: []string{"sdk", "sdk/validators"}, others: everything},
+	{rooms: []string{"sdk/validators/schema/..."}, ours: []string{"sdk", "sdk/validators/..."}, others: everything},
 	{rooms: []string{"sdk/clienttest"}, ours: []string{"sdk/...", "core/...", "adapters/zookeeper"}},
 	{rooms: []string{"sdk/history"}, ours: []string{"sdk"}, others: []string{"github.com/rogpeppe/go-internal/diff"}},
 	{rooms: []string{"sdk/recipes"}, ours: []string{"sdk", "sdk/client"}},

@@ -49,6 +49,7 @@ func arithmetic[T any](name string, trait int, plain func(T, ref.Val) ref.Val) o
 		if isBig(a) || isBig(b) {
 			return calculate(name, a, b)
 		}
+		a, b = withFixedOffset(a), withFixedOffset(b)
 		if left, ok := a.(T); ok && a.Type().HasTrait(trait) {
 			return plain(left, b)
 		}
@@ -119,14 +120,20 @@ func contains(in, item ref.Val) ref.Val {
 	return nil
 }
 
-// withExactOperators replaces a step of a program if it calls one of the exactOperators.
+// withExactOperators replaces a step of a program if it calls one of the exactOperators, or a function with a zone.
 func withExactOperators(step interpreter.InterpretableV2) (interpreter.InterpretableV2, error) {
 	call, ok := step.(interpreter.InterpretableCall)
-	if !ok || exactOperators[call.Function()] == nil {
+	if !ok {
 		return step, nil
 	}
-	args := call.Args()
-	return &exactCall{call, args[0], args[1], exactOperators[call.Function()]}, nil
+	args, apply := call.Args(), exactOperators[call.Function()]
+	if len(args) == 2 && slices.Contains(zonedFunctions, call.Function()) {
+		apply = inZone(call.Function())
+	}
+	if apply == nil {
+		return step, nil
+	}
+	return &exactCall{call, args[0], args[1], apply}, nil
 }
 
 // exactCall calls an operator. It costs the same fuel as the call that it replaces.
