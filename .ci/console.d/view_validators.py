@@ -104,6 +104,30 @@ def keeps_keys(page: Page, api: Api) -> None:
         page.lacks(".rules")
 
 
+def chooses_format(page: Page, api: Api) -> None:
+    """A rule for Protobuf gets its descriptors from a file, and a later trial still has them."""
+    file = page.folder / "port.binpb"
+    file.write_bytes(b"\n\x14\n\x01m\x22\x0f\n\x01M\x12\n\n\x04port\x18\x01\x28\x05")  # M has int32 port = 1
+    api.create("/binary-port", "\x08\x50")
+    api.create(RULE, json.dumps({"paths": ["/binary-port"], "cel": "new.port == 80"}))
+    page.click("Edit", ".rules")
+    page.type("dialog [name=format]", "Protobuf")
+    page.type("dialog [name=message_type]", "M")
+    page.type("dialog [name=descriptors]", str(file))
+    page.picture("rule-for-protobuf")
+    page.finish("Save in mode enforce")
+    page.click("Edit", ".rules")
+    page.click("Try on present nodes", "dialog")
+    page.sees("dialog .result", "1 node judged, 0 would be refused")
+    page.type("dialog [name=format]", "TOML")
+    page.finish("Save in mode enforce")
+    saved = json.loads(api.data(RULE))
+    assert (saved["format"], saved.get("descriptors")) == ("toml", None), saved
+    api.send("DELETE", f"node?path={RULE}")
+    api.send("DELETE", "node?path=/binary-port")
+    page.lacks(".rules")
+
+
 def shows_warnings(page: Page, api: Api) -> None:
     """A rule in mode warn accepts a write, and the page shows its reason."""
     api.create(RULE, json.dumps({"paths": ["/deploy/*"], "cel": "new.replicas <= 10", "message": "<i>so many"}))
@@ -124,4 +148,4 @@ def shows_warnings(page: Page, api: Api) -> None:
     api.send("DELETE", f"node?path={RULE}")
 
 
-CHECKS = (writes_rules, keeps_keys, shows_warnings)
+CHECKS = (writes_rules, keeps_keys, chooses_format, shows_warnings)

@@ -29,6 +29,10 @@ type Rule struct {
 	Checks []RuleCheck `json:"checks"` // instead of CEL, or beside Schema
 	Params string      `json:"params"` // the path of the node with their parameters
 
+	Format      *string `json:"format"`       // of the data; nil keeps that of an installed rule, with the next two
+	Descriptors []byte  `json:"descriptors"`  // for protobuf: a FileDescriptorSet
+	MessageType string  `json:"message_type"` // for protobuf: the full name of a message in it
+
 	Warnings []string `json:"-"` // Install and Rewrite can set them for the answer, such as the weaknesses of the rule
 }
 

@@ -35,6 +35,7 @@ import (
 //	input STRING         gives the next command this standard input, with Go's escapes
 //	sleep DURATION       lets time pass
 //	text NAME STRING     sets a variable to a text with Go's escapes
+//	file NAME STRING     writes such a text to a file
 func TestSimulatedScript(t *testing.T) {
 	modules := clitest.BuildValidators(t, "typed")
 	writeLargeModule(t, filepath.Join(modules, "large.wasm"))
@@ -104,6 +105,11 @@ func (s *simulatedStory) commands() scriptCommands {
 		if status := s.wait(); strconv.Itoa(status) != args[0] {
 			ts.Fatalf("the status is %d", status)
 		}
+	}
+	commands["file"] = func(ts *testscript.TestScript, _ bool, args []string) {
+		content, err := strconv.Unquote(`"` + args[1] + `"`)
+		ts.Check(err)
+		ts.Check(os.WriteFile(ts.MkAbs(args[0]), []byte(content), 0o600))
 	}
 	commands["input"] = func(ts *testscript.TestScript, _ bool, args []string) {
 		var err error

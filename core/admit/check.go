@@ -192,6 +192,9 @@ func (d *Door) tryRule(ctx context.Context, set *ruleset, who []sdk.Identity, op
 		return nil, fmt.Errorf("%s %d, and the cluster has level %d, at which members of release 0.2.0 can run: "+
 			"upgrade all members, then run 'grove member upgrade'", NeedsLevel, feature.RuleKinds, level)
 	}
+	if err := rule.checkFormatLevel(op.Data, feature.Level(d.nodes.FeatureLevel())); err != nil {
+		return nil, err
+	}
 	if err := checkExpressionLevel(rule, feature.Level(d.nodes.FeatureLevel())); err != nil {
 		return nil, err
 	}

@@ -64,7 +64,7 @@ type Rule struct {
 	Schema  json.RawMessage `json:"schema,omitempty"`  // a JSON Schema for the data
 	CEL     string          `json:"cel,omitempty"`     // an expression that must be true
 	Message string          `json:"message,omitempty"` // the reason when the expression is false
-	Format  string          `json:"format,omitempty"`  // of the data, for Schema and CEL: json or yaml; default: either
+	Format  string          `json:"format,omitempty"`  // of the data, for Schema and CEL: see document.Format
 	Before  json.RawMessage `json:"before,omitempty"`  // the rule before this one, for a rollback
 
 	Defaults bool `json:"defaults,omitempty"` // the schema or the module fills in missing fields; from feature level 4 on
@@ -76,6 +76,10 @@ type Rule struct {
 	// These need feature level 4, too.
 	Ratchet bool `json:"ratchet,omitempty"` // spare the faults in what a set does not change
 	Strict  bool `json:"strict,omitempty"`  // enforce what release 0.3.0 has ignored; see [Rule.Weaknesses]
+
+	// The format protobuf needs these two. All formats but json and yaml need feature level 6.
+	Descriptors []byte `json:"descriptors,omitempty"`  // a FileDescriptorSet
+	MessageType string `json:"message_type,omitempty"` // the full name of a message in it
 
 	globs []sdk.Glob
 
@@ -125,7 +129,7 @@ func salvage(name string, data []byte) *Rule {
 }
 
 func (r *Rule) check() error {
-	if err := cmp.Or(r.checkKind(), r.checkExpressions()); err != nil {
+	if err := cmp.Or(r.checkKind(), r.checkFormat(), r.checkExpressions()); err != nil {
 		return err
 	}
 	if len(r.Paths) == 0 || len(r.Paths) > maxPatterns {
@@ -190,11 +194,8 @@ func (r *Rule) checkKind() error {
 			return fmt.Errorf("a rule with the key %s cannot have the key %s", kind, key.name)
 		}
 	}
-	switch {
-	case kind == "module" && !isDigest(r.Module):
+	if kind == "module" && !isDigest(r.Module) {
 		return fmt.Errorf("module: %q is not a SHA-256 in hexadecimal, and the rule has no builtin, schema or cel", r.Module)
-	case r.Format != "":
-		return oneOf("format", r.Format, "json", "yaml")
 	}
 	return nil
 }
@@ -262,5 +263,5 @@ func (r *Rule) settings() []byte {
 // key tells compiled validators apart: two rules with the same key can share one.
 func (r *Rule) key() string {
 	return fmt.Sprint(r.Ratchet, r.Strict, r.Defaults) + fmt.Sprintf("%q %s %d %d %q %q %q %q %q %#v %q %s",
-		r.Name, r.modulePath(), r.Fuel, r.Memory, r.Builtin, r.Schema, r.CEL, r.Message, r.Format, r.Checks, r.Params, r.settings())
+		r.Name, r.modulePath(), r.Fuel, r.Memory, r.Builtin, r.Schema, r.CEL, r.Message, r.formatKey(), r.Checks, r.Params, r.settings())
 }

@@ -18,6 +18,8 @@ const (
 "hosts":{"type":"array","items":{"type":"string"}}}}`
 )
 
+const plainExpression = "--cel=new.replicas <= 10 && new.mode in ['fast', 'safe']"
+
 // ruleTasks returns the tasks that compare the writes of one session under a rule with those without one. Only Grove has
 // them.
 func ruleTasks(s sizes) (tasks []task) {
@@ -25,16 +27,16 @@ func ruleTasks(s sizes) (tasks []task) {
 	l.data = document
 	for _, rule := range [][2]string{
 		{"a schema", "--schema=schema.json"},
-		{"an expression", "--cel=new.replicas <= 10 && new.mode in ['fast', 'safe']"},
+		{"an expression", plainExpression},
 		{"an expression that reads the old data", "--cel=new.replicas <= old.replicas + 2"},
 	} {
 		tasks = append(tasks, task{table: ruleCost, name: rule[0], part: "rules", only: "grove", measure: underRule(l, rule[1])})
 	}
-	return tasks
+	return append(tasks, formatTasks(l)...)
 }
 
-// underRule measures a load without a rule, and then with the rule that a flag of 'grove validator install' describes.
-func underRule(l load, flag string) measurement {
+// underRule measures a load without a rule, and then with the rule that flags of 'grove validator install' describe.
+func underRule(l load, flags ...string) measurement {
 	return func(ctx context.Context, c *cluster) (map[string]float64, error) {
 		s := c.servers[0]
 		grove := func(args ...string) error {
@@ -48,6 +50,13 @@ func underRule(l load, flag string) measurement {
 		if err := os.WriteFile(filepath.Join(s.dir, "schema.json"), []byte(documentSchema), 0o600); err != nil {
 			return nil, err
 		}
+		descriptors, err := documentDescriptors()
+		if err != nil {
+			return nil, err
+		}
+		if err := os.WriteFile(filepath.Join(s.dir, "document.binpb"), descriptors, 0o600); err != nil {
+			return nil, err
+		}
 		without, err := c.load(ctx, l)
 		if err != nil {
 			return nil, err
@@ -55,11 +64,11 @@ func underRule(l load, flag string) measurement {
 		if err := c.settled(ctx); err != nil {
 			return nil, err
 		}
-		if err := grove("validator", "install", "measured", "--path=/grove-bench-*/**", flag); err != nil {
+		if err := grove(append([]string{"validator", "install", "measured", "--path=/grove-bench-*/**"}, flags...)...); err != nil {
 			return nil, err
 		}
 		if grove("bench", "set", "--data=[]", "--keys=1", "--count=1") == nil {
-			return nil, fmt.Errorf("the rule %s does not check the writes of the load", flag)
+			return nil, fmt.Errorf("the rule %s does not check the writes of the load", flags)
 		}
 		with, err := c.load(ctx, l)
 		if err != nil {

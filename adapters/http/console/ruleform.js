@@ -6,6 +6,7 @@ import { Dialog } from "./dialog.js";
 import { button, count, element, field, fill, say, table } from "./dom.js";
 import { indent, member } from "./json.js";
 import { inform } from "./notice.js";
+import { formatFields } from "./ruleformat.js";
 
 export const rulePath = (name) => `/grove/validators/${name}`;
 
@@ -33,7 +34,7 @@ async function readRule(name) {
   return { mode: "enforce", ...JSON.parse(data), name, schema: indent(schema) ?? schema, mzxid: stat.mzxid };
 }
 
-const ownKeys = ["name", "paths", "schema", "cel", "message", "checks", "params", "mode", "mzxid", "before", "previous"];
+const ownKeys = ["name", "paths", "schema", "cel", "message", "checks", "params", "format", "descriptors", "message_type", "mode", "mzxid", "before", "previous"];
 
 /** Shows the keys of a rule that the dialog has no field for, including those of later releases. */
 function keptKeys(rule) {
@@ -49,6 +50,7 @@ export async function editRule(name, anonymous = false) {
   const checks = old?.checks && new Code("Expressions and their messages, as JSON", "checks", () => true);
   if (checks) checks.value = JSON.stringify(old.checks, null, 2);
   const parts = { schema: element("div", {}, codes.schema.view), cel: element("div", {}, !checks && codes.cel.view, !checks && message) }, tabs = {};
+  const format = formatFields(old);
   let kind;
   const choose = (chosen) => {
     kind = chosen;
@@ -66,21 +68,21 @@ export async function editRule(name, anonymous = false) {
   const dialog = new Dialog(old ? `Rule ${name}` : "New rule", action, [
     element("div", { class: "pair" }, field("Name", "name", { required: true, value: name, readonly: !!old, autofocus: !old }),
       field("Paths, one pattern on a line", "paths", { rows: 2, required: true, value: old?.paths.join("\n"), placeholder: "/config/**" })),
-    !old?.defaults && element("div", { class: "buttons tabs" }, tabs.schema, tabs.cel), parts.schema, parts.cel, checks?.view,
+    !old?.defaults && element("div", { class: "buttons tabs" }, tabs.schema, tabs.cel), parts.schema, parts.cel, checks?.view, format.view,
     field("Node with parameters for expressions (optional)", "params", { value: old?.params, placeholder: "/limits/{2}" }), old && keptKeys(old),
     say("quiet", old?.mode === "enforce" ? "This rule is enforced, so a change applies to writes at once."
       : old?.mode === "warn" ? "The server accepts every write, and warns of those that break the rule."
         : "In audit mode the server accepts every write, and lists those that the rule would refuse."),
     anonymous && say("warning", "You are not logged in, so every client can change this rule."),
   ], { wide: true });
-  const rule = () => ({
+  const rule = async () => ({
     name: dialog.field("name").value, paths: dialog.field("paths").value.split("\n").map((line) => line.trim()).filter(Boolean),
     [kind]: codes[kind].value, message: kind === "cel" && !checks ? dialog.field("message").value : "",
-    params: dialog.field("params").value, checks: JSON.parse(checks?.value.trim() || "[]"),
+    params: dialog.field("params").value, checks: JSON.parse(checks?.value.trim() || "[]"), ...await format.keys(),
   });
   const attempt = async () => {
     fill(dialog.result);
-    const tried = rule();
+    const tried = await rule();
     fill(dialog.result, trialResult(await api.post("validators/try", tried), tried));
   };
   dialog.primary.before(button("Try on present nodes", () => dialog.attempt(attempt)));
@@ -88,7 +90,8 @@ export async function editRule(name, anonymous = false) {
   choose(old && !old.schema ? "cel" : "schema");
   return dialog.run(async () => {
     if (old && (await readRule(name)).mzxid !== old.mzxid) throw new Error("The rule has changed meanwhile, so nothing is saved. Copy your text, and open it again.");
-    await (old ? api.put : api.post)("validators", rule());
-    inform(`The rule ${rule().name} is saved in mode ${old?.mode ?? "audit"}.`);
+    const saved = await rule();
+    await (old ? api.put : api.post)("validators", saved);
+    inform(`The rule ${saved.name} is saved in mode ${old?.mode ?? "audit"}.`);
   });
 }

@@ -40,6 +40,6 @@ func (e Edits) Apply(object []byte) ([]byte, error) {
 var ForeignKeys = map[string][]string{
 	"schema":  {"cel", "checks", "params", "builtin", "module", "message", "settings", "memory"},
 	"cel":     {"schema", "builtin", "module", "settings", "memory", "defaults"},
-	"builtin": {"ratchet", "schema", "cel", "checks", "params", "module", "message", "format", "fuel", "memory", "defaults"},
-	"module":  {"ratchet", "schema", "cel", "checks", "builtin", "message", "format"},
+	"builtin": {"ratchet", "schema", "cel", "checks", "params", "module", "message", "format", "descriptors", "message_type", "fuel", "memory", "defaults"},
+	"module":  {"ratchet", "schema", "cel", "checks", "builtin", "message", "format", "descriptors", "message_type"},
 }

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 
@@ -66,8 +67,9 @@ func SetMode(ctx context.Context, c Session, name, mode string) error {
 
 // Rewrite gives a rule the paths, the schema, the expressions and the parameters of another one. The rule keeps its other
 // settings, and a record of itself for a rollback. Without a list of checks, even an empty one, it also keeps its checks,
-// and its parameters unless it gets others: a client of release 0.3.0 knows neither.
-func Rewrite(ctx context.Context, c Session, name string, next *admit.Rule, v *Vetting) error {
+// and its parameters unless it gets others: a client of release 0.3.0 knows neither. It keeps its format, unless
+// withFormat is true.
+func Rewrite(ctx context.Context, c Session, name string, next *admit.Rule, withFormat bool, v *Vetting) error {
 	paths, err := json.Marshal(next.Paths)
 	if err != nil {
 		return err
@@ -86,6 +88,10 @@ func Rewrite(ctx context.Context, c Session, name string, next *admit.Rule, v *V
 	}
 	if len(next.Checks) > 0 {
 		wanted["checks"], _ = json.Marshal(next.Checks) // texts cannot fail
+	}
+	if withFormat {
+		wanted["format"], wanted["message_type"] = Quote(next.Format), Quote(next.MessageType)
+		wanted["descriptors"] = Quote(base64.StdEncoding.EncodeToString(next.Descriptors))
 	}
 	return Edit(ctx, c, name, v.Edit(wanted))
 }

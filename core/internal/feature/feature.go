@@ -74,6 +74,7 @@ const (
 	LockClaims Feature = 6 // etcd's frontend, which has its own copy of this number, claims the key of a lock in the root
 
 	MeteredSchemas Feature = 6 // a schema can have several branches that lead to the same part, and patterns of ECMAScript
+	RuleFormats    Feature = 6 // a rule can read several documents of YAML, TOML, properties and Protobuf
 )
 
 // Has reports whether a cluster at this level uses a feature.

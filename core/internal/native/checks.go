@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/grove-coordination/grove/core/internal/native/document"
 	"github.com/grove-coordination/grove/core/internal/native/expression"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -12,7 +11,7 @@ import (
 // expressions returns the keys of a rule that concern its expressions.
 func (r *Rule) expressions() expression.Config {
 	return expression.Config{
-		Text: r.CEL, Message: r.Message, Checks: r.Checks, Params: r.Params, Ratchet: r.Ratchet, Parse: document.Parser(r.Format), Fuel: r.Fuel,
+		Text: r.CEL, Message: r.Message, Checks: r.Checks, Params: r.Params, Ratchet: r.Ratchet, Parse: r.parse, Parses: r.hasFormat, Fuel: r.Fuel,
 	}
 }
 

@@ -15,7 +15,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/grove-coordination/grove/core/internal/native/document"
 	"github.com/grove-coordination/grove/core/internal/native/expression"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/validators"
@@ -48,11 +47,17 @@ type Rule struct {
 	Message  string             // of CEL
 	Checks   []expression.Check // instead of CEL, or beside Schema
 	Params   bool               // the operations come with parameters
-	Format   string             // of the data: json, yaml, or "" for either
+	Format   string             // of the data: see document.Format
 	Fuel     uint64             // 0: the default
 	Count    bool               // see schema.Checker
 	Ratchet  bool               // spare the faults in what a set does not change
 	Strict   bool               // enforce what release 0.3.0 has ignored
+
+	Descriptors []byte // of the format protobuf
+	MessageType string
+	Globs       []sdk.Glob // the nodes that have the format
+
+	parse func(data []byte) (any, error) // Load sets it
 }
 
 // validator implements sdk.Validator.
@@ -69,7 +74,11 @@ func Load(r Rule) (sdk.Validator, error) {
 	if r.Fuel > maxFuel {
 		return nil, fmt.Errorf("fuel: %d is more than the limit of %d", r.Fuel, maxFuel)
 	}
-	parse := document.Parser(r.Format)
+	parse, err := r.format().Parser()
+	if err != nil {
+		return nil, err
+	}
+	r.parse = parse
 	switch {
 	case r.Schema != nil:
 		compile := schema.Compile

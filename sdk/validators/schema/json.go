@@ -27,14 +27,29 @@ func ParseJSON(data []byte) (any, error) {
 	case len(data) == 0:
 		return nil, errors.New("there is no data")
 	case !utf8.Valid(data):
-		return nil, errors.New("the data is not UTF-8")
+		return nil, fmt.Errorf("line %d: the data is not UTF-8", firstInvalidLine(data))
 	case bytes.HasPrefix(data, []byte("\uFEFF")):
 		return nil, errors.New("the data begins with a byte-order mark")
 	case !json.Valid(data):
 		return nil, syntaxError(data)
 	}
 	p := parser{text: string(data)}
-	return p.value(0)
+	value, err := p.value(0)
+	if err != nil {
+		return nil, fmt.Errorf("line %d: %w", 1+strings.Count(p.text[:p.at], "\n"), err)
+	}
+	return value, nil
+}
+
+// firstInvalidLine returns the number of the first line that is not UTF-8.
+func firstInvalidLine(data []byte) (number int) {
+	for line := range bytes.Lines(data) {
+		number++
+		if !utf8.Valid(line) {
+			break
+		}
+	}
+	return number
 }
 
 func syntaxError(data []byte) error {

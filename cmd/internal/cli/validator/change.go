@@ -138,6 +138,7 @@ func ruleFields(r rules.Named) []field {
 	lines := []field{{"name", r.Name}}
 	for _, key := range []field{
 		{"module", r.Module}, {"builtin", r.Builtin}, {"schema", string(r.Schema)}, {"format", r.Format},
+		{"message type", r.MessageType}, {"descriptors", summarizeDescriptors(r.Descriptors)},
 	} {
 		if key.value != "" {
 			lines = append(lines, key)

@@ -154,7 +154,9 @@ func (c *checkFlags) fit(wanted rules.Edits, flags *pflag.FlagSet, current []byt
 	if len(had) == 0 && was.Schema == nil || flags.Changed("builtin") || flags.Changed("module") || c.swaps(was, e) {
 		return e, nil
 	}
-	maps.DeleteFunc(e, func(key string, value json.RawMessage) bool { return value == nil && !flags.Changed(key) })
+	maps.DeleteFunc(e, func(key string, value json.RawMessage) bool {
+		return value == nil && !flags.Changed(key) && key != "descriptors" && key != "message_type" // these go with --format
+	})
 	hasSchema := e["schema"] != nil || was.Schema != nil && !flags.Changed("schema")
 	if !hasSchema && !flags.Changed("defaults") {
 		e["defaults"] = nil

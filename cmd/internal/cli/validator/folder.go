@@ -75,6 +75,12 @@ func (r *fileRule) load(ctx context.Context, f *rulefolder.Rule, modules map[str
 			return err
 		}
 	}
+	if file, named := f.Files["descriptors"]; named {
+		keys["descriptors"], err = readDescriptors(file)
+		if err != nil {
+			return err
+		}
+	}
 	if from, named := f.Files["module"]; named {
 		if modules[from] == nil {
 			code, err := modulefile.Read(ctx, from)

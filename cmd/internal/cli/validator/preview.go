@@ -68,7 +68,11 @@ func difference(name string, before, after []byte) string {
 	}
 	var all strings.Builder
 	for _, file := range slices.Compact(files) {
-		_, lines, _ := strings.Cut(string(diff.Diff("installed/"+file, was[file], "folder/"+file, is[file])), "\n")
+		old, next := was[file], is[file]
+		if file == name+rulefolder.DescriptorsSuffix {
+			old, next = []byte(summarizeDescriptors(old)+"\n"), []byte(summarizeDescriptors(next)+"\n")
+		}
+		_, lines, _ := strings.Cut(string(diff.Diff("installed/"+file, old, "folder/"+file, next)), "\n")
 		all.WriteString(lines)
 	}
 	return all.String()

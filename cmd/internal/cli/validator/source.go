@@ -26,7 +26,8 @@ type source struct {
 	flags *pflag.FlagSet
 
 	moduleFile, schemaFile, settingsFile string
-	builtin, format                      string
+	builtin                              string
+	format                               formatFlags
 	expressions                          checkFlags
 	defaults, ratchet                    bool
 }
@@ -40,7 +41,7 @@ func (s *source) addFlags(flags *pflag.FlagSet) {
 	s.flags, flags.SortFlags = flags, false
 	flags.StringVar(&s.schemaFile, "schema", "", "`FILE` with a JSON Schema, in JSON or YAML, that the data must fit; also a CRD, or FILE#/POINTER")
 	s.expressions.addFlags(flags)
-	flags.StringVar(&s.format, "format", "", "for --schema and --cel: the data must be json or yaml (default either)")
+	s.format.addFlags(flags)
 	flags.BoolVar(&s.defaults, "defaults", false, "for --schema and --module: fill in missing fields before the validators judge a write")
 	flags.BoolVar(&s.ratchet, "ratchet", false, "for --schema and --cel: spare the faults in what a set does not change")
 	flags.StringVar(&s.builtin, "builtin", "", "`NAME` of a finished validator: typed, naming, size, immutable, monotonic, references, owner, json-schema")
@@ -87,10 +88,11 @@ func (s *source) read(ctx context.Context) (e rules.Edits, m *rules.Module, err 
 	if err := s.expressions.addTo(e, s.flags); err != nil {
 		return nil, nil, err
 	}
-	for name, text := range map[string]string{"builtin": s.builtin, "format": s.format} {
-		if s.flags.Changed(name) {
-			e[name] = rules.Quote(text)
-		}
+	if err := s.format.addTo(e, s.flags); err != nil {
+		return nil, nil, err
+	}
+	if s.flags.Changed("builtin") {
+		e["builtin"] = rules.Quote(s.builtin)
 	}
 	if s.removesSchema() {
 		e["schema"] = nil

@@ -103,7 +103,9 @@ func find(rules []*Rule, name string) *Rule {
 
 // assign gives a file of test cases to its rule. It refuses a file that only seems to have an effect.
 func assign(rules []*Rule, file string) error {
-	if slices.ContainsFunc(rules, func(r *Rule) bool { return r.Files["schema"] == file || r.Files["settings"] == file }) {
+	if slices.ContainsFunc(rules, func(r *Rule) bool {
+		return r.Files["schema"] == file || r.Files["settings"] == file || r.Files["descriptors"] == file
+	}) {
 		return nil
 	}
 	parts := fileName.FindStringSubmatch(filepath.Base(file))

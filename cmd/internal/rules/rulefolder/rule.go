@@ -126,10 +126,12 @@ func (r *Rule) set(key string, value any) error {
 	switch {
 	case value == nil || isText && text == "":
 		return errors.New("the key has no value")
+	case key == "descriptors" && !isText:
+		return errors.New("expected the name of a file")
 	case key == "module" && modulefile.IsAddress(text):
 		r.Files[key] = text
 		return nil
-	case isText && (key == "module" || key == "schema" || key == "settings" && !strings.Contains(text, "\n")):
+	case isText && (key == "module" || key == "schema" || key == "descriptors" || key == "settings" && !strings.Contains(text, "\n")):
 		if r.Files[key] = filepath.FromSlash(text); !filepath.IsAbs(r.Files[key]) {
 			r.Files[key] = filepath.Join(filepath.Dir(r.File), text)
 		}

@@ -16,6 +16,9 @@ import (
 	"github.com/grove-coordination/grove/sdk/textfile"
 )
 
+// DescriptorsSuffix follows the name of a rule in the name of the binary file that [Render] makes of its descriptors.
+const DescriptorsSuffix = ".binpb"
+
 // usual has the values that a file can leave out.
 var usual = map[string]string{"mode": `"enforce"`, "on_error": `"deny"`, "reads": `"none"`, "super": `"judge"`}
 
@@ -62,6 +65,9 @@ func beside(key string, raw json.RawMessage, code []byte) (suffix string, conten
 	switch {
 	case key == "module":
 		return ".wasm", code
+	case key == "descriptors":
+		_ = json.Unmarshal(raw, &content) // what is not base64 stays in the rule's file
+		return DescriptorsSuffix, content
 	case key != "schema" && key != "settings":
 		return "", nil
 	case json.Unmarshal(raw, &text) != nil:

@@ -24,6 +24,11 @@ type Rules struct{}
 // ruleOf converts the rule of a request. The server checks the rest when it gets the rule.
 func ruleOf(r *http.Rule) (admit.Rule, error) {
 	rule := admit.Rule{Paths: r.Paths, CEL: r.CEL, Message: r.Message, Params: r.Params, Mode: admit.Audit}
+	if r.Format != nil {
+		rule.Format, rule.Descriptors, rule.MessageType = *r.Format, r.Descriptors, r.MessageType
+	} else if len(r.Descriptors) > 0 || r.MessageType != "" {
+		return rule, errors.New("descriptors and message_type need the format protobuf")
+	}
 	if r.Checks != nil { // an empty list removes those of an installed rule
 		rule.Checks = []admit.Check{}
 	}
@@ -80,7 +85,9 @@ func (Rules) Rewrite(ctx context.Context, c http.Caller, r *http.Rule) error {
 	if err := checkName(r.Name); err != nil {
 		return err
 	}
-	return vetted(r, func(v *rules.Vetting) error { return rules.Rewrite(ctx, &session{caller: c}, r.Name, &rule, v) })
+	return vetted(r, func(v *rules.Vetting) error {
+		return rules.Rewrite(ctx, &session{caller: c}, r.Name, &rule, r.Format != nil, v)
+	})
 }
 
 // SetMode implements http.Rules.

@@ -39,12 +39,14 @@ type Config struct {
 	Params  bool                           // the operations come with parameters
 	Ratchet bool                           // a check spares data whose fields the write does not change
 	Parse   func(data []byte) (any, error) // returns a value as schema.ParseJSON does
+	Parses  func(path string) bool         // reports whether Parse is also for another node; nil: for none
 	Fuel    uint64                         // 0: the default
 }
 
 // Expression holds the compiled expressions of a rule. Many goroutines may use it at once.
 type Expression struct {
 	parse  func(data []byte) (any, error)
+	parses func(path string) bool
 	fuel   uint64
 	grows  bool // see tank
 	checks []*check
@@ -58,7 +60,7 @@ type needs struct{ old, params bool }
 
 // Compile compiles the expressions and checks their cost. The error is one line that names the place of the mistake.
 func Compile(c Config) (*Expression, error) {
-	e := &Expression{parse: c.Parse, fuel: cmp.Or(c.Fuel, defaultFuel), grows: c.Fuel == 0, reads: "none"}
+	e := &Expression{parse: c.Parse, parses: c.Parses, fuel: cmp.Or(c.Fuel, defaultFuel), grows: c.Fuel == 0, reads: "none"}
 	c.Fuel = e.fuel
 	checks := c.Checks
 	if c.Text != "" {
@@ -106,7 +108,7 @@ func (e *Expression) ReadsOnlyToWarn() (old, params bool) {
 // Judge returns the cost of a write, and a *sdk.Rejection if an expression refuses one of its operations. The checks that
 // only warn run last and have fuel of their own, so they change no verdict.
 func (e *Expression) Judge(write *sdk.Write) (cost uint64, err error) {
-	v := &variables{write: write, parse: e.parse, tank: tank{limit: e.fuel, grows: e.grows}}
+	v := &variables{write: write, parse: e.parse, parses: e.parses, tank: tank{limit: e.fuel, grows: e.grows}}
 	v.unknown = unknownOf(write)
 	rejection := e.run(v, false)
 	v.tank.tell(write)

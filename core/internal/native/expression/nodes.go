@@ -19,8 +19,15 @@ const readFuel = 100
 
 var treeType = types.NewOpaqueType("Tree")
 
-// parseAny parses other nodes. The format of a rule is that of the nodes which it judges.
 var parseAny = document.Parser("")
+
+// parserOf returns the parser for another node. The format of a rule is that of the nodes which it judges.
+func (v *variables) parserOf(path string) func([]byte) (any, error) {
+	if v.parses != nil && v.parses(path) {
+		return v.parse
+	}
+	return parseAny
+}
 
 func treeDeclarations() []cel.EnvOption {
 	method := func(name string, result *cel.Type, call func(t *tree, path string) ref.Val) cel.EnvOption {
@@ -46,12 +53,14 @@ type others struct {
 	params        map[*sdk.Node]*node
 	judged        map[family]bool
 	unknownOld    string // the path of a node whose data before the write is unknown, or ""
+	parserOf      func(path string) func([]byte) (any, error)
 }
 
 // others returns the other nodes of the write.
 func (v *variables) others() *others {
 	if v.read == nil {
 		v.read = &others{tank: &v.tank, messages: tank{limit: messageFuel}, params: map[*sdk.Node]*node{}, judged: map[family]bool{}}
+		v.read.parserOf = v.parserOf
 		v.read.before = tree{v.read, v.write.Tree, map[string]*node{}, map[string]ref.Val{}}
 		v.read.after = tree{v.read, v.write.After, map[string]*node{}, map[string]ref.Val{}}
 		if v.unknown.Old {
@@ -81,7 +90,7 @@ func (o *others) form(n *node, form, path string) ref.Val {
 			return types.WrapErr(errNoFuel)
 		}
 	}
-	value := n.get(form, n.Data, parseAny)
+	value := n.get(form, n.Data, func(data []byte) (any, error) { return o.parserOf(path)(data) })
 	if err, bad := value.(error); bad {
 		return types.NewErr("%s: %v", path, err)
 	}

@@ -31,9 +31,10 @@ func declarations() []cel.EnvOption {
 // variables gives an expression the values for the current operation of a write. It makes each of them once, when it is
 // first used.
 type variables struct {
-	write *sdk.Write
-	op    *sdk.WriteOp
-	parse func([]byte) (any, error)
+	write  *sdk.Write
+	op     *sdk.WriteOp
+	parse  func([]byte) (any, error)
+	parses func(path string) bool // see Config.Parses
 
 	tank     tank
 	read     *others // nil until it is needed

@@ -1,0 +1,49 @@
+package admit
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/native/document"
+)
+
+// MaxDescriptors limits the bytes of the descriptor set in a rule.
+const MaxDescriptors = document.MaxDescriptors
+
+func (r *Rule) format() document.Format {
+	return document.Format{Name: r.Format, Descriptors: r.Descriptors, MessageType: r.MessageType}
+}
+
+// checkFormat refuses the mistakes in the format of a rule that show without its descriptors' content.
+func (r *Rule) checkFormat() error {
+	if err := r.format().Check(); err != nil {
+		return err
+	}
+	if r.Defaults && !r.format().IsJSONOrYAML() {
+		return fmt.Errorf("defaults: they need the format json or yaml, because Grove cannot write %s back as the client wrote it", r.Format)
+	}
+	return nil
+}
+
+// formatKey returns the part of [Rule.key] for the format. The paths decide which other nodes have that format.
+func (r *Rule) formatKey() string {
+	if r.format().IsJSONOrYAML() {
+		return r.Format
+	}
+	return fmt.Sprintf("%s %q %q %s", r.Format, r.Paths, r.MessageType, r.Descriptors)
+}
+
+// checkFormatLevel refuses the formats and their keys, even empty ones, that a member of release 0.5.0 cannot read.
+func (r *Rule) checkFormatLevel(text []byte, level feature.Level) error {
+	if level.Has(feature.RuleFormats) {
+		return nil
+	}
+	var keys map[string]json.RawMessage
+	_ = json.Unmarshal(text, &keys) // checkRuleText has read it
+	if r.format().IsJSONOrYAML() && keys["descriptors"] == nil && keys["message_type"] == nil {
+		return nil
+	}
+	return fmt.Errorf("%s %d for a format other than json and yaml, and the cluster has level %d: "+
+		"upgrade all members, then run 'grove member upgrade'", NeedsLevel, feature.RuleFormats, level)
+}

@@ -1,0 +1,17 @@
+package native
+
+import (
+	"slices"
+
+	"github.com/grove-coordination/grove/core/internal/native/document"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+func (r *Rule) format() document.Format {
+	return document.Format{Name: r.Format, Descriptors: r.Descriptors, MessageType: r.MessageType}
+}
+
+// hasFormat reports whether a node that an expression reads has the format of the rule.
+func (r *Rule) hasFormat(path string) bool {
+	return !r.format().IsJSONOrYAML() && slices.ContainsFunc(r.Globs, func(glob sdk.Glob) bool { return glob.Match(path) })
+}
