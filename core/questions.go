@@ -21,6 +21,7 @@ func questions(n *Node) question.Handlers {
 		question.Permit:         n.backpressure.Answer,
 		question.Revisions:      n.revisions.Answer,
 		question.Room:           n.room.answer,
+		question.RulesReady:     newRuleReadiness(n).answer,
 		question.SingleWrites:   n.scheduler.AnswerSingleWrites,
 		question.StorePositions: n.resume.AnswerStore,
 		question.Vitals:         n.cfg.answerVitals,

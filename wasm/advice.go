@@ -23,6 +23,8 @@ var advice = []struct{ reason, text string }{
 	{"imports env.trace,", "a validator has no trace: use log"},
 	{"imports __wbindgen", "a crate needs a browser: switch off its features for JavaScript"},
 	{"imports wbg.", "a crate needs a browser: switch off its features for JavaScript"},
+	{"imports extism:host/", "a part of the module is built for Extism: remove its PDK"},
+	{"imports wapc.", "a part of the module is built for Kubewarden or waPC: remove its SDK"},
 	{"imports env.", "the module does not define this function: link the file that does"},
 	{"env.__linear_memory is not a function", "this is an object file: link it with wasm-ld"},
 	{"env.memory is not a function", "link without --import-memory"},

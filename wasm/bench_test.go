@@ -119,7 +119,7 @@ func BenchmarkLoadGoGuest(b *testing.B) {
 	b.Run("instance", func(b *testing.B) {
 		v := load(b, newEngine(b, Config{}), sdk.Module{Code: code})
 		for b.Loop() {
-			in, err := newInstance(v)
+			in, err := newInstance(v, &claim{})
 			if err != nil {
 				b.Fatal(err)
 			}

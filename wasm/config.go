@@ -23,6 +23,7 @@ type Config struct {
 	MaxModule   int    // bytes of a module's code: 8 MiB
 	MaxAnswer   uint32 // bytes of a verdict: 4 KiB
 	Instances   int    // of each module: GOMAXPROCS
+	TotalMemory uint64 // bytes of all instances together, which one call at a time may exceed: no limit
 
 	// Interpreter runs modules without compiling them to machine code: slower by 25 to 50 times, with the same fuel.
 	Interpreter bool

@@ -22,10 +22,13 @@
 // If the write has a Tree, the module can read nodes with the imports get and children. The caller provides the tree, limits
 // how much is read, and makes sure that the data still holds when the write is applied.
 //
-// A [Validator] has a fixed number of instances of its module. An instance judges one write at a time and is used again. It
+// A [Validator] has up to Config.Instances instances. An instance judges one write at a time and is used again. It
 // is discarded after a fault, and after 100,000 calls. The next call that needs an instance starts one. The start has its
 // own fuel, 1,000,000,000 for each step; a plain Go module uses about a million. So a module that burns all of it and then
 // traps costs much more than a call may cost, until package admit quarantines it after 16 faults in a row.
+//
+// All instances of an engine share Config.TotalMemory. When it is full, the engine closes idle instances, and then lets
+// calls wait. A module never notices that.
 //
 // A module must not depend on earlier calls, because any instance may get the next one.
 //

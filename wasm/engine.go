@@ -18,6 +18,7 @@ var _ sdk.Engine = (*Engine)(nil)
 // Engine compiles modules and holds what their instances share.
 type Engine struct {
 	config    Config
+	pool      pool
 	tidying   sync.Mutex // guards cacheRoom, and is held while the cache folder is trimmed
 	cacheRoom room
 	compiling [16]sync.Mutex // held by who compiles a module; which one depends on the module
@@ -32,7 +33,10 @@ func New(config Config) (*Engine, error) {
 	if err := config.validate(); err != nil {
 		return nil, err
 	}
-	return &Engine{config: config, environments: make(map[digest]*environment)}, nil
+	return &Engine{
+		config: config, environments: make(map[digest]*environment),
+		pool: pool{use: MemoryUse{Limit: config.TotalMemory}, groups: make(map[*Validator]*group)},
+	}, nil
 }
 
 // runtimeConfig leaves WithCloseOnContextDone off on purpose: fuel is what ends a guest.
@@ -59,6 +63,9 @@ func (e *Engine) Load(ctx context.Context, module sdk.Module) (sdk.Validator, er
 }
 
 func (e *Engine) load(ctx context.Context, module *sdk.Module) (*Validator, error) {
+	if err := CheckHost(module.Code); err != nil {
+		return nil, err
+	}
 	limits, err := e.config.limitsOf(module)
 	if err != nil {
 		return nil, err

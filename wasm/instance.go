@@ -8,6 +8,7 @@ import (
 
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
+	"github.com/tetratelabs/wazero/experimental"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/abi"
@@ -20,6 +21,7 @@ type instance struct {
 	limits  *limits
 	module  api.Module
 	memory  api.Memory
+	linear  linear            // backs memory
 	current api.MutableGlobal // the slice of fuel under way
 	reserve api.MutableGlobal // the fuel beyond it
 
@@ -47,7 +49,7 @@ type instance struct {
 }
 
 // newInstance starts the module, gives it its settings and asks for the buffer.
-func newInstance(v *Validator) (in *instance, err error) {
+func newInstance(v *Validator, c *claim) (in *instance, err error) {
 	defer func() {
 		if err != nil && in != nil {
 			in.output.flush()
@@ -62,6 +64,7 @@ func newInstance(v *Validator) (in *instance, err error) {
 		}
 	}()
 	in = &instance{limits: &v.limits, random: rand.NewPCG(1, 2), output: output{lines: v.lines}}
+	in.linear = linear{pool: v.pool, claim: c}
 	in.ctx = context.WithValue(context.Background(), instanceKey{}, in)
 	if err := in.start(v); err != nil {
 		return in, err
@@ -81,7 +84,7 @@ func newInstance(v *Validator) (in *instance, err error) {
 func (in *instance) start(v *Validator) (err error) {
 	defer in.guard(&err)
 	settings := wazero.NewModuleConfig().WithName("").WithStartFunctions()
-	module, err := v.runtime.InstantiateModule(in.ctx, v.compiled, settings)
+	module, err := v.runtime.InstantiateModule(experimental.WithMemoryAllocator(in.ctx, &in.linear), v.compiled, settings)
 	if err != nil {
 		return fmt.Errorf("start: %s", firstLine(err))
 	}

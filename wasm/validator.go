@@ -33,10 +33,8 @@ type Validator struct {
 	lines    *lines
 	held     held
 
-	// There are as many places as instances allowed. Each is a running call, an idle instance in idle, or an instance
-	// not made yet, a token in vacant.
-	idle    chan *instance
-	vacant  chan struct{}
+	pool    *pool
+	places  chan struct{} // has a token for each running call, and room for as many as instances are allowed
 	closing chan struct{} // closed by Close
 	close   func() error  // what Close does, once
 }
@@ -51,12 +49,9 @@ func newValidator(e *Engine, env *environment, release func() error, module *sdk
 		compiled: env.compiled,
 		release:  release,
 		lines:    newLines(e.config.Logger, module.Name),
-		idle:     make(chan *instance, e.config.Instances),
-		vacant:   make(chan struct{}, e.config.Instances),
+		pool:     &e.pool,
+		places:   make(chan struct{}, e.config.Instances),
 		closing:  make(chan struct{}),
-	}
-	for range e.config.Instances {
-		v.vacant <- struct{}{}
 	}
 	v.close = sync.OnceValue(v.shut)
 	return v
@@ -74,7 +69,7 @@ func (v *Validator) Imports(name string) bool {
 }
 
 // Validate judges the write: nil admits it, a *sdk.Rejection refuses it, and a *Fault says that the module failed.
-// It waits while all instances are judging, until ctx ends; a call under way is ended by its fuel alone.
+// It waits for an instance and its memory until ctx ends; a call under way is ended by its fuel alone.
 func (v *Validator) Validate(ctx context.Context, write sdk.Write) error {
 	_, err := v.Measure(ctx, write)
 	return err
@@ -91,7 +86,7 @@ func (v *Validator) Measure(ctx context.Context, write sdk.Write) (fuel uint64, 
 		// The garbage of earlier calls may have taken the fuel or the memory. A new instance always behaves the same.
 		in.output.flush()
 		v.drop(in)
-		if in, err = v.open(); err != nil {
+		if in, err = v.open(in.linear.claim); err != nil {
 			return 0, &Fault{Validator: v.name, Err: fmt.Errorf("%w: %w", ErrStart, err)}
 		}
 		rejection, err = in.judge(&write, &v.limits)
@@ -119,34 +114,49 @@ func (v *Validator) Measure(ctx context.Context, write sdk.Write) (fuel uint64, 
 	return fuel, nil
 }
 
-// take waits for a place. Idle instances go before new ones.
+// take waits for a place, and then for an idle instance or the memory for a new one.
 func (v *Validator) take(ctx context.Context) (*instance, error) {
-	select {
-	case in := <-v.idle:
+	if err := v.takePlace(ctx); err != nil {
+		return nil, err
+	}
+	c, err := v.pool.take(ctx, v)
+	if err != nil {
+		<-v.places
+		return nil, err
+	}
+	if in := c.instance; in != nil {
+		c.instance = nil
 		return in, nil
+	}
+	in, err := v.open(c)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrStart, err)
+	}
+	return in, nil
+}
+
+func (v *Validator) takePlace(ctx context.Context) error {
+	select {
+	case v.places <- struct{}{}:
+		return nil
 	default:
 	}
 	select {
-	case in := <-v.idle:
-		return in, nil
-	case <-v.vacant:
-		in, err := v.open()
-		if err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrStart, err)
-		}
-		return in, nil
+	case v.places <- struct{}{}:
+		return nil
 	case <-v.closing:
-		return nil, ErrClosed
+		return ErrClosed
 	case <-ctx.Done():
-		return nil, fmt.Errorf("waiting for an instance: %w", ctx.Err())
+		return fmt.Errorf("waiting for an instance: %w", ctx.Err())
 	}
 }
 
-// open makes an instance for the place that was taken, and gives the place back when that fails.
-func (v *Validator) open() (*instance, error) {
-	in, err := newInstance(v)
+// open makes an instance for the place and the claim that were taken, and gives both back when that fails.
+func (v *Validator) open(c *claim) (*instance, error) {
+	in, err := newInstance(v, c)
 	if err != nil {
-		v.vacant <- struct{}{}
+		v.pool.give(c, nil)
+		<-v.places
 		return nil, err
 	}
 	v.held.add(in)
@@ -158,11 +168,12 @@ func (v *Validator) give(in *instance, failed bool) {
 	in.output.flush()
 	if failed || in.calls >= maxCalls || in.calls > 0 && in.memory.Size()-in.started > maxIdle {
 		v.drop(in)
-		v.vacant <- struct{}{}
-		return
+		v.pool.give(in.linear.claim, nil)
+	} else {
+		v.held.grown(in)
+		v.pool.give(in.linear.claim, in)
 	}
-	v.held.grown(in)
-	v.idle <- in
+	<-v.places
 }
 
 // drop frees an instance.
@@ -173,27 +184,24 @@ func (v *Validator) drop(in *instance) {
 
 // warm makes the first instance, so that a module that does not start is refused when it is loaded.
 func (v *Validator) warm() error {
-	<-v.vacant
-	in, err := v.open()
+	v.places <- struct{}{}
+	in, err := v.open(v.pool.add(v))
 	if err == nil {
 		v.give(in, false)
 	}
 	return err
 }
 
-// Close waits for calls under way and frees everything. Calls that come later, or wait for an instance, get
-// ErrClosed.
+// Close waits for calls under way and frees everything. A call that waits for memory is under way. Calls that come
+// later, or wait for a place, get ErrClosed.
 func (v *Validator) Close() error { return v.close() }
 
 func (v *Validator) shut() error {
 	close(v.closing)
-	for range cap(v.idle) {
-		select {
-		case in := <-v.idle:
-			v.drop(in)
-		case <-v.vacant:
-		}
+	for range cap(v.places) {
+		v.places <- struct{}{}
 	}
+	v.pool.remove(v)
 	if err := v.release(); err != nil {
 		return fmt.Errorf("validator %q: %w", v.name, err)
 	}

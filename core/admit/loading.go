@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/native"
@@ -156,6 +157,21 @@ func (l *loading) done() bool {
 }
 
 func (l *loading) failed() bool { return l.done() && l.err != nil }
+
+// Unready returns the first of the named rules in force whose validator is not loaded, or "". The error says why it cannot
+// be loaded, and is nil while it compiles.
+func (d *Door) Unready(names []string) (rule string, err error) {
+	for _, r := range d.rules.Load().rules {
+		switch {
+		case !slices.Contains(names, r.Name):
+		case !r.done():
+			return r.Name, nil
+		case r.err != nil:
+			return r.Name, r.err
+		}
+	}
+	return "", nil
+}
 
 var errNotYet = errors.New("the validator is not compiled on this server yet: try again")
 

@@ -197,7 +197,7 @@ func coreConfig(cfg *config.Config, ports *listeners, log *slog.Logger) core.Con
 // openEngine gives the core the engine that runs validators. Wazero can only keep compiled modules in clear text, so a
 // server that encrypts has no cache.
 func (b *backend) openEngine(conf *core.Config, opts backendOptions) error {
-	settings := wasm.Config{Logger: b.log, Damaged: opts.damagedModules}
+	settings := wasm.Config{Logger: b.log, Damaged: opts.damagedModules, TotalMemory: opts.memory.watcher.InstanceBytes()}
 	if opts.keys.KeyID() == "" {
 		settings.CacheDir = filepath.Join(conf.Dir, moduleCache)
 	}
@@ -206,6 +206,8 @@ func (b *backend) openEngine(conf *core.Config, opts backendOptions) error {
 		return err
 	}
 	b.closeLater("validator engine", engine)
+	opts.memory.watcher.OnShortage(engine.FreeIdle)
+	opts.metrics.ObserveEngine(engine)
 	conf.Engine = engine
 	return nil
 }

@@ -33,6 +33,7 @@ type Services struct {
 	EndSession func(ctx context.Context, id int64) error
 	MoveLeader func(ctx context.Context, to string) error
 	Access     func(ctx context.Context, by sdk.Operator, request *access.Request) AccessResult
+	Readiness  func(ctx context.Context, by sdk.Operator, request ReadinessRequest) []MemberReadiness
 }
 
 // Controller handles the operators' requests to one server. Many goroutines may use it at once.
@@ -58,6 +59,9 @@ func (c *Controller) Handle(ctx context.Context, by sdk.Operator, request Reques
 			return session.Verdict{Last: answer, Why: fmt.Errorf("%w: %w", sdk.ErrSessionClosed, sdk.ErrRevoked)}, nil
 		}
 		return session.Verdict{Answer: answer}, nil
+	}
+	if request, ok := request.(ReadinessRequest); ok {
+		return session.Verdict{Answer: c.message(encodeJSON(c.services.Readiness(ctx, by, request)))}, nil
 	}
 	var result result
 	err := c.authorize(by, request)

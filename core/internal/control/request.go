@@ -12,8 +12,8 @@ import (
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
-// Request is one of ChangeMembers, RaiseLevel, MigrationRequest, BackupRequest, FrontendRequest, AccessRequest, MoveLeader
-// and EndSession.
+// Request is one of ChangeMembers, RaiseLevel, MigrationRequest, BackupRequest, FrontendRequest, AccessRequest, MoveLeader,
+// ReadinessRequest and EndSession.
 type Request interface {
 	// describe returns the operation and the details under which the audit log lists the request.
 	describe() (operation, details string)
@@ -26,6 +26,7 @@ const (
 	migrationPrefix = "migrate="  // a MigrationRequest follows, in JSON
 	backupPrefix    = "backup="   // a BackupRequest follows, in JSON
 	frontendPrefix  = "frontend=" // a FrontendRequest follows, in JSON
+	readinessPrefix = "ready="    // a ReadinessRequest follows, in JSON
 )
 
 // Decode returns the request that a reconfig operation carries. A text that is no other valid request counts as a change of
@@ -44,6 +45,9 @@ func Decode(change *sdk.Reshape) Request {
 		return request
 	}
 	if request, ok := decodeJSON[FrontendRequest](change.Members, frontendPrefix); ok {
+		return request
+	}
+	if request, ok := decodeJSON[ReadinessRequest](change.Members, readinessPrefix); ok {
 		return request
 	}
 	if request, ok, err := access.Parse(change); ok {

@@ -102,8 +102,11 @@ func (a *application) run(ctx context.Context, env *cli.Env) error {
 		if err != nil {
 			return err
 		}
-		if err := env.Out.PrintList(result.lines(), result); err != nil || result.Preview == nil {
+		if err := env.Out.PrintList(result.lines(), result); err != nil {
 			return err
+		}
+		if !a.dryRun {
+			return awaitModules(ctx, env.Out, c, moduleRules(p.From.Space, folder)...)
 		}
 		if result.Preview.err == nil && a.exitCode && !p.IsEmpty() {
 			return &cli.ExitError{Err: fmt.Errorf("the installed rules differ from %s", a.folder), Status: exitDiffers}
@@ -146,6 +149,7 @@ func (a *application) warn(out *cli.Output, p *rules.Plan) {
 }
 
 func (a *application) commit(ctx context.Context, env *cli.Env, c *client.Client, p *rules.Plan) error {
+	defer noteSlowWrite(env.Out)()
 	// A new cluster raises its feature level a moment after it opens the first sessions.
 	err := env.Conn.AwaitStart(ctx, rules.NeedsLevel, func() error { return p.Apply(ctx, c, a.split) })
 	switch {
@@ -161,6 +165,17 @@ func (a *application) commit(ctx context.Context, env *cli.Env, c *client.Client
 		paths = append(paths, p.From.Path(name))
 	}
 	return cli.WarnIfOpen(ctx, env.Out, c, paths...)
+}
+
+// moduleRules returns the full names of the rules that have a module. Unchanged ones count too, so that a repeated apply
+// does not succeed while a member is still not ready.
+func moduleRules(space string, folder []*fileRule) (names []string) {
+	for _, r := range folder {
+		if r.Code != nil {
+			names = append(names, space+r.Name)
+		}
+	}
+	return names
 }
 
 // outcome holds what apply prints.

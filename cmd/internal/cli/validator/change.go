@@ -27,7 +27,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 		Use:   "upgrade NAME --schema FILE | --cel EXPRESSION | --settings FILE | --module FILE ...",
 		Short: "Change what a rule checks, and keep the rule before for rollback",
 		Args:  cli.RangeArgs(1, 1),
-		RunE: ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
+		RunE: changeAction(env, func(ctx context.Context, c *client.Client, name string) error {
 			wanted, m, err := from.read(ctx)
 			switch {
 			case err != nil:
@@ -42,6 +42,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 				}
 				return v.Edit(fitted)(s, current)
 			}
+			defer noteSlowWrite(env.Out)()
 			return v.run(env.Out, func() error {
 				return retry.IfLost(ctx, func() error { return rules.Upgrade(ctx, c, name, m, change) })
 			})
@@ -75,7 +76,8 @@ func rollbackCommand(env *cli.Env) *cobra.Command {
 		Use:   "rollback NAME",
 		Short: "Return to the rule as it was before the last install, upgrade or rollback",
 		Args:  cli.RangeArgs(1, 1),
-		RunE: ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
+		RunE: changeAction(env, func(ctx context.Context, c *client.Client, name string) error {
+			defer noteSlowWrite(env.Out)()
 			return rules.Edit(ctx, c, name, rules.Rollback)
 		}),
 	}

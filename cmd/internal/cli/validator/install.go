@@ -119,11 +119,17 @@ func install(ctx context.Context, env *cli.Env, in installation) error {
 		}
 		// A new cluster raises its feature level a moment after it opens the first sessions.
 		if err := env.Conn.AwaitStart(ctx, rules.NeedsLevel, func() error {
+			defer noteSlowWrite(env.Out)()
 			return in.vetting.run(env.Out, func() error {
 				return retry.IfLost(ctx, func() error { return in.install(ctx, c, m) })
 			})
 		}); err != nil {
 			return explainRule(ctx, env.Admin, c, err)
+		}
+		if m != nil {
+			if err := awaitModules(ctx, env.Out, c, in.Name); err != nil {
+				return err
+			}
 		}
 		if rules.SpacePrefix(in.Name) != "" { // roles protect it, and no ACL
 			return nil

@@ -3,7 +3,6 @@ package validator
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"slices"
 	"strings"
 
@@ -24,7 +23,7 @@ type localRule struct {
 
 // openLocal loads a rule. It fails if a server would refuse the rule.
 func openLocal(ctx context.Context, cfg rehearse.Config) (*localRule, error) {
-	engine, err := wasm.New(wasm.Config{Logger: slog.New(slog.DiscardHandler)})
+	engine, err := newEngine()
 	if err != nil {
 		return nil, err
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
+	"github.com/grove-coordination/grove/wasm"
 )
 
 const (
@@ -28,8 +29,20 @@ var pinned = regexp.MustCompile(`^(.+)@sha256:([0-9a-fA-F]{64})$`)
 func IsAddress(name string) bool { return strings.Contains(name, "://") }
 
 // Read returns the module in a file, at https://HOST/PATH@sha256:DIGEST, or at oci://HOST/REPOSITORY@sha256:DIGEST. The
-// digest of a URL is that of the module. In a registry it is that of the manifest.
+// digest of a URL is that of the module. In a registry it is that of the manifest. Read refuses a module for another
+// host, which a server might only call too large.
 func Read(ctx context.Context, name string) ([]byte, error) {
+	code, err := readAny(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	if err := wasm.CheckHost(code); err != nil {
+		return nil, fmt.Errorf("the module cannot run: %w", err)
+	}
+	return code, nil
+}
+
+func readAny(ctx context.Context, name string) ([]byte, error) {
 	if !IsAddress(name) {
 		return os.ReadFile(name)
 	}

@@ -37,6 +37,7 @@ type Watcher struct {
 	mu     sync.Mutex // guards all below
 	recent []sample   // the newest last; never empty
 	data   int64      // bytes, as the node said last
+	free   func()     // see OnShortage; nil for none
 }
 
 // sample is one measurement.
@@ -99,12 +100,29 @@ func (w *Watcher) Measure() {
 	s.data = w.data
 	w.shrunk = w.shrunk || len(w.recent) > 0 && s.data < w.recent[len(w.recent)-1].data
 	w.recent = append(w.recent[max(len(w.recent)+1-samples, 0):], s)
+	free := w.free
 	w.mu.Unlock()
+	if free != nil && s.isShort() {
+		free()
+	}
 
 	// Below what the data needs, a limit would keep the collector busy and free nothing.
 	w.limitCollector(smallest(max(goLimit, s.data/4*5+2*idleBytes), w.cfg.Runtime.GivenLimit()))
 	w.refresh(s, cycles)
 	w.CheckHeap()
+}
+
+// isShort reports whether the heap is close to nearly full.
+func (s sample) isShort() bool { return s.spare < s.heap/8 }
+
+// OnShortage makes Measure call free while memory is short, which is before the server refuses data for that reason.
+func (w *Watcher) OnShortage(free func()) {
+	if w == nil {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.free = free
 }
 
 // nearlyFull returns the live bytes from which a heap counts as nearly full.
@@ -124,7 +142,7 @@ func (w *Watcher) refresh(s sample, cycles uint64) {
 	if w.quiet++; cycles != w.cycles {
 		w.cycles, w.quiet = cycles, 0
 	}
-	if w.quiet >= 2 && (s.spare < s.heap/8 || w.shrunk && s.data+s.spare < s.capacity(s.heap)) {
+	if w.quiet >= 2 && (s.isShort() || w.shrunk && s.data+s.spare < s.capacity(s.heap)) {
 		w.shrunk = false
 		w.cfg.Runtime.Collect()
 	}
@@ -182,6 +200,9 @@ func (w *Watcher) NATSLimit() int64 {
 // FitFeed returns the size of the change log: the configured one, or less in a small server. The change log keeps data that
 // was overwritten or deleted, and a snapshot keeps an older change log.
 func (w *Watcher) FitFeed(configured int64) int64 { return smallest(configured, w.last().least/16) }
+
+// InstanceBytes returns the memory for the instances of all modules; 0: no limit.
+func (w *Watcher) InstanceBytes() uint64 { return uint64(w.last().least / 8) }
 
 // SnapshotBytes returns the bytes of log after which a small server writes a snapshot, because a restart reads that log into
 // memory. It returns 0 if the default of 64 MiB fits.

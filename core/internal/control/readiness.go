@@ -1,0 +1,43 @@
+package control
+
+import (
+	"math"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// ReadinessRequest asks whether all members have compiled some rules. The server ignores the rules that the client may not
+// read. The request changes nothing, so the server audits it only if it is refused.
+type ReadinessRequest struct {
+	Rules []string `json:"rules"`
+	Zxid  int64    `json:"zxid"` // a member is not ready before it has applied this transaction
+}
+
+// Reshape returns the request in its wire form. An earlier release takes that for a change of the members, so it has a
+// version that never matches.
+func (r ReadinessRequest) Reshape() sdk.Reshape {
+	return sdk.Reshape{Members: readinessPrefix + string(encodeJSON(r)), Version: math.MaxInt64}
+}
+
+func (r ReadinessRequest) describe() (operation, details string) {
+	return opReconfig, "readiness of rules"
+}
+
+// The states of a MemberReadiness.
+const (
+	MemberReady     = "ready"
+	MemberCompiling = "compiling"
+	MemberFailed    = "failed" // it cannot load the rule
+	MemberBehind    = "behind" // it serves clients, and lacks the transaction
+	MemberAway      = "away"   // it has not answered in time, or lacks the transaction and serves no clients
+	MemberDown      = "down"   // it cannot be reached
+	MemberOlder     = "older"  // its release does not know the question
+)
+
+// MemberReadiness is one member's answer to a ReadinessRequest. The reply is a list of them, in JSON.
+type MemberReadiness struct {
+	Member string `json:"member"`
+	State  string `json:"state"`
+	Rule   string `json:"rule,omitempty"`  // that it compiles, or cannot load
+	Error  string `json:"error,omitempty"` // why it cannot
+}
