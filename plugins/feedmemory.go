@@ -20,6 +20,7 @@ const (
 type feedMemory struct {
 	size int64
 	free *semaphore.Weighted
+	turn *semaphore.Weighted // of the plugin's own feeds to wait, so that they do not all continue uncounted at once
 }
 
 // newFeedMemory returns nil for no limit.
@@ -27,7 +28,7 @@ func newFeedMemory(size int64) *feedMemory {
 	if size <= 0 {
 		return nil
 	}
-	return &feedMemory{size, semaphore.NewWeighted(size)}
+	return &feedMemory{size, semaphore.NewWeighted(size), semaphore.NewWeighted(1)}
 }
 
 // memoryOf returns what a transaction takes beside its data, which has other limits.
@@ -83,6 +84,9 @@ func (f *boundedFeed) Next(ctx context.Context, dst []sdk.Transaction) (int, err
 func (f *boundedFeed) acquire(ctx context.Context, need int64) bool {
 	if need > f.memory.size {
 		return false
+	}
+	if f.owner == ofPlugin && f.memory.turn.Acquire(ctx, 1) == nil {
+		defer f.memory.turn.Release(1)
 	}
 	if f.owner == ofStream { // it holds nothing while it waits, or it could wait for itself or for another that waits
 		need = min(f.held+need, f.memory.size)

@@ -50,5 +50,5 @@ func (m memoryBudget) fitCore(conf *core.Config) {
 // ofFeeds returns plugins.Spec.FeedMemory for a frontend that runs in its own process.
 func (m memoryBudget) ofFeeds() int64 {
 	limit, _ := m.watcher.Limit()
-	return limit / 10
+	return limit / memlimit.FeedShare
 }

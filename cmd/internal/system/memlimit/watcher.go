@@ -106,6 +106,7 @@ func (w *Watcher) Measure() {
 		free()
 	}
 
+	goLimit = min(goLimit, w.besideFrontends(bounds, live))
 	// Below what the data needs, a limit would keep the collector busy and free nothing.
 	w.limitCollector(smallest(max(goLimit, s.data/4*5+2*idleBytes), w.cfg.Runtime.GivenLimit()))
 	w.refresh(s, cycles)

@@ -1,0 +1,19 @@
+package memlimit
+
+import "testing"
+
+// Two frontends have 80 MiB, more than the share of NATS. The server keeps less garbage, and accepts as much data.
+func TestGarbageMakesWayForTheFrontends(t *testing.T) {
+	root := machine("proc/self/task/1/children", "7 ", "proc/self/task/2/children", "8 ",
+		"proc/7/status", "RssAnon: 65536 kB", "proc/8/status", "RssAnon: 16384 kB")
+	r := &fakeRuntime{measured: 60 * mib}
+	w := New(Config{Limit: 256 * mib, NATS: true, Root: root, Runtime: r, Logger: discard})
+	if r.limit/mib != 120 || w.Budget(0).Capacity != 64*mib {
+		t.Errorf("the collector has %d MiB, and the budget is %+v", r.limit/mib, w.Budget(0))
+	}
+	r.measured = 120 * mib
+	w.Measure()
+	if r.limit/mib != 158 || w.Budget(0).Spare/mib != 20 {
+		t.Errorf("with more live data, the collector has %d MiB, and the budget is %+v", r.limit/mib, w.Budget(0))
+	}
+}
