@@ -5,6 +5,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -57,6 +58,26 @@ func (n nodes) GetWithACL(path string) (node sdk.Node, acl []sdk.ACL) {
 
 // FeatureLevel implements admit.Cluster.
 func (n nodes) FeatureLevel() int { return int(n.store.Level()) }
+
+// HoldsKeys implements admit.KeyNodes.
+func (n nodes) HoldsKeys(path string) (holds bool) {
+	n.store.View(func(s *fsm.State) {
+		for root := range tree.CountedRoots(s.Tree) {
+			holds = holds || sdk.Below(path, root)
+		}
+	})
+	return holds
+}
+
+// KeyRoots returns the roots of the counted subtrees.
+func (n nodes) KeyRoots() (roots []string) {
+	n.store.View(func(s *fsm.State) {
+		for root := range tree.CountedRoots(s.Tree) {
+			roots = append(roots, root)
+		}
+	})
+	return roots
+}
 
 // ViewAccounts lets core/admit ask the roles.
 func (n nodes) ViewAccounts(read func(*accounts.Table)) {

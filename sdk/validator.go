@@ -83,6 +83,10 @@ type WriteOp struct {
 	// unless the rule has the key params. Operations with the same parameters share the node. A module calls guest.Params.
 	Params     *Node
 	ParamsPath string
+
+	// Key reports that the operation creates, sets or deletes a key of etcd, so that empty data is a value too. It is false
+	// under a rule of edition 1.
+	Key bool
 }
 
 // UnknownNumber begins what stands for the number of a sequential node that the write creates, in the names of

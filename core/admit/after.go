@@ -71,7 +71,7 @@ func (a *afterView) dropUnnamed(parent string) {
 // Get implements sdk.Tree.
 func (a *afterView) Get(path string) sdk.Node {
 	a.index()
-	node := a.before.Get(path)
+	node := a.before.get(path, true)
 	if a.before.err == nil && !node.Present && mayBeMade(path, a.prefixes) {
 		a.before.err = refusal("a sequential create in this transaction may create a node that the rule reads: use two transactions")
 	}
@@ -90,7 +90,7 @@ func (a *afterView) Get(path string) sdk.Node {
 	if a.before.err != nil {
 		return sdk.Node{}
 	}
-	return node
+	return a.before.asKey(path, node)
 }
 
 // Children implements sdk.Tree.
@@ -99,17 +99,27 @@ func (a *afterView) Children(path string) []string {
 	for _, doubtful := range a.numbered[path] {
 		a.Get(doubtful)
 	}
-	names, changed := a.before.Children(path), a.children[path]
+	names, changed := a.before.children(path), a.children[path]
 	if a.before.err != nil {
 		return nil
 	}
-	if len(changed) == 0 {
-		return names
+	names = a.withWritten(path, names)
+	if len(changed) == 0 || a.HoldsKeys(path) { // a deleted key can stay as a parent
+		return a.before.withKeys(path, names, a)
 	}
-	names = slices.AppendSeq(slices.Clone(names), maps.Keys(changed))
-	slices.Sort(names)
-	return slices.DeleteFunc(slices.Compact(names), func(name string) bool {
+	return slices.DeleteFunc(names, func(name string) bool {
 		exists, written := changed[name]
 		return written && !exists
 	})
+}
+
+// withWritten returns the children of a node together with those that the write creates or deletes. It copies the list
+// if there are such.
+func (a *afterView) withWritten(path string, names []string) []string {
+	if len(a.children[path]) == 0 {
+		return names
+	}
+	names = slices.AppendSeq(slices.Clone(names), maps.Keys(a.children[path]))
+	slices.Sort(names)
+	return slices.Compact(names)
 }

@@ -126,7 +126,7 @@ func (c *call) read(old, params bool) {
 	}
 }
 
-func setsNoData(op sdk.WriteOp) bool { return op.Kind == sdk.OpSetData && len(op.Data) == 0 }
+func setsNoData(op sdk.WriteOp) bool { return op.Kind == sdk.OpSetData && len(op.Data) == 0 && !op.Key }
 
 // validateAll has the validator judge all operations of the write.
 func (c *call) validateAll(ctx context.Context) error {

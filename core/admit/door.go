@@ -38,6 +38,7 @@ type Door struct {
 	cfg     Config
 	nodes   Cluster
 	roles   roles
+	keys    KeyNodes // nil: the tree has none
 	rules   atomic.Pointer[ruleset]
 	compile sync.WaitGroup // loading and releasing
 
@@ -74,6 +75,7 @@ type active struct {
 	breaker  *breaker
 	trouble  *trouble
 	weakness func() (text string, strict bool) // see Rule.firstWeakness
+	traits   traits
 }
 
 // reader is a validator that says itself what it must see besides the write: none, old or tree.
@@ -102,6 +104,7 @@ func New(cfg Config) *Door {
 	if cluster, ok := cfg.Nodes.(roles); ok {
 		d.roles = cluster
 	}
+	d.keys, _ = cfg.Nodes.(KeyNodes)
 	d.rules.Store(newRuleset(0, nil))
 	return d
 }

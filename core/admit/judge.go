@@ -58,6 +58,9 @@ func (d *Door) judge(ctx context.Context, session int64, who []sdk.Identity, op 
 		set := d.rules.Load()
 		guards, refusal := d.checkRules(ctx, set, session, who, op)
 		verdict := Verdict{Rules: set.version, Guards: guards, Refusal: refusal}
+		if refusal == nil {
+			verdict.Warnings = d.rootWarnings(who, op)
+		}
 		var j *judgement
 		if rules := set.concerning(op); refusal == nil && slices.ContainsFunc(rules, func(r *active) bool { return r.touches(op) }) {
 			j = &judgement{door: d, nodes: d.nodes, set: set, session: session, who: who, op: op, sent: op, pending: pending}
@@ -135,10 +138,6 @@ func (j *judgement) ask(ctx context.Context, rule *active, filling bool) (reject
 	}
 	c := &call{judgement: j, rule: rule, write: sdk.Write{Session: j.session, Identities: stable(j.who), Multi: j.op.Kind == sdk.OpMulti}}
 	c.at = rule.collect(j.op, &c.write, nil)
-	if rule.passes(j.who) {
-		j.bypass(rule, c.at)
-		return nil, false
-	}
 	c.write.Time, c.write.Filling, c.write.Listener = time.Now().UnixMilli(), filling, c
 	c.sight = sight{roles: j.door.roles, set: j.set, write: j.op, within: rule.within, author: &rule.author}
 	c.view = view{nodes: j.nodes, sight: &c.sight, pending: j.pending, guards: &j.guards}
@@ -146,6 +145,17 @@ func (j *judgement) ask(ctx context.Context, rule *active, filling bool) (reject
 		c.view.guards = new(guardSet) // what never refuses must not hold up either
 	} else if rule.warnsOnly() {
 		c.view.guards = j.guardsOfWarnings()
+	}
+	if rule.isEdition2() {
+		c.view.keys = j.door.keys
+		c.showKeys()
+	}
+	if len(c.at) == 0 || c.view.err != nil {
+		return nil, errors.Is(c.view.err, errEarly)
+	}
+	if rule.passes(j.who) {
+		j.bypass(rule, c.at)
+		return nil, false
 	}
 	err := c.run(ctx)
 	if len(c.fills) > 0 {

@@ -81,6 +81,8 @@ type Rule struct {
 	Descriptors []byte `json:"descriptors,omitempty"`  // a FileDescriptorSet
 	MessageType string `json:"message_type,omitempty"` // the full name of a message in it
 
+	Edition int `json:"edition,omitempty"` // see [NewestEdition]; 0 means 1. From feature level 6 on
+
 	globs []sdk.Glob
 
 	space, within string     // the name and the path of the space to which the rule belongs, or ""
@@ -129,7 +131,7 @@ func salvage(name string, data []byte) *Rule {
 }
 
 func (r *Rule) check() error {
-	if err := cmp.Or(r.checkKind(), r.checkFormat(), r.checkExpressions()); err != nil {
+	if err := cmp.Or(r.checkKind(), r.checkFormat(), r.checkExpressions(), r.checkEdition()); err != nil {
 		return err
 	}
 	if len(r.Paths) == 0 || len(r.Paths) > maxPatterns {
@@ -216,11 +218,13 @@ func oneOf(key, value string, allowed ...string) error {
 // matches reports whether the rule wants to see an operation.
 func (r *Rule) matches(op *sdk.Op) bool {
 	kind := kindNames[op.Kind.Info().Change]
-	if kind == "" || r.Mode == Off || (len(r.Kinds) > 0 && !slices.Contains(r.Kinds, kind)) {
+	if kind == "" || r.Mode == Off || !r.hasKind(kind) && !r.mayBeOtherKind(op) {
 		return false
 	}
 	return r.covers(op)
 }
+
+func (r *Rule) hasKind(kind string) bool { return len(r.Kinds) == 0 || slices.Contains(r.Kinds, kind) }
 
 // covers reports whether the node of an operation is one of the rule's.
 func (r *Rule) covers(op *sdk.Op) bool {
@@ -262,6 +266,6 @@ func (r *Rule) settings() []byte {
 
 // key tells compiled validators apart: two rules with the same key can share one.
 func (r *Rule) key() string {
-	return fmt.Sprint(r.Ratchet, r.Strict, r.Defaults) + fmt.Sprintf("%q %s %d %d %q %q %q %q %q %#v %q %s",
+	return fmt.Sprint(r.Ratchet, r.Strict, r.Defaults, r.Edition) + fmt.Sprintf("%q %s %d %d %q %q %q %q %q %#v %q %s",
 		r.Name, r.modulePath(), r.Fuel, r.Memory, r.Builtin, r.Schema, r.CEL, r.Message, r.formatKey(), r.Checks, r.Params, r.settings())
 }

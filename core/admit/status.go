@@ -21,6 +21,8 @@ type RuleStatus struct {
 
 	Weak       string `json:"weak,omitempty"`        // how the rule checks less than it seems to
 	WantStrict bool   `json:"want_strict,omitempty"` // the key strict would end that
+	Outdated   string `json:"outdated,omitempty"`    // what it does only because it has an earlier edition
+	Updatable  bool   `json:"updatable,omitempty"`   // it is outdated, and the feature level allows the newest edition
 
 	Calls    int64            `json:"calls"`    // writes that it was asked about
 	Denied   int64            `json:"denied"`   // that it refused
@@ -77,6 +79,7 @@ func (d *Door) RulesFor(who []sdk.Identity) []RuleStatus {
 		if status.Ready {
 			hidden := d.hiddenHash(r)
 			status.Weak, status.WantStrict = cmp.Or(hidden, status.Weak), status.WantStrict && hidden == ""
+			d.tellOfKeys(r, who, &status)
 		}
 		if r.space == "" && len(set.spaces) > 0 && !sdk.IsSuper(who) || r.space != "" && !d.mayReadAll(who, r.within) {
 			status.LastFault = "" // it may quote the data of a space

@@ -99,7 +99,7 @@ func (d *Door) activate(set *ruleset, name string, node ruleNode, author fsm.Aut
 	set.place(rule, author.Operator)
 	r := &active{
 		Rule: rule, zxid: node.zxid, author: author, breaker: new(breaker), trouble: new(trouble),
-		weakness: rule.firstWeakness(),
+		weakness: rule.firstWeakness(), traits: traitsOf(rule),
 	}
 	if err != nil {
 		r.loading = broken(err)

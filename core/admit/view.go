@@ -62,21 +62,20 @@ type view struct {
 	private [][]sdk.ACL // of the nodes that it has shown and that not everybody may read
 	shown   []string    // the paths of all that it has shown
 	err     error       // errEarly, or a *sdk.Rejection: why the module's verdict does not count
+
+	keys    KeyNodes // nil: the rule sees etcd's keys as plain nodes
+	deletes bool     // the write may delete a key
 }
 
 // Get implements sdk.Tree. Of the stat it tells what a guard covers.
-func (v *view) Get(path string) sdk.Node { return v.get(path, true) }
+func (v *view) Get(path string) sdk.Node { return v.asKey(path, v.get(path, true)) }
 
 func (v *view) get(path string, counts bool) sdk.Node {
 	if v.waits(path, footprint.Data) || v.waits(path, footprint.ACL) || numbered(path) && v.waits(footprint.Parent(path), footprint.Numbered) {
 		return sdk.Node{}
 	}
 	node, acl := v.nodes.GetWithACL(path)
-	guard := txn.Guard{Kind: txn.GuardAbsent, Path: path}
-	if node.Present {
-		guard.Kind, guard.Zxid = txn.GuardNode, node.Stat.Mzxid
-	}
-	if !v.keep(guard, acl, counts) {
+	if !v.keep(nodeGuard(path, &node), acl, counts) {
 		return sdk.Node{}
 	}
 	node.Stat.Cversion, node.Stat.Aversion, node.Stat.NumChildren, node.Stat.Pzxid = 0, 0, 0, 0
@@ -84,20 +83,32 @@ func (v *view) get(path string, counts bool) sdk.Node {
 }
 
 // Children implements sdk.Tree.
-func (v *view) Children(path string) []string {
+func (v *view) Children(path string) []string { return v.withKeys(path, v.children(path), nil) }
+
+func (v *view) children(path string) []string {
 	if v.waits(path, footprint.Children) || v.waits(path, footprint.ACL) {
 		return nil
 	}
 	names, pzxid := v.nodes.Children(path)
 	_, acl := v.nodes.GetWithACL(path)
-	guard := txn.Guard{Kind: txn.GuardAbsent, Path: path}
-	if names != nil {
-		guard.Kind, guard.Zxid = txn.GuardChildren, pzxid
-	}
-	if !v.keep(guard, acl, true) {
+	if !v.keep(childrenGuard(path, names, pzxid), acl, true) {
 		return nil
 	}
 	return names
+}
+
+func nodeGuard(path string, node *sdk.Node) txn.Guard {
+	if !node.Present {
+		return txn.Guard{Kind: txn.GuardAbsent, Path: path}
+	}
+	return txn.Guard{Kind: txn.GuardNode, Path: path, Zxid: node.Stat.Mzxid}
+}
+
+func childrenGuard(path string, names []string, pzxid int64) txn.Guard {
+	if names == nil {
+		return txn.Guard{Kind: txn.GuardAbsent, Path: path}
+	}
+	return txn.Guard{Kind: txn.GuardChildren, Path: path, Zxid: pzxid}
 }
 
 // waits reports whether the view has ended. It ends it if a pending write changes what the module asks for.
@@ -110,15 +121,19 @@ func (v *view) waits(path string, aspect footprint.Aspect) bool {
 
 // keep remembers a read, and reports whether the module may have its result.
 func (v *view) keep(guard txn.Guard, acl []sdk.ACL, counts bool) bool {
+	v.guard(guard, counts)
+	return v.err == nil && v.reveal(guard.Path, acl)
+}
+
+// guard adds a guard, and ends the view if that exceeds the limits.
+func (v *view) guard(guard txn.Guard, counts bool) {
 	if v.guards.add(guard) && counts {
 		v.guards.reads++
 		v.guards.bytes += len(guard.Path)
 	}
 	if counts && (v.guards.reads > maxReads || v.guards.bytes > maxPaths) {
 		v.err = refusal("the rule reads more than %d nodes for this write, or more than %d bytes of their paths", maxReads, maxPaths)
-		return false
 	}
-	return v.reveal(guard.Path, acl)
 }
 
 // reveal reports whether the module may see a node with this ACL, and remembers that it has.
@@ -151,10 +166,16 @@ func (v *view) showOld(write *sdk.Write, op *sdk.Op, at []int) {
 	} else if write.Ops[0].Old = new(sdk.Node); !op.Mode.Sequential() { // a sequential create meets no node
 		*write.Ops[0].Old = v.get(op.Path, false)
 	}
+	for i := range write.Ops {
+		if old := write.Ops[i].Old; old != nil {
+			*old = v.asKey(write.Ops[i].Path, *old)
+		}
+	}
 }
 
 // showTree lets the validator read the tree before and after the write.
 func (v *view) showTree(write *sdk.Write, op *sdk.Op) {
+	v.deletes = mayDeleteKey(*op)
 	write.Tree, write.After = v, &afterView{before: v, write: op, who: write.Identities}
 }
 

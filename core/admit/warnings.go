@@ -92,7 +92,7 @@ func (j *judgement) tell(verdict *Verdict) {
 		return
 	}
 	door, version, all := j.door, j.set.version, j.warnings
-	for _, w := range all[:min(len(all), sdk.MaxWarnings)] {
+	for _, w := range all[:min(len(all), sdk.MaxWarnings-len(verdict.Warnings))] {
 		verdict.Warnings = append(verdict.Warnings, w.Warning)
 	}
 	listed := slices.DeleteFunc(slices.Clone(all), func(w warning) bool { return w.record == nil })

@@ -21,12 +21,7 @@ func (r *Rule) Weaknesses() (always, unlessStrict []string) {
 		}
 	}
 	parts := weakness.Rule{Paths: r.Paths, Kinds: r.Kinds, Builtin: r.Builtin, Settings: r.settings(), Schema: r.Schema}
-	if r.CEL != "" {
-		parts.Expressions = []string{r.CEL}
-	}
-	for _, check := range r.Checks {
-		parts.Expressions = append(parts.Expressions, check.CEL)
-	}
+	parts.Expressions = r.expressions()
 	report := weakness.Find(parts)
 	return report.Always, report.UnlessStrict
 }

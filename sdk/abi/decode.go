@@ -55,6 +55,7 @@ func (r *reader) op(op *sdk.WriteOp) {
 		r.close(&field)
 	}
 	r.old(op)
+	op.Key = len(r.data) >= 4 && r.u32()&flagKey != 0
 }
 
 // old reads the node that an operation meets, if it is told, into the one that op has already.

@@ -54,7 +54,8 @@
 //	op        size u32, kind i32 (ZooKeeper's opcode), mode u32 (ZooKeeper's flags: 1 ephemeral, 2 sequential, 3 both,
 //	          4 container, 5 with a time to live, 6 that and sequential),
 //	          version i32 (expected, -1 for any), path bytes, data bytes, acl: list of acl,
-//	          old: 0 u32 if the rule does not read it, else node
+//	          old: 0 u32 if the rule does not read it, else node,
+//	          flags u32, which are left out if 0 (1: the node is a key of etcd, so empty data is a value too)
 //	node      size u32, present u32, czxid i64, mzxid i64, ctime i64, mtime i64, version i32, owner i64, data bytes
 //	children  size u32, present u32, names: list of bytes
 //	acl       size u32, perms u32, scheme bytes, id bytes

@@ -12,6 +12,9 @@ const (
 	flagFilling = 4
 )
 
+// flagKey is a flag of an operation. An operation without flags ends before them.
+const flagKey = 1
+
 // none is the length of bytes that are not there.
 const none = 1<<32 - 1
 
@@ -47,6 +50,9 @@ func opSize(op *sdk.WriteOp) int {
 	}
 	if op.Old != nil {
 		size += NodeSize(op.Old) - 4 // in the place of a zero
+	}
+	if op.Key {
+		size += 4
 	}
 	return size
 }
@@ -96,9 +102,14 @@ func appendOp(dst []byte, op *sdk.WriteOp) []byte {
 		dst = appendIdentity(dst, &acl.Identity)
 	}
 	if op.Old == nil {
-		return appendU32(dst, 0)
+		dst = appendU32(dst, 0)
+	} else {
+		dst = AppendNode(dst, op.Old)
 	}
-	return AppendNode(dst, op.Old)
+	if op.Key {
+		dst = appendU32(dst, flagKey)
+	}
+	return dst
 }
 
 func appendIdentity(dst []byte, identity *sdk.Identity) []byte {

@@ -19,12 +19,15 @@ func (c *Client) askForWarnings(conn *conn, op *sdk.Op, write *call) *call {
 	return question
 }
 
-// mayBeJudged reports whether an operation is a write that rules can see.
+// mayBeJudged reports whether an operation is a write that rules can see, or that of a rule itself.
 func mayBeJudged(op sdk.Op) bool {
 	if op.Kind == sdk.OpMulti {
 		return slices.ContainsFunc(op.Ops, mayBeJudged)
 	}
 	info := op.Kind.Info()
+	if sdk.Below(op.Path, sdk.GroveRoot+"/validators") {
+		return len(op.Data) > 0
+	}
 	return (info.Change != 0 || info.Compound) && !sdk.Below(op.Path, sdk.GroveRoot) && !sdk.Below(op.Path, sdk.ZooKeeperRoot)
 }
 

@@ -90,7 +90,47 @@ func (list limits) judge(write *sdk.Write) error {
 			growth[parent(write.Ops[i].Path)] += by
 		}
 	}
-	return Each(func(op *sdk.WriteOp) string { return cmp.Or(list.data(op), list.children(write.Tree, op, growth)) })(write)
+	keys, _ := write.After.(keyTree)
+	counted := make(map[string]bool)
+	return Each(func(op *sdk.WriteOp) string {
+		if keys != nil && keys.HoldsKeys(parent(op.Path)) {
+			return cmp.Or(list.data(op), list.branches(write.Tree, keys, op, counted))
+		}
+		return cmp.Or(list.data(op), list.children(write.Tree, op, growth))
+	})(write)
+}
+
+// keyTree is a tree that lists a parent among etcd's keys only while it has a key below it.
+type keyTree interface {
+	sdk.Tree
+	HoldsKeys(folder string) bool
+}
+
+// branches works like children among etcd's keys. A new key can add a child to each folder above it.
+func (list limits) branches(before sdk.Tree, after keyTree, op *sdk.WriteOp, counted map[string]bool) string {
+	if change(op) <= 0 {
+		return ""
+	}
+	for folder := parent(op.Path); !counted[folder] && after.HoldsKeys(folder); folder = parent(folder) {
+		counted[folder] = true
+		l, ok := list.limitOf(folder, sdk.Glob.Match)
+		if !ok || l.children == none {
+			continue
+		}
+		names := after.Children(folder)
+		count := len(names)
+		if above, name := sdk.SplitPath(op.Path); !op.Key && above == folder && !slices.Contains(names, name) {
+			count++ // a parent that gets its keys later
+		}
+		if count > l.children && count > len(before.Children(folder)) {
+			return tooMany(folder, count, l)
+		}
+	}
+	return ""
+}
+
+func tooMany(folder string, count int, l limit) string {
+	return fmt.Sprintf("%s: %d children, at most %d are allowed", folder, count, l.children)
 }
 
 // limitOf is the first limit whose pattern matches.
@@ -133,7 +173,7 @@ func (list limits) children(tree sdk.Tree, op *sdk.WriteOp, growth map[string]in
 		return ""
 	}
 	if count := len(tree.Children(folder)) + grown; count > l.children {
-		return fmt.Sprintf("%s: %d children, at most %d are allowed", folder, count, l.children)
+		return tooMany(folder, count, l)
 	}
 	return ""
 }

@@ -24,7 +24,7 @@ func typed(settings []byte, strict bool) (Validator, error) {
 	}
 	list, err := parse(string(settings))
 	return Validator{Reads: "none", Judge: Each(func(op *sdk.WriteOp) string {
-		if len(op.Data) == 0 && !strict {
+		if len(op.Data) == 0 && !strict && !op.Key {
 			return ""
 		}
 		return list.judge(op)

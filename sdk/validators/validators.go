@@ -51,7 +51,11 @@ func Each(check func(op *sdk.WriteOp) string) func(*sdk.Write) error {
 
 // HasData reports whether an operation writes data that a validator should check. A create without data does not, because
 // clients create parents so. Neither does a set that leaves an empty node empty, if the rule shows the old node.
+// The value of a key of etcd is data even if it is empty.
 func HasData(op *sdk.WriteOp) bool {
+	if op.Key {
+		return op.Kind != sdk.OpDelete
+	}
 	return len(op.Data) > 0 || op.Kind == sdk.OpSetData && (op.Old == nil || !op.Old.Present || len(op.Old.Data) > 0)
 }
 

@@ -34,3 +34,10 @@ func (r NodeReader) GetACL(ctx context.Context, path string) ([]sdk.ACL, sdk.Sta
 	defer cancel()
 	return r.Client.GetACL(ctx, path)
 }
+
+// Do sends any other request.
+func (r NodeReader) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
+	defer cancel()
+	return r.Client.Do(ctx, op)
+}

@@ -56,6 +56,7 @@ func checkProbes(found *Findings, probes []Probe) {
 	found.okIfNone("memory", "there is memory for more data")
 	found.okIfNone("files", "there is room for more connections")
 	checkWeakRules(found, probes)
+	checkEditions(found, probes)
 	found.okIfNone("validators", "no validator fails")
 	checkEtcdRoots(found, probes)
 	confirmFrontends(found, probes)

@@ -56,6 +56,8 @@ type Rule struct {
 	LastFault   string `json:"last_fault,omitempty"`
 	Weak        string `json:"weak,omitempty"`
 	WantStrict  bool   `json:"want_strict,omitempty"`
+	Outdated    string `json:"outdated,omitempty"`
+	Updatable   bool   `json:"updatable,omitempty"`
 	Failing     bool   `json:"failing,omitempty"`
 	NearLimit   string `json:"near_limit,omitempty"`
 }
@@ -114,6 +116,7 @@ func (p Probe) Redacted() Probe {
 		p.Rules[i] = Rule{
 			Error: replaced(r.Error, withheldOfRule), Quarantined: r.Quarantined, LastFault: replaced(r.LastFault, withheldFault),
 			Weak: replaced(r.Weak, withheldOfRule), Failing: r.Failing, NearLimit: replaced(r.NearLimit, withheldOfRule),
+			Outdated: r.Outdated, Updatable: r.Updatable,
 		}
 	}
 	for i, f := range p.Frontends {

@@ -123,6 +123,7 @@ func Meaning(data []byte) []byte {
 		return data
 	}
 	r.Before, r.Previous = nil, ""
+	SetEdition(r, max(r.Edition, 1))
 	var text string
 	if json.Unmarshal(r.Settings, &text) == nil { // a validator gets the text, which a file cannot tell from JSON
 		r.Settings = Quote(text)

@@ -15,11 +15,12 @@ import (
 // maxNamed limits the weaknesses that one error names.
 const maxNamed = 3
 
-// Vet gives a rule the key strict if that makes it check more. It returns the ways in which the rule still checks less than
-// it seems to.
+// Vet gives a rule the newest edition, and the key strict if that makes it check more. It returns the ways in which the rule
+// still checks less than it seems to.
 func Vet(r *admit.Rule) (weaknesses []string) {
 	always, unlessStrict := r.Weaknesses()
 	r.Strict = len(unlessStrict) > 0
+	r.Edition = admit.NewestEdition
 	return append(always, untyped(r.Schema)...)
 }
 
@@ -53,15 +54,28 @@ func untyped(schema json.RawMessage) []string {
 type Vetting struct {
 	AllowWeak bool     // the weaknesses give no warnings
 	Strict    bool     // the user has asked for the key strict
+	Edition   int      // that the user has asked for; 0: the newest that the cluster has
 	Warnings  []string // about the last rule that was vetted
 
 	madeStrict bool   // the last rule has got the key strict, which it lacked
 	lenient    string // why the rule must do without that key; "" if it need not
+	noEditions bool   // the cluster has refused the key edition
 }
 
-// Run calls write, which vets a rule and stores it. If the cluster does not know the key strict, or cannot enforce
-// all that the key asks for, Run tries again without it.
+// Run calls write, which vets a rule and stores it. If the cluster refuses a key that the vetting has added, Run tries again
+// without it.
 func (v *Vetting) Run(write func() error) error {
+	err := v.runStrict(write)
+	if v.Edition != 0 || !LacksEditions(err) {
+		return err
+	}
+	v.noEditions = true
+	defer func() { v.noEditions = false }()
+	return v.runStrict(write)
+}
+
+// runStrict calls write again if the cluster does not know the key strict, or cannot enforce all that the key asks for.
+func (v *Vetting) runStrict(write func() error) error {
 	err := write()
 	if v.Strict || !v.madeStrict {
 		return err
@@ -96,6 +110,10 @@ func reasonOf(err error) string {
 // Check vets a rule, and remembers its weaknesses.
 func (v *Vetting) Check(r *admit.Rule) {
 	v.Warnings = Vet(r)
+	SetEdition(r, v.Edition)
+	if v.noEditions {
+		v.Warnings = append(v.Warnings, LowerEdition(r)...)
+	}
 	v.madeStrict = r.Strict
 	if v.lenient != "" && r.Strict {
 		_, unlessStrict := r.Weaknesses()
@@ -123,9 +141,12 @@ func (v *Vetting) Edit(wanted Edits) Change {
 		v.Check(&r)
 		if was := new(Named); json.Unmarshal(current, was) == nil {
 			v.Warnings = append(v.Warnings, surprises(*was, Named{Rule: r})...)
+			if v.Edition == 0 && r.Edition > was.Edition && was.Outdated(admit.UsualKeyRoot) != "" {
+				v.Warnings = append(v.Warnings, "the rule gets edition 2, which changes some verdicts: see 'grove manual older'")
+			}
 			v.madeStrict = v.madeStrict && !was.Strict // a typing error must not switch off what a rule has enforced
 		}
-		if next, err = (Edits{"strict": TrueOrNil(r.Strict)}).Apply(next); err != nil {
+		if next, err = (Edits{"strict": TrueOrNil(r.Strict), "edition": editionOrNil(&r)}).Apply(next); err != nil {
 			return nil, err
 		}
 		return s.replace(current, next)

@@ -12,6 +12,7 @@ import (
 func (r *Rule) expressions() expression.Config {
 	return expression.Config{
 		Text: r.CEL, Message: r.Message, Checks: r.Checks, Params: r.Params, Ratchet: r.Ratchet, Parse: r.parse, Parses: r.hasFormat, Fuel: r.Fuel,
+		Objects: r.Objects,
 	}
 }
 

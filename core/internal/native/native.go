@@ -52,6 +52,7 @@ type Rule struct {
 	Count    bool               // see schema.Checker
 	Ratchet  bool               // spare the faults in what a set does not change
 	Strict   bool               // enforce what release 0.3.0 has ignored
+	Objects  bool               // see expression.Config
 
 	Descriptors []byte // of the format protobuf
 	MessageType string

@@ -98,6 +98,9 @@ func (a *application) run(ctx context.Context, env *cli.Env) error {
 			result.Preview = newPreview(ctx, cli.NodeReader{Client: c, Timeout: env.Conn.Timeout}, around, p, folder)
 		case !p.IsEmpty():
 			err = a.commit(ctx, env, c, p)
+			if rules.LacksEditions(err) {
+				err = a.commitInEdition1(ctx, env, c, p, around, folder)
+			}
 		}
 		if err != nil {
 			return err
@@ -126,6 +129,9 @@ func (a *application) plan(ctx context.Context, c *client.Client, folder []*file
 	}
 	wanted := make([]rules.Wanted, len(folder))
 	for i, r := range folder {
+		if !r.hasEdition {
+			from.KeepEdition(&r.Named)
+		}
 		wanted[i] = r.Wanted
 	}
 	p, err := rules.NewPlan(from, wanted)

@@ -23,6 +23,8 @@ type caseFile struct {
 	Rule  *caseRule           `yaml:"rule"`
 	Tree  map[string]caseData `yaml:"tree"` // data by path: the nodes that exist before each case
 	Cases []testCase          `yaml:"cases"`
+
+	EtcdRoot string `yaml:"etcd_root"` // "": the usual one
 }
 
 // caseRule describes the rule under which the module runs. Without paths, it matches every write.
@@ -77,6 +79,9 @@ func readCases(file string) (*caseFile, error) {
 	c := new(caseFile)
 	if err := c.parse(text); err != nil {
 		return nil, fmt.Errorf("%s: %s", file, parse.OneLine(err))
+	}
+	if c.EtcdRoot != "" && sdk.ValidatePath(c.EtcdRoot) != nil {
+		return nil, fmt.Errorf("%s: etcd_root: %w", file, sdk.ValidatePath(c.EtcdRoot))
 	}
 	if len(c.Cases) == 0 {
 		return nil, fmt.Errorf("%s: the file has no cases", file)

@@ -28,11 +28,12 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 		Short: "Change what a rule checks, and keep the rule before for rollback",
 		Args:  cli.RangeArgs(1, 1),
 		RunE: changeAction(env, func(ctx context.Context, c *client.Client, name string) error {
+			v.Edition = from.edition
 			wanted, m, err := from.read(ctx)
 			switch {
 			case err != nil:
 				return err
-			case len(wanted) == 0 && !v.Strict:
+			case len(wanted) == 0 && !v.Strict && v.Edition == 0:
 				return errors.New("name what changes: --schema, --cel, --message, --format, --builtin, --module or --settings")
 			}
 			change := func(s rules.Succession, current []byte) ([]byte, error) {
@@ -159,7 +160,7 @@ func ruleFields(r rules.Named) []field {
 	return append(lines, []field{
 		{"previous", cmp.Or(r.Previous, "none")},
 		{"paths", strings.Join(r.Paths, " ")}, {"kinds", formatKinds(r.Kinds)}, {"mode", r.Mode},
-		{"on error", r.OnError}, {"reads", r.Reads}, {"super", r.Super}, {"order", r.Order},
+		{"on error", r.OnError}, {"reads", r.Reads}, {"super", r.Super}, {"order", r.Order}, {"edition", max(r.Edition, 1)},
 		{"limits", fmt.Sprintf("fuel %s, memory %s", formatLimit(r.Fuel), formatLimit(r.Memory))}, {"settings", formatSettings(r.Settings)},
 	}...)
 }

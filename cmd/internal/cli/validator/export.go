@@ -83,6 +83,7 @@ func exportRule(ctx context.Context, c *client.Client, space, name string, data 
 	if rules.Vet(&usual); usual.Strict != r.Strict {
 		strict["strict"] = json.RawMessage(strconv.FormatBool(r.Strict))
 	}
+	strict["edition"] = exportedEdition(&r.Rule)
 	if data, err = strict.Apply(data); err != nil {
 		return nil, err
 	}

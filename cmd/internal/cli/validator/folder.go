@@ -26,6 +26,7 @@ type fileRule struct {
 	cases      *caseFile // nil: the rule has none
 	casesFile  string
 	weaknesses []string // how it checks less than it seems to
+	hasEdition bool     // its file names one
 }
 
 // readFolder returns the rules of a folder. It downloads the modules that have an address.
@@ -107,6 +108,8 @@ func (r *fileRule) load(ctx context.Context, f *rulefolder.Rule, modules map[str
 	}
 	r.Named = rules.Named{Name: f.Name, Rule: *parsed}
 	r.weaknesses = rules.Vet(&r.Rule) // they matter only in a rule that changes
+	rules.SetEdition(&r.Rule, parsed.Edition)
+	r.hasEdition = parsed.Edition != 0
 	if _, given := keys["strict"]; given {
 		if r.Strict = parsed.Strict; !r.Strict {
 			_, unlessStrict := r.Weaknesses()
@@ -150,7 +153,7 @@ func testFolder(ctx context.Context, out *cli.Output, around rehearse.Config, al
 		if list == nil {
 			list = new(caseFile)
 		}
-		h, err := newHarness(ctx, anywhere(withRule(around, r.Rule, r.Code)), list.Tree)
+		h, err := newHarness(ctx, anywhere(withRule(around, r.Rule, r.Code)), list)
 		if err != nil {
 			return 0, fmt.Errorf("%s: %w", r.file, err)
 		}

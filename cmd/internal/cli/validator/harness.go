@@ -15,7 +15,8 @@ import (
 // harness judges writes as a server would, with one rule and a tree that each test case sets up.
 type harness struct {
 	rule        *localRule
-	shared, own layer // the nodes of all cases, and those that the current one adds or replaces
+	shared, own layer  // the nodes of all cases, and those that the current one adds or replaces
+	keyRoot     string // of etcd's keys; "": the usual one
 }
 
 // layer holds nodes by their paths, and the names of the children of each path.
@@ -59,17 +60,17 @@ func openHarness(ctx context.Context, from *source, c *caseFile, v *rules.Vettin
 	if c.Rule != nil && c.Rule.Space != "" {
 		cfg.Space = access.Space{Name: "test", Path: c.Rule.Space}
 	}
-	return newHarness(ctx, withRule(cfg, r, m), c.Tree)
+	return newHarness(ctx, withRule(cfg, r, m), c)
 }
 
 // newHarness installs a rule beside a tree. The rule judges even if its mode is audit or off.
-func newHarness(ctx context.Context, cfg rehearse.Config, tree map[string]caseData) (*harness, error) {
+func newHarness(ctx context.Context, cfg rehearse.Config, c *caseFile) (*harness, error) {
 	cfg.KeepWarn = true
 	rule, err := openLocal(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
-	h := &harness{rule: rule, shared: newLayer(tree)}
+	h := &harness{rule: rule, shared: newLayer(c.Tree), keyRoot: c.EtcdRoot}
 	h.shared.add("/", sdk.Node{Present: true})
 	return h, nil
 }

@@ -39,7 +39,7 @@ func installCommand(env *cli.Env) *cobra.Command {
 			"leave out SPACE. 'grove manual validators' explains rules.",
 		Args: cli.RangeArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			in.Name = args[0]
+			in.Name, in.vetting.Edition = args[0], in.source.edition
 			if err := in.check(); err != nil {
 				return fmt.Errorf("validator install %s: %w", in.Name, err)
 			}

@@ -1,6 +1,7 @@
 package validator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -81,7 +82,9 @@ func (tr *dryRun) run(ctx context.Context, out *cli.Output, c *client.Client, fi
 func (tr *dryRun) load(ctx context.Context, c *client.Client, fileOrRule string) (cfg rehearse.Config, err error) {
 	if fileOrRule != "" {
 		if _, err := os.Stat(fileOrRule); errors.Is(err, os.ErrNotExist) && !modulefile.IsAddress(fileOrRule) {
-			return loadInstalled(ctx, c, fileOrRule)
+			installed, err := loadInstalled(ctx, c, fileOrRule)
+			installed.Rule.Edition = cmp.Or(tr.source.edition, installed.Rule.Edition)
+			return installed, err
 		}
 		if err := tr.source.flags.Set("module", fileOrRule); err != nil {
 			return cfg, err

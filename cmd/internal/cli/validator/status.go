@@ -57,6 +57,9 @@ func printRules(out *cli.Output, all []admit.RuleStatus) error {
 	err := out.PrintTable("NAME\tMODE\tCALLS\tDENIED\tAUDITED\tFAILED\tTIME\tSLOWEST\tFUEL\tMOST\tSTATE", func(row func(...any)) {
 		for _, r := range all {
 			state := formatState(r)
+			if r.Outdated != "" {
+				state += "; edition 1: " + r.Outdated
+			}
 			if r.Weak != "" {
 				state += "; weak: " + r.Weak
 			}
@@ -134,6 +137,9 @@ func statusFields(r *admit.RuleStatus) []field {
 	}
 	if r.NearLimit != "" {
 		lines = append(lines, field{"limit", r.NearLimit})
+	}
+	if r.Outdated != "" {
+		lines = append(lines, field{"outdated", r.Outdated})
 	}
 	if r.Weak != "" {
 		lines = append(lines, field{"weak", r.Weak})

@@ -121,10 +121,19 @@ func (e *existing) reviewSet(ctx context.Context, who []sdk.Identity) admit.Verd
 // empty data.
 func (e *existing) askWithoutData(ctx context.Context, who []sdk.Identity, op sdk.Op) admit.Verdict {
 	if !e.hidesData() {
-		op.Data = nil
+		op.Data = e.noData()
 	}
 	verdict, _ := e.ask(ctx, who, &op, admit.Unknown{Caller: true, Old: op.Kind == sdk.OpSetData, New: true})
 	return verdict
+}
+
+// noData returns empty data for the node. A key of etcd with null data would be no key.
+func (e *existing) noData() []byte {
+	parent, _ := sdk.SplitPath(e.create.Path)
+	if e.stage.HoldsKeys(parent) {
+		return []byte{}
+	}
+	return nil
 }
 
 // hidesData reports whether the whole rule can treat the data of a write as unknown.
@@ -144,7 +153,7 @@ func (e *existing) set() *sdk.Op {
 func (e *existing) ask(ctx context.Context, who []sdk.Identity, op *sdk.Op, unknown admit.Unknown) (admit.Verdict, *Fault) {
 	e.tree.instead = sdk.Node{}
 	if op.Kind == sdk.OpSetData {
-		e.tree.instead = sdk.Node{Present: true, Stat: e.stat}
+		e.tree.instead = sdk.Node{Present: true, Stat: e.stat, Data: e.noData()}
 		if e.rule.Module != "" {
 			e.tree.instead.Data = e.create.Data
 		}

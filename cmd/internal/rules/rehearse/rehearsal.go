@@ -65,6 +65,7 @@ func (r *Rehearsal) vetAndInstall(ctx context.Context, v *rules.Vetting) error {
 	if v == nil {
 		return r.install(ctx)
 	}
+	v.Edition = r.rule.Edition
 	return v.Run(func() error {
 		v.Check(&r.rule)
 		return r.install(ctx)

@@ -16,7 +16,8 @@ import (
 // unknown before. A write on which the module asks for such a node is undecided. Nodes that the log does not name were
 // always what source has now.
 func (r *Rehearsal) Replay(ctx context.Context, source Source, log []Transaction, report func(Finding) error) (count Count, err error) {
-	past := newPast(ctx, source, log)
+	keys := r.withKeys(ctx, source)
+	past := newPast(ctx, keys, log)
 	for i := range log {
 		t := &log[i]
 		if op := t.write(); op != nil && t.Session != 0 {
@@ -26,7 +27,7 @@ func (r *Rehearsal) Replay(ctx context.Context, source Source, log []Transaction
 		}
 		past.goOn(t)
 	}
-	return count, nil
+	return count, keys.err
 }
 
 func (r *Rehearsal) again(ctx context.Context, past *past, t *Transaction, op *sdk.Op, count *Count, report func(Finding) error) error {

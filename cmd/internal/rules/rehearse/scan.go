@@ -38,6 +38,7 @@ type Count struct {
 // Scan judges every matching node from root down, and reports those that the rule refuses or warns of, however they were
 // written. Scan skips a node that is deleted meanwhile. The error is one of the source's, or of report.
 func (r *Rehearsal) Scan(ctx context.Context, source Source, root string, report func(Finding) error) (count Count, err error) {
+	source = r.withKeys(ctx, source)
 	reach := newReach(r.rule.Paths)
 	for paths := []string{root}; len(paths) > 0; {
 		path := paths[len(paths)-1]
@@ -74,6 +75,10 @@ func (r *Rehearsal) scanNode(ctx context.Context, source Source, path string, co
 		return nil
 	case err != nil:
 		return fmt.Errorf("%s: %w", path, err)
+	}
+	parent, _ := sdk.SplitPath(path)
+	if op.Data == nil && r.rule.Builtin != "size" && r.stage.keys.holdsKeys(parent) { // it is no key
+		return nil
 	}
 	before := r.calls()
 	node := existing{Rehearsal: r, tree: &live{ctx: ctx, source: source, hidden: path}, create: *op, stat: stat}

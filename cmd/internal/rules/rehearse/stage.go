@@ -13,6 +13,7 @@ type stage struct {
 	module map[string][]byte
 	path   string      // of the module
 	tree   admit.Nodes // everything else; nil for nothing
+	keys   *keySource  // nil before a scan or a replay
 }
 
 var _ admit.Nodes = (*stage)(nil)

@@ -106,7 +106,7 @@ func (r *Reporter) Vitals() doctor.Vitals {
 		}
 	}
 	for _, rule := range s.Node.Rules() {
-		if rule.Error != "" || rule.Quarantined != 0 || rule.Weak != "" || rule.Failing || rule.NearLimit != "" {
+		if rule.Error != "" || rule.Quarantined != 0 || rule.Weak != "" || rule.Outdated != "" || rule.Failing || rule.NearLimit != "" {
 			v.Rules = append(v.Rules, publicRule(rule, s.Node.AccountCounts().Spaces > 0))
 		}
 	}
@@ -133,6 +133,9 @@ func publicRule(rule admit.RuleStatus, hasSpaces bool) doctor.Rule {
 	if hasSpaces && rule.Weak != "" {
 		rule.Weak = "'grove validator status' shows the cause to those who may read the rule"
 	}
+	if hasSpaces && rule.Outdated != "" {
+		rule.Outdated = "judges some writes as release 0.5.0 did"
+	}
 	if rule.Error != "" && strings.Contains(rule.Name, admit.SpaceMark) {
 		rule.Error = "'grove validator status' shows the cause to the team"
 	}
@@ -141,7 +144,7 @@ func publicRule(rule admit.RuleStatus, hasSpaces bool) doctor.Rule {
 	}
 	return doctor.Rule{
 		Name: rule.Name, Error: rule.Error, Quarantined: rule.Quarantined, LastFault: rule.LastFault, Weak: rule.Weak, WantStrict: rule.WantStrict,
-		Failing: rule.Failing, NearLimit: rule.NearLimit,
+		Failing: rule.Failing, NearLimit: rule.NearLimit, Outdated: rule.Outdated, Updatable: rule.Updatable,
 	}
 }
 

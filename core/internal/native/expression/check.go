@@ -54,6 +54,9 @@ func compileCheck(from Check, rule Config) (c *check, err error) {
 	}
 	c = &check{warn: from.Warn, readsTree: s.usesAny(treeVariables...), readsParams: s.uses["params"], readsCaller: s.uses["caller"]}
 	c.once = c.readsTree && !s.usesAny("op", "path", "name", "new", "newText", "newBytes") && !s.usesAny(oldVariables...)
+	if rule.Objects {
+		s.objects = findObjects(s.checked.NativeRep())
+	}
 	if rule.Ratchet {
 		c.fields = fieldsOf(s)
 	}

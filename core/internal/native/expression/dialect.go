@@ -57,6 +57,7 @@ type source struct {
 	text    string
 	checked *cel.Ast
 	uses    map[string]bool // the variables that it names
+	objects objectPlaces    // that its program checks
 }
 
 // check compiles an expression. Its type must be result or unknown; nil allows any type. The error is one line that names
@@ -95,6 +96,7 @@ func (s *source) usesAny(names ...string) bool {
 // plan returns the program of the expression, after a change to its syntax tree unless that is nil.
 func (s *source) plan(fuel uint64, change func(*ast.AST)) (cel.Program, error) {
 	parsed, _ := s.env.Parse(s.text)
+	s.objects.insert(parsed.NativeRep())
 	if change != nil {
 		change(parsed.NativeRep())
 	}

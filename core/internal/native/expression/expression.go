@@ -37,6 +37,7 @@ type Config struct {
 	Message string // the reason when Text is false, as it stands; "": the expression itself
 	Checks  []Check
 	Params  bool                           // the operations come with parameters
+	Objects bool                           // only an object has optional fields: to ask another value for one is an error
 	Ratchet bool                           // a check spares data whose fields the write does not change
 	Parse   func(data []byte) (any, error) // returns a value as schema.ParseJSON does
 	Parses  func(path string) bool         // reports whether Parse is also for another node; nil: for none

@@ -73,16 +73,19 @@ func freeVariables(tree *ast.AST) iter.Seq2[string, ast.NavigableExpr] {
 }
 
 // ofLoop reports whether a name is that of a variable of a loop around it.
-func ofLoop(e ast.NavigableExpr) bool {
+func ofLoop(e ast.NavigableExpr) bool { return loopOf(e) != nil }
+
+// loopOf returns the loop that declares a name, or nil.
+func loopOf(e ast.NavigableExpr) ast.NavigableExpr {
 	name := e.AsIdent()
 	for outer, ok := e.Parent(); ok; outer, ok = e.Parent() {
 		if loop := outer.AsComprehension(); outer.Kind() == ast.ComprehensionKind && e.ID() != loop.IterRange().ID() &&
 			e.ID() != loop.AccuInit().ID() && (name == loop.IterVar() || name == loop.IterVar2() || name == loop.AccuVar()) {
-			return true
+			return outer
 		}
 		e = outer
 	}
-	return false
+	return nil
 }
 
 // wrapper puts calls of hidden functions into a syntax tree.

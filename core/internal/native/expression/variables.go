@@ -25,7 +25,7 @@ func declarations() []cel.EnvOption {
 		list = append(list, cel.Variable(data, cel.DynType), cel.Variable(nullable+data, cel.DynType),
 			cel.Variable(data+"Text", cel.StringType), cel.Variable(data+"Bytes", cel.BytesType))
 	}
-	return list
+	return append(list, objectDeclarations()...)
 }
 
 // variables gives an expression the values for the current operation of a write. It makes each of them once, when it is
@@ -73,6 +73,8 @@ func (v *variables) ResolveName(name string) (any, bool) {
 		return opaque{treeType, &v.others().before}, true
 	case "after":
 		return opaque{treeType, &v.others().after}, true
+	case newObject, newOrAbsent:
+		return v.resolveObject(name), true
 	case "caller":
 		return v.identities(), true
 	case nullable + "new", nullable + "old":
@@ -87,7 +89,7 @@ func (v *variables) ResolveName(name string) (any, bool) {
 		}
 		return v.new.get(name[len("new"):], v.op.Data, v.parse), true
 	case "old", "oldText", "oldBytes":
-		if v.op.Old == nil || len(v.op.Old.Data) == 0 {
+		if v.op.Old == nil || len(v.op.Old.Data) == 0 && (!v.op.Key || !v.op.Old.Present) {
 			return types.WrapErr(errAbsent), true
 		}
 		value := v.old.get(name[len("old"):], v.op.Old.Data, v.parse)
