@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"unicode/utf8"
 
@@ -30,9 +32,14 @@ const (
 	maxUnset     = 4_000_000
 )
 
-func (t *messageType) parse(data []byte) (any, error) {
+func (t *messageType) parse(data []byte) (_ any, err error) {
+	defer func() {
+		if recover() != nil { // the library panics at a map's second key of another type, and at a Timestamp with other fields
+			err = errors.New("the data does not fit the descriptors")
+		}
+	}()
 	m := t.message.New()
-	err := proto.UnmarshalOptions{RecursionLimit: schema.MaxDepth, Resolver: t.types}.Unmarshal(data, m.Interface())
+	err = proto.UnmarshalOptions{RecursionLimit: schema.MaxDepth, Resolver: t.types}.Unmarshal(data, m.Interface())
 	if err != nil {
 		return nil, protobufError(err)
 	}
@@ -68,15 +75,26 @@ func (c *messageConverter) message(m protoreflect.Message, depth int) (_ any, er
 			object[string(field.Name())], err = c.field(field, m.Get(field), depth+1)
 		}
 	}
-	for field, value := range m.Range {
-		if err == nil && field.IsExtension() {
-			object[field.TextName()], err = c.field(field, value, depth+1)
+	for _, field := range extensions(m) {
+		if err == nil {
+			object[field.TextName()], err = c.field(field, m.Get(field), depth+1)
 		}
 	}
 	if err != nil {
 		return nil, err
 	}
 	return unwrap(m, object)
+}
+
+// extensions returns those that a message has set, in the order of their numbers.
+func extensions(m protoreflect.Message) (fields []protoreflect.FieldDescriptor) {
+	for field := range m.Range {
+		if field.IsExtension() {
+			fields = append(fields, field)
+		}
+	}
+	slices.SortFunc(fields, func(a, b protoreflect.FieldDescriptor) int { return int(a.Number() - b.Number()) })
+	return fields
 }
 
 func (c *messageConverter) field(field protoreflect.FieldDescriptor, value protoreflect.Value, depth int) (_ any, err error) {
@@ -92,9 +110,21 @@ func (c *messageConverter) field(field protoreflect.FieldDescriptor, value proto
 		}
 		return list, err
 	}
-	object := make(map[string]any, value.Map().Len())
-	for key, item := range value.Map().Range {
-		object[key.String()], err = c.single(field.MapValue(), item, depth+1)
+	return c.entries(field, value.Map(), depth+1)
+}
+
+// entries converts a map in the order of its keys, so that the same data always gets the same error.
+func (c *messageConverter) entries(field protoreflect.FieldDescriptor, m protoreflect.Map, depth int) (_ any, err error) {
+	items := make(map[string]protoreflect.Value, m.Len())
+	for key, item := range m.Range {
+		items[key.String()] = item
+	}
+	object := make(map[string]any, len(items))
+	for _, key := range slices.Sorted(maps.Keys(items)) {
+		if !utf8.ValidString(key) {
+			return nil, fmt.Errorf("the field %s is not UTF-8", field.MapKey().FullName())
+		}
+		object[key], err = c.single(field.MapValue(), items[key], depth)
 		if err != nil {
 			return nil, err
 		}
