@@ -1,7 +1,6 @@
 package schema
 
 import (
-	"errors"
 	"fmt"
 	"regexp"
 
@@ -25,11 +24,7 @@ type patternCompiler struct {
 
 func (c *patternCompiler) compile(pattern string) (jsonschema.Regexp, error) {
 	if c.metered {
-		_, err := ecma.Size(pattern)
-		if errors.Is(err, ecma.ErrBackreference) {
-			err = nil
-		}
-		return nil, err
+		return nil, ecma.Check(pattern)
 	}
 	plain, err := regexp.Compile(pattern)
 	if err == nil || c.finished {

@@ -14,7 +14,7 @@ type Regexp struct {
 
 // Compile compiles a pattern. Its time and memory grow with [Size].
 func Compile(pattern string) (*Regexp, error) {
-	tree, err := parse(pattern)
+	tree, err := parse(pattern, translateCount)
 	if err != nil {
 		return nil, err
 	}

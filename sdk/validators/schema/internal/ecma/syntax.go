@@ -45,12 +45,33 @@ var (
 func Size(pattern string) (int, error) {
 	tree, err := syntax.Parse(pattern, syntax.Perl)
 	if err != nil {
-		tree, err = parse(pattern)
+		tree, err = parse(pattern, translateCount)
 	}
 	if err != nil {
 		return 0, err
 	}
 	return size(tree), nil
+}
+
+// Check returns an error if a pattern is neither RE2 nor ECMAScript. Its work does not grow with the counts in the pattern.
+func Check(pattern string) error {
+	_, err := syntax.Parse(pattern, syntax.Perl)
+	if err != nil {
+		_, err = parse(pattern, shrinkCount)
+	}
+	if errors.Is(err, ErrBackreference) {
+		return nil
+	}
+	return err
+}
+
+// shrinkCount returns {1} for each count whose numbers are in order.
+func shrinkCount(count, _ string) string {
+	least, most, _ := parseCount(count)
+	if least > most {
+		return count
+	}
+	return "{1}"
 }
 
 func size(tree *syntax.Regexp) int {
@@ -68,7 +89,7 @@ func size(tree *syntax.Regexp) int {
 }
 
 // parse translates a pattern to RE2, and parses that.
-func parse(pattern string) (*syntax.Regexp, error) {
+func parse(pattern string, rewriteCount func(count, atom string) string) (*syntax.Regexp, error) {
 	var out strings.Builder
 	last, refers := "", false
 	for pattern != "" {
@@ -87,7 +108,7 @@ func parse(pattern string) (*syntax.Regexp, error) {
 		case token[0] == '[':
 			token = translateClass(token)
 		case token[0] == '{':
-			token = translateCount(token, last)
+			token = rewriteCount(token, last)
 		case token[0] == '\\' && '1' <= token[1] && token[1] <= '9', strings.HasPrefix(token, `\k<`):
 			token, refers = ".", true
 		case token[0] == '\\':
@@ -139,15 +160,21 @@ func translateEscape(escape string) string {
 	return property.ReplaceAllString(escape, "{")
 }
 
-// translateCount splits a count that is too high for RE2, if it repeats one character: a{1,1024} is a{1,1000}a{0,24}.
-func translateCount(count, atom string) string {
+// parseCount returns the numbers of a count. They are equal if it has only one.
+func parseCount(count string) (least, most int, endless bool) {
 	from, to, isRange := strings.Cut(strings.Trim(count, "{}"), ",")
-	endless := isRange && to == ""
+	endless = isRange && to == ""
 	if to == "" {
 		to = from
 	}
-	least, _ := strconv.Atoi(from) // too many digits give the largest number
-	most, _ := strconv.Atoi(to)
+	least, _ = strconv.Atoi(from) // too many digits give the largest number
+	most, _ = strconv.Atoi(to)
+	return least, most, endless
+}
+
+// translateCount splits a count that is too high for RE2, if it repeats one character: a{1,1024} is a{1,1000}a{0,24}.
+func translateCount(count, atom string) string {
+	least, most, endless := parseCount(count)
 	if most <= maxRepeat || least > most || atom == "" || strings.ContainsAny(atom[:1], "(){|*+?") || most/maxRepeat > maxTranslated/(len(atom)+len("{1000,1000}")) {
 		return count
 	}
