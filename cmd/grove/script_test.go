@@ -21,6 +21,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/server"
 	"github.com/grove-coordination/grove/cmd/internal/server/servertest"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
+	"github.com/grove-coordination/grove/cmd/internal/system/usercache"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk/plugin"
 )
@@ -28,6 +29,7 @@ import (
 // TestMain forgets the variables and the profile with which the user of this shell connects to servers. The program that the
 // tests run, which is this one under the name grove, keeps those that a test sets.
 func TestMain(m *testing.M) {
+	usercache.Disable()
 	if name := filepath.Base(os.Args[0]); !strings.HasPrefix(name, "grove") || strings.Contains(name, ".test") {
 		for _, flag := range config.ClientFlags {
 			os.Unsetenv(config.ClientVariable(flag))

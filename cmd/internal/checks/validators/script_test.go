@@ -21,12 +21,14 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli/validator"
 	"github.com/grove-coordination/grove/cmd/internal/server"
 	"github.com/grove-coordination/grove/cmd/internal/server/servertest"
+	"github.com/grove-coordination/grove/cmd/internal/system/usercache"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/wasm"
 )
 
 func TestMain(m *testing.M) {
+	usercache.Disable()
 	replica.SlowDown(6)
 	testscript.Main(m, map[string]func(){"grove": grove})
 }

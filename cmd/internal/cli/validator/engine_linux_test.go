@@ -7,13 +7,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/system/usercache"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/wasm/wasmtest"
 )
 
 func TestASecondCommandDoesNotCompileAgain(t *testing.T) {
 	cache := filepath.Join(filepath.Dir(t.TempDir()), "cache") // that parent is private with every umask
-	t.Setenv("XDG_CACHE_HOME", cache)
+	usercache.Root = func() (string, error) { return cache, nil }
+	t.Cleanup(usercache.Disable)
 	load := func() (compiled string) {
 		engine, err := newEngine()
 		if err != nil {

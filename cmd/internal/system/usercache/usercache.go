@@ -8,10 +8,19 @@ import (
 	"path/filepath"
 )
 
+// Root returns the user's cache folder. Only tests replace it.
+var Root = os.UserCacheDir
+
+// Disable makes Folder fail, so that tests leave the user's cache alone. TestMain calls it. Setting XDG_CACHE_HOME instead
+// would also move the caches of the compilers that tests run.
+func Disable() {
+	Root = func() (string, error) { return "", errors.New("the cache is disabled") }
+}
+
 // Folder returns grove/NAME in the user's cache folder, without symbolic links, and creates it if need be. It creates no
 // home folder, and nothing in a folder of another user, as under sudo.
 func Folder(name string) (string, error) {
-	cache, err := os.UserCacheDir()
+	cache, err := Root()
 	if err != nil {
 		return "", err
 	}
