@@ -18,6 +18,8 @@ func TestARuleSeesKeysByItsEdition(t *testing.T) {
 	set := func(key, value string) sdk.Op { return onKeys(putKey(key, value)) }
 	drop := func(key string) sdk.KeyStep { return deleteKeys(oneKey(key)) }
 	null := sdk.Op{Kind: sdk.OpSetData, Path: "/etcd/s/both", Version: sdk.AnyVersion}
+	ephemeral := create("/etcd/s/e", "")
+	ephemeral.Mode, ephemeral.Data = sdk.ModeEphemeral, nil
 	for _, test := range []struct {
 		name, rule string
 		write      sdk.Op
@@ -33,6 +35,10 @@ func TestARuleSeesKeysByItsEdition(t *testing.T) {
 		{"old text", `"cel": "oldText != ''"`, set("/s/empty", "1"), "2"},
 		{"old text of a parent", `"cel": "oldText != ''"`, set("/s/parent", "1"), ""},
 		{"new parent", `"cel": "name == 'key'"`, set("/new/key", "1"), "1"},
+		{"bad name of a parent", `"builtin": "naming"`, set("/Bad_Name/key", "1"), "12"},
+		{"good name of a parent", `"builtin": "naming"`, set("/good/key", "1"), ""},
+		{"name without a leading slash", `"builtin": "naming"`, set("good/key", "1"), "1"},
+		{"ephemeral node with null data", references, ephemeral, "12"},
 		{"deleted parent", `"cel": "name == 'key'"`, deleteTree("/etcd/s/parent"), "1"},
 		{"first value", `"builtin": "immutable"`, set("/s/parent", "1"), "1"},
 		{"second value", `"builtin": "immutable"`, set("/s/empty", "1"), "12"},
@@ -77,6 +83,21 @@ func TestAParentBecomesAKeyWithALease(t *testing.T) {
 		leased := putKey("/a", "1")
 		leased.Lease = c.grantLease(time.Hour)
 		c.must(onKeys(leased))
+	})
+}
+
+func TestNullDataDoesNotHideTheACLOfANewKey(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openKeys(t, openNode(t, Config{ID: "n1"}))
+		c.must(onKeys(putKey("/a/b", "1")))
+		c.putRule("r", `{"builtin": "owner", "paths": ["/etcd/**"], "edition": 2}`)
+		null := sdk.Op{Kind: sdk.OpSetData, Path: "/etcd/a", Version: sdk.AnyVersion}
+		value := null
+		value.Data = []byte("1")
+		refusal := c.pipeline(sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{null, value}})[0].Result.Refusal
+		if refusal == nil || !strings.Contains(refusal.Reason, "world:anyone") {
+			t.Errorf("refusal %v, want one that names the ACL of the parent", refusal)
+		}
 	})
 }
 

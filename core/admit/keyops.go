@@ -1,6 +1,8 @@
 package admit
 
 import (
+	"strings"
+
 	"github.com/grove-coordination/grove/core/internal/footprint"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -14,6 +16,12 @@ func (r *Rule) mayBeOtherKind(op *sdk.Op) bool {
 		return r.hasKind("delete")
 	}
 	return r.hasKind("create")
+}
+
+// JudgesParent reports whether the rule sees the create of a parent of etcd's keys in edition 2. A parent counts as a
+// child, and its name is a part of each key below it, except for the folder of the keys without a leading slash.
+func (r *Rule) JudgesParent(path string) bool {
+	return r.Builtin == "size" || r.Builtin == "naming" && !strings.HasSuffix(path, "/%-")
 }
 
 // keyOps turns the operations of one write on nodes into those on keys. The first value of a parent creates a key, null data
@@ -69,8 +77,8 @@ func (k *keyOps) translate(op *sdk.Op, shown *sdk.WriteOp) bool {
 	switch change := op.Kind.Info().Change; {
 	case change == sdk.ACLChanged:
 		return true
-	case change == sdk.Created && op.Data == nil: // a limit of children counts parents, and a sequential node is none
-		return k.rule.Builtin == "size" || op.Mode.Sequential()
+	case change == sdk.Created && op.Data == nil: // the server makes no parent in these modes
+		return k.rule.JudgesParent(op.Path) || op.Mode.Sequential() || op.Mode.Ephemeral() || op.Mode.TTL()
 	case change == sdk.Deleted && op.Lease > 0 && k.written[op.Path].created != nil: // as for any new key with a lease
 		created := k.written[op.Path].created
 		created.Kind, created.Mode = sdk.OpCreateTTL, sdk.ModeTTL
@@ -108,6 +116,12 @@ func (k *keyOps) note(op *sdk.Op, shown *sdk.WriteOp) {
 		return
 	}
 	next := writtenKey{isParent: op.Data == nil, acl: op.ACL}
+	if op.Kind == sdk.OpSetData { // the node keeps its ACL
+		next.acl = k.written[op.Path].acl
+		if next.isParent && next.acl == nil {
+			_, next.acl = k.view.peek(op.Path)
+		}
+	}
 	if op.Kind == sdk.OpSetData && shown != nil && shown.Kind == sdk.OpCreate {
 		next.created = shown
 	}

@@ -95,7 +95,7 @@ func (r *Rule) native() native.Rule {
 		Name: r.Name, Builtin: r.Builtin, Settings: r.settings(), Schema: r.Schema, Format: r.Format,
 		Descriptors: r.Descriptors, MessageType: r.MessageType, Globs: r.globs,
 		CEL: r.CEL, Message: r.Message, Checks: r.checks(), Params: r.Params != "", Fuel: r.Fuel,
-		Ratchet: r.Ratchet, Strict: r.Strict, Objects: r.isEdition2(),
+		Ratchet: r.Ratchet, Strict: r.Strict, Objects: r.isEdition2(), Count: r.isEdition2(),
 	}
 }
 

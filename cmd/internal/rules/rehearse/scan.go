@@ -77,7 +77,7 @@ func (r *Rehearsal) scanNode(ctx context.Context, source Source, path string, co
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	parent, _ := sdk.SplitPath(path)
-	if op.Data == nil && r.rule.Builtin != "size" && r.stage.keys.holdsKeys(parent) { // it is no key
+	if op.Data == nil && !r.rule.JudgesParent(path) && r.stage.keys.holdsKeys(parent) { // it is no key
 		return nil
 	}
 	before := r.calls()
