@@ -44,6 +44,8 @@ func (r *Rule) checkStrictLevel(level feature.Level) error {
 func (r *Rule) firstWeakness() func() (text string, strict bool) {
 	return sync.OnceValues(func() (string, bool) {
 		all, unlessStrict := r.Weaknesses()
+		// A stored rule can name a zone that a new one cannot.
+		all = append(weakness.Zones(weakness.Rule{Schema: r.Schema, Expressions: r.expressions()}), all...)
 		strict := len(all) == 0
 		if !r.Strict {
 			all = append(all, unlessStrict...)

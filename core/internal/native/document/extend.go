@@ -22,12 +22,16 @@ func Extend(data []byte, extended any) ([]byte, error) {
 	}
 	original, err := parseYAML(data)
 	var root yaml.Node
-	if err != nil || yaml.Unmarshal(data, &root) != nil {
+	readable := asYAML11(data)
+	if err != nil || yaml.Unmarshal(readable, &root) != nil {
 		return nil, errors.New("the data is neither JSON nor YAML")
 	}
 	graft(root.Content[0], original, extended)
 	keepMeaning(&root)
 	var out bytes.Buffer
+	if !bytes.Equal(readable, data) { // the encoder drops the directive, which tells other readers that "no" is a text
+		out.WriteString("%YAML 1.2\n---\n")
+	}
 	encoder := yaml.NewEncoder(&out)
 	encoder.SetIndent(2)
 	if errors.Join(encoder.Encode(&root), encoder.Close()) == nil {

@@ -2,6 +2,7 @@ package document
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -24,7 +25,7 @@ func parseYAML(data []byte) (any, error) {
 		return nil, err
 	}
 	var root, second yaml.Node
-	decoder := yaml.NewDecoder(bytes.NewReader(data))
+	decoder := yaml.NewDecoder(bytes.NewReader(asYAML11(data)))
 	if err := decoder.Decode(&root); err != nil {
 		return nil, yamlError(data, err)
 	}
@@ -43,7 +44,7 @@ func parseYAMLDocuments(data []byte) (any, error) {
 		return nil, err
 	}
 	var list []any
-	decoder, c := yaml.NewDecoder(bytes.NewReader(data)), newConverter(data)
+	decoder, c := yaml.NewDecoder(bytes.NewReader(asYAML11(data))), newConverter(data)
 	for {
 		var root yaml.Node
 		switch err := decoder.Decode(&root); {
@@ -82,7 +83,8 @@ func yamlError(data []byte, err error) error {
 
 // converter turns YAML nodes into values. The library's own conversion takes quadratic time for the keys of a mapping.
 type converter struct {
-	room int // for values and bytes of text
+	room  int        // for values and bytes of text
+	alias *yaml.Node // the outermost one that is being expanded, or nil
 }
 
 func newConverter(data []byte) *converter {
@@ -91,11 +93,15 @@ func newConverter(data []byte) *converter {
 
 func (c *converter) value(n *yaml.Node, depth int) (any, error) {
 	if c.room -= 1 + len(n.Value); c.room < 0 {
-		return nil, errors.New("its aliases make it too large")
+		return nil, fmt.Errorf("line %d: its aliases make it too large", cmp.Or(c.alias, n).Line)
 	}
 	switch {
 	case n.Kind == yaml.AliasNode:
-		return c.value(n.Alias, depth)
+		outer := c.alias
+		c.alias = cmp.Or(outer, n)
+		value, err := c.value(n.Alias, depth)
+		c.alias = outer
+		return value, err
 	case n.Kind == yaml.ScalarNode:
 		return scalar(n)
 	case depth == schema.MaxDepth:

@@ -3,6 +3,7 @@ package expression
 import (
 	"archive/zip"
 	_ "embed" // for the time zones
+	"errors"
 	"fmt"
 	"io/fs"
 	"slices"
@@ -88,6 +89,9 @@ func withFixedOffset(value ref.Val) ref.Val {
 	return types.Timestamp{Time: t.In(time.FixedZone("", offset))}
 }
 
+// ErrZone marks the error of [CheckZones] for a wrong zone.
+var ErrZone = errors.New("no time zone that all members know")
+
 // CheckZones refuses an expression that names an unknown time zone, or that of the machine. It leaves other mistakes to
 // [Compile].
 func CheckZones(text string) error {
@@ -112,7 +116,7 @@ func CheckZones(text string) error {
 		}
 		name, isText := call.Args()[0].AsLiteral().(types.String)
 		if isText && !isOffset(string(name)) && (name == localZone || zones()[string(name)] == nil) {
-			return fmt.Errorf("%.60q is no time zone that all members know: name one such as UTC, Europe/Berlin or +01:00", string(name))
+			return fmt.Errorf("%.60q is %w: name one such as UTC, Europe/Berlin or +01:00", string(name), ErrZone)
 		}
 	}
 	return nil
