@@ -24,6 +24,7 @@ type dryRun struct {
 	rules.Named
 	source  source
 	vetting vetting
+	writer  writerFlag // of a scan; nil for the user
 }
 
 // addFlags defines the flags that describe a rule that is not installed.
@@ -69,6 +70,12 @@ func (tr *dryRun) run(ctx context.Context, out *cli.Output, c *client.Client, fi
 	cfg, err := tr.load(ctx, c, fileOrRule)
 	if err != nil {
 		return err
+	}
+	if tr.writer != nil {
+		if cfg.Rule.Module == "" {
+			return errors.New("--as is only for a module: other validators need no writer")
+		}
+		cfg.Writer = tr.writer
 	}
 	defer timeout.Pause(ctx)()
 	rule, err := openLocal(ctx, cfg)
@@ -134,7 +141,8 @@ func scanCommand(env *cli.Env) *cobra.Command {
 		Long: "Check every node from PATH down (default /) as if it were created now, and print those that the validator would\n" +
 			"refuse. The validator is a module in a file, an installed rule, or one of --schema, --cel and --builtin.\n" +
 			"The command changes nothing. The exit status is 1 if a node would be refused.\n\n" +
-			"Nobody knows who has written a node, or its earlier data. If a refusal depends on them, the node is counted as undecided.",
+			"Nobody knows who has written a node, or its earlier data. If a refusal depends on them, the node is counted as undecided.\n" +
+			"So it is if the refusal depends on nodes that were created after the node's last write.",
 		Args: tr.args(1),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			name, rest, _ := tr.split(args, 1) // Args has checked them
@@ -142,6 +150,9 @@ func scanCommand(env *cli.Env) *cobra.Command {
 			var count rehearse.Count
 			err := tr.run(ctx, env.Out, c, name, func(r *rehearse.Rehearsal) (err error) {
 				count, err = r.Scan(ctx, cli.NodeReader{Client: c, Timeout: env.Conn.Timeout}, root, findingPrinter(env.Out))
+				if err == nil && r.HasModule() && count.Refused+count.Warned+count.Undecided > 0 {
+					fmt.Fprintln(env.Out.Stderr, writerNote(r.Writer()))
+				}
 				return err
 			})
 			if err != nil {
@@ -151,6 +162,7 @@ func scanCommand(env *cli.Env) *cobra.Command {
 		}),
 	}
 	tr.addFlags(cmd)
+	cmd.Flags().Var(&tr.writer, "as", "try a module with a writer that has this `IDENTITY`, such as sasl:ann; can be repeated (default yours)")
 	return cmd
 }
 

@@ -14,13 +14,27 @@ import (
 // node, and only an objection that remains is a finding.
 type existing struct {
 	*Rehearsal
-	tree   *live
+	tree   *earlier
 	create sdk.Op // that would make the node as it is
 	stat   sdk.Stat
 }
 
 // verdict returns the rule's objection to the node. Undecided means that there is none, but that this depends on the past.
 func (e *existing) verdict(ctx context.Context) (_ admit.Verdict, undecided bool) {
+	now, undecided := e.objection(ctx)
+	if severityOf(now) == accepted || !e.tree.metYounger || e.tree.err != nil || e.Status().Reads != admit.ReadsTree {
+		return now, undecided
+	}
+	e.tree.hideYounger = true
+	then, _ := e.objection(ctx)
+	if severityOf(then) < severityOf(now) {
+		return then, severityOf(then) == accepted
+	}
+	return now, false
+}
+
+// objection returns the verdict beside the nodes that the tree shows at the moment.
+func (e *existing) objection(ctx context.Context) (_ admit.Verdict, undecided bool) {
 	op, review := &e.create, e.reviewCreate
 	if !e.door.Judges(op) {
 		op, review = e.set(), e.reviewSet
@@ -55,13 +69,20 @@ func (e *existing) writers() [][]sdk.Identity {
 	}
 	switch {
 	case e.rule.Module != "" && e.writer != nil:
-		// A superuser could bypass the rule, and so hide every finding.
-		user := slices.DeleteFunc(slices.Clone(e.writer), func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeSuper })
-		return [][]sdk.Identity{user, named}
+		return [][]sdk.Identity{e.Writer(), named}
 	case e.rule.Module != "" || e.rule.Builtin == "owner":
 		return [][]sdk.Identity{named}
 	}
 	return [][]sdk.Identity{nil}
+}
+
+// HasModule reports whether the validator is a module. Only a module needs a writer for a scan.
+func (r *Rehearsal) HasModule() bool { return r.rule.Module != "" }
+
+// Writer returns the identities with which a scan tries a module. It omits the superuser, who could bypass the rule, and so
+// hide every finding.
+func (r *Rehearsal) Writer() []sdk.Identity {
+	return slices.DeleteFunc(slices.Clone(r.writer), func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeSuper })
 }
 
 // counter matches the end of the name of a sequential node.

@@ -39,7 +39,7 @@ type Count struct {
 // written. Scan skips a node that is deleted meanwhile. The error is one of the source's, or of report.
 func (r *Rehearsal) Scan(ctx context.Context, source Source, root string, report func(Finding) error) (count Count, err error) {
 	source = r.withKeys(ctx, source)
-	reach := newReach(r.rule.Paths)
+	reach, created := newReach(r.rule.Paths), make(creations)
 	for paths := []string{root}; len(paths) > 0; {
 		path := paths[len(paths)-1]
 		paths = paths[:len(paths)-1]
@@ -61,14 +61,16 @@ func (r *Rehearsal) Scan(ctx context.Context, source Source, root string, report
 		if !matches {
 			continue
 		}
-		if err := r.scanNode(ctx, source, path, &count, report); err != nil {
+		if err := r.scanNode(ctx, source, created, path, &count, report); err != nil {
 			return count, err
 		}
 	}
 	return count, nil
 }
 
-func (r *Rehearsal) scanNode(ctx context.Context, source Source, path string, count *Count, report func(Finding) error) error {
+func (r *Rehearsal) scanNode(ctx context.Context, source Source, created creations, path string, count *Count,
+	report func(Finding) error,
+) error {
 	op, stat, err := making(ctx, source, path)
 	switch {
 	case errors.Is(err, sdk.CodeNoNode):
@@ -81,7 +83,8 @@ func (r *Rehearsal) scanNode(ctx context.Context, source Source, path string, co
 		return nil
 	}
 	before := r.calls()
-	node := existing{Rehearsal: r, tree: &live{ctx: ctx, source: source, hidden: path}, create: *op, stat: stat}
+	tree := &earlier{live: live{ctx: ctx, source: source, hidden: path}, zxid: stat.Mzxid, created: created}
+	node := existing{Rehearsal: r, tree: tree, create: *op, stat: stat}
 	verdict, undecided := node.verdict(ctx)
 	if node.tree.err != nil {
 		return node.tree.err
