@@ -13,7 +13,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// NewestEdition is the edition that the commands give a rule. A stored rule keeps its edition, and so its verdicts.
+// NewestEdition is the edition of new rules without a module. A stored rule keeps its edition, and so its verdicts.
 //
 // Edition 1 is the meaning of release 0.5.0. In edition 2, an expression about fields refuses a value that is no object, and
 // a rule sees etcd's keys as etcd's clients do.

@@ -1,28 +1,37 @@
 package doctor
 
-import "strings"
-
 // checkEditions reports each rule whose verdicts the newest edition would change, once for all members.
 // Below feature level 6 that is no warning: nobody can mend it yet, and a rolling upgrade may wait for the status 0.
+// Neither is it one for a module, which may be right only in edition 1.
 func checkEditions(found *Findings, probes []Probe) {
-	seen := map[string]bool{}
+	seen := map[Rule]bool{}
 	for i := range probes {
 		for _, rule := range probes[i].Rules {
-			if rule.Outdated == "" || seen[rule.Name] {
-				continue
-			}
-			seen[rule.Name] = true
-			help := "grove validator upgrade " + rule.Name
-			if rule.Name == "" || strings.HasSuffix(rule.Name, ":") {
-				help = "grove validator status, then grove validator upgrade NAME"
-			}
-			name, _ := rule.describe()
-			help += " --edition 2"
-			if rule.Updatable {
-				found.warn("validators", help, "%s has edition 1, and so %s", name, rule.Outdated)
-			} else {
-				found.ok("validators", "%s has edition 1, and so %s; at feature level 6, run: %s", name, rule.Outdated, help)
+			key := Rule{Name: rule.Name, KeepsEdition: rule.KeepsEdition} // a module must not hide another rule without a name
+			if rule.Outdated != "" && !seen[key] {
+				seen[key] = true
+				reportEdition(found, rule)
 			}
 		}
+	}
+}
+
+func reportEdition(found *Findings, rule Rule) {
+	name, _ := rule.describe()
+	help := "grove validator upgrade " + rule.Name + " --edition 2"
+	switch {
+	case rule.Unreadable:
+		name, help = name+notYours, askAdministrator
+	case rule.lacksName():
+		help = "grove validator status, then grove validator upgrade NAME --edition 2"
+	}
+	text := name + " has edition 1, and so " + rule.Outdated
+	switch {
+	case rule.KeepsEdition:
+		found.ok("validators", "%s; only if its module is written for edition 2 ('grove manual modules'), run: %s", text, help)
+	case rule.Updatable:
+		found.warn("validators", help, "%s", text)
+	default:
+		found.ok("validators", "%s; at feature level 6, run: %s", text, help)
 	}
 }

@@ -129,6 +129,9 @@ func (r Rule) describe() (name, help string) {
 	if space, ok := strings.CutSuffix(r.Name, ":"); ok {
 		return "a validator of the space " + space, "grove validator status"
 	}
+	if space, _, ok := strings.Cut(r.Name, ":"); ok {
+		return "a validator of the space " + space + " (" + r.Name + ")", "grove validator status " + r.Name
+	}
 	return "the validator " + r.Name, "grove validator status " + r.Name
 }
 
@@ -145,7 +148,10 @@ func checkWeakRules(found *Findings, probes []Probe) {
 			name, _ := rule.describe()
 			var help string
 			switch {
-			case rule.Name == "" || strings.HasSuffix(rule.Name, ":"):
+			case rule.Unreadable:
+				found.warn("validators", askAdministrator, "%s%s checks less than it seems to", name, notYours)
+				continue
+			case rule.lacksName():
 				help = "grove validator status"
 			case rule.WantStrict:
 				help = "grove validator upgrade " + rule.Name + " --strict; it needs feature level 4"

@@ -60,6 +60,9 @@ type Rule struct {
 	Updatable   bool   `json:"updatable,omitempty"`
 	Failing     bool   `json:"failing,omitempty"`
 	NearLimit   string `json:"near_limit,omitempty"`
+
+	KeepsEdition bool `json:"keeps_edition,omitempty"` // it is outdated, but its module may depend on that; only in /vitals
+	Unreadable   bool `json:"-"`                       // see NameRules
 }
 
 // Frontend holds the state of a plugin. Its JSON keys are those of the admin port's page /status.
@@ -116,7 +119,7 @@ func (p Probe) Redacted() Probe {
 		p.Rules[i] = Rule{
 			Error: replaced(r.Error, withheldOfRule), Quarantined: r.Quarantined, LastFault: replaced(r.LastFault, withheldFault),
 			Weak: replaced(r.Weak, withheldOfRule), Failing: r.Failing, NearLimit: replaced(r.NearLimit, withheldOfRule),
-			Outdated: r.Outdated, Updatable: r.Updatable,
+			Outdated: r.Outdated, Updatable: r.Updatable, KeepsEdition: r.KeepsEdition,
 		}
 	}
 	for i, f := range p.Frontends {

@@ -12,9 +12,25 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// SetEdition gives a rule an edition, or the newest one for 0. A rule of edition 1 lacks the key, so every release reads it.
+// defaultEdition returns the edition of a new rule whose author names none. A module is a program that may have been written
+// for an earlier release, so it gets a later edition only on request.
+func defaultEdition(r *admit.Rule) int {
+	if r.Kind() == "module" {
+		return 1
+	}
+	return admit.NewestEdition
+}
+
+// keepModuleEdition gives a rule the edition of the one that it replaces, if both have a module.
+func keepModuleEdition(r, was *admit.Rule) {
+	if r.Module != "" && was.Module != "" {
+		r.Edition = was.Edition
+	}
+}
+
+// SetEdition gives a rule an edition, or its default for 0. A rule of edition 1 lacks the key, so every release reads it.
 func SetEdition(r *admit.Rule, edition int) {
-	r.Edition = cmp.Or(edition, admit.NewestEdition)
+	r.Edition = cmp.Or(edition, defaultEdition(r))
 	if r.Edition == 1 {
 		r.Edition = 0
 	}
@@ -42,14 +58,17 @@ func LacksEditions(err error) bool {
 func LowerEdition(r *admit.Rule) (warnings []string) {
 	SetEdition(r, 1)
 	outdated := r.Outdated(admit.UsualKeyRoot)
-	if outdated == "" {
+	if outdated == "" || defaultEdition(r) == 1 {
 		return nil
 	}
 	return []string{"the rule " + outdated + ", because the cluster is below feature level 6"}
 }
 
-// KeepEdition gives a rule edition 1 if it then equals the installed one.
+// KeepEdition gives a rule edition 1 if it then equals the installed one. A module keeps the installed edition.
 func (in *Installed) KeepEdition(r *Named) {
+	var was admit.Rule
+	_ = json.Unmarshal(in.Data(r.Name), &was) // a missing or broken rule has no edition to keep
+	keepModuleEdition(&r.Rule, &was)
 	earlier := r.Rule
 	SetEdition(&earlier, 1)
 	data, err := json.Marshal(earlier)

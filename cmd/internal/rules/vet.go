@@ -15,12 +15,12 @@ import (
 // maxNamed limits the weaknesses that one error names.
 const maxNamed = 3
 
-// Vet gives a rule the newest edition, and the key strict if that makes it check more. It returns the ways in which the rule
-// still checks less than it seems to.
+// Vet gives a rule its default edition, and the key strict if that makes it check more. It returns the ways in which
+// the rule still checks less than it seems to.
 func Vet(r *admit.Rule) (weaknesses []string) {
 	always, unlessStrict := r.Weaknesses()
 	r.Strict = len(unlessStrict) > 0
-	r.Edition = admit.NewestEdition
+	SetEdition(r, 0)
 	return append(always, untyped(r.Schema)...)
 }
 
@@ -54,7 +54,7 @@ func untyped(schema json.RawMessage) []string {
 type Vetting struct {
 	AllowWeak bool     // the weaknesses give no warnings
 	Strict    bool     // the user has asked for the key strict
-	Edition   int      // that the user has asked for; 0: the newest that the cluster has
+	Edition   int      // that the user has asked for; 0: the default, if the cluster has it
 	Warnings  []string // about the last rule that was vetted
 
 	madeStrict bool   // the last rule has got the key strict, which it lacked
@@ -141,6 +141,9 @@ func (v *Vetting) Edit(wanted Edits) Change {
 		v.Check(&r)
 		if was := new(Named); json.Unmarshal(current, was) == nil {
 			v.Warnings = append(v.Warnings, surprises(*was, Named{Rule: r})...)
+			if v.Edition == 0 {
+				keepModuleEdition(&r, &was.Rule)
+			}
 			if v.Edition == 0 && r.Edition > was.Edition && was.Outdated(admit.UsualKeyRoot) != "" {
 				v.Warnings = append(v.Warnings, "the rule gets edition 2, which changes some verdicts: see 'grove manual older'")
 			}

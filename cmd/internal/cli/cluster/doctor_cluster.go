@@ -42,6 +42,7 @@ func checkCluster(ctx context.Context, env *cli.Env, found *doctor.Findings) err
 		return cli.AdviseTLS(err)
 	}
 	probes := prober{env, report, server}.awaitFrontends(ctx)
+	prober{env, report, server}.nameRules(ctx, probes)
 	doctor.CheckCluster(found, report, probes)
 	if slices.ContainsFunc(probes, func(p doctor.Probe) bool { return p.ID == report.Node && len(p.Certificates) > 0 }) {
 		return nil
@@ -130,11 +131,7 @@ func (p prober) awaitFrontends(ctx context.Context) []doctor.Probe {
 // admin ports may be closed to this machine. all reads those ports only for what is missing, as with members of an earlier
 // release.
 func (p prober) all(ctx context.Context) []doctor.Probe {
-	admin := cli.ReachableAddress(p.report.Admin, p.server)
-	if p.env.Admin.Explicit {
-		admin = p.env.Admin.Named(ctx)
-	}
-	relayed, own := p.readVitals(ctx, admin, p.report)
+	relayed, own := p.readVitals(ctx, p.admin(ctx), p.report)
 	running := slices.DeleteFunc(slices.Clone(p.report.Members), func(m zookeeper.MemberReport) bool { return m.Problem != "" })
 	probes := make([]doctor.Probe, len(running))
 	var asking sync.WaitGroup
@@ -150,6 +147,29 @@ func (p prober) all(ctx context.Context) []doctor.Probe {
 	}
 	asking.Wait()
 	return probes
+}
+
+// admin returns the admin port of the server that sent the report.
+func (p prober) admin(ctx context.Context) string {
+	if p.env.Admin.Explicit {
+		return p.env.Admin.Named(ctx)
+	}
+	return cli.ReachableAddress(p.report.Admin, p.server)
+}
+
+// nameRules adds to the probes what the login may read of the rules. Without an answer, the probes stay as they are.
+func (p prober) nameRules(ctx context.Context, probes []doctor.Probe) {
+	if p.report.Problem != "" || !slices.ContainsFunc(probes, doctor.Probe.HasRuleAdvice) { // a login may need a quorum
+		return
+	}
+	var readable []doctor.ReadableRule
+	err := p.env.Admin.GetJSONWithLogin(ctx, p.admin(ctx), "/validators", &readable)
+	if err != nil {
+		return
+	}
+	for i := range probes {
+		probes[i].NameRules(readable)
+	}
 }
 
 // other asks another member where its admin port is, and reads its vitals there.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strconv"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/rules"
@@ -42,7 +43,10 @@ func (a *application) commitInEdition1(ctx context.Context, env *cli.Env, c *cli
 
 // exportedEdition returns the key edition for the file of a rule, or nil if the rule needs none to keep its verdicts.
 func exportedEdition(r *admit.Rule) json.RawMessage {
-	if r.Edition == admit.NewestEdition || r.Outdated(admit.UsualKeyRoot) == "" {
+	if r.Module != "" && r.Edition > 1 {
+		return json.RawMessage(strconv.Itoa(r.Edition))
+	}
+	if r.Module != "" || r.Edition == admit.NewestEdition || r.Outdated(admit.UsualKeyRoot) == "" {
 		return nil
 	}
 	return json.RawMessage("1")

@@ -23,7 +23,7 @@ import (
 
 // source holds the flags that say what judges the writes of a rule.
 type source struct {
-	edition int // 0: the newest
+	edition int // 0: the default
 
 	flags *pflag.FlagSet
 
@@ -45,7 +45,7 @@ func (s *source) addFlags(flags *pflag.FlagSet) {
 	s.expressions.addFlags(flags)
 	s.format.addFlags(flags)
 	flags.BoolVar(&s.defaults, "defaults", false, "for --schema and --module: fill in missing fields before the validators judge a write")
-	flags.IntVar(&s.edition, "edition", 0, "meaning of the rule: 2, or 1 for that of release 0.5.0 (default: the newest that the cluster has)")
+	flags.IntVar(&s.edition, "edition", 0, "meaning of the rule: 2, or 1 for that of release 0.5.0 (default: 2, but 1 for a new module)")
 	flags.BoolVar(&s.ratchet, "ratchet", false, "for --schema and --cel: spare the faults in what a set does not change")
 	flags.StringVar(&s.builtin, "builtin", "", "`NAME` of a finished validator: typed, naming, size, immutable, monotonic, references, owner, json-schema")
 	flags.StringVar(&s.moduleFile, "module", "", "`FILE` with a WebAssembly module, or its address: oci://… or https://…, and then @sha256:DIGEST")

@@ -3,6 +3,7 @@ package rehearse
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
@@ -97,4 +98,26 @@ func (k *keySource) Get(ctx context.Context, path string) ([]byte, sdk.Stat, err
 		k.bytes += 128 + len(path) + len(data)
 	}
 	return data, stat, err
+}
+
+// leadsToKey reports whether there is a key at or below a path. A node that the user may not read counts as one.
+func (k *keySource) leadsToKey(ctx context.Context, path string) (bool, error) {
+	var names []string
+	data, _, err := k.Get(ctx, path)
+	if err == nil && data == nil {
+		names, _, err = k.Children(ctx, path)
+	}
+	switch {
+	case data != nil || errors.Is(err, sdk.CodeNoAuth):
+		return true, nil
+	case err != nil && !errors.Is(err, sdk.CodeNoNode):
+		return false, fmt.Errorf("%s: %w", path, err)
+	}
+	for _, name := range names {
+		found, err := k.leadsToKey(ctx, sdk.JoinPath(path, name))
+		if found || err != nil {
+			return found, err
+		}
+	}
+	return false, nil
 }

@@ -79,8 +79,14 @@ func (r *Rehearsal) scanNode(ctx context.Context, source Source, created creatio
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	parent, _ := sdk.SplitPath(path)
-	if op.Data == nil && !r.rule.JudgesParent(path) && r.stage.keys.holdsKeys(parent) { // it is no key
-		return nil
+	if op.Data == nil && r.stage.keys.holdsKeys(parent) { // it is no key
+		if !r.rule.JudgesParent(path) {
+			return nil
+		}
+		inUse, err := r.stage.keys.leadsToKey(ctx, path)
+		if !inUse {
+			return err
+		}
 	}
 	before := r.calls()
 	tree := &earlier{live: live{ctx: ctx, source: source, hidden: path}, zxid: stat.Mzxid, created: created}

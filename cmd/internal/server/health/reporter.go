@@ -145,6 +145,7 @@ func publicRule(rule admit.RuleStatus, hasSpaces bool) doctor.Rule {
 	return doctor.Rule{
 		Name: rule.Name, Error: rule.Error, Quarantined: rule.Quarantined, LastFault: rule.LastFault, Weak: rule.Weak, WantStrict: rule.WantStrict,
 		Failing: rule.Failing, NearLimit: rule.NearLimit, Outdated: rule.Outdated, Updatable: rule.Updatable,
+		KeepsEdition: rule.Outdated != "" && rule.Module != "",
 	}
 }
 

@@ -1,0 +1,54 @@
+package doctor
+
+import (
+	"slices"
+	"strings"
+)
+
+// These texts describe a rule that the login may not read.
+const (
+	notYours         = " that this login may not read"
+	askAdministrator = "grove doctor, with the login of an administrator"
+)
+
+// ReadableRule holds an entry of the admin port's page /validators, which lists the rules that a login may read.
+type ReadableRule struct {
+	Rule
+	Module string `json:"module"`
+}
+
+// HasRuleAdvice reports whether the member has a weak or an outdated rule.
+func (p Probe) HasRuleAdvice() bool {
+	return slices.ContainsFunc(p.Rules, func(r Rule) bool { return r.Weak != "" || r.Outdated != "" })
+}
+
+// NameRules gives the weak and the outdated rules the names and causes that vitals lack in a cluster with spaces. It marks
+// those that remain without a name as unreadable.
+func (p *Probe) NameRules(readable []ReadableRule) {
+	var named []Rule
+	for _, r := range readable {
+		weak := slices.IndexFunc(p.Rules, func(v Rule) bool { return v.Weak != "" && v.mayBe(r.Name) })
+		if r.Weak != "" && weak >= 0 {
+			p.Rules[weak].Weak = ""
+			named = append(named, Rule{Name: r.Name, Weak: r.Weak, WantStrict: r.WantStrict})
+		}
+		keeps := r.Module != ""
+		outdated := slices.IndexFunc(p.Rules, func(v Rule) bool { return v.Outdated != "" && v.KeepsEdition == keeps && v.mayBe(r.Name) })
+		if r.Outdated != "" && outdated >= 0 {
+			p.Rules[outdated].Outdated = ""
+			named = append(named, Rule{Name: r.Name, Outdated: r.Outdated, Updatable: r.Updatable, KeepsEdition: keeps})
+		}
+	}
+	for i := range p.Rules {
+		p.Rules[i].Unreadable = p.Rules[i].lacksName()
+	}
+	p.Rules = append(named, p.Rules...)
+}
+
+// lacksName reports whether the server has withheld the rule's name, or all of it but the space.
+func (r Rule) lacksName() bool { return r.Name == "" || strings.HasSuffix(r.Name, ":") }
+
+// mayBe reports whether the rule can have a full name.
+func (r Rule) mayBe(name string) bool {
+	return r.Name == name || r.lacksName() && strings.HasPrefix(name, r.Name)
+}
