@@ -31,13 +31,13 @@ func (n *Node) Identities(who []sdk.Identity) []sdk.Identity { return n.logins.c
 
 // AwaitRights implements sdk.Authenticator.
 func (n *Node) AwaitRights(ctx context.Context, who []sdk.Identity, known uint64) (rights sdk.Rights, err error) {
-	var version uint64 // logins.rightsVersion when rights was computed
 	for reader := n.logins.newReader(who); ; {
 		changed := n.logins.changed.wait()
 		n.store.View(func(s *fsm.State) {
 			err = reader.refresh(s)
-			if err == nil && (rights.Version == 0 || version != n.logins.rightsVersion) {
-				rights, version = s.Accounts.AllRights(reader.who), n.logins.rightsVersion
+			if err == nil && (rights.Version == 0 || rights.Changes != n.logins.rightsVersion) {
+				rights = s.Accounts.AllRights(reader.who)
+				rights.Changes = n.logins.rightsVersion
 			}
 		})
 		if err != nil || rights.Version != known {

@@ -95,6 +95,10 @@ type Rights struct {
 	// SpaceRemoved is the last zxid at which a space was removed where the client may now read, or 0. Its feeds leave out
 	// that space's changes up to this zxid.
 	SpaceRemoved int64
+
+	// Changes counts the changes of anybody's rights at this member since its start. If it has grown by two, the client may
+	// have had other rights in between, even with the same Version. It is 0 from releases up to 0.5.0.
+	Changes uint64
 }
 
 // KeyPerm is what a client may do to the nodes of some keys.

@@ -26,6 +26,7 @@ func answerRights(ctx context.Context, host sdk.CompleteHost, request *pluginpb.
 	})
 	answer := &pluginpb.Rights{
 		Version: rights.Version, Subtrees: subtrees, Keys: keys, Admin: rights.Admin, SpaceRemoved: rights.SpaceRemoved,
+		Changes: rights.Changes,
 	}
 	return &pluginpb.Frame{Body: &pluginpb.Frame_Rights{Rights: answer}}, err
 }

@@ -23,7 +23,7 @@ type accountsCore struct {
 }
 
 var newRights = sdk.Rights{
-	Version: 3, Admin: true, SpaceRemoved: 7,
+	Version: 3, Admin: true, SpaceRemoved: 7, Changes: 9,
 	Subtrees: []sdk.SubtreePerm{{Path: "/", Perms: sdk.PermAll}, {Path: "/team", Perms: sdk.PermRead}},
 }
 

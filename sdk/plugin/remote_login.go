@@ -80,7 +80,7 @@ func (l *remoteLogins) AwaitRights(ctx context.Context, who []sdk.Identity, know
 	})
 	return sdk.Rights{
 		Version: w.rights.GetVersion(), Subtrees: subtrees, Keys: keys, Admin: w.rights.GetAdmin(),
-		SpaceRemoved: w.rights.GetSpaceRemoved(),
+		SpaceRemoved: w.rights.GetSpaceRemoved(), Changes: w.rights.GetChanges(),
 	}, w.err
 }
 

@@ -3791,6 +3791,7 @@ type Rights struct {
 	Keys          []*KeyPerm             `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`                                      // what the client may do besides; in the order of their roots and keys, and none overlap
 	Admin         bool                   `protobuf:"varint,4,opt,name=admin,proto3" json:"admin,omitempty"`                                   // no ACL allows less
 	SpaceRemoved  int64                  `protobuf:"varint,5,opt,name=space_removed,json=spaceRemoved,proto3" json:"space_removed,omitempty"` // the last zxid at which a space was removed where it may read; does not change version
+	Changes       uint64                 `protobuf:"varint,6,opt,name=changes,proto3" json:"changes,omitempty"`                               // counts the changes of anybody's rights at this member; does not change version
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3856,6 +3857,13 @@ func (x *Rights) GetAdmin() bool {
 func (x *Rights) GetSpaceRemoved() int64 {
 	if x != nil {
 		return x.SpaceRemoved
+	}
+	return 0
+}
+
+func (x *Rights) GetChanges() uint64 {
+	if x != nil {
+		return x.Changes
 	}
 	return 0
 }
@@ -7218,13 +7226,14 @@ const file_frontend_proto_rawDesc = "" +
 	"\n" +
 	"identities\x18\x01 \x03(\v2\x1b.grove.frontend.v1.IdentityR\n" +
 	"identities\x12\x14\n" +
-	"\x05known\x18\x02 \x01(\x04R\x05known\"\xc9\x01\n" +
+	"\x05known\x18\x02 \x01(\x04R\x05known\"\xe3\x01\n" +
 	"\x06Rights\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12:\n" +
 	"\bsubtrees\x18\x02 \x03(\v2\x1e.grove.frontend.v1.SubtreePermR\bsubtrees\x12.\n" +
 	"\x04keys\x18\x03 \x03(\v2\x1a.grove.frontend.v1.KeyPermR\x04keys\x12\x14\n" +
 	"\x05admin\x18\x04 \x01(\bR\x05admin\x12#\n" +
-	"\rspace_removed\x18\x05 \x01(\x03R\fspaceRemoved\"[\n" +
+	"\rspace_removed\x18\x05 \x01(\x03R\fspaceRemoved\x12\x18\n" +
+	"\achanges\x18\x06 \x01(\x04R\achanges\"[\n" +
 	"\aKeyPerm\x12\x12\n" +
 	"\x04root\x18\x01 \x01(\fR\x04root\x12\x14\n" +
 	"\x05start\x18\x02 \x01(\fR\x05start\x12\x10\n" +
