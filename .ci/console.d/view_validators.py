@@ -56,7 +56,7 @@ def writes_rules(page: Page, api: Api) -> None:
     page.click("CEL", "dialog")
     page.type("dialog [name=cel]", "new.replicas <= old.replicas")
     page.click("Try on present nodes", "dialog")
-    page.sees("dialog .result", "there was no old data")
+    page.sees("dialog .result", "does not know who has written a node")
     page.replace("dialog [name=cel]", "new.replicas <= 55")
     page.type("dialog [name=message]", "<i>too many")
     page.finish("Save in mode enforce")
