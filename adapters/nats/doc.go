@@ -33,6 +33,7 @@
 // Package hold lets the JetStream requests of clients wait for the stream, and passes them on through package wire.
 // Package store checks and repairs the files of the embedded server, and changes their key.
 // Package failover hands the consumers of a stopping member over, and deletes the ordered ones of a member that is gone.
+// Package outage says when the clients must go to other members.
 // Package jsapi holds the timeouts and error checks that all users of JetStream share.
 //
 // # Goroutines

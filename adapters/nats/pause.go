@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
+	"github.com/grove-coordination/grove/adapters/nats/internal/outage"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -23,7 +24,7 @@ func (f *Frontend) followOutages(ctx context.Context) (stop func()) {
 	f.outages = new(sdk.OutageSignal)
 	ctx, cancel := context.WithCancel(ctx)
 	var following sync.WaitGroup
-	following.Go(func() { f.outages.Follow(ctx, f.whole) })
+	following.Go(func() { outage.Follow(ctx, f.whole, f.outages, f.log) })
 	return func() {
 		cancel()
 		following.Wait()

@@ -32,6 +32,7 @@ var teamsFlag = flag.Int("teams", 0, "run so many teams with streams of their ow
 // team counts in the root of its space. Its worker reads the numbers from the stream of its token.
 type team struct {
 	name   string
+	token  string
 	js     jetstream.JetStream
 	latest atomic.Pointer[arrival]
 }
@@ -45,7 +46,8 @@ type arrival struct {
 // teams is a cluster with teams. Only the test's goroutine uses it.
 type teams struct {
 	*cluster
-	urls    string // of all servers, also of future members
+	urls    string        // of all servers, also of future members
+	options []nats.Option // of the workers' connections
 	all     []*team
 	number  int
 	session *client.Client
@@ -79,7 +81,6 @@ func (s *teams) hangUp() {
 // add adds a team, and starts its worker.
 func (s *teams) add() {
 	m, token := &team{name: fmt.Sprint("team", len(s.all))}, ""
-	m.latest.Store(new(arrival))
 	for _, r := range []access.Request{
 		{Do: access.AddSpace, Path: "/" + m.name}, {Do: access.AddAccount, Roles: []string{access.OwnerRole(m.name)}},
 		{Do: access.AddToken, Limit: &access.Limit{Grants: []access.Grant{{Path: "/" + m.name, Perms: access.Perms(sdk.PermRead)}}}},
@@ -94,8 +95,15 @@ func (s *teams) add() {
 			return nil
 		})
 	}
-	conn, err := nats.Connect(s.urls, nats.Token(token), nats.MaxReconnects(-1), nats.ReconnectWait(250*time.Millisecond),
-		nats.RetryOnFailedConnect(true), nats.IgnoreAuthErrorAbort(), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
+	m.token = token
+	s.startWorker(m)
+}
+
+// startWorker connects a team, and starts its worker.
+func (s *teams) startWorker(m *team) {
+	m.latest.Store(&arrival{number: s.number})
+	conn, err := nats.Connect(s.urls, append(s.options, nats.Token(m.token), nats.MaxReconnects(-1), nats.ReconnectWait(250*time.Millisecond),
+		nats.RetryOnFailedConnect(true), nats.IgnoreAuthErrorAbort(), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))...)
 	must(s.t, err)
 	m.js, err = jetstream.New(conn)
 	must(s.t, err)
