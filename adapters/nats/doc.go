@@ -28,6 +28,7 @@
 // copies. Package snapshot gives a client a subtree and its place in the stream. Package eraser removes the old values
 // of private nodes from the embedded stream.
 // Package spaces keeps the spaces of teams out of all these. Package views gives a client with an account its own changes.
+// Package fanout watches the change log once for all logins and streams of accounts, and wakes those that want a change.
 // Package token lets a publisher carry what one token may read.
 // Package homes keeps the streams that accounts have for themselves. Package consumers finds consumers that get nothing.
 // Package hold lets the JetStream requests of clients wait for the stream, and passes them on through package wire.

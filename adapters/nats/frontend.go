@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/eraser"
+	"github.com/grove-coordination/grove/adapters/nats/internal/fanout"
 	"github.com/grove-coordination/grove/adapters/nats/internal/health"
 	"github.com/grove-coordination/grove/adapters/nats/internal/homes"
 	"github.com/grove-coordination/grove/adapters/nats/internal/kv"
@@ -49,6 +50,7 @@ type Frontend struct {
 	own        *treeclient.OwnHost // for the adapters' own nodes; set by Serve
 
 	consumers *consumers.Inspector // nil without JetStream; set by Serve
+	hub       *fanout.Hub          // set by Serve
 	outages   *sdk.OutageSignal    // set by Serve
 
 	// Only tests change these.
@@ -150,6 +152,7 @@ func (f *Frontend) report(err error) {
 func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 	f.log = slog.Default().With("room", "nats")
 	f.whole, host = host, spaces.Hide(host)
+	f.hub = fanout.NewHub(f.whole)
 	var err error
 	if f.visibility, err = f.settings.visibility(ctx, host); err != nil {
 		return nil // ctx has ended

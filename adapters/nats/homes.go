@@ -71,7 +71,7 @@ func (f *Frontend) startHomes(ctx context.Context, b *broker) (watched context.C
 	s := f.settings
 	c := homes.Config{
 		Host: f.whole, Server: b.server, Cluster: b.cluster, Outages: f.outages, Stream: s.streamSpec(true), Disk: s.disk(),
-		FaultTimeout: 2 * f.healthTimeout, Log: f.log,
+		FaultTimeout: 2 * f.healthTimeout, Hub: f.hub, Log: f.log,
 		// Only the changes of ACLs and the snapshots tell the publisher which values it must erase.
 		Publisher: publisher.Config{
 			Filter: f.filter.With(sdk.ACLChanged), Snapshots: true, Format: s.format(message.ShowAll), ProgressInterval: f.progressInterval / 5,

@@ -47,13 +47,13 @@ func (r *Room) Attach(home *Home) {
 	add(home.Name, jwt.Stream, fromHome)
 	claims.Imports.Add(&jwt.Import{Account: home.Name, Subject: apiPrefix + ">", LocalSubject: toHomePrefix + ">", Type: jwt.Service})
 	claims.AddMapping(apiPrefix+">", jwt.WeightedMapping{Subject: waitingPrefix + ">"})
-	r.server.UpdateAccountClaims(r.account, claims)
+	r.server.subscriptions.updateClaims(r.account, claims)
 }
 
 // Release lets the JetStream requests of an attached room go straight to its home.
 func (r *Room) Release() error { return r.account.AddMapping(apiPrefix+">", toHomePrefix+">") }
 
-// Waiting subscribes to the requests that wait, on a connection of [Room.ConnectAsPublisher].
+// Waiting subscribes to the requests that wait, on a connection of [Room.ConnectPipe].
 func (r *Room) Waiting(conn *nats.Conn, handle func(WaitingRequest)) error {
 	sub, err := conn.Subscribe(waitingPrefix+">", func(m *nats.Msg) { handle(WaitingRequest{m}) })
 	if err != nil {
@@ -85,7 +85,7 @@ func (w WaitingRequest) Refuse(conn *nats.Conn, status int, why string) error {
 }
 
 // Overhear subscribes to the requests with which the clients of a room create or update consumers, on a connection of
-// [Room.ConnectAsPublisher]. A request can come twice.
+// [Room.ConnectPipe]. A request can come twice.
 func (r *Room) Overhear(conn *nats.Conn, handle func(body []byte)) error {
 	for _, subject := range withHeldTwins([]string{apiPrefix + "CONSUMER.CREATE.>", apiPrefix + "CONSUMER.DURABLE.>"}) {
 		if _, err := conn.Subscribe(subject, func(m *nats.Msg) { handle(m.Data) }); err != nil {

@@ -2,6 +2,7 @@ package embedded
 
 import (
 	"net"
+	"slices"
 
 	"github.com/nats-io/nats.go"
 )
@@ -9,13 +10,24 @@ import (
 // ConnectPipe opens a connection with the publisher's rights, and returns its pipe too. The caller may write whole commands
 // of the NATS protocol to the pipe, which never mixes two writes. The connection only answers pings, and never reconnects.
 func (s *Server) ConnectPipe() (conn *nats.Conn, pipe net.Conn, err error) {
+	return s.connectPipe("grove", nil)
+}
+
+// ConnectPipe is like [Server.ConnectPipe], for the account of a login. The connection may also subscribe.
+func (r *Room) ConnectPipe(options ...nats.Option) (conn *nats.Conn, pipe net.Conn, err error) {
+	return r.server.connectPipe(r.account.Name, options)
+}
+
+func (s *Server) connectPipe(name string, options []nats.Option) (conn *nats.Conn, pipe net.Conn, err error) {
 	opened, err := s.InProcessConn()
 	if err != nil {
 		return nil, nil, err
 	}
 	key := s.keys.publisher
-	conn, err = nats.Connect("", nats.InProcessServer(openPipe{opened}), nats.Nkey(publicKey(key), key.Sign), nats.Name("grove"),
-		nats.NoReconnect(), nats.Timeout(loginTimeout))
+	own := []nats.Option{
+		nats.InProcessServer(openPipe{opened}), nats.Nkey(publicKey(key), key.Sign), nats.Name(name), nats.NoReconnect(), nats.Timeout(loginTimeout),
+	}
+	conn, err = nats.Connect("", slices.Concat(own, options)...)
 	if err != nil {
 		_ = opened.Close()
 		return nil, nil, err

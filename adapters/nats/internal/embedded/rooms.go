@@ -103,7 +103,7 @@ func (s *Server) takeRoom(kind roomKind) (*Room, error) {
 	if kind.shared {
 		subjects = all.withJetStream
 	}
-	err := subjects.share(s.GlobalAccount(), account)
+	err := errors.Join(subjects.share(s.GlobalAccount(), account), s.subscriptions.track(account))
 	if err == nil && subjects.api != "" {
 		err = s.diversion.add(account)
 	}
@@ -144,6 +144,9 @@ func (im imports) share(shared, room *server.Account) (err error) {
 	return err
 }
 
+// Account returns the name of the NATS account.
+func (r *Room) Account() string { return r.account.Name }
+
 // Hears reports whether a client in the room subscribes to a subject.
 func (r *Room) Hears(subject string) bool { return r.account.SubscriptionInterest(subject) }
 
@@ -153,11 +156,6 @@ func (r *Room) GiveBack() {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	r.left, all.free = time.Now(), append(all.free, r)
-}
-
-// ConnectAsPublisher opens a connection that may publish changes in the room.
-func (r *Room) ConnectAsPublisher(options ...nats.Option) (*nats.Conn, error) {
-	return r.server.connect(r.server.keys.publisher, append(slices.Clip(options), nats.Name(r.account.Name)))
 }
 
 // ConnectAsService opens a connection with the permissions of a client in the room.

@@ -86,6 +86,8 @@ type Server struct {
 	outdate      func()        // closes it
 	stopWatching func()        // ends the goroutines of limitUnread and dismissClients
 	lock         io.Closer     // holds the lock of StoreDir
+
+	subscriptions *Subscriptions
 }
 
 // Start starts a server and waits until it accepts connections. If adjust is not nil, it may change the options first.
@@ -110,6 +112,7 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 		close(s.awake)
 	}
 	s.diversion, s.homes = newDiversion(s), Homes{server: s, open: map[int64]*Home{}}
+	s.subscriptions = newSubscriptions(s, c.Subject)
 	s.outdate = sync.OnceFunc(func() { close(s.outdated) })
 	if s.greeting.tls && c.LimitHandshakes {
 		if err := limitHandshakes(options); err != nil {

@@ -8,13 +8,13 @@
 //   - It runs package publisher for each stream that its server leads (feeder.go).
 //   - When a stream may read less or more than before, it purges it or gives it a gap (scope.go, purge.go).
 //
-// A stream has no open feed while nothing changes below its paths. One feed for all of them wakes it (waker.go).
+// A stream has no open feed while nothing changes below its paths. Package fanout wakes it (feed.go).
 //
 // Package views connects the clients to their homes. Packages cluster, failover and store move, hand over and repair these
 // streams like the shared one.
 //
 // # Goroutines
 //
-// A Keeper has one for the record, one for the leaders, one for the steward and one for the waker. Each feeder has one, two
+// A Keeper has one for the record, one for the leaders and one for the steward. Each feeder has one, two
 // that wait for another scope, and that of its publisher. The function that [Keeper.Start] returns ends them all.
 package homes

@@ -15,8 +15,7 @@ type finder int
 
 const (
 	ofFeeder finder = iota
-	ofWaker
-	ofRecord // has the stream allStreams
+	ofRecord        // has the stream allStreams
 	ofSteward
 	ofSnapshot // an attempt has ended within a snapshot
 	ofTurn     // a feeder waits for its turn to read one

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -73,26 +74,39 @@ func TestSnapshotThatDoesNotEndIsAFault(t *testing.T) {
 	})
 }
 
-// failingHost has neither a change log nor a list of streams.
+// failingHost has no list of streams.
 type failingHost struct {
 	sdk.CompleteHost
 	err error
 }
 
-func (h failingHost) Follow(context.Context, sdk.Following) (sdk.Feed, error) { return nil, h.err }
-
 func (h failingHost) AwaitStreams(context.Context, uint64) (sdk.Streams, error) {
 	return sdk.Streams{}, h.err
 }
 
-func TestWakerReportsItsFailure(t *testing.T) {
+func TestOnlyALastingFaultIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, w := newTestRun(), newWaker(failingHost{err: errBroken})
-		alarm := w.add([]string{"/red"}, 0, func(err error) { r.faults.note(7, ofWaker, err) })
-		go w.run(t.Context())
-		r.unwellAfter(t, 2*testTimeout, 7)
-		alarm.remove()
-		r.unwellAfter(t, 2*faultMemory)
+		var k Keeper
+		r := &run{faults: faults{timeout: 20 * time.Second, log: slog.New(slog.DiscardHandler), open: map[faultKey]fault{}}}
+		r.record.Store(new(record))
+		k.current.Store(r)
+		for second := range 22 {
+			if k.Warning() != "" && second <= 20 {
+				t.Fatalf("a warning after %d s", second)
+			}
+			r.faults.note(7, ofFeeder, errors.New("/secret/path"))
+			if second%21 == 0 {
+				r.faults.note(8, ofFeeder, errBehind)
+			}
+			time.Sleep(time.Second)
+		}
+		if warning := k.Warning(); !strings.Contains(warning, "[7]") || strings.Contains(warning, "secret") {
+			t.Errorf("the warning is %q", warning)
+		}
+		time.Sleep(faultMemory)
+		if warning := k.Warning(); warning != "" {
+			t.Errorf("after the last failure: %q", warning)
+		}
 	})
 }
 

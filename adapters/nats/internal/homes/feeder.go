@@ -192,8 +192,6 @@ func (f *feeder) publish(ctx context.Context, t publisher.Target, sc scope, last
 		return 0, fmt.Errorf("subscribe: %w", err)
 	}
 	defer stopAnswering()
-	alarm := f.waker.add(sc.roots, last, func(err error) { f.faults.note(f.home.ID, ofWaker, err) })
-	defer alarm.remove()
 
 	c, top := f.Publisher, spaces.Top(sc.roots)
 	c.Log, c.Ready, t.Term = f.log, f.endSnapshot, term{ctx, f}
@@ -202,18 +200,8 @@ func (f *feeder) publish(ctx context.Context, t publisher.Target, sc scope, last
 		Erase: func(ctx context.Context, path string) error {
 			return eraser.Erase(ctx, t.Stream, f.Stream.Prefix, path, math.MaxInt64)
 		},
-		Follow: func(ctx context.Context, want sdk.Following) (_ sdk.Feed, err error) {
-			if len(want.Paths) == 0 { // so the core need not check the rights for the changes of other teams
-				want.Paths = patternsOf(sc.roots)
-			}
-			feed := &sleepingFeed{alarm: alarm, progress: c.ProgressInterval, position: want.From}
-			feed.passed = func(zxid int64) { passed.Store(zxid >= last) }
-			feed.open = func(from int64) (sdk.Feed, error) {
-				want.From, want.Backpressure = from, false // a reader must not slow down the writes of others
-				return c.Host.Follow(ctx, want)
-			}
-			feed.feed, err = feed.open(want.From)
-			return feed, err
+		Follow: func(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
+			return f.openFeed(ctx, c.Host, want, sc.roots, last, &passed)
 		},
 	}
 	return f.publisher.RunStream(ctx, c, t)

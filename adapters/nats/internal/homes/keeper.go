@@ -15,6 +15,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/fanout"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/adapters/nats/internal/restore"
@@ -30,6 +31,7 @@ const (
 // Config describes the streams of accounts at one embedded server.
 type Config struct {
 	Host    sdk.Host // has the spaces too
+	Hub     *fanout.Hub
 	Server  *embedded.Server
 	Cluster *cluster.Cluster // nil if the server is standalone
 	Outages *sdk.OutageSignal
@@ -49,7 +51,6 @@ type Keeper struct{ current atomic.Pointer[run] }
 type run struct {
 	Config
 	record    atomic.Pointer[record]
-	waker     *waker
 	snapshots *semaphore.Weighted
 	faults    faults
 }
@@ -62,7 +63,7 @@ type record struct {
 
 // Start keeps the streams until ctx ends or stop is called. The server must have the whole shared stream.
 func (k *Keeper) Start(ctx context.Context, c Config) (stop func()) {
-	r := &run{Config: c, waker: newWaker(c.Host), snapshots: semaphore.NewWeighted(maxSnapshots)}
+	r := &run{Config: c, snapshots: semaphore.NewWeighted(maxSnapshots)}
 	r.faults = faults{timeout: c.FaultTimeout, log: c.Log, open: map[faultKey]fault{}}
 	r.record.Store(&record{outdated: make(chan struct{})})
 	k.current.Store(r)
@@ -72,7 +73,7 @@ func (k *Keeper) Start(ctx context.Context, c Config) (stop func()) {
 		if err := r.readFirstRecord(ctx); err != nil {
 			return
 		}
-		for _, part := range []func(context.Context){r.followRecord, r.followLeaders, r.waker.run, (&steward{run: r}).keepChecking} {
+		for _, part := range []func(context.Context){r.followRecord, r.followLeaders, (&steward{run: r}).keepChecking} {
 			running.Go(func() { part(ctx) })
 		}
 	})

@@ -3,10 +3,12 @@
 // A view belongs to one login, which is a password or a token, and to one member. Its clients share a room of package
 // embedded, where the usual subjects show the login's own part of the tree:
 //
-//   - A relay publishes each change that the login may read and a client subscribes to, with its data (view.go).
+//   - A relay publishes each change that the login may read and a client subscribes to, with its data (relay.go).
 //   - The request follow returns those changes from any place in the change log (follow.go). A copy's request gets a gap
 //     when the login's rights differ from those of its snapshot (readable.go).
 //   - Packages service and snapshot answer their requests with the login's identities (host.go).
+//
+// The relay and a waiting request sleep in package fanout until a node changes that they want.
 //
 // The Grove server decides what a login may read, at each read. A view stores nothing, so no copy outlives a right. It
 // starts with the login's first client, and ends with the last one or with the login. Of the shared stream and bucket,

@@ -16,6 +16,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/fanout"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/queue"
 	"github.com/grove-coordination/grove/adapters/nats/internal/service"
@@ -212,7 +213,13 @@ func parsePosition(text string) (message.Position, bool) {
 
 // readPage returns the messages after a position, up to the zxid last, or until the page is full or ctx ends.
 func (w *view) readPage(ctx context.Context, q followRequest, at message.Position, last int64) (page, error) {
-	changes := w.newReader(at)
+	changes := w.newReader(at, func(ctx context.Context, r fanout.Reader) (sdk.Feed, error) {
+		r.Last, r.Roots = last, fanout.RootsOf(w.Format, q.Subject)
+		if q.Path != "" {
+			r.Roots = []string{q.Path}
+		}
+		return w.Hub.Follow(ctx, r)
+	})
 	defer changes.close()
 	if q.Path != "" {
 		changes.root, changes.format.Body = q.Path, message.BodyRaw // a copy needs only the data
@@ -236,13 +243,17 @@ func (w *view) readPage(ctx context.Context, q followRequest, at message.Positio
 		if ctx.Err() != nil {
 			return p, context.Cause(w.life)
 		}
-		msg, err := changes.next(ctx)
+		next, err := changes.next(ctx)
 		switch {
 		case err != nil && ctx.Err() != nil:
 			return p, context.Cause(w.life)
 		case err != nil:
 			return p, err
-		case msg == nil || msg.Header.Get(message.HeaderPath) != "" && !server.SubjectMatchesFilter(msg.Subject, q.Subject):
+		case next == nil:
+			continue
+		}
+		msg := next.NATS()
+		if msg.Header.Get(message.HeaderPath) != "" && !server.SubjectMatchesFilter(msg.Subject, q.Subject) {
 			continue
 		}
 		text := encode(msg)

@@ -16,12 +16,12 @@ var errRightsChanged = errors.New("the rights of the account have changed: ask a
 // because the other capabilities ignore that login.
 type loginHost struct {
 	sdk.Host
-	who    []sdk.Identity
-	rights atomic.Uint64 // the last known sdk.Rights.Version
+	who []sdk.Identity
 
 	sessions atomic.Pointer[sdk.ReopeningCaller] // for readableAt; nil until the view answers requests
 
 	mu        sync.Mutex      // guards the fields below
+	rights    sdk.Rights      // the last known ones
 	period    context.Context // nil until currentPeriod is called
 	endPeriod context.CancelFunc
 }
@@ -38,14 +38,28 @@ func (h *loginHost) currentPeriod() context.Context {
 
 // awaitRights returns when the rights of the login differ from the known ones, and so at once at first.
 func (h *loginHost) awaitRights(ctx context.Context) (sdk.Rights, error) {
-	rights, err := sdk.Complete(h.Host).AwaitRights(ctx, h.who, h.rights.Load())
-	h.rights.Store(rights.Version)
+	known, _ := h.KnownRights()
+	rights, err := sdk.Complete(h.Host).AwaitRights(ctx, h.who, known.Version)
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.rights = rights
 	if h.period != nil {
 		h.endPeriod()
 	}
 	return rights, err
+}
+
+// KnownRights implements fanout.Login.
+func (h *loginHost) KnownRights() (rights sdk.Rights, outdated <-chan struct{}) {
+	period := h.currentPeriod() // first, so that it is not newer than the rights
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.rights, period.Done()
+}
+
+// CurrentRights implements fanout.Login.
+func (h *loginHost) CurrentRights(ctx context.Context) (sdk.Rights, error) {
+	return sdk.Complete(h.Host).AwaitRights(ctx, h.who, 0)
 }
 
 // followRights returns when the login or ctx ends.

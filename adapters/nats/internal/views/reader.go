@@ -4,8 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/nats-io/nats.go"
-
+	"github.com/grove-coordination/grove/adapters/nats/internal/fanout"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -14,8 +13,7 @@ const transactionBatch = 64 // how many transactions a reader takes from the cha
 
 // reader turns the change log into messages. One goroutine uses it.
 type reader struct {
-	host   sdk.Host
-	want   sdk.Following
+	open   func(ctx context.Context, after int64) (sdk.Feed, error)
 	format message.Format
 	root   string           // of the subtree whose changes become messages; "" for all
 	at     message.Position // of the last message, or after the last transaction that had none
@@ -28,15 +26,29 @@ type reader struct {
 	failed error             // what the feed has returned with them
 }
 
-// newReader returns a reader of the changes after a position. The caller must close it.
-func (w *view) newReader(at message.Position) *reader {
-	return &reader{host: w.host, want: w.Following, format: w.Format, at: at, buffer: make([]sdk.Transaction, transactionBatch)}
+// newReader returns a reader of the changes after a position. Follow adds what it wants of them, and opens its feed. The
+// caller must close the reader.
+func (w *view) newReader(at message.Position, follow func(context.Context, fanout.Reader) (sdk.Feed, error)) *reader {
+	r := &reader{format: w.Format, at: at, buffer: make([]sdk.Transaction, transactionBatch)}
+	r.format.Reuse = new(message.Message)
+	r.open = func(ctx context.Context, after int64) (sdk.Feed, error) {
+		return follow(ctx, fanout.Reader{Open: w.openFeed, After: after, Login: w.host})
+	}
+	return r
+}
+
+// openFeed opens a feed of the core with all published changes that the login may read. A narrower one would alter the
+// indexes of the changes in their transactions.
+func (w *view) openFeed(ctx context.Context, after int64) (sdk.Feed, error) {
+	want := w.Following
+	want.From = after
+	return w.host.Follow(ctx, want)
 }
 
 // next waits for the next change and returns its message, or a gap for changes that are no longer known. It returns nil
 // if it has only moved past changes that the login may not read, that are outside the subtree, or that no client
-// subscribes to.
-func (r *reader) next(ctx context.Context) (*nats.Msg, error) {
+// subscribes to. The message is valid until the next call.
+func (r *reader) next(ctx context.Context) (*message.Message, error) {
 	for len(r.unread) == 0 {
 		err := r.fill(ctx)
 		if compacted, ok := errors.AsType[*sdk.CompactedError](err); ok && compacted.Floor > r.at.ResumeAfter() {
@@ -68,7 +80,7 @@ func (r *reader) next(ctx context.Context) (*nats.Msg, error) {
 
 // message returns the message of a change, or nil if no client wants it. A subscriber of a few nodes must not wait
 // while the relay builds and publishes a large transaction on other nodes.
-func (r *reader) message(txn *sdk.Transaction, index int) *nats.Msg {
+func (r *reader) message(txn *sdk.Transaction, index int) *message.Message {
 	change := &txn.Changes[index]
 	if r.root != "" && !sdk.Below(change.Path, r.root) {
 		return nil
@@ -79,24 +91,25 @@ func (r *reader) message(txn *sdk.Transaction, index int) *nats.Msg {
 	}
 	msg := r.format.Change(txn, index)
 	if size, fits := r.format.Fits(msg); !fits {
-		return r.format.SkippedChange(txn, index, size).NATS()
+		return r.format.SkippedChange(txn, index, size)
 	}
 	if !heard {
 		return nil
 	}
-	return msg.NATS()
+	return msg
 }
 
 // fill reads the next transactions. It returns an error of the feed after those that came with it.
-func (r *reader) fill(ctx context.Context) (err error) {
+func (r *reader) fill(ctx context.Context) error {
 	if r.failed != nil {
 		return r.failed
 	}
 	if r.feed == nil {
-		r.want.From = r.at.ResumeAfter()
-		if r.feed, err = r.host.Follow(ctx, r.want); err != nil {
+		feed, err := r.open(ctx, r.at.ResumeAfter())
+		if err != nil {
 			return err
 		}
+		r.feed = feed
 	}
 	clear(r.buffer)
 	n, err := r.feed.Next(ctx, r.buffer)
@@ -105,10 +118,10 @@ func (r *reader) fill(ctx context.Context) (err error) {
 }
 
 // gap returns the message for the changes up to zxid, and continues after them.
-func (r *reader) gap(zxid int64) *nats.Msg {
+func (r *reader) gap(zxid int64) *message.Message {
 	msg := r.format.Gap(r.at.ResumeAfter(), zxid, false)
 	r.at = message.After(zxid)
-	return msg.NATS()
+	return msg
 }
 
 // close closes the feed. The reader opens a new one if it is used again.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"slices"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/adapters/nats/internal/service"
 	"github.com/grove-coordination/grove/adapters/nats/internal/snapshot"
 	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
@@ -88,16 +90,18 @@ func (w *view) start(server *embedded.Server) error {
 		return err
 	}
 	w.stops = append(w.stops, w.room.GiveBack)
-	publishing, err := w.connect(w.room.ConnectAsPublisher)
+	var pipe net.Conn
+	publishing, err := w.connect(func(options ...nats.Option) (conn *nats.Conn, err error) {
+		conn, pipe, err = w.room.ConnectPipe(options...)
+		return conn, err
+	})
 	if err != nil {
 		return err
 	}
 	w.Format.MaxPayload = int(publishing.MaxPayload())
 	var running sync.WaitGroup // its goroutines end with the view
 	w.stops = append(w.stops, running.Wait)
-	changes := w.newReader(message.After(zxid))
-	changes.hears = w.room.Hears
-	running.Go(func() { w.end(relay(w.life, changes, publishing)) })
+	running.Go(func() { w.end(w.relay(zxid, publisher.NewPipeSender(pipe))) })
 	running.Go(func() { w.end(w.host.followRights(w.life)) })
 	link := &homeLink{view: w, server: server, running: &running}
 	switch {
@@ -213,18 +217,4 @@ func (w *view) startRequests(server *embedded.Server, conn *nats.Conn) error {
 		err = keep(snapshot.Start(w.life, conn, c))
 	}
 	return err
-}
-
-// relay publishes the messages of a reader until something fails. It never tries again, so it repeats nothing.
-func relay(ctx context.Context, changes *reader, conn *nats.Conn) error {
-	defer changes.close()
-	for {
-		msg, err := changes.next(ctx)
-		if msg != nil {
-			err = conn.PublishMsg(msg)
-		}
-		if err != nil {
-			return err
-		}
-	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/fanout"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/snapshot"
 	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
@@ -45,6 +46,9 @@ type Config struct {
 	Consumers    *consumers.Inspector      // nil without JetStream
 	SharedStream func() []consumers.Stream // returns none until the clients reach it
 
+	Hub         *fanout.Hub
+	subscribers *fanout.Subscribers // set by New
+
 	Log *slog.Logger
 }
 
@@ -64,6 +68,7 @@ type Views struct {
 
 // New returns the views of a server. They cost nothing before the first client.
 func New(c Config, server *embedded.Server) *Views {
+	c.subscribers = fanout.NewSubscribers(c.Hub, server.Subscriptions(), c.Format)
 	v := &Views{config: c, server: server, byLogin: map[string]*view{}, byClient: map[uint64]*view{}}
 	v.life, v.end = context.WithCancelCause(context.Background())
 	if c.Consumers != nil {

@@ -1,0 +1,78 @@
+package embedded
+
+import (
+	"math"
+	"sync"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats-server/v2/server"
+)
+
+// Subscriptions tells which changes the clients of a server subscribe to. Many goroutines use it at once.
+//
+// nats-server announces no subscription, and asking each account would take too long. So the accounts of logins import the
+// subjects of changes from one account in which nobody publishes. The monitoring of that account shows the interest of all.
+type Subscriptions struct {
+	server   *Server
+	subject  string
+	exporter func() (*server.Account, error) // registers it at the first call
+
+	updating sync.Mutex // is held while an account lacks its import, so that Version waits for the subscriptions of that moment
+}
+
+func newSubscriptions(s *Server, prefix string) *Subscriptions {
+	all := &Subscriptions{server: s, subject: prefix + ".>"}
+	all.exporter = sync.OnceValues(func() (*server.Account, error) {
+		account, _ := s.LookupOrRegisterAccount(all.exporterName())
+		return account, account.AddStreamExport(all.subject, nil)
+	})
+	return all
+}
+
+// Subscriptions returns the subscriptions of this server's clients to changes.
+func (s *Server) Subscriptions() *Subscriptions { return s.subscriptions }
+
+// exporterName returns a name that only this server uses, so the subscriptions at other members do not count.
+func (all *Subscriptions) exporterName() string { return "grove-interest-" + all.server.ID() }
+
+// track includes the subscriptions that the clients of an account make from now on. Call it once for an account.
+func (all *Subscriptions) track(account *server.Account) error {
+	exporter, err := all.exporter()
+	if err != nil {
+		return err
+	}
+	return account.AddStreamImport(exporter, all.subject, "")
+}
+
+// updateClaims replaces the claims of a tracked account, and keeps it tracked.
+func (all *Subscriptions) updateClaims(account *server.Account, claims *jwt.AccountClaims) {
+	claims.Imports.Add(&jwt.Import{Account: all.exporterName(), Subject: jwt.Subject(all.subject), Type: jwt.Stream})
+	all.updating.Lock()
+	defer all.updating.Unlock()
+	all.server.UpdateAccountClaims(account, claims)
+}
+
+// Version returns a number that grows whenever a subscription begins or ends, and how many there are.
+func (all *Subscriptions) Version() (version uint64, count int, err error) {
+	all.updating.Lock()
+	defer all.updating.Unlock()
+	info, err := all.server.Accountz(&server.AccountzOptions{Account: all.exporterName()})
+	if err != nil {
+		return 0, 0, err
+	}
+	stats := info.Account.Sublist
+	return stats.NumInserts + stats.NumRemoves, int(stats.NumSubs), nil
+}
+
+// List returns the subjects of the subscriptions, by the name of their account.
+func (all *Subscriptions) List() (map[string][]string, error) {
+	list, err := all.server.Subsz(&server.SubszOptions{Account: all.exporterName(), Subscriptions: true, Limit: math.MaxInt32})
+	if err != nil {
+		return nil, err
+	}
+	subjects := map[string][]string{}
+	for _, sub := range list.Subs {
+		subjects[sub.Account] = append(subjects[sub.Account], sub.Subject)
+	}
+	return subjects, nil
+}

@@ -1,0 +1,39 @@
+package homes
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/fanout"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// streamFeed is the feed of a stream's publisher.
+type streamFeed struct {
+	*fanout.Feed
+	last   int64
+	passed *atomic.Bool // the publisher has asked for the changes after the zxid last
+}
+
+// openFeed returns a feed of host that sleeps while nothing changes below some roots. The change log ends at the zxid last.
+func (r *run) openFeed(ctx context.Context, host sdk.Host, want sdk.Following, roots []string, last int64, passed *atomic.Bool) (sdk.Feed, error) {
+	if len(want.Paths) == 0 { // so the core need not check the rights for the changes of other teams
+		want.Paths = fanout.Patterns(roots)
+	}
+	want.Backpressure = false // a reader must not slow down the writes of others
+	open := func(_ context.Context, after int64) (sdk.Feed, error) {
+		want.From = after
+		return host.Follow(ctx, want)
+	}
+	feed, err := r.Hub.Follow(ctx, fanout.Reader{Open: open, After: want.From, Last: last, Roots: roots, Progress: r.Publisher.ProgressInterval})
+	if err != nil {
+		return nil, err
+	}
+	return streamFeed{feed, last, passed}, nil
+}
+
+// Next implements sdk.Feed.
+func (f streamFeed) Next(ctx context.Context, dst []sdk.Transaction) (int, error) {
+	f.passed.Store(f.Position() >= f.last)
+	return f.Feed.Next(ctx, dst)
+}
