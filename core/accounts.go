@@ -83,7 +83,8 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 		} else {
 			caller = s.Accounts.Caller(by.Identities)
 			refusal = s.Accounts.Authorize(by.Identities, &caller, request)
-			refusal = cmp.Or(refusal, checkStreamMemory(accounts.StreamsAfter(s.Accounts, &caller, request), memory))
+			refusal = cmp.Or(refusal, checkAddStream(e.cfg, s.Accounts, request),
+				checkStreamMemory(accounts.StreamsAfter(s.Accounts, &caller, request), memory))
 		}
 	})
 	if refusal == nil && !caller.Admin && !request.Do.Reads() && (len(caller.Accounts) > 0 || request.Keys != "") {
@@ -108,7 +109,7 @@ func (e *accountEditor) server(s *fsm.State) accounts.Server {
 
 // admit waits for the turn of a user who is no administrator, and refuses what would take memory that the cluster lacks.
 func (e *accountEditor) admit(ctx context.Context, caller *access.Caller, request *access.Request) *access.Error {
-	grows := request.Do == access.AddToken || request.Do == access.AddRole || request.Do == access.AddAccount || request.Do == access.SetStream
+	grows := slices.Contains([]access.Action{access.AddToken, access.AddRole, access.AddAccount, access.SetStream, access.AddStream}, request.Do)
 	if reason := e.shortage(); reason != "" && !request.Bound && grows {
 		return &access.Error{Code: sdk.CodeSystemError, Message: reason} // a bound token lets the user log in and delete
 	}

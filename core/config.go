@@ -108,6 +108,10 @@ type Config struct {
 
 	LoginRequired bool // told in sdk.Status: the frontends let nobody read without a login
 
+	// AccountStreams says whether every account and every user of a provider gets a stream on demand (sdk.StreamKeeper), as a
+	// token with a limit does. It is "false" (the default), "true", or "auto": if the cluster had no account below level 6.
+	AccountStreams string
+
 	Digest digest.Algorithm // of the identities that passwords prove, the same on every node; default SHA-1
 
 	PeerListener net.Listener // optional: used instead of Peer

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -35,19 +36,38 @@ func (n *Node) AwaitStreams(ctx context.Context, known uint64) (all sdk.Streams,
 // StreamOf implements sdk.StreamKeeper.
 func (n *Node) StreamOf(ctx context.Context, who []sdk.Identity, add bool) (found sdk.LoginStream, err error) {
 	reader := n.logins.newReader(who)
+	adding := access.Request{Do: access.SetStream}
 	n.store.View(func(s *fsm.State) {
 		err = reader.refresh(s)
-		if err == nil {
-			found = accounts.StreamOf(s.Accounts, reader.who)
+		if err != nil {
+			return
+		}
+		found = accounts.StreamOf(s.Accounts, reader.who)
+		if givesStreamsToAll(n.accounts.cfg, s.Accounts) && accounts.CanAddStream(s.Accounts, reader.who) {
+			found.OnDemand, adding.Do = true, access.AddStream
 		}
 	})
 	if !add || !found.OnDemand || found.ID != 0 {
 		return found, err
 	}
-	if _, err := n.Access(ctx, sdk.Operator{Identities: who}, access.Request{Do: access.SetStream}); err != nil {
+	if _, err := n.Access(ctx, sdk.Operator{Identities: who}, adding); err != nil {
 		return found, err
 	}
 	return n.StreamOf(ctx, who, false)
+}
+
+// givesStreamsToAll reports whether Config.AccountStreams is in effect.
+func givesStreamsToAll(cfg *Config, t *accounts.Table) bool {
+	return cfg.AccountStreams == "true" || cfg.AccountStreams == "auto" && t.FirstLevel.Has(feature.LoginStreams)
+}
+
+// checkAddStream refuses access.AddStream where accounts use the shared stream. A token that may only read could otherwise
+// take its account's other programs away from their consumers.
+func checkAddStream(cfg *Config, t *accounts.Table, request *access.Request) *access.Error {
+	if request.Do != access.AddStream || givesStreamsToAll(cfg, t) {
+		return nil
+	}
+	return &access.Error{Code: sdk.CodeBadArguments, Message: "add-stream needs nats.account_streams: use 'grove stream set'"}
 }
 
 // limitPerStream is the part of the members' memory limit that each stream needs. NATS gets a quarter of that limit, and

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
@@ -18,4 +19,17 @@ func TestMemoryLimitsTheNumberOfStreams(t *testing.T) {
 			t.Errorf("the third stream: %v", err)
 		}
 	})
+}
+
+func TestOnlyTheKeyGivesEveryLoginAStream(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		_, err := openTeamsOn(t, Config{ID: "n1"}).try(access.Request{Do: access.AddStream})
+		if err == nil || !strings.Contains(err.Error(), "needs nats.account_streams") {
+			t.Errorf("without the key: %v", err)
+		}
+	})
+	upgraded := accounts.New() // it has no FirstLevel
+	if givesStreamsToAll(&Config{AccountStreams: "auto"}, upgraded) || !givesStreamsToAll(&Config{AccountStreams: "true"}, upgraded) {
+		t.Error("a cluster with older accounts must need the value true")
+	}
 }

@@ -111,6 +111,7 @@ func (f *Frontend) newViews(server *embedded.Server) embedded.Accounts {
 		Host: f.whole, Following: f.filter.Following(0), Format: s.format(message.ShowAll), Service: s.Service, Requests: s.Requests, Log: f.log,
 		SharesPrivate: s.JetStream && s.Data == dataAll, Consumers: f.consumers, SharedStream: f.sharedStream, Hub: f.hub,
 	}
+	c.Bucket = s.KV
 	if c.Following.Details = s.Details; s.Snapshot {
 		c.Snapshots = new(f.snapshotConfig(nil, message.ShowAll))
 	}

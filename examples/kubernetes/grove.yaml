@@ -247,6 +247,7 @@ spec:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
             - {name: GROVE_NODE__ID, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: GROVE_NATS__ACCOUNT_STREAMS, value: auto}
             - name: GROVE_ETCD__ADVERTISE
               value: https://$(POD_NAME).grove-servers.$(POD_NAMESPACE).svc:2379
           ports:

@@ -155,6 +155,9 @@ type Stream struct {
 	Created  int64    `json:"created"`
 	Widened  int64    `json:"widened,omitempty"` // see sdk.Stream
 	Demoted  int64    `json:"demoted,omitempty"`
+
+	External bool     `json:"external,omitempty"` // Account is the user of a provider
+	Roles    []string `json:"roles,omitempty"`    // with External: it serves that user's tokens with just these roles
 }
 
 // Caller describes the client that asks.

@@ -31,6 +31,8 @@ const (
 	RemoveSpace Action = "remove-space" // Force
 
 	SetStream    Action = "set-stream"    // Name is the account; Paths. A token with a limit sends neither, and gets its own
+	AddStream    Action = "add-stream"    // the caller gets one for all that it may read, unless it has one; needs nats.account_streams
+	ExtendStream Action = "extend-stream" // Name is the id of a stream of tokens; Paths are added
 	RemoveStream Action = "remove-stream" // Name is the id
 
 	EnableKeys  Action = "enable-keys"  // Keys; makes the root a space, in which its accounts and roles count

@@ -197,6 +197,8 @@ type NATS struct {
 	MaxBytes  int64
 	Replicas  int
 
+	AccountStreams string // see core.Config
+
 	AccountMaxBytes int64 // of each stream that an account has for itself
 	LimitHandshakes bool  // the embedded server closes new TLS connections beyond a rate
 

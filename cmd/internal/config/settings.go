@@ -219,6 +219,8 @@ var settings = []setting{
 		into(func(c *Config) *string { return &c.NATS.Stream }, parse.Name)},
 	{"nats.max_bytes", "1GiB", "size of that stream, after which the oldest messages are deleted",
 		into(func(c *Config) *int64 { return &c.NATS.MaxBytes }, parse.Size)},
+	{"nats.account_streams", "false", "each account gets its own stream: true, false, or auto: if the cluster had no account in 0.5.0",
+		into(func(c *Config) *string { return &c.NATS.AccountStreams }, parse.OneOf("auto", "true", "false"))},
 	{"nats.account_max_bytes", "64MiB", "size of each stream that an account has for itself, at most nats.max_bytes",
 		into(func(c *Config) *int64 { return &c.NATS.AccountMaxBytes }, parse.Size)},
 	{"nats.replicas", "1", "NATS servers that keep a copy of that stream, for nats.url",

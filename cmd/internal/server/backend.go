@@ -170,6 +170,8 @@ func coreConfig(cfg *config.Config, ports *listeners, log *slog.Logger) core.Con
 		Digest:        cfg.Digest,
 		LoginRequired: cfg.LoginRequired(),
 
+		AccountStreams: cfg.NATS.AccountStreams,
+
 		MinTimeout:      cfg.Session.MinTimeout,
 		MaxTimeout:      cfg.Session.MaxTimeout,
 		MaxUnanswered:   cfg.Session.MaxUnanswered,

@@ -29,7 +29,7 @@ func (t *Table) Authorize(who []sdk.Identity, c *access.Caller, r *access.Reques
 		return authorizeRoles(c, r.Name)
 	case access.AddToken:
 		return authorizeOwn(c, r.Name, "make tokens")
-	case access.RevokeToken, access.SetStream, access.RemoveStream:
+	case access.RevokeToken, access.SetStream, access.AddStream, access.ExtendStream, access.RemoveStream:
 		if len(c.Accounts) > 0 {
 			return nil // the edit knows whose it is
 		}

@@ -86,6 +86,9 @@ func (t *Table) Apply(at Place, who []sdk.Identity, encoded []byte) Outcome {
 	if err != nil {
 		return Outcome{Reply: Failure(err)}
 	}
+	if t.Changes == 0 && at.Level.Has(feature.LoginStreams) {
+		t.FirstLevel = at.Level
+	}
 	if t.Changes++; e.OtherRights {
 		t.rolesVersion++
 	}
@@ -125,6 +128,10 @@ func (e *edit) carryOut(r *access.Request) *access.Error {
 		return e.revokeToken(r.Name)
 	case access.SetStream:
 		return e.setStream(r)
+	case access.AddStream:
+		return e.addStream()
+	case access.ExtendStream:
+		return e.extendStream(r)
 	case access.RemoveStream:
 		return e.removeStream(r.Name)
 	case access.AddSpace, access.ChangeSpace:

@@ -20,32 +20,49 @@ func (e *edit) setStream(r *access.Request) *access.Error {
 	if err != nil {
 		return err
 	}
-	a := *e.accounts[s.Account]
-	var former []string
-	switch i := a.streamLike(&s); {
-	case i >= 0:
-		former, a.Streams = a.Streams[i].Paths, slices.Clone(a.Streams)
-		a.Streams[i].Paths = s.Paths
-		s = a.Streams[i]
-	case len(a.Streams) >= access.MaxAccountStreams:
-		return invalid("%s has %d streams, which is the limit: remove one with 'grove stream remove'", a.Name, access.MaxAccountStreams)
+	existing, exists := streamLike(e.Table, &s)
+	former := existing.Paths
+	if exists {
+		existing.Paths = s.Paths
+		err = e.storeStream(existing)
+	} else {
+		err = e.storeNewStream(s)
+	}
+	e.warnOfDropped(former, s.Paths)
+	return err
+}
+
+// storeNewStream adds a stream, if the limits allow one more.
+func (e *edit) storeNewStream(s stream) *access.Error {
+	switch err := e.checkLeftBehind(&s); {
+	case err != nil:
+		return err
+	case len(streamsOf(e.Table, s.Account)) >= access.MaxAccountStreams:
+		return invalid("%s has %d streams, which is the limit: remove one with 'grove stream remove'", s.Account, access.MaxAccountStreams)
 	case len(e.streams) >= access.MaxStreams:
 		return invalid("the cluster has %d streams of accounts, which is the limit: remove one with 'grove stream remove'", access.MaxStreams)
-	default:
-		s.ID, s.Created = e.at.Zxid, e.at.Time
-		a.Streams = append(slices.Clip(a.Streams), s)
 	}
-	if pathBytes(a.Streams) > access.MaxStreamBytes {
+	s.ID, s.Created = e.at.Zxid, e.at.Time
+	if s.External {
+		s.Ends = e.endOfExternalStream(&s)
+	}
+	return e.storeStream(s)
+}
+
+// storeStream puts a stream into the table and into the reply, unless its paths are too long.
+func (e *edit) storeStream(s stream) *access.Error {
+	if pathBytes(streamsWith(e.Table, s)) > access.MaxStreamBytes {
 		return invalid("the streams of an account can have %d bytes of paths together: remove one with 'grove stream remove'", access.MaxStreamBytes)
 	}
-	e.Table.putAccount(&a)
-	e.StreamsChanged, e.Reply.Streams = e.at.Zxid, []access.Stream{s}
-	e.warnOfUnreadable(&s)
-	e.warnOfDropped(former, s.Paths)
+	putStream(e.Table, s)
+	e.StreamsChanged, e.Reply.Streams = e.at.Zxid, []access.Stream{s.Stream}
+	if s.Extension.Due == 0 { // until then it reads none of its new paths
+		e.warnOfUnreadable(&s)
+	}
 	return nil
 }
 
-func pathBytes(streams []access.Stream) (bytes int) {
+func pathBytes(streams []stream) (bytes int) {
 	for _, s := range streams {
 		for _, path := range s.Paths {
 			bytes += len(path)
@@ -66,8 +83,9 @@ func (e *edit) warnOfDropped(former, paths []string) {
 }
 
 // requestedStream returns the stream that a request describes, if the caller may set it.
-func (e *edit) requestedStream(r *access.Request) (s access.Stream, err *access.Error) {
-	if own := wantedStream(&e.caller); len(own.Paths) > 0 && e.accounts[own.Account] != nil && r.Name == "" && len(r.Paths) == 0 {
+func (e *edit) requestedStream(r *access.Request) (s stream, err *access.Error) {
+	own := wantedStream(&e.caller)
+	if len(own.Paths) > 0 && e.accounts[own.Account] != nil && r.Name == "" && len(r.Paths) == 0 {
 		return own, nil
 	}
 	if e.caller.Token != nil && e.caller.Token.Limit != nil {
@@ -79,30 +97,38 @@ func (e *edit) requestedStream(r *access.Request) (s access.Stream, err *access.
 		return s, err
 	case !managesStreams(&e.caller, s.Account):
 		return s, refused("setting the stream of %.300q needs its login, or the role admin", s.Account)
+	case own.External && own.Account == s.Account && e.at.Level.Has(feature.LoginStreams):
+		s = own
 	case e.accounts[s.Account] == nil:
 		return s, missing("account", s.Account)
 	}
 	paths := r.Paths
 	if len(paths) == 0 {
-		paths = spacesOf(e.Table, e.accounts[s.Account])
+		paths = spacesOf(e.Table, &s)
 	}
 	if len(paths) == 0 {
 		return s, invalid("%s has no role in a space, so its stream would stay empty: name the paths", s.Account)
 	}
-	grants, err := mergedGrants(nil, readGrants(paths))
-	if err != nil {
-		return s, err
-	}
-	s.Paths = readRoots(grants)
-	if slices.ContainsFunc(s.Paths, func(path string) bool { return sdk.Below(path, sdk.GroveRoot) || sdk.Below(path, sdk.ZooKeeperRoot) }) {
-		return s, invalid("the nodes below %s and %s are not published to an account's stream", sdk.GroveRoot, sdk.ZooKeeperRoot)
-	}
-	return s, nil
+	s.Paths, err = streamPaths(paths)
+	return s, err
 }
 
-// spacesOf returns the sorted paths of the spaces in which the roles of an account grant something.
-func spacesOf(t *Table, a *account) (paths []string) {
-	login := newLogin(a.Name, nil)
+// streamPaths checks the paths of a stream, and returns the fewest that cover them, sorted.
+func streamPaths(paths []string) ([]string, *access.Error) {
+	grants, err := mergedGrants(nil, readGrants(paths))
+	if err != nil {
+		return nil, err
+	}
+	roots := readRoots(grants)
+	if slices.ContainsFunc(roots, func(path string) bool { return sdk.Below(path, sdk.GroveRoot) || sdk.Below(path, sdk.ZooKeeperRoot) }) {
+		return nil, invalid("the nodes below %s and %s are not published to an account's stream", sdk.GroveRoot, sdk.ZooKeeperRoot)
+	}
+	return roots, nil
+}
+
+// spacesOf returns the sorted paths of the spaces in which the roles of a stream's user grant something.
+func spacesOf(t *Table, s *stream) (paths []string) {
+	login := newStreamLogin(s)
 	for _, g := range t.reachOf(&login).grants {
 		if space := t.SpaceOf(g.path); space != nil {
 			paths = append(paths, space.Path)
@@ -112,7 +138,7 @@ func spacesOf(t *Table, a *account) (paths []string) {
 }
 
 // warnOfUnreadable names a path of which a stream gets nothing.
-func (e *edit) warnOfUnreadable(s *access.Stream) {
+func (e *edit) warnOfUnreadable(s *stream) {
 	who := Proves(streamCredential(s))
 	for _, path := range s.Paths {
 		if most, _ := e.Rights(who, path); most == 0 && !e.LeadsTo(who, path) {
@@ -121,17 +147,24 @@ func (e *edit) warnOfUnreadable(s *access.Stream) {
 	}
 }
 
-func (e *edit) removeStream(name string) *access.Error {
+// managedStream returns the stream with a name, if the caller may change it. The verb is for the error.
+func (e *edit) managedStream(name, verb string) (*stream, *access.Error) {
 	s := e.streams[name]
 	switch {
 	case e.caller.Token != nil && e.caller.Token.Limit != nil:
-		return refused("a token with a limit cannot remove a stream")
+		return nil, refused("a token with a limit cannot %s a stream", verb)
 	case s == nil || !managesStreams(&e.caller, s.Account):
-		return missing("stream", name)
+		return nil, missing("stream", name)
 	}
-	a := *e.accounts[s.Account]
-	a.Streams = slices.DeleteFunc(slices.Clone(a.Streams), func(other access.Stream) bool { return other.ID == s.ID })
-	e.Table.putAccount(&a)
+	return s, nil
+}
+
+func (e *edit) removeStream(name string) *access.Error {
+	s, err := e.managedStream(name, "remove")
+	if err != nil {
+		return err
+	}
+	dropStream(e.Table, s)
 	e.StreamsChanged = e.at.Zxid
 	return nil
 }
@@ -139,7 +172,12 @@ func (e *edit) removeStream(name string) *access.Error {
 // StreamsAfter returns the number of streams after a request that adds one, and 0 for any other request.
 func StreamsAfter(t *Table, c *access.Caller, r *access.Request) int {
 	want := wantedStream(c)
-	if a := t.accounts[cmp.Or(r.Name, want.Account)]; r.Do != access.SetStream || a == nil || a.streamLike(&want) >= 0 {
+	if r.Do == access.SetStream && cmp.Or(r.Name, want.Account) != want.Account {
+		want = stream{Stream: access.Stream{Account: r.Name}}
+	}
+	adds := r.Do == access.SetStream || r.Do == access.AddStream && withFewerRoles(t, &want) == nil
+	_, exists := streamLike(t, &want)
+	if !adds || exists || t.accounts[want.Account] == nil && !want.External {
 		return 0
 	}
 	return len(t.streams) + 1

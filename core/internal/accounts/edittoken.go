@@ -88,6 +88,7 @@ func (e *edit) store(k *token) *access.Error {
 		return invalid("the cluster has %d tokens, which is the limit", access.MaxTokens)
 	}
 	e.putToken(k)
+	e.renewExternalStream(k.Account, k.Roles)
 	e.Reply.Tokens = []access.Token{k.Token}
 	return nil
 }
@@ -107,6 +108,10 @@ func (e *edit) addExternal(x *External) *access.Error {
 	}
 	e.dropToken(k.ID)
 	e.putToken(k)
+	e.renewExternalStream(k.Account, k.Roles)
+	if len(e.ExternalStreams[k.Account]) > 0 { // the token's clients must leave the stream of its former roles
+		e.StreamsChanged = e.at.Zxid
+	}
 	e.Logins, e.OtherRights = true, true
 	return nil
 }
@@ -121,6 +126,7 @@ func (e *edit) revokeToken(id string) *access.Error {
 		revoked := *k
 		revoked.Revoked = true
 		e.putToken(&revoked)
+		e.renewExternalStream(k.Account, k.Roles)
 	} else {
 		e.dropToken(id)
 	}

@@ -2,6 +2,7 @@ package accounts
 
 import (
 	"iter"
+	"maps"
 	"math"
 	"slices"
 )
@@ -51,7 +52,7 @@ func (p Place) age(l lifetime, expires int64) (_ lifetime, stays bool) {
 	return l, p.Steady < l.deletion()
 }
 
-// Schedule says between which times no password or token needs a Change with Expire.
+// Schedule says between which times no password, token or stream needs a Change with Expire.
 type Schedule struct {
 	resume, suspend int64 // on the wall clock
 	deletion        int64 // on the steady clock
@@ -73,6 +74,14 @@ func (s *Schedule) add(l lifetime, expires int64) {
 	}
 }
 
+func (s *Schedule) addStream(of *stream) {
+	for _, due := range []int64{of.Ends, of.Extension.Due} {
+		if due != 0 {
+			s.deletion = min(s.deletion, due)
+		}
+	}
+}
+
 // usablePasswords returns the passwords of an account without a suspended one.
 func (a *account) usablePasswords() []Password {
 	if len(a.Passwords) > 1 && a.Passwords[1].Suspended != 0 {
@@ -89,7 +98,7 @@ func (k *token) date(owner *account) int64 {
 	return k.Expires
 }
 
-// expire suspends, resumes and deletes passwords and tokens by their times, and reports whether there were any.
+// expire suspends, resumes and deletes passwords, tokens and streams by their times, and reports whether there were any.
 func (e *edit) expire() bool {
 	e.schedule = emptySchedule
 	for _, a := range e.accounts {
@@ -100,7 +109,24 @@ func (e *edit) expire() bool {
 	for _, k := range e.tokens {
 		e.expireToken(k)
 	}
-	return e.Logins
+	for _, name := range slices.Sorted(maps.Keys(e.streams)) {
+		e.expireStream(e.streams[name])
+	}
+	return e.Logins || e.OtherRights
+}
+
+// expireStream deletes a stream, or finishes its extension, if that is due.
+func (e *edit) expireStream(s *stream) {
+	switch {
+	case s.Ends != 0 && e.at.Steady >= s.Ends:
+		dropStream(e.Table, s)
+	case s.Extension.Due != 0 && e.at.Steady >= s.Extension.Due:
+		e.finishExtension(*s)
+	default:
+		e.schedule.addStream(s)
+		return
+	}
+	e.StreamsChanged, e.OtherRights = e.at.Zxid, true
 }
 
 func (e *edit) expirePassword(a account) {

@@ -74,6 +74,9 @@ func Load(r io.Reader) (*Table, error) {
 	if in.err != nil {
 		return nil, fmt.Errorf("accounts: %w", in.err)
 	}
+	for _, list := range t.ExternalStreams {
+		indexStreams(t, list)
+	}
 	return t, nil
 }
 

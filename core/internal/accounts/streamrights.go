@@ -13,7 +13,7 @@ import (
 // streamRights is what a stream may read.
 type streamRights struct{ sdk.Rights }
 
-func rightsOfStream(t *Table, s *access.Stream) streamRights {
+func rightsOfStream(t *Table, s *stream) streamRights {
 	return streamRights{t.AllRights(Proves(streamCredential(s)))}
 }
 
@@ -31,7 +31,8 @@ func (e *edit) streamsBefore(r *access.Request) map[string]streamRights {
 	account, _ := ownName(&e.caller, r.Name) // the request fails then
 	before := map[string]streamRights{}
 	for name, s := range e.streams {
-		if ofAccount && s.Account == account || r.Do == access.ChangeRole && slices.Contains(e.accounts[s.Account].Roles, r.Name) {
+		ofRole := r.Do == access.ChangeRole || r.Do == access.AddRole && s.External // a provider can name a role before it exists
+		if ofAccount && s.Account == account || ofRole && slices.Contains(e.rolesOf(e.credentials[streamCredential(s)]), r.Name) {
 			before[name] = rightsOfStream(e.Table, s)
 		}
 	}
@@ -48,9 +49,7 @@ func (e *edit) noteStreamRights(before map[string]streamRights) {
 		case now.Version == was.Version, !now.exceeds(was):
 			continue
 		}
-		a := *e.accounts[s.Account]
-		s.Widened, e.StreamsChanged, a.Streams = e.at.Zxid, e.at.Zxid, slices.Clone(a.Streams)
-		a.Streams[a.streamLike(&s)] = s
-		e.Table.putAccount(&a)
+		s.Widened, e.StreamsChanged = e.at.Zxid, e.at.Zxid
+		putStream(e.Table, s)
 	}
 }

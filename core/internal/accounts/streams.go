@@ -16,9 +16,9 @@ import (
 const streamKind = "/stream-"
 
 // streamName returns the ID of a stream as requests name it.
-func streamName(s *access.Stream) string { return strconv.FormatInt(s.ID, 10) }
+func streamName(s *stream) string { return strconv.FormatInt(s.ID, 10) }
 
-func streamCredential(s *access.Stream) string { return s.Account + streamKind + streamName(s) }
+func streamCredential(s *stream) string { return s.Account + streamKind + streamName(s) }
 
 // IsStream reports whether some identities are those of a stream.
 func IsStream(who []sdk.Identity) bool {
@@ -27,8 +27,12 @@ func IsStream(who []sdk.Identity) bool {
 }
 
 // newStreamLogin returns the entry for the credential of a stream.
-func newStreamLogin(s *access.Stream) credential {
-	return newLogin(s.Account, &token{Token: access.Token{Account: s.Account, Limit: &access.Limit{Grants: readGrants(s.Paths)}}})
+func newStreamLogin(s *stream) credential {
+	if s.Extension.Due != 0 {
+		s = s.beforeExtension()
+	}
+	limit := &access.Limit{Grants: readGrants(s.Paths)}
+	return newLogin(s.Account, &token{Token: access.Token{Account: s.Account, Limit: limit, External: s.External, Roles: s.Roles}})
 }
 
 func readGrants(paths []string) (grants []access.Grant) {
@@ -50,21 +54,17 @@ func readRoots(grants []access.Grant) (roots []string) {
 }
 
 // wantedStream describes the stream that serves a client: that of its token's limit, unless it may read the root.
-func wantedStream(c *access.Caller) (s access.Stream) {
+func wantedStream(c *access.Caller) (s stream) {
 	if len(c.Accounts) == 1 {
 		s.Account = c.Accounts[0]
+	}
+	if c.Token != nil && c.Token.External {
+		s.External, s.Roles = true, c.Token.Roles
 	}
 	if c.Token != nil && c.Token.Limit != nil && grantedBy(c.Token.Limit.Grants, "/")&sdk.PermRead == 0 {
 		s.OfTokens, s.Paths = true, readRoots(c.Token.Limit.Grants)
 	}
 	return s
-}
-
-// streamLike returns the index of the account's stream for the same logins as want, or -1.
-func (a *account) streamLike(want *access.Stream) int {
-	return slices.IndexFunc(a.Streams, func(s access.Stream) bool {
-		return s.OfTokens == want.OfTokens && (!s.OfTokens || slices.Equal(s.Paths, want.Paths))
-	})
 }
 
 // managesStreams reports whether a client may set and remove the streams of an account. The owner of a space may not for
@@ -75,17 +75,14 @@ func managesStreams(c *access.Caller, account string) bool {
 
 // StreamOf returns the streams that concern a client.
 func StreamOf(t *Table, who []sdk.Identity) (found sdk.LoginStream) {
-	if _, name, _ := strings.Cut(CredentialOf(who), streamKind); IsStream(who) && t.streams[name] != nil {
-		return streamOfReader(t, t.streams[name])
+	credential := CredentialOf(who)
+	if s := t.streams[strings.TrimPrefix(credential, AccountOf(credential)+streamKind)]; s != nil && IsStream(who) {
+		return streamOfReader(t, s)
 	}
 	caller := t.Caller(who)
 	want := wantedStream(&caller)
-	if a := t.accounts[want.Account]; a != nil {
-		found.OnDemand = len(want.Paths) > 0
-		if i := a.streamLike(&want); i >= 0 {
-			found.ID = a.Streams[i].ID
-		}
-	}
+	own, _ := streamLike(t, &want)
+	found.ID, found.OnDemand = own.ID, t.accounts[want.Account] != nil && len(want.Paths) > 0
 	for _, s := range t.streams {
 		if s.ID == found.ID || managesStreams(&caller, s.Account) {
 			found.Visible = append(found.Visible, s.ID)
@@ -95,11 +92,18 @@ func StreamOf(t *Table, who []sdk.Identity) (found sdk.LoginStream) {
 	return found
 }
 
+// CanAddStream reports whether access.AddStream is the request with which a client gets its stream.
+func CanAddStream(t *Table, who []sdk.Identity) bool {
+	caller := t.Caller(who)
+	want := wantedStream(&caller)
+	return isForWholeUser(&want) && !IsStream(who)
+}
+
 // streamOfReader describes a stream to its own reader.
-func streamOfReader(t *Table, s *access.Stream) sdk.LoginStream {
+func streamOfReader(t *Table, s *stream) sdk.LoginStream {
 	found := sdk.LoginStream{ID: s.ID, OnDemand: s.OfTokens, Visible: []int64{s.ID}, Paths: slices.Clone(s.Paths)}
 	if !s.OfTokens {
-		found.Lacks = slices.DeleteFunc(spacesOf(t, t.accounts[s.Account]), func(space string) bool {
+		found.Lacks = slices.DeleteFunc(spacesOf(t, s), func(space string) bool {
 			return slices.ContainsFunc(s.Paths, func(path string) bool { return sdk.Below(space, path) || sdk.Below(path, space) })
 		})
 	}
@@ -130,8 +134,8 @@ func AllStreams(t *Table, zxid int64) sdk.Streams {
 
 func (q *query) listStreams() (err *access.Error) {
 	visible := StreamOf(q.Table, q.who).Visible
-	q.reply.Streams, err = page(q, "stream", q.streams, func(s *access.Stream) (access.Stream, bool) {
-		return *s, slices.Contains(visible, s.ID)
+	q.reply.Streams, err = page(q, "stream", q.streams, func(s *stream) (access.Stream, bool) {
+		return s.Stream, slices.Contains(visible, s.ID)
 	})
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
@@ -22,7 +23,7 @@ type Table struct {
 	links        map[sdk.Identity]link
 	addresses    addressTable
 	tokensOf     map[string]map[string]struct{} // the ids, by account
-	streams      map[string]*access.Stream      // by streamName
+	streams      map[string]*stream             // by streamName
 	keyAccounts  int                            // those with an access.KeyName
 	admins       int                            // accounts for which account.isLastingAdmin holds
 	rolesVersion uint64                         // grows when roles, spaces or the roles of an account change
@@ -38,6 +39,11 @@ type head struct {
 
 	StreamsChanged int64 `json:"streams_changed,omitempty"` // the zxid of the last change of a stream
 
+	ExternalStreams map[string][]stream `json:"external_streams,omitempty"` // by a provider's user; a change replaces the map
+
+	// FirstLevel is the feature level at the first change, or 0 if that was below feature.LoginStreams.
+	FirstLevel feature.Level `json:"first_level,omitempty"`
+
 	RuleVersions *ruleVersions `json:"rule_versions,omitempty"`
 
 	Keys map[sdk.KeyRoot]access.KeyAccess `json:"keys,omitempty"` // a change replaces the map
@@ -50,7 +56,7 @@ type account struct {
 	Passwords []Password `json:"passwords,omitempty"` // the current one comes first
 	Created   int64      `json:"created"`
 
-	Streams []access.Stream `json:"streams,omitempty"`
+	Streams []stream `json:"streams,omitempty"`
 }
 
 // Password is a password of an account.
@@ -88,7 +94,7 @@ func New() *Table {
 	return &Table{
 		accounts: map[string]*account{}, roles: map[string]*access.Role{}, tokens: map[string]*token{}, spaces: newSpaceTable(),
 		credentials: map[string]credential{}, links: map[sdk.Identity]link{}, tokensOf: map[string]map[string]struct{}{},
-		schedule: emptySchedule, streams: map[string]*access.Stream{},
+		schedule: emptySchedule, streams: map[string]*stream{},
 	}
 }
 
@@ -148,9 +154,7 @@ func (t *Table) putAccount(a *account) {
 		t.credentials[l.Credential], t.links[l.Identity] = newLogin(a.Name, nil), l
 		t.addresses.put(l)
 	}
-	for _, s := range a.Streams {
-		t.credentials[streamCredential(&s)], t.streams[streamName(&s)] = newStreamLogin(&s), &s
-	}
+	indexStreams(t, a.Streams)
 	for id := range t.tokensOf[a.Name] {
 		if _, lasts := t.credentials[t.tokens[id].Parent]; t.tokens[id].Bound && !lasts {
 			t.dropToken(id)
@@ -191,10 +195,7 @@ func (t *Table) unindex(name string) {
 		delete(t.links, l.Identity)
 		t.addresses.drop(l)
 	}
-	for _, s := range a.Streams {
-		delete(t.credentials, streamCredential(&s))
-		delete(t.streams, streamName(&s))
-	}
+	unindexStreams(t, a.Streams)
 }
 
 // putToken adds or replaces a token.

@@ -76,6 +76,8 @@ const (
 	MeteredSchemas Feature = 6 // a schema can have several branches that lead to the same part, and patterns of ECMAScript
 	RuleFormats    Feature = 6 // a rule can read several documents of YAML, TOML, properties and Protobuf
 	RuleEditions   Feature = 6 // a rule can have the key edition
+
+	LoginStreams Feature = 6 // every login can get a NATS stream on demand, and a stream can pass to tokens that may read more
 )
 
 // Has reports whether a cluster at this level uses a feature.

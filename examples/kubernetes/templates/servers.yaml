@@ -69,6 +69,10 @@ spec:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
             - {name: GROVE_NODE__ID, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            {{- /* Not in the ConfigMap, which the pods of 0.5.0 read until they are replaced. */}}
+            {{- if not (hasKey ($keys.nats | default dict) "account_streams") }}
+            - {name: GROVE_NATS__ACCOUNT_STREAMS, value: auto}
+            {{- end }}
             {{- if and .Values.etcd.enabled (not (dig "etcd" "advertise" "" $keys)) }}
             - name: GROVE_ETCD__ADVERTISE
               value: {{ ternary "https" "http" .Values.etcd.tls }}://{{ $host }}.$(POD_NAMESPACE).svc:2379

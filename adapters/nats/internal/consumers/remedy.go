@@ -22,7 +22,7 @@ func (s ownStream) remedyFor(path string) string {
 	case slices.ContainsFunc(s.Paths, func(own string) bool { return sdk.Below(path, own) || sdk.Below(own, path) }):
 		return "give the account a role that reads them"
 	case s.OnDemand:
-		return "use a token that also allows them, which gets another stream; a space needs a role too"
+		return "use a token that also allows them, after 'grove stream extend' to keep the consumers; a space needs a role too"
 	}
 	return "a space needs a role; " + s.adding(path)
 }

@@ -22,10 +22,19 @@ const (
 
 // TakeHomeRoom returns a room for a login with a home, or with 0 for one whose home does not exist yet. The JetStream
 // requests of its clients go to [Room.Waiting] until [Room.Release]. The caller must give the room back.
-func (s *Server) TakeHomeRoom(home int64) (*Room, error) {
-	r, err := s.takeRoom(roomKind{forHome: true, home: home})
+func (s *Server) TakeHomeRoom(home int64) (*Room, error) { return s.TakeWithBucket(home, "") }
+
+// TakeWithBucket is TakeHomeRoom for a login that also reaches a bucket, unless its name is "".
+func (s *Server) TakeWithBucket(stream int64, bucket string) (*Room, error) {
+	r, err := s.takeRoom(roomKind{forHome: true, home: stream, bucket: bucket})
 	if err != nil {
 		return nil, err
+	}
+	if bucket != "" {
+		if err := mapBucket(r.account, bucket); err != nil {
+			return nil, err
+		}
+		s.subscriptions.updateClaims(r.account, r.claimsWithoutStream())
 	}
 	return r, r.account.AddMapping(apiPrefix+">", waitingPrefix+">")
 }
@@ -36,18 +45,28 @@ func (r *Room) Home() int64 { return r.kind.home }
 // Attach connects a room to its home for good. It uses claims, because only they also serve the existing subscriptions.
 func (r *Room) Attach(home *Home) {
 	r.kind.home = home.ID
-	claims := jwt.NewAccountClaims(r.account.Name)
-	add := func(from string, kind jwt.ExportType, subjects []string) {
-		for _, subject := range subjects {
-			claims.Imports.Add(&jwt.Import{Account: from, Subject: jwt.Subject(subject), Type: kind})
-		}
-	}
-	add(server.DEFAULT_GLOBAL_ACCOUNT, jwt.Service, r.server.rooms.plain.services)
-	add(home.Name, jwt.Service, ackSubjects)
-	add(home.Name, jwt.Stream, fromHome)
+	claims := r.claimsWithoutStream()
+	claimImports(claims, home.Name, jwt.Service, ackSubjects)
+	claimImports(claims, home.Name, jwt.Stream, fromHome)
 	claims.Imports.Add(&jwt.Import{Account: home.Name, Subject: apiPrefix + ">", LocalSubject: toHomePrefix + ">", Type: jwt.Service})
-	claims.AddMapping(apiPrefix+">", jwt.WeightedMapping{Subject: waitingPrefix + ">"})
 	r.server.subscriptions.updateClaims(r.account, claims)
+}
+
+// claimsWithoutStream returns what the account imports from the global one, and lets its other JetStream requests wait.
+func (r *Room) claimsWithoutStream() *jwt.AccountClaims {
+	claims := jwt.NewAccountClaims(r.account.Name)
+	claimImports(claims, server.DEFAULT_GLOBAL_ACCOUNT, jwt.Service, r.server.rooms.plain.services)
+	if r.kind.bucket != "" {
+		claimBucket(claims, r.kind.bucket, r.server.rooms.withJetStream.api)
+	}
+	claims.AddMapping(apiPrefix+">", jwt.WeightedMapping{Subject: waitingPrefix + ">"})
+	return claims
+}
+
+func claimImports(claims *jwt.AccountClaims, from string, kind jwt.ExportType, subjects []string) {
+	for _, subject := range subjects {
+		claims.Imports.Add(&jwt.Import{Account: from, Subject: jwt.Subject(subject), Type: kind})
+	}
 }
 
 // Release lets the JetStream requests of an attached room go straight to its home.

@@ -36,7 +36,8 @@ type Room struct {
 type roomKind struct {
 	shared  bool
 	forHome bool
-	home    int64 // 0 until the login has its home
+	home    int64  // 0 until the login has its home
+	bucket  string // that a login with its own stream reaches; "" for none
 }
 
 // rooms holds the rooms of a server. They are used again, because nats-server cannot remove an account.

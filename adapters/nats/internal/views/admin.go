@@ -5,10 +5,24 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 var errAdminChanged = errors.New("the account has become an administrator, or is none any more")
+
+// mayReadShared reports whether a login that may read the root may also read the data of the shared stream and the bucket.
+// The view ends when that changes.
+func (w *view) mayReadShared(server *embedded.Server) (bool, error) {
+	if !w.SharesPrivate || server.IsOpen() {
+		return true, nil
+	}
+	admin, stop, err := watchAdmin(w.life, w.host, w.end)
+	if err == nil {
+		w.stops = append(w.stops, stop)
+	}
+	return admin, err
+}
 
 // watchAdmin reports whether the login of a host is an administrator. It calls end as soon as that changes or is unknown,
 // in a goroutine that ends with ctx. Call stop after that.

@@ -34,6 +34,23 @@ func (w *view) streamOf(ctx context.Context, add bool) (sdk.LoginStream, error) 
 	return s, err
 }
 
+// takeAccountForStream takes the NATS account of a login that has its own stream, or gets one on demand. A login that
+// nats.account_streams has taken off the shared stream keeps the bucket.
+func (w *view) takeAccountForStream(server *embedded.Server, stream sdk.LoginStream, rights sdk.Rights) (err error) {
+	bucket := ""
+	if w.Bucket != "" && stream.OnDemand && rights.At("/")&sdk.PermRead != 0 {
+		allowed, err := w.mayReadShared(server)
+		if err != nil {
+			return err
+		}
+		if allowed {
+			bucket = w.Bucket
+		}
+	}
+	w.room, err = server.TakeWithBucket(stream.ID, bucket)
+	return err
+}
+
 // homeLink connects the room of a view to the home of its login.
 type homeLink struct {
 	*view
@@ -118,7 +135,7 @@ func (l *homeLink) release(home *embedded.Home) {
 	close(l.released)
 }
 
-// forward passes a request on when the stream is ready. The first one of a token's client adds that stream. A failure of
+// forward passes a request on when the stream is ready. The first one adds a stream that is missing. A failure of
 // the connection ends the view.
 func (l *homeLink) forward(request embedded.WaitingRequest) {
 	deadline, err := l.update(true)
@@ -139,7 +156,8 @@ func (l *homeLink) forward(request embedded.WaitingRequest) {
 	}
 }
 
-// visibleStreams returns the shared stream if the login reaches it, and those of accounts whose consumers the login may see.
+// visibleStreams returns the shared stream if the login reaches it or is an administrator's, and those of accounts whose
+// consumers the login may see.
 func (w *view) visibleStreams(ctx context.Context, server *embedded.Server) ([]consumers.Stream, error) {
 	streams := w.SharedStream()
 	rights, err := sdk.Complete(w.Config.Host).AwaitRights(ctx, w.host.who, 0)
@@ -148,7 +166,8 @@ func (w *view) visibleStreams(ctx context.Context, server *embedded.Server) ([]c
 	}
 	own, err := w.streamOf(ctx, false)
 	streams[0].Asker = consumers.Asker{Account: w.account, Rights: rights}
-	if !w.shared {
+	admin := rights.Admin && rights.At("/") == sdk.PermAll
+	if !w.shared && !admin {
 		streams = nil
 	}
 	if err != nil || len(own.Visible) == 0 {

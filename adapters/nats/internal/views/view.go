@@ -82,7 +82,7 @@ func (w *view) start(server *embedded.Server) error {
 	}
 	own, refusal := stream.ID != 0 || stream.OnDemand, ""
 	if own {
-		w.room, err = server.TakeHomeRoom(stream.ID)
+		err = w.takeAccountForStream(server, stream, rights)
 	} else {
 		refusal, err = w.takeRoom(server, rights)
 	}
@@ -133,13 +133,12 @@ func (w *view) start(server *embedded.Server) error {
 func (w *view) takeRoom(server *embedded.Server, rights sdk.Rights) (refusal string, err error) {
 	if rights.At("/")&sdk.PermRead == 0 { // only the limit of a token takes this away
 		refusal = "this token may read no path, so it has no stream: create one with --allow PATH:r"
-	} else if w.SharesPrivate && !server.IsOpen() {
-		admin, stop, err := watchAdmin(w.life, w.host, w.end)
+	} else {
+		allowed, err := w.mayReadShared(server)
 		if err != nil {
 			return "", err
 		}
-		w.stops = append(w.stops, stop)
-		if !admin {
+		if !allowed {
 			refusal = "with nats.data: all, only administrators reach the shared stream: see 'grove stream set --help'"
 		}
 	}

@@ -37,7 +37,8 @@ type Config struct {
 	Following sdk.Following  // the published paths and kinds, and whether details are wanted
 	Format    message.Format // may show all data, because the host gives only what a login may read
 
-	SharesPrivate bool // the stream and the bucket have the data of private nodes
+	SharesPrivate bool   // the stream and the bucket have the data of private nodes
+	Bucket        string // its name; "" for none
 
 	Service   string           // the prefix of the subjects of requests; "" for none
 	Requests  bool             // enables get, list, set, delete and multi

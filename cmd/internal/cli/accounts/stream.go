@@ -2,6 +2,7 @@ package accounts
 
 import (
 	"context"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -15,9 +16,10 @@ func streamCommand(env *cli.Env) *cobra.Command {
 		Use: "stream", Short: "Manage the NATS streams that accounts have for themselves",
 		Long: "Manage the NATS streams that accounts have for themselves. Such a stream has what its account may read, also in\n" +
 			"spaces, and no other account reaches its consumers. A token with --allow gets one for its paths when it first\n" +
-			"uses JetStream. The other logins of an account use the shared stream until 'grove stream set'.",
+			"uses JetStream. With nats.account_streams, as after 'grove init', any other login then gets one for all that it may\n" +
+			"read. Without that key, it uses the shared stream until 'grove stream set'.",
 	},
-		setStreamCommand(env), listStreamsCommand(env),
+		setStreamCommand(env), extendStreamCommand(env), listStreamsCommand(env),
 		removeCommand(env, access.RemoveStream, &cobra.Command{
 			Use: "remove ID", Short: "Delete a stream with its messages and consumers", ValidArgsFunction: cobra.NoFileCompletions,
 			Long: "Delete a stream with its messages and consumers. 'grove stream list' prints the IDs.",
@@ -31,12 +33,26 @@ func setStreamCommand(env *cli.Env) *cobra.Command {
 		Long: "Give an account its own stream, or replace the paths of that stream. Without paths, it has the spaces in which the\n" +
 			"account has roles now, and no public nodes. The list replaces the former one: the stream loses the values below a\n" +
 			"path that you leave out, even unread ones.\n\n" +
-			"With a new stream, the account's NATS clients reconnect, and no longer reach the shared stream, their consumers\n" +
-			"there, or the bucket. It needs that account's login, or the role admin.",
+			"With a new stream, the account's NATS clients reconnect, and no longer reach the shared stream and their consumers\n" +
+			"there, nor the bucket without nats.account_streams. It needs that account's login, or the role admin.",
 		Example:           "  grove stream set web\n  grove stream set web /shop /config",
 		ValidArgsFunction: complete(env, access.ListAccounts, ""),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			return change(ctx, env.Out, c, access.Request{Do: access.SetStream, Name: args[0], Paths: args[1:]})
+		}),
+	}
+}
+
+func extendStreamCommand(env *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use: "extend ID PATH...", Short: "Hand the stream of tokens, with its consumers, to tokens with more paths", Args: names(2, anyNumber),
+		Long: "Hand the stream of tokens, with its consumers, to the tokens that may read its paths and these too. Run it before\n" +
+			"you use such a token. The present tokens lose the stream at once. Ten seconds later it gets a gap and a snapshot,\n" +
+			"and then the changes of the new paths. 'grove stream list' prints the IDs.",
+		Example:           "  grove stream extend 42 /config\n  grove token create --allow /shop:r --allow /config:r",
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+			return change(ctx, env.Out, c, access.Request{Do: access.ExtendStream, Name: args[0], Paths: args[1:]})
 		}),
 	}
 }
@@ -53,6 +69,8 @@ func listStreamsCommand(env *cli.Env) *cobra.Command {
 				logins := "account"
 				if s.OfTokens {
 					logins = "tokens"
+				} else if s.External {
+					logins = "roles:" + strings.Join(s.Roles, ",")
 				}
 				return []any{s.ID, s.Account, logins, cell(s.Paths)}
 			})

@@ -101,7 +101,7 @@ func TestMembersGetAddressesAndCertificates(t *testing.T) {
 			peers[m.ID] = m.Addr
 		}
 		if cfg.Listen.ZooKeeperTLS != want.listen || peers[id] != want.peer || cfg.DataDir != filepath.Join(moved, "data") ||
-			(len(cfg.Cluster.Join) == 6) != (id == "n7") || cfg.NATS.Replicated != "true" {
+			(len(cfg.Cluster.Join) == 6) != (id == "n7") || cfg.NATS.Replicated != "true" || cfg.NATS.AccountStreams != "auto" {
 			t.Errorf("%s: %+v, members %v, join %v, data in %s", id, cfg.Listen, peers, cfg.Cluster.Join, cfg.DataDir)
 		}
 		if !verifies(t, cfg.TLS.PeerCA, cfg.TLS.PeerCertificate, x509.VerifyOptions{CurrentTime: start, DNSName: want.host}) ||

@@ -21,6 +21,8 @@ type Member struct {
 	Ports Ports  `yaml:"ports,flow" json:"ports"`
 
 	Replicated string `yaml:"nats_replicated" json:"-"` // the value of nats.replicated, which all members share
+
+	AccountStreams bool `yaml:"nats_account_streams,omitempty" json:"-"` // it has that key; false in a folder of 0.5.0 or before
 }
 
 // Ports holds the ports of a member.

@@ -21,7 +21,7 @@ func (f *Folder) addFounders(texts []string) error {
 		}
 	}
 	for _, m := range given {
-		m.Replicated = "auto"
+		m.Replicated, m.AccountStreams = "auto", true
 		if len(given) >= 3 { // "auto" would start with separate streams, and pause their subscribers to merge them
 			m.Replicated = "true"
 		}
@@ -46,7 +46,7 @@ func (f *Folder) AddMember(text string) (Member, error) {
 	}
 	hasFolder := func(id string) bool { return f.files.exists(memberPath(id, "")) }
 	others := slices.Clone(f.members)
-	m.Replicated = cmp.Or(others[0].Replicated, "auto")
+	m.Replicated, m.AccountStreams = cmp.Or(others[0].Replicated, "auto"), others[0].AccountStreams
 	if m, err = f.members.add(m, others.hasEtcd(), hasFolder); err != nil {
 		return m, err
 	}

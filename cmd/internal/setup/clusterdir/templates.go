@@ -74,6 +74,9 @@ func (f *Folder) configText(m Member, founders, join roster) []byte {
 		m.listenAddress(m.Ports.ZooKeeper), m.listenAddress(m.Ports.Peer), m.listenAddress(m.Ports.HTTP), m.listenAddress(m.Ports.Admin),
 		list(founders, func(m Member) string { return m.ID + "=" + peer(m) }), list(join, peer), m.Address(m.Ports.ZooKeeper),
 		m.listenAddress(m.Ports.NATS), m.Replicated)
+	if m.AccountStreams {
+		text = append(text, "  account_streams: auto\n"...) // not true, because the cluster may restore the backup of an older one
+	}
 	if m.Ports.Etcd == 0 {
 		return text
 	}

@@ -1,0 +1,51 @@
+package embedded
+
+import (
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats-server/v2/server"
+)
+
+// The bucket lives in the global account, beside the shared stream. The account of a login with its own stream imports
+// only the requests that name the bucket.
+
+// toBucketPrefix replaces the prefix of these requests. The permissions of clients cover it.
+const toBucketPrefix = heldPrefix + "bucket."
+
+func streamOfBucket(bucket string) string { return "KV_" + bucket }
+
+// bucketRequests returns the JetStream requests that read or watch a bucket, without their prefix.
+func bucketRequests(bucket string) (requests []string) {
+	for _, verb := range []string{"STREAM.INFO.", "STREAM.MSG.GET.", "DIRECT.GET.", "CONSUMER.CREATE."} {
+		requests = append(requests, verb+streamOfBucket(bucket))
+	}
+	for _, verb := range []string{"DIRECT.GET.", "CONSUMER.CREATE.", "CONSUMER.INFO.", "CONSUMER.DELETE.", "CONSUMER.MSG.NEXT."} {
+		requests = append(requests, verb+streamOfBucket(bucket)+".>")
+	}
+	return requests
+}
+
+// mapBucket maps the requests for a bucket. NATS applies the first mapping that matches, so call it before any other.
+func mapBucket(account *server.Account, bucket string) error {
+	for _, request := range bucketRequests(bucket) {
+		if err := account.AddMapping(apiPrefix+request, toBucketPrefix+request); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// claimBucket adds the imports for a bucket to some claims, and keeps the mappings of mapBucket. The global account takes
+// JetStream requests with the prefix api.
+func claimBucket(claims *jwt.AccountClaims, bucket, api string) {
+	for _, request := range bucketRequests(bucket) {
+		claims.AddMapping(jwt.Subject(apiPrefix+request), jwt.WeightedMapping{Subject: jwt.Subject(toBucketPrefix + request)})
+		claims.Imports.Add(&jwt.Import{
+			Account: server.DEFAULT_GLOBAL_ACCOUNT, Type: jwt.Service,
+			Subject: jwt.Subject(api + request), LocalSubject: jwt.RenamingSubject(toBucketPrefix + request),
+		})
+	}
+	stream := streamOfBucket(bucket)
+	flowControl := []string{"$JS.FC." + stream + ".*.*", "$JS.FC.*.*." + stream + ".*.*"} // the second has a domain and an account
+	claimImports(claims, server.DEFAULT_GLOBAL_ACCOUNT, jwt.Service, flowControl)
+	claimImports(claims, server.DEFAULT_GLOBAL_ACCOUNT, jwt.Stream, []string{PushPrefix + ".>", "$KV.>"})
+}
