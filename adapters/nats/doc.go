@@ -30,6 +30,7 @@
 // Package spaces keeps the spaces of teams out of all these. Package views gives a client with an account its own changes.
 // Package fanout watches the change log once for all logins and streams of accounts, and wakes those that want a change.
 // Package token lets a publisher carry what one token may read.
+// Package rights decides for every stream whether a changed right needs a purge or a gap.
 // Package homes keeps the streams that accounts have for themselves. Package consumers finds consumers that get nothing.
 // Package hold lets the JetStream requests of clients wait for the stream, and passes them on through package wire.
 // Package store checks and repairs the files of the embedded server, and changes their key.

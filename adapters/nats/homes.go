@@ -82,6 +82,7 @@ func (f *Frontend) startHomes(ctx context.Context, b *broker) (watched context.C
 	stopKeeper := f.homes.Start(watched, c)
 	var running sync.WaitGroup
 	running.Go(func() { f.consumers.Names.Run(watched, b.js) })
+	running.Go(func() { f.keepCheckingDebts(watched, b) })
 	running.Go(func() { f.noteOwedGapsOfHomes(watched, b) })
 	if b.cluster == nil { // package cluster watches the others
 		running.Go(func() { cancel(f.awaitStalledHome(watched, b)) })

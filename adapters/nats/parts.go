@@ -3,15 +3,16 @@ package nats
 import (
 	"context"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/eraser"
-	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/kv"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
+	"github.com/grove-coordination/grove/adapters/nats/internal/rights"
 	"github.com/grove-coordination/grove/adapters/nats/internal/service"
 	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
@@ -137,9 +138,7 @@ func (f *Frontend) openStream(ctx context.Context, b *broker) (publisher.Target,
 		before := stream.CachedInfo().State
 		stream = s.disk().FitStream(ctx, b.js, stream, f.log)
 		if now := stream.CachedInfo(); before.Consumers > 0 && now.State.FirstSeq > before.FirstSeq { // a lower limit has dropped messages
-			updating, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
-			defer cancel()
-			stream, err = b.js.UpdateStream(updating, publisher.OweSnapshot(now.Config))
+			stream, err = s.debts(server.DEFAULT_GLOBAL_ACCOUNT).Add(ctx, b.js, now.Config)
 		}
 	}
 	return publisher.Target{Conn: b.conn, Sender: publisher.ConnSender{Conn: b.conn}, Stream: stream, Signer: b.signer, Shared: !b.embedded}, err
@@ -161,7 +160,7 @@ func (f *Frontend) startMirror(ctx context.Context, host sdk.Host, b *broker) (w
 		Owned: b.embedded,
 	}
 	// At each start the mirror compares the bucket with the tree, so the keys of a new space go.
-	stopMirror := spaces.Whenever(ctx, f.whole, func([]string) func() { return f.mirror.Start(ctx, c) })
+	stopMirror := spaces.Whenever(ctx, f.whole, func(sdk.Rights) func() { return f.mirror.Start(ctx, c) })
 	return ctx, func() { stopMirror(); stopWatching() }
 }
 
@@ -181,8 +180,8 @@ func (f *Frontend) startEraser(ctx context.Context, host sdk.Host, b *broker) (s
 			return nil, err
 		}
 	}
-	stopSpaces := spaces.Whenever(ctx, f.whole, func(roots []string) func() {
-		return eraser.StartSubtrees(ctx, c, roots, func(ctx context.Context) ([]string, error) { return spaces.Roots(ctx, f.whole) })
+	stopSpaces := rights.StartPurges(ctx, rights.SharedStream{
+		Host: f.whole, JetStream: b.js, Name: c.Stream, Prefix: c.Prefix, Signer: b.signer, Idle: c.Idle, Log: f.log,
 	})
 	return func() { stopSpaces(); stopValues() }, nil
 }

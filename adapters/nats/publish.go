@@ -82,7 +82,7 @@ func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.M
 		}
 		defer func() { err = cmp.Or(term.End(), err) }()
 	}
-	if b.cluster != nil {
+	if leaders != nil {
 		var stopWaiting func()
 		if ctx, stopWaiting, err = publisher.UntilOwed(ctx, b.js, f.settings.Stream); err != nil {
 			return 0, err

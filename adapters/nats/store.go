@@ -5,18 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"time"
-
-	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
-	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/adapters/nats/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -103,27 +98,15 @@ func (f *Frontend) unlessStuck(serve func() error) error {
 
 // oweGap notes on disk that the subscribers of an account's stream are owed a gap.
 func (s Settings) oweGap(account string) error {
-	return os.WriteFile(s.owedGapFile(account), nil, 0o600)
-}
-
-// owedGapFile returns the file that exists from when the embedded server has run with a damaged message until noteOwedGap.
-func (s Settings) owedGapFile(account string) string {
-	if account == server.DEFAULT_GLOBAL_ACCOUNT {
-		return filepath.Join(s.StoreDir, "gap-owed")
-	}
-	return filepath.Join(s.StoreDir, "gap-owed-"+account)
+	return s.debts(account).Defer()
 }
 
 // noteOwedGap asks the publisher, which may be another member, for the gap that this member's subscribers are owed.
 func (f *Frontend) noteOwedGap(ctx context.Context, account string, js jetstream.JetStream) error {
-	if _, err := os.Stat(f.settings.owedGapFile(account)); f.store == nil || err != nil {
+	if f.store == nil {
 		return nil
 	}
-	err := publisher.OweGap(ctx, js, f.settings.Stream)
-	if err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) { // the consumers of a lost stream have gone with it
-		return err
-	}
-	return os.Remove(f.settings.owedGapFile(account))
+	return f.settings.debts(account).AddDeferred(ctx, js, f.settings.Stream)
 }
 
 // checkSignerKey gives a new key of the signer its spare copy.

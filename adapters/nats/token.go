@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
+	"github.com/grove-coordination/grove/adapters/nats/internal/rights"
 	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
 	"github.com/grove-coordination/grove/adapters/nats/internal/token"
 	"github.com/grove-coordination/grove/sdk"
@@ -33,14 +34,16 @@ func (s Settings) asToken(host sdk.Host) sdk.Host {
 
 // runStream runs the publisher for a stream. With a token, the stream gets a gap and a snapshot when that may read more.
 func (f *Frontend) runStream(ctx context.Context, host sdk.Host, b *broker, t publisher.Target) (stored int, err error) {
+	stream := rights.Stream{Target: t, JetStream: b.js, Format: f.settings.format(f.visibility)}
 	if f.settings.Token == "" {
-		if err := token.Forget(ctx, b.js, t.Stream); err != nil {
+		_, err := rights.Apply(ctx, stream, nil, rights.Record{}) // a publisher with a token may have filled it
+		if err != nil {
 			return 0, err
 		}
 		return f.publisher.RunStream(ctx, f.publisherConfig(host, b), t)
 	}
 	return f.carry(ctx, func(ctx context.Context, turn token.Turn) (int, error) {
-		if err := turn.Note(ctx, b.js, t.Stream); err != nil {
+		if err := turn.Begin(ctx, stream); err != nil {
 			return 0, err
 		}
 		return f.publisher.RunStream(ctx, f.publisherConfig(turn.Host, b), t)
@@ -53,7 +56,7 @@ func (f *Frontend) runPlain(ctx context.Context, host sdk.Host, b *broker) (sent
 		return f.publisher.RunPlain(ctx, f.publisherConfig(host, b), b.conn)
 	}
 	return f.carry(ctx, func(ctx context.Context, turn token.Turn) (int, error) {
-		if turn.Widened() {
+		if turn.BeginPlain() {
 			f.publisher.StandBy() // so it begins with a gap
 		}
 		return f.publisher.RunPlain(ctx, f.publisherConfig(turn.Host, b), b.conn)

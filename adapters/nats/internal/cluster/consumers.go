@@ -83,7 +83,7 @@ func locate(ctx context.Context, stream jetstream.Stream, places []place) (consu
 
 // addConsumers adds consumers to a stream that is already in use. NATS moves a consumer only under some deliver policies. If
 // another one lacks changes, the log names it and the stream gets a gap.
-func addConsumers(ctx context.Context, js jetstream.JetStream, target jetstream.Stream, places []place, log *slog.Logger) error {
+func addConsumers(ctx context.Context, js jetstream.JetStream, target jetstream.Stream, places []place, debts publisher.Debts, log *slog.Logger) error {
 	name, owed := target.CachedInfo().Config.Name, false
 	for i := range places {
 		p := &places[i]
@@ -96,10 +96,14 @@ func addConsumers(ctx context.Context, js jetstream.JetStream, target jetstream.
 				"stream", name, "consumer", p.Config.Name, "policy", p.Config.DeliverPolicy, "zxid", p.Position.Zxid-1)
 		}
 	}
-	if owed {
-		return publisher.OweGap(ctx, js, name)
+	if !owed {
+		return nil
 	}
-	return nil
+	info, err := jsapi.StreamInfo(ctx, target)
+	if err == nil {
+		_, err = debts.Add(ctx, js, info.Config)
+	}
+	return err
 }
 
 // addConsumer creates a consumer unless the stream has one with its name, and moves it to its place. One that the stream had

@@ -10,11 +10,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/adapters/nats/internal/restore"
 )
 
@@ -41,6 +43,7 @@ type ownStreams struct {
 	conn    *nats.Conn
 	stop    func()
 	homes   []*ownHome
+	debts   publisher.Debts
 }
 
 // placeList holds the consumers of one standalone stream.
@@ -57,6 +60,7 @@ func openOwnStreams(ctx context.Context, config embedded.Config, c *Cluster, cha
 		return nil, err
 	}
 	o := &ownStreams{cluster: c, places: map[string]placeList{}, end: -1, conn: conn, stop: stop}
+	o.debts = publisher.Debts{Dir: config.StoreDir, Account: server.DEFAULT_GLOBAL_ACCOUNT}
 	var answers *nats.Subscription
 	err = errors.Join(o.read(ctx, changes), o.readHomes(ctx, config.StoreDir, changes))
 	if err == nil {
@@ -150,7 +154,7 @@ func (o *ownStreams) move(ctx context.Context, source jetstream.Stream, to jetst
 	case slices.Contains(merged, o.places[name].Mark):
 		return nil
 	}
-	return addConsumers(ctx, to, target, o.places[name].Places, o.cluster.log)
+	return addConsumers(ctx, to, target, o.places[name].Places, o.debts, o.cluster.log)
 }
 
 // restore creates a stream in the NATS cluster from a snapshot of the source.

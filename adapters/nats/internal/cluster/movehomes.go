@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 )
 
 // parallelMoves is how many homes move into the NATS cluster at once. Each move mostly waits for elections.
@@ -27,6 +28,7 @@ func (o *ownStreams) readHomes(ctx context.Context, storeDir, changes string) er
 			return err
 		}
 		home := &ownHome{id: id, ownStreams: ownStreams{cluster: o.cluster, places: map[string]placeList{}, conn: conn}}
+		home.debts = publisher.Debts{Dir: storeDir, Account: embedded.HomeName(id)}
 		o.homes = append(o.homes, home)
 		if err := home.read(ctx, changes); err != nil {
 			return fmt.Errorf("stream %d: %w", id, err)

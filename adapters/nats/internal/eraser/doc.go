@@ -6,8 +6,6 @@
 // also checks every private node of the tree. [Closings] hides the same data in a stream that is filled from the change
 // log.
 //
-// [StartSubtrees] purges every message about a subtree that has become a space, because even its names are secret.
-//
-// Package nats runs both beside the publisher, and only for the embedded server. They publish nothing, and leave the
-// bucket to package kv.
+// Package nats runs the eraser beside the publisher, and only for the embedded server. It publishes nothing, and leaves the
+// bucket to package kv. Package rights handles roles and spaces.
 package eraser

@@ -6,7 +6,7 @@
 //   - It opens each home at its server (keeper.go).
 //   - On the leader of the NATS cluster it creates and deletes the streams, and gives them their replicas (steward.go).
 //   - It runs package publisher for each stream that its server leads (feeder.go).
-//   - When a stream may read less or more than before, it purges it or gives it a gap (scope.go, purge.go).
+//   - When a stream may read less or more than before, it has package rights purge it or give it a gap.
 //
 // A stream has no open feed while nothing changes below its paths. Package fanout wakes it (feed.go).
 //

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -19,6 +18,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
+	"github.com/grove-coordination/grove/adapters/nats/internal/rights"
 	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -72,7 +72,7 @@ func (f *feeder) judge(stored int, err error) (failed bool) {
 	return true
 }
 
-// attempt fits the stream to its scope, and publishes until that changes or something fails.
+// attempt applies the stream's rights.Record, and publishes until that changes or something fails.
 func (f *feeder) attempt(ctx context.Context) (stored int, err error) {
 	target, status, err := f.open(ctx)
 	if err != nil {
@@ -83,18 +83,17 @@ func (f *feeder) attempt(ctx context.Context) (stored int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	rights, err := sdk.Complete(f.Host).AwaitRights(ctx, f.reader, 0)
+	paths, err := sdk.Complete(f.Host).AwaitRights(ctx, f.reader, 0)
 	if err != nil {
 		return 0, err
 	}
-	sc := newScope(rights)
-	target.Stream, err = f.fit(ctx, target, sc, record)
+	now := rights.OfAccount(record, f.home.ID, paths)
+	fitted, err := rights.Apply(ctx, rights.Stream{Target: target, JetStream: f.home.JetStream, Format: f.Publisher.Format}, nil, now)
 	if err != nil {
 		return 0, err
 	}
-	fitted := target.Stream.CachedInfo().Config
-	differs := func(c jetstream.StreamConfig) bool { // an update of the steward can overwrite the fitting, and its owed gap
-		return c.MaxBytes != fitted.MaxBytes || c.Metadata[metadataFitted] != fitted.Metadata[metadataFitted]
+	differs := func(c jetstream.StreamConfig) bool { // a late update can overwrite the version, and its owed gap
+		return c.MaxBytes != fitted.MaxBytes || rights.Stored(c) != rights.Stored(fitted)
 	}
 	ctx, stopWaiting, err := publisher.UntilUpdate(ctx, f.home.JetStream, f.Stream.Name, differs)
 	if err != nil {
@@ -105,9 +104,9 @@ func (f *feeder) attempt(ctx context.Context) (stored int, err error) {
 	if err != nil || differs(info.Config) {
 		return 0, cmp.Or(err, errors.New("the stream has other settings now"))
 	}
-	within, stopWatching := f.untilOtherScope(ctx, sc, record.Zxid)
+	within, stopWatching := f.untilOtherScope(ctx, now)
 	defer stopWatching()
-	return f.publish(within, target, sc, status.Last)
+	return f.publish(within, target, spaces.Readable(paths), status.Last)
 }
 
 // open returns the stream, unless it is ahead of this member, whose rights would then be out of date.
@@ -123,53 +122,24 @@ func (f *feeder) open(ctx context.Context) (t publisher.Target, status sdk.Statu
 		return t, status, err
 	}
 	status, err = f.Host.Status(ctx)
-	if err == nil && (!status.Serving || status.Zxid < max(end, fittingOf(t.Stream).zxid)) {
+	if err == nil && (!status.Serving || status.Zxid < max(end, rights.Stored(t.Stream.CachedInfo().Config).Zxid)) {
 		err = errBehind
 	}
 	return t, status, err
 }
 
-// fit purges what a stream may no longer hold, notes a gap if it may hold more, and returns the updated stream.
-func (f *feeder) fit(ctx context.Context, t publisher.Target, sc scope, record sdk.Streams) (jetstream.Stream, error) {
-	last := fittingOf(t.Stream)
-	snapshot, forfeited := sc.changesAfter(max(last.zxid, f.home.ID), record, f.home.ID)
-	if !snapshot && last.rights == sc.rights.Version {
-		return t.Stream, nil
-	}
-	p := purge{stream: t.Stream, prefix: f.Stream.Prefix, rights: sc.rights, forfeited: forfeited}
-	used := t.Stream.CachedInfo().State.LastSeq > 0 // an empty stream starts at the beginning of the change log again
-	if used {
-		if err := p.run(ctx, func() error { return publisher.Anchor(ctx, t, f.Publisher.Format) }); err != nil {
-			return nil, err
-		}
-	}
-	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
-	defer cancel()
-	info, err := t.Stream.Info(ctx) // the steward may have changed the replicas meanwhile
-	if err != nil {
-		return nil, err
-	}
-	config := info.Config
-	config.Metadata = maps.Collect(maps.All(config.Metadata))
-	config.Metadata[metadataFitted] = fitting{record.Zxid, sc.rights.Version}.String()
-	if used && snapshot {
-		config = publisher.OweSnapshot(config)
-	}
-	return f.home.JetStream.UpdateStream(ctx, config)
-}
-
-// untilOtherScope returns a context that ends when the stream's rights change, or the record has news after a zxid.
-func (f *feeder) untilOtherScope(ctx context.Context, sc scope, zxid int64) (_ context.Context, stop func()) {
+// untilOtherScope returns a context that ends when the stream's rights change, or it needs a gap.
+func (f *feeder) untilOtherScope(ctx context.Context, applied rights.Record) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		_, err := sdk.Complete(f.Host).AwaitRights(ctx, f.reader, sc.rights.Version)
+		_, err := sdk.Complete(f.Host).AwaitRights(ctx, f.reader, applied.Paths.Version)
 		cancel(cmp.Or(err, errScopeChanged))
 	})
 	watching.Go(func() {
 		for ctx.Err() == nil {
 			record := f.record.Load()
-			if snapshot, _ := sc.changesAfter(zxid, record.Streams, f.home.ID); snapshot {
+			if rights.Decide(applied.Version, nil, rights.OfAccount(record.Streams, f.home.ID, applied.Paths)).Gap {
 				cancel(errScopeChanged)
 			}
 			select {
@@ -182,7 +152,7 @@ func (f *feeder) untilOtherScope(ctx context.Context, sc scope, zxid int64) (_ c
 }
 
 // publish runs the publisher. The stream is ready when it has the changes up to the zxid last.
-func (f *feeder) publish(ctx context.Context, t publisher.Target, sc scope, last int64) (stored int, err error) {
+func (f *feeder) publish(ctx context.Context, t publisher.Target, roots []string, last int64) (stored int, err error) {
 	var passed atomic.Bool
 	stopAnswering, err := answerReady(f.home, func() bool {
 		stats := f.publisher.Stats()
@@ -193,7 +163,7 @@ func (f *feeder) publish(ctx context.Context, t publisher.Target, sc scope, last
 	}
 	defer stopAnswering()
 
-	c, top := f.Publisher, spaces.Top(sc.roots)
+	c, top := f.Publisher, spaces.Top(roots)
 	c.Log, c.Ready, t.Term = f.log, f.endSnapshot, term{ctx, f}
 	c.Host = streamHost{spaces.As(f.Host, func(context.Context) ([]sdk.Identity, error) { return f.reader, nil }), top, f}
 	c.Login = &publisher.Login{
@@ -201,7 +171,7 @@ func (f *feeder) publish(ctx context.Context, t publisher.Target, sc scope, last
 			return eraser.Erase(ctx, t.Stream, f.Stream.Prefix, path, math.MaxInt64)
 		},
 		Follow: func(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
-			return f.openFeed(ctx, c.Host, want, sc.roots, last, &passed)
+			return f.openFeed(ctx, c.Host, want, roots, last, &passed)
 		},
 	}
 	return f.publisher.RunStream(ctx, c, t)

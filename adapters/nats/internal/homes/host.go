@@ -19,7 +19,7 @@ const maxSnapshots = 2
 // streamHost is the host of one stream's publisher.
 type streamHost struct {
 	sdk.Host        // from spaces.As
-	top      string // see scope.top
+	top      string // all readable nodes lie below it
 	feeder   *feeder
 }
 

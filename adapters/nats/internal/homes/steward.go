@@ -193,11 +193,14 @@ func (s *steward) provide(ctx context.Context, home *embedded.Home, g goal, stat
 		config = info.Config
 	}
 	nearlyFull := int64(info.State.Bytes) > limit/4*3
-	if limit < config.MaxBytes && nearlyFull { // it can drop messages before the feeder has seen the consumers
-		config = publisher.OweSnapshot(config)
-	}
+	drops := limit < config.MaxBytes && nearlyFull // perhaps before the feeder has seen the consumers
 	config.Replicas, config.MaxBytes, config.MaxConsumers = g.replicas, limit, maxConsumers
-	if _, err := home.JetStream.UpdateStream(ctx, config); err != nil {
+	if drops {
+		_, err = publisher.Debts{Dir: s.Disk.Dir, Account: home.Name}.Add(ctx, home.JetStream, config)
+	} else {
+		_, err = home.JetStream.UpdateStream(ctx, config)
+	}
+	if err != nil {
 		return fmt.Errorf("give it %d copies: %w", g.replicas, err)
 	}
 	return errors.New("its copies are being changed") // so the next check comes soon

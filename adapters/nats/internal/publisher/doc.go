@@ -8,7 +8,7 @@
 // the snapshot lacks.
 //
 // The package neither connects to NATS nor retries, and does not decide which server publishes. Packages nats and homes do
-// that. The publisher stores nothing: the last message of the stream says where to continue.
+// that. The publisher stores no position: the last message of the stream says where to continue.
 //
 // # Why the stream has every change once and in order
 //
@@ -35,7 +35,7 @@
 //
 // # Removed messages
 //
-// An operator or package eraser may purge messages. If they were the last ones, the position goes with them, but the stream
+// An operator or Grove itself may purge messages. If they were the last ones, the position goes with them, but the stream
 // still shows their number n. The publisher then skips the next n changes, and publishes a gap for them (removed.go). A
 // power cut can leave the same picture. If the publisher cannot rule that out, it repeats the changes without outdated data
 // (doubt.go).
@@ -43,12 +43,13 @@
 // # Consumers that fall behind
 //
 // A full stream drops messages that a consumer has not read. The publisher finds such consumers (laggards.go), and adds a
-// gap that names them (behind.go).
+// gap that names them (behind.go). It saves their places in an embedded stream for the next publisher (places.go).
 //
 // # Damaged messages
 //
 // Package store cuts a damaged stream, so that it is a prefix again. If the NATS server was running with the damage, a
 // subscriber may have been given the next message instead. The publisher then adds a gap and a snapshot (owed.go).
+// The member that has asked for that gap checks that it comes (debts.go).
 //
 // # Foreign messages
 //

@@ -70,18 +70,23 @@ type laggards struct {
 	last      uint64  // the sequence number of the last message that was sent
 	found     bool    // a consumer is behind
 	consumers map[string]*reading
+	inherited places // from the former publisher
+	savedAt   uint64 // the end of the stream when the places were last saved
 }
 
 // begin starts an attempt. It keeps the marks, and also the readings unless another publisher or a purge has outdated them.
 //
 // Midway says that the stream ends within a transaction or a snapshot. If another publisher has stopped there, it may have
-// owed gaps. So all that the stream has dropped counts as dropped before any consumer has answered.
+// owed gaps. So all that the stream has dropped counts as dropped before any consumer without a saved place has answered.
 func (l *laggards) begin(t Target, midway bool) {
 	info := t.Stream.CachedInfo()
 	hasRoom := int64(info.State.Bytes) <= info.Config.MaxBytes/2 // so only a purge can have moved its start
 	// An anchor can stand between two attempts.
 	if hasRoom || !info.Created.Equal(l.created) || info.State.LastSeq > l.last+1 {
-		l.unlisted, l.unsure = 0, false
+		l.unlisted, l.unsure, l.inherited, l.savedAt = 0, false, places{}, 0
+		if !hasRoom {
+			l.inherited = savedPlaces(info)
+		}
 		if midway && !hasRoom {
 			l.unlisted = 1
 		}
@@ -139,12 +144,13 @@ func (l *laggards) look(ctx context.Context) error {
 	if l.size >= l.limit-2*l.limit/looksPerStream {
 		edge += 2 * state.Msgs / looksPerStream
 	}
-	l.last, l.unsure = state.LastSeq, l.unlisted != 0 && l.unlisted < state.FirstSeq
-	for _, c := range l.consumers {
+	l.last, l.unsure = state.LastSeq, l.unlisted != 0 && (l.unlisted < state.FirstSeq || len(l.inherited.Needs) > 0)
+	for name, c := range l.consumers {
 		c.behind = c.behind || c.stuck && c.needs < edge
 		l.found = l.found || c.behind
-		l.unsure = l.unsure || c.needs == 0 && c.since < state.FirstSeq
+		l.unsure = l.unsure || c.needs == 0 && cmp.Or(l.inherited.Needs[name], c.since) < state.FirstSeq
 	}
+	l.savePlaces(ctx, state)
 	return nil
 }
 
@@ -166,7 +172,7 @@ func (l *laggards) unmark(gap uint64) {
 			c.behind, c.needs, c.told = false, gap, gap
 		}
 	}
-	l.found = false
+	l.found, l.savedAt = false, 0 // the saved places still ask for these gaps
 }
 
 // readNames adds the new consumers, and forgets the deleted ones.
@@ -219,17 +225,10 @@ func (l *laggards) ask(ctx context.Context, name string, c *reading, state jetst
 	if err != nil {
 		return err
 	}
-	c.behind = c.behind || c.needs == 0 && mayHaveSkipped(firstOpen(info), c.since, state)
+	// Its first answer proves nothing: NATS may have moved it past dropped messages, and it may have read on to the end.
+	c.behind = c.behind || c.needs == 0 && cmp.Or(l.inherited.of(info), c.since) < state.FirstSeq
 	c.needs, c.stuck, c.asked = needs, needs == c.needs, l.sent
 	return nil
-}
-
-// mayHaveSkipped reports whether a consumer that first answers with the place open may lack a message that the stream has
-// dropped from the sequence number since on. NATS may have moved it past those, and it may have read on. So only a place
-// beyond the oldest quarter clears it, and only if the stream has dropped less than a quarter.
-func mayHaveSkipped(open, since uint64, state jetstream.StreamState) bool {
-	quarter := state.Msgs / 4
-	return since < state.FirstSeq && (open <= state.FirstSeq+quarter || state.FirstSeq-since > quarter)
 }
 
 // firstOpen returns the sequence number before which a consumer is done with all messages.

@@ -105,7 +105,7 @@ func (w *watched) finds(want ...string) {
 
 func TestConsumerThatIsSkippedDuringAnElectionIsMarked(t *testing.T) {
 	natstest.Run(t, func(t *testing.T) {
-		for dropped, want := range map[int][]string{0: nil, 10: {"away", "slow"}, 40: {"away", "current", "slow"}} {
+		for dropped, want := range map[int][]string{0: nil, 10: {"away", "current", "slow"}, 40: {"away", "current", "slow"}} {
 			w := newWatched(t)
 			w.addConsumer("away", "", 1)
 			w.addConsumer("slow", "", 1)
@@ -173,6 +173,8 @@ func TestNextAttemptKnowsWhoHasFallenBehind(t *testing.T) {
 		w.finds("first", "second")
 
 		w.read("third", 80)
+		w.laggards.savedAt = 0
+		w.finds("first", "second") // the other member saves its place
 		last := w.laggards.last
 		w.publish(20)
 		w.laggards.last = last // another member has published them

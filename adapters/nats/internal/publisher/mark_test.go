@@ -1,7 +1,8 @@
 package publisher
 
 import (
-	"context"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -48,39 +49,41 @@ func TestOnlyANewMarkEndsTheAttempt(t *testing.T) {
 	})
 }
 
-// interfering is JetStream where another member acts right after the first update.
-type interfering struct {
-	jetstream.JetStream
-	act     func(written jetstream.StreamConfig)
-	updates int
-}
-
-func (i *interfering) UpdateStream(ctx context.Context, config jetstream.StreamConfig) (jetstream.Stream, error) {
-	stream, err := i.JetStream.UpdateStream(ctx, config)
-	if i.updates++; i.updates == 1 {
-		i.act(config)
-	}
-	return stream, err
-}
-
 func TestMarkIsRepeatedOnlyIfItWasOverwritten(t *testing.T) {
 	natstest.Run(t, func(t *testing.T) {
 		js, stream := openStream(t)
-		outdated := stream.CachedInfo().Config
-		overwritten := &interfering{JetStream: js, act: func(jetstream.StreamConfig) {
-			_, err := js.UpdateStream(t.Context(), outdated)
+		ctx, dir, outdated := t.Context(), t.TempDir(), stream.CachedInfo().Config
+		markAfterChecks := func(debts int) string {
+			t.Helper()
+			open, err := OpenDebts(dir)
+			if err != nil || len(open) != debts {
+				t.Fatalf("the open debts are %v, want %d: %v", open, debts, err)
+			}
+			for _, debt := range open {
+				check(t, debt.Check(ctx, js, "GROVE"))
+			}
+			config, err := readConfig(ctx, js, "GROVE")
 			check(t, err)
-		}}
-		check(t, OweGap(t.Context(), overwritten, "GROVE"))
-		if info, err := stream.Info(t.Context()); err != nil || !isOwed(info) {
-			t.Errorf("the mark is lost: %v", err)
+			return config.Metadata[metadataOwed]
 		}
-		published := &interfering{JetStream: js, act: func(written jetstream.StreamConfig) {
-			check(t, clearMark(t.Context(), js, "GROVE", written.Metadata[metadataOwed]))
-		}}
-		check(t, OweGap(t.Context(), published, "GROVE"))
-		if published.updates != 1 {
-			t.Errorf("a gap that is published at once is asked for %d times", published.updates)
+		for account, file := range map[string]string{"$G": "gap-owed", "team": "gap-owed-team"} { // as release 0.5.0 leaves them
+			check(t, os.WriteFile(filepath.Join(dir, file), nil, 0o600))
+			check(t, Debts{dir, account}.AddDeferred(ctx, js, "GROVE"))
+		}
+		if first := markAfterChecks(2); first == "" || markAfterChecks(2) != first {
+			t.Fatalf("the mark %q does not stay", first)
+		}
+		_, err := js.UpdateStream(ctx, outdated)
+		check(t, err)
+		for range 2 { // one debt after the other marks the stream again
+			mark := markAfterChecks(2)
+			if mark == "" {
+				t.Fatal("the mark is lost")
+			}
+			check(t, clearMark(ctx, js, "GROVE", mark))
+		}
+		if markAfterChecks(1) != "" || markAfterChecks(0) != "" {
+			t.Error("a published gap is asked for again")
 		}
 	})
 }

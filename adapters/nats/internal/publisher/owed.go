@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
@@ -23,43 +22,20 @@ import (
 // repaired stream is complete, and Grove owes it a gap. The member that has found the damage notes that in the stream's
 // metadata, because another member may be the publisher.
 const (
-	metadataOwed     = "grove.gap"      // a random mark, until the stream has that gap
-	metadataLastOwed = "grove.gap.last" // the same, and it stays
-	constantMark     = "owed"           // release 0.4.0 writes this mark each time
+	metadataOwed = "grove.gap" // a random mark, until the stream has that gap
+	constantMark = "owed"      // release 0.4.0 writes this mark each time
 )
-
-// overwriteDelay is how long [OweGap] waits for an update that another member has prepared before the mark. NATS has no
-// conditional update of a stream, so that one would drop the mark.
-const overwriteDelay = 250 * time.Millisecond
 
 var errOwed = errors.New("the subscribers must be told of a gap")
 
 // IsOwed reports whether an attempt has ended because of [UntilOwed].
 func IsOwed(err error) bool { return errors.Is(err, errOwed) }
 
-// OweGap makes the publisher of an embedded stream publish a gap and a snapshot after the changes that exist.
-func OweGap(ctx context.Context, js jetstream.JetStream, stream string) error {
-	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout+overwriteDelay)
-	defer cancel()
-	config, err := readConfig(ctx, js, stream)
-	for before := config.Metadata[metadataLastOwed]; err == nil && config.Metadata[metadataLastOwed] == before; {
-		_, err = js.UpdateStream(ctx, OweSnapshot(config))
-		if err == nil {
-			sleep.For(ctx, overwriteDelay)
-			config, err = readConfig(ctx, js, stream)
-		}
-	}
-	if err != nil {
-		return fmt.Errorf("stream %s: %w", stream, err)
-	}
-	return nil
-}
-
 // OweSnapshot returns a configuration with a new mark. The stream's publisher then adds a gap and a snapshot.
+// A late update can drop the mark, so use [Debts] unless the stream is new, or the caller would notice that.
 func OweSnapshot(config jetstream.StreamConfig) jetstream.StreamConfig {
-	mark := rand.Text()
 	config.Metadata = maps.Collect(maps.All(config.Metadata))
-	config.Metadata[metadataOwed], config.Metadata[metadataLastOwed] = mark, mark
+	config.Metadata[metadataOwed] = rand.Text()
 	return config
 }
 
@@ -95,7 +71,7 @@ func clearMark(ctx context.Context, js jetstream.JetStream, name, published stri
 
 func isOwed(info *jetstream.StreamInfo) bool { return info.Config.Metadata[metadataOwed] != "" }
 
-// UntilOwed returns a context that ends when another member calls [OweGap]. The next attempt then publishes the gap. The
+// UntilOwed returns a context that ends when another member marks the stream. The next attempt then publishes the gap. The
 // caller opens the stream afterwards.
 func UntilOwed(ctx context.Context, js jetstream.JetStream, name string) (_ context.Context, stop func(), err error) {
 	return UntilUpdate(ctx, js, name, func(jetstream.StreamConfig) bool { return false })
@@ -107,6 +83,9 @@ func UntilUpdate(ctx context.Context, js jetstream.JetStream, name string, matte
 	ctx, cancel := context.WithCancelCause(ctx)
 	updates, err := js.Conn().Subscribe(server.JSAdvisoryStreamUpdatedPre+"."+name, func(*nats.Msg) {
 		config, err := readConfig(ctx, js, name)
+		for err != nil && sleep.For(ctx, jsapi.MaxRetryDelay) { // no second advisory tells of this update
+			config, err = readConfig(ctx, js, name)
+		}
 		mark := config.Metadata[metadataOwed]
 		if err == nil && (mark == constantMark || mark != "" && mark != known.Metadata[metadataOwed] || matters(config)) {
 			cancel(errOwed)

@@ -4,39 +4,67 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"sync"
+	"time"
 
-	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
+	"github.com/grove-coordination/grove/adapters/nats/internal/rights"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-var errOtherRights = errors.New("the token has other rights now")
+// versionInterval is how often a turn reads the version in its stream. An external server need not let it hear of updates.
+const versionInterval = 5 * time.Second
 
-// ownReader tells the host that a snapshot is for the publisher and not for a client, so it lasts while it is read.
-var ownReader = sdk.Identity{Scheme: sdk.SchemeFrontend, ID: "nats"}
+var errOtherRights = errors.New("the token may have other rights now")
 
 // Publish runs a publisher until ctx ends or something fails, and returns the number of its messages.
 type Publish func(ctx context.Context, turn Turn) (int, error)
 
 // Carrier remembers the rights with which this process has published. Its zero value is ready, for one goroutine at a time.
 type Carrier struct {
-	last reach // of the last turn that has begun to publish; zero before the first
+	last *rights.Record // of the last turn that has begun to publish; nil before the first
 }
 
 // Turn is a time in which a publisher has the same rights.
 type Turn struct {
-	Host sdk.Host // shows what the token may read; its feeds fail when that changes
+	Host sdk.Host // shows what the token may read; its reads fail when that changes
 
-	carrier *Carrier
-	reach   reach
+	carrier  *Carrier
+	record   rights.Record
+	end      context.CancelCauseFunc
+	watching *sync.WaitGroup
 }
 
-// Widened reports whether the token may read more than in the last turn. The caller must then announce a gap.
-func (t Turn) Widened() bool {
+// BeginPlain begins a turn without a stream, and reports whether the caller must announce a gap.
+func (t Turn) BeginPlain() (gap bool) {
 	last := t.carrier.last
-	t.carrier.last = t.reach
-	return t.reach.exceeds(last)
+	t.carrier.last = &t.record
+	return last == nil || rights.Decide(last.Version, last, t.record).Gap
+}
+
+// Begin applies the turn's record to a stream. Call it with the turn's context, before the publisher sends a message.
+func (t Turn) Begin(ctx context.Context, s rights.Stream) error {
+	config, err := rights.Apply(ctx, s, t.carrier.last, t.record)
+	if err != nil {
+		return err
+	}
+	t.carrier.last = &t.record
+	t.watching.Go(func() { t.watchVersion(ctx, s.JetStream, config.Name) })
+	return nil
+}
+
+// watchVersion ends the turn when a late update of the stream has dropped its version, and perhaps the mark of a gap.
+func (t Turn) watchVersion(ctx context.Context, js jetstream.JetStream, name string) {
+	for sleep.For(ctx, versionInterval) {
+		asking, cancel := context.WithTimeout(ctx, versionInterval)
+		stream, err := js.Stream(asking, name)
+		cancel()
+		if err == nil && rights.Stored(stream.CachedInfo().Config) != t.record.Version {
+			t.end(errOtherRights)
+		}
+	}
 }
 
 // Run calls publish for a login, and again whenever its rights change. It returns the sum of the messages, and the first
@@ -51,71 +79,17 @@ func (c *Carrier) Run(ctx context.Context, host sdk.Host, who []sdk.Identity, pu
 }
 
 func (c *Carrier) takeTurn(ctx context.Context, host sdk.Host, who []sdk.Identity, publish Publish) (int, error) {
-	ctx, end := context.WithCancelCause(ctx)
-	defer end(nil)
-	rights, err := sdk.Complete(host).AwaitRights(ctx, who, 0)
+	paths, err := sdk.Complete(host).AwaitRights(ctx, who, 0)
 	if err != nil {
 		return 0, err
 	}
-	as := sdk.Complete(spaces.As(host, func(context.Context) ([]sdk.Identity, error) { return who, nil }))
+	ctx, end := context.WithCancelCause(ctx)
 	var watching sync.WaitGroup
+	defer func() { end(nil); watching.Wait() }()
 	watching.Go(func() {
-		_, err := sdk.Complete(host).AwaitRights(ctx, who, rights.Version)
+		_, err := sdk.Complete(host).AwaitRights(ctx, who, paths.Version)
 		end(cmp.Or(err, errOtherRights))
 	})
-	defer func() { end(nil); watching.Wait() }()
-	check := func() error {
-		now, err := sdk.Complete(host).AwaitRights(ctx, who, 0)
-		if err == nil && (now.Version != rights.Version || now.SpaceRemoved != rights.SpaceRemoved) {
-			return errOtherRights
-		}
-		return cmp.Or(context.Cause(ctx), err)
-	}
-	snapshot := func(ctx context.Context, path string) (sdk.Snapshot, error) {
-		if top := spaces.Top(spaces.Readable(rights)); sdk.Below(top, path) {
-			path = top
-		}
-		return sdk.Complete(host).SnapshotAs(ctx, append(slices.Clip(who), ownReader), path)
-	}
-	n, err := publish(ctx, Turn{checkedHost{as, check, snapshot}, c, reach{rights, spaces.AccountOf(who)}})
+	n, err := publish(ctx, Turn{newCheckedHost(ctx, end, host, who, paths), c, rights.OfToken(who, paths), end, &watching})
 	return n, cmp.Or(context.Cause(ctx), err)
-}
-
-// checkedHost gives out only the transactions after whose reading check succeeds. So the publisher's position never passes
-// a change that a lost right or a removed space has hidden, unless the stream has the digest of the new rights.
-type checkedHost struct {
-	sdk.CompleteHost
-	check    func() error
-	snapshot func(ctx context.Context, path string) (sdk.Snapshot, error)
-}
-
-// Snapshot implements sdk.Snapshotter.
-func (h checkedHost) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
-	return h.snapshot(ctx, path)
-}
-
-// Follow implements sdk.Host.
-func (h checkedHost) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
-	feed, err := h.CompleteHost.Follow(ctx, want)
-	if err != nil {
-		return nil, err
-	}
-	return checkedFeed{feed, h.check}, nil
-}
-
-type checkedFeed struct {
-	sdk.Feed
-	check func() error
-}
-
-// Next implements sdk.Feed.
-func (f checkedFeed) Next(ctx context.Context, dst []sdk.Transaction) (int, error) {
-	n, err := f.Feed.Next(ctx, dst)
-	if n == 0 {
-		return 0, err
-	}
-	if err := f.check(); err != nil {
-		return 0, err
-	}
-	return n, err
 }

@@ -1,8 +1,8 @@
-// Package token lets a publisher carry what a token may read, and tells it when that grows. The publisher has then left out
-// changes that its subscribers need, and owes them a gap.
+// Package token lets a publisher carry what a token may read.
 //
-// A [Carrier] runs the publisher in turns, each with fixed rights (carrier.go, reach.go). The stream's metadata has a digest
-// of these rights for the next publisher, and the gap that is owed, as that of an account's stream does (note.go).
+// A [Carrier] runs the publisher in turns, each with one rights.Record (carrier.go). The host of a turn gives out only what
+// it has read with exactly those rights (checked.go). Package rights decides whether the next turn begins with a gap.
 //
-// A turn has one goroutine that waits for other rights, and ends it before it returns.
+// A turn has one goroutine that waits for other rights, and one that watches the version in its stream. It ends both before
+// it returns.
 package token

@@ -1,0 +1,126 @@
+package publisher
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+)
+
+const (
+	metadataDebts = "grove.gap.ids" // the ids of the last debts that have marked the stream; they stay after the gap
+	maxDebts      = 16
+
+	// debtFile starts the name of an empty file. "-ACCOUNT" follows, except for the shared stream, and ".ID" once the stream
+	// was marked.
+	debtFile = "gap-owed"
+)
+
+// Debts are the gaps that one member has asked for in the embedded stream of one NATS account.
+//
+// NATS has no conditional update of a stream, so an update that was prepared before a mark drops it, however late it comes.
+// The member therefore keeps a file for each debt until the stream has the debt's id and no mark. Only a publisher that has
+// published the gap leaves it so.
+type Debts struct {
+	Dir     string // of the embedded server
+	Account string
+}
+
+func (d Debts) file() string {
+	if d.Account == server.DEFAULT_GLOBAL_ACCOUNT {
+		return filepath.Join(d.Dir, debtFile)
+	}
+	return filepath.Join(d.Dir, debtFile+"-"+d.Account)
+}
+
+// Add updates a stream to a configuration, and makes its publisher add a gap and a snapshot after the changes that exist.
+func (d Debts) Add(ctx context.Context, js jetstream.JetStream, config jetstream.StreamConfig) (jetstream.Stream, error) {
+	id := rand.Text()
+	stream, err := markDebt(ctx, js, config, id)
+	if err != nil {
+		return nil, err
+	}
+	return stream, os.WriteFile(d.file()+"."+id, nil, 0o600)
+}
+
+// Defer notes a debt while the NATS server cannot take it.
+func (d Debts) Defer() error { return os.WriteFile(d.file(), nil, 0o600) }
+
+// AddDeferred adds the debt that Defer has noted, if there is one.
+func (d Debts) AddDeferred(ctx context.Context, js jetstream.JetStream, stream string) error {
+	if _, err := os.Stat(d.file()); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	config, err := readConfig(ctx, js, stream)
+	if err == nil {
+		_, err = d.Add(ctx, js, config)
+	}
+	if err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) { // the consumers of a lost stream have gone with it
+		return err
+	}
+	return os.Remove(d.file())
+}
+
+// Debt is a gap for which a member has marked a stream.
+type Debt struct {
+	Debts
+	id string
+}
+
+// OpenDebts returns the debts in a folder whose gaps may not be published yet.
+func OpenDebts(dir string) (open []Debt, err error) {
+	entries, err := os.ReadDir(dir)
+	for _, entry := range entries {
+		name, id, marked := strings.Cut(entry.Name(), ".")
+		account, named := strings.CutPrefix(name, debtFile+"-")
+		if !named {
+			account = server.DEFAULT_GLOBAL_ACCOUNT
+		}
+		if marked && (named || name == debtFile) {
+			open = append(open, Debt{Debts{dir, account}, id})
+		}
+	}
+	return open, err
+}
+
+// Check forgets the debt if its gap is published, and marks the stream again if an update has dropped the mark.
+func (d Debt) Check(ctx context.Context, js jetstream.JetStream, stream string) error {
+	config, err := readConfig(ctx, js, stream)
+	switch {
+	case errors.Is(err, jetstream.ErrStreamNotFound):
+		return d.Forget()
+	case err != nil, config.Metadata[metadataOwed] != "": // a new mark would interrupt the snapshot
+		return err
+	case slices.Contains(strings.Fields(config.Metadata[metadataDebts]), d.id):
+		return d.Forget()
+	}
+	_, err = markDebt(ctx, js, config, d.id)
+	return err
+}
+
+// Forget removes the debt.
+func (d Debt) Forget() error { return os.Remove(d.file() + "." + d.id) }
+
+// markDebt updates a stream to a configuration with a new mark and the id of a debt.
+func markDebt(ctx context.Context, js jetstream.JetStream, config jetstream.StreamConfig, id string) (jetstream.Stream, error) {
+	config = OweSnapshot(config)
+	ids := append(strings.Fields(config.Metadata[metadataDebts]), id)
+	config.Metadata[metadataDebts] = strings.Join(ids[max(0, len(ids)-maxDebts):], " ")
+	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
+	defer cancel()
+	stream, err := js.UpdateStream(ctx, config)
+	if err != nil {
+		return nil, fmt.Errorf("stream %s: %w", config.Name, err)
+	}
+	return stream, nil
+}

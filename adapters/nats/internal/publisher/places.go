@@ -1,0 +1,77 @@
+package publisher
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+const (
+	metadataPlaces = "grove.places" // the key for places in an embedded stream's metadata
+	savesPerStream = 8              // the publisher saves them so often while the stream replaces its messages
+	maxPlaces      = 256
+)
+
+// places tells the next publisher which message each consumer needed. A consumer's own answer cannot show whether NATS has
+// moved it past a dropped message before. Older places are lower, so a late update that puts them back hides no loss.
+type places struct {
+	Stream time.Time         `json:"stream"` // when it was created; another stream has other sequence numbers
+	At     time.Time         `json:"at"`
+	Needs  map[string]uint64 `json:"needs"` // by the name of the consumer: it needs no message before this one
+}
+
+// savedPlaces returns the places in a stream's metadata, or none.
+func savedPlaces(info *jetstream.StreamInfo) (p places) {
+	err := json.Unmarshal([]byte(info.Config.Metadata[metadataPlaces]), &p)
+	if err != nil || !p.Stream.Equal(info.Created) {
+		return places{}
+	}
+	return p
+}
+
+// of returns the first message that a consumer may need, or 0 if that is unknown.
+func (p places) of(consumer *jetstream.ConsumerInfo) uint64 {
+	if consumer.Created.After(p.At) { // it only has the name of an earlier one
+		return 0
+	}
+	return p.Needs[consumer.Name]
+}
+
+// savePlaces writes the readings into the metadata of an embedded stream, if that is due. After a failure the older places
+// stay, which can cost the next publisher a needless gap.
+func (l *laggards) savePlaces(ctx context.Context, state jetstream.StreamState) {
+	if l.target.Shared || l.unlisted != 0 || len(l.consumers) == 0 || state.LastSeq <= l.savedAt+state.Msgs/savesPerStream {
+		return
+	}
+	l.savedAt = state.LastSeq
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout(l.target))
+	defer cancel()
+	info, err := l.target.Stream.Info(ctx)
+	if err != nil {
+		return
+	}
+	p, names := places{info.Created, info.TimeStamp, map[string]uint64{}}, slices.Sorted(maps.Keys(l.consumers))
+	for _, name := range names[:min(len(names), maxPlaces)] {
+		switch c := l.consumers[name]; {
+		case c.behind:
+			p.Needs[name] = 1
+		case c.needs != 0:
+			p.Needs[name] = c.needs
+		default:
+			p.Needs[name] = cmp.Or(l.inherited.Needs[name], c.since)
+		}
+	}
+	text, _ := json.Marshal(p) // its times have come as JSON
+	config := info.Config
+	config.Metadata = maps.Collect(maps.All(config.Metadata))
+	config.Metadata[metadataPlaces] = string(text)
+	js, err := jetstream.New(l.target.Conn)
+	if err == nil {
+		_, _ = js.UpdateStream(ctx, config)
+	}
+}

@@ -1,0 +1,60 @@
+package rights
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
+)
+
+// Stream is a stream with what its publisher uses to write to it.
+type Stream struct {
+	publisher.Target
+	JetStream jetstream.JetStream
+	Format    message.Format
+}
+
+// Apply does what [Decide] says, and returns the stream's configuration. Call it before the publisher sends a message.
+//
+// It stores the version and the mark of the gap in one update, after the purge. So a failure or a late update that takes
+// the mark also takes the version, and the next call decides the same.
+func Apply(ctx context.Context, s Stream, last *Record, now Record) (none jetstream.StreamConfig, err error) {
+	info, err := jsapi.StreamInfo(ctx, s.Stream) // another member may have published since it was opened
+	if err != nil {
+		return none, err
+	}
+	stored := Stored(info.Config)
+	d := Decide(stored, last, now)
+	if !d.Gap && stored.digest == now.Version.digest {
+		return info.Config, nil
+	}
+	used := info.State.LastSeq > 0 // an empty stream starts at the beginning of the change log
+	if used && d.purge {
+		p := purge{stream: s.Stream, prefix: s.Format.Prefix, record: now, forfeited: d.forfeited}
+		if err := p.run(ctx, func() error { return publisher.Anchor(ctx, s.Target, s.Format) }); err != nil {
+			return none, err
+		}
+		info, err = jsapi.StreamInfo(ctx, s.Stream) // another member may have changed the replicas meanwhile
+		if err != nil {
+			return none, err
+		}
+	}
+	config := now.Version.storeIn(info.Config)
+	if used && d.Gap {
+		config = publisher.OweSnapshot(config)
+	}
+	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
+	defer cancel()
+	updated, err := s.JetStream.UpdateStream(ctx, config)
+	switch {
+	case err != nil:
+		return none, fmt.Errorf("stream %s: note its rights in its metadata: %w", config.Name, err)
+	case now.external && Stored(updated.CachedInfo().Config) != now.Version:
+		return none, fmt.Errorf("%w: %s keeps no metadata, so a token needs NATS 2.10", jsapi.ErrUnusable, config.Name)
+	}
+	return config, nil
+}
