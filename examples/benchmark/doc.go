@@ -10,6 +10,7 @@
 //	death.go     counts the connections and calls that the death of a leader costs
 //	publisher.go waits until Grove has published the changes of a load to NATS
 //	nats.go      compares Grove without NATS, without a NATS client and with a subscriber
+//	consumer.go  adds a durable consumer to that comparison
 //	events.go, subscriber.go   measure what NATS subscribers get, and what that costs
 //	process.go   reads the memory and processor time of a server in /proc
 //	processor.go measures the processor time of servers under load

@@ -54,7 +54,8 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	grove := flags.String("grove", "grove", "the program, as a server and as a load generator")
 	etcd := flags.String("etcd", "etcd", "the program")
 	zookeeper := flags.String("zookeeper", "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar", "the class path of the server")
-	systems := flags.String("systems", "grove,"+withoutNATS+","+withSubscriber+","+withValidator+","+withRedis+","+withEtcd+",zookeeper,etcd",
+	systems := flags.String("systems",
+		strings.Join([]string{"grove", withoutNATS, withSubscriber, withConsumer, withValidator, withRedis, withEtcd, "zookeeper", "etcd"}, ","),
 		"what to measure; floor is another one")
 	dir := flags.String("dir", "", "on the disk to be measured: the servers' data goes to a new folder there, removed at the end; default here")
 	short := flags.Bool("quick", false, "one short round of everything, with fewer nodes and sessions")
@@ -63,7 +64,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	nodes := flags.Int("nodes", 0, "that a server is filled with; default a million")
 	parts := flags.String("parts", defaultParts,
 		"what to do: one server, three, locks on three, and one that is full; or only the writes, fairness, events, rules, plugin or etcd "+
-			"of one and three; nats compares Grove without and with a subscriber; keys fills one server by etcd's client; "+
+			"of one and three; nats compares Grove without and with a subscriber or consumer; keys fills one server by etcd's client; "+
 			"death counts what clients lose when the leader is killed; "+
 			"real, which needs root and runs alone, has TLS, logins, distant members and slow disks")
 	roundTrip := flags.Duration("round-trip", time.Millisecond, "between the members of the part real")
@@ -102,6 +103,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 			"grove": groves(*grove), "zookeeper": zookeepers(*grove, *zookeeper, *curator), "etcd": etcds(*etcd),
 			withoutNATS: grovesWithoutNATS(*grove), withValidator: grovesWithValidator(*grove, *validator), floorName: floors(*grove),
 			withRedis: grovesWithRedis(*grove, *redis), withEtcd: grovesWithEtcd(*grove), withSubscriber: grovesWithSubscriber(*grove),
+			withConsumer: grovesWithConsumer(*grove),
 		}
 		k, ok := all[name]
 		if !ok {

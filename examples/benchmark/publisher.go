@@ -13,7 +13,7 @@ import (
 // publisherStatus is what `grove nats status --json` prints for one server.
 type publisherStatus struct {
 	Publishes bool
-	Resting   bool   // it has never had a client
+	Resting   bool   // no client has used the stream
 	Why       string // nothing is published
 	Lag       int64  `json:"lag_zxid"`
 	Messages  int64
@@ -22,9 +22,9 @@ type publisherStatus struct {
 
 // caughtUp reports whether the embedded NATS servers of all members form one cluster, and its publisher has published every
 // change. The lag does not show a snapshot that follows a gap, so after a gap the number of messages must be the same as in
-// the earlier answer. Servers that rest have nothing to do.
+// the earlier answer. Servers that rest have nothing to do, unless one publishes without the stream.
 func caughtUp(now, earlier []publisherStatus, members int) bool {
-	if len(now) > 0 && !slices.ContainsFunc(now, func(s publisherStatus) bool { return !s.Resting }) {
+	if len(now) > 0 && !slices.ContainsFunc(now, func(s publisherStatus) bool { return !s.Resting || s.Publishes }) {
 		return true
 	}
 	publishers := 0

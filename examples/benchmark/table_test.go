@@ -85,6 +85,7 @@ func TestCaughtUp(t *testing.T) {
 		"no publisher is elected":              {all{standby, standby, standby}, nil, 3, false},
 		"all rest":                             {all{{Resting: true}, {Resting: true}, {Resting: true}}, nil, 3, true},
 		"one still rests":                      {all{{Resting: true}, standby, standby}, nil, 3, false},
+		"changes wait without the stream":      {all{{Resting: true, Publishes: true, Lag: 1}}, nil, 1, false},
 		"changes wait":                         {all{{Publishes: true, Lag: 1}}, nil, 1, false},
 		"first answer after a gap":             {afterGap(5), nil, 1, false},
 		"a snapshot is being published":        {afterGap(9), afterGap(5), 1, false},
