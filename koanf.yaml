@@ -248,7 +248,7 @@ nats:
   # The embedded servers of all members form one NATS cluster with one stream, so that a durable consumer continues at another
   # member when its server fails. auto: unless too few members have such a server. true: on every member, always. false: never.
   replicated: auto
-  # The embedded server stores nothing until its first client comes, and then fills the stream from the change log.
+  # The shared stream stores nothing until a client uses it, and is then filled from the change log.
   rest: true
   # Close new TLS connections beyond a rate that fits the processors, so that a crowd cannot starve the member. Clients must then
   # repeat even their first connect, as nats.go does with RetryOnFailedConnect.

@@ -12,8 +12,9 @@
 //
 //  1. Package embedded runs the NATS server, unless the settings name an external one. In a Grove cluster, package cluster
 //     joins the members' embedded servers into one NATS cluster, and package relay carries their connections.
-//     With [Settings.Rest] it waits for a client. Package backlog then fills the stream through package restore, while
-//     package hold keeps the JetStream requests of the clients.
+//     With [Settings.Rest] the shared stream waits for its first JetStream request. Until then one member sends what
+//     plain subscribers want, and stores nothing (direct.go). Package backlog then fills the stream through package restore,
+//     while package hold keeps the JetStream requests of the clients.
 //  2. If several Grove servers share an embedded stream, package leader lets the one publish that leads it. For an external
 //     server, this package elects one with a lock from package treeclient.
 //  3. On that server, package publisher reads the last message of the stream to learn where to continue, and follows the

@@ -64,11 +64,11 @@ type Frontend struct {
 	mirror         kv.Mirror
 	monitor        health.Monitor
 	homes          homes.Keeper
-	serving        atomic.Pointer[broker] // nil until the clients reach the stream
+	serving        atomic.Pointer[broker] // nil until the clients reach the stream, or that rests
 	eraser         eraser.Eraser
 	standby        atomic.Bool    // another server publishes
-	resting        atomic.Bool    // the embedded server waits for its first client
-	filling        atomic.Bool    // it has had that client, and waits for the stream
+	resting        atomic.Bool    // the shared stream has rested, and is not filled yet
+	direct         atomic.Bool    // this server publishes without that stream
 	repairDue      chan error     // gets the damage for which the embedded server must stop
 	ledger         *leader.Ledger // what plain subscribers may have heard
 	warnNoElection sync.Once
@@ -244,16 +244,22 @@ func (f *Frontend) serve(ctx context.Context, host sdk.Host, member *cluster.Mem
 		ctx, stopWatching = member.Watch(ctx, b.cluster, f.stallDetector())
 		defer stopWatching()
 	}
-	_ = f.ensureStream(ctx, host, member, b) // before the monitor, since a fill takes long; the publisher repeats a failed one
-	if b.cluster != nil {
-		defer b.cluster.MaintainReplicas(ctx, b.js)()
-	}
-	if f.settings.JetStream {
-		defer f.startMonitor(ctx, host, b)()
-	}
+	err = f.ensureStream(ctx, host, member, b, func() {}) // the publisher repeats a failed fill
 	f.serving.Store(b)
 	defer f.serving.Store(nil)
 	ctx, stopHomes := f.startHomes(ctx, b)
 	defer stopHomes()
+	if errors.Is(err, cluster.ErrStreamRests) {
+		f.restStream(ctx, host, member, b)
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	if b.cluster != nil {
+		defer b.cluster.MaintainReplicas(ctx, b.js)()
+	}
+	if f.settings.JetStream { // after the fill, which takes long
+		defer f.startMonitor(ctx, host, b)()
+	}
 	return f.keepPublishing(ctx, host, member, b)
 }

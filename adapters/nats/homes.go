@@ -81,8 +81,14 @@ func (f *Frontend) startHomes(ctx context.Context, b *broker) (watched context.C
 	watched, cancel := context.WithCancelCause(ctx)
 	stopKeeper := f.homes.Start(watched, c)
 	var running sync.WaitGroup
-	running.Go(func() { f.consumers.Names.Run(watched, b.js) })
 	running.Go(func() { f.keepCheckingDebts(watched, b) })
+	running.Go(func() {
+		select {
+		case <-f.lobby.released: // the declarations wait until their consumers exist
+			f.consumers.Names.Run(watched, b.js)
+		case <-watched.Done():
+		}
+	})
 	running.Go(func() { f.noteOwedGapsOfHomes(watched, b) })
 	if b.cluster == nil { // package cluster watches the others
 		running.Go(func() { cancel(f.awaitStalledHome(watched, b)) })
@@ -131,7 +137,7 @@ func (f *Frontend) newInspector() *consumers.Inspector {
 	return in
 }
 
-// sharedStream returns the shared stream as a list, which is empty until the clients reach it.
+// sharedStream returns the shared stream as a list, which is empty until the clients reach it or it rests.
 func (f *Frontend) sharedStream() []consumers.Stream {
 	if b := f.serving.Load(); b != nil {
 		return []consumers.Stream{{JetStream: b.js}}

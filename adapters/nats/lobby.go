@@ -2,19 +2,22 @@ package nats
 
 import (
 	"context"
+	"math"
 	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/nats/internal/hold"
+	"github.com/grove-coordination/grove/adapters/nats/internal/leader"
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // statusTimeout is how long the login of the first client waits for the zxid. Clients give up after 2 s.
 const statusTimeout = 500 * time.Millisecond
 
-// lobby notes the first client of the embedded server, and holds the JetStream requests until there is a stream. It outlives
-// the restarts of that server, and implements [cluster.Lobby].
+// lobby notes the first client of the embedded server and the first use of the shared stream, and holds the JetStream
+// requests until there is that stream. It outlives the restarts of the server, and implements [cluster.Lobby].
 type lobby struct {
 	*hold.Holder
 	host sdk.Host
@@ -22,13 +25,23 @@ type lobby struct {
 	use  func()        // closes it
 	turn sync.RWMutex  // see backlog.Config.Turn
 
+	opened time.Time
+	ledger *leader.Ledger
+	needed chan struct{} // closed when the shared stream must no longer rest
+	need   func()        // closes it
+
+	sentMu sync.Mutex // guards sent; it is taken after mu, whose holder may wait for the Grove server
+	sent   message.Position
+
 	mu       sync.Mutex     // guards the fields below
 	first    *cluster.Login // nil before the first client, and after Release
-	released bool
+	released chan struct{}  // closed by the first Release; a receiver needs no lock
 }
 
-func newLobby(host sdk.Host) *lobby {
-	l := &lobby{host: host, used: make(chan struct{})}
+func newLobby(host sdk.Host, ledger *leader.Ledger) *lobby {
+	l := &lobby{host: host, used: make(chan struct{}), opened: time.Now(), ledger: ledger, needed: make(chan struct{})}
+	l.released = make(chan struct{})
+	l.need = sync.OnceFunc(func() { close(l.needed) })
 	l.use = sync.OnceFunc(func() { close(l.used) })
 	return l
 }
@@ -37,21 +50,67 @@ func newLobby(host sdk.Host) *lobby {
 func (l *lobby) arrive() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.first != nil || l.released {
+	if l.first != nil || !isOpen(l.released) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), statusTimeout)
-	defer cancel()
 	now := time.Now()
-	status, err := l.host.Status(ctx)
-	l.first = &cluster.Login{Zxid: status.Zxid, Time: now, Behind: err != nil || !status.Serving}
+	status, err := l.status()
+	l.first = &cluster.Login{Zxid: status.Zxid, Time: now, Behind: err != nil || !status.Serving, Limit: math.MaxInt64}
 	l.use()
 }
 
+// request notes a client's request for the shared stream, and wakes that. The fill ends before the first request.
+func (l *lobby) request() {
+	l.arrive()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.first != nil && l.first.Limit == math.MaxInt64 {
+		first, sent := *l.first, l.Sent()
+		status, _ := l.status() // without one, the changes that were sent are known to be earlier
+		first.Limit = max(status.Zxid, sent.ResumeAfter())
+		l.first = &first
+	}
+	l.WakeStream()
+}
+
+func (l *lobby) status() (sdk.Status, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), statusTimeout)
+	defer cancel()
+	return l.host.Status(ctx)
+}
+
+// WakeStream implements cluster.Lobby.
+func (l *lobby) WakeStream() {
+	l.need()
+	l.use()
+}
+
+// StreamRests implements cluster.Lobby.
+func (l *lobby) StreamRests() bool { return isOpen(l.needed) }
+
+// Sent implements cluster.Lobby.
+func (l *lobby) Sent() message.Position {
+	l.sentMu.Lock()
+	defer l.sentMu.Unlock()
+	return l.sent
+}
+
+// NoteSent implements cluster.Lobby.
+func (l *lobby) NoteSent(at message.Position) {
+	l.sentMu.Lock()
+	defer l.sentMu.Unlock()
+	if l.sent.Before(at) {
+		l.sent = at
+		l.ledger.NoteDirect(at)
+	}
+}
+
 // isResting reports whether no member has had a client.
-func (l *lobby) isResting() bool {
+func (l *lobby) isResting() bool { return isOpen(l.used) }
+
+func isOpen(c <-chan struct{}) bool {
 	select {
-	case <-l.used:
+	case <-c:
 		return false
 	default:
 		return true
@@ -62,7 +121,7 @@ func (l *lobby) isResting() bool {
 func (l *lobby) FirstLogin() *cluster.Login {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.first
+	return l.first.Advance(l.Sent())
 }
 
 // Release implements cluster.Lobby.
@@ -72,6 +131,9 @@ func (l *lobby) Release(ctx context.Context) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.first, l.released = nil, true
+	l.first = nil
+	if isOpen(l.released) {
+		close(l.released)
+	}
 	return nil
 }

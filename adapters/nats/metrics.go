@@ -27,8 +27,8 @@ type Metrics struct {
 	Unnamed   int64  `json:"kv_unnamed"`       // nodes that no key of the bucket can name
 	KV        string `json:"kv_why,omitempty"` // the bucket is not up to date
 
-	Resting bool `json:"resting,omitempty"` // the embedded server has never had a client, and stores nothing
-	Filling bool `json:"filling,omitempty"` // it has had its first one, and the stream is not full yet
+	Resting bool `json:"resting,omitempty"` // no client has used the shared stream, which stores nothing
+	Filling bool `json:"filling,omitempty"` // a client has asked for it, and it is not full yet
 
 	Copies string `json:"copies_why,omitempty"` // which copies of the stream are behind
 }
@@ -43,7 +43,8 @@ func (f *Frontend) metrics(ctx context.Context, host sdk.Host) Metrics {
 		Gaps: stats.Gaps, Snapshots: stats.Snapshots, Skipped: stats.Skipped + f.mirror.Skipped(), Truncated: stats.Truncated,
 		Strays: stats.Foreign, Copies: cmp.Or(report.Copies, f.homes.Warning()), Unnamed: f.mirror.Unnamed(),
 	}
-	if m.Resting, m.Filling = f.resting.Load(), f.filling.Load(); m.Resting || m.Filling {
+	m.Resting, m.Filling = f.streamState()
+	if (m.Resting || m.Filling) && !f.direct.Load() {
 		m.Publishes = false
 	}
 	if why != nil {
@@ -66,7 +67,7 @@ func (f *Frontend) metrics(ctx context.Context, host sdk.Host) Metrics {
 		} else if f.settings.JetStream && report.Zxid != 0 {
 			return m
 		}
-	case stats.Idle || f.standby.Load() || m.Resting || m.Filling:
+	case stats.Idle || !m.Publishes:
 		return m
 	}
 	m.LagZxid = max(0, status.Last-published)

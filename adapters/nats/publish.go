@@ -68,10 +68,10 @@ func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.M
 		return 0, err
 	}
 	defer release()
-	if err := f.ensureStream(ctx, host, member, b); err != nil {
+	if err := f.ensureStream(ctx, host, member, b, func() {}); err != nil {
 		return 0, err
 	}
-	f.filling.Store(false)
+	f.resting.Store(false)
 	if err := f.noteOwedGap(ctx, server.DEFAULT_GLOBAL_ACCOUNT, b.js); err != nil {
 		return 0, err
 	}

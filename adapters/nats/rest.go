@@ -17,8 +17,9 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// With Settings.Rest, an embedded server that has never had a client only listens. The change log keeps the changes
-// meanwhile, and the stream is filled from it.
+// With Settings.Rest, an embedded server that has never had a client only listens. Its first client turns JetStream on,
+// and the shared stream rests on until a client asks for it. The change log keeps the changes meanwhile, and the stream is
+// filled from it.
 
 // clockSkew is how far the leader's clock may be behind, so that a change after a login is not taken for an earlier one.
 const clockSkew = 5 * time.Second
@@ -28,9 +29,9 @@ func (f *Frontend) openLobby(host sdk.Host) *lobby {
 	if f.settings.URL != "" || !f.settings.JetStream {
 		return nil
 	}
-	l := newLobby(host)
+	l := newLobby(host, f.ledger)
 	l.Holder = hold.New(hold.Config{
-		Stream: f.settings.streamSpec(true).Config(1), Requested: l.arrive, Log: f.log,
+		Stream: f.settings.streamSpec(true).Config(1), Requested: l.request, Log: f.log,
 		Survey: func(ctx context.Context) (*backlog.Index, error) {
 			c, err := f.backlogConfig(ctx, host, l.FirstLogin())
 			if err != nil {
@@ -40,7 +41,7 @@ func (f *Frontend) openLobby(host sdk.Host) *lobby {
 		},
 	})
 	if !f.settings.Rest || f.settings.KV != "" {
-		l.use()
+		l.WakeStream()
 	}
 	return l
 }
@@ -64,18 +65,41 @@ func (f *Frontend) wake(ctx context.Context, member *cluster.Member, b *broker) 
 		} else if err := member.Rest(ctx, b.cluster, f.lobby.used); err != nil {
 			return err
 		}
-		f.filling.Store(true)
-		f.log.Info("NATS is in use: the stream is filled from the change log")
+		f.log.Info("NATS is in use")
 	}
-	f.resting.Store(false)
 	if f.lobby.use(); member != nil {
 		return member.Wake(ctx, b.server, b.cluster)
 	}
 	return b.server.Wake()
 }
 
-// ensureStream returns when the embedded server has the whole stream, and its clients reach it.
-func (f *Frontend) ensureStream(ctx context.Context, host sdk.Host, member *cluster.Member, b *broker) error {
+// restStream publishes without the shared stream until a client has asked for it and it is filled, or until ctx ends.
+func (f *Frontend) restStream(ctx context.Context, host sdk.Host, member *cluster.Member, b *broker) {
+	f.resting.Store(true)
+	b.server.Homes().Moved.Store(true)
+	f.log.Info("the shared NATS stream rests until a client uses it")
+	stop := directPublisher{f, host, b}.start(ctx)
+	defer stop()
+	select {
+	case <-f.lobby.needed:
+		f.log.Info("the shared NATS stream is in use, and is filled from the change log")
+		_ = f.ensureStream(ctx, host, member, b, stop) // the publisher repeats a failed fill
+	case <-ctx.Done():
+	}
+}
+
+// streamState reports whether the shared stream waits for its first use, or for the end of the fill that follows.
+func (f *Frontend) streamState() (resting, filling bool) {
+	if !f.resting.Load() {
+		return false, false
+	}
+	resting = f.lobby.StreamRests()
+	return resting, !resting
+}
+
+// ensureStream returns nil when the embedded server has the whole stream, and its clients reach it. It calls stopDirect
+// before they do. It returns [cluster.ErrStreamRests] if there is no stream, and no client needs it.
+func (f *Frontend) ensureStream(ctx context.Context, host sdk.Host, member *cluster.Member, b *broker, stopDirect func()) error {
 	if f.lobby == nil {
 		return nil
 	}
@@ -83,12 +107,20 @@ func (f *Frontend) ensureStream(ctx context.Context, host sdk.Host, member *clus
 		return f.createStream(ctx, host, b, replicas, first)
 	}
 	if b.cluster != nil {
-		return member.Provide(ctx, b.cluster, cluster.Provision{Stream: f.settings.Stream, JetStream: b.js, Create: create})
+		return member.Provide(ctx, b.cluster, cluster.Provision{Stream: f.settings.Stream, JetStream: b.js, Create: create, StopDirect: stopDirect})
 	}
 	asking, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
 	stream, err := b.js.Stream(asking, f.settings.Stream)
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
 	missing := errors.Is(err, jetstream.ErrStreamNotFound)
+	if missing && f.lobby.StreamRests() {
+		f.lobby.StandIn(true)
+		return cluster.ErrStreamRests
+	}
+	f.lobby.WakeStream()
 	if err == nil && !restore.Complete(stream.CachedInfo()) {
 		err = b.js.DeleteStream(asking, f.settings.Stream)
 		missing = err == nil
@@ -99,6 +131,7 @@ func (f *Frontend) ensureStream(ctx context.Context, host sdk.Host, member *clus
 	if err != nil {
 		return fmt.Errorf("stream %s: %w", f.settings.Stream, err)
 	}
+	stopDirect()
 	return f.lobby.Release(ctx)
 }
 

@@ -123,7 +123,8 @@ func (f *Frontend) Metrics() []sdk.Metric {
 		return nil
 	}
 	resting := sdk.Metric{Name: "nats_resting"}
-	if f.resting.Load() {
+	rests, _ := f.streamState()
+	if rests {
 		resting.Value = 1
 	}
 	streams, unwell := f.homes.Health()

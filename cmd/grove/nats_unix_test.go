@@ -19,7 +19,7 @@ func (s *reloadable) nats(args ...string) string {
 	return string(out)
 }
 
-// The commands that only look find a resting server healthy, and leave it at rest. A subscriber wakes it.
+// The commands that only look find a resting server healthy, and leave it at rest. A reader of the stream wakes it.
 func TestLookingDoesNotWakeNATS(t *testing.T) {
 	s := newReloadable(t)
 	s.write("koanf.yaml", "")

@@ -72,7 +72,7 @@ type Frontend struct {
 	Warning   string `json:"warning,omitempty"`
 	LastError string `json:"last_error,omitempty"`
 	CrashLoop bool   `json:"crash_loop,omitempty"`
-	Resting   bool   `json:"resting,omitempty"` // its NATS server has never had a client
+	Resting   bool   `json:"resting,omitempty"` // no client has used its shared NATS stream
 }
 
 // Probe holds the result of asking one member for its vitals.

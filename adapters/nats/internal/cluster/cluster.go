@@ -124,7 +124,4 @@ func (c *Cluster) followMembers(ctx context.Context, status sdk.Status) error {
 }
 
 // hasLeader reports whether the NATS cluster has a leader.
-func (c *Cluster) hasLeader() bool {
-	info, err := c.server.Jsz(nil)
-	return err == nil && info.Meta != nil && info.Meta.Leader != ""
-}
+func (c *Cluster) hasLeader() bool { return c.meta().Leader != "" }

@@ -12,7 +12,8 @@
 //     (rest.go).
 //   - The members tell each other how far they are (rollcall.go), and turn JetStream on together (found.go). The tree
 //     stands in for those that have no routes (registry.go).
-//   - One member makes the stream (provide.go). So a new cluster never has a second one.
+//   - One member makes the stream (provide.go). So a new cluster never has a second one. The stream rests until a client
+//     uses it, and meanwhile one member publishes without it (direct.go).
 //   - The server of a single member is standalone. When others come (form.go), it restarts with routes, and its member
 //     moves its streams and consumers into the NATS cluster (move.go, snapshot.go, consumers.go). With [Config.Form], a
 //     server also runs standalone if too few others can join it.
@@ -32,6 +33,7 @@
 // [Member.Rest] runs one goroutine that watches the tree. [Member.Watch] runs one, which waits for other servers or watches
 // the members, and in the NATS cluster more for the copies and the consumers (upkeep.go), and one that ends as soon as
 // the tree names the founders.
+// [Cluster.AwaitLead] and [Cluster.WithLease] run one until they return.
 // [Cluster.MaintainReplicas] runs one. The routes have one for each other member, one that accepts, and two for
 // each connection. [Cluster.Close] ends those.
 package cluster

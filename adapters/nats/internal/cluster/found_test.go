@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 )
 
 // A server founds a NATS cluster only if no absent member can have the data of another, and never waits in vain.
@@ -57,7 +59,10 @@ func TestOneMemberIsChosen(t *testing.T) {
 
 type emptyLobby struct{ Lobby }
 
-func (emptyLobby) FirstLogin() *Login { return nil }
+func (emptyLobby) FirstLogin() *Login        { return nil }
+func (emptyLobby) WakeStream()               {}
+func (emptyLobby) Sent() message.Position    { return message.Position{} }
+func (emptyLobby) NoteSent(message.Position) {}
 
 // The fill ends at the first login, also if that client's member misses the roll call before it.
 func TestRollRemembersTheFirstLogin(t *testing.T) {

@@ -25,6 +25,9 @@ import (
 // errBusy means that another member is filling or moving the stream, which may take long.
 var errBusy = errors.New("another member fills the stream")
 
+// ErrStreamRests means that there is no shared stream, because no client has used it.
+var ErrStreamRests = errors.New("the shared stream rests")
+
 // Provision describes the stream of changes.
 type Provision struct {
 	Stream    string
@@ -32,6 +35,9 @@ type Provision struct {
 
 	// Create makes a new stream. First is the login of the first client that waits at any member, or nil.
 	Create func(ctx context.Context, replicas int, first *Login) error
+
+	// StopDirect ends the publishing without the stream. It is called when the stream is complete.
+	StopDirect func()
 }
 
 // silenceTimeout is how long a member that fills the stream may miss roll calls while its server is connected.
@@ -85,12 +91,15 @@ type provider struct {
 	leaderless time.Time // when awaitLeaders last saw an election
 	busy       busyMember
 	absence    absence
+	rests      bool        // no member has the stream or needs it
 	own        *ownStreams // nil unless this member has standalone streams, and has opened them
 }
 
 // Provide returns when the NATS cluster has the whole stream, with the consumers of this member's standalone streams and
 // those that the clients of all members have declared meanwhile. It releases the lobby. It retries until ctx ends. A
 // later call with the same server only looks at the stream, unless that is lost.
+//
+// If no member has the stream or needs it, Provide only moves the streams of accounts, and returns ErrStreamRests.
 func (m *Member) Provide(ctx context.Context, c *Cluster, want Provision) error {
 	if c.provided {
 		if stream, err := lookUp(ctx, want.JetStream, want.Stream, false); !errors.Is(err, jetstream.ErrStreamNotFound) &&
@@ -100,12 +109,18 @@ func (m *Member) Provide(ctx context.Context, c *Cluster, want Provision) error 
 	}
 	p := &provider{Member: m, Provision: want, cluster: c, began: time.Now()}
 	defer func() { p.own.close() }()
-	for _, step := range []func(context.Context) error{p.openOwn, p.ensureStream, p.finishOwn, p.awaitLeaders, m.config.Lobby.Release} {
-		if err := m.retry(ctx, func() error { return step(ctx) }); err != nil {
-			return err
-		}
+	if err := p.run(ctx, p.openOwn, p.ensureStream, p.finishOwn); err != nil {
+		return err
 	}
-	m.since, c.provided = time.Time{}, true
+	m.since = time.Time{}
+	if p.rests {
+		return ErrStreamRests
+	}
+	want.StopDirect()
+	if err := p.run(ctx, p.awaitLeaders, m.config.Lobby.Release); err != nil {
+		return err
+	}
+	c.provided = true
 	defer c.roll.forgetLogins()
 	began := time.Now()
 	return m.retry(ctx, func() error { // a consumer that starts with the next message must exist before that is published
@@ -116,12 +131,25 @@ func (m *Member) Provide(ctx context.Context, c *Cluster, want Provision) error 
 	})
 }
 
+// run repeats each step until it succeeds.
+func (p *provider) run(ctx context.Context, steps ...func(context.Context) error) error {
+	for _, step := range steps {
+		if err := p.retry(ctx, func() error { return step(ctx) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (p *provider) openOwn(ctx context.Context) (err error) {
 	if !p.dirs.hasStandaloneStreams() {
 		return nil
 	}
 	if p.own, err = openOwnStreams(ctx, p.config.Server, p.cluster, p.Stream); err != nil {
 		return fmt.Errorf("the streams of the standalone server: %w", err)
+	}
+	if p.own.has(p.Stream) {
+		p.config.Lobby.WakeStream()
 	}
 	p.cluster.roll.update(func(self *presence) { self.OwnEnd = &p.own.end })
 	return nil
@@ -165,7 +193,7 @@ func (p *provider) finishOwn(ctx context.Context) error {
 	return nil
 }
 
-// ensureStream returns nil if the stream is complete. Otherwise it makes the stream, if that is this member's turn.
+// ensureStream returns nil if the stream is complete or rests. Otherwise it makes the stream, if that is this member's turn.
 func (p *provider) ensureStream(ctx context.Context) error {
 	status, others, err := p.members(ctx)
 	if err != nil {
@@ -179,6 +207,9 @@ func (p *provider) ensureStream(ctx context.Context) error {
 		return errBusy
 	}
 	stream, err := lookUp(ctx, p.JetStream, p.Stream, true) // after the roll call, so that a fill that has just ended shows
+	if err == nil {
+		p.config.Lobby.WakeStream()
+	}
 	switch {
 	case err == nil && restore.Complete(stream.CachedInfo()):
 		p.config.Lobby.StandIn(false)
@@ -194,7 +225,12 @@ func (p *provider) ensureStream(ctx context.Context) error {
 		}
 	}
 	p.config.Lobby.StandIn(len(owners) == 0)
-	if chosen := choose(all, owners); chosen != p.cluster.self {
+	chosen := choose(all, owners)
+	p.rests = p.config.Lobby.StreamRests() && (len(owners) == 0 || chosen == p.cluster.self) // the owners move one after another
+	if p.rests {
+		return nil
+	}
+	if chosen != p.cluster.self {
 		return waiting{fmt.Errorf("%s has not made the stream yet", cmp.Or(chosen, "another member"))}
 	}
 	first := p.cluster.roll.firstLogin()

@@ -6,12 +6,21 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 )
 
 // Lobby holds the JetStream requests of this member's clients while it has no stream. Many goroutines use it at once.
 type Lobby interface {
 	// FirstLogin returns the login of the first client that waits, or nil.
 	FirstLogin() *Login
+	// StreamRests reports whether WakeStream has not been called yet.
+	StreamRests() bool
+	// WakeStream records that the shared stream is needed, or exists.
+	WakeStream()
+	// Sent returns the furthest position that NoteSent has got, or the zero value.
+	Sent() message.Position
+	// NoteSent records how far a member has published without the stream.
+	NoteSent(at message.Position)
 	// StandIn says whether no member has the stream, so that the clients can have no consumers yet.
 	StandIn(on bool)
 	// Release passes the requests on to the stream.

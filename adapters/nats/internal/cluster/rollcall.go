@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -25,6 +26,18 @@ type Login struct {
 	Time time.Time `json:"time"`
 
 	Behind bool `json:"behind"` // the member did not serve, so later transactions may be older than the login
+
+	// Limit is the zxid at the member's first request for the stream, and the largest number before that. Consumers of new
+	// messages must get the changes after it. Release 0.5.0 sends none.
+	Limit int64 `json:"limit"`
+}
+
+// Advance returns the login without the changes that plain subscribers have got directly. It accepts nil.
+func (l *Login) Advance(sent message.Position) *Login {
+	if l == nil || min(sent.ResumeAfter(), l.Limit) <= l.Zxid {
+		return l
+	}
+	return &Login{Zxid: min(sent.ResumeAfter(), l.Limit), Time: l.Time, Limit: l.Limit}
 }
 
 // presence is what a member says of itself in a roll call.
@@ -38,6 +51,10 @@ type presence struct {
 	Busy   bool   `json:"busy"`   // it is filling or moving the stream
 	Floor  int64  `json:"floor"`  // of its change log; the largest number while it does not serve
 	Login  *Login `json:"login"`  // nil unless its clients wait for the stream
+
+	Rests  bool             `json:"rests"`  // it does not need the shared stream; an awake member of release 0.5.0 always does
+	Direct bool             `json:"direct"` // it publishes without that stream, or is about to
+	Sent   message.Position `json:"sent"`   // see Lobby.Sent
 }
 
 // roll lets the members tell each other how far they are. It uses the routes and not the tree, which gives no session during
@@ -66,6 +83,9 @@ func newRoll(conn *nats.Conn, c Config, self presence) (*roll, error) {
 			_ = call.Respond(text)                   // the caller asks again
 		}
 	})
+	if err == nil {
+		_, err = conn.Subscribe(sentSubject, r.hearSent)
+	}
 	return r, err
 }
 
@@ -73,6 +93,10 @@ func newRoll(conn *nats.Conn, c Config, self presence) (*roll, error) {
 func (r *roll) hear(msg *nats.Msg) (p presence) {
 	if json.Unmarshal(msg.Data, &p) != nil {
 		return presence{}
+	}
+	r.lobby.NoteSent(p.Sent)
+	if p.Awake && !p.Rests {
+		r.lobby.WakeStream()
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -84,10 +108,11 @@ func (r *roll) hear(msg *nats.Msg) (p presence) {
 
 // firstLogin returns the earliest login of a client that has waited at any member when that was last heard, or nil.
 func (r *roll) firstLogin() *Login {
-	first := r.lobby.FirstLogin()
+	sent, first := r.lobby.Sent(), r.lobby.FirstLogin()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, login := range r.logins {
+		login = login.Advance(sent)
 		if login != nil && (first == nil || login.Zxid < first.Zxid) {
 			first = login
 		}
@@ -118,6 +143,7 @@ func (r *roll) presence(ctx context.Context) presence {
 	p := r.self
 	r.mu.Unlock()
 	p.Floor, p.Login = floor, r.lobby.FirstLogin()
+	p.Rests, p.Sent = r.lobby.StreamRests(), r.lobby.Sent() // last, so that it is final if the member has stopped publishing
 	return p
 }
 

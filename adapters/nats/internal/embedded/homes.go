@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats-server/v2/server"
@@ -61,6 +62,9 @@ func StoredHomes(storeDir string) (ids []int64) {
 // Homes holds the homes that a server knows. It can keep copies only of their streams. Many goroutines use it at once.
 type Homes struct {
 	server *Server
+
+	// Moved says that no stream of an account is on its way from a standalone server, although the diversion is on.
+	Moved atomic.Bool
 
 	mu     sync.Mutex // guards the fields below; Server.Wake holds it, so that no home misses the start of JetStream
 	open   map[int64]*Home

@@ -51,7 +51,7 @@ func AwaitReady(ctx context.Context, s *embedded.Server, home *embedded.Home) er
 
 // hasConsumers reports whether a server's complete copy of a home's stream has consumers, and so has been ready before.
 func hasConsumers(s *embedded.Server, home *embedded.Home) bool {
-	if s.IsResting() || s.Diversion().IsOn() { // the stream may be on its way into the NATS cluster
+	if s.IsResting() || s.Diversion().IsOn() && !s.Homes().Moved.Load() { // the stream may be on its way into the NATS cluster
 		return false
 	}
 	streams, _ := embedded.LocalStreams(s.Server, home.Name, server.JSzOptions{}) // without JetStream there are none

@@ -53,6 +53,15 @@ type Ledger struct {
 // NewLedger returns the ledger of an adapter that starts now.
 func NewLedger() *Ledger { return &Ledger{started: time.Now()} }
 
+// NoteDirect records that plain subscribers have got the messages up to a position before there was a stream.
+func (l *Ledger) NoteDirect(at message.Position) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.notes.Sent.before(markOf(at)) {
+		l.notes.Sent = markOf(at)
+	}
+}
+
 // claim returns the notes, and makes the ledger refuse those of other terms.
 func (l *Ledger) claim(term string) notes {
 	l.mu.Lock()

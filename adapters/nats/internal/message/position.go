@@ -46,3 +46,14 @@ func PositionOf(header nats.Header) (Position, error) {
 	snapshot := header.Get(HeaderSnapshot)
 	return Position{zxid, index, size, snapshot == snapshotFollows || snapshot == snapshotNode || snapshot == snapshotGone}, nil
 }
+
+// Before reports whether a publisher passes p before other. A snapshot comes before the end of its transaction.
+func (p Position) Before(other Position) bool {
+	switch {
+	case p.Zxid != other.Zxid:
+		return p.Zxid < other.Zxid
+	case p.EndsTransaction():
+		return p.InSnapshot && other.EndsTransaction() && !other.InSnapshot
+	}
+	return other.EndsTransaction() || p.Index < other.Index
+}

@@ -33,6 +33,8 @@
 // stream hears, for the messages that may have been sent before. A [Term] says which these are. Both subjects obey the
 // rule above.
 //
+// While the stream rests, [Publisher.RunDirect] serves them without it, and builds only the messages that they subscribe to.
+//
 // # Removed messages
 //
 // An operator or Grove itself may purge messages. If they were the last ones, the position goes with them, but the stream

@@ -36,6 +36,8 @@ type follower struct {
 	laggards *laggards // nil without a stream
 	term     Term      // nil unless the stream is embedded
 
+	interest func(subject string) bool // see Direct; nil if every change gets a message
+
 	// refreshLimit returns the current size limit of a message. It is nil if the limit cannot change.
 	refreshLimit func(ctx context.Context, previous int) int
 
@@ -167,6 +169,9 @@ func (f *follower) publishTransaction(ctx context.Context, txn *sdk.Transaction)
 // publishChange publishes one change. If no message can hold it, it publishes a marker instead, because a message that NATS
 // always rejects would block all later ones.
 func (f *follower) publishChange(ctx context.Context, txn *sdk.Transaction, index int) error {
+	if !f.isWanted(&txn.Changes[index]) {
+		return nil
+	}
 	msg := f.build(ctx, func(format message.Format) *message.Message { return format.Change(txn, index) })
 	if size, fits := f.Format.Fits(msg); !fits {
 		f.counters.skipped.Add(1)

@@ -1,0 +1,109 @@
+package nats
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
+	"github.com/grove-coordination/grove/adapters/nats/internal/backlog"
+	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Until the shared stream is filled, the plain subscribers without an account get their changes directly. They lose none
+// at the handover, because the fill ends no later than what they have got (cluster.Login.Advance). They hear none twice,
+// because the stream's publisher stores quietly what the ledger has (lobby.NoteSent).
+
+// directPublisher publishes without the stream, for one run of the embedded server.
+type directPublisher struct {
+	*Frontend
+	host   sdk.Host
+	broker *broker
+}
+
+// start publishes whenever it is this member's turn, until stop is called. Stop may be called again.
+func (d directPublisher) start(ctx context.Context) (stop func()) {
+	d.standby.Store(true)
+	d.setReady(d.broker.address(), nil)
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() { d.run(ctx) })
+	return func() { cancel(); running.Wait() }
+}
+
+func (d directPublisher) run(ctx context.Context) {
+	c := d.broker.cluster
+	standby := cluster.Standby{Ready: func(other string) { d.standBy(d.broker.address(), other) }, Stalled: d.report, Timeout: d.healthTimeout}
+	for ctx.Err() == nil && (c == nil || c.AwaitLead(ctx, standby)) {
+		d.lobby.arrive() // the publisher of the stream waits until no member has a login, also that of release 0.5.0
+		var err error
+		if c == nil {
+			err = d.publish(ctx, nil)
+		} else {
+			err = c.WithLease(ctx, d.publish)
+		}
+		d.direct.Store(false)
+		d.standby.Store(true)
+		if ctx.Err() == nil && !errors.Is(err, cluster.ErrNotLeader) {
+			d.report(err)
+			sleep.For(ctx, jsapi.MaxRetryDelay)
+		}
+	}
+}
+
+// publish publishes until ctx ends or something fails. A standalone server has no lease.
+func (d directPublisher) publish(ctx context.Context, lease *cluster.Lease) error {
+	first := d.lobby.FirstLogin()
+	if lease != nil {
+		first = lease.First
+	}
+	after, err := d.position(ctx, first)
+	if err != nil {
+		return err
+	}
+	conn, pipe, err := d.broker.server.ConnectPipe()
+	if err != nil {
+		return fmt.Errorf("embedded server: %w", err)
+	}
+	defer conn.Close()
+	defer func() { _ = conn.FlushTimeout(jsapi.RequestTimeout) }() // or the next publisher could overtake the last batch
+	sender := publisher.NewPipeSender(pipe)
+	announce := func(at message.Position, empty bool) (err error) {
+		if lease != nil {
+			err = lease.Announce(sender, at, empty)
+		}
+		if err == nil {
+			d.lobby.NoteSent(at)
+		}
+		return err
+	}
+	d.direct.Store(true)
+	return d.publisher.RunDirect(ctx, d.publisherConfig(d.host, d.broker), publisher.Direct{
+		After: after, Sender: sender, MaxPayload: int(conn.MaxPayload()), Announce: announce,
+		Interest: d.broker.server.GlobalAccount().SubscriptionInterest,
+	})
+}
+
+// position returns where the last publisher has stopped, or else the place of the first login. It waits until this member
+// has come that far.
+func (d directPublisher) position(ctx context.Context, first *cluster.Login) (message.Position, error) {
+	sent := d.lobby.Sent()
+	if sent != (message.Position{}) {
+		_, err := backlog.End(ctx, backlog.Config{Host: d.host, Until: sent.Zxid})
+		return sent, err
+	}
+	c, err := d.backlogConfig(ctx, d.host, first)
+	if err != nil {
+		return sent, err
+	}
+	if !c.Before.IsZero() && c.Before.Before(d.lobby.opened) { // an earlier process may have published these changes
+		c.Before = d.lobby.opened
+	}
+	zxid, err := backlog.End(ctx, c)
+	return message.After(zxid), err
+}
