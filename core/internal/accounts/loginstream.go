@@ -8,8 +8,8 @@ import (
 )
 
 // A login without a limit can get a stream on demand, with all that it may read. The roles of a provider's user come with
-// each token, so such a stream serves the user's tokens with the same roles. Grove does not learn when the provider removes a
-// user, so the stream ends some time after the last of these tokens.
+// each token, so such a stream serves the user's tokens with the same roles. Grove does not learn when the provider
+// removes a user, so the stream ends some time after the last of these tokens.
 
 // keepExternalStream is that time, in milliseconds.
 const keepExternalStream = 7 * 24 * 60 * 60 * 1000

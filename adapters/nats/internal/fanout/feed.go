@@ -30,6 +30,8 @@ type Reader struct {
 	Roots []string // of the subtrees whose changes the reader must get; it can get others too
 	Login Login    // if it is not nil, the Feed also sleeps through changes outside the login's paths
 
+	Except []string // the roots of subtrees below Roots whose changes do not wake the Feed
+
 	Progress time.Duration // between two progress marks of a Feed that sleeps; 0 for none
 }
 
@@ -46,6 +48,7 @@ type Feed struct {
 	hub         *Hub
 	reader      Reader
 	subscribers *Subscribers // sets wanted; may be nil
+	except      subtrees     // of the reader
 
 	wanted  subtrees // Hub.mu guards it
 	sleeper *sleeper // nil while it is awake; a change needs Hub.mu
@@ -64,7 +67,7 @@ func (h *Hub) Follow(ctx context.Context, r Reader) (*Feed, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Feed{hub: h, reader: r, wanted: subtreesOf(r.Roots), position: r.After, source: source}, nil
+	return &Feed{hub: h, reader: r, wanted: subtreesOf(r.Roots), except: subtreesOf(r.Except), position: r.After, source: source}, nil
 }
 
 // Position returns the zxid up to which the feed has returned all that its reader wants.
@@ -128,7 +131,7 @@ func (f *Feed) joinHub() {
 	}
 	f.hub.mu.Lock()
 	defer f.hub.mu.Unlock()
-	s := &sleeper{roots: f.wanted, subscribers: f.subscribers, after: f.position, woken: make(chan struct{})}
+	s := &sleeper{roots: f.wanted, except: f.except, subscribers: f.subscribers, after: f.position, woken: make(chan struct{})}
 	if readable.cover(f.wanted) {
 		f.rights, f.outdated = 0, nil
 	} else {

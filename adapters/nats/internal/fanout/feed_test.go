@@ -308,3 +308,16 @@ func TestFeedFollowsTheSubscriptions(t *testing.T) {
 		ann()
 	})
 }
+
+func TestReaderOfTheRootSleepsThroughOtherSpaces(t *testing.T) {
+	withMember(t, func(m *member) {
+		r := m.reader("/", "/open/**")
+		r.Except = []string{"/blue"}
+		expect := m.read(m.hub.Follow(m.t.Context(), r))
+		if sent := m.write(10, "/blue/lock"); sent != 9 { // the first one puts it to sleep
+			m.t.Errorf("the hub has read %d changes in its place, want 9", sent)
+		}
+		m.write(1, "/open/a")
+		expect("11/open/a")
+	})
+}

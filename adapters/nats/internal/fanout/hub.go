@@ -31,6 +31,7 @@ type Hub struct {
 // sleeper stands for one sleep of a Feed.
 type sleeper struct {
 	roots       subtrees
+	except      subtrees     // see Reader.Except
 	subscribers *Subscribers // may be nil
 	woken       chan struct{}
 
@@ -198,9 +199,9 @@ func (h *Hub) advance(ctx context.Context, txns []sdk.Transaction) {
 // wakeFor wakes the sleepers that want a change. The caller holds mu.
 func (h *Hub) wakeFor(path string, zxid int64) {
 	before := len(h.sleepers)
-	for ; path != ""; path, _ = sdk.SplitPath(path) {
-		for s := range h.byRoot[path] {
-			if zxid > s.after {
+	for root := path; root != ""; root, _ = sdk.SplitPath(root) {
+		for s := range h.byRoot[root] {
+			if zxid > s.after && !s.except.contain(path) {
 				s.byChange = true
 				h.wake(s)
 			}

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/fanout"
+	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -15,8 +16,10 @@ type streamFeed struct {
 	passed *atomic.Bool // the publisher has asked for the changes after the zxid last
 }
 
-// openFeed returns a feed of host that sleeps while nothing changes below some roots. The change log ends at the zxid last.
-func (r *run) openFeed(ctx context.Context, host sdk.Host, want sdk.Following, roots []string, last int64, passed *atomic.Bool) (sdk.Feed, error) {
+// openFeed returns a feed of host that sleeps while nothing changes that some rights may read. The change log ends at the
+// zxid last.
+func (r *run) openFeed(ctx context.Context, host sdk.Host, want sdk.Following, rights sdk.Rights, last int64, passed *atomic.Bool) (sdk.Feed, error) {
+	roots := spaces.Readable(rights)
 	if len(want.Paths) == 0 { // so the core need not check the rights for the changes of other teams
 		want.Paths = fanout.Patterns(roots)
 	}
@@ -25,7 +28,9 @@ func (r *run) openFeed(ctx context.Context, host sdk.Host, want sdk.Following, r
 		want.From = after
 		return host.Follow(ctx, want)
 	}
-	feed, err := r.Hub.Follow(ctx, fanout.Reader{Open: open, After: want.From, Last: last, Roots: roots, Progress: r.Publisher.ProgressInterval})
+	feed, err := r.Hub.Follow(ctx, fanout.Reader{
+		Open: open, After: want.From, Last: last, Roots: roots, Except: spaces.Unreadable(rights), Progress: r.Publisher.ProgressInterval,
+	})
 	if err != nil {
 		return nil, err
 	}

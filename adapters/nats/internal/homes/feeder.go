@@ -106,7 +106,7 @@ func (f *feeder) attempt(ctx context.Context) (stored int, err error) {
 	}
 	within, stopWatching := f.untilOtherScope(ctx, now)
 	defer stopWatching()
-	return f.publish(within, target, spaces.Readable(paths), status.Last)
+	return f.publish(within, target, paths, status.Last)
 }
 
 // open returns the stream, unless it is ahead of this member, whose rights would then be out of date.
@@ -152,7 +152,7 @@ func (f *feeder) untilOtherScope(ctx context.Context, applied rights.Record) (_ 
 }
 
 // publish runs the publisher. The stream is ready when it has the changes up to the zxid last.
-func (f *feeder) publish(ctx context.Context, t publisher.Target, roots []string, last int64) (stored int, err error) {
+func (f *feeder) publish(ctx context.Context, t publisher.Target, paths sdk.Rights, last int64) (stored int, err error) {
 	var passed atomic.Bool
 	stopAnswering, err := answerReady(f.home, func() bool {
 		stats := f.publisher.Stats()
@@ -163,7 +163,7 @@ func (f *feeder) publish(ctx context.Context, t publisher.Target, roots []string
 	}
 	defer stopAnswering()
 
-	c, top := f.Publisher, spaces.Top(roots)
+	c, top := f.Publisher, spaces.Top(spaces.Readable(paths))
 	c.Log, c.Ready, t.Term = f.log, f.endSnapshot, term{ctx, f}
 	c.Host = streamHost{spaces.As(f.Host, func(context.Context) ([]sdk.Identity, error) { return f.reader, nil }), top, f}
 	c.Login = &publisher.Login{
@@ -171,7 +171,7 @@ func (f *feeder) publish(ctx context.Context, t publisher.Target, roots []string
 			return eraser.Erase(ctx, t.Stream, f.Stream.Prefix, path, math.MaxInt64)
 		},
 		Follow: func(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
-			return f.openFeed(ctx, c.Host, want, roots, last, &passed)
+			return f.openFeed(ctx, c.Host, want, paths, last, &passed)
 		},
 	}
 	return f.publisher.RunStream(ctx, c, t)

@@ -20,6 +20,16 @@ func Readable(rights sdk.Rights) (roots []string) {
 	return slices.Compact(roots)
 }
 
+// Unreadable returns the roots of the subtrees in which some rights allow to read no node, such as other teams' spaces.
+func Unreadable(rights sdk.Rights) (roots []string) {
+	for _, subtree := range rights.Subtrees {
+		if !ReadsBelow(rights, subtree.Path) {
+			roots = append(roots, subtree.Path)
+		}
+	}
+	return roots
+}
+
 // Top returns the root of the smallest subtree that has some paths, or "/" for none.
 func Top(paths []string) string {
 	if len(paths) == 0 {
