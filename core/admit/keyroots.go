@@ -56,7 +56,11 @@ func (d *Door) tellOfKeys(r *active, who []sdk.Identity, status *RuleStatus) {
 
 // rootWarnings returns a warning for each rule in a write that forgets etcd's root.
 func (d *Door) rootWarnings(who []sdk.Identity, write *sdk.Op) (warnings []sdk.Warning) {
-	for place := range max(len(write.Ops), 1) {
+	parts := 1
+	if write.Kind == sdk.OpMulti {
+		parts = len(write.Ops)
+	}
+	for place := range parts {
 		op := part(write, place)
 		if !makesRule(op) || len(warnings) == sdk.MaxWarnings {
 			continue
