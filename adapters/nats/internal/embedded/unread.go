@@ -25,16 +25,52 @@ type backlog struct {
 	since time.Time // from when it has not shrunk
 }
 
+// A look at thousands of connections takes milliseconds. So a server with many, of which none has a backlog, skips looks
+// while it sends little.
+const (
+	manyConnections = 256
+	maxSentUnseen   = minUnread / 8
+	maxSkippedLooks = 8 // because answers of the protocol do not count as sent
+)
+
+// unreadLooks decides which looks such a server skips.
+type unreadLooks struct {
+	sent    int64 // bytes until the last look
+	skipped int
+}
+
+// isDue reports whether to look now, when the server has sent some bytes since its start.
+func (l *unreadLooks) isDue(sent int64) bool {
+	if sent-l.sent < maxSentUnseen && l.skipped < maxSkippedLooks {
+		l.skipped++
+		return false
+	}
+	l.sent, l.skipped = sent, 0
+	return true
+}
+
+// sentBytes returns the bytes of all messages that the server has queued for its connections, or 0 if it does not tell.
+func (s *Server) sentBytes() int64 {
+	vars, err := s.Varz(nil)
+	if err != nil {
+		return 0
+	}
+	return vars.OutBytes
+}
+
 // limitUnread calls dropUnread again and again until ctx ends.
 func (s *Server) limitUnread(ctx context.Context) {
 	limit := int(min(max(debug.SetMemoryLimit(-1)/2, minUnread), maxUnread)) // -1 only reads it
 	tick := time.NewTicker(unreadInterval)
 	defer tick.Stop()
 	var backlogs map[uint64]backlog
+	var looks unreadLooks
 	for {
 		select {
 		case <-tick.C:
-			backlogs = s.dropUnread(limit, backlogs, time.Now())
+			if len(backlogs) > 0 || s.NumClients() < manyConnections || looks.isDue(s.sentBytes()) {
+				backlogs = s.dropUnread(limit, backlogs, time.Now())
+			}
 		case <-ctx.Done():
 			return
 		}

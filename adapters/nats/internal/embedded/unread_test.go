@@ -45,6 +45,12 @@ func TestOnlyTheClientThatDoesNotReadIsDisconnected(t *testing.T) {
 				t.Fatal("a burst has disconnected the client")
 			}
 		}
+		var looks unreadLooks
+		for i := range maxSkippedLooks + 2 {
+			if due := looks.isDue(s.sentBytes()); due != (i == 0 || i > maxSkippedLooks) {
+				t.Errorf("look %d after these messages is due: %t", i, due)
+			}
+		}
 		if err := good.FlushTimeout(time.Minute); err != nil {
 			t.Errorf("the client that reads: %v", err)
 		}

@@ -245,6 +245,9 @@ func TestStreamsOfTeams(t *testing.T) {
 	if *teamsFlag > 0 {
 		t.Run("costs", measureTeams)
 	}
+	if *loginsFlag > 0 {
+		t.Run("rates", measureRates)
+	}
 	t.Run("members", func(t *testing.T) {
 		s := newTeams(t, 1)
 		s.addTeams(max(*teamsFlag, 3))
