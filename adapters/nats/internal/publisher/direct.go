@@ -11,6 +11,12 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
+// The limits of a direct batch. They are large, because the announcement of each batch wakes all members.
+const (
+	directTransactions = 1024
+	directBytes        = 512 << 10
+)
+
 // unstorable is a header that expects a sequence number that no stream reaches. So a stream that another member has just
 // created refuses the message, and has each change only from its own publisher.
 var unstorable = message.AppendLine(nil, jetstream.ExpectedLastSeqHeader, "9007199254740991")
@@ -31,6 +37,7 @@ type Direct struct {
 func (p *Publisher) RunDirect(ctx context.Context, c Config, d Direct) error {
 	f := p.newFollower(c, d.MaxPayload)
 	f.sink, f.position, f.interest = &directSink{Direct: d, counters: &p.counters}, d.After, d.Interest
+	f.batch = directTransactions
 	err := f.run(ctx)
 	return cmp.Or(context.Cause(ctx), err)
 }
@@ -51,7 +58,7 @@ type directSink struct {
 
 func (s *directSink) publish(msg *message.Message) error {
 	s.batch, s.bytes = append(s.batch, msg), s.bytes+msg.Bytes()
-	if s.bytes < pipeBytes {
+	if s.bytes < directBytes {
 		return nil
 	}
 	return s.flush(msg.At)

@@ -37,6 +37,7 @@ type follower struct {
 	term     Term      // nil unless the stream is embedded
 
 	interest func(subject string) bool // see Direct; nil if every change gets a message
+	batch    int                       // replaces transactionBatch if it is larger
 
 	// refreshLimit returns the current size limit of a message. It is nil if the limit cannot change.
 	refreshLimit func(ctx context.Context, previous int) int
@@ -76,7 +77,7 @@ func (f *follower) run(ctx context.Context) error {
 
 // publishFeed publishes the transactions of a feed until the feed or the sink fails.
 func (f *follower) publishFeed(ctx context.Context, feed sdk.Feed) error {
-	txns := make([]sdk.Transaction, transactionBatch)
+	txns := make([]sdk.Transaction, max(f.batch, transactionBatch))
 	for {
 		if err := f.watchLaggards(ctx, 0); err != nil {
 			return err
