@@ -243,6 +243,14 @@ nats:
   url: ""
   # Address of the embedded server.
   listen: 127.0.0.1:4222
+  # HOST:PORT that clients learn for this member, such as that of a load balancer. Empty: made of listen.
+  advertise: ""
+  # The embedded server pings a silent client at this interval, at least 10s, and disconnects it after ping_max unanswered
+  # pings. Keep the interval below half the idle timeout of a load balancer.
+  ping_interval: 2m
+  ping_max: 2
+  # JetStream domain under which the embedded server also answers, for clients that name one. The same on every member.
+  domain: ""
   # Folder of the embedded server, for one process at a time. Empty: nats in data.dir.
   store_dir: ""
   # The embedded servers of all members form one NATS cluster with one stream, so that a durable consumer continues at another

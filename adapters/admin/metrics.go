@@ -25,7 +25,7 @@ func (s *Server) metricsFor(r *http.Request) prometheus.Gatherer {
 	return s.nameless
 }
 
-// namelessMetrics replaces the names of spaces and of their rules in labels. All series stay, so alerts still fire.
+// namelessMetrics replaces the names of spaces, rules and accounts in labels. All series stay, so alerts still fire.
 type namelessMetrics struct {
 	all prometheus.Gatherer
 	key string // random, so that no client can test a guess of a name
@@ -38,7 +38,7 @@ func (n namelessMetrics) Gather() ([]*dto.MetricFamily, error) {
 	for _, family := range families {
 		for _, m := range family.GetMetric() {
 			for i, label := range m.GetLabel() {
-				if !namesTeam(label) {
+				if !namesTeam(label) && !namesConsumerOwner(family, label) {
 					continue
 				}
 				if aliases[label.GetValue()] == nil {
@@ -50,6 +50,12 @@ func (n namelessMetrics) Gather() ([]*dto.MetricFamily, error) {
 		}
 	}
 	return families, err
+}
+
+// namesConsumerOwner reports whether a label has the account of some NATS consumers.
+func namesConsumerOwner(family *dto.MetricFamily, label *dto.LabelPair) bool {
+	return strings.HasPrefix(family.GetName(), "grove_frontend_nats_consumers") && label.GetName() == "account" &&
+		label.GetValue() != "(shared)" && label.GetValue() != "(others)"
 }
 
 // namesTeam reports whether a label has the name of a space, or that of a rule SPACE:NAME.

@@ -131,6 +131,18 @@ func TestAsyncAPIDescribesRealMessages(t *testing.T) {
 				t.Fatalf("follow: %+v, %v", reply, err)
 			}
 			d.check("followReply", reply.Header, reply.Data)
+			id := org.setStream("ann").ID
+			ann := org.connect("ann")
+			declare(t, ann, "worker")
+			for _, name := range []string{"consumer.list", "consumer.remove"} {
+				request := fmt.Appendf(nil, `{"stream":%d,"name":"worker"}`, id)
+				d.check(name+"Request", nil, request)
+				reply, err := ann.Request("ask."+name, request, patience)
+				if err != nil || reply.Header.Get("Nats-Service-Error") != "" {
+					t.Fatalf("%s: %+v, %v", name, reply, err)
+				}
+				d.check(name+"Reply", reply.Header, reply.Data)
+			}
 			for name := range d.Channels {
 				if !d.seen[name] {
 					t.Errorf("the channel %s had no message", name)

@@ -53,6 +53,8 @@ type Frontend struct {
 	hub       *fanout.Hub          // set by Serve
 	outages   *sdk.OutageSignal    // set by Serve
 
+	consumerMonitor consumers.Monitor
+
 	// Only tests change these.
 	progressInterval time.Duration
 	stallTimeout     time.Duration
@@ -165,6 +167,7 @@ func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 	}
 	f.consumers = f.newInspector()
 	defer f.startListings(ctx)()
+	defer f.startConsumerMonitor(ctx)()
 	if f.lobby = f.openLobby(host); f.lobby != nil {
 		defer f.lobby.Close()
 		defer f.wakeForHomes(ctx)()

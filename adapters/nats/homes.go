@@ -127,7 +127,9 @@ func (f *Frontend) newInspector() *consumers.Inspector {
 	if !s.JetStream {
 		return nil
 	}
-	in := &consumers.Inspector{Name: s.Stream, Prefix: s.Subject, Filter: f.filter, Host: f.whole}
+	in := &consumers.Inspector{
+		Name: s.Stream, Prefix: s.Subject, Filter: f.filter, Host: f.whole, Streams: f.allStreams, Monitor: &f.consumerMonitor, Log: f.log,
+	}
 	if s.Token != "" {
 		in.Token = func(ctx context.Context) ([]sdk.Identity, error) { return s.logIn(ctx, f.whole) }
 	}
@@ -145,11 +147,21 @@ func (f *Frontend) sharedStream() []consumers.Stream {
 	return nil
 }
 
-// startFindings starts to answer the requests for the findings about consumers.
+// startFindings starts to answer the requests about consumers, for the clients without an account.
 func (f *Frontend) startFindings(ctx context.Context, b *broker) (stop func(), err error) {
 	if f.consumers == nil || f.settings.Service == "" {
 		return func() {}, nil
 	}
 	answer := f.consumers.Handler(ctx, func(context.Context) ([]consumers.Stream, error) { return f.sharedStream(), nil })
-	return queue.Subscribe(b.serviceConn, f.outages, f.settings.Service+".consumers", micro.DefaultQueueGroup, answer)
+	stopFindings, err := queue.Subscribe(b.serviceConn, f.outages, f.settings.Service+".consumers", micro.DefaultQueueGroup, answer)
+	if err != nil {
+		return nil, err
+	}
+	answer = f.consumers.ManageHandler(ctx, func(context.Context) (consumers.Viewer, error) { return consumers.Viewer{Shared: true}, nil })
+	stopLists, err := queue.Subscribe(b.serviceConn, f.outages, f.settings.Service+consumers.ManageSubjects, micro.DefaultQueueGroup, answer)
+	if err != nil {
+		stopFindings()
+		return nil, err
+	}
+	return func() { stopLists(); stopFindings() }, nil
 }

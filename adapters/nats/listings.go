@@ -3,6 +3,7 @@ package nats
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"net"
 	"os"
@@ -49,25 +50,44 @@ func (f *Frontend) answerListing(ctx context.Context, address, secret string) er
 	if _, err := io.WriteString(conn, secret); err != nil {
 		return err
 	}
-	var viewer consumers.Viewer
-	if err := json.NewDecoder(conn).Decode(&viewer); err != nil {
+	var question struct {
+		consumers.Viewer
+		AllAccounts []string // in place of a viewer: the names of all accounts
+	}
+	if err := json.NewDecoder(conn).Decode(&question); err != nil {
 		return err
 	}
-	return json.NewEncoder(conn).Encode(f.listConsumers(ctx, viewer))
+	if question.AllAccounts != nil {
+		f.consumerMonitor.SetAccounts(question.AllAccounts)
+		return json.NewEncoder(conn).Encode(struct{}{})
+	}
+	b := f.serving.Load()
+	question.Shared = b != nil && b.server != nil && b.server.IsOpen() && f.settings.TLSCA == ""
+	return json.NewEncoder(conn).Encode(f.consumers.List(ctx, question.Viewer))
 }
 
-// listConsumers returns the consumers that a viewer may see. It does not wake a server that rests.
-func (f *Frontend) listConsumers(ctx context.Context, viewer consumers.Viewer) consumers.Listing {
+// startConsumerMonitor starts to check the consumers for the metrics, if there is JetStream.
+func (f *Frontend) startConsumerMonitor(ctx context.Context) (stop func()) {
+	if f.consumers == nil {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var checking sync.WaitGroup
+	checking.Go(func() { f.consumerMonitor.Run(ctx, f.consumers) })
+	return func() { cancel(); checking.Wait() }
+}
+
+// allStreams returns the shared stream and those of accounts. It does not wake a server that rests.
+func (f *Frontend) allStreams(ctx context.Context) ([]consumers.Stream, error) {
 	b := f.serving.Load()
 	switch {
 	case b == nil && f.resting.Load():
-		return consumers.Listing{Consumers: []consumers.Lag{}}
+		return nil, nil
 	case b == nil:
-		return consumers.Listing{Consumers: []consumers.Lag{}, Note: "the stream is not ready on this member"}
+		return nil, errors.New("the stream is not ready on this member")
 	}
 	streams := []consumers.Stream{{JetStream: b.js}}
 	if b.server != nil {
-		viewer.Shared = b.server.IsOpen() && f.settings.TLSCA == ""
 		known, _ := sdk.Complete(f.whole).AwaitStreams(ctx, 0) // a host without accounts has none
 		homes := make(map[int64]*embedded.Home)
 		for _, home := range b.server.Homes().All() {
@@ -79,5 +99,5 @@ func (f *Frontend) listConsumers(ctx context.Context, viewer consumers.Viewer) c
 			}
 		}
 	}
-	return f.consumers.List(ctx, streams, viewer)
+	return streams, nil
 }

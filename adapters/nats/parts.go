@@ -2,6 +2,7 @@ package nats
 
 import (
 	"context"
+	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
@@ -26,7 +27,8 @@ func (s Settings) embeddedConfig() embedded.Config {
 	return embedded.Config{
 		Listen: s.Listen, JetStream: s.JetStream, StoreDir: s.StoreDir, Subject: s.Subject, Service: s.Service,
 		Users: s.Users, UsersFile: s.UsersFile, TLSCert: s.TLSCert, TLSKey: s.TLSKey, TLSCA: s.TLSCA, Key: s.StoreKey,
-		LimitHandshakes: s.LimitHandshakes,
+		LimitHandshakes: s.LimitHandshakes, Advertise: s.Advertise, Domain: embedded.Domain(s.Domain),
+		PingInterval: time.Duration(s.PingIntervalMillis) * time.Millisecond, PingMax: s.PingMax,
 	}
 }
 

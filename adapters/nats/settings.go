@@ -62,6 +62,11 @@ type Settings struct {
 	TLSKey      string `json:"tls_key"`     // and its key
 
 	LimitHandshakes bool `json:"limit_handshakes"` // embedded, with TLS: close new connections beyond a rate that fits the processors
+
+	Advertise          string `json:"advertise"`        // embedded: host:port that clients learn in place of listen
+	PingIntervalMillis int64  `json:"ping_interval_ms"` // embedded: between two pings to a silent client; 0: two minutes
+	PingMax            int    `json:"ping_max"`         // embedded: unanswered pings after which it disconnects a client; 0: 2
+	Domain             string `json:"domain"`           // embedded: JetStream domain under which it also answers; empty: none
 }
 
 // The values of Settings.Data.
@@ -121,7 +126,7 @@ func (s Settings) check() error {
 	if _, _, err := net.SplitHostPort(s.Listen); s.URL == "" && err != nil {
 		return fmt.Errorf("listen: %w", err)
 	}
-	if err := errors.Join(s.checkLogin(), s.checkService(), s.checkMirror()); err != nil {
+	if err := errors.Join(s.checkLogin(), s.checkService(), s.checkMirror(), s.checkClientSettings()); err != nil {
 		return err
 	}
 	return checkPrefix(s.Subject)

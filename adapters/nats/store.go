@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -120,7 +121,7 @@ func (f *Frontend) checkSignerKey() error {
 // Metrics implements sdk.Meter.
 func (f *Frontend) Metrics() []sdk.Metric {
 	if f.store == nil {
-		return nil
+		return slices.Clone(f.consumerMonitor.Metrics())
 	}
 	resting := sdk.Metric{Name: "nats_resting"}
 	rests, _ := f.streamState()
@@ -128,8 +129,8 @@ func (f *Frontend) Metrics() []sdk.Metric {
 		resting.Value = 1
 	}
 	streams, unwell := f.homes.Health()
-	return []sdk.Metric{
+	return append([]sdk.Metric{
 		{Name: "nats_damaged_files_total", Value: float64(f.store.Damaged())}, resting,
 		{Name: "nats_account_streams", Value: float64(streams)}, {Name: "nats_account_streams_unwell", Value: float64(len(unwell))},
-	}
+	}, f.consumerMonitor.Metrics()...)
 }

@@ -86,7 +86,15 @@ func TestQueriesNameMetrics(t *testing.T) {
 
 func metricNames(t *testing.T) []string {
 	t.Helper()
-	return slices.Collect(maps.Keys(metricHelp(t)))
+	names := slices.Collect(maps.Keys(metricHelp(t)))
+	source, err := os.ReadFile("../../adapters/nats/internal/consumers/metrics.go") // a frontend describes no metric in advance
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, found := range regexp.MustCompile(`Name: "(\w+)"`).FindAllStringSubmatch(string(source), -1) {
+		names = append(names, "grove_frontend_"+found[1])
+	}
+	return names
 }
 
 // metricHelp returns the help text of each metric of a server, except those that every Go program has.

@@ -178,6 +178,8 @@ var fixedLimits = []struct{ text, number, file, source string }{
 	{"## Frontends", "grows to 30 s", "plugins/backoff.go", "lastPause = 30 * time.Second"},
 	{"message", "8 MiB", "adapters/nats/internal/embedded/server.go", "MaxPayload = 8 << 20"},
 	{"connection to the embedded", "10 s", "adapters/nats/internal/embedded/server.go", "loginTimeout = 10 * time.Second"},
+	{"consumers in `grove nats", "2,000", "adapters/nats/internal/consumers/lag.go", "maxListed = 2000"},
+	{"accounts that the", "50", "adapters/nats/internal/consumers/metrics.go", "maxLabeled = 50"},
 	{"subject", "2,000 bytes", "adapters/nats/internal/message/subject.go", "MaxSubject = 2000"},
 	{"transaction below", "65,536", "adapters/etcd/internal/kv/plan.go", "> sdk.MaxTransactionNodes"},
 	{"transaction below", "100 attempts", "adapters/etcd/internal/kv/plannedwrite.go", "maxAttempts = 100 "},

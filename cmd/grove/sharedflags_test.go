@@ -46,6 +46,9 @@ var sampleArgs = map[string]string{
 	"validator install": "a --path /a --cel new.a>0",
 	"validator mode":    "a audit",
 	"validator upgrade": "a --cel new.a>0",
+
+	"nats consumer list":   "--url nats://ADDRESS",
+	"nats consumer remove": "a --url nats://ADDRESS",
 }
 
 // commandLines returns a valid command line for each command that does more than print its help, by the command's name.

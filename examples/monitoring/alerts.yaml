@@ -220,6 +220,34 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} finds that a copy of the NATS stream, or the bucket, is behind or was damaged"
           action: "Find it with 'grove nats status', and read the log of that server"
+      - alert: GroveNATSConsumerLags
+        expr: max by (job, account) (grove_frontend_nats_consumers_unwell{state="lagging"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A NATS consumer of {{ $labels.account }} is more than two minutes behind"
+          action: "Find it with 'grove nats consumer list', and check its program"
+      - alert: GroveNATSConsumerNearLimit
+        expr: max by (job, account) (grove_frontend_nats_consumers_unwell{state="near_limit"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A NATS consumer of {{ $labels.account }} is about to lose unread messages"
+          action: "Find it with 'grove nats consumer list'. Speed up its program, or raise the size of its stream"
+      - alert: GroveNATSConsumerAbandoned
+        expr: max by (job, account) (grove_frontend_nats_consumers_unwell{state="abandoned"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "No client uses a NATS consumer of {{ $labels.account }}"
+          action: "Find it with 'grove nats consumer list'. Start its program, or run 'grove nats consumer remove'"
+      - alert: GroveNATSConsumerCountHigh
+        expr: max by (job, account) (grove_frontend_nats_consumers_limit_ratio) >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A stream of {{ $labels.account }} has 80 % of the NATS consumers that it may have"
+          action: "Find unused ones with 'grove nats consumer list', and run 'grove nats consumer remove'"
       - alert: GroveFrontendLate
         expr: grove_plugin_feed_lag_seconds > 60
         for: 5m

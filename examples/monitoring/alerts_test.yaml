@@ -344,3 +344,43 @@ tests:
             exp_annotations:
               summary: "a:9180 turns new connections away for lack of processor time"
               action: "Give it more processor time, or find the clients that connect again and again"
+  - name: NATS consumers need their owners
+    interval: 1m
+    input_series:
+      - {series: 'grove_frontend_nats_consumers_unwell{state="lagging", job="grove", instance="a:9180", account="ann"}', values: 1x15}
+      - {series: 'grove_frontend_nats_consumers_unwell{state="lagging", job="grove", instance="a:9180", account="well"}', values: 0x15}
+      - {series: 'grove_frontend_nats_consumers_unwell{state="near_limit", job="grove", instance="a:9180", account="ben"}', values: 1x15}
+      - {series: 'grove_frontend_nats_consumers_unwell{state="near_limit", job="grove", instance="a:9180", account="well"}', values: 0x15}
+      - {series: 'grove_frontend_nats_consumers_unwell{state="abandoned", job="grove", instance="a:9180", account="cat"}', values: 1x15}
+      - {series: 'grove_frontend_nats_consumers_unwell{state="abandoned", job="grove", instance="a:9180", account="well"}', values: 0x15}
+      - {series: 'grove_frontend_nats_consumers_limit_ratio{job="grove", instance="a:9180", account="dan"}', values: 1x15}
+      - {series: 'grove_frontend_nats_consumers_limit_ratio{job="grove", instance="a:9180", account="well"}', values: 0.7x15}
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: GroveNATSConsumerLags
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove, account: ann}
+            exp_annotations:
+              summary: "A NATS consumer of ann is more than two minutes behind"
+              action: "Find it with 'grove nats consumer list', and check its program"
+      - eval_time: 12m
+        alertname: GroveNATSConsumerNearLimit
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove, account: ben}
+            exp_annotations:
+              summary: "A NATS consumer of ben is about to lose unread messages"
+              action: "Find it with 'grove nats consumer list'. Speed up its program, or raise the size of its stream"
+      - eval_time: 12m
+        alertname: GroveNATSConsumerAbandoned
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove, account: cat}
+            exp_annotations:
+              summary: "No client uses a NATS consumer of cat"
+              action: "Find it with 'grove nats consumer list'. Start its program, or run 'grove nats consumer remove'"
+      - eval_time: 12m
+        alertname: GroveNATSConsumerCountHigh
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove, account: dan}
+            exp_annotations:
+              summary: "A stream of dan has 80 % of the NATS consumers that it may have"
+              action: "Find unused ones with 'grove nats consumer list', and run 'grove nats consumer remove'"

@@ -113,7 +113,7 @@ func (s portSearch) findNATS(ctx context.Context, named string) string {
 	all := s.ofProfile(PortNATS.Key())
 	host, _, _ := net.SplitHostPort(s.server)
 	if listed != "" && s.isForwarded() && (IsLoopback(host) || !isPlain(listed) || !s.conn.speaksTLS()) {
-		all = append(all, s.at(scheme, host, portOf(listed)))
+		all = append(all, s.at(scheme, host, s.advertisedPort(listed)), s.at(scheme, host, portOf(listed)))
 	}
 	for _, c := range slices.Compact(append(all, s.at(scheme, "127.0.0.1", natsPort))) {
 		if s.fitsNATS(ctx, c.address, listed) && !s.isTaken(ctx, c, PortNATS) {
@@ -131,17 +131,22 @@ func (s portSearch) fitsNATS(ctx context.Context, address, listed string) bool {
 		return false
 	case s.report.Directory != nil && s.report.Directory.ExternalNATS:
 		return greeting.Name != embeddedName
-	case listed != "" && (strconv.Itoa(greeting.Port) != portOf(listed) || greeting.TLS == isPlain(listed)):
+	case listed != "" && (strconv.Itoa(greeting.Port) != s.advertisedPort(listed) || greeting.TLS == isPlain(listed)):
 		return false
 	}
 	return greeting.Name == embeddedName ||
 		slices.ContainsFunc(s.report.Members, func(m zookeeper.MemberReport) bool { return m.ID == greeting.Name })
 }
 
+// advertisedPort returns the port in the greeting of the NATS server that the report lists at a URL.
+func (s portSearch) advertisedPort(listed string) string {
+	return portOf(cmp.Or(s.report.Directory.AdvertisedNATS, listed))
+}
+
 // natsGreeting is what a NATS server says of itself before TLS and the login.
 type natsGreeting struct {
 	Name string `json:"server_name"`
-	Port int    `json:"port"` // on which it listens
+	Port int    `json:"port"` // that it advertises, or else listens on
 	TLS  bool   `json:"tls_required"`
 }
 

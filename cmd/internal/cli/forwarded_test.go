@@ -57,6 +57,7 @@ func TestNATSBehindAForwardedPort(t *testing.T) {
 		want      string // the port, or "" for an error
 	}{
 		"same port":              {at("nats://[::]:5222"), replies{"5222": info("grove", 5222), "4222": embedded}, "5222"},
+		"advertised port":        {`{"urls":{"nats":"nats://[::]:4222"},"advertised_nats":"lb:443"}`, replies{"4222": info("grove", 443)}, "4222"},
 		"default port":           {at("nats://127.0.0.1:5222"), replies{"4222": info("grove", 5222)}, "4222"},
 		"port of the profile":    {usual, replies{"14222": embedded}, "14222"},
 		"inner address":          {at("nats://10.0.0.1:5222"), replies{"4222": info("grove", 5222)}, "4222"},

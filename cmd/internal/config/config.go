@@ -191,6 +191,12 @@ type NATS struct {
 	Users      []string // each NAME:PASSWORD
 	UsersFile  string   // an optional file with more users
 
+	// These fields say how clients reach the embedded server.
+	Advertise    string // HOST:PORT; empty for Listen
+	PingInterval time.Duration
+	PingMax      int
+	Domain       string // of JetStream; may be empty
+
 	// These fields describe the stream.
 	JetStream bool // if false, there is no stream, and only connected subscribers get a message
 	Stream    string

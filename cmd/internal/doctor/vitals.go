@@ -73,6 +73,8 @@ type Frontend struct {
 	LastError string `json:"last_error,omitempty"`
 	CrashLoop bool   `json:"crash_loop,omitempty"`
 	Resting   bool   `json:"resting,omitempty"` // no client has used its shared NATS stream
+
+	Consumers []ConsumerFault `json:"consumers,omitempty"` // only in /vitals
 }
 
 // Probe holds the result of asking one member for its vitals.
@@ -124,6 +126,7 @@ func (p Probe) Redacted() Probe {
 	}
 	for i, f := range p.Frontends {
 		p.Frontends[i] = Frontend{Name: f.Name, State: f.State, CrashLoop: f.CrashLoop, Warning: hide(f.Warning), LastError: hide(f.LastError)}
+		p.Frontends[i].Consumers = withoutOwners(f.Consumers)
 	}
 	for i := range p.Certificates {
 		p.Certificates[i].Subject = ""

@@ -34,7 +34,10 @@ func (d directory) list() zookeeper.Directory {
 	if d.cfg.Etcd.Listen != "" {
 		urls[config.EtcdName] = d.pluginURL(config.EtcdName)
 	}
-	return zookeeper.Directory{URLs: urls, Authority: d.authority(), ExternalNATS: d.cfg.NATS.Enabled && d.cfg.NATS.URL != ""}
+	return zookeeper.Directory{
+		URLs: urls, Authority: d.authority(), ExternalNATS: d.cfg.NATS.Enabled && d.cfg.NATS.URL != "",
+		AdvertisedNATS: d.cfg.NATS.Advertise,
+	}
 }
 
 // pluginURL returns the URL at which a frontend listens, or "".

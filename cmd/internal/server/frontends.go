@@ -44,7 +44,7 @@ type frontendOptions struct {
 	checkup       *checkup
 	logs          func() doctor.Logs
 	providers     *openid.Verifier
-	consumers     *consumerport.Port // nil without a stream or without HTTP
+	consumers     *consumerport.Port // nil without a stream
 	natsProfiles  *dialback.Port     // nil without NATS
 }
 

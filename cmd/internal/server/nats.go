@@ -76,10 +76,10 @@ func newRelay(c config.NATS) (*nats.Relay, error) {
 }
 
 // openConsumerPort opens the port at which the console gets the consumers, and names it in the spec of the NATS frontend. It
-// returns nil without a stream or without HTTP.
+// returns nil without a stream.
 func (b *backend) openConsumerPort(ctx context.Context, cfg *config.Config, specs []plugins.Spec) (*consumerport.Port, error) {
 	i := slices.IndexFunc(specs, func(spec plugins.Spec) bool { return spec.Name == natsName })
-	if i < 0 || !cfg.NATS.Enabled || !cfg.NATS.JetStream || cfg.Listen.HTTP+cfg.Listen.HTTPTLS == "" {
+	if i < 0 || !cfg.NATS.Enabled || !cfg.NATS.JetStream {
 		return nil, nil
 	}
 	port, err := consumerport.Open(ctx)
@@ -174,6 +174,7 @@ func natsSettings(c *config.NATS, relay *nats.Relay) map[string]any {
 		"subject": c.Subject, "body": c.Body, "cluster": c.Cluster, "data": c.Data, "details": c.Details,
 		"paths": c.Paths, "kinds": c.Kinds, "snapshot": c.Snapshot, "elect": c.Elect,
 		"account_max_bytes": c.AccountMaxBytes, "token": c.Token, "limit_handshakes": c.LimitHandshakes,
+		"advertise": c.Advertise, "ping_interval_ms": c.PingInterval.Milliseconds(), "ping_max": c.PingMax, "domain": c.Domain,
 		"kv": c.KV, "kv_path": c.KVPath,
 		"service": c.Service, "requests": c.Requests,
 		"users": c.Users, "users_file": c.UsersFile, "credentials": c.Credentials, "secret": c.Secret,

@@ -21,6 +21,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/system/spool"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // Options has what a server needs from its program, beside the configuration.
@@ -163,6 +164,12 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 		},
 		func(ctx context.Context) error { return reloader.run(ctx, opts.Hangups, socket) },
 		stopAfter(ctx, backend.node, builtin, stop),
+		func(ctx context.Context) error {
+			if consumers != nil {
+				consumers.SendAccounts(ctx, backend.node, func() []sdk.Metric { return supervisor.Reported()[natsName] })
+			}
+			return nil
+		},
 		func(ctx context.Context) error { providers.Run(ctx); return nil },
 		func(ctx context.Context) error { ports.admission.Run(ctx); return nil },
 		func(ctx context.Context) error { recovery.Serve(ctx, cfg.DataDir, backend.node, log); return nil },

@@ -42,7 +42,7 @@ func (c Config) endpoints() (names []string) {
 	if c.Service == "" {
 		return nil
 	}
-	names = []string{"status", "follow", "consumers"}
+	names = []string{"status", "follow", "consumers", "consumer.list", "consumer.remove"}
 	if c.Snapshots {
 		names = append(names, "snapshot")
 	}

@@ -1,9 +1,11 @@
-// Package consumers finds the consumers that get nothing, or not all that they have asked for, for "grove nats status".
+// Package consumers tells operators and owners how the JetStream consumers are doing, and lets an owner remove one.
 //
-// An [Inspector] looks at the consumers of some streams when a client asks, and lists their lag for the console. [Names]
-// remembers which account has declared each durable consumer of the shared stream, because NATS lets another one replace
-// it without a trace.
+// An [Inspector] looks at the consumers when a client asks. It finds those that get nothing for "grove nats status", and
+// lists or removes those of a [Viewer] for the console and "grove nats consumer". A [Monitor] checks all of them at
+// intervals, and counts those that lag, are abandoned or near their stream's limit in metrics, which "grove doctor" reads
+// too. [Names] remembers which account has declared each durable consumer of the shared stream, because NATS lets another
+// one replace it without a trace.
 //
-// Package nats answers the clients without an account, and package views the others. Names has two goroutines, which end
-// with [Names.Run].
+// Package nats answers the clients without an account, and package views the others. The goroutines end with [Names.Run]
+// and [Monitor.Run].
 package consumers

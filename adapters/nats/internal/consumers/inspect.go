@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -70,11 +71,16 @@ type Asker struct {
 
 // Inspector looks at the consumers of streams. Many goroutines may use it at once.
 type Inspector struct {
-	Host   sdk.Host // has the spaces too; nil if the stream's rights are unknown
-	Name   string   // of the streams
-	Prefix string   // of their subjects
-	Filter publisher.Filter
-	Names  *Names // nil for an external server
+	Host    sdk.Host // has the spaces too; nil if the stream's rights are unknown
+	Name    string   // of the streams
+	Prefix  string   // of their subjects
+	Filter  publisher.Filter
+	Names   *Names // nil for an external server
+	Monitor *Monitor
+	Log     *slog.Logger
+
+	// Streams returns all streams that can have consumers now. It wakes none.
+	Streams func(ctx context.Context) ([]Stream, error)
 
 	// Token returns the identities of the publisher's token. It is nil without one.
 	Token func(ctx context.Context) ([]sdk.Identity, error)
@@ -82,6 +88,11 @@ type Inspector struct {
 
 // Handler returns what answers a request with the findings in some streams.
 func (in *Inspector) Handler(ctx context.Context, streams func(context.Context) ([]Stream, error)) nats.MsgHandler {
+	return in.paced(ctx, func(*nats.Msg) *nats.Msg { return in.answer(ctx, streams) })
+}
+
+// paced returns a handler that sends an answer to each request, and pauses after it.
+func (in *Inspector) paced(ctx context.Context, answer func(request *nats.Msg) *nats.Msg) nats.MsgHandler {
 	return func(request *nats.Msg) {
 		_ = request.Sub.SetPendingLimits(maxWaiting, maxRequest) // fails only after the subscription's end
 		// On an external server, the reply has the publisher's permissions.
@@ -89,7 +100,7 @@ func (in *Inspector) Handler(ctx context.Context, streams func(context.Context) 
 			return
 		}
 		began := time.Now()
-		_ = request.RespondMsg(in.answer(ctx, streams))     // the client may have gone
+		_ = request.RespondMsg(answer(request))             // the client may have gone
 		sleep.For(ctx, min(time.Since(began), time.Second)) // so a client cannot keep JetStream busy
 	}
 }

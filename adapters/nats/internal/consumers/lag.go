@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -14,12 +15,16 @@ import (
 // maxListed limits the consumers that one viewer gets.
 const maxListed = 2000
 
+// listTimeout outlasts the 4 s for which NATS waits for a consumer without a leader, and stays below the server's timeout.
+const listTimeout = 4500 * time.Millisecond
+
 // Viewer says whose consumers a listing has.
 type Viewer struct {
 	All      bool     // those of every stream
 	Shared   bool     // all of the shared stream
 	Accounts []string // those that these accounts have declared on the shared stream
 	Streams  []int64  // those of these streams of accounts
+	Login    string   // the client's account, for the log
 }
 
 // Lag says how far a consumer is behind its stream.
@@ -32,6 +37,8 @@ type Lag struct {
 	AckPending   int    `json:"ack_pending"`             // that it has got, and not acknowledged
 	Redelivered  int    `json:"redelivered"`             // those of them that it has got more than once
 	LastDelivery int64  `json:"last_delivery,omitempty"` // milliseconds since 1970
+	Owner        string `json:"owner,omitempty"`         // the account of its stream, or the one that has declared it
+	State        string `json:"state,omitempty"`         // at the monitor's last check; "" if it was well
 }
 
 func (l *Lag) total() uint64 { return l.Pending + uint64(l.AckPending) }
@@ -42,20 +49,34 @@ type Listing struct {
 	Note      string `json:"note,omitempty"` // why consumers are missing
 }
 
-// List returns the consumers of some streams that a viewer may see.
-func (in *Inspector) List(ctx context.Context, streams []Stream, v Viewer) Listing {
-	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
+// List returns the consumers that a viewer may see.
+func (in *Inspector) List(ctx context.Context, v Viewer) Listing { return in.list(ctx, v, selection{}) }
+
+// streamsOf returns the selected streams in which a viewer may see consumers.
+func (in *Inspector) streamsOf(ctx context.Context, v Viewer, which selection) ([]Stream, error) {
+	streams, err := in.Streams(ctx)
+	return slices.DeleteFunc(streams, func(s Stream) bool {
+		visible := v.All || s.ID == 0 && (v.Shared || len(v.Accounts) > 0 && in.Names != nil) || slices.Contains(v.Streams, s.ID)
+		return !visible || which.Stream != nil && *which.Stream != s.ID
+	}), err
+}
+
+func (in *Inspector) list(ctx context.Context, v Viewer, which selection) Listing {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
+	streams, err := in.streamsOf(ctx, v, which)
+	if err != nil {
+		return Listing{Consumers: []Lag{}, Note: err.Error()}
+	}
 	found := make([][]Lag, len(streams))
 	var listing errgroup.Group
 	listing.SetLimit(parallelStreams)
 	for i, s := range streams {
-		if v.All || s.ID == 0 && (v.Shared || len(v.Accounts) > 0 && in.Names != nil) || slices.Contains(v.Streams, s.ID) {
-			listing.Go(func() (err error) {
-				found[i], err = in.listStream(ctx, s, v)
-				return err
-			})
-		}
+		listing.Go(func() error {
+			all, err := in.listStream(ctx, s, v)
+			found[i] = slices.DeleteFunc(all, func(l Lag) bool { return which.Name != "" && l.Name != which.Name })
+			return err
+		})
 	}
 	var list Listing
 	if err := listing.Wait(); err != nil {
@@ -71,38 +92,77 @@ func (in *Inspector) List(ctx context.Context, streams []Stream, v Viewer) Listi
 	return list
 }
 
+// listStream returns the consumers of a stream that a viewer may see. With an error, it returns those that have answered.
 func (in *Inspector) listStream(ctx context.Context, s Stream, v Viewer) (lags []Lag, err error) {
-	stream, err := s.JetStream.Stream(ctx, in.Name)
-	if errors.Is(err, jetstream.ErrStreamNotFound) { // a new one has no consumers
-		return nil, nil
-	} else if err != nil {
+	now, err := in.read(ctx, s)
+	if err != nil {
 		return nil, err
 	}
-	lister, all := stream.ListConsumers(ctx), []*jetstream.ConsumerInfo(nil)
-	for c := range lister.Info() {
-		all = append(all, c)
-	}
-	if lister.Err() != nil || len(all) == 0 {
-		return nil, lister.Err()
-	}
-	if s.ID == 0 && !v.All && !v.Shared {
-		declared, err := in.Names.read(ctx, all)
-		if err != nil {
+	var declared map[string]declaration
+	if s.ID == 0 && in.Names != nil && len(now.consumers) > 0 && (v.All || len(v.Accounts) > 0) {
+		declared, err = in.Names.current(ctx, now.consumers)
+		if err != nil && !v.All && !v.Shared { // the others only lack the owners
 			return nil, err
 		}
-		all = slices.DeleteFunc(all, func(c *jetstream.ConsumerInfo) bool { return !declared[c.Name].isOf(v.Accounts, c.Name, c.Created) })
 	}
-	for _, c := range all {
-		lag := Lag{s.ID, s.Account, c.Name, c.Config.Durable != "", c.NumPending, c.NumAckPending, c.NumRedelivered, 0}
-		if last := c.Delivered.Last; last != nil {
-			lag.LastDelivery = last.UnixMilli()
+	last := in.Monitor.last(s.ID)
+	for _, c := range now.consumers {
+		lag := Lag{
+			Stream: s.ID, Account: s.Account, Name: c.Name, Durable: c.Config.Durable != "",
+			Pending: c.NumPending, AckPending: c.NumAckPending, Redelivered: c.NumRedelivered,
+			Owner: cmp.Or(s.Account, declared[c.Name].accountAmong(v.Accounts, c.Name)),
+		}
+		if v.All {
+			lag.Owner = cmp.Or(lag.Owner, in.Monitor.owners.find(declared[c.Name]))
+		} else if lag.Owner == "" && !v.Shared {
+			continue
+		}
+		if c.Delivered.Last != nil {
+			lag.LastDelivery = c.Delivered.Last.UnixMilli()
+		}
+		r, known := last.find(c)
+		if known {
+			lag.State = r.state
 		}
 		lags = append(lags, lag)
+	}
+	if now.silent > 0 {
+		return lags, fmt.Errorf("%d of a stream do not answer", now.silent)
 	}
 	return lags, nil
 }
 
-// isOf reports whether one of some accounts has declared the consumer with a name that was created at a time.
-func (d declaration) isOf(accounts []string, name string, created time.Time) bool {
-	return d.Created.Equal(created) && slices.ContainsFunc(accounts, func(account string) bool { return d.Account == digest(name, account) })
+// reading holds the state of a stream and of its consumers. It is zero for a stream without consumers.
+type reading struct {
+	stream    *jetstream.StreamInfo
+	consumers []*jetstream.ConsumerInfo
+	silent    int // further consumers, which have not answered
+}
+
+func (in *Inspector) read(ctx context.Context, s Stream) (reading, error) {
+	stream, err := s.JetStream.Stream(ctx, in.Name)
+	if errors.Is(err, jetstream.ErrStreamNotFound) { // it is new, or rests
+		return reading{}, nil
+	}
+	if err != nil || stream.CachedInfo().State.Consumers == 0 {
+		return reading{}, err
+	}
+	r, lister := reading{stream: stream.CachedInfo()}, stream.ListConsumers(ctx)
+	for c := range lister.Info() {
+		r.consumers = append(r.consumers, c)
+	}
+	err = lister.Err()
+	if err == nil && len(r.consumers) < r.stream.State.Consumers {
+		r.silent, err = countMissing(ctx, stream, len(r.consumers))
+	}
+	return r, err
+}
+
+// countMissing returns how many consumers a stream has beyond those that were listed.
+func countMissing(ctx context.Context, stream jetstream.Stream, listed int) (int, error) {
+	names, all := stream.ConsumerNames(ctx), 0
+	for range names.Name() {
+		all++
+	}
+	return max(0, all-listed), names.Err()
 }

@@ -264,3 +264,14 @@ func (n *Names) read(ctx context.Context, consumers []*jetstream.ConsumerInfo) (
 	}
 	return declared, err
 }
+
+// current is like read, but leaves out the declarations of earlier consumers with the same names.
+func (n *Names) current(ctx context.Context, consumers []*jetstream.ConsumerInfo) (map[string]declaration, error) {
+	declared, err := n.read(ctx, consumers)
+	for _, c := range consumers {
+		if !declared[c.Name].Created.Equal(c.Created) {
+			delete(declared, c.Name)
+		}
+	}
+	return declared, err
+}

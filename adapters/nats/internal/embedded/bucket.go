@@ -25,10 +25,12 @@ func bucketRequests(bucket string) (requests []string) {
 }
 
 // mapBucket maps the requests for a bucket. NATS applies the first mapping that matches, so call it before any other.
-func mapBucket(account *server.Account, bucket string) error {
+func mapBucket(account *server.Account, domain Domain, bucket string) error {
 	for _, request := range bucketRequests(bucket) {
-		if err := account.AddMapping(apiPrefix+request, toBucketPrefix+request); err != nil {
-			return err
+		for _, prefix := range domain.apiPrefixes() {
+			if err := account.AddMapping(prefix+request, toBucketPrefix+request); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -36,9 +38,11 @@ func mapBucket(account *server.Account, bucket string) error {
 
 // claimBucket adds the imports for a bucket to some claims, and keeps the mappings of mapBucket. The global account takes
 // JetStream requests with the prefix api.
-func claimBucket(claims *jwt.AccountClaims, bucket, api string) {
+func claimBucket(claims *jwt.AccountClaims, domain Domain, bucket, api string) {
 	for _, request := range bucketRequests(bucket) {
-		claims.AddMapping(jwt.Subject(apiPrefix+request), jwt.WeightedMapping{Subject: jwt.Subject(toBucketPrefix + request)})
+		for _, prefix := range domain.apiPrefixes() {
+			claims.AddMapping(jwt.Subject(prefix+request), jwt.WeightedMapping{Subject: jwt.Subject(toBucketPrefix + request)})
+		}
 		claims.Imports.Add(&jwt.Import{
 			Account: server.DEFAULT_GLOBAL_ACCOUNT, Type: jwt.Service,
 			Subject: jwt.Subject(api + request), LocalSubject: jwt.RenamingSubject(toBucketPrefix + request),

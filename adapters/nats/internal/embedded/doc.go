@@ -11,6 +11,7 @@
 // account of its login. If the login has a stream of its own, the room imports JetStream from its [Home].
 //
 // A [Diversion] keeps the JetStream requests of clients from JetStream, so that package hold can let them wait.
+// The requests to a [Domain] take the same way as all others.
 //
 // The package publishes no change and knows nothing of the tree or of other members. Package nats starts a standalone server
 // with it. Package cluster starts servers that belong to a NATS cluster.

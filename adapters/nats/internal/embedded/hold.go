@@ -91,7 +91,7 @@ func (d *Diversion) add(account *server.Account) error {
 	if d.on.Load() {
 		return d.divert(account)
 	}
-	return nil
+	return d.server.domain.mapTo(account, apiPrefix)
 }
 
 // IsOn reports whether requests are diverted.
@@ -111,6 +111,7 @@ func (d *Diversion) Set(on bool) (err error) {
 			for _, request := range divertible {
 				account.RemoveMapping(apiPrefix + request)
 			}
+			err = errors.Join(err, d.server.domain.mapTo(account, apiPrefix))
 		}
 	}
 	return err
@@ -138,7 +139,7 @@ func (d *Diversion) divert(account *server.Account) (err error) {
 	for _, request := range divertible {
 		err = errors.Join(err, account.AddMapping(apiPrefix+request, d.held+request))
 	}
-	return err
+	return errors.Join(err, d.server.domain.mapTo(account, d.held))
 }
 
 // replace waits until the server closes the connection of an account, as it may in a flood, and opens another.

@@ -1,6 +1,7 @@
 package embedded
 
 import (
+	"errors"
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
@@ -31,12 +32,17 @@ func (s *Server) TakeWithBucket(stream int64, bucket string) (*Room, error) {
 		return nil, err
 	}
 	if bucket != "" {
-		if err := mapBucket(r.account, bucket); err != nil {
+		if err := mapBucket(r.account, s.domain, bucket); err != nil {
 			return nil, err
 		}
 		s.subscriptions.updateClaims(r.account, r.claimsWithoutStream())
 	}
-	return r, r.account.AddMapping(apiPrefix+">", waitingPrefix+">")
+	return r, r.mapRequests(waitingPrefix)
+}
+
+// mapRequests gives the JetStream requests of the clients another prefix.
+func (r *Room) mapRequests(prefix string) error {
+	return errors.Join(r.account.AddMapping(apiPrefix+">", prefix+">"), r.server.domain.mapTo(r.account, prefix))
 }
 
 // Home returns the ID of the only home to which the room may be attached, or 0.
@@ -57,9 +63,11 @@ func (r *Room) claimsWithoutStream() *jwt.AccountClaims {
 	claims := jwt.NewAccountClaims(r.account.Name)
 	claimImports(claims, server.DEFAULT_GLOBAL_ACCOUNT, jwt.Service, r.server.rooms.plain.services)
 	if r.kind.bucket != "" {
-		claimBucket(claims, r.kind.bucket, r.server.rooms.withJetStream.api)
+		claimBucket(claims, r.server.domain, r.kind.bucket, r.server.rooms.withJetStream.api)
 	}
-	claims.AddMapping(apiPrefix+">", jwt.WeightedMapping{Subject: waitingPrefix + ">"})
+	for _, prefix := range r.server.domain.apiPrefixes() {
+		claims.AddMapping(jwt.Subject(prefix+">"), jwt.WeightedMapping{Subject: waitingPrefix + ">"})
+	}
 	return claims
 }
 
@@ -70,7 +78,7 @@ func claimImports(claims *jwt.AccountClaims, from string, kind jwt.ExportType, s
 }
 
 // Release lets the JetStream requests of an attached room go straight to its home.
-func (r *Room) Release() error { return r.account.AddMapping(apiPrefix+">", toHomePrefix+">") }
+func (r *Room) Release() error { return r.mapRequests(toHomePrefix) }
 
 // Waiting subscribes to the requests that wait, on a connection of [Room.ConnectPipe].
 func (r *Room) Waiting(conn *nats.Conn, handle func(WaitingRequest)) error {

@@ -29,6 +29,9 @@ const (
 	loginTimeout     = 10 * time.Second // for a client's TLS handshake, and then for its login; a busy machine can exceed the default of 2 s
 )
 
+// MinPingInterval keeps the first ping out of a client's login, where nats.go would take it for an error.
+const MinPingInterval = loginTimeout
+
 // Config describes a server. Errors name its fields by their keys in the adapter's settings.
 type Config struct {
 	LimitHandshakes bool // with TLS: see limitHandshakes
@@ -38,6 +41,11 @@ type Config struct {
 	StoreDir  string // the folder of the streams
 	Subject   string // the prefix of the subjects to which only the adapter may publish
 	Service   string // the prefix of the subjects on which the adapter answers; "" for none
+
+	Advertise    string        // host:port that clients learn in place of Listen; may be empty
+	PingInterval time.Duration // 0 for the default of nats-server
+	PingMax      int           // unanswered pings after which a client is disconnected; 0 likewise
+	Domain       Domain
 
 	Rest     bool   // JetStream stays off, and touches no file, until [Server.Wake]
 	Hold     bool   // the server's [Diversion] is on from the start
@@ -76,6 +84,7 @@ type Server struct {
 	diversion    *Diversion
 	life         context.Context // ends with Stop
 	denied       forbidden
+	domain       Domain
 	greeting     greeting
 	log          *serverLog
 	dir          string        // see Dir
@@ -107,6 +116,7 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	s := &Server{
 		keys: keys, access: c.Access, guard: c.Guard, denied: deniedToClients(c), greeting: rules.greeting(), outdated: make(chan struct{}),
 		loggedIn: c.LoggedIn, awake: make(chan struct{}), outages: cmp.Or(c.Outages, new(sdk.OutageSignal)),
+		domain: c.Domain,
 	}
 	if !c.Rest {
 		close(s.awake)
@@ -232,6 +242,7 @@ func (c Config) options() (*server.Options, error) {
 		ServerName: "grove", Host: host, Port: int(port), NoSigs: true, MaxSubs: maxSubscriptions, MaxPayload: MaxPayload,
 		JetStream: c.JetStream, StoreDir: c.StoreDir, SyncInterval: syncInterval, DisableJetStreamBanner: true,
 		JetStreamMaxStore: noStoreLimit, JetStreamMaxCatchup: maxCatchUp, JetStreamKey: c.Key, JetStreamCipher: server.ChaCha,
+		ClientAdvertise: c.Advertise, PingInterval: c.PingInterval, MaxPingsOut: c.PingMax,
 		NoSublistCache: true, // most subjects are those of paths, and come once
 	}
 	if port == 0 {

@@ -205,6 +205,9 @@ func (w *view) startRequests(server *embedded.Server, conn *nats.Conn) error {
 		streams := func(ctx context.Context) ([]consumers.Stream, error) { return w.visibleStreams(ctx, server) }
 		_, err = conn.Subscribe(w.Service+".consumers", w.Consumers.Handler(w.life, streams))
 	}
+	if err == nil && w.Consumers != nil {
+		_, err = conn.Subscribe(w.Service+consumers.ManageSubjects, w.Consumers.ManageHandler(w.life, w.consumerViewer))
+	}
 	if err == nil && w.Requests {
 		err = keep(service.Start(w.life, conn, service.Config{
 			Prefix: w.Service, Requests: true, Host: w.host, Visibility: message.ShowAll, OneLogin: true,

@@ -14,7 +14,7 @@ func Commands(env *cli.Env) []*cobra.Command {
 // natsCommand returns the parent of the commands for subscribers.
 func natsCommand(env *cli.Env) *cobra.Command {
 	return cli.Parent(
-		&cobra.Command{Use: "nats", Short: "Print the changes that Grove publishes to NATS, and the state of the publishers"},
-		tailCommand(env), statusCommand(env), asyncAPICommand(env),
+		&cobra.Command{Use: "nats", Short: "Print the changes that Grove publishes to NATS, and the state of publishers and consumers"},
+		tailCommand(env), statusCommand(env), consumerCommand(env), asyncAPICommand(env),
 	)
 }

@@ -1,4 +1,4 @@
-// Package consumerport lets a server ask the process of its NATS frontend for the consumers.
+// Package consumerport lets a server ask the process of its NATS frontend for the consumers, and helps it name their owners.
 //
 // For each listing the server takes a connection of package dialback, sends the viewer, and reads the reply. So no NATS
 // login is involved. The other end is in adapters/nats/listings.go.
@@ -30,6 +30,8 @@ type viewer struct {
 	All      bool
 	Accounts []string
 	Streams  []int64
+
+	AllAccounts []string `json:",omitempty"` // in place of the other fields; see SendAccounts
 }
 
 // Open opens the port. The caller must close it.
@@ -44,6 +46,11 @@ func Open(ctx context.Context) (*Port, error) {
 // List returns the consumers as JSON. With all it has every one. Otherwise it has those of some streams of accounts, and
 // of the shared stream those that some accounts have declared, or all if that stream is open to every client.
 func (p *Port) List(ctx context.Context, all bool, accounts []string, streams []int64) (json.RawMessage, error) {
+	return p.request(ctx, viewer{All: all, Accounts: accounts, Streams: streams})
+}
+
+// request sends a viewer to the process that runs now, and returns its reply.
+func (p *Port) request(ctx context.Context, v viewer) (json.RawMessage, error) {
 	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
 	defer cancel()
 	deadline, _ := ctx.Deadline()
@@ -52,7 +59,7 @@ func (p *Port) List(ctx context.Context, all bool, accounts []string, streams []
 		if err != nil {
 			return nil, err
 		}
-		reply, err := ask(conn, deadline, viewer{all, accounts, streams})
+		reply, err := ask(conn, deadline, v)
 		if err == nil { // otherwise the process has ended, and the next one may answer
 			return reply, nil
 		}

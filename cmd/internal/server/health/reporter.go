@@ -110,10 +110,14 @@ func (r *Reporter) Vitals() doctor.Vitals {
 			v.Rules = append(v.Rules, publicRule(rule, s.Node.AccountCounts().Spaces > 0))
 		}
 	}
+	var reported map[string][]sdk.Metric
+	if s.Reported != nil {
+		reported = s.Reported()
+	}
 	for _, p := range s.Plugins() {
 		v.Frontends = append(v.Frontends, doctor.Frontend{
 			Name: p.Name, State: p.State, Warning: p.Warning, LastError: p.LastError, CrashLoop: p.CrashLoop,
-			Resting: s.Reported != nil && slices.ContainsFunc(s.Reported()[p.Name], isResting),
+			Resting: slices.ContainsFunc(reported[p.Name], isResting), Consumers: doctor.ConsumerFaults(reported[p.Name]),
 		})
 	}
 	v.Time = time.Now().UTC()

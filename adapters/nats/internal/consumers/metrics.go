@@ -1,0 +1,85 @@
+package consumers
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+const (
+	maxLabeled = 50  // accounts that the metrics name
+	maxLabel   = 128 // bytes; see sdk.Metric
+
+	// These values of the label account name no account.
+	labelShared = "(shared)" // the shared stream, and its consumers without a known owner
+	labelOthers = "(others)" // the accounts beyond maxLabeled
+)
+
+// states lists the states in the order of total.unwell.
+var states = [...]string{abandoned, nearLimit, lagging}
+
+// total sums up some consumers.
+type total struct {
+	consumers  int
+	unwell     [len(states)]int
+	unfinished uint64  // the most messages that one of them has not finished
+	limitUsed  float64 // the consumers of the fullest stream, as a fraction of their limit
+}
+
+// totalOf returns the total of one consumer.
+func totalOf(state string, unfinished uint64) total {
+	t := total{consumers: 1, unfinished: unfinished}
+	i := slices.Index(states[:], state)
+	if i >= 0 {
+		t.unwell[i] = 1
+	}
+	return t
+}
+
+// urgency returns a number that is higher for an account that needs more attention.
+func (t total) urgency() float64 { return float64(slices.Max(t.unwell[:])) + t.limitUsed }
+
+// totals holds a total for each value of the label account.
+type totals map[string]total
+
+// add adds to the total of an account, which is "" for the shared stream.
+func (all totals) add(account string, t total) {
+	label := cmp.Or(strings.ToValidUTF8(account[:min(len(account), maxLabel)], ""), labelShared)
+	sum := all[label]
+	sum.consumers += t.consumers
+	for i, n := range t.unwell {
+		sum.unwell[i] += n
+	}
+	sum.unfinished, sum.limitUsed = max(sum.unfinished, t.unfinished), max(sum.limitUsed, t.limitUsed)
+	all[label] = sum
+}
+
+// metrics returns the series of the accounts that need the most attention, and one set for all others.
+func (all totals) metrics() (list []sdk.Metric) {
+	ranked := slices.SortedFunc(maps.Keys(all), func(a, b string) int {
+		return cmp.Or(cmp.Compare(all[b].urgency(), all[a].urgency()), cmp.Compare(a, b))
+	})
+	labeled := totals{}
+	for i, account := range ranked {
+		if i < maxLabeled || account == labelShared {
+			labeled.add(account, all[account])
+		} else {
+			labeled.add(labelOthers, all[account])
+		}
+	}
+	for _, account := range slices.Sorted(maps.Keys(labeled)) {
+		t, labels := labeled[account], map[string]string{"account": account}
+		list = append(list,
+			sdk.Metric{Name: "nats_consumers", Labels: labels, Value: float64(t.consumers)},
+			sdk.Metric{Name: "nats_consumers_max_pending", Labels: labels, Value: float64(t.unfinished)},
+			sdk.Metric{Name: "nats_consumers_limit_ratio", Labels: labels, Value: t.limitUsed})
+		for i, n := range t.unwell {
+			labels := map[string]string{"account": account, "state": states[i]}
+			list = append(list, sdk.Metric{Name: "nats_consumers_unwell", Labels: labels, Value: float64(n)})
+		}
+	}
+	return list
+}

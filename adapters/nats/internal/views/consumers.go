@@ -1,0 +1,30 @@
+package views
+
+import (
+	"context"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// consumerViewer returns whose consumers the login may list and remove now.
+func (w *view) consumerViewer(ctx context.Context) (consumers.Viewer, error) {
+	rights, err := sdk.Complete(w.Config.Host).AwaitRights(ctx, w.host.who, 0)
+	if err != nil {
+		return consumers.Viewer{}, err
+	}
+	streams, err := w.streamOf(ctx, false)
+	if err != nil {
+		return consumers.Viewer{}, err
+	}
+	v := consumers.Viewer{Login: w.account, Streams: streams.Visible}
+	if w.shared || rights.At("/") == sdk.PermAll { // a token that may do less has only its own stream
+		v.Accounts = []string{w.account}
+	}
+	if rights.Admin { // so has the limited token of an administrator, which only a session tells apart
+		sessions := sdk.NewReopeningCaller(w.host, sdk.Login{})
+		defer sessions.Close()
+		v.All, _, err = isAdmin(ctx, sessions)
+	}
+	return v, err
+}

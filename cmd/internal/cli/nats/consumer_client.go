@@ -1,0 +1,96 @@
+package nats
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+	"github.com/nats-io/nats.go/micro"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+)
+
+// consumerClient sends the requests consumer.list and consumer.remove.
+type consumerClient struct {
+	conn    *nats.Conn
+	service string // the prefix of their subjects
+	flags   *cli.Connection
+}
+
+// consumerSelection is the body of those requests. An empty field selects all.
+type consumerSelection struct {
+	Stream *int64 `json:"stream,omitempty"`
+	Name   string `json:"name,omitempty"`
+}
+
+// consumerList is the reply to consumer.list.
+type consumerList struct {
+	Consumers []listedConsumer `json:"consumers"`
+	Note      string           `json:"note"`      // why consumers are missing
+	DeleteIn  string           `json:"delete_in"` // the name of the stream, for a client without an account
+}
+
+// incomplete returns an error if consumers are missing.
+func (l consumerList) incomplete() error {
+	if l.Note == "" {
+		return nil
+	}
+	return errors.New(l.Note)
+}
+
+// listedConsumer describes one consumer.
+type listedConsumer struct {
+	Stream       int64  `json:"stream,omitempty"` // 0 for the shared one
+	Owner        string `json:"owner,omitempty"`
+	Name         string `json:"name"`
+	Durable      bool   `json:"durable"`
+	Pending      uint64 `json:"pending"`
+	AckPending   int    `json:"ack_pending"`
+	Redelivered  int    `json:"redelivered"`
+	State        string `json:"state,omitempty"`
+	LastDelivery int64  `json:"last_delivery,omitempty"`
+}
+
+// streamID returns the value of --stream that selects the consumer's stream.
+func (c listedConsumer) streamID() string {
+	if c.Stream == 0 {
+		return sharedStream
+	}
+	return strconv.FormatInt(c.Stream, 10)
+}
+
+func (c consumerClient) list(ctx context.Context, which consumerSelection) (list consumerList, err error) {
+	starting := func(err error) bool { return errors.Is(err, nats.ErrNoResponders) }
+	err = c.flags.AwaitStart(ctx, starting, func() error { return c.request(ctx, "list", which, &list) })
+	return list, err
+}
+
+// remove deletes a consumer. With the name of a stream it asks JetStream, and otherwise Grove.
+func (c consumerClient) remove(ctx context.Context, consumer listedConsumer, stream string) error {
+	if stream == "" {
+		return c.request(ctx, "remove", consumerSelection{&consumer.Stream, consumer.Name}, new(struct{}))
+	}
+	js, err := jetstream.New(c.conn)
+	if err != nil {
+		return err
+	}
+	return js.DeleteConsumer(ctx, stream, consumer.Name)
+}
+
+func (c consumerClient) request(ctx context.Context, verb string, which consumerSelection, reply any) error {
+	body, _ := json.Marshal(which) // cannot fail
+	msg, err := c.conn.RequestWithContext(ctx, c.service+".consumer."+verb, body)
+	switch {
+	case errors.Is(err, nats.ErrNoResponders):
+		return fmt.Errorf("%w: the server needs a release after 0.5.0, nats.jetstream, and the nats.service of --service", err)
+	case err != nil:
+		return err
+	case msg.Header.Get(micro.ErrorHeader) != "":
+		return errors.New(msg.Header.Get(micro.ErrorHeader))
+	}
+	return json.Unmarshal(msg.Data, reply)
+}

@@ -1,0 +1,29 @@
+package doctor
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+func TestDoctorNamesTheOwnersOfConsumersOnlyToSuperusers(t *testing.T) {
+	metric := func(name, account, state string, value float64) sdk.Metric {
+		return sdk.Metric{Name: "nats_consumers_" + name, Labels: map[string]string{"account": account, "state": state}, Value: value}
+	}
+	probe := Probe{Vitals: Vitals{Frontends: []Frontend{{Name: natsFrontend, Consumers: ConsumerFaults([]sdk.Metric{
+		metric("unwell", "ann", "abandoned", 1), metric("unwell", "ann", "lagging", 0), metric("limit_ratio", "ann", "", 0.79),
+		metric("unwell", "(shared)", "abandoned", 2), metric("limit_ratio", "ben", "", 0.8),
+	})}}}}
+	check := func(p Probe, want ...string) {
+		t.Helper()
+		var found Findings
+		checkConsumers(&found, []Probe{p, p})
+		if !slices.EqualFunc(found, want, func(f Finding, text string) bool { return f.Text == text && f.State == Warning }) {
+			t.Errorf("got %+v, want %q", found, want)
+		}
+	}
+	check(probe.Redacted(), "3 NATS consumers of this cluster are abandoned", "the number of NATS consumers of this cluster is at 80 % of a stream's limit")
+	check(probe, "1 NATS consumer of ann is abandoned", "2 NATS consumers of the shared stream are abandoned",
+		"the number of NATS consumers of ben is at 80 % of a stream's limit")
+}
