@@ -53,6 +53,15 @@ func (d Debts) Add(ctx context.Context, js jetstream.JetStream, config jetstream
 	return stream, os.WriteFile(d.file()+"."+id, nil, 0o600)
 }
 
+// AddOrDefer works like Add, and defers the debt if that fails. Use it for a loss that the next attempt would not notice.
+func (d Debts) AddOrDefer(ctx context.Context, js jetstream.JetStream, config jetstream.StreamConfig) (jetstream.Stream, error) {
+	stream, err := d.Add(ctx, js, config)
+	if err != nil {
+		return nil, errors.Join(err, d.Defer())
+	}
+	return stream, nil
+}
+
 // Defer notes a debt while the NATS server cannot take it.
 func (d Debts) Defer() error { return os.WriteFile(d.file(), nil, 0o600) }
 

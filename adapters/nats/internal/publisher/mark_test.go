@@ -87,3 +87,20 @@ func TestMarkIsRepeatedOnlyIfItWasOverwritten(t *testing.T) {
 		}
 	})
 }
+
+func TestGapStaysOwedIfItsMarkFails(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		js, stream := openStream(t)
+		debts, refused := Debts{t.TempDir(), "team"}, stream.CachedInfo().Config
+		refused.Replicas = 3 // the server is alone
+		_, err := debts.AddOrDefer(t.Context(), js, refused)
+		if err == nil {
+			t.Fatal("NATS has taken the update")
+		}
+		check(t, debts.AddDeferred(t.Context(), js, "GROVE"))
+		info, err := stream.Info(t.Context())
+		if err != nil || !isOwed(info) {
+			t.Errorf("the next attempt asks for no gap: %v", err)
+		}
+	})
+}
