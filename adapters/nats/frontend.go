@@ -62,6 +62,7 @@ type Frontend struct {
 	wrapSender       func(publisher.Sender) publisher.Sender // injects faults; usually nil
 
 	publisher      publisher.Publisher
+	numbering      numbering
 	token          token.Carrier
 	mirror         kv.Mirror
 	monitor        health.Monitor
@@ -110,6 +111,7 @@ func (f *Frontend) Configure(settings []byte) (err error) {
 	if f.store, err = f.settings.newStore(store.ScrubPause); err != nil {
 		return err
 	}
+	f.numbering.file = f.settings.numberingFile()
 	f.filter, err = publisher.ParseFilter(f.settings.Paths, f.settings.Kinds)
 	if f.settings.Token != "" {
 		f.filter = f.filter.WithoutZooKeeper() // like the stream that the token has at the embedded server

@@ -77,6 +77,7 @@ func (f *Frontend) startHomes(ctx context.Context, b *broker) (watched context.C
 			Filter: f.filter.With(sdk.ACLChanged), Snapshots: true, Format: s.format(message.ShowAll), ProgressInterval: f.progressInterval / 5,
 		},
 	}
+	c.WasCut, c.Publisher.SubjectBytes = f.store.WasCut, s.Memory/accountSubjectShare
 	c.Disk.MaxBytes = min(s.MaxBytes, cmp.Or(s.AccountMaxBytes, defaultAccountMaxBytes))
 	watched, cancel := context.WithCancelCause(ctx)
 	stopKeeper := f.homes.Start(watched, c)

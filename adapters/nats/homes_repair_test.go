@@ -23,9 +23,9 @@ func TestDamagedMessagesOfTwoTeamsGiveBothAGap(t *testing.T) {
 	natstest.Run(t, func(t *testing.T) {
 		dir, spaces := t.TempDir(), map[string]string{"ann": "red", "ben": "blue"}
 		o := openTeams(t, map[string]any{"store_dir": dir, "listen": nats.ReserveAddress(t)})
-		var blocks []string
+		var blocks []string // a stream that does not begin at 1 skips its first block
 		for account, space := range spaces {
-			blocks = append(blocks, filepath.Join(dir, fmt.Sprint("jetstream/grove-home-", o.setStream(account).ID), "streams/GROVE/msgs/1.blk"))
+			blocks = append(blocks, filepath.Join(dir, fmt.Sprint("jetstream/grove-home-", o.setStream(account).ID), "streams/GROVE/msgs/2.blk"))
 			o.write("/"+space+"/a", "the value")
 			o.write("/"+space+"/b", "end")
 			keepsValues(t, o.connect(account), "the value", "end")

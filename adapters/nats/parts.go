@@ -96,11 +96,15 @@ func (f *Frontend) publisherConfig(host sdk.Host, b *broker) publisher.Config {
 	if s.Token != "" {
 		login = new(publisher.Login)
 	}
-	return publisher.Config{
+	c := publisher.Config{
 		Host: host, Filter: f.filter, Snapshots: s.Snapshot, ProgressInterval: f.progressInterval, Log: f.log,
 		Format: s.format(f.visibility), Login: login,
 		Ready: func() { f.standby.Store(false); f.setReady(b.address(), nil) },
 	}
+	if f.store != nil {
+		c.SubjectBytes, c.WasCut = s.Memory/sharedSubjectShare, func() bool { return f.store.WasCut(server.DEFAULT_GLOBAL_ACCOUNT) }
+	}
+	return c
 }
 
 func (s Settings) format(visibility message.Visibility) message.Format {
@@ -129,6 +133,7 @@ func (s Settings) streamSpec(owned bool) publisher.StreamSpec {
 func (f *Frontend) openStream(ctx context.Context, b *broker) (publisher.Target, error) {
 	s := f.settings
 	spec := s.streamSpec(b.embedded)
+	spec.FirstSequence = f.numbering.firstAt(f.whole)
 	if b.cluster != nil {
 		spec.ChooseReplicas = b.cluster.ChooseReplicas
 	}
@@ -136,6 +141,7 @@ func (f *Frontend) openStream(ctx context.Context, b *broker) (publisher.Target,
 	if err != nil {
 		return publisher.Target{}, err
 	}
+	f.numbering.noteStream()
 	if b.embedded {
 		before := stream.CachedInfo().State
 		stream = s.disk().FitStream(ctx, b.js, stream, f.log)

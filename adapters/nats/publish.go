@@ -72,6 +72,9 @@ func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.M
 		return 0, err
 	}
 	f.resting.Store(false)
+	if f.store != nil { // also on the members that do not publish
+		f.numbering.noteStream()
+	}
 	if err := f.noteOwedGap(ctx, server.DEFAULT_GLOBAL_ACCOUNT, b.js); err != nil {
 		return 0, err
 	}

@@ -37,6 +37,10 @@ func (f *Frontend) openLobby(host sdk.Host) *lobby {
 			if err != nil {
 				return nil, err
 			}
+			status, err := host.Status(ctx)
+			if err != nil || len(status.Members) > 1 { // another member may choose the numbers, and only too low ones are safe
+				c.FirstSequence = nil
+			}
 			return backlog.Survey(ctx, c)
 		},
 	})
@@ -140,6 +144,7 @@ func (f *Frontend) ensureStream(ctx context.Context, host sdk.Host, member *clus
 func (f *Frontend) createStream(ctx context.Context, host sdk.Host, b *broker, replicas int, first *cluster.Login) error {
 	spec := f.settings.streamSpec(true)
 	if spec.Replicas = replicas; !f.settings.Rest {
+		spec.FirstSequence = f.numbering.firstAt(host)
 		_, err := publisher.EnsureStream(ctx, b.js, spec)
 		return err
 	}
@@ -160,6 +165,7 @@ func (f *Frontend) createStream(ctx context.Context, host sdk.Host, b *broker, r
 func (f *Frontend) backlogConfig(ctx context.Context, host sdk.Host, first *cluster.Login) (backlog.Config, error) {
 	s := f.settings
 	c := backlog.Config{Host: host, Filter: f.filter, Format: s.format(f.visibility), MaxBytes: s.disk().NewStreamLimit(), NoSnapshots: !s.Snapshot}
+	c.FirstSequence, c.SubjectBytes = f.numbering.first, s.Memory/sharedSubjectShare
 	c.Turn = &f.lobby.turn
 	status, err := host.Status(ctx)
 	if first == nil {

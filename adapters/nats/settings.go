@@ -27,6 +27,7 @@ type Settings struct {
 	Cluster  string `json:"cluster"`   // name of the tree's cluster, part of message ids; may be empty
 	MaxBytes int64  `json:"max_bytes"` // of a stream that is created: older messages go when it has more
 	MinFree  int64  `json:"min_free"`  // embedded: bytes of the disk that the stream leaves free
+	Memory   int64  `json:"memory"`    // embedded: bytes of memory for the server, which limit the subjects of its streams; 0: no limit
 	Replicas int    `json:"replicas"`  // of a stream that is created
 
 	AccountMaxBytes int64  `json:"account_max_bytes"` // embedded: of each stream that an account has for itself; 0: 64 MiB
@@ -69,6 +70,12 @@ type Settings struct {
 	Domain             string `json:"domain"`           // embedded: JetStream domain under which it also answers; empty: none
 }
 
+// The subjects of a stream may take these fractions of Settings.Memory.
+const (
+	sharedSubjectShare  = 2
+	accountSubjectShare = 8
+)
+
 // The values of Settings.Data.
 const (
 	dataPublic = "public"
@@ -108,6 +115,8 @@ func (s Settings) check() error {
 		return fmt.Errorf("cluster: %q contains white space", s.Cluster)
 	case s.MaxBytes <= 0:
 		return fmt.Errorf("max_bytes: %d is not positive", s.MaxBytes)
+	case s.Memory < 0:
+		return fmt.Errorf("memory: %d is negative", s.Memory)
 	case s.AccountMaxBytes < 0:
 		return fmt.Errorf("account_max_bytes: %d is negative", s.AccountMaxBytes)
 	case s.Token != "" && (s.KV != "" || s.Requests):

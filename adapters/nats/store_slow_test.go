@@ -94,3 +94,31 @@ func TestClusterIsEncryptedAndRepaired(t *testing.T) {
 		}
 	}
 }
+
+func TestConsumerGoesOnWhenAllCopiesAreDamaged(t *testing.T) {
+	t.Parallel()
+	c := openCell(t)
+	start := func(path string) {
+		for i := range c.adapters {
+			c.runWith(i, map[string]any{"relay": c.relays[i].Setting(), "snapshot": false, "paths": []string{path}})
+		}
+	}
+	start("/**")
+	c.write("a", 10)
+	conn, consumer := durable(t, c.url(0), "mine")
+	same(t, "before", take(t, consumer, 10), written("a", 0, 10))
+	const block = "cluster/jetstream/$G/streams/GROVE/msgs/1.blk"
+	for _, dir := range c.stores {
+		until(t, "a copy", func() bool { return len(filesWith(filepath.Join(dir, block), "grove.created.a9")) > 0 })
+	}
+	conn.Close()
+	for i := range c.adapters {
+		c.stop(i)
+		damageFile(t, filepath.Join(c.stores[i], block), 100, 1)
+	}
+	start("/b0") // so the new stream is shorter, as with a change log that has lost its start
+	_, consumer = durable(t, strings.Join([]string{c.url(0), c.url(1), c.url(2)}, ","), "mine")
+	same(t, "after the repair", take(t, consumer, 1), []string{"grove.gap"})
+	c.write("b", 1)
+	same(t, "the next change", take(t, consumer, 1), written("b", 0, 1))
+}

@@ -15,6 +15,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"net/http"
 	"os"
 	"os/signal"
 	"slices"
@@ -28,11 +29,12 @@ import (
 
 // These times keep the pause short when a member fails, which can lose a pull request, a change or its acknowledgement.
 const (
-	pullTime = 2 * time.Second
-	ackWait  = 5 * time.Second // after which NATS delivers a change again; work must take less
+	pullTime   = 2 * time.Second
+	retryDelay = 200 * time.Millisecond
+	ackWait    = 5 * time.Second // after which NATS delivers a change again; work must take less
 )
 
-// maxAttempts is how often the first request may time out, while NATS elects its leaders or Grove fills a new stream.
+// maxAttempts is how often a request may time out, while NATS elects its leaders or Grove fills a new stream.
 const maxAttempts = 12
 
 func main() {
@@ -87,16 +89,13 @@ func run(ctx context.Context, url, stream string, count int, config jetstream.Co
 	if err != nil {
 		return fmt.Errorf("stream %s: %w", stream, err)
 	}
-	messages, err := consumer.Messages(jetstream.PullMaxMessages(1), jetstream.PullExpiry(pullTime), jetstream.PullHeartbeat(pullTime/2),
-		jetstream.WithMessagesErrOnMissingHeartbeat(false))
-	if err != nil {
-		return fmt.Errorf("stream %s: %w", stream, err)
-	}
-	defer messages.Stop()
 	for done := 0; count == 0 || done < count; {
-		msg, err := messages.Next(jetstream.NextContext(ctx))
+		msg, err := pull(ctx, consumer)
 		if err != nil {
-			return err
+			if err := redeclare(ctx, js, stream, config); err != nil {
+				return fmt.Errorf("stream %s: %w", stream, err)
+			}
+			continue
 		}
 		if work(msg) {
 			done++
@@ -106,6 +105,36 @@ func run(ctx context.Context, url, stream string, count int, config jetstream.Co
 		}
 	}
 	return nil
+}
+
+// pull returns the next message, or an error if none comes within pullTime.
+func pull(ctx context.Context, consumer jetstream.Consumer) (jetstream.Msg, error) {
+	ctx, cancel := context.WithTimeout(ctx, pullTime)
+	defer cancel()
+	msg, err := consumer.Next(jetstream.FetchContext(ctx))
+	if err != nil && !errors.Is(err, nats.ErrTimeout) {
+		time.Sleep(retryDelay)
+	}
+	return msg, err
+}
+
+// redeclare creates the consumer again if it is gone, as after a restore. A pull cannot tell that from an election or from
+// a time without changes. It returns only the errors that another attempt would get too.
+func redeclare(ctx context.Context, js jetstream.JetStream, stream string, config jetstream.ConsumerConfig) error {
+	asking, cancel := context.WithTimeout(ctx, pullTime/2)
+	defer cancel()
+	_, err := js.Consumer(asking, stream, config.Durable)
+	if errors.Is(err, jetstream.ErrConsumerNotFound) {
+		fmt.Fprintln(os.Stderr, "nats-worker: the consumer is gone, and begins again: changes may be missing or repeated")
+		_, err = js.CreateConsumer(ctx, stream, config)
+	} else if errors.Is(err, jetstream.ErrStreamNotFound) {
+		fmt.Fprintln(os.Stderr, "nats-worker: waiting for the stream", stream)
+	}
+	refusal, refused := errors.AsType[*jetstream.APIError](err)
+	if refused && refusal.Code == http.StatusBadRequest || js.Conn().IsClosed() {
+		return err
+	}
+	return ctx.Err()
 }
 
 // declare creates the consumer, or updates the one that exists.
@@ -121,8 +150,9 @@ func declare(ctx context.Context, js jetstream.JetStream, stream string, config 
 }
 
 // acknowledge repeats an acknowledgement until NATS confirms it, because a consumer hears none while it elects a leader.
+// It gives up in the end, because the consumer may be gone. Otherwise the change comes again.
 func acknowledge(ctx context.Context, msg jetstream.Msg) error {
-	for {
+	for range maxAttempts {
 		attempt, cancel := context.WithTimeout(ctx, pullTime)
 		err := msg.DoubleAck(attempt)
 		if errors.Is(err, nats.ErrNoResponders) {
@@ -133,6 +163,7 @@ func acknowledge(ctx context.Context, msg jetstream.Msg) error {
 			return err
 		}
 	}
+	return nil
 }
 
 // work handles a change. It returns false for a message that is not a change: other programs may publish to the same stream.

@@ -136,7 +136,7 @@ func natsSpec(cfg *config.Config, relay *nats.Relay, keys *datakey.Keyring, memo
 		grant = append(grant, "write:"+pattern)
 	}
 	settings := natsSettings(&cfg.NATS, relay)
-	settings["store_dir"], settings["min_free"] = storeDir, cfg.MinFree
+	settings["store_dir"], settings["min_free"], settings["memory"] = storeDir, cfg.MinFree, memory
 	settings["rest"], settings["founders"] = mayRest(cfg), founders(cfg)
 	settings["store_key"], settings["old_store_keys"] = keys.Secret(natsKeyPurpose), keys.OlderSecrets(natsKeyPurpose)
 	spec, err := pluginSpec(config.Frontend{Name: natsName, Command: self, Args: args, Grant: grant, Config: settings})

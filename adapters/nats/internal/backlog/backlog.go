@@ -32,6 +32,11 @@ type Config struct {
 	MaxBytes    int64 // the size limit of the stream; 0 for none
 	NoSnapshots bool  // the publisher adds no snapshot after a gap
 
+	SubjectBytes int64 // see publisher.Config
+
+	// FirstSequence returns the number of the first message, given the zxid after which the change log begins. Nil and 0 mean 1.
+	FirstSequence func(floor int64) uint64
+
 	// Turn lets a fill pause while a survey runs, because clients wait for that with a timeout. It may be nil.
 	Turn *sync.RWMutex
 }
@@ -39,16 +44,17 @@ type Config struct {
 // backlog turns a part of the change log into messages.
 type backlog struct {
 	Config
-	floor, end int64            // the change log had the transactions after floor up to end when it was opened
-	first      sdk.Transaction  // the zxid and the time of the first of them
-	opened     time.Time        // no message is newer
-	closings   *eraser.Closings // read up to end or further
+	floor, end    int64            // the change log had the transactions after floor up to end when it was opened
+	first         sdk.Transaction  // the zxid and the time of the first of them
+	firstSequence uint64           // 0 means 1
+	opened        time.Time        // no message is newer
+	closings      *eraser.Closings // read up to end or further
 }
 
 // place is a point between two transactions of the backlog.
 type place struct {
 	zxid     int64  // of the transaction before it
-	sequence uint64 // of the message before it; 0 at the start
+	sequence uint64 // of the message before it
 	time     int64  // of that message, in nanoseconds since 1970
 }
 
@@ -72,6 +78,9 @@ func open(ctx context.Context, c Config) (*backlog, error) {
 	}
 	c.Format.MaxPayload = cmp.Or(c.Format.MaxPayload, defaultMaxPayload)
 	b := &backlog{Config: c, floor: status.Floor, end: status.Last, opened: time.Now(), closings: eraser.NewClosings(status.Floor)}
+	if c.FirstSequence != nil {
+		b.firstSequence = c.FirstSequence(b.floor)
+	}
 	b.first = sdk.Transaction{Zxid: b.end, Time: b.opened.UnixMilli()}
 	err = b.read(ctx, sdk.Following{From: b.floor}, 1, func(txn *sdk.Transaction) error {
 		b.first.Zxid, b.first.Time = txn.Zxid, cmp.Or(txn.Time, b.first.Time)
@@ -92,7 +101,7 @@ func (b *backlog) readClosings(ctx context.Context) ([]string, error) {
 }
 
 // start returns the place before the first message.
-func (b *backlog) start() place { return place{zxid: b.floor} }
+func (b *backlog) start() place { return place{zxid: b.floor, sequence: max(b.firstSequence, 1) - 1} }
 
 // walk passes the messages after a place to visit, in order. Without sign they have their size, but no valid signature.
 func (b *backlog) walk(ctx context.Context, from place, sign bool, visit func(*record) error) error {
@@ -103,7 +112,7 @@ func (b *backlog) walk(ctx context.Context, from place, sign bool, visit func(*r
 		return visit(&r)
 	}
 	if from == b.start() && b.floor > 0 {
-		if err := emit(b.floor, b.first.Time, indexGap, e.gap(b.floor, 1)); err != nil {
+		if err := emit(b.floor, b.first.Time, indexGap, e.gap(b.floor, r.sequence+1)); err != nil {
 			return err
 		}
 	}

@@ -1,11 +1,13 @@
 package backlog
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"sync"
 
 	"github.com/klauspost/compress/s2"
@@ -45,6 +47,7 @@ func Fill(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig, c
 	if err != nil {
 		return err
 	}
+	config.FirstSeq = b.firstSequence
 	if err := b.walk(ctx, b.start(), false, func(*record) error { return errNotEmpty }); err == nil {
 		_, err = js.CreateStream(ctx, config)
 		return err
@@ -64,7 +67,7 @@ func Fill(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig, c
 	case err != nil:
 		return fmt.Errorf("remove the old values of private nodes: %w", err)
 	}
-	if b.floor > 0 && state.FirstSeq == 1 && !c.NoSnapshots {
+	if b.floor > 0 && state.FirstSeq == b.start().sequence+1 && !c.NoSnapshots {
 		config = publisher.OweSnapshot(config)
 	}
 	if c.Format.Visibility != message.ShowAll {
@@ -93,10 +96,10 @@ func (b *backlog) transfer(ctx context.Context, conn *nats.Conn, config jetstrea
 	return state, at.zxid, err
 }
 
-// cut returns a place before which the stream's limit would drop all messages. It reads the backlog once more, so it does
-// that only if there are many transactions.
+// cut returns a place before which the stream's limits would drop all messages. It reads the backlog once more, so without
+// a limit of subjects it does that only if there are many transactions.
 func (b *backlog) cut(ctx context.Context) (place, error) {
-	if b.MaxBytes <= 0 || b.end-b.first.Zxid < b.MaxBytes/usualMessageBytes {
+	if b.SubjectBytes <= 0 && (b.MaxBytes <= 0 || b.end-b.first.Zxid < b.MaxBytes/usualMessageBytes) {
 		return b.start(), nil
 	}
 	type candidate struct {
@@ -104,17 +107,21 @@ func (b *backlog) cut(ctx context.Context) (place, error) {
 		before uint64 // the bytes of the messages before it
 	}
 	candidates, last, total := []candidate{{place: b.start()}}, b.start(), uint64(0)
-	limit := uint64(b.MaxBytes)
+	limit, subjects := uint64(cmp.Or(b.MaxBytes, math.MaxInt64)), b.newSubjectWindow()
 	err := b.walk(ctx, b.start(), false, func(r *record) error {
 		if b.yield(); r.index == 0 && total-candidates[len(candidates)-1].before > limit/cutSteps {
 			candidates = append(candidates, candidate{last, total})
 		}
+		subjects.add(r)
 		last, total = r.place, total+r.size()
 		for len(candidates) > 1 && total-candidates[1].before > limit {
 			candidates = candidates[1:]
 		}
 		return nil
 	})
+	if subjects.start().sequence > candidates[0].sequence {
+		return subjects.start(), err
+	}
 	return candidates[0].place, err
 }
 

@@ -43,13 +43,15 @@ func Survey(ctx context.Context, c Config) (*Index, error) {
 		c.Turn.Lock()
 		defer c.Turn.Unlock()
 	}
-	x, dropped := &Index{backlog: b}, 0
+	x, dropped, subjects := &Index{backlog: b}, 0, b.newSubjectWindow()
 	err = b.walk(ctx, b.start(), false, func(r *record) error {
 		x.entries, x.subjects = withRoom(x.entries, 1), withRoom(x.subjects, len(r.subject))
 		x.entries = append(x.entries, entry{r.zxid, r.time, len(x.subjects), uint32(r.size()), int32(r.index)})
 		x.subjects = append(x.subjects, r.subject...)
 		x.state.LastSeq, x.state.Bytes = r.sequence, x.state.Bytes+r.size()
-		for ; c.MaxBytes > 0 && x.state.Bytes > uint64(c.MaxBytes); dropped++ {
+		subjects.add(r)
+		fitting := int(r.sequence - subjects.start().sequence)
+		for ; len(x.entries)-dropped > fitting || c.MaxBytes > 0 && x.state.Bytes > uint64(c.MaxBytes); dropped++ {
 			x.state.Bytes -= uint64(x.entries[dropped].size)
 		}
 		if dropped > len(x.entries)/4 {

@@ -166,6 +166,7 @@ func (f *feeder) publish(ctx context.Context, t publisher.Target, paths sdk.Righ
 	c, top := f.Publisher, spaces.Top(spaces.Readable(paths))
 	c.Log, c.Ready, t.Term = f.log, f.endSnapshot, term{ctx, f}
 	c.Host = streamHost{spaces.As(f.Host, func(context.Context) ([]sdk.Identity, error) { return f.reader, nil }), top, f}
+	c.WasCut = func() bool { return f.WasCut(f.home.Name) }
 	c.Login = &publisher.Login{
 		Erase: func(ctx context.Context, path string) error {
 			return eraser.Erase(ctx, t.Stream, f.Stream.Prefix, path, math.MaxInt64)

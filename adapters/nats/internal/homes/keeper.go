@@ -38,7 +38,9 @@ type Config struct {
 
 	Stream    publisher.StreamSpec
 	Disk      embedded.Disk    // its MaxBytes is for one stream
-	Publisher publisher.Config // a feeder sets Host, Login, Ready and Log
+	Publisher publisher.Config // a feeder sets Host, Login, WasCut, Ready and Log
+
+	WasCut func(account string) bool // see store.Store
 
 	FaultTimeout time.Duration // how long a fault must last until it is reported
 	Log          *slog.Logger

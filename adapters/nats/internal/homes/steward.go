@@ -227,6 +227,7 @@ func (s *steward) create(ctx context.Context, home *embedded.Home, g goal) error
 		config := s.Stream.Config(replicas)
 		config.Description = "the changes of the Grove tree that one account may read, in order"
 		config.MaxBytes, config.MaxConsumers = s.Disk.ShareOf(g.streams, 0, 0), maxConsumers
+		config.FirstSeq = publisher.UnusedSequence() // its readers can come from the shared stream, or from a removed one
 		_, err := home.JetStream.CreateStream(ctx, config)
 		return err
 	}

@@ -79,3 +79,13 @@ func (f Format) GapFor(consumers []string, subject string, zxid int64) *Message 
 	msg.Quiet = true
 	return msg
 }
+
+// NamesConsumers reports whether a gap with these headers concerns only some consumers.
+func NamesConsumers(header map[string][]string) bool { return len(header[headerGapConsumers]) > 0 }
+
+// Padding returns a progress marker that only uses up a sequence number, and may follow an equal one.
+func (f Format) Padding(zxid int64) *Message {
+	msg := f.Progress(zxid)
+	msg.id, msg.Quiet = nil, true
+	return msg
+}

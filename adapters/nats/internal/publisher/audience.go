@@ -21,6 +21,9 @@ const (
 	scanTimeout     = 30 * time.Second
 )
 
+// scanDescription marks the publisher's own consumer.
+const scanDescription = "Grove reads which nodes the stream shows"
+
 // audience describes what subscribers with a filter need to hear after a gap. The zero audience needs nothing.
 type audience struct {
 	subjects []string            // on which the filters of the stream's consumers match a gap
@@ -127,7 +130,7 @@ func (r audienceReader) readHeaders(ctx context.Context, first uint64) (_ jetstr
 	defer cancel()
 	consumer, err := r.stream.CreateConsumer(creating, jetstream.ConsumerConfig{
 		DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: first, AckPolicy: jetstream.AckNonePolicy,
-		HeadersOnly: true, MemoryStorage: true, Replicas: 1,
+		HeadersOnly: true, MemoryStorage: true, Replicas: 1, Description: scanDescription,
 	})
 	if err != nil {
 		return nil, nil, err

@@ -46,6 +46,12 @@
 //
 // A full stream drops messages that a consumer has not read. The publisher finds such consumers (laggards.go), and adds a
 // gap that names them (behind.go). It saves their places in an embedded stream for the next publisher (places.go).
+// It also drops messages itself, when their subjects take too much memory (subjects.go).
+//
+// # Replaced streams
+//
+// A stream that may replace another one begins above all earlier sequence numbers (numbers.go). So a reader that resumes at
+// an old number starts at its beginning, and the publisher adds a gap for it (resumed.go).
 //
 // # Damaged messages
 //
@@ -68,6 +74,6 @@
 //
 // # Goroutines
 //
-// The caller's goroutine reads the change log and builds the next batch. A second one sends the batches, and ends before
-// the attempt returns.
+// The caller's goroutine reads the change log and builds the next batch. A second one sends the batches, and a third one
+// hears of new consumers. Both end before the attempt returns.
 package publisher

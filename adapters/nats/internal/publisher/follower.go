@@ -34,7 +34,9 @@ type follower struct {
 	owed     *Target // the stream, if its subscribers are owed a gap (owed.go)
 
 	laggards *laggards // nil without a stream
-	term     Term      // nil unless the stream is embedded
+	subjects subjectMeter
+	resumed  *resumed // nil unless the stream is embedded
+	term     Term     // nil unless the stream is embedded
 
 	interest func(subject string) bool // see Direct; nil if every change gets a message
 	batch    int                       // replaces transactionBatch if it is larger
@@ -85,8 +87,14 @@ func (f *follower) publishFeed(ctx context.Context, feed sdk.Feed) error {
 		if err := f.tellLaggards(ctx); err != nil {
 			return err
 		}
+		if err := f.checkResumed(ctx); err != nil {
+			return err
+		}
+		if err := f.limitSubjects(ctx); err != nil {
+			return err
+		}
 		f.counters.waiting.Store(true)
-		n, err := f.next(ctx, feed, txns)
+		n, err := f.nextOrResumed(ctx, feed, txns)
 		f.counters.waiting.Store(n == 0)
 		for i := range n {
 			f.Filter.trim(&txns[i])
@@ -120,6 +128,9 @@ func (f *follower) resume(ctx context.Context, txn *sdk.Transaction, shortened b
 		return err
 	}
 	if err := f.tellLaggards(ctx); err != nil {
+		return err
+	}
+	if err := f.limitSubjects(ctx); err != nil {
 		return err
 	}
 	return f.publishTransaction(ctx, txn)
@@ -202,6 +213,7 @@ func (f *follower) send(msg *message.Message, millis int64) error {
 	if f.laggards != nil {
 		f.laggards.sent += int64(msg.Bytes())
 		f.laggards.last++
+		f.subjects.add(msg.Subject)
 	}
 	f.lastSent, msg.Time = time.Now(), millis
 	return f.sink.publish(msg)

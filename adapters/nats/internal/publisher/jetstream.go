@@ -45,6 +45,20 @@ func IsOvertaken(err error) bool { return errors.Is(err, errBehind) || jsapi.IsC
 // RunStream publishes to a stream until ctx ends or something fails, and returns how many messages were stored. When a
 // foreign message takes the sequence number of one of its own, it finds the end of the stream again and continues there.
 func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored int, err error) {
+	if c.wasCut() {
+		if err := renumberIfEmpty(ctx, t); err != nil {
+			return 0, err
+		}
+	}
+	var readers *resumed
+	if !t.Shared {
+		readers = &p.resumed
+		stop, err := readers.watch(ctx, t)
+		if err != nil {
+			return 0, err
+		}
+		defer stop()
+	}
 	name := t.Stream.CachedInfo().Config.Name
 	reader := tailReader{stream: t.Stream, signer: t.Signer, foundForeign: func(n, last uint64) { p.countForeign(ctx, c, name, n, last) }}
 	end, err := reader.findTail(ctx)
@@ -53,6 +67,7 @@ func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored i
 	for err == nil {
 		f := p.newFollower(c, jsapi.MessageLimit(t.Conn, t.Stream.CachedInfo().Config))
 		f.position, f.term, f.laggards = end.position, t.Term, &p.laggards
+		f.resumed = readers
 		f.refreshLimit = func(ctx context.Context, previous int) int {
 			return jsapi.RefreshMessageLimit(ctx, t.Conn, t.Stream, previous)
 		}

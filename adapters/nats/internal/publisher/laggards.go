@@ -111,9 +111,9 @@ func answerTimeout(t Target) time.Duration {
 	return lookTimeout
 }
 
-// isStale reports whether the stream is half full, and the last look is outdated or lacks an answer. It accepts nil.
+// isStale reports whether the last look lacks an answer, or is outdated while the stream is half full. It accepts nil.
 func (l *laggards) isStale() bool {
-	return l != nil && l.limit > 0 && l.size+l.sent-l.looked > l.limit/2 && (l.sent > l.looked || l.unsure || l.lookedAt.IsZero())
+	return l != nil && l.limit > 0 && (l.unsure || l.size+l.sent-l.looked > l.limit/2 && (l.sent > l.looked || l.lookedAt.IsZero()))
 }
 
 // isDue reports whether it is time for a look before so many bytes are published. With 0, the clock decides. It accepts nil.

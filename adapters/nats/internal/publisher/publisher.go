@@ -23,17 +23,23 @@ type Config struct {
 	// ProgressInterval is how long no change may pass the filter before the publisher sends a progress marker.
 	ProgressInterval time.Duration
 
+	SubjectBytes int64       // the memory that the different subjects of an embedded stream may take; 0 for no limit
+	WasCut       func() bool // reports whether a repair has lately removed messages from the stream; may be nil
+
 	Login *Login // nil unless the host shows the tree as one login sees it
 
 	Ready func() // is called whenever the publisher starts to follow the change log
 	Log   *slog.Logger
 }
 
+func (c Config) wasCut() bool { return c.WasCut != nil && c.WasCut() }
+
 // Publisher holds the state that outlives an attempt. The zero Publisher is ready for use. Any goroutine may call Stats, and
 // one goroutine at a time may call the other methods.
 type Publisher struct {
 	counters      counters
 	laggards      laggards
+	resumed       resumed
 	plainPosition *message.Position // what a plain NATS server has received; nil before the first message
 	lastWarning   time.Time         // when the log last warned of foreign messages
 	warnUnlinked  sync.Once

@@ -30,6 +30,9 @@ type StreamSpec struct {
 	Replicas int
 	Owned    bool // the stream is on an embedded server, so Grove may update it
 
+	// FirstSequence returns the number at which [EnsureStream] begins a new stream. It may be nil.
+	FirstSequence func(context.Context) (uint64, error)
+
 	// ChooseReplicas replaces Replicas if it is not nil. It calls create with a number of replicas, perhaps several times.
 	ChooseReplicas func(ctx context.Context, create func(replicas int) error) error
 }
@@ -44,7 +47,12 @@ func EnsureStream(ctx context.Context, js jetstream.JetStream, s StreamSpec) (je
 		create := func(replicas int) (err error) {
 			config := s.Config(replicas)
 			config.AllowBatchPublish = hasFastBatches(js.Conn().ConnectedServerVersion())
-			stream, err = js.CreateStream(ctx, config)
+			if s.FirstSequence != nil {
+				config.FirstSeq, err = s.FirstSequence(ctx)
+			}
+			if err == nil {
+				stream, err = js.CreateStream(ctx, config)
+			}
 			return err
 		}
 		if s.ChooseReplicas != nil {
@@ -86,6 +94,7 @@ func (s StreamSpec) Config(replicas int) jetstream.StreamConfig {
 		MaxBytes:    s.MaxBytes,
 		Replicas:    replicas,
 		DenyDelete:  true,
+		Duplicates:  duplicateWindow,
 	}
 	if s.Owned {
 		return s.tuned(config)

@@ -32,7 +32,7 @@ func Apply(ctx context.Context, s Stream, last *Record, now Record) (none jetstr
 	if !d.Gap && stored.digest == now.Version.digest {
 		return info.Config, nil
 	}
-	used := info.State.LastSeq > 0 // an empty stream starts at the beginning of the change log
+	used := publisher.IsUsed(info) // an empty stream starts at the beginning of the change log
 	if used && d.purge {
 		p := purge{stream: s.Stream, prefix: s.Format.Prefix, record: now, forfeited: d.forfeited}
 		if err := p.run(ctx, func() error { return publisher.Anchor(ctx, s.Target, s.Format) }); err != nil {

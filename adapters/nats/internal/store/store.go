@@ -34,9 +34,10 @@ type Store struct {
 	config  Config
 	suspect chan string // passes a shortened block to Scrub
 
-	mu         sync.Mutex      // guards the fields below
-	shortened  map[string]bool // see Shortened
-	ranDamaged bool            // Scrub has found damage since the last Prepare
+	mu         sync.Mutex           // guards the fields below
+	shortened  map[string]bool      // see Shortened
+	ranDamaged bool                 // Scrub has found damage since the last Prepare
+	cuts       map[string]time.Time // see WasCut
 	damaged    int64
 	latest     string // describes the last repair
 	repaired   time.Time
@@ -44,7 +45,7 @@ type Store struct {
 
 // New returns a Store. It touches no file.
 func New(c Config) *Store {
-	return &Store{config: c, suspect: make(chan string, 1), shortened: map[string]bool{}}
+	return &Store{config: c, suspect: make(chan string, 1), shortened: map[string]bool{}, cuts: map[string]time.Time{}}
 }
 
 // Prepare makes the files fit for a server with the current key. No server may be using them.
@@ -115,6 +116,7 @@ func (s *Store) repairAll(root string, report func(file, done string), log *slog
 			}
 			if done != unfinished {
 				report(f.file, done)
+				s.noteCut(f)
 			}
 		}
 	}
@@ -167,4 +169,20 @@ func (s *Store) Warning() string {
 		return ""
 	}
 	return s.latest
+}
+
+// noteCut records the repair of a fault, if that has removed messages from a stream of changes.
+func (s *Store) noteCut(f fault) {
+	if f.part == inBlock && f.asset.kind == stream && f.asset.name == s.config.Stream {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.cuts[f.asset.owner] = time.Now()
+	}
+}
+
+// WasCut reports whether a repair has removed messages from this copy of an account's stream within the last hour.
+func (s *Store) WasCut(account string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Since(s.cuts[account]) <= warningTime
 }

@@ -74,8 +74,8 @@ func (t *tail) warnOfGap(what string) {
 
 // reportDropped prints a warning if the stream may have dropped changes that --from asks for.
 func (t *tail) reportDropped(ctx context.Context, stream jetstream.Stream) {
-	first := stream.CachedInfo().State.FirstSeq
-	if first <= 1 {
+	first, origin := stream.CachedInfo().State.FirstSeq, max(stream.CachedInfo().Config.FirstSeq, 1)
+	if first <= origin {
 		return
 	}
 	if oldest, err := stream.GetMsg(ctx, first); err == nil { // it may have been dropped too by now
@@ -84,5 +84,5 @@ func (t *tail) reportDropped(ctx context.Context, stream jetstream.Stream) {
 			return
 		}
 	}
-	t.warnOfGap(fmt.Sprintf("the stream has dropped its first %d messages", first-1))
+	t.warnOfGap(fmt.Sprintf("the stream has dropped its first %d messages", first-origin))
 }

@@ -43,6 +43,7 @@ type place struct {
 	search   search
 
 	created time.Time // of the stream
+	origin  uint64    // the number at which it has begun; 0 means 1
 	passed  uint64    // the consumer has delivered or left out all messages up to this number
 	leftOut uint64    // the first number that it has left out since checkDropped; 0: none
 }
@@ -52,6 +53,7 @@ func (p *place) begin(info *jetstream.StreamInfo) uint64 {
 	same := info != nil && info.Created.Equal(p.created) && info.State.LastSeq >= p.passed
 	if info != nil && !same {
 		p.created, p.passed, p.leftOut = info.Created, max(info.State.FirstSeq, 1)-1, 0
+		p.origin = info.Config.FirstSeq
 		if p.search == skipping {
 			p.search = searching
 		}
@@ -131,7 +133,7 @@ func (p *place) pass(sequence uint64) {
 // checkDropped warns if the consumer may have left out messages because they were gone, and not because of its filter.
 func (p *place) checkDropped(first uint64) {
 	if p.leftOut != 0 && p.leftOut < first {
-		p.warn(fmt.Sprintf("the stream has dropped its first %d messages, some of them unread", first-1))
+		p.warn(fmt.Sprintf("the stream has dropped its first %d messages, some of them unread", first-max(p.origin, 1)))
 	}
 	p.leftOut = 0
 }

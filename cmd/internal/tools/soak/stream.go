@@ -59,7 +59,7 @@ func (c *streamCheck) attempt(ctx context.Context) (difference string, err error
 	defer messages.Stop()
 	defer context.AfterFunc(ctx, messages.Stop)()
 	has := ordered{}
-	if c.events.loaded && stream.CachedInfo().State.FirstSeq > 1 { // the load has filled the stream, which has dropped the oldest changes
+	if c.events.loaded && stream.CachedInfo().State.FirstSeq > max(stream.CachedInfo().Config.FirstSeq, 1) { // the load has filled the stream, which has dropped the oldest changes
 		has.next = -1
 	}
 	difference, err = c.read(messages, &has)
