@@ -77,9 +77,9 @@ func (f *Frontend) embed(ctx context.Context, member *cluster.Member) (_ *broker
 	if b.conn, err = server.ConnectAsPublisher(f.options(slog.LevelWarn)...); err == nil {
 		b.serviceConn, err = server.ConnectAsService(f.options(slog.LevelDebug)...)
 	}
-	if err == nil && f.lobby != nil {
+	if err == nil && f.activator != nil {
 		var attached func()
-		if attached, err = f.lobby.Attach(server); err == nil {
+		if attached, err = f.activator.Attach(server); err == nil {
 			detach = attached
 		}
 	}

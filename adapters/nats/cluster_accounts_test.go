@@ -34,8 +34,8 @@ func (n steadyNode) AwaitOutage(ctx context.Context, known sdk.Outage) (sdk.Outa
 	}
 }
 
-// In a NATS cluster, the members' rooms stay apart, a client continues at another member, a revocation reaches all members,
-// and a member without a leader lets its clients go.
+// In a NATS cluster, the members' login accounts stay apart, a client continues at another member, a revocation reaches all
+// members, and a member without a leader lets its clients go.
 func TestAccountsAtThreeMembers(t *testing.T) {
 	t.Parallel()
 	c, outageExpected := openCell(t), make(chan struct{})

@@ -35,11 +35,11 @@ func (f *Frontend) keepCheckingDebts(ctx context.Context, b *broker) {
 
 // checkDebt checks a debt in its account, or forgets it if that account's stream was removed.
 func (f *Frontend) checkDebt(ctx context.Context, b *broker, debt publisher.Debt) error {
-	id, ofAccount := embedded.HomeID(debt.Account)
+	id, ofAccount := embedded.StreamID(debt.Account)
 	if !ofAccount {
 		return debt.Check(ctx, b.js, f.settings.Stream)
 	}
-	for _, account := range b.server.Homes().All() {
+	for _, account := range b.server.StreamAccounts().All() {
 		if account.ID == id {
 			return debt.Check(ctx, account.JetStream, f.settings.Stream)
 		}

@@ -17,7 +17,7 @@ import (
 
 // Until the shared stream is filled, the plain subscribers without an account get their changes directly. They lose none
 // at the handover, because the fill ends no later than what they have got (cluster.Login.Advance). They hear none twice,
-// because the stream's publisher stores quietly what the ledger has (lobby.NoteSent).
+// because the stream's publisher stores quietly what the ledger has (activator.NoteSent).
 
 // directPublisher publishes without the stream, for one run of the embedded server.
 type directPublisher struct {
@@ -40,7 +40,7 @@ func (d directPublisher) run(ctx context.Context) {
 	c := d.broker.cluster
 	standby := cluster.Standby{Ready: func(other string) { d.standBy(d.broker.address(), other) }, Stalled: d.report, Timeout: d.healthTimeout}
 	for ctx.Err() == nil && (c == nil || c.AwaitLead(ctx, standby)) {
-		d.lobby.arrive() // the publisher of the stream waits until no member has a login, also that of release 0.5.0
+		d.activator.arrive() // the publisher of the stream waits until no member has a login, also that of release 0.5.0
 		var err error
 		if c == nil {
 			err = d.publish(ctx, nil)
@@ -58,7 +58,7 @@ func (d directPublisher) run(ctx context.Context) {
 
 // publish publishes until ctx ends or something fails. A standalone server has no lease.
 func (d directPublisher) publish(ctx context.Context, lease *cluster.Lease) error {
-	first := d.lobby.FirstLogin()
+	first := d.activator.FirstLogin()
 	if lease != nil {
 		first = lease.First
 	}
@@ -78,7 +78,7 @@ func (d directPublisher) publish(ctx context.Context, lease *cluster.Lease) erro
 			err = lease.Announce(sender, at, empty)
 		}
 		if err == nil {
-			d.lobby.NoteSent(at)
+			d.activator.NoteSent(at)
 		}
 		return err
 	}
@@ -92,7 +92,7 @@ func (d directPublisher) publish(ctx context.Context, lease *cluster.Lease) erro
 // position returns where the last publisher has stopped, or else the place of the first login. It waits until this member
 // has come that far.
 func (d directPublisher) position(ctx context.Context, first *cluster.Login) (message.Position, error) {
-	sent := d.lobby.Sent()
+	sent := d.activator.Sent()
 	if sent != (message.Position{}) {
 		_, err := backlog.End(ctx, backlog.Config{Host: d.host, Until: sent.Zxid})
 		return sent, err
@@ -101,8 +101,8 @@ func (d directPublisher) position(ctx context.Context, first *cluster.Login) (me
 	if err != nil {
 		return sent, err
 	}
-	if !c.Before.IsZero() && c.Before.Before(d.lobby.opened) { // an earlier process may have published these changes
-		c.Before = d.lobby.opened
+	if !c.Before.IsZero() && c.Before.Before(d.activator.opened) { // an earlier process may have published these changes
+		c.Before = d.activator.opened
 	}
 	zxid, err := backlog.End(ctx, c)
 	return message.After(zxid), err

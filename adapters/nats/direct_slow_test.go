@@ -23,7 +23,7 @@ func (c *cell) awaitDirect() (i int) {
 		i = slices.IndexFunc(c.adapters[:], func(a *adapter) bool { return a != nil && a.direct.Load() })
 		return i >= 0 && !slices.ContainsFunc(c.adapters[:], func(a *adapter) bool { return a != nil && a.serving.Load() == nil })
 	})
-	if !c.adapters[i].lobby.StreamRests() {
+	if !c.adapters[i].activator.StreamRests() {
 		c.t.Fatal("the shared stream is awake")
 	}
 	return i

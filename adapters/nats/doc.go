@@ -32,9 +32,9 @@
 // Package fanout watches the change log once for all logins and streams of accounts, and wakes those that want a change.
 // Package token lets a publisher carry what one token may read.
 // Package rights decides for every stream whether a changed right needs a purge or a gap.
-// Package homes keeps the streams that accounts have for themselves. Package consumers monitors and removes consumers.
-// Package hold lets the JetStream requests of clients wait for the stream, and passes them on through package wire.
-// Package store checks and repairs the files of the embedded server, and changes their key.
+// Package accountstreams keeps the streams that accounts have for themselves. Package consumers monitors and removes
+// consumers. Package hold lets the JetStream requests of clients wait for the stream, and passes them on through package
+// wire. Package store checks and repairs the files of the embedded server, and changes their key.
 // Package failover hands the consumers of a stopping member over, and deletes the ordered ones of a member that is gone.
 // Package outage says when the clients must go to other members.
 // Package jsapi holds the timeouts and error checks that all users of JetStream share.

@@ -64,7 +64,7 @@ func (f *fleet) addTeam() {
 		reply, err = f.tree.Access(f.t.Context(), sdk.Operator{Identities: []sdk.Identity{sdk.Super}}, r)
 		f.must(err)
 	}
-	f.readers = append(f.readers, &fleetReader{token: token, late: len(f.adapters) < len(f.members), account: embedded.HomeName(reply.Streams[0].ID)})
+	f.readers = append(f.readers, &fleetReader{token: token, late: len(f.adapters) < len(f.members), account: embedded.StreamAccountName(reply.Streams[0].ID)})
 }
 
 // eachReader calls do once for each stream.

@@ -10,13 +10,13 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/accountstreams"
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/eraser"
 	"github.com/grove-coordination/grove/adapters/nats/internal/fanout"
 	"github.com/grove-coordination/grove/adapters/nats/internal/health"
-	"github.com/grove-coordination/grove/adapters/nats/internal/homes"
 	"github.com/grove-coordination/grove/adapters/nats/internal/kv"
 	"github.com/grove-coordination/grove/adapters/nats/internal/leader"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
@@ -46,7 +46,7 @@ type Frontend struct {
 	visibility message.Visibility  // set by Serve
 	log        *slog.Logger        // set by Serve
 	whole      sdk.Host            // has the spaces too, unlike the host that the parts get; set by Serve
-	lobby      *lobby              // nil unless an embedded server has JetStream; set by Serve
+	activator  *activator          // nil unless an embedded server has JetStream; set by Serve
 	own        *treeclient.OwnHost // for the adapters' own nodes; set by Serve
 
 	consumers *consumers.Inspector // nil without JetStream; set by Serve
@@ -66,7 +66,7 @@ type Frontend struct {
 	token          token.Carrier
 	mirror         kv.Mirror
 	monitor        health.Monitor
-	homes          homes.Keeper
+	accountStreams accountstreams.Keeper
 	serving        atomic.Pointer[broker] // nil until the clients reach the stream, or that rests
 	eraser         eraser.Eraser
 	standby        atomic.Bool    // another server publishes
@@ -170,9 +170,9 @@ func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 	f.consumers = f.newInspector()
 	defer f.startListings(ctx)()
 	defer f.startConsumerMonitor(ctx)()
-	if f.lobby = f.openLobby(host); f.lobby != nil {
-		defer f.lobby.Close()
-		defer f.wakeForHomes(ctx)()
+	if f.activator = f.openActivator(host); f.activator != nil {
+		defer f.activator.Close()
+		defer f.wakeForAccountStreams(ctx)()
 	}
 	var member *cluster.Member // nil if the embedded server never joins others
 	if f.settings.Relay != "" {
@@ -252,8 +252,8 @@ func (f *Frontend) serve(ctx context.Context, host sdk.Host, member *cluster.Mem
 	err = f.ensureStream(ctx, host, member, b, func() {}) // the publisher repeats a failed fill
 	f.serving.Store(b)
 	defer f.serving.Store(nil)
-	ctx, stopHomes := f.startHomes(ctx, b)
-	defer stopHomes()
+	ctx, stopAccountStreams := f.startAccountStreams(ctx, b)
+	defer stopAccountStreams()
 	if errors.Is(err, cluster.ErrStreamRests) {
 		f.restStream(ctx, host, member, b)
 	}

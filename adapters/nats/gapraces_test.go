@@ -103,10 +103,10 @@ func TestMemberAsksAgainForAGapWhoseMarkIsLost(t *testing.T) {
 	natstest.Run(t, func(t *testing.T) {
 		dir := t.TempDir()
 		o := openTeams(t, map[string]any{"store_dir": dir})
-		account := embedded.HomeName(o.setStream("ann").ID)
+		account := embedded.StreamAccountName(o.setStream("ann").ID)
 		own, shared := declare(t, o.connect("ann"), "own", "grove.gap"), declare(t, o.connect(""), "shared", "grove.gap")
 		o.write("/open", "")
-		for _, name := range []string{"gap-owed.A", "gap-owed-" + account + ".B", "gap-owed-" + embedded.HomeName(1) + ".REMOVED"} {
+		for _, name := range []string{"gap-owed.A", "gap-owed-" + account + ".B", "gap-owed-" + embedded.StreamAccountName(1) + ".REMOVED"} {
 			if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
 				t.Fatal(err)
 			}

@@ -26,7 +26,7 @@ func (f *Frontend) Warning() string {
 	if f.store != nil {
 		damage = f.store.Warning()
 	}
-	return cmp.Or(f.monitor.Report().Copies, f.homes.Warning(), bucket, damage)
+	return cmp.Or(f.monitor.Report().Copies, f.accountStreams.Warning(), bucket, damage)
 }
 
 // startMonitor starts to check the stream of a broker.

@@ -89,13 +89,13 @@ func (f *Frontend) allStreams(ctx context.Context) ([]consumers.Stream, error) {
 	streams := []consumers.Stream{{JetStream: b.js}}
 	if b.server != nil {
 		known, _ := sdk.Complete(f.whole).AwaitStreams(ctx, 0) // a host without accounts has none
-		homes := make(map[int64]*embedded.Home)
-		for _, home := range b.server.Homes().All() {
-			homes[home.ID] = home
+		streamAccounts := make(map[int64]*embedded.StreamAccount)
+		for _, account := range b.server.StreamAccounts().All() {
+			streamAccounts[account.ID] = account
 		}
 		for _, s := range known.List {
-			if home := homes[s.ID]; home != nil {
-				streams = append(streams, consumers.Stream{Stream: s, JetStream: home.JetStream})
+			if account := streamAccounts[s.ID]; account != nil {
+				streams = append(streams, consumers.Stream{Stream: s, JetStream: account.JetStream})
 			}
 		}
 	}

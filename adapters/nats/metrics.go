@@ -41,7 +41,7 @@ func (f *Frontend) metrics(ctx context.Context, host sdk.Host) Metrics {
 	m := Metrics{
 		Where: where, Publishes: why == nil && !f.standby.Load(), Zxid: stats.Zxid, Messages: stats.Messages,
 		Gaps: stats.Gaps, Snapshots: stats.Snapshots, Skipped: stats.Skipped + f.mirror.Skipped(), Truncated: stats.Truncated,
-		Strays: stats.Foreign, Copies: cmp.Or(report.Copies, f.homes.Warning()), Unnamed: f.mirror.Unnamed(),
+		Strays: stats.Foreign, Copies: cmp.Or(report.Copies, f.accountStreams.Warning()), Unnamed: f.mirror.Unnamed(),
 	}
 	m.Resting, m.Filling = f.streamState()
 	if (m.Resting || m.Filling) && !f.direct.Load() {

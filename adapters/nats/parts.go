@@ -35,8 +35,8 @@ func (s Settings) embeddedConfig() embedded.Config {
 func (f *Frontend) serverConfig() embedded.Config {
 	c := f.settings.embeddedConfig()
 	c.Access, c.Guard, c.Accounts, c.Outages = f.access, f.guard, f.newViews, f.outages
-	if f.lobby != nil {
-		c.Hold, c.LoggedIn, c.Rest = true, f.lobby.arrive, !cluster.HasStandaloneStreams(c.StoreDir)
+	if f.activator != nil {
+		c.Hold, c.LoggedIn, c.Rest = true, f.activator.arrive, !cluster.HasStandaloneStreams(c.StoreDir)
 	}
 	if f.store != nil {
 		c.Shortened = f.store.Shortened
@@ -86,7 +86,7 @@ func (f *Frontend) clusterConfig(host sdk.Host) cluster.Config {
 	s := f.settings
 	return cluster.Config{
 		Host: host, Server: f.serverConfig(), Relay: s.Relay, Form: s.Form, TreeDir: s.treeDir(), Report: f.report, Log: f.log,
-		Founders: s.Founders, Lobby: f.lobby, Homes: f.listHomes,
+		Founders: s.Founders, Activator: f.activator, StreamIDs: f.listStreamIDs,
 	}
 }
 

@@ -24,12 +24,12 @@ import (
 // clockSkew is how far the leader's clock may be behind, so that a change after a login is not taken for an earlier one.
 const clockSkew = 5 * time.Second
 
-// openLobby returns the lobby of an embedded server with JetStream, or nil. The caller must close it.
-func (f *Frontend) openLobby(host sdk.Host) *lobby {
+// openActivator returns the activator of an embedded server with JetStream, or nil. The caller must close it.
+func (f *Frontend) openActivator(host sdk.Host) *activator {
 	if f.settings.URL != "" || !f.settings.JetStream {
 		return nil
 	}
-	l := newLobby(host, f.ledger)
+	l := newActivator(host, f.ledger)
 	l.Holder = hold.New(hold.Config{
 		Stream: f.settings.streamSpec(true).Config(1), Requested: l.request, Log: f.log,
 		Survey: func(ctx context.Context) (*backlog.Index, error) {
@@ -52,26 +52,26 @@ func (f *Frontend) openLobby(host sdk.Host) *lobby {
 
 // wake waits until any member has a client, and then turns JetStream on. It may return the reason for a restart instead.
 func (f *Frontend) wake(ctx context.Context, member *cluster.Member, b *broker) error {
-	if f.lobby == nil {
+	if f.activator == nil {
 		return nil
 	}
-	if b.server.IsResting() && f.lobby.isResting() {
+	if b.server.IsResting() && f.activator.isResting() {
 		if !f.resting.Swap(true) {
 			f.log.Info("NATS rests until its first client")
 		}
 		f.setReady(b.address(), nil) // also while the stream is filled
 		if member == nil {
 			select {
-			case <-f.lobby.used:
+			case <-f.activator.used:
 			case <-ctx.Done():
 				return context.Cause(ctx)
 			}
-		} else if err := member.Rest(ctx, b.cluster, f.lobby.used); err != nil {
+		} else if err := member.Rest(ctx, b.cluster, f.activator.used); err != nil {
 			return err
 		}
 		f.log.Info("NATS is in use")
 	}
-	if f.lobby.use(); member != nil {
+	if f.activator.use(); member != nil {
 		return member.Wake(ctx, b.server, b.cluster)
 	}
 	return b.server.Wake()
@@ -80,12 +80,12 @@ func (f *Frontend) wake(ctx context.Context, member *cluster.Member, b *broker) 
 // restStream publishes without the shared stream until a client has asked for it and it is filled, or until ctx ends.
 func (f *Frontend) restStream(ctx context.Context, host sdk.Host, member *cluster.Member, b *broker) {
 	f.resting.Store(true)
-	b.server.Homes().Moved.Store(true)
+	b.server.StreamAccounts().Moved.Store(true)
 	f.log.Info("the shared NATS stream rests until a client uses it")
 	stop := directPublisher{f, host, b}.start(ctx)
 	defer stop()
 	select {
-	case <-f.lobby.needed:
+	case <-f.activator.needed:
 		f.log.Info("the shared NATS stream is in use, and is filled from the change log")
 		_ = f.ensureStream(ctx, host, member, b, stop) // the publisher repeats a failed fill
 	case <-ctx.Done():
@@ -97,14 +97,14 @@ func (f *Frontend) streamState() (resting, filling bool) {
 	if !f.resting.Load() {
 		return false, false
 	}
-	resting = f.lobby.StreamRests()
+	resting = f.activator.StreamRests()
 	return resting, !resting
 }
 
 // ensureStream returns nil when the embedded server has the whole stream, and its clients reach it. It calls stopDirect
 // before they do. It returns [cluster.ErrStreamRests] if there is no stream, and no client needs it.
 func (f *Frontend) ensureStream(ctx context.Context, host sdk.Host, member *cluster.Member, b *broker, stopDirect func()) error {
-	if f.lobby == nil {
+	if f.activator == nil {
 		return nil
 	}
 	create := func(ctx context.Context, replicas int, first *cluster.Login) error {
@@ -120,23 +120,23 @@ func (f *Frontend) ensureStream(ctx context.Context, host sdk.Host, member *clus
 		return context.Cause(ctx)
 	}
 	missing := errors.Is(err, jetstream.ErrStreamNotFound)
-	if missing && f.lobby.StreamRests() {
-		f.lobby.StandIn(true)
+	if missing && f.activator.StreamRests() {
+		f.activator.StandIn(true)
 		return cluster.ErrStreamRests
 	}
-	f.lobby.WakeStream()
+	f.activator.WakeStream()
 	if err == nil && !restore.Complete(stream.CachedInfo()) {
 		err = b.js.DeleteStream(asking, f.settings.Stream)
 		missing = err == nil
 	}
-	if f.lobby.StandIn(missing); missing {
-		err = create(ctx, 1, f.lobby.FirstLogin())
+	if f.activator.StandIn(missing); missing {
+		err = create(ctx, 1, f.activator.FirstLogin())
 	}
 	if err != nil {
 		return fmt.Errorf("stream %s: %w", f.settings.Stream, err)
 	}
 	stopDirect()
-	return f.lobby.Release(ctx)
+	return f.activator.Release(ctx)
 }
 
 // createStream makes the stream of an embedded server. With Settings.Rest it fills the stream, and otherwise the publisher
@@ -166,7 +166,7 @@ func (f *Frontend) backlogConfig(ctx context.Context, host sdk.Host, first *clus
 	s := f.settings
 	c := backlog.Config{Host: host, Filter: f.filter, Format: s.format(f.visibility), MaxBytes: s.disk().NewStreamLimit(), NoSnapshots: !s.Snapshot}
 	c.FirstSequence, c.SubjectBytes = f.numbering.first, s.Memory/sharedSubjectShare
-	c.Turn = &f.lobby.turn
+	c.Turn = &f.activator.turn
 	status, err := host.Status(ctx)
 	if first == nil {
 		first = &cluster.Login{Zxid: status.Zxid, Time: time.Now(), Behind: !status.Serving}

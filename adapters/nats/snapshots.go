@@ -26,7 +26,7 @@ func (f *Frontend) startSnapshots(ctx context.Context, host sdk.Host, b *broker)
 		}
 		c.StreamEnd = func(ctx context.Context) (uint64, int64, error) {
 			if b.server != nil && b.server.Diversion().IsOn() { // every change will come after the stream's start
-				f.lobby.request()
+				f.activator.request()
 				return 0, 0, nil
 			}
 			stream, err := js.Stream(ctx, s.Stream)

@@ -128,7 +128,7 @@ func (f *Frontend) Metrics() []sdk.Metric {
 	if rests {
 		resting.Value = 1
 	}
-	streams, unwell := f.homes.Health()
+	streams, unwell := f.accountStreams.Health()
 	return append([]sdk.Metric{
 		{Name: "nats_damaged_files_total", Value: float64(f.store.Damaged())}, resting,
 		{Name: "nats_account_streams", Value: float64(streams)}, {Name: "nats_account_streams_unwell", Value: float64(len(unwell))},

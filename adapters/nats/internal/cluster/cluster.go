@@ -58,7 +58,7 @@ func (c *Cluster) start(config embedded.Config, member Config) (err error) {
 		c.roll, err = newRoll(conn, member, self)
 	}
 	if err == nil {
-		err = c.acceptHomes(conn)
+		err = c.acceptAccounts(conn)
 	}
 	if err != nil {
 		conn.Close() // accepts nil

@@ -40,7 +40,7 @@ func (r *roll) hearSent(msg *nats.Msg) {
 	var at message.Position
 	// A client can have JetStream's answers sent here, but they have no such reply subject.
 	if msg.Subject == sentSubject && msg.Reply == sentSubject && json.Unmarshal(msg.Data, &at) == nil {
-		r.lobby.NoteSent(at)
+		r.activator.NoteSent(at)
 	}
 }
 
@@ -68,7 +68,7 @@ func (c *Cluster) AwaitLead(ctx context.Context, s Standby) bool {
 	defer cancel()
 	watch := leaderWatch{cluster: c, Standby: s}
 	watching.Go(func() { _ = everyCheck(ctx, func(now time.Time) error { watch.check(ctx, now); return nil }) })
-	for c.roll.lobby.StreamRests() && sleep.For(ctx, leadInterval) {
+	for c.roll.activator.StreamRests() && sleep.For(ctx, leadInterval) {
 		if c.server.JetStreamIsLeader() {
 			return true
 		}
@@ -82,7 +82,7 @@ func (c *Cluster) WithLease(ctx context.Context, publish func(context.Context, *
 	c.roll.update(func(p *presence) { p.Direct = true })
 	defer c.roll.update(func(p *presence) { p.Direct = false })
 	l := &Lease{cluster: c}
-	if l.renew(ctx) != nil || !c.roll.lobby.StreamRests() {
+	if l.renew(ctx) != nil || !c.roll.activator.StreamRests() {
 		return ErrNotLeader
 	}
 	l.First = c.roll.firstLogin()
@@ -136,7 +136,7 @@ func (w *leaderWatch) check(ctx context.Context, now time.Time) {
 	c := w.cluster
 	status, _ := c.host.Status(ctx) // without one, no change waits
 	all := c.callRoll(ctx)
-	sent, leader := c.roll.lobby.Sent(), ""
+	sent, leader := c.roll.activator.Sent(), ""
 	moves := sent != w.sent || sent.Zxid >= status.Last || sent.InSnapshot && all.any(func(p presence) bool { return p.Direct })
 	if !moves {
 		leader = c.meta().Leader

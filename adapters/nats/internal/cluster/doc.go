@@ -22,7 +22,7 @@
 //   - It replaces its own copies if they are broken (repair.go), and hands over before it stops or is removed (leave.go).
 //     Package failover hands the consumers over.
 //
-// The streams of accounts move and are repaired in the same way (homes.go, movehomes.go, inspectors.go).
+// The streams of accounts move and are repaired in the same way (streamaccounts.go, moveaccounts.go, inspectors.go).
 //
 // A move never changes the settings of a consumer, so a program can declare its own at every start. If a member is absent
 // while streams merge, NATS can later move its consumers back only under the deliver policies all, by_start_sequence and

@@ -93,7 +93,7 @@ func (f *founding) run(ctx context.Context) error {
 		return err
 	}
 	if f.follows {
-		if err := f.cluster.server.Homes().OpenAll(f.homes(ctx)); err != nil {
+		if err := f.cluster.server.StreamAccounts().OpenAll(f.streamIDs(ctx)); err != nil {
 			return err
 		}
 	}
@@ -164,12 +164,13 @@ func (f *founding) awaitTurn(ctx context.Context) error {
 	return nil
 }
 
-// look gathers the outlook, and tells the lobby whether the stream may exist. It asks the tree only if members are missing.
+// look gathers the outlook, and tells the activator whether the stream may exist. It asks the tree only if members are
+// missing.
 func (f *founding) look(ctx context.Context) (o outlook, connected []string, all attendance, err error) {
 	status, others, err := f.members(ctx)
 	switch {
 	case err != nil:
-		f.config.Lobby.StandIn(status.Zxid == 0 && len(f.config.Founders) > 0) // a new cluster before its first election
+		f.config.Activator.StandIn(status.Zxid == 0 && len(f.config.Founders) > 0) // a new cluster before its first election
 		return o, nil, nil, err
 	case len(others) == 0:
 		return o, nil, nil, restart{errNewMembers}
@@ -190,6 +191,6 @@ func (f *founding) look(ctx context.Context) (o outlook, connected []string, all
 			fresh = fresh && !tree.founded && len(tree.owners) == 0
 		}
 	}
-	f.config.Lobby.StandIn(fresh)
+	f.config.Activator.StandIn(fresh)
 	return o, connected, all, nil
 }

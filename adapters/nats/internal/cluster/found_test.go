@@ -57,16 +57,16 @@ func TestOneMemberIsChosen(t *testing.T) {
 	}
 }
 
-type emptyLobby struct{ Lobby }
+type emptyActivator struct{ Activator }
 
-func (emptyLobby) FirstLogin() *Login        { return nil }
-func (emptyLobby) WakeStream()               {}
-func (emptyLobby) Sent() message.Position    { return message.Position{} }
-func (emptyLobby) NoteSent(message.Position) {}
+func (emptyActivator) FirstLogin() *Login        { return nil }
+func (emptyActivator) WakeStream()               {}
+func (emptyActivator) Sent() message.Position    { return message.Position{} }
+func (emptyActivator) NoteSent(message.Position) {}
 
 // The fill ends at the first login, also if that client's member misses the roll call before it.
 func TestRollRemembersTheFirstLogin(t *testing.T) {
-	r := &roll{lobby: emptyLobby{}, logins: map[string]*Login{}, wake: func() {}}
+	r := &roll{activator: emptyActivator{}, logins: map[string]*Login{}, wake: func() {}}
 	for _, step := range []struct {
 		heard string
 		want  int64

@@ -12,18 +12,18 @@ import (
 )
 
 const (
-	homeRounds     = 15 // a home that was well is checked in one of so many rounds
-	alertChecks    = 2  // after which a suspect makes all homes be checked in each round
+	accountRounds  = 15 // a stream account that was well is checked in one of so many rounds
+	alertChecks    = 2  // after which a suspect makes all stream accounts be checked in each round
 	parallelChecks = 16
 )
 
-// inspectors checks the shared account and the homes. One goroutine uses it.
+// inspectors checks the shared account and the stream accounts. One goroutine uses it.
 type inspectors struct {
-	shared  *inspector
-	homes   map[*embedded.Home]*inspector
-	round   int
-	alert   bool
-	delayed int // rounds in a row that have found a broken copy
+	shared         *inspector
+	streamAccounts map[*embedded.StreamAccount]*inspector
+	round          int
+	alert          bool
+	delayed        int // rounds in a row that have found a broken copy
 }
 
 // check does one round. A power cut can break many copies, so it waits until their inspectors have caught up,
@@ -49,7 +49,7 @@ func (all *inspectors) check(ctx context.Context, required int) (broken []*broke
 		}
 	}
 	broken = slices.Concat(found...)
-	if len(broken) > 0 && len(all.homes) > 0 && all.delayed < alertChecks {
+	if len(broken) > 0 && len(all.streamAccounts) > 0 && all.delayed < alertChecks {
 		all.delayed++
 		return nil, err
 	}
@@ -60,12 +60,12 @@ func (all *inspectors) check(ctx context.Context, required int) (broken []*broke
 // nextRound returns the inspectors whose turn it is.
 func (all *inspectors) nextRound() []*inspector {
 	all.round++
-	due, former := []*inspector{all.shared}, all.homes
-	all.homes = map[*embedded.Home]*inspector{}
-	for i, home := range all.shared.cluster.server.Homes().All() {
-		in := cmp.Or(former[home], &inspector{cluster: all.shared.cluster, account: home.Name, js: home.JetStream})
-		all.homes[home] = in
-		if all.alert || len(in.seen) > 0 || (all.round+i)%homeRounds == 0 {
+	due, former := []*inspector{all.shared}, all.streamAccounts
+	all.streamAccounts = map[*embedded.StreamAccount]*inspector{}
+	for i, streamAccount := range all.shared.cluster.server.StreamAccounts().All() {
+		in := cmp.Or(former[streamAccount], &inspector{cluster: all.shared.cluster, account: streamAccount.Name, js: streamAccount.JetStream})
+		all.streamAccounts[streamAccount] = in
+		if all.alert || len(in.seen) > 0 || (all.round+i)%accountRounds == 0 {
 			due = append(due, in)
 		}
 	}

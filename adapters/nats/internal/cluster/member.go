@@ -41,16 +41,16 @@ func IsJoin(err error) bool {
 
 // Config describes a member.
 type Config struct {
-	Host     sdk.Host
-	Server   embedded.Config
-	Relay    string   // the address and secret of the relay
-	Form     bool     // run standalone if too few other servers can join
-	Founders []string // the members of a new Grove cluster, which count until the Grove server knows better
-	TreeDir  string   // the node below which the members coordinate
-	Lobby    Lobby
+	Host      sdk.Host
+	Server    embedded.Config
+	Relay     string   // the address and secret of the relay
+	Form      bool     // run standalone if too few other servers can join
+	Founders  []string // the members of a new Grove cluster, which count until the Grove server knows better
+	TreeDir   string   // the node below which the members coordinate
+	Activator Activator
 
-	// Homes returns the IDs of the accounts' streams. It may be nil.
-	Homes func(ctx context.Context) []int64
+	// StreamIDs returns the IDs of the accounts' streams. It may be nil.
+	StreamIDs func(ctx context.Context) []int64
 
 	Report func(error) // is told why the member cannot publish yet, each time a step has failed
 	Log    *slog.Logger
@@ -104,7 +104,7 @@ func (m *Member) Start(ctx context.Context, listen string) (*embedded.Server, *C
 	}
 	config.Rest = !m.dirs.hasJoined()
 	if !config.Rest {
-		config.Homes = m.homes(ctx)
+		config.StreamIDs = m.streamIDs(ctx)
 	}
 	c := newCluster(m.config, self, others)
 	if err := c.start(config, m.config); err != nil {

@@ -36,14 +36,14 @@ const placesSubject = "_GROVE_INBOX.members.places."
 
 // ownStreams gives access to the streams of this member's standalone server. One goroutine uses it.
 type ownStreams struct {
-	cluster *Cluster
-	streams []jetstream.Stream   // that of the changes comes last
-	places  map[string]placeList // by the name of the stream; it does not change
-	end     int64                // the zxid at which the stream of changes ends; -1 if there is none
-	conn    *nats.Conn
-	stop    func()
-	homes   []*ownHome
-	debts   publisher.Debts
+	cluster        *Cluster
+	streams        []jetstream.Stream   // that of the changes comes last
+	places         map[string]placeList // by the name of the stream; it does not change
+	end            int64                // the zxid at which the stream of changes ends; -1 if there is none
+	conn           *nats.Conn
+	stop           func()
+	streamAccounts []*ownAccount
+	debts          publisher.Debts
 }
 
 // placeList holds the consumers of one standalone stream.
@@ -62,7 +62,7 @@ func openOwnStreams(ctx context.Context, config embedded.Config, c *Cluster, cha
 	o := &ownStreams{cluster: c, places: map[string]placeList{}, end: -1, conn: conn, stop: stop}
 	o.debts = publisher.Debts{Dir: config.StoreDir, Account: server.DEFAULT_GLOBAL_ACCOUNT}
 	var answers *nats.Subscription
-	err = errors.Join(o.read(ctx, changes), o.readHomes(ctx, config.StoreDir, changes))
+	err = errors.Join(o.read(ctx, changes), o.readAccounts(ctx, config.StoreDir, changes))
 	if err == nil {
 		answers, err = c.roll.conn.Subscribe(placesSubject+c.self, func(request *nats.Msg) {
 			if request.Subject != request.Sub.Subject { // a client can have a stream's messages sent here
@@ -126,7 +126,7 @@ func (o *ownStreams) close() {
 // moveTo restores the streams that the NATS cluster lacks, together with the consumers of the owners. To the other streams
 // it adds this member's consumers, unless they have them.
 func (o *ownStreams) moveTo(ctx context.Context, to jetstream.JetStream, owners attendance) error {
-	if err := o.moveHomes(ctx); err != nil {
+	if err := o.moveAccounts(ctx); err != nil {
 		return err
 	}
 	for _, source := range o.streams {

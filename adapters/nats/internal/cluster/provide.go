@@ -96,7 +96,7 @@ type provider struct {
 }
 
 // Provide returns when the NATS cluster has the whole stream, with the consumers of this member's standalone streams and
-// those that the clients of all members have declared meanwhile. It releases the lobby. It retries until ctx ends. A
+// those that the clients of all members have declared meanwhile. It releases the activator. It retries until ctx ends. A
 // later call with the same server only looks at the stream, unless that is lost.
 //
 // If no member has the stream or needs it, Provide only moves the streams of accounts, and returns ErrStreamRests.
@@ -117,7 +117,7 @@ func (m *Member) Provide(ctx context.Context, c *Cluster, want Provision) error 
 		return ErrStreamRests
 	}
 	want.StopDirect()
-	if err := p.run(ctx, p.awaitLeaders, m.config.Lobby.Release); err != nil {
+	if err := p.run(ctx, p.awaitLeaders, m.config.Activator.Release); err != nil {
 		return err
 	}
 	c.provided = true
@@ -149,7 +149,7 @@ func (p *provider) openOwn(ctx context.Context) (err error) {
 		return fmt.Errorf("the streams of the standalone server: %w", err)
 	}
 	if p.own.has(p.Stream) {
-		p.config.Lobby.WakeStream()
+		p.config.Activator.WakeStream()
 	}
 	p.cluster.roll.update(func(self *presence) { self.OwnEnd = &p.own.end })
 	return nil
@@ -203,16 +203,16 @@ func (p *provider) ensureStream(ctx context.Context) error {
 	all := p.cluster.roll.call(ctx, connected)
 	p.absence.note(len(all) > len(others), time.Now())
 	if p.busy.holds(all, connected, time.Now()) {
-		p.config.Lobby.StandIn(!all.any(func(other presence) bool { return other.Own }))
+		p.config.Activator.StandIn(!all.any(func(other presence) bool { return other.Own }))
 		return errBusy
 	}
 	stream, err := lookUp(ctx, p.JetStream, p.Stream, true) // after the roll call, so that a fill that has just ended shows
 	if err == nil {
-		p.config.Lobby.WakeStream()
+		p.config.Activator.WakeStream()
 	}
 	switch {
 	case err == nil && restore.Complete(stream.CachedInfo()):
-		p.config.Lobby.StandIn(false)
+		p.config.Activator.StandIn(false)
 		return nil
 	case err != nil && !errors.Is(err, jetstream.ErrStreamNotFound):
 		return waiting{fmt.Errorf("stream %s: %w", p.Stream, err)}
@@ -220,13 +220,13 @@ func (p *provider) ensureStream(ctx context.Context) error {
 	owners := slices.DeleteFunc(slices.Clone(all), func(other presence) bool { return !other.Own })
 	if len(all) <= len(others) {
 		if err := p.awaitAbsent(ctx, status, all, connected, len(owners) > 0); err != nil {
-			p.config.Lobby.StandIn(false)
+			p.config.Activator.StandIn(false)
 			return err
 		}
 	}
-	p.config.Lobby.StandIn(len(owners) == 0)
+	p.config.Activator.StandIn(len(owners) == 0)
 	chosen := choose(all, owners)
-	p.rests = p.config.Lobby.StreamRests() && (len(owners) == 0 || chosen == p.cluster.self) // the owners move one after another
+	p.rests = p.config.Activator.StreamRests() && (len(owners) == 0 || chosen == p.cluster.self) // the owners move one after another
 	if p.rests {
 		return nil
 	}

@@ -119,7 +119,7 @@ func (in *inspector) check(ctx context.Context) (broken []*brokenCopy, err error
 	}
 	for _, b := range broken {
 		b.account = in.account
-		if id, isHome := embedded.HomeID(in.account); isHome {
+		if id, isStreamAccount := embedded.StreamID(in.account); isStreamAccount {
 			b.what += fmt.Sprintf(" (%d in 'grove stream list')", id)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 )
 
-// Lobby holds the JetStream requests of this member's clients while it has no stream. Many goroutines use it at once.
-type Lobby interface {
+// Activator holds the JetStream requests of this member's clients while it has no stream. Many goroutines use it at once.
+type Activator interface {
 	// FirstLogin returns the login of the first client that waits, or nil.
 	FirstLogin() *Login
 	// StreamRests reports whether WakeStream has not been called yet.

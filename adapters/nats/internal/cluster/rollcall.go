@@ -54,17 +54,17 @@ type presence struct {
 
 	Rests  bool             `json:"rests"`  // it does not need the shared stream; an awake member of release 0.5.0 always does
 	Direct bool             `json:"direct"` // it publishes without that stream, or is about to
-	Sent   message.Position `json:"sent"`   // see Lobby.Sent
+	Sent   message.Position `json:"sent"`   // see Activator.Sent
 }
 
 // roll lets the members tell each other how far they are. It uses the routes and not the tree, which gives no session during
 // a migration. Many goroutines may use it at once.
 type roll struct {
-	conn   *nats.Conn
-	host   sdk.Host
-	lobby  Lobby
-	called chan struct{} // closed when a member that is awake has called
-	wake   func()        // closes it
+	conn      *nats.Conn
+	host      sdk.Host
+	activator Activator
+	called    chan struct{} // closed when a member that is awake has called
+	wake      func()        // closes it
 
 	mu     sync.Mutex // guards the fields below
 	self   presence
@@ -73,7 +73,7 @@ type roll struct {
 
 // newRoll answers roll calls until the connection is closed.
 func newRoll(conn *nats.Conn, c Config, self presence) (*roll, error) {
-	r := &roll{conn: conn, host: c.Host, lobby: c.Lobby, self: self, logins: map[string]*Login{}, called: make(chan struct{})}
+	r := &roll{conn: conn, host: c.Host, activator: c.Activator, self: self, logins: map[string]*Login{}, called: make(chan struct{})}
 	r.wake = sync.OnceFunc(func() { close(r.called) })
 	_, err := conn.Subscribe(rollSubject, func(call *nats.Msg) {
 		ctx, cancel := context.WithTimeout(context.Background(), rollTimeout)
@@ -94,9 +94,9 @@ func (r *roll) hear(msg *nats.Msg) (p presence) {
 	if json.Unmarshal(msg.Data, &p) != nil {
 		return presence{}
 	}
-	r.lobby.NoteSent(p.Sent)
+	r.activator.NoteSent(p.Sent)
 	if p.Awake && !p.Rests {
-		r.lobby.WakeStream()
+		r.activator.WakeStream()
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -108,7 +108,7 @@ func (r *roll) hear(msg *nats.Msg) (p presence) {
 
 // firstLogin returns the earliest login of a client that has waited at any member when that was last heard, or nil.
 func (r *roll) firstLogin() *Login {
-	sent, first := r.lobby.Sent(), r.lobby.FirstLogin()
+	sent, first := r.activator.Sent(), r.activator.FirstLogin()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, login := range r.logins {
@@ -142,8 +142,8 @@ func (r *roll) presence(ctx context.Context) presence {
 	r.mu.Lock()
 	p := r.self
 	r.mu.Unlock()
-	p.Floor, p.Login = floor, r.lobby.FirstLogin()
-	p.Rests, p.Sent = r.lobby.StreamRests(), r.lobby.Sent() // last, so that it is final if the member has stopped publishing
+	p.Floor, p.Login = floor, r.activator.FirstLogin()
+	p.Rests, p.Sent = r.activator.StreamRests(), r.activator.Sent() // last, so that it is final if the member has stopped publishing
 	return p
 }
 

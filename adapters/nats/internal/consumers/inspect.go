@@ -268,7 +268,7 @@ func (in *Inspector) checkPlace(stream *jetstream.StreamInfo, c *jetstream.Consu
 func checkDelivery(c *jetstream.ConsumerInfo, shared bool) string {
 	switch to := c.Config.DeliverSubject; {
 	case to == "" || c.PushBound:
-	case !shared && !embedded.ReachesRoom(to):
+	case !shared && !embedded.ReachesLoginAccount(to):
 		return "no client can hear its deliver subject: choose one below _INBOX"
 	case shared && c.Delivered.Consumer == 0 && c.NumPending > 0 && !strings.HasPrefix(to, embedded.PushPrefix+"."):
 		return "no client has heard its deliver subject: an account needs one below " + embedded.PushPrefix + ", or 'grove stream set'"

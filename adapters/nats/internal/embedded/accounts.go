@@ -16,9 +16,9 @@ const accountUser = "grove-account"
 
 // Accounts admits the clients that log in to an account of Grove. Many goroutines use it at once.
 type Accounts interface {
-	// Admit checks the credentials of a client, and calls enter with the client's room. The errors of sdk.LogIn keep their
-	// meaning. Accounts disconnects the client when its login ends.
-	Admit(ctx context.Context, client uint64, c sdk.Credentials, enter func(*Room)) error
+	// Admit checks the credentials of a client, and calls enter with the NATS account of its login. The errors of sdk.LogIn
+	// keep their meaning. Accounts disconnects the client when its login ends.
+	Admit(ctx context.Context, client uint64, c sdk.Credentials, enter func(*LoginAccount)) error
 	// Has reports whether a client that is connected was admitted.
 	Has(client uint64) bool
 	// Close disconnects the clients. The server calls it before it stops.
@@ -46,7 +46,7 @@ func (a authenticator) admitAccount(c server.ClientAuthentication) error {
 	}
 	ctx, cancel := context.WithTimeout(a.life, loginTimeout)
 	defer cancel()
-	err := a.accounts.Admit(ctx, c.GetID(), credentials, func(r *Room) {
+	err := a.accounts.Admit(ctx, c.GetID(), credentials, func(r *LoginAccount) {
 		c.RegisterUser(&server.User{Username: accountUser, Account: r.account, Permissions: deny(nil, a.denied)})
 	})
 	if err != nil && !errors.Is(err, sdk.ErrNoAccount) && !errors.Is(err, sdk.ErrWrongLogin) {

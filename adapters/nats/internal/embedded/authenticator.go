@@ -37,7 +37,7 @@ type authenticator struct{ *Server }
 //
 // A user of the settings comes before an account of the same name, because the two may have different passwords.
 func (a authenticator) Check(c server.ClientAuthentication) bool {
-	if c.Kind() != server.CLIENT || a.accounts != nil && a.accounts.Has(c.GetID()) { // a second login would stay in the room
+	if c.Kind() != server.CLIENT || a.accounts != nil && a.accounts.Has(c.GetID()) { // a second login would stay in the NATS account of the first
 		return false
 	}
 	if own := a.ownUser(c); own != nil {
@@ -110,14 +110,14 @@ func (a authenticator) ownUser(c server.ClientAuthentication) (user *server.User
 		return nil
 	}
 	switch name := c.GetOpts().Name; {
-	case strings.HasPrefix(name, homePrefix): // LookupAccount would refuse it while it counts as expired; see Homes.Open
+	case strings.HasPrefix(name, streamAccountPrefix): // LookupAccount would refuse it while it counts as expired; see StreamAccounts.Open
 		user.Account, _ = a.LookupOrRegisterAccount(name)
-	case strings.HasPrefix(name, RoomPrefix):
-		room, err := a.LookupAccount(name)
+	case strings.HasPrefix(name, LoginAccountPrefix):
+		loginAccount, err := a.LookupAccount(name)
 		if err != nil {
 			return nil
 		}
-		user.Account = room
+		user.Account = loginAccount
 	}
 	return user
 }

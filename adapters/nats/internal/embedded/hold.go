@@ -37,8 +37,8 @@ var divertible = []string{
 
 // Diversion keeps the JetStream requests of clients from JetStream while it is on, and offers them as [Request] values.
 //
-// It maps their subjects to others, in the global account and in each room, and subscribes to those. A second mapping leads
-// from secret subjects back to JetStream. The requests of ConnectAsPublisher take that way at once.
+// It maps their subjects to others, in the global account and in each login account, and subscribes to those. A second
+// mapping leads from secret subjects back to JetStream. The requests of ConnectAsPublisher take that way at once.
 type Diversion struct {
 	server     *Server
 	held, pass string         // the prefixes that replace apiPrefix

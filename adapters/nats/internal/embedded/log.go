@@ -77,7 +77,7 @@ func (l *serverLog) leaveToGuard(text string) bool {
 var harmlessTexts = []string{
 	"Waiting for routing to be established", "Metalayer blocking snapshot", "Health check OK", "resetting first sequence",
 	"has not established contact with a meta leader",                        // at each start; the adapter reports what lasts
-	"will only fetch valid account keys", "Malformed JetStream API Request", // about a home that this server has not opened yet
+	"will only fetch valid account keys", "Malformed JetStream API Request", // about a stream account that this server has not opened yet
 }
 
 // harmless reports whether a warning is about something that happens in every healthy NATS cluster of embedded servers.

@@ -24,7 +24,7 @@ func OpenStore(c Config) (conn *nats.Conn, stop func(), err error) {
 	}
 	shutdown := func() { ns.Shutdown(); ns.WaitForShutdown() }
 	logins.server = ns
-	registerBeforeStart(ns, StoredHomes(c.StoreDir))
+	registerBeforeStart(ns, StoredStreamAccounts(c.StoreDir))
 	ns.Start()
 	if !ns.ReadyForConnections(startTimeout) {
 		shutdown()
@@ -37,9 +37,10 @@ func OpenStore(c Config) (conn *nats.Conn, stop func(), err error) {
 	return conn, func() { conn.Close(); shutdown() }, nil
 }
 
-// ConnectToStoredHome opens a connection to a home, at the server of a connection from OpenStore. It ends with that server.
-func ConnectToStoredHome(store *nats.Conn, id int64) (*nats.Conn, error) {
-	return nats.Connect("", nats.InProcessServer(store.Opts.InProcessServer), nats.Name(HomeName(id)), nats.NoReconnect(), nats.Timeout(loginTimeout))
+// ConnectToStoredAccount opens a connection to a stream account, at the server of a connection from OpenStore. It ends with
+// that server.
+func ConnectToStoredAccount(store *nats.Conn, id int64) (*nats.Conn, error) {
+	return nats.Connect("", nats.InProcessServer(store.Opts.InProcessServer), nats.Name(StreamAccountName(id)), nats.NoReconnect(), nats.Timeout(loginTimeout))
 }
 
 // byName logs each connection in to the account of its name, or without one to the global account.

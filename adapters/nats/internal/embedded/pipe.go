@@ -14,7 +14,7 @@ func (s *Server) ConnectPipe() (conn *nats.Conn, pipe net.Conn, err error) {
 }
 
 // ConnectPipe is like [Server.ConnectPipe], for the account of a login. The connection may also subscribe.
-func (r *Room) ConnectPipe(options ...nats.Option) (conn *nats.Conn, pipe net.Conn, err error) {
+func (r *LoginAccount) ConnectPipe(options ...nats.Option) (conn *nats.Conn, pipe net.Conn, err error) {
 	return r.server.connectPipe(r.account.Name, options)
 }
 

@@ -7,8 +7,9 @@ import (
 )
 
 // noResolver finds no account. It exists for an effect that nats-server does not document: with any resolver but its own one
-// in memory, a route registers an account that only another server has. So the leader of a consumer knows the rooms of the
-// other members, and sees when a worker there has gone. It would otherwise keep sending messages to its last pull request.
+// in memory, a route registers an account that only another server has. So the leader of a consumer knows the login
+// accounts of the other members, and sees when a worker there has gone. It would otherwise keep sending messages to its
+// last pull request.
 type noResolver struct{}
 
 var _ server.AccountResolver = noResolver{}

@@ -29,9 +29,9 @@ func (s *Server) Wake() error {
 	if !s.IsResting() {
 		return nil
 	}
-	s.homes.mu.Lock()
-	defer s.homes.mu.Unlock()
-	// Nats-server gives JetStream to the global account by itself only if there is no other, and each room is one.
+	s.streamAccounts.mu.Lock()
+	defer s.streamAccounts.mu.Unlock()
+	// Nats-server gives JetStream to the global account by itself only if there is no other, and each login account is one.
 	if err := s.GlobalAccount().EnableJetStream(nil, nil); !server.IsNatsErr(err, server.JSNotEnabledErr) {
 		return errors.Join(errors.New("embedded server: JetStream is on already"), err)
 	}

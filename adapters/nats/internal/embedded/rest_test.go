@@ -49,7 +49,7 @@ func TestRestingServerWakesUnderItsClient(t *testing.T) {
 		if _, err := os.Stat(filepath.Join(dir, "jetstream")); !os.IsNotExist(err) || logins.Load() != 1 || s.StoreError() != nil {
 			t.Fatalf("while it rests: %d logins, its folder: %v, its health: %v", logins.Load(), err, s.StoreError())
 		}
-		_, err = s.TakeRoom(true)
+		_, err = s.TakeLoginAccount(true)
 		check(err)
 
 		check(s.Wake())

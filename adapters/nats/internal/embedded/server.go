@@ -65,7 +65,7 @@ type Config struct {
 
 	Outages *sdk.OutageSignal // says when the server must send its clients away; may be nil
 
-	Homes []int64 // that the server knows from its start, besides those in StoreDir
+	StreamIDs []int64 // that the server knows from its start, besides those in StoreDir
 
 	Accounts func(*Server) Accounts // is called once, before the server accepts clients; nil if none has an account
 }
@@ -74,27 +74,27 @@ type Config struct {
 // messages of the last seconds may be missing, and the publisher sends them again.
 type Server struct {
 	*server.Server
-	keys         ownKeys
-	access       *Access
-	guard        sdk.LoginGuard // may be nil
-	accounts     Accounts       // may be nil
-	rooms        rooms
-	homes        Homes
-	outages      *sdk.OutageSignal
-	diversion    *Diversion
-	life         context.Context // ends with Stop
-	denied       forbidden
-	domain       Domain
-	greeting     greeting
-	log          *serverLog
-	dir          string        // see Dir
-	storeDir     string        // of the streams
-	loggedIn     func()        // may be nil
-	awake        chan struct{} // see Awake
-	outdated     chan struct{} // see Outdated
-	outdate      func()        // closes it
-	stopWatching func()        // ends the goroutines of limitUnread and dismissClients
-	lock         io.Closer     // holds the lock of StoreDir
+	keys           ownKeys
+	access         *Access
+	guard          sdk.LoginGuard // may be nil
+	accounts       Accounts       // may be nil
+	loginAccounts  loginAccounts
+	streamAccounts StreamAccounts
+	outages        *sdk.OutageSignal
+	diversion      *Diversion
+	life           context.Context // ends with Stop
+	denied         forbidden
+	domain         Domain
+	greeting       greeting
+	log            *serverLog
+	dir            string        // see Dir
+	storeDir       string        // of the streams
+	loggedIn       func()        // may be nil
+	awake          chan struct{} // see Awake
+	outdated       chan struct{} // see Outdated
+	outdate        func()        // closes it
+	stopWatching   func()        // ends the goroutines of limitUnread and dismissClients
+	lock           io.Closer     // holds the lock of StoreDir
 
 	subscriptions *Subscriptions
 }
@@ -121,7 +121,7 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	if !c.Rest {
 		close(s.awake)
 	}
-	s.diversion, s.homes = newDiversion(s), Homes{server: s, open: map[int64]*Home{}}
+	s.diversion, s.streamAccounts = newDiversion(s), StreamAccounts{server: s, open: map[int64]*StreamAccount{}}
 	s.subscriptions = newSubscriptions(s, c.Subject)
 	s.outdate = sync.OnceFunc(func() { close(s.outdated) })
 	if s.greeting.tls && c.LimitHandshakes {
@@ -160,13 +160,13 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	life, end := context.WithCancel(context.Background())
 	watching.Go(func() { s.limitUnread(life) })
 	watching.Go(func() { s.dismissClients(life) })
-	s.rooms.plain, s.rooms.withJetStream = sharedSubjects(c, s.diversion.pass)
+	s.loginAccounts.plain, s.loginAccounts.withJetStream = sharedSubjects(c, s.diversion.pass)
 	if s.life = life; c.Accounts != nil {
 		s.accounts = c.Accounts(s)
 	}
 	s.stopWatching = func() { end(); watching.Wait() }
 	options.JetStream = c.JetStream && !c.Rest // NewServer has already noted it for clients and other servers
-	if err = s.runWithHomes(fatal, slices.Concat(c.Homes, StoredHomes(options.StoreDir)), options.JetStream); err == nil {
+	if err = s.runWithAccounts(fatal, slices.Concat(c.StreamIDs, StoredStreamAccounts(options.StoreDir)), options.JetStream); err == nil {
 		err = s.diversion.start(c.Hold && c.JetStream)
 	}
 	// From now on only the health check reads the option. A running JetStream calls that check itself, so a write would race.
@@ -180,8 +180,8 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	return s, nil
 }
 
-// runWithHomes calls run, and opens some homes.
-func (s *Server) runWithHomes(fatal <-chan string, ids []int64, jetStream bool) error {
+// runWithAccounts calls run, and opens some stream accounts.
+func (s *Server) runWithAccounts(fatal <-chan string, ids []int64, jetStream bool) error {
 	if !jetStream {
 		return s.run(fatal)
 	}
@@ -189,7 +189,7 @@ func (s *Server) runWithHomes(fatal <-chan string, ids []int64, jetStream bool) 
 	if err := s.run(fatal); err != nil {
 		return err
 	}
-	return s.homes.OpenAll(ids)
+	return s.streamAccounts.OpenAll(ids)
 }
 
 // run returns when the server accepts connections or has reported a fatal error. That takes as long as the server needs to
@@ -215,8 +215,8 @@ func (s *Server) Stop() {
 	if s.stopWatching(); s.accounts != nil {
 		s.accounts.Close()
 	}
-	for _, home := range s.homes.All() {
-		home.JetStream.Conn().Close()
+	for _, account := range s.streamAccounts.All() {
+		account.JetStream.Conn().Close()
 	}
 	s.Shutdown()
 	s.WaitForShutdown()

@@ -12,33 +12,33 @@ import (
 
 // consumerName identifies a consumer.
 type consumerName struct {
-	home         int64 // 0 for the shared account
+	streamID     int64 // 0 for the shared account
 	stream, name string
 }
 
 // account returns the name of the consumer's NATS account.
 func (c consumerName) account() string {
-	if c.home == 0 {
+	if c.streamID == 0 {
 		return server.DEFAULT_GLOBAL_ACCOUNT
 	}
-	return embedded.HomeName(c.home)
+	return embedded.StreamAccountName(c.streamID)
 }
 
-// connections has a connection with the publisher's rights to each home, and under 0 to the shared account.
+// connections has a connection with the publisher's rights to each stream account, and under 0 to the shared account.
 type connections map[int64]*nats.Conn
 
 func connectionsOf(s *embedded.Server, shared *nats.Conn) connections {
 	all := connections{0: shared}
-	for _, home := range s.Homes().All() {
-		all[home.ID] = home.JetStream.Conn()
+	for _, account := range s.StreamAccounts().All() {
+		all[account.ID] = account.JetStream.Conn()
 	}
 	return all
 }
 
 // nameAfter returns the consumer that the two tokens after prefix name.
-func nameAfter(home int64, prefix, subject string) consumerName {
+func nameAfter(streamID int64, prefix, subject string) consumerName {
 	stream, name, _ := strings.Cut(strings.TrimPrefix(subject, prefix), ".")
-	return consumerName{home, stream, name}
+	return consumerName{streamID, stream, name}
 }
 
 // subject fills the stream and the name into a template of package server.
@@ -52,11 +52,11 @@ func localConsumers(s *server.Server) map[consumerName]*server.ConsumerInfo {
 		return consumers // JetStream is off
 	}
 	for _, account := range all.AccountDetails {
-		home, _ := embedded.HomeID(account.Id)
+		streamID, _ := embedded.StreamID(account.Id)
 		for _, stream := range account.Streams {
 			for _, info := range stream.Consumer {
 				if info.Config != nil {
-					consumers[consumerName{home, info.Stream, info.Name}] = info
+					consumers[consumerName{streamID, info.Stream, info.Name}] = info
 				}
 			}
 		}

@@ -132,7 +132,7 @@ func TestHandOverMovesAConsumerWithItsPlace(t *testing.T) {
 }
 
 // This rests on the resolver in package embedded. Two of the three workers are not at the leader of the consumer.
-func TestPullEndsWithItsWorkerInARoom(t *testing.T) {
+func TestPullEndsWithItsWorkerInALoginAccount(t *testing.T) {
 	nodes := startServers(t)
 	create(t, nodes, jetstream.ConsumerConfig{Name: "d", Durable: "d", DeliverPolicy: jetstream.DeliverNewPolicy})
 	js := nodes[0].jetStream(t)
@@ -147,9 +147,9 @@ func TestPullEndsWithItsWorkerInARoom(t *testing.T) {
 		})
 	}
 	for _, n := range nodes {
-		room, err := n.TakeRoom(true)
+		loginAccount, err := n.TakeLoginAccount(true)
 		must(t, err)
-		worker, err := room.ConnectAsService(nats.Timeout(hangTimeout))
+		worker, err := loginAccount.ConnectAsService(nats.Timeout(hangTimeout))
 		must(t, err)
 		ask(t, worker, "d", subscribe(t, worker, "inbox"), 100)
 		awaitPulls(1)

@@ -106,7 +106,7 @@ func moveConsumers(s *server.Server, conns connections, timeout time.Duration) (
 	var moving []consumerName
 	for c, info := range localConsumers(s) {
 		if hasOnlyCopy(s, c, info) && !isOrdered(info.Config) &&
-			conns[c.home].PublishRequest(c.subject(server.JSApiConsumerEvacuatePeerT), conns[0].NewInbox(), request) == nil {
+			conns[c.streamID].PublishRequest(c.subject(server.JSApiConsumerEvacuatePeerT), conns[0].NewInbox(), request) == nil {
 			moving = append(moving, c)
 		}
 	}
@@ -118,7 +118,7 @@ func moveConsumers(s *server.Server, conns connections, timeout time.Duration) (
 
 // followsOthers reports whether another server leads each group of a server.
 func followsOthers(s *embedded.Server) bool {
-	for _, account := range append(s.StreamAccounts(), server.DEFAULT_SYSTEM_ACCOUNT) {
+	for _, account := range append(s.AccountsWithStreams(), server.DEFAULT_SYSTEM_ACCOUNT) {
 		for _, group := range raftGroups(s.Server, account) {
 			if !group.Observer || group.Size > 1 && (group.Leader == "" || group.Leader == group.ID) {
 				return false

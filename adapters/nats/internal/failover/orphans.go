@@ -37,10 +37,12 @@ type orphan struct{ due, until time.Time }
 // hostedConsumer is an entry of a report.
 type hostedConsumer struct {
 	server.CreateConsumerRequest
-	Home int64 `json:"home,omitempty"`
+	StreamID int64 `json:"home,omitempty"`
 }
 
-func (h *hostedConsumer) name() consumerName { return consumerName{h.Home, h.Stream, h.Config.Name} }
+func (h *hostedConsumer) name() consumerName {
+	return consumerName{h.StreamID, h.Stream, h.Config.Name}
+}
 
 // orphans deletes the consumers that have gone with their server, if their clients know their places.
 type orphans struct {
@@ -75,13 +77,13 @@ func (o *orphans) report(local map[consumerName]*server.ConsumerInfo, again bool
 		if config.DeliverPolicy == server.DeliverNew { // new since its creation
 			config.DeliverPolicy, config.OptStartTime = server.DeliverByStartTime, &info.Created
 		}
-		if c.home != 0 { // no member creates it again, so the report needs no filter of a team
+		if c.streamID != 0 { // no member creates it again, so the report needs no filter of a team
 			config = server.ConsumerConfig{Name: c.name, Durable: config.Durable, AckPolicy: config.AckPolicy, Replicas: config.Replicas}
 		}
-		own = append(own, hostedConsumer{server.CreateConsumerRequest{Stream: c.stream, Config: config}, c.home})
+		own = append(own, hostedConsumer{server.CreateConsumerRequest{Stream: c.stream, Config: config}, c.streamID})
 	}
 	slices.SortFunc(own, func(a, b hostedConsumer) int {
-		return cmp.Or(cmp.Compare(a.Home, b.Home), cmp.Compare(a.Config.Name, b.Config.Name))
+		return cmp.Or(cmp.Compare(a.StreamID, b.StreamID), cmp.Compare(a.Config.Name, b.Config.Name))
 	})
 	text, err := json.Marshal(own)
 	if err != nil || bytes.Equal(text, o.reported) && !again {
@@ -134,12 +136,12 @@ func (o *orphans) elsewhere() map[consumerName]bool {
 }
 
 // noteRequest takes a client's request to create a consumer.
-func (o *orphans) noteRequest(home int64, body []byte, now time.Time) {
+func (o *orphans) noteRequest(streamID int64, body []byte, now time.Time) {
 	var request server.CreateConsumerRequest
 	if len(o.requested) >= maxRequested || len(body) > maxCreateSize || json.Unmarshal(body, &request) != nil || !isOrdered(&request.Config) {
 		return
 	}
-	c := consumerName{home, request.Stream, request.Config.Name}
+	c := consumerName{streamID, request.Stream, request.Config.Name}
 	if _, known := o.requested[c]; !known && isToken(c.stream) && isToken(c.name) {
 		o.requested[c] = now
 	}
@@ -185,18 +187,18 @@ func (o *orphans) remove(local map[consumerName]*server.ConsumerInfo, now time.T
 			o.forget(c)
 		case leader && !now.Before(lost.due):
 			lost.due = now.Add(deleteRetry)
-			_ = o.conns[c.home].PublishRequest(c.subject(server.JSApiConsumerDeleteT), o.inbox+c.subject("%s.%s"), nil) // fails only when the server stops, or the home has ended
+			_ = o.conns[c.streamID].PublishRequest(c.subject(server.JSApiConsumerDeleteT), o.inbox+c.subject("%s.%s"), nil) // fails only when the server stops, or the stream account has ended
 		}
 	}
 }
 
 // noteAnswer takes the answer to a request of remove.
-func (o *orphans) noteAnswer(home int64, msg *nats.Msg) {
+func (o *orphans) noteAnswer(streamID int64, msg *nats.Msg) {
 	var answer server.JSApiConsumerDeleteResponse
 	if json.Unmarshal(msg.Data, &answer) != nil {
 		return
 	}
 	if answer.Success || answer.Error != nil && server.IsNatsErr(answer.Error, server.JSConsumerNotFoundErr, server.JSStreamNotFoundErr) {
-		o.forget(nameAfter(home, o.inbox, msg.Subject))
+		o.forget(nameAfter(streamID, o.inbox, msg.Subject))
 	}
 }

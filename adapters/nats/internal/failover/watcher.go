@@ -31,11 +31,11 @@ const (
 
 // watcher is the state of Watch.
 type watcher struct {
-	server  *embedded.Server
-	heard   chan *nats.Msg
-	homes   map[*nats.Subscription]int64 // the subscriptions in homes
-	log     *slog.Logger
-	orphans orphans
+	server         *embedded.Server
+	heard          chan *nats.Msg
+	streamAccounts map[*nats.Subscription]int64 // the subscriptions in stream accounts
+	log            *slog.Logger
+	orphans        orphans
 
 	present map[string]string    // the names of the servers to which this one has a route, by the ids of their runs
 	absent  map[string]time.Time // since when it has had none to the others, by their names
@@ -56,9 +56,9 @@ func Watch(ctx context.Context, s *embedded.Server, routeClosed <-chan struct{},
 	}
 	defer conn.Close()
 	w := &watcher{server: s, log: log, orphans: newOrphans(s.Server, conn, conn.NewInbox()+"."), absent: map[string]time.Time{}}
-	w.heard, w.homes = make(chan *nats.Msg, queueSize), map[*nats.Subscription]int64{}
+	w.heard, w.streamAccounts = make(chan *nats.Msg, queueSize), map[*nats.Subscription]int64{}
 	defer func() {
-		for sub := range w.homes {
+		for sub := range w.streamAccounts {
 			_ = sub.Unsubscribe() // fails only if the connection is closed
 		}
 	}()
@@ -76,18 +76,18 @@ func (w *watcher) subjects() []string {
 	return []string{createPrefix + "*.>", createdPrefix + "*.*", w.orphans.inbox + "*.*"}
 }
 
-// followHomes listens in the new homes, and forgets the closed ones.
-func (w *watcher) followHomes() {
+// followAccounts listens in the new stream accounts, and forgets the closed ones.
+func (w *watcher) followAccounts() {
 	known := w.orphans.conns
 	w.orphans.conns = connectionsOf(w.server, known[0])
-	maps.DeleteFunc(w.homes, func(sub *nats.Subscription, _ int64) bool { return !sub.IsValid() })
-	for home, conn := range w.orphans.conns {
-		if known[home] == conn {
+	maps.DeleteFunc(w.streamAccounts, func(sub *nats.Subscription, _ int64) bool { return !sub.IsValid() })
+	for streamID, conn := range w.orphans.conns {
+		if known[streamID] == conn {
 			continue
 		}
 		for _, subject := range w.subjects() {
-			if sub, err := conn.ChanSubscribe(subject, w.heard); err == nil { // otherwise the home is closed
-				w.homes[sub] = home
+			if sub, err := conn.ChanSubscribe(subject, w.heard); err == nil { // otherwise the stream account is closed
+				w.streamAccounts[sub] = streamID
 			}
 		}
 	}
@@ -124,17 +124,17 @@ func (w *watcher) isAlert(now time.Time) bool {
 
 // hear handles the report of another member, a request for a consumer, its advisory, or an answer.
 func (w *watcher) hear(msg *nats.Msg, now time.Time) {
-	switch home := w.homes[msg.Sub]; {
-	case !msg.Sub.IsValid(): // its home is closed
+	switch streamID := w.streamAccounts[msg.Sub]; {
+	case !msg.Sub.IsValid(): // its stream account is closed
 	case strings.HasPrefix(msg.Subject, reportSubject):
 		w.orphans.noteReport(strings.TrimPrefix(msg.Subject, reportSubject), msg.Data)
 	case strings.HasPrefix(msg.Subject, createPrefix):
-		w.orphans.noteRequest(home, msg.Data, now)
+		w.orphans.noteRequest(streamID, msg.Data, now)
 	case strings.HasPrefix(msg.Subject, createdPrefix):
-		w.orphans.forget(nameAfter(home, createdPrefix, msg.Subject))
+		w.orphans.forget(nameAfter(streamID, createdPrefix, msg.Subject))
 		w.alertUntil = now.Add(alertInterval) // for the report
 	default:
-		w.orphans.noteAnswer(home, msg)
+		w.orphans.noteAnswer(streamID, msg)
 	}
 }
 
@@ -144,7 +144,7 @@ func (w *watcher) look(now time.Time) {
 	if err != nil {
 		return
 	}
-	w.followHomes()
+	w.followAccounts()
 	before, local := w.present, localConsumers(w.server.Server)
 	w.present = map[string]string{}
 	for _, route := range routes.Routes {

@@ -148,11 +148,11 @@ func writeChanges(t *testing.T) backlog.Config {
 	}
 }
 
-// connect returns a connection of a user, or with the name "room" one in the room of an account.
+// connect returns a connection of a user, or with the name "login" one in a login account.
 func (f *fixture) connect(user string, options ...nats.Option) (conn *nats.Conn) {
 	options = append(options, nats.Timeout(hangTimeout), nats.NoReconnect(), nats.CustomInboxPrefix("_GROVE_PUSH"))
-	if user == "room" {
-		conn = must(must(f.server.TakeRoom(true)).ConnectAsService(options...))
+	if user == "login" {
+		conn = must(must(f.server.TakeLoginAccount(true)).ConnectAsService(options...))
 	} else {
 		conn = must(natstest.Connect(f.server.ClientURL(), append(options, nats.UserInfo(user, "secret"))...))
 	}

@@ -17,7 +17,7 @@ func TestHoldAgainAndAgain(t *testing.T) {
 	f.finish()
 	var clients sync.WaitGroup
 	done := make(chan struct{})
-	for _, user := range []string{"all", "listed", "room", "room"} {
+	for _, user := range []string{"all", "listed", "login", "login"} {
 		conn := f.connect(user)
 		clients.Go(func() {
 			for !t.Failed() {
@@ -48,7 +48,7 @@ func TestHeldRequestsAreBounded(t *testing.T) {
 	natstest.Run(t, func(t *testing.T) {
 		f := newFixture(t, withoutStandIn)
 		conn, large := f.connect("all"), "{}"+strings.Repeat(" ", 7<<20)
-		for range 2 { // the second round finds the room that the first one has used
+		for range 2 { // the second round finds the login account that the first one has used
 			held := f.requested.Load()
 			long := send(conn, "STREAM.INFO."+strings.Repeat("x", 4030), "")
 			first, second := send(conn, "STREAM.INFO.GROVE", large), send(conn, "STREAM.INFO.GROVE", large)

@@ -33,7 +33,7 @@ func TestRequestsWaitForTheStream(t *testing.T) {
 		f.server = must(embedded.Start(f.settings, slog.New(slog.DiscardHandler), nil))
 		f.stop = f.server.Stop
 		conn := f.connect("all")
-		info, inRoom := send(conn, "STREAM.INFO.GROVE", ""), send(f.connect("room"), "STREAM.INFO.GROVE", "")
+		info, inLoginAccount := send(conn, "STREAM.INFO.GROVE", ""), send(f.connect("login"), "STREAM.INFO.GROVE", "")
 		first, second := send(conn, "CONSUMER.MSG.NEXT.GROVE.c", ""), send(conn, "CONSUMER.MSG.NEXT.GROVE.c", "")
 		nobody, demanding := send(conn, "CONSUMER.MSG.NEXT.GROVE.other", ""), must(conn.SubscribeSync(conn.NewInbox()))
 		check(t, conn.PublishMsg(&nats.Msg{Subject: "$JS.API.INFO", Reply: demanding.Subject, Header: nats.Header{"Nats-Required-Api-Level": {"99"}}}))
@@ -46,7 +46,7 @@ func TestRequestsWaitForTheStream(t *testing.T) {
 		must(f.own().CreateConsumer(t.Context(), "GROVE", jetstream.ConsumerConfig{Durable: "c"}))
 		check(t, f.Release(t.Context()))
 		expectAnswer(t, info, `"messages":6`)
-		expectAnswer(t, inRoom, `"messages":6`)
+		expectAnswer(t, inLoginAccount, `"messages":6`)
 		expectAnswer(t, first, "1")
 		expectAnswer(t, second, "2")
 		expectAnswer(t, demanding, "minimum api level")
@@ -123,17 +123,17 @@ func TestDiversionChangesNoRight(t *testing.T) {
 		check(t, listener.FlushTimeout(hangTimeout))
 		for _, state := range []string{"diverted", "released"} {
 			for name, want := range map[string]string{
-				"STREAM.INFO.GROVE":            "[all listed room]",
-				"STREAM.INFO.OTHER":            "[all room]",
-				"STREAM.MSG.GET.GROVE":         "[all listed room]",
-				"CONSUMER.DELETE.GROVE.mine":   "[all listed room]",
-				"CONSUMER.DELETE.GROVE.theirs": "[all room]",
+				"STREAM.INFO.GROVE":            "[all listed login]",
+				"STREAM.INFO.OTHER":            "[all login]",
+				"STREAM.MSG.GET.GROVE":         "[all listed login]",
+				"CONSUMER.DELETE.GROVE.mine":   "[all listed login]",
+				"CONSUMER.DELETE.GROVE.theirs": "[all login]",
 				"CONSUMER.PEER.REMOVE.GROVE.c": "[]",
 				"STREAM.DELETE.GROVE":          "[]",
 			} {
 				for _, prefix := range []string{"$JS.API.", "$JS.HELD.ANOTHERMEMBER."} {
 					var allowed []string
-					for _, user := range []string{"all", "listed", "room", "denied"} {
+					for _, user := range []string{"all", "listed", "login", "denied"} {
 						if isAllowed(user, prefix+name) {
 							allowed = append(allowed, user)
 						}

@@ -17,7 +17,7 @@ import (
 
 // Programs of every style start before the stream exists. Each gets its changes, and no pull request has to expire first.
 func TestConsumersStartBeforeTheStream(t *testing.T) {
-	for _, user := range []string{"all", "listed", "room"} {
+	for _, user := range []string{"all", "listed", "login"} {
 		natstest.Subtest(t, user, func(t *testing.T) {
 			f := newFixture(t, nil)
 			conn, ctx := f.connect(user), t.Context()
@@ -182,7 +182,7 @@ func (f *fixture) standInOf() *standIn {
 func TestStandInKeepsClientsAlive(t *testing.T) {
 	natstest.Run(t, func(t *testing.T) {
 		f := newFixture(t, nil)
-		conn := f.connect("room")
+		conn := f.connect("login")
 		must(jetStream(conn).CreateConsumer(t.Context(), "GROVE", jetstream.ConsumerConfig{Durable: "c"}))
 		once := send(conn, "CONSUMER.MSG.NEXT.GROVE.c", `{"batch":1,"no_wait":true}`)
 		pushed := must(conn.SubscribeSync(conn.NewInbox()))

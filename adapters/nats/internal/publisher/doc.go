@@ -7,8 +7,8 @@
 // gap on a subject that each consumer's filter matches, and publishes a deletion for each node that the stream shows and
 // the snapshot lacks.
 //
-// The package neither connects to NATS nor retries, and does not decide which server publishes. Packages nats and homes do
-// that. The publisher stores no position: the last message of the stream says where to continue.
+// The package neither connects to NATS nor retries, and does not decide which server publishes. Packages nats and
+// accountstreams do that. The publisher stores no position: the last message of the stream says where to continue.
 //
 // # Why the stream has every change once and in order
 //

@@ -6,9 +6,9 @@
 //   - A stream that may read less gets a purge, unless it is on an external server.
 //   - A stream that may read more gets a gap and a snapshot, because its publisher has left out changes.
 //
-// [Apply] carries that out before a publisher starts. Packages homes and token restart their publishers when the record
-// changes. The shared stream's publisher keeps running, so [StartPurges] works beside it. That stream stores no version,
-// and gets no gap when a space is removed.
+// [Apply] carries that out before a publisher starts. Packages accountstreams and token restart their publishers when the
+// record changes. The shared stream's publisher keeps running, so [StartPurges] works beside it. That stream stores no
+// version, and gets no gap when a space is removed.
 //
 // A record leaves out ACLs. Their changes are in the change log and get messages, and package eraser removes what they hide.
 //

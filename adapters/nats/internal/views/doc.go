@@ -1,7 +1,7 @@
 // Package views gives each NATS client with an account of Grove the nodes that this account may read.
 //
-// A view belongs to one login, which is a password or a token, and to one member. Its clients share a room of package
-// embedded, where the usual subjects show the login's own part of the tree:
+// A view belongs to one login, which is a password or a token, and to one member. Its clients share a NATS account of
+// package embedded, where the usual subjects show the login's own part of the tree:
 //
 //   - A relay publishes each change that the login may read and a client subscribes to, with its data (relay.go).
 //   - The request follow returns those changes from any place in the change log (follow.go). A copy's request gets a gap
@@ -13,7 +13,7 @@
 // The Grove server decides what a login may read, at each read. A view stores nothing, so no copy outlives a right. It
 // starts with the login's first client, and ends with the last one or with the login. Of the shared stream and bucket,
 // the package only decides whether a login reaches them (view.go, admin.go). A login with a stream of its own reaches
-// that instead (home.go).
+// that instead (streamlink.go).
 //
 // # Goroutines
 //

@@ -10,7 +10,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// A lease ends with many nodes. The relay builds only the messages that a client in its room subscribes to.
+// A lease ends with many nodes. The relay builds only the messages that a client in its login account subscribes to.
 func TestReaderPassesOverWhatNobodyHears(t *testing.T) {
 	lease := sdk.Transaction{Zxid: 2}
 	for i := range 1000 {

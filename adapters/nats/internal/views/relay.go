@@ -13,10 +13,10 @@ import (
 // again, so it repeats nothing.
 func (w *view) relay(after int64, out publisher.Sender) error {
 	changes := w.newReader(message.After(after), func(ctx context.Context, r fanout.Reader) (sdk.Feed, error) {
-		return w.subscribers.Follow(ctx, w.room.Account(), r)
+		return w.subscribers.Follow(ctx, w.loginAccount.Account(), r)
 	})
 	defer changes.close()
-	changes.hears = w.room.Hears
+	changes.hears = w.loginAccount.Hears
 	var header []byte
 	for {
 		msg, err := changes.next(w.life)

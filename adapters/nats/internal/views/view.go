@@ -35,10 +35,10 @@ type view struct {
 
 	streamsChanged chan struct{} // gets a value when the accounts have other streams, unless one waits
 
-	ready  chan struct{}  // is closed when the relay follows the change log and requests are answered
-	room   *embedded.Room // is set before that
-	shared bool           // is set before that too: the room reaches the shared stream
-	stops  []func()       // end what start has begun, the last one first
+	ready        chan struct{}          // is closed when the relay follows the change log and requests are answered
+	loginAccount *embedded.LoginAccount // is set before that
+	shared       bool                   // is set before that too: the login account reaches the shared stream
+	stops        []func()               // end what start has begun, the last one first
 }
 
 func newView(ctx context.Context, c Config, who []sdk.Identity) *view {
@@ -66,7 +66,7 @@ func (w *view) run(server *embedded.Server, disconnect func()) {
 	}
 }
 
-// start starts the relay and the requests in a new room.
+// start starts the relay and the requests in a new login account.
 func (w *view) start(server *embedded.Server) error {
 	zxid, err := w.awaitServing()
 	if err != nil {
@@ -84,15 +84,15 @@ func (w *view) start(server *embedded.Server) error {
 	if own {
 		err = w.takeAccountForStream(server, stream, rights)
 	} else {
-		refusal, err = w.takeRoom(server, rights)
+		refusal, err = w.takeLoginAccount(server, rights)
 	}
 	if err != nil {
 		return err
 	}
-	w.stops = append(w.stops, w.room.GiveBack)
+	w.stops = append(w.stops, w.loginAccount.GiveBack)
 	var pipe net.Conn
 	publishing, err := w.connect(func(options ...nats.Option) (conn *nats.Conn, err error) {
-		conn, pipe, err = w.room.ConnectPipe(options...)
+		conn, pipe, err = w.loginAccount.ConnectPipe(options...)
 		return conn, err
 	})
 	if err != nil {
@@ -103,14 +103,14 @@ func (w *view) start(server *embedded.Server) error {
 	w.stops = append(w.stops, running.Wait)
 	running.Go(func() { w.end(w.relay(zxid, publisher.NewPipeSender(pipe))) })
 	running.Go(func() { w.end(w.host.followRights(w.life)) })
-	link := &homeLink{view: w, server: server, running: &running}
+	link := &streamLink{view: w, server: server, running: &running}
 	switch {
 	case own:
 		err = link.start(publishing)
 	case refusal != "":
 		err = w.refuseJetStream(publishing, refusal)
 	case w.shared:
-		err = w.room.Overhear(publishing, func(body []byte) { w.Consumers.Names.Declare(w.account, body) })
+		err = w.loginAccount.Overhear(publishing, func(body []byte) { w.Consumers.Names.Declare(w.account, body) })
 	}
 	if err != nil {
 		return err
@@ -119,7 +119,7 @@ func (w *view) start(server *embedded.Server) error {
 	if w.Service == "" {
 		return nil
 	}
-	answering, err := w.connect(w.room.ConnectAsService)
+	answering, err := w.connect(w.loginAccount.ConnectAsService)
 	if err != nil {
 		return err
 	}
@@ -129,8 +129,8 @@ func (w *view) start(server *embedded.Server) error {
 	return answering.FlushTimeout(time.Minute)
 }
 
-// takeRoom takes the room of a login without a stream of its own, and says why it does not reach the shared one.
-func (w *view) takeRoom(server *embedded.Server, rights sdk.Rights) (refusal string, err error) {
+// takeLoginAccount takes the account of a login without a stream of its own, and says why it does not reach the shared one.
+func (w *view) takeLoginAccount(server *embedded.Server, rights sdk.Rights) (refusal string, err error) {
 	if rights.At("/")&sdk.PermRead == 0 { // only the limit of a token takes this away
 		refusal = "this token may read no path, so it has no stream: create one with --allow PATH:r"
 	} else {
@@ -143,22 +143,22 @@ func (w *view) takeRoom(server *embedded.Server, rights sdk.Rights) (refusal str
 		}
 	}
 	if refusal != "" && w.Consumers != nil {
-		w.room, err = server.TakeHomeRoom(0) // no home is attached, so its JetStream requests only reach refuseJetStream
+		w.loginAccount, err = server.TakeForStream(0) // no stream account is attached, so its JetStream requests only reach refuseJetStream
 		return refusal, err
 	}
 	w.shared = refusal == "" && w.Consumers != nil
-	w.room, err = server.TakeRoom(refusal == "")
+	w.loginAccount, err = server.TakeLoginAccount(refusal == "")
 	return "", err
 }
 
-// refuseJetStream answers the JetStream requests of the room with an error. Without an answer, a client would take the
-// status 503 for an election.
+// refuseJetStream answers the JetStream requests of the login account with an error. Without an answer, a client would take
+// the status 503 for an election.
 func (w *view) refuseJetStream(publishing *nats.Conn, why string) error {
-	conn, err := w.connect(w.room.ConnectAsService)
+	conn, err := w.connect(w.loginAccount.ConnectAsService)
 	if err != nil {
 		return err
 	}
-	return w.room.Waiting(publishing, func(request embedded.WaitingRequest) {
+	return w.loginAccount.Waiting(publishing, func(request embedded.WaitingRequest) {
 		_ = request.Refuse(conn, http.StatusBadRequest, why) // a failure of the connection ends the view
 	})
 }

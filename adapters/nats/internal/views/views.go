@@ -79,7 +79,7 @@ func New(c Config, server *embedded.Server) *Views {
 }
 
 // Admit implements embedded.Accounts. The client gets every change that its member applies after Admit has returned.
-func (v *Views) Admit(ctx context.Context, client uint64, c sdk.Credentials, enter func(*embedded.Room)) error {
+func (v *Views) Admit(ctx context.Context, client uint64, c sdk.Credentials, enter func(*embedded.LoginAccount)) error {
 	who, err := sdk.LogIn(ctx, v.config.Host, c)
 	if errors.Is(err, sdk.CodeUnimplemented) {
 		return sdk.ErrNoAccount
@@ -96,10 +96,10 @@ func (v *Views) Admit(ctx context.Context, client uint64, c sdk.Credentials, ent
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	v.mu.Lock() // so remove finds the client in the room, or the client never enters
+	v.mu.Lock() // so remove finds the client in the login account, or the client never enters
 	defer v.mu.Unlock()
 	if w.life.Err() == nil {
-		enter(w.room)
+		enter(w.loginAccount)
 	}
 	return context.Cause(w.life)
 }
@@ -111,7 +111,7 @@ func (v *Views) join(who []sdk.Identity, client uint64) (*view, error) {
 	defer v.mu.Unlock()
 	w := v.byLogin[login]
 	if w == nil || w.life.Err() != nil {
-		if err := v.checkRoom(spaces.AccountOf(who)); err != nil {
+		if err := v.checkLimits(spaces.AccountOf(who)); err != nil {
 			return nil, err
 		}
 		w = newView(v.life, v.config, who)
@@ -126,8 +126,8 @@ func (v *Views) join(who []sdk.Identity, client uint64) (*view, error) {
 	return w, nil
 }
 
-// checkRoom returns an error unless an account may have one more view. The caller holds mu.
-func (v *Views) checkRoom(account string) error {
+// checkLimits returns an error unless an account may have one more view. The caller holds mu.
+func (v *Views) checkLimits(account string) error {
 	own := 0
 	for _, w := range v.byLogin {
 		if w.account == account {

@@ -50,11 +50,11 @@ var wholeBugs = []struct {
 		"if BUG && r.login != nil { grown = nil }", fails(teams.Watchers),
 	},
 	{
-		"stream-skips-changes", "adapters/nats/internal/homes/waker.go", "f.position = dst[n-1].Zxid",
+		"stream-skips-changes", "adapters/nats/internal/fanout/feed.go", "f.position = dst[n-1].Zxid",
 		"if BUG && dst[0].Zxid%5 == 0 { dst[0].Changes = nil }", fails(teams.Streams),
 	},
 	{
-		"steward-deletes-consumers", "adapters/nats/internal/homes/steward.go", "info := stream.CachedInfo()",
+		"reconciler-deletes-consumers", "adapters/nats/internal/accountstreams/reconciler.go", "info := stream.CachedInfo()",
 		`if BUG { _ = stream.DeleteConsumer(ctx, "worker") }`, fails(teams.Places),
 	},
 	{

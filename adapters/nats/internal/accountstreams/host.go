@@ -1,4 +1,4 @@
-package homes
+package accountstreams
 
 import (
 	"context"
@@ -51,8 +51,8 @@ func (h streamHost) Snapshot(ctx context.Context, path string) (sdk.Snapshot, er
 func (f *feeder) beginSnapshot(ctx context.Context) (release func(), err error) {
 	f.inSnapshot.Store(true)
 	if !f.snapshots.TryAcquire(1) {
-		f.faults.note(f.home.ID, ofTurn, errNoTurn)
-		defer f.faults.clear(f.home.ID, ofTurn)
+		f.faults.note(f.account.ID, ofTurn, errNoTurn)
+		defer f.faults.clear(f.account.ID, ofTurn)
 		if err := f.snapshots.Acquire(ctx, 1); err != nil {
 			return nil, err
 		}
@@ -63,7 +63,7 @@ func (f *feeder) beginSnapshot(ctx context.Context) (release func(), err error) 
 // endSnapshot notes that the stream lacks no snapshot.
 func (f *feeder) endSnapshot() {
 	f.inSnapshot.Store(false)
-	f.faults.clear(f.home.ID, ofSnapshot)
+	f.faults.clear(f.account.ID, ofSnapshot)
 }
 
 // countedSnapshot gives its turn back when it is closed.
@@ -103,7 +103,7 @@ func (t term) AvoidGap(ctx context.Context, after, _ int64) error {
 	}
 	t.offered = true
 	other := t.Cluster.WithChangesAfter(ctx, after)
-	if other == "" || cluster.MoveLead(ctx, t.home.JetStream, t.Stream.Name, other) != nil {
+	if other == "" || cluster.MoveLead(ctx, t.account.JetStream, t.Stream.Name, other) != nil {
 		return nil
 	}
 	sleep.For(ctx, jsapi.RequestTimeout) // the keeper ends ctx when the other member leads

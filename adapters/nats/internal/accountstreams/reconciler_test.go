@@ -1,4 +1,4 @@
-package homes
+package accountstreams
 
 import (
 	"errors"
@@ -9,9 +9,9 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 )
 
-func TestStewardReplacesAStreamWhoseMoveNobodyFinishes(t *testing.T) {
+func TestReconcilerReplacesAStreamWhoseMoveNobodyFinishes(t *testing.T) {
 	natstest.Run(t, func(t *testing.T) {
-		dir, s := t.TempDir(), &steward{run: newTestRun()}
+		dir, s := t.TempDir(), &reconciler{run: newTestRun()}
 		server, err := embedded.Start(embedded.Config{Listen: "127.0.0.1:0", JetStream: true, StoreDir: dir, Subject: "grove"}, quiet, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -19,17 +19,17 @@ func TestStewardReplacesAStreamWhoseMoveNobodyFinishes(t *testing.T) {
 		defer server.Stop()
 		s.Server, s.Log, s.Disk = server, quiet, embedded.Disk{Dir: dir, MaxBytes: 1 << 20}
 		s.Stream = publisher.StreamSpec{Name: "GROVE", Prefix: "grove", MaxBytes: 1 << 20, Owned: true}
-		home, err := server.Homes().Open(7)
+		account, err := server.StreamAccounts().Open(7)
 		if err != nil {
 			t.Fatal(err)
 		}
 		config := s.Stream.Config(1)
 		config.Metadata = map[string]string{"grove.restoring": "n2"}
-		if _, err := home.JetStream.CreateStream(t.Context(), config); err != nil {
+		if _, err := account.JetStream.CreateStream(t.Context(), config); err != nil {
 			t.Fatal(err)
 		}
 		for round, want := range []error{errIncomplete, nil, nil} {
-			if err := s.provide(t.Context(), home, goal{replicas: 1, streams: 1}, new(checkState)); !errors.Is(err, want) {
+			if err := s.provide(t.Context(), account, goal{replicas: 1, streams: 1}, new(checkState)); !errors.Is(err, want) {
 				t.Fatalf("check %d: %v, want %v", round, err, want)
 			}
 		}

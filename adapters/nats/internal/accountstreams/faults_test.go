@@ -1,4 +1,4 @@
-package homes
+package accountstreams
 
 import (
 	"context"
@@ -39,14 +39,14 @@ func (r *run) unwellAfter(t *testing.T, d time.Duration, want ...int64) {
 
 func TestFaultOutlastsASlowRoundOfChecks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, state := &steward{run: newTestRun(), states: map[*embedded.Home]*checkState{}}, new(checkState)
-		former := map[*embedded.Home]*checkState{{ID: 7}: state}
-		s.faults.note(7, ofSteward, errBroken)
+		s, state := &reconciler{run: newTestRun(), states: map[*embedded.StreamAccount]*checkState{}}, new(checkState)
+		former := map[*embedded.StreamAccount]*checkState{{ID: 7}: state}
+		s.faults.note(7, ofReconciler, errBroken)
 		s.unwellAfter(t, testTimeout-time.Second)
-		s.faults.note(7, ofSteward, errBroken)
+		s.faults.note(7, ofReconciler, errBroken)
 		s.unwellAfter(t, time.Hour, 7)
 
-		state.busy.Store(true) // the home goes during a check
+		state.busy.Store(true) // the stream account goes during a check
 		s.forget(former)
 		s.unwellAfter(t, 0, 7)
 		state.busy.Store(false)
@@ -59,7 +59,7 @@ func TestFaultOutlastsASlowRoundOfChecks(t *testing.T) {
 func TestSnapshotThatDoesNotEndIsAFault(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newTestRun()
-		first, second := &feeder{run: r, home: &embedded.Home{ID: 1}}, &feeder{run: r, home: &embedded.Home{ID: 2}}
+		first, second := &feeder{run: r, account: &embedded.StreamAccount{ID: 1}}, &feeder{run: r, account: &embedded.StreamAccount{ID: 2}}
 		release, _ := first.beginSnapshot(t.Context())
 		go second.beginSnapshot(t.Context())
 		r.unwellAfter(t, time.Second)

@@ -16,9 +16,9 @@ import (
 // statusTimeout is how long the login of the first client waits for the zxid. Clients give up after 2 s.
 const statusTimeout = 500 * time.Millisecond
 
-// lobby notes the first client of the embedded server and the first use of the shared stream, and holds the JetStream
-// requests until there is that stream. It outlives the restarts of the server, and implements [cluster.Lobby].
-type lobby struct {
+// activator notes the first client of the embedded server and the first use of the shared stream, and holds the JetStream
+// requests until there is that stream. It outlives the restarts of the server, and implements [cluster.Activator].
+type activator struct {
 	*hold.Holder
 	host sdk.Host
 	used chan struct{} // closed when the server must no longer rest
@@ -38,8 +38,8 @@ type lobby struct {
 	released chan struct{}  // closed by the first Release; a receiver needs no lock
 }
 
-func newLobby(host sdk.Host, ledger *leader.Ledger) *lobby {
-	l := &lobby{host: host, used: make(chan struct{}), opened: time.Now(), ledger: ledger, needed: make(chan struct{})}
+func newActivator(host sdk.Host, ledger *leader.Ledger) *activator {
+	l := &activator{host: host, used: make(chan struct{}), opened: time.Now(), ledger: ledger, needed: make(chan struct{})}
 	l.released = make(chan struct{})
 	l.need = sync.OnceFunc(func() { close(l.needed) })
 	l.use = sync.OnceFunc(func() { close(l.used) })
@@ -47,7 +47,7 @@ func newLobby(host sdk.Host, ledger *leader.Ledger) *lobby {
 }
 
 // arrive notes a client. The changes after the first one's login are published, so that plain subscribers hear them.
-func (l *lobby) arrive() {
+func (l *activator) arrive() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.first != nil || !isOpen(l.released) {
@@ -60,7 +60,7 @@ func (l *lobby) arrive() {
 }
 
 // request notes a client's request for the shared stream, and wakes that. The fill ends before the first request.
-func (l *lobby) request() {
+func (l *activator) request() {
 	l.arrive()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -73,30 +73,30 @@ func (l *lobby) request() {
 	l.WakeStream()
 }
 
-func (l *lobby) status() (sdk.Status, error) {
+func (l *activator) status() (sdk.Status, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), statusTimeout)
 	defer cancel()
 	return l.host.Status(ctx)
 }
 
-// WakeStream implements cluster.Lobby.
-func (l *lobby) WakeStream() {
+// WakeStream implements cluster.Activator.
+func (l *activator) WakeStream() {
 	l.need()
 	l.use()
 }
 
-// StreamRests implements cluster.Lobby.
-func (l *lobby) StreamRests() bool { return isOpen(l.needed) }
+// StreamRests implements cluster.Activator.
+func (l *activator) StreamRests() bool { return isOpen(l.needed) }
 
-// Sent implements cluster.Lobby.
-func (l *lobby) Sent() message.Position {
+// Sent implements cluster.Activator.
+func (l *activator) Sent() message.Position {
 	l.sentMu.Lock()
 	defer l.sentMu.Unlock()
 	return l.sent
 }
 
-// NoteSent implements cluster.Lobby.
-func (l *lobby) NoteSent(at message.Position) {
+// NoteSent implements cluster.Activator.
+func (l *activator) NoteSent(at message.Position) {
 	l.sentMu.Lock()
 	defer l.sentMu.Unlock()
 	if l.sent.Before(at) {
@@ -106,7 +106,7 @@ func (l *lobby) NoteSent(at message.Position) {
 }
 
 // isResting reports whether no member has had a client.
-func (l *lobby) isResting() bool { return isOpen(l.used) }
+func (l *activator) isResting() bool { return isOpen(l.used) }
 
 func isOpen(c <-chan struct{}) bool {
 	select {
@@ -117,15 +117,15 @@ func isOpen(c <-chan struct{}) bool {
 	}
 }
 
-// FirstLogin implements cluster.Lobby.
-func (l *lobby) FirstLogin() *cluster.Login {
+// FirstLogin implements cluster.Activator.
+func (l *activator) FirstLogin() *cluster.Login {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.first.Advance(l.Sent())
 }
 
-// Release implements cluster.Lobby.
-func (l *lobby) Release(ctx context.Context) error {
+// Release implements cluster.Activator.
+func (l *activator) Release(ctx context.Context) error {
 	if err := l.Holder.Release(ctx); err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package homes
+package accountstreams
 
 import (
 	"context"
@@ -75,7 +75,7 @@ func (k *Keeper) Start(ctx context.Context, c Config) (stop func()) {
 		if err := r.readFirstRecord(ctx); err != nil {
 			return
 		}
-		for _, part := range []func(context.Context){r.followRecord, r.followLeaders, (&steward{run: r}).keepChecking} {
+		for _, part := range []func(context.Context){r.followRecord, r.followLeaders, (&reconciler{run: r}).keepChecking} {
 			running.Go(func() { part(ctx) })
 		}
 	})
@@ -147,7 +147,7 @@ func (r *run) pauseAfter(ctx context.Context, err error) {
 	sleep.For(ctx, jsapi.MaxRetryDelay)
 }
 
-// followLeaders opens the homes, and runs a feeder for each stream that this server leads.
+// followLeaders opens the stream accounts, and runs a feeder for each stream that this server leads.
 func (r *run) followLeaders(ctx context.Context) {
 	var feeding sync.WaitGroup
 	defer feeding.Wait()
@@ -160,20 +160,20 @@ func (r *run) followLeaders(ctx context.Context) {
 		record, former := r.record.Load(), stops
 		stops = map[int64]context.CancelFunc{}
 		for _, s := range record.List {
-			home, err := r.Server.Homes().Open(s.ID)
+			account, err := r.Server.StreamAccounts().Open(s.ID)
 			switch {
 			case err != nil:
 				r.faults.note(s.ID, ofFeeder, err)
-			case r.Cluster != nil && !r.Server.JetStreamIsStreamLeader(home.Name, r.Stream.Name):
+			case r.Cluster != nil && !r.Server.JetStreamIsStreamLeader(account.Name, r.Stream.Name):
 			case r.Cluster != nil && resigns:
-				_, well = r.Server.JetStreamStepdownStream(home.Name, r.Stream.Name), time.Now() // or after the next timeout
+				_, well = r.Server.JetStreamStepdownStream(account.Name, r.Stream.Name), time.Now() // or after the next timeout
 			case former[s.ID] != nil:
 				stops[s.ID] = former[s.ID]
 				delete(former, s.ID)
 			default:
 				life, stop := context.WithCancel(ctx)
 				stops[s.ID] = stop
-				f := &feeder{run: r, home: home, reader: s.Reader, log: r.Log.With("stream", s.ID, "account", s.Account)}
+				f := &feeder{run: r, account: account, reader: s.Reader, log: r.Log.With("stream", s.ID, "account", s.Account)}
 				feeding.Go(func() { f.keepFeeding(life) })
 			}
 		}
@@ -196,11 +196,11 @@ func (r *record) await(ctx context.Context, interval time.Duration) {
 	}
 }
 
-// lookUp returns the complete stream of a home. A new leader drops the requests of its first moment, so it asks twice.
-func (r *run) lookUp(ctx context.Context, home *embedded.Home) (stream jetstream.Stream, err error) {
+// lookUp returns the complete stream of an account. A new leader drops the requests of its first moment, so it asks twice.
+func (r *run) lookUp(ctx context.Context, account *embedded.StreamAccount) (stream jetstream.Stream, err error) {
 	for _, timeout := range []time.Duration{2 * leaderInterval, jsapi.RequestTimeout} {
 		asking, cancel := context.WithTimeout(ctx, timeout)
-		stream, err = home.JetStream.Stream(asking, r.Stream.Name)
+		stream, err = account.JetStream.Stream(asking, r.Stream.Name)
 		cancel()
 		if !errors.Is(err, context.DeadlineExceeded) {
 			break

@@ -1,4 +1,4 @@
-package homes
+package accountstreams
 
 import (
 	"log/slog"
@@ -16,7 +16,7 @@ type finder int
 const (
 	ofFeeder finder = iota
 	ofRecord        // has the stream allStreams
-	ofSteward
+	ofReconciler
 	ofSnapshot // an attempt has ended within a snapshot
 	ofTurn     // a feeder waits for its turn to read one
 )
@@ -25,7 +25,7 @@ const (
 const allStreams = 0
 
 // clears reports whether a finder clears each of its faults. They do not expire, because it may need long to find one again.
-func (by finder) clears() bool { return by >= ofSteward }
+func (by finder) clears() bool { return by >= ofReconciler }
 
 type faultKey struct {
 	stream int64

@@ -1,4 +1,4 @@
-package homes
+package accountstreams
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// readySubject is the subject in a home on which its feeder says whether it has caught up.
+// readySubject is the subject in a stream account on which its feeder says whether it has caught up.
 const readySubject = "_GROVE_INBOX.home.ready"
 
 const (
@@ -22,8 +22,8 @@ const (
 )
 
 // answerReady answers the questions of AwaitReady until stop is called.
-func answerReady(home *embedded.Home, isReady func() bool) (stop func(), err error) {
-	sub, err := home.JetStream.Conn().Subscribe(readySubject, func(m *nats.Msg) {
+func answerReady(account *embedded.StreamAccount, isReady func() bool) (stop func(), err error) {
+	sub, err := account.JetStream.Conn().Subscribe(readySubject, func(m *nats.Msg) {
 		if m.Subject == readySubject { // a client can have the stream's messages sent here
 			_ = m.Respond(strconv.AppendBool(nil, isReady())) // the member asks again
 		}
@@ -31,12 +31,12 @@ func answerReady(home *embedded.Home, isReady func() bool) (stop func(), err err
 	return func() { _ = sub.Unsubscribe() }, err // fails only if the connection is closed
 }
 
-// AwaitReady returns nil when the stream of a home has the changes that came before it. Until then, a consumer that asks
+// AwaitReady returns nil when the stream of an account has the changes that came before it. Until then, a consumer that asks
 // only for new changes would get old ones.
-func AwaitReady(ctx context.Context, s *embedded.Server, home *embedded.Home) error {
-	for began := time.Now(); !hasConsumers(s, home); {
+func AwaitReady(ctx context.Context, s *embedded.Server, account *embedded.StreamAccount) error {
+	for began := time.Now(); !hasConsumers(s, account); {
 		asking, cancel := context.WithTimeout(ctx, readyTimeout)
-		answer, err := home.JetStream.Conn().RequestWithContext(asking, readySubject, nil)
+		answer, err := account.JetStream.Conn().RequestWithContext(asking, readySubject, nil)
 		cancel()
 		if err == nil && string(answer.Data) == "true" {
 			return nil
@@ -49,11 +49,11 @@ func AwaitReady(ctx context.Context, s *embedded.Server, home *embedded.Home) er
 	return nil
 }
 
-// hasConsumers reports whether a server's complete copy of a home's stream has consumers, and so has been ready before.
-func hasConsumers(s *embedded.Server, home *embedded.Home) bool {
-	if s.IsResting() || s.Diversion().IsOn() && !s.Homes().Moved.Load() { // the stream may be on its way into the NATS cluster
+// hasConsumers reports whether a server's complete copy of an account's stream has consumers, and so has been ready before.
+func hasConsumers(s *embedded.Server, account *embedded.StreamAccount) bool {
+	if s.IsResting() || s.Diversion().IsOn() && !s.StreamAccounts().Moved.Load() { // the stream may be on its way into the NATS cluster
 		return false
 	}
-	streams, _ := embedded.LocalStreams(s.Server, home.Name, server.JSzOptions{}) // without JetStream there are none
+	streams, _ := embedded.LocalStreams(s.Server, account.Name, server.JSzOptions{}) // without JetStream there are none
 	return len(streams) > 0 && streams[0].State.Consumers > 0
 }

@@ -1,4 +1,4 @@
-package homes
+package accountstreams
 
 import (
 	"cmp"
@@ -29,12 +29,12 @@ var (
 	errIncomplete   = errors.New("its move into the NATS cluster is unfinished")
 )
 
-// feeder publishes to the stream of one home while this member leads it. One goroutine uses it.
+// feeder publishes to the stream of one account while this member leads it. One goroutine uses it.
 type feeder struct {
 	*run
-	home   *embedded.Home
-	reader []sdk.Identity
-	log    *slog.Logger
+	account *embedded.StreamAccount
+	reader  []sdk.Identity
+	log     *slog.Logger
 
 	publisher  publisher.Publisher
 	offered    bool        // it has offered the stream to another member
@@ -43,7 +43,7 @@ type feeder struct {
 
 // keepFeeding repeats its attempts until ctx ends.
 func (f *feeder) keepFeeding(ctx context.Context) {
-	defer f.faults.clear(f.home.ID, ofFeeder)
+	defer f.faults.clear(f.account.ID, ofFeeder)
 	defer f.endSnapshot()
 	for delay := jsapi.MinRetryDelay; ; delay = min(2*delay, jsapi.MaxRetryDelay) {
 		stored, err := f.attempt(ctx)
@@ -62,12 +62,12 @@ func (f *feeder) judge(stored int, err error) (failed bool) {
 	inSnapshot, planned := f.inSnapshot.Swap(false), errors.Is(err, errScopeChanged) || publisher.IsOwed(err)
 	switch {
 	case inSnapshot && !planned: // the next attempt repeats what this one has stored
-		f.faults.note(f.home.ID, ofSnapshot, err)
+		f.faults.note(f.account.ID, ofSnapshot, err)
 	case stored > 0, planned:
-		f.faults.clear(f.home.ID, ofFeeder)
+		f.faults.clear(f.account.ID, ofFeeder)
 		return false
 	default:
-		f.faults.note(f.home.ID, ofFeeder, err)
+		f.faults.note(f.account.ID, ofFeeder, err)
 	}
 	return true
 }
@@ -87,15 +87,15 @@ func (f *feeder) attempt(ctx context.Context) (stored int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	now := rights.OfAccount(record, f.home.ID, paths)
-	fitted, err := rights.Apply(ctx, rights.Stream{Target: target, JetStream: f.home.JetStream, Format: f.Publisher.Format}, nil, now)
+	now := rights.OfAccount(record, f.account.ID, paths)
+	fitted, err := rights.Apply(ctx, rights.Stream{Target: target, JetStream: f.account.JetStream, Format: f.Publisher.Format}, nil, now)
 	if err != nil {
 		return 0, err
 	}
 	differs := func(c jetstream.StreamConfig) bool { // a late update can overwrite the version, and its owed gap
 		return c.MaxBytes != fitted.MaxBytes || rights.Stored(c) != rights.Stored(fitted)
 	}
-	ctx, stopWaiting, err := publisher.UntilUpdate(ctx, f.home.JetStream, f.Stream.Name, differs)
+	ctx, stopWaiting, err := publisher.UntilUpdate(ctx, f.account.JetStream, f.Stream.Name, differs)
 	if err != nil {
 		return 0, err
 	}
@@ -111,9 +111,9 @@ func (f *feeder) attempt(ctx context.Context) (stored int, err error) {
 
 // open returns the stream, unless it is ahead of this member, whose rights would then be out of date.
 func (f *feeder) open(ctx context.Context) (t publisher.Target, status sdk.Status, err error) {
-	conn := f.home.JetStream.Conn()
+	conn := f.account.JetStream.Conn()
 	t = publisher.Target{Conn: conn, Sender: publisher.ConnSender{Conn: conn}, Signer: message.ClusterSigner(f.Stream.Name)}
-	t.Stream, err = f.lookUp(ctx, f.home)
+	t.Stream, err = f.lookUp(ctx, f.account)
 	if err != nil {
 		return t, status, err
 	}
@@ -139,7 +139,7 @@ func (f *feeder) untilOtherScope(ctx context.Context, applied rights.Record) (_ 
 	watching.Go(func() {
 		for ctx.Err() == nil {
 			record := f.record.Load()
-			if rights.Decide(applied.Version, nil, rights.OfAccount(record.Streams, f.home.ID, applied.Paths)).Gap {
+			if rights.Decide(applied.Version, nil, rights.OfAccount(record.Streams, f.account.ID, applied.Paths)).Gap {
 				cancel(errScopeChanged)
 			}
 			select {
@@ -154,7 +154,7 @@ func (f *feeder) untilOtherScope(ctx context.Context, applied rights.Record) (_ 
 // publish runs the publisher. The stream is ready when it has the changes up to the zxid last.
 func (f *feeder) publish(ctx context.Context, t publisher.Target, paths sdk.Rights, last int64) (stored int, err error) {
 	var passed atomic.Bool
-	stopAnswering, err := answerReady(f.home, func() bool {
+	stopAnswering, err := answerReady(f.account, func() bool {
 		stats := f.publisher.Stats()
 		return passed.Load() && (stats.Idle || stats.Zxid > last)
 	})
@@ -166,7 +166,7 @@ func (f *feeder) publish(ctx context.Context, t publisher.Target, paths sdk.Righ
 	c, top := f.Publisher, spaces.Top(spaces.Readable(paths))
 	c.Log, c.Ready, t.Term = f.log, f.endSnapshot, term{ctx, f}
 	c.Host = streamHost{spaces.As(f.Host, func(context.Context) ([]sdk.Identity, error) { return f.reader, nil }), top, f}
-	c.WasCut = func() bool { return f.WasCut(f.home.Name) }
+	c.WasCut = func() bool { return f.WasCut(f.account.Name) }
 	c.Login = &publisher.Login{
 		Erase: func(ctx context.Context, path string) error {
 			return eraser.Erase(ctx, t.Stream, f.Stream.Prefix, path, math.MaxInt64)

@@ -11,13 +11,13 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/grove-coordination/grove/adapters/internal/sleep"
+	"github.com/grove-coordination/grove/adapters/nats/internal/accountstreams"
 	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
-	"github.com/grove-coordination/grove/adapters/nats/internal/homes"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// readyTimeout is how long the requests of a room wait for its stream. Later ones are refused until it is ready.
+// readyTimeout is how long the requests of a login account wait for its stream. Later ones are refused until it is ready.
 const readyTimeout = time.Minute
 
 var errStreamChanged = errors.New("the account has got or lost its stream")
@@ -47,43 +47,43 @@ func (w *view) takeAccountForStream(server *embedded.Server, stream sdk.LoginStr
 			bucket = w.Bucket
 		}
 	}
-	w.room, err = server.TakeWithBucket(stream.ID, bucket)
+	w.loginAccount, err = server.TakeWithBucket(stream.ID, bucket)
 	return err
 }
 
-// homeLink connects the room of a view to the home of its login.
-type homeLink struct {
+// streamLink connects the NATS account of a view to the account of its login's stream.
+type streamLink struct {
 	*view
 	server  *embedded.Server
-	conn    *nats.Conn // has the rights of a client; nil if the login has no home, and gets none on demand
+	conn    *nats.Conn // has the rights of a client; nil if the login has no stream, and gets none on demand
 	running *sync.WaitGroup
 
 	mu       sync.Mutex    // guards id and deadline
-	id       int64         // of the home; 0 until the room is attached
+	id       int64         // of the stream; 0 until the login account is attached
 	deadline time.Time     // for the requests that wait
 	released chan struct{} // is closed when the stream is ready
 }
 
-// start attaches the room if the login has its stream, and takes the requests that wait on a publisher's connection.
-func (l *homeLink) start(publishing *nats.Conn) (err error) {
+// start attaches the login's account if it has its stream, and takes the requests that wait on a publisher's connection.
+func (l *streamLink) start(publishing *nats.Conn) (err error) {
 	l.released = make(chan struct{})
-	l.conn, err = l.connect(l.room.ConnectAsService)
+	l.conn, err = l.connect(l.loginAccount.ConnectAsService)
 	if err != nil {
 		return err
 	}
 	if _, err := l.update(false); err != nil {
 		return err
 	}
-	l.stops = append(l.stops, func() { // before the room is given back; no later update does anything
+	l.stops = append(l.stops, func() { // before the login account is given back; no later update does anything
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.id = 0
 	})
-	return l.room.Waiting(publishing, l.forward)
+	return l.loginAccount.Waiting(publishing, l.forward)
 }
 
 // follow calls update after each change of the streams, until the view must end.
-func (l *homeLink) follow() (err error) {
+func (l *streamLink) follow() (err error) {
 	for err == nil {
 		select {
 		case <-l.streamsChanged:
@@ -95,9 +95,9 @@ func (l *homeLink) follow() (err error) {
 	return err
 }
 
-// update attaches the room if the login has got its stream, and with add asks for that. It returns the deadline of the
-// waiting requests, or errStreamChanged if the clients need another room.
-func (l *homeLink) update(add bool) (deadline time.Time, err error) {
+// update attaches the login's account if it has got its stream, and with add asks for that. It returns the deadline of the
+// waiting requests, or errStreamChanged if the clients need another login account.
+func (l *streamLink) update(add bool) (deadline time.Time, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if add && l.id != 0 || l.life.Err() != nil {
@@ -107,26 +107,26 @@ func (l *homeLink) update(add bool) (deadline time.Time, err error) {
 	switch {
 	case err != nil:
 		return l.deadline, err
-	case l.conn == nil && s.ID != 0, l.room.Home() != 0 && l.room.Home() != s.ID:
+	case l.conn == nil && s.ID != 0, l.loginAccount.StreamID() != 0 && l.loginAccount.StreamID() != s.ID:
 		return l.deadline, errStreamChanged
 	case s.ID == l.id:
 		return l.deadline, nil
 	}
-	home, err := l.server.Homes().Open(s.ID)
+	account, err := l.server.StreamAccounts().Open(s.ID)
 	if err != nil {
 		return l.deadline, err
 	}
-	l.room.Attach(home)
+	l.loginAccount.Attach(account)
 	l.id, l.deadline = s.ID, time.Now().Add(readyTimeout)
-	l.running.Go(func() { l.release(home) })
+	l.running.Go(func() { l.release(account) })
 	return l.deadline, nil
 }
 
 // release lets the requests through when the stream is ready.
-func (l *homeLink) release(home *embedded.Home) {
-	err := homes.AwaitReady(l.life, l.server, home)
+func (l *streamLink) release(account *embedded.StreamAccount) {
+	err := accountstreams.AwaitReady(l.life, l.server, account)
 	if err == nil {
-		err = l.room.Release()
+		err = l.loginAccount.Release()
 	}
 	if err != nil {
 		l.end(err)
@@ -137,7 +137,7 @@ func (l *homeLink) release(home *embedded.Home) {
 
 // forward passes a request on when the stream is ready. The first one adds a stream that is missing. A failure of
 // the connection ends the view.
-func (l *homeLink) forward(request embedded.WaitingRequest) {
+func (l *streamLink) forward(request embedded.WaitingRequest) {
 	deadline, err := l.update(true)
 	if err != nil {
 		status := http.StatusServiceUnavailable
@@ -178,11 +178,11 @@ func (w *view) visibleStreams(ctx context.Context, server *embedded.Server) ([]c
 		if !slices.Contains(own.Visible, s.ID) {
 			continue
 		}
-		home, err := server.Homes().Open(s.ID)
+		streamAccount, err := server.StreamAccounts().Open(s.ID)
 		if err != nil {
 			return nil, err
 		}
-		streams = append(streams, consumers.Stream{Stream: s, JetStream: home.JetStream})
+		streams = append(streams, consumers.Stream{Stream: s, JetStream: streamAccount.JetStream})
 	}
 	return streams, err
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/nats-io/nats.go/micro"
 
 	"github.com/grove-coordination/grove/adapters/internal/sleep"
+	"github.com/grove-coordination/grove/adapters/nats/internal/accountstreams"
 	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
-	"github.com/grove-coordination/grove/adapters/nats/internal/homes"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
@@ -28,8 +28,8 @@ const catchUpTimeout = 3 * time.Second
 
 const defaultAccountMaxBytes = 64 << 20
 
-// listHomes returns the IDs of the accounts' streams. It first waits a moment for the member to serve.
-func (f *Frontend) listHomes(ctx context.Context) (ids []int64) {
+// listStreamIDs returns the IDs of the accounts' streams. It first waits a moment for the member to serve.
+func (f *Frontend) listStreamIDs(ctx context.Context) (ids []int64) {
 	host := sdk.Complete(f.whole)
 	all, err := host.AwaitStreams(ctx, 0)
 	if err == nil {
@@ -46,8 +46,9 @@ func (f *Frontend) listHomes(ctx context.Context) (ids []int64) {
 	return ids
 }
 
-// wakeForHomes ends the rest of the embedded server when an account has a stream, so that its first client finds it filled.
-func (f *Frontend) wakeForHomes(ctx context.Context) (stop func()) {
+// wakeForAccountStreams ends the rest of the embedded server when an account has a stream, so that its first client finds
+// it filled.
+func (f *Frontend) wakeForAccountStreams(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var waiting sync.WaitGroup
 	waiting.Go(func() {
@@ -56,20 +57,20 @@ func (f *Frontend) wakeForHomes(ctx context.Context) (stop func()) {
 			all, err = sdk.Complete(f.whole).AwaitStreams(ctx, all.Version) // after an error, the first client wakes it
 		}
 		if len(all.List) > 0 {
-			f.lobby.use()
+			f.activator.use()
 		}
 	})
 	return func() { cancel(); waiting.Wait() }
 }
 
-// startHomes starts to keep the streams of accounts, if the embedded server has JetStream. The context that it returns ends
-// when a standalone server has failed to store them for too long.
-func (f *Frontend) startHomes(ctx context.Context, b *broker) (watched context.Context, stop func()) {
-	if f.lobby == nil {
+// startAccountStreams starts to keep the streams of accounts, if the embedded server has JetStream. The context that it
+// returns ends when a standalone server has failed to store them for too long.
+func (f *Frontend) startAccountStreams(ctx context.Context, b *broker) (watched context.Context, stop func()) {
+	if f.activator == nil {
 		return ctx, func() {}
 	}
 	s := f.settings
-	c := homes.Config{
+	c := accountstreams.Config{
 		Host: f.whole, Server: b.server, Cluster: b.cluster, Outages: f.outages, Stream: s.streamSpec(true), Disk: s.disk(),
 		FaultTimeout: 2 * f.healthTimeout, Hub: f.hub, Log: f.log,
 		// Only the changes of ACLs and the snapshots tell the publisher which values it must erase.
@@ -80,28 +81,28 @@ func (f *Frontend) startHomes(ctx context.Context, b *broker) (watched context.C
 	c.WasCut, c.Publisher.SubjectBytes = f.store.WasCut, s.Memory/accountSubjectShare
 	c.Disk.MaxBytes = min(s.MaxBytes, cmp.Or(s.AccountMaxBytes, defaultAccountMaxBytes))
 	watched, cancel := context.WithCancelCause(ctx)
-	stopKeeper := f.homes.Start(watched, c)
+	stopKeeper := f.accountStreams.Start(watched, c)
 	var running sync.WaitGroup
 	running.Go(func() { f.keepCheckingDebts(watched, b) })
 	running.Go(func() {
 		select {
-		case <-f.lobby.released: // the declarations wait until their consumers exist
+		case <-f.activator.released: // the declarations wait until their consumers exist
 			f.consumers.Names.Run(watched, b.js)
 		case <-watched.Done():
 		}
 	})
-	running.Go(func() { f.noteOwedGapsOfHomes(watched, b) })
+	running.Go(func() { f.noteOwedGapsOfAccounts(watched, b) })
 	if b.cluster == nil { // package cluster watches the others
-		running.Go(func() { cancel(f.awaitStalledHome(watched, b)) })
+		running.Go(func() { cancel(f.awaitStalledAccount(watched, b)) })
 	}
 	return watched, func() { cancel(nil); stopKeeper(); running.Wait() }
 }
 
-// awaitStalledHome returns embedded.ErrStalled when only a restart lets the server store an account's changes again.
-func (f *Frontend) awaitStalledHome(ctx context.Context, b *broker) error {
+// awaitStalledAccount returns embedded.ErrStalled when only a restart lets the server store an account's changes again.
+func (f *Frontend) awaitStalledAccount(ctx context.Context, b *broker) error {
 	for stall := f.stallDetector(); sleep.For(ctx, time.Second); {
 		var err error
-		if _, unwell := f.homes.Health(); len(unwell) > 0 {
+		if _, unwell := f.accountStreams.Health(); len(unwell) > 0 {
 			err = b.server.StoreError()
 		}
 		if stall.Stalled(err != nil, time.Now()) {
@@ -111,10 +112,10 @@ func (f *Frontend) awaitStalledHome(ctx context.Context, b *broker) error {
 	return nil
 }
 
-// noteOwedGapsOfHomes calls noteOwedGap for each stream of an account, until it succeeds or ctx ends.
-func (f *Frontend) noteOwedGapsOfHomes(ctx context.Context, b *broker) {
-	for _, home := range b.server.Homes().All() {
-		for f.noteOwedGap(ctx, home.Name, home.JetStream) != nil && !home.JetStream.Conn().IsClosed() {
+// noteOwedGapsOfAccounts calls noteOwedGap for each stream of an account, until it succeeds or ctx ends.
+func (f *Frontend) noteOwedGapsOfAccounts(ctx context.Context, b *broker) {
+	for _, account := range b.server.StreamAccounts().All() {
+		for f.noteOwedGap(ctx, account.Name, account.JetStream) != nil && !account.JetStream.Conn().IsClosed() {
 			if !sleep.For(ctx, jsapi.MaxRetryDelay) {
 				return
 			}

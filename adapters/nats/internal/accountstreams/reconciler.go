@@ -1,4 +1,4 @@
-package homes
+package accountstreams
 
 import (
 	"cmp"
@@ -28,11 +28,11 @@ const (
 	maxConsumers = 256 // of one stream
 )
 
-// steward creates and deletes the streams, and gives them their replicas and their size. Only the leader of a NATS cluster
-// does that.
-type steward struct {
+// reconciler creates and deletes the streams, and gives them their replicas and their size. Only the leader of a NATS
+// cluster does that.
+type reconciler struct {
 	*run
-	states map[*embedded.Home]*checkState // only keepChecking uses the map
+	states map[*embedded.StreamAccount]*checkState // only keepChecking uses the map
 }
 
 // checkState belongs to the goroutine of a check while busy is set.
@@ -45,16 +45,16 @@ type checkState struct {
 
 // keepChecking starts the checks that are due, until ctx ends. It does not wait for them, so a stream without a leader does
 // not delay the others.
-func (s *steward) keepChecking(ctx context.Context) {
+func (s *reconciler) keepChecking(ctx context.Context) {
 	var checking sync.WaitGroup
 	defer checking.Wait()
 	turns := semaphore.NewWeighted(parallelChecks)
 	for ctx.Err() == nil {
 		record, former := s.record.Load(), s.states
-		s.states = map[*embedded.Home]*checkState{}
-		for home, check := range s.checks(ctx, record) {
-			state := cmp.Or(former[home], new(checkState))
-			s.states[home] = state
+		s.states = map[*embedded.StreamAccount]*checkState{}
+		for account, check := range s.checks(ctx, record) {
+			state := cmp.Or(former[account], new(checkState))
+			s.states[account] = state
 			if state.busy.Load() || !check.ended && check.replicas == state.replicas && time.Since(state.well) < calmInterval {
 				continue
 			}
@@ -63,7 +63,7 @@ func (s *steward) keepChecking(ctx context.Context) {
 				defer state.busy.Store(false)
 				if turns.Acquire(ctx, 1) == nil {
 					defer turns.Release(1)
-					s.check(ctx, home, check, state)
+					s.check(ctx, account, check, state)
 				}
 			})
 		}
@@ -72,15 +72,15 @@ func (s *steward) keepChecking(ctx context.Context) {
 	}
 }
 
-// forget clears the faults of the homes for which this member no longer has work, once their last check has ended.
-func (s *steward) forget(former map[*embedded.Home]*checkState) {
-	for home, state := range former {
+// forget clears the faults of the stream accounts for which this member no longer has work, once their last check has ended.
+func (s *reconciler) forget(former map[*embedded.StreamAccount]*checkState) {
+	for account, state := range former {
 		switch {
-		case s.states[home] != nil:
+		case s.states[account] != nil:
 		case state.busy.Load():
-			s.states[home] = state
+			s.states[account] = state
 		default:
-			s.faults.clear(home.ID, ofSteward)
+			s.faults.clear(account.ID, ofReconciler)
 		}
 	}
 }
@@ -92,9 +92,9 @@ type goal struct {
 	streams  int // that share the disk
 }
 
-// checks returns the goal of each home for which this member has work.
-func (s *steward) checks(ctx context.Context, record *record) map[*embedded.Home]goal {
-	goals, open := map[*embedded.Home]goal{}, s.Server.Homes().All()
+// checks returns the goal of each stream account for which this member has work.
+func (s *reconciler) checks(ctx context.Context, record *record) map[*embedded.StreamAccount]goal {
+	goals, open := map[*embedded.StreamAccount]goal{}, s.Server.StreamAccounts().All()
 	if len(open)+len(record.List) == 0 {
 		return nil
 	}
@@ -103,73 +103,73 @@ func (s *steward) checks(ctx context.Context, record *record) map[*embedded.Home
 		g.replicas = s.Cluster.WantedReplicas(ctx)
 	}
 	for _, stream := range record.List {
-		home, err := s.Server.Homes().Open(stream.ID)
+		account, err := s.Server.StreamAccounts().Open(stream.ID)
 		if err == nil && g.replicas > 0 {
-			goals[home] = g
+			goals[account] = g
 		}
 	}
-	for _, home := range open {
-		if !isListed(record.Streams, home) {
-			goals[home] = goal{ended: true, replicas: g.replicas}
+	for _, account := range open {
+		if !isListed(record.Streams, account) {
+			goals[account] = goal{ended: true, replicas: g.replicas}
 		}
 	}
 	return goals
 }
 
-func isListed(all sdk.Streams, home *embedded.Home) bool {
-	return slices.ContainsFunc(all.List, func(s sdk.Stream) bool { return s.ID == home.ID })
+func isListed(all sdk.Streams, account *embedded.StreamAccount) bool {
+	return slices.ContainsFunc(all.List, func(s sdk.Stream) bool { return s.ID == account.ID })
 }
 
-func (s *steward) check(ctx context.Context, home *embedded.Home, g goal, state *checkState) {
+func (s *reconciler) check(ctx context.Context, account *embedded.StreamAccount, g goal, state *checkState) {
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
 	var err error
 	if g.ended {
-		err = s.remove(ctx, home, g.replicas > 0)
+		err = s.remove(ctx, account, g.replicas > 0)
 	} else {
-		err = s.provide(ctx, home, g, state)
+		err = s.provide(ctx, account, g, state)
 	}
 	if err != nil {
 		state.well = time.Time{}
-		s.faults.note(home.ID, ofSteward, err)
+		s.faults.note(account.ID, ofReconciler, err)
 		return
 	}
 	state.well, state.replicas = time.Now(), g.replicas
-	s.faults.clear(home.ID, ofSteward)
+	s.faults.clear(account.ID, ofReconciler)
 }
 
-// remove deletes the stream of a home that has ended, or has the leader do so, and then closes the home.
-func (s *steward) remove(ctx context.Context, home *embedded.Home, leads bool) error {
+// remove deletes the stream of an account that has ended, or has the leader do so, and then closes the account.
+func (s *reconciler) remove(ctx context.Context, account *embedded.StreamAccount, leads bool) error {
 	now, err := sdk.Complete(s.Host).AwaitStreams(ctx, 0)
-	if err != nil || isListed(now, home) || home.ID > now.Zxid { // this member may not have applied its addition yet
+	if err != nil || isListed(now, account) || account.ID > now.Zxid { // this member may not have applied its addition yet
 		return err
 	}
 	if leads {
-		err := home.JetStream.DeleteStream(ctx, s.Stream.Name)
+		err := account.JetStream.DeleteStream(ctx, s.Stream.Name)
 		if err == nil {
-			s.Log.Info("the stream of an account is deleted", "stream", home.ID)
+			s.Log.Info("the stream of an account is deleted", "stream", account.ID)
 		} else if !errors.Is(err, jetstream.ErrStreamNotFound) {
 			return fmt.Errorf("delete it: %w", err)
 		}
 	}
-	copies, err := embedded.LocalStreams(s.Server.Server, home.Name, server.JSzOptions{})
+	copies, err := embedded.LocalStreams(s.Server.Server, account.Name, server.JSzOptions{})
 	switch {
 	case err != nil:
 	case len(copies) == 0:
-		s.Server.Homes().Close(home)
+		s.Server.StreamAccounts().Close(account)
 	case !leads:
-		err = s.Cluster.Introduce(ctx, home) // the leader may never have known it
+		err = s.Cluster.Introduce(ctx, account) // the leader may never have known it
 	}
 	return err
 }
 
 // provide creates or updates a stream, and returns an error unless it has all its copies.
-func (s *steward) provide(ctx context.Context, home *embedded.Home, g goal, state *checkState) error {
-	stream, err := s.lookUp(ctx, home)
+func (s *reconciler) provide(ctx context.Context, account *embedded.StreamAccount, g goal, state *checkState) error {
+	stream, err := s.lookUp(ctx, account)
 	if errors.Is(err, errIncomplete) {
-		return s.deleteIncomplete(ctx, home)
+		return s.deleteIncomplete(ctx, account)
 	} else if errors.Is(err, jetstream.ErrStreamNotFound) {
-		return s.create(ctx, home, g)
+		return s.create(ctx, account, g)
 	} else if err != nil {
 		return err
 	}
@@ -179,11 +179,11 @@ func (s *steward) provide(ctx context.Context, home *embedded.Home, g goal, stat
 		return state.checkCopies(info)
 	}
 	if config.Replicas < g.replicas {
-		if err := s.Cluster.Introduce(ctx, home); err != nil {
+		if err := s.Cluster.Introduce(ctx, account); err != nil {
 			return err
 		}
 	} else if config.Replicas > g.replicas && s.Cluster != nil {
-		s.Cluster.WarnOfFixedReplicas(ctx, stream, g.replicas, "home", home.ID)
+		s.Cluster.WarnOfFixedReplicas(ctx, stream, g.replicas, "home", account.ID)
 	}
 	if config.Replicas != g.replicas {
 		info, err = stream.Info(ctx) // the feeder may have changed the metadata meanwhile
@@ -196,9 +196,9 @@ func (s *steward) provide(ctx context.Context, home *embedded.Home, g goal, stat
 	drops := limit < config.MaxBytes && nearlyFull // perhaps before the feeder has seen the consumers
 	config.Replicas, config.MaxBytes, config.MaxConsumers = g.replicas, limit, maxConsumers
 	if drops {
-		_, err = publisher.Debts{Dir: s.Disk.Dir, Account: home.Name}.Add(ctx, home.JetStream, config)
+		_, err = publisher.Debts{Dir: s.Disk.Dir, Account: account.Name}.Add(ctx, account.JetStream, config)
 	} else {
-		_, err = home.JetStream.UpdateStream(ctx, config)
+		_, err = account.JetStream.UpdateStream(ctx, config)
 	}
 	if err != nil {
 		return fmt.Errorf("give it %d copies: %w", g.replicas, err)
@@ -208,33 +208,33 @@ func (s *steward) provide(ctx context.Context, home *embedded.Home, g goal, stat
 
 // deleteIncomplete deletes a stream whose move into the NATS cluster no member can finish. It always returns an error,
 // so the next check comes soon.
-func (s *steward) deleteIncomplete(ctx context.Context, home *embedded.Home) error {
+func (s *reconciler) deleteIncomplete(ctx context.Context, account *embedded.StreamAccount) error {
 	if s.Cluster != nil && s.Cluster.MayBeMoving(ctx) {
 		return errIncomplete
 	}
-	if _, err := s.lookUp(ctx, home); !errors.Is(err, errIncomplete) { // the move may have ended before the roll call
+	if _, err := s.lookUp(ctx, account); !errors.Is(err, errIncomplete) { // the move may have ended before the roll call
 		return cmp.Or(err, errIncomplete)
 	}
-	if err := home.JetStream.DeleteStream(ctx, s.Stream.Name); err != nil {
+	if err := account.JetStream.DeleteStream(ctx, s.Stream.Name); err != nil {
 		return fmt.Errorf("%w: delete it: %w", errIncomplete, err)
 	}
-	s.Log.Warn("the stream of an account begins again, because no member finishes its move into the NATS cluster", "stream", home.ID)
+	s.Log.Warn("the stream of an account begins again, because no member finishes its move into the NATS cluster", "stream", account.ID)
 	return errIncomplete
 }
 
-func (s *steward) create(ctx context.Context, home *embedded.Home, g goal) error {
+func (s *reconciler) create(ctx context.Context, account *embedded.StreamAccount, g goal) error {
 	create := func(replicas int) error {
 		config := s.Stream.Config(replicas)
 		config.Description = "the changes of the Grove tree that one account may read, in order"
 		config.MaxBytes, config.MaxConsumers = s.Disk.ShareOf(g.streams, 0, 0), maxConsumers
 		config.FirstSeq = publisher.UnusedSequence() // its readers can come from the shared stream, or from a removed one
-		_, err := home.JetStream.CreateStream(ctx, config)
+		_, err := account.JetStream.CreateStream(ctx, config)
 		return err
 	}
 	if s.Cluster == nil {
 		return create(1)
 	}
-	return s.Cluster.CreateInHome(ctx, home, g.replicas, create)
+	return s.Cluster.CreateInAccount(ctx, account, g.replicas, create)
 }
 
 // checkCopies returns an error if a stream has no leader, or a copy that gains no ground. The monitor of the shared stream

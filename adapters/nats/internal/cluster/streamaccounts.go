@@ -14,45 +14,45 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 )
 
-// A server fails to make its copy of a stream whose home it does not know, and does not try again. So a member introduces a
-// home to the others before it gives them copies.
+// A server fails to make its copy of a stream whose NATS account it does not know, and does not try again. So a member
+// introduces a stream account to the others before it gives them copies.
 
-// homeSubject, followed by a member's id, is the subject on which that member takes the name of a home.
-const homeSubject = "_GROVE_INBOX.members.home."
+// introduceSubject, followed by a member's id, is the subject on which that member takes the name of a stream account.
+const introduceSubject = "_GROVE_INBOX.members.home."
 
-// acceptHomes opens the homes that other members introduce, until the connection is closed.
-func (c *Cluster) acceptHomes(conn *nats.Conn) error {
-	_, err := conn.Subscribe(homeSubject+c.self, func(request *nats.Msg) {
-		id, ok := embedded.HomeID(string(request.Data))
+// acceptAccounts opens the stream accounts that other members introduce, until the connection is closed.
+func (c *Cluster) acceptAccounts(conn *nats.Conn) error {
+	_, err := conn.Subscribe(introduceSubject+c.self, func(request *nats.Msg) {
+		id, ok := embedded.StreamID(string(request.Data))
 		if !ok || request.Subject != request.Sub.Subject { // a client can have a stream's messages sent here
 			return
 		}
-		if _, err := c.server.Homes().Open(id); err == nil {
+		if _, err := c.server.StreamAccounts().Open(id); err == nil {
 			_ = request.Respond(nil) // the other member asks again
 		}
 	})
 	return err
 }
 
-// Introduce returns nil when all connected members know a home.
-func (c *Cluster) Introduce(ctx context.Context, home *embedded.Home) error {
+// Introduce returns nil when all connected members know a stream account.
+func (c *Cluster) Introduce(ctx context.Context, account *embedded.StreamAccount) error {
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
 	for _, member := range c.Servers(ctx) {
 		if member == c.self {
 			continue
 		}
-		if _, err := c.roll.conn.RequestWithContext(ctx, homeSubject+member, []byte(home.Name)); err != nil {
+		if _, err := c.roll.conn.RequestWithContext(ctx, introduceSubject+member, []byte(account.Name)); err != nil {
 			return waiting{fmt.Errorf("%s does not know the stream yet: %w", member, err)}
 		}
 	}
 	return nil
 }
 
-// CreateInHome calls create to make the stream of a home with the wanted replicas, or else with those of the connected
-// members. It tries all first, because with fewer NATS may choose a member that it has not missed yet.
-func (c *Cluster) CreateInHome(ctx context.Context, home *embedded.Home, want int, create func(replicas int) error) error {
-	if err := c.Introduce(ctx, home); err != nil {
+// CreateInAccount calls create to make the stream of an account with the wanted replicas, or else with those of the
+// connected members. It tries all first, because with fewer NATS may choose a member that it has not missed yet.
+func (c *Cluster) CreateInAccount(ctx context.Context, account *embedded.StreamAccount, want int, create func(replicas int) error) error {
+	if err := c.Introduce(ctx, account); err != nil {
 		return err
 	}
 	err := create(want)
@@ -86,10 +86,10 @@ func MoveLead(ctx context.Context, js jetstream.JetStream, stream, member string
 	return requestJSON(ctx, js.Conn(), fmt.Sprintf(server.JSApiStreamLeaderStepDownT, stream), request, &reply, &reply.ApiResponse)
 }
 
-// homes returns the homes that the server must know before it takes part in the NATS cluster.
-func (m *Member) homes(ctx context.Context) []int64 {
-	if m.config.Homes == nil {
+// streamIDs returns the IDs of the stream accounts that the server must know before it takes part in the NATS cluster.
+func (m *Member) streamIDs(ctx context.Context) []int64 {
+	if m.config.StreamIDs == nil {
 		return nil
 	}
-	return m.config.Homes(ctx)
+	return m.config.StreamIDs(ctx)
 }
