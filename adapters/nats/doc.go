@@ -8,36 +8,58 @@
 //
 // This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 //
-// # From a change to a message
+// # Accounts
 //
-//  1. Package embedded runs the NATS server, unless the settings name an external one. In a Grove cluster, package cluster
-//     joins the members' embedded servers into one NATS cluster, and package relay carries their connections.
-//     With [Settings.Rest] the shared stream waits for its first JetStream request. Until then one member sends what
-//     plain subscribers want, and stores nothing (direct.go). Package backlog then fills the stream through package restore,
-//     while package hold keeps the JetStream requests of the clients.
-//  2. If several Grove servers share an embedded stream, package leader lets the one publish that leads it. For an external
-//     server, this package elects one with a lock from package treeclient.
-//  3. On that server, package publisher reads the last message of the stream to learn where to continue, and follows the
-//     change log from there. When the core commits a write, the publisher receives its changes.
-//  4. Package message turns each change into a subject, headers and a body, and signs it.
-//  5. Package publisher sends the message, so that the stream stores it only directly after its predecessor. Its package
-//     comment explains why the stream has every change once and in order.
-//  6. The NATS server delivers the message to the subscribers.
+// Two things are called an account. A Grove account is a user, and each of its passwords and tokens is a login. A NATS
+// account is a separate set of subjects and streams. The embedded server has three kinds of those for changes:
 //
-// More parts run beside the publisher. Package kv mirrors a subtree in a key-value bucket. Package service answers
-// requests for the status and for nodes. Package health checks on every member that changes reach the stream and its
-// copies. Package snapshot gives a client a subtree and its place in the stream. Package eraser removes the old values
-// of private nodes from the embedded stream.
-// Package spaces keeps the spaces of teams out of all these. Package views gives a client with an account its own changes.
-// Package fanout watches the change log once for all logins and streams of accounts, and wakes those that want a change.
-// Package token lets a publisher carry what one token may read.
-// Package rights decides for every stream whether a changed right needs a purge or a gap.
-// Package accountstreams keeps the streams that accounts have for themselves. Package consumers monitors and removes
-// consumers. Package hold lets the JetStream requests of clients wait for the stream, and passes them on through package
-// wire. Package store checks and repairs the files of the embedded server, and changes their key.
-// Package failover hands the consumers of a stopping member over, and deletes the ordered ones of a member that is gone.
-// Package outage says when the clients must go to other members.
-// Package jsapi holds the timeouts and error checks that all users of JetStream share.
+//   - The global account has the shared stream, the bucket, and the clients without a Grove account.
+//   - A login account has the clients of one login at one member, and stores nothing.
+//   - A stream account has one stream of a Grove account, and no clients. Login accounts import JetStream from it.
+//
+// # From a change to its readers
+//
+// Each way begins at the change log. Except in the bucket, package message gives a change its subject, headers and body:
+//
+//	change log
+//	├─ spaces ─┬─ publisher ─ shared stream ───────────────── 1. consumer
+//	│          ├─ publisher ───────────────────────────────── 2. plain subscriber without a Grove account
+//	│          └─ kv ─ bucket ─────────────────────────────── 3. watcher of the bucket
+//	├─ fanout ─┬─ views ───────────────────────────────────── 4. plain subscriber or follower with a Grove account
+//	│          └─ accountstreams ─ publisher ─ own stream ─── 5. consumer of a Grove account
+//	└─ token ──── publisher ─ stream ──────────────────────── 6. a team's reader at an external server
+//
+// The ways differ in who publishes, and in whose rights apply:
+//
+//  1. Package spaces leaves out the spaces of teams. One member runs package publisher, which continues after the
+//     stream's last message, and stores every change once and in order. Package leader chooses the member that leads an
+//     embedded stream. For an external server, the members compete for a lock of package treeclient (election.go).
+//  2. These subscribers hear what that publisher sends to the stream. With [Settings.Rest] there is no such stream until a
+//     client uses it (activator.go), and one member sends only what they subscribe to (direct.go). At the first use,
+//     package backlog fills the stream through package restore, while package hold keeps the JetStream requests waiting.
+//  3. Package kv runs beside that publisher, reads the change log by itself, and stores only the present values.
+//  4. At the client's own member, package views reads with the login's rights. It publishes into the login account, and
+//     answers the requests to follow. While nothing that it wants changes, it sleeps in package fanout, which watches the
+//     change log once for all sleepers.
+//  5. The core records which streams exist, and which one a login gets. Package accountstreams creates each in its stream
+//     account, and runs a publisher with its rights at the member that leads it. That publisher sleeps in package fanout
+//     too. Package views attaches the login account to the stream account.
+//  6. With [Settings.Token], package token gives the publisher of way 1 what that token may read, also in spaces.
+//
+// A reader that needs the present nodes first asks package snapshot, whose reply says where to continue on way 1 or 4.
+// Package service answers the requests for the status and for nodes.
+//
+// When rights change, package rights decides whether a stream needs a purge or a gap. Package eraser removes the old
+// values of a node that has become private.
+//
+// # The NATS server
+//
+//   - Package embedded runs it, and package store checks, repairs and converts its files.
+//   - Package cluster joins the members' servers into one NATS cluster, and package relay carries their connections.
+//   - Package failover shortens the consumers' pause when a member goes. Package outage says when clients must leave one.
+//   - Package health checks that changes reach the stream and its copies. Package consumers monitors and removes consumers.
+//
+// Packages jsapi, queue and wire hold code that several parts share. Package asyncapi describes the messages.
 //
 // # Goroutines
 //

@@ -58,7 +58,7 @@ type imports struct {
 	messages []string // their messages enter it
 }
 
-// sharedSubjects returns the imports of both kinds of login accounts.
+// sharedSubjects returns the imports of a login account without and with the shared JetStream.
 func sharedSubjects(c Config, api string) (plain, withJetStream imports) {
 	plain.services = []string{"$SRV.>"}
 	if c.Service != "" {

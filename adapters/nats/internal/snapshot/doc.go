@@ -5,7 +5,7 @@
 // client fills no buffer.
 //
 // The package shows what the messages show, and needs no session. It does not publish to the stream: package publisher
-// publishes the snapshot that follows a gap. Package nats, its only caller, runs it on every member.
+// publishes the snapshot that follows a gap. Package nats runs it on every member, and package views for each login.
 //
 // # Why the client misses nothing
 //
@@ -13,7 +13,7 @@
 // has applied P, and takes the snapshot at a zxid Z >= P. The stream is in zxid order, so every change after Z comes after
 // S. If the stream is behind the member, changes up to Z also come after S, and the client skips them by their zxid.
 //
-// An account reads no stream. Its reply has the request with which package views continues after Z; see [OfLogin].
+// The reply to an account names no stream, but the request with which package views continues after Z; see [OfLogin].
 //
 // # Goroutines
 //
