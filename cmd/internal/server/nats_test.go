@@ -32,7 +32,7 @@ func TestPublisherSettingsAreKeys(t *testing.T) {
 		if _, ok := given[name]; !ok {
 			t.Errorf("the publisher does not get %s", name)
 		}
-		if !slices.Contains(elsewhere, name) && config.Flags().Lookup("nats."+name) == nil {
+		if !slices.Contains(elsewhere, name) && config.Flags().Lookup("nats."+strings.TrimSuffix(name, "_ms")) == nil {
 			t.Errorf("there is no key nats.%s", name)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
+	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
@@ -54,7 +55,7 @@ func TestNoCompiledModulesWithAKey(t *testing.T) {
 	compile := func(keys *datakey.Keyring) {
 		b, conf := &backend{log: slog.New(slog.DiscardHandler)}, core.Config{Dir: cfg.DataDir}
 		defer b.close()
-		if err := b.openEngine(&conf, backendOptions{keys: keys}); err != nil {
+		if err := b.openEngine(&conf, backendOptions{keys: keys, metrics: metrics.New()}); err != nil {
 			t.Fatal(err)
 		}
 		must(conf.Engine.Load(t.Context(), sdk.Module{Code: wasmtest.Guest(wasmtest.I64(0)).Encode()}))
