@@ -73,15 +73,20 @@ func (f ConsumerFault) report(found *Findings, frontend string) {
 	if f.Amount == 1 {
 		consumers = "NATS consumer of " + owner + " is"
 	}
+	state := Warning
+	if f.Account == "" { // they may be another team's, which must not change the caller's status
+		state, remove = OK, list
+	}
+	add := func(help, format string, args ...any) { found.add("consumers", state, help, format, args) }
 	switch f.State {
 	case tooMany:
-		found.warn("consumers", remove, "the number of NATS consumers of %s is at %d %% of a stream's limit", owner, f.Amount)
+		add(remove, "the number of NATS consumers of %s is at %d %% of a stream's limit", owner, f.Amount)
 	case "abandoned":
-		found.warn("consumers", remove, "%d %s abandoned", f.Amount, consumers)
+		add(remove, "%d %s abandoned", f.Amount, consumers)
 	case "near_limit":
-		found.warn("consumers", list, "%d %s near the stream's limit, beyond which it drops unread messages", f.Amount, consumers)
+		add(list, "%d %s near the stream's limit, beyond which it drops unread messages", f.Amount, consumers)
 	default:
-		found.warn("consumers", list, "%d %s %s", f.Amount, consumers, f.State)
+		add(list, "%d %s %s", f.Amount, consumers, f.State)
 	}
 }
 

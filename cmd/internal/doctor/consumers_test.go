@@ -17,9 +17,13 @@ func TestDoctorNamesTheOwnersOfConsumersOnlyToSuperusers(t *testing.T) {
 	})}}}}
 	check := func(p Probe, want ...string) {
 		t.Helper()
+		state := Warning
+		if p.Partial { // the consumers of one team do not change the status of another
+			state = OK
+		}
 		var found Findings
 		checkConsumers(&found, []Probe{p, p})
-		if !slices.EqualFunc(found, want, func(f Finding, text string) bool { return f.Text == text && f.State == Warning }) {
+		if !slices.EqualFunc(found, want, func(f Finding, text string) bool { return f.Text == text && f.State == state }) {
 			t.Errorf("got %+v, want %q", found, want)
 		}
 	}
