@@ -52,6 +52,7 @@
 //
 // A stream that may replace another one begins above all earlier sequence numbers (numbers.go). So a reader that resumes at
 // an old number starts at its beginning, and the publisher adds a gap for it (resumed.go).
+// A reader from a newer stream gets a gap at the end, or an error (rewind.go).
 //
 // # Damaged messages
 //

@@ -29,6 +29,8 @@ const (
 
 // resumed collects the new consumers that start at a sequence number. It outlives an attempt.
 type resumed struct {
+	inboxes pullInboxes
+
 	mu        sync.Mutex                         // guards the fields below
 	unchecked map[string]*jetstream.ConsumerInfo // by name
 	seen      map[string]time.Time               // when each recent one was created
@@ -57,7 +59,7 @@ func (r *resumed) watch(ctx context.Context, t Target) (stop func(), err error) 
 			}
 		}
 	})
-	return func() { cancel(); watching.Wait(); _ = created.Unsubscribe() }, nil // it fails only if the connection is closed
+	return func() { cancel(); watching.Wait(); r.inboxes.stop(); _ = created.Unsubscribe() }, nil // it fails only if the connection is closed
 }
 
 // addAll asks for all consumers until NATS lists them, which it does not do during an election.
@@ -98,6 +100,15 @@ func (r *resumed) add(c *jetstream.ConsumerInfo) {
 	maps.DeleteFunc(r.seen, func(_ string, created time.Time) bool { return time.Since(created) > resumedAge })
 	r.seen[c.Name], r.unchecked[c.Name] = c.Created, c
 	if r.interrupt != nil {
+		r.interrupt()
+	}
+}
+
+// wakeFor ends the follower's wait if a consumer still needs its check.
+func (r *resumed) wakeFor(consumer string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.unchecked[consumer] != nil && r.interrupt != nil {
 		r.interrupt()
 	}
 }
@@ -148,6 +159,7 @@ func (f *follower) checkResumed(ctx context.Context) error {
 		return nil
 	}
 	for _, c := range f.resumed.list() {
+		f.refusePull(c) // at once, because the request may expire soon
 		if c.Config.OptStartSeq > f.laggards.last+1 && time.Since(c.Created) < refillDelay {
 			continue
 		}
@@ -162,9 +174,8 @@ func (f *follower) checkResumed(ctx context.Context) error {
 // checkStart gives a consumer a gap if its start may be a number of another stream, or one from before a repair.
 func (f *follower) checkStart(ctx context.Context, c *jetstream.ConsumerInfo) error {
 	stream, start := f.laggards.target.Stream, c.Config.OptStartSeq
-	if start > f.laggards.last+maxPadding {
-		f.deleteUnreachable(ctx, c)
-		return nil
+	if f.isUnreachable(c) {
+		return f.rewind(ctx, c)
 	}
 	first := stream.CachedInfo().Config.FirstSeq
 	subject, hearsGaps := message.GapSubjectOf(f.Format.Prefix, jsapi.Filters(c.Config))
@@ -198,15 +209,4 @@ func (f *follower) beginsWithGap(ctx context.Context, first uint64, subject stri
 	defer cancel()
 	msg, err := f.laggards.target.Stream.GetMsg(ctx, first)
 	return err == nil && msg.Subject == subject && !message.NamesConsumers(msg.Header)
-}
-
-// deleteUnreachable deletes an ephemeral consumer that no message can reach, so that its client gets an error.
-func (f *follower) deleteUnreachable(ctx context.Context, c *jetstream.ConsumerInfo) {
-	f.Log.Warn("a NATS consumer starts far beyond the end of the stream: restart its program without its sequence number",
-		"consumer", c.Name, "start", c.Config.OptStartSeq, "end", f.laggards.last)
-	if c.Config.Durable == "" {
-		ctx, cancel := context.WithTimeout(ctx, lookTimeout)
-		defer cancel()
-		_ = f.laggards.target.Stream.DeleteConsumer(ctx, c.Name) // the log has its name
-	}
 }
