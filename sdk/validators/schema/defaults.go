@@ -198,7 +198,7 @@ func (f *filler) validate(s subschema, value any) error {
 	if !f.schema.Metered() {
 		return s.Validate(value)
 	}
-	g, _ := f.schema.graph() // prepare has seen the error
+	g, _ := (*f.schema.graph)() // prepare has seen the error
 	r, cost := g.evaluate(s, value, detailedCost, true)
 	switch {
 	case !f.spend(cost) || cost > detailedCost:

@@ -34,9 +34,9 @@ const (
 // Schema is a compiled schema. Many goroutines may use it at once.
 type Schema struct {
 	compiled *jsonschema.Schema
-	negation *jsonschema.Schema    // the library collects no errors below "not"
-	width    int                   // the most steps that one value of a document can take; 0 if the schema is metered
-	graph    func() (graph, error) // builds it once; a metered schema has one
+	negation *jsonschema.Schema     // the library collects no errors below "not"
+	width    int                    // the most steps that one value of a document can take; 0 if the schema is metered
+	graph    *func() (graph, error) // builds it once. The pointer keeps Schema comparable, as it was released
 }
 
 // Metered reports whether the cost of a value is only known after checking it. That is so if several branches of the schema
@@ -70,7 +70,7 @@ func prepare(text []byte, strict bool) (*Schema, error) {
 		replaceComparisons(each)
 	}
 	if err == nil && s.Metered() {
-		_, err = s.graph()
+		_, err = (*s.graph)()
 	}
 	if err != nil {
 		return nil, err
@@ -103,7 +103,7 @@ func compile(text []byte) (s *Schema, document any, reached map[subschema]bool, 
 	}
 	anchors := map[string]int{}
 	countAnchors(document, anchors)
-	s.graph = sync.OnceValues(func() (graph, error) { return newGraph(s.compiled, anchors) })
+	s.graph = new(sync.OnceValues(func() (graph, error) { return newGraph(s.compiled, anchors) }))
 	if len(patterns.ecma) == 0 {
 		s.width, reached, err = measureWidth(s.compiled, anchors)
 		if err != nil && !errors.Is(err, errTooWide) {
@@ -201,7 +201,7 @@ func (s *Schema) cheapest(value any, fuel uint64) *Schema {
 	if bound <= fuel/10 {
 		return s
 	}
-	g, _ := s.graph()
+	g, _ := (*s.graph)()
 	if g == nil { // see explain
 		return s
 	}
@@ -218,14 +218,14 @@ func (s *Schema) fits(sub subschema, value any, fuel uint64) (fits bool, cost ui
 		cost = s.Cost(value)
 		return cost <= fuel && sub.Validate(value) == nil, cost
 	}
-	g, _ := s.graph() // prepare has seen the error
+	g, _ := (*s.graph)() // prepare has seen the error
 	r, cost := g.evaluate(sub, value, fuel, false)
 	return cost <= fuel && !r.failed, cost
 }
 
 // explain returns the errors that an evaluation finds in a value. It returns none if they cost more than detailedCost.
 func (s *Schema) explain(value any) (cost uint64, err error) {
-	g, _ := s.graph()
+	g, _ := (*s.graph)()
 	if g == nil { // only the library can follow the dynamic references of this schema
 		return 0, nil
 	}
