@@ -30,7 +30,7 @@ type Config struct {
 
 	Frontends interface{ Of(session int64) string } // returns the plugin of a session, for a denial; may be nil
 
-	Unknown func() Unknown // returns what a scan does not know about the current write; nil on a server
+	Unknown *Unknown // points to what a scan does not know about the current write; nil on a server
 }
 
 // Door judges writes by the rules in force. All methods may be called by many goroutines.

@@ -15,7 +15,7 @@ func (c *call) Unknown() Unknown {
 	if c.door.cfg.Unknown == nil {
 		return Unknown{}
 	}
-	return c.door.cfg.Unknown()
+	return *c.door.cfg.Unknown
 }
 
 // UpdateWithSpaces is Update for a cluster that has spaces. The map has their names by their paths.

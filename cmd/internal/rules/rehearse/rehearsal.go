@@ -51,7 +51,7 @@ func Open(ctx context.Context, engine sdk.Engine, cfg Config) (*Rehearsal, error
 	}
 	r.stage = newStage(rules.SpacePrefix(r.name)+r.rule.Module, cfg.Code)
 	r.door = admit.New(admit.Config{
-		Engine: engine, Nodes: r.stage, Logger: slog.New(slog.DiscardHandler), Unknown: func() admit.Unknown { return r.unknown },
+		Engine: engine, Nodes: r.stage, Logger: slog.New(slog.DiscardHandler), Unknown: &r.unknown,
 	})
 	r.door.UpdateWithSpaces(0, nil, r.spaces)
 	if err := r.vetAndInstall(ctx, cfg.Vetting); err != nil {
