@@ -84,7 +84,7 @@ func (d directPublisher) publish(ctx context.Context, lease *cluster.Lease) erro
 	}
 	d.direct.Store(true)
 	return d.publisher.RunDirect(ctx, d.publisherConfig(d.host, d.broker), publisher.Direct{
-		After: after, Sender: sender, MaxPayload: int(conn.MaxPayload()), Announce: announce,
+		After: after, Sender: sender, Signer: d.broker.signer, MaxPayload: int(conn.MaxPayload()), Announce: announce,
 		Interest: d.broker.server.GlobalAccount().SubscriptionInterest,
 	})
 }

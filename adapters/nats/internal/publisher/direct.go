@@ -3,9 +3,8 @@ package publisher
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"fmt"
-
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/sdk"
@@ -17,14 +16,15 @@ const (
 	directBytes        = 512 << 10
 )
 
-// unstorable is a header that expects a sequence number that no stream reaches. So a stream that another member has just
+// unstorable is the sequence number of a direct message, which no stream reaches. So a stream that another member has just
 // created refuses the message, and has each change only from its own publisher.
-var unstorable = message.AppendLine(nil, jetstream.ExpectedLastSeqHeader, "9007199254740991")
+const unstorable = 1 << 53
 
 // Direct describes the plain subscribers of an embedded server whose stream rests.
 type Direct struct {
 	After      message.Position // where to continue
 	Sender     Sender
+	Signer     message.Signer
 	MaxPayload int
 	Interest   func(subject string) bool // reports whether a client of any member subscribes to a subject
 
@@ -36,8 +36,8 @@ type Direct struct {
 // all that it has announced, even if ctx ends.
 func (p *Publisher) RunDirect(ctx context.Context, c Config, d Direct) error {
 	f := p.newFollower(c, d.MaxPayload)
-	f.sink, f.position, f.interest = &directSink{Direct: d, counters: &p.counters}, d.After, d.Interest
-	f.batch = directTransactions
+	f.sink = &directSink{Direct: d, counters: &p.counters, stamper: Stamper{Signer: d.Signer}}
+	f.position, f.interest, f.batch = d.After, d.Interest, directTransactions
 	err := f.run(ctx)
 	return cmp.Or(context.Cause(ctx), err)
 }
@@ -52,8 +52,8 @@ type directSink struct {
 	Direct
 	counters *counters
 	batch    []*message.Message
-	bytes    int    // of batch
-	header   []byte // of the last message
+	bytes    int     // of batch
+	stamper  Stamper // gives the messages the same headers as in a stream
 }
 
 func (s *directSink) publish(msg *message.Message) error {
@@ -72,8 +72,11 @@ func (s *directSink) flush(at message.Position) error {
 		return err
 	}
 	for _, msg := range s.batch {
-		s.header = msg.AppendHeader(s.header[:0], msg.ID(), unstorable)
-		if err := s.Sender.Send(Wire{Subject: msg.Subject, Header: s.header, Body: msg.Data}); err != nil {
+		if len(msg.ID()) == 0 { // the sequence number cannot make its id unique
+			s.stamper.salt = rand.Text()[:saltLength]
+		}
+		header := s.stamper.Header(msg, unstorable)
+		if err := s.Sender.Send(Wire{Subject: msg.Subject, Header: header, Body: msg.Data}); err != nil {
 			return fmt.Errorf("publish: %w", err)
 		}
 		s.counters.sent.Add(1)
