@@ -1,21 +1,26 @@
 package embedded
 
 import (
+	"errors"
 	"math"
+	"slices"
 	"sync"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
 )
 
 // Subscriptions tells which changes the clients of a server subscribe to. Many goroutines use it at once.
 //
 // nats-server announces no subscription, and asking each account would take too long. So the accounts of logins import the
-// subjects of changes from one account in which nobody publishes. The monitoring of that account shows the interest of all.
+// subjects of changes from one account without clients. The monitoring of that account shows the interest of all.
+// nats-server does not document that, so Version tries it once, and returns only errors if it does not work.
 type Subscriptions struct {
 	server   *Server
 	subject  string
 	exporter func() (*server.Account, error) // registers it at the first call
+	verified func() error                    // runs verify at the first call
 
 	updating sync.Mutex // is held while an account lacks its import, so that Version waits for the subscriptions of that moment
 }
@@ -26,7 +31,58 @@ func newSubscriptions(s *Server, prefix string) *Subscriptions {
 		account, _ := s.LookupOrRegisterAccount(all.exporterName())
 		return account, account.AddStreamExport(all.subject, nil)
 	})
+	all.verified = sync.OnceValue(func() error {
+		err := all.verify()
+		if err != nil && s.Running() {
+			s.log.log.Warn("each NATS login slows down all writes, because its subscriptions are unknown", "error", err)
+		}
+		return err
+	})
 	return all
+}
+
+var errHiddenSubscription = errors.New("the monitoring of nats-server does not show a subscription to an imported subject")
+
+// verify returns an error unless the monitoring shows new subscriptions, before and after an account gets claims.
+func (all *Subscriptions) verify() error {
+	account, _ := all.server.LookupOrRegisterAccount(LoginAccountPrefix + all.server.ID() + "-probe")
+	if err := all.track(account); err != nil {
+		return err
+	}
+	conn, err := all.server.ConnectAsService(nats.Name(account.Name), nats.NoReconnect(), nats.Timeout(loginTimeout))
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	if err := all.probe(conn, 1); err != nil {
+		return err
+	}
+	all.updateClaims(account, jwt.NewAccountClaims(account.Name))
+	return all.probe(conn, 2)
+}
+
+// probe subscribes on a connection that has the name of its account. It returns an error unless the version grows, and the
+// account then has count subscriptions.
+func (all *Subscriptions) probe(conn *nats.Conn, count int) error {
+	before, _, err := all.readVersion()
+	if err != nil {
+		return err
+	}
+	if _, err := conn.SubscribeSync(all.subject); err != nil {
+		return err
+	}
+	if err := conn.FlushTimeout(loginTimeout); err != nil {
+		return err
+	}
+	after, _, err := all.readVersion()
+	if err != nil {
+		return err
+	}
+	subjects, err := all.List()
+	if err == nil && (after <= before || !slices.Equal(subjects[conn.Opts.Name], slices.Repeat([]string{all.subject}, count))) {
+		return errHiddenSubscription
+	}
+	return err
 }
 
 // Subscriptions returns the subscriptions of this server's clients to changes.
@@ -54,6 +110,13 @@ func (all *Subscriptions) updateClaims(account *server.Account, claims *jwt.Acco
 
 // Version returns a number that grows whenever a subscription begins or ends, and how many there are.
 func (all *Subscriptions) Version() (version uint64, count int, err error) {
+	if err := all.verified(); err != nil {
+		return 0, 0, err
+	}
+	return all.readVersion()
+}
+
+func (all *Subscriptions) readVersion() (version uint64, count int, err error) {
 	all.updating.Lock()
 	defer all.updating.Unlock()
 	info, err := all.server.Accountz(&server.AccountzOptions{Account: all.exporterName()})
