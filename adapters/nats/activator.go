@@ -46,7 +46,7 @@ func newActivator(host sdk.Host, ledger *leader.Ledger) *activator {
 	return l
 }
 
-// arrive notes a client. The changes after the first one's login are published, so that plain subscribers hear them.
+// arrive notes a client. Plain subscribers hear the changes after the first client's login.
 func (l *activator) arrive() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

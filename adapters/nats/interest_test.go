@@ -58,7 +58,7 @@ func TestLoginsReadOnlyWhenTheirNodesChange(t *testing.T) {
 				synctest.Wait()
 			}
 			if n := reads.count.Load(); n > 0 {
-				t.Fatalf("a write that nobody wants causes %d reads", n)
+				t.Fatalf("a write that no subscriber wants causes %d reads", n)
 			}
 			return zxid
 		}

@@ -26,7 +26,7 @@ func infoOfStream(t *testing.T, conn *client.Conn) *jetstream.StreamInfo {
 	return stream.CachedInfo()
 }
 
-// resumeAfter creates the consumer with which an ordered one goes on after a message.
+// resumeAfter creates the consumer with which an ordered one continues after a message.
 func resumeAfter(t *testing.T, conn *client.Conn, last jetstream.Msg, filters ...string) jetstream.Consumer {
 	t.Helper()
 	meta, err := last.Metadata()

@@ -7,7 +7,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Unknown names the facts that nobody knows about a past write. An expression accepts the write if it depends on one.
+// Unknown names the facts that a scan lacks about a past write. An expression accepts the write if it depends on one.
 type Unknown = expression.Unknown
 
 // Unknown tells the expressions what is unknown about the write.

@@ -1,7 +1,7 @@
 package doctor
 
 // checkEditions reports each rule whose verdicts the newest edition would change, once for all members.
-// Below feature level 6 that is no warning: nobody can mend it yet, and a rolling upgrade may wait for the status 0.
+// Below feature level 6 that is no warning: no operator can mend it yet, and a rolling upgrade may wait for the status 0.
 // Neither is it one for a module, which may be right only in edition 1.
 func checkEditions(found *Findings, probes []Probe) {
 	seen := map[Rule]bool{}

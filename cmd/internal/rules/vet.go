@@ -54,7 +54,7 @@ func untyped(schema json.RawMessage) []string {
 type Vetting struct {
 	AllowWeak bool     // the weaknesses give no warnings
 	Strict    bool     // the user has asked for the key strict
-	Edition   int      // that the user has asked for; 0: the default, if the cluster has it
+	Edition   int      // that the user has asked for; 0: the default, if the cluster supports it
 	Warnings  []string // about the last rule that was vetted
 
 	madeStrict bool   // the last rule has got the key strict, which it lacked

@@ -20,8 +20,8 @@ const (
 	maxNews    = 1024                   // right passwords that wait for the Exchange
 )
 
-// fingerprint stands for a secret together with a stored hash. That hash has a random salt, so a fingerprint is useless to
-// someone who lacks it, and to everybody once the password is replaced. It starts with the [hashID].
+// fingerprint identifies a secret together with a stored hash. That hash has a random salt, so a fingerprint is useless
+// without the hash, and also once the password is replaced. It starts with the [hashID].
 type fingerprint [sha256.Size]byte
 
 func fingerprintOf(stored *access.Password, secret string) fingerprint {

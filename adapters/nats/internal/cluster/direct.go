@@ -77,7 +77,7 @@ func (c *Cluster) AwaitLead(ctx context.Context, s Standby) bool {
 }
 
 // WithLease calls publish with a context that ends with the lease. It returns ErrNotLeader if the lease is lost, if another
-// member still has it, or if the stream no longer rests.
+// member holds the lease, or if the stream no longer rests.
 func (c *Cluster) WithLease(ctx context.Context, publish func(context.Context, *Lease) error) error {
 	c.roll.update(func(p *presence) { p.Direct = true })
 	defer c.roll.update(func(p *presence) { p.Direct = false })

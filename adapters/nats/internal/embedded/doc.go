@@ -8,7 +8,7 @@
 // the bucket. Package publisher skips them, and package kv repairs the bucket.
 //
 // A client that is none of the configured users may log in through [Accounts]. It then gets a [LoginAccount], which is a
-// NATS account of its login. If the login has a stream of its own, that account imports JetStream from a [StreamAccount].
+// NATS account of its login. If the login has its own stream, that account imports JetStream from a [StreamAccount].
 //
 // A [Diversion] keeps the JetStream requests of clients from JetStream, so that package hold can let them wait.
 // The requests to a [Domain] take the same way as all others.

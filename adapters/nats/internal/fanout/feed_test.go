@@ -214,7 +214,7 @@ func TestReadersSleepThroughTheChangesOfOthers(t *testing.T) {
 		m.write(7, "/other")
 		m.hasFeeds(1)
 
-		m.change(func() { m.floor = 110 }) // nobody has missed a change
+		m.change(func() { m.floor = 110 }) // no feed has missed a change
 		m.write(1, "/red")
 		red("111/red")
 		m.change(func() { m.paths, m.floor = append(m.paths, "/b**e/lost"), 112 })
@@ -227,7 +227,7 @@ func TestHubReadsOnlyWhatSleepersWant(t *testing.T) {
 		m.follow(m.reader("/red", "/red/**"))
 		m.follow(m.reader("/blue", "/blue/**"))
 		if sent := m.write(10, "/other"); sent != 0 {
-			m.t.Errorf("the core sends %d changes that nobody wants", sent)
+			m.t.Errorf("the core sends %d changes that no feed wants", sent)
 		}
 		m.write(maxUnwanted+1, "/red") // its reader wakes and stalls
 		if sent := m.write(10, "/red"); sent != 0 {

@@ -11,7 +11,7 @@ import (
 
 const (
 	hubBatch    = 64  // transactions that a hub reads at once
-	maxUnwanted = 256 // changes that wake nobody, after which a hub narrows its filter
+	maxUnwanted = 256 // changes that wake no sleeper, after which a hub narrows its filter
 )
 
 // Hub watches the change log for the feeds that sleep. Many goroutines use it at once.
@@ -28,7 +28,7 @@ type Hub struct {
 	stop        context.CancelFunc   // ends the goroutine of the open feed
 }
 
-// sleeper stands for one sleep of a Feed.
+// sleeper holds the state of a Feed during one sleep.
 type sleeper struct {
 	roots       subtrees
 	except      subtrees     // see Reader.Except
@@ -133,7 +133,7 @@ func (h *Hub) reopen(filter subtrees) {
 	go h.follow(ctx, want)
 }
 
-// follow reads one feed until ctx ends. After an error it wakes all sleepers, whose own feeds then go on or report it.
+// follow reads one feed until ctx ends. After an error it wakes all sleepers, whose own feeds then continue or report it.
 func (h *Hub) follow(ctx context.Context, want sdk.Following) {
 	defer h.wakeAll(ctx)
 	feed, err := h.host.Follow(ctx, want)

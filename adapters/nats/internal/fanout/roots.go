@@ -16,7 +16,7 @@ const (
 	maxPatternRoot = 1000 // bytes; see sdk.ParseGlob
 )
 
-// subtrees is a set of subtrees, by their roots. Nobody changes a set that is in use.
+// subtrees is a set of subtrees, by their roots. A set is read-only once it is in use.
 type subtrees map[string]bool
 
 func subtreesOf(roots []string) subtrees {

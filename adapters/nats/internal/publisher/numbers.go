@@ -19,7 +19,7 @@ func IsUsed(info *jetstream.StreamInfo) bool {
 	return info.State.LastSeq >= max(info.Config.FirstSeq, 1)
 }
 
-// renumberIfEmpty lets a stream whose repair has left no message go on above its former numbers. Its consumers would
+// renumberIfEmpty lets a stream whose repair has left no message continue above its former numbers. Its consumers would
 // otherwise wait beyond its end.
 func renumberIfEmpty(ctx context.Context, t Target) error {
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)

@@ -36,7 +36,7 @@ func (m *subjectMeter) add(subject string) {
 	m.uncounted, m.lengths, m.squares = m.uncounted+SubjectCost(len(subject)), m.lengths+n, m.squares+n*n
 }
 
-// cost returns the memory of so many subjects. A few long ones, as at the start of an attempt, do not stand for all.
+// cost returns the memory of so many subjects. A few long ones at the start of an attempt do not skew the estimate.
 func (m *subjectMeter) cost(subjects uint64) int64 {
 	mean := m.squares / max(m.lengths, 1)
 	return int64(subjects) * SubjectCost(int(min(mean, countsPerLimit*m.lengths/max(int64(subjects), 1))))

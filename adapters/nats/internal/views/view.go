@@ -129,7 +129,7 @@ func (w *view) start(server *embedded.Server) error {
 	return answering.FlushTimeout(time.Minute)
 }
 
-// takeLoginAccount takes the account of a login without a stream of its own, and says why it does not reach the shared one.
+// takeLoginAccount takes the account of a login without its own stream, and says why it does not reach the shared one.
 func (w *view) takeLoginAccount(server *embedded.Server, rights sdk.Rights) (refusal string, err error) {
 	if rights.At("/")&sdk.PermRead == 0 { // only the limit of a token takes this away
 		refusal = "this token may read no path, so it has no stream: create one with --allow PATH:r"

@@ -29,7 +29,7 @@ type Directory struct {
 	Authority []byte `json:"authority,omitempty"`
 	// ExternalNATS says that the server publishes to a NATS server that it does not run itself.
 	ExternalNATS bool `json:"external_nats,omitempty"`
-	// AdvertisedNATS is the HOST:PORT that the embedded NATS server names in place of its own, or "".
+	// AdvertisedNATS is the HOST:PORT that the embedded NATS server gives clients instead of its listening address, or "".
 	AdvertisedNATS string `json:"advertised_nats,omitempty"`
 }
 

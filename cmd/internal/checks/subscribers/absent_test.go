@@ -42,7 +42,7 @@ func awaitPause(t *testing.T, m *member) {
 	})
 }
 
-// suspendsServer leaves the member's NATS server running, which has a process of its own.
+// suspendsServer leaves the member's NATS server running, which is a separate process.
 func suspendsServer(s *teams, m *member) (resume func()) { return suspend(s.t, m.Pid()) }
 
 func suspendsAll(s *teams, m *member) (resume func()) {

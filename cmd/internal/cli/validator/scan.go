@@ -141,7 +141,7 @@ func scanCommand(env *cli.Env) *cobra.Command {
 		Long: "Check every node from PATH down (default /) as if it were created now, and print those that the validator would\n" +
 			"refuse. The validator is a module in a file, an installed rule, or one of --schema, --cel and --builtin.\n" +
 			"The command changes nothing. The exit status is 1 if a node would be refused.\n\n" +
-			"Nobody knows who has written a node, or its earlier data. If a refusal depends on them, the node is counted as undecided.\n" +
+			"A scan knows neither a node's writer nor its earlier data. If a refusal depends on them, the node is counted as undecided.\n" +
 			"So it is if the refusal depends on nodes that were created after the node's last write.",
 		Args: tr.args(1),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {

@@ -9,7 +9,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// existing judges a node that exists. A rule judges writes, and nobody knows which ones have made the node. So the rule
+// existing judges a node that exists. A rule judges writes, and a scan cannot tell which ones made the node. So the rule
 // first gets an anonymous write of the present data. If it objects, it gets the other writes that can have made the
 // node, and only an objection that remains is a finding.
 type existing struct {
@@ -43,7 +43,7 @@ func (e *existing) objection(ctx context.Context) (_ admit.Verdict, undecided bo
 	switch {
 	case fault != nil || severityOf(first) == accepted:
 		return first, false
-	case op.Path == "/" && e.stat.Version == 0: // nobody has written it
+	case op.Path == "/" && e.stat.Version == 0: // no client has written it
 		return admit.Verdict{}, false
 	case e.rule.Builtin == "owner" && e.create.ACL == nil: // the user may not read the ACL
 		return admit.Verdict{}, true

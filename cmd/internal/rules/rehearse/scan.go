@@ -148,7 +148,7 @@ func making(ctx context.Context, source Source, path string) (*sdk.Op, sdk.Stat,
 
 func (r *Rehearsal) calls() int64 { return r.Status().Calls }
 
-// live is the tree as a source has it, except for one node.
+// live reads the tree from a source, except for one node.
 type live struct {
 	ctx     context.Context // of the scan
 	source  Source

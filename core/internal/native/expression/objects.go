@@ -12,8 +12,8 @@ import (
 	"cel.dev/cel-go/common/types/traits"
 )
 
-// CEL finds an optional field missing in a value that cannot have fields, such as a text. These hidden names stand for an
-// error then, and otherwise for the value. The variables spare the usual expression the cost of a call.
+// CEL finds an optional field missing in a value that cannot have fields, such as a text. These hidden names evaluate to an
+// error then, and otherwise to the value. The variables spare the usual expression the cost of a call.
 const (
 	newObject      = "@new_object"    // new
 	newOrAbsent    = "@new_or_absent" // new where it is compared with null, which must mean absent data and not the value null

@@ -6,7 +6,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Unknown names the facts that nobody knows about a past write, which a scan judges. They spread through an expression as
+// Unknown names the facts that a scan lacks about the past write that it judges. They spread through an expression as
 // absent data does, but are not null. So an expression refuses the write only if it is false whatever they were.
 type Unknown struct{ Caller, Old, New bool }
 
