@@ -6,12 +6,17 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/nats-io/nats-server/v2/server"
+
 	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/backlog"
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/fanout"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
+	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -83,7 +88,9 @@ func (d directPublisher) publish(ctx context.Context, lease *cluster.Lease) erro
 		return err
 	}
 	d.direct.Store(true)
-	return d.publisher.RunDirect(ctx, d.publisherConfig(d.host, d.broker), publisher.Direct{
+	subscribers := fanout.NewSubscribers(d.hub, embedded.GlobalSubscriptions{Server: d.broker.server}, d.settings.format(d.visibility))
+	host := spaces.Hide(subscribedHost{d.whole, subscribers})
+	return d.publisher.RunDirect(ctx, d.publisherConfig(host, d.broker), publisher.Direct{
 		After: after, Sender: sender, Signer: d.broker.signer, MaxPayload: int(conn.MaxPayload()), Announce: announce,
 		Interest: d.broker.server.GlobalAccount().SubscriptionInterest,
 	})
@@ -106,4 +113,27 @@ func (d directPublisher) position(ctx context.Context, first *cluster.Login) (me
 	}
 	zxid, err := backlog.End(ctx, c)
 	return message.After(zxid), err
+}
+
+// subscribedHost is a host whose feeds sleep while no client without an account subscribes to the nodes that change.
+type subscribedHost struct {
+	sdk.Host
+	subscribers *fanout.Subscribers
+}
+
+// WrappedHost implements sdk.HostWrapper.
+func (h subscribedHost) WrappedHost() sdk.Host { return h.Host }
+
+// Follow implements sdk.Host.
+func (h subscribedHost) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
+	status, err := h.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	open := func(_ context.Context, after int64) (sdk.Feed, error) {
+		want.From = after
+		return h.Host.Follow(ctx, want)
+	}
+	reader := fanout.Reader{Open: open, After: want.From, Last: status.Last, Eager: true} // the fill ends at its position
+	return h.subscribers.Follow(ctx, server.DEFAULT_GLOBAL_ACCOUNT, reader)
 }

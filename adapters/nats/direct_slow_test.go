@@ -162,3 +162,23 @@ func TestStreamRestsWhileTheClusterGrows(t *testing.T) {
 	c.write("a", 3)
 	same(t, "with three", heard(3), written("a", 0, 3))
 }
+
+func TestSubscriberAtAnotherMemberWakesTheDirectPublisher(t *testing.T) {
+	t.Parallel()
+	c := openCell(t)
+	for i := range c.adapters {
+		c.rest(i)
+	}
+	jsAt(t, c.url(0)) // a login without a subscription
+	i := c.awaitDirect()
+	c.write("unwanted", 20)
+	heard := make(chan *nats.Msg, 1)
+	_, err := jsAt(t, c.url((i+1)%3)).Conn().ChanSubscribe("grove.*.a0", heard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	global := c.adapters[i].serving.Load().server.GlobalAccount()
+	until(t, "the route has brought the subscription", func() bool { return global.SubscriptionInterest("grove.created.a0") })
+	c.write("a", 1)
+	until(t, "the subscriber hears the change", func() bool { return len(heard) > 0 })
+}

@@ -35,9 +35,10 @@
 //     stream's last message, and stores every change once and in order. Package leader chooses the member that leads an
 //     embedded stream. For an external server, the members compete for a lock of package treeclient (election.go).
 //  2. These subscribers hear what that publisher sends to the stream. With [Settings.Rest] there is no such stream until a
-//     client uses it (activator.go), and one member sends only what they subscribe to (direct.go). At the first use,
-//     package backlog fills the stream through package restore, while package hold keeps the JetStream requests waiting.
-//  3. Package kv runs beside that publisher, reads the change log by itself, and stores only the present values.
+//     client uses it (activator.go), and one member sends only what they subscribe to (direct.go). It sleeps in package
+//     fanout while other nodes change. At the first use, package backlog fills the stream through package restore, while
+//     package hold keeps the JetStream requests waiting.
+//  3. Package kv runs beside that publisher, reads only its subtree's changes, and stores only the present values.
 //  4. At the client's own member, package views reads with the login's rights. It publishes into the login account, and
 //     answers the requests to follow. While nothing that it wants changes, it sleeps in package fanout, which watches the
 //     change log once for all sleepers.
@@ -50,7 +51,7 @@
 // Package service answers the requests for the status and for nodes.
 //
 // When rights change, package rights decides whether a stream needs a purge or a gap. Package eraser removes the old
-// values of a node that has become private.
+// values of a node that has become private. Package fence disconnects the former logins of a stream before that reads more.
 //
 // # The NATS server
 //

@@ -16,6 +16,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/eraser"
 	"github.com/grove-coordination/grove/adapters/nats/internal/fanout"
+	"github.com/grove-coordination/grove/adapters/nats/internal/fence"
 	"github.com/grove-coordination/grove/adapters/nats/internal/health"
 	"github.com/grove-coordination/grove/adapters/nats/internal/kv"
 	"github.com/grove-coordination/grove/adapters/nats/internal/leader"
@@ -51,6 +52,7 @@ type Frontend struct {
 
 	consumers *consumers.Inspector // nil without JetStream; set by Serve
 	hub       *fanout.Hub          // set by Serve
+	fence     *fence.Fence         // set by Serve
 	outages   *sdk.OutageSignal    // set by Serve
 
 	consumerMonitor consumers.Monitor
@@ -156,7 +158,7 @@ func (f *Frontend) report(err error) {
 func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 	f.log = slog.Default().With("room", "nats")
 	f.whole, host = host, spaces.Hide(host)
-	f.hub = fanout.NewHub(f.whole)
+	f.hub, f.fence = fanout.NewHub(f.whole), fence.New(f.whole)
 	var err error
 	if f.visibility, err = f.settings.visibility(ctx, host); err != nil {
 		return nil // ctx has ended

@@ -86,7 +86,7 @@ func (f *Frontend) clusterConfig(host sdk.Host) cluster.Config {
 	s := f.settings
 	return cluster.Config{
 		Host: host, Server: f.serverConfig(), Relay: s.Relay, Form: s.Form, TreeDir: s.treeDir(), Report: f.report, Log: f.log,
-		Founders: s.Founders, Activator: f.activator, StreamIDs: f.listStreamIDs,
+		Founders: s.Founders, Activator: f.activator, StreamIDs: f.listStreamIDs, CheckLogins: f.fence.Check,
 	}
 }
 
@@ -102,7 +102,8 @@ func (f *Frontend) publisherConfig(host sdk.Host, b *broker) publisher.Config {
 		Ready: func() { f.standby.Store(false); f.setReady(b.address(), nil) },
 	}
 	if f.store != nil {
-		c.SubjectBytes, c.WasCut = s.Memory/sharedSubjectShare, func() bool { return f.store.WasCut(server.DEFAULT_GLOBAL_ACCOUNT) }
+		c.Subjects = publisher.NewSubjectBudget(s.Memory / sharedSubjectShare)
+		c.WasCut = func() bool { return f.store.WasCut(server.DEFAULT_GLOBAL_ACCOUNT) }
 	}
 	return c
 }
@@ -118,7 +119,7 @@ func (f *Frontend) newViews(server *embedded.Server) embedded.Accounts {
 		Host: f.whole, Following: f.filter.Following(0), Format: s.format(message.ShowAll), Service: s.Service, Requests: s.Requests, Log: f.log,
 		SharesPrivate: s.JetStream && s.Data == dataAll, Consumers: f.consumers, SharedStream: f.sharedStream, Hub: f.hub,
 	}
-	c.Bucket = s.KV
+	c.Bucket, c.Fence = s.KV, f.fence
 	if c.Following.Details = s.Details; s.Snapshot {
 		c.Snapshots = new(f.snapshotConfig(nil, message.ShowAll))
 	}

@@ -72,8 +72,9 @@ type Settings struct {
 
 // The subjects of a stream may take these fractions of Settings.Memory.
 const (
-	sharedSubjectShare  = 2
-	accountSubjectShare = 8
+	sharedSubjectShare      = 2
+	accountSubjectShare     = 8
+	allAccountsSubjectShare = 4 // for the streams of all accounts together
 )
 
 // The values of Settings.Data.

@@ -7,6 +7,7 @@
 //   - On the leader of the NATS cluster it creates and deletes the streams, and gives them their replicas (reconciler.go).
 //   - It runs package publisher for each stream that its server leads (feeder.go).
 //   - When a stream may read less or more than before, it has package rights purge it or give it a gap.
+//   - Before a stream reads more, it has the members disconnect the logins that have lost that stream (widened.go).
 //
 // A stream has no open feed while nothing changes below its paths. Package fanout wakes it (feed.go).
 //

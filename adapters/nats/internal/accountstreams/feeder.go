@@ -87,6 +87,10 @@ func (f *feeder) attempt(ctx context.Context) (stored int, err error) {
 	if err != nil {
 		return 0, err
 	}
+	err = f.fenceIfWidened(ctx, rights.Stored(target.Stream.CachedInfo().Config))
+	if err != nil {
+		return 0, err
+	}
 	now := rights.OfAccount(record, f.account.ID, paths)
 	fitted, err := rights.Apply(ctx, rights.Stream{Target: target, JetStream: f.account.JetStream, Format: f.Publisher.Format}, nil, now)
 	if err != nil {
@@ -165,7 +169,7 @@ func (f *feeder) publish(ctx context.Context, t publisher.Target, paths sdk.Righ
 
 	c, top := f.Publisher, spaces.Top(spaces.Readable(paths))
 	c.Log, c.Ready, t.Term = f.log, f.endSnapshot, term{ctx, f}
-	c.Host = streamHost{spaces.As(f.Host, func(context.Context) ([]sdk.Identity, error) { return f.reader, nil }), top, f}
+	c.Host = streamHost{spaces.As(f.Host, func(context.Context) ([]sdk.Identity, error) { return f.reader, nil }), top, paths.Version, f}
 	c.WasCut = func() bool { return f.WasCut(f.account.Name) }
 	c.Login = &publisher.Login{
 		Erase: func(ctx context.Context, path string) error {

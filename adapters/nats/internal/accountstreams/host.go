@@ -20,6 +20,7 @@ const maxSnapshots = 2
 type streamHost struct {
 	sdk.Host        // from spaces.As
 	top      string // all readable nodes lie below it
+	rights   uint64 // the version of those with which the attempt has begun
 	feeder   *feeder
 }
 
@@ -38,7 +39,7 @@ func (h streamHost) Snapshot(ctx context.Context, path string) (sdk.Snapshot, er
 	for ; ; path, _ = sdk.SplitPath(path) {
 		s, err := sdk.Complete(h.Host).Snapshot(ctx, path)
 		if err == nil {
-			return countedSnapshot{s, release}, nil
+			return countedSnapshot{s, h, release}, nil
 		}
 		if !errors.Is(err, sdk.CodeNoNode) || path == "/" {
 			release()
@@ -69,7 +70,18 @@ func (f *feeder) endSnapshot() {
 // countedSnapshot gives its turn back when it is closed.
 type countedSnapshot struct {
 	sdk.Snapshot
+	host    streamHost
 	release func()
+}
+
+// Next implements sdk.Snapshot. It returns only nodes that were read with the rights of the attempt.
+func (s countedSnapshot) Next(ctx context.Context, dst []sdk.Change) (int, error) {
+	n, err := s.Snapshot.Next(ctx, dst)
+	outdated := s.host.checkRights(ctx)
+	if outdated != nil {
+		return 0, outdated
+	}
+	return n, err
 }
 
 // Close implements sdk.Snapshot.

@@ -16,6 +16,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/fanout"
+	"github.com/grove-coordination/grove/adapters/nats/internal/fence"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/adapters/nats/internal/restore"
@@ -32,6 +33,7 @@ const (
 type Config struct {
 	Host    sdk.Host // has the spaces too
 	Hub     *fanout.Hub
+	Fence   *fence.Fence
 	Server  *embedded.Server
 	Cluster *cluster.Cluster // nil if the server is standalone
 	Outages *sdk.OutageSignal
@@ -39,6 +41,8 @@ type Config struct {
 	Stream    publisher.StreamSpec
 	Disk      embedded.Disk    // its MaxBytes is for one stream
 	Publisher publisher.Config // a feeder sets Host, Login, WasCut, Ready and Log
+
+	SubjectBytes int64 // the memory for the subjects of all streams; a member has the part of those that it leads
 
 	WasCut func(account string) bool // see store.Store
 
@@ -159,6 +163,7 @@ func (r *run) followLeaders(ctx context.Context) {
 		resigns := time.Since(well) > outageTimeout
 		record, former := r.record.Load(), stops
 		stops = map[int64]context.CancelFunc{}
+		var added []func()
 		for _, s := range record.List {
 			account, err := r.Server.StreamAccounts().Open(s.ID)
 			switch {
@@ -174,11 +179,17 @@ func (r *run) followLeaders(ctx context.Context) {
 				life, stop := context.WithCancel(ctx)
 				stops[s.ID] = stop
 				f := &feeder{run: r, account: account, reader: s.Reader, log: r.Log.With("stream", s.ID, "account", s.Account)}
-				feeding.Go(func() { f.keepFeeding(life) })
+				added = append(added, func() { f.keepFeeding(life) })
 			}
 		}
 		for _, stop := range former {
 			stop()
+		}
+		if len(stops) > 0 {
+			r.Publisher.Subjects.SetTotal(r.SubjectBytes * int64(len(stops)) / int64(len(record.List)))
+		}
+		for _, feed := range added {
+			feeding.Go(feed)
 		}
 		record.await(ctx, leaderInterval)
 	}

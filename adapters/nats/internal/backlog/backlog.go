@@ -32,7 +32,7 @@ type Config struct {
 	MaxBytes    int64 // the size limit of the stream; 0 for none
 	NoSnapshots bool  // the publisher adds no snapshot after a gap
 
-	SubjectBytes int64 // see publisher.Config
+	SubjectBytes int64 // the memory that the different subjects may take; 0 for no limit
 
 	// FirstSequence returns the number of the first message, given the zxid after which the change log begins. Nil and 0 mean 1.
 	FirstSequence func(floor int64) uint64

@@ -31,8 +31,12 @@ type Cluster struct {
 }
 
 func newCluster(c Config, self string, others []string) *Cluster {
+	routes := newRoutes(self, c.Relay, c.Host, c.Log)
+	if c.CheckLogins != nil {
+		routes.checkLogins = c.CheckLogins
+	}
 	return &Cluster{
-		self: self, others: others, routes: newRoutes(self, c.Relay, c.Host, c.Log), host: c.Host, log: c.Log,
+		self: self, others: others, routes: routes, host: c.Host, log: c.Log,
 		firstLack: sync.OnceValue(time.Now),
 	}
 }

@@ -52,6 +52,9 @@ type Config struct {
 	// StreamIDs returns the IDs of the accounts' streams. It may be nil.
 	StreamIDs func(ctx context.Context) []int64
 
+	// CheckLogins is the method Check of the member's fence.Fence. It may be nil.
+	CheckLogins func()
+
 	Report func(error) // is told why the member cannot publish yet, each time a step has failed
 	Log    *slog.Logger
 }

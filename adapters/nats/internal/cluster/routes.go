@@ -36,6 +36,8 @@ type routes struct {
 	host     sdk.Host
 	log      *slog.Logger
 
+	checkLogins func() // see Config.CheckLogins
+
 	address string        // where this server accepts routes
 	started chan struct{} // closed when address is set
 	closed  chan struct{} // gets a value when a route has closed, unless one waits
@@ -59,6 +61,7 @@ func newRoutes(self, relaySetting string, host sdk.Host, log *slog.Logger) *rout
 	r := &routes{self: self, relay: relaySetting, host: host, password: rand.Text(), log: log, expected: map[string]string{}}
 	r.started, r.open = make(chan struct{}), map[net.Conn]string{}
 	r.closed, r.announced = make(chan struct{}, 1), map[string]string{}
+	r.checkLogins = func() {}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	return r
 }
@@ -253,7 +256,11 @@ func (r *routes) splice(a, b net.Conn, member string) {
 	r.mu.Lock()
 	r.open[a] = member
 	r.mu.Unlock()
-	relay.Splice(pausable{a, &r.paused}, b)
+	remote := b
+	if member != r.self {
+		remote = fenced{b, sync.OnceFunc(r.checkLogins)}
+	}
+	relay.Splice(pausable{a, &r.paused}, remote)
 	r.mu.Lock()
 	delete(r.open, a)
 	r.mu.Unlock()

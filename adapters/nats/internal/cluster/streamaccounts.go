@@ -27,6 +27,9 @@ func (c *Cluster) acceptAccounts(conn *nats.Conn) error {
 		if !ok || request.Subject != request.Sub.Subject { // a client can have a stream's messages sent here
 			return
 		}
+		if members := request.Header.Values(fenceHeader); len(members) > 0 {
+			c.fenceLocally(members)
+		}
 		if _, err := c.server.StreamAccounts().Open(id); err == nil {
 			_ = request.Respond(nil) // the other member asks again
 		}
@@ -36,13 +39,18 @@ func (c *Cluster) acceptAccounts(conn *nats.Conn) error {
 
 // Introduce returns nil when all connected members know a stream account.
 func (c *Cluster) Introduce(ctx context.Context, account *embedded.StreamAccount) error {
+	return c.introduceTo(ctx, c.Servers(ctx), account, nil)
+}
+
+func (c *Cluster) introduceTo(ctx context.Context, members []string, account *embedded.StreamAccount, header nats.Header) error {
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
-	for _, member := range c.Servers(ctx) {
+	for _, member := range members {
 		if member == c.self {
 			continue
 		}
-		if _, err := c.roll.conn.RequestWithContext(ctx, introduceSubject+member, []byte(account.Name)); err != nil {
+		_, err := c.roll.conn.RequestMsgWithContext(ctx, &nats.Msg{Subject: introduceSubject + member, Header: header, Data: []byte(account.Name)})
+		if err != nil {
 			return waiting{fmt.Errorf("%s does not know the stream yet: %w", member, err)}
 		}
 	}

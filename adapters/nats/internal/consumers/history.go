@@ -45,7 +45,8 @@ type record struct {
 }
 
 // next returns the history after one more check. The state of the stream must be older than those of its consumers.
-func (h history) next(now time.Time, stream *jetstream.StreamInfo, consumers []*jetstream.ConsumerInfo) history {
+// Subjects is the fraction of their memory that the stream's subjects take.
+func (h history) next(now time.Time, stream *jetstream.StreamInfo, subjects float64, consumers []*jetstream.ConsumerInfo) history {
 	if !h.created.Equal(stream.Created) {
 		h = history{}
 	}
@@ -59,7 +60,7 @@ func (h history) next(now time.Time, stream *jetstream.StreamInfo, consumers []*
 			r = record{created: c.Created, used: now}
 		}
 		r.note(now, stream, c)
-		r.state = r.judge(now, next.ends[0], stream, c)
+		r.state = r.judge(now, next.ends[0], stream, subjects, c)
 		next.consumers[c.Name] = r
 	}
 	return next
@@ -89,7 +90,7 @@ func (r *record) note(now time.Time, stream *jetstream.StreamInfo, c *jetstream.
 }
 
 // judge returns the state of a consumer, which should have finished the messages up to due.
-func (r *record) judge(now time.Time, due end, stream *jetstream.StreamInfo, c *jetstream.ConsumerInfo) string {
+func (r *record) judge(now time.Time, due end, stream *jetstream.StreamInfo, subjects float64, c *jetstream.ConsumerInfo) string {
 	var waited time.Duration
 	if !r.waiting.IsZero() {
 		waited = now.Sub(r.waiting)
@@ -103,7 +104,7 @@ func (r *record) judge(now time.Time, due end, stream *jetstream.StreamInfo, c *
 	switch {
 	case unused >= maxUnusedEmpty, min(unused, waited) >= maxUnused:
 		return abandoned
-	case waited > 0 && shareAfter(finished, stream) >= maxUnread:
+	case waited > 0 && shareAfter(finished, stream, subjects) >= maxUnread:
 		return nearLimit
 	case waited >= maxLag && finished < due.sequence && !c.Paused:
 		return lagging
@@ -115,12 +116,12 @@ func (r *record) judge(now time.Time, due end, stream *jetstream.StreamInfo, c *
 func unfinished(c *jetstream.ConsumerInfo) uint64 { return c.NumPending + uint64(c.NumAckPending) }
 
 // shareAfter estimates which share of a stream's limits the messages after a sequence number take.
-func shareAfter(sequence uint64, stream *jetstream.StreamInfo) float64 {
+func shareAfter(sequence uint64, stream *jetstream.StreamInfo, subjects float64) float64 {
 	s := stream.State
 	if s.Msgs == 0 || sequence >= s.LastSeq {
 		return 0
 	}
-	full := max(share(s.Bytes, stream.Config.MaxBytes), share(s.Msgs, stream.Config.MaxMsgs))
+	full := max(share(s.Bytes, stream.Config.MaxBytes), share(s.Msgs, stream.Config.MaxMsgs), subjects)
 	return full * min(1, float64(s.LastSeq-sequence)/float64(s.LastSeq-s.FirstSeq+1))
 }
 

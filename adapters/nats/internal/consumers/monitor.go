@@ -11,6 +11,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -99,12 +100,16 @@ func (m *Monitor) check(ctx context.Context, in *Inspector, s Stream) checked {
 	if len(now.consumers) == 0 {
 		return checked{}
 	}
+	var subjects float64
+	if in.Names != nil {
+		subjects = publisher.SubjectUsage(ctx, s.JetStream.Conn())
+	}
 	var declared map[string]declaration
 	if s.ID == 0 && in.Names != nil {
 		declared = m.owners.declarations(ctx, in.Names, now.consumers)
 		m.owners.resolve(ctx, declared)
 	}
-	next := checked{last.next(time.Now(), now.stream, now.consumers), totals{}}
+	next := checked{last.next(time.Now(), now.stream, subjects, now.consumers), totals{}}
 	next.totals.add(s.Account, total{limitUsed: share(uint64(now.stream.State.Consumers), in.maxConsumers(now.stream))})
 	for _, c := range now.consumers {
 		owner := s.Account

@@ -119,7 +119,12 @@ func (all *Subscriptions) Version() (version uint64, count int, err error) {
 func (all *Subscriptions) readVersion() (version uint64, count int, err error) {
 	all.updating.Lock()
 	defer all.updating.Unlock()
-	info, err := all.server.Accountz(&server.AccountzOptions{Account: all.exporterName()})
+	return all.server.subscriptionsVersion(all.exporterName())
+}
+
+// subscriptionsVersion returns how many subscriptions of a NATS account have begun or ended, and how many there are.
+func (s *Server) subscriptionsVersion(account string) (version uint64, count int, err error) {
+	info, err := s.Accountz(&server.AccountzOptions{Account: account})
 	if err != nil {
 		return 0, 0, err
 	}

@@ -33,6 +33,7 @@ type Reader struct {
 	Except []string // the roots of subtrees below Roots whose changes do not wake the Feed
 
 	Progress time.Duration // between two progress marks of a Feed that sleeps; 0 for none
+	Eager    bool          // a Feed that sleeps returns a progress mark after each batch of the hub
 }
 
 // Login tells the rights of a reader. They only decide when its Feed sleeps.
@@ -132,6 +133,9 @@ func (f *Feed) joinHub() {
 	f.hub.mu.Lock()
 	defer f.hub.mu.Unlock()
 	s := &sleeper{roots: f.wanted, except: f.except, subscribers: f.subscribers, after: f.position, woken: make(chan struct{})}
+	if f.reader.Eager {
+		s.passed = make(chan struct{}, 1)
+	}
 	if readable.cover(f.wanted) {
 		f.rights, f.outdated = 0, nil
 	} else {
@@ -161,6 +165,7 @@ func (f *Feed) await(ctx context.Context) {
 	case <-f.outdated:
 		f.leaveHub()
 		return
+	case <-s.passed:
 	case <-progress:
 	case <-confirm:
 	case <-ctx.Done():

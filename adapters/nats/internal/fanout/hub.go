@@ -22,6 +22,7 @@ type Hub struct {
 	position    int64      // no sleeper wants a change up to this zxid
 	sleepers    map[*sleeper]bool
 	byRoot      map[string]map[*sleeper]bool
+	eager       map[*sleeper]bool    // those with the channel passed
 	subscribers map[*Subscribers]int // how many sleepers each has
 	filter      subtrees             // of the open feed; it covers byRoot
 	unwanted    int                  // counts up to maxUnwanted
@@ -34,6 +35,7 @@ type sleeper struct {
 	except      subtrees     // see Reader.Except
 	subscribers *Subscribers // may be nil
 	woken       chan struct{}
+	passed      chan struct{} // gets a value after each batch, unless one waits; nil without Reader.Eager
 
 	// Hub.mu guards these until woken is closed.
 	after    int64 // the feed has, or does not want, the changes up to this zxid
@@ -44,7 +46,7 @@ type sleeper struct {
 func NewHub(host sdk.Host) *Hub {
 	return &Hub{
 		host: host, sleepers: map[*sleeper]bool{}, byRoot: map[string]map[*sleeper]bool{}, subscribers: map[*Subscribers]int{},
-		stop: func() {},
+		eager: map[*sleeper]bool{}, stop: func() {},
 	}
 }
 
@@ -58,6 +60,9 @@ func (h *Hub) add(s *sleeper) bool {
 		return false
 	}
 	h.sleepers[s] = true
+	if s.passed != nil {
+		h.eager[s] = true
+	}
 	for root := range s.roots {
 		if h.byRoot[root] == nil {
 			h.byRoot[root] = map[*sleeper]bool{}
@@ -83,6 +88,7 @@ func (h *Hub) wake(s *sleeper) {
 		return
 	}
 	delete(h.sleepers, s)
+	delete(h.eager, s)
 	for root := range s.roots {
 		delete(h.byRoot[root], s)
 		if len(h.byRoot[root]) == 0 {
@@ -185,6 +191,12 @@ func (h *Hub) advance(ctx context.Context, txns []sdk.Transaction) {
 			h.wakeFor(txn.Changes[i].Path, txn.Zxid)
 		}
 		h.position = txn.Zxid
+	}
+	for s := range h.eager {
+		select {
+		case s.passed <- struct{}{}:
+		default:
+		}
 	}
 	if h.unwanted < maxUnwanted || len(h.sleepers) == 0 {
 		return

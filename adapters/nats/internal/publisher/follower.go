@@ -35,8 +35,9 @@ type follower struct {
 
 	laggards *laggards // nil without a stream
 	subjects subjectMeter
-	resumed  *resumed // nil unless the stream is embedded
-	term     Term     // nil unless the stream is embedded
+	share    *subjectShare // nil without a limit for subjects
+	resumed  *resumed      // nil unless the stream is embedded
+	term     Term          // nil unless the stream is embedded
 
 	interest func(subject string) bool // see Direct; nil if every change gets a message
 	batch    int                       // replaces transactionBatch if it is larger
@@ -94,7 +95,7 @@ func (f *follower) publishFeed(ctx context.Context, feed sdk.Feed) error {
 			return err
 		}
 		f.counters.waiting.Store(true)
-		n, err := f.nextOrResumed(ctx, feed, txns)
+		n, err := f.nextOrRecount(ctx, feed, txns)
 		f.counters.waiting.Store(n == 0)
 		for i := range n {
 			f.Filter.trim(&txns[i])

@@ -59,6 +59,16 @@ func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored i
 		}
 		defer stop()
 	}
+	var share *subjectShare
+	if c.Subjects != nil {
+		share = c.Subjects.join()
+		defer share.leave()
+		stop, err := answerUsage(t.Conn, share)
+		if err != nil {
+			return 0, err
+		}
+		defer stop()
+	}
 	name := t.Stream.CachedInfo().Config.Name
 	reader := tailReader{stream: t.Stream, signer: t.Signer, foundForeign: func(n, last uint64) { p.countForeign(ctx, c, name, n, last) }}
 	end, err := reader.findTail(ctx)
@@ -67,7 +77,7 @@ func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored i
 	for err == nil {
 		f := p.newFollower(c, jsapi.MessageLimit(t.Conn, t.Stream.CachedInfo().Config))
 		f.position, f.term, f.laggards = end.position, t.Term, &p.laggards
-		f.resumed = readers
+		f.resumed, f.share = readers, share
 		f.refreshLimit = func(ctx context.Context, previous int) int {
 			return jsapi.RefreshMessageLimit(ctx, t.Conn, t.Stream, previous)
 		}

@@ -23,8 +23,8 @@ type Config struct {
 	// ProgressInterval is how long no change may pass the filter before the publisher sends a progress marker.
 	ProgressInterval time.Duration
 
-	SubjectBytes int64       // the memory that the different subjects of an embedded stream may take; 0 for no limit
-	WasCut       func() bool // reports whether a repair has lately removed messages from the stream; may be nil
+	Subjects *SubjectBudget // the memory that the different subjects of an embedded stream may take; nil for no limit
+	WasCut   func() bool    // reports whether a repair has lately removed messages from the stream; may be nil
 
 	Login *Login // nil unless the host shows the tree as one login sees it
 

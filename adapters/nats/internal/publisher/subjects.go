@@ -2,11 +2,16 @@ package publisher
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strconv"
+	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // NATS keeps each different subject of a stream in memory, and has no limit for them. A limit of messages would also shorten
@@ -47,10 +52,10 @@ func (m *subjectMeter) noteCount() {
 	*m = subjectMeter{counted: true, lengths: m.lengths - m.lengths/countsPerLimit, squares: m.squares - m.squares/countsPerLimit}
 }
 
-// limitSubjects drops the oldest messages while the subjects exceed Config.SubjectBytes, between two transactions.
+// limitSubjects drops the oldest messages while the subjects exceed their share of Config.Subjects, between two
+// transactions.
 func (f *follower) limitSubjects(ctx context.Context) error {
-	due := !f.subjects.counted || f.subjects.uncounted >= f.SubjectBytes/countsPerLimit
-	if f.SubjectBytes <= 0 || f.laggards == nil || !due || !f.position.EndsTransaction() {
+	if f.share == nil || !f.position.EndsTransaction() || f.subjects.counted && !f.share.isDue(f.subjects.uncounted) {
 		return nil
 	}
 	defer f.subjects.noteCount()
@@ -59,15 +64,20 @@ func (f *follower) limitSubjects(ctx context.Context) error {
 	}
 	for last := f.laggards.last; ; {
 		info, err := jsapi.StreamInfo(ctx, f.laggards.target.Stream)
-		if err != nil || f.subjects.cost(info.State.NumSubjects) <= f.SubjectBytes {
+		if err != nil {
 			return err
+		}
+		used := f.subjects.cost(info.State.NumSubjects)
+		limit := f.share.report(used)
+		if used <= limit {
+			return nil
 		}
 		// The last message has the position. The loop must also end before the gaps that it adds.
 		keep := info.State.FirstSeq + info.State.Msgs/dropsPerStream
 		if keep == info.State.FirstSeq || keep >= last {
 			return nil
 		}
-		dropped, err := f.dropBefore(ctx, keep, f.subjects.cost(info.State.NumSubjects) > f.SubjectBytes/4*5)
+		dropped, err := f.dropBefore(ctx, keep, used > limit/4*5)
 		if !dropped {
 			return err
 		}
@@ -102,4 +112,46 @@ func (f *follower) dropBefore(ctx context.Context, keep uint64, urgent bool) (dr
 		return false, fmt.Errorf("drop the oldest messages: %w", err)
 	}
 	return true, nil
+}
+
+// nextOrRecount is like nextOrResumed, but also returns when the stream must shrink for others.
+func (f *follower) nextOrRecount(ctx context.Context, feed sdk.Feed, dst []sdk.Transaction) (int, error) {
+	if f.share == nil || !f.position.EndsTransaction() {
+		return f.nextOrResumed(ctx, feed, dst)
+	}
+	waiting, cancel := f.share.untilRecount(ctx)
+	defer cancel()
+	n, err := f.nextOrResumed(waiting, feed, dst)
+	if errors.Is(err, waiting.Err()) && ctx.Err() == nil {
+		return n, nil
+	}
+	return n, err
+}
+
+const (
+	usageSubject = "_GROVE_INBOX.subjects.usage" // in the NATS account of a stream; no client can use it
+	usageTimeout = time.Second
+)
+
+// answerUsage answers the requests of SubjectUsage until stop is called.
+func answerUsage(conn *nats.Conn, share *subjectShare) (stop func(), err error) {
+	sub, err := conn.Subscribe(usageSubject, func(m *nats.Msg) {
+		if m.Subject == usageSubject { // a client can have the stream's messages sent here
+			_ = m.Respond(fmt.Append(nil, share.usage())) // the member asks again
+		}
+	})
+	return func() { _ = sub.Unsubscribe() }, err // fails only if the connection is closed
+}
+
+// SubjectUsage asks the publisher of an embedded stream which fraction of their memory the subjects take. It returns 0 if
+// no publisher with a limit answers.
+func SubjectUsage(ctx context.Context, conn *nats.Conn) float64 {
+	ctx, cancel := context.WithTimeout(ctx, usageTimeout)
+	defer cancel()
+	answer, err := conn.RequestWithContext(ctx, usageSubject, nil)
+	if err != nil {
+		return 0
+	}
+	usage, _ := strconv.ParseFloat(string(answer.Data), 64) // returns 0 for another text
+	return usage
 }

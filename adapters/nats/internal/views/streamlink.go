@@ -14,13 +14,12 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/accountstreams"
 	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/fence"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // readyTimeout is how long the requests of a login account wait for its stream. Later ones are refused until it is ready.
 const readyTimeout = time.Minute
-
-var errStreamChanged = errors.New("the account has got or lost its stream")
 
 // streamOf returns the streams of the view's login. It has none without JetStream, or if the host keeps none.
 func (w *view) streamOf(ctx context.Context, add bool) (sdk.LoginStream, error) {
@@ -58,7 +57,8 @@ type streamLink struct {
 	conn    *nats.Conn // has the rights of a client; nil if the login has no stream, and gets none on demand
 	running *sync.WaitGroup
 
-	mu       sync.Mutex    // guards id and deadline
+	mu       sync.Mutex    // guards fenced, id and deadline
+	fenced   *fence.Login  // nil until the login account is attached
 	id       int64         // of the stream; 0 until the login account is attached
 	deadline time.Time     // for the requests that wait
 	released chan struct{} // is closed when the stream is ready
@@ -78,6 +78,7 @@ func (l *streamLink) start(publishing *nats.Conn) (err error) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.id = 0
+		l.Fence.Remove(l.fenced)
 	})
 	return l.loginAccount.Waiting(publishing, l.forward)
 }
@@ -96,7 +97,7 @@ func (l *streamLink) follow() (err error) {
 }
 
 // update attaches the login's account if it has got its stream, and with add asks for that. It returns the deadline of the
-// waiting requests, or errStreamChanged if the clients need another login account.
+// waiting requests, or fence.ErrStreamChanged if the clients need another login account.
 func (l *streamLink) update(add bool) (deadline time.Time, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -108,11 +109,16 @@ func (l *streamLink) update(add bool) (deadline time.Time, err error) {
 	case err != nil:
 		return l.deadline, err
 	case l.conn == nil && s.ID != 0, l.loginAccount.StreamID() != 0 && l.loginAccount.StreamID() != s.ID:
-		return l.deadline, errStreamChanged
+		return l.deadline, fence.ErrStreamChanged
 	case s.ID == l.id:
 		return l.deadline, nil
 	}
 	account, err := l.server.StreamAccounts().Open(s.ID)
+	if err != nil {
+		return l.deadline, err
+	}
+	l.fenced = &fence.Login{Who: l.host.who, Stream: s.ID, Disconnect: func(why error) { l.end(why); l.disconnect() }}
+	err = l.Fence.Add(l.life, l.fenced)
 	if err != nil {
 		return l.deadline, err
 	}

@@ -33,6 +33,7 @@ type view struct {
 	end     context.CancelCauseFunc
 	clients map[uint64]struct{} // Views.mu guards it
 
+	disconnect     func()        // disconnects the clients after the end; it may be called again
 	streamsChanged chan struct{} // gets a value when the accounts have other streams, unless one waits
 
 	ready        chan struct{}          // is closed when the relay follows the change log and requests are answered
@@ -49,7 +50,7 @@ func newView(ctx context.Context, c Config, who []sdk.Identity) *view {
 }
 
 // run serves until the view ends. It then calls disconnect before anything else, because stopping the rest can take seconds.
-func (w *view) run(server *embedded.Server, disconnect func()) {
+func (w *view) run(server *embedded.Server) {
 	err := w.start(server)
 	if err != nil {
 		w.end(err)
@@ -57,7 +58,7 @@ func (w *view) run(server *embedded.Server, disconnect func()) {
 		close(w.ready)
 	}
 	<-w.life.Done()
-	disconnect()
+	w.disconnect()
 	if why := context.Cause(w.life); err == nil && !errors.Is(why, errUnused) && !errors.Is(why, errStopped) {
 		w.Log.Info("the NATS clients of a login are disconnected", "account", w.account, "reason", why)
 	}

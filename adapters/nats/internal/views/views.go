@@ -13,6 +13,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/fanout"
+	"github.com/grove-coordination/grove/adapters/nats/internal/fence"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/snapshot"
 	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
@@ -47,6 +48,7 @@ type Config struct {
 	Consumers    *consumers.Inspector      // nil without JetStream
 	SharedStream func() []consumers.Stream // returns none until the clients reach it
 
+	Fence       *fence.Fence
 	Hub         *fanout.Hub
 	subscribers *fanout.Subscribers // set by New
 
@@ -116,7 +118,8 @@ func (v *Views) join(who []sdk.Identity, client uint64) (*view, error) {
 		}
 		w = newView(v.life, v.config, who)
 		v.byLogin[login] = w
-		v.running.Go(func() { w.run(v.server, func() { v.remove(login, w) }) })
+		w.disconnect = func() { v.remove(login, w) }
+		v.running.Go(func() { w.run(v.server) })
 		if !v.checking {
 			v.checking = true
 			v.running.Go(v.check)
