@@ -13,6 +13,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/leader"
+	"github.com/grove-coordination/grove/adapters/nats/internal/missing"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -122,9 +123,23 @@ func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.M
 		}
 		defer conn.Close()
 		target.Sender, target.Term = publisher.NewPipeSender(pipe), term
+		defer f.answerMissing(ctx, b, target)()
 	}
 	if f.wrapSender != nil {
 		target.Sender = f.wrapSender(target.Sender)
 	}
 	return f.runStream(ctx, host, b, target)
+}
+
+// replacedAge is how long a shared stream that has replaced another one counts as new.
+const replacedAge = 2 * time.Minute
+
+// answerMissing tells the readers of a shared stream that the target has just replaced that their consumers are gone.
+func (f *Frontend) answerMissing(ctx context.Context, b *broker, target publisher.Target) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	responder, info := missing.Responder{Server: b.server, Stream: f.settings.Stream, Log: f.log}, target.Stream.CachedInfo()
+	if info.Config.FirstSeq > 1 && time.Since(info.Created) < replacedAge {
+		responder.Start(ctx, server.DEFAULT_GLOBAL_ACCOUNT)
+	}
+	return func() { cancel(); responder.Wait() }
 }

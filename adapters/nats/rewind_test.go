@@ -10,7 +10,7 @@ import (
 )
 
 // ofNewerStream is a sequence number far beyond the end of each stream in a test.
-const ofNewerStream = 1 << 52
+const ofNewerStream = 1<<53 - 1000
 
 func TestOrderedReaderFromANewerStreamGoesOnOrEnds(t *testing.T) {
 	for name, login := range map[string]string{"no account": "", "shared stream": "ann", "own stream": "ann"} {
@@ -44,6 +44,7 @@ func TestOrderedReaderFromANewerStreamGoesOnOrEnds(t *testing.T) {
 
 			c, err := jetStream(t, o.connect(login)).OrderedConsumer(untilHang(t), "GROVE", jetstream.OrderedConsumerConfig{
 				DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: ofNewerStream,
+				FilterSubjects: []string{"grove.changed.open"}, // no gap passes it
 			})
 			must(err)
 			pulled, err := c.Messages()

@@ -17,5 +17,6 @@
 // # Goroutines
 //
 // A Keeper has one for the record, one for the leaders and one for the reconciler. Each feeder has one, two
-// that wait for another scope, and that of its publisher. The function that [Keeper.Start] returns ends them all.
+// that wait for another scope, and that of its publisher. Package missing has some after a stream is added or removed.
+// The function that [Keeper.Start] returns ends them all.
 package accountstreams

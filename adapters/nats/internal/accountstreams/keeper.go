@@ -18,6 +18,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/fanout"
 	"github.com/grove-coordination/grove/adapters/nats/internal/fence"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/missing"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/adapters/nats/internal/restore"
 	"github.com/grove-coordination/grove/sdk"
@@ -35,7 +36,8 @@ type Config struct {
 	Hub     *fanout.Hub
 	Fence   *fence.Fence
 	Server  *embedded.Server
-	Cluster *cluster.Cluster // nil if the server is standalone
+	Cluster *cluster.Cluster    // nil if the server is standalone
+	Shared  jetstream.JetStream // of the global account
 	Outages *sdk.OutageSignal
 
 	Stream    publisher.StreamSpec
@@ -59,6 +61,7 @@ type run struct {
 	record    atomic.Pointer[record]
 	snapshots *semaphore.Weighted
 	faults    faults
+	missing   missing.Responder
 }
 
 // record is one reading of the list of streams.
@@ -71,6 +74,7 @@ type record struct {
 func (k *Keeper) Start(ctx context.Context, c Config) (stop func()) {
 	r := &run{Config: c, snapshots: semaphore.NewWeighted(maxSnapshots)}
 	r.faults = faults{timeout: c.FaultTimeout, log: c.Log, open: map[faultKey]fault{}}
+	r.missing = missing.Responder{Server: c.Server, Stream: c.Stream.Name, Log: c.Log}
 	r.record.Store(&record{outdated: make(chan struct{})})
 	k.current.Store(r)
 	ctx, cancel := context.WithCancel(ctx)
@@ -86,6 +90,7 @@ func (k *Keeper) Start(ctx context.Context, c Config) (stop func()) {
 	return func() {
 		cancel()
 		running.Wait()
+		r.missing.Wait()
 		k.current.Store(nil)
 	}
 }

@@ -33,6 +33,8 @@ const (
 type reconciler struct {
 	*run
 	states map[*embedded.StreamAccount]*checkState // only keepChecking uses the map
+
+	expectReaders func(account string) // is called when a NATS account may get the readers of another stream
 }
 
 // checkState belongs to the goroutine of a check while busy is set.
@@ -46,6 +48,7 @@ type checkState struct {
 // keepChecking starts the checks that are due, until ctx ends. It does not wait for them, so a stream without a leader does
 // not delay the others.
 func (s *reconciler) keepChecking(ctx context.Context) {
+	s.expectReaders = func(account string) { s.missing.Start(ctx, account) }
 	var checking sync.WaitGroup
 	defer checking.Wait()
 	turns := semaphore.NewWeighted(parallelChecks)
@@ -145,8 +148,13 @@ func (s *reconciler) remove(ctx context.Context, account *embedded.StreamAccount
 		return err
 	}
 	if leads {
-		err := account.JetStream.DeleteStream(ctx, s.Stream.Name)
+		err := s.oweGapForOverlap(ctx, account)
+		if err != nil {
+			s.Log.Warn("the readers of a removed stream may get no gap on the shared one", "stream", account.ID, "error", err)
+		}
+		err = account.JetStream.DeleteStream(ctx, s.Stream.Name)
 		if err == nil {
+			s.expectReaders(server.DEFAULT_GLOBAL_ACCOUNT)
 			s.Log.Info("the stream of an account is deleted", "stream", account.ID)
 		} else if !errors.Is(err, jetstream.ErrStreamNotFound) {
 			return fmt.Errorf("delete it: %w", err)
@@ -169,6 +177,7 @@ func (s *reconciler) provide(ctx context.Context, account *embedded.StreamAccoun
 	if errors.Is(err, errIncomplete) {
 		return s.deleteIncomplete(ctx, account)
 	} else if errors.Is(err, jetstream.ErrStreamNotFound) {
+		s.expectReaders(account.Name)
 		return s.create(ctx, account, g)
 	} else if err != nil {
 		return err
@@ -227,7 +236,7 @@ func (s *reconciler) create(ctx context.Context, account *embedded.StreamAccount
 		config := s.Stream.Config(replicas)
 		config.Description = "the changes of the Grove tree that one account may read, in order"
 		config.MaxBytes, config.MaxConsumers = s.Disk.ShareOf(g.streams, 0, 0), maxConsumers
-		config.FirstSeq = publisher.UnusedSequence() // its readers can come from the shared stream, or from a removed one
+		config.FirstSeq = publisher.UnusedAccountSequence() // its readers can come from the shared stream, or from a removed one
 		_, err := account.JetStream.CreateStream(ctx, config)
 		return err
 	}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 )
 
 // LoginAccountPrefix starts the name of each NATS account that is a [LoginAccount].
@@ -20,7 +22,7 @@ const reuseDelay = 5 * time.Second
 
 // PushPrefix starts the subjects on which push consumers reach login accounts. The usual inboxes cannot enter a login
 // account, because they also carry the replies to the clients without an account.
-const PushPrefix = "_GROVE_PUSH"
+const PushPrefix = jsapi.PushPrefix
 
 // LoginAccount is a NATS account that exists for one login on this server. It has its own subjects and inboxes, so nothing
 // that is published in it reaches another client. Its clients also reach the shared status, and in some such accounts
@@ -122,6 +124,7 @@ func (im imports) export(shared *server.Account) (err error) {
 	}
 	if im.api != "" {
 		err = errors.Join(err, shared.AddServiceExportWithResponse(im.api+">", server.Streamed, nil))
+		err = errors.Join(err, shared.AddStreamExport(jsapi.LoginInboxes+">", nil))
 	}
 	for _, subject := range im.acks {
 		err = errors.Join(err, shared.AddServiceExport(subject, nil))
@@ -139,6 +142,8 @@ func (im imports) share(shared, loginAccount *server.Account) (err error) {
 	}
 	if im.api != "" {
 		err = errors.Join(err, loginAccount.AddServiceImport(shared, apiPrefix+">", im.api+">"))
+		inboxes := nats.InboxPrefix + ">"
+		err = errors.Join(err, loginAccount.AddMappedStreamImport(shared, jsapi.LoginInboxes+loginAccount.Name+"."+inboxes, inboxes))
 	}
 	for _, subject := range im.messages {
 		err = errors.Join(err, loginAccount.AddStreamImport(shared, subject, ""))

@@ -18,6 +18,14 @@ func (r *LoginAccount) ConnectPipe(options ...nats.Option) (conn *nats.Conn, pip
 	return r.server.connectPipe(r.account.Name, options)
 }
 
+// ConnectPipeTo is like [LoginAccount.ConnectPipe], for the global account or an open stream account.
+func (s *Server) ConnectPipeTo(account string) (conn *nats.Conn, pipe net.Conn, err error) {
+	quiet := nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
+		s.log.log.Debug("error of a connection to NATS", "account", account, "error", err)
+	})
+	return s.connectPipe(account, []nats.Option{nats.SyncQueueLen(syncQueue), quiet})
+}
+
 func (s *Server) connectPipe(name string, options []nats.Option) (conn *nats.Conn, pipe net.Conn, err error) {
 	opened, err := s.InProcessConn()
 	if err != nil {

@@ -55,9 +55,8 @@ func ParseFilter(prefix, filter string) (kind sdk.ChangeKind, root string, ok bo
 
 // GapSubjectOf returns a subject on which a consumer with some filters receives a gap. It reports false if there is none.
 func GapSubjectOf(prefix string, filters []string) (subject string, ok bool) {
-	marker := prefix + "." + kindGap
-	if slices.ContainsFunc(filters, func(filter string) bool { return server.SubjectMatchesFilter(marker, filter) }) {
-		return marker, true
+	if PassesGapMarker(prefix, filters) {
+		return prefix + "." + kindGap, true
 	}
 	for _, filter := range filters {
 		if subject, ok := GapSubject(prefix, filter); ok {
@@ -65,4 +64,9 @@ func GapSubjectOf(prefix string, filters []string) (subject string, ok bool) {
 		}
 	}
 	return "", false
+}
+
+// PassesGapMarker reports whether one of the filters matches <prefix>.gap.
+func PassesGapMarker(prefix string, filters []string) bool {
+	return slices.ContainsFunc(filters, func(filter string) bool { return server.SubjectMatchesFilter(prefix+"."+kindGap, filter) })
 }

@@ -80,8 +80,10 @@ func (f Format) GapFor(consumers []string, subject string, zxid int64) *Message 
 	return msg
 }
 
-// NamesConsumers reports whether a gap with these headers concerns only some consumers.
-func NamesConsumers(header map[string][]string) bool { return len(header[headerGapConsumers]) > 0 }
+// GapConsumers returns the only consumers that a gap with these headers concerns, or none if it concerns all.
+func GapConsumers(header map[string][]string) []string {
+	return strings.Fields(strings.Join(header[headerGapConsumers], " "))
+}
 
 // Padding returns a progress marker that only uses up a sequence number, and may follow an equal one.
 func (f Format) Padding(zxid int64) *Message {

@@ -62,12 +62,15 @@ func (r audienceReader) read(ctx context.Context, withNodes bool) (a audience, e
 	return a, err
 }
 
-// gapSubjects returns a subject for each filter of a consumer that does not match the gap marker.
+// gapSubjects returns a subject for each filter of the consumers that do not get the gap marker.
 func (r audienceReader) gapSubjects(ctx context.Context) (subjects []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
 	consumers, seen := r.stream.ListConsumers(ctx), map[string]bool{}
 	for consumer := range consumers.Info() {
+		if message.PassesGapMarker(r.prefix, jsapi.Filters(consumer.Config)) {
+			continue
+		}
 		for _, filter := range append(consumer.Config.FilterSubjects, consumer.Config.FilterSubject) {
 			subject, ok := message.GapSubject(r.prefix, filter)
 			switch {

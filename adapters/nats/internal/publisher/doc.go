@@ -45,14 +45,14 @@
 // # Consumers that fall behind
 //
 // A full stream drops messages that a consumer has not read. The publisher finds such consumers (laggards.go), and adds a
-// gap that names them (behind.go). It saves their places in an embedded stream for the next publisher (places.go).
+// gap that names them (behind.go). It saves their places in the stream for the next publisher (places.go).
 // It also drops messages itself, when their subjects take too much memory (subjects.go).
 //
 // # Replaced streams
 //
 // A stream that may replace another one begins above all earlier sequence numbers (numbers.go). So a reader that resumes at
-// an old number starts at its beginning, and the publisher adds a gap for it (resumed.go).
-// A reader from a newer stream gets a gap at the end, or an error (rewind.go).
+// an old number starts at its beginning, and the publisher adds a gap for it (resumed.go, starts.go).
+// A reader that starts beyond the end gets a gap there, or an error (rewind.go).
 //
 // # Damaged messages
 //

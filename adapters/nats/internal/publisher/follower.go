@@ -35,9 +35,10 @@ type follower struct {
 
 	laggards *laggards // nil without a stream
 	subjects subjectMeter
-	share    *subjectShare // nil without a limit for subjects
-	resumed  *resumed      // nil unless the stream is embedded
-	term     Term          // nil unless the stream is embedded
+	share    *subjectShare   // nil without a limit for subjects
+	resumed  *resumed        // nil without a stream
+	told     map[string]bool // the ordered consumers that have got a gap for their start, by readerOf
+	term     Term            // nil unless the stream is embedded
 
 	interest func(subject string) bool // see Direct; nil if every change gets a message
 	batch    int                       // replaces transactionBatch if it is larger

@@ -46,19 +46,15 @@ func IsOvertaken(err error) bool { return errors.Is(err, errBehind) || jsapi.IsC
 // foreign message takes the sequence number of one of its own, it finds the end of the stream again and continues there.
 func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored int, err error) {
 	if c.wasCut() {
-		if err := renumberIfEmpty(ctx, t); err != nil {
+		if err := renumberIfEmpty(ctx, t, c.Login != nil); err != nil {
 			return 0, err
 		}
 	}
-	var readers *resumed
-	if !t.Shared {
-		readers = &p.resumed
-		stop, err := readers.watch(ctx, t)
-		if err != nil {
-			return 0, err
-		}
-		defer stop()
+	stop, err := p.resumed.watch(ctx, t)
+	if err != nil {
+		return 0, err
 	}
+	defer stop()
 	var share *subjectShare
 	if c.Subjects != nil {
 		share = c.Subjects.join()
@@ -77,7 +73,7 @@ func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored i
 	for err == nil {
 		f := p.newFollower(c, jsapi.MessageLimit(t.Conn, t.Stream.CachedInfo().Config))
 		f.position, f.term, f.laggards = end.position, t.Term, &p.laggards
-		f.resumed, f.share = readers, share
+		f.resumed, f.share = &p.resumed, share
 		f.refreshLimit = func(ctx context.Context, previous int) int {
 			return jsapi.RefreshMessageLimit(ctx, t.Conn, t.Stream, previous)
 		}

@@ -148,7 +148,7 @@ func (l *laggards) look(ctx context.Context) error {
 	for name, c := range l.consumers {
 		c.behind = c.behind || c.stuck && c.needs < edge
 		l.found = l.found || c.behind
-		l.unsure = l.unsure || c.needs == 0 && cmp.Or(l.inherited.Needs[name], c.since) < state.FirstSeq
+		l.unsure = l.unsure || c.needs == 0 && cmp.Or(l.inherited.Needs[placeKey(name)], c.since) < state.FirstSeq
 	}
 	l.savePlaces(ctx, state)
 	return nil

@@ -10,9 +10,18 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 )
 
-// UnusedSequence returns a sequence number above those of all earlier streams: the time in microseconds, which passes faster
-// than a stream stores messages. It stays below 2^53, up to which JavaScript counts exactly.
-func UnusedSequence() uint64 { return uint64(min(max(time.Now().UnixMicro(), 1), 1<<53-1<<48)) }
+// accountSequences is where the numbers of the accounts' streams begin. A restore creates them together with the shared
+// stream, so the clock alone would not keep their numbers apart. All stay below 2^53, up to which JavaScript counts exactly.
+const accountSequences = 1 << 52
+
+// UnusedSequence returns a sequence number above those of all earlier shared streams: the time in microseconds, which passes
+// faster than a stream stores messages.
+func UnusedSequence() uint64 {
+	return uint64(min(max(time.Now().UnixMicro(), 1), accountSequences-1<<48))
+}
+
+// UnusedAccountSequence returns a sequence number above those of all earlier streams, which no shared stream reaches.
+func UnusedAccountSequence() uint64 { return accountSequences + UnusedSequence() }
 
 // IsUsed reports whether a stream has ever stored a message.
 func IsUsed(info *jetstream.StreamInfo) bool {
@@ -21,7 +30,7 @@ func IsUsed(info *jetstream.StreamInfo) bool {
 
 // renumberIfEmpty lets a stream whose repair has left no message continue above its former numbers. Its consumers would
 // otherwise wait beyond its end.
-func renumberIfEmpty(ctx context.Context, t Target) error {
+func renumberIfEmpty(ctx context.Context, t Target, ofAccount bool) error {
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
 	info, err := t.Stream.Info(ctx)
@@ -34,6 +43,9 @@ func renumberIfEmpty(ctx context.Context, t Target) error {
 	}
 	config := info.Config
 	config.FirstSeq = max(UnusedSequence(), info.State.LastSeq+1)
+	if ofAccount {
+		config.FirstSeq = max(config.FirstSeq, UnusedAccountSequence())
+	}
 	if info.State.Consumers > 0 && !isOwed(info) { // a new mark ends the attempt
 		config = OweSnapshot(config)
 	}

@@ -3,6 +3,8 @@ package publisher
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/base64"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -12,9 +14,9 @@ import (
 )
 
 const (
-	metadataPlaces = "grove.places" // the key for places in an embedded stream's metadata
+	metadataPlaces = "grove.places" // the key for places in a stream's metadata
 	savesPerStream = 8              // the publisher saves them so often while the stream replaces its messages
-	maxPlaces      = 256
+	maxPlaces      = 1000           // as many consumers as an embedded stream can have
 )
 
 // places tells the next publisher which message each consumer needed. A consumer's own answer cannot show whether NATS has
@@ -22,7 +24,13 @@ const (
 type places struct {
 	Stream time.Time         `json:"stream"` // when it was created; another stream has other sequence numbers
 	At     time.Time         `json:"at"`
-	Needs  map[string]uint64 `json:"needs"` // by the name of the consumer: it needs no message before this one
+	Needs  map[string]uint64 `json:"needs"` // by placeKey: the consumer needs no message before this one
+}
+
+// placeKey returns a short hash of a consumer's name, so that all places fit into the 128 KiB of a stream's metadata.
+func placeKey(consumer string) string {
+	sum := sha256.Sum256([]byte(consumer))
+	return base64.RawURLEncoding.EncodeToString(sum[:12])
 }
 
 // savedPlaces returns the places in a stream's metadata, or none.
@@ -39,13 +47,15 @@ func (p places) of(consumer *jetstream.ConsumerInfo) uint64 {
 	if consumer.Created.After(p.At) { // it only has the name of an earlier one
 		return 0
 	}
-	return p.Needs[consumer.Name]
+	return p.Needs[placeKey(consumer.Name)]
 }
 
-// savePlaces writes the readings into the metadata of an embedded stream, if that is due. After a failure the older places
+// savePlaces writes the readings into the metadata of the stream, if that is due. After a failure the older places
 // stay, which can cost the next publisher a needless gap.
+// An external stream gets them only if its operator has added the key.
 func (l *laggards) savePlaces(ctx context.Context, state jetstream.StreamState) {
-	if l.target.Shared || l.unlisted != 0 || len(l.consumers) == 0 || state.LastSeq <= l.savedAt+state.Msgs/savesPerStream {
+	_, hasKey := l.target.Stream.CachedInfo().Config.Metadata[metadataPlaces]
+	if l.target.Shared && !hasKey || l.unlisted != 0 || len(l.consumers) == 0 || state.LastSeq <= l.savedAt+state.Msgs/savesPerStream {
 		return
 	}
 	l.savedAt = state.LastSeq
@@ -59,11 +69,11 @@ func (l *laggards) savePlaces(ctx context.Context, state jetstream.StreamState) 
 	for _, name := range names[:min(len(names), maxPlaces)] {
 		switch c := l.consumers[name]; {
 		case c.behind:
-			p.Needs[name] = 1
+			p.Needs[placeKey(name)] = 1
 		case c.needs != 0:
-			p.Needs[name] = c.needs
+			p.Needs[placeKey(name)] = c.needs
 		default:
-			p.Needs[name] = cmp.Or(l.inherited.Needs[name], c.since)
+			p.Needs[placeKey(name)] = cmp.Or(l.inherited.Needs[placeKey(name)], c.since)
 		}
 	}
 	text, _ := json.Marshal(p) // its times have come as JSON

@@ -1,6 +1,7 @@
 package publisher
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -50,5 +51,32 @@ func TestNextPublisherGivesTheGapForWhatTheFormerHasDropped(t *testing.T) {
 		w.finds("fast")
 		w.takeOver() // before it has published that gap
 		w.finds("fast")
+	})
+}
+
+func TestNextPublisherKnowsThePlacesOfManyConsumersAndOfAnExternalStream(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		w := newWatched(t)
+		w.begin()
+		config := w.CachedInfo().Config
+		config.Metadata = map[string]string{metadataPlaces: "on"}
+		_, err := w.js.UpdateStream(t.Context(), config)
+		check(t, err)
+		w.addConsumer("slow", "", 1)
+		w.begin()
+		w.laggards.target.Shared = true
+		w.finds()
+		for i := range 999 {
+			w.laggards.consumers[fmt.Sprintf("%0255d", i)] = &reading{needs: 1 << 52}
+		}
+		w.laggards.savedAt = 0
+		w.laggards.savePlaces(t.Context(), w.CachedInfo().State)
+		w.publish(1)
+		w.read("slow", 50)
+		w.takeOver()
+		if n := len(w.laggards.inherited.Needs); n != 1000 {
+			t.Errorf("the stream has %d places", n)
+		}
+		w.finds("slow")
 	})
 }

@@ -2,6 +2,7 @@ package publisher
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,21 +11,20 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
-	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // A reader such as an ordered consumer resumes by creating a consumer that starts after its last sequence number. NATS
-// accepts any number, also one of a stream that is gone. So the publisher of an embedded stream checks these starts.
+// accepts any number, also one of a stream that is gone. So the publisher collects these consumers, and checks their starts.
 
 const (
-	resumedAge  = 2 * time.Minute // an earlier publisher has checked an older consumer
-	refillDelay = 5 * time.Second // for which a consumer may be beyond the end, because the stream may be filled again
-	maxPadding  = 100_000         // messages that bring a repaired stream up to the start of a consumer
+	resumedAge   = 2 * time.Minute // an earlier publisher has checked an older consumer
+	listInterval = 5 * time.Second // between two lists of the consumers of an external stream
 )
 
 // resumed collects the new consumers that start at a sequence number. It outlives an attempt.
@@ -34,41 +34,84 @@ type resumed struct {
 	mu        sync.Mutex                         // guards the fields below
 	unchecked map[string]*jetstream.ConsumerInfo // by name
 	seen      map[string]time.Time               // when each recent one was created
+	early     map[uint64]earlyStart              // by recent start; a reader can try one again when the stream has passed it
 	interrupt context.CancelFunc                 // ends the follower's wait for changes; may be nil
 }
 
 // watch collects consumers in a goroutine until stop is called.
 func (r *resumed) watch(ctx context.Context, t Target) (stop func(), err error) {
-	stream := t.Stream.CachedInfo().Config.Name
+	if t.Shared {
+		return r.poll(ctx, t.Stream), nil
+	}
+	stream, first := t.Stream.CachedInfo().Config.Name, t.Stream.CachedInfo().Config.FirstSeq
 	prefix := server.JSAdvisoryConsumerCreatedPre + "." + stream + "."
 	created, err := t.Conn.SubscribeSync(prefix + "*")
 	if err != nil {
 		return nil, fmt.Errorf("subscribe to new consumers: %w", err)
 	}
+	requests, err := t.Conn.Subscribe(jetstream.DefaultAPIPrefix+"CONSUMER.CREATE."+stream+".>", func(m *nats.Msg) { r.addRequested(m.Data, first) })
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("subscribe to requests for consumers: %w", err), created.Unsubscribe())
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		r.addAll(ctx, t.Stream)
+		listConsumers(ctx, t.Stream, r.add)
 		for ctx.Err() == nil && created.IsValid() {
 			advisory, err := created.NextMsgWithContext(ctx)
 			if err == nil {
 				err = r.addNamed(ctx, t, stream, strings.TrimPrefix(advisory.Subject, prefix))
 			}
 			if err != nil && !errors.Is(err, jetstream.ErrConsumerNotFound) {
-				r.addAll(ctx, t.Stream)
+				listConsumers(ctx, t.Stream, r.add)
 			}
 		}
 	})
-	return func() { cancel(); watching.Wait(); r.inboxes.stop(); _ = created.Unsubscribe() }, nil // it fails only if the connection is closed
+	return func() {
+		cancel()
+		watching.Wait()
+		r.inboxes.stop()
+		_, _ = created.Unsubscribe(), requests.Unsubscribe() // they fail only if the connection is closed
+	}, nil
 }
 
-// addAll asks for all consumers until NATS lists them, which it does not do during an election.
-func (r *resumed) addAll(ctx context.Context, stream jetstream.Stream) {
+// poll collects the consumers that start before an external stream, in a goroutine until stop is called. Grove's user needs
+// no right to hear advisories there.
+func (r *resumed) poll(ctx context.Context, stream jetstream.Stream) (stop func()) {
+	first := stream.CachedInfo().Config.FirstSeq
+	ctx, cancel := context.WithCancel(ctx)
+	var polling sync.WaitGroup
+	polling.Go(func() {
+		for again := first > 1; again; again = sleep.For(ctx, listInterval) {
+			listConsumers(ctx, stream, func(c *jetstream.ConsumerInfo) {
+				if c.Config.OptStartSeq < first {
+					r.add(c)
+				}
+			})
+		}
+	})
+	return func() { cancel(); polling.Wait() }
+}
+
+// addRequested notes the ordered consumer of a request if it starts before the number first. Its reader can fetch from it
+// and delete it before addNamed has an answer.
+func (r *resumed) addRequested(body []byte, first uint64) {
+	var request struct{ Config jetstream.ConsumerConfig }
+	err := json.Unmarshal(body, &request)
+	c := request.Config
+	named := c.Name != "" && len(c.Name) <= server.JSMaxNameLen && !strings.ContainsFunc(c.Name, func(r rune) bool { return r <= ' ' })
+	if err == nil && named && isOrdered(c) && c.OptStartSeq < first {
+		r.add(&jetstream.ConsumerInfo{Name: c.Name, Config: c, Created: time.Now()})
+	}
+}
+
+// listConsumers asks for all consumers until NATS lists them, which it does not do during an election.
+func listConsumers(ctx context.Context, stream jetstream.Stream, add func(*jetstream.ConsumerInfo)) {
 	for {
 		asking, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 		consumers := stream.ListConsumers(asking)
 		for c := range consumers.Info() {
-			r.add(c)
+			add(c)
 		}
 		cancel()
 		if consumers.Err() == nil || !sleep.For(ctx, lookInterval) {
@@ -91,7 +134,8 @@ func (r *resumed) addNamed(ctx context.Context, t Target, stream, name string) e
 func (r *resumed) add(c *jetstream.ConsumerInfo) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if c.Config.OptStartSeq <= 1 || c.Config.Description == scanDescription || time.Since(c.Created) > resumedAge || r.seen[c.Name].Equal(c.Created) {
+	own := c.Config.Description == scanDescription || c.Config.Description == rewindDescription
+	if c.Config.OptStartSeq <= 1 || own || time.Since(c.Created) > resumedAge || r.seen[c.Name].Equal(c.Created) {
 		return
 	}
 	if r.seen == nil {
@@ -102,6 +146,22 @@ func (r *resumed) add(c *jetstream.ConsumerInfo) {
 	if r.interrupt != nil {
 		r.interrupt()
 	}
+}
+
+func (r *resumed) earlyStart(start uint64) (_ earlyStart, known bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.early[start], time.Since(r.early[start].at) <= resumedAge
+}
+
+func (r *resumed) noteEarlyStart(start uint64, early earlyStart) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.early == nil {
+		r.early = map[uint64]earlyStart{}
+	}
+	maps.DeleteFunc(r.early, func(_ uint64, e earlyStart) bool { return time.Since(e.at) > resumedAge })
+	r.early[start] = early
 }
 
 // wakeFor ends the follower's wait if a consumer still needs its check.
@@ -151,62 +211,4 @@ func (f *follower) nextOrResumed(ctx context.Context, feed sdk.Feed, dst []sdk.T
 		return n, nil
 	}
 	return n, err
-}
-
-// checkResumed checks the starts of the new consumers, between two transactions.
-func (f *follower) checkResumed(ctx context.Context) error {
-	if f.resumed == nil || !f.position.EndsTransaction() {
-		return nil
-	}
-	for _, c := range f.resumed.list() {
-		f.refusePull(c) // at once, because the request may expire soon
-		if c.Config.OptStartSeq > f.laggards.last+1 && time.Since(c.Created) < refillDelay {
-			continue
-		}
-		if err := f.checkStart(ctx, c); err != nil {
-			return err
-		}
-		f.resumed.remove(c)
-	}
-	return nil
-}
-
-// checkStart gives a consumer a gap if its start may be a number of another stream, or one from before a repair.
-func (f *follower) checkStart(ctx context.Context, c *jetstream.ConsumerInfo) error {
-	stream, start := f.laggards.target.Stream, c.Config.OptStartSeq
-	if f.isUnreachable(c) {
-		return f.rewind(ctx, c)
-	}
-	first := stream.CachedInfo().Config.FirstSeq
-	subject, hearsGaps := message.GapSubjectOf(f.Format.Prefix, jsapi.Filters(c.Config))
-	if !hearsGaps || start >= first && !f.wasCut() {
-		return nil
-	}
-	if err := f.awaitStored(ctx); err != nil { // only the start of a batch can be quiet
-		return err
-	}
-	if start < first && f.beginsWithGap(ctx, first, subject) {
-		return nil
-	}
-	for f.laggards.last+1 < start {
-		padding := f.Format.Padding(f.position.Zxid)
-		if err := f.watchLaggards(ctx, padding.Bytes()); err != nil {
-			return err
-		}
-		if err := f.send(padding, 0); err != nil {
-			return err
-		}
-	}
-	if err := f.send(f.Format.GapFor([]string{c.Name}, subject, f.position.Zxid), 0); err != nil {
-		return err
-	}
-	return f.awaitStored(ctx)
-}
-
-// beginsWithGap reports whether the stream's first message is a gap with this subject for all consumers.
-func (f *follower) beginsWithGap(ctx context.Context, first uint64, subject string) bool {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
-	defer cancel()
-	msg, err := f.laggards.target.Stream.GetMsg(ctx, first)
-	return err == nil && msg.Subject == subject && !message.NamesConsumers(msg.Header)
 }
