@@ -123,6 +123,22 @@ func (s *teams) printRatesBesideSubscriber(alone []rate) {
 	})
 }
 
+// printRatesBesideSecondCluster loads this cluster and a new one without NATS clients in turn. The idle streams take
+// processor time from both, so the ratio shows only what they add to each write.
+func (s *teams) printRatesBesideSecondCluster() {
+	const rounds = 3
+	second := newTeams(s.t, len(s.members))
+	second.command("bench", "set", "--depth", "32", "--duration", loadFlag.String())
+	for _, writers := range writerCounts {
+		var with, without float64
+		for range rounds {
+			with += s.measureRate(writers).PerSecond / rounds
+			without += second.measureRate(writers).PerSecond / rounds
+		}
+		s.t.Logf("%3d writers: %.2f of the rate of a second cluster (%.0f of %.0f a second)", writers, with/without, with, without)
+	}
+}
+
 // measureRates compares the rates of writes beside NATS clients with those of the same cluster before its first client.
 func measureRates(t *testing.T) {
 	s := newTeams(t, *membersFlag)
@@ -137,6 +153,7 @@ func measureRates(t *testing.T) {
 	conns := s.addIdleLogins(*loginsFlag)
 	s.step("idle logins", func() {})
 	s.printRates(fmt.Sprint(len(s.all), " teams and ", len(conns), " idle logins"), alone)
+	s.printRatesBesideSecondCluster()
 	for _, conn := range conns {
 		must(t, conn.Flush()) // it has stayed connected
 	}
