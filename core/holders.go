@@ -6,8 +6,8 @@ import (
 	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/gate"
-	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk/access"
+	"github.com/grove-coordination/grove/sdk/usage"
 )
 
 // Holder is the user or the space that has the most of something.
@@ -35,28 +35,22 @@ func (h *Holder) offer(name string, amount int64) {
 	}
 }
 
-// findHolders returns the holders of a state. The limits come with them. The caller holds the state.
-func findHolders(s *fsm.State, h Holders) Holders {
-	h.Leases.Limit = gate.MaxUserLeases
-	for use := range s.Holdings.Users() {
-		h.Sessions.offer(use.User, use.Sessions)
-		h.Leases.offer(use.User, use.Leases)
-		h.LeaseBytes.offer(use.User, use.LeaseBytes)
-	}
-	for _, space := range s.Accounts.Spaces() {
-		h.Space.offer(space.Name, tree.SubtreeSize(s.Tree, space.Path))
-	}
-	if h.Space.Name != "" {
-		h.SpaceOwner = accounts.FirstWithRole(s.Accounts, access.OwnerRole(h.Space.Name))
-	}
-	return h
-}
-
-// FindHolders returns who takes most of a node's cluster. It looks at every user and space.
+// FindHolders returns who takes most of a node's cluster. It is a summary of [Uses].
 func FindHolders(n *Node) (found Holders) {
 	memory := n.MemoryUse()
 	found.Data, found.Space.Limit = memory.Data, memory.Capacity
-	found.Sessions.Limit, found.LeaseBytes.Limit = int64(n.cfg.MaxUserSessions), n.gate.MaxLeaseBytes()
-	n.store.View(func(s *fsm.State) { found = findHolders(s, found) })
+	found.Sessions.Limit, found.Leases.Limit = int64(n.cfg.MaxUserSessions), gate.MaxUserLeases
+	found.LeaseBytes.Limit = n.gate.MaxLeaseBytes()
+	holders := map[usage.Resource]*Holder{
+		usage.Sessions: &found.Sessions, usage.Leases: &found.Leases, usage.LeaseBytes: &found.LeaseBytes, usage.NodeBytes: &found.Space,
+	}
+	for _, use := range Uses(n) {
+		if holder := holders[use.Resource]; holder != nil {
+			holder.offer(cmp.Or(use.User, use.Space), use.Amount)
+		}
+	}
+	if found.Space.Name != "" {
+		n.store.View(func(s *fsm.State) { found.SpaceOwner = accounts.FirstWithRole(s.Accounts, access.OwnerRole(found.Space.Name)) })
+	}
 	return found
 }

@@ -37,7 +37,8 @@ var impure = []string{
 var rules = []rule{
 	{rooms: []string{"sdk", "sdk/textfile", "sdk/onethread", "sdk/simtest"}},
 	{rooms: []string{"sdk/pemfile"}, ours: []string{"sdk/textfile"}},
-	{rooms: []string{"sdk/wire", "sdk/abi", "sdk/digest", "sdk/budget"}, ours: []string{"sdk"}},
+	{rooms: []string{"sdk/wire", "sdk/abi", "sdk/digest", "sdk/usage"}, ours: []string{"sdk"}},
+	{rooms: []string{"sdk/budget"}, ours: []string{"sdk", "sdk/usage"}},
 	{rooms: []string{"sdk/access"}, ours: []string{"sdk"}, others: []string{"golang.org/x/crypto/argon2", "golang.org/x/crypto/bcrypt"}},
 	{rooms: []string{"sdk/guest/..."}, ours: []string{"sdk", "sdk/abi", "sdk/guest/..."}},
 	{rooms: []string{"sdk/validators"}, ours: []string{"sdk", "sdk/guest"}},
@@ -61,11 +62,11 @@ var rules = []rule{
 	{rooms: []string{"core/replica/..."}, ours: []string{"core/internal/histogram", "core/internal/leap", "core/internal/planted", "core/internal/probe", "core/internal/question",
 		"core/internal/bulk", "core/internal/sleep", "core/internal/timescale", "core/internal/varint", "core/replica/..."}, others: everything},
 	{rooms: []string{"core/internal/native/..."}, ours: []string{"sdk", "sdk/validators/...", "core/internal/native/..."}, others: everything},
-	{rooms: []string{"core/..."}, ours: []string{"sdk", "sdk/access", "sdk/budget", "sdk/digest", "core/..."}, others: everything},
+	{rooms: []string{"core/..."}, ours: []string{"sdk", "sdk/access", "sdk/budget", "sdk/digest", "sdk/usage", "core/..."}, others: everything},
 
 	{rooms: []string{"wasm/wasmtest"}, ours: []string{"sdk/...", "wasm/..."}, others: everything},
 	{rooms: []string{"wasm/..."}, ours: []string{"sdk", "sdk/abi", "wasm/..."}, others: []string{"github.com/tetratelabs/wazero/..."}},
-	{rooms: []string{"plugins/..."}, ours: []string{"sdk", "sdk/access", "sdk/plugin/...", "plugins/..."}, others: everything},
+	{rooms: []string{"plugins/..."}, ours: []string{"sdk", "sdk/access", "sdk/plugin/...", "sdk/usage", "plugins/..."}, others: everything},
 	{rooms: []string{"examples/..."}, ours: []string{"sdk/...", "examples/..."}, others: everything},
 	{rooms: []string{"cmd/..."}, ours: everything, others: everything},
 }
