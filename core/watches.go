@@ -112,6 +112,9 @@ func (c *connections) changeWatches(s *session.Served, op *sdk.Op) sdk.Code {
 func (c *connections) fire(e *tree.Effect) (sent int64) {
 	c.watch.Fire(watch.Firing{
 		Kind: e.Kind, Path: e.Path, Zxid: c.state.Zxid,
+		Hidden: func(id watch.ID, path string) bool {
+			return c.state.Accounts.Changes > 0 && rolesHide(c.state.Accounts, c.byID[id].Identities(), path)
+		},
 		See: func(id watch.ID, parent bool) bool {
 			acl, path := e.ACL, e.Path
 			if parent {

@@ -11,7 +11,8 @@ import (
 
 // watchRights finds the connections whose watches a change of the roles or spaces would silence. ZooKeeper's protocol has
 // no error for a watch, so these connections must end. They end at the change, because an end at the first hidden event
-// would reveal that event. The write lock of the state guards it.
+// would reveal that event. See revealedTrees for the opposite change.
+// The write lock of the state guards it.
 type watchRights struct {
 	before []watcherGrants // empty between two changes
 }
@@ -30,7 +31,8 @@ func (w *watchRights) record(c *connections) {
 	}
 }
 
-// silenced returns the connections that watch nodes which the change has hidden from them, and forgets the grants.
+// silenced returns the connections that must end, because the change has hidden or revealed nodes that they watch. It fires
+// the one-shot watches of revealed nodes, and forgets the grants.
 func (w *watchRights) silenced(c *connections, change *accounts.Outcome) (list []*session.Served) {
 	defer func() {
 		clear(w.before)
@@ -39,15 +41,18 @@ func (w *watchRights) silenced(c *connections, change *accounts.Outcome) (list [
 	if !change.OtherRights {
 		return nil
 	}
-	byLogin := make(map[string]*hiddenTrees)
+	hiddenFrom, revealedTo := make(map[string]*hiddenTrees), make(map[string]*revealedTrees)
 	for _, watcher := range w.before {
 		conn := c.byID[watcher.id]
 		who := conn.Identities()
 		login := fmt.Sprintf("%#v", who)
-		if byLogin[login] == nil {
-			byLogin[login] = newHiddenTrees(c.state.Accounts, who, watcher.grants, change.NewSpace)
+		if hiddenFrom[login] == nil {
+			hiddenFrom[login] = newHiddenTrees(c.state.Accounts, who, watcher.grants, change.NewSpace)
+			revealedTo[login] = newRevealedTrees(c.state.Accounts, who, watcher.grants, change)
 		}
-		if hidden := byLogin[login]; len(hidden.roots) > 0 && c.watch.Any(watcher.id, hidden.silence) {
+		hidden, revealed := hiddenFrom[login], revealedTo[login]
+		missed := len(revealed.roots) > 0 && revealed.wake(c, watcher.id)
+		if missed || len(hidden.roots) > 0 && c.watch.Any(watcher.id, hidden.silence) {
 			list = append(list, conn.Served)
 		}
 	}
@@ -59,7 +64,7 @@ type hiddenTrees struct {
 	table *accounts.Table
 	who   []sdk.Identity
 	roots map[string]bool // of lost grants, of the spaces below them, and of a new space
-	above map[string]bool // the ancestors of the roots, except those of a new space, which would end all watches of "/"
+	above map[string]bool // the roots and their ancestors
 }
 
 func newHiddenTrees(table *accounts.Table, who []sdk.Identity, before accounts.Grants, newSpace string) *hiddenTrees {
@@ -77,7 +82,7 @@ func newHiddenTrees(table *accounts.Table, who []sdk.Identity, before accounts.G
 		}
 	}
 	if newSpace != "" {
-		h.roots[newSpace] = true
+		h.addIfHidden(newSpace)
 	}
 	return h
 }
@@ -87,13 +92,21 @@ func (h *hiddenTrees) addIfHidden(root string) {
 		return
 	}
 	h.roots[root] = true
-	for at := root; at != ""; at, _ = sdk.SplitPath(at) {
-		h.above[at] = true
+	addAncestors(h.above, root)
+}
+
+// addAncestors adds a path and its ancestors to a set.
+func addAncestors(set map[string]bool, path string) {
+	for ; path != ""; path, _ = sdk.SplitPath(path) {
+		set[path] = true
 	}
 }
 
-func (h *hiddenTrees) hides(path string) bool {
-	most, _ := h.table.Rights(h.who, path)
+func (h *hiddenTrees) hides(path string) bool { return rolesHide(h.table, h.who, path) }
+
+// rolesHide reports whether a client may not read a node, whatever its ACL is.
+func rolesHide(table *accounts.Table, who []sdk.Identity, path string) bool {
+	most, _ := table.Rights(who, path)
 	return most&sdk.PermRead == 0
 }
 

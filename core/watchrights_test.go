@@ -2,6 +2,7 @@ package core
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -9,7 +10,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
-func TestOnlyAWatcherThatLosesItsRightIsDisconnected(t *testing.T) {
+func TestOnlyAWatcherThatLosesOrGainsItsRightIsDisconnected(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := openNode(t, Config{ID: "n1"})
 		token := withTeam(t, n)
@@ -24,14 +25,15 @@ func TestOnlyAWatcherThatLosesItsRightIsDisconnected(t *testing.T) {
 			change      access.Request
 			stays, ends string // watched paths
 		}{
-			{"a wider role", swap(reader, all), "/team/app", ""},
+			{"a wider role", swap(reader, all), "/team/app", "/team/other"},
 			{"a narrower role", swap(all, reader), "/team/app/x", "/team/other"},
 			{"a new space", access.Request{Do: access.AddSpace, Name: "new", Path: "/new"}, "/team/hidden-before", "/new/x"},
 			{"a removed role", access.Request{Do: access.RemoveRole, Name: "team.reader"}, "/", "/team/app"},
-			{"a first role", swap(nil, all), "/new/x", ""},
-			{"a role above the spaces", swap(nil, []string{"auditor"}), "/new/x", ""},
+			{"a first role", swap(nil, all), "/new/x", "/team/app"},
+			{"a role above the spaces", swap(nil, []string{"auditor"}), "/team/app", "/new/x"},
 			{"the loss of that role", swap([]string{"auditor"}, nil), "/team/app", "/new/x"},
 			{"a removed space", access.Request{Do: access.RemoveSpace, Name: "team", Force: true}, "/team/app", ""},
+			{"a removed space of others", access.Request{Do: access.RemoveSpace, Name: "new", Force: true}, "/", "/new/x"},
 		} {
 			watchers := map[string]*client{}
 			for _, path := range []string{step.stays, step.ends} {
@@ -46,6 +48,61 @@ func TestOnlyAWatcherThatLosesItsRightIsDisconnected(t *testing.T) {
 					t.Errorf("after %s, the watcher of %s gets %v", step.name, path, err)
 				}
 			}
+		}
+	})
+}
+
+func TestOneShotWatchesFireWhenTheirRoleReturns(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		token, reader := withTeam(t, n), []string{"team.reader"}
+		ann := loggedInWith(t, n, "ann:first")
+		ann.must(create("/team/app", "0"))
+		ann.must(create("/team/app/gone", ""))
+		ann.must(create("/team/other", ""))
+		mustAccess(t, n, access.Request{Do: access.ChangeAccount, Name: "ben", RemoveRoles: reader})
+		ben := loggedInWith(t, n, token)
+		ben.must(sdk.Op{Kind: sdk.OpSetWatches, Watches: &sdk.Watches{
+			RelativeZxid: n.store.Zxid(), Data: []string{"/", "/team/app", "/team/app/gone", "/team/other"}, Child: []string{"/team/app"},
+		}})
+		ann.must(set("/team/app", "1"))
+		ann.must(sdk.Op{Kind: sdk.OpDelete, Path: "/team/app/gone", Version: sdk.AnyVersion})
+		ben.must(sdk.Op{Kind: sdk.OpCheckWatches, Path: "/team/app", Type: sdk.WatchData}) // it must not reveal the change
+		if len(ben.events) > 0 {
+			t.Errorf("without the role, the watcher gets %+v", ben.events)
+		}
+
+		mustAccess(t, n, access.Request{Do: access.ChangeAccount, Name: "ben", Roles: reader})
+		ann.must(set("/team/app", "2"))
+		ben.must(sdk.Op{Kind: sdk.OpPing})
+		var got []sdk.Event
+		for _, e := range ben.events {
+			got = append(got, sdk.Event{Kind: e.Kind, Path: e.Path})
+		}
+		want := []sdk.Event{
+			{Kind: sdk.EventDataChanged, Path: "/team/app"}, {Kind: sdk.EventDeleted, Path: "/team/app/gone"},
+			{Kind: sdk.EventChildrenChanged, Path: "/team/app"},
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("with the role back, the watcher gets %+v", got)
+		}
+	})
+}
+
+func TestARecursiveWatcherAboveASpaceIsDisconnectedWhenThatIsHiddenOrRevealed(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		token := withTeam(t, n)
+		beside := loggedInWith(t, n, token)
+		beside.must(sdk.Op{Kind: sdk.OpAddWatch, Path: "/team", Type: sdk.WatchRecursive})
+		for _, change := range []access.Request{
+			{Do: access.AddSpace, Name: "new", Path: "/new"}, {Do: access.ChangeAccount, Name: "ben", Roles: []string{"new.owner"}},
+		} {
+			above := loggedInWith(t, n, token)
+			above.must(sdk.Op{Kind: sdk.OpAddWatch, Path: "/", Type: sdk.WatchRecursive})
+			mustAccess(t, n, change)
+			above.isRevokedWithin(time.Second)
+			beside.must(get("/"))
 		}
 	})
 }

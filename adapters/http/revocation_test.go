@@ -193,9 +193,11 @@ func TestChangedRights(t *testing.T) {
 		for range 3 {
 			a.admin().ask("PATCH", "/v1/users?name=bob", `{"roles":["admin"]}`, nil)
 			bob.says("GET", "/v1/whoami", "", `"super":true`)
+			watch.want("gap", "") // an administrator also reads private nodes
 			synctest.Wait()
 			a.admin().ask("PATCH", "/v1/users?name=bob", `{"remove_roles":["admin"]}`, nil)
 			bob.fails("DELETE", "/v1/sessions?id=0x1", "", 403, "NoAuth")
+			watch.want("gap", "")
 			synctest.Wait()
 		}
 		bob.ask("POST", "/v1/node", `{"path":"/news"}`, nil)

@@ -180,12 +180,14 @@ func (w *watching) afterGap(newest int64) error {
 // follow sends what the feed has, and its own place when it has nothing for a while.
 func (w *watching) follow(feed sdk.Feed) error {
 	defer feed.Close()
+	period, stop := w.untilRightsChange()
+	defer func() { stop() }()
 	if err := w.flush(); err != nil {
 		return err
 	}
 	batch := make([]sdk.Transaction, watchBatch)
 	for {
-		ctx, cancel := context.WithTimeout(w.ctx, heartbeat)
+		ctx, cancel := context.WithTimeout(period, heartbeat)
 		n, err := feed.Next(ctx, batch)
 		cancel()
 		switch {
@@ -194,6 +196,7 @@ func (w *watching) follow(feed sdk.Feed) error {
 			if err != nil {
 				return err
 			}
+			stop()
 			return w.afterGap(status.Zxid)
 		case w.ctx.Err() != nil:
 			return w.ctx.Err()
@@ -202,7 +205,14 @@ func (w *watching) follow(feed sdk.Feed) error {
 			if err != nil {
 				return err
 			}
+			stop()
 			return w.follow(next)
+		case period.Err() != nil && (err == nil || errors.Is(err, context.Canceled)):
+			stop()
+			period, stop = w.untilRightsChange() // before the gap, after which the client reads again
+			if err := w.send("gap", w.want.From, place{w.want.From}); err != nil {
+				return err
+			}
 		case err != nil && !errors.Is(err, context.DeadlineExceeded):
 			return err
 		}

@@ -164,6 +164,9 @@ func TestRevocationReachesSubscribers(t *testing.T) {
 		o.do(access.Request{Do: access.RevokeToken, Name: id})
 		await(t, "the token's connection ends", byToken.IsClosed)
 		o.do(access.Request{Do: access.ChangeAccount, Name: "ann", RemoveRoles: []string{"red.owner"}, Roles: []string{"blue.owner"}})
+		if msg := heard(t, sub); msg.Subject != "grove.gap" {
+			t.Errorf("after the change of her roles, ann hears %s", msg.Subject)
+		}
 		o.write("/red/a", "2")
 		o.write("/blue/a", "3")
 		hears(t, "ann with another role", sub, "grove.created.blue.a=3")

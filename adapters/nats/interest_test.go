@@ -106,6 +106,7 @@ func TestLoginsReadOnlyWhenTheirNodesChange(t *testing.T) {
 		all := subscribe(t, limited, "grove.>")
 		allSleep()
 		o.do(access.Request{Do: access.ChangeAccount, Name: "ann", Roles: []string{"blue.owner"}})
+		hears(t, "a token with a new role", all, "grove.gap=")
 		o.write("/blue/a", "new")
 		hears(t, "a token with a new role", all, "grove.created.blue.a=new")
 	})

@@ -19,6 +19,10 @@ type Firing struct {
 	Path string // only lent
 	Zxid int64
 	See  func(id ID, parent bool) bool
+
+	// Hidden reports whether a watcher may not even learn that a node exists. Its one-shot watches of that node then stay,
+	// and get no event. It may be nil.
+	Hidden func(id ID, path string) bool
 }
 
 // Fire tells one change: for each event it makes, deliver gets everyone the event is for, and at most once however
@@ -62,6 +66,11 @@ func (t *Table) tell(c Firing, kind sdk.EventKind, deliver func(ID, *sdk.Event),
 				event = &sdk.Event{Kind: kind, Path: t.keep(at, path), Zxid: c.Zxid}
 			}
 			for i := t.places.at(at).watches.first; i != 0; {
+				w := t.watches.at(i)
+				if c.Hidden != nil && !watched.stays() && c.Hidden(t.watchers.at(w.who).id, event.Path) {
+					i = w.near[ofPlace].next
+					continue
+				}
 				id, fresh, next := t.meet(i, watched)
 				if fresh && (c.See == nil || c.See(id, parent)) {
 					deliver(id, event)

@@ -15,10 +15,20 @@ func GrantsOf(t *Table, who []sdk.Identity) (g Grants) {
 		if r, sum := t.reachOf(&c), g.roles; i == 0 {
 			g.roles = *r
 		} else {
-			g.roles = reach{grants: slices.Concat(sum.grants, r.grants), keys: slices.Concat(sum.keys, r.keys)}
+			g.roles = reach{admin: sum.admin || r.admin, grants: slices.Concat(sum.grants, r.grants), keys: slices.Concat(sum.keys, r.keys)}
 		}
 	}
 	return g
+}
+
+// Read reports whether the grants let the client read a node in a space.
+func (g Grants) Read(path string) bool {
+	for _, grant := range g.roles.grants {
+		if grant.perms&sdk.PermRead != 0 && sdk.Below(path, grant.path) {
+			return true
+		}
+	}
+	return g.roles.admin || sdk.KeyPermsAt(g.roles.keys, path)&sdk.PermRead != 0
 }
 
 // LostReads returns the paths of the grants to read that are missing from later grants. For a range of keys it returns

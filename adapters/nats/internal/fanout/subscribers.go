@@ -61,6 +61,14 @@ func (s *Subscribers) Follow(ctx context.Context, account string, r Reader) (sdk
 	return subscribedFeed{f}, nil
 }
 
+// Roots returns the subtrees that an account subscribes to now.
+func (s *Subscribers) Roots(ctx context.Context, account string) []string {
+	s.refresh(ctx)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.rootsOf(account)
+}
+
 // rootsOf returns the subtrees that an account wants. The caller holds mu.
 func (s *Subscribers) rootsOf(account string) []string {
 	if s.unknown {

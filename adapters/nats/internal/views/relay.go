@@ -3,6 +3,7 @@ package views
 import (
 	"context"
 
+	"github.com/grove-coordination/grove/adapters/internal/readrights"
 	"github.com/grove-coordination/grove/adapters/nats/internal/fanout"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
@@ -10,7 +11,7 @@ import (
 )
 
 // relay publishes the changes after a zxid that the login's clients subscribe to, until something fails. It never tries
-// again, so it repeats nothing.
+// again, so it repeats nothing. It publishes a gap when roles or spaces hide or reveal such nodes.
 func (w *view) relay(after int64, out publisher.Sender) error {
 	changes := w.newReader(message.After(after), func(ctx context.Context, r fanout.Reader) (sdk.Feed, error) {
 		return w.subscribers.Follow(ctx, w.loginAccount.Account(), r)
@@ -18,8 +19,19 @@ func (w *view) relay(after int64, out publisher.Sender) error {
 	defer changes.close()
 	changes.hears = w.loginAccount.Hears
 	var header []byte
+	rights := newRelayRights(w)
+	defer func() { rights.stop() }()
 	for {
-		msg, err := changes.next(w.life)
+		msg, err := changes.next(rights.period)
+		if err != nil && rights.period.Err() != nil && w.life.Err() == nil {
+			former := rights
+			former.stop()
+			changes.close()
+			rights, err = newRelayRights(w), nil
+			if rights.differFrom(former) {
+				msg = changes.gap(changes.at.ResumeAfter())
+			}
+		}
 		if msg != nil {
 			header = msg.AppendHeader(header[:0], msg.ID(), nil)
 			err = out.Send(publisher.Wire{Subject: msg.Subject, Header: header, Body: msg.Data})
@@ -31,4 +43,29 @@ func (w *view) relay(after int64, out publisher.Sender) error {
 			return err
 		}
 	}
+}
+
+// relayRights are the rights with which a relay reads.
+type relayRights struct {
+	view   *view
+	known  sdk.Rights      // has the version 0 if the login has ended, or the host has no roles
+	period context.Context // ends with the view, or when the login has other rights
+	stop   func()          // releases period
+}
+
+func newRelayRights(w *view) relayRights {
+	period, end := context.WithCancel(w.host.currentPeriod())
+	detach := context.AfterFunc(w.life, end)
+	known, _ := w.host.KnownRights()
+	return relayRights{view: w, known: known, period: period, stop: func() {
+		detach()
+		end()
+	}}
+}
+
+// differFrom reports whether the login's subscriptions cover nodes that it may read under only one of two rights.
+func (r relayRights) differFrom(former relayRights) bool {
+	w := r.view
+	return r.known.Version != 0 && former.known.Version != 0 &&
+		readrights.Differ(former.known, r.known, w.subscribers.Roots(w.life, w.loginAccount.Account()))
 }
