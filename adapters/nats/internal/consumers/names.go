@@ -140,12 +140,16 @@ func (n *Names) Run(ctx context.Context, js jetstream.JetStream) {
 	}
 }
 
-func (n *Names) store(ctx context.Context, js jetstream.JetStream, d declaration) (err error) {
+func (n *Names) store(ctx context.Context, js jetstream.JetStream, d declaration) error {
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
-	d.Created, err = n.createdAt(ctx, js, d.consumer)
+	info, err := n.awaitConsumer(ctx, js, d.consumer)
 	if err != nil {
 		return err
+	}
+	d.Created = info.Created
+	if d.before != nil && !d.onlyNew && d.before.Filters == filtersOf(info.Config) {
+		d.before = nil // the census was faster than Declare, and has seen the result of this request or a later one
 	}
 	session, err := treeclient.Open(ctx, n.host)
 	if err != nil {
@@ -160,9 +164,9 @@ func (n *Names) store(ctx context.Context, js jetstream.JetStream, d declaration
 	}
 }
 
-// createdAt returns when a consumer was created. It waits a moment for one that is missing, because NATS gets the request
+// awaitConsumer returns the state of a consumer. It waits a moment for one that is missing, because NATS gets the request
 // at the same time as Declare.
-func (n *Names) createdAt(ctx context.Context, js jetstream.JetStream, name string) (time.Time, error) {
+func (n *Names) awaitConsumer(ctx context.Context, js jetstream.JetStream, name string) (*jetstream.ConsumerInfo, error) {
 	for delay := jsapi.MinRetryDelay; ; delay *= 2 {
 		var c interface {
 			CachedInfo() *jetstream.ConsumerInfo
@@ -172,10 +176,10 @@ func (n *Names) createdAt(ctx context.Context, js jetstream.JetStream, name stri
 			c, err = js.PushConsumer(ctx, n.stream, name)
 		}
 		if err == nil {
-			return c.CachedInfo().Created, nil
+			return c.CachedInfo(), nil
 		}
 		if !errors.Is(err, jetstream.ErrConsumerNotFound) || delay > maxCreationDelay || !sleep.For(ctx, delay) {
-			return time.Time{}, err
+			return nil, err
 		}
 	}
 }
