@@ -50,7 +50,9 @@ func FindHolders(n *Node) (found Holders) {
 		}
 	}
 	if found.Space.Name != "" {
-		n.store.View(func(s *fsm.State) { found.SpaceOwner = accounts.FirstWithRole(s.Accounts, access.OwnerRole(found.Space.Name)) })
+		n.store.View(func(s *fsm.State) {
+			found.SpaceOwner = accounts.FirstWithRole(s.Accounts, access.OwnerRole(found.Space.Name))
+		})
 	}
 	return found
 }

@@ -13,6 +13,9 @@ import (
 // A part with a new resource adds one line here. Frontends report theirs with [usage.Metrics].
 func Uses(n *Node) []usage.Use {
 	return slices.Concat(
+		// of spaces or users, at this member
+		n.door.DenialUses(),
+
 		// of spaces
 		nodeUses(n),
 

@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/usage"
 )
 
 // Reported returns the metrics that each plugin has last reported itself, by the plugin's name. They must not be changed.
@@ -36,6 +37,9 @@ func (o ownMetrics) Collect(out chan<- prometheus.Metric) {
 		}
 		seen := make(map[string]bool) // hiding secrets can make two label sets equal
 		for _, m := range meter.Metrics() {
+			if usage.IsUse(m) {
+				continue
+			}
 			labels := prometheus.Labels{"plugin": p.spec.Name}
 			for name, value := range m.Labels {
 				labels[name] = p.secrets.hide(value)

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/usage"
 )
 
 // DefaultListen is where a Server listens unless Config says otherwise.
@@ -38,6 +39,9 @@ type Config struct {
 	Frontends  func() any          // a list, shown as JSON in /status
 	Validators func() any          // a list, shown as JSON in /validators
 	Denials    func() []sdk.Denial // /validators/denials, the newest last
+
+	// Uses answers /uses for a client with these identities; nil: there is no such page.
+	Uses func(ctx context.Context, who []sdk.Identity) ([]usage.Use, error)
 
 	// ClusterDenials answers /validators/denials/cluster for a login, which may be empty; nil: there is no such page.
 	ClusterDenials func(ctx context.Context, user, password string) sdk.ClusterDenials

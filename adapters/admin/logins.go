@@ -73,7 +73,7 @@ func (s *Server) logIn(r *http.Request) (login accountLogin) {
 }
 
 func usesLogin(r *http.Request) bool {
-	return isProfile(r) || slices.Contains([]string{"/feed", "/top", "/vitals", "/validators", "/validators/denials/cluster"}, r.URL.Path)
+	return isProfile(r) || slices.Contains([]string{"/feed", "/top", "/uses", "/vitals", "/validators", "/validators/denials/cluster"}, r.URL.Path)
 }
 
 // superuser reports whether a request has a login, and whether that is one of a superuser.

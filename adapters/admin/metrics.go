@@ -38,7 +38,7 @@ func (n namelessMetrics) Gather() ([]*dto.MetricFamily, error) {
 	for _, family := range families {
 		for _, m := range family.GetMetric() {
 			for i, label := range m.GetLabel() {
-				if !namesTeam(label) && !namesConsumerOwner(family, label) {
+				if label.GetValue() == "" || !namesTeam(label) && !namesUser(family, label) && !namesConsumerOwner(family, label) {
 					continue
 				}
 				if aliases[label.GetValue()] == nil {
@@ -50,6 +50,11 @@ func (n namelessMetrics) Gather() ([]*dto.MetricFamily, error) {
 		}
 	}
 	return families, err
+}
+
+// namesUser reports whether a label has the user of a use.
+func namesUser(family *dto.MetricFamily, label *dto.LabelPair) bool {
+	return strings.HasPrefix(family.GetName(), "grove_owner_") && label.GetName() == "user"
 }
 
 // namesConsumerOwner reports whether a label has the account of some NATS consumers.

@@ -25,6 +25,9 @@ func (s *Server) pages(host sdk.Host) http.Handler {
 	mux.HandleFunc("GET /validators/denials", func(w http.ResponseWriter, _ *http.Request) {
 		s.show(w, append([]sdk.Denial{}, s.cfg.Denials()...)) // none is [], not null
 	})
+	if s.cfg.Uses != nil {
+		mux.HandleFunc("GET /uses", s.uses)
+	}
 	if s.cfg.ClusterDenials != nil {
 		mux.HandleFunc("GET /validators/denials/cluster", s.clusterDenials)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/usage"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -77,6 +78,9 @@ type Config struct {
 	Frontends func(super bool) any // lists the plugin processes, shown as JSON; super says that the caller has the right members
 
 	Consumers ConsumerLister // nil: /v1/consumers is not implemented
+
+	// Uses lists the uses that a caller with these identities may see; nil: /v1/uses is not implemented.
+	Uses func(ctx context.Context, who []sdk.Identity) ([]usage.Use, error)
 
 	KeyRoot sdk.KeyRoot // of etcd's clients; "": /v1/keys is not implemented
 

@@ -39,6 +39,7 @@ func newRouter(cfg *Config, log *slog.Logger, host sdk.Host, serving context.Con
 			users{places.New(1)}.routes(), roles{}.routes(), tokens{}.routes(), spaces{}.routes(),
 			rules{cfg.ValidatorsFor, cfg.ValidatorsAt, cfg.ClusterDenials, cfg.Rules}.routes(), consumers{cfg.Consumers}.routes(),
 			members{host, cfg.Doctor, cfg.Counters, cfg.Frontends}.routes(), []route{{"GET /v1/openapi.json", "*", plain, describe}},
+			useList{cfg.Uses}.routes(),
 		),
 		places: map[class]*places.Pool{
 			plain: places.New(maxRequests), renewing: places.New(maxRequests), releasing: places.New(maxRequests),

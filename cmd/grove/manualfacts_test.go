@@ -110,6 +110,7 @@ func metricHelp(t *testing.T) map[string]string {
 	all.ObserveAdmission(nil)
 	all.ObserveProviders(nil)
 	all.ObserveEngine(nil)
+	all.ObserveUses(nil)
 	described := make(chan *prometheus.Desc, 1000)
 	all.Registry.Describe(described)
 	plugins.New(nil, nil).Describe(described)

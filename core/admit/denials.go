@@ -12,9 +12,6 @@ import (
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
-// keepDenials is how many refusals a node remembers.
-const keepDenials = 256
-
 // The marks at the beginning of a reason, for writes that were accepted.
 const (
 	markWarning  = "warning: "
@@ -45,21 +42,6 @@ type Record struct {
 
 // maxRecordEntries limits the entries of ACLs in one record.
 const maxRecordEntries = 64
-
-// denials is a ring of the last refusals.
-type denials struct {
-	items []Record
-	next  int
-}
-
-func (r *denials) add(record Record) {
-	if len(r.items) < keepDenials {
-		r.items = append(r.items, record)
-		return
-	}
-	r.items[r.next] = record
-	r.next = (r.next + 1) % keepDenials
-}
 
 // newRecord describes a refusal, without the data that was refused.
 func newRecord(validator string, session int64, who []sdk.Identity, op *sdk.Op, mark, reason string) Record {
@@ -92,12 +74,12 @@ func (r *Record) protect(acls [][]sdk.ACL) {
 }
 
 // deny remembers a refusal.
-func (d *Door) deny(record Record) {
+func (d *Door) deny(record Record, owner denialOwner) {
 	if d.cfg.Frontends != nil {
 		record.Denial.Frontend = d.cfg.Frontends.Of(record.Denial.Session)
 	}
 	d.mu.Lock()
-	d.ring.add(record)
+	d.denied.add(owner, record)
 	d.mu.Unlock()
 	denial := &record.Denial
 	d.cfg.Logger.Debug("write refused", "validator", denial.Validator, "path", denial.Path, "op", denial.Op) // the reason may quote data
@@ -123,7 +105,7 @@ func logins(who []sdk.Identity) []sdk.Identity {
 func (d *Door) Records() []Record {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return append(append([]Record{}, d.ring.items[d.ring.next:]...), d.ring.items[:d.ring.next]...)
+	return d.denied.records()
 }
 
 // Denials lists the last refusals of this node with all their reasons, oldest first.

@@ -48,7 +48,7 @@ type Door struct {
 	loaded     map[string]*loading // by Rule.key: those of the rules in force, and the candidates
 	candidates map[string][]string // by space: keys of loaded rules that are not in force, oldest first
 	shut       bool
-	ring       denials
+	denied     denialLog
 }
 
 // slots have capacity one, and say who compiles.

@@ -266,7 +266,7 @@ func (j *judgement) commit() {
 			continue
 		}
 		r.record.Version = j.set.version
-		j.door.deny(*r.record)
+		j.door.deny(*r.record, j.door.ownerOfDenial(j.who, r.record.Denial.Path))
 		counts.last.Store(r.record)
 		switch denial := &r.record.Denial; r.record.Mark {
 		case markAudit:

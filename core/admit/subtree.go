@@ -39,7 +39,7 @@ func JudgeSubtree(ctx context.Context, d *Door, session int64, who []sdk.Identit
 			return verdict
 		}
 		s := &steps{root: root, whole: j, refused: verdict, rest: remainder{d.nodes, make(map[string]bool)}}
-		s.sum = judgement{door: d, set: j.set, session: session}
+		s.sum = judgement{door: d, set: j.set, session: session, who: j.who}
 		verdict, counted := s.judge(ctx)
 		if j.set.sameFor(op, d.rules.Load()) && (verdict.Refusal == nil || looks >= maxSecondLooks || holds(d.nodes, s.sum.guards.list)) {
 			counted.commit()

@@ -15,11 +15,11 @@ const (
 type trouble struct {
 	failed atomic.Int64           // when, in milliseconds since the Unix epoch
 	fault  atomic.Pointer[Record] // of the last failure in which the module ran
-	near   atomic.Pointer[usage]
+	near   atomic.Pointer[limitUse]
 }
 
-// usage is how much of a limit one write has used.
-type usage struct {
+// limitUse is how much of a limit one write has used.
+type limitUse struct {
 	when        time.Time
 	unit        string
 	used, limit uint64
@@ -28,7 +28,7 @@ type usage struct {
 // Used notes that the write has used so much of a limit. Validators find it in the listener of the write.
 func (c *call) Used(unit string, used, limit uint64) {
 	if limit > 0 && used >= limit-limit/100*(100-nearPercent) {
-		c.rule.trouble.near.Store(&usage{time.Now(), unit, min(used, limit), limit})
+		c.rule.trouble.near.Store(&limitUse{time.Now(), unit, min(used, limit), limit})
 	}
 }
 

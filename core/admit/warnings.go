@@ -96,11 +96,15 @@ func (j *judgement) tell(verdict *Verdict) {
 		verdict.Warnings = append(verdict.Warnings, w.Warning)
 	}
 	listed := slices.DeleteFunc(slices.Clone(all), func(w warning) bool { return w.record == nil })
+	owners := make([]denialOwner, len(listed))
+	for i, w := range listed {
+		owners[i] = door.ownerOfDenial(j.who, w.record.Denial.Path)
+	}
 	verdict.Warned = func() {
-		for _, w := range listed {
+		for i, w := range listed {
 			w.rule.counts.warned.Add(1)
 			w.record.Version = version
-			door.deny(*w.record)
+			door.deny(*w.record, owners[i])
 		}
 	}
 }

@@ -33,15 +33,20 @@ func (u Use) Ratio() float64 {
 func (u Use) NearLimit() bool { return u.Limit > 0 && u.Amount >= u.Limit-u.Limit/5 }
 
 // Fullest returns, for each resource, the n uses that are nearest to their limits. Uses without a limit follow by their
-// amounts. The result is sorted by resource, and begins each with its fullest use.
+// amounts. The result is sorted by resource, and begins each with its fullest use. If several ports or members report
+// the same owner, only the fullest counts.
 func Fullest(uses []Use, n int) []Use {
 	sorted := slices.SortedFunc(slices.Values(uses), func(a, b Use) int {
 		return cmp.Or(cmp.Compare(a.Resource, b.Resource), cmp.Compare(b.Ratio(), a.Ratio()), cmp.Compare(b.Amount, a.Amount),
 			strings.Compare(a.User, b.User), strings.Compare(a.Space, b.Space))
 	})
 	var fullest []Use
-	for i, use := range sorted {
-		if i < n || sorted[i-n].Resource != use.Resource {
+	counts, seen := map[Resource]int{}, map[Use]bool{}
+	for _, use := range sorted {
+		key := Use{Resource: use.Resource, User: use.User, Space: use.Space}
+		if counts[use.Resource] < n && !seen[key] {
+			counts[use.Resource]++
+			seen[key] = true
 			fullest = append(fullest, use)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk/usage"
 )
 
 // Accounts holds what a member knows about the accounts of the cluster and the users of its configuration.
@@ -15,7 +16,8 @@ type Accounts struct {
 	Hidden Users `json:"hidden,omitzero"`  // the users of the configuration that have the name of an account
 	Hashed Users `json:"hashed,omitzero"`  // see core.Node.HashedUsers
 
-	Holders core.Holders `json:"holders,omitzero"`
+	Holders   core.Holders `json:"holders,omitzero"`
+	NearLimit []usage.Use  `json:"near_limit,omitzero"` // nil for release 0.5.0 and before
 }
 
 // Users holds the number of some users, and the first of their names.
@@ -48,6 +50,7 @@ func (u Users) String() string {
 // nothing about a cluster that has neither accounts nor such passwords.
 func checkAccounts(found *Findings, probes []Probe) {
 	var cluster Accounts
+	var uses []usage.Use
 	for i := range probes {
 		a := &probes[i].Accounts
 		if !probes[i].Serving { // it may not have applied its log yet
@@ -57,6 +60,7 @@ func checkAccounts(found *Findings, probes []Probe) {
 			found.warn("accounts", "remove them from sasl.users, sasl.users_file and auth.super",
 				"%s: accounts hide users of the configuration, whose passwords return if the accounts are removed: %v", probes[i].ID, a.Hidden)
 		}
+		uses = append(uses, a.uses()...)
 		if a.Holders.Data >= cluster.Holders.Data {
 			cluster.Holders = a.Holders
 		}
@@ -65,7 +69,8 @@ func checkAccounts(found *Findings, probes []Probe) {
 		}
 		cluster.Count, cluster.Admins, cluster.Super = max(cluster.Count, a.Count), max(cluster.Admins, a.Admins), cluster.Super || a.Super
 	}
-	checkHolders(found, cluster.Holders)
+	checkUses(found, uses)
+	checkLargestSpace(found, cluster.Holders)
 	if cluster.Hashed.Count > 0 {
 		found.warn("accounts", "replace digest:USER:HASH by sasl:USER with 'grove setacl'",
 			"ACLs have the hash of a password, which opens their nodes even after it is replaced: %v", cluster.Hashed)

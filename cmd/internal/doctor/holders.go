@@ -2,24 +2,63 @@ package doctor
 
 import (
 	"cmp"
+	"fmt"
+	"slices"
 
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk/usage"
 )
 
-// checkHolders names the users that are near their limits, and the space that fills a store that is nearly full.
-func checkHolders(found *Findings, h core.Holders) {
-	if isNear(h.Sessions.Amount, h.Sessions.Limit) {
-		found.warn("users", "see them in the console, or raise session.max_per_user", "%s has %d sessions, and a user may have %d", userOf(h.Sessions), h.Sessions.Amount, h.Sessions.Limit)
+const (
+	maxNamedOwners = 3          // of each resource
+	hiddenName     = "(hidden)" // replaces the name of an owner
+)
+
+// checkUses names the users and spaces that have reached four fifths of a limit at any member.
+func checkUses(found *Findings, uses []usage.Use) {
+	for _, use := range usage.Fullest(uses, maxNamedOwners) {
+		if !use.NearLimit() {
+			continue
+		}
+		amounts := fmt.Sprintf("%d of %d", use.Amount, use.Limit)
+		if use.Resource.InBytes() && use.Limit >= 100<<10 {
+			amounts = fmt.Sprintf("%d of %d KiB", use.Amount>>10, use.Limit>>10)
+		}
+		found.warn("users", "'grove usage' shows more, and 'grove manual limits' what happens at the limit",
+			"%s is at %d %% of its limit of %s: %s", ownerOfUse(use), int(100*use.Ratio()), use.Resource, amounts)
 	}
-	const revoke = "ask the user to revoke them, or end them all with 'grove user remove'"
-	full := isNear(h.Data, h.Space.Limit)
-	switch leases := h.LeaseBytes; {
-	case isNear(h.Leases.Amount, h.Leases.Limit):
-		found.warn("users", revoke, "%s has %d leases, and a user may have %d", userOf(h.Leases), h.Leases.Amount, h.Leases.Limit)
-	case isNear(leases.Amount, leases.Limit):
-		found.warn("users", revoke, "the leases of %s take %d KiB, and those of a user may take %d", userOf(leases), leases.Amount>>10, leases.Limit>>10)
+}
+
+func ownerOfUse(use usage.Use) string {
+	switch {
+	case use.Space == hiddenName:
+		return "a space"
+	case use.User == hiddenName:
+		return "a user"
+	case use.Space != "":
+		return "the space " + use.Space
+	case use.User != "":
+		return "the user " + use.User
 	}
-	if full && h.Space.Amount >= h.Data/10 {
+	return "what belongs to no user or space"
+}
+
+// uses returns the uses that a member reports. One of release 0.5.0 has only its holders.
+func (a *Accounts) uses() []usage.Use {
+	if a.NearLimit != nil {
+		return a.NearLimit
+	}
+	of := func(resource usage.Resource, h core.Holder) usage.Use {
+		return usage.Use{Resource: resource, User: cmp.Or(h.Name, hiddenName), Amount: h.Amount, Limit: h.Limit}
+	}
+	h := &a.Holders
+	return []usage.Use{of(usage.Sessions, h.Sessions), of(usage.Leases, h.Leases), of(usage.LeaseBytes, h.LeaseBytes)}
+}
+
+// checkLargestSpace names the space that fills a store that is nearly full.
+func checkLargestSpace(found *Findings, h core.Holders) {
+	store := usage.Use{Amount: h.Data, Limit: h.Space.Limit}
+	if store.NearLimit() && h.Space.Amount >= h.Data/10 {
 		space := "a space"
 		if h.Space.Name != "" {
 			space = "the space " + h.Space.Name + " of " + cmp.Or(h.SpaceOwner, "no owner")
@@ -28,13 +67,13 @@ func checkHolders(found *Findings, h core.Holders) {
 	}
 }
 
-// isNear reports whether an amount has reached four fifths of its limit, if it has one.
-func isNear(amount, limit int64) bool { return limit > 0 && amount >= limit-limit/5 }
-
-func userOf(h core.Holder) string { return cmp.Or(h.Name, "a user") }
-
-// withoutNames returns the holders for a caller that may not see the names of others.
-func withoutNames(h core.Holders) core.Holders {
+// hideOwners removes the names of users and spaces from the holders, and from a copy of the uses.
+func (a *Accounts) hideOwners() {
+	h := &a.Holders
 	h.Sessions.Name, h.Leases.Name, h.LeaseBytes.Name, h.Space.Name, h.SpaceOwner = "", "", "", "", ""
-	return h
+	a.NearLimit = slices.Clone(a.NearLimit)
+	for i := range a.NearLimit {
+		use := &a.NearLimit[i]
+		use.User, use.Space = replaced(use.User, hiddenName), replaced(use.Space, hiddenName)
+	}
 }

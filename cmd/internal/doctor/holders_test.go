@@ -5,7 +5,28 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk/usage"
 )
+
+func TestDoctorNamesEachOwnerOnceWithItsFullestMember(t *testing.T) {
+	member := func(watches int64) Probe {
+		return Probe{Vitals: Vitals{Serving: true, Accounts: Accounts{NearLimit: []usage.Use{
+			{Resource: "watches", User: "ann", Amount: watches, Limit: 10}, {Resource: usage.Nodes, Space: "shop", Amount: 4, Limit: 5},
+		}}}}
+	}
+	expect := func(space, user string, probes ...Probe) {
+		t.Helper()
+		var found Findings
+		checkAccounts(&found, probes)
+		if len(found) != 2 || found[0].Text != space+" is at 80 % of its limit of nodes: 4 of 5" ||
+			found[1].Text != user+" is at 90 % of its limit of watches: 9 of 10" {
+			t.Errorf("for %s and %s: %+v", space, user, found)
+		}
+	}
+	first, second := member(8), member(9)
+	expect("a space", "a user", first.Redacted(), second.Redacted())
+	expect("the space shop", "the user ann", first, second)
+}
 
 func TestDoctorNamesWhoFillsTheStore(t *testing.T) {
 	ann := func(amount int64) core.Holder {
@@ -13,11 +34,11 @@ func TestDoctorNamesWhoFillsTheStore(t *testing.T) {
 	}
 	shop := core.Holder{Name: "shop", Amount: 50 << 10, Limit: 100 << 10}
 	for want, holders := range map[string]core.Holders{
-		"":                       {Sessions: ann(79), Leases: ann(79), LeaseBytes: ann(79), Space: shop, Data: 79 << 10},
-		"ann has 81920 sessions": {Sessions: ann(80)},
-		"ann has 81920 leases":   {Leases: ann(80)},
-		"the leases of ann take": {LeaseBytes: ann(100)},
-		"the space shop of ann fills the store most: it has 50 of 90 KiB": {Space: shop, SpaceOwner: "ann", Data: 90 << 10},
+		"": {Sessions: ann(79), Leases: ann(79), LeaseBytes: ann(79), Space: shop, Data: 79 << 10},
+		"the user ann is at 80 % of its limit of sessions: 81920 of":           {Sessions: ann(80)},
+		"the user ann is at 80 % of its limit of leases":                       {Leases: ann(80)},
+		"the user ann is at 100 % of its limit of lease_bytes: 100 of 100 KiB": {LeaseBytes: ann(100)},
+		"the space shop of ann fills the store most: it has 50 of 90 KiB":      {Space: shop, SpaceOwner: "ann", Data: 90 << 10},
 	} {
 		probe := Probe{Vitals: Vitals{Serving: true, Accounts: Accounts{Holders: holders}}}
 		var found, redacted Findings

@@ -116,7 +116,7 @@ func (p Probe) Redacted() Probe {
 	p.Partial = true
 	p.Rules, p.Frontends, p.Certificates = slices.Clone(p.Rules), slices.Clone(p.Frontends), slices.Clone(p.Certificates)
 	p.Accounts.Hidden.First, p.Accounts.Hashed.First = nil, nil
-	p.Accounts.Holders = withoutNames(p.Accounts.Holders)
+	p.Accounts.hideOwners()
 	for i, r := range p.Rules {
 		p.Rules[i] = Rule{
 			Error: replaced(r.Error, withheldOfRule), Quarantined: r.Quarantined, LastFault: replaced(r.LastFault, withheldFault),

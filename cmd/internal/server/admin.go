@@ -35,6 +35,7 @@ func (f *frontends) addAdmin(cfg *config.Config, opts frontendOptions) {
 		Vitals:   func(ctx context.Context) any { return f.examiner.Probes(ctx) },
 		Remarks:  func() []string { return opts.logs().Problems() },
 		Commands: f.commands,
+		Uses:     f.ledger.For,
 		Profiles: profiling.Pages(opts.natsProfiles),
 		Top: func(ctx context.Context, during time.Duration, paths bool) any {
 			return f.commands.Top(ctx, during, paths)

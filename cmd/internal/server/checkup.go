@@ -7,8 +7,10 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 	"github.com/grove-coordination/grove/cmd/internal/server/health"
+	"github.com/grove-coordination/grove/cmd/internal/server/ledger"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk/usage"
 )
 
 // checkup holds the parts that describe the server's health. The zero value is ready for the core, which needs it first.
@@ -20,7 +22,7 @@ type checkup struct {
 }
 
 // start connects the parts to the running core and to the metrics. It returns the examiner for the frontends.
-func (c *checkup) start(cfg *config.Config, instance string, opts frontendOptions) *health.Examiner {
+func (c *checkup) start(cfg *config.Config, instance string, uses *ledger.Ledger, opts frontendOptions) *health.Examiner {
 	c.certificates.Load(cfg)
 	ports := health.Ports{
 		ZooKeeper: opts.ports.zookeeper, ZooKeeperTLS: opts.ports.zookeeperTLS, HTTP: opts.ports.http, HTTPTLS: opts.ports.httpTLS,
@@ -30,7 +32,7 @@ func (c *checkup) start(cfg *config.Config, instance string, opts frontendOption
 		Certificates: &c.certificates, Plugins: opts.pluginStates, Reported: opts.pluginMetrics, FileUsage: metrics.FileUsage,
 		EtcdExposed: cfg.Etcd.Exposed(), EtcdRoot: cfg.Etcd.ServedRoot(), Logs: opts.logs, Modules: &c.modules,
 		Providers:  opts.providers.States,
-		Accounts:   func() doctor.Accounts { return examineAccounts(opts.node, opts.credentials) },
+		Accounts:   func() doctor.Accounts { return examineAccounts(opts.node, opts.credentials, uses) },
 		Encryption: func() doctor.Encryption { return doctor.ExamineKeyFile(c.keyID, cfg.Keys.File, cfg.DataDir) },
 		Load: func() doctor.Load {
 			state := opts.ports.admission.State()
@@ -47,11 +49,12 @@ func (c *checkup) start(cfg *config.Config, instance string, opts frontendOption
 }
 
 // examineAccounts compares the accounts of the cluster with the users of the configuration.
-func examineAccounts(node *core.Node, known *credentials.Store) doctor.Accounts {
+func examineAccounts(node *core.Node, known *credentials.Store, uses *ledger.Ledger) doctor.Accounts {
 	counts := node.AccountCounts()
 	hidden := slices.DeleteFunc(known.Current().Names(), func(user string) bool { return !isAccount(node, user) })
 	return doctor.Accounts{
 		Count: counts.Accounts, Admins: counts.Admins, Super: known.HasSuper(),
 		Hidden: doctor.SomeUsers(hidden), Hashed: doctor.SomeUsers(node.HashedUsers()), Holders: core.FindHolders(node),
+		NearLimit: append([]usage.Use{}, uses.NearLimit()...),
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 	"github.com/grove-coordination/grove/cmd/internal/server/dialback"
 	"github.com/grove-coordination/grove/cmd/internal/server/health"
+	"github.com/grove-coordination/grove/cmd/internal/server/ledger"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
@@ -27,6 +28,7 @@ type frontends struct {
 	commands zookeeper.AdminServer // answers ZooKeeper's monitoring commands, for the admin port and the metrics
 	instance string                // a random name of this process, by which a client matches the admin port to a client port
 	examiner *health.Examiner
+	ledger   *ledger.Ledger
 }
 
 // frontendOptions has the parts of a server that the built-in frontends use.
@@ -50,11 +52,12 @@ type frontendOptions struct {
 
 // newFrontends creates the built-in frontends. They accept no connections until their tasks run.
 func newFrontends(cfg *config.Config, opts frontendOptions) *frontends {
-	f := &frontends{instance: rand.Text()}
-	f.examiner = opts.checkup.start(cfg, f.instance, opts)
+	f := &frontends{instance: rand.Text(), ledger: newLedger(opts)}
+	f.examiner = opts.checkup.start(cfg, f.instance, f.ledger, opts)
 	f.addZooKeeper(cfg, opts)
 	f.addHTTP(cfg, opts)
 	f.addAdmin(cfg, opts)
+	f.reportTo(f.ledger)
 	return f
 }
 

@@ -23,6 +23,7 @@ func (f *frontends) addHTTP(cfg *config.Config, opts frontendOptions) {
 		MaxData: cfg.ZooKeeper.MaxFrame,
 		Logger:  opts.log,
 		Doctor:  f.examiner,
+		Uses:    f.ledger.For,
 		KeyRoot: sdk.KeyRoot(cfg.Etcd.Root),
 
 		Require: cfg.ZooKeeper.Require,

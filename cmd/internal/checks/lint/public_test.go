@@ -14,7 +14,7 @@ import (
 var publicAPI = []string{
 	"sdk", "sdk/access", "sdk/client", "sdk/clienttest", "sdk/digest", "sdk/history", "sdk/recipes", "sdk/wire", // for clients
 	"sdk/abi", "sdk/guest", "sdk/validators", "sdk/validators/schema", // for validators
-	"sdk/budget", "sdk/plugin", "sdk/plugin/pluginpb", "sdk/sdktest", "sdk/simtest", // for frontends
+	"sdk/budget", "sdk/plugin", "sdk/plugin/pluginpb", "sdk/sdktest", "sdk/simtest", "sdk/usage", // for frontends
 	"sdk/plugin/plugintest",               // for their tests
 	"sdk/mirror", "sdk/mirror/natsmirror", // for copies of a subtree
 	"core", "plugins", // to embed a server

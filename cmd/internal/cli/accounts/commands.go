@@ -22,7 +22,7 @@ import (
 func Commands(env *cli.Env, moreOfUser ...*cobra.Command) []*cobra.Command {
 	user := userCommand(env)
 	user.AddCommand(moreOfUser...)
-	return []*cobra.Command{user, roleCommand(env), tokenCommand(env), spaceCommand(env), streamCommand(env), canCommand(env)}
+	return []*cobra.Command{user, roleCommand(env), tokenCommand(env), spaceCommand(env), streamCommand(env), canCommand(env), usageCommand(env)}
 }
 
 // anyNumber is the most arguments of a command that takes a list.

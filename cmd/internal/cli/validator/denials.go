@@ -82,8 +82,8 @@ func incomplete(missing map[string]string) error {
 	return errors.New("the denials of some members are missing: " + strings.Join(causes, "; "))
 }
 
-// pollInterval sets the time between two requests for denials. The server remembers only the last 256, so the command
-// misses some if more happen in one interval.
+// pollInterval sets the time between two requests for denials. The server remembers only the last 256 of a team, so the
+// command misses some if more happen in one interval.
 const pollInterval = 500 * time.Millisecond
 
 // followDenials prints the denials that the server remembers and then new ones, until ctx ends or a request fails.
@@ -129,18 +129,16 @@ func advance(seen map[string][]sdk.Denial, denials []sdk.Denial) (fresh []sdk.De
 	return fresh
 }
 
-// newDenials returns the entries of denials that follow the last one in seen.
+// newDenials returns the entries of denials that were added since seen. The server adds at the end, but drops anywhere.
 func newDenials(seen, denials []sdk.Denial) []sdk.Denial {
-	if len(seen) == 0 {
-		return denials
-	}
-	for at := range denials {
-		rest := denials[:len(denials)-at]
-		if overlap := min(len(rest), len(seen)); slices.EqualFunc(rest[len(rest)-overlap:], seen[len(seen)-overlap:], equalDenials) {
-			return denials[len(rest):]
+	for i, denial := range denials {
+		at := slices.IndexFunc(seen, func(old sdk.Denial) bool { return equalDenials(old, denial) })
+		if at < 0 {
+			return denials[i:]
 		}
+		seen = seen[at+1:]
 	}
-	return denials
+	return nil
 }
 
 func equalDenials(a, b sdk.Denial) bool {

@@ -28,6 +28,7 @@ func TestNewerDenials(t *testing.T) {
 		{"", "", ""}, {"", "12", "12"}, {"12", "12", ""}, {"12", "1234", "34"},
 		{"123", "234", "4"}, {"123", "345", "45"}, {"123", "456", "456"}, // the server remembers three
 		{"111", "111", ""}, {"112", "121", "1"}, {"12", "", ""},
+		{"1234", "1456", "56"}, {"123", "156", "56"}, // it keeps the first, which is of another team
 	}
 	for _, test := range tests {
 		var got strings.Builder

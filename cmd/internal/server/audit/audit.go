@@ -33,13 +33,8 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/system/spool"
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk/access"
 )
-
-// mostWaiting is how many writes wait in memory for the disk. Beyond it they are only counted, and a line says how many.
-const mostWaiting = 100_000
-
-// mostBytes is how much memory their paths, ACLs, parts and identities may take.
-const mostBytes = 64 << 20
 
 // retryPause is the time after which a log that has failed tries to write how many lines it lacks.
 const retryPause = time.Second
@@ -55,8 +50,8 @@ type Log struct {
 
 	mu      sync.Mutex // guards all below
 	waiting []entry
-	bytes   int    // of these
-	dropped uint64 // writes for which waiting had no room, and that the goroutine does not know of yet
+	backlog backlog // counts these
+	dropped uint64  // writes for which waiting had no room, and that the goroutine does not know of yet
 	closed  bool
 	next    *os.File // see Switch
 
@@ -86,19 +81,19 @@ func Open(name string, log *slog.Logger) (*Log, error) {
 
 // Add notes a write. It does not wait for the disk.
 func (l *Log) Add(a *core.Audited) {
+	user, size := access.UserOf(a.Who), sizeOf(a)
 	l.mu.Lock()
-	full := len(l.waiting) >= mostWaiting || l.bytes >= mostBytes
+	full := !l.backlog.reserve(user, size)
 	if full {
 		l.dropped++
 		l.gauge.Drop(1)
 	} else {
 		l.waiting = append(l.waiting, entry{time.Now(), a})
-		l.bytes += sizeOf(a)
 	}
 	first := full && l.dropped == 1
 	l.mu.Unlock()
 	if first {
-		l.log.Error("the audit log drops lines: its disk or its reader is too slow")
+		l.log.Error("the audit log drops lines: its disk or its reader is too slow", "user", user)
 	}
 	l.signal()
 }
@@ -172,7 +167,8 @@ func (l *Log) run() {
 		l.mu.Lock()
 		batch, closed, next := l.waiting, l.closed, l.next
 		l.missing += l.dropped
-		l.waiting, l.bytes, l.dropped, l.next = nil, 0, 0, nil
+		l.waiting, l.dropped, l.next = nil, 0, nil
+		l.backlog.reset()
 		l.mu.Unlock()
 		if next != nil {
 			l.file.replace(next)
