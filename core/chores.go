@@ -16,6 +16,7 @@ type chores struct {
 	announcer *announcer
 	sweeper   *sweeper
 	trimmer   *trimmer
+	reserver  *reserver
 	comparer  *comparer
 	claims    *claims
 	leases    *leasetime.Timer
@@ -77,6 +78,7 @@ func (c *chores) run(ctx context.Context) {
 			c.leases.Decide()
 			c.sweeper.sweepSoon()
 			c.trimmer.trim()
+			c.reserver.update()
 		case <-c.lapsed:
 			c.leases.Decide()
 		case <-c.sweeper.more:

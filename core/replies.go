@@ -53,7 +53,9 @@ func (n replies) Written(t *txn.Txn, reply sdk.Message) {
 	}
 	n.memory.beforeReply(n.sessions.state.Tree)
 	state := n.sessions.state
-	reply.Result.Refusal = state.Accounts.Explain(state.Tree, t.Identities, keys.Blamed(&t.Op, reply.Result.Path), &reply.Result, reply.Code)
+	if reply.Result.Refusal == nil {
+		reply.Result.Refusal = state.Accounts.Explain(state.Tree, t.Identities, keys.Blamed(&t.Op, reply.Result.Path), &reply.Result, reply.Code)
+	}
 	n.sessions.audit.write(t, &reply)
 	served.Applied(t.Seq, reply)
 	if t.Op.Kind == sdk.OpCloseSession {

@@ -5,7 +5,6 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/gate"
-	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk/usage"
 )
 
@@ -17,24 +16,14 @@ func Uses(n *Node) []usage.Use {
 		n.door.DenialUses(),
 
 		// of spaces
-		nodeUses(n),
+		storageUses(n),
+		n.revisions.Uses(),
 
 		// of users, in the cluster
 		holdingUses(n),
 
 		// of users, at this member
 	)
-}
-
-// nodeUses returns the nodes of each space.
-func nodeUses(n *Node) (uses []usage.Use) {
-	n.store.View(func(s *fsm.State) {
-		for _, space := range s.Accounts.Spaces() {
-			size := tree.SubtreeSize(s.Tree, space.Path)
-			uses = append(uses, usage.Use{Resource: usage.NodeBytes, Space: space.Name, Amount: size, Limit: space.MaxBytes})
-		}
-	})
-	return uses
 }
 
 // holdingUses returns the sessions and leases of each user.

@@ -196,6 +196,7 @@ func (n *Node) wireChores(ctx context.Context) {
 		announcer: &announcer{choreBase: shared, address: n.cfg.Clients},
 		sweeper:   &sweeper{choreBase: shared, interval: n.cfg.Sweep, more: make(signal, 1)},
 		trimmer:   &trimmer{choreBase: shared, gate: &n.memory.gate},
+		reserver:  &reserver{choreBase: shared, gate: &n.memory.gate},
 		comparer:  &comparer{choreBase: shared, ctx: ctx},
 		claims:    newClaims(shared, n.connections),
 		eachTick: func(now time.Time) {

@@ -36,6 +36,10 @@
 // of the room below [Keeper.Ceiling], plus half of the data that they delete. So a delete in a full store makes room. A node
 // whose delete gets no entry loses its history.
 //
+// From feature level 6 on, each entry in a cluster with spaces has an owner; see [Owners]. A policy that is full deletes the
+// oldest entry of the owner that has the most. An owner also has a limit for its entries under all policies, and a
+// transaction deletes as many of the owner's oldest as that needs.
+//
 // # Permissions
 //
 // A client that may not read a node may not read its history. An entry may be read by the identities that could read the

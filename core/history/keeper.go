@@ -30,6 +30,9 @@ type Keeper struct {
 		Quota(path string) (root string, nodes, bytes int64)
 	}
 
+	// Owners divides the history among owners, from feature level 6 on. It may be nil. Call Load after they have changed.
+	Owners Owners
+
 	// Discreet leaves out of an entry a name of the scheme digest that is a secret, from feature level 5 on.
 	Discreet bool
 
@@ -44,6 +47,7 @@ type Keeper struct {
 
 	policies map[string]*ledger // by the path they are for
 	orphans  ledger             // entries that no policy is for any more; it keeps nothing
+	accounts accountTable       // empty without Owners
 	text     []byte             // of the entry written last, to be written over
 }
 
@@ -53,6 +57,7 @@ const maxKeptText = 4 << 20
 // Load makes the keeper that of this tree, whose history it may not have written. It takes as long as there are entries.
 func (k *Keeper) Load(t Tree) {
 	k.policies, k.orphans, k.text = nil, ledger{}, nil
+	k.accounts = accountTable{byOwner: map[string]*account{}, weights: map[string]int64{}}
 	for _, name := range t.Children(PoliciesRoot) {
 		if path, policy, ok := parsePolicyNode(t, name); ok {
 			k.set(path, policy)
@@ -60,11 +65,14 @@ func (k *Keeper) Load(t Tree) {
 	}
 	for _, name := range t.Children(EntriesRoot) {
 		k.loadEntries(t, name)
+		k.loadWeight(t, EntriesRoot+"/"+name)
 	}
 	k.orphans.sort(t, 0)
 	for _, l := range k.policies { // each for itself: their order does not matter
 		l.sort(t, 0)
 	}
+	k.accounts.sort(t)
+	k.accounts.settle()
 }
 
 func (k *Keeper) loadEntries(t Tree, name string) {
@@ -72,7 +80,7 @@ func (k *Keeper) loadEntries(t Tree, name string) {
 	for _, number := range t.Children(EntriesRoot + "/" + name) {
 		path := EntriesRoot + "/" + name + "/" + number
 		stat, _ := t.Stat(path)
-		l.enter(lineOf(path, stat), k.sizeAt(t, path))
+		k.add(l, lineOf(path, stat), k.sizeAt(t, path))
 	}
 }
 
@@ -135,6 +143,7 @@ func (k *Keeper) Seal(t Tree, at tree.Stamp, matches func(path string) bool) []t
 			r.prepare(k.ledger(path), EntriesPath(path), nobody)
 		}
 	}
+	k.accounts.settle()
 	return r.effects
 }
 

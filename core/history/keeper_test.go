@@ -31,7 +31,7 @@ func (r *replica) reload(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	*r = replica{tree: loaded, keeper: Keeper{CountsNames: r.keeper.CountsNames}}
+	*r = replica{tree: loaded, keeper: Keeper{CountsNames: r.keeper.CountsNames, Owners: r.keeper.Owners}}
 	r.keeper.Load(loaded)
 }
 
@@ -100,14 +100,50 @@ func entryOp(r *rand.Rand, t Tree) sdk.Op {
 // its keeper knows what the tree says.
 func TestDeterminism(t *testing.T) {
 	for _, countsNames := range []bool{false, true} {
-		t.Run(fmt.Sprint("names=", countsNames), func(t *testing.T) { testDeterminism(t, countsNames) })
+		t.Run(fmt.Sprint("names=", countsNames), func(t *testing.T) { testDeterminism(t, countsNames, nil) })
+	}
+	t.Run("owners", func(t *testing.T) { testDeterminism(t, true, byLetter{quota: 3000}) })
+	t.Run("little memory", func(t *testing.T) { testDeterminism(t, true, byLetter{room: 2000}) })
+}
+
+// byLetter gives the nodes to owners by the first letter of their paths.
+type byLetter struct{ quota, room int64 }
+
+func (byLetter) OwnerOf(path string) string  { return path[:min(len(path), 2)] }
+func (o byLetter) HistoryQuota(string) int64 { return o.quota }
+func (o byLetter) Short() bool               { return o.room > 0 }
+func (o byLetter) HistoryRoom(string) int64  { return o.room }
+
+// Two policies have more than their owner's quota when the owners begin. A write then replaces only the oldest entry.
+func TestUpgradeKeepsHistoryAboveTheQuota(t *testing.T) {
+	r, zxid := prepared(t, "/a1", `{"keep":100}`), int64(100)
+	put := func(path string) {
+		zxid++
+		r.apply(tree.Stamp{Zxid: zxid}, server, &sdk.Op{Kind: sdk.OpPut, Path: path, Data: make([]byte, 1000)})
+	}
+	r.apply(tree.Stamp{Zxid: zxid}, server, &sdk.Op{Kind: sdk.OpCreate, Path: PolicyPath("/a2"), Data: []byte(`{"keep":100}`), ACL: sdk.OpenACL()})
+	for range 5 {
+		put("/a1")
+		put("/a2")
+	}
+	r.keeper.Owners = byLetter{quota: 7000}
+	r.keeper.Load(r.tree)
+	if Exceeds(&r.keeper) {
+		t.Error("the leader would trim the history")
+	}
+	put("/a2")
+	if first, second := r.tree.Children(EntriesPath("/a1")), r.tree.Children(EntriesPath("/a2")); len(first) != 4 || len(second) != 6 {
+		t.Errorf("the entries are %q and %q", first, second)
 	}
 }
 
-func testDeterminism(t *testing.T, countsNames bool) {
+func testDeterminism(t *testing.T, countsNames bool, owners Owners) {
 	random := rand.New(rand.NewPCG(5, 6))
 	straight, travelled := &replica{tree: tree.New()}, &replica{tree: tree.New()}
-	straight.keeper.CountsNames, travelled.keeper.CountsNames = countsNames, countsNames
+	for _, r := range []*replica{straight, travelled} {
+		r.keeper = Keeper{CountsNames: countsNames, Owners: owners}
+		r.keeper.Load(r.tree)
+	}
 	super := tree.Actor{Session: 3, Identities: []sdk.Identity{sdk.Super}}
 	ops := []sdk.Op{}
 	for _, path := range []string{sdk.GroveRoot, Root, PoliciesRoot} {

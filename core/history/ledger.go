@@ -20,6 +20,8 @@ type ledger struct {
 	lines []line // some may be of entries that are gone
 	count int    // entries there are
 	bytes int64  // of those
+
+	shares map[string]*share // the same entries by their owners, if the keeper has Owners
 }
 
 // line is one entry.
@@ -51,19 +53,6 @@ func (k *Keeper) sizeAt(t Tree, path string) int64 {
 	return k.size(path, data, acl)
 }
 
-// enter adds an entry. Those of one transaction are put in order by sort.
-func (l *ledger) enter(added line, bytes int64) {
-	l.lines = append(l.lines, added)
-	l.count++
-	l.bytes += bytes
-}
-
-// strike takes out an entry that is being removed. Its line is dropped when it is met.
-func (l *ledger) strike(bytes int64) {
-	l.count--
-	l.bytes -= bytes
-}
-
 // sort puts what was entered since the last time, which is newer than the rest, into order, and drops the lines of entries
 // that are gone when they are more than half.
 func (l *ledger) sort(t Tree, since int) {
@@ -82,11 +71,24 @@ func (e line) there(t Tree) bool {
 	return ok && stat.Czxid == e.zxid
 }
 
-// excess takes out and returns the line of the oldest entry when the policy does not let it stay. The caller strikes it.
-func (l *ledger) excess(t Tree, at tree.Stamp, times *tree.Calendar, bytes int64) (line, bool) {
+// skipDeleted drops the first lines while their entries are gone.
+func (l *ledger) skipDeleted(t Tree) {
 	for len(l.lines) > 0 && !l.lines[0].there(t) {
-		l.lines = l.lines[1:]
+		l.takeFirst()
 	}
+}
+
+// takeFirst takes out and returns the first line.
+func (l *ledger) takeFirst() line {
+	first := l.lines[0]
+	l.lines = l.lines[1:]
+	return first
+}
+
+// excess takes out and returns the line of an entry that the policy does not let stay: one that is too old, or else the
+// oldest of the owner that has the most. The caller removes the entry.
+func (l *ledger) excess(t Tree, at tree.Stamp, times *tree.Calendar, bytes int64) (line, bool) {
+	l.skipDeleted(t)
 	if len(l.lines) == 0 {
 		return line{}, false
 	}
@@ -96,6 +98,12 @@ func (l *ledger) excess(t Tree, at tree.Stamp, times *tree.Calendar, bytes int64
 	if !old && l.count <= l.Entries && l.bytes <= bytes {
 		return line{}, false
 	}
-	l.lines = l.lines[1:]
-	return oldest, true
+	if !old && len(l.shares) > 1 {
+		largest := l.largestShare()
+		largest.skipDeleted(t)
+		if len(largest.lines) > 0 {
+			return largest.takeFirst(), true
+		}
+	}
+	return l.takeFirst(), true
 }

@@ -11,6 +11,9 @@ import (
 // heed takes over what clients have done below Root: to policies, and to entries. Anything else there says nothing, so who
 // writes it costs no more than anywhere.
 func (r *recording) heed(effects []tree.Effect) {
+	for e := range tree.All(effects) {
+		r.weigh(e)
+	}
 	r.amend(effects)
 	r.evict(effects)
 	for i := range effects {
@@ -54,11 +57,11 @@ func (k *Keeper) amendEntry(l *ledger, e *tree.Effect) {
 		}
 		switch e.Kind {
 		case sdk.Changed:
-			l.bytes += int64(len(e.Data) - len(e.Before.Data))
+			k.charge(l, e.Path, 0, int64(len(e.Data)-len(e.Before.Data)))
 		case sdk.ACLChanged:
-			l.bytes += k.size(e.Path, nil, e.ACL) - k.size(e.Path, nil, e.FormerACL)
+			k.charge(l, e.Path, 0, k.size(e.Path, nil, e.ACL)-k.size(e.Path, nil, e.FormerACL))
 		case sdk.Deleted:
-			l.strike(k.size(e.Path, e.Before.Data, e.ACL))
+			k.charge(l, e.Path, -1, -k.size(e.Path, e.Before.Data, e.ACL))
 			l.lines = slices.Delete(l.lines, i, i+1)
 		}
 		return
@@ -113,12 +116,21 @@ func (k *Keeper) move(t Tree, from, to *ledger) {
 		}
 		if data, acl, stat, ok := t.Get(e.path); ok && stat.Czxid == e.zxid {
 			size := k.size(e.path, data, acl)
-			from.strike(size)
-			to.enter(e, size)
+			k.charge(from, e.path, -1, -size)
+			k.add(to, e, size)
 		}
 		return true
 	})
 	to.sort(t, 0)
+	for _, s := range k.accounts.touchedShares {
+		switch s.whole {
+		case from:
+			s.lines = slices.DeleteFunc(s.lines, func(e line) bool { return k.ledgerOf(e.path) == to })
+		case to:
+			s.unsorted = len(s.lines)
+		}
+	}
+	k.accounts.sort(t)
 }
 
 // ledgerOf is the ledger that has the entry at a path.

@@ -47,13 +47,21 @@ func (r *recording) write(op sdk.Op) (code sdk.Code) {
 		clear(r.effects[r.given:])
 		r.effects = r.effects[:r.given]
 	}
+	before := len(r.effects)
 	_, code, r.effects = r.tree.Write(r.at, server, &op, r.effects)
+	for i := before; i < len(r.effects); i++ {
+		r.weigh(&r.effects[i])
+	}
 	return code
 }
 
 // enter writes an entry for every effect below a policy.
 func (r *recording) enter(effects []tree.Effect) {
+	short := r.Owners != nil && r.Owners.Short()
 	for e := range tree.All(effects) {
+		if short && !isDelete(e) { // the history gives way to all nodes of its owner
+			r.accounts.touch(r.Owners.OwnerOf(e.Path))
+		}
 		l := r.ledger(e.Path)
 		if l == &r.orphans {
 			continue
@@ -96,7 +104,7 @@ func (r *recording) put(l *ledger, above string, may []sdk.ACL, entry Entry) {
 	}
 	path := r.effects[len(r.effects)-1].Path
 	stat, _ := r.tree.Stat(path)
-	l.enter(lineOf(path, stat), r.sizeAt(r.tree, path))
+	r.add(l, lineOf(path, stat), r.sizeAt(r.tree, path))
 }
 
 // shorten removes the oldest entries of one node until no more are left than are kept, or enough is done for now. Which
@@ -128,7 +136,7 @@ func (r *recording) prepare(l *ledger, above string, may []sdk.ACL) bool {
 			path := above + "/" + number
 			data, acl, _, _ := r.tree.Get(path)
 			r.restrict(path, both(acl, may))
-			l.bytes += r.sizeAt(r.tree, path) - r.size(path, data, acl)
+			r.charge(l, path, 0, r.sizeAt(r.tree, path)-r.size(path, data, acl))
 		}
 		r.restrict(above, may)
 	}
@@ -156,6 +164,7 @@ func (r *recording) restrict(path string, acl []sdk.ACL) {
 
 // trim brings what has grown, and what no policy is for, within its bounds.
 func (r *recording) trim() {
+	r.accounts.sort(r.tree)
 	left := removals
 	if r.orphans.count > 0 {
 		r.touch(&r.orphans)
@@ -174,11 +183,12 @@ func (r *recording) trim() {
 			r.remove(l.ledger, oldest.path)
 		}
 	}
+	r.trimAccounts()
 }
 
 // remove deletes an entry, and the node above it with the last one.
 func (r *recording) remove(l *ledger, path string) {
-	l.strike(r.sizeAt(r.tree, path))
+	r.charge(l, path, -1, -r.sizeAt(r.tree, path))
 	r.write(sdk.Op{Kind: sdk.OpDelete, Path: path, Version: sdk.AnyVersion})
 	above, _ := sdk.SplitPath(path)
 	if stat, ok := r.tree.Stat(above); ok && stat.NumChildren == 0 {

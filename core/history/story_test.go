@@ -125,10 +125,15 @@ func (s *story) check(t *testing.T) {
 }
 
 func equal(t *tree.Tree, k *Keeper) error {
-	fresh := Keeper{CountsNames: k.CountsNames}
+	fresh := Keeper{CountsNames: k.CountsNames, Owners: k.Owners}
 	fresh.Load(t)
 	if len(fresh.policies) != len(k.policies) {
 		return fmt.Errorf("%d policies, and %d in the tree", len(k.policies), len(fresh.policies))
+	}
+	for owner, weight := range k.accounts.weights {
+		if want := WeightOf(&fresh, owner); weight != want {
+			return fmt.Errorf("%s weighs %d bytes, and %d in the tree", owner, weight, want)
+		}
 	}
 	for path, want := range fresh.policies {
 		if err := equalLedgers(t, k.policies[path], want); err != nil {
@@ -142,6 +147,17 @@ func equalLedgers(t Tree, got, want *ledger) error {
 	live := slices.DeleteFunc(slices.Clone(got.lines), func(e line) bool { return !e.there(t) })
 	if !slices.Equal(live, want.lines) || got.count != want.count || got.bytes != want.bytes || got.Policy != want.Policy {
 		return fmt.Errorf("%+v (%d, %d bytes), and in the tree %+v (%d, %d bytes)", live, got.count, got.bytes, want.lines, want.count, want.bytes)
+	}
+	if len(got.shares) != len(want.shares) {
+		return fmt.Errorf("%d shares, and %d in the tree", len(got.shares), len(want.shares))
+	}
+	for owner, s := range want.shares {
+		if err := equalLedgers(t, &got.shares[owner].ledger, &s.ledger); err != nil {
+			return fmt.Errorf("the share of %s: %w", owner, err)
+		}
+		if bytes := got.shares[owner].account.bytes; bytes != s.account.bytes {
+			return fmt.Errorf("%s has %d bytes, and %d in the tree", owner, bytes, s.account.bytes)
+		}
 	}
 	return nil
 }

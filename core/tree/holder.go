@@ -146,6 +146,8 @@ func (w *write) grantLease(op *sdk.Op) (sdk.Result, sdk.Code) {
 	switch {
 	case t.nodes.find(leasePath(id)) != 0:
 		return sdk.Result{}, sdk.CodeNodeExists
+	case !w.fits(sdk.LeasesRoot, amount{nodes: 1, meta: ACLBytes(acl)}):
+		return sdk.Result{}, sdk.CodeQuotaExceeded
 	case root == 0:
 		root = w.make(t.nodes.find(systemPath), sdk.LeasesRoot, &sdk.Op{}, []sdk.ACL{readable})
 	case t.nodes.at(root).owner != 0:

@@ -41,7 +41,7 @@ func CountEverything(t *Tree) { t.quotas.complete = true }
 func (w *write) affords(path string, g growth) bool {
 	quotas := &w.tree.quotas
 	return w.who.Session == 0 && sdk.IsSuper(w.who.Identities) ||
-		w.tree.spaceAffords(path, g) && (len(quotas.byPath) == 0 || quotas.allow(path, g, &w.passed))
+		w.tree.spaceAffords(path, g) && (len(quotas.byPath) == 0 || quotas.allow(path, g, &w.passed)) && w.fits(path, g.amount)
 }
 
 // allow reports whether all quotas on path and above it have room for the growth. It counts in passed those whose limits

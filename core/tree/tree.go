@@ -41,6 +41,7 @@ type Tree struct {
 	counters counterTable // the revisions of counted subtrees
 	quotas   quotaTable
 	roles    Roles
+	room     Room     // may be nil
 	layers   layers   // what images need
 	limbo    []number // nodes that are unlinked for good and not let go of yet: an image may want them
 

@@ -55,6 +55,8 @@ func Append(dst []byte, t *Txn) []byte {
 		return binary.AppendVarint(dst, t.Timeout)
 	case Trim:
 		return binary.AppendVarint(dst, t.Ceiling)
+	case Reserve:
+		return binary.AppendVarint(binary.AppendVarint(dst, t.Capacity), t.Ceiling)
 	case Claim:
 		return appendIdentities(appendSession(dst, t), t.Identities)
 	case Lapse:

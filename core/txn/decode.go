@@ -97,6 +97,8 @@ func (t *Txn) read(r *reader) {
 		t.Timeout = r.Varint()
 	case Trim:
 		t.Ceiling = r.Varint()
+	case Reserve:
+		t.Capacity, t.Ceiling = r.Varint(), r.Varint()
 	case Claim:
 		t.readSession(r)
 		t.Identities = readList(r, minIdentity, readIdentity)

@@ -9,7 +9,8 @@
 // # Format
 //
 // The kinds from Raise on belong to feature level 2: they are in the log only after a Raise. Release 0.1.0, which has level
-// 1, cannot read them. Restore belongs to level 3, Access and Lapse to level 4, and Trim and Claim to level 5.
+// 1, cannot read them. Restore belongs to level 3, Access and Lapse to level 4, Trim and Claim to level 5, and Reserve to
+// level 6.
 //
 // A record has exactly one encoding, so equal records have equal bytes. Old logs must stay readable: version 1 never
 // changes, another layout gets another first byte, and the numbers below are only appended to.
@@ -40,6 +41,7 @@
 //	Lapse     time, list of id, mzxid and end
 //	Trim      a varint
 //	Claim     session, epoch, identities
+//	Reserve   two varints: capacity, ceiling
 //
 //	string, bytes       length as uvarint, then the bytes
 //	data                0 for nil, else length + 1 as uvarint, then the bytes

@@ -30,6 +30,7 @@ const (
 	Lapse                    // the leader ends leases, or notes when they end; of level 4
 	Trim                     // the leader says how much room the history has, and lets it delete old entries; of level 5
 	Claim                    // a server says as which user the client of a session has logged in; of level 5
+	Reserve                  // the leader says where the memory for data ends; of level 6
 )
 
 // String is the kind in one word, for logs.
@@ -79,6 +80,8 @@ func (k Kind) String() string {
 		return "lapse"
 	case Trim:
 		return "trim"
+	case Reserve:
+		return "reserve"
 	case Claim:
 		return "claim"
 	}
@@ -108,7 +111,8 @@ type Txn struct {
 	Above      int64          // Continue: a zxid that clients may have seen; 0 for none but those of this cluster
 	Access     []byte         // Access: the change, as core/internal/accounts encodes it
 	Leases     []Lease        // Lapse
-	Ceiling    int64          // Trim: see history.Keeper
+	Ceiling    int64          // Trim: see history.Keeper; Reserve: the Full of storage.Reserve
+	Capacity   int64          // Reserve
 	Foreign    *Foreign       // Migrate, Import, Follow
 	Op         sdk.Op         // Write; of a Sweep and a Discard only the path, which is the node's; of an Invite only the members
 }

@@ -15,6 +15,7 @@ const (
 	Nodes         Resource = "nodes"
 	NodeBytes     Resource = "node_bytes"
 	HistoryBytes  Resource = "history_bytes"
+	StoredBytes   Resource = "stored_bytes"
 	RevisionBytes Resource = "revision_bytes"
 
 	// of a user, in the cluster

@@ -73,6 +73,8 @@ const (
 const (
 	LockClaims Feature = 6 // etcd's frontend, which has its own copy of this number, claims the key of a lock in the root
 
+	OwnedStorage Feature = 6 // the history counts against its space, and the spaces divide the last tenth of the capacity
+
 	MeteredSchemas Feature = 6 // a schema can have several branches that lead to the same part, and patterns of ECMAScript
 	RuleFormats    Feature = 6 // a rule can read several documents of YAML, TOML, properties and Protobuf
 	RuleEditions   Feature = 6 // a rule can have the key edition

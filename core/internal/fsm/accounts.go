@@ -28,6 +28,9 @@ func (m *Machine) applyAccess(t *txn.Txn) {
 	if m.Accounts.Version() != before {
 		m.Zxid++
 	}
+	if outcome.NewSpace != "" || outcome.RemovedSpace != nil {
+		m.changeOwners()
+	}
 	if outcome.NewSpace != "" {
 		m.createSpaceRoot(t.Identities, outcome.NewSpace)
 		space := &outcome.Reply.Spaces[0]

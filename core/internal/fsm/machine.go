@@ -66,7 +66,7 @@ func (m *Machine) adoptLevel() {
 	}
 	m.history.Frugal, m.history.Ceiling = m.Level.Has(feature.HistoryRoom), m.HistoryCeiling
 	m.history.Discreet = m.Level.Has(feature.SecretNames)
-	m.history.Load(m.Tree)
+	m.adoptOwners()
 	accounts.GuessFloors(m.Accounts, m.Tree, m.Level.Has(feature.TeamKeys))
 }
 
@@ -88,6 +88,7 @@ func (m *Machine) Apply(entry *batch.Entry, records []txn.Txn) error {
 			if err := m.applyRecord(entry.Index, &group[i]); err != nil {
 				return err
 			}
+			m.Storage().Settle()
 		}
 	}
 	if len(records) > 0 {
@@ -121,6 +122,8 @@ func (m *Machine) applyRecord(index uint64, t *txn.Txn) error {
 		m.applyLapse(t)
 	case txn.Trim:
 		m.applyTrim(t.Ceiling)
+	case txn.Reserve:
+		m.reserve.Capacity, m.reserve.Full = t.Capacity, t.Ceiling
 	case txn.Discard:
 		m.applyDiscard(t)
 	case txn.Announce:

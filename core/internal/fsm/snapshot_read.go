@@ -98,9 +98,12 @@ func (s *State) readLevelAndClocks(r io.Reader) error {
 		return errDamagedTimes
 	}
 	if s.Level.Has(feature.HistoryRoom) {
-		return binary.Read(r, binary.BigEndian, &s.HistoryCeiling)
+		err = binary.Read(r, binary.BigEndian, &s.HistoryCeiling)
 	}
-	return nil
+	if err == nil && s.Level.Has(feature.OwnedStorage) {
+		err = s.reserve.Load(r)
+	}
+	return err
 }
 
 // ReadUpToFeed reads a snapshot as far as its feed begins, and does not verify its checksum.

@@ -26,6 +26,7 @@ import (
 //	8 8 8   from version 3 on: Level, Term, HeldUntil
 //	8 8 …   from version 3 on: Steady, and the Calendar as a count and that many numbers of 8 bytes
 //	8       from feature level 5 on: HistoryCeiling
+//	…       from feature level 6 on: the storage.Reserve
 //	…       Tree, Sessions and Roster, each in its own versioned format
 //	…       from version 3 on: Migration, and when each session was opened
 //	…       from version 4 on: Accounts
@@ -104,6 +105,9 @@ func (s *State) snapshotHead() []byte {
 	head = appendNumbers(head, calendar...)
 	if s.Level.Has(feature.HistoryRoom) {
 		head = appendNumbers(head, s.HistoryCeiling)
+	}
+	if s.Level.Has(feature.OwnedStorage) {
+		head = s.reserve.Append(head)
 	}
 	return head
 }

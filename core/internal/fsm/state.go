@@ -7,6 +7,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/holdings"
 	"github.com/grove-coordination/grove/core/internal/sessiontable"
+	"github.com/grove-coordination/grove/core/internal/storage"
 	"github.com/grove-coordination/grove/core/roster"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
@@ -36,6 +37,7 @@ type State struct {
 	HistoryCeiling int64 // see history.Keeper.Ceiling
 
 	keeper   *history.Keeper // of the machine
+	reserve  storage.Reserve
 	closings closingLog
 	acls     aclLog
 	loaded   int64 // the zxid at which the machine got this state

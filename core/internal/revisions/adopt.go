@@ -46,7 +46,7 @@ func (k *Archive) adopt(s *fsm.State) {
 // after them. The caller holds the state and mu.
 func (k *Archive) begin(s *fsm.State, root sdk.KeyRoot, czxid, revision int64, blocks []*block) *history {
 	h := &history{id: idOf(string(root), czxid), czxid: czxid, blocks: blocks, index: new(index), revision: revision, base: 1}
-	k.roots[root] = h
+	k.roots[root], h.space = h, spaceOf(s, root)
 	delete(k.ignored, root)
 	end, reached := position{revision, 0}, int64(0)
 	for _, b := range blocks {

@@ -227,6 +227,7 @@ func (k *Archive) follow(s *fsm.State, root sdk.KeyRoot, revision int64) {
 		}
 		h.mzxid, h.retained = stat.Mzxid, retention.Compacted
 	}
+	h.space = spaceOf(s, root)
 	k.skipTo(h, revision)
 	if h.retained > h.compacted && h.retained <= revision {
 		h.compacted = h.retained

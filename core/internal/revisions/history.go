@@ -27,8 +27,9 @@ type block struct {
 // history holds the earlier revisions of one root. Archive.mu guards it.
 type history struct {
 	id, czxid int64
-	mzxid     int64 // of the root's data, from which retained was read
-	retained  int64 // the Compacted of that data; it counts when the root has reached it
+	space     string // that has the root, or ""
+	mzxid     int64  // of the root's data, from which retained was read
+	retained  int64  // the Compacted of that data; it counts when the root has reached it
 
 	blocks    []*block // both their starts and their ends ascend
 	index     *index

@@ -1,13 +1,11 @@
 package revisions
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"math"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync"
 	"time"
 	"weak"
@@ -225,9 +223,9 @@ func (w *writer) trim() error {
 	return w.emptyTrash()
 }
 
-// dropOldest makes the oldest of some blocks count as compacted, until they have freed some bytes. The caller holds mu.
+// dropOldest compacts the oldest blocks of the largest spaces, until they have freed some bytes. The caller holds mu.
 func (w *writer) dropOldest(blocks []*block, bytes int64) {
-	slices.SortStableFunc(blocks, func(a, b *block) int { return cmp.Compare(a.lastZxid, b.lastZxid) })
+	w.sortForDropping(blocks)
 	bases := make(map[int64]int64)
 	for _, b := range blocks {
 		if bytes <= 0 && w.room > 0 {

@@ -15,7 +15,7 @@ import (
 // replicated lists the packages that the replicated state machine, core/internal/fsm, may reach.
 var replicated = []string{
 	"sdk", "core/feed", "core/history", "core/internal/feature", "core/internal/footprint", "core/internal/fsm",
-	"core/internal/holdings", "core/internal/bulk",
+	"core/internal/holdings", "core/internal/bulk", "core/internal/storage",
 	"core/internal/sessiontable", "core/internal/accounts", "core/internal/keys", "core/internal/leap", "core/internal/varint",
 	"core/replica/batch", "core/roster", "core/tree", "core/txn", "core/internal/public",
 }

@@ -143,6 +143,8 @@ func words(record []byte) string {
 		said += ": a change of the accounts, roles, tokens or spaces"
 	case txn.Claim:
 		said += fmt.Sprintf(" session %#x, epoch %d, for its user", t.Session, t.Epoch)
+	case txn.Reserve:
+		said += fmt.Sprintf(" memory for the spaces, within a capacity of %d bytes", t.Capacity)
 	case txn.Trim:
 		said += " the history"
 	case txn.Lapse:
