@@ -343,6 +343,7 @@ etcd:
   clients: []
   clients_file: ""
   # Only superusers and etcd's clients may read a root that the frontend creates: true, false, or auto: if tls is want or need.
+  # In a space, roles decide at every port.
   private: auto
   # Disk space for earlier revisions of the keys. Beyond it, the oldest count as compacted.
   # Their index may take as much again.

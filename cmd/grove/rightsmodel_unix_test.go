@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -22,7 +23,7 @@ import (
 
 var (
 	rightsSeed  = flag.Uint64("rights.seed", 1, "of TestEveryFrontendDecidesLikeTheModel")
-	rightsSteps = flag.Int("rights.steps", 36, "changes of rights in that test")
+	rightsSteps = flag.Int("rights.steps", 36, "changes of rights in that test; each state with private keys gets a third")
 )
 
 // The model has the spaces /etcd/a and /etcd/b, which etcd's clients reach too. Only u0 is in the ACL of ownNode.
@@ -35,6 +36,15 @@ var (
 )
 
 const ownNode, outsideNode = "/etcd/a/x/own", "/etcd/outside/k"
+
+// keysState says how etcd's root is protected.
+type keysState struct {
+	private bool // by etcd.private; the nodes inherit the root's ACL
+	space   bool // the root is the space a, and there is no other
+	enabled bool // by auth enable
+}
+
+func (k keysState) inSpace(path string) bool { return path != outsideNode || k.space || k.enabled }
 
 // modelLogin is a password or a token that a user has had. Without a user it is no login.
 type modelLogin struct {
@@ -50,9 +60,10 @@ type rightsModel struct {
 	grants map[string]map[string]sdk.Perm // by role and path
 	roles  map[string]map[string]bool     // by user; a removed user has no entry
 	logins []*modelLogin
+	keys   keysState
 }
 
-func (m *rightsModel) allows(l *modelLogin, operation, path string) bool {
+func (m *rightsModel) allows(probe string, l *modelLogin, operation, path string) bool {
 	grant := func(grants map[string]sdk.Perm) bool {
 		for root, perms := range grants {
 			if strings.HasPrefix(path, root+"/") && perms&modelOperations[operation] != 0 {
@@ -64,8 +75,10 @@ func (m *rightsModel) allows(l *modelLogin, operation, path string) bool {
 	switch {
 	case l.ended, l.limit != nil && !grant(l.limit):
 		return false
-	case m.roles[l.user][access.AdminRole], path == outsideNode:
+	case m.roles[l.user][access.AdminRole]:
 		return true
+	case !m.keys.inSpace(path):
+		return !m.keys.private || probe == "etcd" // that port asks for no login
 	case path == ownNode && l.user != "u0" && (operation == "read" || operation == "write"):
 		return false
 	}
@@ -153,7 +166,7 @@ type rightsCluster struct {
 	ports map[string]map[string]string // by member and frontend
 }
 
-func newRightsCluster(t *testing.T) *rightsCluster {
+func newRightsCluster(t *testing.T, keys keysState) *rightsCluster {
 	config := filepath.Join(t.TempDir(), "koanf.yaml")
 	text := "sasl.users: ['super:secret']\nnats: {requests: true, writes: ['/etcd/**']}\n" +
 		"frontends: [{name: relaying, command: grove-relaying, grant: [read, write]}]\n"
@@ -165,7 +178,7 @@ func newRightsCluster(t *testing.T) *rightsCluster {
 		ports := map[string]string{"http": freeAddress(t), "etcd": freeAddress(t), "nats": freeAddress(t)}
 		c.ports[id] = ports
 		return []string{
-			"--config", config, "--data.min_free=80MiB", "--nats.enabled=true",
+			"--config", config, "--data.min_free=80MiB", "--nats.enabled=true", fmt.Sprint("--etcd.private=", keys.private),
 			"--listen.http", ports["http"], "--etcd.listen", ports["etcd"], "--nats.listen", ports["nats"],
 		}
 	})
@@ -206,17 +219,42 @@ func (c *rightsCluster) change(s *serverProcess, request access.Request) {
 	})
 }
 
+// enableAuth runs etcd's auth enable at a member, before any key is in a space.
+func (c *rightsCluster) enableAuth(s *serverProcess) {
+	c.t.Helper()
+	for _, step := range []struct {
+		route, repeated string // the second is in the reply if an earlier attempt has succeeded
+		body            map[string]string
+	}{
+		{"user/add", "already exists", map[string]string{"name": "root", "password": "top"}},
+		{"user/grant", "header", map[string]string{"user": "root", "role": "root"}},
+		{"enable", "user name is empty", map[string]string{}},
+	} {
+		eventually(c.t, "etcd's "+step.route, func() bool {
+			status, reply, _ := exchange(c.t.Context(), "POST", "http://"+c.ports[s.id]["etcd"]+"/v3/auth/"+step.route, "", step.body)
+			return status == http.StatusOK || strings.Contains(reply, step.repeated)
+		})
+	}
+}
+
 // While rights change and members are killed, every frontend allows exactly what a simple model does. Clients keep their
 // connections, so the test also meets the logins that were revoked after they were made.
 func TestEveryFrontendDecidesLikeTheModel(t *testing.T) {
 	t.Parallel()
-	c, random := newRightsCluster(t), rand.New(rand.NewPCG(*rightsSeed, 0))
-	m := &rightsModel{grants: map[string]map[string]sdk.Perm{}, roles: map[string]map[string]bool{}, logins: []*modelLogin{{}}}
+	t.Run("open", func(t *testing.T) { compareWithModel(t, keysState{}, *rightsSteps) })
+	t.Run("private", func(t *testing.T) { compareWithModel(t, keysState{private: true}, *rightsSteps/3) })
+	t.Run("private space", func(t *testing.T) { compareWithModel(t, keysState{private: true, space: true}, *rightsSteps/3) })
+	t.Run("auth enable", func(t *testing.T) { compareWithModel(t, keysState{private: true, enabled: true}, *rightsSteps/3) })
+}
+
+func compareWithModel(t *testing.T, keys keysState, steps int) {
+	c, random := newRightsCluster(t, keys), rand.New(rand.NewPCG(*rightsSeed, 0))
+	m := &rightsModel{grants: map[string]map[string]sdk.Perm{}, roles: map[string]map[string]bool{}, logins: []*modelLogin{{}}, keys: keys}
 	first := c.leader()
 	c.asSuper(first, func(super *client.Client) error {
 		nodes := sdk.Op{Kind: sdk.OpMulti}
 		for _, path := range modelNodes {
-			put := sdk.Op{Kind: sdk.OpPut, Path: path, Data: []byte("value"), ACL: sdk.OpenACL()}
+			put := sdk.Op{Kind: sdk.OpPut, Path: path, Data: []byte("value")}
 			if path == ownNode {
 				put.ACL = []sdk.ACL{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: "sasl", ID: "u0"}}}
 			}
@@ -229,8 +267,15 @@ func TestEveryFrontendDecidesLikeTheModel(t *testing.T) {
 		_, err = super.Do(t.Context(), nodes)
 		return err
 	})
-	for _, name := range []string{"a", "b"} {
-		c.change(first, access.Request{Do: access.AddSpace, Name: name, Path: "/etcd/" + name})
+	if keys.enabled {
+		c.enableAuth(first)
+	}
+	spaces := map[string]string{"a": "/etcd/a", "b": "/etcd/b"}
+	if keys.space {
+		spaces = map[string]string{"a": "/etcd"}
+	}
+	for name, path := range spaces {
+		c.change(first, access.Request{Do: access.AddSpace, Name: name, Path: path})
 	}
 	for i, role := range modelRoles {
 		path, perms := modelGrants[2-i], sdk.Perm(1+random.IntN(15))
@@ -241,7 +286,7 @@ func TestEveryFrontendDecidesLikeTheModel(t *testing.T) {
 	probes := c.probes()
 	var counting sync.Mutex // guards decisions
 	decisions := map[string]int{}
-	for step := range *rightsSteps {
+	for step := range steps {
 		running := slices.DeleteFunc(slices.Clone(c.servers), func(s *serverProcess) bool { return s.kill == nil })
 		if victim := oneOf(random, running); step%12 == 4 {
 			c.kill(victim)
@@ -265,10 +310,10 @@ func TestEveryFrontendDecidesLikeTheModel(t *testing.T) {
 			for _, p := range probes {
 				asking.Go(func() {
 					for _, q := range questions {
-						if q.login.ended && q.path == outsideNode || !p.takes(q) { // some protocols go on without a login
+						if q.login.ended && !keys.inSpace(q.path) || !p.takes(q) { // some protocols go on without a login
 							continue
 						}
-						want := m.allows(q.login, q.operation, q.path)
+						want := m.allows(p.name, q.login, q.operation, q.path)
 						if got := p.decide(t, q, want); got != want {
 							t.Errorf("seed %d, step %d, %s: %s at %s allows %s of %s: %v, for %+v with the roles %v of %v",
 								*rightsSeed, step, when, p.name, at.id, q.operation, q.path, got, *q.login, m.roles[q.login.user], m.grants)

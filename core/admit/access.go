@@ -90,7 +90,7 @@ func (t *targets) requested(acl []sdk.ACL) []sdk.ACL {
 
 // obstacle returns the code with which the tree would refuse an operation at the moment, because of an ACL or because a node
 // does or does not exist. Exists has the nodes that earlier operations of the multi have created or deleted.
-func (t *targets) obstacle(op *sdk.Op, exists map[string]bool) sdk.Code {
+func (t *targets) obstacle(r roles, op *sdk.Op, exists map[string]bool) sdk.Code {
 	info, path := op.Kind.Info(), op.Path
 	if info.Change == 0 {
 		return sdk.OK
@@ -104,7 +104,7 @@ func (t *targets) obstacle(op *sdk.Op, exists map[string]bool) sdk.Code {
 	switch node, acl := t.current(path); {
 	case !node.Present:
 		return sdk.CodeNoNode
-	case !tree.Permits(acl, t.who, info.Perm):
+	case !tree.Permits(effectiveACL(r, acl, tree.TargetOf(op)), t.who, info.Perm):
 		return sdk.CodeNoAuth
 	}
 	if _, changed := exists[op.Path]; info.Change == sdk.Created && !op.Mode.Sequential() && !changed {
@@ -116,11 +116,11 @@ func (t *targets) obstacle(op *sdk.Op, exists map[string]bool) sdk.Code {
 }
 
 // firstObstacle returns the refusal of the first operation that has an obstacle, or nil.
-func (t *targets) firstObstacle(write *sdk.Op) *sdk.Rejection {
+func (t *targets) firstObstacle(r roles, write *sdk.Op) *sdk.Rejection {
 	exists := make(map[string]bool)
 	for place := range max(len(write.Ops), 1) {
 		op := part(write, place)
-		if code := t.obstacle(op, exists); code != sdk.OK {
+		if code := t.obstacle(r, op, exists); code != sdk.OK {
 			return &sdk.Rejection{Op: place, Code: code}
 		}
 		if kind := op.Kind.Info().Change; kind == sdk.Deleted || kind == sdk.Created && !op.Mode.Sequential() {

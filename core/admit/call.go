@@ -196,9 +196,9 @@ func (c *call) passesOnError(ctx context.Context, err error) bool {
 func (c *call) privateACLs() (acls [][]sdk.ACL, early bool) {
 	acls = c.view.private
 	t := targets{nodes: c.door.nodes, who: c.who, pending: c.pending}
-	t.eachACL(c.op, c.at, func(_ int, acl []sdk.ACL) {
+	t.eachACL(c.op, c.at, func(i int, acl []sdk.ACL) {
 		if !mayRead(nil, acl) {
-			acls = append(acls, acl)
+			acls = append(acls, effectiveACL(c.door.roles, acl, tree.TargetOf(part(c.op, c.at[i]))))
 		}
 	})
 	return acls, t.early
@@ -233,6 +233,6 @@ func (c *call) instead() (rejection *sdk.Rejection, early bool) {
 		return nil, false
 	}
 	t := targets{nodes: c.door.nodes, who: c.who, pending: c.pending}
-	rejection = t.firstObstacle(c.op)
+	rejection = t.firstObstacle(c.door.roles, c.op)
 	return rejection, t.early
 }

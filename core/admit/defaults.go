@@ -77,9 +77,9 @@ func (c *call) checkAuthorWrites(filled *sdk.Op, places []int) (err error) {
 	t := targets{nodes: c.door.nodes, who: c.who, pending: c.pending}
 	t.eachACL(filled, places, func(i int, acl []sdk.ACL) {
 		var byRoles, anyACL bool
-		c.door.roles.ViewAccounts(func(t *accounts.Table) {
-			byRoles, anyACL = author.Fills(t, tree.TargetOf(part(filled, places[i])))
-		})
+		path := tree.TargetOf(part(filled, places[i]))
+		c.door.roles.ViewAccounts(func(t *accounts.Table) { byRoles, anyACL = author.Fills(t, path) })
+		acl = effectiveACL(c.door.roles, acl, path)
 		if err == nil && !anyACL && (!byRoles || !tree.Permits(acl, author.Who, sdk.PermWrite)) {
 			err = c.refusalAt(places[i], "the rule cannot fill in defaults, because its author may not write the node: install it with a login that may")
 		}

@@ -170,6 +170,7 @@ func (d *Door) maySee(r *Record, who []sdk.Identity) bool {
 // aclsAllow reports whether ACLs let a client read the nodes of a record as they were then, and its node as it is now.
 func (d *Door) aclsAllow(r *Record, who []sdk.Identity) bool {
 	_, now := d.nodes.GetWithACL(r.Denial.Path)
+	now = effectiveACL(d.roles, now, r.Denial.Path)
 	return !r.Secret && mayRead(who, now) && !slices.ContainsFunc(r.ACLs, func(acl []sdk.ACL) bool { return !mayRead(who, acl) })
 }
 

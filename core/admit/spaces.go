@@ -8,6 +8,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
@@ -54,6 +55,16 @@ func readsAll(t *accounts.Table, who []sdk.Identity, paths []string) bool {
 	})
 }
 
+// effectiveACL returns tree.EffectiveACL. It takes the lock of the state only for an ACL that roles may change.
+func effectiveACL(r roles, acl []sdk.ACL, path string) []sdk.ACL {
+	if !tree.NamesKeyClients(acl) {
+		return acl
+	}
+	var effective []sdk.ACL
+	r.ViewAccounts(func(t *accounts.Table) { effective = tree.EffectiveACL(t, acl, path) })
+	return effective
+}
+
 // stable returns the identities that a validator sees. They do not say which password or token the client has used.
 func stable(who []sdk.Identity) []sdk.Identity {
 	isCredential := func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeCredential }
@@ -89,7 +100,10 @@ func (s *sight) allows(path string, acl []sdk.ACL) bool {
 	space := s.set.spaces.of(path)
 	var sees accounts.Sight
 	s.roles.ViewAccounts(func(t *accounts.Table) {
-		if sees = s.author.Sees(t, path, false); sees == accounts.SeesNothing && slices.Contains(s.set.touched(s.write, nil), space) {
+		sees = s.author.Sees(t, path, false)
+		if sees == accounts.SeesByACL && tree.PermitsAt(t, acl, s.author.Who, path, sdk.PermRead) {
+			sees = accounts.SeesAll // only for an author with a role: the right rules opens no private key
+		} else if sees == accounts.SeesNothing && slices.Contains(s.set.touched(s.write, nil), space) {
 			sees = s.author.Sees(t, path, true)
 		}
 	})

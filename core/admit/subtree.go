@@ -62,7 +62,7 @@ func (s *steps) judge(ctx context.Context) (Verdict, *judgement) {
 	w := s.whole
 	// A client that may not make the deletes must not learn what the rules say of the states between them.
 	t := targets{nodes: w.nodes, who: w.who, pending: w.pending}
-	if t.firstObstacle(w.op) != nil {
+	if t.firstObstacle(w.door.roles, w.op) != nil {
 		return s.refused, w
 	}
 	end := time.Now().Add(stepsTimeout)

@@ -141,8 +141,11 @@ func (v *view) reveal(path string, acl []sdk.ACL) bool {
 	switch {
 	case !v.sight.allows(path, acl):
 		v.err = v.sight.refusal(path)
-	case !mayRead(nil, acl):
+	case mayRead(nil, acl):
+	case v.sight == nil:
 		v.private = append(v.private, acl)
+	default:
+		v.private = append(v.private, effectiveACL(v.sight.roles, acl, path))
 	}
 	if v.err == nil && !slices.Contains(v.shown[max(len(v.shown)-shortList, 0):], path) {
 		v.shown = append(v.shown, path)

@@ -81,7 +81,8 @@ func (w *write) place(at number, op *sdk.Op, acl []sdk.ACL) (path string, code s
 	if op.Mode.Sequential() {
 		path = fmt.Sprintf("%s%010d", path, w.tree.nodes.creations(parent))
 	}
-	if !w.may(parent, path, sdk.PermCreate) && !(w.parental && Permits(w.tree.nodes.entries(parent), w.who.Identities, sdk.PermCreate)) {
+	if !w.may(parent, path, sdk.PermCreate) &&
+		!(w.parental && PermitsAt(w.tree.roles, w.tree.nodes.entries(parent), w.who.Identities, path, sdk.PermCreate)) {
 		return "", sdk.CodeNoAuth
 	}
 	if sdk.ValidatePath(path) != nil {

@@ -71,7 +71,7 @@ func (v *KeyView) Ascend(span sdk.KeySpan, yield func(sdk.Key) bool) {
 // Readable reports whether the ACLs of the first keys of a span, which is neither single nor empty, let a client read. It
 // looks at about limit keys, and returns the next one, or "" if it has seen all.
 func (v *KeyView) Readable(who []sdk.Identity, span sdk.KeySpan, limit int) (readable bool, next string) {
-	permitted := number(0) // the ACL of the key before
+	permitted := number(0) // the last ACL that lets the client read at any path
 	for place, left := v.index.bounds(span); left > 0; place = (keyPlace{page: place.page + 1}) {
 		for _, at := range v.index.next(place, &left) {
 			n := v.tree.nodes.at(at)
@@ -79,10 +79,11 @@ func (v *KeyView) Readable(who []sdk.Identity, span sdk.KeySpan, limit int) (rea
 			switch {
 			case limit < 0:
 				return true, string(v.index.appendKey(nil, at))
-			case n.acl != permitted && !Permits(v.tree.nodes.entries(n), who, sdk.PermRead):
+			case n.acl == permitted || Permits(v.tree.nodes.entries(n), who, sdk.PermRead):
+				permitted = n.acl
+			case !PermitsAt(v.tree.roles, v.tree.nodes.entries(n), who, v.tree.nodes.path(at), sdk.PermRead):
 				return false, ""
 			}
-			permitted = n.acl
 		}
 	}
 	return true, ""

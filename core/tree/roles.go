@@ -40,12 +40,12 @@ func SetRoles(t *Tree, roles Roles) { t.roles = roles }
 // path is that of the node, and the ACL that of its parent.
 func Allows(roles Roles, acl []sdk.ACL, who []sdk.Identity, path string, perm sdk.Perm) bool {
 	most, least := roles.Rights(who, path)
-	return allows(most, least, acl, who, perm)
+	return allows(roles, most, least, acl, who, path, perm)
 }
 
-func allows(most, least sdk.Perm, acl []sdk.ACL, who []sdk.Identity, perm sdk.Perm) bool {
+func allows(roles Roles, most, least sdk.Perm, acl []sdk.ACL, who []sdk.Identity, path string, perm sdk.Perm) bool {
 	perm &= most
-	return perm&least != 0 || perm != 0 && Permits(acl, who, perm)
+	return perm&least != 0 || perm != 0 && PermitsAt(roles, acl, who, path, perm)
 }
 
 // TargetOf returns the path at which an operation needs its permission. For a sequential node, whose number is not known

@@ -36,7 +36,8 @@ func (e *edit) putSpace(r *access.Request, forKeys bool) *access.Error {
 	if e.spaces.put(&s); adds {
 		owner := &access.Role{Name: access.OwnerRole(s.Name), Grants: []access.Grant{{Path: s.Path, Perms: access.Perms(sdk.PermAll)}}}
 		e.roles[owner.Name], e.NewSpace = owner, s.Path
-		if _, acl, _, exists := e.at.Nodes.Get(s.Path); exists && !slices.Contains(acl, sdk.OpenACL()[0]) {
+		_, acl, _, exists := e.at.Nodes.Get(s.Path)
+		if exists && !slices.Contains(tree.EffectiveACL(e.Table, acl, s.Path), sdk.OpenACL()[0]) {
 			e.warn("the ACL of " + s.Path + " is not open, so it may refuse what roles allow")
 		}
 		if parent, _ := sdk.SplitPath(s.Path); e.SpaceOf(parent) != nil {

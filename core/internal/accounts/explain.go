@@ -44,6 +44,9 @@ func (t *Table) because(who []sdk.Identity, perm sdk.Perm, path, at string, acl 
 		role += ", "
 	}
 	for _, entry := range acl {
+		if entry.Identity == tree.KeyClients && entry.Perms&perm != 0 && t.ChoosesKeyClients(path) {
+			return fmt.Sprintf("%sthe ACL of %s leaves that to the roles", joined(role, "and "), at)
+		}
 		if tree.Permits([]sdk.ACL{entry}, who, perm) {
 			id := entry.Masked()
 			return fmt.Sprintf("%sthe ACL of %s has %s:%s:%v", joined(role, "and "), at, id.Scheme, id.ID, access.Perms(entry.Perms))

@@ -187,23 +187,13 @@ func (q *query) can(server Server) *access.Error {
 			if why := server.WhyRefused(who, &sdk.Op{Kind: opThatNeeds[perm], Path: q.Path}); why != "" && q.reply.Decision.Allowed {
 				q.reply.Decision = &access.Decision{Because: why}
 			}
-			if !q.reply.Decision.Allowed && CredentialOf(who) == "" && q.isOpenKey(q.Path) {
-				q.reply.Decision.Because += "; but a client that gets into etcd's port without an account has the keys outside spaces"
+			if !q.reply.Decision.Allowed {
+				q.reply.Decision.Because += q.exceptAtEtcd(who, perm)
 			}
 			return nil
 		}
 	}
 	return invalid("%.40q is no operation: use read, write, create, delete or admin with a path, or one of %s", q.Operation, rightNames)
-}
-
-// isOpenKey reports whether a path lies among keys that no space protects.
-func (q *query) isOpenKey(path string) bool {
-	for root := range tree.CountedRoots(q.nodes) {
-		if sdk.Below(path, root) {
-			return q.SpaceOf(path) == nil
-		}
-	}
-	return false
 }
 
 // identitiesOf returns the identities of an account, of a provider's user with a token, or of SCHEME:ID. It returns nil for

@@ -54,7 +54,11 @@ func (t *Table) rightsBy(who []sdk.Identity, path string, ranges bool) (most, le
 			granted, least = sdk.PermAll, sdk.PermAll
 		}
 		if ranges && len(r.keys) > 0 {
-			granted |= sdk.KeyPermsAt(r.keys, path)
+			inRanges := sdk.KeyPermsAt(r.keys, path)
+			granted |= inRanges
+			if t.keysByRoles && !HasOwnAccount(who) { // no ACL can name etcd's users, so roles alone decide what they read
+				least |= inRanges & sdk.PermRead
+			}
 		}
 		for j := range r.grants {
 			if g := &r.grants[j]; sdk.Below(path, g.path) {

@@ -30,6 +30,8 @@ type Table struct {
 	schedule     Schedule
 
 	reserved []string // see Reserve
+
+	keysByRoles bool // see SetLevel
 }
 
 // head has the fields of a table that are no entries.

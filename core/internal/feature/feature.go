@@ -75,6 +75,8 @@ const (
 
 	OwnedStorage Feature = 6 // the history counts against its space, and the spaces divide the last tenth of the capacity
 
+	KeysByRoles Feature = 6 // in a space, every port allows on etcd's keys what etcd's port does
+
 	MeteredSchemas Feature = 6 // a schema can have several branches that lead to the same part, and patterns of ECMAScript
 	RuleFormats    Feature = 6 // a rule can read several documents of YAML, TOML, properties and Protobuf
 	RuleEditions   Feature = 6 // a rule can have the key edition

@@ -148,11 +148,11 @@ func (l *closingLog) has(path string, zxid int64) bool {
 
 // permit reports whether all closings of a path, at a zxid or later, let some identities read. If that depends on an unknown
 // ACL, it returns false twice.
-func (l *closingLog) permit(who []sdk.Identity, path string, zxid int64) (permitted, known bool) {
+func (l *closingLog) permit(roles tree.Roles, who []sdk.Identity, path string, zxid int64) (permitted, known bool) {
 	known = true
 	for _, list := range [...][]closing{l.applied.since(path, zxid), l.earlier.since(path, zxid)} {
 		for _, c := range list {
-			if len(who) == 0 || !tree.Permits(c.acl, who, sdk.PermRead) {
+			if len(who) == 0 || !tree.PermitsAt(roles, c.acl, who, path, sdk.PermRead) {
 				return false, true
 			}
 			known = known && c.acl != nil

@@ -41,7 +41,7 @@ func TestDroppedACLOfAClosingIsUnknown(t *testing.T) {
 		zxid int64
 		want bool
 	}{{"/same", 1, true}, {"/varied", 1, false}, {"/varied", 201 - maxACLsOfPath, true}} {
-		if permitted, known := l.permit([]sdk.Identity{ann[0].Identity}, c.path, c.zxid); permitted != c.want || known != c.want {
+		if permitted, known := l.permit(nil, []sdk.Identity{ann[0].Identity}, c.path, c.zxid); permitted != c.want || known != c.want {
 			t.Errorf("%+v: permitted %v, known %v", c, permitted, known)
 		}
 	}

@@ -9,11 +9,11 @@ import (
 // values, the closings that the state has of the missing nodes on the way must let it read too.
 func (s *State) ACLsShow(who []sdk.Identity, path string, earlier bool) bool {
 	nearest := tree.NearestNode(s.Tree, path)
-	for ; earlier && len(path) > len(nearest); path, _ = sdk.SplitPath(path) {
-		if permitted, _ := s.closings.permit(who, path, 0); !permitted {
+	for at := path; earlier && len(at) > len(nearest); at, _ = sdk.SplitPath(at) {
+		if permitted, _ := s.closings.permit(s.Accounts, who, at, 0); !permitted {
 			return false
 		}
 	}
 	_, acl, _, _ := s.Tree.Get(nearest)
-	return tree.Permits(acl, who, sdk.PermRead)
+	return tree.PermitsAt(s.Accounts, acl, who, path, sdk.PermRead)
 }

@@ -59,7 +59,7 @@ func (m *Machine) Replace(s *State) {
 	m.adoptLevel()
 }
 
-// adoptLevel tells the tree and the history which features the level has, and loads the history.
+// adoptLevel tells the tree, the accounts and the history which features the level has, and loads the history.
 func (m *Machine) adoptLevel() {
 	if m.history.CountsNames = m.Level.Has(feature.StoredBytes); m.history.CountsNames {
 		tree.CountEverything(m.Tree)
@@ -67,6 +67,7 @@ func (m *Machine) adoptLevel() {
 	m.history.Frugal, m.history.Ceiling = m.Level.Has(feature.HistoryRoom), m.HistoryCeiling
 	m.history.Discreet = m.Level.Has(feature.SecretNames)
 	m.adoptOwners()
+	accounts.SetLevel(m.Accounts, m.Level)
 	accounts.GuessFloors(m.Accounts, m.Tree, m.Level.Has(feature.TeamKeys))
 }
 

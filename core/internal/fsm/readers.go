@@ -92,10 +92,11 @@ func (s *State) KeepReadable(t *sdk.Transaction, who []sdk.Identity, aclOf func(
 				return false
 			}
 		}
-		could, can := tree.Permits(then, who, sdk.PermRead), tree.Permits(now, who, sdk.PermRead)
+		could := tree.PermitsAt(s.Accounts, then, who, c.Path, sdk.PermRead)
+		can := tree.PermitsAt(s.Accounts, now, who, c.Path, sdk.PermRead)
 		always := c.Kind == sdk.Deleted || c.Kind == sdk.ACLChanged
 		if could && can {
-			if can, known = s.closings.permit(who, c.Path, t.Zxid); !known && !always {
+			if can, known = s.closings.permit(s.Accounts, who, c.Path, t.Zxid); !known && !always {
 				return false
 			}
 		}
@@ -147,7 +148,7 @@ func isShutOut(s *State, who []sdk.Identity, path string, zxid int64) bool {
 	if _, least := s.Accounts.Rights(who, path); least&sdk.PermRead != 0 {
 		return false
 	}
-	permitted, known := s.closings.permit(who, path, zxid)
+	permitted, known := s.closings.permit(s.Accounts, who, path, zxid)
 	_, now, _, _ := s.Tree.Get(path)
-	return known && !permitted || !tree.Permits(now, who, sdk.PermRead)
+	return known && !permitted || !tree.PermitsAt(s.Accounts, now, who, path, sdk.PermRead)
 }
