@@ -84,6 +84,7 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 			caller = s.Accounts.Caller(by.Identities)
 			refusal = s.Accounts.Authorize(by.Identities, &caller, request)
 			refusal = cmp.Or(refusal, checkAddStream(e.cfg, s.Accounts, request),
+				accounts.CheckGivingWay(s.Accounts, by.Identities, request, time.Now().UnixMilli(), givesStreamsToAll(e.cfg, s.Accounts)),
 				checkStreamMemory(accounts.StreamsAfter(s.Accounts, &caller, request), memory))
 		}
 	})

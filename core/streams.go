@@ -7,8 +7,10 @@ import (
 	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
+	"github.com/grove-coordination/grove/sdk/usage"
 )
 
 var _ sdk.StreamKeeper = (*Node)(nil)
@@ -81,4 +83,20 @@ func checkStreamMemory(streams int, limit int64) *access.Error {
 	}
 	return &access.Error{Code: sdk.CodeBadArguments, Message: fmt.Sprintf(
 		"a member's memory limit of %d MiB allows %d streams of accounts: raise it, or remove one with 'grove stream remove'", limit>>20, limit/limitPerStream)}
+}
+
+// streamUses returns the streams of each user.
+func streamUses(n *Node) (uses []usage.Use) {
+	free, held := int64(access.MaxStreams), map[string]int64{}
+	if limit := n.accounts.memory(); limit > 0 {
+		free = min(free, limit/limitPerStream)
+	}
+	for _, s := range store.Get(n.store, func(s *fsm.State) sdk.Streams { return accounts.AllStreams(s.Accounts, s.Zxid) }).List {
+		held[s.Account]++
+		free = max(0, free-1)
+	}
+	for user, own := range held {
+		uses = append(uses, usage.Use{Resource: usage.NATSStreams, User: user, Amount: own, Limit: min(access.MaxAccountStreams, own+free)})
+	}
+	return uses
 }

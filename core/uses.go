@@ -20,6 +20,7 @@ func Uses(n *Node) []usage.Use {
 		n.revisions.Uses(),
 
 		// of users, in the cluster
+		streamUses(n),
 		holdingUses(n),
 
 		// of users, at this member

@@ -33,7 +33,7 @@ var plainGrants = []string{"leases", "tokens", "streams", "backup", "leader", "r
 //	as:keys        let the clients of a root that it may write manage users and roles of their own, as etcd's do
 //	leases         grant, renew, revoke and read leases, as far as its clients may; a lease may hold nodes at any path
 //	tokens         make a token for a client that has logged in, which ends with that client's password
-//	streams        list the streams of accounts, read for them, and add that of a client's token
+//	streams        list the streams of accounts, read for them, add that of a client's token, and remove idle ones
 //	backup         read a backup, as far as its clients may
 //	leader         move the leadership to another member
 //	reconfig       ask for other members of the cluster, as far as its clients may
@@ -164,13 +164,15 @@ func (g Grant) keys(op *sdk.Op) sdk.Code {
 	return cmp.Or(allowBelow(g.feed, op.Path), allowBelow(g.read, op.Path), allowBelow(g.write, op.Path))
 }
 
-// allowsAccess reports whether a reconfig makes a bound token, or is about the users of keys that the plugin serves.
+// allowsAccess reports whether a reconfig makes a bound token, removes the stream that sends it, or is about the users of
+// keys that the plugin serves.
 func (g Grant) allowsAccess(change *sdk.Reshape) bool {
 	if change == nil || change.Joining != "" || change.Leaving != "" {
 		return false
 	}
 	request, ok, err := access.Parse(change)
-	return ok && err == nil && (g.has("tokens") && request.Do == access.AddToken && request.Bound || g.servesKeys(request.Keys))
+	givesWay := g.has("streams") && request.Do == access.RemoveStream && request.Name == ""
+	return ok && err == nil && (givesWay || g.has("tokens") && request.Do == access.AddToken && request.Bound || g.servesKeys(request.Keys))
 }
 
 // servesKeys reports whether the plugin may log in and manage the users of a root.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/metrics"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/usage"
 )
 
 // Metrics implements sdk.Meter.
@@ -17,6 +18,7 @@ func (f *Frontend) Metrics() []sdk.Metric {
 		return list
 	}
 	list = append(list, s.frontend.clients.Metrics()...)
+	list = append(list, usage.Metrics(append(s.guard.Uses(), s.frontend.clients.Uses()...))...)
 	keys, err := s.keys.Status(context.Background())
 	if err != nil {
 		return list

@@ -27,7 +27,7 @@ type callers struct {
 // newCallers returns an empty set. The limits of an urgent one make it close idle sessions, but refuse none; the places of
 // its requests limit the rest.
 func newCallers(ctx context.Context, host sdk.Host, cfg *Config, urgent bool) *callers {
-	limits := bylogin.Limits{Total: maxCallers, PerGroup: maxPerAddress, Soft: urgent, Idle: sessionIdle}
+	limits := bylogin.Limits{Total: maxCallers, PerUser: maxPerUser, PerAddress: maxPerAddress, Soft: urgent, Idle: sessionIdle}
 	return &callers{
 		host: host, maxData: cfg.MaxData, require: sdk.Requirement{Schemes: cfg.Require}, ctx: ctx,
 		table: bylogin.New[login, *caller](ctx, limits),
@@ -39,9 +39,9 @@ func (p *callers) enter(ctx context.Context, l login, proof *proof) (*caller, er
 	create := func(entry *bylogin.Entry[login, *caller]) *caller {
 		return &caller{entry: entry, address: l.address, proof: *proof, maxData: p.maxData, ready: make(chan struct{})}
 	}
-	entry, err := p.table.Add(l, l.address, create, p.run)
+	entry, err := p.table.Add(l, l.owner(), create, p.run)
 	if err != nil {
-		return nil, errBusy
+		return nil, busy(err)
 	}
 	c := entry.Value
 	select {

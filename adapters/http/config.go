@@ -27,14 +27,15 @@ const (
 	answerTimeout = time.Minute     // for an operation; a validator that is compiled can take as long
 	stallTime     = 2 * time.Second // after which a snapshot that is not read gives its place to a request that waits
 
-	// The places for requests at a time; more wait. One client gets half of them, rounded up.
+	// The places for requests at a time; package places divides them.
 	maxRequests  = 256  // likewise for renewals, and for releases
-	maxWatches   = 512  // requests for changes
-	maxWaits     = 2048 // requests for locks
+	maxWatches   = 768  // requests for changes
+	maxWaits     = 3072 // requests for locks
 	maxSnapshots = 3
 
-	maxCallers    = 1024 // sessions at a time
-	maxPerAddress = 60   // of them from one address
+	maxCallers    = 1536 // sessions at a time
+	maxPerUser    = 1024 // of them for one user
+	maxPerAddress = 60   // of them from one address, without a user
 )
 
 // Config is how a Server serves. All fields but Listener are optional. The functions may be called by many goroutines at

@@ -16,7 +16,7 @@
 // A request gets one of the places of its class only when all of it has arrived, and gives the place back before its reply
 // is sent. So a client that stalls holds only memory. The connection and then the request's account charge that to the
 // budget of the host's gate, which slows or disconnects the client. The gate also limits the size and the rate of writes.
-// Package internal/places keeps one client from taking all places.
+// Package internal/places keeps one user or client from taking all places.
 //
 // # Sessions
 //

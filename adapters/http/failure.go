@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/grove-coordination/grove/adapters/internal/share"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -116,6 +117,14 @@ var (
 	errLevel    = &failure{http.StatusNotImplemented, "Unimplemented",
 		"the request needs feature level 3, which 'grove member upgrade' turns on"}
 )
+
+// busy returns the failure of a request that has got no place or no session. It names the limit, if that is the cause.
+func busy(cause error) *failure {
+	if _, atLimit := errors.AsType[*share.LimitError](cause); atLimit {
+		return errBusy.saying("%v", cause)
+	}
+	return errBusy
+}
 
 // sentAway returns the failure of a request whose context from call.lasting has ended.
 func sentAway(lasting context.Context) *failure {

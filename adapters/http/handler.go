@@ -9,6 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/http/internal/places"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // router answers all requests. It finds the route and the sender of a request, receives the body, waits for a place, lets
@@ -29,21 +30,22 @@ type router struct {
 // each outage.
 func newRouter(cfg *Config, log *slog.Logger, host sdk.Host, serving context.Context, outages *sdk.OutageSignal) *router {
 	logins := newLogins(cfg, host)
-	sessions := &sessions{host: host, showAddresses: cfg.ShowAddresses, listing: places.New(1)}
-	snapshots, shared := places.New(maxSnapshots), newCallers(serving, host, cfg, false)
+	sessions := &sessions{host: host, showAddresses: cfg.ShowAddresses, listing: places.New(1, "lists of sessions")}
+	snapshots, shared := places.New(maxSnapshots, "snapshots"), newCallers(serving, host, cfg, false)
 	return &router{
 		sites: cfg.Hosts, logins: logins,
 		routes: slices.Concat(
 			nodes{}.routes(), watches{host, snapshots}.routes(), locks{sessions}.routes(), histories{}.routes(),
 			subtrees{cfg.Subtrees}.routes(), keys{host, cfg.KeyRoot}.routes(), sessions.routes(), logins.routes(),
-			users{places.New(1)}.routes(), roles{}.routes(), tokens{}.routes(), spaces{}.routes(),
+			users{places.New(1, "changes of passwords")}.routes(), roles{}.routes(), tokens{}.routes(), spaces{}.routes(),
 			rules{cfg.ValidatorsFor, cfg.ValidatorsAt, cfg.ClusterDenials, cfg.Rules}.routes(), consumers{cfg.Consumers}.routes(),
 			members{host, cfg.Doctor, cfg.Counters, cfg.Frontends}.routes(), []route{{"GET /v1/openapi.json", "*", plain, describe}},
 			useList{cfg.Uses}.routes(),
 		),
 		places: map[class]*places.Pool{
-			plain: places.New(maxRequests), renewing: places.New(maxRequests), releasing: places.New(maxRequests),
-			streaming: places.New(maxWatches), waiting: places.New(maxWaits), snapshotted: snapshots, working: places.New(1),
+			plain: places.New(maxRequests, "requests"), renewing: places.New(maxRequests, "renewals"),
+			releasing: places.New(maxRequests, "releases"), streaming: places.New(maxWatches, "watches"),
+			waiting: places.New(maxWaits, "waits for locks"), snapshotted: snapshots, working: places.New(1, "tasks"),
 		},
 		callers: map[class]*callers{
 			plain: shared, renewing: newCallers(serving, host, cfg, true), releasing: newCallers(serving, host, cfg, true),
@@ -121,16 +123,9 @@ func (h *router) take(c *call, route route) (*reply, error) {
 	if err := h.accept(c, route); err != nil {
 		return nil, err
 	}
-	client := struct {
-		login
-		lease string // clients that share a login still have their own leases
-	}{login: c.login}
-	if own := h.callers[route.class]; route.class != plain && own != nil {
-		c.callers, client.lease = own, c.query.Get("lease")
-	}
-	release, err := h.places[route.class].TakeFor(c.ctx, c.login.address, client, cap(c.body), c.account.standBack)
+	release, err := h.place(c, route.class)
 	if err != nil {
-		return nil, errBusy
+		return nil, busy(err)
 	}
 	defer release()
 	body, err := route.answer(c)
@@ -138,6 +133,21 @@ func (h *router) take(c *call, route route) (*reply, error) {
 		return nil, err
 	}
 	return c.prepare(http.StatusOK, body)
+}
+
+// place gives a request a place and the sessions of its class.
+func (h *router) place(c *call, kind class) (release func(), err error) {
+	if kind == streaming || kind == waiting {
+		return h.places[kind].TryTake(c.login.owner(), c.login)
+	}
+	client := struct {
+		login
+		lease string // clients that share a login still have their own leases
+	}{login: c.login}
+	if own := h.callers[kind]; kind != plain && own != nil {
+		c.callers, client.lease = own, c.query.Get("lease")
+	}
+	return h.places[kind].TakeFor(c.ctx, c.login.owner(), client, cap(c.body), c.account.standBack)
 }
 
 // accept reads the sender, the body and the query of a request.
@@ -148,6 +158,7 @@ func (h *router) accept(c *call, route route) error {
 	if err := h.logins.identify(c); err != nil {
 		return err
 	}
+	c.login.user = access.FindUser(c.ctx, h.logins.host, c.proof.who)
 	if err := refuseConditionHeaders(c.r); err != nil {
 		return err
 	}

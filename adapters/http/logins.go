@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/grove-coordination/grove/adapters/internal/share"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
@@ -29,7 +30,10 @@ type login struct {
 	credential string            // names the password or the token of an account, with any local credential; "" for none
 	password   [sha256.Size]byte // a salted hash of a user and a password that belong to no account
 	edition    uint64            // see Config.Edition
+	user       string            // against whose limits the requests count; "" for none
 }
+
+func (l *login) owner() share.Owner { return share.OwnerOf(l.user, l.address) }
 
 // proof has what a session needs to open for a login.
 type proof struct {

@@ -66,6 +66,7 @@ func await(t testing.TB, holds func() bool) {
 
 // api is a caller of a Server. Its requests and the answers are compared with the description.
 type api struct {
+	server         *http.Server
 	t              testing.TB
 	url            string
 	user, password string
@@ -91,7 +92,7 @@ func serve(t testing.TB, host sdk.Host, cfg http.Config) *api {
 		}
 	})
 	t.Cleanup(stop)
-	return &api{t: t, stop: stop, url: "http://" + cfg.Listener.Addr().String(), client: &nethttp.Client{Transport: transport}}
+	return &api{t: t, server: server, stop: stop, url: "http://" + cfg.Listener.Addr().String(), client: &nethttp.Client{Transport: transport}}
 }
 
 // as is the same server for another caller.

@@ -122,7 +122,7 @@ func TestUnreadAnswers(t *testing.T) {
 func TestManyWatches(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		a := serve(t, open(t, core.Config{}), http.Config{})
-		for range 520 {
+		for range 780 {
 			a.begin(get, "/v1/watch")
 		}
 		time.Sleep(time.Second)

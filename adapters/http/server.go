@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 
 	"github.com/grove-coordination/grove/adapters/internal/accept"
 	"github.com/grove-coordination/grove/sdk"
@@ -23,6 +24,8 @@ var (
 type Server struct {
 	cfg Config
 	log *slog.Logger
+
+	router atomic.Pointer[router] // nil before Serve
 
 	mu    sync.Mutex // guards where
 	where string     // what it listens on; "" for not (any more)
@@ -67,6 +70,7 @@ func (s *Server) Serve(ctx context.Context, host sdk.Host) error {
 	serving, end := context.WithCancel(context.WithoutCancel(ctx)) // the requests that wait for locks need sessions to leave
 	defer end()
 	router := newRouter(&s.cfg, s.log, host, serving, outages)
+	s.router.Store(router)
 	server := &http.Server{
 		Handler:           router,
 		TLSConfig:         s.cfg.TLS,

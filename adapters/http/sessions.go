@@ -89,9 +89,9 @@ func (h *sessions) getSessions(c *call) (any, error) {
 
 // all returns all sessions of the cluster, by id. One caller at a time gets them, because a long list takes much time.
 func (h *sessions) all(c *call) ([]sdk.SessionState, error) {
-	release, err := h.listing.Take(c.ctx, c.login.address, c.login)
+	release, err := h.listing.Take(c.ctx, c.login.owner(), c.login)
 	if err != nil {
-		return nil, errBusy
+		return nil, busy(err)
 	}
 	defer release()
 	all, err := sdk.Complete(h.host).Sessions(c.ctx)

@@ -103,9 +103,9 @@ func (h users) hash(c *call, request *access.Request, keys *userKeys) (*access.P
 	if own := request.Do == access.ChangeAccount && me.Token == nil && slices.Contains(me.Accounts, name); !own && !me.Admin {
 		return &access.Password{}, nil
 	}
-	release, err := h.hashing.Take(c.ctx, c.login.address, c.login)
+	release, err := h.hashing.Take(c.ctx, c.login.owner(), c.login)
 	if err != nil {
-		return nil, errBusy
+		return nil, busy(err)
 	}
 	defer release()
 	hash, err := access.HashPassword(name, *keys.Password, keys.SASL)

@@ -138,6 +138,7 @@ func (f *Frontend) newInspector() *consumers.Inspector {
 	}
 	if s.URL == "" {
 		in.Names = consumers.NewNames(f.own, s.treeDir()+"/consumers", s.Stream, f.log)
+		in.Quota = consumers.NewQuota(s.Stream)
 	}
 	return in
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/store"
 	"github.com/grove-coordination/grove/adapters/nats/internal/token"
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
+	"github.com/grove-coordination/grove/adapters/nats/internal/views"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -56,6 +57,7 @@ type Frontend struct {
 	outages   *sdk.OutageSignal    // set by Serve
 
 	consumerMonitor consumers.Monitor
+	views           atomic.Pointer[views.Views] // of the last embedded server; nil before the first
 
 	// Only tests change these.
 	progressInterval time.Duration

@@ -3,9 +3,11 @@ package nats
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/usage"
 )
 
 // Metrics is how an adapter is doing, as its service tells it. Counters begin with the process.
@@ -75,4 +77,13 @@ func (f *Frontend) metrics(ctx context.Context, host sdk.Host) Metrics {
 		m.LagMillis = max(0, time.Now().UnixMilli()-since)
 	}
 	return m
+}
+
+// clientMetrics returns the metrics of the consumers, and what each user has.
+func (f *Frontend) clientMetrics() []sdk.Metric {
+	uses := f.consumerMonitor.Uses()
+	if all := f.views.Load(); all != nil {
+		uses = append(all.Uses(), uses...)
+	}
+	return slices.Concat(f.consumerMonitor.Metrics(), usage.Metrics(uses))
 }

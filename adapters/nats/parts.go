@@ -123,7 +123,9 @@ func (f *Frontend) newViews(server *embedded.Server) embedded.Accounts {
 	if c.Following.Details = s.Details; s.Snapshot {
 		c.Snapshots = new(f.snapshotConfig(nil, message.ShowAll))
 	}
-	return views.New(c, server)
+	all := views.New(c, server)
+	f.views.Store(all)
+	return all
 }
 
 func (s Settings) streamSpec(owned bool) publisher.StreamSpec {

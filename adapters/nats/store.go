@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -121,7 +120,7 @@ func (f *Frontend) checkSignerKey() error {
 // Metrics implements sdk.Meter.
 func (f *Frontend) Metrics() []sdk.Metric {
 	if f.store == nil {
-		return slices.Clone(f.consumerMonitor.Metrics())
+		return f.clientMetrics()
 	}
 	resting := sdk.Metric{Name: "nats_resting"}
 	rests, _ := f.streamState()
@@ -132,5 +131,5 @@ func (f *Frontend) Metrics() []sdk.Metric {
 	return append([]sdk.Metric{
 		{Name: "nats_damaged_files_total", Value: float64(f.store.Damaged())}, resting,
 		{Name: "nats_account_streams", Value: float64(streams)}, {Name: "nats_account_streams_unwell", Value: float64(len(unwell))},
-	}, f.consumerMonitor.Metrics()...)
+	}, f.clientMetrics()...)
 }

@@ -29,7 +29,18 @@ const (
 	WatchBytes  Resource = "watch_bytes"
 
 	// of a user, at one port
-	HTTPWatches Resource = "http_watches"
+	HTTPWatches     Resource = "http_watches"
+	HTTPLockWaits   Resource = "http_lock_waits"
+	HTTPRequests    Resource = "http_requests"
+	HTTPLogins      Resource = "http_logins"
+	EtcdLogins      Resource = "etcd_logins"
+	EtcdStreamBytes Resource = "etcd_stream_bytes"
+	NATSLogins      Resource = "nats_logins"
+	NATSFollows     Resource = "nats_follows"
+
+	// of a user, in the cluster's NATS
+	NATSStreams   Resource = "nats_streams"
+	NATSConsumers Resource = "nats_consumers"
 
 	// of a space or a user, at one member
 	Denials Resource = "denials"

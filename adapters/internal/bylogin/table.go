@@ -7,25 +7,25 @@
 package bylogin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
 	"time"
+
+	"github.com/grove-coordination/grove/adapters/internal/share"
 )
 
-// The errors of Table.Add.
-var (
-	ErrFull      = errors.New("the table is full, and every login has a request")
-	ErrGroupFull = errors.New("the group is full, and each of its logins has a request")
-	ErrClosed    = errors.New("the table is closed")
-)
+// ErrClosed is the error of Table.Add after Close.
+var ErrClosed = errors.New("the table is closed")
 
 // Limits bound a Table. At a limit it ends an entry that has no request.
 type Limits struct {
-	Total    int
-	PerGroup int           // so that one address or account cannot lock the others out
-	Soft     bool          // if every entry has a request, exceed the limit instead of refusing
-	Idle     time.Duration // an entry ends after this time without a request
+	Total      int
+	PerUser    int           // so that one user cannot lock the others out
+	PerAddress int           // for the logins without a user
+	Soft       bool          // if every entry has a request, exceed the limit instead of refusing
+	Idle       time.Duration // an entry ends after this time without a request
 }
 
 // Table has a value for each login that has sent a request lately. Many goroutines may use it at once.
@@ -37,7 +37,7 @@ type Table[Login comparable, V any] struct {
 
 	mu      sync.Mutex // guards the maps, and requests and left of each entry
 	entries map[Login]*Entry[Login, V]
-	groups  map[string]int // the number of entries in each
+	owners  map[share.Owner]int // the number of entries of each
 }
 
 // Entry is the place of one login in a Table.
@@ -46,7 +46,7 @@ type Entry[Login comparable, V any] struct {
 
 	table *Table[Login, V]
 	login Login
-	group string
+	owner share.Owner
 	life  context.Context
 	end   context.CancelFunc
 	idle  *time.Timer
@@ -57,7 +57,7 @@ type Entry[Login comparable, V any] struct {
 
 // New returns a table whose entries end with ctx. It must be closed.
 func New[Login comparable, V any](ctx context.Context, limits Limits) *Table[Login, V] {
-	t := &Table[Login, V]{limits: limits, entries: map[Login]*Entry[Login, V]{}, groups: map[string]int{}}
+	t := &Table[Login, V]{limits: limits, entries: map[Login]*Entry[Login, V]{}, owners: map[share.Owner]int{}}
 	t.life, t.end = context.WithCancel(ctx)
 	return t
 }
@@ -88,8 +88,8 @@ func (t *Table[Login, V]) join(login Login) *Entry[Login, V] {
 
 // Add works like Join, but makes the entry if there is none. It gets the value from create, which must neither wait nor
 // call the table. Then it calls run in a new goroutine. The entry ends when run returns, and run must return when the
-// entry's context ends.
-func (t *Table[Login, V]) Add(login Login, group string, create func(*Entry[Login, V]) V, run func(V)) (*Entry[Login, V], error) {
+// entry's context ends. At a limit the error is a [share.LimitError].
+func (t *Table[Login, V]) Add(login Login, owner share.Owner, create func(*Entry[Login, V]) V, run func(V)) (*Entry[Login, V], error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if e := t.join(login); e != nil {
@@ -98,16 +98,16 @@ func (t *Table[Login, V]) Add(login Login, group string, create func(*Entry[Logi
 	if t.life.Err() != nil {
 		return nil, ErrClosed
 	}
-	err := t.makeRoom(group)
+	err := t.makeRoom(owner)
 	if err != nil && !t.limits.Soft {
 		return nil, err
 	}
-	e := &Entry[Login, V]{table: t, login: login, group: group, requests: 1}
+	e := &Entry[Login, V]{table: t, login: login, owner: owner, requests: 1}
 	e.life, e.end = context.WithCancel(t.life)
 	e.idle = time.AfterFunc(t.limits.Idle, e.endIfIdle)
 	e.Value = create(e)
 	t.entries[login] = e
-	t.groups[group]++
+	t.owners[owner]++
 	t.running.Go(func() {
 		defer e.End()
 		run(e.Value)
@@ -115,27 +115,54 @@ func (t *Table[Login, V]) Add(login Login, group string, create func(*Entry[Logi
 	return e, nil
 }
 
-// makeRoom returns an error unless a group may have another entry. At a limit it ends one without a request: of this group
-// if that has reached its own limit, and otherwise of the group that has most. The caller holds mu.
-func (t *Table[Login, V]) makeRoom(group string) error {
-	groupFull := t.groups[group] >= t.limits.PerGroup
-	if !groupFull && len(t.entries) < t.limits.Total {
+// limitOf returns how many entries an owner may have.
+func (l Limits) limitOf(owner share.Owner) int {
+	if owner.User == "" {
+		return l.PerAddress
+	}
+	return l.PerUser
+}
+
+// makeRoom returns an error unless an owner may have another entry. At a limit it ends the one that is idle longest:
+// of this owner if that has reached its own limit, and otherwise of the owner that has most. The caller holds mu.
+func (t *Table[Login, V]) makeRoom(owner share.Owner) error {
+	held := t.owners[owner]
+	ownerFull := held >= t.limits.limitOf(owner)
+	if !ownerFull && len(t.entries) < t.limits.Total {
 		return nil
 	}
 	var idle *Entry[Login, V]
 	for _, e := range t.entries {
-		if e.requests == 0 && (!groupFull || e.group == group) && (idle == nil || t.groups[e.group] > t.groups[idle.group]) {
+		if e.requests > 0 || ownerFull && e.owner != owner {
+			continue
+		}
+		if idle == nil || cmp.Or(t.owners[e.owner]-t.owners[idle.owner], idle.left.Compare(e.left)) > 0 {
 			idle = e
 		}
 	}
-	switch {
-	case idle != nil:
-		t.remove(idle)
-		return nil
-	case groupFull:
-		return ErrGroupFull
+	if idle == nil {
+		return &share.LimitError{Owner: owner, What: "logins in use", Held: held, Limit: held, Total: t.limits.Total}
 	}
-	return ErrFull
+	t.remove(idle)
+	return nil
+}
+
+// Report returns how many logins of each user have a request. The others do not count, because they give way.
+func (t *Table[Login, V]) Report() share.Report {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	busy, free := map[share.Owner]int{}, t.limits.Total
+	for _, e := range t.entries {
+		if e.requests > 0 {
+			busy[e.owner]++
+			free--
+		}
+	}
+	report := share.Report{}
+	for owner, held := range busy {
+		report.Add(owner, held, min(t.limits.limitOf(owner), held+free))
+	}
+	return report
 }
 
 // remove ends an entry, unless it has ended. The caller holds mu.
@@ -146,9 +173,9 @@ func (t *Table[Login, V]) remove(e *Entry[Login, V]) {
 	e.end()
 	e.idle.Stop()
 	delete(t.entries, e.login)
-	t.groups[e.group]--
-	if t.groups[e.group] == 0 {
-		delete(t.groups, e.group)
+	t.owners[e.owner]--
+	if t.owners[e.owner] == 0 {
+		delete(t.owners, e.owner)
 	}
 }
 

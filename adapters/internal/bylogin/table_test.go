@@ -3,14 +3,17 @@ package bylogin
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/grove-coordination/grove/adapters/internal/share"
 )
 
 type entry = Entry[string, context.Context]
 
-// rig is a table whose logins belong to the group of their first letter.
+// rig is a table whose logins belong to the user of their first letter.
 type rig struct {
 	*Table[string, context.Context]
 	t *testing.T
@@ -18,7 +21,7 @@ type rig struct {
 
 func withTable(t *testing.T, soft bool, story func(*testing.T, rig)) {
 	synctest.Test(t, func(t *testing.T) {
-		table := New[string, context.Context](t.Context(), Limits{Total: 3, PerGroup: 2, Soft: soft, Idle: time.Minute})
+		table := New[string, context.Context](t.Context(), Limits{Total: 3, PerUser: 2, Soft: soft, Idle: time.Minute})
 		defer table.Close()
 		story(t, rig{table, t})
 	})
@@ -26,8 +29,8 @@ func withTable(t *testing.T, soft bool, story func(*testing.T, rig)) {
 
 func (r rig) enter(login string, want error) *entry {
 	r.t.Helper()
-	e, err := r.Add(login, login[:1], (*entry).Context, func(ctx context.Context) { <-ctx.Done() })
-	if !errors.Is(err, want) {
+	e, err := r.Add(login, share.Owner{User: login[:1]}, (*entry).Context, func(ctx context.Context) { <-ctx.Done() })
+	if fmt.Sprint(err) != fmt.Sprint(want) {
 		r.t.Fatalf("%s gets %v, want %v", login, err, want)
 	}
 	return e
@@ -41,13 +44,13 @@ func ended(e *entry) bool {
 func TestLimitsEndOnlyIdleEntries(t *testing.T) {
 	withTable(t, false, func(t *testing.T, r rig) {
 		a1, a2, b1 := r.enter("a1", nil), r.enter("a2", nil), r.enter("b1", nil)
-		r.enter("c1", ErrFull)
+		r.enter("c1", errors.New("the user c has 0 logins in use, and its limit is now 0 of the 3 at this port"))
 		b1.Leave()
-		r.enter("a3", ErrGroupFull) // it cannot take the place of another group
+		r.enter("a3", errors.New("the user a has 2 logins in use, and its limit is now 2 of the 3 at this port"))
 		a1.Leave()
 		r.enter("c1", nil)
 		if !ended(a1) || ended(a2) || ended(b1) {
-			t.Error("the largest group has not lost its idle entry")
+			t.Error("the largest user has not lost its idle entry")
 		}
 	})
 }

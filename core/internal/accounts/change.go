@@ -133,7 +133,7 @@ func (e *edit) carryOut(r *access.Request) *access.Error {
 	case access.ExtendStream:
 		return e.extendStream(r)
 	case access.RemoveStream:
-		return e.removeStream(r.Name)
+		return e.removeStream(r)
 	case access.AddSpace, access.ChangeSpace:
 		return e.putSpace(r, false)
 	case access.RemoveSpace:

@@ -159,8 +159,8 @@ func (e *edit) managedStream(name, verb string) (*stream, *access.Error) {
 	return s, nil
 }
 
-func (e *edit) removeStream(name string) *access.Error {
-	s, err := e.managedStream(name, "remove")
+func (e *edit) removeStream(r *access.Request) *access.Error {
+	s, err := e.streamToRemove(r)
 	if err != nil {
 		return err
 	}

@@ -30,6 +30,7 @@ type Caller struct {
 	entry     *bylogin.Entry[login, *Caller] // nil without a login
 	life      context.Context                // ends with the login
 	end       context.CancelFunc
+	user      string // against whose limits its calls count; "" for none
 	rights    atomic.Pointer[Rights]
 	asOf      atomic.Uint64 // the rights are at least as new as this sdk.KeyStatus.Accounts
 	catching  sync.Mutex    // held while a call of CatchUp asks the server; taken before turn

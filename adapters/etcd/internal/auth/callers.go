@@ -17,23 +17,20 @@ import (
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/adapters/internal/bylogin"
+	"github.com/grove-coordination/grove/adapters/internal/share"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
+	"github.com/grove-coordination/grove/sdk/usage"
 )
 
 const (
 	// MaxCallers limits the tokens and certificates that have calls in flight at one member.
 	MaxCallers = 1500
-	// MaxAccountCallers limits those of one account, so that it cannot lock the others out.
+	// MaxAccountCallers limits those of one user, so that it cannot lock the others out.
 	MaxAccountCallers = 150
 	// idleTime is how long a caller keeps its sessions without a call.
 	idleTime = time.Minute
 )
-
-var errManyCallers = status.Errorf(codes.ResourceExhausted, "etcdserver: too many requests: %d logins have calls in flight", MaxCallers)
-
-var errManyTokens = status.Errorf(codes.ResourceExhausted,
-	"etcdserver: too many requests: %d tokens of this account have calls in flight", MaxAccountCallers)
 
 // login tells callers apart. It has no secret.
 type login struct {
@@ -169,17 +166,19 @@ func (g *Guard) add(ctx context.Context, key login, proved []sdk.Identity, byAcc
 	if err := fresh.refresh(ctx); err != nil {
 		return nil, store.Failure(err)
 	}
-	entry, err := g.callers.Add(key, proved[0].Scheme+":"+proved[0].ID, fresh.occupy, (*Caller).run)
-	switch {
-	case errors.Is(err, bylogin.ErrGroupFull):
-		return nil, errManyTokens
-	case errors.Is(err, bylogin.ErrFull):
-		return nil, errManyCallers
+	fresh.user = access.FindUser(ctx, g.host, proved)
+	entry, err := g.callers.Add(key, share.OwnerOf(fresh.user, client.Of(ctx).Address), fresh.occupy, (*Caller).run)
+	switch _, atLimit := errors.AsType[*share.LimitError](err); {
+	case atLimit:
+		return nil, client.AtLimit(err)
 	case err != nil:
 		return nil, errEnded
 	}
 	return entry.Value, nil
 }
+
+// Uses returns how many tokens and certificates of each user have calls in flight.
+func (g *Guard) Uses() []usage.Use { return g.callers.Report().Uses(usage.EtcdLogins) }
 
 // occupy makes a new caller the one of an entry, and returns it.
 func (c *Caller) occupy(entry *bylogin.Entry[login, *Caller]) *Caller {

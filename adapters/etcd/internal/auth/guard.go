@@ -53,7 +53,9 @@ func NewGuard(ctx context.Context, host sdk.Host, keys *store.Store, monitor *cl
 	}
 	g.life, g.anonymous.end = context.WithCancel(context.WithoutCancel(ctx))
 	g.anonymous.life = g.life
-	g.callers = bylogin.New[login, *Caller](g.life, bylogin.Limits{Total: MaxCallers, PerGroup: MaxAccountCallers, Idle: idleTime})
+	g.callers = bylogin.New[login, *Caller](g.life, bylogin.Limits{
+		Total: MaxCallers, PerUser: MaxAccountCallers, PerAddress: MaxAccountCallers, Idle: idleTime,
+	})
 	g.leases = leaseReader{keys.Root, sdk.NewReopeningCaller(host, sdk.Login{Identities: []sdk.Identity{store.Identity, sdk.Super}})}
 	return g, nil
 }
@@ -118,6 +120,8 @@ func (g *Guard) admit(ctx context.Context, method string) (context.Context, *Cal
 		err = c.CatchUp(ctx)
 	case (c.byAccount || g.anonymous.Rights().Limited()) && outage.Leaderless(): // a member that is cut off hears of no revocation
 		err = rpctypes.ErrGRPCNoLeader
+	case lastingMethods[method]:
+		err = client.CallOf(ctx).Lasts(c.user)
 	}
 	if err != nil {
 		g.leave(c, nil)

@@ -31,6 +31,7 @@ type Call struct {
 	reply    *piece     // reserved for the next one; nil if it is small
 	reserved int        // bytes of that
 	ended    bool
+	lastsFor string // the user against whom kept counts too; see Lasts
 }
 
 type callKey struct{}
@@ -68,12 +69,13 @@ func (c *Call) End() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.Client.kept.add(-c.kept)
+	_ = c.all.countLasting(c.lastsFor, -c.kept) // giving back never fails
 	c.request.free()
 	c.reply.free()
 	c.ended = true
 }
 
-// Keep counts bytes until the call ends, or frees them if they are negative. It fails beyond the client's limit.
+// Keep counts bytes until the call ends, or frees them if they are negative. It fails beyond the client's or user's limit.
 func (c *Call) Keep(bytes int) error {
 	limit := c.all.budget.ClientLimit() / 2
 	if c.urgent {
@@ -86,11 +88,15 @@ func (c *Call) Keep(bytes int) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.ended {
+	if c.ended {
+		return nil
+	}
+	err := c.all.countLasting(c.lastsFor, bytes)
+	if err == nil {
 		c.kept += bytes
 		c.Client.kept.add(bytes)
 	}
-	return nil
+	return err
 }
 
 // Crowded reports whether the client has used half of its reserve. An urgent call then leaves the rest to the others.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc/peer"
 
+	"github.com/grove-coordination/grove/adapters/internal/share"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/budget"
 )
@@ -39,14 +40,17 @@ const (
 type Clients struct {
 	budget                *budget.Budget
 	log                   *slog.Logger
-	accounts              sync.Map // has the *budget.Account of each connection as a key
+	accounts              sync.Map       // has the *budget.Account of each connection as a key
+	lasting               *share.Counter // see Call.Lasts
 	refused, disconnected atomic.Int64
 
 	Received, Sent atomic.Uint64 // bytes of all connections
 }
 
 // New returns the clients for a budget, which the caller runs.
-func New(memory *budget.Budget, log *slog.Logger) *Clients { return &Clients{budget: memory, log: log} }
+func New(memory *budget.Budget, log *slog.Logger) *Clients {
+	return &Clients{budget: memory, log: log, lasting: newLasting(memory)}
+}
 
 // Metrics returns the memory in use, and how often clients have met a limit.
 func (all *Clients) Metrics() []sdk.Metric {

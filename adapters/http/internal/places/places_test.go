@@ -7,20 +7,24 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/grove-coordination/grove/adapters/internal/share"
 )
+
+func at(address string) share.Owner { return share.Owner{Address: address} }
 
 // tryTake takes a place if the client gets one within a second.
 func tryTake(p *Pool, address, login string) (release func()) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	release, _ = p.Take(ctx, address, login)
+	release, _ = p.Take(ctx, at(address), login)
 	return release
 }
 
 // TestShares: a login gets half of the places, its address two thirds, and nothing is left of requests that have ended.
 func TestShares(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := New(12)
+		p := New(12, "requests")
 		var held []func()
 		takeAll := func(address string, login func(int) string) (n int) {
 			for release := tryTake(p, address, login(n)); release != nil; release = tryTake(p, address, login(n)) {
@@ -36,8 +40,8 @@ func TestShares(t *testing.T) {
 			release()
 			release()
 		}
-		if p.free != 12 || len(p.shares) != 0 || p.Wanted() {
-			t.Errorf("%d are free, and %d shares are left", p.free, len(p.shares))
+		if p.free != 12 || len(p.holders) != 0 || p.Wanted() {
+			t.Errorf("%d are free, and %d shares are left", p.free, len(p.holders))
 		}
 	})
 }
@@ -45,11 +49,11 @@ func TestShares(t *testing.T) {
 // TestTurns: addresses take turns, and so do the logins of one address.
 func TestTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := New(1)
+		p := New(1, "requests")
 		release, served := tryTake(p, "a", "ann"), make(chan string, 10)
 		for _, client := range []string{"a/ann", "a/ann", "a/bob", "a/eve", "b/joe", "b/joe"} {
 			go func() {
-				release, _ := p.Take(t.Context(), client[:1], client[2:])
+				release, _ := p.Take(t.Context(), at(client[:1]), client[2:])
 				served <- client
 				release()
 			}()
@@ -67,13 +71,15 @@ func TestTurns(t *testing.T) {
 // TestWaitingBodies: the bodies that wait are limited for a client and for its address.
 func TestWaitingBodies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := New(1)
+		p := New(1, "requests")
 		tryTake(p, "a", "ann")
 		var got []int
 		for _, client := range []string{"a/ann", "a/bob", "a/eve", "b/joe"} {
 			waiting := make(chan struct{}, 10)
 			for range cap(waiting) {
-				go func() { _, _ = p.TakeFor(t.Context(), client[:1], client[2:], 1<<20, func() { waiting <- struct{}{} }) }()
+				go func() {
+					_, _ = p.TakeFor(t.Context(), at(client[:1]), client[2:], 1<<20, func() { waiting <- struct{}{} })
+				}()
 			}
 			synctest.Wait()
 			got = append(got, len(waiting))

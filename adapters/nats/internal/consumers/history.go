@@ -121,12 +121,12 @@ func shareAfter(sequence uint64, stream *jetstream.StreamInfo, subjects float64)
 	if s.Msgs == 0 || sequence >= s.LastSeq {
 		return 0
 	}
-	full := max(share(s.Bytes, stream.Config.MaxBytes), share(s.Msgs, stream.Config.MaxMsgs), subjects)
+	full := max(fraction(s.Bytes, stream.Config.MaxBytes), fraction(s.Msgs, stream.Config.MaxMsgs), subjects)
 	return full * min(1, float64(s.LastSeq-sequence)/float64(s.LastSeq-s.FirstSeq+1))
 }
 
-// share returns an amount as a fraction of its limit, or 0 without a limit.
-func share(amount uint64, limit int64) float64 {
+// fraction returns an amount as a fraction of its limit, or 0 without a limit.
+func fraction(amount uint64, limit int64) float64 {
 	if limit <= 0 {
 		return 0
 	}

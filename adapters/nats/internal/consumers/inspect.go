@@ -76,6 +76,7 @@ type Inspector struct {
 	Prefix  string   // of their subjects
 	Filter  publisher.Filter
 	Names   *Names // nil for an external server
+	Quota   *Quota // likewise
 	Monitor *Monitor
 	Log     *slog.Logger
 

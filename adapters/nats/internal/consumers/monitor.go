@@ -1,6 +1,7 @@
 package consumers
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -9,10 +10,12 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/grove-coordination/grove/adapters/internal/share"
 	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/usage"
 )
 
 const (
@@ -27,12 +30,15 @@ type Monitor struct {
 	mu      sync.Mutex        // guards the fields below, which each check replaces
 	streams map[int64]checked // by the ID of the stream
 	metrics []sdk.Metric
+	uses    []usage.Use
 }
 
 // checked holds the result of the last check of a stream.
 type checked struct {
 	history
-	totals totals
+	totals     totals
+	uses       share.Report
+	emptySince time.Time // since when no check has found a consumer; zero if the last one has
 }
 
 // Run checks the streams of an inspector until ctx ends.
@@ -44,7 +50,7 @@ func (m *Monitor) Run(ctx context.Context, in *Inspector) {
 			continue
 		}
 		m.mu.Lock()
-		m.metrics = nil // the other members know better
+		m.metrics, m.uses = nil, nil // the other members know better
 		m.mu.Unlock()
 	}
 }
@@ -54,6 +60,13 @@ func (m *Monitor) Metrics() []sdk.Metric {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.metrics
+}
+
+// Uses returns each user's consumers in its fullest stream, as of the last check. The caller must not change them.
+func (m *Monitor) Uses() []usage.Use {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.uses
 }
 
 // SetAccounts takes the names of all accounts, among which the monitor finds the owners of the shared stream's consumers.
@@ -76,16 +89,19 @@ func (m *Monitor) checkAll(ctx context.Context, in *Inspector, streams []Stream)
 		})
 	}
 	_ = checking.Wait() // no check returns an error
-	byID, sum := map[int64]checked{}, totals{}
+	byID, sum, uses := map[int64]checked{}, totals{}, share.Report{}
 	for i, result := range results {
 		byID[streams[i].ID] = result
+		for user, use := range result.uses {
+			uses.Add(share.Owner{User: user}, int(use.Amount), int(use.Limit))
+		}
 		for account, t := range result.totals {
 			sum.add(account, t)
 		}
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.streams, m.metrics = byID, sum.metrics()
+	m.streams, m.metrics, m.uses = byID, sum.metrics(), uses.Uses(usage.NATSConsumers)
 }
 
 // check returns the state of a stream's consumers. It repeats the last one if they cannot be read, as during an election.
@@ -98,7 +114,7 @@ func (m *Monitor) check(ctx context.Context, in *Inspector, s Stream) checked {
 		return last
 	}
 	if len(now.consumers) == 0 {
-		return checked{}
+		return checked{emptySince: cmp.Or(last.emptySince, time.Now())}
 	}
 	var subjects float64
 	if in.Names != nil {
@@ -109,14 +125,19 @@ func (m *Monitor) check(ctx context.Context, in *Inspector, s Stream) checked {
 		declared = m.owners.declarations(ctx, in.Names, now.consumers)
 		m.owners.resolve(ctx, declared)
 	}
-	next := checked{last.next(time.Now(), now.stream, subjects, now.consumers), totals{}}
-	next.totals.add(s.Account, total{limitUsed: share(uint64(now.stream.State.Consumers), in.maxConsumers(now.stream))})
+	next := checked{history: last.next(time.Now(), now.stream, subjects, now.consumers), totals: totals{}}
+	next.totals.add(s.Account, total{limitUsed: fraction(uint64(now.stream.State.Consumers), in.maxConsumers(now.stream))})
 	for _, c := range now.consumers {
 		owner := s.Account
 		if s.ID == 0 {
 			owner = m.owners.find(declared[c.Name])
 		}
 		next.totals.add(owner, totalOf(next.consumers[c.Name].state, unfinished(c)))
+	}
+	if in.Quota != nil {
+		held := m.holdingsOf(in, s, now, declared)
+		next.uses = held.report()
+		in.removeIdle(ctx, s, held.idle(next.history))
 	}
 	return next
 }

@@ -81,7 +81,7 @@ func (w *view) startFollow(conn *nats.Conn) (stop func(), err error) {
 		q, at, err := parseFollow(m.Data)
 		answer := func() { _ = m.RespondMsg(w.answerFollow(q, at)) } // the client may have gone
 		refuse := func() {
-			text := fmt.Sprintf("%d requests to follow with this login are waiting, which is the limit", maxFollowing)
+			text := fmt.Sprintf("%d requests to follow with this login of %v are waiting, which is the limit", maxFollowing, w.owner)
 			_ = m.RespondMsg(service.ErrorReply(sdk.CodeSystemError, text))
 		}
 		switch {
@@ -90,6 +90,8 @@ func (w *view) startFollow(conn *nats.Conn) (stop func(), err error) {
 		case places.TryAcquire(1):
 			go func() {
 				defer places.Release(1)
+				w.following.Add(1)
+				defer w.following.Add(-1)
 				answer()
 			}()
 		case q.Path != "":

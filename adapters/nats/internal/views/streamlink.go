@@ -105,6 +105,9 @@ func (l *streamLink) update(add bool) (deadline time.Time, err error) {
 		return l.deadline, context.Cause(l.life)
 	}
 	s, err := l.streamOf(l.life, add)
+	if consumers.IsStreamLimit(err) && l.idleStreams.MakeRoom(l.life, l.owner.User) {
+		s, err = l.streamOf(l.life, add)
+	}
 	switch {
 	case err != nil:
 		return l.deadline, err

@@ -8,10 +8,12 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/grove-coordination/grove/adapters/internal/share"
 	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
@@ -20,6 +22,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/snapshot"
 	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 const servingInterval = 50 * time.Millisecond // between two looks at a member that does not serve yet
@@ -29,9 +32,12 @@ type view struct {
 	Config
 	host    *loginHost // replaces Config.Host
 	account string
+	owner   share.Owner
 	life    context.Context
 	end     context.CancelCauseFunc
 	clients map[uint64]struct{} // Views.mu guards it
+
+	following atomic.Int32 // the requests to follow that have a place
 
 	disconnect     func()        // disconnects the clients after the end; it may be called again
 	streamsChanged chan struct{} // gets a value when the accounts have other streams, unless one waits
@@ -44,7 +50,7 @@ type view struct {
 
 func newView(ctx context.Context, c Config, who []sdk.Identity) *view {
 	w := &view{Config: c, host: &loginHost{Host: c.Host, who: who}, account: spaces.AccountOf(who), clients: map[uint64]struct{}{}, ready: make(chan struct{})}
-	w.streamsChanged = make(chan struct{}, 1)
+	w.owner, w.streamsChanged = share.Owner{User: access.UserOf(who)}, make(chan struct{}, 1)
 	w.life, w.end = context.WithCancelCause(ctx)
 	return w
 }
@@ -104,6 +110,10 @@ func (w *view) start(server *embedded.Server) error {
 	w.stops = append(w.stops, running.Wait)
 	running.Go(func() { w.end(w.relay(zxid, publisher.NewPipeSender(pipe))) })
 	running.Go(func() { w.end(w.host.followRights(w.life)) })
+	answering, err := w.connect(w.loginAccount.ConnectAsService)
+	if err != nil {
+		return err
+	}
 	link := &streamLink{view: w, server: server, running: &running}
 	switch {
 	case own:
@@ -111,7 +121,7 @@ func (w *view) start(server *embedded.Server) error {
 	case refusal != "":
 		err = w.refuseJetStream(publishing, refusal)
 	case w.shared:
-		err = w.loginAccount.Overhear(publishing, func(body []byte) { w.Consumers.Names.Declare(w.account, body) })
+		err = w.countConsumers(publishing, answering)
 	}
 	if err != nil {
 		return err
@@ -119,10 +129,6 @@ func (w *view) start(server *embedded.Server) error {
 	running.Go(func() { w.end(link.follow()) })
 	if w.Service == "" {
 		return nil
-	}
-	answering, err := w.connect(w.loginAccount.ConnectAsService)
-	if err != nil {
-		return err
 	}
 	if err := w.startRequests(server, answering); err != nil {
 		return err

@@ -10,14 +10,15 @@ import (
 	"sync"
 	"time"
 
+	"github.com/grove-coordination/grove/adapters/internal/share"
 	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/fanout"
 	"github.com/grove-coordination/grove/adapters/nats/internal/fence"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/snapshot"
-	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 const (
@@ -50,7 +51,8 @@ type Config struct {
 
 	Fence       *fence.Fence
 	Hub         *fanout.Hub
-	subscribers *fanout.Subscribers // set by New
+	subscribers *fanout.Subscribers    // set by New
+	idleStreams *consumers.IdleStreams // likewise
 
 	Log *slog.Logger
 }
@@ -66,13 +68,15 @@ type Views struct {
 	mu       sync.Mutex       // guards the fields below, and the clients of each view
 	byLogin  map[string]*view // by their identities
 	byClient map[uint64]*view
-	checking bool // the goroutine of check runs
+	checking bool          // the goroutine of check runs
+	checked  chan struct{} // is closed and replaced after each round of check
 }
 
 // New returns the views of a server. They cost nothing before the first client.
 func New(c Config, server *embedded.Server) *Views {
 	c.subscribers = fanout.NewSubscribers(c.Hub, server.Subscriptions(), c.Format)
-	v := &Views{config: c, server: server, byLogin: map[string]*view{}, byClient: map[uint64]*view{}}
+	c.idleStreams = &consumers.IdleStreams{Inspector: c.Consumers}
+	v := &Views{config: c, server: server, byLogin: map[string]*view{}, byClient: map[uint64]*view{}, checked: make(chan struct{})}
 	v.life, v.end = context.WithCancelCause(context.Background())
 	if c.Consumers != nil {
 		v.running.Go(v.followStreams)
@@ -88,7 +92,7 @@ func (v *Views) Admit(ctx context.Context, client uint64, c sdk.Credentials, ent
 	} else if err != nil {
 		return err
 	}
-	w, err := v.join(who, client)
+	w, err := v.joinWhenRoom(ctx, who, client)
 	if err != nil {
 		return err
 	}
@@ -113,7 +117,7 @@ func (v *Views) join(who []sdk.Identity, client uint64) (*view, error) {
 	defer v.mu.Unlock()
 	w := v.byLogin[login]
 	if w == nil || w.life.Err() != nil {
-		if err := v.checkLimits(spaces.AccountOf(who)); err != nil {
+		if err := v.checkLimits(share.Owner{User: access.UserOf(who)}); err != nil {
 			return nil, err
 		}
 		w = newView(v.life, v.config, who)
@@ -127,23 +131,6 @@ func (v *Views) join(who []sdk.Identity, client uint64) (*view, error) {
 	}
 	w.clients[client], v.byClient[client] = struct{}{}, w
 	return w, nil
-}
-
-// checkLimits returns an error unless an account may have one more view. The caller holds mu.
-func (v *Views) checkLimits(account string) error {
-	own := 0
-	for _, w := range v.byLogin {
-		if w.account == account {
-			own++
-		}
-	}
-	switch {
-	case own >= maxOfAccount:
-		return fmt.Errorf("the account %s has clients with %d passwords and tokens at this member, which is the limit", account, maxOfAccount)
-	case len(v.byLogin) >= maxViews:
-		return fmt.Errorf("this member has clients with %d passwords and tokens, which is the limit", maxViews)
-	}
-	return context.Cause(v.life)
 }
 
 // remove disconnects the clients of a view that has ended, and forgets it.
@@ -193,6 +180,8 @@ func (v *Views) endUnused() bool {
 			w.end(errUnused)
 		}
 	}
+	close(v.checked)
+	v.checked = make(chan struct{})
 	v.checking = len(v.byLogin) > 0
 	return v.checking
 }

@@ -1,0 +1,54 @@
+package client
+
+import (
+	"math"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/grove-coordination/grove/adapters/internal/share"
+	"github.com/grove-coordination/grove/sdk/budget"
+	"github.com/grove-coordination/grove/sdk/usage"
+)
+
+// newLasting returns the counter for the calls of users that last. One user gets four ninths of the budget, so it meets a
+// refusal before the budget disconnects its clients.
+func newLasting(memory *budget.Budget) *share.Counter {
+	return share.NewCounter(int(min(memory.Limit()/3*2, math.MaxInt/4)), "bytes of watchers and waiting calls")
+}
+
+// Uses returns the memory of each user's calls that last.
+func (all *Clients) Uses() []usage.Use { return all.lasting.Report().Uses(usage.EtcdStreamBytes) }
+
+// Lasts counts the call and all that it keeps against a user, whichever connections and tokens that uses. It leaves out
+// the renewal of leases, whose refusal would cost the user its locks.
+func (c *Call) Lasts(user string) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.urgent || c.ended {
+		return nil
+	}
+	err := c.all.countLasting(user, c.kept)
+	if err == nil {
+		c.lastsFor = user
+	}
+	return err
+}
+
+// countLasting adds bytes to those of a user, unless that is "". It fails beyond the user's limit.
+func (all *Clients) countLasting(user string, bytes int) error {
+	if user == "" {
+		return nil
+	}
+	err := all.lasting.Add(user, bytes)
+	if err != nil {
+		all.refused.Add(1)
+		return AtLimit(err)
+	}
+	return nil
+}
+
+// AtLimit returns the error of gRPC for a [share.LimitError].
+func AtLimit(err error) error {
+	return status.Errorf(codes.ResourceExhausted, "etcdserver: too many requests: %v", err)
+}

@@ -1,0 +1,52 @@
+package etcd_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/usage"
+)
+
+// Further connections and tokens give a user no more watchers, and it gets their memory back when they end.
+func TestWatchersCountAgainstTheirUser(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		node := openNode(t)
+		s := shared{serve(t, node, smallBudget), node}
+		one, another := s.neighbour(), s.neighbour()
+		s.manage(access.Request{Do: access.AddSpace, Name: "etcd", Path: "/etcd"})
+		ann, bob := s.user("ann", "/etcd", sdk.PermAll), s.user("bob", "/etcd", sdk.PermAll)
+		watchUntilRefused := func(ctx context.Context, from *neighbour) (reason string) {
+			stream := must(pb.NewWatchClient(from.conn).Watch(ctx))
+			for create := (&pb.WatchCreateRequest{Key: fmt.Appendf(nil, "/%020000d", 0)}); reason == ""; {
+				_ = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}})
+				reason = must(stream.Recv()).CancelReason
+			}
+			return reason
+		}
+		isFull := func() bool {
+			synctest.Wait()
+			return slices.ContainsFunc(usage.FromMetrics(s.Metrics()), func(u usage.Use) bool {
+				return u.Resource == usage.EtcdStreamBytes && u.User == "ann" && u.NearLimit()
+			})
+		}
+		first, stop := context.WithCancel(ann)
+		watchUntilRefused(first, one)
+		if reason := watchUntilRefused(s.token("ann", nil), another); !strings.Contains(reason, "the user ann has") {
+			t.Errorf("the second connection is told: %s", reason)
+		}
+		expect(t, "ann is reported", isFull(), true)
+		s.watchAs(bob, "/a")
+		stop()
+		expect(t, "ann is reported after a stream has ended", isFull(), false)
+		s.watchAs(ann, "/a")
+	})
+}
