@@ -19,6 +19,7 @@ type chores struct {
 	reserver  *reserver
 	comparer  *comparer
 	claims    *claims
+	tokens    *tokenReporter
 	leases    *leasetime.Timer
 	lapsed    signal              // its last record is applied
 	eachTick  func(now time.Time) // the chores of the other parts
@@ -79,6 +80,7 @@ func (c *chores) run(ctx context.Context) {
 			c.sweeper.sweepSoon()
 			c.trimmer.trim()
 			c.reserver.update()
+			c.tokens.report()
 		case <-c.lapsed:
 			c.leases.Decide()
 		case <-c.sweeper.more:

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -10,6 +11,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // claims tells the cluster to which user each session of this server belongs. A login does not wait for that: the chores
@@ -18,47 +20,140 @@ type claims struct {
 	choreBase
 	connections *connections
 	added       signal
+	limit       int64 // of the sessions of a user; 0: none
 
-	mu      sync.Mutex      // guards the fields below; taken after the state and the lock of a session
-	pending map[int64]claim // by session
-	fresh   []int64         // the sessions whose pending claim was never proposed
-	overdue map[int64]bool  // the sessions that were resumed here with a deadline
+	mu       sync.Mutex       // guards the fields below; taken after the state and the lock of a session
+	pending  map[int64]claim  // by session
+	fresh    []int64          // the sessions whose pending claim was never proposed
+	overdue  map[int64]bool   // the sessions that were resumed here with a deadline
+	arriving map[string]int64 // by user: its pending claims that add a session
 }
 
 // claim is a login that the state may not have yet. Without a credential it gives the session to nobody.
 type claim struct {
 	credential string
 	epoch      uint32
+	adds       bool  // the state does not count the session for this user yet
+	limit      int64 // that Apply checks, or 0
 }
 
-func newClaims(base choreBase, connections *connections) *claims {
-	return &claims{choreBase: base, connections: connections, added: make(signal, 1), pending: map[int64]claim{}, overdue: map[int64]bool{}}
-}
-
-// note takes the identities that the connection of a session has now. The caller holds the state.
-func (c *claims) note(id int64, who []sdk.Identity) {
-	state := c.connections.state
-	registration := state.Sessions.Get(id)
-	if registration == nil || state.Accounts.Version() == 0 || !state.Level.Has(feature.Holdings) {
-		return
+func newClaims(base choreBase, connections *connections, limit int) *claims {
+	return &claims{
+		choreBase: base, connections: connections, added: make(signal, 1), limit: int64(limit),
+		pending: map[int64]claim{}, overdue: map[int64]bool{}, arriving: map[string]int64{},
 	}
+}
+
+// Check implements gate.Claims.
+func (c *claims) Check(id int64, who []sdk.Identity) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return c.check(id, who)
+}
+
+// Note implements gate.Claims.
+func (c *claims) Note(id int64, who []sdk.Identity) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.note(id, who, c.limit)
+}
+
+// Reserve implements gate.Claims.
+func (c *claims) Reserve(id int64, who []sdk.Identity) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.check(id, who) != nil {
+		return false
+	}
+	c.note(id, who, c.limit)
+	return true
+}
+
+// credentials returns the credential that a session has, and the one that a login would give it. It reports false if the
+// login does not take the session. The caller holds the state and mu, as for the next three methods.
+func (c *claims) credentials(id int64, who []sdk.Identity) (earlier, next string, takes bool) {
+	state := c.connections.state
+	last, _ := state.Holdings.LoginOf(id)
+	earlier, next = last.Credential, accounts.CredentialOf(who)
+	if pending, waits := c.pending[id]; waits {
+		earlier = pending.credential
+	}
+	user := access.UserOf(who)
+	if next == "" && user != "" && !sdk.IsSuper(who) && state.Level.Has(feature.UserLimits) {
+		next = accounts.BareName(user)
+	}
+	return earlier, next, (next != "" || isLoginWithoutAccount(who, earlier)) && accounts.TakesOver(next, earlier)
+}
+
+func (c *claims) check(id int64, who []sdk.Identity) error {
+	earlier, next, takes := c.credentials(id, who)
+	user := accounts.AccountOf(next)
+	held := c.connections.state.Holdings.Of(user).Sessions + c.arriving[user]
+	if c.limit == 0 || held < c.limit || !takes || user == accounts.AccountOf(earlier) || sdk.IsSuper(who) {
+		return nil
+	}
+	return c.overLimit(user)
+}
+
+func (c *claims) note(id int64, who []sdk.Identity, limit int64) {
+	state := c.connections.state
+	registration := state.Sessions.Get(id)
+	if registration == nil || !state.Level.Has(feature.Holdings) {
+		return
+	}
 	if state.HasLoginDeadline(id) {
 		c.overdue[id] = true
 	}
-	next := claim{accounts.CredentialOf(who), registration.Epoch}
-	earlier, waits := c.pending[id]
-	if !waits {
-		last, _ := state.Holdings.LoginOf(id)
-		earlier.credential = last.Credential
+	_, credential, takes := c.credentials(id, who)
+	last, _ := state.Holdings.LoginOf(id)
+	user := accounts.AccountOf(credential)
+	next := claim{credential: credential, epoch: registration.Epoch, adds: user != "" && user != accounts.AccountOf(last.Credential)}
+	if next.adds && !sdk.IsSuper(who) && state.Level.Has(feature.UserLimits) {
+		next.limit = limit
 	}
-	if next.credential == "" && !isLoginWithoutAccount(who, earlier.credential) || !accounts.TakesOver(next.credential, earlier.credential) {
+	earlier, waits := c.pending[id]
+	if !takes || waits && earlier == next || !waits && next.isSettled(state, id) {
 		return
 	}
-	if waits || !next.isSettled(state, id) {
-		c.pending[id], c.fresh = next, append(c.fresh, id)
-		c.added.send()
+	c.uncount(id)
+	if next.adds {
+		c.arriving[user]++
+	}
+	c.pending[id], c.fresh = next, append(c.fresh, id)
+	c.added.send()
+}
+
+// uncount takes the pending claim of a session out of those that arrive.
+func (c *claims) uncount(id int64) {
+	pending := c.pending[id]
+	if !pending.adds {
+		return
+	}
+	pending.adds = false
+	c.pending[id] = pending
+	user := accounts.AccountOf(pending.credential)
+	c.arriving[user]--
+	if c.arriving[user] == 0 {
+		delete(c.arriving, user)
+	}
+}
+
+func (c *claims) overLimit(user string) error {
+	return fmt.Errorf("%w: %s has %d sessions, which is the limit session.max_per_user", sdk.CodeQuotaExceeded, user, c.limit)
+}
+
+// applied acts on a claim that the state has got, and ends the connection of a session beyond the limit. The caller holds
+// the write lock of the state.
+func (c *claims) applied(id int64) {
+	state := c.connections.state
+	last, _ := state.Holdings.LoginOf(id)
+	if served := c.connections.served[id]; served != nil && accounts.IsSurplus(last.Credential) {
+		served.End(fmt.Errorf("%w: %w", sdk.ErrSessionClosed, c.overLimit(accounts.AccountOf(last.Credential))))
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.pending[id].isSettled(state, id) {
+		c.uncount(id)
 	}
 }
 
@@ -69,10 +164,14 @@ func isLoginWithoutAccount(who []sdk.Identity, last string) bool {
 	return bySASL || sdk.IsSuper(who) && !accounts.IsSecret(last)
 }
 
-// noteAll claims the sessions whose clients have logged in below feature level 5. The caller holds the state.
+// noteAll claims the sessions whose clients have logged in at a lower feature level, also beyond the limit. The caller
+// holds the state.
 func (c *claims) noteAll() {
 	for id, served := range c.connections.served {
-		c.note(id, served.Identities())
+		who := served.Identities()
+		c.mu.Lock()
+		c.note(id, who, 0)
+		c.mu.Unlock()
 	}
 }
 
@@ -103,6 +202,9 @@ func (c *claims) proposeFresh() {
 
 func (c claim) record(id int64) txn.Txn {
 	record := txn.Txn{Kind: txn.Claim, Session: id, Epoch: c.epoch}
+	if c.limit > 0 {
+		record.Kind, record.Ceiling = txn.Admit, c.limit
+	}
 	if c.credential != "" {
 		record.Identities = []sdk.Identity{{Scheme: sdk.SchemeCredential, ID: c.credential}}
 	}
@@ -115,7 +217,12 @@ func (c *claims) tick() {
 	c.store.View(func(s *fsm.State) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		maps.DeleteFunc(c.pending, func(id int64, claim claim) bool { return claim.isSettled(s, id) })
+		for id, claim := range c.pending {
+			if claim.isSettled(s, id) {
+				c.uncount(id)
+				delete(c.pending, id)
+			}
+		}
 		c.fresh = slices.Collect(maps.Keys(c.pending))
 		for id := range c.overdue {
 			switch last, _ := s.Holdings.LoginOf(id); {

@@ -42,8 +42,16 @@ func (n *Node) wireScheduler() {
 	n.spaceUse = gate.NewSpaceUse(n.scheduler)
 }
 
+// newConnected returns the count of each user's sessions at a node. It has a limit if those in the cluster have one.
+func newConnected(n *Node) *gate.Connected {
+	if n.cfg.MaxUserSessions == 0 {
+		return gate.NewConnected(0)
+	}
+	return gate.NewConnected(cmp.Or(n.cfg.ClientMemory, n.memory.own.Load().Limit/4, unlimitedClientMemory))
+}
+
 // wireGate makes the gate, which every request passes.
-func (n *Node) wireGate() {
+func (n *Node) wireGate(claims gate.Claims) {
 	cfg := &n.cfg
 	n.gate = gate.New(gate.Config{
 		MaxWrite: cfg.MaxData, MaxWriteOf: cfg.MaxDataOf, MaxWriteRate: cfg.MaxWriteRate,
@@ -51,12 +59,12 @@ func (n *Node) wireGate() {
 		Scheduler: n.scheduler, Use: n.spaceUse,
 		Store: n.store, Validators: n.door, Operators: n.control, Backpressure: n.backpressure, Contention: n.sessions.contention,
 		Logins: n.logins.checker, IsSuper: cfg.isSuper, HasSuper: func() bool { return cfg.hasSuper() || n.AccountCounts().Admins > 0 },
-		MaxUserSessions: cfg.MaxUserSessions,
-		Capacity:        func() int64 { return n.MemoryUse().Capacity },
-		Claim:           func(session int64, who []sdk.Identity) { n.chores.claims.note(session, who) },
-		SmallestMemory:  n.memory.gate.SmallestLimit,
-		LargeDeletes:    compound.NewLarge(n.cfg.Feed),
-		Revocations:     n.logins.revocations,
-		Shortage:        n.shortage.reason, Sync: n.Sync, Audit: n.sessions.audit.refusal, Logger: n.logger,
+		Connected:      newConnected(n),
+		Capacity:       func() int64 { return n.MemoryUse().Capacity },
+		Claims:         claims,
+		SmallestMemory: n.memory.gate.SmallestLimit,
+		LargeDeletes:   compound.NewLarge(n.cfg.Feed),
+		Revocations:    n.logins.revocations,
+		Shortage:       n.shortage.reason, Sync: n.Sync, Audit: n.sessions.audit.refusal, Logger: n.logger,
 	})
 }

@@ -45,7 +45,7 @@ func FindHolders(n *Node) (found Holders) {
 		usage.Sessions: &found.Sessions, usage.Leases: &found.Leases, usage.LeaseBytes: &found.LeaseBytes, usage.NodeBytes: &found.Space,
 	}
 	for _, use := range Uses(n) {
-		if holder := holders[use.Resource]; holder != nil {
+		if holder := holders[use.Resource]; holder != nil && (use.Space != "" || use.Limit == holder.Limit) { // not of a group
 			holder.offer(cmp.Or(use.User, use.Space), use.Amount)
 		}
 	}

@@ -31,6 +31,8 @@ func (n *Node) Identities(who []sdk.Identity) []sdk.Identity { return n.logins.c
 
 // AwaitRights implements sdk.Authenticator.
 func (n *Node) AwaitRights(ctx context.Context, who []sdk.Identity, known uint64) (rights sdk.Rights, err error) {
+	release := n.chores.tokens.use.hold(who)
+	defer release()
 	for reader := n.logins.newReader(who); ; {
 		changed := n.logins.changed.wait()
 		n.store.View(func(s *fsm.State) {

@@ -181,6 +181,8 @@ func (n machine) Notify(notice fsm.Notice) error {
 	case fsm.LapseApplied:
 		n.chores.leases.Applied()
 		n.chores.lapsed.send()
+	case fsm.ClaimApplied:
+		n.chores.claims.applied(notice.Record.Session)
 	case fsm.LevelRaised:
 		n.proposer.adoptLevel(state.Level)
 		n.chores.claims.noteAll()

@@ -83,7 +83,8 @@ func (o *opener) openInTurn(ctx context.Context, login sdk.Login) (sdk.Session, 
 	if !o.gate.LoginHolds(login.Identities) {
 		return nil, fmt.Errorf("%w: %w", sdk.CodeAuthFailed, sdk.ErrRevoked)
 	}
-	if err := o.gate.CheckSessions(login.SessionID, login.Identities); err != nil {
+	err := store.Get(o.store, func(s *fsm.State) error { return o.gate.CheckSessions(s, login.SessionID, login.Identities) })
+	if err != nil {
 		return nil, err
 	}
 	return o.tryOpen(ctx, login)
@@ -190,6 +191,9 @@ func (o *opener) complete(request uint64, id int64, registered *session.Registra
 		}
 		if registered == nil {
 			return opened{err: sdk.ErrNoSession}
+		}
+		if err := o.gate.CheckSessions(o.sessions.state, id, w.login.Identities); err != nil {
+			return opened{err: err} // others have taken the room meanwhile, and the session expires
 		}
 		s := o.serve(w.login, sdk.SessionInfo{ID: id, Password: registered.Password, Timeout: registered.After()}, registered.Epoch)
 		s.SetLease(o.leases.Add(s, id, registered.After(), w.since))

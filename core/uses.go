@@ -3,8 +3,6 @@ package core
 import (
 	"slices"
 
-	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/gate"
 	"github.com/grove-coordination/grove/sdk/usage"
 )
 
@@ -22,21 +20,9 @@ func Uses(n *Node) []usage.Use {
 		// of users, in the cluster
 		streamUses(n),
 		holdingUses(n),
+		accountUses(n),
 
 		// of users, at this member
+		n.gate.ConnectedUses(),
 	)
-}
-
-// holdingUses returns the sessions and leases of each user.
-func holdingUses(n *Node) (uses []usage.Use) {
-	maxLeaseBytes := n.gate.MaxLeaseBytes()
-	n.store.View(func(s *fsm.State) {
-		for held := range s.Holdings.Users() {
-			uses = append(uses,
-				usage.Use{Resource: usage.Sessions, User: held.User, Amount: held.Sessions, Limit: int64(n.cfg.MaxUserSessions)},
-				usage.Use{Resource: usage.Leases, User: held.User, Amount: held.Leases, Limit: gate.MaxUserLeases},
-				usage.Use{Resource: usage.LeaseBytes, User: held.User, Amount: held.LeaseBytes, Limit: maxLeaseBytes})
-		}
-	})
-	return uses
 }

@@ -66,7 +66,9 @@ func wire(ctx context.Context, cfg Config) *Node {
 		audit: auditor(cfg.Audit), counts: &n.counts, contention: new(contention.Queue),
 		Asker: leasetime.NewAsker(n.log, n.store, n.cfg.now),
 	}
-	n.wireGate()
+	shared := choreBase{id: n.cfg.ID, store: n.store, leadership: n.leadership, proposer: n.proposer, logger: n.logger}
+	claims := newClaims(shared, n.connections, n.cfg.MaxUserSessions)
+	n.wireGate(claims)
 	n.opener = &opener{
 		cfg: &n.cfg, logger: n.logger, store: n.store, leadership: n.leadership, proposer: n.proposer, connections: n.connections,
 		sessions: n.sessions, leases: lease.NewRenewer(n.log, cfg.Tick), turns: make(chan struct{}, maxOpening), stopped: ctx.Done(),
@@ -82,7 +84,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 	if cfg.CloseRoot {
 		n.opener.root = &rootCloser{store: n.store, logger: n.logger, open: n.opener.openAsSuperuser, turn: make(chan struct{}, 1)}
 	}
-	n.wireChores(ctx)
+	n.wireChores(ctx, shared, claims)
 	n.wireEnds(state)
 	n.store.Update(func(m *fsm.Machine) { m.Observe(replies{n}, machine{n}) })
 	return n
@@ -137,7 +139,7 @@ func (n *Node) wireAccounts(ctx context.Context) {
 		checker: login.New(login.Config{
 			Store: n.store, Now: cfg.now, CatchUp: func() { n.log.CatchUp(true) }, Record: n.accounts.record,
 			Guard: cfg.Logins, FileUser: cfg.FileUser, VerifyToken: cfg.VerifyToken, LoginRequired: cfg.LoginRequired,
-			Revocations: revocations, IsSuper: cfg.isSuper,
+			Revocations: revocations, IsSuper: cfg.isSuper, Used: func(who []sdk.Identity) { n.chores.tokens.use.note(who) },
 		}),
 	}
 	n.logins.exchange = &login.Exchange{
@@ -186,8 +188,7 @@ func (n *Node) wireEnds(state *fsm.State) {
 }
 
 // wireChores makes the parts that work at intervals.
-func (n *Node) wireChores(ctx context.Context) {
-	shared := choreBase{id: n.cfg.ID, store: n.store, leadership: n.leadership, proposer: n.proposer, logger: n.logger}
+func (n *Node) wireChores(ctx context.Context, shared choreBase, claims *claims) {
 	keeper := newGrace(n)
 	n.chores = &chores{
 		cfg: &n.cfg, nudged: make(signal, 1), lapsed: make(signal, 1),
@@ -198,7 +199,8 @@ func (n *Node) wireChores(ctx context.Context) {
 		trimmer:   &trimmer{choreBase: shared, gate: &n.memory.gate},
 		reserver:  &reserver{choreBase: shared, gate: &n.memory.gate},
 		comparer:  &comparer{choreBase: shared, ctx: ctx},
-		claims:    newClaims(shared, n.connections),
+		claims:    claims,
+		tokens:    &tokenReporter{choreBase: shared, connections: n.connections, use: newTokenUse(n.cfg.now)},
 		eachTick: func(now time.Time) {
 			n.opener.confirmPasswords()
 			n.accounts.expire(n.cfg.now())

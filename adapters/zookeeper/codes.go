@@ -41,7 +41,7 @@ func translateForClickHouse(m *sdk.Message) {
 }
 
 // errUserSessions is why a connection ends in place of the reply to its login.
-var errUserSessions = fmt.Errorf("the user has too many sessions: %w", sdk.CodeQuotaExceeded)
+var errUserSessions = fmt.Errorf("the user has too many sessions, in the cluster or for memory.clients at this member: %w", sdk.CodeQuotaExceeded)
 
 // withholds reports whether the server closes the connection in place of a reply. ZooKeeper never refuses a login for a
 // quota, and the server cannot tell ClickHouse from other clients that early. Without a reply, each client tries again.

@@ -15,7 +15,7 @@ import (
 func (s *Server) tell(ctx context.Context, c *conn, what string, why error) {
 	count, blame := &s.stats.Malformed, s.cfg.Metrics.Malformed
 	switch {
-	case errors.Is(why, errTooMany), errors.Is(why, errUserSessions):
+	case errors.Is(why, errTooMany), errors.Is(why, sdk.CodeQuotaExceeded): // the second for the sessions of a user
 		count, blame = &s.stats.Refused, s.cfg.Metrics.Refused
 	case errors.Is(why, sdk.ErrRevoked):
 		s.log.InfoContext(ctx, "connection closed, because its login was revoked or has changed", "remote", c.socket.RemoteAddr(), "user", c.auth.user)

@@ -59,6 +59,8 @@ func Append(dst []byte, t *Txn) []byte {
 		return binary.AppendVarint(binary.AppendVarint(dst, t.Capacity), t.Ceiling)
 	case Claim:
 		return appendIdentities(appendSession(dst, t), t.Identities)
+	case Admit:
+		return binary.AppendVarint(appendIdentities(appendSession(dst, t), t.Identities), t.Ceiling)
 	case Lapse:
 		dst = binary.AppendUvarint(binary.AppendVarint(dst, t.Steady), uint64(len(t.Leases)))
 		for _, l := range t.Leases {
@@ -113,7 +115,7 @@ func appendIdentity(dst []byte, id *sdk.Identity) []byte {
 func appendGuard(dst []byte, g *Guard) []byte {
 	dst = appendString(append(dst, byte(g.Kind)), g.Path)
 	switch g.Kind {
-	case GuardNode, GuardChildren, GuardBelow:
+	case GuardNode, GuardChildren, GuardBelow, GuardLeaseRoom:
 		return binary.AppendVarint(dst, g.Zxid)
 	case GuardAbsent, GuardPresent, GuardWrites, GuardKeys:
 		return dst

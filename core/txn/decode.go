@@ -102,6 +102,10 @@ func (t *Txn) read(r *reader) {
 	case Claim:
 		t.readSession(r)
 		t.Identities = readList(r, minIdentity, readIdentity)
+	case Admit:
+		t.readSession(r)
+		t.Identities = readList(r, minIdentity, readIdentity)
+		t.Ceiling = r.Varint()
 	case Lapse:
 		t.Steady = r.Varint()
 		t.Leases = readList(r, minLease, func(r *reader) Lease { return Lease{r.Varint(), r.Varint(), r.Varint()} })
@@ -179,7 +183,7 @@ func readACL(r *reader) sdk.ACL {
 func readGuard(r *reader) Guard {
 	g := Guard{Kind: GuardKind(r.Byte()), Path: r.Text()}
 	switch g.Kind {
-	case GuardNode, GuardChildren, GuardBelow:
+	case GuardNode, GuardChildren, GuardBelow, GuardLeaseRoom:
 		g.Zxid = r.Varint()
 	case GuardAbsent, GuardPresent, GuardWrites, GuardKeys:
 	default:

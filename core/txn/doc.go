@@ -9,8 +9,8 @@
 // # Format
 //
 // The kinds from Raise on belong to feature level 2: they are in the log only after a Raise. Release 0.1.0, which has level
-// 1, cannot read them. Restore belongs to level 3, Access and Lapse to level 4, Trim and Claim to level 5, and Reserve to
-// level 6.
+// 1, cannot read them. Restore belongs to level 3, Access and Lapse to level 4, Trim and Claim to level 5, and Reserve and
+// Admit to level 6.
 //
 // A record has exactly one encoding, so equal records have equal bytes. Old logs must stay readable: version 1 never
 // changes, another layout gets another first byte, and the numbers below are only appended to.
@@ -40,6 +40,7 @@
 //	Access    request, identities, bytes
 //	Lapse     time, list of id, mzxid and end
 //	Trim      a varint
+//	Admit     the fields of a Claim, and a varint
 //	Claim     session, epoch, identities
 //	Reserve   two varints: capacity, ceiling
 //
@@ -49,7 +50,7 @@
 //	timeout, rules, above  varint (zigzag)
 //	session             8 bytes, big-endian, because its top byte is seldom zero
 //	identities          count, then scheme and id of each as strings
-//	guards              count, then of each: kind (1 byte), path, and for node, children and below a zxid as varint
+//	guards              count, then of each: kind (1 byte), path, and for node, children, below and lease room a varint
 //	op                  kind as varint, then the fields that this kind uses:
 //	  create, create2     path, data, acl, mode; createContainer too
 //	  createTTL           path, data, acl, mode, ttl

@@ -31,6 +31,7 @@ const (
 	Trim                     // the leader says how much room the history has, and lets it delete old entries; of level 5
 	Claim                    // a server says as which user the client of a session has logged in; of level 5
 	Reserve                  // the leader says where the memory for data ends; of level 6
+	Admit                    // a Claim that fails if the user has too many sessions; of level 6
 )
 
 // String is the kind in one word, for logs.
@@ -84,6 +85,8 @@ func (k Kind) String() string {
 		return "reserve"
 	case Claim:
 		return "claim"
+	case Admit:
+		return "admit"
 	}
 	return "unknown"
 }
@@ -111,7 +114,7 @@ type Txn struct {
 	Above      int64          // Continue: a zxid that clients may have seen; 0 for none but those of this cluster
 	Access     []byte         // Access: the change, as core/internal/accounts encodes it
 	Leases     []Lease        // Lapse
-	Ceiling    int64          // Trim: see history.Keeper; Reserve: the Full of storage.Reserve
+	Ceiling    int64          // Trim: see history.Keeper; Reserve: the Full of storage.Reserve; Admit: the limit of sessions
 	Capacity   int64          // Reserve
 	Foreign    *Foreign       // Migrate, Import, Follow
 	Op         sdk.Op         // Write; of a Sweep and a Discard only the path, which is the node's; of an Invite only the members
@@ -138,6 +141,10 @@ const (
 	// counts. Path is a digest; see keys.Digest.
 	GuardWrites // the transaction has the same writes
 	GuardKeys   // it has the same writes, and their keys have not changed
+
+	// From feature level 6 on, this is the last guard of an sdk.OpGrantLease. Zxid is the cluster's capacity for data. The
+	// guard always holds, but the write fails if the leases of its user have their share of that capacity.
+	GuardLeaseRoom
 )
 
 // Guard is one thing that a verdict on a write rests on. It is compared when the write is applied: when it no longer
@@ -145,7 +152,7 @@ const (
 type Guard struct {
 	Kind GuardKind
 	Path string
-	Zxid int64 // only of GuardNode, GuardChildren and GuardBelow
+	Zxid int64 // only of GuardNode, GuardChildren, GuardBelow and GuardLeaseRoom
 }
 
 // Holds compares the guard with its node as it is now; stat counts only when the node exists. Of a GuardBelow, the caller
@@ -162,6 +169,8 @@ func (g *Guard) Holds(stat *sdk.Stat, exists bool) bool {
 		return exists
 	case GuardBelow:
 		return exists && stat.Pzxid <= g.Zxid
+	case GuardLeaseRoom:
+		return true
 	}
 	return false
 }

@@ -101,7 +101,7 @@ type KeyAccess struct {
 	Changes uint64 `json:"changes,omitempty"` // of the accounts and roles; DisableKeys counts too
 }
 
-// The limits of a role of keys. The users of keys also get only the first half of the cluster's accounts, roles and tokens.
+// The limits of a role of keys. The users of keys also get at most half of the cluster's accounts, roles and tokens.
 const (
 	MaxRanges     = 1024     // of one role
 	MaxRangeBytes = 64 << 10 // of their keys

@@ -114,6 +114,9 @@ type Limit struct {
 	Rights []Right `json:"rights,omitempty"`
 }
 
+// LoginComment begins the comment of a token from grove login. Such a token makes room at a limit when it is not in use.
+const LoginComment = "login at "
+
 // Token describes a token. The cluster has only the hash of its secret.
 type Token struct {
 	ID      string `json:"id"`

@@ -84,7 +84,7 @@ type Request struct {
 	TTL       int64  `json:"ttl,omitempty"` // 0: DefaultTTL
 	Comment   string `json:"comment,omitempty"`
 	Limit     *Limit `json:"limit,omitempty"`
-	Bound     bool   `json:"bound,omitempty"` // see Token; at MaxAccountTokens a new bound token replaces the oldest
+	Bound     bool   `json:"bound,omitempty"` // see Token; at MaxAccountTokens a new token replaces an idle one
 
 	Path     string `json:"path,omitempty"`
 	Weight   *int64 `json:"weight,omitempty"` // nil leaves a setting as it is

@@ -38,7 +38,7 @@ func logInAccount(line *patient, frames *wire.Reader, a Credential) error {
 	case h.Code == sdk.CodeAuthFailed:
 		return sdk.ErrWrongLogin
 	case h.Code == sdk.CodeQuotaExceeded:
-		return fmt.Errorf("the user has as many sessions as the server's session.max_per_user allows: %w", h.Code)
+		return fmt.Errorf("the user has as many sessions as the server's session.max_per_user allows, or as its memory.clients does: %w", h.Code)
 	}
 	return h.Code.Err()
 }

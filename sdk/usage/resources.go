@@ -23,6 +23,11 @@ const (
 	Leases     Resource = "leases"
 	LeaseBytes Resource = "lease_bytes"
 	Tokens     Resource = "tokens"
+	Accounts   Resource = "accounts" // of a group of users, such as etcd/*
+	Roles      Resource = "roles"    // of such a group, or of a space
+
+	// of a user, at one member, and a part of its Sessions
+	ConnectedSessions Resource = "connected_sessions"
 
 	// of a user, at one member
 	MemoryBytes Resource = "memory_bytes"

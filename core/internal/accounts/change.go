@@ -16,6 +16,8 @@ type Change struct {
 	Request  *access.Request `json:"request,omitempty"`
 	External *External       `json:"external,omitempty"`
 	Expire   bool            `json:"expire,omitempty"` // see expiry.go
+
+	Used map[string]int64 `json:"used,omitempty"` // when a member has last seen tokens in use, by their credentials
 }
 
 // External is a token of an OpenID Connect provider that a member has verified.
@@ -80,6 +82,9 @@ func (t *Table) Apply(at Place, who []sdk.Identity, encoded []byte) Outcome {
 		err = e.request(change.Request)
 	case change.External != nil:
 		err = e.addExternal(change.External)
+	case change.Used != nil: // no client can see it, so it counts as no change
+		e.noteUses(change.Used)
+		return Outcome{}
 	case !e.expire():
 		return Outcome{}
 	}

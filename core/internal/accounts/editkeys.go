@@ -72,7 +72,7 @@ func (e *edit) requestOfKeys(r *access.Request) (err *access.Error) {
 	}
 	switch r.Do {
 	case access.AddAccount:
-		if err = checkNewName(r.Name, len(e.accounts), access.MaxAccounts); err == nil {
+		if err = checkNewOfKeys(e.at.Level, r.Name, "users", e.accounts, access.MaxAccounts); err == nil {
 			err = e.putAccount(r)
 		}
 	case access.ChangeAccount:
@@ -108,17 +108,6 @@ func (t *Table) keepRoot(r *access.Request) *access.Error {
 	return nil
 }
 
-// checkNewName checks the name of a new account or role of keys, given how many of them the cluster has and can have.
-func checkNewName(full string, count, limit int) *access.Error {
-	switch _, name, _ := access.SplitKeyName(full); {
-	case name == "" || len(full) > access.MaxName:
-		return invalid("a name has 1 to %d bytes with that of the root, and three for each byte that Grove writes as %%XX", access.MaxName)
-	case count >= limit/2:
-		return invalid("the cluster has %d of them, which is the limit for the clients of keys", limit/2)
-	}
-	return nil
-}
-
 // checkConfined refuses all that would let an account of keys do more than use them: whoever manages it sets its password.
 func checkConfined(a *account, r *access.Request) *access.Error {
 	root, _, ofKeys := access.SplitKeyName(a.Name)
@@ -140,7 +129,7 @@ func (e *edit) putRoleOfKeys(r *access.Request) *access.Error {
 	}
 	err := checkPresence(adds, old != nil, "role", r.Name)
 	if adds {
-		old, err = &access.Role{}, cmp.Or(err, checkNewName(r.Name, len(e.roles), access.MaxRoles))
+		old, err = &access.Role{}, cmp.Or(err, checkNewOfKeys(e.at.Level, r.Name, "roles", e.roles, access.MaxRoles))
 	}
 	if err != nil {
 		return err

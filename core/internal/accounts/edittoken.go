@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
@@ -45,6 +46,7 @@ func (e *edit) addToken(r *access.Request) *access.Error {
 	if err != nil {
 		return err
 	}
+	k.Own = e.at.Level.Has(feature.UserLimits) && slices.Contains(e.caller.Accounts, name)
 	return e.store(k)
 }
 
@@ -58,9 +60,24 @@ func (e *edit) parentFor(name string) string {
 	return ""
 }
 
-// store adds a token. Logins make bound and external tokens by themselves, so at the limit one replaces the oldest of
-// these. Otherwise a suspended token makes room.
+// store adds a token, for which others may have to make room.
 func (e *edit) store(k *token) *access.Error {
+	makeRoom := e.dropOldest
+	if e.at.Level.Has(feature.UserLimits) {
+		makeRoom = e.dropIdle
+	}
+	if err := makeRoom(k); err != nil {
+		return err
+	}
+	e.putToken(k)
+	e.renewExternalStream(k.Account, k.Roles)
+	e.Reply.Tokens = []access.Token{k.Token}
+	return nil
+}
+
+// dropOldest makes room for a token below feature level 6. At the limit it drops the oldest bound or external token, or
+// else a suspended one.
+func (e *edit) dropOldest(k *token) *access.Error {
 	own := e.tokensOf[k.Account]
 	full := len(e.tokens) >= access.MaxTokens || len(e.tokens) >= access.MaxTokens/2 && IsOfKeys(k.Account)
 	switch {
@@ -87,9 +104,6 @@ func (e *edit) store(k *token) *access.Error {
 	case len(e.tokens) >= access.MaxTokens:
 		return invalid("the cluster has %d tokens, which is the limit", access.MaxTokens)
 	}
-	e.putToken(k)
-	e.renewExternalStream(k.Account, k.Roles)
-	e.Reply.Tokens = []access.Token{k.Token}
 	return nil
 }
 

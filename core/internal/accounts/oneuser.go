@@ -42,9 +42,28 @@ func IsSecret(credential string) bool {
 
 func isSecret(id sdk.Identity) bool { return id.Scheme == sdk.SchemeCredential && IsSecret(id.ID) }
 
+// BareName returns a placeholder for the credential in the session of a user without an account. It never ends.
+func BareName(user string) string { return user + "/name" }
+
+// IsBareName reports whether a credential is one of BareName.
+func IsBareName(credential string) bool { return strings.HasSuffix(credential, "/name") }
+
+// Surplus returns a placeholder for the credential in a session beyond its user's limit. It never holds.
+func Surplus(user string) string { return user + "/surplus" }
+
+// IsSurplus reports whether a credential is one of Surplus.
+func IsSurplus(credential string) bool { return strings.HasSuffix(credential, "/surplus") }
+
 // TakesOver reports whether a login with a credential gives a session to its user, after one with another. The link of a
 // certificate or an address comes before a client has shown its secret, so it takes no session from another user's secret.
+// A certificate without an account takes none from any login, whose end would otherwise no longer end the session.
 func TakesOver(credential, last string) bool {
+	switch {
+	case IsSurplus(last):
+		return credential == "" // an operator ends the session
+	case IsBareName(credential):
+		return last == "" || GroupOf(credential) == sdk.SchemeSASL+":" || IsBareName(last) && GroupOf(last) == GroupOf(credential)
+	}
 	return credential == "" || IsSecret(credential) || !IsSecret(last) || AccountOf(credential) == AccountOf(last)
 }
 

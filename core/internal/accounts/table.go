@@ -23,6 +23,7 @@ type Table struct {
 	links        map[sdk.Identity]link
 	addresses    addressTable
 	tokensOf     map[string]map[string]struct{} // the ids, by account
+	groupTokens  map[string]int                 // their number, by GroupOf
 	streams      map[string]*stream             // by streamName
 	keyAccounts  int                            // those with an access.KeyName
 	admins       int                            // accounts for which account.isLastingAdmin holds
@@ -80,6 +81,8 @@ type token struct {
 	access.Token
 	Hash   []byte `json:"hash"`
 	Parent string `json:"parent,omitempty"` // the credential with which a bound token ends
+	Own    bool   `json:"own,omitempty"`    // its account has made it, at feature level 6 or later
+	Used   int64  `json:"used,omitempty"`   // the last use that a member has reported; see tokenroom.go
 	lifetime
 }
 
@@ -96,7 +99,7 @@ func New() *Table {
 	return &Table{
 		accounts: map[string]*account{}, roles: map[string]*access.Role{}, tokens: map[string]*token{}, spaces: newSpaceTable(),
 		credentials: map[string]credential{}, links: map[sdk.Identity]link{}, tokensOf: map[string]map[string]struct{}{},
-		schedule: emptySchedule, streams: map[string]*stream{},
+		schedule: emptySchedule, streams: map[string]*stream{}, groupTokens: map[string]int{},
 	}
 }
 
@@ -202,6 +205,9 @@ func (t *Table) unindex(name string) {
 
 // putToken adds or replaces a token.
 func (t *Table) putToken(k *token) {
+	if t.tokens[k.ID] == nil {
+		countToken(t, k.Account, 1)
+	}
 	t.tokens[k.ID] = k
 	t.schedule.add(k.lifetime, k.date(t.accounts[k.Account]))
 	if t.tokensOf[k.Account] == nil {
@@ -216,6 +222,7 @@ func (t *Table) putToken(k *token) {
 func (t *Table) dropToken(id string) {
 	k := t.tokens[id]
 	delete(t.tokens, id)
+	countToken(t, k.Account, -1)
 	delete(t.credentials, k.credential())
 	if delete(t.tokensOf[k.Account], id); len(t.tokensOf[k.Account]) == 0 {
 		delete(t.tokensOf, k.Account)

@@ -74,6 +74,7 @@ const (
 	LockClaims Feature = 6 // etcd's frontend, which has its own copy of this number, claims the key of a lock in the root
 
 	OwnedStorage Feature = 6 // the history counts against its space, and the spaces divide the last tenth of the capacity
+	UserLimits   Feature = 6 // a name without an account is a user, Apply checks the limits of users, and idle tokens make room
 
 	KeysByRoles Feature = 6 // in a space, every port allows on etcd's keys what etcd's port does
 

@@ -9,11 +9,15 @@ import (
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // This file keeps the users of sessions and leases, and ends both with their user's login or account.
 
 // applyClaim gives a session to the user that its client has logged in as, or without a credential to nobody.
+//
+// Logins at several members at once can each find room. A session beyond the limit then takes no further login or return.
+// It is left to expire, because its client may have got a lock already.
 func (m *Machine) applyClaim(t *txn.Txn) {
 	last, _ := m.Holdings.LoginOf(t.Session)
 	login := holdings.Login{Credential: accounts.CredentialOf(t.Identities), Epoch: t.Epoch}
@@ -24,10 +28,20 @@ func (m *Machine) applyClaim(t *txn.Txn) {
 		m.Holdings.DropSession(t.Session)
 		return
 	}
-	if !m.Accounts.Valid(t.Identities) {
+	switch user := accounts.AccountOf(login.Credential); {
+	case t.Kind == txn.Admit && user != accounts.AccountOf(last.Credential) && m.Holdings.Of(user).Sessions >= t.Ceiling:
+		login.Credential, login.Deadline = accounts.Surplus(user), longAgo
+	case !m.credentialHolds(login.Credential):
 		login.Deadline = last.Deadline
 	}
 	m.Holdings.SetLogin(t.Session, login)
+}
+
+// longAgo is a deadline that has passed at every steady time.
+const longAgo = -1
+
+func (m *Machine) credentialHolds(credential string) bool {
+	return accounts.IsBareName(credential) || m.Accounts.Valid(accounts.Proves(credential))
 }
 
 // admitsReturn reports whether a client may resume its session. A client that returns after the end of its credential has
@@ -42,7 +56,7 @@ func (m *Machine) admitsReturn(t *txn.Txn) bool {
 		return true // the table of sessions decides
 	}
 	switch {
-	case m.Accounts.Valid(accounts.Proves(login.Credential)):
+	case m.credentialHolds(login.Credential):
 		login.Deadline = 0
 	case accounts.IsRemoved(m.Accounts, accounts.AccountOf(login.Credential)):
 		m.expireSession(t)
@@ -65,14 +79,44 @@ func (s *State) HasLoginDeadline(id int64) bool {
 // leaseBytes is the memory of a lease without its ACL.
 const leaseBytes = 160
 
+// LeaseUser returns the user against which a new lease of a client counts, or "". Clients without a user count together
+// where there are spaces, and so teams that they could stop.
+func (s *State) LeaseUser(who []sdk.Identity) string {
+	switch user := access.UserOf(who); {
+	case !s.Level.Has(feature.Holdings):
+		return ""
+	case !s.Level.Has(feature.UserLimits), sdk.IsSuper(who):
+		return accounts.AccountOf(accounts.CredentialOf(who))
+	case user == "" && s.Accounts.Counts().Spaces > 0:
+		return holdings.Anyone
+	case s.Accounts.Version() == 0: // the cluster has no teams, and its only program may take all of it
+		return ""
+	default:
+		return user
+	}
+}
+
+// checkLeaseRoom refuses a lease for which others have taken the room while it was in the log.
+func (m *Machine) checkLeaseRoom(t *txn.Txn) *sdk.Refusal {
+	last := len(t.Guards) - 1
+	if last < 0 || t.Guards[last].Kind != txn.GuardLeaseRoom {
+		return nil
+	}
+	reason := m.Holdings.WhyNoLease(m.LeaseUser(t.Identities), t.Guards[last].Zxid)
+	if reason == "" {
+		return nil
+	}
+	return &sdk.Refusal{Code: sdk.CodeQuotaExceeded, Reason: reason}
+}
+
 // noteLease gives a new lease to the user that has asked for it.
 func (m *Machine) noteLease(who []sdk.Identity, id int64) {
-	credential := accounts.CredentialOf(who)
-	if credential == "" || !m.Level.Has(feature.Holdings) {
+	user := m.LeaseUser(who)
+	if user == "" {
 		return
 	}
 	_, acl, _, _ := m.Tree.Get(leasePath(id))
-	m.Holdings.AddLease(id, accounts.AccountOf(credential), leaseBytes+2*tree.ACLBytes(acl)) // the tree has the text twice
+	m.Holdings.AddLease(id, user, leaseBytes+2*tree.ACLBytes(acl)) // the tree has the text twice
 }
 
 // noteAttached records to which leases a write may have attached nodes.

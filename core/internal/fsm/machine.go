@@ -113,8 +113,9 @@ func (m *Machine) applyRecord(index uint64, t *txn.Txn) error {
 		m.applyExpire(t)
 	case txn.Renew:
 		m.applyRenew(t)
-	case txn.Claim:
+	case txn.Claim, txn.Admit:
 		m.applyClaim(t)
+		m.notify(ClaimApplied, t)
 	case txn.Write:
 		m.applyWrite(t)
 	case txn.Sweep:

@@ -78,7 +78,7 @@ func (s *State) CaptureWithoutFeed() (*Image, error) {
 	if err != nil {
 		return nil, fmt.Errorf("capture snapshot: %w", err)
 	}
-	if s.Accounts.Version() > 0 {
+	if s.Accounts.Version() > 0 || !s.Holdings.Empty() {
 		i.accounts = s.Accounts.Capture()
 	}
 	if !s.Holdings.Empty() {
@@ -97,7 +97,7 @@ func (s *State) snapshotHead() []byte {
 	if s.Accounts.Version() > 0 {
 		version = versionWithAccounts
 	}
-	if !s.Holdings.Empty() { // only a login to an account gives a user
+	if !s.Holdings.Empty() {
 		version = versionWithHoldings
 	}
 	head, calendar := binary.BigEndian.AppendUint32([]byte(snapshotMagic), version), s.Calendar.Numbers()

@@ -84,6 +84,12 @@ func (m *Machine) perform(t *txn.Txn) sdk.Message {
 	if m.Accounts.Version() > 0 && !m.Accounts.Valid(t.Identities) { // revoked after the write was proposed
 		return sdk.Message{Zxid: m.Zxid, Code: sdk.CodeNoAuth}
 	}
+	if t.Op.Kind == sdk.OpGrantLease {
+		refusal := m.checkLeaseRoom(t)
+		if refusal != nil {
+			return sdk.Message{Zxid: m.Zxid, Code: refusal.Code, Result: sdk.Result{Refusal: refusal}}
+		}
+	}
 	by := tree.Actor{Session: t.Session, Identities: t.Identities, Absent: t.Op.Kind == sdk.OpKeys && !m.clients.Awaits(t)}
 	effects := m.effects[:0]
 	if m.Accounts.Version() > 0 {

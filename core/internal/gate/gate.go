@@ -5,7 +5,7 @@
 //
 //  1. Identity (login.go): a password or a token logs in to an account, and the names of a client have a largest size.
 //     A session whose frontend requires a login is refused until it has one. A user has only so many sessions and
-//     leases (holdings.go).
+//     leases (holdings.go, connected.go).
 //  2. Rate and share (session.go, turns.go): a write waits while its session is too fast. While it competes with others,
 //     it waits for a turn from package scheduler. Any request waits while its session holds too much memory.
 //  3. Checks and validators (judge.go): a write is refused, or admitted to the log.
@@ -45,7 +45,8 @@ type Config struct {
 	MaxWriteOf   map[string]int // the same for single frontends
 	MaxWriteRate int            // writes a second of one session; 0: no limit
 
-	MaxUserSessions int // 0: no limit
+	Claims    Claims
+	Connected *Connected
 
 	Budget       *budget.Budget
 	Scheduler    *scheduler.Scheduler
@@ -66,8 +67,6 @@ type Config struct {
 	Shortage func() string
 	// Capacity returns the bytes of data for which the cluster has memory, or 0 if it has no limit.
 	Capacity func() int64
-	// Claim takes the identities that the connection of a session has now. The caller holds the state.
-	Claim func(session int64, who []sdk.Identity)
 	// SmallestMemory returns the smallest memory limit of a member in bytes, or 0 if none has a limit.
 	SmallestMemory func() int64
 	LargeDeletes   *compound.Large

@@ -1,76 +1,76 @@
 package gate
 
 import (
-	"fmt"
+	"slices"
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/holdings"
 	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// The limits of a user count what this server has applied, so the requests in flight can exceed them. A superuser has none.
+// The gate checks the limits of a user before the log, and from feature level 6 on Apply checks them again. A superuser has
+// none.
 
-const (
-	// MaxUserLeases is the number of leases that one user may have.
-	MaxUserLeases = 1_000_000
-	// leaseShare divides the capacity for data into what the leases of one user may take.
-	leaseShare = 10
-)
+// MaxUserLeases is the number of leases that one user may have.
+const MaxUserLeases = holdings.MaxUserLeases
 
 // MaxLeaseBytes returns the memory that the leases of one user may take, or 0 if the cluster has no memory limit.
-func (g *Gate) MaxLeaseBytes() int64 { return g.cfg.Capacity() / leaseShare }
+func (g *Gate) MaxLeaseBytes() int64 { return g.cfg.Capacity() / holdings.UserShare }
 
 // checkLeases refuses a new lease of a user that has too many.
 func (s *Session) checkLeases(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 	if op.Kind != sdk.OpGrantLease || sdk.IsSuper(who) {
 		return nil
 	}
-	user, most := accounts.AccountOf(accounts.CredentialOf(who)), s.client.gate.MaxLeaseBytes()
-	var reason string
-	s.cfg.Store.View(func(state *fsm.State) {
-		switch use := state.Holdings.Of(user); {
-		case use.Leases >= MaxUserLeases:
-			reason = fmt.Sprintf("%s has %d leases, which is the limit of a user: revoke some", user, use.Leases)
-		case most > 0 && use.LeaseBytes >= most:
-			reason = fmt.Sprintf("the %d leases of %s take a tenth of the memory for data, which is the limit of a user: revoke some", use.Leases, user)
-		}
-	})
+	capacity := s.cfg.Capacity()
+	reason := store.Get(s.cfg.Store, func(state *fsm.State) string { return state.Holdings.WhyNoLease(state.LeaseUser(who), capacity) })
 	if reason == "" {
 		return nil
 	}
 	return &sdk.Rejection{Op: -1, Code: sdk.CodeQuotaExceeded, Reason: reason}
 }
 
+// withLeaseRoom returns the guards of a write, and for a new lease also the one with which Apply repeats checkLeases.
+func (s *Session) withLeaseRoom(guards []txn.Guard, who []sdk.Identity, op *sdk.Op) []txn.Guard {
+	if op.Kind != sdk.OpGrantLease || sdk.IsSuper(who) {
+		return guards
+	}
+	counts := func(state *fsm.State) bool { return state.Level.Has(feature.UserLimits) && state.LeaseUser(who) != "" }
+	if !store.Get(s.cfg.Store, counts) {
+		return guards
+	}
+	return append(slices.Clip(guards), txn.Guard{Kind: txn.GuardLeaseRoom, Path: "/", Zxid: s.cfg.Capacity()})
+}
+
 // CheckSessions returns an error, which wraps sdk.CodeQuotaExceeded, if a login would give its user too many sessions. The
-// session is 0 for a new one. The caller holds no lock.
-func (g *Gate) CheckSessions(session int64, given []sdk.Identity) error {
-	return store.Get(g.cfg.Store, func(state *fsm.State) error {
-		if state.Holdings.Empty() {
-			return nil
-		}
-		return g.checkSessions(state, session, g.complete(state, given))
-	})
+// session is 0 for a new one. The caller holds the state.
+func (g *Gate) CheckSessions(state *fsm.State, session int64, given []sdk.Identity) error {
+	who := g.complete(state, given)
+	if err := g.cfg.Connected.check(state, session, who); err != nil {
+		return err
+	}
+	return g.cfg.Claims.Check(session, who)
 }
 
-// checkSessions is CheckSessions for complete identities. The caller holds the state.
-func (g *Gate) checkSessions(state *fsm.State, session int64, who []sdk.Identity) error {
-	credential := accounts.CredentialOf(who)
-	user := accounts.AccountOf(credential)
-	if g.cfg.MaxUserSessions == 0 || state.Holdings.Of(user).Sessions < int64(g.cfg.MaxUserSessions) || sdk.IsSuper(who) {
-		return nil
-	}
-	last, _ := state.Holdings.LoginOf(session)
-	if accounts.AccountOf(last.Credential) == user || !accounts.TakesOver(credential, last.Credential) {
-		return nil
-	}
-	return fmt.Errorf("%w: %s has %d sessions, which is the limit session.max_per_user", sdk.CodeQuotaExceeded, user, g.cfg.MaxUserSessions)
-}
-
-// MayOwn reports whether the user of a connection's identities may have its session. The caller holds the state.
+// MayOwn reports whether the user of a connection's identities may have its session, and if so counts the session at once.
+// The caller holds the state.
 func (s *Session) MayOwn(who []sdk.Identity) bool {
 	state, _ := s.cfg.Store.Shared()
-	return s.client.gate.checkSessions(state, s.id, who) == nil
+	return s.cfg.Connected.admit(state, s, who, func() bool { return s.readOnly || s.cfg.Claims.Reserve(s.id, who) })
+}
+
+// Claims counts the sessions of each user in the cluster. Its callers hold the state.
+type Claims interface {
+	// Check returns an error if a login with complete identities would give its user too many sessions.
+	Check(session int64, who []sdk.Identity) error
+	// Note takes the identities that the connection of a session has now.
+	Note(session int64, who []sdk.Identity)
+	// Reserve does both in one step, and reports whether there was room.
+	Reserve(session int64, who []sdk.Identity) bool
 }
 
 // hasLastingLogin reports whether the last login of the session was to an account, with a credential that still holds. An

@@ -62,7 +62,7 @@ func (s *Session) JudgeEagerly(ctx context.Context, who []sdk.Identity, op *sdk.
 		s.cfg.Contention.Done(s.id)
 	}
 	return session.Verdict{
-		Rules: v.Rules, Guards: v.Guards, Refusal: v.Refusal, Early: v.Early,
+		Rules: v.Rules, Guards: s.withLeaseRoom(v.Guards, who, op), Refusal: v.Refusal, Early: v.Early,
 		Filled: v.Filled, Warnings: v.Warnings, Warned: v.Warned,
 	}
 }

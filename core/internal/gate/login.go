@@ -76,8 +76,10 @@ func (s *Session) Welcome(given, who []sdk.Identity) {
 	if s.stranger.Load() && s.require.Admits(slices.Concat(given, who)) {
 		s.stranger.Store(false)
 	}
+	state, _ := s.cfg.Store.Shared()
+	s.cfg.Connected.note(s, limitedUser(state, who))
 	if !s.readOnly {
-		s.cfg.Claim(s.id, who)
+		s.cfg.Claims.Note(s.id, who)
 	}
 }
 

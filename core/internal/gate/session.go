@@ -111,6 +111,7 @@ func (s *Session) OnGiveUp(end func(why error)) {
 func (s *Session) Release() {
 	s.Holds(0, 0)
 	s.closed = true
+	s.cfg.Connected.note(s, "")
 	c := s.client
 	if s.own {
 		c.Close()

@@ -23,7 +23,7 @@ type head struct {
 }
 
 // maxName is above the length of every credential.
-const maxName = 4 << 10
+const maxName = 8 << 10
 
 // Image is a table at one moment. It can be saved while the table changes.
 type Image struct {

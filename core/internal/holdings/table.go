@@ -1,8 +1,8 @@
 // Package holdings records to which user each session and lease belongs. It is part of the state in core/internal/fsm, so
 // it has no clock, goroutine, I/O or randomness. The table is empty below feature level 5.
 //
-// A user is an account, or PROVIDER:USER. A session belongs to the user of its client's last login, and a lease to the user
-// that has asked for it. What a client without an account opens belongs to nobody.
+// A user is what access.UserOf names; below feature level 6 only an account or PROVIDER:USER. A session belongs to the user
+// of its client's last login, and a lease to the user that has asked for it.
 package holdings
 
 import (
@@ -18,7 +18,8 @@ import (
 type Table struct {
 	logins map[int64]Login // by session
 	leases map[int64]lease
-	users  map[string]*Use // follows from the other two
+	users  map[string]*Use  // follows from the other two
+	groups map[string]int64 // the bytes of leases, by accounts.GroupOf; likewise
 }
 
 // Login is the last login of a session's client.
@@ -46,7 +47,7 @@ type Use struct {
 
 // New returns an empty table.
 func New() *Table {
-	return &Table{logins: map[int64]Login{}, leases: map[int64]lease{}, users: map[string]*Use{}}
+	return &Table{logins: map[int64]Login{}, leases: map[int64]lease{}, users: map[string]*Use{}, groups: map[string]int64{}}
 }
 
 // Empty reports whether no session or lease has a user.
@@ -110,7 +111,7 @@ func (t *Table) AddLease(id int64, user string, bytes int64) {
 	use := t.entry(user)
 	t.leases[id] = lease{user: use, bytes: bytes}
 	use.Leases++
-	use.LeaseBytes += bytes
+	t.addLeaseBytes(use, bytes)
 }
 
 // Attach records that a user, or with "" a client without an account, has attached a node to a lease.
@@ -129,7 +130,7 @@ func (t *Table) DropLease(id int64) {
 	}
 	delete(t.leases, id)
 	l.user.Leases--
-	l.user.LeaseBytes -= l.bytes
+	t.addLeaseBytes(l.user, -l.bytes)
 	t.dropIfIdle(l.user)
 }
 

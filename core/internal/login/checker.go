@@ -41,6 +41,8 @@ type Config struct {
 	CatchUp func()
 	// Record puts a change into the log, and waits until it is applied.
 	Record func(ctx context.Context, change *accounts.Change) error
+	// Used takes what a login has proved.
+	Used func(who []sdk.Identity)
 
 	Revocations   *Revocations
 	IsSuper       func(sdk.Identity) bool
@@ -94,6 +96,7 @@ func (c *Checker) LogIn(ctx context.Context, given sdk.Credentials) ([]sdk.Ident
 	if errors.Is(err, sdk.ErrWrongLogin) {
 		return nil, sdk.ErrWrongLogin // only the log has the cause
 	}
+	c.cfg.Used(who)
 	return who, err
 }
 

@@ -109,6 +109,8 @@ func Failure(err error) error {
 		return ErrRootDeleted
 	case errors.Is(err, sdk.ErrRevoked) && (!errors.Is(err, sdk.ErrSessionClosed) || errors.Is(err, sdk.ErrNotSent)):
 		return rpctypes.ErrGRPCInvalidAuthToken // the client repeats the request, so it must have had no effect
+	case errors.Is(err, sdk.CodeQuotaExceeded) && !errors.Is(err, sdk.ErrSessionClosed): // the user has too many sessions
+		return status.Error(codes.ResourceExhausted, "etcdserver: "+err.Error())
 	case errors.Is(err, sdk.ErrNotServing):
 		return rpctypes.ErrGRPCNoLeader
 	case errors.Is(err, sdk.ErrSessionClosed):

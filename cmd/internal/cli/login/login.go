@@ -259,7 +259,7 @@ func (l *login) addToken(ctx context.Context, session *client.Client, user strin
 	defer cancel()
 	host, _ := os.Hostname() // the comment is only a hint
 	secret, hash := access.NewToken()
-	reply, err := access.Do(ctx, session, access.Request{Do: access.AddToken, Name: user, TokenHash: hash, TTL: l.ttl, Comment: "login at " + host})
+	reply, err := access.Do(ctx, session, access.Request{Do: access.AddToken, Name: user, TokenHash: hash, TTL: l.ttl, Comment: access.LoginComment + host})
 	if err == nil {
 		return secret, reply.Tokens[0], nil
 	}

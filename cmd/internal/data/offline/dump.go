@@ -141,7 +141,7 @@ func words(record []byte) string {
 		said += fmt.Sprintf(" %s for clients at %s", t.Origin, t.Clients)
 	case txn.Access:
 		said += ": a change of the accounts, roles, tokens or spaces"
-	case txn.Claim:
+	case txn.Claim, txn.Admit:
 		said += fmt.Sprintf(" session %#x, epoch %d, for its user", t.Session, t.Epoch)
 	case txn.Reserve:
 		said += fmt.Sprintf(" memory for the spaces, within a capacity of %d bytes", t.Capacity)
