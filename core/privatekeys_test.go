@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/grove-coordination/grove/core/history"
 	"github.com/grove-coordination/grove/core/internal/accounts"
@@ -65,7 +66,10 @@ func TestRolesOpenPrivateKeysAtLevel6AndOnlyInSpaces(t *testing.T) {
 		expect(keyInSpace, sdk.OK, "leaves that to the roles")
 		expect(keyOutside, sdk.CodeNoAuth, "gets into etcd's port")
 		ruby.gets(sdk.OK, onKeys(putKey("/db/new/key", "first")))
+		watcher := w.as("ruby")
+		watcher.must(sdk.Op{Kind: sdk.OpGetData, Path: keyInSpace, Watch: true})
 		w.do(access.Request{Do: access.RemoveSpace, Name: "db", Force: true})
+		watcher.isRevokedWithin(time.Second)
 		expect(keyInSpace, sdk.CodeNoAuth, "gets into etcd's port")
 		expect("/etcd/db/new/key", sdk.CodeNoAuth, "gets into etcd's port")
 	})

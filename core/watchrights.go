@@ -5,6 +5,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/session"
+	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/watch"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -48,6 +49,9 @@ func (w *watchRights) silenced(c *connections, change *accounts.Outcome) (list [
 		login := fmt.Sprintf("%#v", who)
 		if hiddenFrom[login] == nil {
 			hiddenFrom[login] = newHiddenTrees(c.state.Accounts, who, watcher.grants, change.NewSpace)
+			if change.RemovedSpace != nil {
+				hiddenFrom[login].addPrivateKeys(c.state.Tree, change.RemovedSpace.Path)
+			}
 			revealedTo[login] = newRevealedTrees(c.state.Accounts, who, watcher.grants, change)
 		}
 		hidden, revealed := hiddenFrom[login], revealedTo[login]
@@ -65,6 +69,8 @@ type hiddenTrees struct {
 	who   []sdk.Identity
 	roots map[string]bool // of lost grants, of the spaces below them, and of a new space
 	above map[string]bool // the roots and their ancestors
+
+	private string // the path of a removed space whose keys only roles had opened, or ""
 }
 
 func newHiddenTrees(table *accounts.Table, who []sdk.Identity, before accounts.Grants, newSpace string) *hiddenTrees {
@@ -102,7 +108,18 @@ func addAncestors(set map[string]bool, path string) {
 	}
 }
 
-func (h *hiddenTrees) hides(path string) bool { return rolesHide(h.table, h.who, path) }
+// addPrivateKeys adds the root of a removed space, if its ACL has left to the roles who may read.
+func (h *hiddenTrees) addPrivateKeys(nodes *tree.Tree, root string) {
+	_, acl, _, _ := nodes.Get(tree.NearestNode(nodes, root))
+	if tree.NamesKeyClients(acl) && !h.table.Permits(acl, h.who, root, sdk.PermRead) {
+		h.private = root
+		h.addIfHidden(root)
+	}
+}
+
+func (h *hiddenTrees) hides(path string) bool {
+	return h.private != "" && sdk.Below(path, h.private) || rolesHide(h.table, h.who, path)
+}
 
 // rolesHide reports whether a client may not read a node, whatever its ACL is.
 func rolesHide(table *accounts.Table, who []sdk.Identity, path string) bool {
