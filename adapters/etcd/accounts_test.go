@@ -162,6 +162,7 @@ func TestSpaceOnARunningFrontendChecksEveryCall(t *testing.T) {
 
 func TestSpaceInsideTheRootLeavesTheRestOpen(t *testing.T) {
 	withShared(t, func(t *testing.T, s shared) {
+		beforeTheSpace := s.grant()
 		s.manage(access.Request{Do: access.AddSpace, Name: "team", Path: "/etcd/team"})
 		ann, bob := s.user("ann", "/etcd/team", sdk.PermAll), s.user("bob", "/etcd/team", sdk.PermRead)
 		s.expectOfEveryCall("nobody", t.Context(), "/open", nil)
@@ -171,7 +172,9 @@ func TestSpaceInsideTheRootLeavesTheRestOpen(t *testing.T) {
 
 		lease := must(s.LeaseGrant(ann, &pb.LeaseGrantRequest{TTL: 100})).ID
 		must(s.Put(ann, &pb.PutRequest{Key: []byte("/team/k"), Lease: lease}))
-		keys := &pb.LeaseTimeToLiveRequest{ID: s.grant(), Keys: true}
+		onLaterLease := &pb.PutRequest{Key: []byte("/team/k"), Lease: s.grant()}
+		expectError(t, "ann uses the lease of another", errOf(s.Put(ann, onLaterLease)), rpctypes.ErrGRPCPermissionDenied)
+		keys := &pb.LeaseTimeToLiveRequest{ID: beforeTheSpace, Keys: true}
 		must(s.Put(ann, &pb.PutRequest{Key: []byte("/team/public-lease"), Lease: keys.ID}))
 		expect(t, "nobody revokes that", status.Code(errOf(s.LeaseRevoke(t.Context(), &pb.LeaseRevokeRequest{ID: keys.ID}))), codes.PermissionDenied)
 		expect(t, "the keys of a public lease for a reader", len(must(s.LeaseTimeToLive(bob, keys)).Keys), 1)

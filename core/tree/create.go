@@ -11,7 +11,7 @@ import (
 // that it exists. Programs such as HBase create their base node at every start, and continue only after that answer. The
 // write fails with either code, so the choice needs no feature level.
 func (w *write) createOrReport(op *sdk.Op) (sdk.Result, sdk.Code) {
-	result, code := w.create(op)
+	result, code := w.createOnTheWay(op)
 	if code != sdk.CodeNoAuth || op.Mode.Sequential() || sdk.ValidatePath(op.Path) != nil {
 		return result, code
 	}
@@ -42,7 +42,9 @@ func (w *write) create(op *sdk.Op) (sdk.Result, sdk.Code) {
 	if parent == 0 {
 		return sdk.Result{}, sdk.CodeNoNode
 	}
-	if w.tree.counters.rootOf(above) != 0 && slices.Equal(acl, sdk.OpenACL()) { // most clients send it by default
+	if isSpaceRoot(w.tree, op.Path) && !op.Mode.Sequential() {
+		acl = rootACL(acl, w.tree.nodes.entries(w.tree.nodes.at(parent)), w.who.Identities)
+	} else if w.tree.counters.rootOf(above) != 0 && slices.Equal(acl, sdk.OpenACL()) { // most clients send it by default
 		acl = w.tree.nodes.entries(w.tree.nodes.at(parent))
 	}
 	acl = w.tree.quotas.aclFor(above, w.who.Identities, acl)

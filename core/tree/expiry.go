@@ -131,7 +131,8 @@ func (t *Tree) Sweepable(now int64, from, limit int) (paths []string, next int) 
 // Due works like Sweepable. It leaves out a client's lease until the leader has led for its time to live, or for leaseGrace.
 // From feature level 4 on it always does, and Sweep spares it: see leasetime.go.
 func (t *Tree) Due(s Sweeping, from, limit int) (paths []string, next int) {
-	return t.expiries.due(s, !t.quotas.complete, from, limit)
+	paths, next = t.expiries.due(s, !t.quotas.complete, from, limit)
+	return withoutSpaceRoots(t, paths), next
 }
 
 func (t *expiryTable) due(s Sweeping, sweepsLeases bool, from, limit int) (paths []string, next int) {

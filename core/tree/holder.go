@@ -184,7 +184,7 @@ func (w *write) endLease(id int64, at number) {
 	t := w.tree
 	w.tally.ended = id
 	for _, node := range slices.Backward(t.nodes.sortedByPath(t.holders.byLease[id])) {
-		if path := t.nodes.path(node); t.nodes.children(t.nodes.at(node)) > 0 {
+		if path := t.nodes.path(node); t.nodes.children(t.nodes.at(node)) > 0 || isRootKey(t, path) {
 			w.clearValue(path, node)
 		} else {
 			w.remove(path, node)

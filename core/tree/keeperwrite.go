@@ -8,7 +8,7 @@ func (w *write) createIfNotExists(op *sdk.Op) (sdk.Result, sdk.Code) {
 	if op.Mode.Sequential() {
 		return sdk.Result{}, sdk.CodeBadArguments
 	}
-	result, code := w.create(op)
+	result, code := w.createOnTheWay(op)
 	if code == sdk.CodeNodeExists || code == sdk.CodeNoAuth && w.ownsTopNode(op.Path) {
 		return sdk.Result{Path: op.Path}, sdk.OK
 	}

@@ -78,14 +78,14 @@ func isAbove(key string, sorted []string) bool {
 }
 
 // deleteKey deletes the value of a node. A node that has children, or is above another write of the transaction, only loses
-// its data, and goes with its last child.
+// its data, and goes with its last child. The root of a space stays even then.
 func (w *write) deleteKey(before *KeyView, key, path string, abovePut bool) sdk.Code {
 	t := w.tree
 	at := t.nodes.find(path)
 	switch n := t.nodes.at(at); {
 	case !w.may(t.nodes.at(n.parent), path, sdk.PermDelete):
 		return sdk.CodeNoAuth
-	case abovePut, t.nodes.children(n) > 0, n.family != 0 && before.Count(sdk.KeyPrefix(key+"/")) > 0:
+	case abovePut, t.nodes.children(n) > 0, n.family != 0 && before.Count(sdk.KeyPrefix(key+"/")) > 0, isRootKey(t, path):
 		w.clearValue(path, at)
 	default:
 		w.remove(path, at)

@@ -26,6 +26,8 @@ func (w *write) put(op *sdk.Op) (result sdk.Result, code sdk.Code) {
 		return result, sdk.CodeTooLarge
 	}
 	switch {
+	case changes && op.Lease > 0 && !t.spaces.MayAttach(w.who.Identities, op.Lease, TargetOf(op)):
+		code = sdk.CodeNoAuth
 	case at == 0:
 		result, code = w.createWithParents(op)
 		at = t.nodes.find(result.Path)
@@ -74,12 +76,17 @@ func (w *write) createWithParents(op *sdk.Op) (result sdk.Result, code sdk.Code)
 	if !ok {
 		return result, sdk.CodeTooLarge
 	}
-	w.inherits = len(op.ACL) == 0
-	for i := 0; i < len(creates) && code == sdk.OK; i++ {
-		w.parental = w.budget.ForKeys && i < len(creates)-1
-		result, code = w.create(&creates[i])
+	OpenNewSpace(t, op, creates)
+	w.inherits, w.parental = len(op.ACL) == 0, w.budget.ForKeys
+	last := len(creates) - 1
+	for i := 0; i < last && code == sdk.OK; i++ {
+		_, code = w.createOnTheWay(&creates[i])
 	}
-	w.inherits, w.parental = false, false
+	w.parental = false
+	if code == sdk.OK {
+		result, code = w.create(&creates[last])
+	}
+	w.inherits = false
 	return result, code
 }
 

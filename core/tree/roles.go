@@ -134,14 +134,20 @@ func (w *write) spaceMayCount(path string) bool {
 	return space == "" || sdk.IsSuper(w.who.Identities) || own < maxCountedInSpace && all < sdk.MaxCountedSubtrees/2
 }
 
-// mayEndLease reports whether the writer's roles and token let it delete every node of a lease.
+// mayEndLease reports whether the writer's roles and token let it delete every node of a lease. If they let it delete some,
+// the nodes that it may abandon do not hold those back.
 func (w *write) mayEndLease(id int64) bool {
-	for node := range w.tree.holders.byLease[id] {
-		if most, _ := w.tree.roles.Rights(w.who.Identities, w.tree.nodes.path(node)); most&sdk.PermDelete == 0 {
+	t, deletes := w.tree, false
+	for node := range t.holders.byLease[id] {
+		path := t.nodes.path(node)
+		most, _ := t.roles.Rights(w.who.Identities, path)
+		if most&sdk.PermDelete != 0 {
+			deletes = true
+		} else if !t.spaces.MayAbandon(w.who.Identities, id, path) {
 			return false
 		}
 	}
-	return true
+	return deletes || len(t.holders.byLease[id]) == 0
 }
 
 // spaceAffords reports whether the quota of a path's space has room for a growth.

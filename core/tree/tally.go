@@ -85,7 +85,7 @@ func (w *write) pruneAt(path string) {
 	if at == 0 || !IsCounted(t, path) {
 		return
 	}
-	if v := t.view(at); v.data == nil && v.version != 0 && v.creations > 0 && v.children == 0 && v.holder == 0 {
+	if v := t.view(at); v.data == nil && v.version != 0 && v.creations > 0 && v.children == 0 && v.holder == 0 && !isSpaceRoot(t, path) {
 		w.remove(path, at)
 	}
 }

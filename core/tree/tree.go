@@ -41,7 +41,8 @@ type Tree struct {
 	counters counterTable // the revisions of counted subtrees
 	quotas   quotaTable
 	roles    Roles
-	room     Room     // may be nil
+	room     Room // may be nil
+	spaces   Spaces
 	layers   layers   // what images need
 	limbo    []number // nodes that are unlinked for good and not let go of yet: an image may want them
 
@@ -78,7 +79,7 @@ func New() *Tree {
 
 // empty returns a tree without even a root.
 func empty() *Tree {
-	t := &Tree{nodes: nodeTable{acls: newACLTable(), index: newIndex()}, roles: noRoles{}}
+	t := &Tree{nodes: nodeTable{acls: newACLTable(), index: newIndex()}, roles: noRoles{}, spaces: noSpaces{}}
 	t.nodes.records.nodes = &t.nodes.pages
 	t.owners = ownerTable{byID: map[int64]number{}}
 	t.expiries = expiryTable{nodes: &t.nodes, counters: &t.counters, byNode: map[number]number{}}

@@ -128,7 +128,8 @@ func (w *write) apply(op *sdk.Op) (sdk.Result, sdk.Code) {
 
 // may reports whether the writer has the permission at a path, where the ACL of n decides.
 func (w *write) may(n *node, path string, perm sdk.Perm) bool {
-	return Allows(w.tree.roles, w.tree.nodes.entries(n), w.who.Identities, path, perm)
+	return Allows(w.tree.roles, w.tree.nodes.entries(n), w.who.Identities, path, perm) ||
+		SpaceAllows(w.tree, w.tree.roles, w.who.Identities, path, perm)
 }
 
 // tell appends an effect. The change comes without what is the same for every kind.

@@ -172,6 +172,8 @@ type Caller struct {
 	Admin    bool     `json:"admin,omitempty"`
 	Token    *Token   `json:"token,omitempty"` // with which it has logged in
 
+	GuestRoles []string `json:"guest_roles,omitempty"` // those of Roles that owners have given, the oldest first
+
 	OldPassword bool `json:"old_password,omitempty"` // it has logged in with a password that was replaced
 }
 
@@ -190,7 +192,7 @@ const (
 
 	MaxName          = 256      // bytes of the name of an account, and of a token's comment
 	MaxRoleName      = 64       // bytes of the name of a space, and of a role without its space
-	MaxAccountRoles  = 256      // of one account, of which a space can give an eighth
+	MaxAccountRoles  = 256      // of one account without its guest roles; it can have an eighth as many of one space
 	MaxAccountLinks  = 64       // identities of one account
 	MaxAccountTokens = 1000     // of one account
 	MaxSpaceRoles    = 100      // that belong to one space

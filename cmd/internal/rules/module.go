@@ -138,7 +138,7 @@ func deleteUnusedModule(ctx context.Context, c *client.Client, space, digest str
 	if digest == "" {
 		return nil
 	}
-	rules, err := ReadAll(ctx, c)
+	rules, err := readAll(ctx, c, func(name string) bool { return SpacePrefix(name) != space })
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -25,8 +26,9 @@ func CheckName(name string) error {
 // SpacePrefix returns the start of the name of a space's rule, which its modules share. It returns "" for other rules.
 func SpacePrefix(name string) string { return name[:strings.Index(name, admit.SpaceMark)+1] }
 
-// FullName adds the space to the name of a rule, for a user who owns one space and may write no other rules.
-func FullName(ctx context.Context, c *client.Client, name string) (string, error) {
+// FullName adds the space to the name of a rule, for an owner who is no operator. An empty name stands for all rules. Pass
+// the patterns of the rules if they are known: any owner can give the user a further space, which must not matter.
+func FullName(ctx context.Context, c *client.Client, name string, patterns ...string) (string, error) {
 	if SpacePrefix(name) != "" {
 		return name, nil
 	}
@@ -38,18 +40,86 @@ func FullName(ctx context.Context, c *client.Client, name string) (string, error
 	if err != nil {
 		return name, err
 	}
-	owned := ownedSpaces(reply.Caller)
-	if len(owned) != 1 || slices.Contains(reply.Caller.Rights, access.RightRules) {
-		return name, nil
+	space, err := defaultSpace(ctx, c, reply.Caller, name, patterns)
+	if space == "" || err != nil {
+		return name, err
 	}
-	return owned[0] + admit.SpaceMark + name, nil
+	return space + admit.SpaceMark + name, nil
+}
+
+// defaultSpace returns the caller's space that has the patterns, or else the only one that an administrator has given it,
+// or else the first that an owner has. It returns "" for the rules outside spaces.
+func defaultSpace(ctx context.Context, c *client.Client, caller *access.Caller, name string, patterns []string) (string, error) {
+	owned := ownedSpaces(caller)
+	if len(owned) == 0 || slices.Contains(caller.Rights, access.RightRules) {
+		return "", nil
+	}
+	if space, err := spaceWith(ctx, c, owned, patterns); space != "" || err != nil {
+		return space, err
+	}
+	rank := func(space string) int { return slices.Index(caller.GuestRoles, access.OwnerRole(space)) }
+	slices.SortFunc(owned, func(a, b string) int { return rank(a) - rank(b) })
+	switch {
+	case len(owned) > 1 && rank(owned[1]) < 0:
+		return "", nil
+	case rank(owned[0]) < 0:
+		return owned[0], nil
+	}
+	shared, err := meansSharedRules(ctx, c, name, patterns)
+	if shared {
+		return "", err
+	}
+	return owned[0], err
+}
+
+// spaceWith returns the one of some spaces that has the first pattern, or "".
+func spaceWith(ctx context.Context, c *client.Client, spaces, patterns []string) (string, error) {
+	if len(patterns) == 0 {
+		return "", nil
+	}
+	for _, name := range spaces {
+		reply, err := access.Do(ctx, c, access.Request{Do: access.ListSpaces, Name: name})
+		if err != nil && !errors.Is(err, sdk.CodeNoNode) { // the limit of a token can hide a space
+			return "", err
+		}
+		if err == nil && sdk.Below(patterns[0], reply.Spaces[0].Path) {
+			return name, nil
+		}
+	}
+	return "", nil
+}
+
+// meansSharedRules reports whether ACLs let the user write rules outside spaces, and a command is about these. It is if it
+// has patterns, which lie in no space of the user, or if it names such a rule.
+func meansSharedRules(ctx context.Context, c *client.Client, name string, patterns []string) (bool, error) {
+	if name == "" && len(patterns) == 0 {
+		return false, nil
+	}
+	reply, err := access.Do(ctx, c, access.Request{Do: access.Can, Operation: string(access.RightRules)})
+	if err != nil || !reply.Decision.Allowed {
+		return false, err
+	}
+	if len(patterns) > 0 {
+		return true, nil
+	}
+	_, exists, err := c.Exists(ctx, Named{Name: name}.Path())
+	if errors.Is(err, sdk.CodeNoAuth) { // the rule of an operator
+		return false, nil
+	}
+	return exists, err
+}
+
+// isGuest reports whether the server says that an owner has given the user a role.
+func isGuest(ctx context.Context, c *client.Client) bool {
+	reply, err := access.Do(ctx, c, access.Request{Do: access.Self})
+	return err == nil && len(reply.Caller.GuestRoles) > 0
 }
 
 // ownedSpaces returns the spaces that a caller owns. A token with a limit owns none, and gets those of its account, unless
 // that also has a role outside the spaces.
 func ownedSpaces(caller *access.Caller) (owned []string) {
 	if caller.Token == nil || caller.Token.Limit == nil {
-		return caller.Owns
+		return slices.Clone(caller.Owns)
 	}
 	for _, role := range caller.Roles {
 		space, _, ofSpace := strings.Cut(role, ".")

@@ -42,7 +42,13 @@ func Read(ctx context.Context, c *client.Client, name string) (Named, error) {
 }
 
 // ReadAll reads all rules, in the order in which they run. It skips a rule that another client deletes at the same time.
+// A guest of a space does not get the private rules of other users.
 func ReadAll(ctx context.Context, c *client.Client) ([]Named, error) {
+	return readAll(ctx, c, func(string) bool { return isGuest(ctx, c) })
+}
+
+// readAll is ReadAll. It fails at a rule that the client may not read, unless skips returns true for its name.
+func readAll(ctx context.Context, c *client.Client, skips func(name string) bool) ([]Named, error) {
 	names, _, err := c.Children(ctx, admit.RulesRoot)
 	if errors.Is(err, sdk.CodeNoNode) {
 		return nil, nil // no rule was ever installed
@@ -54,7 +60,7 @@ func ReadAll(ctx context.Context, c *client.Client) ([]Named, error) {
 	for _, name := range names {
 		r, err := Read(ctx, c, name)
 		switch {
-		case errors.Is(err, sdk.CodeNoNode):
+		case errors.Is(err, sdk.CodeNoNode), errors.Is(err, sdk.CodeNoAuth) && skips(name):
 		case err != nil:
 			return nil, err
 		default:

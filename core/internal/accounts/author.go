@@ -180,6 +180,3 @@ func (a *Author) Fills(t *Table, path string) (may, anyACL bool) {
 	admin, granted := a.rightsAt(t, path)
 	return admin || t.SpaceOf(path) == nil || granted&sdk.PermWrite != 0, admin
 }
-
-// InTeam reports whether a client has a role in a space.
-func InTeam(t *Table, who []sdk.Identity) bool { return t.inTeam(who) }

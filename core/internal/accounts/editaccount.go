@@ -112,6 +112,7 @@ func (e *edit) setRoles(a *account, r *access.Request) *access.Error {
 			return missing("role", role)
 		}
 	}
+	a.GuestRoles = e.guestRolesAfter(a, r)
 	a.Roles = merged(a.Roles, r.Roles, r.RemoveRoles)
 	ofSpace := map[string]int{}
 	for _, role := range a.Roles {
@@ -121,7 +122,7 @@ func (e *edit) setRoles(a *account, r *access.Request) *access.Error {
 			}
 		}
 	}
-	if len(a.Roles) > access.MaxAccountRoles {
+	if len(a.Roles)-len(a.GuestRoles) > access.MaxAccountRoles {
 		return invalid("an account can have %d roles", access.MaxAccountRoles)
 	}
 	return nil

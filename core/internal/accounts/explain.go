@@ -23,7 +23,12 @@ var opThatNeeds = map[sdk.Perm]sdk.OpKind{
 // missing node it asks the nearest ancestor, whose ACL a new node inherits.
 func (t *Table) Decide(nodes *tree.Tree, who []sdk.Identity, perm sdk.Perm, path string) access.Decision {
 	at, acl := decidingACL(nodes, perm, path)
-	return access.Decision{Allowed: tree.Allows(t, acl, who, path, perm), Because: t.because(who, perm, path, at, acl)}
+	allowed := tree.Allows(t, acl, who, path, perm)
+	if !allowed && tree.SpaceAllows(nodes, t, who, path, perm) {
+		because := t.decidingRole(who, perm, path) + ", and the space owns its root, whatever the ACL of " + at + " says"
+		return access.Decision{Allowed: true, Because: because}
+	}
+	return access.Decision{Allowed: allowed, Because: t.because(who, perm, path, at, acl)}
 }
 
 // because names the entries that decide about a permission at a path. The node at has the ACL that counts.

@@ -35,10 +35,14 @@ func (t *Table) rightsOnOwnNode(who []sdk.Identity, path string) (most, least sd
 	case (sdk.Below(path, rulesRoot) || sdk.Below(path, modulesRoot)) && t.HasRight(who, access.RightRules):
 		return sdk.PermAll, sdk.PermAll
 	case IsFolder(path):
-		if t.inTeam(who) { // the list has only what the client may read
+		if InTeam(t, who) { // the list has only what the client may read
 			return sdk.PermRead, sdk.PermRead
-		} else if t.standing(who).limited {
-			return most & sdk.PermRead, least & sdk.PermRead
+		}
+		if t.standing(who).limited {
+			most, least = most&sdk.PermRead, least&sdk.PermRead
+		}
+		if isGuest(t, who) {
+			return most | sdk.PermRead, least | sdk.PermRead
 		}
 	case sdk.Below(path, rulesRoot), sdk.Below(path, modulesRoot):
 		return t.rightsOnRule(who, path, most, least)
@@ -84,16 +88,6 @@ func subjectOf(root, path string) string {
 	return subject
 }
 
-// inTeam reports whether a client has a role in a space.
-func (t *Table) inTeam(who []sdk.Identity) bool {
-	return slices.ContainsFunc(who, func(id sdk.Identity) bool {
-		c, ok := t.credentials[id.ID]
-		return ok && id.Scheme == sdk.SchemeCredential && slices.ContainsFunc(t.rolesOf(c), func(name string) bool {
-			return t.roles[name] != nil && len(t.roles[name].Grants) > 0
-		})
-	})
-}
-
 // rightsOnSettings returns the rights on a rule, a module or a policy that is about a subtree of a space. An owner has all
 // of them, and whoever reads the subtree may read. No ACL is needed, so that one owner cannot lock out another.
 func (t *Table) rightsOnSettings(who []sdk.Identity, subject string) (most, least sdk.Perm) {
@@ -110,7 +104,7 @@ func (t *Table) rightsOnRule(who []sdk.Identity, path string, most, least sdk.Pe
 	switch {
 	case space != nil && strings.Count(path, "/") <= strings.Count(modulesRoot+"/module/chunk", "/"):
 		return t.rightsOnSettings(who, space.Path)
-	case space != nil, t.inTeam(who):
+	case space != nil, InTeam(t, who):
 		return 0, 0
 	case len(t.spaces.byName) > 0 && sdk.Below(path, rulesRoot) && slices.Contains(t.reserved, childOf(rulesRoot, path)):
 		return 0, 0
@@ -126,7 +120,7 @@ func (t *Table) rightsOnPolicy(who []sdk.Identity, subject string, most, least s
 	case subject == "":
 	case t.SpaceOf(subject) != nil:
 		return t.rightsOnSettings(who, subject)
-	case t.spaceBelow(subject) != nil && t.inTeam(who): // an owner needs it to make an exception
+	case t.spaceBelow(subject) != nil && (InTeam(t, who) || isGuest(t, who)): // an owner needs it to make an exception
 		return sdk.PermRead, sdk.PermRead
 	case t.spaceBelow(subject) != nil:
 		return sdk.PermRead, 0
@@ -186,7 +180,7 @@ func (t *Table) whyNotOwnNode(who []sdk.Identity, path string) string {
 	case t.SpaceOfSetting(path) != nil:
 		return "the rules of a space belong to its owners, and to users with the right rules"
 	case sdk.Below(path, rulesRoot), sdk.Below(path, modulesRoot):
-		if t.inTeam(who) {
+		if InTeam(t, who) {
 			return "this needs the right rules; the rules of a space have the names SPACE" + SpaceMark + "NAME"
 		}
 		return "this needs the right rules"

@@ -125,18 +125,25 @@ func (t *Table) grantedPaths(who []sdk.Identity) (paths []string) {
 	return paths
 }
 
-// HomeOf returns the only space in which a client may write, or nil. Any owner can give the client a role, so with several
-// spaces none is its own.
+// HomeOf returns the only space in which a client may write, or nil. Of the spaces where it is a guest, only the first
+// counts, and only if it writes in no other. So no owner can take an account's home from it.
 func (t *Table) HomeOf(who []sdk.Identity) (home *access.Space) {
+	var last *access.Space
+	var homeRank int
 	for _, c := range t.credentialsOf(who) {
 		for _, g := range t.reachOf(&c).grants {
 			writes := g.perms &^ sdk.PermRead
 			if l := c.limit(); !g.inSpace || writes == 0 || l != nil && !overlaps(l.Grants, g.path, writes) {
 				continue
 			}
-			if space := t.SpaceOf(g.path); home == nil {
-				home = space
-			} else if space != home {
+			space := t.SpaceOf(g.path)
+			if space == last || space == home {
+				continue
+			}
+			last = space
+			if rank := guestRank(t, c, space); home == nil || rank < homeRank {
+				home, homeRank = space, rank
+			} else if rank < 0 {
 				return nil
 			}
 		}
@@ -237,6 +244,7 @@ func (t *Table) Caller(who []sdk.Identity) access.Caller {
 	}
 	for _, c := range t.credentialsOf(who) {
 		caller.Accounts, caller.Roles = merged(caller.Accounts, []string{c.account}, nil), merged(caller.Roles, t.rolesOf(c), nil)
+		caller.GuestRoles = append(caller.GuestRoles, without(guestRolesOf(t, c), caller.GuestRoles)...)
 		caller.OldPassword = caller.OldPassword || c.old || c.token != nil && t.credentials[c.token.Parent].old
 		if c.token != nil && (caller.Token == nil || c.token.Limit != nil) {
 			caller.Token = &c.token.Token

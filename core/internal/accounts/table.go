@@ -47,6 +47,9 @@ type head struct {
 	// FirstLevel is the feature level at the first change, or 0 if that was below feature.LoginStreams.
 	FirstLevel feature.Level `json:"first_level,omitempty"`
 
+	// SpacesAdded has the zxid of each space by its path, from feature.SpaceBounds on. A change replaces the map.
+	SpacesAdded map[string]int64 `json:"spaces_added,omitempty"`
+
 	RuleVersions *ruleVersions `json:"rule_versions,omitempty"`
 
 	Keys map[sdk.KeyRoot]access.KeyAccess `json:"keys,omitempty"` // a change replaces the map
@@ -58,6 +61,8 @@ type account struct {
 	Links     []link     `json:"links,omitempty"`
 	Passwords []Password `json:"passwords,omitempty"` // the current one comes first
 	Created   int64      `json:"created"`
+
+	GuestRoles []string `json:"guest_roles,omitempty"` // those of Roles that owners have given, the oldest first
 
 	Streams []stream `json:"streams,omitempty"`
 }
@@ -235,7 +240,7 @@ func (t *Table) dropRole(name string) {
 	for _, a := range t.accounts {
 		if slices.Contains(a.Roles, name) {
 			changed := *a
-			changed.Roles = without(a.Roles, []string{name})
+			changed.Roles, changed.GuestRoles = without(a.Roles, []string{name}), without(a.GuestRoles, []string{name})
 			t.accounts[a.Name] = &changed // its credentials stay
 		}
 	}

@@ -162,6 +162,7 @@ func (e *expansion) put(op *sdk.Op) {
 		e.refusal = &sdk.Rejection{Op: e.origin, Code: sdk.CodeTooLarge}
 		return
 	}
+	tree.OpenNewSpace(e.state.Tree, op, creates)
 	if last := &creates[len(creates)-1]; op.Lease > 0 { // validators know a node that ends by itself as one with a time to live
 		if last.Kind, last.Mode = sdk.OpCreateTTL, sdk.ModeTTL; op.Mode.Sequential() {
 			last.Mode = sdk.ModeTTLSequential

@@ -82,6 +82,8 @@ const (
 	RuleFormats    Feature = 6 // a rule can read several documents of YAML, TOML, properties and Protobuf
 	RuleEditions   Feature = 6 // a rule can have the key edition
 
+	SpaceBounds Feature = 6 // a space owns its root, and its roles and nodes take nothing from other accounts and their leases
+
 	LoginStreams Feature = 6 // every login can get a NATS stream on demand, and a stream can pass to tokens that may read more
 )
 

@@ -15,5 +15,5 @@ func (s *State) ACLsShow(who []sdk.Identity, path string, earlier bool) bool {
 		}
 	}
 	_, acl, _, _ := s.Tree.Get(nearest)
-	return tree.PermitsAt(s.Accounts, acl, who, path, sdk.PermRead)
+	return tree.PermitsAt(s.Accounts, acl, who, path, sdk.PermRead) || tree.SpaceAllows(s.Tree, s.Accounts, who, path, sdk.PermRead)
 }

@@ -64,6 +64,9 @@ func (m *Machine) adoptLevel() {
 	if m.history.CountsNames = m.Level.Has(feature.StoredBytes); m.history.CountsNames {
 		tree.CountEverything(m.Tree)
 	}
+	if m.Level.Has(feature.SpaceBounds) {
+		tree.SetSpaces(m.Tree, teamSpaces{&m.State})
+	}
 	m.history.Frugal, m.history.Ceiling = m.Level.Has(feature.HistoryRoom), m.HistoryCeiling
 	m.history.Discreet = m.Level.Has(feature.SecretNames)
 	m.adoptOwners()

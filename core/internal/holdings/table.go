@@ -114,6 +114,14 @@ func (t *Table) AddLease(id int64, user string, bytes int64) {
 	t.addLeaseBytes(use, bytes)
 }
 
+// UserOfLease returns the user of a lease, or "".
+func (t *Table) UserOfLease(id int64) string {
+	if l, owned := t.leases[id]; owned {
+		return l.user.User
+	}
+	return ""
+}
+
 // Attach records that a user, or with "" a client without an account, has attached a node to a lease.
 func (t *Table) Attach(id int64, user string) {
 	if l, owned := t.leases[id]; owned && l.user.User != user {

@@ -26,7 +26,7 @@ type ProviderUser struct {
 	Roles   []string // to which its claims are mapped
 	Expires time.Time
 
-	// OnlyIfNamed refuses the user unless an ACL, a link or the list of superusers has its identity.
+	// OnlyIfNamed refuses the user unless an ACL outside spaces, a link or the list of superusers has its identity.
 	OnlyIfNamed bool
 }
 
@@ -63,7 +63,10 @@ type Checker struct {
 
 // New returns a checker.
 func New(cfg Config) *Checker {
-	return &Checker{cfg: cfg, hashes: newHashCache(), named: namedUsers{cfg: &cfg, expires: map[string]time.Time{}}}
+	return &Checker{
+		cfg: cfg, hashes: newHashCache(),
+		named: namedUsers{cfg: &cfg, expires: map[string]time.Time{}, foundAt: map[string]string{}},
+	}
 }
 
 // LogIn works like sdk.Authenticator.LogIn. It returns only what the secret proves, without the super identity.
@@ -249,7 +252,7 @@ func (c *Checker) checkProviderToken(ctx context.Context, secret string) ([]sdk.
 	case c.expired(user.Expires.UnixMilli()):
 		return nil, wrong{fmt.Errorf("%w: it has expired", errTokenRefused)}
 	case user.OnlyIfNamed && !c.named.admit(&user):
-		return nil, wrong{fmt.Errorf("%w: no entry of the provider's roles and no ACL names sasl:%.300s", errTokenRefused, user.Name)}
+		return nil, wrong{fmt.Errorf("%w: no entry of the provider's roles and no ACL names sasl:%.300s outside spaces", errTokenRefused, user.Name)}
 	}
 	// Base64 has several spellings for one signature, and a revoked token must not return in another.
 	signed := secret[:strings.LastIndexByte(secret, '.')]

@@ -16,6 +16,9 @@ import (
 
 // leaseReader applies etcd's rule for leases, which have no owner: a caller may renew a lease, or attach a key to it, if it
 // may write all keys of the lease. Listing them needs read. The cluster itself checks a revocation.
+//
+// For a lease of its own, an account needs only one of the keys. Otherwise an owner that takes a role from it would end its
+// keys in other spaces too.
 type leaseReader struct {
 	root    sdk.KeyRoot
 	session *sdk.ReopeningCaller // of a superuser, which sees all keys; it never waits behind a write
@@ -51,7 +54,7 @@ func (l leaseReader) check(ctx context.Context, c *Caller, request any) error {
 	slices.Sort(ids)
 	for _, id := range slices.Compact(ids) {
 		paths, err := l.children(ctx, sdk.Op{Kind: sdk.OpGetLease, Lease: id, Version: sdk.AnyVersion})
-		if err == nil {
+		if err == nil && !l.allow(c.Rights(), paths, perms) && !isPrivateAndInUse(ctx, c, id, paths) {
 			err = c.Check(ctx, func(r *Rights) bool { return l.allow(r, paths, perms) })
 		}
 		if err != nil {
@@ -66,6 +69,18 @@ func (l leaseReader) allow(r *Rights, paths []string, perms sdk.Perm) bool {
 		key, ok := l.root.Key(path)
 		return ok && !r.Allow(sdk.KeySpan{Start: key}, perms)
 	})
+}
+
+// isPrivateAndInUse reports whether the caller may write a key of a lease that is not open to all clients of the port. The
+// cluster then decides by the ACL of the lease.
+func isPrivateAndInUse(ctx context.Context, c *Caller, id int64, paths []string) bool {
+	writes := func(path string) bool { return c.Rights().At(path)&putPerms != 0 }
+	if !c.OwnsLeases() || !slices.ContainsFunc(paths, writes) {
+		return false
+	}
+	withoutLogin := store.WithSessions(ctx, nil)
+	replies, err := c.guard.store.Read(withoutLogin, sdk.Op{Kind: sdk.OpGetLease, Lease: id, Limit: -1})
+	return err == nil && replies[0].Code == sdk.CodeNoAuth
 }
 
 // children returns the nodes of a lease, or the children of a node. What does not exist has none.

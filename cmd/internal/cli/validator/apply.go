@@ -119,7 +119,11 @@ func (a *application) run(ctx context.Context, env *cli.Env) error {
 }
 
 func (a *application) plan(ctx context.Context, c *client.Client, folder []*fileRule) (*rules.Plan, error) {
-	space, err := chooseSpace(ctx, c, a.space)
+	var patterns []string
+	for _, r := range folder {
+		patterns = append(patterns, r.Paths...)
+	}
+	space, err := chooseSpace(ctx, c, a.space, patterns...)
 	if err != nil {
 		return nil, err
 	}
@@ -204,10 +208,10 @@ func (o outcome) lines() (lines []string) {
 	return append(lines, fmt.Sprintf(summary, len(o.Added), len(o.Changed), len(o.Removed), len(o.Unchanged)))
 }
 
-// chooseSpace returns the prefix of a command's rules: that of --space, or of the one space that the user owns.
-func chooseSpace(ctx context.Context, c *client.Client, flag string) (string, error) {
+// chooseSpace returns the prefix of a command's rules: that of --space, or the one that rules.FullName chooses.
+func chooseSpace(ctx context.Context, c *client.Client, flag string, patterns ...string) (string, error) {
 	if flag == "" {
-		return rules.FullName(ctx, c, "")
+		return rules.FullName(ctx, c, "", patterns...)
 	}
 	if _, err := parse.Name(flag); err != nil {
 		return "", cli.UsageError(fmt.Errorf("--space: %w", err))

@@ -114,7 +114,7 @@ func install(ctx context.Context, env *cli.Env, in installation) error {
 		return err
 	}
 	return env.WithClient(ctx, func(c *client.Client) error {
-		if in.Name, err = rules.FullName(ctx, c, in.Name); err != nil {
+		if in.Name, err = rules.FullName(ctx, c, in.Name, in.Paths...); err != nil {
 			return err
 		}
 		// A new cluster raises its feature level a moment after it opens the first sessions.
