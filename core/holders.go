@@ -42,7 +42,7 @@ func FindHolders(n *Node) (found Holders) {
 	found.Sessions.Limit, found.Leases.Limit = int64(n.cfg.MaxUserSessions), gate.MaxUserLeases
 	found.LeaseBytes.Limit = n.gate.MaxLeaseBytes()
 	holders := map[usage.Resource]*Holder{
-		usage.Sessions: &found.Sessions, usage.Leases: &found.Leases, usage.LeaseBytes: &found.LeaseBytes, usage.NodeBytes: &found.Space,
+		usage.Sessions: &found.Sessions, usage.Leases: &found.Leases, usage.LeaseBytes: &found.LeaseBytes, usage.StoredBytes: &found.Space,
 	}
 	for _, use := range Uses(n) {
 		if holder := holders[use.Resource]; holder != nil && (use.Space != "" || use.Limit == holder.Limit) { // not of a group

@@ -43,13 +43,12 @@ func storageUses(n *Node) (uses []usage.Use) {
 		meter := s.Storage()
 		for _, space := range s.Accounts.Spaces() {
 			nodes, bytes := tree.Use(s.Tree, space.Path)
-			uses = append(uses,
+			uses = append(uses, stored(meter, space.Name, space.Path),
 				usage.Use{Resource: usage.Nodes, Space: space.Name, Amount: nodes, Limit: space.MaxNodes},
 				usage.Use{Resource: usage.NodeBytes, Space: space.Name, Amount: bytes, Limit: space.MaxBytes})
 			if s.Level.Has(feature.OwnedStorage) {
 				kept := history.BytesOf(meter.History, space.Path)
-				uses = append(uses, stored(meter, space.Name, space.Path),
-					usage.Use{Resource: usage.HistoryBytes, Space: space.Name, Amount: kept, Limit: space.MaxBytes})
+				uses = append(uses, usage.Use{Resource: usage.HistoryBytes, Space: space.Name, Amount: kept, Limit: space.MaxBytes})
 			}
 		}
 		if meter.Reserve.Capacity > 0 {
