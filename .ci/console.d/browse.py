@@ -9,6 +9,7 @@ import time
 from collections.abc import Callable, Iterable
 from typing import Any
 
+import as_owner
 import behind_proxy
 import secured_cluster
 import view_access
@@ -54,11 +55,20 @@ def run_accounts(grove: str, dex: str, folder: pathlib.Path, page: Page) -> None
         run(with_dex.CHECKS, page, provider)
 
 
+def run_owner(grove: str, folder: pathlib.Path, page: Page) -> None:
+    """Checks a server that requires a login, as the owner of a space."""
+    flags = "--etcd.listen=127.0.0.1:0", "--nats.enabled=true", "--nats.listen=127.0.0.1:0"
+    with server(grove, folder / "owner", "--zookeeper.require=digest,sasl", *flags) as api:
+        as_owner.fill(api)
+        run(as_owner.CHECKS, page, api)
+
+
 def main() -> None:
     grove, dex, folder, pictures = sys.argv[1], sys.argv[2], pathlib.Path(sys.argv[3]), pathlib.Path(sys.argv[4])
     page = Page(folder, pictures)
     try:
         run_accounts(grove, dex, folder, page)
+        run_owner(grove, folder, page)
         flags = "--nats.enabled=true", "--nats.listen=127.0.0.1:0", f"--http.hosts={PROXY_HOST}"
         with server(grove, folder / "single", *flags) as api:
             view_nodes.fill(api)

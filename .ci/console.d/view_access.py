@@ -276,8 +276,6 @@ def shows_part_of_space(page: Page, api: Api) -> None:
     page.open("/shop/web")
     log_in(page, "bob", "bob's")
     page.sees(".row[title='/shop/web'] .tag", "private")
-    for path in ("/shop/web", "/shop/web/config"):
-        page.press(f".row[title='{path}'] .toggle")
     page.press(".row[title='/shop/web/config/colour']")
     page.sees(".heading", "colour")
     wait(lambda: buttons(page, ".node > .buttons") == ["Edit", "Copy", "Export"], "only the role's actions are offered")

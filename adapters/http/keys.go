@@ -1,6 +1,7 @@
 package http
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 const (
 	mostKeys     = 1000 // in one answer
 	previewBytes = 100  // of a value
+	mostKeyReads = 20   // of searchNodes keys each, for one answer
 )
 
 // keys lists the keys of etcd's clients.
@@ -46,7 +48,7 @@ type keyPage struct {
 	Complete bool   `json:"complete"` // false: too many hidden keys follow
 }
 
-// list answers with the keys of a prefix whose nodes a search from the prefix's parent would find and read.
+// list answers with the keys of a prefix that the caller may find and read.
 func (k keys) list(c *call) (any, error) {
 	limit, err := c.query.number("limit", usualMatches, 1, mostKeys)
 	if err != nil {
@@ -63,53 +65,86 @@ func (k keys) list(c *call) (any, error) {
 	if err := c.syncOnce(); err != nil {
 		return nil, err
 	}
-	l := &keyLister{call: c, root: k.root, top: k.root.Parent(prefix), open: map[string]bool{}, ttls: map[int64]int64{}}
-	if m, err := c.do(sdk.Op{Kind: sdk.OpGetData, Path: l.top}); m.Code == sdk.CodeNoNode {
-		return keyPage{Keys: []key{}, Complete: true}, nil
-	} else if err != nil {
+	reach, err := newKeyReach(c, k.root, k.root.Parent(prefix))
+	if err != nil {
+		return nil, err
+	}
+	l := &keyLister{keyPage: keyPage{Keys: []key{}, Complete: true}, host: k.host, call: c, reach: reach, ttls: map[int64]int64{}}
+	top, err := c.do(sdk.Op{Kind: sdk.OpGetData, Path: reach.top})
+	if top.Code == sdk.CodeNoNode {
+		return l.keyPage, nil
+	} else if err != nil && (top.Code != sdk.CodeNoAuth || len(reach.starts) == 0) {
 		return nil, err
 	}
 	span := sdk.KeyPrefix(prefix)
 	span.Start = max(span.Start, after+"\x00")
-	get := sdk.KeyStep{Kind: sdk.KeyGet, Span: span, Query: sdk.KeyQuery{Limit: searchNodes, NoData: true}}
-	result, err := sdk.Complete(k.host).ReadKeys(c.ctx, k.root, 0, &sdk.KeyTxn{Then: []sdk.KeyStep{get}})
-	if errors.Is(err, sdk.CodeNoNode) { // the root is an ordinary node
-		return keyPage{Keys: []key{}, Complete: true}, nil
-	} else if err != nil {
-		return nil, err
-	}
-	page := keyPage{Keys: []key{}, Revision: result.Revision, Complete: true}
-	rest := result.Steps[0].Keys
-	for ; len(rest) > 0 && len(page.Keys) < int(limit); rest = rest[1:] {
-		if shown, err := l.show(&rest[0]); err != nil {
-			return nil, err
-		} else if shown != nil {
-			page.Keys = append(page.Keys, *shown)
-		}
-	}
-	if more := len(rest) > 0 || result.Steps[0].More; more && len(page.Keys) > 0 {
-		page.Next = page.Keys[len(page.Keys)-1].Key // never a hidden key, whose name is secret
+	more, err := l.fill(span, int(limit))
+	if more && len(l.Keys) > 0 {
+		l.Next = l.Keys[len(l.Keys)-1].Key // never a hidden key, whose name is secret
 	} else if more {
-		page.Complete = false
+		l.Complete = false
 	}
-	return page, nil
+	return l.keyPage, err
 }
 
-// keyLister shows keys with the rights of one caller.
+// keyLister makes a page of keys with the rights of one caller.
 type keyLister struct {
-	call *call
-	root sdk.KeyRoot
-	top  string // the node above all keys, which the caller may read
-	open map[string]bool
-	ttls map[int64]int64 // by the lease
+	keyPage
+	host  sdk.Host
+	call  *call
+	reach *keyReach
+	ttls  map[int64]int64 // by the lease
+}
+
+// fill adds the keys of a span to the page. It reports whether it has stopped at a limit before the span's end.
+func (l *keyLister) fill(span sdk.KeySpan, limit int) (more bool, _ error) {
+	visited := 0
+	for range mostKeyReads {
+		get := sdk.KeyStep{Kind: sdk.KeyGet, Span: span, Query: sdk.KeyQuery{Limit: searchNodes, NoData: true}}
+		result, err := sdk.Complete(l.host).ReadKeys(l.call.ctx, l.reach.root, 0, &sdk.KeyTxn{Then: []sdk.KeyStep{get}})
+		if errors.Is(err, sdk.CodeNoNode) { // the root is an ordinary node
+			return false, nil
+		} else if err != nil {
+			return false, err
+		}
+		l.Revision = cmp.Or(l.Revision, result.Revision)
+		batch := result.Steps[0].Keys
+		for i := range batch {
+			if batch[i].Key < span.Start {
+				continue
+			}
+			if len(l.Keys) == limit || visited == searchNodes {
+				return true, nil
+			}
+			visited++
+			span.Start, err = l.visit(&batch[i])
+			if err != nil || span.Start == "" || span.Empty() {
+				return false, err
+			}
+		}
+		if !result.Steps[0].More {
+			return false, nil
+		}
+	}
+	return true, nil
+}
+
+// visit adds a key to the page if the caller may find and read it. It returns the key at which the list goes on, or "".
+func (l *keyLister) visit(k *sdk.Key) (next string, err error) {
+	next, err = l.reach.from(k.Key)
+	if err != nil || next != k.Key {
+		return next, err
+	}
+	shown, err := l.show(k)
+	if shown != nil {
+		l.Keys = append(l.Keys, *shown)
+	}
+	return k.Key + "\x00", err
 }
 
 // show returns a key as the caller sees it, or nil.
 func (l *keyLister) show(k *sdk.Key) (*key, error) {
-	path := l.root.Path(k.Key)
-	if open, err := l.mayReach(path); !open {
-		return nil, err
-	}
+	path := l.reach.root.Path(k.Key)
 	node, err := l.read(sdk.Op{Kind: sdk.OpGetData, Path: path})
 	if node == nil {
 		return nil, err
@@ -124,26 +159,6 @@ func (l *keyLister) show(k *sdk.Key) (*key, error) {
 	}
 	preview := escapeBytes(string(node.Data[:min(len(node.Data), previewBytes)]))
 	return &key{escapeBytes(k.Key), path, preview, len(node.Data), k.Created, k.Modified, k.Writes, leaseID(k.Lease), l.ttls[k.Lease]}, nil
-}
-
-// mayReach reports whether the caller may read all nodes between the top and a path.
-func (l *keyLister) mayReach(path string) (bool, error) {
-	for end := len(l.top) + 1; end < len(path); end++ {
-		if path[end] != '/' {
-			continue
-		}
-		if _, known := l.open[path[:end]]; !known {
-			node, err := l.read(sdk.Op{Kind: sdk.OpGetData, Path: path[:end]})
-			if err != nil {
-				return false, err
-			}
-			l.open[path[:end]] = node != nil
-		}
-		if !l.open[path[:end]] {
-			return false, nil
-		}
-	}
-	return true, nil
 }
 
 // read returns the result of an operation, or nil if its subject is hidden or gone.

@@ -18,7 +18,10 @@ const keyRoot sdk.KeyRoot = "/etcd"
 
 // serveKeys returns the API of a server with a counted subtree, and a function that sends a multi.
 func serveKeys(t *testing.T) (*api, func(...sdk.Op)) {
-	node := open(t, core.Config{})
+	return serveKeysOf(t, open(t, core.Config{}))
+}
+
+func serveKeysOf(t *testing.T, node *core.Node) (*api, func(...sdk.Op)) {
 	session := sdk.NewReopeningCaller(node, sdk.Login{Timeout: 40 * time.Second})
 	t.Cleanup(session.Close)
 	do := func(ops ...sdk.Op) {
@@ -110,11 +113,12 @@ func TestKeysNeedTheRightsOfTheirNodes(t *testing.T) {
 		for i := range 51 {
 			var ops []sdk.Op
 			for j := range 100 {
-				ops = append(ops, putKey(fmt.Sprint("/b/", i, "-", j)))
+				op := putKey(fmt.Sprint("/b", i, "-", j))
+				op.ACL = []sdk.ACL{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: sdk.SchemeSASL, ID: "bob"}}}
+				ops = append(ops, op)
 			}
 			do(ops...)
 		}
-		ann.ask("PUT", "/v1/acl", `{"path":"/etcd/b",`+ownACL+`}`, nil)
 		a.has("GET", "/v1/keys", "", `"next":"/a","complete":true`)
 		a.has("GET", "/v1/keys?after=/a", "", `"keys":[]`, `"complete":false`)
 	})

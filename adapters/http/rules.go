@@ -85,16 +85,23 @@ type denial struct {
 	Trace     string   `json:"trace,omitempty"` // only for those who manage the rule
 	Member    string   `json:"member,omitempty"`
 	Frontend  string   `json:"frontend,omitempty"`
-	Session   string   `json:"session,omitempty"` // only with the right rules, like the next one
+	Session   string   `json:"session,omitempty"` // only with the right rules or for an owner of the space, like the next one
 	Who       []string `json:"who,omitempty"`
 }
 
 // getDenials answers with the last refused writes, the newest first. The reason can quote data, so a caller sees those to
-// nodes that it can read.
+// nodes that it can read. An owner sees all in its space, with the reasons that the host shows it.
 func (h rules) getDenials(c *call) (any, error) {
 	me, err := standingOf(c)
 	if err != nil {
 		return nil, err
+	}
+	var visible access.Reply
+	if len(me.Owns) > 0 {
+		visible, err = askAllPages(c, access.Request{Do: access.ListSpaces})
+		if err != nil {
+			return nil, err
+		}
 	}
 	list := []denial{}
 	may := make(map[string]bool)
@@ -102,19 +109,20 @@ func (h rules) getDenials(c *call) (any, error) {
 	denials := all.Denials
 	for i := len(denials) - 1; i >= 0; i-- {
 		d := &denials[i]
+		owns := slices.Contains(me.Owns, spaceAt(visible.Spaces, d.Path))
 		allowed, known := may[d.Path]
-		if !known {
+		if !known && !owns {
 			if allowed, err = c.mayLearn(d.Path); err != nil {
 				return nil, err
 			}
 			may[d.Path] = allowed
 		}
-		if !allowed && !me.Admin {
+		if !allowed && !owns && !me.Admin {
 			continue
 		}
 		shown := denial{Time: d.Time, Validator: d.Validator, Path: d.Path, Op: d.Op, Reason: d.Reason, Member: d.Member, Frontend: d.Frontend}
 		shown.Trace = d.Trace
-		if slices.Contains(me.Rights, access.RightRules) {
+		if owns || slices.Contains(me.Rights, access.RightRules) {
 			shown.Session, shown.Who = sessionID(d.Session), names(d.Who)
 		}
 		list = append(list, shown)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access/granted"
 )
 
 // One request of a search ends after so many nodes or bytes, or after as many matches as the caller wants.
@@ -34,10 +35,12 @@ type found struct {
 	Next    string  `json:"next,omitempty"`
 }
 
-// searcher walks a subtree depth first, siblings in the order of their names.
+// searcher walks a subtree depth first, siblings in the order of their names. Below a private node it goes on to the
+// grants of the caller.
 type searcher struct {
 	found
 	call        *call
+	grants      granted.Paths
 	name, data  string // in lower case
 	limit, size int
 	leased      map[string]bool // with the parameter leases: the nodes of those that the caller may use
@@ -59,17 +62,22 @@ func (n nodes) search(c *call, root string) (any, error) {
 	if err := c.syncOnce(); err != nil {
 		return nil, err
 	}
-	top, err := c.do(sdk.Op{Kind: sdk.OpGetData, Path: root})
+	grants, err := grantsOf(c)
 	if err != nil {
 		return nil, err
 	}
+	top, err := c.do(sdk.Op{Kind: sdk.OpGetData, Path: root})
+	if err != nil && (top.Code != sdk.CodeNoAuth || len(grants.Below(root)) == 0) {
+		return nil, err
+	}
 	s := &searcher{call: c, name: strings.ToLower(c.query.Get("name")), data: strings.ToLower(c.query.Get("data")), limit: int(limit)}
-	s.Matches, s.Zxid = []match{}, top.Zxid
-	if err := s.readLeases(); err != nil {
+	s.Matches, s.Zxid, s.grants = []match{}, top.Zxid, grants
+	err = s.readLeases()
+	if err != nil {
 		return nil, err
 	}
 	if after == "" {
-		after, err = root, s.visit(&sdk.OpResult{Path: root, Data: top.Result.Data, Stat: top.Result.Stat})
+		after, err = root, s.visit(&sdk.OpResult{Path: root, Code: top.Code, Data: top.Result.Data, Stat: top.Result.Stat})
 	}
 	if err == nil {
 		err = s.resume(root, after)
@@ -108,10 +116,12 @@ func (s *searcher) resume(root, node string) error {
 func (s *searcher) walk(parent, after string) error {
 	for {
 		m, err := s.call.do(sdk.Op{Kind: sdk.OpListChildren, Path: parent, After: after})
-		if m.Code == sdk.CodeNoNode || m.Code == sdk.CodeNoAuth {
+		switch {
+		case m.Code == sdk.CodeNoNode:
 			return nil
-		}
-		if err != nil {
+		case m.Code == sdk.CodeNoAuth:
+			return s.walkToGrants(parent, after)
+		case err != nil:
 			return err
 		}
 		page := m.Result.Multi
@@ -119,10 +129,7 @@ func (s *searcher) walk(parent, after string) error {
 			s.size += len(page[i].Path) + len(page[i].Data)
 		}
 		for i := range page {
-			err := s.visit(&page[i])
-			if err == nil && page[i].Stat.NumChildren > 0 {
-				err = s.walk(page[i].Path, "")
-			}
+			err := s.visitTree(&page[i])
 			if err != nil {
 				return err
 			}
@@ -132,6 +139,42 @@ func (s *searcher) walk(parent, after string) error {
 			return nil
 		}
 	}
+}
+
+// walkToGrants is walk for a private node. It visits only the children that lead to the caller's grants.
+func (s *searcher) walkToGrants(parent, after string) error {
+	for _, name := range s.grants.Children(parent) {
+		if name <= after {
+			continue
+		}
+		path := sdk.JoinPath(parent, name)
+		m, err := s.call.do(sdk.Op{Kind: sdk.OpGetData, Path: path})
+		if m.Code == sdk.CodeNoNode {
+			continue
+		}
+		if err == nil || m.Code == sdk.CodeNoAuth {
+			s.size += len(path) + len(m.Result.Data)
+			err = s.visitTree(&sdk.OpResult{Path: path, Code: m.Code, Data: m.Result.Data, Stat: m.Result.Stat})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// visitTree visits a node and all below it.
+func (s *searcher) visitTree(node *sdk.OpResult) error {
+	err := s.visit(node)
+	switch {
+	case err != nil:
+		return err
+	case node.Code != sdk.OK:
+		return s.walkToGrants(node.Path, "")
+	case node.Stat.NumChildren > 0:
+		return s.walk(node.Path, "")
+	}
+	return nil
 }
 
 // visit compares one node. It returns errPageFull if this is the last node of the answer.

@@ -25,6 +25,7 @@ func (h users) routes() []route {
 		{"PATCH /v1/users", "name", plain, withBody(h.changeUser)},
 		{"DELETE /v1/users", "name", plain, removing(access.RemoveAccount)},
 		{"GET /v1/can", "user operation path sync", plain, h.can},
+		{"GET /v1/permissions", "path sync", plain, onPath(getPermissions)},
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 type view struct {
 	readable map[string]bool // by the root of a subtree; the nearest one decides
 	partial  bool            // the caller may not read some subtree
+	ranges   []sdk.KeyPerm   // of etcd's keys, which it may use besides
 }
 
 // viewOf returns the view of the caller. A host without accounts hides nothing.
@@ -25,6 +26,7 @@ func viewOf(c *call) (v view, err error) {
 		}
 		return err
 	})
+	v.ranges = rights.Keys
 	v.readable = make(map[string]bool, len(rights.Subtrees))
 	for _, subtree := range rights.Subtrees {
 		v.readable[subtree.Path] = subtree.Perms&sdk.PermRead != 0

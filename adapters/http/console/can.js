@@ -7,7 +7,7 @@ import { badge, element, field, fill, say } from "./dom.js";
 export class Can {
   /** account says who uses the page. */
   constructor(account) {
-    Object.assign(this, { account, asked: 0 });
+    Object.assign(this, { account, asked: 0, home: "/" });
     this.user = field("User; empty for you", "user");
     this.operation = element("select", { name: "operation" }, ["read", "write", "create", "delete", "admin", ...allRights].map((one) => element("option", {}, one)));
     this.path = field("Path", "path", { value: "/" });
@@ -17,8 +17,11 @@ export class Can {
     this.view = element("div", { class: "list" }, pages("can"), element("h1", {}, "Can a user do this?"), this.form, this.answer);
   }
 
-  /** Shows the fields that the caller and the operation need. */
+  /** Shows the fields that the caller and the operation need. The path is the caller's first grant, until the user types another. */
   draw() {
+    const home = this.account.granted[0] ?? "/", input = this.path.querySelector("input");
+    if (home !== this.home && input.value === this.home) input.value = home;
+    this.home = home;
     this.user.hidden = !manages(this.account.caller);
     this.path.hidden = allRights.includes(this.operation.value);
   }

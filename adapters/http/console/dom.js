@@ -119,6 +119,11 @@ export function join(parent, name) {
   return parent === "/" ? "/" + name : parent + "/" + name;
 }
 
+/** Reports whether a path is a root, or lies below it. */
+export function isWithin(path, root) {
+  return path === root || path.startsWith(join(root, ""));
+}
+
 /** The address of this page that shows a node. */
 export function link(path) {
   return "#" + encodeURI(path).replaceAll("#", "%23").replaceAll("?", "%3F");

@@ -44,7 +44,8 @@ export class Keys {
         element("span", {}, count(all.length, "key"), page.revision > 0 && ` at revision ${page.revision}`, ".",
           !page.complete && " Many follow that you may not read: give a longer prefix."));
     } catch (error) {
-      if (!signal.aborted) fill(this.progress, element("span", { class: "error" }, `${error.message}.`));
+      if (signal.aborted) return;
+      fill(this.progress, error.name === "NoAuth" ? "You may read none of these keys." : element("span", { class: "error" }, `${error.message}.`));
     }
   }
 }

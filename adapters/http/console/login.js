@@ -4,7 +4,7 @@
 
 import * as api from "./api.js";
 import { Dialog } from "./dialog.js";
-import { button, count, element, field, fill, say } from "./dom.js";
+import { button, count, element, field, fill, isWithin, say } from "./dom.js";
 import { keepToken, keptToken } from "./kept.js";
 import { fail, inform } from "./notice.js";
 import { Poll } from "./poll.js";
@@ -37,13 +37,20 @@ async function grantsOf({ account, super: all }, signal) {
   return grants;
 }
 
+/** Returns the names and paths of the spaces in which a caller has a right, first those that it owns. */
+async function spacesOf({ account, super: all }, signal) {
+  if (!account || all) return [];
+  const { spaces } = await api.get("spaces", {}, signal), owns = ({ name }) => account.owns?.includes(name) ?? false;
+  return spaces.map(({ name, path }) => ({ name, path })).sort((a, b) => owns(b) - owns(a));
+}
+
 export class Account {
   /**
    * path() is the node that the user looks at. changed() is called after a login or a logout, rightsChanged() when roles have
    * changed. mayLeave() drops what the user has typed, and reports whether the user agrees.
    */
   constructor(path, changed, rightsChanged, mayLeave) {
-    Object.assign(this, { path, changed, rightsChanged, mayLeave, caller: anonymous, user: "", gain: null, grants: [], granted: [], asking: null });
+    Object.assign(this, { path, changed, rightsChanged, mayLeave, caller: anonymous, user: "", gain: null, grants: [], granted: [], spaces: [], asking: null });
     this.login = ""; // see api.setLogin
     this.ownToken = ""; // the id of the token, if the page has got it for itself
     this.standing = new Poll((signal) => this.refresh(signal), 3);
@@ -91,9 +98,11 @@ export class Account {
   /** Reads the roles of an account again. */
   async refresh(signal) {
     if (!this.caller.account) return;
-    const caller = await api.get("whoami", {}, signal), grants = await grantsOf(caller, signal);
-    if (signal.aborted || JSON.stringify([caller, grants]) === JSON.stringify([this.caller, this.grants])) return;
-    Object.assign(this, { caller, grants, granted: [...new Set(grants.map((grant) => grant.path))] });
+    const caller = await api.get("whoami", {}, signal), [grants, spaces] = await Promise.all([grantsOf(caller, signal), spacesOf(caller, signal)]);
+    if (signal.aborted || JSON.stringify([caller, grants, spaces]) === JSON.stringify([this.caller, this.grants, this.spaces])) return;
+    const whole = spaces.filter((space) => grants.some((grant) => isWithin(space.path, grant.path))), limit = caller.account?.token?.limit;
+    const paths = [...whole, ...grants].map(({ path }) => path).filter((path) => !limit || limit.grants?.some((grant) => isWithin(path, grant.path)));
+    Object.assign(this, { caller, grants, spaces, granted: [...new Set(paths)] });
     this.draw();
     this.rightsChanged();
   }
@@ -195,7 +204,8 @@ export class Account {
   become(login, caller, more = {}) {
     keepToken("");
     this.dropToken().catch(() => {}); // otherwise it expires
-    Object.assign(this, { login, caller, user: "", gain: null, ownToken: "", grants: [], granted: [] }, more);
+    Object.assign(this, { login, caller, user: "", gain: null, ownToken: "", grants: [], granted: [], spaces: [] }, more);
+    fail(null); // it was about the last login
     this.send(login);
     this.standing.reset();
     this.draw();
@@ -225,7 +235,6 @@ export class Account {
   async logOut() {
     if (!this.mayLeave()) return;
     api.setLogin("");
-    fail(null);
     const pasted = this.caller.account?.token && !this.ownToken;
     const dropped = this.dropToken().then(() => "", (error) => (error.status === 401 ? "" : `the token of this page works until it expires: ${error.message}`));
     this.become("", anonymous);

@@ -4,7 +4,7 @@ import { accessViews } from "./access.js";
 import { Browser } from "./browser.js";
 import { Can } from "./can.js";
 import { consumersView } from "./consumers.js";
-import { element, fill, patch, say } from "./dom.js";
+import { element, fill, link, patch, say } from "./dom.js";
 import { Keys } from "./keys.js";
 import { leasesView, locksView, sessionsView, watchesView } from "./lists.js";
 import { Account } from "./login.js";
@@ -19,7 +19,8 @@ import { tokensView } from "./tokens.js";
 import { usersView } from "./users.js";
 import { validatorsView } from "./validators.js";
 
-// Each of these views has polls, and a function that draws their values for a caller and its Account.
+// Each of these views has polls, and a function that draws their values for a caller and its Account. The page reads
+// pollsOfTeams only for a user with spaces.
 const lists = new Map(Object.entries({
   overview, validators: validatorsView, locks: locksView, sessions: sessionsView, watches: watchesView, members: membersView,
   users: usersView, roles: rolesView, tokens: tokensView, spaces: spacesView, leases: leasesView, consumers: consumersView,
@@ -74,20 +75,22 @@ function draw() {
   const line = document.getElementById("server"), state = status.value;
   const trouble = status.error?.message ?? (state && !state.serving ? state.why : state?.warnings.join("; "));
   line.className = trouble ? "error" : "good";
-  if (state || trouble) line.textContent = line.title = [state && !status.error && `${state.node}, ${state.role}`, trouble].filter(Boolean).join(": ");
+  line.textContent = line.title = [state && !status.error && `${state.node}, ${state.role}`, trouble].filter(Boolean).join(": ") || "connecting …";
   if (list) patch(main.firstChild, list.draw(account.caller, account));
   can.draw();
+  document.querySelector("[data-view=nodes]").setAttribute("href", link(account.granted[0] ?? "/"));
 }
 
 /** Reads the values that are due. A hidden page reads only those of the charts. */
 function tick() {
-  const polls = document.hidden ? [counters] : [status, counters, account.standing, ...(list?.polls ?? [])];
+  const ofTeams = account.spaces.length > 0 && list?.pollsOfTeams || [];
+  const polls = document.hidden ? [counters] : [status, counters, account.standing, ...(list?.polls ?? []), ...ofTeams];
   for (const poll of polls) poll.tick().then((news) => news && draw());
 }
 
 function loginChanged() {
-  for (const poll of [status, counters]) poll.expire();
-  for (const view of lists.values()) for (const poll of view.polls) poll.reset();
+  for (const poll of [status, counters]) poll.retry();
+  for (const view of lists.values()) for (const poll of [...view.polls, ...(view.pollsOfTeams ?? [])]) poll.reset();
   showWarnings([]);
   keys.reset();
   search.reset();
@@ -99,7 +102,7 @@ function loginChanged() {
 
 function rightsChanged() {
   for (const poll of list?.polls ?? []) poll.expire();
-  browser.reload().then(() => browser.tree.reveal(browser.tree.chosen)); // the way there may have opened
+  browser.reload().then(() => browser.tree.openGrants());
   draw();
 }
 

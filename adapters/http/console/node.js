@@ -13,6 +13,7 @@ import { fail, inform } from "./notice.js";
 import { askPermissions, may } from "./permissions.js";
 import { rulePath } from "./ruleform.js";
 import { copyTree, deleteTree, exportTree } from "./subtree.js";
+import { WhoCan } from "./whocan.js";
 
 /** Returns the rules of a node that the caller may see, or the reason why there is no list. */
 const rulesOf = (path) => api.get("validators", { path }).then(
@@ -24,6 +25,7 @@ export class NodeView {
   constructor(account, changed, gone) {
     Object.assign(this, { account, changed, gone, path: "", form: "", editor: null, opened: 0, drawn: "" });
     this.view = element("section", { class: "node", "aria-label": "Node" });
+    this.whoCan = new WhoCan();
   }
 
   /** Closes the editor, unless the user wants to keep its text. It reports whether the editor is closed. */
@@ -64,7 +66,7 @@ export class NodeView {
   async missing(error) {
     if (error.name === "NoAuth" && this.account.caller.account) {
       const below = this.account.granted.filter((one) => one !== this.path && one.startsWith(join(this.path, ""))).slice(0, 50);
-      return [say("error", `You may not read this node. ${error.message}`),
+      return [say(below.length > 0 ? "quiet" : "error", `You may not read this node. ${error.message}`),
         below.length > 0 && [element("h2", {}, "Your roles name these nodes below it"), element("ul", {}, below.map((one) => element("li", {}, nodeLink(one))))]];
     }
     if (error.name === "NoAuth") return say("error", "You may not read this node. Log in as a user whom its permissions name.");
@@ -77,7 +79,7 @@ export class NodeView {
     const parts = this.path.split("/").filter(Boolean);
     const crumbs = parts.map((name, i) => {
       const path = "/" + parts.slice(0, i + 1).join("/");
-      return [i > 0 ? "/" : null, i < parts.length - 1 ? element("a", { href: link(path) }, name) : element("strong", {}, name)];
+      return [i > 0 && ["/", element("wbr")], i < parts.length - 1 ? element("a", { href: link(path) }, name) : element("strong", {}, name)];
     });
     const copy = () => navigator.clipboard.writeText(this.path).then(() => inform("The path is in the clipboard."), fail);
     return element("div", { class: "heading" }, element("a", { class: "back", href: "#tree", "aria-label": "Back to the list" }, "‹"),
@@ -102,7 +104,7 @@ export class NodeView {
       element("p", { class: "summary" }, `version ${stat.version}, ${bytes(stat.dataLength)}, changed `, ago(stat.mtime) || "never",
         stat.numChildren > 0 && `, ${count(stat.numChildren, "child node")}`,
         stat.ephemeralOwner !== "0x0" && [", ephemeral of session ", element("a", { href: "#sessions" }, stat.ephemeralOwner)]),
-      this.actions, this.content, element("h2", {}, "History"), this.past, element("h2", {}, "Permissions"), this.permissions(),
+      this.actions, this.content, element("h2", {}, "History"), this.past, element("h2", {}, "Permissions"), this.whoCan.show(path, this.acl, caller),
       element("h2", {}, "Rules"), this.ruleTable(), element("h2", {}, "Stat"), this.stat());
     this.showData(this.form || (text === null ? "hex" : !huge && isDocument(text) ? "json" : "text"));
     this.showHistory(has("w"));
@@ -122,13 +124,6 @@ export class NodeView {
   async showHistory(restores) {
     const place = this.past;
     fill(place, await history(this.path, this.node.stat.version, restores && ((version) => this.restore(version))));
-  }
-
-  permissions() {
-    if (!this.acl) return say("quiet", "You may not read them.");
-    const words = { c: "create", d: "delete", r: "read", w: "write", a: "administer" };
-    return table(["who", "may"], this.acl.map((entry) => [`${entry.scheme}:${entry.id}`, [...entry.perms].map((letter) => words[letter]).join(", ")]),
-      { class: "acl" });
   }
 
   ruleTable() {

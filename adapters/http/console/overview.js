@@ -6,6 +6,7 @@ import { ago, badge, bytes, count, element, number, say, table } from "./dom.js"
 import { lags, members, memberTable } from "./members.js";
 import { Poll } from "./poll.js";
 import { status } from "./status.js";
+import { ownSpaces, uses } from "./uses.js";
 
 // The page reads these in every view, for the charts.
 export const counters = new Poll(async (signal) => {
@@ -72,14 +73,15 @@ function frontendTable(all) {
 
 export const overview = {
   polls: [members, doctor, frontends],
-  draw() {
+  pollsOfTeams: [uses],
+  draw(_, account) {
     const [kind, word, reason] = verdict();
     const section = (title, content) => element("section", {}, element("h2", {}, title), content);
     return [
       element("div", { class: `health ${kind}`, "data-stale": status.stale }, element("h1", {}, word), element("span", {}, reason),
         element("small", {}, status.time > 0 && (status.stale ? ["The figures are stale: last updated ", ago(status.time)]
           : `updated ${new Date(status.time).toLocaleTimeString()}`))),
-      element("section", {}, status.show(tiles)), element("section", {}, counters.show(charts)),
+      element("section", {}, ownSpaces(account)), element("section", {}, status.show(tiles)), element("section", {}, counters.show(charts)),
       element("div", { class: "columns" },
         element("div", {}, section(members.value ? count(members.value.length, "member") : "Members", members.show((all) => memberTable(all, false))),
           section("NATS and frontends of this server", frontends.show(frontendTable))),

@@ -35,6 +35,12 @@ export class Poll {
     Object.assign(this, { asked: 0, running: null });
   }
 
+  /** Forgets the error, and makes the next tick read the value. */
+  retry() {
+    this.error = null;
+    this.expire();
+  }
+
   get stale() {
     return this.value !== undefined && (this.error !== null || Date.now() - this.time > this.interval + patience);
   }

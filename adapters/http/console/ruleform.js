@@ -23,7 +23,7 @@ function trialResult(trial, { cel, checks = [] }) {
     partly && say("warning", "The trial does not know who has written a node, or its earlier data. " +
       "It leaves out the refusals that depend on them. Audit mode shows what the rule says of real writes."),
     !trial.complete && say("warning", "The trial has stopped at its limit. “grove validator scan” judges all nodes."),
-    trial.private > 0 && say("warning", `You may not read ${count(trial.private, "node")}, which the trial leaves out with all below.`),
+    trial.private > 0 && say("warning", `You may not read ${count(trial.private, "node")}, which the trial leaves out. Below those, it judges only what your roles name.`),
     trial.findings.length > 0 && element("div", { class: "scrolls" }, table(["node", "reason"], trial.findings.map((finding) => [element("code", {}, finding.path), finding.reason]))),
     trial.refused > trial.findings.length && say("quiet", `These are the first ${trial.findings.length}.`)];
 }
@@ -42,8 +42,11 @@ function keptKeys(rule) {
   return kept.length > 0 && say("kept", "Saving keeps ", element("code", {}, kept.map(([key, value]) => `${key}: ${JSON.stringify(value)}`).join(", ")), ".");
 }
 
-/** Opens the dialog for a new rule, or for the installed one with a name. The promise says whether it was saved. */
-export async function editRule(name, anonymous = false) {
+/**
+ * Opens the dialog for a new rule, or for the installed one with a name. The promise says whether it was saved.
+ * With a space, the name of a new rule begins with that of the space.
+ */
+export async function editRule(name, anonymous = false, space = undefined) {
   const old = name ? await readRule(name) : null, action = old ? `Save in mode ${old.mode}` : "Install in audit mode";
   const codes = { schema: new Code("JSON Schema", "schema", () => true), cel: new Code("CEL expression", "cel", () => false) };
   const message = field("Message for a refused client (optional)", "message", { value: old?.message });
@@ -66,8 +69,8 @@ export async function editRule(name, anonymous = false) {
     tabs[one] = button(label, () => choose(one));
   }
   const dialog = new Dialog(old ? `Rule ${name}` : "New rule", action, [
-    element("div", { class: "pair" }, field("Name", "name", { required: true, value: name, readonly: !!old, autofocus: !old }),
-      field("Paths, one pattern on a line", "paths", { rows: 2, required: true, value: old?.paths.join("\n"), placeholder: "/config/**" })),
+    element("div", { class: "pair" }, field("Name", "name", { required: true, value: space ? `${space.name}:` : name, readonly: !!old, autofocus: !old }),
+      field("Paths, one pattern on a line", "paths", { rows: 2, required: true, value: old?.paths.join("\n"), placeholder: `${space?.path ?? "/config"}/**` })),
     !old?.defaults && element("div", { class: "buttons tabs" }, tabs.schema, tabs.cel), parts.schema, parts.cel, checks?.view, format.view,
     field("Node with parameters for expressions (optional)", "params", { value: old?.params, placeholder: "/limits/{2}" }), old && keptKeys(old),
     say("quiet", old?.mode === "enforce" ? "This rule is enforced, so a change applies to writes at once."

@@ -45,7 +45,7 @@ export class Search {
     const lastNode = search.visited + mostVisited, lastMatch = search.matches.length + mostMatches;
     const stop = button("Stop", () => this.running.abort()), state = element("span", {}, "Searching …");
     const tally = () => `${search.matches.length.toLocaleString("en")} found in ${count(search.visited, "node")}.` +
-      (search.hidden > 0 ? ` You may not read ${count(search.hidden, "node")} of these, nor what is below.` : "");
+      (search.hidden > 0 ? ` You may not read ${count(search.hidden, "node")} of these. Below those, the search finds only what your roles name.` : "");
     fill(this.progress, stop, state);
     let ending = "Paused at the limit.";
     try {

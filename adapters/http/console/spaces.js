@@ -1,9 +1,10 @@
-// The view of the spaces, each with its use of its quotas.
+// The view of the spaces, each with its use of its limits.
 
 import { Listing, parseSize, report } from "./access.js";
 import * as api from "./api.js";
 import { Dialog } from "./dialog.js";
 import { bytes, checkbox, element, field, nodeLink, number, say, table } from "./dom.js";
+import { gauge, useList, uses } from "./uses.js";
 
 const spaces = new Listing("spaces");
 
@@ -41,18 +42,19 @@ function removeSpace(name) {
     .run(async (dialog) => report(`Removed ${name}.`, await api.remove("spaces", { name, force: dialog.field("force").checked })));
 }
 
-/** Shows how much of a quota is used. */
-function use(used, most, format) {
-  return !most ? format(used) : [`${format(used)} of ${format(most)}`, element("meter", { value: used / most, low: 0.8, high: 0.95, optimum: 0 })];
+/** Shows the uses of a space that have no column. */
+function otherUses({ name }) {
+  if (uses.error) return element("span", { class: "error" }, uses.error.message);
+  return useList((uses.value ?? []).filter(({ space, resource }) => space === name && resource !== "nodes" && resource !== "node_bytes"));
 }
 
-const row = (space, caller) => [space.name, nodeLink(space.path), use(space.nodes ?? 0, space.max_nodes, number), use(space.bytes ?? 0, space.max_bytes, bytes),
-  `${number(space.write_rate ?? 0)} (${bytes(space.byte_rate ?? 0)})`, number(space.weight), caller.super && element("span", { class: "buttons" },
+const row = (space, caller) => [space.name, nodeLink(space.path), gauge(space.nodes ?? 0, space.max_nodes, number), gauge(space.bytes ?? 0, space.max_bytes, bytes),
+  otherUses(space), `${number(space.write_rate ?? 0)} (${bytes(space.byte_rate ?? 0)})`, number(space.weight), caller.super && element("span", { class: "buttons" },
     spaces.action("Edit", space.name, () => editSpace(space.name)), spaces.action("Remove", space.name, () => removeSpace(space.name), "small danger"))];
 
 export const spacesView = {
-  polls: [spaces.poll],
+  polls: [spaces.poll, uses],
   draw: (caller) => spaces.show(caller, "A space is the subtree of a team, with quotas and a share of the writes. Its owners manage its roles.",
     caller.super && spaces.action("New space", "", addSpace, "primary"),
-    (all) => table(["name", "path", "nodes", "size", "writes a second", "weight", ""], all.map((space) => row(space, caller)))),
+    (all) => table(["name", "path", "nodes", "size", "other limits", "writes a second", "weight", ""], all.map((space) => row(space, caller)))),
 };

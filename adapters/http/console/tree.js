@@ -5,6 +5,7 @@ import { element, join, parentOf, patch } from "./dom.js";
 
 const height = 28; // of a row, in pixels, as in style.css
 const pageSize = 10000; // names in one answer
+const mostOpened = 10; // grants to which the tree opens by itself
 const recheck = 3000; // milliseconds between two looks at the private rows, for which the page gets no events
 
 /** The loaded children of one node: their names in order, what is known of them, and those that are open. */
@@ -104,7 +105,7 @@ export class Tree {
       if (error.name === "NoAuth") Object.assign(folder, { names: this.waysFrom(folder.path), unlisted: true });
       if (error.status === 401) folder.names = []; // they belong to the last login
       if (error.name !== "NoAuth" || folder.names.length === 0) folder.open = false;
-      if (error.name !== "NoNode") this.fail(error);
+      if (error.name !== "NoNode" && error.status !== 401) this.fail(error); // the login page tells of that
     } finally {
       folder.late.delete(late);
       this.changed();
@@ -118,12 +119,23 @@ export class Tree {
     this.changed();
   }
 
+  /** Opens a node and all above it. */
+  async openDownTo(path) {
+    const way = [];
+    for (let at = path; at !== ""; at = parentOf(at)) way.unshift(at);
+    for (const one of way) if (!this.folder(one)?.open || this.folder(one).loading) await this.open(one);
+  }
+
+  /** Opens the first of the user's grants, and the way to the others and to the chosen node. */
+  async openGrants() {
+    for (const [i, path] of this.granted().slice(0, mostOpened).entries()) await this.openDownTo(i === 0 ? path : parentOf(path));
+    await this.reveal(this.chosen);
+  }
+
   /** Shows a node: opens everything above it, and scrolls there. */
   async reveal(path) {
     this.chosen = path;
-    const above = path === "/" ? ["/"] : [];
-    for (let at = parentOf(path); at !== ""; at = parentOf(at)) above.unshift(at);
-    for (const one of above) if (!this.folder(one)?.open || this.folder(one).loading) await this.open(one);
+    await this.openDownTo(parentOf(path) || "/");
     if (this.chosen !== path) return; // somebody has chosen another one meanwhile
     this.build();
     this.scroll();

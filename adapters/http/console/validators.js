@@ -56,9 +56,14 @@ function denialTable({ denials: all, missing }) {
       : table(["when", "member", "rule", "write", "result", "reason", "who"], all.map(row), { class: "denials" })];
 }
 
+/** Opens the dialog for a new rule of an Account. */
+function newRule({ caller, spaces }) {
+  return editRule("", caller.who.every((one) => one.startsWith("ip:")), spaces.find(({ name }) => caller.account.owns?.includes(name)));
+}
+
 export const validatorsView = {
   polls: [rules, denials],
-  draw: (caller) => [element("div", { class: "title" }, element("h1", {}, "Validators"),
-    action("New rule", caller.who.join(" "), () => editRule("", caller.who.every((one) => one.startsWith("ip:"))), "primary")),
+  draw: (caller, account) => [element("div", { class: "title" }, element("h1", {}, "Validators"),
+    action("New rule", caller.who.join(" "), () => newRule(account), "primary")),
     element("section", {}, rules.show(ruleTable)), element("h2", {}, "Denials of all members"), element("section", {}, denials.show(denialTable))],
 };

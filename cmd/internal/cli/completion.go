@@ -79,14 +79,15 @@ func (e *Env) CompletePath(cmd *cobra.Command, args []string, typed string) ([]c
 	parent := cmp.Or(typed[:strings.LastIndexByte(typed, '/')], "/")
 	var found []cobra.Completion
 	_ = e.Conn.withSession(ctx, func(c *client.Client) error {
-		names, _, err := c.Children(ctx, parent)
+		nodes := PrivateNodes{Reader: NodeReader{Client: c, Timeout: completionTimeout}}
+		names, _, err := nodes.Children(ctx, parent)
 		for _, name := range names {
 			if path := sdk.JoinPath(parent, name); strings.HasPrefix(path, typed) {
 				found = append(found, path)
 			}
 		}
 		if len(found) == 1 { // also offer to continue with its children
-			if below, _, err := c.Children(ctx, found[0]); err == nil && len(below) > 0 {
+			if below, _, err := nodes.Children(ctx, found[0]); err == nil && len(below) > 0 {
 				found = append(found, found[0]+"/")
 			}
 		}

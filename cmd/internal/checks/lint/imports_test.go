@@ -40,6 +40,7 @@ var rules = []rule{
 	{rooms: []string{"sdk/wire", "sdk/abi", "sdk/digest", "sdk/usage"}, ours: []string{"sdk"}},
 	{rooms: []string{"sdk/budget"}, ours: []string{"sdk", "sdk/usage"}},
 	{rooms: []string{"sdk/access"}, ours: []string{"sdk"}, others: []string{"golang.org/x/crypto/argon2", "golang.org/x/crypto/bcrypt"}},
+	{rooms: []string{"sdk/access/granted"}, ours: []string{"sdk", "sdk/access"}},
 	{rooms: []string{"sdk/guest/..."}, ours: []string{"sdk", "sdk/abi", "sdk/guest/..."}},
 	{rooms: []string{"sdk/validators"}, ours: []string{"sdk", "sdk/guest"}},
 	{rooms: []string{"sdk/validators/schema/..."}, ours: []string{"sdk", "sdk/validators/..."}, others: everything},

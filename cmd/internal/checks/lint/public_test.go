@@ -12,7 +12,7 @@ import (
 
 // publicAPI lists the packages that other programs are meant to import.
 var publicAPI = []string{
-	"sdk", "sdk/access", "sdk/client", "sdk/clienttest", "sdk/digest", "sdk/history", "sdk/recipes", "sdk/wire", // for clients
+	"sdk", "sdk/access", "sdk/access/granted", "sdk/client", "sdk/clienttest", "sdk/digest", "sdk/history", "sdk/recipes", "sdk/wire", // for clients
 	"sdk/abi", "sdk/guest", "sdk/validators", "sdk/validators/schema", // for validators
 	"sdk/budget", "sdk/plugin", "sdk/plugin/pluginpb", "sdk/sdktest", "sdk/simtest", "sdk/usage", // for frontends
 	"sdk/plugin/plugintest",               // for their tests

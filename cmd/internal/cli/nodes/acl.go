@@ -24,8 +24,9 @@ func getACLCommand(env *cli.Env) *cobra.Command {
 		Use:     "getacl PATH",
 		Aliases: []string{"getAcl"},
 		Short:   "Print who may do what with a node",
-		Long:    "Print the ACL of a node, with one entry in each line.\n\n" + aclHelp,
-		Args:    cli.RangeArgs(1, 1),
+		Long: "Print the ACL of a node, with one entry in each line. In a space a client needs a role too, so the ACL may list more\n" +
+			"than the client can do. 'grove can' tells what both allow together.\n\n" + aclHelp,
+		Args: cli.RangeArgs(1, 1),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			acl, stat, err := c.GetACL(ctx, args[0])
 			if err != nil {

@@ -28,7 +28,8 @@ func exportCommand(env *cli.Env) *cobra.Command {
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			export, err := exportTree(ctx, c, args[0], withoutACL, env.Out.Stderr)
 			if err != nil {
-				return err
+				private := cli.PrivateNodes{Reader: cli.NodeReader{Client: c, Timeout: env.Conn.Timeout}}
+				return private.Explain(ctx, args[0], err)
 			}
 			if env.Out.JSON {
 				return export.WriteJSON(env.Out.Stdout)

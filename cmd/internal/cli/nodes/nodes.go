@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -134,44 +132,6 @@ func printChanged(out *cli.Output, path string, stat sdk.Stat, withStat bool) er
 
 func versionFlag(cmd *cobra.Command, version *int32) {
 	cmd.Flags().Int32VarP(version, "version", "v", sdk.AnyVersion, "do it only if the data of the node has this version; -1: any version")
-}
-
-func lsCommand(env *cli.Env) *cobra.Command {
-	var recursive, withStat bool
-	cmd := &cobra.Command{
-		Use:   "ls PATH",
-		Short: "Print the names of a node's children, sorted",
-		Long:  "Print the names of a node's children, sorted. With --recursive, print the paths of the node and of all below it.",
-		Args:  cli.RangeArgs(1, 1),
-		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
-			if recursive {
-				paths, err := subtree.ListTree(ctx, c, args[0])
-				if err != nil {
-					return err
-				}
-				return env.Out.PrintList(paths, struct {
-					Path  string   `json:"path"`
-					Paths []string `json:"paths"`
-				}{args[0], paths})
-			}
-			names, stat, err := c.Children(ctx, args[0])
-			if err != nil {
-				return err
-			}
-			slices.Sort(names)
-			err = env.Out.PrintList(names, struct {
-				Path     string   `json:"path"`
-				Children []string `json:"children"`
-			}{args[0], append([]string{}, names...)})
-			if err != nil || !withStat || env.Out.JSON {
-				return err
-			}
-			return printStat(env.Out.Stdout, stat)
-		}),
-	}
-	cmd.Flags().BoolVarP(&recursive, "recursive", "R", false, "print the node and everything below it, as paths")
-	statFlag(cmd, &withStat)
-	return cmd
 }
 
 func statCommand(env *cli.Env) *cobra.Command {

@@ -140,7 +140,8 @@ func scanCommand(env *cli.Env) *cobra.Command {
 		Short: "Print the existing nodes that a validator would refuse",
 		Long: "Check every node from PATH down (default /) as if it were created now, and print those that the validator would\n" +
 			"refuse. The validator is a module in a file, an installed rule, or one of --schema, --cel and --builtin.\n" +
-			"The command changes nothing. The exit status is 1 if a node would be refused.\n\n" +
+			"The command changes nothing. The exit status is 1 if a node would be refused, or if you may not read one.\n" +
+			"Below such a node, the scan goes on to the subtrees that your roles name.\n\n" +
 			"A scan knows neither a node's writer nor its earlier data. If a refusal depends on them, the node is counted as undecided.\n" +
 			"So it is if the refusal depends on nodes that were created after the node's last write.",
 		Args: tr.args(1),
@@ -149,11 +150,12 @@ func scanCommand(env *cli.Env) *cobra.Command {
 			root := append(rest, "/")[0]
 			var count rehearse.Count
 			err := tr.run(ctx, env.Out, c, name, func(r *rehearse.Rehearsal) (err error) {
-				count, err = r.Scan(ctx, cli.NodeReader{Client: c, Timeout: env.Conn.Timeout}, root, findingPrinter(env.Out))
+				private := &cli.PrivateNodes{Reader: cli.NodeReader{Client: c, Timeout: env.Conn.Timeout}}
+				count, err = r.ScanPast(ctx, private.Reader, private, root, findingPrinter(env.Out))
 				if err == nil && r.HasModule() && count.Refused+count.Warned+count.Undecided > 0 {
 					fmt.Fprintln(env.Out.Stderr, writerNote(r.Writer()))
 				}
-				return err
+				return cmp.Or(err, private.Err(ctx, root))
 			})
 			if err != nil {
 				return fmt.Errorf("%s: %w", strings.TrimSpace("validator scan "+name), err)

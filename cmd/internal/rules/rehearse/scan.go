@@ -37,7 +37,20 @@ type Count struct {
 
 // Scan judges every matching node from root down, and reports those that the rule refuses or warns of, however they were
 // written. Scan skips a node that is deleted meanwhile. The error is one of the source's, or of report.
-func (r *Rehearsal) Scan(ctx context.Context, source Source, root string, report func(Finding) error) (count Count, err error) {
+func (r *Rehearsal) Scan(ctx context.Context, source Source, root string, report func(Finding) error) (Count, error) {
+	return r.ScanPast(ctx, source, nil, root, report)
+}
+
+// Private leads a scan past the nodes that the user may not read.
+type Private interface {
+	// Pass notes the refusal for a node, and returns the names of the children at which the scan goes on.
+	Pass(ctx context.Context, path string, refusal error) []string
+}
+
+// ScanPast is Scan, but does not end at a node that the user may not read, unless private is nil.
+func (r *Rehearsal) ScanPast(ctx context.Context, source Source, private Private, root string,
+	report func(Finding) error,
+) (count Count, err error) {
 	source = r.withKeys(ctx, source)
 	reach, created := newReach(r.rule.Paths), make(creations)
 	for paths := []string{root}; len(paths) > 0; {
@@ -51,6 +64,9 @@ func (r *Rehearsal) Scan(ctx context.Context, source Source, root string, report
 		if errors.Is(err, sdk.CodeNoNode) && path != root {
 			continue
 		}
+		if private != nil && errors.Is(err, sdk.CodeNoAuth) {
+			names, matches, err = private.Pass(ctx, path, err), false, nil
+		}
 		if err != nil {
 			return count, fmt.Errorf("%s: %w", path, err)
 		}
@@ -61,7 +77,10 @@ func (r *Rehearsal) Scan(ctx context.Context, source Source, root string, report
 		if !matches {
 			continue
 		}
-		if err := r.scanNode(ctx, source, created, path, &count, report); err != nil {
+		err = r.scanNode(ctx, source, created, path, &count, report)
+		if private != nil && errors.Is(err, sdk.CodeNoAuth) {
+			private.Pass(ctx, path, err) // the children that can match are in paths already
+		} else if err != nil {
 			return count, err
 		}
 	}

@@ -7,12 +7,15 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/cmd/internal/rules/rehearse"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+	"github.com/grove-coordination/grove/sdk/access/granted"
 )
 
 // maxFindings limits the refused nodes that a trial lists.
@@ -109,7 +112,7 @@ func (Rules) Try(ctx context.Context, c http.Caller, r *http.Rule) (*http.Trial,
 		return nil, err
 	}
 	defer rehearsal.Close()
-	trial, source := &http.Trial{Findings: []http.RefusedNode{}}, &readable{session{caller: c}, map[string]bool{}, map[string]bool{}}
+	trial, source := &http.Trial{Findings: []http.RefusedNode{}}, newReadable(ctx, c)
 	for _, root := range rootsOf(rule.Paths) {
 		var count rehearse.Count
 		count, err = rehearsal.Scan(ctx, source, root, func(f rehearse.Finding) error {
@@ -152,11 +155,25 @@ func rootsOf(patterns []string) (roots []string) {
 type readable struct {
 	session
 	visited, private map[string]bool
+	grants           func() (granted.Paths, error) // asks the server once
 }
 
-// Children implements rehearse.Source.
+func newReadable(ctx context.Context, c http.Caller) *readable {
+	r := &readable{session: session{caller: c}, visited: map[string]bool{}, private: map[string]bool{}}
+	r.grants = sync.OnceValues(func() (granted.Paths, error) {
+		return granted.Read(func(request access.Request) (access.Reply, error) { return access.Do(ctx, r, request) })
+	})
+	return r
+}
+
+// Children implements rehearse.Source. Of a private node it returns the children that lead to the caller's grants.
 func (r *readable) Children(ctx context.Context, path string) ([]string, sdk.Stat, error) {
-	return visit(ctx, r, path, r.session.Children)
+	names, stat, err := visit(ctx, r, path, r.session.Children)
+	if !r.private[path] || !errors.Is(err, sdk.CodeNoNode) {
+		return names, stat, err
+	}
+	grants, _ := r.grants() // a cluster may have no accounts yet; the trial reports the private node in any case
+	return grants.Children(path), stat, nil
 }
 
 // Get implements rehearse.Source.

@@ -82,6 +82,12 @@ func (s *session) Children(ctx context.Context, path string) ([]string, sdk.Stat
 	return append([]string(nil), result.Children...), result.Stat, err
 }
 
+// Reconfig implements access.Conn.
+func (s *session) Reconfig(ctx context.Context, change sdk.Reshape) (string, sdk.Stat, error) {
+	result, err := s.Do(ctx, sdk.Op{Kind: sdk.OpReconfig, Members: &change})
+	return string(result.Data), result.Stat, err
+}
+
 // Set writes the data of a node.
 func (s *session) Set(ctx context.Context, path string, data []byte, version int32) (sdk.Stat, error) {
 	result, err := s.Do(ctx, sdk.Op{Kind: sdk.OpSetData, Path: path, Data: data, Version: version})
