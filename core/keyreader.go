@@ -11,6 +11,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/budget"
 )
 
 var _ sdk.KeyReader = (*Node)(nil)
@@ -39,11 +40,12 @@ func (n *Node) KeyStatus(_ context.Context, root sdk.KeyRoot) (sdk.KeyStatus, er
 type keyReader struct {
 	store     *store.Store
 	revisions *revisions.Archive
+	memory    *memoryGuard
 	turn      chan struct{} // held by the one large read that has an image: the tree frees no deleted node while images overlap
 }
 
-func newKeyReader(s *store.Store, earlier *revisions.Archive) *keyReader {
-	return &keyReader{store: s, revisions: earlier, turn: make(chan struct{}, 1)}
+func newKeyReader(s *store.Store, earlier *revisions.Archive, memory *memoryGuard) *keyReader {
+	return &keyReader{store: s, revisions: earlier, memory: memory, turn: make(chan struct{}, 1)}
 }
 
 // smallRead is the number of keys that a read may visit while it holds the state.
@@ -70,15 +72,19 @@ type keyRead struct {
 	revision int64
 	txn      *sdk.KeyTxn
 	earlier  *revisions.Reading // nil if the call names no revision
+	memory   resultMemory
 }
 
 func (r *keyReader) read(ctx context.Context, root sdk.KeyRoot, revision int64, txn *sdk.KeyTxn) (result *sdk.KeyResult, err error) {
 	if !txn.Valid() {
 		return nil, sdk.CodeBadArguments
 	}
-	call := keyRead{root: root, revision: revision, txn: txn}
+	meter := budget.MeterOf(ctx)
+	meter.Limit(r.memory.maxRead())
+	call := keyRead{root: root, revision: revision, txn: txn, memory: resultMemory{meter: meter}}
 	if revision > 0 || namesRevision(txn) {
 		call.earlier = r.revisions.Read(root, txn)
+		call.earlier.Meter = meter
 		defer call.earlier.Close()
 	}
 	for attempt := 0; ; attempt++ {
@@ -92,8 +98,14 @@ func (r *keyReader) read(ctx context.Context, root sdk.KeyRoot, revision int64, 
 			err = call.earlier.Finish(ctx, result, err)
 		}
 		if err == nil {
+			err = meter.Add(valueBytes(result)) // the reply copies them
+		}
+		if err == nil {
 			return result, nil
 		} else if !errors.Is(err, revisions.ErrAgain) {
+			return nil, err
+		}
+		if err := call.memory.discard(); err != nil {
 			return nil, err
 		}
 	}
@@ -153,7 +165,7 @@ func (r *keyReader) readLarge(ctx context.Context, call *keyRead) (*sdk.KeyResul
 
 // evaluate evaluates the transaction at its revision, or with 0 at that of the newest view.
 func (c *keyRead) evaluate(newest keys.View, zxid int64) (result *sdk.KeyResult, err error) {
-	view, options := newest, keys.Options{}
+	view, options := newest, keys.Options{Memory: &c.memory}
 	if earlier := c.earlier; earlier != nil {
 		options.Older = func(revision int64) (keys.View, error) { return earlier.At(newest, revision) }
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/budget"
 )
 
 // MemoryBudget says for how much data a node has memory. All sizes are bytes. The zero value means that it has no limit.
@@ -47,6 +48,8 @@ type memoryGuard struct {
 	cfg    *Config
 	store  *store.Store
 	logger *slog.Logger
+
+	clients *budget.Budget // whose large holds it fits beside the data; nil if the operator has chosen its size
 
 	gate   capacity.Gate
 	window capacity.Window
@@ -88,6 +91,9 @@ func (g *memoryGuard) watch(ctx context.Context) {
 	}
 	g.readBudget()
 	g.window.Fit(g.gate.SmallestLimit())
+	if g.clients != nil {
+		g.clients.LimitLarge(int64(g.maxRead() / 3)) // the rest is for their copies and garbage
+	}
 	g.window.Expire(time.Now())
 	g.logLevel(g.gate.State())
 }

@@ -24,5 +24,6 @@ func Uses(n *Node) []usage.Use {
 
 		// of users, at this member
 		n.gate.ConnectedUses(),
+		n.ClientBudget().Uses(),
 	)
 }

@@ -50,7 +50,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.resume = resume.New(ctx, resume.Config{ID: cfg.ID, Peers: n.log, Store: n.store, WithConnection: n.connections.with})
 	n.connections.resume, n.connections.plugins = n.resume, plugins
 	n.wireChanges()
-	n.keys = newKeyReader(n.store, n.revisions)
+	n.keys = newKeyReader(n.store, n.revisions, n.memory)
 	n.wireScheduler()
 	n.feeds, n.subtrees = &feedReaders{store: n.store, files: n.changes, scheduler: n.scheduler, outage: &n.leadership.outage}, newSubtrees(n.store)
 	n.shortage = shortage{memory: n.memory, minFree: cfg.MinFree}

@@ -3,6 +3,7 @@ package http
 import (
 	"context"
 	"errors"
+	"math"
 	"net"
 	"net/http"
 	"sync"
@@ -73,6 +74,23 @@ func (a *account) work(ctx context.Context, extra int) error {
 	defer a.charging.Unlock()
 	return a.set(ctx, sdk.ForWork, a.kept, max(a.extra, extra))
 }
+
+// Reserve implements budget.Reserver.
+func (a *account) Reserve(ctx context.Context, bytes int) error { return a.work(ctx, bytes) }
+
+// TryReserve implements budget.Reserver.
+func (a *account) TryReserve(bytes int) bool {
+	if !a.charging.TryLock() {
+		return false
+	}
+	defer a.charging.Unlock()
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	return a.set(ended, sdk.ForWork, a.kept, max(a.extra, bytes)) == nil
+}
+
+// MaxReply implements budget.Reserver. The hold has the limit, so Reserve reports it.
+func (a *account) MaxReply() int { return math.MaxInt }
 
 // standBack moves the charge to a new hold before the request waits for a place. The old hold may be the one that can
 // exceed the budget, and the requests that have the places may need that right to finish.

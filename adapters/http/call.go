@@ -77,7 +77,7 @@ func (c *call) do(op sdk.Op) (m sdk.Message, err error) {
 				return err
 			}
 		}
-		if m, err = s.do(c.ctx, &op); err != nil {
+		if m, err = s.doFor(c.ctx, c.account, &op); err != nil {
 			return err
 		}
 		c.warnings.add(&m)

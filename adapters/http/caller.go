@@ -8,6 +8,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/internal/bylogin"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/budget"
 )
 
 // sessionCost is what a session takes without its login, in bytes. Most of it is the stacks of its goroutines.
@@ -93,6 +94,23 @@ func (c *caller) end() {
 
 // do carries out an operation and waits for the reply. errNotSent says that the operation had no effect.
 func (c *caller) do(ctx context.Context, op *sdk.Op) (sdk.Message, error) {
+	return c.doFor(ctx, nil, op)
+}
+
+// doFor works like do, and lets the host reserve a large result in the memory of a request, which may be nil.
+func (c *caller) doFor(ctx context.Context, memory budget.Reserver, op *sdk.Op) (m sdk.Message, err error) {
+	if !op.Kind.Info().Costly {
+		return c.submit(ctx, op)
+	}
+	err = budget.Do(ctx, memory, func(ctx context.Context) (err error) {
+		m, err = c.submit(ctx, op)
+		return err
+	})
+	return m, err
+}
+
+// submit makes one attempt of do.
+func (c *caller) submit(ctx context.Context, op *sdk.Op) (sdk.Message, error) {
 	if c.maxData > 0 && op.Kind.Writes() && op.Size() > c.maxData {
 		return sdk.Message{}, errTooLarge(fmt.Sprintf("%s: it has more than %d bytes", sdk.ReasonTooLarge, c.maxData))
 	}

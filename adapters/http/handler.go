@@ -10,6 +10,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/http/internal/places"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
+	"github.com/grove-coordination/grove/sdk/budget"
 )
 
 // router answers all requests. It finds the route and the sender of a request, receives the body, waits for a place, lets
@@ -159,6 +160,7 @@ func (h *router) accept(c *call, route route) error {
 		return err
 	}
 	c.login.user = access.FindUser(c.ctx, h.logins.host, c.proof.who)
+	budget.SetUser(c.account.client, c.login.user)
 	if err := refuseConditionHeaders(c.r); err != nil {
 		return err
 	}

@@ -31,7 +31,7 @@ func (t taskCaller) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
 	defer cancel()
 	var m sdk.Message
 	err := t.call.until(ctx).as(func(s *caller) (err error) {
-		m, err = s.do(ctx, &op)
+		m, err = s.doFor(ctx, t.call.account, &op)
 		t.call.warnings.add(&m)
 		return err
 	})

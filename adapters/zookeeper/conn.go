@@ -80,6 +80,7 @@ func (c *conn) serve(ctx context.Context, host sdk.Host) error {
 	c.client = sdk.Admit(host, c.server.Name(), c.address, c.giveUp)
 	defer c.client.Close()
 	c.request = c.client.Hold()
+	c.in.hold, _ = c.client.Hold().(spareHold)
 	c.out.encoded, c.out.taken = c.client.Hold(), c.client.Hold()
 	session, err := c.handshake(ctx, host)
 	if err != nil {

@@ -33,9 +33,16 @@ type readAhead struct {
 	changed sync.Cond  // a read of the goroutine has ended
 	reading bool       // the reader or the goroutine reads the socket
 	wanted  bool       // the goroutine continues
+	hold    spareHold  // counts held against the budget; may be nil
 	chunks  [][]byte
 	held    int   // bytes in chunks, with their overhead
 	err     error // follows the chunks
+}
+
+// spareHold is a hold of package budget, which can grow without waiting.
+type spareHold interface {
+	sdk.Hold
+	TrySet(use sdk.MemoryUse, bytes int) bool
 }
 
 func newReadAhead(socket io.Reader, total *atomic.Int64) *readAhead {
@@ -90,6 +97,14 @@ func (r *readAhead) take(p []byte) int {
 func (r *readAhead) charge(size int) {
 	r.held += size
 	r.total.Add(int64(size))
+	if r.hold != nil {
+		r.hold.Note(sdk.ForWork, r.held)
+	}
+}
+
+// reserve reports whether the budget has room for one more chunk. The caller holds mu.
+func (r *readAhead) reserve() bool {
+	return r.hold == nil || r.hold.TrySet(sdk.ForWork, r.held+aheadChunk+chunkOverhead)
 }
 
 // want starts or stops reading ahead.
@@ -110,7 +125,7 @@ func (r *readAhead) fill() {
 	buffer := make([]byte, aheadChunk)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for r.mayFill() {
+	for r.mayFill() && r.reserve() {
 		n, err := r.readSocket(buffer)
 		r.changed.Signal()
 		if r.err != nil { // it was closed

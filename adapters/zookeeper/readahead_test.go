@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/budget"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -50,6 +51,21 @@ func TestReadAheadKeepsItsLimits(t *testing.T) {
 		all[1].close()
 		if total.Load() != 0 {
 			t.Errorf("%d bytes are left", total.Load())
+		}
+	})
+}
+
+func TestReadAheadStaysWithinTheBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		memory := budget.New(1 << 20)
+		r := newReadAhead(bytes.NewReader(make([]byte, 2<<20)), new(atomic.Int64))
+		r.hold = memory.Open("", nil).Hold()
+		r.want(true)
+		synctest.Wait()
+		held := memory.Used(sdk.ForWork)
+		r.close()
+		if left := memory.Used(sdk.ForWork); held != memory.ClientLimit() || left != 0 {
+			t.Errorf("the connection has held %d bytes, and leaves %d", held, left)
 		}
 	})
 }

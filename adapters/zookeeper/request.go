@@ -7,6 +7,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/cookie"
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/budget"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -26,6 +27,9 @@ const (
 func (c *conn) submit(ctx context.Context, session sdk.Session, frame []byte, clock uint64, op *sdk.Op) (sequel, error) {
 	h, body, err := wire.DecodeRequestHeader(frame)
 	if err != nil {
+		return hangUp, err
+	}
+	if err := c.reserveParts(h.Kind, len(frame)); err != nil {
 		return hangUp, err
 	}
 	next, flags := c.admit(ctx, h, len(frame), body, op)
@@ -68,6 +72,21 @@ func (c *conn) submit(ctx context.Context, session sdk.Session, frame []byte, cl
 		c.pings.watch()
 	}
 	return next, session.Submit(ctx, cookie.New(h.Xid, flags, clock), op)
+}
+
+// partsFactor is how many times its length a request of the smallest parts takes when it is decoded.
+const partsFactor = 20
+
+// reserveParts waits until the budget has room to decode a large request that has parts.
+func (c *conn) reserveParts(kind sdk.OpKind, length int) error {
+	if length <= keptBuffer || !kind.Info().Request.Ops {
+		return nil
+	}
+	err := c.out.await(c.request, sdk.ForWork, partsFactor*length)
+	if exceeded, ok := errors.AsType[*budget.Exceeded](err); ok && !exceeded.Total { // its parts may be few and large
+		return c.out.await(c.request, sdk.ForWork, int(exceeded.Limit))
+	}
+	return err
 }
 
 // requestSize returns about how much memory a decoded request takes.

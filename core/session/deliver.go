@@ -84,6 +84,10 @@ func (s *Served) take(dst []sdk.Message) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n, replies := s.outbox.take(dst)
+	comeBack := s.reserved.taken(replies)
+	if comeBack {
+		s.wakeFrontend()
+	}
 	if n == 0 {
 		return 0, s.err
 	}

@@ -30,6 +30,8 @@ type gate interface {
 	Applied(kind sdk.OpKind, took time.Duration, alone bool)
 	Answered(kind sdk.OpKind, code sdk.Code, refusal *sdk.Refusal, took time.Duration)
 
+	ResultSize(who []sdk.Identity, op *sdk.Op) int
+	ReserveResult(ctx context.Context, bytes int) (sdk.Hold, error)
 	Holds(work, replies int)
 	MaxMemory() int64
 	Exceeds(use sdk.MemoryUse)
@@ -67,6 +69,8 @@ func (openGate) SlowLog() bool                                                 {
 func (openGate) Waits() bool                                                   { return false }
 func (openGate) Applied(sdk.OpKind, time.Duration, bool)                       {}
 func (openGate) Answered(sdk.OpKind, sdk.Code, *sdk.Refusal, time.Duration)    {}
+func (openGate) ResultSize([]sdk.Identity, *sdk.Op) int                        { return 0 }
+func (openGate) ReserveResult(context.Context, int) (sdk.Hold, error)          { return nil, nil }
 func (openGate) Holds(int, int)                                                {}
 func (openGate) MaxMemory() int64                                              { return math.MaxInt64 }
 func (openGate) Exceeds(sdk.MemoryUse)                                         {}

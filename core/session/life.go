@@ -39,6 +39,7 @@ func (s *Served) end(why error) {
 		p.turn.end(false)
 	}
 	s.waiting = queue{}
+	s.reserved.free()
 	s.charge()
 	if s.over != nil {
 		s.over()

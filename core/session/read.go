@@ -27,10 +27,23 @@ func (s *Served) submitRead(ctx context.Context, cookie uint64, op *sdk.Op) erro
 	if op.Kind.Info().Costly {
 		clock.start()
 	}
+	if op.Kind == sdk.OpGetLease { // nothing of the session waits
+		renewed = s.lastRenewal(ctx, op)
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+	}
+	if info := op.Kind.Info(); info.Costly && info.Reads {
+		if err := s.reserveResult(ctx, op); err != nil {
+			return err
+		}
+	}
 	switch {
 	case op.Kind.Info().Lists:
 		s.core.Prepare(s.Identities(), op)
 		clock.prepared = Elapsed()
+	case op.Kind == sdk.OpMultiRead:
+		clock.prepared = Elapsed() // it may have waited for memory
 	case op.Kind == sdk.OpKeeperMultiRead:
 		for i := range op.Ops {
 			if op.Ops[i].Kind.Info().Lists {
@@ -40,10 +53,6 @@ func (s *Served) submitRead(ctx context.Context, cookie uint64, op *sdk.Op) erro
 		clock.prepared = Elapsed()
 	case op.Kind == sdk.OpSetWatches, op.Kind == sdk.OpSetWatches2:
 		return s.submitWatches(ctx, cookie, op, &clock)
-	case op.Kind == sdk.OpGetLease: // nothing of the session waits
-		if renewed = s.lastRenewal(ctx, op); ctx.Err() != nil {
-			return ctx.Err()
-		}
 	case op.Kind == sdk.OpAuth:
 		var err error
 		if login, err = s.checkLogin(ctx, op); err != nil {

@@ -60,6 +60,7 @@ type Served struct {
 	frontendPolls bool   // the frontend polls after each Submit, so nobody has to wake it for what Submit itself answers
 	notify        func() // see Notify
 	pingsDue      bool   // a timer will call answerPings
+	reserved      reservations
 	rejudger      rejudger
 	refusals      refusals
 	warnings      warnings

@@ -15,6 +15,7 @@ type Exceeded struct {
 	Bytes int64 // that the client holds, or has asked for
 	Limit int64 // of one client, or of all if Total is set
 	Total bool
+	User  string // of the client; "" for none
 }
 
 // Error names the use, the size and the limit.
@@ -26,7 +27,11 @@ func (e *Exceeded) Error() string {
 	if e.Total {
 		limit = "all clients together have reached"
 	}
-	return fmt.Sprintf("%v: it takes %d KiB of memory for %s, and %s %d KiB", sdk.ErrOverwhelmed, e.Bytes>>10, what, limit, e.Limit>>10)
+	who := "it"
+	if e.User != "" {
+		who = "a client of the user " + e.User
+	}
+	return fmt.Sprintf("%v: %s takes %d KiB of memory for %s, and %s %d KiB", sdk.ErrOverwhelmed, who, e.Bytes>>10, what, limit, e.Limit>>10)
 }
 
 // Unwrap returns sdk.ErrOverwhelmed.
@@ -40,11 +45,13 @@ type Account struct {
 	number     uint64 // older accounts have lower ones
 	address    string
 	disconnect func(error)
-	sent       atomic.Int64 // see Sent
+	sent       atomic.Int64           // see Sent
+	name       atomic.Pointer[string] // of the user; it changes under the budget's lock
 
 	// The budget's lock guards the rest.
-	held       usage
-	waiting    int       // calls of Set
+	held       amounts
+	waiting    int       // calls of Set and Reserve
+	excused    int       // those of them that keep the client from sending or reading
 	since      time.Time // from when the client has had the time to free the bytes in due
 	due        int64     // bytes in transit that it has to free before since moves on
 	sentBefore int64     // the value of sent when due was set
@@ -81,11 +88,16 @@ func (a *Account) close(why error) {
 		return
 	}
 	b := a.budget
-	if a.err = why; a.waiting == 0 && a.held == (usage{}) {
+	if a.err = why; a.waiting == 0 && a.held == (amounts{}) {
 		return
 	}
 	for use, bytes := range a.held {
 		a.add(sdk.MemoryUse(use), -bytes)
+	}
+	for h := range b.large.sizes {
+		if h.account == a {
+			b.large.set(h, 0)
+		}
 	}
 	if b.overdraft != nil && b.overdraft.account == a {
 		b.overdraft = nil
@@ -98,11 +110,12 @@ func (a *Account) add(use sdk.MemoryUse, bytes int64) {
 	b, before := a.budget, a.held.inTransit()
 	a.held[use] += bytes
 	b.used[use] += bytes
+	b.users.add(a.user(), use, bytes)
 	now := a.held.inTransit()
 	if a.due -= max(before-now, 0); a.due <= 0 && now > 0 {
 		a.since, a.due, a.sentBefore = time.Now(), now, a.sent.Load()
 	}
-	if a.held == (usage{}) {
+	if a.held == (amounts{}) {
 		delete(b.holders, a)
 	} else {
 		b.holders[a] = struct{}{}
@@ -120,7 +133,7 @@ func (a *Account) add(use sdk.MemoryUse, bytes int64) {
 
 // stalled reports whether the client has kept a request or replies too long. A client that waits for the budget has not.
 func (a *Account) stalled(now time.Time) bool {
-	return a.held.inTransit() > 0 && a.waiting == 0 && now.Sub(a.since) >= stallTime+a.readingTime()
+	return a.held.inTransit() > 0 && a.excused == 0 && now.Sub(a.since) >= stallTime+a.readingTime()
 }
 
 // readingTime returns the time that the client has earned by reading. It earns less while others need the memory, and

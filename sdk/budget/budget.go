@@ -6,15 +6,20 @@
 //
 //   - One client may hold half of the budget.
 //   - A hold of at most 64 KiB never waits. So pings, renewals and ordinary requests always pass.
-//   - A larger hold waits while the budget is used up. Addresses whose clients have stalled come last, and otherwise
-//     smaller holds and older clients come first.
-//   - One hold at a time may exceed the budget, because the clients that wait could hold all of it.
+//   - A larger hold waits while the budget is used up. The user that asks least comes first. Owners whose clients have
+//     stalled come last, and otherwise smaller holds and older clients come first.
+//   - A user whose requests and replies take at most a sixteenth of the budget is light. While the light users together take
+//     at most an eighth, they do not wait, and are not disconnected to make room.
+//   - One hold at a time may exceed the budget, because the clients that wait could hold all of it. If it takes over
+//     half of the room for large holds, it first waits until the others have shrunk to a quarter; see [Budget.LimitLarge].
 //   - While the budget is used up, it disconnects clients that have stalled: they have kept a request or replies for a
 //     second. A client that reads a large reply has longer; see [Account.Sent].
 //   - Watches and identities may take three quarters of the budget. Beyond that it disconnects clients too.
 //
-// Among the clients that it may disconnect, the budget chooses the address that holds most, and there the client that holds
-// most. So a client gains nothing by opening many connections.
+// Among the clients that it may disconnect, the budget chooses the owner that holds most, and there the client that holds
+// most. The owner is the client's user, or without one its address. So a client gains nothing by opening many connections.
+//
+// The core reserves the memory of a large result before it allocates it; see [Do].
 //
 // A frontend that knows the length of a request should reserve all of it at once, after the first 64 KiB have arrived.
 //
@@ -41,13 +46,16 @@ const (
 	reclaimPeriod = 100 * time.Millisecond // between two searches for clients to disconnect
 )
 
-// usage has the bytes of each sdk.MemoryUse.
-type usage [sdk.ForState + 1]int64
+// amounts has the bytes of each sdk.MemoryUse.
+type amounts [sdk.ForState + 1]int64
 
-func (u *usage) total() int64 { return u.inTransit() + u[sdk.ForWork] + u[sdk.ForState] }
+func (u *amounts) total() int64 { return u.transient() + u[sdk.ForState] }
+
+// transient returns the bytes of requests and replies.
+func (u *amounts) transient() int64 { return u.inTransit() + u[sdk.ForWork] }
 
 // inTransit returns the bytes that only the client can free, by sending or by reading.
-func (u *usage) inTransit() int64 { return u[sdk.ForRequest] + u[sdk.ForReply] }
+func (u *amounts) inTransit() int64 { return u[sdk.ForRequest] + u[sdk.ForReply] }
 
 // Budget is the memory for all clients. Many goroutines may use it at once.
 type Budget struct {
@@ -58,20 +66,25 @@ type Budget struct {
 	crowded  signal // tells Run that watches and identities take too much
 
 	mu        sync.Mutex // guards the fields below, and those of the accounts; no other lock is taken under it
-	used      usage
+	used      amounts
+	users     users
 	holders   map[*Account]struct{} // the accounts that hold something
 	overdraft *Hold                 // the hold that may exceed the budget; nil: none
-	waiters   []*waiter             // in the order of compare
-	stalledAt map[string]bool       // the addresses of the clients that have stalled since the budget was last free
-	turns     uint64                // counts the overdrafts
-	arrivals  uint64                // counts the waiters
+	large     largeHolds
+	draining  *waiter        // it has the overdraft, and waits until other holds have shrunk; nil: none
+	waiters   []*waiter      // in the order of compare
+	stalledAt map[owner]bool // the owners of the clients that have stalled since the budget was last free
+	turns     uint64         // counts the overdrafts
+	arrivals  uint64         // counts the waiters
 }
 
 // New returns a budget of so many bytes. It disconnects clients only while Run runs.
 func New(limit int64) *Budget {
 	return &Budget{
 		limit: limit, pressed: make(signal, 1), crowded: make(signal, 1),
-		holders: make(map[*Account]struct{}), stalledAt: make(map[string]bool),
+		holders: make(map[*Account]struct{}), stalledAt: make(map[owner]bool),
+		large: largeHolds{sizes: make(map[*Hold]int64), room: limit},
+		users: users{held: make(map[string]amounts), maxLight: limit / 16},
 	}
 }
 

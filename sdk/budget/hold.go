@@ -41,22 +41,55 @@ func (h *Hold) Note(use sdk.MemoryUse, size int) {
 
 // Set implements sdk.Hold.
 func (h *Hold) Set(ctx context.Context, use sdk.MemoryUse, size int) error {
+	bytes, _ := h.has(use, size)
+	if limit := h.account.budget.ClientLimit(); bytes > max(h.bytes, small, limit) {
+		return &Exceeded{Use: use, Bytes: bytes, Limit: limit, User: h.account.user()}
+	}
+	return h.await(ctx, use, size, true)
+}
+
+// Reserve works like Set for a caller that limits the size itself, which may exceed one client's limit. While it waits for
+// memory for work, the client must go on reading its earlier replies.
+func (h *Hold) Reserve(ctx context.Context, use sdk.MemoryUse, size int) error {
+	return h.await(ctx, use, size, use != sdk.ForWork)
+}
+
+// TrySet works like Set for memory that the caller can do without. It neither waits nor exceeds the budget, and reports
+// whether the hold has the size.
+func (h *Hold) TrySet(use sdk.MemoryUse, size int) bool {
+	bytes, _ := h.has(use, size)
+	if bytes <= max(h.bytes, small) {
+		h.Note(use, size)
+		return true
+	}
+	b := h.account.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if bytes > b.ClientLimit() || b.used.total()+bytes-h.bytes >= b.limit {
+		return false
+	}
+	h.change(use, bytes)
+	return true
+}
+
+// await gives the hold a size as soon as the budget has room.
+func (h *Hold) await(ctx context.Context, use sdk.MemoryUse, size int, excuses bool) error {
 	a, b := h.account, h.account.budget
 	bytes, _ := h.has(use, size)
 	if bytes <= max(h.bytes, small) {
 		h.Note(use, size)
 		return nil
 	}
-	if bytes > b.ClientLimit() {
-		return &Exceeded{Use: use, Bytes: bytes, Limit: b.ClientLimit()}
-	}
-	w := &waiter{hold: h, use: use, bytes: bytes, done: make(chan error, 1)}
+	w := &waiter{hold: h, use: use, bytes: bytes, excuses: excuses, done: make(chan error, 1)}
 	b.mu.Lock()
 	b.arrivals++
 	w.arrival = b.arrivals
 	at, _ := slices.BinarySearchFunc(b.waiters, w, b.compare)
 	b.waiters = slices.Insert(b.waiters, at, w)
 	a.waiting++
+	if excuses {
+		a.excused++
+	}
 	if b.admit(); len(w.done) == 0 {
 		w.waited = true
 		b.pressed.send()
@@ -72,6 +105,7 @@ func (h *Hold) Set(ctx context.Context, use sdk.MemoryUse, size int) error {
 	if at := slices.Index(b.waiters, w); at >= 0 {
 		b.waiters = slices.Delete(b.waiters, at, at+1)
 		w.finish(ctx.Err())
+		b.admit() // it may have held the others back
 	}
 	return <-w.done
 }
@@ -88,7 +122,13 @@ func (h *Hold) change(use sdk.MemoryUse, bytes int64) {
 		a.add(use, bytes)
 	}
 	h.use, h.bytes = use, bytes
-	if b.overdraft == h && (bytes <= small || use == sdk.ForState) || !b.UsedUp() {
+	over := bytes <= small || use == sdk.ForState
+	if over {
+		b.large.set(h, 0)
+	} else if b.large.sizes[h] > 0 {
+		b.large.set(h, bytes)
+	}
+	if b.draining == nil && (b.overdraft == h && over || !b.UsedUp() && b.large.bytes < b.large.room) {
 		b.overdraft = nil
 	}
 }
@@ -100,16 +140,28 @@ type waiter struct {
 	bytes   int64
 	arrival uint64
 	waited  bool
+	excuses bool       // its client does not stall meanwhile
 	done    chan error // of capacity one
 }
 
 // finish lets Set return. Without an error the hold grows.
 func (w *waiter) finish(err error) {
-	a := w.hold.account
+	a, b := w.hold.account, w.hold.account.budget
+	if b.draining == w {
+		b.draining = nil
+		if err != nil {
+			b.overdraft = nil
+		}
+	}
 	if err == nil {
+		b.large.set(w.hold, w.bytes)
 		w.hold.change(w.use, w.bytes)
 	}
-	if a.waiting--; w.waited {
+	a.waiting--
+	if w.excuses {
+		a.excused--
+	}
+	if w.excuses && w.waited {
 		a.since = time.Now() // the wait was not the client's fault
 	}
 	w.done <- err
@@ -119,7 +171,7 @@ func (w *waiter) finish(err error) {
 func (b *Budget) compare(x, y *waiter) int {
 	rank := func(w *waiter) int {
 		size := bits.Len64(uint64(w.bytes - 1))
-		if b.stalledAt[w.hold.account.address] {
+		if b.stalledAt[w.hold.account.owner()] {
 			return 64 + size
 		}
 		return size
@@ -127,23 +179,50 @@ func (b *Budget) compare(x, y *waiter) int {
 	return cmp.Or(cmp.Compare(rank(x), rank(y)), cmp.Compare(x.hold.account.number, y.hold.account.number))
 }
 
-// admit finishes the waiters that fit, and those whose account has the overdraft or is closed. A free overdraft goes in
-// turn to the first waiter and to the one that has waited longest, so none waits for ever.
+// admit finishes the waiters that may pass, and those whose account is closed. It then hands out a free overdraft.
 func (b *Budget) admit() {
 	b.waiters = slices.DeleteFunc(b.waiters, func(w *waiter) bool {
 		a := w.hold.account
-		over := a.err != nil || b.used.total()+w.bytes-w.hold.bytes <= b.limit || b.overdraft != nil && b.overdraft.account == a
+		over := a.err != nil || b.mayPass(w)
 		if over {
 			w.finish(a.err)
 		}
 		return over
 	})
 	if b.overdraft == nil && len(b.waiters) > 0 {
-		next := b.waiters[0]
-		if b.turns++; b.turns%2 == 0 {
-			next = slices.MinFunc(b.waiters, func(x, y *waiter) int { return cmp.Compare(x.arrival, y.arrival) })
-		}
-		b.overdraft = next.hold
+		b.draining = b.nextTurn()
+		b.overdraft = b.draining.hold
 		b.admit()
 	}
+}
+
+// mayPass reports whether a waiter gets its memory now.
+func (b *Budget) mayPass(w *waiter) bool {
+	a, more := w.hold.account, w.bytes-w.hold.bytes
+	fits := b.used.total()+more <= b.limit && b.large.bytes+w.bytes-b.large.sizes[w.hold] <= b.large.room
+	if a.hasOverdraft() {
+		return fits || w.bytes <= b.large.room/2 || b.large.busy() <= b.large.room/4
+	}
+	return fits && b.draining == nil || w.use != sdk.ForState && b.users.staysLight(a.user(), more)
+}
+
+func (a *Account) hasOverdraft() bool {
+	return a.budget.overdraft != nil && a.budget.overdraft.account == a
+}
+
+// nextTurn returns the waiter that gets the overdraft. That is in turn the first of the user that asks least, and the one
+// that has waited longest, so none waits for ever.
+func (b *Budget) nextTurn() *waiter {
+	b.turns++
+	if b.turns%2 == 0 {
+		return slices.MinFunc(b.waiters, func(x, y *waiter) int { return cmp.Compare(x.arrival, y.arrival) })
+	}
+	demand := make(map[string]int64) // what each user holds and waits for
+	for _, w := range b.waiters {
+		user := w.hold.account.user()
+		demand[user] = cmp.Or(demand[user], b.users.transient(user)) + w.bytes - w.hold.bytes
+	}
+	return slices.MinFunc(b.waiters, func(x, y *waiter) int {
+		return cmp.Compare(demand[x.hold.account.user()], demand[y.hold.account.user()])
+	})
 }

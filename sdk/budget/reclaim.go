@@ -13,7 +13,7 @@ func (b *Budget) reclaim(now time.Time) (again bool) {
 	b.mu.Lock()
 	var closed []*Account
 	drop := func(a *Account, use sdk.MemoryUse, limit int64, total bool) {
-		a.close(&Exceeded{Use: use, Bytes: a.held[use], Limit: limit, Total: total})
+		a.close(&Exceeded{Use: use, Bytes: a.held[use], Limit: limit, Total: total, User: a.user()})
 		closed = append(closed, a)
 	}
 	for a := range b.holders {
@@ -31,23 +31,24 @@ func (b *Budget) reclaim(now time.Time) (again bool) {
 		drop(a, sdk.ForState, b.stateLimit(), true)
 	}
 	if b.UsedUp() || len(b.waiters) > 0 {
+		limit, makesRoom := b.shortage()
 		stalled := func(a *Account) int64 {
-			if a.stalled(now) {
+			if a.stalled(now) && makesRoom(a) && (!b.users.staysLight(a.user(), 0) || a.hasOverdraft()) {
 				return a.held.inTransit()
 			}
 			return 0
 		}
-		wanted := b.used.total() - b.limit + b.limit/8
+		wanted := max(b.used.total()-b.limit, b.large.bytes-b.large.room) + limit/8
 		for _, w := range b.waiters {
 			wanted += w.bytes - w.hold.bytes
 		}
 		dropped := b.largest(wanted, stalled)
 		for _, a := range dropped {
-			b.stalledAt[a.address] = true
+			b.stalledAt[a.owner()] = true
 		}
 		slices.SortStableFunc(b.waiters, b.compare)
 		for _, a := range dropped {
-			drop(a, a.stalledUse(), b.limit, true)
+			drop(a, a.stalledUse(), limit, true)
 		}
 	} else {
 		clear(b.stalledAt)
@@ -60,6 +61,20 @@ func (b *Budget) reclaim(now time.Time) (again bool) {
 	return again
 }
 
+// shortage returns the limit that the clients have reached, and a test for those whose end would make room. The caller
+// holds mu.
+func (b *Budget) shortage() (limit int64, makesRoom func(*Account) bool) {
+	exceeds := func(w *waiter) bool { return b.used.total()+w.bytes-w.hold.bytes > b.limit }
+	if b.UsedUp() || slices.ContainsFunc(b.waiters, exceeds) {
+		return b.limit, func(*Account) bool { return true }
+	}
+	hasLarge := make(map[*Account]bool)
+	for h := range b.large.sizes {
+		hasLarge[h.account] = true
+	}
+	return b.large.room, func(a *Account) bool { return hasLarge[a] }
+}
+
 // stalledUse returns the larger of the two uses for which a client can stall. The caller holds the budget's lock.
 func (a *Account) stalledUse() sdk.MemoryUse {
 	if a.held[sdk.ForRequest] > a.held[sdk.ForReply] {
@@ -68,7 +83,7 @@ func (a *Account) stalledUse() sdk.MemoryUse {
 	return sdk.ForReply
 }
 
-// largest returns accounts whose sizes add up to the wanted bytes, or all that have a size. It takes each from the address
+// largest returns accounts whose sizes add up to the wanted bytes, or all that have a size. It takes each from the owner
 // that then has most. The caller holds mu.
 func (b *Budget) largest(wanted int64, size func(*Account) int64) []*Account {
 	if wanted <= 0 {
@@ -80,12 +95,12 @@ func (b *Budget) largest(wanted int64, size func(*Account) int64) []*Account {
 			accounts = append(accounts, a)
 		}
 	}
-	// An account's rank is what its address has when all larger accounts of that address are gone.
+	// An account's rank is what its owner has when all larger accounts of that owner are gone.
 	slices.SortFunc(accounts, func(x, y *Account) int { return cmp.Compare(size(x), size(y)) })
-	atAddress, rank := make(map[string]int64), make(map[*Account]int64)
+	ofOwner, rank := make(map[owner]int64), make(map[*Account]int64)
 	for _, a := range accounts {
-		atAddress[a.address] += size(a)
-		rank[a] = atAddress[a.address]
+		ofOwner[a.owner()] += size(a)
+		rank[a] = ofOwner[a.owner()]
 	}
 	slices.SortFunc(accounts, func(x, y *Account) int { return cmp.Compare(rank[y], rank[x]) })
 	for i, a := range accounts {

@@ -73,6 +73,7 @@ func (g *Gate) complete(state *fsm.State, given []sdk.Identity) []sdk.Identity {
 // Welcome takes note that a connection has got the identities who, which Identify has returned for given. The caller
 // holds the state.
 func (s *Session) Welcome(given, who []sdk.Identity) {
+	s.client.account.SetUser(access.UserOf(who))
 	if s.stranger.Load() && s.require.Admits(slices.Concat(given, who)) {
 		s.stranger.Store(false)
 	}

@@ -33,6 +33,10 @@ type Options struct {
 	Leases interface{ CheckLease(id int64) sdk.Code }
 	// NoResult says that nobody reads the result. The writes and the error are the same.
 	NoResult bool
+	// Memory is asked before the result grows, and its error ends the evaluation. Without it, the result has no limit.
+	Memory interface {
+		Reserve(keys, nameBytes int) error
+	}
 }
 
 // Write is the put or the delete of one key, or the delete of a range. A [Cursor] expands ranges.
@@ -45,7 +49,7 @@ type Write struct {
 	Kept     bool   // the put keeps the data that the key has
 }
 
-// Evaluate returns the result of a transaction, and its writes in their order. The error is an sdk.Code, or that of Older.
+// Evaluate returns the result of a transaction, and its writes in their order. The error is an sdk.Code, or an option's.
 func Evaluate(view View, txn *sdk.KeyTxn, options Options) (*sdk.KeyResult, []Write, error) {
 	e := evaluation{view: view, Options: options, base: view.Revision()}
 	result := e.run(txn)
@@ -222,7 +226,7 @@ func (e *evaluation) put(step *sdk.KeyStep) (done sdk.KeyStepResult) {
 		e.err = sdk.CodeNoKey
 	}
 	if e.writes = append(e.writes, write); step.Previous && exists {
-		done.Keys = []sdk.Key{old}
+		done.Keys = e.appendKey(nil, old)
 	}
 	return done
 }
@@ -235,7 +239,7 @@ func (e *evaluation) delete(step *sdk.KeyStep) sdk.KeyStepResult {
 	writes, before, keeps := e.writes, overlay{written: e.written, deleted: e.deleted}, step.Previous && !e.NoResult
 	var done sdk.KeyStepResult
 	if keeps && len(writes) == 0 && !step.Span.Single() && !step.Span.Empty() {
-		done.Keys = slices.Grow(done.Keys, int(e.view.Count(step.Span)))
+		done.Keys = e.newKeys(e.view.Count(step.Span))
 	}
 	adjacent := false // the last write deletes the key before this one
 	ascend(e.view, step.Span, func(key sdk.Key) bool {
@@ -250,9 +254,9 @@ func (e *evaluation) delete(step *sdk.KeyStep) sdk.KeyStepResult {
 		}
 		done.Count++
 		if keeps {
-			done.Keys = append(done.Keys, key)
+			done.Keys = e.appendKey(done.Keys, key)
 		}
-		return true
+		return e.err == nil
 	})
 	for i := len(e.writes); i < len(writes); i++ {
 		if writes[i].Last != "" {
@@ -285,9 +289,9 @@ func (e *evaluation) get(step *sdk.KeyStep) (done sdk.KeyStepResult) {
 	}
 	if q.Revision <= 0 && len(e.writes) > 0 && e.changes(step.Span) {
 		all := e.current(step.Span)
-		return selectKeys(all, step.Span, q, all.count(step.Span))
+		return e.selectKeys(all, step.Span, q, all.count(step.Span))
 	}
-	return selectKeys(view, step.Span, q, count)
+	return e.selectKeys(view, step.Span, q, count)
 }
 
 var allKeys = sdk.KeyPrefix("")

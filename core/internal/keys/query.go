@@ -15,17 +15,17 @@ type source interface {
 }
 
 // selectKeys answers a query. Unless the span is single, count is the number of its keys.
-func selectKeys(from source, span sdk.KeySpan, q *sdk.KeyQuery, count int64) (done sdk.KeyStepResult) {
+func (e *evaluation) selectKeys(from source, span sdk.KeySpan, q *sdk.KeyQuery, count int64) (done sdk.KeyStepResult) {
 	if span.Single() {
 		key, found := from.Get(span.Start)
 		if !found {
 			return done
 		}
 		if done.Count = 1; !q.CountOnly && selects(q, &key) {
-			done.Keys = []sdk.Key{key}
+			done.Keys = e.appendKey(nil, key)
 		}
 	} else if done.Count = count; !q.CountOnly && count > 0 {
-		done.Keys = gather(from, span, q, count)
+		done.Keys = e.gather(from, span, q, count)
 	}
 	if done.More = q.Limit > 0 && int64(len(done.Keys)) > q.Limit; done.More {
 		done.Keys = done.Keys[:q.Limit]
@@ -37,7 +37,7 @@ func selectKeys(from source, span sdk.KeySpan, q *sdk.KeyQuery, count int64) (do
 }
 
 // gather returns the keys that a query selects, in its order. With a limit it may stop at the first key beyond that.
-func gather(from source, span sdk.KeySpan, q *sdk.KeyQuery, count int64) (keys []sdk.Key) {
+func (e *evaluation) gather(from source, span sdk.KeySpan, q *sdk.KeyQuery, count int64) (keys []sdk.Key) {
 	if inOrder(q) && q.Limit > 0 && q.Limit < count {
 		count = q.Limit + 1
 	}
@@ -46,19 +46,19 @@ func gather(from source, span sdk.KeySpan, q *sdk.KeyQuery, count int64) (keys [
 		room = min(count, 2*q.Limit+sortedTogether)
 	}
 	if !filters(q) {
-		keys = make([]sdk.Key, 0, room)
+		keys = e.newKeys(room)
 	}
 	from.Ascend(span, func(key sdk.Key) bool {
 		if selects(q, &key) {
-			keys = append(keys, key)
+			keys = e.appendKey(keys, key)
 		}
 		if room < count && int64(len(keys)) == room {
 			sortKeys(keys, q)
-			keys = keys[:q.Limit+1]
+			keys = e.dropKeys(keys, q.Limit+1)
 		}
-		return int64(len(keys)) < count
+		return int64(len(keys)) < count && e.err == nil
 	})
-	if inOrder(q) {
+	if inOrder(q) || e.err != nil {
 		return keys
 	}
 	sortKeys(keys, q)

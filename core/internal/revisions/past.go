@@ -2,6 +2,7 @@ package revisions
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/keys"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/budget"
 )
 
 const (
@@ -57,6 +59,16 @@ type past struct {
 
 	data, bytes int // that the undos keep, and take in all
 	used        time.Time
+
+	meter    *budget.Meter // of its reader; may be nil
+	reserved int           // bytes
+}
+
+// reserve reports whether the reader has memory for the past with one more undo.
+func (p *past) reserve(next *sdk.Key) bool {
+	more := max(p.bytes+undoOverhead+len(next.Key)+len(next.Data)-p.reserved, 0)
+	p.reserved += more
+	return p.meter.Add(more) == nil
 }
 
 // pastRoom returns the bytes that one past may take.
@@ -95,6 +107,9 @@ func (p *past) advance(ctx context.Context, until int64) (err error) {
 	if p.spoiled {
 		return errGap
 	}
+	if !p.reserve(new(sdk.Key)) { // another reader may have filled it
+		return p.meter.Err()
+	}
 	end := position{until, 0}
 	if p.wanted < math.MaxInt && !p.allData && !p.span.Single() && p.readsMoreThan(maxRescanned, end) {
 		p.wanted = math.MaxInt
@@ -114,10 +129,14 @@ func (p *past) advance(ctx context.Context, until int64) (err error) {
 		}
 		err = p.runTo(ctx, stop, func(e *event) bool {
 			if p.span.Has(e.after.Key) {
+				if !p.reserve(&e.before) {
+					return false
+				}
 				p.note(changeOf(e), most)
 			}
 			return !p.settled()
 		})
+		err = cmp.Or(err, p.meter.Err())
 	}
 	if err == nil {
 		p.wanted = math.MaxInt // the cut stays, so the past that begins there fits the next attempt too
@@ -140,6 +159,10 @@ func (p *past) cross(ctx context.Context, s *summary, most int) error {
 		found := c.change
 		if found.before.Writes > 0 {
 			found.before.Data = unloaded
+		}
+		if !p.reserve(&found.before) {
+			p.spoiled = true
+			return p.meter.Err()
 		}
 		p.note(found, most)
 	}

@@ -2,6 +2,7 @@ package revisions
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/keys"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/budget"
 )
 
 // maxLocked is the number of revisions, and of changed keys, that a view may look at while its reader holds the state.
@@ -26,6 +28,8 @@ const (
 // hold the state. So a view notes what is not in memory and gives a wrong answer, and Finish loads that and asks for another
 // attempt. An attempt calls Begin, evaluates with the views of At, and calls Finish. One goroutine uses a Reading.
 type Reading struct {
+	Meter *budget.Meter // reserves the pasts and the data that it loads; may be nil
+
 	archive *Archive
 	root    sdk.KeyRoot
 	allData bool // the evaluation looks at data
@@ -67,6 +71,7 @@ func looksAtData(txn *sdk.KeyTxn) bool {
 // Close keeps what the next page of a list can use.
 func (r *Reading) Close() {
 	for _, p := range r.pasts {
+		p.meter, p.reserved = nil, 0
 		if !p.span.Single() && !p.allData && !p.spoiled {
 			r.archive.keepPast(p)
 		}
@@ -109,6 +114,7 @@ func (r *Reading) past(revision int64, span sdk.KeySpan, wanted int) *past {
 			span = sdk.KeySpan{Start: strings.Clone(span.Start), End: strings.Clone(span.End)}
 			p = &past{scan: scan{r.archive, r.history, position{revision, 0}, probeOf(span)}, revision: revision, span: span, allData: r.allData}
 		}
+		p.meter = r.Meter
 		p.want(wanted)
 		r.pasts = append(r.pasts, p)
 	}
@@ -137,6 +143,8 @@ var ErrAgain = errors.New("the reading needs another attempt")
 // Finish ends an attempt with the outcome of its evaluation, and completes the result. The caller must not hold the state.
 func (r *Reading) Finish(ctx context.Context, result *sdk.KeyResult, err error) error {
 	switch {
+	case r.Meter.Err() != nil:
+		return r.Meter.Err()
 	case r.missed:
 		r.missed = false
 		if err = r.load(ctx); err == nil {
@@ -146,6 +154,9 @@ func (r *Reading) Finish(ctx context.Context, result *sdk.KeyResult, err error) 
 		err = r.fill(ctx, result)
 	}
 	if errors.Is(err, errGap) {
+		for _, p := range r.pasts {
+			_ = r.Meter.Add(-p.reserved) // the meter keeps an error
+		}
 		r.pasts = nil // they may point into the gap
 		return ErrAgain
 	}
@@ -190,9 +201,12 @@ func (r *Reading) fill(ctx context.Context, result *sdk.KeyResult) error {
 	for _, h := range holes {
 		s := scan{archive: r.archive, history: r.history, at: h.at}
 		err := s.run(ctx, h.at.revision+1, func(e *event) bool {
-			h.key.Data = bytes.Clone(e.before.Data)
+			if r.Meter.Add(len(e.before.Data)) == nil {
+				h.key.Data = bytes.Clone(e.before.Data)
+			}
 			return false
 		})
+		err = cmp.Or(err, r.Meter.Err())
 		if err != nil {
 			return err
 		}

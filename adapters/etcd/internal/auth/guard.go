@@ -115,6 +115,7 @@ func (g *Guard) admit(ctx context.Context, method string) (context.Context, *Cal
 	if err != nil {
 		return nil, nil, err
 	}
+	client.Of(ctx).SetUser(c.user)
 	switch outage, _ := g.monitor.Outages.Current(); {
 	case isAboutCluster(method): // it shows no key, so no later check follows
 		err = c.CatchUp(ctx)

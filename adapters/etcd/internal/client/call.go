@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"math"
 	"sync"
 	"sync/atomic"
 
@@ -11,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/budget"
 )
 
 // streamBuffers is what gRPC or TCP hold in both directions of a stream before its sender has to wait, in bytes.
@@ -30,6 +32,7 @@ type Call struct {
 	received int        // bytes of the request
 	reply    *piece     // reserved for the next one; nil if it is small
 	reserved int        // bytes of that
+	inParts  bool       // see SendParts
 	ended    bool
 	lastsFor string // the user against whom kept counts too; see Lasts
 }
@@ -159,14 +162,17 @@ func (c *Call) TryReserve(size int) bool {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if size <= 2*c.reserved { // the keys may have grown while the call has waited
-		c.reply.note(sdk.ForWork, size)
+	switch {
+	case size <= c.reserved:
 		return true
+	case size <= c.MaxReply() && c.reply == nil:
+		c.reply = c.replies.try(sdk.ForWork, size)
+	case size > c.MaxReply() || !c.reply.grow(sdk.ForWork, size):
+		c.reply.free() // a call that waits holds nothing
+		c.reply = nil
 	}
-	if c.reply.free(); c.checkReply(size) != nil {
-		return false
-	}
-	if c.reply, c.reserved = c.replies.try(sdk.ForWork, size), 0; c.reply != nil {
+	c.reserved = 0
+	if c.reply != nil {
 		c.reserved = size
 	}
 	return c.reply != nil
@@ -190,9 +196,8 @@ func (c *Call) Reserve(ctx context.Context, size int) error {
 	if c.TryReserve(size) {
 		return nil
 	}
-	if err := c.checkReply(size); err != nil {
-		c.all.refused.Add(1)
-		return err
+	if size > c.MaxReply() {
+		return c.refuse(&budget.TooLarge{Bytes: size, Limit: c.MaxReply()})
 	}
 	p, err := c.replies.take(ctx, sdk.ForWork, size)
 	if err != nil {
@@ -204,33 +209,67 @@ func (c *Call) Reserve(ctx context.Context, size int) error {
 	return nil
 }
 
-// checkReply refuses a reply that is larger than all keys together can be, by default. A transaction can ask for them many
-// times.
-func (c *Call) checkReply(size int) error { return c.CheckReplyBeside(size, 0) }
+// MaxReply implements budget.Reserver. By default all keys together are smaller, but a transaction can repeat them.
+func (c *Call) MaxReply() int { return int(min(2*c.all.budget.Limit(), math.MaxInt)) }
 
-// CheckReplyBeside works like checkReply, with a limit that is lower by some bytes.
-func (c *Call) CheckReplyBeside(size int, taken int64) error {
-	if limit := max(2*c.all.budget.Limit()-taken, c.all.budget.Limit()/4*3); int64(size) > limit {
-		return status.Errorf(codes.ResourceExhausted, "etcdserver: the reply would take %d MiB, and the limit is %d MiB", size>>20, limit>>20)
+// Read calls a function that reads from the host, which reserves the memory of the reply in this call. See [budget.Do].
+func (c *Call) Read(ctx context.Context, read func(context.Context) error) error {
+	err := budget.Do(ctx, c, read)
+	if tooLarge, ok := errors.AsType[*budget.TooLarge](err); ok {
+		return c.refuse(tooLarge)
 	}
-	return nil
+	return err
 }
 
-// Reply waits until there is room for a reply, and counts it as unread until the first call of sent.
+func (c *Call) refuse(why *budget.TooLarge) error {
+	c.all.refused.Add(1)
+	return failure(why)
+}
+
+// Reply waits until there is room for a reply, and counts it as unread until the first call of sent. So long it also keeps
+// what was reserved for the result.
 func (c *Call) Reply(ctx context.Context, size int) (sent func(), err error) {
+	_, sent, err = c.takeReply(ctx, size, sdk.ForReply)
+	return sent, err
+}
+
+// takeReply works like Reply, and also returns the piece of a large reply, which has a use.
+func (c *Call) takeReply(ctx context.Context, size int, use sdk.MemoryUse) (_ *piece, sent func(), err error) {
 	if size <= Small {
 		c.unread.add(size)
-		return sync.OnceFunc(func() { c.unread.add(-size) }), nil
+		return nil, sync.OnceFunc(func() { c.unread.add(-size) }), nil
 	}
-	if err := c.Reserve(ctx, size); err != nil {
-		return nil, err
+	c.mu.Lock()
+	reserved, inParts := c.reserved, c.inParts
+	c.mu.Unlock()
+	if inParts {
+		return nil, func() {}, nil
+	}
+	if size > 2*reserved { // otherwise the result that waits would take more than the reply adds
+		if err := c.Reserve(ctx, size); err != nil {
+			return nil, nil, err
+		}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p := c.reply
+	p.note(use, max(size, c.reserved))
 	c.reply, c.reserved = nil, 0
-	p.note(sdk.ForReply, size)
-	return p.free, nil
+	return p, p.free, nil
+}
+
+// SendParts calls a function that sends the first parts of a result. Meanwhile the whole result counts as unread.
+func (c *Call) SendParts(send func() error) error {
+	c.setInParts(true)
+	defer c.setInParts(false)
+	return send()
+}
+
+func (c *Call) setInParts(on bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.inParts = on && c.reply != nil
+	c.reply.note(sdk.ForReply, c.reserved)
 }
 
 // Send calls a function that sends a message of a stream. While that waits, the stream's buffers are full and unread.

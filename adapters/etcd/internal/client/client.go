@@ -86,6 +86,9 @@ type Client struct {
 	requests, replies room
 }
 
+// SetUser makes the client's memory count against the user of its newest call.
+func (c *Client) SetUser(user string) { c.account.SetUser(user) }
+
 // Certificate has the names in the verified certificate of a client. They are "" without one.
 type Certificate struct{ Subject, CommonName string }
 

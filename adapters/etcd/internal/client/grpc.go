@@ -13,6 +13,8 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/grove-coordination/grove/sdk"
 )
 
 const (
@@ -167,7 +169,7 @@ func (s *stream) send(message proto.Message) error {
 		}
 		return s.ServerStream.SendMsg(mem.BufferSlice{mem.SliceBuffer(encoded)})
 	}
-	sent, err := s.call.Reply(s.ctx, size)
+	held, sent, err := s.call.takeReply(s.ctx, size, sdk.ForWork)
 	if err != nil {
 		return err
 	}
@@ -177,6 +179,7 @@ func (s *stream) send(message proto.Message) error {
 	}
 	buffer := pool.Get(size)
 	if _, err = (proto.MarshalOptions{UseCachedSize: true}).MarshalAppend((*buffer)[:0], message); err == nil {
+		held.note(sdk.ForReply, size)
 		err = s.ServerStream.SendMsg(mem.BufferSlice{mem.NewBuffer(buffer, pool)})
 	}
 	if err != nil || s.ctx.Err() != nil { // gRPC may forget the buffer of a stream that has ended

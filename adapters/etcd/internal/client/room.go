@@ -22,12 +22,12 @@ func newRoom(account *budget.Account, share int64) room {
 	return room{account: account, share: share, free: semaphore.NewWeighted(share), turn: semaphore.NewWeighted(1)}
 }
 
-// piece is the memory of one large request or reply. Its methods accept nil.
+// piece is the memory of one large request or reply. The methods note and free accept nil.
 type piece struct {
 	room   *room
 	weight int64
 
-	mu   sync.Mutex   // guards hold
+	mu   sync.Mutex   // guards hold, and weight once the piece is taken
 	hold *budget.Hold // nil after free
 }
 
@@ -48,11 +48,10 @@ func (r *room) try(use sdk.MemoryUse, size int) *piece {
 	if !r.free.TryAcquire(p.weight) {
 		return nil
 	}
-	if p.hold.Set(ended, use, int(p.weight)) != nil {
+	if p.hold.Reserve(ended, use, size) != nil {
 		p.free()
 		return nil
 	}
-	p.note(use, size)
 	return p
 }
 
@@ -67,10 +66,10 @@ func (r *room) take(ctx context.Context, use sdk.MemoryUse, size int) (*piece, e
 	if err := r.free.Acquire(ctx, p.weight); err != nil {
 		return nil, err
 	}
-	err := p.hold.Set(ended, use, int(p.weight))
+	err := p.hold.Reserve(ended, use, size)
 	if err != nil {
 		if err = r.free.Acquire(ctx, r.share-p.weight); err == nil {
-			err = p.hold.Set(ctx, use, int(p.weight))
+			err = p.hold.Reserve(ctx, use, size)
 			r.free.Release(r.share - p.weight)
 		}
 	}
@@ -78,8 +77,19 @@ func (r *room) take(ctx context.Context, use sdk.MemoryUse, size int) (*piece, e
 		p.free()
 		return nil, err
 	}
-	p.note(use, size)
 	return p, nil
+}
+
+// grow reports whether there is room now for the piece to take a larger size, and gives it that size.
+func (p *piece) grow(use sdk.MemoryUse, size int) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	more := min(int64(size), p.room.share) - p.weight
+	if p.hold == nil || more > 0 && !p.room.free.TryAcquire(more) {
+		return false
+	}
+	p.weight += max(more, 0)
+	return p.hold.Reserve(ended, use, size) == nil
 }
 
 // note states the use and the size of the piece from now on.

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/sdk"
@@ -52,6 +53,15 @@ func (s *Service) RangeStream(r *pb.RangeRequest, stream grpc.ServerStreamingSer
 	if err != nil {
 		return err
 	}
+	err = client.CallOf(stream.Context()).SendParts(func() error { return sendChunks(stream, last) })
+	if err != nil {
+		return err
+	}
+	return stream.Send(&pb.RangeStreamResponse{RangeResponse: last})
+}
+
+// sendChunks sends the keys of a response and removes them from it, except those of the last chunk.
+func sendChunks(stream grpc.ServerStreamingServer[pb.RangeStreamResponse], last *pb.RangeResponse) error {
 	for size, end := 0, 0; end < len(last.Kvs)-1; {
 		size += len(last.Kvs[end].GetKey()) + len(last.Kvs[end].GetValue())
 		if end++; size < chunkBytes {
@@ -62,7 +72,7 @@ func (s *Service) RangeStream(r *pb.RangeRequest, stream grpc.ServerStreamingSer
 		}
 		last.Kvs, size, end = last.Kvs[end:], 0, 0
 	}
-	return stream.Send(&pb.RangeStreamResponse{RangeResponse: last})
+	return nil
 }
 
 // Put implements pb.KVServer.

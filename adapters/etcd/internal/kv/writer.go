@@ -42,7 +42,7 @@ func (w *writer) write(ctx context.Context, txn *sdk.KeyTxn, size int) (*sdk.Key
 	}
 	// A trial finds a compacted revision, and a reply without room, before the write takes effect.
 	readsHistory := hasStep(txn, isEarlier)
-	if readsHistory || hasStep(txn, returnsMany) {
+	if readsHistory || returnsMany(txn) {
 		if _, err := read(ctx, w.store, txn, readsHistory); err != nil && (readsHistory || !dependsOnKeys(err)) {
 			return nil, err
 		}
@@ -88,7 +88,7 @@ func (w *writer) readHistory(ctx context.Context, txn *sdk.KeyTxn, result *sdk.K
 			gets.Then, answers = append(gets.Then, *step), append(answers, done)
 		}
 	})
-	found, err := w.store.ReadKeys(ctx, 0, &gets)
+	found, err := readAt(ctx, w.store, 0, &gets)
 	if err != nil {
 		return errNoReply
 	}

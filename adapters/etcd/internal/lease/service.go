@@ -186,7 +186,11 @@ func (s *Service) read(ctx context.Context, op sdk.Op) (*sdk.Message, *pb.Respon
 	if err != nil {
 		return nil, nil, err
 	}
-	replies, err := s.Store.Read(ctx, op)
+	var replies []sdk.Message
+	err = client.CallOf(ctx).Read(ctx, func(ctx context.Context) (err error) {
+		replies, err = s.Store.Read(ctx, op)
+		return err
+	})
 	if err != nil {
 		return nil, nil, err
 	}
