@@ -1,5 +1,5 @@
-// Package readrights tells whether a change of roles or spaces has hidden or revealed nodes that a client watches. A feed does
-// not report that, so a frontend must give the client a gap.
+// Package readrights tells whether a change of roles or spaces has hidden or revealed nodes that a client watches.
+// A feed does not report that, so a frontend must give the client a gap.
 package readrights
 
 import (
