@@ -14,12 +14,14 @@ import (
 func (w *watching) untilRightsChange() (period context.Context, stop func()) {
 	period, end := context.WithCancel(w.ctx)
 	host, who, roots := sdk.Complete(w.host), w.proved, rootsOfPatterns(w.want.Paths)
-	first, err := host.AwaitRights(period, who, 0)
+	now, err := readrights.Await(period, host, who, readrights.State{})
 	var waiting sync.WaitGroup
 	waiting.Go(func() {
 		// After an error the host has no roles, or the login has ended, which the feed reports.
-		for now := first; err == nil; now, err = host.AwaitRights(period, who, now.Version) {
-			if readrights.Differ(first, now, roots) {
+		for err == nil {
+			before := now
+			now, err = readrights.Await(period, host, who, before)
+			if err == nil && now.Differs(before, roots) {
 				end()
 				return
 			}

@@ -27,6 +27,10 @@ func TestAWatchGetsAGapWhenItsNodesAreHiddenOrRevealed(t *testing.T) {
 		above.want("change", "created /shop/seen")
 		admin.ask("PATCH", "/v1/users?name=bob", `{"remove_roles":["shop.owner"]}`, nil)
 		above.want("gap", "")
+		admin.ask("PATCH", "/v1/users?name=bob", `{"roles":["shop.owner"]}`, nil)
+		above.want("gap", "")
+		admin.ask("DELETE", "/v1/spaces?name=shop&force=true", "", nil) // that would close private keys
+		above.want("gap", "")
 
 		admin.ask("POST", "/v1/node", `{"path":"/public"}`, nil)
 		beside.want("change", "created /public")

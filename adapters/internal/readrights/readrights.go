@@ -8,8 +8,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Differ reports whether two rights allow reading different nodes in some subtrees.
-func Differ(a, b sdk.Rights, roots []string) bool {
+// differ reports whether two rights allow reading different nodes in some subtrees.
+func differ(a, b sdk.Rights, roots []string) bool {
 	differAt := func(path string) bool { return (a.At(path)^b.At(path))&sdk.PermRead != 0 }
 	return slices.ContainsFunc(roots, func(root string) bool {
 		differBelow := func(s sdk.SubtreePerm) bool { return sdk.Below(s.Path, root) && differAt(s.Path) }

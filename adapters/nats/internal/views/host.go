@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/grove-coordination/grove/adapters/internal/readrights"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -20,41 +21,64 @@ type loginHost struct {
 
 	sessions atomic.Pointer[sdk.ReopeningCaller] // for readableAt; nil until the view answers requests
 
-	mu        sync.Mutex      // guards the fields below
-	rights    sdk.Rights      // the last known ones
-	period    context.Context // nil until currentPeriod is called
-	endPeriod context.CancelFunc
+	mu       sync.Mutex // guards the fields below
+	known    readrights.State
+	ofRights period // ends when the login has other rights
+	ofState  period // also ends when a space is added or removed
+}
+
+// period is a context that begins again after each end. It needs the lock of its owner.
+type period struct {
+	ctx    context.Context // nil until current is called
+	cancel context.CancelFunc
+}
+
+func (p *period) current() context.Context {
+	if p.ctx == nil || p.ctx.Err() != nil {
+		p.ctx, p.cancel = context.WithCancel(context.Background())
+	}
+	return p.ctx
+}
+
+func (p *period) end() {
+	if p.ctx != nil {
+		p.cancel()
+	}
 }
 
 // currentPeriod returns a context that ends when awaitRights notices other rights.
 func (h *loginHost) currentPeriod() context.Context {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.period == nil || h.period.Err() != nil {
-		h.period, h.endPeriod = context.WithCancel(context.Background())
-	}
-	return h.period
+	return h.ofRights.current()
 }
 
-// awaitRights returns when the rights of the login differ from the known ones, and so at once at first.
-func (h *loginHost) awaitRights(ctx context.Context) (sdk.Rights, error) {
-	known, _ := h.KnownRights()
-	rights, err := sdk.Complete(h.Host).AwaitRights(ctx, h.who, known.Version)
+// knownState returns the last known state, and a context that ends when awaitRights notices another.
+func (h *loginHost) knownState() (readrights.State, context.Context) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.rights = rights
-	if h.period != nil {
-		h.endPeriod()
+	return h.known, h.ofState.current()
+}
+
+// awaitRights returns when the rights of the login or the spaces differ from the known ones, and so at once at first.
+func (h *loginHost) awaitRights(ctx context.Context) (sdk.Rights, error) {
+	before, _ := h.knownState()
+	now, err := readrights.Await(ctx, sdk.Complete(h.Host), h.who, before)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.known = now
+	if err != nil || now.Own.Version != before.Own.Version {
+		h.ofRights.end()
 	}
-	return rights, err
+	h.ofState.end()
+	return now.Own, err
 }
 
 // KnownRights implements fanout.Login.
 func (h *loginHost) KnownRights() (rights sdk.Rights, outdated <-chan struct{}) {
-	period := h.currentPeriod() // first, so that it is not newer than the rights
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.rights, period.Done()
+	return h.known.Own, h.ofRights.current().Done()
 }
 
 // CurrentRights implements fanout.Login.

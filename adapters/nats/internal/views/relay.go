@@ -48,15 +48,15 @@ func (w *view) relay(after int64, out publisher.Sender) error {
 // relayRights are the rights with which a relay reads.
 type relayRights struct {
 	view   *view
-	known  sdk.Rights      // has the version 0 if the login has ended, or the host has no roles
-	period context.Context // ends with the view, or when the login has other rights
-	stop   func()          // releases period
+	known  readrights.State // has the version 0 if the login has ended, or the host has no roles
+	period context.Context  // ends with the view, or when that state is outdated
+	stop   func()           // releases period
 }
 
 func newRelayRights(w *view) relayRights {
-	period, end := context.WithCancel(w.host.currentPeriod())
+	known, current := w.host.knownState()
+	period, end := context.WithCancel(current)
 	detach := context.AfterFunc(w.life, end)
-	known, _ := w.host.KnownRights()
 	return relayRights{view: w, known: known, period: period, stop: func() {
 		detach()
 		end()
@@ -66,6 +66,6 @@ func newRelayRights(w *view) relayRights {
 // differFrom reports whether the login's subscriptions cover nodes that it may read under only one of two rights.
 func (r relayRights) differFrom(former relayRights) bool {
 	w := r.view
-	return r.known.Version != 0 && former.known.Version != 0 &&
-		readrights.Differ(former.known, r.known, w.subscribers.Roots(w.life, w.loginAccount.Account()))
+	return r.known.Own.Version != 0 && former.known.Own.Version != 0 &&
+		r.known.Differs(former.known, w.subscribers.Roots(w.life, w.loginAccount.Account()))
 }
