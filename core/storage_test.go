@@ -128,7 +128,7 @@ func TestReserveKeepsRoomForOtherTeams(t *testing.T) {
 		ruby.exhaust("the space red", createsOfTenKB(admit.ModuleRoot+"/red:"))
 		ruby.exhaust("outside spaces", func(i int) sdk.Op { return multiOf(createsOfTenKB("/n")(i)) })
 		ruby.exhaust("own nodes", createsOfTenKB("/grove/n"))
-		ruby.exhaust("all leases", func(int) sdk.Op { return sdk.Op{Kind: sdk.OpGrantLease, TTL: 3_600_000} })
+		ruby.exhaust("the leases of ruby", func(int) sdk.Op { return sdk.Op{Kind: sdk.OpGrantLease, TTL: 3_600_000} })
 		ruby.must(set("/apps/red/a", strings.Repeat("y", 200_000)))
 		w.as("bill").must(create("/apps/blue/a", tenKB))
 
@@ -230,5 +230,21 @@ func TestBusyTeamDropsOnlyItsOwnRevisions(t *testing.T) {
 		if blue != before || blue.Amount < 60_000 || !red.NearLimit() || w.node.Vitals().KeyHistoryDropped == 0 {
 			t.Errorf("red has %+v, and blue %+v after %+v", red, blue, before)
 		}
+	})
+}
+
+// Bill had many leases before memory got short. Ruby takes all that she can get, and he still gets more, also after a restart.
+func TestReserveKeepsLeasesForOtherUsers(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openTeamsInOneMiB(t)
+		ruby, bill, lease := w.as("ruby"), w.as("bill"), sdk.Op{Kind: sdk.OpGrantLease, TTL: 3_600_000}
+		for range 150 {
+			bill.must(lease)
+		}
+		ruby.exhaust("the space red", createsOfTenKB("/apps/red/"))
+		ruby.exhaust("the leases of ruby", func(int) sdk.Op { return lease })
+		bill.must(lease)
+		w.restart()
+		w.as("bill").must(lease)
 	})
 }

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"strconv"
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
@@ -96,13 +97,14 @@ func (s *State) LeaseUser(who []sdk.Identity) string {
 	}
 }
 
-// checkLeaseRoom refuses a lease for which others have taken the room while it was in the log.
+// checkLeaseRoom refuses a lease for which others have taken the room while it was in the log, or that the reserve keeps out.
 func (m *Machine) checkLeaseRoom(t *txn.Txn) *sdk.Refusal {
 	last := len(t.Guards) - 1
 	if last < 0 || t.Guards[last].Kind != txn.GuardLeaseRoom {
 		return nil
 	}
-	reason := m.Holdings.WhyNoLease(m.LeaseUser(t.Identities), t.Guards[last].Zxid)
+	user := m.LeaseUser(t.Identities)
+	reason := cmp.Or(m.Holdings.WhyNoLease(user, t.Guards[last].Zxid), m.Storage().WhyNoLease(user))
 	if reason == "" {
 		return nil
 	}

@@ -8,7 +8,7 @@ import (
 
 // Storage returns the meter for what each space stores. Below feature level 6 it counts no history.
 func (s *State) Storage() storage.Meter {
-	return storage.Meter{Tree: s.Tree, Accounts: s.Accounts, History: s.keeper, Reserve: &s.reserve}
+	return storage.Meter{Tree: s.Tree, Accounts: s.Accounts, History: s.keeper, Holdings: s.Holdings, Reserve: &s.reserve}
 }
 
 // adoptOwners tells the tree and the history who owns their nodes, and loads the history.

@@ -13,6 +13,7 @@ package storage
 import (
 	"github.com/grove-coordination/grove/core/history"
 	"github.com/grove-coordination/grove/core/internal/accounts"
+	"github.com/grove-coordination/grove/core/internal/holdings"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -29,6 +30,7 @@ type Meter struct {
 	Tree     *tree.Tree
 	Accounts *accounts.Table
 	History  *history.Keeper
+	Holdings *holdings.Table
 	Reserve  *Reserve
 }
 

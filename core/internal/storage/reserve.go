@@ -19,6 +19,8 @@ type Reserve struct {
 
 	total int64            // the tree.TotalWeight at which the reserve was divided
 	bases map[string]int64 // what each owner had then; nil while it is not divided
+
+	leaseBases map[string]int64 // the bytes of each user's leases then
 }
 
 // Short implements history.Owners.
@@ -44,7 +46,7 @@ func (m Meter) Settle() {
 		r.Reset()
 	}
 	if total >= start && !m.divided() {
-		r.total, r.bases = total, map[string]int64{}
+		r.total, r.bases, r.leaseBases = total, map[string]int64{}, m.leaseBytesByUser()
 		for _, owner := range m.owners() {
 			r.bases[owner] = m.Stored(owner)
 		}
@@ -52,7 +54,7 @@ func (m Meter) Settle() {
 }
 
 // Reset ends the division until the next Settle. The caller calls it when the owners have changed.
-func (r *Reserve) Reset() { r.total, r.bases = 0, nil }
+func (r *Reserve) Reset() { r.total, r.bases, r.leaseBases = 0, nil, nil }
 
 // part returns by how much each owner may grow while the reserve is divided.
 func (r *Reserve) part() int64 { return max(r.Full-r.total, 0) / int64(len(r.bases)) }

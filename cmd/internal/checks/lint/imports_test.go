@@ -59,7 +59,10 @@ var rules = []rule{
 	{rooms: []string{"core/internal/keys", "core/watch"}, ours: []string{"sdk"}, never: impure},
 	{rooms: []string{"core/history"}, ours: []string{"sdk", "sdk/history", "core/..."}},
 	{rooms: []string{"core/internal/fsm"}, ours: append([]string{"sdk/access"}, replicated...), never: impure},
-	{rooms: []string{"core/internal/storage"}, ours: []string{"sdk", "sdk/access", "core/history", "core/tree", "core/internal/accounts"}, never: impure},
+	{
+		rooms: []string{"core/internal/storage"}, never: impure,
+		ours: []string{"sdk", "core/history", "core/tree", "core/internal/accounts", "core/internal/holdings"},
+	},
 	{rooms: []string{"core/internal/accounts"}, ours: []string{"sdk", "sdk/access", "core/history", "core/tree", "core/internal/feature"}, never: impure},
 	{rooms: []string{"core/replica/..."}, ours: []string{"core/internal/histogram", "core/internal/leap", "core/internal/planted", "core/internal/probe", "core/internal/question",
 		"core/internal/bulk", "core/internal/sleep", "core/internal/timescale", "core/internal/varint", "core/replica/..."}, others: everything},
