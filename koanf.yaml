@@ -108,8 +108,8 @@ session:
   # Unanswered requests of one session. At this number the server reads no more from the connection until it has answered
   # some. At most 16384.
   max_unanswered: 1024
-  # Sessions of one user in the whole cluster. Beyond that its logins fail. At one member, a user can also connect only one
-  # for each 32 KiB of memory.clients. Superusers have no limit. 0: neither limit.
+  # Sessions of one user in the whole cluster. Beyond that its logins fail. At a member that is short of memory, a user can
+  # also connect only one for each 32 KiB of memory.clients. Superusers have no limit. 0: neither limit.
   max_per_user: 100000
   # Writes a second of one session. Further writes wait; renewals of leases and deletes do not. 0: no limit.
   max_write_rate: 0

@@ -44,10 +44,11 @@ func (n *Node) wireScheduler() {
 
 // newConnected returns the count of each user's sessions at a node. It has a limit if those in the cluster have one.
 func newConnected(n *Node) *gate.Connected {
+	memory := func() (limit, spare int64) { return n.memory.own.Load().Limit, n.memory.spare.Load() }
 	if n.cfg.MaxUserSessions == 0 {
-		return gate.NewConnected(0)
+		return gate.NewConnected(0, memory)
 	}
-	return gate.NewConnected(cmp.Or(n.cfg.ClientMemory, n.memory.own.Load().Limit/4, unlimitedClientMemory))
+	return gate.NewConnected(cmp.Or(n.cfg.ClientMemory, n.memory.own.Load().Limit/4, unlimitedClientMemory), memory)
 }
 
 // wireGate makes the gate, which every request passes.

@@ -233,7 +233,7 @@ func TestBusyTeamDropsOnlyItsOwnRevisions(t *testing.T) {
 	})
 }
 
-// Bill had many leases before memory got short. Ruby takes all that she can get, and he still gets more, also after a restart.
+// Bill had many leases before memory got short. Ruby takes all she can, and he still gets more, also after a restart.
 func TestReserveKeepsLeasesForOtherUsers(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		w := openTeamsInOneMiB(t)

@@ -153,3 +153,20 @@ func TestConnectedSessionsOfAUserFitTheMemory(t *testing.T) {
 		openClient(t, n, resumeOf(last)).must(accountLogin(token))
 	})
 }
+
+// A fleet with one account exceeds its share of 512 sessions, until only the eighth of the memory for the others is left.
+func TestAFleetConnectsWhileMemoryIsSpare(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1", MaxUserSessions: 100_000, Memory: func(int64) MemoryBudget {
+			return MemoryBudget{Limit: 64 << 20, Capacity: 16 << 20, Steady: 16 << 20, Spare: 28 << 20}
+		}})
+		token := withTeam(t, n)
+		for range 640 {
+			loggedInWith(t, n, token)
+		}
+		if code := openClient(t, n, sdk.Login{}).ask(accountLogin(token)).Code; code != sdk.CodeQuotaExceeded {
+			t.Errorf("one more login: %v", code)
+		}
+		loggedInWith(t, n, "ann:first")
+	})
+}

@@ -21,7 +21,7 @@ func TestWatchersCountAgainstTheirUser(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		node := openNode(t)
 		s := shared{serve(t, node, smallBudget), node}
-		one, another := s.neighbour(), s.neighbour()
+		one, second, third := s.neighbour(), s.neighbour(), s.neighbour()
 		s.manage(access.Request{Do: access.AddSpace, Name: "etcd", Path: "/etcd"})
 		ann, bob := s.user("ann", "/etcd", sdk.PermAll), s.user("bob", "/etcd", sdk.PermAll)
 		watchUntilRefused := func(ctx context.Context, from *neighbour) (reason string) {
@@ -38,10 +38,16 @@ func TestWatchersCountAgainstTheirUser(t *testing.T) {
 				return u.Resource == usage.EtcdStreamBytes && u.User == "ann" && u.NearLimit()
 			})
 		}
+		for i := range 10 {
+			s.watchAs(bob, fmt.Sprintf("/%020000d", i))
+		}
 		first, stop := context.WithCancel(ann)
 		watchUntilRefused(first, one)
-		if reason := watchUntilRefused(s.token("ann", nil), another); !strings.Contains(reason, "the user ann has") {
-			t.Errorf("the second connection is told: %s", reason)
+		if reason := watchUntilRefused(ann, second); !strings.Contains(reason, "of one connection") {
+			t.Errorf("with half of the memory free, the second connection is told: %s", reason)
+		}
+		if reason := watchUntilRefused(s.token("ann", nil), third); !strings.Contains(reason, "the user ann has") {
+			t.Errorf("the third connection is told: %s", reason)
 		}
 		expect(t, "ann is reported", isFull(), true)
 		s.watchAs(bob, "/a")

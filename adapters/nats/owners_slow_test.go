@@ -69,14 +69,14 @@ func TestOneAccountCannotTakeAllSharedConsumers(t *testing.T) {
 			return err
 		}
 		ann := jetStream(t, o.connect("ann"))
-		for i := range 900 {
+		for i := range 1000 {
 			if err := create(ann, i); err != nil {
 				t.Fatal(i, err)
 			}
 		}
 		token, _ := o.addToken("ann", nil)
 		for _, login := range []jetstream.JetStream{ann, jetStream(t, o.connect(token))} {
-			if err := create(login, 900); err == nil || !strings.Contains(err.Error(), "the user ann has 90") {
+			if err := create(login, 1000); err == nil || !strings.Contains(err.Error(), "the user ann has 100") {
 				t.Errorf("one more: %v", err)
 			}
 		}
@@ -114,6 +114,24 @@ func TestUnusedStreamGivesWayToAnotherTeam(t *testing.T) {
 		streams := o.do(access.Request{Do: access.ListStreams}).Streams
 		if err != nil || !slices.ContainsFunc(streams, func(s access.Stream) bool { return s.ID == set.ID }) {
 			t.Errorf("ben gets %v, and the streams are %v", err, streams)
+		}
+	})
+}
+
+// The end of a space closes its private keys, although the roles of its owner allow as much as before.
+func TestOwnerHearsOfTheRemovalOfItsSpace(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, nil)
+		conn := o.connect("ann")
+		sub, err := conn.SubscribeSync("grove.>")
+		if err != nil || conn.Flush() != nil {
+			t.Fatal(err, conn.LastError())
+		}
+		o.write("/red/a", "1")
+		hears(t, "ann", sub, "grove.created.red.a=1")
+		o.do(access.Request{Do: access.RemoveSpace, Name: "red", Force: true})
+		if msg := heard(t, sub); msg.Subject != "grove.gap" {
+			t.Errorf("ann hears %s", msg.Subject)
 		}
 	})
 }

@@ -6,15 +6,17 @@ import "sync"
 type Counter struct {
 	total int
 	what  string
+	fits  func(amount int) bool // called under mu
 
 	mu   sync.Mutex // guards the fields below
 	free int
 	held map[string]int // by user
 }
 
-// NewCounter returns a counter of a total amount. What names that in a [LimitError].
-func NewCounter(total int, what string) *Counter {
-	return &Counter{total: total, what: what, free: total, held: map[string]int{}}
+// NewCounter returns a counter of a total amount. What names that in a [LimitError]. A user may exceed its limit by
+// an amount that fits, so the caller needs a way to take that back when others come.
+func NewCounter(total int, what string, fits func(amount int) bool) *Counter {
+	return &Counter{total: total, what: what, fits: fits, free: total, held: map[string]int{}}
 }
 
 // Add gives a user an amount, or returns a [LimitError]. A negative amount gives back, and never fails.
@@ -23,7 +25,7 @@ func (c *Counter) Add(user string, amount int) error {
 	defer c.mu.Unlock()
 	held := c.held[user]
 	limit := Limit(held, c.free)
-	if amount > 0 && held+amount > limit {
+	if amount > 0 && held+amount > limit && !c.fits(amount) {
 		return &LimitError{Owner: Owner{User: user}, What: c.what, Held: held, Limit: limit, Total: c.total}
 	}
 	c.held[user], c.free = held+amount, c.free-amount

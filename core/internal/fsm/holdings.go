@@ -97,7 +97,7 @@ func (s *State) LeaseUser(who []sdk.Identity) string {
 	}
 }
 
-// checkLeaseRoom refuses a lease for which others have taken the room while it was in the log, or that the reserve keeps out.
+// checkLeaseRoom refuses a lease for which others have taken the room meanwhile, or that the reserve keeps out.
 func (m *Machine) checkLeaseRoom(t *txn.Txn) *sdk.Refusal {
 	last := len(t.Guards) - 1
 	if last < 0 || t.Guards[last].Kind != txn.GuardLeaseRoom {

@@ -12,28 +12,33 @@ import (
 )
 
 const (
-	// connectedBytes divides the memory for all clients into the sessions that one user may connect. An idle session with
-	// TLS takes about as much.
+	// connectedBytes divides the memory for all clients into the sessions that one user may always connect. An idle session
+	// with TLS takes about as much.
 	connectedBytes = 32 << 10
 	// minConnected is that number at a member with very little memory for clients.
 	minConnected = 500
+	// keptShare divides the memory limit into the spare memory that a user beyond that number must leave to the others.
+	keptShare = 8
 )
 
 // Connected keeps the sessions that one user has connected to this member within its memory. A connection takes far more
 // than the entry of its session, so a session that a job has left to expire does not count.
 type Connected struct {
-	limit int64 // 0: none
+	share  int64                       // of sessions, which a user gets even if memory is short; 0: no limit
+	memory func() (limit, spare int64) // of the member, as last measured; it takes no lock
 
 	mu       sync.Mutex // guards the fields below; taken after the lock of a session, and before that of Claims
 	users    map[*Session]string
 	sessions map[string]int64 // by user
+	spare    int64            // the last measurement that was seen
+	measured int              // the number of sessions then
 }
 
 // NewConnected returns the counts of a member with so many bytes for all clients. With 0 there is no limit.
-func NewConnected(clientMemory int64) *Connected {
-	c := &Connected{users: map[*Session]string{}, sessions: map[string]int64{}}
+func NewConnected(clientMemory int64, memory func() (limit, spare int64)) *Connected {
+	c := &Connected{memory: memory, users: map[*Session]string{}, sessions: map[string]int64{}}
 	if clientMemory > 0 {
-		c.limit = max(clientMemory/connectedBytes, minConnected)
+		c.share = max(clientMemory/connectedBytes, minConnected)
 	}
 	return c
 }
@@ -46,14 +51,28 @@ func limitedUser(state *fsm.State, who []sdk.Identity) string {
 	return access.UserOf(who)
 }
 
-// hasRoom reports whether a user may connect a session. Sessions that it has already get half as much again, so that they
-// can come from a member that has failed. The caller holds mu.
-func (c *Connected) hasRoom(state *fsm.State, session int64, user string) bool {
-	limit := c.limit
-	last, _ := state.Holdings.LoginOf(session)
-	if accounts.AccountOf(last.Credential) == user {
-		limit += limit / 2
+// limitOf returns how many sessions a user may connect: its share, or more while the member has memory to spare. Sessions
+// that return get more of both, so that they can come from a member that has failed. The caller holds mu.
+func (c *Connected) limitOf(user string, returns bool) int64 {
+	if c.share == 0 {
+		return 0
 	}
+	limit, spare := c.memory()
+	if spare != c.spare {
+		c.spare, c.measured = spare, len(c.users)
+	}
+	share, kept := c.share, limit/keptShare
+	if returns {
+		share, kept = share+share/2, 0
+	}
+	unmeasured := int64(max(len(c.users)-c.measured, 0))
+	return max(share, c.sessions[user]+(spare-kept)/connectedBytes-unmeasured)
+}
+
+// hasRoom reports whether a user may connect a session. The caller holds mu.
+func (c *Connected) hasRoom(state *fsm.State, session int64, user string) bool {
+	last, _ := state.Holdings.LoginOf(session)
+	limit := c.limitOf(user, accounts.AccountOf(last.Credential) == user)
 	return limit == 0 || c.sessions[user] < limit
 }
 
@@ -65,7 +84,7 @@ func (c *Connected) check(state *fsm.State, session int64, who []sdk.Identity) e
 	if c.hasRoom(state, session, user) {
 		return nil
 	}
-	return fmt.Errorf("%w: %s has %d sessions at this member, which is the limit that follows from memory.clients",
+	return fmt.Errorf("%w: %s has %d sessions at this member, which has no memory to spare beyond the limit that follows from memory.clients",
 		sdk.CodeQuotaExceeded, user, c.sessions[user])
 }
 
@@ -109,7 +128,7 @@ func (g *Gate) ConnectedUses() (uses []usage.Use) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for user, count := range c.sessions {
-		uses = append(uses, usage.Use{Resource: usage.ConnectedSessions, User: user, Amount: count, Limit: c.limit})
+		uses = append(uses, usage.Use{Resource: usage.ConnectedSessions, User: user, Amount: count, Limit: c.limitOf(user, false)})
 	}
 	return uses
 }

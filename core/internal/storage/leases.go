@@ -13,8 +13,8 @@ func (m Meter) leaseBytesByUser() map[string]int64 {
 	return bytes
 }
 
-// WhyNoLease returns why the reserve refuses a user one more lease, or "". All leases have one part of the reserve, so a user
-// may add no more than it leaves to the others. Package holdings counts a lease as at least twice its weight.
+// WhyNoLease returns why the reserve refuses a user one more lease, or "". All leases have one part of the reserve, so a
+// user may add no more than it leaves to the others. Package holdings counts a lease as at least twice its weight.
 func (m Meter) WhyNoLease(user string) string {
 	if !m.divided() {
 		return ""

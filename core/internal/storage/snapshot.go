@@ -13,8 +13,8 @@ var errDamaged = errors.New("the reserve in the snapshot is damaged")
 // maxName is above the length of every owner and user.
 const maxName = 8 << 10
 
-// Append appends the reserve as a snapshot has it: Capacity, Full, total, the bases of the owners, and if there are any, those
-// of the users' leases. Numbers have 8 bytes and are big-endian.
+// Append appends the reserve as a snapshot has it: Capacity, Full, total, the bases of the owners, and if there are any,
+// those of the users' leases. Numbers have 8 bytes and are big-endian.
 func (r *Reserve) Append(dst []byte) []byte {
 	dst = appendBases(appendNumbers(dst, r.Capacity, r.Full, r.total), r.bases)
 	if r.bases == nil {

@@ -7,14 +7,18 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/grove-coordination/grove/adapters/internal/share"
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/budget"
 	"github.com/grove-coordination/grove/sdk/usage"
 )
 
-// newLasting returns the counter for the calls of users that last. One user gets four ninths of the budget, so it meets a
-// refusal before the budget disconnects its clients.
+// newLasting returns the counter for the calls of users that last. It refuses a large user only just before the budget would
+// disconnect clients, at three quarters. If another user then needs room, the budget takes it from the largest.
 func newLasting(memory *budget.Budget) *share.Counter {
-	return share.NewCounter(int(min(memory.Limit()/3*2, math.MaxInt/4)), "bytes of watchers and waiting calls")
+	fits := func(bytes int) bool {
+		return memory.Used(sdk.ForState)+int64(bytes)+connectionBytes <= memory.Limit()/4*3
+	}
+	return share.NewCounter(int(min(memory.Limit(), math.MaxInt/4)), "bytes of watchers and waiting calls", fits)
 }
 
 // Uses returns the memory of each user's calls that last.

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/errgroup"
 
@@ -142,10 +141,10 @@ func (m *Monitor) check(ctx context.Context, in *Inspector, s Stream) checked {
 	return next
 }
 
-// maxConsumers returns how many consumers a stream may have, or no positive number if that is unknown.
+// maxConsumers returns how many consumers a stream takes from anybody, or no positive number if that is unknown.
 func (in *Inspector) maxConsumers(stream *jetstream.StreamInfo) int64 {
 	if stream.Config.MaxConsumers <= 0 && in.Names != nil {
-		return server.JSDefaultMaxConsumersPerStream
+		return openConsumers
 	}
 	return int64(stream.Config.MaxConsumers)
 }

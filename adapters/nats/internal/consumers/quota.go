@@ -13,13 +13,15 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 )
 
 // The last consumers of the shared stream are a reserve for the accounts that have few.
 const (
 	reservedConsumers = 100
 	fewConsumers      = 50
-	openConsumers     = server.JSDefaultMaxConsumersPerStream - reservedConsumers
+	openConsumers     = embedded.MaxConsumers - reservedConsumers
 )
 
 // namesAge is how long a Quota uses one list of the consumers, and how long it waits for that.
@@ -66,7 +68,7 @@ func (q *Quota) Note(account string, body []byte) { q.add(account, q.nameIn(body
 func (q *Quota) add(account, name string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if account != "" && name != "" && q.owners[name] == "" && q.held[account] < server.JSDefaultMaxConsumersPerStream {
+	if account != "" && name != "" && q.owners[name] == "" && q.held[account] < embedded.MaxConsumers {
 		q.owners[name] = account
 		q.held[account]++
 	}

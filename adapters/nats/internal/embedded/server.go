@@ -22,6 +22,9 @@ import (
 // MaxPayload is the size limit of a message. The publisher truncates the data of a larger node.
 const MaxPayload = 8 << 20
 
+// MaxConsumers limits the consumers of the shared stream: the 1,000 that one account may have, and a reserve for the others.
+const MaxConsumers = 1100
+
 const (
 	maxSubscriptions = 50_000 // of one connection
 	syncInterval     = 5 * time.Second
@@ -243,7 +246,8 @@ func (c Config) options() (*server.Options, error) {
 		JetStream: c.JetStream, StoreDir: c.StoreDir, SyncInterval: syncInterval, DisableJetStreamBanner: true,
 		JetStreamMaxStore: noStoreLimit, JetStreamMaxCatchup: maxCatchUp, JetStreamKey: c.Key, JetStreamCipher: server.ChaCha,
 		ClientAdvertise: c.Advertise, PingInterval: c.PingInterval, MaxPingsOut: c.PingMax,
-		NoSublistCache: true, // most subjects are those of paths, and come once
+		JetStreamLimits: server.JSLimitOpts{DefaultMaxConsumers: MaxConsumers},
+		NoSublistCache:  true, // most subjects are those of paths, and come once
 	}
 	if port == 0 {
 		options.Port = server.RANDOM_PORT
