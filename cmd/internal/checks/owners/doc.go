@@ -1,0 +1,5 @@
+// Package owners has the test that no team can stop another. It needs Linux and the build tag slow.
+//
+// For each resource in sdk/usage, one team takes all that it can get from a real server, while another team keeps working.
+// The test kills a server that passes its memory limit. A resource without a story fails the test.
+package owners
