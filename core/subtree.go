@@ -16,6 +16,8 @@ import (
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+	"github.com/grove-coordination/grove/sdk/usage"
 )
 
 var (
@@ -27,6 +29,7 @@ const (
 	maxSnapshots       = 8               // at a time
 	maxStreamSnapshots = 4               // for the streams of accounts and of tokens, besides those
 	maxSnapshotsAs     = 4               // for clients, which must not take the places of NATS
+	maxUserSnapshots   = 2               // of those for clients
 	snapshotTime       = 2 * time.Minute // after which the server closes one for a client, or another that nobody reads
 )
 
@@ -56,7 +59,11 @@ func (all *subtrees) show(login *readerLogin, path string, from *snapshotPool) (
 	if err := sdk.ValidatePath(path); err != nil {
 		return nil, fmt.Errorf("snapshot of %q: %w", path, err)
 	}
-	s, err := all.capture(path, from)
+	var user string
+	if from == &all.filtered {
+		user = access.UserOf(login.given)
+	}
+	s, err := all.capture(path, user, from)
 	if err != nil {
 		return nil, fmt.Errorf("snapshot of %s: %w", path, err)
 	}
@@ -85,16 +92,18 @@ func newSubtrees(s *store.Store) *subtrees {
 	}
 }
 
-// capture opens a snapshot of the subtree at a path.
-func (all *subtrees) capture(path string, from *snapshotPool) (s *subtree, err error) {
+// capture opens a snapshot of the subtree at a path. It counts against a user, unless that is "".
+func (all *subtrees) capture(path, user string, from *snapshotPool) (s *subtree, err error) {
 	all.store.Update(func(m *fsm.Machine) {
 		switch {
 		case m.Migration.Phase == fsm.PhaseCopying:
 			err = fsm.ErrCopying
+		case all.byUser()[user] >= maxUserSnapshots:
+			err = fmt.Errorf("the user %s has %d snapshots open, which is its limit: try again later", user, maxUserSnapshots)
 		case from.used >= from.limit:
 			err = fmt.Errorf("%d other snapshots are open, which is the limit: try again later", from.limit)
 		default:
-			s = &subtree{all: all, pool: from, image: m.Tree.Capture(), zxid: m.Zxid}
+			s = &subtree{all: all, pool: from, user: user, image: m.Tree.Capture(), zxid: m.Zxid}
 			s.until.Store(new(time.Now().Add(snapshotTime)))
 			all.open[s] = struct{}{}
 			from.used++
@@ -105,6 +114,27 @@ func (all *subtrees) capture(path string, from *snapshotPool) (s *subtree, err e
 		s.walk = s.image.Walk(path, lock.RLocker())
 	}
 	return s, err
+}
+
+// byUser counts the open snapshots of each user. The caller holds the state.
+func (all *subtrees) byUser() map[string]int64 {
+	counts := map[string]int64{}
+	for s := range all.open {
+		if s.user != "" {
+			counts[s.user]++
+		}
+	}
+	return counts
+}
+
+// uses returns the open snapshots of each user.
+func (all *subtrees) uses() (uses []usage.Use) {
+	all.store.View(func(*fsm.State) {
+		for user, count := range all.byUser() {
+			uses = append(uses, usage.Use{Resource: usage.Snapshots, User: user, Amount: count, Limit: maxUserSnapshots})
+		}
+	})
+	return uses
 }
 
 // takeBack ends the snapshots whose time is over.
@@ -120,6 +150,7 @@ func (all *subtrees) takeBack(now time.Time) {
 type subtree struct {
 	all   *subtrees
 	pool  *snapshotPool
+	user  string
 	zxid  int64
 	until atomic.Pointer[time.Time]
 

@@ -12,6 +12,7 @@ func Uses(n *Node) []usage.Use {
 	return slices.Concat(
 		// of spaces or users, at this member
 		n.door.DenialUses(),
+		n.subtrees.uses(),
 
 		// of spaces
 		storageUses(n),

@@ -32,6 +32,7 @@ const (
 	// of a user, at one member
 	MemoryBytes Resource = "memory_bytes"
 	WatchBytes  Resource = "watch_bytes"
+	Snapshots   Resource = "snapshots"
 
 	// of a user, at one port
 	HTTPWatches     Resource = "http_watches"
