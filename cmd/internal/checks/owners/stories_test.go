@@ -28,6 +28,7 @@ var stories = []story{
 	{resource: usage.NATSConsumers, take: (*team).addConsumer, tries: 300, atOnce: 1, end: closed},
 	{resource: usage.NATSStreams, take: (*team).addStream, tries: 20, atOnce: 1},
 	{resource: usage.NATSFollows, take: (*team).follow, tries: 100, end: yields, after: (*team).followOnce},
+	{resource: usage.Snapshots, prepare: (*team).addKeysAndTokens, take: (*team).beginSnapshot, tries: 5, atOnce: 1},
 	{resource: usage.NATSLogins, prepare: tokens(100), take: (*team).logInToNATS, tries: 100, end: closed},
 	{resource: usage.Tokens, prepare: tokens(950), take: (*team).addToken, tries: 100},
 	{
@@ -257,6 +258,24 @@ func (c *team) watchKey(ctx context.Context, i int) error {
 
 func (c *team) logInToNATS(_ context.Context, i int) error {
 	_, err := c.connectToNATS(c.withToken(i).token)
+	return err
+}
+
+func (c *team) addKeysAndTokens() {
+	c.addLargeKeys()
+	tokens(5)(c)
+}
+
+// beginSnapshot reads only the first page of a snapshot.
+func (c *team) beginSnapshot(ctx context.Context, i int) error {
+	conn, err := c.connectToNATS(c.withToken(i).token)
+	if err != nil {
+		return err
+	}
+	page, err := conn.RequestWithContext(ctx, "grove-service.snapshot", []byte(`{"path": "/"}`))
+	if err == nil && !strings.Contains(string(page.Data), `"next"`) {
+		return fmt.Errorf("%v %.300s", page.Header, page.Data)
+	}
 	return err
 }
 
