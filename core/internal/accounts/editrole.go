@@ -59,7 +59,7 @@ func (e *edit) checkNewRole(name string) *access.Error {
 			return failed(sdk.CodeNoNode, "a role with a dot belongs to a space, and there is no space %.200q", space)
 		}
 		if len(e.rolesOfSpace(space)) >= access.MaxSpaceRoles {
-			return invalid("the space has %d roles, which is the limit", access.MaxSpaceRoles)
+			return invalid("the space %s has %d roles, which is the limit", space, access.MaxSpaceRoles)
 		}
 	}
 	if len(e.roles) >= access.MaxRoles {
