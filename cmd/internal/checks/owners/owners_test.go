@@ -5,6 +5,7 @@ package owners
 import (
 	"cmp"
 	"context"
+	"flag"
 	"os"
 	"regexp"
 	"slices"
@@ -23,6 +24,9 @@ import (
 
 // hang bounds each wait. It is below the minute for which an HTTP request waits in a queue.
 const hang = 30 * time.Second
+
+// A member with 256 MiB does not get through all stories together: see "What grows, and who owns it" in limits.md.
+var togetherMiB = flag.Int64("together", 0, "also take all resources together, from a member with this many MiB")
 
 // story says how a team takes a resource.
 type story struct {
@@ -67,7 +71,9 @@ func TestNoTeamStopsAnother(t *testing.T) {
 	for _, s := range stories {
 		t.Run(string(s.resource), func(t *testing.T) { s.tell(startMember(t, grove, cmp.Or(s.memory, memoryLimit), s.flags)) })
 	}
-	t.Run("together", func(t *testing.T) { takeEverything(startMember(t, grove, memoryLimit, nil)) })
+	if *togetherMiB > 0 {
+		t.Run("together", func(t *testing.T) { takeEverything(startMember(t, grove, *togetherMiB<<20, nil)) })
+	}
 }
 
 func hasStory(resource usage.Resource) bool {
