@@ -25,7 +25,7 @@ import (
 // hang bounds each wait. It is below the minute for which an HTTP request waits in a queue.
 const hang = 30 * time.Second
 
-// A member with 256 MiB does not get through all stories together: see "What grows, and who owns it" in limits.md.
+// All stories together are not yet known to pass: beside 512 watches, taking the waits for locks is very slow.
 var togetherMiB = flag.Int64("together", 0, "also take all resources together, from a member with this many MiB")
 
 // story says how a team takes a resource.
