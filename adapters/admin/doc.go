@@ -7,8 +7,8 @@
 //	/status               state of the node, the members of its cluster, and its frontends, as JSON
 //	/vitals               what each running member says about its health, as JSON, for "grove doctor"
 //	/validators           the rules and their counters on this node, as JSON
-//	/uses                 what the login and its spaces have of their limits, as JSON
 //	/validators/denials   the last writes that this node refused, the newest last, as JSON
+//	/uses                 what the login and its spaces have of their limits, as JSON
 //	/validators/denials/cluster   those of all members, with the reasons that the login may see
 //	/feed?from=ZXID       the change log after a zxid, up to the present: one transaction on each line, as JSON. path=GLOB,
 //	                      which may be repeated, selects changes. 410 if the log no longer reaches back so far

@@ -33,11 +33,12 @@ func TestLeaseList(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		a := serve(t, open(t, core.Config{}), http.Config{})
 		a.says("GET", "/v1/leases", "", `{"leases":[],"hidden":0}`)
-		a.admin().ask("POST", "/v1/spaces", `{"name":"shop","path":"/shop"}`, nil)
-		ann := a.admin().addUser("ann", "shop.owner")
+		ann := a.admin().addUser("ann")
 		var own, shared hold
 		ann.ask("POST", "/v1/lease", `{"ttl":60000}`, &own)
-		a.ask("POST", "/v1/lease", `{"ttl":60000}`, &shared)
+		a.ask("POST", "/v1/lease", `{"ttl":60000}`, &shared) // is older than the space, so its nodes can join
+		a.admin().ask("POST", "/v1/spaces", `{"name":"shop","path":"/shop"}`, nil)
+		a.admin().ask("PATCH", "/v1/users?name=ann", `{"roles":["shop.owner"]}`, nil)
 		for i := range 25 {
 			ann.ask("PUT", fmt.Sprintf("/v1/data?create=true&path=/shop/%02d&lease=%s", i, own.Lease), "", nil)
 		}

@@ -24,7 +24,11 @@ func checkUses(found *Findings, uses []usage.Use) {
 		if use.Resource.InBytes() && use.Limit >= 100<<10 {
 			amounts = fmt.Sprintf("%d of %d KiB", use.Amount>>10, use.Limit>>10)
 		}
-		found.warn("users", "'grove usage' shows more, and 'grove manual limits' what happens at the limit",
+		advice := "'grove usage' shows more, and 'grove manual limits' what happens at the limit"
+		if use.Space == hiddenName || use.User == hiddenName {
+			advice = "'grove usage' shows whether it is yours; only an administrator sees the names here"
+		}
+		found.warn("users", advice,
 			"%s is at %d %% of its limit of %s: %s", ownerOfUse(use), int(100*use.Ratio()), use.Resource, amounts)
 	}
 }

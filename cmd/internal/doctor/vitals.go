@@ -125,8 +125,10 @@ func (p Probe) Redacted() Probe {
 		}
 	}
 	for i, f := range p.Frontends {
-		p.Frontends[i] = Frontend{Name: f.Name, State: f.State, CrashLoop: f.CrashLoop, Warning: hide(f.Warning), LastError: hide(f.LastError)}
-		p.Frontends[i].Consumers = withoutOwners(f.Consumers)
+		p.Frontends[i] = Frontend{
+			Name: f.Name, State: f.State, CrashLoop: f.CrashLoop, Resting: f.Resting,
+			Warning: hide(f.Warning), LastError: hide(f.LastError), Consumers: withoutOwners(f.Consumers),
+		}
 	}
 	for i := range p.Certificates {
 		p.Certificates[i].Subject = ""

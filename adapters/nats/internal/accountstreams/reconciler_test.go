@@ -19,6 +19,7 @@ func TestReconcilerReplacesAStreamWhoseMoveNobodyFinishes(t *testing.T) {
 		defer server.Stop()
 		s.Server, s.Log, s.Disk = server, quiet, embedded.Disk{Dir: dir, MaxBytes: 1 << 20}
 		s.Stream = publisher.StreamSpec{Name: "GROVE", Prefix: "grove", MaxBytes: 1 << 20, Owned: true}
+		s.expectReaders = func(string) {}
 		account, err := server.StreamAccounts().Open(7)
 		if err != nil {
 			t.Fatal(err)
