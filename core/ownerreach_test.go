@@ -108,15 +108,21 @@ func TestOwnerAdmitsNoUserOfAProvider(t *testing.T) {
 	})
 }
 
-func TestOwnerAttachesNothingToTheOpenLeaseOfAnother(t *testing.T) {
+func TestOwnerSpoilsNoOpenLeaseOfAnother(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		w := openTeams(t)
 		ruby, bill := w.as("ruby"), w.as("bill")
 		for _, other := range []*client{ruby, w.as("")} {
-			lease := other.newLease(sdk.OpenACL()...)
+			lease := other.newLease()
 			bill.gets(sdk.CodeNoAuth, leasedPut("/apps/blue/a", lease))
 			other.must(endOfLease(lease))
 		}
+
+		// An account that opens its lease to all can still end it for its own nodes.
+		opened := ruby.newLease(sdk.OpenACL()...)
+		ruby.must(leasedPut("/apps/red/a", opened))
+		bill.must(leasedPut("/apps/blue/a", opened))
+		ruby.must(endOfLease(opened))
 
 		// He can use a lease that names him, that of a colleague, and one from before his space.
 		forBill := sdk.ACL{Perms: sdk.PermWrite, Identity: sdk.Identity{Scheme: sdk.SchemeSASL, ID: "bill"}}

@@ -37,7 +37,9 @@ func (t teamSpaces) MayAttach(who []sdk.Identity, lease int64, path string) bool
 		return true
 	}
 	granted, known := accounts.GrantedTo(s.Accounts, user, path)
-	return granted&^sdk.PermRead != 0 || !known && stat.Czxid < s.Accounts.SpacesAdded[root]
+	older := stat.Czxid < s.Accounts.SpacesAdded[root]
+	opened := known && !older && !accounts.IsOfKeys(user) // beside a space, an account's lease is open only at its request
+	return granted&^sdk.PermRead != 0 || opened || !known && older
 }
 
 // MayAbandon lets the user of a lease end it after an owner has taken a role away. The user could also let it run out. The
