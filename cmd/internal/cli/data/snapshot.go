@@ -19,8 +19,9 @@ import (
 func snapshotCommand(env *cli.Env) *cobra.Command {
 	return cli.Parent(&cobra.Command{
 		Use:   "snapshot",
-		Short: "Convert data from and to the files of a ZooKeeper server",
-		Long: "Convert data from and to the files of a ZooKeeper server, with 'restore --zookeeper' and 'export --zookeeper'.\n\n" +
+		Short: "Convert data from and to the files of a ZooKeeper server, or for etcd",
+		Long: "Convert data from and to the files of a ZooKeeper server, with 'restore --zookeeper' and 'export --zookeeper'.\n" +
+			"'export --etcd' writes a snapshot for etcd.\n\n" +
 			"The other forms do the same as 'grove backup', and exit with status 1 after every failure. 'grove manual backup' shows\n" +
 			"how to back up a server or a cluster.",
 	}, snapshotSaveCommand(env), snapshotInspectCommand(env), snapshotVerifyCommand(env), snapshotRestoreCommand(env), snapshotExportCommand(env.Out))

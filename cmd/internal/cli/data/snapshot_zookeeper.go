@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/spf13/cobra"
-
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/data/migration"
 	"github.com/grove-coordination/grove/core/replica/cluster"
@@ -45,32 +43,6 @@ func restoreZooKeeper(ctx context.Context, out *cli.Output, from migration.Sourc
 		dir, restored.Nodes, restored.Sessions, source, restored.Zxid), restored)
 }
 
-func snapshotExportCommand(out *cli.Output) *cobra.Command {
-	var dir, target string
-	var keys *keyFlags
-	cmd := &cobra.Command{
-		Use: "export --zookeeper FOLDER [FILE]", Short: "Write the data for a ZooKeeper server", Args: cli.RangeArgs(0, 1),
-		Long: "Write a snapshot with which ZooKeeper 3.8 and later start: all nodes except those below /grove, and the sessions.\n" +
-			"The data come from a stopped server, or from a file that 'grove backup save' wrote. The snapshot is never encrypted.",
-		PreRunE: func(*cobra.Command, []string) error {
-			if target == "" {
-				return fmt.Errorf("export: --zookeeper is missing, the folder to write to")
-			}
-			return nil
-		},
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				dir = args[0]
-			}
-			return cli.Fail(exportZooKeeper(cmd.Context(), out, dir, target, keys))
-		},
-	}
-	dataFlag(cmd, &dir, stoppedFolderUsage)
-	cmd.Flags().StringVar(&target, "zookeeper", "", "dataDir of the ZooKeeper server, a `FOLDER` without data")
-	keys = addKeyFlags(cmd).toRead()
-	return cmd
-}
-
 // exportZooKeeper converts a data folder or a saved file into a snapshot for a ZooKeeper server.
 func exportZooKeeper(ctx context.Context, out *cli.Output, from, target string, flags *keyFlags) error {
 	keys, err := flags.load(ctx, out)
@@ -83,6 +55,12 @@ func exportZooKeeper(ctx context.Context, out *cli.Output, from, target string, 
 	}
 	if exported.Left > 0 {
 		fmt.Fprintf(out.Stderr, "%d nodes below /grove are left out: only Grove understands them\n", exported.Left)
+	}
+	if exported.Accounts > 0 {
+		fmt.Fprintf(out.Stderr, "%s left out: ZooKeeper needs logins of its own\n", plural(int64(exported.Accounts), "account"))
+	}
+	if exported.Spaces > 0 {
+		fmt.Fprintf(out.Stderr, "%s left out: their nodes will be OPEN to all whom their ACLs admit\n", plural(int64(exported.Spaces), "space"))
 	}
 	if exported.Strange > 0 {
 		fmt.Fprintf(out.Stderr, "%d sessions have passwords that ZooKeeper does not accept: their clients have to open new sessions\n", exported.Strange)

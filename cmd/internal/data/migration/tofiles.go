@@ -33,6 +33,9 @@ type Given struct {
 	Leased       int64 `json:"leased_nodes"`        // nodes of leases, which are left out
 	HardQuotas   int64 `json:"hard_quotas"`         // quotas that need enforceQuota
 	Buffer       int   `json:"max_buffer"`          // the least jute.maxbuffer with which ZooKeeper and its clients can use all nodes
+
+	Accounts int `json:"left_out_accounts"`
+	Spaces   int `json:"left_out_spaces"` // in ZooKeeper only ACLs protect their nodes
 }
 
 // Export writes a snapshot with which ZooKeeper 3.8 and later start, into the folder version-2 of a dataDir. It reads the
@@ -53,6 +56,8 @@ func Export(from, dataDir string, keys backupkey.Keys) (given Given, err error) 
 	if state.Copying() {
 		return given, fmt.Errorf("%s has only a part of the data: its cluster was still copying a ZooKeeper ensemble", from)
 	}
+	counts := state.AccountCounts()
+	given.Accounts, given.Spaces = counts.Accounts+counts.KeyAccounts, counts.Spaces
 	given.EphemeralTTL = state.EphemeralLeases()
 	given.Zxid, given.Snapshot = state.Zxid(), zkdata.SnapshotPath(dataDir, state.Zxid())
 	if err := os.MkdirAll(folder, 0o750); err != nil {

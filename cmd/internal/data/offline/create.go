@@ -28,8 +28,8 @@ func absent(name string) error {
 	return nil
 }
 
-// writeNew writes a new file, which gets its name when it is complete and on disk.
-func writeNew(name string, write func(io.Writer) error) (size int64, err error) {
+// WriteNew writes a new file, which gets its name when it is complete and on disk. Only its owner can read it.
+func WriteNew(name string, write func(*os.File) error) (size int64, err error) {
 	removeAbandoned(name)
 	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*"+partial)
 	if failed, ok := errors.AsType[*os.PathError](err); ok { // the user does not know the temporary name

@@ -76,7 +76,7 @@ func (t Target) save(p point) (saved Saved, err error) {
 	if t.IsPipe() {
 		size, err = writePipe(t.pipe, content)
 	} else {
-		size, err = writeNew(t.Name, content)
+		size, err = WriteNew(t.Name, func(f *os.File) error { return content(f) })
 	}
 	saved = Saved{Head: p.about(), Entries: counted.count, Last: counted.last, Bytes: size}
 	saved.Encrypted = t.Keys.Name()
