@@ -82,7 +82,7 @@ rules: null
 # Both need the Prometheus Operator. labels are those by which your Prometheus selects such objects.
 monitoring: {serviceMonitor: false, alerts: false, labels: {}}
 
-# A CronJob saves backups on the volume NAME-backups, or on existingClaim, and keeps the newest ones.
+# A CronJob saves backups on the volume NAME-backups, or on existingClaim, and keeps the newest ones of each cluster.
 backup:
   enabled: true
   schedule: "0 3 * * *"

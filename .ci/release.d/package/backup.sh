@@ -1,8 +1,14 @@
 #!/bin/sh
-# Saves the cluster into the current folder. Only after a good backup, it deletes those older than KEEP_DAYS days.
-# grove-backup.service runs it, and passes flags for "grove backup save".
+# Saves the cluster into the current folder. Only after a good backup, it deletes those of the same cluster that are older than
+# KEEP_DAYS whole days. grove-backup.service runs it, and passes flags for "grove backup save".
 set -eu
-file=$(date +%Y-%m-%dT%H%M%S).grove
-grove backup save "$file" "$@"
-grove backup verify "$file" >/dev/null || [ $? = 7 ] # 7: whole, and encrypted for a key that is elsewhere
-find . -maxdepth 1 -type f -name '????-??-??T??????.grove*' -mtime "+${KEEP_DAYS:-14}" -delete
+days=${KEEP_DAYS:-14}
+case $days in *[!0-9]*)
+  grove backup save "$(date -u +%Y-%m-%dT%H%M%SZ).grove" "$@"
+  echo "KEEP_DAYS is '$days' and not a number, so no old backup is deleted" >&2
+  exit 2
+  ;;
+esac
+days=${days#"${days%%[!0]*}"} # with a leading 0 it would be octal
+[ ${#days} -le 5 ] || days=99999 # a duration has at most 292 years
+exec grove backup save . --keep-for "$(((${days:-0} + 1) * 24))h" "$@"

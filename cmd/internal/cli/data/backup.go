@@ -27,8 +27,8 @@ const (
 )
 
 const exitStatusHelp = `Exit status: 0 done, 2 wrong usage, 3 the server did not answer to the end (try again), 4 the login may not
-read backups, 5 a file cannot be read or written, or lacks the moment of --until, 6 a file is damaged or no backup,
-7 a key is wrong or missing, 1 anything else.`
+read backups, 5 a file cannot be read or written, or lacks the moment of --until, or a folder needs --cluster,
+6 a file is damaged or no backup, 7 a key is wrong or missing, 1 anything else.`
 
 func backupCommand(env *cli.Env, version string) *cobra.Command {
 	return cli.Parent(&cobra.Command{
@@ -43,9 +43,6 @@ func backupCommand(env *cli.Env, version string) *cobra.Command {
 // pipeHelp explains how a command reads a backup from a pipe.
 const pipeHelp = "FILE can be a pipe, or - for standard input; the command then keeps the backup in memory."
 
-// maxListed limits the backups that an error names.
-const maxListed = 30
-
 // openSource opens the backup or folder that an argument names, with the keys of the flags.
 func openSource(ctx context.Context, env *cli.Env, name string, flags *keyFlags) (offline.Source, error) {
 	keys, err := flags.load(ctx, env.Out)
@@ -55,8 +52,9 @@ func openSource(ctx context.Context, env *cli.Env, name string, flags *keyFlags)
 	from, err := cli.UntilInterrupt(ctx, func() (offline.Source, error) { return offline.OpenSource(name, env.Stdin) })
 	from.Keys = keys
 	if errors.Is(err, os.ErrNotExist) { // a container has no other way to list its backups
-		if names, _ := backup.DatedFolder(filepath.Dir(name)).List(); len(names) > 0 {
-			err = fmt.Errorf("%w; the newest backups there are %s", err, strings.Join(names[max(0, len(names)-maxListed):], ", "))
+		list := listBackups(backup.DatedFolder(filepath.Dir(name)), keys)
+		if list != "" {
+			err = fmt.Errorf("%w; %s", err, list)
 		}
 	}
 	return from, err

@@ -18,7 +18,7 @@ import (
 )
 
 func backupRestoreCommand(env *cli.Env) *cobra.Command {
-	var dir, node, list, until string
+	var dir, node, list, until, clusterID string
 	var subtree subtreeFlags
 	var members []cluster.Member
 	var moment offline.Moment
@@ -27,6 +27,8 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 		Use: "restore FILE|FOLDER", Short: "Make the data folder of a new cluster from a backup", Args: cli.RangeArgs(1, 1),
 		Long: "Make the data folder of a new cluster from a backup, or from a folder of 'grove backup follow'. The server that starts\n" +
 			"with the data folder is a cluster alone. The command fails if the backup does not cover the moment of --until.\n\n" +
+			"If a folder holds several clusters, the command lists them, and takes the one that ran at that moment. If the newest one\n" +
+			"began empty and has fewer nodes than another, you must choose with --cluster or --until.\n\n" +
 			"The key file decrypts the backup, and encrypts the data folder.\n\n" + pipeHelp + "\n\n" +
 			"To restore a cluster, restore the same backup on each member, with the same --members and --until, and start them with\n" +
 			"the same list in cluster.members.\n\n" +
@@ -42,6 +44,10 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 			if moment, err = parseMoment(until); err != nil {
 				return err
 			}
+			if cmd.Flags().Changed("cluster") && clusterID == "" {
+				return errors.New("--cluster is empty: 'grove backup verify' prints the clusters of a folder")
+			}
+			moment.Cluster = clusterID
 			members, err = restoredMembers(node, list)
 			return err
 		},
@@ -65,6 +71,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 	}
 	restoreFlags(cmd, &dir, &node, &list)
 	cmd.Flags().StringVar(&until, "until", "", "restore the state at `ZXID|TIME`, such as 0x68a72033c9c06 or 2026-01-31T12:00:00Z; default: the newest")
+	cmd.Flags().StringVar(&clusterID, "cluster", "", "restore the cluster with this `ID` from a folder that holds several")
 	cmd.Flags().StringVar(&subtree.path, "path", "", "restore only the node `PATH` and those below it, into the running cluster at --server")
 	cmd.Flags().BoolVar(&subtree.remove, "delete", false, "with --path: delete the nodes below it that the backup does not have")
 	cmd.Flags().BoolVar(&subtree.dryRun, "dry-run", false, "with --path: print what would change, let the server judge it, and change nothing")
@@ -75,7 +82,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 // restoreFolder makes a data folder from the backup that an argument names. It returns the state that it has reached, or
 // nil if it has copied a whole file.
 func restoreFolder(ctx context.Context, env *cli.Env, name string, until offline.Moment, dir, node string, members []cluster.Member, keys *keyFlags) (offline.Source, *offline.Reached, error) {
-	from, err := openSource(ctx, env, name, keys)
+	from, err := openToRestore(ctx, env, name, keys)
 	if err != nil {
 		return from, nil, err
 	}
@@ -129,7 +136,7 @@ func (s *subtreeFlags) check(flags *pflag.FlagSet) error {
 
 // restoreSubtree writes a subtree of a backup into a running cluster.
 func restoreSubtree(ctx context.Context, env *cli.Env, name string, until offline.Moment, flags *subtreeFlags, keys *keyFlags) error {
-	from, err := openSource(ctx, env, name, keys)
+	from, err := openToRestore(ctx, env, name, keys)
 	if err != nil {
 		return backupError(err, exitFile)
 	}

@@ -20,7 +20,7 @@ import (
 func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
 	var dir string
 	var salvage bool
-	var keep int
+	var retention backup.Retention
 	var keys *keyFlags
 	cmd := &cobra.Command{
 		Use: "save FILE", Short: "Save the data of a running or stopped server into a new file or a pipe", Args: cli.RangeArgs(1, 1),
@@ -29,7 +29,8 @@ func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
 			"With --data, save the data folder of a stopped server instead. That fails if damage has cost data, unless --salvage\n" +
 			"is given: the backup then ends before the damage.\n\n" +
 			"--key-file, --key-command, --config or --recipient encrypt the backup. Encrypted data need one of them, or --clear-text.\n\n" +
-			"With --keep, FILE is a folder. The backup is named after the time, and when it is complete, the oldest ones are deleted.\n\n" +
+			"With --keep or --keep-for, FILE is a folder. The command names the backup after the time, verifies it, and then deletes\n" +
+			"the oldest backups of the same cluster. Those of other clusters stay.\n\n" +
 			"FILE can be a pipe, or - for standard output; messages then go to standard error.\n\n" + exitStatusHelp,
 		Example: "  grove backup save monday.grove --user @admin.login\n  grove backup save - --data /var/lib/grove | ssh vault 'cat >stopped.grove'",
 		PreRunE: func(cmd *cobra.Command, _ []string) error {
@@ -39,8 +40,11 @@ func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
 			if salvage && dir == "" {
 				return errors.New("save: --salvage needs --data")
 			}
-			if cmd.Flags().Changed("keep") && (keep < 1 || dir != "") {
+			if cmd.Flags().Changed("keep") && (retention.Keep < 1 || dir != "") {
 				return errors.New("save: --keep must be at least 1, and is for a running server")
+			}
+			if cmd.Flags().Changed("keep-for") && (retention.KeepFor <= 0 || dir != "") {
+				return errors.New("save: --keep-for must be more than 0, and is for a running server")
 			}
 			return nil
 		},
@@ -52,26 +56,28 @@ func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
 				}
 				return backupError(err, exitFile)
 			}
-			if keep > 0 {
-				return backupError(saveAndPrune(cmd.Context(), env, backup.DatedFolder(args[0]), keep, version, keys), exitFile)
+			if retention != (backup.Retention{}) {
+				return backupError(saveAndPrune(cmd.Context(), env, backup.DatedFolder(args[0]), retention, version, keys), exitFile)
 			}
-			return backupError(saveServer(cmd.Context(), env, args[0], version, keys), exitFile)
+			return backupError(saveServer(cmd.Context(), env, args[0], version, keys, false), exitFile)
 		},
 	}
 	cmd.Flags().StringVar(&dir, "data", "", "save this data `FOLDER` of a stopped server")
 	cmd.Flags().BoolVar(&salvage, "salvage", false, "with --data: save what lies before the damage, and drop the later writes")
-	cmd.Flags().IntVar(&keep, "keep", 0, "save into a folder, and keep this `NUMBER` of backups there")
+	cmd.Flags().IntVar(&retention.Keep, "keep", 0, "save into a folder, and keep this `NUMBER` of backups there")
+	cmd.Flags().DurationVar(&retention.KeepFor, "keep-for", 0, "save into a folder, and keep the backups of this last `TIME` there, such as 336h")
 	keys = addKeyFlags(cmd).toSave()
 	return cmd
 }
 
-// saveServer saves the data of the server at --server.
-func saveServer(ctx context.Context, env *cli.Env, name, version string, flags *keyFlags) error {
+// saveServer saves the data of the server at --server. With verify it also reads the new file.
+func saveServer(ctx context.Context, env *cli.Env, name, version string, flags *keyFlags, verify bool) error {
 	keys, err := flags.loadForServer(ctx)
 	if err != nil {
 		return err
 	}
 	return saveTo(ctx, env.Out, name, keys, func(to offline.Target) (saved offline.Saved, err error) {
+		to.Verify = verify
 		err = withBackupServer(ctx, env, func(server backup.Server) (err error) {
 			saved, err = backup.Save(ctx, server, to, version, progressPrinter(env.Out))
 			return err
@@ -81,15 +87,17 @@ func saveServer(ctx context.Context, env *cli.Env, name, version string, flags *
 }
 
 // saveAndPrune saves the data of the server at --server into a folder, and then deletes the oldest backups there.
-func saveAndPrune(ctx context.Context, env *cli.Env, folder backup.DatedFolder, keep int, version string, flags *keyFlags) error {
+func saveAndPrune(ctx context.Context, env *cli.Env, folder backup.DatedFolder, retention backup.Retention, version string, flags *keyFlags) error {
 	if _, err := folder.List(); err != nil {
-		return fmt.Errorf("--keep needs a folder: %w", err)
+		return fmt.Errorf("--keep-for or --keep needs a folder: %w", err)
 	}
 	name := folder.File(time.Now())
-	if err := saveServer(ctx, env, name, version, flags); err != nil {
+	if err := saveServer(ctx, env, name, version, flags, true); err != nil {
 		return err
 	}
-	if err := folder.Prune(name, keep); err != nil {
+	warnings, err := folder.Prune(name, retention)
+	printWarnings(env.Out, warnings)
+	if err != nil {
 		return fmt.Errorf("the backup is saved, but older ones are not deleted: %w", err)
 	}
 	return nil

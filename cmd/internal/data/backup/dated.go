@@ -1,50 +1,83 @@
 package backup
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
+	"github.com/grove-coordination/grove/cmd/internal/data/offline"
 )
 
-// datedLayout is the name of a file in a DatedFolder, as a layout for a time in UTC. Such names sort by age.
-const datedLayout = "2006-01-02T150405Z.grove"
+// The names of the files in a DatedFolder have these layouts.
+const (
+	datedLayout  = "2006-01-02T150405Z.grove" // in UTC
+	scriptLayout = "2006-01-02T150405.grove"  // in local time, from the nightly script of releases up to 0.5.0
+)
 
 // DatedFolder is a folder of 'grove backup save --keep', in which each backup is named after its time.
 type DatedFolder string
 
 // File returns the path for a backup that begins now.
-func (f DatedFolder) File(now time.Time) string {
-	return filepath.Join(string(f), now.UTC().Format(datedLayout))
-}
+func (f DatedFolder) File(now time.Time) string { return f.path(now.UTC().Format(datedLayout)) }
+
+func (f DatedFolder) path(name string) string { return filepath.Join(string(f), name) }
 
 // List returns the names of the backups, the oldest first.
-func (f DatedFolder) List() ([]string, error) { return f.find(isDated) }
+func (f DatedFolder) List() ([]string, error) {
+	names, err := f.find(func(name string) bool { return !dateOf(name).IsZero() })
+	slices.SortStableFunc(names, func(a, b string) int { return dateOf(a).Compare(dateOf(b)) })
+	return names, err
+}
 
-// Prune deletes the oldest backups until keep are left, and the incomplete files of earlier runs. It keeps saved, the backup
-// that was just made, even if a wrong clock has made it look old. It counts the backups with later names separately,
-// because either their clock or the present one is wrong.
-func (f DatedFolder) Prune(saved string, keep int) error {
-	saved = filepath.Base(saved)
-	others, err := f.find(func(name string) bool { return isDated(name) && name != saved })
-	if err != nil {
-		return err
-	}
-	incomplete, err := f.find(func(name string) bool {
-		return strings.HasSuffix(name, ".partial") && name < saved && isDated(name[:min(len(name), len(datedLayout))])
-	})
-	if err != nil {
-		return err
-	}
-	later, _ := slices.BinarySearch(others, saved)
-	surplus := func(names []string) []string { return names[:max(0, len(names)+1-keep)] }
-	for _, name := range slices.Concat(surplus(others[:later]), surplus(others[later:]), incomplete) {
-		if err := os.Remove(filepath.Join(string(f), name)); err != nil {
-			return err
+// clusters groups backups by their cluster. It also returns the files that do not show their cluster. It needs no key.
+func (f DatedFolder) clusters(names []string) (clusters []*offline.Cluster, unknown []string) {
+	var backups []offline.Stored
+	for _, name := range names {
+		head, err := offline.ReadHead(f.path(name))
+		if err != nil {
+			unknown = append(unknown, f.path(name))
+			continue
 		}
+		backups = append(backups, offline.Stored{Head: head, File: f.path(name)})
 	}
-	return nil
+	return offline.ByCluster(backups), unknown
+}
+
+// DescribeClusters says what the folder has of each cluster. It returns "" unless there are several.
+func (f DatedFolder) DescribeClusters(keys backupkey.Keys) string {
+	names, _ := f.List() // a folder that cannot be listed shows no cluster
+	clusters, _ := f.clusters(names)
+	if len(clusters) < 2 {
+		return ""
+	}
+	keys.OnClearText = nil // these files are not restored
+	var texts []string
+	for _, c := range clusters {
+		text, newest := describeFiles(c), c.Backups[len(c.Backups)-1].File
+		report, err := offline.Source{Name: newest, Keys: keys}.Inspect()
+		switch {
+		case err != nil:
+			text += fmt.Sprintf(" (%v)", err)
+		case report.State != nil && report.Log.Entries == 0:
+			text += fmt.Sprintf(", with %d nodes", report.State.Nodes)
+		}
+		texts = append(texts, text)
+	}
+	return fmt.Sprintf("the folder %s holds %d clusters: %s", f, len(clusters), strings.Join(texts, "; "))
+}
+
+// describeFiles names the first and the last file of a cluster.
+func describeFiles(c *offline.Cluster) string {
+	files := c.Files()
+	first, last := filepath.Base(files[0].File), filepath.Base(files[len(files)-1].File)
+	if len(files) == 1 {
+		return fmt.Sprintf("cluster %s has %s", c.Name, first)
+	}
+	return fmt.Sprintf("cluster %s has %d backups from %s to %s", c.Name, len(files), first, last)
 }
 
 // find returns the sorted names of the files that match.
@@ -58,7 +91,11 @@ func (f DatedFolder) find(matches func(name string) bool) (names []string, err e
 	return names, err
 }
 
-func isDated(name string) bool {
-	_, err := time.Parse(datedLayout, name)
-	return err == nil
+// dateOf returns the time in the name of a backup, or zero for any other file.
+func dateOf(file string) time.Time {
+	at, err := time.Parse(datedLayout, filepath.Base(file))
+	if err != nil {
+		at, _ = time.ParseInLocation(scriptLayout, filepath.Base(file), time.Local)
+	}
+	return at
 }

@@ -24,7 +24,7 @@ type Following struct {
 
 	Pause   time.Duration // between two questions for changes, when there were none
 	MaxSize int64         // of the changes behind a base, in bytes, before there is a new base
-	Keep    int           // so many bases at least
+	Keep    int           // so many bases of the cluster at least
 	KeepFor time.Duration // so long ago is the oldest moment that can be brought back, at least
 
 	Note func(format string, args ...any) // for people
@@ -176,7 +176,7 @@ func (f *follower) beginBase(ctx context.Context, server Server) error {
 	done, name := make(chan error, 1), offline.BaseName(f.Dir, f.numberOfNext())
 	f.fetched = done
 	go func() {
-		_, err := fetch(ctx, server, &reply, offline.Target{Name: name, Keys: f.Keys}, f.Release, nil)
+		_, err := fetch(ctx, server, &reply, offline.Target{Name: name, Keys: f.Keys, Verify: true}, f.Release, nil)
 		done <- err
 	}()
 	return nil

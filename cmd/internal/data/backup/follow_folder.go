@@ -80,34 +80,31 @@ func (f *follower) age(base, newest *offline.Head) time.Duration {
 	return min(newest.Time.Sub(base.Time), time.Since(base.Saved), f.started.Sub(base.Saved)+time.Since(f.started))
 }
 
-// prune deletes the bases that are not needed any more, and the changes behind them.
+// prune deletes the bases that the new one replaces, and the changes behind them. It leaves other clusters alone.
 func (f *follower) prune() error {
-	bases, changes, err := offline.Series(f.Dir)
+	clusters, err := offline.SeriesClusters(f.Dir)
 	if err != nil {
 		return err
 	}
-	if len(bases) == 0 {
+	own, others := replaceable(clusters, offline.BaseName(f.Dir, f.number))
+	if len(own) == 0 {
 		return fmt.Errorf("the bases in %s were deleted", f.Dir)
 	}
-	first := max(len(bases)-max(f.Keep, 1), 0)
-	newest, _ := offline.ReadHead(offline.BaseName(f.Dir, bases[len(bases)-1])) // without its time no base is old
+	for _, c := range others {
+		f.Note("%s", otherClusterStays(c))
+	}
+	first, newest := len(surplus(own, max(f.Keep, 1))), &own[len(own)-1].Head
 	for ; first > 0 && f.KeepFor > 0; first-- {
-		head, err := offline.ReadHead(offline.BaseName(f.Dir, bases[first]))
-		if err == nil && f.age(&head, &newest) > f.KeepFor {
+		if f.age(&own[first].Head, newest) > f.KeepFor && isWhole(&own[first]) {
 			break
 		}
 	}
-	for ; first > 0; first-- { // a restore needs the base before a damaged one
-		if _, err := offline.CheckFile(offline.BaseName(f.Dir, bases[first])); err == nil {
-			break
-		}
-	}
-	for _, number := range bases[:first] {
-		err = errors.Join(err, os.Remove(offline.BaseName(f.Dir, number)))
-	}
-	for _, number := range changes {
-		if number < bases[first] {
-			err = errors.Join(err, os.Remove(offline.ChangesName(f.Dir, number)))
+	for _, b := range own[:first] {
+		for _, name := range []string{offline.BaseName(f.Dir, b.Number), offline.ChangesName(f.Dir, b.Number)} {
+			failed := os.Remove(name)
+			if !errors.Is(failed, os.ErrNotExist) {
+				err = errors.Join(err, failed)
+			}
 		}
 	}
 	return err

@@ -38,6 +38,15 @@ type Keys struct {
 
 	// OnClearText, unless it is nil, gets the name of each file of a backup that is read and was not encrypted.
 	OnClearText func(file string)
+
+	made map[string]disk.Cipher // by Label.Wrapped; nil unless Remembering has returned these keys
+}
+
+// Remembering returns keys that can decrypt what they have themselves encrypted for public keys, without a private key. They
+// are for one goroutine and one file.
+func (k Keys) Remembering() Keys {
+	k.made = make(map[string]disk.Cipher)
+	return k
 }
 
 // Label says how a part of a backup is encrypted. It is no secret.
@@ -94,6 +103,9 @@ func (k Keys) NewCipher() (disk.Cipher, Label, error) {
 		return nil, Label{}, err
 	}
 	ring, err := datakey.Parse("new key", file)
+	if err == nil && k.made != nil {
+		k.made[string(wrapped)] = ring
+	}
 	return ring, Label{Name: k.Name(), Wrapped: wrapped}, err
 }
 
@@ -101,6 +113,8 @@ func (k Keys) NewCipher() (disk.Cipher, Label, error) {
 // that the label is damaged.
 func (k Keys) Cipher(l Label) (disk.Cipher, error) {
 	switch {
+	case k.made[string(l.Wrapped)] != nil:
+		return k.made[string(l.Wrapped)], nil
 	case l.Wrapped != nil:
 		return k.unwrap(l)
 	case k.Ring == nil:

@@ -71,6 +71,9 @@ func (t Target) SaveState(head Head, state io.Reader) (Saved, error) {
 	if err := t.check(); err != nil {
 		return Saved{}, err
 	}
+	if t.Verify {
+		return t.saveVerified(received{head, state})
+	}
 	return t.save(received{head, state})
 }
 

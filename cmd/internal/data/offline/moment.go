@@ -16,6 +16,8 @@ import (
 type Moment struct {
 	Zxid int64     // the last transaction that counts; 0: all
 	Time time.Time // likewise, by the clock of the leader
+
+	Cluster string // the name of a Cluster in a folder of 'grove backup follow'; "": the one that ran at that moment
 }
 
 // has reports whether a state is not newer than the moment.

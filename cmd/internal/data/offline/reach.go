@@ -15,7 +15,10 @@ import (
 // up to that moment: by an entry of the log that is not older.
 func (s Source) reach(until Moment) (Reached, error) {
 	if s.IsFolder() {
-		return reachInSeries(s, until)
+		return reachInFolder(s, until)
+	}
+	if until.Cluster != "" {
+		return Reached{}, fmt.Errorf("--cluster is for a folder of 'grove backup follow', and %s is a single backup", s.Name)
 	}
 	f, err := s.openFile()
 	if err != nil {
@@ -32,7 +35,7 @@ func (s Source) reach(until Moment) (Reached, error) {
 	return r.reached, nil
 }
 
-// reachInSeries does the work of reach for a folder that 'grove backup follow' writes.
+// reachInSeries replays the newest base before a moment, and the changes behind it.
 func reachInSeries(from Source, until Moment) (Reached, error) {
 	dir := from.Name
 	s, err := openSeries(from, until)

@@ -65,6 +65,9 @@ func openSeries(from Source, until Moment) (*series, error) {
 	if err != nil {
 		return nil, err
 	}
+	if from.hides != nil {
+		bases, changes = slices.DeleteFunc(bases, from.hides), slices.DeleteFunc(changes, from.hides)
+	}
 	if len(bases) == 0 {
 		return nil, errNoBase(dir)
 	}

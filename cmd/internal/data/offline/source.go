@@ -21,6 +21,8 @@ type Source struct {
 	Keys backupkey.Keys
 
 	piped []byte // the whole backup, because readers go through it several times; nil for a file or a folder
+
+	hides func(number int) bool // reports the files of a folder that belong to other clusters; may be nil
 }
 
 // OpenSource returns the source of a name. It reads a pipe to its end, and stdin for the name "-".

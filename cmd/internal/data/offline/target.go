@@ -15,6 +15,8 @@ type Target struct {
 	Name string
 	Keys backupkey.Keys
 
+	Verify bool // SaveState reads the new file again, because it will replace older ones
+
 	pipe   io.Writer // nil for a new file
 	opened *os.File  // the pipe, unless it is standard output
 }

@@ -20,7 +20,8 @@ type SeriesReport struct {
 
 	Warnings []string `json:"warnings,omitempty"` // about what a crash of the command can leave
 
-	damage error
+	damage   error
+	clusters []*Cluster
 }
 
 // Span is a time without a gap: each of its moments can be restored.
@@ -29,6 +30,7 @@ type Span struct {
 	FromZxid int64     `json:"from_zxid"`
 	To       time.Time `json:"to"` // of the last entry of the log
 	Changes  int       `json:"changes"`
+	Cluster  string    `json:"cluster,omitempty"` // only if the folder holds several
 
 	last ChangesHead
 }
@@ -54,6 +56,10 @@ func (s Source) InspectSeries() (report SeriesReport, err error) {
 		return report, errNoBase(dir)
 	}
 	report.Bases = len(bases)
+	report.clusters, err = SeriesClusters(dir)
+	if err != nil {
+		return report, err
+	}
 	numbers := slices.Compact(slices.Sorted(slices.Values(slices.Concat(bases, changes))))
 	for i, number := range numbers {
 		spans := len(report.Spans)
@@ -101,9 +107,18 @@ func (r *SeriesReport) addBase(from Source) error {
 		return err
 	}
 	if len(r.Spans) == 0 || r.Spans[len(r.Spans)-1].last != base.Position() {
-		r.Spans = append(r.Spans, Span{From: base.Time, FromZxid: base.Zxid, To: base.Time, last: base.Position()})
+		r.Spans = append(r.Spans, Span{From: base.Time, FromZxid: base.Zxid, To: base.Time, Cluster: r.clusterOf(from.Name), last: base.Position()})
 	}
 	return nil
+}
+
+// clusterOf returns the name of a base's cluster, or "" if the folder holds only one.
+func (r *SeriesReport) clusterOf(base string) string {
+	i := slices.IndexFunc(r.clusters, func(c *Cluster) bool { return c.Has(base) })
+	if i < 0 || len(r.clusters) == 1 {
+		return ""
+	}
+	return r.clusters[i].Name
 }
 
 // addChanges adds the changes in a file to the last span, if they continue it. Otherwise they are of no use.
@@ -138,6 +153,9 @@ func (r SeriesReport) Print(w io.Writer, dir string) error {
 	}
 	_, err := fmt.Fprintf(w, "%s %s: %d bases, %d bytes\n", filepath.Clean(dir), state, r.Bases, r.Bytes)
 	for _, s := range r.Spans {
+		if err == nil && s.Cluster != "" {
+			_, err = fmt.Fprintf(w, "cluster %s:\n", s.Cluster)
+		}
 		if err == nil {
 			_, err = fmt.Fprintf(w, "any moment from %s, to %s: %d changes\n", describe(s.From, s.FromZxid), s.To.Format(timeLayout), s.Changes)
 		}
