@@ -17,7 +17,18 @@ import (
 // Earlier releases must be able to read the folder, so a backup of feature level 2 skips only terms, and one of level 1
 // nothing. The numbers that differ between two restores come from the first leader; see fsm.FirstRecords. From level 5 on
 // only that leader skips revisions, so that repeated restores do not take them ahead of the clock.
-func MarkRestored(backup disk.Backup) (disk.Backup, error) {
+//
+// The new cluster refuses to renew the leases of the backup. Their nodes stay for their time to live.
+func MarkRestored(backup disk.Backup) (disk.Backup, error) { return markRestored(backup, false) }
+
+// MarkRestoredWithLeases works like MarkRestored, but the leases stay valid. That is safe only if the backup has every write
+// of its cluster. All members must make the same choice, or they do not form one cluster.
+func MarkRestoredWithLeases(backup disk.Backup) (disk.Backup, error) {
+	backup.Name += " with leases"
+	return markRestored(backup, true)
+}
+
+func markRestored(backup disk.Backup, keepLeases bool) (disk.Backup, error) {
 	level, marked := feature.Level(feature.First), backup
 	if backup.Snapshot != nil {
 		var read bytes.Buffer
@@ -29,18 +40,29 @@ func MarkRestored(backup disk.Backup) (disk.Backup, error) {
 	}
 	marked.Entries = func(yield func(disk.Stored, error) bool) {
 		index, term := backup.Index, backup.Term
+		kept, endsKept := txn.Append(nil, fsm.LeaseChoice(true)), false
 		for s, err := range backup.Entries {
 			if !yield(s, err) || err != nil {
 				return
 			}
 			index, term = s.Index, s.Term
+			if s.Kind == disk.KindRecords { // a restored folder that never ran still has the choice of its restore
+				endsKept = bytes.HasSuffix(s.Data, kept)
+			}
 			if !level.Has(feature.RestoredRevisions) {
 				level = max(level, raisedLevel(s))
 			}
 		}
+		var added []*txn.Txn
 		if level.Has(feature.Restores) && !level.Has(feature.RestoredRevisions) {
+			added = append(added, &txn.Txn{Kind: txn.Restore})
+		}
+		if level.Has(feature.Extensions) && (keepLeases || endsKept) {
+			added = append(added, fsm.LeaseChoice(keepLeases))
+		}
+		for _, record := range added {
 			index++
-			data := batch.AppendRecord(batch.New(0, term), txn.Append(nil, &txn.Txn{Kind: txn.Restore}))
+			data := batch.AppendRecord(batch.New(0, term), txn.Append(nil, record))
 			if !yield(disk.Stored{Index: index, Term: term, Kind: disk.KindRecords, Data: data}, nil) {
 				return
 			}

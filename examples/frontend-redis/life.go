@@ -19,6 +19,7 @@ const (
 	secondBits = 32                   // the lowest of an id
 	maxTTL     = 364 * 24 * time.Hour // rounded up, it stays below sdk.MaxLeaseTTL
 	maxSteps   = 8192                 // of the rounding, in a time to live
+	maxSpares  = 16                   // that a transaction tries; see spareOf
 )
 
 // userPart returns what a user adds to the ids of its leases: 24 bits of a hash of its name, or 0 without a login.
@@ -38,6 +39,11 @@ func leaseFor(now time.Time, ttl time.Duration) int64 {
 		step *= 2
 	}
 	return firstLease + now.Add(ttl+step-1).Truncate(step).Unix()
+}
+
+// spareOf returns another lease with the same end. It stands in for one from before a restore, which takes no more keys.
+func spareOf(lease int64) int64 {
+	return firstLease + (lease-firstLease+1<<secondBits)%(lastLease-firstLease)
 }
 
 // endOf returns when a lease ends, and whether it is one of leaseFor.

@@ -170,7 +170,7 @@ func (t *tx) commit() error {
 	if len(t.order) == 0 || len(t.order) == 1 && !t.order[0].written {
 		return nil
 	}
-	replies, err := t.tree.CallAll(t.ctx, append(t.grants(), sdk.Op{Kind: sdk.OpMulti, Ops: t.ops()})...)
+	replies, err := t.send()
 	if err != nil {
 		return err
 	}
@@ -189,6 +189,22 @@ func (t *tx) commit() error {
 		return errAgain
 	default:
 		return refused("transaction", &multi)
+	}
+}
+
+// send returns the replies to the grants and to the multi. If a lease takes no keys, it tries spare ones.
+func (t *tx) send() ([]sdk.Message, error) {
+	for spares := 0; ; spares++ {
+		replies, err := t.tree.CallAll(t.ctx, append(t.grants(), sdk.Op{Kind: sdk.OpMulti, Ops: t.ops()})...)
+		existed := slices.ContainsFunc(replies, func(m sdk.Message) bool { return m.Code == sdk.CodeNodeExists })
+		if err != nil || !existed || outcome(replies[len(replies)-1]) != sdk.CodeNoLease || spares == maxSpares {
+			return replies, err
+		}
+		for _, e := range t.order {
+			if e.newLease && e.lease > 0 {
+				e.lease = spareOf(e.lease)
+			}
+		}
 	}
 }
 

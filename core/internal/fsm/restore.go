@@ -42,46 +42,64 @@ func FirstRecords(s *State, term uint64, wall int64) []txn.Txn {
 		zxid = epochAfter(begin.Above, now)
 	}
 	records := []txn.Txn{begin}
-	if !s.Level.Has(feature.RestoredRevisions) && !s.Migration.Follows() {
-		records = append(records, s.revisionWrites(zxid, now)...)
+	if !s.Migration.Follows() {
+		records = append(records, s.firstWrites(zxid, now)...)
 	}
 	return append(records, txn.Txn{Kind: txn.Clock, Steady: steady})
 }
 
-// revisionWrites returns records of level 3 that do the work of leapRevisions, for a state at a zxid. At that level only the
-// write of a value can set a counter. So a session creates and deletes a value in each subtree, and a last record compacts
-// that revision.
-func (s *State) revisionWrites(zxid, now int64) []txn.Txn {
-	roots := maps.Collect(tree.CountedRoots(s.Tree))
-	if len(roots) == 0 {
-		return nil
+// firstWrites returns the records that change the nodes of a restored state, which has reached a zxid.
+func (s *State) firstWrites(zxid, now int64) []txn.Txn {
+	ops := s.revisionOps(now)
+	keepsLeases, last := s.leaseChoice()
+	if len(ops) > 0 {
+		last = append(last, txn.Txn{Kind: txn.Restore})
+	}
+	if !keepsLeases {
+		ops = append(ops, s.staleLeaseOps()...)
+	}
+	if len(ops) == 0 {
+		return last
 	}
 	session := zxid + 1
 	for s.Sessions.Get(session) != nil { // as in applyOpen
 		session++
-	}
-	var ops []sdk.Op
-	for _, root := range slices.Sorted(maps.Keys(roots)) {
-		revision := leap.Revision(roots[root]+restoreRevisions, now) - restoreRevisions
-		ops = append(ops, s.setRevisionOps(root, revision)...)
 	}
 	password := sdk.DerivedPassword(session) // it needs no secret: the session ends in the same entry
 	records := []txn.Txn{{Kind: txn.Open, Timeout: 1, Password: password[:]}}
 	for seq, op := range append(ops, sdk.Op{Kind: sdk.OpCloseSession}) {
 		records = append(records, txn.Txn{Kind: txn.Write, Session: session, Seq: uint64(seq), Rules: s.Rules, Identities: superuser.Identities, Op: op})
 	}
-	return append(records, txn.Txn{Kind: txn.Restore})
+	return append(records, last...)
 }
 
-// setRevisionOps returns writes that set the counter of a subtree, and leave its nodes as they are. They lift its quota
-// meanwhile, which may be full.
+// revisionOps returns writes that do the work of leapRevisions at the levels 3 and 4. There only the write of a value can
+// set a counter. So they create and delete a value in each subtree, and a txn.Restore must compact that revision.
+func (s *State) revisionOps(now int64) (ops []sdk.Op) {
+	if s.Level.Has(feature.RestoredRevisions) {
+		return nil
+	}
+	roots := maps.Collect(tree.CountedRoots(s.Tree))
+	for _, root := range slices.Sorted(maps.Keys(roots)) {
+		revision := leap.Revision(roots[root]+restoreRevisions, now) - restoreRevisions
+		ops = append(ops, s.setRevisionOps(root, revision)...)
+	}
+	return ops
+}
+
+// setRevisionOps returns writes that set the counter of a subtree, and leave its nodes as they are.
 func (s *State) setRevisionOps(root string, revision int64) []sdk.Op {
 	path := fmt.Sprintf("%s/restore-%d", root, revision)
-	ops := []sdk.Op{{Kind: sdk.OpMulti, Ops: []sdk.Op{
+	return s.withoutQuotas(root, sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{
 		{Kind: sdk.OpSetRevision, Path: path, Revisions: sdk.Revisions{Modified: revision}},
 		{Kind: sdk.OpPut, Path: path, Data: []byte{}},
 		{Kind: sdk.OpDelete, Path: path, Version: sdk.AnyVersion},
-	}}}
+	}})
+}
+
+// withoutQuotas returns a write, between others that lift the quotas of a subtree meanwhile. Those may be full.
+func (s *State) withoutQuotas(root string, op sdk.Op) []sdk.Op {
+	ops := []sdk.Op{op}
 	for _, limits := range tree.LimitsAbove(s.Tree, root) {
 		data, _, _, _ := s.Tree.Get(limits)
 		ops = slices.Insert(ops, 0, sdk.Op{Kind: sdk.OpSetData, Path: limits, Data: []byte("count=-1"), Version: sdk.AnyVersion})

@@ -41,6 +41,10 @@ func (s *Session) JudgeEagerly(ctx context.Context, who []sdk.Identity, op *sdk.
 			return session.Verdict{Refusal: refusal}
 		}
 	}
+	stale, decided := s.judgeStaleLeases(ctx, who, op, pending)
+	if decided {
+		return stale
+	}
 	if op.Kind == sdk.OpReconfig {
 		verdict, _ := s.cfg.Operators.Handle(ctx, sdk.Operator{Session: s.id, Identities: who}, control.Decode(op.Members))
 		return verdict // it has the error

@@ -82,7 +82,11 @@ func (t *Timer) start(term uint64, state *fsm.State, steady int64) {
 	}
 	now, wall := tree.LeaseClock(state.Tree), t.Now().UnixMilli()
 	t.term, t.leases = term, make(map[int64]*lease)
+	backupZxid := state.StaleLeasesUpTo()
 	for stored := range tree.ClientLeases(state.Tree) {
+		if stored.Mzxid <= backupZxid && stored.Left < stored.TTL { // its holder may have renewed it after the backup
+			stored.End, stored.Left = 0, 0
+		}
 		left := stored.TTL
 		if stored.End > 0 {
 			left = stored.End - now

@@ -163,7 +163,7 @@ func (d *level3) restore(s *server, v *version) {
 	file, restored := filepath.Join(d.t.TempDir(), "backup"), newEtcdServer(d.t, "n1")
 	s.command(s.version, "backup", "save", file)
 	s.command(v, "backup", "verify", file)
-	s.command(v, "backup", "restore", file, "--data", restored.Dir, "--members", "n1="+restored.Peer)
+	s.command(v, v.restoreCommand(file, "--data", restored.Dir, "--members", "n1="+restored.Peer)...)
 	restored.start(v)
 	copied := &level3{t: d.t, keys: d.keys.afterRestore(restored), rounds: d.rounds}
 	copied.goOn(restored)

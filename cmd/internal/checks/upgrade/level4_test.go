@@ -166,8 +166,8 @@ func (s *server) restoreEncrypted(v *version, settings ...string) *server {
 		s.t.Errorf("%s reads a backup with the wrong key", v.name)
 	}
 	s.command(v, "backup", "verify", forKey, "--key-file", s.keyFile())
-	s.command(v, "backup", "restore", forPublic, "--identity", identity, "--key-file", restored.keyFile(),
-		"--data", restored.Dir, "--members", "n1="+restored.Peer)
+	s.command(v, v.restoreCommand(forPublic, "--identity", identity, "--key-file", restored.keyFile(),
+		"--data", restored.Dir, "--members", "n1="+restored.Peer)...)
 	restored.start(v, append(settings, "--nats.enabled=false")...)
 	return restored
 }

@@ -58,6 +58,14 @@ type version struct {
 // program is the path of a program.
 func (v *version) program(name string) string { return filepath.Join(v.bin, name) }
 
+// restoreCommand returns the arguments of a restore that leaves the leases valid. Up to 0.5.0, every restore does.
+func (v *version) restoreCommand(args ...string) []string {
+	if v.source == sourceOfToday {
+		args = append(args, "--keep-leases")
+	}
+	return append([]string{"backup", "restore"}, args...)
+}
+
 // grove is the program that most tests need.
 func (v *version) grove() string { return v.program("grove") }
 

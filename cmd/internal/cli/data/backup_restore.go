@@ -20,6 +20,7 @@ import (
 func backupRestoreCommand(env *cli.Env) *cobra.Command {
 	var dir, node, list, until, clusterID string
 	var subtree subtreeFlags
+	var keepLeases bool
 	var members []cluster.Member
 	var moment offline.Moment
 	var keys *keyFlags
@@ -32,6 +33,8 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 			"The key file decrypts the backup, and encrypts the data folder.\n\n" + pipeHelp + "\n\n" +
 			"To restore a cluster, restore the same backup on each member, with the same --members and --until, and start them with\n" +
 			"the same list in cluster.members.\n\n" +
+			"The new cluster does not renew the leases of the backup, so their holders learn that they have lost their locks. The\n" +
+			"nodes of a lease stay for its time to live.\n\n" +
 			"With --path, bring one subtree into the running cluster at --server instead, with ordinary writes: create the nodes that are\n" +
 			"missing, and give the others the data and ACLs that they had.\n\n" + exitStatusHelp,
 		PreRunE: func(cmd *cobra.Command, _ []string) (err error) {
@@ -40,6 +43,9 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 			}
 			if cmd.Flags().Changed("until") && until == "" { // a variable of a script is not set
 				return errors.New("--until is empty: give a zxid or a time, or leave it out for the newest state")
+			}
+			if keepLeases && until != "" {
+				return errors.New("restore: --keep-leases needs every write, and --until leaves some out")
 			}
 			if moment, err = parseMoment(until); err != nil {
 				return err
@@ -55,7 +61,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 			if subtree.path != "" {
 				return restoreSubtree(cmd.Context(), env, args[0], moment, &subtree, keys)
 			}
-			from, reached, err := restoreFolder(cmd.Context(), env, args[0], moment, dir, node, members, keys)
+			from, reached, err := restoreFolder(cmd.Context(), env, args[0], moment, dir, node, members, keys, keepLeases)
 			if err != nil {
 				return explainDamage(from, err)
 			}
@@ -72,6 +78,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 	restoreFlags(cmd, &dir, &node, &list)
 	cmd.Flags().StringVar(&until, "until", "", "restore the state at `ZXID|TIME`, such as 0x68a72033c9c06 or 2026-01-31T12:00:00Z; default: the newest")
 	cmd.Flags().StringVar(&clusterID, "cluster", "", "restore the cluster with this `ID` from a folder that holds several")
+	cmd.Flags().BoolVar(&keepLeases, "keep-leases", false, "let clients renew the leases of the backup; safe only if it has every write; give it on all members or on none")
 	cmd.Flags().StringVar(&subtree.path, "path", "", "restore only the node `PATH` and those below it, into the running cluster at --server")
 	cmd.Flags().BoolVar(&subtree.remove, "delete", false, "with --path: delete the nodes below it that the backup does not have")
 	cmd.Flags().BoolVar(&subtree.dryRun, "dry-run", false, "with --path: print what would change, let the server judge it, and change nothing")
@@ -81,10 +88,14 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 
 // restoreFolder makes a data folder from the backup that an argument names. It returns the state that it has reached, or
 // nil if it has copied a whole file.
-func restoreFolder(ctx context.Context, env *cli.Env, name string, until offline.Moment, dir, node string, members []cluster.Member, keys *keyFlags) (offline.Source, *offline.Reached, error) {
+func restoreFolder(ctx context.Context, env *cli.Env, name string, until offline.Moment, dir, node string, members []cluster.Member, keys *keyFlags, keepLeases bool) (offline.Source, *offline.Reached, error) {
 	from, err := openToRestore(ctx, env, name, keys)
 	if err != nil {
 		return from, nil, err
+	}
+	from.KeepLeases = keepLeases
+	if keepLeases && from.OnlyKeys() != "" {
+		printWarnings(env.Out, []string{"the file lacks the locks of the HTTP API, and with --keep-leases their holders do not learn that"})
 	}
 	if len(from.Keys.Identities) > 0 && !from.Keys.Decided() {
 		return from, nil, backupkey.Error("the data folder would not be encrypted: add --key-file or --config, or else --clear-text")
@@ -126,7 +137,7 @@ func (s *subtreeFlags) check(flags *pflag.FlagSet) error {
 	if s.path == "" && (s.remove || s.dryRun) {
 		return errors.New("restore: --delete and --dry-run need --path")
 	}
-	for _, name := range []string{"data", "node", "members", "clear-text"} {
+	for _, name := range []string{"data", "node", "members", "clear-text", "keep-leases"} {
 		if s.path != "" && flags.Changed(name) {
 			return fmt.Errorf("restore: --%s is for a new cluster, and --path for one that runs", name)
 		}

@@ -50,7 +50,12 @@ func (s Source) restore(dir, node string, members []cluster.Member, end *Reached
 	if state != nil {
 		backup.Snapshot = state
 	}
-	if backup, err = core.MarkRestored(backup); err == nil {
+	mark := core.MarkRestored
+	if s.KeepLeases {
+		mark = core.MarkRestoredWithLeases
+	}
+	backup, err = mark(backup)
+	if err == nil {
 		err = Create(dir, node, members, backup, s.Keys.FolderCipher())
 	}
 	if err != nil {

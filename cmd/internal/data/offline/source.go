@@ -20,6 +20,8 @@ type Source struct {
 	Name string
 	Keys backupkey.Keys
 
+	KeepLeases bool // a restore leaves the leases valid; see core.MarkRestoredWithLeases
+
 	piped []byte // the whole backup, because readers go through it several times; nil for a file or a folder
 
 	hides func(number int) bool // reports the files of a folder that belong to other clusters; may be nil
