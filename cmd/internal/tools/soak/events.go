@@ -91,7 +91,7 @@ func (e *events) consumeOnce(ctx context.Context) error {
 	defer conn.Close()
 	for ctx.Err() == nil {
 		msg, err := consumer.Next(jetstream.FetchMaxWait(time.Second))
-		if errors.Is(err, nats.ErrTimeout) {
+		if errors.Is(err, nats.ErrTimeout) && !isGone(ctx, consumer) {
 			continue
 		}
 		if err == nil {
@@ -105,6 +105,14 @@ func (e *events) consumeOnce(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// isGone reports whether NATS says that it lacks a consumer, as after a restore. A pull does not tell that at once.
+func isGone(ctx context.Context, consumer jetstream.Consumer) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	_, err := consumer.Info(ctx)
+	return errors.Is(err, jetstream.ErrConsumerNotFound)
 }
 
 // openDurable connects to one of the servers, and returns a durable consumer. It creates the consumer if it is missing.

@@ -189,12 +189,17 @@ func (l *load) consumeOnce(ctx context.Context, share int) error {
 		if err != nil {
 			return err
 		}
+		idle := true
 		for msg := range batch.Messages() {
+			idle = false
 			l.ledgers[share].see(msg.Headers())
 			_ = msg.Ack() // without it the message comes again
 		}
 		if err := batch.Error(); err != nil && !errors.Is(err, nats.ErrTimeout) {
 			return err
+		}
+		if idle && isGone(ctx, consumer) {
+			return jetstream.ErrConsumerNotFound
 		}
 	}
 	return nil

@@ -34,7 +34,7 @@ func (c *cluster) save(n *node) error {
 
 func (c *cluster) backup() string { return filepath.Join(c.cfg.Dir, "backup.grove") }
 
-// restore stops all nodes and starts them with the data of the backup. The streams of NATS are in other folders, and stay.
+// restore stops all nodes and starts them with the data of the backup.
 func (c *cluster) restore(*node) error {
 	if err := c.stopForRestore(); err != nil {
 		return err
@@ -55,10 +55,10 @@ func (c *cluster) stopForRestore() error {
 	return nil
 }
 
-// restoreNodes gives stopped nodes the data of the backup, and starts them.
+// restoreNodes empties the disks of stopped nodes, gives them the data of the backup, and starts them.
 func (c *cluster) restoreNodes(nodes ...*node) error {
 	for _, n := range nodes {
-		err := errors.Join(os.RemoveAll(n.Dir),
+		err := errors.Join(emptyFolder(n.store()), os.RemoveAll(n.Dir),
 			c.snapshot("restore", c.backup(), "--data", n.Dir, "--node", n.ID, "--members", c.members))
 		if err != nil {
 			return err

@@ -52,6 +52,7 @@ type trial struct {
 	counters  []*counter
 	locks     *locks
 	leases    *leases      // nil with an earlier release
+	survivors *survivors   // nil with an earlier release, and without NATS, which brings the restores
 	events    *events      // nil without NATS
 	load      *load        // nil without Config.Load
 	crowd     *crowd       // nil without Config.Crowd
@@ -78,6 +79,9 @@ func newTrial(c *cluster) *trial {
 	t.locks = &locks{nodes: c.nodes, extraPause: c.cfg.extraPause(), era: &t.era}
 	if c.cfg.Previous == "" {
 		t.leases = &leases{api: newAPI(c.nodes), era: &t.era}
+	}
+	if t.leases != nil && c.cfg.NATS {
+		t.survivors = &survivors{era: &t.era}
 	}
 	t.events = newEvents(c)
 	t.load = newLoad(c.cfg, t.events)
@@ -116,6 +120,9 @@ func (t *trial) run(ctx context.Context) (Summary, error) {
 		defer t.leases.api.client.CloseIdleConnections()
 		t.leases.start(loaded, &clients, t.cfg.Seed)
 		(&sharedLock{locks: t.locks, api: t.leases.api, servers: t.clients(0)}).start(loaded, &clients, t.cfg.Seed)
+	}
+	if t.survivors != nil {
+		t.survivors.start(loaded, &clients, t.cluster, t.leases.api)
 	}
 	if t.whole != nil {
 		t.whole.teams.Start(loaded, &clients)
@@ -243,6 +250,12 @@ func (t *trial) summarize(took time.Duration, v verdict) Summary {
 	}
 	if s.Locks.Holds == 0 {
 		s.NotChecked = append(s.NotChecked, "locks, because no client got one")
+	}
+	if t.survivors != nil {
+		s.Survivors = &t.survivors.summary
+		if t.cfg.Duration >= leasesNeed && len(t.survivors.idle) > 0 {
+			s.NotChecked = append(s.NotChecked, "survivors that got no lock: "+strings.Join(t.survivors.idle, ", "))
+		}
 	}
 	if t.leases != nil {
 		s.Leases = &t.leases.summary

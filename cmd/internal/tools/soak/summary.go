@@ -32,8 +32,10 @@ type Summary struct {
 	Stream     string         // where the NATS stream does not have each of them once and in order, "" for nowhere
 	Unread     bool           `json:",omitempty"` // no NATS server has delivered the stream
 
-	Locks      LockSummary
-	Leases     *LeaseSummary            `json:",omitempty"` // nil with an earlier release, which has no leases
+	Locks  LockSummary
+	Leases *LeaseSummary `json:",omitempty"` // nil with an earlier release, which has no leases
+
+	Survivors  *SurvivorSummary         `json:",omitempty"`
 	Plain      *OrderSummary            `json:",omitempty"` // of the plain NATS subscriber; nil without NATS
 	Load       *LoadSummary             `json:",omitempty"` // nil without Config.Load
 	Whole      *WholeSummary            `json:",omitempty"` // nil without Config.Whole
@@ -68,7 +70,7 @@ func (s *Summary) Err() error {
 	switch {
 	case s.Broken > 0 || s.Lost > 0 || s.Backwards > 0 || s.Inequality != "" || s.Missed > 0 || s.Stream != "", s.Load != nil && s.Load.Missed > 0:
 		return ErrLost
-	case len(s.Locks.Overlaps) > 0 || len(s.Locks.Unfenced) > 0:
+	case len(s.Locks.Overlaps) > 0 || len(s.Locks.Unfenced) > 0, s.Survivors != nil && len(s.Survivors.Wrong) > 0:
 		return ErrLockHeldTwice
 	case s.Leases != nil && len(s.Leases.Early)+len(s.Leases.Broken) > 0:
 		return ErrLease
@@ -152,6 +154,7 @@ func (s *Summary) String() string {
 			s.Locks.Shared, s.Locks.HTTP, s.Locks.Shared-s.Locks.HTTP)
 		s.Leases.print(&out)
 	}
+	s.Survivors.print(&out)
 	if s.Events > 0 {
 		stream := cmp.Or(s.Stream, "the stream has each once and in order")
 		if s.Unread {

@@ -84,7 +84,7 @@ const busyStreamsLimit = 512 << 20
 
 // setUp makes the nodes below the closed root that the clients need, and the teams.
 func (w *whole) setUp(ctx context.Context, c *cluster) error {
-	paths := []string{"/soak", sharedLockPath, sharedGuardedPath}
+	paths := []string{"/soak", sharedLockPath, sharedGuardedPath, survivorsPath}
 	for i := range leaseClients {
 		paths = append(paths, leasesPath(i))
 	}

@@ -61,6 +61,7 @@ func (c *consumer) use(ctx context.Context, opened conn) error {
 			heard = time.Now()
 		}
 		if err != nil {
+			durable = nil // a restore may have taken it
 			sleep.For(ctx, silenceTick)
 		}
 	}
