@@ -6,7 +6,8 @@
 // The copy replays etcd's revisions from a watch. It jumps over those that etcd has compacted (jump.go). It compares all
 // keys once, while it follows, so the end takes no longer for a larger store. Until then the leases cannot end in
 // Grove (leases.go). A note in the data of the root lets another run continue (target.go). The move ends with a fence
-// (switchover.go), behind which the copy passes on renewals (relay.go).
+// (switchover.go), behind which the copy passes on renewals to Grove (relay.go) and to etcd (mirror.go). Before all that, it
+// tells the operator what the move changes (examine.go).
 //
 // Run has more goroutines for the watch, the comparison and the leases. They end before it returns.
 package copier
@@ -39,7 +40,14 @@ type Copy struct {
 	Switch  func(context.Context) error                    // if not nil, it sends the clients to Grove as soon as etcd is fenced
 	Answers func(ctx context.Context, peerURL string) bool // if not nil, it reports whether a member of etcd still runs
 
+	// See etcd.CopyOptions for these.
+	KeepLeases bool
+	Detach     func(context.Context) (string, error)
+	Page       func(ctx context.Context, path string) ([]byte, error)
+	Ports      func(context.Context) (from, to Port, err error)
+
 	from       side
+	auth       *authState
 	target     *target
 	leases     *leases
 	users      *users // nil without Users
@@ -63,14 +71,19 @@ type Result struct {
 	Fenced bool `json:"fenced,omitempty"` // etcd refuses writes
 }
 
-// Run copies. It succeeds only if both stores had the same keys at the end. Grove must be empty, or have an earlier revision
-// of the same etcd.
-func (c *Copy) Run(ctx context.Context) (result Result, err error) {
+// wire creates the parts of a run.
+func (c *Copy) wire() {
 	c.from, c.progress = side{"etcd", c.From}, newProgress(c.Report)
 	c.target = &target{side: side{"Grove", c.To}}
 	c.members = &members{answers: c.Answers, progress: c.progress}
 	c.leases = newLeases(c.from, c.target.side)
 	c.target.leases, c.target.progress = c.leases, c.progress
+}
+
+// Run copies. It succeeds only if both stores had the same keys at the end. Grove must be empty, or have an earlier revision
+// of the same etcd.
+func (c *Copy) Run(ctx context.Context) (result Result, err error) {
+	c.wire()
 	if err := c.open(ctx); err != nil {
 		if c.foundFence {
 			return result, c.advise(err)
@@ -103,14 +116,23 @@ func (c *Copy) Run(ctx context.Context) (result Result, err error) {
 	return result, err
 }
 
-// open checks that etcd allows what the copy must read, before it changes Grove. Then it learns what Grove has.
-func (c *Copy) open(ctx context.Context) error {
+// openSource checks that etcd allows what the copy must read, and learns its release.
+func (c *Copy) openSource(ctx context.Context) (*pb.ResponseHeader, error) {
 	header, err := c.from.header(ctx)
 	if c.Users && !isGone(err) { // its error says which role is missing
 		if _, err := c.from.directory(ctx); err != nil {
-			return err
+			return nil, err
 		}
 	}
+	if err == nil {
+		c.auth = &authState{from: c.from, pages: c.Page, release: readRelease(ctx, c.from, c.Page)}
+	}
+	return header, err
+}
+
+// open checks etcd before it changes Grove. Then it learns what Grove has.
+func (c *Copy) open(ctx context.Context) error {
+	header, err := c.openSource(ctx)
 	if err != nil {
 		return err
 	}
@@ -145,7 +167,7 @@ func (c *Copy) isComplete(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	if c.Users {
-		if c.logins, err = c.from.authStatus(ctx); err != nil {
+		if c.logins, err = c.auth.read(ctx); err != nil {
 			return false, err
 		}
 	}
@@ -188,11 +210,15 @@ func (c *Copy) replicate(ctx context.Context, result *Result) (err error) {
 	if err := f.verify(ctx); err != nil {
 		return err
 	}
+	if c.Report != nil && !c.foundFence {
+		c.progress.sayAll(c.examine(ctx))
+	}
 	if c.Users { // so that the end takes little time, and a user that cannot be copied is found early
-		c.users = &users{from: c.from, to: c.target.side, report: c.progress.say}
+		c.users = &users{from: c.from, to: c.target.side, auth: c.auth, fenced: c.foundFence, report: c.progress.say}
 		if err := c.users.copy(ctx); err != nil {
 			return err
 		}
+		c.progress.sayAll(c.users.findings())
 	}
 	running.Go(func() { fail(c.leases.keep(ctx)) })
 	if err := f.begin(ctx, c.NoHistory); err != nil {

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
 // A lease gets so many seconds more in Grove than it has in etcd.
@@ -23,6 +25,8 @@ const askTimeout = 1500 * time.Millisecond
 type handover struct {
 	leases *leases
 	grace  int64
+	// repeat is mirror.repeat, or nil. It runs before a lease gets its first end, which makes Grove forget a client's renewal.
+	repeat func(context.Context, int64, *pb.LeaseTimeToLiveResponse) bool
 
 	mu   sync.Mutex          // guards next
 	next map[int64]time.Time // when to ask etcd again, for the leases that can still be renewed there
@@ -42,6 +46,9 @@ func (h *handover) pass(ctx context.Context, ids []int64, ask bool) error {
 			asking, cancel := context.WithTimeout(ctx, askTimeout)
 			defer cancel()
 			theirs, err := h.leases.from.timeToLive(asking, id)
+			if err == nil && h.repeat != nil && !h.has(id) && h.repeat(asking, id, theirs) {
+				return h.follow(ctx, id, theirs.GetGrantedTTL())
+			}
 			if err == nil {
 				return h.follow(ctx, id, theirs.GetTTL())
 			}
@@ -72,6 +79,13 @@ func (h *handover) follow(ctx context.Context, id, seconds int64) error {
 		return nil
 	}
 	return h.leases.leave(ctx, id, max(seconds, 0)+1+h.grace)
+}
+
+func (h *handover) has(id int64) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	_, has := h.next[id]
+	return has
 }
 
 // open returns the leases that have not ended in etcd.

@@ -16,26 +16,10 @@ import (
 )
 
 // passwordHashes returns the hash of each user, which is empty for one without a password. etcd shows them only in its
-// snapshot, which is a bbolt file and its SHA-256 sum.
+// snapshot.
 func (s side) passwordHashes(ctx context.Context) (map[string][]byte, error) {
-	file, err := os.CreateTemp("", "grove-etcd-snapshot-")
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	if err := os.Remove(file.Name()); err != nil { // it has all keys, and must not outlast the process
-		return nil, err
-	}
-	if err := s.download(ctx, file); err != nil {
-		return nil, err
-	}
-	db, err := bbolt.Open(file.Name(), 0, &bbolt.Options{ReadOnly: true, OpenFile: func(string, int, os.FileMode) (*os.File, error) { return file, nil }})
-	if err != nil {
-		return nil, err
-	}
-	defer db.Close()
 	hashes := map[string][]byte{}
-	return hashes, db.View(func(tx *bbolt.Tx) error {
+	return hashes, s.viewSnapshot(ctx, func(tx *bbolt.Tx) error {
 		bucket := tx.Bucket([]byte("authUsers"))
 		if bucket == nil {
 			return errors.New("it has no users")
@@ -43,12 +27,36 @@ func (s side) passwordHashes(ctx context.Context) (map[string][]byte, error) {
 		return bucket.ForEach(func(name, value []byte) error {
 			user := new(authpb.User)
 			err := proto.Unmarshal(value, user)
+			if user.GetOptions().GetNoPassword() { // 'user passwd' can have stored a hash, which etcd never accepts
+				user.Password = nil
+			}
 			if err == nil {
 				hashes[string(name)] = user.GetPassword()
 			}
 			return err
 		})
 	})
+}
+
+// viewSnapshot reads etcd's snapshot, which is a bbolt file and its SHA-256 sum.
+func (s side) viewSnapshot(ctx context.Context, read func(*bbolt.Tx) error) error {
+	file, err := os.CreateTemp("", "grove-etcd-snapshot-")
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	if err := os.Remove(file.Name()); err != nil { // it has all keys, and must not outlast the process
+		return err
+	}
+	if err := s.download(ctx, file); err != nil {
+		return err
+	}
+	db, err := bbolt.Open(file.Name(), 0, &bbolt.Options{ReadOnly: true, OpenFile: func(string, int, os.FileMode) (*os.File, error) { return file, nil }})
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	return db.View(read)
 }
 
 // download writes a snapshot to a file, and checks its sum. It gives up if a piece takes longer than a call may.

@@ -90,6 +90,13 @@ func (l *leases) which(test func(*lease) bool) (ids []int64) {
 	return ids
 }
 
+// ttlOf returns the seconds that a known lease was granted for, or 0 if it is adopted.
+func (l *leases) ttlOf(id int64) int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.known[id].ttl
+}
+
 // forget takes note that Grove no longer has a lease.
 func (l *leases) forget(id int64) {
 	l.mu.Lock()
@@ -166,7 +173,7 @@ func (l *leases) leave(ctx context.Context, id, seconds int64) error {
 		return l.to.ask(ctx, copytarget.LeaseMethod, &pb.LeaseTimeToLiveResponse{ID: id, TTL: seconds}, new(pb.ResponseHeader))
 	}
 	for began := time.Now(); ; {
-		err := l.renew(ctx, id)
+		err := l.to.renew(ctx, id)
 		if err == nil {
 			return nil
 		}
@@ -176,10 +183,10 @@ func (l *leases) leave(ctx context.Context, id, seconds int64) error {
 	}
 }
 
-func (l *leases) renew(ctx context.Context, id int64) error {
+func (s side) renew(ctx context.Context, id int64) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	stream, err := pb.NewLeaseClient(l.to.conn).LeaseKeepAlive(ctx)
+	stream, err := pb.NewLeaseClient(s.conn).LeaseKeepAlive(ctx)
 	if err != nil {
 		return err
 	}

@@ -31,6 +31,12 @@ func (p *progress) say(line string) {
 	p.report(line)
 }
 
+func (p *progress) sayAll(lines []string) {
+	for _, line := range lines {
+		p.say(line)
+	}
+}
+
 // count reports how far a step is, unless there was a line lately. The format takes both numbers.
 func (p *progress) count(format string, done, total int64) {
 	p.mu.Lock()

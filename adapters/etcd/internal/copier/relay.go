@@ -19,18 +19,21 @@ const portionLeases = 1000
 var errStillRuns = errors.New("its clients can still renew leases there that will end in Grove: " +
 	"stop all members of etcd if the clients have moved; otherwise " + liftFence)
 
-// relay watches a fenced etcd until it has stopped, or all its leases have run out.
+// relay watches a fenced etcd until it has stopped, all its leases have run out, or another process has taken over.
 //
 // A fenced etcd still renews leases. A client that stays connected to it would believe in a lock that Grove has given to
 // another. So the relay passes those renewals on. It fails if etcd takes a write.
 type relay struct {
-	from     side
-	note     store.CopyNote
-	users    *pb.AuthStatusResponse // of etcd when they were copied; nil if they were not
-	members  *members
-	handover *handover
-	progress *progress
-	stop     <-chan struct{}
+	from      side
+	note      store.CopyNote
+	users     *pb.AuthStatusResponse // of etcd when they were copied; nil if they were not
+	auth      *authState
+	mirror    *mirror    // nil if the leases shall run out in etcd; run stops it
+	successor *successor // nil if the relay stays to the end
+	members   *members
+	handover  *handover
+	progress  *progress
+	stop      <-chan struct{}
 
 	lifted bool    // the fence is gone
 	held   []int64 // the leases that are not handed over yet
@@ -41,6 +44,15 @@ type relay struct {
 func (r *relay) run(ctx context.Context, leases []int64) error {
 	r.held = leases
 	failure := r.watch(ctx)
+	if r.mirror != nil {
+		r.mirror.stop()
+		if r.lifted {
+			r.mirror.flush(ctx)
+		}
+	}
+	if r.successor != nil && r.successor.finish() && failure == nil {
+		return nil
+	}
 	if err := r.handover.pass(ctx, append(r.handover.open(), r.held...), false); err != nil {
 		return cmp.Or(failure, errNotPassed(err))
 	}
@@ -68,7 +80,7 @@ func (r *relay) watch(ctx context.Context) error {
 		switch _, open := r.handover.due(); {
 		case len(r.held) > 0:
 			continue
-		case failure == nil && !open:
+		case failure == nil && (!open || r.isRelieved(ctx)):
 			return nil
 		case failure == nil:
 			heard = time.Now()
@@ -86,6 +98,17 @@ func (r *relay) watch(ctx context.Context) error {
 	}
 }
 
+// isRelieved starts the successor when only the mirror keeps leases alive in etcd, and reports whether it has taken over.
+func (r *relay) isRelieved(ctx context.Context) bool {
+	if r.successor == nil {
+		return false
+	}
+	if r.mirror.haveMoved(r.handover.open()) {
+		r.successor.start(ctx)
+	}
+	return r.successor.runs.Load()
+}
+
 // check returns an error if etcd is no longer as the copy has left it, or does not answer at once.
 func (r *relay) check(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
@@ -101,11 +124,14 @@ func (r *relay) check(ctx context.Context) error {
 	if r.lifted = err == nil && !stands || header.GetRevision() != r.note.UpTo; r.lifted {
 		return fmt.Errorf("the fence is gone: Grove lacks what etcd takes after revision %d", r.note.UpTo)
 	}
-	if err != nil || r.users == nil {
+	if err != nil || r.users == nil || r.auth.needsSnapshot {
 		return err
 	}
-	users, err := r.from.authStatus(ctx)
+	users, err := r.auth.read(ctx)
 	if err == nil && (users.GetAuthRevision() != r.users.GetAuthRevision() || users.GetEnabled() != r.users.GetEnabled()) {
+		if r.users.GetEnabled() && r.auth.release.opensBehindFence() {
+			return errUncheckedUsers
+		}
 		return errors.New("its users or roles have changed since the copy: repeat that change at Grove, and run the copy again")
 	}
 	return err

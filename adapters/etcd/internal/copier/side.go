@@ -156,7 +156,10 @@ func codeOf(err error) codes.Code {
 }
 
 // isCompacted reports whether a store has refused to read a revision that it no longer has.
-func isCompacted(err error) bool {
+func isCompacted(err error) bool { return isRefusal(err, rpctypes.ErrGRPCCompacted) }
+
+// isRefusal reports whether a store has answered with one of etcd's errors.
+func isRefusal(err, refusal error) bool {
 	e, ok := errors.AsType[sideError](err)
-	return ok && e.status.Message() == status.Convert(rpctypes.ErrGRPCCompacted).Message()
+	return ok && e.status.Message() == status.Convert(refusal).Message()
 }

@@ -3,6 +3,7 @@ package copier
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -21,6 +22,9 @@ func (c *Copy) endWithFence(ctx context.Context, f *follower, result *Result) er
 	}
 	fence := fence{c.from}
 	c.fenced = time.Now()
+	if c.Users {
+		c.users.fenced = true
+	}
 	err := fence.raise(ctx)
 	if err == nil {
 		err = c.complete(ctx, f, result)
@@ -78,14 +82,29 @@ func (c *Copy) finishUsers(ctx context.Context, result *Result) error {
 	return c.users.finish(ctx, result)
 }
 
-// switchOver sends the clients to Grove, and stays until none of them can renew a lease in etcd.
-func (c *Copy) switchOver(ctx context.Context, result *Result) error {
+func (c *Copy) newRelay() *relay {
 	r := &relay{
 		from: c.from, note: c.target.note, handover: newHandover(c.leases, switchGrace), progress: c.progress,
-		stop: c.Stop, members: c.members, users: c.logins,
+		stop: c.Stop, members: c.members, users: c.logins, auth: c.auth,
 	}
 	if c.users != nil {
 		r.users = c.users.copied
+	}
+	if c.KeepLeases {
+		r.mirror = &mirror{from: c.from, to: c.target.side, handover: r.handover, progress: c.progress}
+		r.handover.repeat = r.mirror.repeat
+	}
+	if c.KeepLeases && c.Detach != nil {
+		r.successor = &successor{detach: c.Detach, mirror: r.mirror, progress: c.progress}
+	}
+	return r
+}
+
+// switchOver sends the clients to Grove, and stays until the relay ends.
+func (c *Copy) switchOver(ctx context.Context, result *Result) error {
+	r := c.newRelay()
+	if r.mirror != nil { // the switch may take longer than a lease lasts
+		r.mirror.start(ctx, c.leases.ids())
 	}
 	switchFailure := c.switchClients(ctx, result.Revision)
 	result.Leases = len(c.leases.ids())
@@ -145,4 +164,43 @@ func (c *Copy) switchClients(ctx context.Context, revision int64) (err error) {
 		c.progress.say(fmt.Sprintf("switched %v after the fence", time.Since(c.fenced).Round(time.Millisecond)))
 	}
 	return err
+}
+
+// Keep passes on renewals in both directions for a move that another run has switched. It calls ready when it has begun. It
+// never raises the fence.
+func (c *Copy) Keep(ctx context.Context, ready func()) (err error) {
+	c.wire()
+	c.leases.holds, c.KeepLeases = true, true
+	if _, err := c.target.header(ctx); err != nil { // this logs in
+		return err
+	}
+	if c.target.note, err = c.target.exchange(ctx, copytarget.NoteRequest{}); err != nil {
+		return err
+	}
+	if !c.target.note.Fenced {
+		return errors.New("no copy to this Grove has fenced etcd")
+	}
+	if err := c.members.list(ctx, c.from); err != nil {
+		return err
+	}
+	if err := c.leases.adopt(ctx); err != nil {
+		return err
+	}
+	err = each(ctx, c.leases.ids(), func(ctx context.Context, id int64) error {
+		theirs, err := c.from.timeToLive(ctx, id)
+		if theirs.GetTTL() < 0 { // a second handover would delay its end in Grove
+			c.leases.forget(id)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	r := c.newRelay()
+	if err := r.check(ctx); err != nil {
+		return err
+	}
+	r.mirror.start(ctx, c.leases.ids())
+	ready()
+	return r.run(ctx, c.leases.ids())
 }

@@ -26,6 +26,8 @@ const (
 	batchBytes  = 1 << 20
 )
 
+var errSameCluster = errors.New("both addresses lead to the same cluster")
+
 // target writes etcd's revisions to Grove. A note in Grove says how far they reach. So another run can tell that no
 // client has written, also when etcd no longer has the revision to compare. Grove itself moves the note on with each batch.
 type target struct {
@@ -49,7 +51,7 @@ func (t *target) open(ctx context.Context, cluster uint64) (err error) {
 			return err
 		}
 		if header.GetClusterId() == cluster {
-			return errors.New("both addresses lead to the same cluster")
+			return errSameCluster
 		}
 		t.revision = header.GetRevision()
 		if err = t.receive(ctx, nil); !retry(ctx, err, began) {

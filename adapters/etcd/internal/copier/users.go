@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -71,20 +72,26 @@ func bySpan(perms []*authpb.Permission) map[sdk.KeySpan]authpb.Permission_Type {
 // users copies the users and roles. Grove keeps its own if etcd has none.
 type users struct {
 	from, to side
+	auth     *authState
 	report   func(string)
+	fenced   bool // the fence stands
 
-	copied   *pb.AuthStatusResponse // of etcd, before the last copy; nil before the first
-	theirs   directory
-	lacking  []string // the users whose passwords are not copied
-	whyLacks error
+	copied       *pb.AuthStatusResponse // of etcd, before the last copy; nil before the first
+	theirs       directory
+	lacking      []string // the users whose passwords are not copied
+	whyLacks     error
+	passwordless []string // the users that log in only with a certificate
 }
+
+var errUncheckedUsers = errors.New("etcd's users or roles have changed, and behind the fence this etcd lets every client change them; " +
+	"Grove does not have that change: find out who made it before you copy again or go back")
 
 // copy makes Grove's users and roles those of etcd, unless they have not changed since the last call.
 func (u *users) copy(ctx context.Context) error {
 	for {
-		now, err := u.from.authStatus(ctx)
+		now, err := u.auth.read(ctx)
 		if err != nil {
-			return fmt.Errorf("read the users, which needs etcd 3.5 unless only the keys are copied: %w", err)
+			return fmt.Errorf("read the users: %w", err)
 		}
 		before := u.copied
 		if u.copied = now; before != nil && before.AuthRevision == now.AuthRevision {
@@ -97,6 +104,16 @@ func (u *users) copy(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		unchecked, err := u.areUnchecked(ctx)
+		switch {
+		case err != nil:
+			return err
+		case unchecked && (before != nil || !u.theirs.matches(ours)):
+			return errUncheckedUsers
+		case unchecked:
+			u.report(notCopied + "passwords that have changed since the fence, behind which this etcd lets every client change them")
+			return nil
+		}
 		for _, c := range slices.Concat(u.changes(ours), u.passwords(ctx)) {
 			if err := u.to.call(ctx, "/etcdserverpb.Auth/"+c.method, c.request, new(pb.AuthEnableResponse)); err != nil { // all have only a header
 				return fmt.Errorf("%s %q: %w", c.method, c.name, err)
@@ -104,6 +121,32 @@ func (u *users) copy(ctx context.Context) error {
 		}
 		u.report(fmt.Sprintf("copied %d users and %d roles", len(u.theirs.users), len(u.theirs.roles)))
 	}
+}
+
+// areUnchecked reports whether the fence has opened etcd's users to clients that could not change them before. Such a client can
+// also disable the logins, so those that an earlier step has enabled in Grove count too.
+func (u *users) areUnchecked(ctx context.Context) (bool, error) {
+	if !u.fenced || !u.auth.release.opensBehindFence() {
+		return false, nil
+	}
+	ours, err := u.to.authStatus(ctx)
+	return u.copied.GetEnabled() || ours.GetEnabled(), err
+}
+
+// matches reports whether a copy of the directory would change nothing in Grove's.
+func (d directory) matches(ours directory) bool {
+	return len((&users{theirs: d, report: func(string) {}}).changes(ours)) == 0
+}
+
+// findings returns what the operator must know about the passwords; see examination.
+func (u *users) findings() (list []string) {
+	if len(u.lacking) > 0 {
+		list = append(list, fmt.Sprintf("%sthe passwords of %s, because %v", notCopied, some(u.lacking), u.whyLacks))
+	}
+	if len(u.passwordless) > 0 {
+		list = append(list, notExamined+"whether etcd.client_ca and etcd.clients admit the users without a password: "+some(u.passwordless))
+	}
+	return list
 }
 
 // change is a call of the Auth service.
@@ -173,6 +216,7 @@ func grants(role string, wanted, has map[sdk.KeySpan]authpb.Permission_Type) (li
 // passwords returns the calls that set the passwords, and notes the users for which there is none.
 func (u *users) passwords(ctx context.Context) (list []change) {
 	hashes, err := u.from.passwordHashes(ctx)
+	u.passwordless = nil
 	u.lacking, u.whyLacks = nil, fmt.Errorf("their hashes are not bcrypt's with a cost of at most %d", access.MaxBcryptCost)
 	if err != nil {
 		u.whyLacks = fmt.Errorf("etcd's snapshot cannot be read: %w", err)
@@ -181,6 +225,9 @@ func (u *users) passwords(ctx context.Context) (list []change) {
 		if hash, known := hashes[name]; known && (len(hash) == 0 || (&access.Password{Hash: string(hash)}).IsBcrypt()) {
 			request := &pb.AuthUserChangePasswordRequest{Name: name, HashedPassword: base64.StdEncoding.EncodeToString(hash)}
 			list = append(list, change{"UserChangePassword", name, request})
+			if len(hash) == 0 {
+				u.passwordless = append(u.passwordless, name)
+			}
 		} else {
 			u.lacking = append(u.lacking, name)
 		}

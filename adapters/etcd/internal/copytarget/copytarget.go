@@ -29,6 +29,10 @@ const (
 	// GrantedTTL it first grants a lease that is missing. Otherwise it ignores such a lease. It returns an empty
 	// ResponseHeader, and fails with Unimplemented below feature level 5.
 	LeaseMethod = "/" + service + "/Lease"
+
+	// RenewedMethod takes an Int64Value with the ID of a lease, and returns a BoolValue: whether a client has renewed it within
+	// the last five minutes, and after the last LeaseMethod. Release 0.5.0 lacks it.
+	RenewedMethod = "/" + service + "/Renewed"
 )
 
 // NoteRequest replaces the note if the store is at a revision, and otherwise fails with kv.ErrOtherRevision. Without a
@@ -41,7 +45,7 @@ type NoteRequest struct {
 // Register offers the methods.
 func Register(server grpc.ServiceRegistrar, s *store.Store) {
 	t := target{s}
-	methods := []grpc.MethodDesc{method("Note", t.note), method("Lease", t.lease)}
+	methods := []grpc.MethodDesc{method("Note", t.note), method("Lease", t.lease), method("Renewed", t.renewed)}
 	server.RegisterService(&grpc.ServiceDesc{ServiceName: service, HandlerType: (*any)(nil), Methods: methods}, nil)
 }
 
@@ -62,6 +66,18 @@ func method[Request, Response any](name string, answer func(context.Context, *Re
 }
 
 type target struct{ store *store.Store }
+
+func (t target) renewed(ctx context.Context, id *wrapperspb.Int64Value) (*wrapperspb.BoolValue, error) {
+	if _, err := t.store.Sync(ctx); err != nil {
+		return nil, err
+	}
+	replies, err := t.store.Read(ctx, sdk.Op{Kind: sdk.OpGetLease, Lease: id.GetValue(), Limit: -1})
+	if err != nil || replies[0].Code == sdk.CodeNoLease {
+		return wrapperspb.Bool(false), err
+	}
+	// sdk.OpSetLeaseEnd notes the end in the data of the lease, and the next renewal clears that.
+	return wrapperspb.Bool(replies[0].Result.Stat.DataLength == 0), store.Refusal(&replies[0])
+}
 
 func (t target) note(ctx context.Context, text *wrapperspb.BytesValue) (*wrapperspb.BytesValue, error) {
 	var request NoteRequest

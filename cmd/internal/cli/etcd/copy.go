@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
 
 	"github.com/grove-coordination/grove/adapters/etcd"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
@@ -21,13 +22,14 @@ import (
 
 // Commands returns the command etcd with its subcommands.
 func Commands(env *cli.Env) []*cobra.Command {
-	return []*cobra.Command{cli.Parent(&cobra.Command{Use: "etcd", Short: "Move the keys of an etcd to Grove"}, copyCommand(env))}
+	return []*cobra.Command{cli.Parent(&cobra.Command{Use: "etcd", Short: "Move the keys of an etcd to Grove"}, copyCommand(env), keeperCommand())}
 }
 
 // copyFlags has the flags and arguments of the command copy.
 type copyFlags struct {
 	from, to                         endpoint
 	once, keysOnly, noHistory, fence bool
+	dryRun, foreground               bool
 	switchCommand                    string
 }
 
@@ -38,10 +40,13 @@ func copyCommand(env *cli.Env) *cobra.Command {
 		Short: "Copy the keys, history, leases and users of a running etcd, and move its clients",
 		Long: "Copy the keys, history and leases of a running etcd to Grove's port for etcd's clients, with their revisions, and\n" +
 			"follow etcd until Ctrl-C. The status is 0 only if both had the same keys at the end. Grove must have no keys, or\n" +
-			"those of an earlier run, which the command continues.\n\n" +
+			"those of an earlier run, which the command continues. It first names what it will not bring, and what will be more\n" +
+			"open or more strict afterwards.\n\n" +
 			"With --fence, the clients keep running. As soon as Grove has caught up, the command makes etcd refuse writes of keys, and\n" +
 			"you switch the clients' address to Grove; --switch does that without delay. Then stop etcd, which ends the command.\n" +
-			"'etcdctl alarm disarm' lifts the fence. ETCD must be the address of a member, and not the one that you switch.\n\n" +
+			"'etcdctl alarm disarm' lifts the fence. ETCD must be the address of a member, and not the one that you switch.\n" +
+			"The leases stay alive in etcd until you stop it or lift the fence, so that you can go back. Once all their clients have\n" +
+			"moved, the command ends and leaves that to a process in the background.\n\n" +
 			"Grove also gets etcd's users and roles in place of its own for the keys, and in the end asks for logins if etcd does.\n" +
 			"That needs etcd's role root, and room in TMPDIR for a snapshot of etcd, which has the hashes of the passwords.",
 		Example: "  grove etcd copy http://etcd1:2379 http://grove1:2379\n" +
@@ -68,23 +73,35 @@ func copyCommand(env *cli.Env) *cobra.Command {
 	flags.BoolVar(&f.noHistory, "no-history", false, "skip the revisions before the newest; quiet watchers must then load their keys again")
 	flags.BoolVar(&f.fence, "fence", false, "when the copy has caught up, make etcd refuse writes of keys")
 	flags.StringVar(&f.switchCommand, "switch", "", "as --fence, and then run this shell `COMMAND`, which sends the clients to Grove")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "print what the move would not bring or would make more open or strict, and change nothing")
+	flags.BoolVar(&f.foreground, "foreground", false, "behind the fence, keep etcd's leases alive in this process, and start no other")
 	return cmd
 }
 
-func (f *copyFlags) run(ctx context.Context, env *cli.Env, cmd *cobra.Command) error {
-	source, err := f.from.dial(nil)
+// dial connects to both stores.
+func (f *copyFlags) dial() (source, target *grpc.ClientConn, err error) {
+	source, err = f.from.dial(nil)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
-	defer source.Close()
 	var spare *endpoint // Grove gets the password of that login, and asks for it from some moment on
 	if !f.keysOnly {
 		spare = &f.from
 	}
-	target, err := f.to.dial(spare)
+	target, err = f.to.dial(spare)
+	if err != nil {
+		_ = source.Close() // it has carried nothing
+		return nil, nil, err
+	}
+	return source, target, nil
+}
+
+func (f *copyFlags) run(ctx context.Context, env *cli.Env, cmd *cobra.Command) error {
+	source, target, err := f.dial()
 	if err != nil {
 		return err
 	}
+	defer source.Close()
 	defer target.Close()
 	if env.Conn.Retries() || cmd.Flags().Changed("timeout") {
 		if err := f.from.await(ctx, env.Conn, source); err != nil {
@@ -95,6 +112,13 @@ func (f *copyFlags) run(ctx context.Context, env *cli.Env, cmd *cobra.Command) e
 		}
 	}
 	options := f.options(cmd)
+	if f.dryRun {
+		findings, err := etcd.Examine(ctx, source, target, options)
+		if err != nil {
+			return f.to.advise(f.from.advise(err, "etcd"), "Grove")
+		}
+		return env.Out.Print(strings.Join(findings, "\n"), map[string][]string{"findings": findings})
+	}
 	if options.Fence || !f.once { // Ctrl-C only begins the end
 		options.Stop, ctx = ctx.Done(), context.WithoutCancel(ctx)
 	}
@@ -114,7 +138,10 @@ func (f *copyFlags) run(ctx context.Context, env *cli.Env, cmd *cobra.Command) e
 func (f *copyFlags) options(cmd *cobra.Command) etcd.CopyOptions {
 	options := etcd.CopyOptions{
 		Users: !f.keysOnly, NoHistory: f.noHistory, Fence: f.fence || f.switchCommand != "", Answers: answers,
-		Report: func(step string) { cmd.PrintErrln(step) },
+		Report: func(step string) { cmd.PrintErrln(step) }, KeepLeases: true, Page: f.from.page, Ports: f.ports,
+	}
+	if !f.foreground {
+		options.Detach = f.startKeeper
 	}
 	if f.switchCommand != "" {
 		options.Switch = func(ctx context.Context) error { return runShell(ctx, f.switchCommand, cmd.ErrOrStderr()) }

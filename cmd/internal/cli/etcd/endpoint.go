@@ -29,6 +29,7 @@ import (
 type endpoint struct {
 	flag                      string // with which the names of its flags begin
 	url, ca, cert, key, login string
+	tls                       *tls.Config // dial reads the files only once, because they may be pipes
 }
 
 func (e *endpoint) addFlags(flags *pflag.FlagSet, flag, name string) {
@@ -39,16 +40,21 @@ func (e *endpoint) addFlags(flags *pflag.FlagSet, flag, name string) {
 	flags.StringVar(&e.login, flag+"-login", "", "`USER[:PASSWORD]` for "+name+", or @FILE with them")
 }
 
-// dial connects. Without a login of its own, it uses that of spare, which may be nil, once the store asks for one.
-func (e endpoint) dial(spare *endpoint) (*grpc.ClientConn, error) {
-	e.url = parse.WithPorts(strings.TrimSuffix(e.url, "/"), "2379")
-	if !strings.Contains(e.url, "://") {
-		e.url = "http://" + e.url
+// fullURL returns the URL with a scheme and a port.
+func (e endpoint) fullURL() string {
+	url := parse.WithPorts(strings.TrimSuffix(e.url, "/"), "2379")
+	if !strings.Contains(url, "://") {
+		return "http://" + url
 	}
-	if err := etcd.CheckURL(e.url); err != nil {
+	return url
+}
+
+// dial connects. Without a login of its own, it uses that of spare, which may be nil, once the store asks for one.
+func (e *endpoint) dial(spare *endpoint) (*grpc.ClientConn, error) {
+	if err := etcd.CheckURL(e.fullURL()); err != nil {
 		return nil, err
 	}
-	scheme, address, _ := strings.Cut(e.url, "://")
+	scheme, address, _ := strings.Cut(e.fullURL(), "://")
 	security, err := e.security(scheme == "https")
 	if err != nil {
 		return nil, err
@@ -81,12 +87,15 @@ func (e endpoint) advise(err error, store string) error {
 	return err
 }
 
-func (e endpoint) security(secure bool) (_ credentials.TransportCredentials, err error) {
+func (e *endpoint) security(secure bool) (_ credentials.TransportCredentials, err error) {
 	if !secure && e.ca+e.cert+e.key != "" {
-		return nil, fmt.Errorf("%s-ca and %[1]s-cert need a URL with https://, and not %s", e.flag, e.url)
+		return nil, fmt.Errorf("%s-ca and %[1]s-cert need a URL with https://, and not %s", e.flag, e.fullURL())
 	}
 	if !secure {
 		return insecure.NewCredentials(), nil
+	}
+	if e.tls != nil {
+		return credentials.NewTLS(e.tls), nil
 	}
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if e.ca != "" {
@@ -101,6 +110,7 @@ func (e endpoint) security(secure bool) (_ credentials.TransportCredentials, err
 		}
 		config.Certificates = []tls.Certificate{pair}
 	}
+	e.tls = config
 	return credentials.NewTLS(config), nil
 }
 
