@@ -65,13 +65,13 @@ func CopyWithOptions(ctx context.Context, from, to grpc.ClientConnInterface, o C
 	return o.run(from, to).Run(ctx)
 }
 
-// Examine returns a line for each thing that a copy would not bring, or that would be more open or more strict afterwards. It
+// Examine returns a line for each thing that a copy would not bring, or would make more open or more strict. It
 // changes neither store. A copy tells Report of the same things.
 func Examine(ctx context.Context, from, to grpc.ClientConnInterface, o CopyOptions) ([]string, error) {
 	return o.run(from, to).Examine(ctx)
 }
 
-// KeepLeases passes on the renewals of leases in both directions after a copy has fenced etcd, and calls ready when it has begun.
+// KeepLeases passes on renewals in both directions after a copy has fenced etcd, and calls ready when it has begun.
 // It ends when etcd has stopped or all leases have run out there, and fails when the fence is lifted.
 func KeepLeases(ctx context.Context, from, to grpc.ClientConnInterface, o CopyOptions, ready func()) error {
 	return o.run(from, to).Keep(ctx, ready)

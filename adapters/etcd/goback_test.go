@@ -81,7 +81,10 @@ func TestKeepersLetTheLeaseOfADeadHolderEnd(t *testing.T) {
 		expect(t, "the copies that have ended after one TTL", len(m.ended), 1)
 		m.to.renewFor(30, m.lease)
 		expect(t, "etcd's keys", m.from.all(0), "/lock=@2/2/1*")
-		for m.from.secondsLeft(m.lease) >= 0 {
+		for died := time.Now(); m.from.secondsLeft(m.lease) >= 0; {
+			if time.Since(died) > 26*time.Second {
+				t.Fatal("the lease outlasts its holder by more than its TTL and a quarter")
+			}
 			expect(t, "Grove's keys while etcd would renew the lease", m.to.all(0), "/lock=@2/2/1*")
 			time.Sleep(time.Second)
 		}

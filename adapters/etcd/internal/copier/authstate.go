@@ -17,7 +17,7 @@ import (
 
 var authRevisionMetric = regexp.MustCompile(`(?m)^etcd_debugging_auth_revision (\S+)$`)
 
-// authState reads whether etcd asks for logins, and the revision of its users and roles. Release 3.4 has no request for that.
+// authState reads whether etcd asks for logins, and the revision of its users. Release 3.4 has no request for that.
 // It shows the revision among its metrics, and both in its snapshot.
 type authState struct {
 	from    side
@@ -61,7 +61,7 @@ func (a *authState) revision(ctx context.Context) (uint64, error) {
 	return uint64(revision), err
 }
 
-// withRevision learns from the refusal of an empty login whether logins are enabled. etcd logs that refusal if they are, so it
+// withRevision learns from the refusal of an empty login whether logins are enabled. etcd logs it if they are, so it
 // then asks again only at another revision, which 'auth disable' causes.
 func (a *authState) withRevision(ctx context.Context, revision uint64) (*pb.AuthStatusResponse, error) {
 	if a.last.GetEnabled() && a.last.GetAuthRevision() == revision {

@@ -213,7 +213,7 @@ func (e *examination) txnOps(ctx context.Context) (failure error) {
 	return failure
 }
 
-// requestBytes reads etcd's limit from its refusal of a padded question. It tries that size at Grove with a put that has no key.
+// requestBytes reads etcd's limit from its refusal of a padded question. It tries that size at Grove with a keyless put.
 func (e *examination) requestBytes(ctx context.Context) error {
 	padding, question := make([]byte, maxRequestBytes+grpcOverhead), new(pb.MemberListRequest)
 	question.ProtoReflect().SetUnknown(protowire.AppendBytes(protowire.AppendTag(nil, 1000, protowire.BytesType), padding))

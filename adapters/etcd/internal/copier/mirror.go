@@ -106,7 +106,7 @@ func (m *mirror) haveMoved(ids []int64) bool {
 	return !slices.ContainsFunc(ids, func(id int64) bool { return m.leases[id].moved.IsZero() || m.leases[id].moved.After(time.Now()) })
 }
 
-// lookAt repeats the renewals of some leases. What fails is left to a later look, and the relay reports a store that is gone.
+// lookAt repeats the renewals of some leases. A later look retries after a failure, and the relay reports a lost store.
 func (m *mirror) lookAt(ctx context.Context, ids []int64) {
 	_ = each(ctx, ids, func(ctx context.Context, id int64) error {
 		asking, cancel := context.WithTimeout(ctx, askTimeout)

@@ -123,7 +123,7 @@ func (u *users) copy(ctx context.Context) error {
 	}
 }
 
-// areUnchecked reports whether the fence has opened etcd's users to clients that could not change them before. Such a client can
+// areUnchecked reports whether the fence has opened etcd's users to clients without the role root. Such a client can
 // also disable the logins, so those that an earlier step has enabled in Grove count too.
 func (u *users) areUnchecked(ctx context.Context) (bool, error) {
 	if !u.fenced || !u.auth.release.opensBehindFence() {

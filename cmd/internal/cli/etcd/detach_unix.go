@@ -9,8 +9,8 @@ import (
 	"syscall"
 )
 
-// detach lets a process outlast the terminal. It keeps from it the pipes and locks that this one has inherited, because a script
-// may wait until they are closed.
+// detach lets a process outlast the terminal. It keeps from it the pipes and locks that this one has inherited, because
+// a script may wait until they are closed.
 func detach(process *exec.Cmd) {
 	process.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	open, _ := os.ReadDir("/dev/fd") // without that folder, the process inherits them

@@ -16,8 +16,8 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 )
 
-// The keeper is the process that keeps the leases alive at the fenced etcd after the command copy has ended. That command cannot
-// stay, because scripts wait for its end before they stop etcd.
+// The keeper is the process that keeps the leases alive at the fenced etcd after the command copy has ended. That
+// command cannot stay, because scripts wait for its end before they stop etcd.
 
 // keeperStartTimeout limits the wait until the keeper has connected to both stores.
 const keeperStartTimeout = time.Minute
