@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // Detached is the replicated state of a cluster in a program that is no member: it reads what a stopped node has stored. It
@@ -56,6 +57,14 @@ func (d *Detached) Time() int64 { return d.machine.Time }
 
 // Nodes is the number of nodes.
 func (d *Detached) Nodes() int64 { return d.machine.Tree.Len() }
+
+// Spaces returns the spaces in the order of their names.
+func (d *Detached) Spaces() (spaces []access.Space) {
+	for _, space := range d.machine.Accounts.Spaces() {
+		spaces = append(spaces, *space)
+	}
+	return spaces
+}
 
 // EphemeralLeases returns the number of ephemeral nodes with a time to live.
 func (d *Detached) EphemeralLeases() int64 { return int64(d.machine.Tree.EphemeralLeases()) }

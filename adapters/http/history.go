@@ -150,6 +150,8 @@ type restoring struct {
 type rolledBack struct {
 	written
 	Open []string `json:"open,omitempty"` // the recreated nodes that every client can change
+
+	Unprotected []string `json:"unprotected,omitempty"` // sentences about protection that has not come back
 }
 
 // rollBack writes the data of an earlier version as a new one. If another client changes the node at the same time, nothing
@@ -171,5 +173,5 @@ func (h histories) rollBack(c *call, r *restoring) (any, error) {
 	if err != nil {
 		return nil, historyFailure(err, r.Path)
 	}
-	return &rolledBack{written{Path: r.Path, Zxid: restored.Stat.Mzxid, Stat: new(statOf(&restored.Stat))}, restored.Open}, nil
+	return &rolledBack{written{Path: r.Path, Zxid: restored.Stat.Mzxid, Stat: new(statOf(&restored.Stat))}, restored.Open, restored.Unprotected}, nil
 }

@@ -30,6 +30,8 @@ type Exported struct {
 	File       string `json:"file"`
 	Nodes      int    `json:"nodes"`
 	Ephemerals int    `json:"ephemerals"` // that the file leaves out
+
+	Warning string `json:"warning,omitempty"` // one line for each protection that the file does not record
 }
 
 // WriteOptions say how an import or a copy writes.

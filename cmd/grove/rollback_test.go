@@ -104,9 +104,15 @@ var rollbackCases = []rollbackCase{
 			s.create("/n", oldData, ownerOnly).do(sdk.Op{Kind: sdk.OpSetACL, Path: "/n", ACL: sdk.OpenACL(), Version: sdk.AnyVersion})
 			s.set("/n")
 		}},
+	{name: "deleted read-only node", user: "alice", nodes: `/n "old" v0 alice=31 anyone=1`,
+		prepare: func(s *subtree) { s.create("/n", oldData, ownerOnly, allRead).delete("/n") }},
+	{name: "deleted read-only parent", user: "super", path: "/a/n", nodes: `/a null v0 alice=31 anyone=1; /a/n "old" v0 anyone=1`,
+		prepare: func(s *subtree) {
+			s.create("/a", oldData, ownerOnly, allRead).create("/a/n", oldData, allRead).delete("/a/n", "/a")
+		}},
 	{name: "hidden reader", user: "alice", reason: "the user digest:bob could read this node, and only a user of auth.super can give it back",
 		prepare: func(s *subtree) { s.create("/n", oldData, ownerOnly, bobReads).delete("/n") }},
-	{name: "hidden reader and super", user: "super", nodes: `/n "old" v0 super=31 alice=1 bob=1`,
+	{name: "hidden reader and super", user: "super", nodes: `/n "old" v0 alice=31 bob=1`,
 		prepare: func(s *subtree) { s.create("/n", oldData, ownerOnly, bobReads).delete("/n") }},
 
 	// A validator requires JSON in every node /json and below it.
@@ -238,12 +244,15 @@ type httpServer struct {
 
 var listening = regexp.MustCompile(`(ZooKeeper clients|admin|HTTP API) +(?:http://)?(\S+)`)
 
-func startWithHTTP(t *testing.T) httpServer {
+func startWithHTTP(t *testing.T, changes ...func(*config.Config)) httpServer {
 	cfg := config.Default()
 	cfg.DataDir = t.TempDir()
 	cfg.Listen = config.Listen{ZooKeeper: "127.0.0.1:0", Admin: "127.0.0.1:0", Peer: "127.0.0.1:0", HTTP: "127.0.0.1:0"}
 	cfg.NATS.Enabled = false
 	cfg.Super = []sdk.Identity{digest.Identity([]byte("super:secret"))}
+	for _, change := range changes {
+		change(&cfg)
+	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(networktest.Context(t)))
 	printed, out := io.Pipe()
 	done := make(chan error, 1)

@@ -51,6 +51,8 @@
 // /grove/history/of. Only super may change anything there: it may delete entries, for example one that contains a secret. A
 // node that another client creates there before the server does is deleted at the end of the client's transaction.
 //
+// From feature level 6 on, the entry of a delete has the ACL of the node without hashes, so that a rollback can restore it.
+//
 // The roles of spaces and the limits of tokens hold for an entry as for its node; see core/internal/accounts.
 //
 // # Determinism

@@ -55,8 +55,8 @@ func beforeEntry(v *tree.Version) Entry {
 func (e *Entry) HasData() bool { return e.Kind == sdk.Created || e.Kind == sdk.Changed }
 
 // append appends the entry as a node holds it. Later releases read it with sdk/history, so keys are only added, and what is
-// written for the existing keys stays as it is.
-func (e *Entry) append(dst []byte) []byte {
+// written for the existing keys stays as it is. more has further keys, each after a comma.
+func (e *Entry) append(dst []byte, more ...byte) []byte {
 	dst = appendNumber(dst, `{"zxid":`, e.Zxid)
 	dst = appendNumber(dst, `,"time":`, e.Time)
 	dst = append(append(append(dst, `,"kind":"`...), e.Kind.String()...), '"')
@@ -81,6 +81,7 @@ func (e *Entry) append(dst []byte) []byte {
 	if e.Data == nil && e.HasData() {
 		dst = append(dst, `,"null":true`...)
 	}
+	dst = append(dst, more...)
 	return append(append(dst, "}\n"...), e.Data...)
 }
 

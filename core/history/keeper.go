@@ -36,6 +36,9 @@ type Keeper struct {
 	// Discreet leaves out of an entry a name of the scheme digest that is a secret, from feature level 5 on.
 	Discreet bool
 
+	// KeepsACLs adds the ACL of a node to the entry of its delete, from feature level 6 on.
+	KeepsACLs bool
+
 	// Frugal limits what deletes add to the history, from feature level 5 on; see the package comment.
 	Frugal bool
 	// Ceiling is the tree.Size that the entries of deletes must not make the tree pass; 0: none.

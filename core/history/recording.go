@@ -89,15 +89,15 @@ func (r *recording) touch(l *ledger) *grown {
 func (r *recording) note(l *ledger, e *tree.Effect) {
 	above, may := EntriesPath(e.Path), readers(e.ACL)
 	if r.prepare(l, above, may) && e.Kind != sdk.Created && l.Keep > 1 {
-		r.put(l, above, may, beforeEntry(&e.Before))
+		r.put(l, above, may, beforeEntry(&e.Before), nil)
 	}
-	r.put(l, above, may, newEntry(r.at, r.writer(), &e.Change))
+	r.put(l, above, may, newEntry(r.at, r.writer(), &e.Change), r.deletedACL(e))
 	r.shorten(l, above)
 }
 
-// put writes an entry.
-func (r *recording) put(l *ledger, above string, may []sdk.ACL, entry Entry) {
-	r.text = entry.append(r.text[:0])
+// put writes an entry, with the result of deletedACL.
+func (r *recording) put(l *ledger, above string, may []sdk.ACL, entry Entry, acl []byte) {
+	r.text = entry.append(r.text[:0], acl...)
 	op := sdk.Op{Kind: sdk.OpCreate, Path: above + "/", Data: r.text, ACL: may, Mode: sdk.ModePersistentSequential}
 	if r.create(op) != sdk.OK {
 		return

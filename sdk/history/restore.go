@@ -16,6 +16,8 @@ type Restored struct {
 	Stat    sdk.Stat // of the node after the write
 	Created []string // the missing parents from the top down, and then the node; nil if the node existed
 	Open    []string // those of them that every client can change
+
+	Unprotected []string // sentences about the protection that the data had, and may lack now
 }
 
 // HiddenReaderError means that a deleted node could be read by a user whose password hash the server hides from the client.
@@ -37,8 +39,11 @@ func (e *HiddenReaderError) Unwrap() error { return sdk.CodeNoAuth }
 // exists keeps its ACL and its mode. If another client changes, deletes or creates the node meanwhile, Restore leaves it as
 // it is, and the error wraps [sdk.CodeBadVersion], [sdk.CodeNoNode] or [sdk.CodeNodeExists].
 //
-// Restore creates a deleted node again, under the same name. The history keeps neither modes nor ACLs, but it keeps who
-// could read a node. So the new node is persistent. If every client could read the old node, the new one gets the ACL of
+// Restore creates a deleted node again, under the same name, as a persistent node. It gets the ACL that it had last, or that
+// of its parent if it was open.
+//
+// The history has no ACL from before feature level 6, and shows the hashes of digest users only to a superuser. Restore then
+// says so in Unprotected, and uses the readers of the old node. If every client was one, the new node gets the ACL of
 // its parent. Otherwise the same clients can read it; see also [HiddenReaderError]. The restoring client can then do
 // everything, and so can each reader that has all permissions on the parent.
 //
@@ -59,23 +64,27 @@ func RestoreAt(ctx context.Context, c Client, path string, version int32, number
 	if err != nil {
 		return Restored{}, err
 	}
+	warnings, err := warnOfNewReaders(ctx, c, path, old, current != nil)
+	if err != nil {
+		return Restored{}, err
+	}
 	if current != nil {
 		result, err := c.Do(ctx, sdk.Op{Kind: sdk.OpSetData, Path: path, Data: old.Data, Version: current.Version})
-		return Restored{Stat: result.Stat}, err
+		return Restored{Stat: result.Stat, Unprotected: warnings}, err
 	}
 	acl, err := formerACL(ctx, c, path)
 	if err != nil {
 		return Restored{}, err
 	}
-	r := recreator{client: c, acl: acl}
+	r := recreator{client: c, acl: acl, done: Restored{Unprotected: warnings}}
 	err = r.withParents(ctx, path, func() error { return r.create(ctx, path, old.Data, acl) })
 	if err != nil {
-		return Restored{Created: r.done.Created, Open: r.done.Open}, err
+		r.done.Stat = sdk.Stat{}
 	}
-	return r.done, nil
+	return r.done, err
 }
 
-// formerACL returns the ACL for a node that is created again. The readers of a node's history are the node's last readers.
+// formerACL returns the ACL for a node whose own is not known. The readers of a node's history are the node's last readers.
 // It returns nil if every client was one.
 func formerACL(ctx context.Context, c Client, path string) ([]sdk.ACL, error) {
 	kept, err := c.Do(ctx, sdk.Op{Kind: sdk.OpGetACL, Path: changesPath(path)})
@@ -102,6 +111,9 @@ func formerACL(ctx context.Context, c Client, path string) ([]sdk.ACL, error) {
 	above, err := aclAbove(ctx, c, path)
 	acl := []sdk.ACL{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: "auth"}}}
 	for _, reader := range readers {
+		if reader.Perms&sdk.PermRead == 0 { // world:anyone without permissions, in a history that only superusers read
+			continue
+		}
 		if owner := (sdk.ACL{Perms: sdk.PermAll, Identity: reader.Identity}); slices.Contains(above, owner) {
 			reader = owner // it could replace the node anyway
 		}
@@ -126,9 +138,16 @@ type recreator struct {
 	done   Restored  // the paths of the nodes that it has created, and the Stat of the last
 }
 
-// create creates one persistent node. Without an ACL it gets that of its parent.
+// create creates one persistent node with its last ACL. If that is not known, it gets acl, or for nil that of its parent.
 func (r *recreator) create(ctx context.Context, path string, data []byte, acl []sdk.ACL) error {
-	open := false
+	last, known, err := lastACL(ctx, r.client, path)
+	if err != nil {
+		return err
+	}
+	if known {
+		acl = last
+	}
+	open := slices.Contains(acl, sdk.OpenACL()[0])
 	if acl == nil {
 		above, err := aclAbove(ctx, r.client, path)
 		if err != nil {
@@ -138,7 +157,10 @@ func (r *recreator) create(ctx context.Context, path string, data []byte, acl []
 	}
 	result, err := sdk.DoInheriting(ctx, r.client, sdk.Op{Kind: sdk.OpCreate2, Path: path, Data: data, ACL: acl})
 	if err == nil {
-		r.done = Restored{Stat: result.Stat, Created: append(r.done.Created, path), Open: r.done.Open}
+		r.done.Stat, r.done.Created = result.Stat, append(r.done.Created, path)
+		if !known {
+			r.done.Unprotected = append(r.done.Unprotected, path+" has a new ACL, because the history cannot give you its former protection")
+		}
 		if open {
 			r.done.Open = append(r.done.Open, path)
 		}

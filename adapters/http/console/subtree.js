@@ -156,6 +156,7 @@ export function exportTree(path) {
     const head = got.file.slice(0, 20_000).trimEnd().split("\n").slice(0, mostListed).join("\n");
     dialog.show("Download", say("", `${count(got.nodes, "node")}, ${bytes(ready.size)}`, head.length < got.file.trimEnd().length && ". The file begins so:"),
       element("pre", { class: "numbered", tabindex: "0" }, lines(head, wanted.format === "json")),
+      Boolean(got.warning) && say("warning", got.warning),
       got.ephemerals > 0 && say("warning", `The file leaves out ${count(got.ephemerals, "ephemeral node")}.`));
   };
   dialog.form.addEventListener("change", () => dialog.attempt(look));

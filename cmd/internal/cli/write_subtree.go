@@ -7,8 +7,10 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/grove-coordination/grove/cmd/internal/data/protection"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
+	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
@@ -18,6 +20,9 @@ type SubtreeWriter struct {
 	subtree.Copy
 	DryRun bool
 	Quiet  bool // a real run prints nothing unless --json is given
+
+	Guards []protection.Guard // of the original
+	Spaces []access.Space     // of the original, which Run adds where it can
 }
 
 // Run opens a session, and writes or tries the copy. It returns an error unless the subtree is, or would be, equal to the
@@ -41,11 +46,25 @@ func (c *SubtreeWriter) Run(ctx context.Context, env *Env) error {
 		if err != nil {
 			return err
 		}
+		var added []access.Space
+		if cluster.TellsKinds() {
+			added, err = c.restoreSpaces(ctx, env.Out, session)
+			if err != nil {
+				return err
+			}
+		}
 		plan, err := cluster.Plan(ctx, c.Nodes, c.Options)
 		if err != nil {
 			return err
 		}
 		plan.Ephemerals = c.Ephemerals
+		plan.Unprotected, err = protection.Missing(ctx, session, c.Guards, added...)
+		if err != nil {
+			return err
+		}
+		for _, warning := range plan.Unprotected { // now, because a write that fails can leave a part of the data
+			fmt.Fprintln(env.Out.Stderr, "warning:", warning)
+		}
 		var predicted error
 		if c.DryRun {
 			predicted = plan.Try(ctx)
@@ -54,6 +73,20 @@ func (c *SubtreeWriter) Run(ctx context.Context, env *Env) error {
 		}
 		return cmp.Or(c.print(env.Out, plan), env.Admin.ExplainDenial(ctx, session, predicted), plan.Incomplete())
 	})
+}
+
+// restoreSpaces adds the spaces of the original where it can, and names them.
+func (c *SubtreeWriter) restoreSpaces(ctx context.Context, out *Output, session *client.Client) ([]access.Space, error) {
+	added, err := protection.RestoreSpaces(ctx, session, c.Spaces, c.Nodes, c.DryRun)
+	verb := "is"
+	if c.DryRun {
+		verb = "would be"
+	}
+	for _, space := range added {
+		fmt.Fprintf(out.Stderr, "the space %s at %s %s added again, without its roles and users; 'grove user grant USER %s' gives it an owner\n",
+			space.Name, space.Path, verb, access.OwnerRole(space.Name))
+	}
+	return added, err
 }
 
 func (c *SubtreeWriter) print(out *Output, plan *subtree.Plan) error {

@@ -85,6 +85,7 @@ func (s *Service) Handle(ctx context.Context, session int64, r control.BackupReq
 	if err != nil {
 		reply.Error = err.Error()
 	}
+	reply.Encrypted = s.cfg.Encrypted
 	return reply
 }
 

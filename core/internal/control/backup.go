@@ -64,6 +64,8 @@ type BackupReply struct {
 
 	WantsSaved bool `json:"wants_saved,omitempty"` // for begin and changes: the server knows the step saved
 
+	Encrypted bool `json:"encrypted,omitempty"` // the server encrypts its data folder; releases up to 0.5.0 do not say so
+
 	End bool `json:"end,omitempty"` // for read: this is the last part
 
 	// Data has the next bytes of the backup, as disk.CompressSnapshot writes them, or changes, as disk.AppendFramed writes

@@ -52,6 +52,9 @@ type transfer struct {
 
 // record completes an outcome with the description of its request, counts it and audits it.
 func (j *journal) record(o Outcome, request Request) {
+	if backup, ok := request.(BackupRequest); ok && o.Failure == "" && backup.Do == BackupEnd && backup.ID == 0 {
+		return // the client has only asked whether the server encrypts
+	}
 	if backup, ok := request.(BackupRequest); ok && o.Failure == "" && j.continues(o.By.Session, backup.Do) {
 		return
 	}

@@ -76,6 +76,8 @@ const (
 	OwnedStorage Feature = 6 // the history counts against its space, and the spaces divide the last tenth of the capacity
 	UserLimits   Feature = 6 // a name without an account is a user, Apply checks the limits of users, and idle tokens make room
 
+	DeletedACLs Feature = 6 // the history keeps the ACL of a deleted node
+
 	KeysByRoles Feature = 6 // in a space, every port allows on etcd's keys what etcd's port does
 
 	MeteredSchemas Feature = 6 // a schema can have several branches that lead to the same part, and patterns of ECMAScript

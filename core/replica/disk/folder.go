@@ -75,6 +75,12 @@ func OpenEncryptedFolder(dir string, cipher Cipher) (_ *Folder, err error) {
 	return f, nil
 }
 
+// IsEncrypted reports whether the folder has data that needs a key.
+func (f *Folder) IsEncrypted() bool {
+	keys := f.snapshots.encryption.keys
+	return len(keys) > 1 || keys[0] != ""
+}
+
 // Close closes the files.
 func (f *Folder) Close() error { return f.meta.Close() }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/backup"
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
+	"github.com/grove-coordination/grove/cmd/internal/data/protection"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
@@ -36,7 +37,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 			"The new cluster does not renew the leases of the backup, so their holders learn that they have lost their locks. The\n" +
 			"nodes of a lease stay for its time to live.\n\n" +
 			"With --path, bring one subtree into the running cluster at --server instead, with ordinary writes: create the nodes that are\n" +
-			"missing, and give the others the data and ACLs that they had.\n\n" + exitStatusHelp,
+			"missing, and give the others the data and ACLs that they had. Warn of spaces, quotas and rules that they lack now.\n\n" + exitStatusHelp,
 		PreRunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if err := subtree.check(cmd.Flags()); err != nil {
 				return err
@@ -65,9 +66,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return explainDamage(from, err)
 			}
-			if root := from.OnlyKeys(); root != "" {
-				printWarnings(env.Out, []string{"the file has " + offline.DescribeKeys(root)})
-			}
+			printWarnings(env.Out, lostProtection(from, reached))
 			if reached == nil {
 				fmt.Fprintf(env.Out.Stderr, "%s is the data folder of node %s of a new cluster; no running server was changed\n", dir, node)
 				return nil
@@ -158,6 +157,7 @@ func restoreSubtree(ctx context.Context, env *cli.Env, name string, until offlin
 	printWarnings(env.Out, reached.Warnings)
 	copied, err := backup.Subtree(state, flags.path)
 	if root := from.OnlyKeys(); err == nil && root != "" {
+		printWarnings(env.Out, []string{"the file has " + offline.DescribeKeys(root) + "; new nodes get the ACL of their parent"})
 		err = backup.KeepAllButKeys(copied, root)
 	}
 	if err != nil {
@@ -165,5 +165,9 @@ func restoreSubtree(ctx context.Context, env *cli.Env, name string, until offlin
 	}
 	copied.Delete = flags.remove
 	write := cli.SubtreeWriter{Copy: *copied, DryRun: flags.dryRun}
+	write.Guards, write.Spaces, err = protection.OfBackup(state, copied.Nodes, from.WasEncrypted(&reached))
+	if err != nil {
+		return cli.Fail(err)
+	}
 	return cli.Fail(write.Run(ctx, env))
 }

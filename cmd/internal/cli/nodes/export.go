@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/data/protection"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -20,7 +22,7 @@ func exportCommand(env *cli.Env) *cobra.Command {
 		Use:   "export PATH",
 		Short: "Print a node and all below it as YAML or JSON, for 'grove import'",
 		Long: "Print a node and all below it as YAML, or with --json as JSON: paths, data, ACLs (unless the node and its parent are open),\n" +
-			"containers, times to live, and the counters of sequential children.\n" +
+			"containers, times to live, and the counters of sequential children. YAML names spaces, quotas and rules in comments.\n" +
 			"Ephemeral nodes are left out, and so are /, /grove and /zookeeper when PATH is /.\n\n" +
 			"The nodes are read one after the other, while other clients may write. 'grove backup' saves a state of one moment.",
 		Example: "  grove export /config >config.yaml",
@@ -31,10 +33,7 @@ func exportCommand(env *cli.Env) *cobra.Command {
 				private := cli.PrivateNodes{Reader: cli.NodeReader{Client: c, Timeout: env.Conn.Timeout}}
 				return private.Explain(ctx, args[0], err)
 			}
-			if env.Out.JSON {
-				return export.WriteJSON(env.Out.Stdout)
-			}
-			return export.WriteYAML(env.Out.Stdout)
+			return printExport(ctx, c, export, env.Out)
 		}),
 	}
 	cmd.Flags().BoolVar(&withoutACL, "without-acl", false, "leave out the ACLs: the import gives new nodes the ACL of their parent")
@@ -62,4 +61,20 @@ func exportTree(ctx context.Context, c *client.Client, root string, withoutACL b
 		fmt.Fprintln(notes, "warning: this server does not tell containers and nodes with a time to live, so the file has them as ordinary nodes")
 	}
 	return export, nil
+}
+
+// printExport prints the file, and what protects its nodes.
+func printExport(ctx context.Context, c *client.Client, export *subtree.Export, out *cli.Output) error {
+	defer timeout.Pause(ctx)()
+	guards, err := protection.OfExport(ctx, c, export)
+	if err != nil {
+		return err
+	}
+	if !out.JSON {
+		return cmp.Or(protection.WriteComments(out.Stdout, guards), export.WriteYAML(out.Stdout))
+	}
+	for _, warning := range protection.NotInJSON(guards) {
+		fmt.Fprintln(out.Stderr, "warning:", warning)
+	}
+	return export.WriteJSON(out.Stdout)
 }

@@ -178,7 +178,7 @@ func rollbackCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// rollBack restores a version of a node. It warns if it has created a node that every client can change.
+// rollBack restores a version of a node. It warns of lost protection, and of a new node that every client can change.
 func rollBack(ctx context.Context, out *cli.Output, c *client.Client, path string, to int32) error {
 	restored, err := history.Restore(ctx, c, path, to)
 	if _, ok := errors.AsType[*history.HiddenReaderError](err); ok {
@@ -186,6 +186,9 @@ func rollBack(ctx context.Context, out *cli.Output, c *client.Client, path strin
 	}
 	if err != nil {
 		return err
+	}
+	for _, warning := range restored.Unprotected {
+		fmt.Fprintln(out.Stderr, "warning:", warning)
 	}
 	slices.Reverse(restored.Created) // the warning names only the first open node, and the restored one matters most
 	if err := cli.WarnIfOpen(ctx, out, c, restored.Created...); err != nil {

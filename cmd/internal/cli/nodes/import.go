@@ -10,6 +10,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/access/acltext"
 	"github.com/grove-coordination/grove/cmd/internal/access/identity"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/data/protection"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -51,6 +52,7 @@ func importCommand(env *cli.Env) *cobra.Command {
 			warnOfUselessEntries(env.Out.Stderr, nodes)
 			options := subtree.Options{OnlyNew: !overwrite, FromFile: true, ACL: acl}
 			write := cli.SubtreeWriter{Copy: subtree.Copy{Options: options, Nodes: nodes}, DryRun: dryRun, Quiet: true}
+			write.Guards = protection.ParseComments(text)
 			err = write.Run(cmd.Context(), env)
 			if _, exists := errors.AsType[subtree.ExistsError](err); exists {
 				err = fmt.Errorf("%w, so nothing is written; --overwrite replaces the data of existing nodes", err)

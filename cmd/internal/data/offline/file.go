@@ -57,6 +57,8 @@ type Head struct {
 	Encrypted string `json:"encrypted,omitempty"` // for which key, as backupkey.Keys.Name says; "" for clear text
 	OnlyKeys  string `json:"only_keys,omitempty"` // the root of etcd's keys, if the file has nothing else; see etcd.go
 
+	FromEncrypted bool `json:"from_encrypted,omitempty"` // the data folder was encrypted
+
 	// Of the last transaction in the state. Only backups of a running server have them here.
 	Zxid int64     `json:"zxid,omitempty"`
 	Time time.Time `json:"time,omitzero"`

@@ -79,7 +79,7 @@ func (f *folder) look(dir string) error {
 	if err != nil {
 		return err
 	}
-	f.head = Head{Node: strings.TrimSpace(string(node)), Saved: time.Now().UTC()}
+	f.head = Head{Node: strings.TrimSpace(string(node)), Saved: time.Now().UTC(), FromEncrypted: f.IsEncrypted()}
 	if f.Cluster != 0 {
 		f.head.Cluster = f.Cluster.String()
 	}

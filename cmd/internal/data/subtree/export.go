@@ -85,6 +85,15 @@ func (c *Cluster) openNodes(ctx context.Context, root string, paths []string, li
 // Len returns the number of nodes in the file.
 func (e *Export) Len() int { return len(e.nodes) }
 
+// Paths returns the paths of the nodes in the file.
+func (e *Export) Paths() []string {
+	paths := make([]string, len(e.nodes))
+	for i := range e.nodes {
+		paths[i] = e.nodes[i].Path
+	}
+	return paths
+}
+
 // WriteYAML writes the file as YAML.
 func (e *Export) WriteYAML(out io.Writer) error { return writeYAMLNodes(out, e.nodes) }
 

@@ -27,6 +27,8 @@ type Plan struct {
 	Warnings   []string `json:"warnings,omitempty"`   // sentences about what the plan cannot know
 	Untried    int      `json:"untried,omitempty"`    // steps that Try could not put to the server
 
+	Unprotected []string `json:"unprotected,omitempty"` // sentences of package protection, which the caller adds
+
 	cluster *Cluster
 	access  access
 	guards  guards
@@ -77,6 +79,7 @@ func (c *Cluster) Plan(ctx context.Context, nodes []Node, options Options) (*Pla
 	if err := plan.inheritACLs(ctx, all.pairs[:len(nodes)], options); err != nil {
 		return nil, err
 	}
+	plan.warnOfOpenParent(all.byPath[options.Root])
 	if options.KeepPrivate {
 		plan.warnOfOpenNodes(all.pairs[:len(nodes)])
 	}

@@ -46,3 +46,14 @@ func (p *Plan) warnOfOpenNodes(pairs []*pair) {
 	}
 	p.Warnings = slices.Insert(p.Warnings, 0, text)
 }
+
+// warnOfOpenParent warns if every client can delete the root of a subtree from a backup, and could not before. The root is
+// nil for other copies.
+func (p *Plan) warnOfOpenParent(root *pair) {
+	if root == nil || root.parent == nil || root.parent.copied.ACL == nil {
+		return
+	}
+	if (publicPerms(root.parent.laterACL())&^publicPerms(root.parent.copied.ACL))&sdk.PermDelete != 0 {
+		p.warn("%s keeps its ACL, which lets every client delete %s; that in the backup did not", root.parent.path, root.path)
+	}
+}

@@ -1,6 +1,7 @@
 package httptasks
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/grove-coordination/grove/adapters/http"
+	"github.com/grove-coordination/grove/cmd/internal/data/protection"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -90,16 +92,22 @@ func (Subtrees) Export(ctx context.Context, c http.Caller, options http.ExportOp
 	if err != nil {
 		return nil, err
 	}
+	guards, err := protection.OfExport(ctx, &session{caller: c}, export)
+	if err != nil {
+		return nil, explain(err)
+	}
 	var out file
+	var unrecorded []string
 	if options.JSON {
-		err = export.WriteJSON(&out)
+		unrecorded, err = protection.NotInJSON(guards), export.WriteJSON(&out)
 	} else {
-		err = export.WriteYAML(&out)
+		err = cmp.Or(protection.WriteComments(&out, guards), export.WriteYAML(&out))
 	}
 	if out.full { // the encoder of YAML does not wrap the error
 		return nil, errTooLarge
 	}
-	return &http.Exported{File: out.text.String(), Nodes: export.Len(), Ephemerals: len(export.Ephemerals)}, err
+	warning := strings.Join(unrecorded, "\n")
+	return &http.Exported{File: out.text.String(), Nodes: export.Len(), Ephemerals: len(export.Ephemerals), Warning: warning}, err
 }
 
 // Import implements http.Subtrees.
@@ -108,7 +116,15 @@ func (Subtrees) Import(ctx context.Context, c http.Caller, text []byte, options 
 	if err != nil {
 		return nil, explain(err)
 	}
-	return write(ctx, c, nodes, options, true)
+	missing, err := protection.Missing(ctx, &session{caller: c}, protection.ParseComments(text))
+	if err != nil {
+		return nil, explain(err)
+	}
+	plan, err := write(ctx, c, nodes, options, true)
+	if err == nil {
+		plan.Warnings = append(missing, plan.Warnings...)
+	}
+	return plan, err
 }
 
 // Copy implements http.Subtrees.

@@ -1,0 +1,18 @@
+package data
+
+import "github.com/grove-coordination/grove/cmd/internal/data/offline"
+
+// lostProtection returns the warnings about the protection that a restored data folder lacks.
+func lostProtection(from offline.Source, reached *offline.Reached) (warnings []string) {
+	root := from.OnlyKeys()
+	if root != "" {
+		warnings = append(warnings, "the file has "+offline.DescribeKeys(root))
+	}
+	if from.Keys.FolderCipher() == nil && from.WasEncrypted(reached) {
+		warnings = append(warnings, "the data was encrypted at rest, and the new data folder is not encrypted; "+
+			"--key-file encrypts it, if that file has a key that encrypts")
+	}
+	return append(warnings,
+		"logins that were revoked since the backup work again: repeat the later changes to tokens, passwords, accounts, roles, ACLs and rules",
+		"a backup has no configuration: start the server with the old one, or it asks for no TLS and no login")
+}

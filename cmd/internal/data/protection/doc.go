@@ -1,0 +1,6 @@
+// Package protection finds what protects a subtree besides its ACLs: spaces, quotas, rules and encryption at rest. These
+// lie outside the subtree, so a copy of its nodes lacks them.
+//
+// [OfBackup] and [OfExport] list the guards of the original, and [Missing] says which of them a cluster lacks.
+// [RestoreSpaces] adds spaces again. An export in YAML has its guards in comments, which earlier releases skip.
+package protection
