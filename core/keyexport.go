@@ -50,6 +50,9 @@ func (e *KeyExporter) Keys() iter.Seq[sdk.Key] {
 	return func(yield func(sdk.Key) bool) { e.view.Ascend(sdk.KeyPrefix(""), yield) }
 }
 
+// IsStaleLease reports whether a lease comes from a restore, so that its holder must not renew it.
+func (e *KeyExporter) IsStaleLease(id int64) bool { return e.state.machine.IsStaleLease(id) }
+
 // Users returns the requests that KeyImporter.AddUsers takes. They have the users and roles only if those are enabled.
 func (e *KeyExporter) Users() []access.Request {
 	return e.state.machine.Accounts.ExportKeys([]sdk.Identity{sdk.Super, access.KeysFrontend(e.root)}, e.root)

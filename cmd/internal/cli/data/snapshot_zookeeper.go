@@ -57,7 +57,7 @@ func exportZooKeeper(ctx context.Context, out *cli.Output, from, target string, 
 		fmt.Fprintf(out.Stderr, "%d nodes below /grove are left out: only Grove understands them\n", exported.Left)
 	}
 	if exported.Accounts > 0 {
-		fmt.Fprintf(out.Stderr, "%s left out: ZooKeeper needs logins of its own\n", plural(int64(exported.Accounts), "account"))
+		fmt.Fprintf(out.Stderr, "%s left out: set up the logins again in ZooKeeper\n", plural(int64(exported.Accounts), "account"))
 	}
 	if exported.Spaces > 0 {
 		fmt.Fprintf(out.Stderr, "%s left out: their nodes will be OPEN to all whom their ACLs admit\n", plural(int64(exported.Spaces), "space"))

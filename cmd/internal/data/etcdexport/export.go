@@ -47,7 +47,7 @@ func Export(state *core.Detached, file string, options Options) (*Report, error)
 	if !options.Complete {
 		db.revision = source.RestoredRevision(options.Now)
 	}
-	db.leases = attachLeases(db.keys, nodes, options.Complete)
+	db.leases = attachLeases(db.keys, nodes, func(id int64) bool { return options.Complete && !source.IsStaleLease(id) })
 	size, err := offline.WriteNew(file, db.write)
 	if err != nil {
 		return nil, err

@@ -11,12 +11,12 @@ type leases map[int64]int64
 
 // attachLeases returns the leases for etcd, and attaches the keys to them.
 //
-// If the state lacks writes, a client may hold a lock that the state gives to another. So unless keepIDs is set, every lease
+// If the state lacks writes, a client may hold a lock that the state gives to another. So a lease that is not renewable
 // gets an ID that no client knows: all renewals fail, and the keys stay for their time to live.
-func attachLeases(keys []sdk.Key, nodes *survey, keepIDs bool) leases {
+func attachLeases(keys []sdk.Key, nodes *survey, renewable func(id int64) bool) leases {
 	all, ids := leases{}, map[int64]int64{}
 	for id, ttl := range nodes.leases {
-		if keepIDs {
+		if renewable(id) {
 			ids[id] = all.add(id, ttl)
 		} else {
 			ids[id] = all.add(0, ttl)
