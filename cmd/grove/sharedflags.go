@@ -16,6 +16,7 @@ var serverless = []string{
 	"backup verify", "completion", "config", "frontend conform", "frontend etcd", "frontend host", "frontend nats", "frontend new",
 	"frontend proto", "frontend soak", "help", "init", "key", "log", "manual", "nats asyncapi", "reload", "snapshot", "soak",
 	"user recover", "validator bench", "validator new", "validator test", "version",
+	"etcd keep-leases", // only 'etcd copy' starts it, and has waited for both stores
 }
 
 // whyServerless returns why a command has no server to wait for, or "" if it has one.
