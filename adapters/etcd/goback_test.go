@@ -116,7 +116,8 @@ func TestAMoveWithoutAKeeperEndsByItself(t *testing.T) {
 func TestAMoveTakesNoUserFromBehindAnOpenFence(t *testing.T) {
 	t.Parallel()
 	simtest.Run(t, func(t *testing.T) {
-		from, to := twoStores(t)
+		from, to := serve(t, openNode(t), nil), serve(t, openNode(t), nil) // with a lease, the last run would wait for its end
+		from.put("/key", "", 0)
 		theirs, ours := withUsers(t, from), newTeller(t, to.conn)
 		file := snapshotWith(t, map[string]string{"root": "top", "app": "pass", "stranger": "pass"})
 		source, target := &tapped{ClientConnInterface: likeEtcd{from.conn, theirs.tokens["root"], file}}, &loggingIn{ours, to.conn}
