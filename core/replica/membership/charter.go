@@ -22,6 +22,15 @@ type charter struct {
 // ticket is a random number that tells a restored folder from all other folders of the same member.
 type ticket uint32
 
+// renewalBits are the bits of a ticket that change when its folder drops a charter.
+const renewalBits ticket = 0xff
+
+// renewed returns the next ticket of the same folder. It stays odd.
+func (t ticket) renewed() ticket { return t&^renewalBits | (t+2)&renewalBits }
+
+// isOfOtherFolder reports whether t is a ticket, and comes from another folder than own.
+func (t ticket) isOfOtherFolder(own ticket) bool { return t != 0 && t&^renewalBits != own&^renewalBits }
+
 const (
 	charterHead = 3 * 8
 	maxTickets  = (cluster.MaxText - charterHead) / 4 // that fit into a reply

@@ -17,12 +17,17 @@ import (
 // and writes them into a charter with a random id. A member takes that id only if the charter has its ticket, and then keeps
 // it. So no two folders of one member vote in one cluster, whichever members crash or return. A member that comes too late
 // for the charter enters as one that has lost its data (rejoin.go).
+//
+// If the author of a charter dies before the others have read it, they write another one. So a member first only holds a
+// charter, and takes its id when it has seen that a majority holds it. If too few members are left for that, it drops the
+// charter and renews its ticket. It can then never hold a charter that it has passed over, so a charter that one member
+// finds hopeless is so for good, and one that has a majority keeps it.
 
 const (
 	// founderWait is how long a majority waits for the other members.
 	founderWait = 3 * time.Second
 	// yieldTime is how long a member leaves the charter to one that has asked for its ticket and comes before it by name.
-	// That one asks again sooner. Two charters would do no harm to data, but would split the members.
+	// That one asks again sooner. Two charters would do no harm to data, but would cost time.
 	yieldTime = 3 * peer.QuickReply
 	// clockWait is how long a founder waits for its clock to pass the last term. That of a restored cluster's backup is up to
 	// a second ahead.
@@ -80,9 +85,14 @@ func (f *founder) drawTicket() error {
 	if err != nil {
 		return err
 	}
-	own := charter{backup: backup, tickets: make([]ticket, len(f.list))}
-	own.tickets[f.place] = ticket(cluster.NewID(nil)) // it is odd, and so never 0
-	return f.store(own, true)
+	return f.store(f.undecided(backup, ticket(cluster.NewID(nil))), true) // the ticket is odd, and so never 0
+}
+
+// undecided returns a charter that has only the ticket of this node.
+func (f *founder) undecided(backup cluster.ID, own ticket) charter {
+	c := charter{backup: backup, tickets: make([]ticket, len(f.list))}
+	c.tickets[f.place] = own
+	return c
 }
 
 // firstTerm returns a term above those of the saved cluster, and of all earlier restores. It waits for the next block of
@@ -134,7 +144,11 @@ func (f *founder) awaitCluster() bool {
 	}
 	start := time.Now()
 	for pause := peer.MinPause; ; pause = min(2*pause, peer.MaxPause) {
+		held := f.charter.id
 		err := f.enter()
+		if f.charter.id != held { // the others follow soon
+			pause = peer.MinPause
+		}
 		if err == nil {
 			err = f.Store.Mark(f.Port.Cluster()) // from now on the folder counts as started
 		}
@@ -155,10 +169,10 @@ func (f *founder) awaitCluster() bool {
 
 // enter makes one attempt to store the id of a cluster.
 func (f *founder) enter() (err error) {
-	if f.charter.id != 0 { // a crash has interrupted adopt
-		return f.adopt(f.charter)
-	}
 	roll := f.callRoll(f.charter)
+	if f.charter.id != 0 {
+		return f.confirm(roll)
+	}
 	c, found := roll.charterForSelf()
 	if id := roll.clusterToJoin(); id != 0 && !found && !roll.hasEarlierRelease() {
 		f.majoritySince = time.Time{}
@@ -172,7 +186,25 @@ func (f *founder) enter() (err error) {
 	if err := f.store(c, !found); err != nil {
 		return err
 	}
-	return f.adopt(c)
+	roll.all[f.place].charter = c
+	return f.confirm(roll)
+}
+
+// confirm adopts the stored charter if a majority holds it, and drops it if none ever will.
+func (f *founder) confirm(roll rollCall) error {
+	c := f.charter
+	holders := roll.holders(c)
+	if holders > len(f.list)/2 || c.id == c.backup { // an earlier release holds no charter
+		return f.adopt(c)
+	}
+	if !roll.isHopeless(c) {
+		return fmt.Errorf("it needs a majority to begin cluster %v, and has %d of %d: start the other restored members", c.id, holders, len(f.list))
+	}
+	f.majoritySince = time.Time{}
+	if err := f.store(f.undecided(c.backup, c.ticketAt(f.place).renewed()), false); err != nil {
+		return err
+	}
+	return fmt.Errorf("too few members are left to begin cluster %v, so it asks them again", c.id)
 }
 
 // decide returns a new charter, or says what this node waits for.

@@ -75,14 +75,35 @@ func (r rollCall) own() charter { return r.all[r.place].charter }
 // isReady reports whether a member has the same backup as this node, and no cluster.
 func (r rollCall) isReady(p presence) bool { return p.id == 0 && p.backup == r.own().backup }
 
-// charterForSelf returns a charter that has the ticket of this node.
+// charterForSelf returns a charter that has the ticket of this node, and is not hopeless.
 func (r rollCall) charterForSelf() (c charter, found bool) {
 	for _, p := range r.all {
-		if p.id != 0 && p.backup == r.own().backup && p.ticketAt(r.place) == r.own().ticketAt(r.place) {
+		if p.id != 0 && p.backup == r.own().backup && p.ticketAt(r.place) == r.own().ticketAt(r.place) && !r.isHopeless(p.charter) {
 			return p.charter, true
 		}
 	}
 	return c, false
+}
+
+// holders returns the number of members that hold a charter, or belong to its cluster.
+func (r rollCall) holders(c charter) (count int) {
+	for _, p := range r.all {
+		if p.id == c.id {
+			count++
+		}
+	}
+	return count
+}
+
+// isHopeless reports whether a charter can never get a majority, whatever the members that do not answer have done.
+func (r rollCall) isHopeless(c charter) bool {
+	possible := r.holders(c)
+	for i, p := range r.all {
+		if c.ticketAt(i) != 0 && p.id == 0 && (p.err != nil || p.ticketAt(i) == c.ticketAt(i)) {
+			possible++
+		}
+	}
+	return possible <= len(r.all)/2
 }
 
 // clusterToJoin returns the cluster that a majority has begun from the same backup without this member, or 0. If another
@@ -92,7 +113,7 @@ func (r rollCall) clusterToJoin() cluster.ID {
 	for _, p := range r.all {
 		members[p.id]++
 		sameBackup[p.id] = sameBackup[p.id] || p.backup == r.own().backup
-		earlier[p.id] = earlier[p.id] || p.ticketAt(r.place) != 0
+		earlier[p.id] = earlier[p.id] || p.ticketAt(r.place).isOfOtherFolder(r.own().ticketAt(r.place))
 	}
 	for id, count := range members {
 		if count > len(r.all)/2 && sameBackup[id] && !earlier[id] {
@@ -135,7 +156,7 @@ func (r rollCall) describeAbsent() string {
 		case p.unused:
 			causes = append(causes, p.member+" runs an earlier release, so all members must be up")
 		case p.backup != 0 && p.backup != r.own().backup:
-			causes = append(causes, p.member+" was restored from another backup, or with other --members or --until")
+			causes = append(causes, p.member+" was restored from another backup, or with other --members, --until or --above")
 		case p.id != 0:
 			causes = append(causes, fmt.Sprintf("%s has the data of cluster %v", p.member, p.id))
 		default:
