@@ -40,14 +40,14 @@ func markRestored(backup disk.Backup, keepLeases bool) (disk.Backup, error) {
 	}
 	marked.Entries = func(yield func(disk.Stored, error) bool) {
 		index, term := backup.Index, backup.Term
-		kept, endsKept := txn.Append(nil, fsm.LeaseChoice(true)), false
+		kept, wasKept := txn.Append(nil, fsm.LeaseChoice(true)), false
 		for s, err := range backup.Entries {
 			if !yield(s, err) || err != nil {
 				return
 			}
 			index, term = s.Index, s.Term
 			if s.Kind == disk.KindRecords { // a restored folder that never ran still has the choice of its restore
-				endsKept = bytes.HasSuffix(s.Data, kept)
+				wasKept = wasKept || bytes.HasSuffix(s.Data, kept)
 			}
 			if !level.Has(feature.RestoredRevisions) {
 				level = max(level, raisedLevel(s))
@@ -57,7 +57,7 @@ func markRestored(backup disk.Backup, keepLeases bool) (disk.Backup, error) {
 		if level.Has(feature.Restores) && !level.Has(feature.RestoredRevisions) {
 			added = append(added, &txn.Txn{Kind: txn.Restore})
 		}
-		if level.Has(feature.Extensions) && (keepLeases || endsKept) {
+		if level.Has(feature.Extensions) && (keepLeases || wasKept) {
 			added = append(added, fsm.LeaseChoice(keepLeases))
 		}
 		for _, record := range added {

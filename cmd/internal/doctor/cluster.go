@@ -22,6 +22,7 @@ func CheckCluster(found *Findings, report *zookeeper.ClusterReport, probes []Pro
 		found.ok("server", "%s serves clients", report.Node)
 	}
 	checkNumbers(found, report)
+	CheckFounders(found, report, probes)
 	checkMembers(found, report)
 	if report.Problem == "" { // otherwise the server may not have applied the level
 		checkLevel(found, report)

@@ -64,6 +64,7 @@ func checkProbes(found *Findings, probes []Probe) {
 	confirmProviders(found, probes)
 	checkMemberCertificates(found, probes)
 	checkBackup(found, probes)
+	noteZxidLead(found, most)
 	checkEncryption(found, probes)
 	confirmAccess(found, probes)
 	checkAccounts(found, probes)

@@ -78,6 +78,8 @@ const (
 
 	DeletedACLs Feature = 6 // the history keeps the ACL of a deleted node
 
+	SmallLeaps Feature = 6 // zxids and revisions that are ahead of the clock let it catch up
+
 	KeysByRoles Feature = 6 // in a space, every port allows on etcd's keys what etcd's port does
 
 	MeteredSchemas Feature = 6 // a schema can have several branches that lead to the same part, and patterns of ECMAScript

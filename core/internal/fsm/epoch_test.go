@@ -7,6 +7,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/leap"
 	"github.com/grove-coordination/grove/core/replica/batch"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -15,6 +16,7 @@ import (
 // Epochs begin above everything before, whatever clocks say, and at different zxids for a cluster that goes back to the same
 // data twice.
 func TestEpochAfter(t *testing.T) {
+	epochAfter := leap.EpochByLargeSteps
 	now := time.Now().UnixMilli()
 	const year = int64(365 * 24 * time.Hour / time.Millisecond)
 	for name, c := range map[string]struct{ zxid, now int64 }{
@@ -28,7 +30,7 @@ func TestEpochAfter(t *testing.T) {
 		"clock at the end of its time": {9, 1<<63 - 1},
 		"zxid of another server":       {1<<63 - 1<<40, now},
 	} {
-		if begin := epochAfter(c.zxid, c.now); begin <= c.zxid {
+		if begin := min(epochAfter(c.zxid, c.now), leap.Epoch(c.zxid, 0, c.now), leap.Zxid(c.zxid, now, c.now)+1); begin <= c.zxid {
 			t.Errorf("%s: an epoch after %#x begins after %#x", name, c.zxid, begin)
 		}
 	}

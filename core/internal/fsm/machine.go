@@ -81,6 +81,7 @@ const prefetchBatch = 32
 // Apply applies a log entry, whose records a Decoder has decoded. It returns only errors of Server.Notify.
 func (m *Machine) Apply(entry *batch.Entry, records []txn.Txn) error {
 	records, steady := SplitClock(records)
+	before := m.Time
 	m.advanceClocks(entry.Time, steady)
 	for group := range slices.Chunk(records, prefetchBatch) {
 		var paths [prefetchBatch]string
@@ -89,7 +90,7 @@ func (m *Machine) Apply(entry *batch.Entry, records []txn.Txn) error {
 		}
 		m.Tree.Prefetch(paths[:len(group)])
 		for i := range group {
-			m.enterTerm(entry.Term)
+			m.enterTerm(entry.Term, before)
 			if err := m.applyRecord(entry.Index, &group[i]); err != nil {
 				return err
 			}
@@ -97,7 +98,7 @@ func (m *Machine) Apply(entry *batch.Entry, records []txn.Txn) error {
 		}
 	}
 	if len(records) > 0 {
-		m.enterTerm(entry.Term) // the last record may have raised the level
+		m.enterTerm(entry.Term, before) // the last record may have raised the level
 	}
 	return nil
 }

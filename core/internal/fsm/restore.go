@@ -21,7 +21,11 @@ func (s *State) followsRestore(term uint64) bool { return term >= s.Term+Restore
 // leapRevisions moves the counter of every counted subtree to the clock.
 func (s *State) leapRevisions() {
 	for root, revision := range tree.CountedRoots(s.Tree) {
-		tree.RaiseRevision(s.Tree, root, leap.Revision(revision, s.Time))
+		next := leap.Revision(revision, s.Time)
+		if !s.Level.Has(feature.SmallLeaps) {
+			next = leap.RevisionByLargeSteps(revision, s.Time)
+		}
+		tree.RaiseRevision(s.Tree, root, next)
 	}
 }
 
@@ -36,16 +40,22 @@ func FirstRecords(s *State, term uint64, wall int64) []txn.Txn {
 	}
 	steady := max(s.Steady, 1)
 	now := steady + s.clockOffset(wall, steady)
-	begin, zxid := txn.Txn{Kind: txn.Continue}, epochAfter(s.Zxid, now)
-	if zxid == s.Zxid+1<<clockShift { // the backup is a little ahead of the clock, so every restore would continue here
-		begin.Above = zxid + maxClockSkew
-		zxid = epochAfter(begin.Above, now)
-	}
+	begin, zxid := s.continuation(now)
 	records := []txn.Txn{begin}
 	if !s.Migration.Follows() {
 		records = append(records, s.firstWrites(zxid, now)...)
 	}
 	return append(records, txn.Txn{Kind: txn.Clock, Steady: steady})
+}
+
+// continuation returns the record that moves the zxid of a restored cluster, and the zxid that the state has after it.
+func (s *State) continuation(now int64) (record txn.Txn, zxid int64) {
+	zxid, above := s.epochAfter(s.Zxid, s.Time, now), leap.Zxid(s.Zxid, s.Time, now)
+	tookLargeStep := !s.Level.Has(feature.SmallLeaps) && zxid != s.Zxid+leap.ZxidsPerMilli
+	if above <= zxid || tookLargeStep {
+		return txn.Txn{Kind: txn.Continue}, zxid
+	}
+	return txn.Txn{Kind: txn.Continue, Above: above}, s.epochAfter(above, now, now)
 }
 
 // firstWrites returns the records that change the nodes of a restored state, which has reached a zxid.
@@ -81,7 +91,7 @@ func (s *State) revisionOps(now int64) (ops []sdk.Op) {
 	}
 	roots := maps.Collect(tree.CountedRoots(s.Tree))
 	for _, root := range slices.Sorted(maps.Keys(roots)) {
-		revision := leap.Revision(roots[root]+restoreRevisions, now) - restoreRevisions
+		revision := leap.RevisionByLargeSteps(roots[root]+restoreRevisions, now) - restoreRevisions
 		ops = append(ops, s.setRevisionOps(root, revision)...)
 	}
 	return ops

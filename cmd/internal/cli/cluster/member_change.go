@@ -21,6 +21,7 @@ type memberChange struct {
 	sdk.Reshape
 	id, addr string // "" if no member must catch up
 	observer bool   // the member is a new observer, which the server adds without asking it
+	adds     bool   // the member is new
 	replan   bool   // the command plans again if the members change meanwhile
 }
 
@@ -101,7 +102,11 @@ func reconfigAction(env *cli.Env, plan func(known *roster.Roster, args []string)
 			if err != nil {
 				return err
 			}
-			return printMembers(env.Out, memberRows(ctx, env.Conn, members))
+			rows := memberRows(ctx, env.Conn, members)
+			if change.adds {
+				warnOfFounders(ctx, env, members, change.id)
+			}
+			return printMembers(env.Out, rows)
 		})(cmd, args)
 	}
 }

@@ -25,6 +25,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 	var members []cluster.Member
 	var moment offline.Moment
 	var keys *keyFlags
+	var above zxidFlag
 	cmd := &cobra.Command{
 		Use: "restore FILE|FOLDER", Short: "Make the data folder of a new cluster from a backup", Args: cli.RangeArgs(1, 1),
 		Long: "Make the data folder of a new cluster from a backup, or from a folder of 'grove backup follow'. The server that starts\n" +
@@ -62,7 +63,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 			if subtree.path != "" {
 				return restoreSubtree(cmd.Context(), env, args[0], moment, &subtree, keys)
 			}
-			from, reached, err := restoreFolder(cmd.Context(), env, args[0], moment, dir, node, members, keys, keepLeases)
+			from, reached, err := restoreFolder(cmd.Context(), env, args[0], moment, above, dir, node, members, keys, keepLeases)
 			if err != nil {
 				return explainDamage(from, err)
 			}
@@ -78,6 +79,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 	cmd.Flags().StringVar(&until, "until", "", "restore the state at `ZXID|TIME`, such as 0x68a72033c9c06 or 2026-01-31T12:00:00Z; default: the newest")
 	cmd.Flags().StringVar(&clusterID, "cluster", "", "restore the cluster with this `ID` from a folder that holds several")
 	cmd.Flags().BoolVar(&keepLeases, "keep-leases", false, "let clients renew the leases of the backup; safe only if it has every write; give it on all members or on none")
+	cmd.Flags().Var(&above, "above", "continue above this `ZXID` of the old cluster, if its zxids were ahead of the clock; the same on each member")
 	cmd.Flags().StringVar(&subtree.path, "path", "", "restore only the node `PATH` and those below it, into the running cluster at --server")
 	cmd.Flags().BoolVar(&subtree.remove, "delete", false, "with --path: delete the nodes below it that the backup does not have")
 	cmd.Flags().BoolVar(&subtree.dryRun, "dry-run", false, "with --path: print what would change, let the server judge it, and change nothing")
@@ -87,7 +89,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 
 // restoreFolder makes a data folder from the backup that an argument names. It returns the state that it has reached, or
 // nil if it has copied a whole file.
-func restoreFolder(ctx context.Context, env *cli.Env, name string, until offline.Moment, dir, node string, members []cluster.Member, keys *keyFlags, keepLeases bool) (offline.Source, *offline.Reached, error) {
+func restoreFolder(ctx context.Context, env *cli.Env, name string, until offline.Moment, above zxidFlag, dir, node string, members []cluster.Member, keys *keyFlags, keepLeases bool) (offline.Source, *offline.Reached, error) {
 	from, err := openToRestore(ctx, env, name, keys)
 	if err != nil {
 		return from, nil, err
@@ -99,7 +101,8 @@ func restoreFolder(ctx context.Context, env *cli.Env, name string, until offline
 	if len(from.Keys.Identities) > 0 && !from.Keys.Decided() {
 		return from, nil, backupkey.Error("the data folder would not be encrypted: add --key-file or --config, or else --clear-text")
 	}
-	if !from.IsFolder() && until == (offline.Moment{}) {
+	from.Above = int64(above)
+	if !from.IsFolder() && until == (offline.Moment{}) && above == 0 {
 		return from, nil, from.Restore(dir, node, members)
 	}
 	reached, err := from.RestoreAt(until, dir, node, members)
@@ -136,7 +139,7 @@ func (s *subtreeFlags) check(flags *pflag.FlagSet) error {
 	if s.path == "" && (s.remove || s.dryRun) {
 		return errors.New("restore: --delete and --dry-run need --path")
 	}
-	for _, name := range []string{"data", "node", "members", "clear-text", "keep-leases"} {
+	for _, name := range []string{"data", "node", "members", "above", "clear-text", "keep-leases"} {
 		if s.path != "" && flags.Changed(name) {
 			return fmt.Errorf("restore: --%s is for a new cluster, and --path for one that runs", name)
 		}

@@ -125,7 +125,7 @@ func snapshotRestoreCommand(env *cli.Env) *cobra.Command {
 			if from.Data != "" {
 				return cli.Fail(restoreZooKeeper(cmd.Context(), out, from, dir, node, members, keys))
 			}
-			source, reached, err := restoreFolder(cmd.Context(), env, args[0], offline.Moment{}, dir, node, members, keys, false)
+			source, reached, err := restoreFolder(cmd.Context(), env, args[0], offline.Moment{}, 0, dir, node, members, keys, false)
 			if err == nil {
 				printWarnings(out, lostProtection(source, reached))
 			}

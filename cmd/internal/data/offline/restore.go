@@ -50,6 +50,9 @@ func (s Source) restore(dir, node string, members []cluster.Member, end *Reached
 	if state != nil {
 		backup.Snapshot = state
 	}
+	if end != nil && s.Above > end.Zxid {
+		backup = core.ContinueAbove(backup, s.Above)
+	}
 	mark := core.MarkRestored
 	if s.KeepLeases {
 		mark = core.MarkRestoredWithLeases

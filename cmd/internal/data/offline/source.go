@@ -20,7 +20,8 @@ type Source struct {
 	Name string
 	Keys backupkey.Keys
 
-	KeepLeases bool // a restore leaves the leases valid; see core.MarkRestoredWithLeases
+	KeepLeases bool  // a restore leaves the leases valid; see core.MarkRestoredWithLeases
+	Above      int64 // a zxid above which a cluster from RestoreAt continues; 0: none
 
 	piped []byte // the whole backup, because readers go through it several times; nil for a file or a folder
 

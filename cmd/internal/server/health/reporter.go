@@ -27,6 +27,7 @@ type Server struct {
 	Exposed      []string // see Exposed
 	EtcdExposed  bool
 	EtcdRoot     string // empty without etcd.listen
+	FoundsAlone  bool   // see doctor.Vitals
 	Certificates *Certificates
 	Modules      *DamagedModules
 	Plugins      func() []plugins.State
@@ -75,6 +76,7 @@ func (r *Reporter) Vitals() doctor.Vitals {
 		Version: s.Version, Instance: s.Instance, Started: s.started, Serving: status.Serving, Warnings: status.Warnings,
 		FileUsage: s.FileUsage(), LastBackup: measured.LastBackup, Certificates: s.Certificates.List(), Exposed: s.Exposed,
 		EtcdExposed: s.EtcdExposed, EtcdRoot: s.EtcdRoot, DamagedModule: s.Modules.isRecent(),
+		FoundsAlone: s.FoundsAlone, Zxid: status.Zxid,
 	}
 	if s.Encryption != nil {
 		v.Encryption = s.Encryption()

@@ -1,0 +1,26 @@
+package doctor
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/grove-coordination/grove/adapters/zookeeper"
+)
+
+// CheckFounders warns of each member of a cluster of several whose configuration names none of the others. After the loss
+// of its data folder it would serve an empty tree, and give out locks that have holders.
+func CheckFounders(found *Findings, report *zookeeper.ClusterReport, probes []Probe) {
+	for i := range probes {
+		p := &probes[i]
+		var others []string
+		for _, m := range report.Members {
+			if m.ID != p.ID {
+				others = append(others, m.Peer)
+			}
+		}
+		if p.FoundsAlone && len(others) > 0 {
+			found.warn("settings", fmt.Sprintf("set its cluster.join to %s, and restart it", strings.Join(others, ",")),
+				"%s would found a new, empty cluster if it lost its data folder", p.ID)
+		}
+	}
+}

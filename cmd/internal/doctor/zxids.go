@@ -1,0 +1,19 @@
+package doctor
+
+import (
+	"fmt"
+	"time"
+)
+
+// zxidsPerMilli is the rate of the clock from which a leader takes its first zxid. See core/internal/leap.
+const zxidsPerMilli = 1 << 10
+
+// noteZxidLead says if the zxids of a member are ahead of its clock, which an earlier backup cannot know. That is no
+// warning, because it can last for months, and the operator cannot end it.
+func noteZxidLead(found *Findings, p *Probe) {
+	lead := time.UnixMilli(p.Zxid / zxidsPerMilli).Sub(p.Time)
+	if p.complete() && p.Zxid != 0 && lead > time.Minute {
+		help := fmt.Sprintf("save a new backup, and restore an earlier one only with --above %#x", p.Zxid)
+		found.add("zxids", OK, help, "the zxids are %s ahead of the clock", []any{span(lead)})
+	}
+}
