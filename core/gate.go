@@ -68,7 +68,5 @@ func (n *Node) wireGate(claims gate.Claims) {
 		Revocations:    n.logins.revocations,
 		Shortage:       n.shortage.reason, Sync: n.Sync, Audit: n.sessions.audit.refusal, Logger: n.logger,
 	})
-	if cfg.ClientMemory == 0 {
-		n.memory.clients = n.gate.Budget()
-	}
+	n.memory.clients = n.gate.Budget()
 }

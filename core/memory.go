@@ -49,14 +49,16 @@ type memoryGuard struct {
 	store  *store.Store
 	logger *slog.Logger
 
-	clients *budget.Budget // whose large holds it fits beside the data; nil if the operator has chosen its size
+	clients *budget.Budget // which it fits beside the data
 
 	gate   capacity.Gate
 	window capacity.Window
 	own    atomic.Pointer[capacity.Report] // never nil
 	spare  atomic.Int64                    // see MemoryBudget
 
-	logged capacity.Level // the goroutine of watch owns it
+	// The goroutine of watch owns these.
+	logged capacity.Level
+	fitted int64 // the spare memory at the last fitLasting
 }
 
 // newMemoryGuard prepares the guard before the node loads its data.
@@ -91,11 +93,28 @@ func (g *memoryGuard) watch(ctx context.Context) {
 	}
 	g.readBudget()
 	g.window.Fit(g.gate.SmallestLimit())
-	if g.clients != nil {
+	g.fitLasting()
+	if g.cfg.ClientMemory == 0 {
 		g.clients.LimitLarge(int64(g.maxRead() / 3)) // the rest is for their copies and garbage
 	}
 	g.window.Expire(time.Now())
 	g.logLevel(g.gate.State())
+}
+
+// fitLasting tells the budget of each new measurement. The watches of large users leave an eighth of the memory limit spare.
+// Where teams share the capacity, they also leave what the data and the change log may still take: a capacity that falls
+// below the data would stop the writes of all.
+func (g *memoryGuard) fitLasting() {
+	spare, own := g.spare.Load(), g.own.Load()
+	if spare == g.fitted {
+		return
+	}
+	g.fitted = spare
+	kept := own.Limit / 8
+	if store.Get(g.store, func(s *fsm.State) bool { return s.Accounts.HasTeams() }) {
+		kept = max(kept, own.Now-g.gate.Data()+g.cfg.Feed.Bytes)
+	}
+	g.clients.LimitLasting(spare - kept)
 }
 
 // ownState compares so many bytes of data with the capacity of this node alone.

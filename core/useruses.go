@@ -38,6 +38,7 @@ func accountUses(n *Node) (uses []usage.Use) {
 		}
 	}
 	add(usage.Tokens, all.Tokens)
+	add(usage.TokenBytes, all.TokenBytes)
 	add(usage.Accounts, all.Accounts)
 	add(usage.Roles, all.Roles)
 	for _, s := range all.SpaceRoles {

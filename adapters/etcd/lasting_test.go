@@ -56,3 +56,19 @@ func TestWatchersCountAgainstTheirUser(t *testing.T) {
 		s.watchAs(ann, "/a")
 	})
 }
+
+func TestATooLargeReplyNamesItsUser(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		node := openNode(t)
+		s := shared{serve(t, node, smallBudget), node}
+		keys := s.neighbour()
+		s.manage(access.Request{Do: access.AddSpace, Name: "etcd", Path: "/etcd"})
+		ann := s.user("ann", "/etcd", sdk.PermAll)
+		must(keys.Put(ann, &pb.PutRequest{Key: []byte("/a"), Value: make([]byte, 512<<10)}))
+		read := &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: []byte("/a")}}}
+		_, err := keys.Txn(ann, &pb.TxnRequest{Success: slices.Repeat([]*pb.RequestOp{read}, 40)})
+		if !strings.Contains(fmt.Sprint(err), "the limit is 16 MiB for a client of the user ann") {
+			t.Error(err)
+		}
+	})
+}

@@ -48,6 +48,7 @@ const mostSessionsTried = 3
 // as runs f with the session of the caller. If the session had ended before, as after a change of the leader or of the
 // caller's roles, f runs again with another one. That session does not open if the login has ended.
 func (c *call) as(f func(*caller) error) error {
+	ended := errEnded
 	for tried := 0; tried < mostSessionsTried; {
 		session, err := c.callers.enter(c.ctx, c.login, &c.proof)
 		if errors.Is(err, errNotSent) {
@@ -62,11 +63,14 @@ func (c *call) as(f func(*caller) error) error {
 			return err
 		}
 		session.entry.End()
+		if errors.Is(err, sdk.ErrOverwhelmed) {
+			ended = errEnded.saying("%v", err)
+		}
 		if !errors.Is(err, sdk.ErrRevoked) {
 			tried++
 		}
 	}
-	return errEnded
+	return ended
 }
 
 // do carries out one operation about a path. With the parameter sync, a read sees all writes that are committed by then.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/grove-coordination/grove/adapters/internal/bylogin"
 	"github.com/grove-coordination/grove/sdk"
@@ -22,6 +23,7 @@ type caller struct {
 	maxData int                            // see Config.MaxData; 0 once the gate is known to allow no more
 
 	waiters waiters
+	givenUp atomic.Pointer[error] // why the budget has ended the session
 
 	ready   chan struct{}  // closed when the session is open, or has failed to open
 	failed  error          // why it has not opened; read it when ready is closed
@@ -31,7 +33,10 @@ type caller struct {
 
 // run opens the session and passes on its events. It closes the session when its entry ends.
 func (c *caller) run(host sdk.Host, require sdk.Requirement) {
-	client := sdk.Admit(host, frontend, c.address, func(error) { c.entry.End() })
+	client := sdk.Admit(host, frontend, c.address, func(why error) {
+		c.givenUp.Store(&why)
+		c.entry.End()
+	})
 	defer client.Close()
 	c.failed = c.start(host, client, require)
 	if c.failed != nil {
@@ -67,6 +72,9 @@ func (c *caller) start(host sdk.Host, client sdk.Client, require sdk.Requirement
 		c.maxData = 0
 	}
 	session, err := host.Open(ctx, sdk.Login{Timeout: sessionTimeout, Identities: p.who, Client: client, Require: require, AnyKeyUser: true})
+	if errors.Is(err, sdk.CodeQuotaExceeded) { // the text names the user and its limit
+		return explained(err).saying("%v", err)
+	}
 	if err != nil {
 		return err
 	}
@@ -116,6 +124,10 @@ func (c *caller) submit(ctx context.Context, op *sdk.Op) (sdk.Message, error) {
 	}
 	m, err := c.session.Call(ctx, *op)
 	sent := !errors.Is(err, sdk.ErrNotSent)
+	why := c.givenUp.Load()
+	if why != nil && errors.Is(err, sdk.ErrSessionClosed) {
+		err = fmt.Errorf("%w: %w", sdk.ErrSessionClosed, *why)
+	}
 	switch {
 	case err == nil:
 		return m, nil
@@ -125,6 +137,8 @@ func (c *caller) submit(ctx context.Context, op *sdk.Op) (sdk.Message, error) {
 		return m, fmt.Errorf("%w: %w", errNotSent, err)
 	case errors.Is(err, sdk.ErrRevoked):
 		return m, errLoginChanged
+	case sent && errors.Is(err, sdk.ErrOverwhelmed):
+		return m, cutOff{errLost.saying("%v; a write may have been applied", err)}
 	case sent:
 		return m, errLost
 	case errors.Is(err, sdk.ErrSessionClosed), c.session.Err() != nil:
@@ -132,6 +146,11 @@ func (c *caller) submit(ctx context.Context, op *sdk.Op) (sdk.Message, error) {
 	}
 	return m, err
 }
+
+// cutOff is errLost with another cause: the session has taken too much memory.
+type cutOff struct{ *failure }
+
+func (c cutOff) Unwrap() []error { return []error{c.failure, errLost} }
 
 // errNotSent says that the session had ended before the operation, which another session can carry out.
 var errNotSent = errors.New("the session has ended")

@@ -120,6 +120,9 @@ var (
 
 // busy returns the failure of a request that has got no place or no session. It names the limit, if that is the cause.
 func busy(cause error) *failure {
+	if f, ok := errors.AsType[*failure](cause); ok {
+		return f
+	}
 	if _, atLimit := errors.AsType[*share.LimitError](cause); atLimit {
 		return errBusy.saying("%v", cause)
 	}

@@ -136,9 +136,17 @@ func (h *router) take(c *call, route route) (*reply, error) {
 	return c.prepare(http.StatusOK, body)
 }
 
+// lastingRoom is the memory that must be free for a watch or a wait. It covers those that begin at the same time, so that
+// the budget need not end a session that many of them share.
+const lastingRoom = 32 * requestCost
+
 // place gives a request a place and the sessions of its class.
 func (h *router) place(c *call, kind class) (release func(), err error) {
 	if kind == streaming || kind == waiting {
+		err = budget.CheckLasting(c.account.client, lastingRoom)
+		if err != nil {
+			return nil, errBusy.saying("%v", err)
+		}
 		return h.places[kind].TryTake(c.login.owner(), c.login)
 	}
 	client := struct {

@@ -15,6 +15,7 @@ import (
 const (
 	watchBatch = 16               // transactions that are taken from the host at a time
 	heartbeat  = 15 * time.Second // a watch in which nothing happens sends its place so often
+	placePause = time.Second      // and at most so often while only other nodes change
 )
 
 // watches sends the changes of nodes, and snapshots to begin from.
@@ -42,6 +43,9 @@ type watching struct {
 
 	begun   bool // the client has the status of the answer
 	partial bool // the client has only a part of an event, so no other can follow
+
+	nextPlace time.Time // before which it sends no place without an event
+	owesPlace bool      // it has held one back
 
 	proved   []sdk.Identity // of the caller
 	filtered bool           // the host leaves out what they may not read
@@ -187,7 +191,11 @@ func (w *watching) follow(feed sdk.Feed) error {
 	}
 	batch := make([]sdk.Transaction, watchBatch)
 	for {
-		ctx, cancel := context.WithTimeout(period, heartbeat)
+		wait := heartbeat
+		if w.owesPlace {
+			wait = time.Until(w.nextPlace)
+		}
+		ctx, cancel := context.WithTimeout(period, wait)
 		n, err := feed.Next(ctx, batch)
 		cancel()
 		switch {
@@ -223,7 +231,8 @@ func (w *watching) follow(feed sdk.Feed) error {
 	}
 }
 
-// tell sends transactions. If the client sees no change of the last one, it gets the place.
+// tell sends transactions. If the client sees no change of the last one, it gets the place, but not for each
+// write: otherwise every write in the cluster would cost a packet for every watch.
 func (w *watching) tell(batch []sdk.Transaction) (err error) {
 	sent := false
 	for i := range batch {
@@ -232,7 +241,12 @@ func (w *watching) tell(batch []sdk.Transaction) (err error) {
 			return err
 		}
 	}
+	w.owesPlace = !sent && len(w.out) == 0 && time.Now().Before(w.nextPlace)
+	if w.owesPlace {
+		return nil
+	}
 	if !sent {
+		w.nextPlace = time.Now().Add(placePause)
 		w.out = fmt.Appendf(w.out, "id: %d\n\n", w.want.From)
 	}
 	return w.flush()
@@ -252,6 +266,9 @@ func (w *watching) send(event string, id int64, v any) error {
 // sendChanges sends the event of a transaction, and reports whether there is one. It encodes one change at a time, so the
 // event can be larger than a client's memory. If even one change is too large for that, the client gets a gap.
 func (w *watching) sendChanges(t *sdk.Transaction) (sent bool, err error) {
+	if len(t.Changes) == 0 {
+		return false, nil
+	}
 	cost := w.cost(t)
 	if err := w.call.account.charge(w.ctx, sdk.ForWork, cost); err != nil {
 		if w.ctx.Err() != nil {

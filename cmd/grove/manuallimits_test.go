@@ -82,6 +82,7 @@ var fixedLimits = []struct{ text, number, file, source string }{
 	{"names", "64 characters", "sdk/access/records.go", "MaxRoleName = 64 "},
 	{"an account", "256 roles", "sdk/access/records.go", "MaxAccountRoles = 256 "},
 	{"an account", "64 linked", "sdk/access/records.go", "MaxAccountLinks = 64 "},
+	{"grants of all tokens", "4 MiB", "core/internal/accounts/tokengrants.go", "maxTokenBytes = 4 << 20"},
 	{"grants of a role", "256,", "sdk/access/records.go", "MaxGrants = 256 "},
 	{"grants of a role", "16 KiB", "sdk/access/records.go", "MaxGrantBytes = 16 << 10"},
 	{"a space", "1,000 grants", "sdk/access/records.go", "MaxSpaceGrants = 1000 "},

@@ -110,7 +110,7 @@ func (a *Account) add(use sdk.MemoryUse, bytes int64) {
 	b, before := a.budget, a.held.inTransit()
 	a.held[use] += bytes
 	b.used[use] += bytes
-	b.users.add(a.user(), use, bytes)
+	b.users.add(a.User(), use, bytes)
 	now := a.held.inTransit()
 	if a.due -= max(before-now, 0); a.due <= 0 && now > 0 {
 		a.since, a.due, a.sentBefore = time.Now(), now, a.sent.Load()

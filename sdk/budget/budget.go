@@ -15,6 +15,7 @@
 //   - While the budget is used up, it disconnects clients that have stalled: they have kept a request or replies for a
 //     second. A client that reads a large reply has longer; see [Account.Sent].
 //   - Watches and identities may take three quarters of the budget. Beyond that it disconnects clients too.
+//     A frontend can refuse new watches before that; see [Budget.CheckLasting].
 //
 // Among the clients that it may disconnect, the budget chooses the owner that holds most, and there the client that holds
 // most. The owner is the client's user, or without one its address. So a client gains nothing by opening many connections.
@@ -76,6 +77,8 @@ type Budget struct {
 	stalledAt map[owner]bool // the owners of the clients that have stalled since the budget was last free
 	turns     uint64         // counts the overdrafts
 	arrivals  uint64         // counts the waiters
+
+	lastingCut int64 // the part of stateLimit for which the server has no memory; see LimitLasting
 }
 
 // New returns a budget of so many bytes. It disconnects clients only while Run runs.

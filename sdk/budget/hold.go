@@ -43,7 +43,7 @@ func (h *Hold) Note(use sdk.MemoryUse, size int) {
 func (h *Hold) Set(ctx context.Context, use sdk.MemoryUse, size int) error {
 	bytes, _ := h.has(use, size)
 	if limit := h.account.budget.ClientLimit(); bytes > max(h.bytes, small, limit) {
-		return &Exceeded{Use: use, Bytes: bytes, Limit: limit, User: h.account.user()}
+		return &Exceeded{Use: use, Bytes: bytes, Limit: limit, User: h.account.User()}
 	}
 	return h.await(ctx, use, size, true)
 }
@@ -203,7 +203,7 @@ func (b *Budget) mayPass(w *waiter) bool {
 	if a.hasOverdraft() {
 		return fits || w.bytes <= b.large.room/2 || b.large.busy() <= b.large.room/4
 	}
-	return fits && b.draining == nil || w.use != sdk.ForState && b.users.staysLight(a.user(), more)
+	return fits && b.draining == nil || w.use != sdk.ForState && b.users.staysLight(a.User(), more)
 }
 
 func (a *Account) hasOverdraft() bool {
@@ -219,10 +219,10 @@ func (b *Budget) nextTurn() *waiter {
 	}
 	demand := make(map[string]int64) // what each user holds and waits for
 	for _, w := range b.waiters {
-		user := w.hold.account.user()
+		user := w.hold.account.User()
 		demand[user] = cmp.Or(demand[user], b.users.transient(user)) + w.bytes - w.hold.bytes
 	}
 	return slices.MinFunc(b.waiters, func(x, y *waiter) int {
-		return cmp.Compare(demand[x.hold.account.user()], demand[y.hold.account.user()])
+		return cmp.Compare(demand[x.hold.account.User()], demand[y.hold.account.User()])
 	})
 }

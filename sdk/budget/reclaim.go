@@ -13,7 +13,7 @@ func (b *Budget) reclaim(now time.Time) (again bool) {
 	b.mu.Lock()
 	var closed []*Account
 	drop := func(a *Account, use sdk.MemoryUse, limit int64, total bool) {
-		a.close(&Exceeded{Use: use, Bytes: a.held[use], Limit: limit, Total: total, User: a.user()})
+		a.close(&Exceeded{Use: use, Bytes: a.held[use], Limit: limit, Total: total, User: a.User()})
 		closed = append(closed, a)
 	}
 	for a := range b.holders {
@@ -33,7 +33,7 @@ func (b *Budget) reclaim(now time.Time) (again bool) {
 	if b.UsedUp() || len(b.waiters) > 0 {
 		limit, makesRoom := b.shortage()
 		stalled := func(a *Account) int64 {
-			if a.stalled(now) && makesRoom(a) && (!b.users.staysLight(a.user(), 0) || a.hasOverdraft()) {
+			if a.stalled(now) && makesRoom(a) && (!b.users.staysLight(a.User(), 0) || a.hasOverdraft()) {
 				return a.held.inTransit()
 			}
 			return 0

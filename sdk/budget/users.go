@@ -46,13 +46,14 @@ func (u *users) staysLight(user string, more int64) bool {
 type owner struct{ user, address string }
 
 func (a *Account) owner() owner {
-	if user := a.user(); user != "" {
+	if user := a.User(); user != "" {
 		return owner{user: user}
 	}
 	return owner{address: a.address}
 }
 
-func (a *Account) user() string {
+// User returns the user against which the account counts, or "".
+func (a *Account) User() string {
 	if name := a.name.Load(); name != nil {
 		return *name
 	}
@@ -62,14 +63,14 @@ func (a *Account) user() string {
 // SetUser makes all that the account holds count against a user, or with "" against none. The call is cheap if the user
 // stays the same.
 func (a *Account) SetUser(user string) {
-	if a.user() == user {
+	if a.User() == user {
 		return
 	}
 	b := a.budget
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for use, bytes := range a.held {
-		b.users.add(a.user(), sdk.MemoryUse(use), -bytes)
+		b.users.add(a.User(), sdk.MemoryUse(use), -bytes)
 		b.users.add(user, sdk.MemoryUse(use), bytes)
 	}
 	a.name.Store(new(user))
@@ -93,10 +94,11 @@ func (h *Hold) setUser(user string) { h.account.SetUser(user) }
 func (b *Budget) Uses() (uses []usage.Use) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	watchLimit := max(b.stateLimit()-b.lastingCut, b.users.maxLight)
 	for user, held := range b.users.held {
 		uses = append(uses,
 			usage.Use{Resource: usage.MemoryBytes, User: user, Amount: held.total(), Limit: b.limit},
-			usage.Use{Resource: usage.WatchBytes, User: user, Amount: held[sdk.ForState], Limit: b.stateLimit()})
+			usage.Use{Resource: usage.WatchBytes, User: user, Amount: held[sdk.ForState], Limit: watchLimit})
 	}
 	return uses
 }

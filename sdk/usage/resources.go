@@ -23,6 +23,7 @@ const (
 	Leases     Resource = "leases"
 	LeaseBytes Resource = "lease_bytes"
 	Tokens     Resource = "tokens"
+	TokenBytes Resource = "token_bytes"
 	Accounts   Resource = "accounts" // of a group of users, such as etcd/*
 	Roles      Resource = "roles"    // of such a group, or of a space
 

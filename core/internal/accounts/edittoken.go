@@ -62,12 +62,22 @@ func (e *edit) parentFor(name string) string {
 
 // store adds a token, for which others may have to make room.
 func (e *edit) store(k *token) *access.Error {
+	displaced, err := displacedByGrants(e, k)
+	if err != nil {
+		return err
+	}
 	makeRoom := e.dropOldest
 	if e.at.Level.Has(feature.UserLimits) {
 		makeRoom = e.dropIdle
 	}
 	if err := makeRoom(k); err != nil {
 		return err
+	}
+	for _, other := range displaced {
+		if e.tokens[other.ID] != nil { // makeRoom may have chosen the same
+			e.dropToken(other.ID)
+			e.Logins = true
+		}
 	}
 	e.putToken(k)
 	e.renewExternalStream(k.Account, k.Roles)

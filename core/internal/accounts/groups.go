@@ -59,7 +59,7 @@ type Share struct {
 }
 
 // Shares lists who has the entries of a table.
-type Shares struct{ Accounts, Roles, SpaceRoles, Tokens []Share }
+type Shares struct{ Accounts, Roles, SpaceRoles, Tokens, TokenBytes []Share }
 
 // SharesOf returns the shares of all users, groups and spaces. It looks at every account and role.
 func SharesOf(t *Table) Shares {
@@ -76,6 +76,9 @@ func SharesOf(t *Table) Shares {
 	}
 	for user, ids := range t.tokensOf {
 		all.Tokens = append(all.Tokens, Share{user, len(ids), access.MaxAccountTokens})
+	}
+	for owner, bytes := range t.tokenBytes {
+		all.TokenBytes = append(all.TokenBytes, Share{owner, bytes, maxTokenBytes})
 	}
 	roles := map[string]int{}
 	for name := range t.roles {

@@ -24,6 +24,7 @@ type Table struct {
 	addresses    addressTable
 	tokensOf     map[string]map[string]struct{} // the ids, by account
 	groupTokens  map[string]int                 // their number, by GroupOf
+	tokenBytes   map[string]int                 // of the grants in the tokens of each owner
 	streams      map[string]*stream             // by streamName
 	keyAccounts  int                            // those with an access.KeyName
 	admins       int                            // accounts for which account.isLastingAdmin holds
@@ -104,7 +105,7 @@ func New() *Table {
 	return &Table{
 		accounts: map[string]*account{}, roles: map[string]*access.Role{}, tokens: map[string]*token{}, spaces: newSpaceTable(),
 		credentials: map[string]credential{}, links: map[sdk.Identity]link{}, tokensOf: map[string]map[string]struct{}{},
-		schedule: emptySchedule, streams: map[string]*stream{}, groupTokens: map[string]int{},
+		schedule: emptySchedule, streams: map[string]*stream{}, tokenBytes: map[string]int{}, groupTokens: map[string]int{},
 	}
 }
 
@@ -213,6 +214,8 @@ func (t *Table) putToken(k *token) {
 	if t.tokens[k.ID] == nil {
 		countToken(t, k.Account, 1)
 	}
+	countGrants(t, t.tokens[k.ID], -1)
+	countGrants(t, k, 1)
 	t.tokens[k.ID] = k
 	t.schedule.add(k.lifetime, k.date(t.accounts[k.Account]))
 	if t.tokensOf[k.Account] == nil {
@@ -228,6 +231,7 @@ func (t *Table) dropToken(id string) {
 	k := t.tokens[id]
 	delete(t.tokens, id)
 	countToken(t, k.Account, -1)
+	countGrants(t, k, -1)
 	delete(t.credentials, k.credential())
 	if delete(t.tokensOf[k.Account], id); len(t.tokensOf[k.Account]) == 0 {
 		delete(t.tokensOf, k.Account)

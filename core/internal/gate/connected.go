@@ -12,19 +12,21 @@ import (
 )
 
 const (
-	// connectedBytes divides the memory for all clients into the sessions that one user may always connect. An idle session
+	// connectedBytes divides the memory for all clients into the sessions of one user's share. An idle session
 	// with TLS takes about as much.
 	connectedBytes = 32 << 10
 	// minConnected is that number at a member with very little memory for clients.
 	minConnected = 500
-	// keptShare divides the memory limit into the spare memory that a user beyond that number must leave to the others.
+	// keptShare divides the memory limit into the spare memory that a large user must leave to the others.
 	keptShare = 8
+	// smallShare divides the memory limit into the sessions that a user gets even if no memory is spare.
+	smallShare = 64
 )
 
 // Connected keeps the sessions that one user has connected to this member within its memory. A connection takes far more
 // than the entry of its session, so a session that a job has left to expire does not count.
 type Connected struct {
-	share  int64                       // of sessions, which a user gets even if memory is short; 0: no limit
+	share  int64                       // of sessions, which a user gets if the spare memory is unknown; 0: no limit
 	memory func() (limit, spare int64) // of the member, as last measured; it takes no lock
 
 	mu       sync.Mutex // guards the fields below; taken after the lock of a session, and before that of Claims
@@ -51,8 +53,8 @@ func limitedUser(state *fsm.State, who []sdk.Identity) string {
 	return access.UserOf(who)
 }
 
-// limitOf returns how many sessions a user may connect: its share, or more while the member has memory to spare. Sessions
-// that return get more of both, so that they can come from a member that has failed. The caller holds mu.
+// limitOf returns how many sessions a user may connect: a few, or more while the member has memory to spare. Sessions
+// that return get more than the whole share, so that they can come from a member that has failed. The caller holds mu.
 func (c *Connected) limitOf(user string, returns bool) int64 {
 	if c.share == 0 {
 		return 0
@@ -64,6 +66,8 @@ func (c *Connected) limitOf(user string, returns bool) int64 {
 	share, kept := c.share, limit/keptShare
 	if returns {
 		share, kept = share+share/2, 0
+	} else if spare != 0 {
+		share = min(share, max(limit/smallShare/connectedBytes, 1))
 	}
 	unmeasured := int64(max(len(c.users)-c.measured, 0))
 	return max(share, c.sessions[user]+(spare-kept)/connectedBytes-unmeasured)
@@ -84,7 +88,7 @@ func (c *Connected) check(state *fsm.State, session int64, who []sdk.Identity) e
 	if c.hasRoom(state, session, user) {
 		return nil
 	}
-	return fmt.Errorf("%w: %s has %d sessions at this member, which has no memory to spare beyond the limit that follows from memory.clients",
+	return fmt.Errorf("%w: %s has %d sessions at this member, which has no memory to spare for more: see memory.limit and memory.clients",
 		sdk.CodeQuotaExceeded, user, c.sessions[user])
 }
 

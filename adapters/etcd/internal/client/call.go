@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -223,6 +224,10 @@ func (c *Call) Read(ctx context.Context, read func(context.Context) error) error
 
 func (c *Call) refuse(why *budget.TooLarge) error {
 	c.all.refused.Add(1)
+	user := c.account.User()
+	if user != "" {
+		return failure(fmt.Errorf("%w for a client of the user %s", why, user))
+	}
 	return failure(why)
 }
 

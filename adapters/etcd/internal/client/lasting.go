@@ -32,11 +32,37 @@ func (c *Call) Lasts(user string) error {
 	if c.urgent || c.ended {
 		return nil
 	}
-	err := c.all.countLasting(user, c.kept)
+	err := c.all.checkSpare(user)
+	if err == nil {
+		err = c.all.countLasting(user, c.kept)
+	}
 	if err == nil {
 		c.lastsFor = user
 	}
 	return err
+}
+
+// KeepWatcher works like Keep for a new watcher, which also needs spare memory. The other messages of a stream do not, so
+// a shortage ends no stream.
+func (c *Call) KeepWatcher(bytes int) error {
+	c.mu.Lock()
+	user := c.lastsFor
+	c.mu.Unlock()
+	err := c.all.checkSpare(user)
+	if err != nil {
+		return err
+	}
+	return c.Keep(bytes)
+}
+
+// checkSpare fails for a large user while the member has little memory left.
+func (all *Clients) checkSpare(user string) error {
+	err := all.budget.CheckLasting(user, 0)
+	if err != nil {
+		all.refused.Add(1)
+		return AtLimit(err)
+	}
+	return nil
 }
 
 // countLasting adds bytes to those of a user, unless that is "". It fails beyond the user's limit.
@@ -52,7 +78,7 @@ func (all *Clients) countLasting(user string, bytes int) error {
 	return nil
 }
 
-// AtLimit returns the error of gRPC for a [share.LimitError].
+// AtLimit returns the error of gRPC for a limit of a user, such as a [share.LimitError].
 func AtLimit(err error) error {
 	return status.Errorf(codes.ResourceExhausted, "etcdserver: too many requests: %v", err)
 }

@@ -126,7 +126,7 @@ func (s *stream) objection(ctx context.Context, r *pb.WatchCreateRequest, span s
 	if err := s.caller.CheckSpan(ctx, span); err != nil {
 		return err.Error()
 	}
-	if err := s.call.Keep(memoryOf(r)); err != nil {
+	if err := s.call.KeepWatcher(memoryOf(r)); err != nil {
 		return status.Convert(err).Message()
 	}
 	return ""

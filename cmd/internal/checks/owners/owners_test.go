@@ -25,7 +25,7 @@ import (
 // hang bounds each wait. It is below the minute for which an HTTP request waits in a queue.
 const hang = 30 * time.Second
 
-// All stories together are not yet known to pass: beside 512 watches, taking the waits for locks is very slow.
+// All stories together fail at 256 and 512 MiB: a busy stream of NATS and large requests do not depend on the spare memory.
 var togetherMiB = flag.Int64("together", 0, "also take all resources together, from a member with this many MiB")
 
 // story says how a team takes a resource.

@@ -30,6 +30,7 @@ var stories = []story{
 	{resource: usage.NATSFollows, take: (*team).follow, tries: 100, end: yields, after: (*team).followOnce},
 	{resource: usage.Snapshots, prepare: (*team).addKeysAndTokens, take: (*team).beginSnapshot, tries: 5, atOnce: 1},
 	{resource: usage.NATSLogins, prepare: tokens(100), take: (*team).logInToNATS, tries: 100, end: closed},
+	{resource: usage.TokenBytes, take: (*team).addLargeToken, tries: 300, alone: true},
 	{resource: usage.Tokens, prepare: tokens(950), take: (*team).addToken, tries: 100},
 	{
 		resource: usage.Accounts, owner: "etcd/*", named: "the keys at /etcd",
@@ -131,6 +132,13 @@ func (c *team) addRole(ctx context.Context, i int) error {
 func (c *team) addToken(ctx context.Context, i int) error {
 	_, hash := access.NewToken()
 	return c.manage(ctx, access.Request{Do: access.AddToken, TokenHash: hash, Comment: fmt.Sprint("service", i)})
+}
+
+// addLargeToken needs the administrator, for the same reason as tokens.
+func (c *team) addLargeToken(ctx context.Context, i int) error {
+	_, hash := access.NewToken()
+	limit := &access.Limit{Grants: []access.Grant{{Path: c.path(fmt.Sprintf("%016000d", i)), Perms: access.Perms(sdk.PermRead)}}}
+	return c.admin.manage(ctx, access.Request{Do: access.AddToken, Name: c.name, TokenHash: hash, Limit: limit})
 }
 
 // addEtcdUser needs the administrator, for the same reason as tokens.
