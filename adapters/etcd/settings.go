@@ -45,7 +45,7 @@ var Identity = store.Identity
 func Grant(root string) []string {
 	below := root + "/**"
 	return []string{
-		"feed:" + below, "read:" + below, "write:" + below, "leases", "read:" + sdk.LeasesRoot,
+		"feed:" + below, "read:" + below, "write:" + below, "leases", "read:" + sdk.LeasesRoot, "read:" + sdk.LeasesRoot + "/*",
 		"as:" + Identity.Scheme + ":" + Identity.ID, "as:" + sdk.SchemeSuper, "as:x509", "as:ip", "as:" + sdk.SchemeKeys,
 		"tokens", "backup", "leader", "as:world:anyone", // the port has logins of its own
 	}

@@ -27,6 +27,7 @@ type Caller struct {
 	byAccount bool                           // only its login has let it in; see actsAlone
 	byToken   bool                           // otherwise the client may have a password that it has not needed yet
 	nameless  bool                           // its certificate has no common name, and so names none of etcd's users
+	refusal   error                          // of a stranger, who never gets a right; see enterAsStranger
 	entry     *bylogin.Entry[login, *Caller] // nil without a login
 	life      context.Context                // ends with the login
 	end       context.CancelFunc
@@ -52,6 +53,9 @@ func (c *Caller) Rights() *Rights { return c.rights.Load() }
 func (c *Caller) Check(ctx context.Context, test func(*Rights) bool) error {
 	if test(c.Rights()) {
 		return nil
+	}
+	if c.refusal != nil {
+		return c.refusal
 	}
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
@@ -90,6 +94,9 @@ func (c *Caller) CatchUp(ctx context.Context) error {
 
 // Denial returns etcd's error for a missing right. That for a client without a login makes it authenticate.
 func (c *Caller) Denial() error {
+	if c.refusal != nil {
+		return c.refusal
+	}
 	if c.proved == nil || c.nameless {
 		return rpctypes.ErrGRPCUserEmpty
 	}
@@ -137,6 +144,9 @@ func (c *Caller) currentSessions() *store.Sessions {
 
 // refresh asks the server for the rights.
 func (c *Caller) refresh(ctx context.Context) error {
+	if c.refusal != nil {
+		return c.refusal
+	}
 	c.turn.Lock()
 	defer c.turn.Unlock()
 	now, err := c.guard.awaitRights(ctx, c.withFrontend(), 0)

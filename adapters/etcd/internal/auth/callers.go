@@ -236,7 +236,7 @@ func loginFailure(err, ifWrong error) error {
 
 // Retain keeps the sessions of a caller open for work that outlasts its call, until release is called or the login ends.
 func (c *Caller) Retain() (release func()) {
-	if c != c.guard.anonymous {
+	if c.entry != nil {
 		c.entry.Retain()
 	}
 	return func() { c.guard.leave(c, nil) }
@@ -244,7 +244,7 @@ func (c *Caller) Retain() (release func()) {
 
 // leave ends a call with its error.
 func (g *Guard) leave(c *Caller, err error) {
-	if c == g.anonymous {
+	if c.entry == nil {
 		return
 	}
 	if errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) { // the server has revoked or forgotten the login

@@ -113,6 +113,9 @@ var lastingMethods = map[string]bool{
 func (g *Guard) admit(ctx context.Context, method string) (context.Context, *Caller, error) {
 	c, err := g.enter(ctx, lastingMethods[method])
 	if err != nil {
+		c, err = g.enterAsStranger(method, err)
+	}
+	if err != nil {
 		return nil, nil, err
 	}
 	client.Of(ctx).SetUser(c.user)
@@ -228,6 +231,9 @@ func (g *Guard) Stream(service any, stream grpc.ServerStream, info *grpc.StreamS
 	if info.FullMethod == v3electionpb.Election_Observe_FullMethodName && errors.Is(err, c.Denial()) {
 		return cmp.Or(opening.LoginDue(ctx), err)
 	}
+	if info.FullMethod == pb.Watch_Watch_FullMethodName && errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) {
+		return errEnded // the token was revoked a moment ago; clients would give up their watchers at the other error
+	}
 	return err
 }
 
@@ -246,6 +252,9 @@ func (s *guardedStream) RecvMsg(request any) error {
 	err := s.ServerStream.RecvMsg(request)
 	if err == nil {
 		err = s.caller.checkRequest(s.ctx, request)
+	}
+	if renewal, ok := request.(*pb.LeaseKeepAliveRequest); ok && errors.Is(err, s.caller.Denial()) {
+		err = s.caller.guard.checkOpenRenewal(s.ctx, renewal.GetID(), err)
 	}
 	if err == nil && s.follow != nil {
 		s.request = request

@@ -148,6 +148,9 @@ func (c *Copy) open(ctx context.Context) error {
 	if err := c.target.open(ctx, header.GetClusterId()); err != nil {
 		return err
 	}
+	if err := c.leases.adoptRenewalRule(ctx, c.progress.say); err != nil {
+		return err
+	}
 	if err := c.leases.open(ctx); err != nil || c.leases.holds {
 		return err
 	}

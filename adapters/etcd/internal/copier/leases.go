@@ -13,7 +13,6 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/copytarget"
 )
@@ -38,6 +37,8 @@ type leases struct {
 	holds    bool // Grove can set the end of a lease
 	swept    bool // follow has looked for the leases of an earlier run
 
+	grantMethod string // of package copytarget; see adoptRenewalRule
+
 	mu    sync.Mutex // guards known and its values
 	known map[int64]*lease
 }
@@ -50,7 +51,9 @@ type lease struct {
 	ended int64     // a revision at which etcd no longer had the lease; 0 while it has
 }
 
-func newLeases(from, to side) *leases { return &leases{from: from, to: to, known: map[int64]*lease{}} }
+func newLeases(from, to side) *leases {
+	return &leases{from: from, to: to, grantMethod: copytarget.LeaseMethod, known: map[int64]*lease{}}
+}
 
 // each calls a function for several leases at a time, and returns the first error.
 func each(ctx context.Context, ids []int64, do func(context.Context, int64) error) error {
@@ -146,7 +149,7 @@ func (l *leases) grant(ctx context.Context, id int64) error {
 	}
 	if l.holds {
 		request := &pb.LeaseTimeToLiveResponse{ID: id, GrantedTTL: known.ttl, TTL: known.ttl + hold}
-		err, known.due = l.to.ask(ctx, copytarget.LeaseMethod, request, new(pb.ResponseHeader)), l.nextHold(known.ttl)
+		err, known.due = l.to.ask(ctx, l.grantMethod, request, new(pb.ResponseHeader)), l.nextHold(known.ttl)
 	} else {
 		err = l.to.ask(ctx, pb.Lease_LeaseGrant_FullMethodName, &pb.LeaseGrantRequest{ID: id, TTL: known.ttl}, new(pb.LeaseGrantResponse))
 		if codeOf(err) == codes.FailedPrecondition { // an earlier run has granted it
@@ -172,27 +175,7 @@ func (l *leases) leave(ctx context.Context, id, seconds int64) error {
 	if l.holds {
 		return l.to.ask(ctx, copytarget.LeaseMethod, &pb.LeaseTimeToLiveResponse{ID: id, TTL: seconds}, new(pb.ResponseHeader))
 	}
-	for began := time.Now(); ; {
-		err := l.to.renew(ctx, id)
-		if err == nil {
-			return nil
-		}
-		if !retry(ctx, err, began) {
-			return sideError{l.to.name, status.Convert(err)}
-		}
-	}
-}
-
-func (s side) renew(ctx context.Context, id int64) error {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	stream, err := pb.NewLeaseClient(s.conn).LeaseKeepAlive(ctx)
-	if err != nil {
-		return err
-	}
-	_ = stream.Send(&pb.LeaseKeepAliveRequest{ID: id}) // Recv has the error
-	_, err = stream.Recv()
-	return err
+	return l.to.renewWithRetry(ctx, id)
 }
 
 // keep holds each lease again when that is due, until ctx ends or Grove fails. A slow etcd does not hold it up.

@@ -30,6 +30,9 @@ const (
 	// ResponseHeader, and fails with Unimplemented below feature level 5.
 	LeaseMethod = "/" + service + "/Lease"
 
+	// OpenLeaseMethod is LeaseMethod, but any client may renew a lease that it grants. Release 0.5.0 lacks it.
+	OpenLeaseMethod = "/" + service + "/OpenLease"
+
 	// RenewedMethod takes an Int64Value with the ID of a lease, and returns a BoolValue: whether a client has renewed it within
 	// the last five minutes, and after the last LeaseMethod. Release 0.5.0 lacks it.
 	RenewedMethod = "/" + service + "/Renewed"
@@ -45,7 +48,7 @@ type NoteRequest struct {
 // Register offers the methods.
 func Register(server grpc.ServiceRegistrar, s *store.Store) {
 	t := target{s}
-	methods := []grpc.MethodDesc{method("Note", t.note), method("Lease", t.lease), method("Renewed", t.renewed)}
+	methods := []grpc.MethodDesc{method("Note", t.note), method("Lease", t.lease), method("OpenLease", t.openLease), method("Renewed", t.renewed)}
 	server.RegisterService(&grpc.ServiceDesc{ServiceName: service, HandlerType: (*any)(nil), Methods: methods}, nil)
 }
 
@@ -104,11 +107,20 @@ func (t target) note(ctx context.Context, text *wrapperspb.BytesValue) (*wrapper
 }
 
 func (t target) lease(ctx context.Context, r *pb.LeaseTimeToLiveResponse) (*pb.ResponseHeader, error) {
+	return t.setLease(ctx, r, auth.CallerOf(ctx).LeaseACL())
+}
+
+func (t target) openLease(ctx context.Context, r *pb.LeaseTimeToLiveResponse) (*pb.ResponseHeader, error) {
+	return t.setLease(ctx, r, append(auth.CallerOf(ctx).LeaseACL(), auth.OpenRenewal))
+}
+
+// setLease carries out LeaseMethod. The ACL of a lease that it grants begins with users.
+func (t target) setLease(ctx context.Context, r *pb.LeaseTimeToLiveResponse, users []sdk.ACL) (*pb.ResponseHeader, error) {
 	const second, longest = 1000, sdk.MaxLeaseTTLAtLevel4 / 1000
 	ops := []sdk.Op{{Kind: sdk.OpSetLeaseEnd, Lease: r.GetID(), TTL: min(max(r.GetTTL(), 1), longest) * second}}
 	if r.GetGrantedTTL() > 0 && r.GetID() > 0 {
 		ttl := min(max(r.GetGrantedTTL(), lease.MinTTL), longest) * second
-		users := append(auth.CallerOf(ctx).LeaseACL(), sdk.ACL{Perms: sdk.PermWrite, Identity: store.Identity}) // all clients, as in etcd
+		users = append(users, sdk.ACL{Perms: sdk.PermWrite, Identity: store.Identity}) // all clients, as in etcd
 		ops = []sdk.Op{{Kind: sdk.OpGrantLease, Lease: r.GetID(), TTL: ttl, ACL: users}, ops[0]}
 	}
 	replies, err := t.store.Write(ctx, ops...)
