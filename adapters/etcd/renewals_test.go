@@ -29,8 +29,8 @@ func (c uncheckedRenewals) NewStream(ctx context.Context, desc *grpc.StreamDesc,
 	return c.likeEtcd.NewStream(ctx, desc, method, options...)
 }
 
-// copyLeasesOfUsers copies a store with logins, in which root has the leases a and b. It returns a teller at another frontend
-// of the target, whose user "old" has a token of etcd, and what the copy has said.
+// copyLeasesOfUsers copies a store with logins, in which root has the leases a and b. It returns a teller at another
+// frontend of the target, whose user "old" has a token of etcd, and what the copy has said.
 func copyLeasesOfUsers(t *testing.T, to shared, checksRenewals bool) (ours *teller, said string) {
 	from := serve(t, openNode(t), nil)
 	theirs := withUsers(t, from)

@@ -17,7 +17,7 @@ const quickRound = 250 * time.Millisecond
 // endWithFence does all that it can while etcd serves. Then it fences etcd, and copies the rest. If that fails, it lifts
 // the fence.
 func (c *Copy) endWithFence(ctx context.Context, f *follower, result *Result) error {
-	if err := c.prepare(ctx, f, result); err != nil {
+	if err := c.prepare(ctx, f); err != nil {
 		return err
 	}
 	fence := fence{c.from}
@@ -37,11 +37,11 @@ func (c *Copy) endWithFence(ctx context.Context, f *follower, result *Result) er
 }
 
 // prepare brings the users and the leases up to date, and then follows until Grove is close behind etcd.
-func (c *Copy) prepare(ctx context.Context, f *follower, result *Result) error {
-	if err := c.finishUsers(ctx, result); err != nil {
+func (c *Copy) prepare(ctx context.Context, f *follower) error {
+	if err := c.updateUsers(ctx); err != nil {
 		return err
 	}
-	if err := c.target.record(ctx, false); err != nil { // Grove may ask for logins now
+	if err := c.target.record(ctx, false); err != nil {
 		return err
 	}
 	for allowed := quickRound; ; allowed += quickRound / 10 { // a distant store needs longer
@@ -69,7 +69,22 @@ func (c *Copy) complete(ctx context.Context, f *follower, result *Result) error 
 	return c.target.record(ctx, true)
 }
 
+// finishUsers enables the logins, and copies the last changes of users. It must follow the last key, because the copy may be
+// etcd's root at Grove from then on, which cannot set revisions.
 func (c *Copy) finishUsers(ctx context.Context, result *Result) error {
+	if !c.Users {
+		return nil
+	}
+	if err := c.users.finish(ctx, result); err != nil { // as before the fence, behind which a stranger may disable them
+		return err
+	}
+	if err := c.updateUsers(ctx); err != nil {
+		return err
+	}
+	return c.users.finish(ctx, result)
+}
+
+func (c *Copy) updateUsers(ctx context.Context) error {
 	if !c.Users {
 		return nil
 	}
@@ -79,7 +94,7 @@ func (c *Copy) finishUsers(ctx context.Context, result *Result) error {
 	if err := c.users.check(); err != nil {
 		return fmt.Errorf("the copy has the keys, but %w; add the users to Grove yourself, and pass --keys-only", err)
 	}
-	return c.users.finish(ctx, result)
+	return nil
 }
 
 func (c *Copy) newRelay() *relay {
