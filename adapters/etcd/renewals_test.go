@@ -15,6 +15,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/etcd"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/copytarget"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 const tokenOfEtcd = "forgotten.1"
@@ -48,7 +49,10 @@ func copyLeasesOfUsers(t *testing.T, to shared, checksRenewals bool) (ours *tell
 }
 
 func TestACopiedLeaseIsRenewedWithoutALoginUntilItEnds(t *testing.T) {
-	withShared(t, func(t *testing.T, s shared) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		node := openNode(t)
+		s := shared{serve(t, node, map[string]any{"private": true}), node}
 		users, said := copyLeasesOfUsers(t, s, false)
 		expect(t, said, strings.Contains(said, "any client renew"), true)
 		time.Sleep(20 * time.Second)
