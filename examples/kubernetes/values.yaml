@@ -92,5 +92,9 @@ backup:
 
 # The name of a backup on that volume, to restore in place of starting the members. README.md has the steps.
 restore: ""
+# With restore: clients may renew the leases of the backup. That is safe only if it has every write.
+restoreKeepLeases: false
+# With restore: a zxid of the old cluster to continue above, such as "0x68a72033c9c06", if its zxids were ahead of the clock.
+restoreAbove: ""
 # The name of a stopped member, whose volume a job saves as a backup. It is for 'helm template', as README.md shows.
 rescue: ""

@@ -24,6 +24,9 @@
 {{- if and .Values.monitoring.alerts (not .Values.monitoring.serviceMonitor) }}
   {{- fail "monitoring.alerts needs monitoring.serviceMonitor, which collects the metrics for them" }}
 {{- end }}
+{{- if and .Values.restoreKeepLeases (not .Values.restore) }}
+  {{- fail "restoreKeepLeases is safe only for one backup, so give it with --set beside restore: to upgrade, set it to false" }}
+{{- end }}
 {{- if and .Values.restore .Release.IsUpgrade }}
   {{- fail "restore is for 'helm install' alone, as README.md shows: to upgrade, add --set restore=" }}
 {{- end }}

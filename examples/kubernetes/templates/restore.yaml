@@ -38,6 +38,12 @@ spec:
             - --data=/var/lib/grove
             - --node={{ $first }}
             - --members={{ $first }}={{ $first }}.{{ $name }}-servers:2888
+            {{- if .Values.restoreKeepLeases }}
+            - --keep-leases
+            {{- end }}
+            {{- with .Values.restoreAbove }}
+            - --above={{ . }}
+            {{- end }}
           volumeMounts:
             - {name: backups, mountPath: /backups, readOnly: true}
             - {name: data, mountPath: /var/lib/grove}
