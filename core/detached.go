@@ -7,6 +7,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/leap"
 	"github.com/grove-coordination/grove/core/internal/migrate"
 	"github.com/grove-coordination/grove/core/internal/prefault"
 	"github.com/grove-coordination/grove/core/replica"
@@ -51,6 +52,12 @@ func (d *Detached) Members(members []cluster.Member) { d.machine.ApplyMembers(sd
 
 // Zxid is that of the last transaction.
 func (d *Detached) Zxid() int64 { return d.machine.Zxid }
+
+// RestoredZxid returns the zxid above which a restore at some time would continue. It is above those that the cluster has
+// used since this state.
+func (d *Detached) RestoredZxid(at time.Time) int64 {
+	return leap.Zxid(d.Zxid(), d.Time(), at.UnixMilli())
+}
 
 // Time is that of the last entry of the log, in milliseconds since the Unix epoch; 0 if there was none.
 func (d *Detached) Time() int64 { return d.machine.Time }

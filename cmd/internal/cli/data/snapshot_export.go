@@ -15,6 +15,7 @@ import (
 
 func snapshotExportCommand(out *cli.Output) *cobra.Command {
 	var dir, zookeeper string
+	var outdated bool
 	var etcd etcdExportFlags
 	var keys *keyFlags
 	cmd := &cobra.Command{
@@ -29,6 +30,8 @@ func snapshotExportCommand(out *cli.Output) *cobra.Command {
 				return errors.New("export: give either --zookeeper FOLDER or --etcd FILE")
 			case zookeeper != "" && etcd != (etcdExportFlags{}):
 				return errors.New("export: --complete, --passwords and --root need --etcd")
+			case outdated && zookeeper == "":
+				return errors.New("export: --outdated needs --zookeeper; --etcd assumes it unless you give --complete")
 			case etcd.file == "-":
 				return errors.New("export: --etcd needs a file, and cannot write to standard output")
 			}
@@ -39,13 +42,14 @@ func snapshotExportCommand(out *cli.Output) *cobra.Command {
 				dir = args[0]
 			}
 			if zookeeper != "" {
-				return cli.Fail(exportZooKeeper(cmd.Context(), out, dir, zookeeper, keys))
+				return cli.Fail(exportZooKeeper(cmd.Context(), out, dir, zookeeper, outdated, keys))
 			}
 			return cli.Fail(exportEtcd(cmd.Context(), out, dir, etcd, keys))
 		},
 	}
 	dataFlag(cmd, &dir, stoppedFolderUsage)
 	cmd.Flags().StringVar(&zookeeper, "zookeeper", "", "dataDir of the ZooKeeper server, a `FOLDER` without data")
+	cmd.Flags().BoolVar(&outdated, "outdated", false, "the data may lack writes, so ZooKeeper must skip their zxids and resume no session")
 	cmd.Flags().StringVar(&etcd.file, "etcd", "", "new `FILE` for 'etcdutl snapshot restore'")
 	cmd.Flags().BoolVar(&etcd.complete, "complete", false, "the data have every write of the cluster, so leases and watches may continue at etcd")
 	cmd.Flags().StringVar(&etcd.passwords, "passwords", "", "`FILE` with a line USER:PASSWORD for each user whose password etcd cannot check")

@@ -3,6 +3,7 @@ package data
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/data/migration"
@@ -44,14 +45,23 @@ func restoreZooKeeper(ctx context.Context, out *cli.Output, from migration.Sourc
 }
 
 // exportZooKeeper converts a data folder or a saved file into a snapshot for a ZooKeeper server.
-func exportZooKeeper(ctx context.Context, out *cli.Output, from, target string, flags *keyFlags) error {
+func exportZooKeeper(ctx context.Context, out *cli.Output, from, target string, outdated bool, flags *keyFlags) error {
 	keys, err := flags.load(ctx, out)
 	if err != nil {
 		return err
 	}
-	exported, err := migration.Export(from, target, keys)
+	var exported migration.Given
+	if outdated {
+		exported, err = migration.ExportOutdated(from, target, keys, time.Now())
+	} else {
+		exported, err = migration.Export(from, target, keys)
+	}
 	if err != nil {
 		return err
+	}
+	if !outdated {
+		fmt.Fprintf(out.Stderr, "if the cluster has written after zxid %#x, export again with --outdated, "+
+			"or fencing tokens fall and a lock can have two holders\n", exported.Zxid)
 	}
 	if exported.Left > 0 {
 		fmt.Fprintf(out.Stderr, "%d nodes below /grove are left out: only Grove understands them\n", exported.Left)

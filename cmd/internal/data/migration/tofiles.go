@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/zkdata"
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
@@ -40,7 +41,17 @@ type Given struct {
 
 // Export writes a snapshot with which ZooKeeper 3.8 and later start, into the folder version-2 of a dataDir. It reads the
 // data folder of a stopped node, or a saved file. The folder version-2 must be missing or empty.
-func Export(from, dataDir string, keys backupkey.Keys) (given Given, err error) {
+func Export(from, dataDir string, keys backupkey.Keys) (Given, error) {
+	return export(from, dataDir, keys, continueExactly)
+}
+
+// ExportOutdated is Export for data that lack the last writes of their cluster. ZooKeeper then continues above the zxids
+// that the cluster has used until now, and no client can resume its session.
+func ExportOutdated(from, dataDir string, keys backupkey.Keys, now time.Time) (Given, error) {
+	return export(from, dataDir, keys, func(state *core.Detached) continuation { return continueAfterLoss(state, now) })
+}
+
+func export(from, dataDir string, keys backupkey.Keys, plan func(*core.Detached) continuation) (given Given, err error) {
 	folder := filepath.Dir(zkdata.SnapshotPath(dataDir, 0))
 	if filepath.Base(dataDir) == filepath.Base(folder) { // the operator has named version-2 itself, as for a restore
 		folder = filepath.Clean(dataDir)
@@ -59,31 +70,32 @@ func Export(from, dataDir string, keys backupkey.Keys) (given Given, err error) 
 	counts := state.AccountCounts()
 	given.Accounts, given.Spaces = counts.Accounts+counts.KeyAccounts, counts.Spaces
 	given.EphemeralTTL = state.EphemeralLeases()
-	given.Zxid, given.Snapshot = state.Zxid(), zkdata.SnapshotPath(dataDir, state.Zxid())
+	next := plan(state)
+	given.Zxid, given.Snapshot = next.zxid, zkdata.SnapshotPath(dataDir, next.zxid)
 	if err := os.MkdirAll(folder, 0o750); err != nil {
 		return given, err
 	}
-	if err := given.save(folder, state); err != nil {
+	if err := given.save(folder, state, next); err != nil {
 		return given, errors.Join(fmt.Errorf("export to %s: %w", folder, err), os.Remove(folder))
 	}
 	return given, nil
 }
 
 // save writes the file, which has its name when it is complete. After an error the folder is empty.
-func (g *Given) save(folder string, state *core.Detached) error {
+func (g *Given) save(folder string, state *core.Detached, next continuation) error {
 	f, err := os.CreateTemp(folder, "new.*")
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(g.write(f, state), f.Sync(), f.Close()); err != nil {
+	if err := errors.Join(g.write(f, state, next), f.Sync(), f.Close()); err != nil {
 		return errors.Join(err, os.Remove(f.Name()))
 	}
 	return newfile.Rename(f.Name(), g.Snapshot)
 }
 
 // write writes the state as a snapshot, and counts.
-func (g *Given) write(f *os.File, state *core.Detached) error {
-	sessions := g.sessions(state)
+func (g *Given) write(f *os.File, state *core.Detached, next continuation) error {
+	sessions := g.sessions(state, next)
 	lists, err := lists(state)
 	if err != nil {
 		return err
@@ -107,6 +119,7 @@ func (g *Given) write(f *os.File, state *core.Detached) error {
 			}
 			n.Data = nil
 		}
+		n.Stat.EphemeralOwner = next.session(n.Stat.EphemeralOwner)
 		g.count(n)
 		sizes.add(n)
 		return w.Node(node(n))
@@ -133,10 +146,10 @@ func (g *Given) count(n *txn.ForeignNode) {
 // hardLimit matches the limits of a quota if one of them is hard.
 var hardLimit = regexp.MustCompile(`HardLimit=\d`)
 
-func (g *Given) sessions(state *core.Detached) (list []zkdata.Session) {
+func (g *Given) sessions(state *core.Detached, next continuation) (list []zkdata.Session) {
 	all, strange := state.Sessions()
 	for i, s := range all {
-		list = append(list, zkdata.Session{ID: s.ID, Timeout: int32(s.Timeout)})
+		list = append(list, zkdata.Session{ID: next.session(s.ID), Timeout: int32(s.Timeout)})
 		if strange[i] {
 			g.Strange++
 		}
