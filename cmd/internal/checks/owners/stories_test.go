@@ -56,7 +56,7 @@ var stories = []story{
 	},
 	{resource: usage.StoredBytes, take: nodesOf(128 << 10), tries: 1000},
 
-	{resource: usage.EtcdStreamBytes, take: (*team).watchKey, tries: 20_000},
+	{resource: usage.EtcdStreamBytes, flags: []string{"--memory.clients=32MiB"}, take: (*team).watchKey, tries: 20_000},
 	{resource: usage.Sessions, flags: []string{"--session.max_per_user=200"}, take: (*team).addSession, tries: 300, end: closed},
 	{resource: usage.ConnectedSessions, take: (*team).addSession, tries: 5000, atOnce: 32, end: closed},
 	{resource: usage.MemoryBytes, prepare: (*team).addLargeKeys, take: (*team).moveMuch, tries: 256, atOnce: 256, end: passes},
