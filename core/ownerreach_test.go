@@ -124,7 +124,7 @@ func TestOwnerSpoilsNoOpenLeaseOfAnother(t *testing.T) {
 		bill.must(leasedPut("/apps/blue/a", opened))
 		ruby.must(endOfLease(opened))
 
-		// He can use a lease that names him, that of a colleague, and one from before his space.
+		// The owner can use a lease that names it, that of a colleague, and one from before its space.
 		forBill := sdk.ACL{Perms: sdk.PermWrite, Identity: sdk.Identity{Scheme: sdk.SchemeSASL, ID: "bill"}}
 		bill.must(leasedPut("/apps/blue/a", ruby.newLease(forBill)))
 		w.do(giveRoles("nora", "blue.owner"))

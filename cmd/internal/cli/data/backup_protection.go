@@ -2,7 +2,7 @@ package data
 
 import "github.com/grove-coordination/grove/cmd/internal/data/offline"
 
-// lostProtection returns the warnings about the protection that a restored data folder lacks.
+// lostProtection returns the warnings about the protection and the leases that a restored data folder lacks.
 func lostProtection(from offline.Source, reached *offline.Reached) (warnings []string) {
 	root := from.OnlyKeys()
 	if root != "" {
@@ -11,6 +11,10 @@ func lostProtection(from offline.Source, reached *offline.Reached) (warnings []s
 	if from.Keys.FolderCipher() == nil && from.WasEncrypted(reached) {
 		warnings = append(warnings, "the data was encrypted at rest, and the new data folder is not encrypted; "+
 			"--key-file encrypts it, if that file has a key that encrypts")
+	}
+	if !from.KeepLeases {
+		warnings = append(warnings, "clients cannot renew the restored leases, whose nodes stay for their time to live; "+
+			"if no write is missing, 'grove backup restore --keep-leases' keeps them")
 	}
 	return append(warnings,
 		"logins that were revoked since the backup work again: repeat the later changes to tokens, passwords, accounts, roles, ACLs and rules",
