@@ -95,24 +95,10 @@ func (g *memoryGuard) watch(ctx context.Context) {
 	g.window.Fit(g.gate.SmallestLimit())
 	g.fitLasting()
 	if g.cfg.ClientMemory == 0 {
-		g.clients.LimitLarge(g.roomForLarge())
+		g.clients.LimitLarge(int64(g.maxRead() / 3)) // the rest is for their copies and garbage
 	}
 	g.window.Expire(time.Now())
 	g.logLevel(g.gate.State())
-}
-
-// roomForLarge returns the bytes that large requests and replies may take together. The rest is for their copies and
-// garbage. Where teams share the member, one of them may have filled its memory with sessions and watches before.
-func (g *memoryGuard) roomForLarge() int64 {
-	room, spare := int64(g.maxRead()/3), g.spare.Load()
-	if spare == 0 || !g.hasTeams() {
-		return room
-	}
-	return min(room, max(spare/2, g.own.Load().Limit/64))
-}
-
-func (g *memoryGuard) hasTeams() bool {
-	return store.Get(g.store, func(s *fsm.State) bool { return s.Accounts.HasTeams() })
 }
 
 // fitLasting tells the budget of each new measurement. The watches of large users leave an eighth of the memory limit spare.
@@ -125,7 +111,7 @@ func (g *memoryGuard) fitLasting() {
 	}
 	g.fitted = spare
 	kept := own.Limit / 8
-	if g.hasTeams() {
+	if store.Get(g.store, func(s *fsm.State) bool { return s.Accounts.HasTeams() }) {
 		kept = max(kept, own.Now-g.gate.Data()+g.cfg.Feed.Bytes)
 	}
 	g.clients.LimitLasting(spare - kept)
