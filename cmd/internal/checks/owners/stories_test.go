@@ -58,7 +58,7 @@ var stories = []story{
 
 	{resource: usage.EtcdStreamBytes, flags: []string{"--memory.clients=32MiB"}, take: (*team).watchKey, tries: 20_000},
 	{resource: usage.Sessions, flags: []string{"--session.max_per_user=200"}, take: (*team).addSession, tries: 300, end: closed},
-	{resource: usage.ConnectedSessions, take: (*team).addSession, tries: 5000, atOnce: 32, end: closed},
+	{resource: usage.ConnectedSessions, take: (*team).addSession, tries: 12_000, atOnce: 32, end: closed},
 	{resource: usage.MemoryBytes, prepare: (*team).addLargeKeys, take: (*team).moveMuch, tries: 256, atOnce: 256, end: passes},
 	{resource: usage.WatchBytes, take: (*team).watchLongPaths, tries: 8, atOnce: 1, end: passes, alone: true},
 }
