@@ -50,7 +50,7 @@ func TestAReadWithoutMemoryAllocatesNoResult(t *testing.T) {
 			"a range of the past": {Span: all, Query: sdk.KeyQuery{Revision: old, SortBy: sdk.KeyData}},
 		} {
 			cost := func(memory budget.Reserver) (uint64, error) {
-				time.Sleep(time.Millisecond) // the server comes to rest
+				time.Sleep(time.Millisecond) // the server becomes idle
 				before := allocated()
 				err := budget.Do(t.Context(), memory, func(ctx context.Context) error {
 					_, err := node.ReadKeys(ctx, "/etcd", 0, &sdk.KeyTxn{Then: []sdk.KeyStep{step}})

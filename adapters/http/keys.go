@@ -129,7 +129,7 @@ func (l *keyLister) fill(span sdk.KeySpan, limit int) (more bool, _ error) {
 	return true, nil
 }
 
-// visit adds a key to the page if the caller may find and read it. It returns the key at which the list goes on, or "".
+// visit adds a key to the page if the caller may find and read it. It returns the next key to look at, or "".
 func (l *keyLister) visit(k *sdk.Key) (next string, err error) {
 	next, err = l.reach.from(k.Key)
 	if err != nil || next != k.Key {

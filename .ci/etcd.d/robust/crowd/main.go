@@ -41,7 +41,7 @@ func main() {
 	running.Wait()
 }
 
-// pause waits for a second, and reports whether the client shall go on.
+// pause waits for a second, and reports whether the client should continue.
 func (c client) pause() bool {
 	time.Sleep(time.Second)
 	_, err := os.Stat(c.stopFile)

@@ -27,7 +27,7 @@ type Caller struct {
 	byAccount bool                           // only its login has let it in; see actsAlone
 	byToken   bool                           // otherwise the client may have a password that it has not needed yet
 	nameless  bool                           // its certificate has no common name, and so names none of etcd's users
-	refusal   error                          // of a stranger, who never gets a right; see enterAsStranger
+	refusal   error                          // of an unknown client, which has no rights; see enterAsStranger
 	entry     *bylogin.Entry[login, *Caller] // nil without a login
 	life      context.Context                // ends with the login
 	end       context.CancelFunc

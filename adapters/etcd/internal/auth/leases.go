@@ -17,7 +17,7 @@ import (
 // leaseReader applies etcd's rule for leases, which have no owner: a caller may renew a lease, or attach a key to it, if it
 // may write all keys of the lease. Listing them needs read. The cluster itself checks a revocation.
 //
-// For a lease of its own, an account needs only one of the keys. Otherwise an owner that takes a role from it would end its
+// For its own lease, an account needs only one of the keys. Otherwise an owner that takes a role from it would end its
 // keys in other spaces too.
 type leaseReader struct {
 	root    sdk.KeyRoot

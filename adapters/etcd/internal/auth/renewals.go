@@ -12,10 +12,10 @@ import (
 
 // OpenRenewal is the entry in the ACL of a lease that any client of the port may renew, because the etcd from which it was
 // copied checked no renewal. As a part of the lease it reaches every member and backup, and ends with the lease. It gives
-// no right in the cluster, where everybody may read the node of a lease.
+// no right in the cluster, where every client may read the node of a lease.
 var OpenRenewal = sdk.ACL{Perms: sdk.PermRead, Identity: sdk.Identity{Scheme: "sasl", ID: "etcd-open-renewal"}}
 
-// checkOpenRenewal returns the denial unless anybody may renew a lease.
+// checkOpenRenewal returns the denial unless every client may renew a lease.
 //
 // In a store that was copied, it also lets the renewal of a missing lease pass. The holder must learn that its lease has
 // ended, and a denial would end the stream that renews its other leases.

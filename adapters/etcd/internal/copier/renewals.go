@@ -16,14 +16,14 @@ import (
 // unknownToken has the form of etcd's tokens, but is too short to be one.
 const unknownToken = "grovecopy.1"
 
-// What the operator learns about renewals, if etcd asks for logins.
+// The copy prints these lines about renewals if etcd asks for logins.
 const (
 	renewalsStayOpen  = "etcd lets any client renew a lease, and so will Grove for the copied leases, until they end"
 	renewalsNeedLogin = moreStrict + "Grove does not know etcd's tokens: a client that does not log in again for a renewal, such as jetcd, " +
 		"loses its leases unless it also watches, reads or writes"
 )
 
-// adoptRenewalRule lets anybody renew the copied leases if etcd asks for logins, but not at a renewal. It tries that out,
+// adoptRenewalRule lets any client renew the copied leases if etcd asks for logins, but not at a renewal. It tests that,
 // because etcd has added the check in patch releases, and distributions backport such changes.
 func (l *leases) adoptRenewalRule(ctx context.Context, say func(string)) error {
 	stranger := metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, unknownToken) // etcd takes the first token

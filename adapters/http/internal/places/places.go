@@ -52,7 +52,7 @@ type holder struct {
 	queue   list.List // of a client: a channel for each request that waits, which is closed when that has its place
 }
 
-// New returns a pool of so many places. What names their requests, as in "watches".
+// New returns a pool of so many places. The argument what names their requests, as in "watches".
 func New(size int, what string) *Pool {
 	return &Pool{size: size, what: what, free: size, holders: make(map[key]*holder), waiting: make(map[*holder]struct{})}
 }
