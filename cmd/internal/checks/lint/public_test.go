@@ -12,7 +12,7 @@ import (
 
 // publicAPI lists the packages that other programs are meant to import.
 var publicAPI = []string{
-	"sdk", "sdk/access", "sdk/access/granted", "sdk/client", "sdk/clienttest", "sdk/digest", "sdk/history", "sdk/recipes", "sdk/wire", // for clients
+	"sdk", "sdk/access", "sdk/client", "sdk/clienttest", "sdk/digest", "sdk/history", "sdk/recipes", "sdk/wire", // for clients
 	"sdk/abi", "sdk/guest", "sdk/validators", "sdk/validators/schema", // for validators
 	"sdk/budget", "sdk/plugin", "sdk/plugin/pluginpb", "sdk/sdktest", "sdk/simtest", "sdk/usage", // for frontends
 	"sdk/plugin/plugintest",               // for their tests
@@ -23,7 +23,8 @@ var publicAPI = []string{
 }
 
 // ownUse matches the sentences by which every other importable package warns its readers.
-var ownUse = regexp.MustCompile(`This package is meant for Grove's own use\. It is importable only so that programs for earlier releases keep working\.`)
+var ownUse = regexp.MustCompile(`This package is meant for Grove's own use\. It is importable only so that ` +
+	`(programs for earlier releases keep working|adapters and commands can share it)\.`)
 
 // A package that another module can import is public on purpose, or says that it is not.
 func TestImportablePackagesArePublicOrSaySo(t *testing.T) {
