@@ -94,13 +94,13 @@ func (p *Pool) TryTake(owner share.Owner, login any) (release func(), err error)
 	return sync.OnceFunc(func() { p.release(client) }), nil
 }
 
-// Report returns the places that each user has.
+// Report returns the places that each user has. A login that waits has reached a limit, which may be lower than its user's.
 func (p *Pool) Report() share.Report {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	report := share.Report{}
 	for _, h := range p.holders {
-		if h.login == nil || h.owner.User == "" {
+		if h.login == nil || h.owner.User == "" || h.queue.Len() > 0 {
 			report.Add(h.owner, h.held, p.limit(h))
 		}
 	}

@@ -89,3 +89,17 @@ func TestWaitingBodies(t *testing.T) {
 		}
 	})
 }
+
+// A service with one token waits at half of the places, which is only three quarters of its user's share.
+func TestReportNamesAUserWhoseOnlyLoginWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := New(12, "requests")
+		for range 7 {
+			go func() { _, _ = p.Take(t.Context(), share.Owner{User: "ann"}, "token") }()
+		}
+		synctest.Wait()
+		if use := p.Report()["ann"]; !p.Wanted() || !use.NearLimit() {
+			t.Errorf("ann has %+v", use)
+		}
+	})
+}
