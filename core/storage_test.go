@@ -227,7 +227,7 @@ func TestBusyTeamDropsOnlyItsOwnRevisions(t *testing.T) {
 		before := w.storedBy("blue", usage.RevisionBytes)
 		write(w.as("ruby"), "/apps/red/keys", 80)
 		red, blue := w.storedBy("red", usage.RevisionBytes), w.storedBy("blue", usage.RevisionBytes)
-		if blue != before || blue.Amount < 60_000 || !red.NearLimit() || w.node.Vitals().KeyHistoryDropped == 0 {
+		if blue.Amount != before.Amount || blue.Amount < 60_000 || !red.NearLimit() || w.node.Vitals().KeyHistoryDropped == 0 {
 			t.Errorf("red has %+v, and blue %+v after %+v", red, blue, before)
 		}
 	})

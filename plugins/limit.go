@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // Limit returns a host that does only what is granted. It stands on the host's side of the border, where a plugin
@@ -36,6 +37,7 @@ type limited struct {
 	explains   bool // see Spec.explains
 	strangers  *strangers
 	feedMemory *feedMemory // nil for no limit
+	slots      *slots      // likewise
 	traffic    *traffic
 	streams    atomic.Pointer[[]sdk.Stream] // that the plugin has been told last
 }
@@ -74,8 +76,13 @@ func (l *limited) open(ctx context.Context, login sdk.Login, mustLogIn bool) (sd
 	if mustLogIn {
 		login.Require.Named, login.Require.AnyDigest = true, l.strangers.digest
 	}
+	slot, err := l.slots.take(ctx, l.Host, login.Identities)
+	if err != nil {
+		return nil, err
+	}
 	session, err := l.Host.Open(ctx, login)
 	if err != nil {
+		slot.release()
 		return nil, err
 	}
 	check := l.grant.op
@@ -87,10 +94,12 @@ func (l *limited) open(ctx context.Context, login sdk.Login, mustLogIn bool) (sd
 			return l.grant.op(op)
 		}
 	}
+	granted := l.limit(session, check)
+	granted.slot = slot
 	if l.explains {
-		return &explainingSession{limitedSession: l.limit(session, check), grant: l.grant, refusals: map[uint64]*sdk.Refusal{}}, nil
+		return &explainingSession{limitedSession: granted, grant: l.grant, refusals: map[uint64]*sdk.Refusal{}}, nil
 	}
-	return l.limit(session, check), nil
+	return granted, nil
 }
 
 func (l *limited) limit(session sdk.Session, check func(*sdk.Op) sdk.Code) *limitedSession {
@@ -139,7 +148,7 @@ func (c limitedClient) RefuseLarge(who []sdk.Identity, op *sdk.Op) *sdk.Rejectio
 
 // Follow implements sdk.Host.
 func (l *limited) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
-	return l.follow(want, ofPlugin, func(want sdk.Following) (sdk.Feed, error) { return l.Host.Follow(ctx, want) })
+	return l.follow(want, ofPlugin, nil, func(want sdk.Following) (sdk.Feed, error) { return l.Host.Follow(ctx, want) })
 }
 
 // FollowAs implements sdk.IdentityReader. The identities need no grant, because they only hide changes. A credential
@@ -154,11 +163,19 @@ func (l *limited) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Fol
 		if err != nil {
 			return nil, err
 		}
-		return l.follow(want, owner, func(want sdk.Following) (sdk.Feed, error) { return sdk.Complete(l.Host).FollowAs(ctx, who, want) })
+		slot, err := l.slots.take(ctx, l.Host, who)
+		if err != nil {
+			return nil, err
+		}
+		feed, err := l.follow(want, owner, slot, func(want sdk.Following) (sdk.Feed, error) { return sdk.Complete(l.Host).FollowAs(ctx, who, want) })
+		if err != nil {
+			slot.release()
+		}
+		return feed, err
 	})
 }
 
-func (l *limited) follow(want sdk.Following, owner feedOwner, open func(sdk.Following) (sdk.Feed, error)) (sdk.Feed, error) {
+func (l *limited) follow(want sdk.Following, owner feedOwner, slot *slot, open func(sdk.Following) (sdk.Feed, error)) (sdk.Feed, error) {
 	if len(l.grant.feed) == 0 && !l.explains { // the tests of released frontends compare these words
 		return nil, fmt.Errorf("feed is not granted to this plugin: %w", sdk.CodeNoAuth)
 	}
@@ -170,7 +187,7 @@ func (l *limited) follow(want sdk.Following, owner feedOwner, open func(sdk.Foll
 	if err != nil {
 		return nil, err
 	}
-	granted := &limitedFeed{Feed: feed, grant: l.grant, traffic: l.traffic}
+	granted := &limitedFeed{Feed: feed, grant: l.grant, traffic: l.traffic, slot: slot}
 	l.traffic.feeds.Store(granted, nil)
 	if l.feedMemory == nil {
 		return granted, nil
@@ -213,6 +230,7 @@ type limitedFeed struct {
 	sdk.Feed
 	grant   Grant
 	traffic *traffic
+	slot    *slot
 	inUse   atomic.Int64 // the Time of the first transaction that Next has returned, until its next call; otherwise 0
 }
 
@@ -230,6 +248,7 @@ func (f *limitedFeed) Next(ctx context.Context, dst []sdk.Transaction) (int, err
 // Close implements sdk.Feed.
 func (f *limitedFeed) Close() error {
 	f.traffic.feeds.Delete(f)
+	f.slot.release()
 	return f.Feed.Close()
 }
 
@@ -270,11 +289,13 @@ type limitedSession struct {
 
 	traffic *traffic
 	closed  func() // takes the session off the count
+	slot    *slot
 }
 
 // Close implements sdk.Session.
 func (s *limitedSession) Close() error {
 	s.closed()
+	s.slot.release()
 	return s.Session.Close()
 }
 
@@ -287,6 +308,10 @@ func (s *limitedSession) Next(ctx context.Context, dst []sdk.Message) (int, erro
 		case m.Code == sdk.CodeAuthRequired:
 			s.strangers.note()
 		case m.Kind == sdk.OpAuth:
+			full := s.slot.moveTo(access.UserOf(identitiesOf(s.Session)))
+			if full != nil {
+				return 0, fmt.Errorf("%w: %w", sdk.ErrSessionClosed, full)
+			}
 			before := max(s.before.Swap(0), 1) - 1
 			if slices.ContainsFunc(m.Result.Who, isVerified) {
 				m.Result.Who = s.logins.withStandIn(before, m.Result.Who)

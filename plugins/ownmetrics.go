@@ -2,6 +2,7 @@ package plugins
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -11,11 +12,15 @@ import (
 )
 
 // Reported returns the metrics that each plugin has last reported itself, by the plugin's name. They must not be changed.
+// Reported adds the uses of those who are near their share of the plugin's sessions and feeds.
 func (s *Supervisor) Reported() map[string][]sdk.Metric {
 	reported := make(map[string][]sdk.Metric)
 	for _, p := range s.list() {
 		if meter, ok := p.frontend.(sdk.Meter); ok {
-			reported[p.spec.Name] = meter.Metrics()
+			p.mu.Lock()
+			slots := p.slots
+			p.mu.Unlock()
+			reported[p.spec.Name] = append(slices.Clip(meter.Metrics()), usage.Metrics(slots.nearLimit())...)
 		}
 	}
 	return reported

@@ -27,18 +27,24 @@ type supervised struct {
 	failures int // since the last call of start
 	crashes  int // runs in a row that ended before they had settled
 	last     error
+	slots    *slots // of the last start; nil for a built-in frontend
 }
 
 // start runs the plugin in a goroutine, until ctx ends or halt is called.
 func (p *supervised) start(ctx context.Context, host sdk.Host) {
 	p.mu.Lock()
 	p.stopped, p.failures, p.crashes = false, 0, 0
+	if p.spec.Builtin == nil {
+		p.slots = newSlots(maxSlots)
+	}
+	slots := p.slots
 	p.mu.Unlock()
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	p.halt = func() { cancel(); running.Wait() }
 	limited := newLimited(host, p.spec.Name, p.spec.Grant, feedPace{p.spec.Linger, p.spec.Backpressure})
 	limited.feedMemory, limited.explains = newFeedMemory(p.spec.FeedMemory), p.spec.explains()
+	limited.slots = slots
 	limited.strangers.digest, limited.strangers.log = p.spec.DigestLogin, p.log.With("plugin", p.spec.Name)
 	if b, ok := p.frontend.(*builtin); ok {
 		limited.traffic = &b.traffic

@@ -88,6 +88,8 @@ type Config struct {
 	Providers func() []Provider // that the console offers for logins; nil: none
 
 	Doctor Doctor // nil: /v1/doctor is not implemented, and /v1/members has no versions and disks
+	// OwnFindings replaces Doctor.Findings for the audience Reader, so that it can name what belongs to the caller.
+	OwnFindings func(ctx context.Context, who []sdk.Identity) []Finding
 
 	Logger *slog.Logger // slog.Default
 }

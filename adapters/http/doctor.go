@@ -50,7 +50,16 @@ func (h members) getDoctor(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return map[string]any{"findings": append([]Finding{}, h.doctor.Findings(c.ctx, audience)...)}, nil
+	return map[string]any{"findings": append([]Finding{}, h.findingsFor(c, audience)...)}, nil
+}
+
+// findingsFor returns the findings that the caller may see.
+func (h members) findingsFor(c *call, audience Audience) []Finding {
+	if audience != Reader || h.findings == nil {
+		return h.doctor.Findings(c.ctx, audience)
+	}
+	who, _ := c.identities() // after an error the doctor hides all names
+	return h.findings(c.ctx, who)
 }
 
 // audience returns how much the caller may learn, or an error if it may not read the members. A server that opens no session

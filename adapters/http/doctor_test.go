@@ -76,3 +76,16 @@ func TestMembersHaveVitalsUnlessTheyAreDown(t *testing.T) {
 		}
 	})
 }
+
+func TestDoctorLearnsWhoTheReaderIs(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		echo := func(_ context.Context, who []sdk.Identity) []http.Finding {
+			return []http.Finding{{State: "ok", Text: fmt.Sprint(who)}}
+		}
+		a := serve(t, open(t, core.Config{}), http.Config{Doctor: echoDoctor{}, OwnFindings: echo})
+		got := a.as("ann", "secret").send("GET", "/v1/doctor", "").text
+		if !strings.Contains(got, "ann") {
+			t.Error(got)
+		}
+	})
+}

@@ -40,7 +40,7 @@ func newRouter(cfg *Config, log *slog.Logger, host sdk.Host, serving context.Con
 			subtrees{cfg.Subtrees}.routes(), keys{host, cfg.KeyRoot}.routes(), sessions.routes(), logins.routes(),
 			users{places.New(1, "changes of passwords")}.routes(), roles{}.routes(), tokens{}.routes(), spaces{}.routes(),
 			rules{cfg.ValidatorsFor, cfg.ValidatorsAt, cfg.ClusterDenials, cfg.Rules}.routes(), consumers{cfg.Consumers}.routes(),
-			members{host, cfg.Doctor, cfg.Counters, cfg.Frontends}.routes(), []route{{"GET /v1/openapi.json", "*", plain, describe}},
+			members{host, cfg.Doctor, cfg.OwnFindings, cfg.Counters, cfg.Frontends}.routes(), []route{{"GET /v1/openapi.json", "*", plain, describe}},
 			useList{cfg.Uses}.routes(),
 		),
 		places: map[class]*places.Pool{

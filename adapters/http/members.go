@@ -1,14 +1,19 @@
 package http
 
-import "github.com/grove-coordination/grove/sdk"
+import (
+	"context"
+
+	"github.com/grove-coordination/grove/sdk"
+)
 
 // membersPath is the node that has the members. A caller that can read it can see their state.
 const membersPath = sdk.ZooKeeperRoot + "/config"
 
-// members shows the state of the cluster and of this server. Config describes the last three fields.
+// members shows the state of the cluster and of this server. Config describes the last four fields.
 type members struct {
 	host      sdk.Host
 	doctor    Doctor
+	findings  func(context.Context, []sdk.Identity) []Finding
 	counters  func() Counters
 	frontends func(super bool) any
 }

@@ -24,13 +24,14 @@ const (
 type denialOwner struct{ space, user string }
 
 // ownerOfDenial returns the space of a path. Outside spaces, or if roles let the client write nothing there, it returns the
-// client's user. The caller does not hold the state.
+// client's user. So it does in the space of etcd's auth enable, which all teams share. The caller does not
+// hold the state.
 func (d *Door) ownerOfDenial(who []sdk.Identity, path string) denialOwner {
 	owner := denialOwner{user: excerpt(access.UserOf(who))}
 	d.roles.ViewAccounts(func(t *accounts.Table) {
 		space := t.SpaceOf(path)
 		most, _ := t.Rights(who, path)
-		if space != nil && most&^sdk.PermRead != 0 {
+		if space != nil && !space.ForKeys && most&^sdk.PermRead != 0 {
 			owner = denialOwner{space: space.Name}
 		}
 	})

@@ -144,6 +144,9 @@ type Space struct {
 	Nodes int64 `json:"nodes,omitempty"` // in use
 	Bytes int64 `json:"bytes,omitempty"`
 
+	// HidesUse says that the use and the rates are left out, because the caller has only some of the keys in a space ForKeys.
+	HidesUse bool `json:"hides_use,omitempty"`
+
 	// Only a list has the rates. They are the mean of the last ten seconds, as the member that answers has counted.
 	WriteRate float64 `json:"write_rate,omitempty"` // writes a second, through all members
 	ByteRate  float64 `json:"byte_rate,omitempty"`  // their bytes a second

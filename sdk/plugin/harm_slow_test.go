@@ -20,7 +20,7 @@ func TestHarmStaysOnThePluginsSide(t *testing.T) {
 	for harm, want := range map[string]string{
 		"garbage":       "decode frame",
 		"endless frame": "frame of more than",
-		"feeds":         "more than 16384 sessions",
+		"feeds":         "more than 26624 sessions",
 		"operations":    "window is",
 
 		"operations on the socket": "window is",

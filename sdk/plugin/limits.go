@@ -12,7 +12,7 @@ const (
 	submitWindow  = 256 << 10
 	feedWindow    = 1 << 20
 	maxWindow     = 4 << 20   // what a plugin may ask for
-	maxOpen       = 1 << 14   // sessions, feeds, snapshots and requests of one plugin at a time
+	maxOpen       = 26 << 10  // sessions, feeds, snapshots and requests of one plugin at a time
 	maxHeld       = 128 << 20 // submitted by all sessions of one plugin and not taken by the core yet
 	batch         = 64        // messages or transactions taken from the core at once
 	largeFrame    = 1 << 10   // a frame of this size is encoded only when the queue has room

@@ -48,8 +48,10 @@ function otherUses({ name }) {
   return useList((uses.value ?? []).filter(({ space, resource }) => space === name && resource !== "nodes" && resource !== "node_bytes"));
 }
 
-const row = (space, caller) => [space.name, nodeLink(space.path), gauge(space.nodes ?? 0, space.max_nodes, number), gauge(space.bytes ?? 0, space.max_bytes, bytes),
-  otherUses(space), `${number(space.write_rate ?? 0)} (${bytes(space.byte_rate ?? 0)})`, number(space.weight), caller.super && element("span", { class: "buttons" },
+const useCells = (space) => space.hides_use ? ["hidden", "hidden", "", "hidden"] : [gauge(space.nodes ?? 0, space.max_nodes, number), gauge(space.bytes ?? 0, space.max_bytes, bytes),
+  otherUses(space), `${number(space.write_rate ?? 0)} (${bytes(space.byte_rate ?? 0)})`];
+
+const row = (space, caller) => [space.name, nodeLink(space.path), ...useCells(space), number(space.weight), caller.super && element("span", { class: "buttons" },
     spaces.action("Edit", space.name, () => editSpace(space.name)), spaces.action("Remove", space.name, () => removeSpace(space.name), "small danger"))];
 
 export const spacesView = {

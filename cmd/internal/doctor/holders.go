@@ -26,7 +26,7 @@ func checkUses(found *Findings, uses []usage.Use) {
 		}
 		advice := "'grove usage' shows more, and 'grove manual limits' what happens at the limit"
 		if use.Space == hiddenName || use.User == hiddenName {
-			advice = "'grove usage' shows whether it is yours; only an administrator sees the names here"
+			advice = "grove doctor, with the login of that owner or of an administrator"
 		}
 		found.warn("users", advice,
 			"%s is at %d %% of its limit of %s: %s", ownerOfUse(use), int(100*use.Ratio()), use.Resource, amounts)
@@ -80,4 +80,25 @@ func (a *Accounts) hideOwners() {
 		use := &a.NearLimit[i]
 		use.User, use.Space = replaced(use.User, hiddenName), replaced(use.Space, hiddenName)
 	}
+}
+
+// RedactedFor works like Redacted, but keeps the name of a user, and those of the spaces among its own uses at one member.
+// It adds such uses that are near their limits, because a member reports only its fullest.
+func (p Probe) RedactedFor(user string, own []usage.Use) Probe {
+	shown := p.Redacted()
+	if p.Accounts.NearLimit == nil {
+		return shown
+	}
+	for i, use := range p.Accounts.NearLimit {
+		ofSpace := use.Space != "" && slices.ContainsFunc(own, func(u usage.Use) bool { return u.Space == use.Space })
+		if ofSpace || user != "" && use.User == user {
+			shown.Accounts.NearLimit[i] = use
+		}
+	}
+	for _, use := range own {
+		if use.NearLimit() && !slices.Contains(shown.Accounts.NearLimit, use) {
+			shown.Accounts.NearLimit = append(shown.Accounts.NearLimit, use)
+		}
+	}
+	return shown
 }

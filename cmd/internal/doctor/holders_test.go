@@ -25,6 +25,11 @@ func TestDoctorNamesEachOwnerOnceWithItsFullestMember(t *testing.T) {
 	}
 	first, second := member(8), member(9)
 	expect("a space", "a user", first.Redacted(), second.Redacted())
+	expect("a space", "the user ann", second.RedactedFor("ann", nil))
+	expect("the space shop", "a user", second.RedactedFor("bob", []usage.Use{{Resource: usage.Roles, Space: "shop"}}))
+	unreported := member(9)
+	unreported.Accounts.NearLimit = unreported.Accounts.NearLimit[1:]
+	expect("a space", "the user ann", unreported.RedactedFor("ann", second.Accounts.NearLimit[:1]))
 	expect("the space shop", "the user ann", first, second)
 }
 

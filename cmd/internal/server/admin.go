@@ -9,6 +9,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
+	"github.com/grove-coordination/grove/cmd/internal/server/health"
 	"github.com/grove-coordination/grove/cmd/internal/server/profiling"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
@@ -55,7 +56,7 @@ func (f *frontends) addAdmin(cfg *config.Config, opts frontendOptions) {
 			return err == nil && (len(me.Caller.Owns) > 0 || slices.Contains(me.Caller.Rights, access.RightRules))
 		},
 
-		Teams:        adminTeams(cfg.Monitors, opts),
+		Teams:        adminTeams(cfg.Monitors, f.examiner, opts),
 		RequireLogin: cfg.TLS.Admin == "login",
 
 		Super:  opts.credentials.ProvesSuper,
@@ -70,7 +71,7 @@ func isAdminsCertificate(who []sdk.Identity, node *core.Node) bool {
 }
 
 // adminTeams shows the names of all teams to superusers and monitors, and to every client of a cluster without spaces.
-func adminTeams(monitors []sdk.Identity, opts frontendOptions) *admin.Teams {
+func adminTeams(monitors []sdk.Identity, examiner *health.Examiner, opts frontendOptions) *admin.Teams {
 	return &admin.Teams{
 		SeesNames: func(who []sdk.Identity) bool {
 			isMonitor := slices.ContainsFunc(monitors, func(id sdk.Identity) bool { return id == sdk.Anyone || slices.Contains(who, id) })
@@ -83,12 +84,8 @@ func adminTeams(monitors []sdk.Identity, opts frontendOptions) *admin.Teams {
 			return opts.node.Identities(opts.credentials.FileUser(user, password))
 		},
 		Frontends: func(all any) any { return visibleFrontends(all.([]plugins.State), false) },
-		Vitals: func(all any) any {
-			probes := all.([]doctor.Probe)
-			for i := range probes {
-				probes[i] = probes[i].Redacted()
-			}
-			return probes
+		VitalsFor: func(ctx context.Context, all any, who []sdk.Identity) any {
+			return examiner.Redact(ctx, all.([]doctor.Probe), who)
 		},
 	}
 }

@@ -46,7 +46,7 @@ func (c *checkup) start(cfg *config.Config, instance string, uses *ledger.Ledger
 	opts.metrics.ObserveAdmission(opts.ports.admission.State)
 	opts.metrics.ObserveProviders(opts.providers.States)
 	opts.metrics.ObserveDamagedModules(c.modules.Count)
-	return health.NewExaminer(opts.node, c.reporter.Vitals)
+	return health.NewExaminer(opts.node, c.reporter.Vitals, uses.For)
 }
 
 // examineAccounts compares the accounts of the cluster with the users of the configuration.

@@ -26,6 +26,8 @@ func (f *frontends) addHTTP(cfg *config.Config, opts frontendOptions) {
 		Uses:    f.ledger.For,
 		KeyRoot: sdk.KeyRoot(cfg.Etcd.Root),
 
+		OwnFindings: f.examiner.FindingsFor,
+
 		Require: cfg.ZooKeeper.Require,
 		Subject: zookeeper.Subject,
 		Login:   opts.credentials.SASLIdentity,

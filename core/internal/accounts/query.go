@@ -122,6 +122,11 @@ func (q *query) role(r *access.Role) (access.Role, bool) {
 
 func (q *query) space(s *access.Space) (access.Space, bool) {
 	most, _ := q.Table.Rights(q.who, s.Path)
+	if s.ForKeys && most == 0 { // its use is that of all teams
+		shown := *s
+		shown.HidesUse = true
+		return shown, q.LeadsTo(q.who, s.Path)
+	}
 	return withUse(s, q.nodes), most != 0 || q.LeadsTo(q.who, s.Path)
 }
 

@@ -145,7 +145,7 @@ func (u *SpaceUse) AddRates(spaces []access.Space) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for i := range spaces {
-		if t := u.tallies[spaces[i].Name]; t != nil {
+		if t := u.tallies[spaces[i].Name]; t != nil && !spaces[i].HidesUse {
 			spaces[i].WriteRate, spaces[i].ByteRate = t.rates()
 		}
 	}

@@ -59,6 +59,7 @@ type Archive struct {
 	recent    [blockfiles.MaxReads]*page // keeps the last used pages from the garbage collector for a moment
 	pasts     []*past                    // that no reader uses now, the last used at the end
 	indexRoom int64                      // the bytes that the files of the indexes may take; 0 until the writer has measured
+	limit     int64                      // of the weight of all blocks: Config.Bytes, or less on a small disk
 	dropped   uint64                     // see Health
 	crowded   bool                       // a quarter of maxBacklog is reached
 	changes   []sdk.Change
@@ -79,7 +80,7 @@ func New(cfg Config) *Archive {
 		Damage: "a file with earlier revisions of keys is damaged: they count as compacted unless another member has them",
 	})
 	k := &Archive{
-		cfg: cfg, folder: folder, blockSize: int(min(max(cfg.Bytes/64, minBlock), maxBlock)),
+		cfg: cfg, folder: folder, limit: cfg.Bytes, blockSize: int(min(max(cfg.Bytes/64, minBlock), maxBlock)),
 		lacking: make(chan struct{}, 1), writer: make(chan *writer, 1), changed: make(chan struct{}),
 		roots: make(map[sdk.KeyRoot]*history), ignored: make(map[sdk.KeyRoot]int64), unindexed: make(chan struct{}, 1),
 	}

@@ -16,6 +16,7 @@ type block struct {
 	page   *page              // until the block is full and written
 	shared weak.Pointer[page] // afterwards, until a garbage collection finds it unused
 	filter filter
+	parts  []spacePart // nil until the indexer has counted them
 
 	open   bool  // Apply appends to it
 	dirty  bool  // its file lacks events

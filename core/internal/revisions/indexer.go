@@ -43,7 +43,7 @@ func (k *Archive) wakeIndexer() {
 	}
 }
 
-// run completes the indexes whenever it is woken, until ctx ends.
+// run completes the indexes and the parts of spaces whenever it is woken, until ctx ends.
 func (x *indexer) run(ctx context.Context) {
 	for failed := false; ; {
 		select {
@@ -55,6 +55,7 @@ func (x *indexer) run(ctx context.Context) {
 		if err != nil && !failed && ctx.Err() == nil {
 			x.cfg.Logger.Warn("the index of earlier revisions cannot be written: reads of old revisions are slow", "error", err)
 		}
+		x.countParts(ctx)
 		failed = err != nil
 		if failed && sleep.For(ctx, indexPause) {
 			x.wakeIndexer()

@@ -17,20 +17,48 @@ func spaceOf(s *fsm.State, root sdk.KeyRoot) string {
 	return ""
 }
 
-// Uses returns the bytes of the earlier revisions of each space that has a root, in memory and on disk.
+// Uses returns the bytes of the earlier revisions of each space, in memory and on disk. A space's limit is what the others
+// leave, at which the oldest revisions go. It is at least half of all, so that a small space is never near it.
 func (k *Archive) Uses() (uses []usage.Use) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	bySpace := make(map[string]int64)
-	for _, h := range k.roots {
-		if h.space != "" {
-			bySpace[h.space] += h.bytes
+	byPath, limit := k.bytesByPath()
+	bySpace, total := make(map[string]int64), int64(0)
+	k.cfg.Store.View(func(s *fsm.State) {
+		for path, bytes := range byPath {
+			total += bytes
+			if space := s.Accounts.SpaceOf(path); space != nil {
+				bySpace[space.Name] += bytes
+			}
 		}
-	}
+	})
 	for space, bytes := range bySpace {
-		uses = append(uses, usage.Use{Resource: usage.RevisionBytes, Space: space, Amount: bytes, Limit: k.cfg.Bytes})
+		uses = append(uses, usage.Use{Resource: usage.RevisionBytes, Space: space, Amount: bytes, Limit: max(limit-(total-bytes), limit/2)})
 	}
 	return uses
+}
+
+// bytesByPath divides the bytes of all blocks among the spaces in their roots, and leaves the rest to the roots. It also
+// returns the limit of all together.
+func (k *Archive) bytesByPath() (byPath map[string]int64, limit int64) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	byPath = make(map[string]int64)
+	for root, h := range k.roots {
+		var rest int64
+		for _, b := range h.blocks {
+			bytes := k.weight(b)
+			if b.dirty {
+				bytes = int64(len(b.page.content))
+			}
+			rest += bytes
+			for _, part := range b.parts {
+				own := int64(part.fraction * float64(bytes))
+				byPath[part.path] += own
+				rest -= own
+			}
+		}
+		byPath[string(root)] += rest
+	}
+	return byPath, max(k.limit, 0)
 }
 
 // sortForDropping puts blocks in the order in which they go: always the oldest of the space that then has the most. The

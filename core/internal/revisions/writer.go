@@ -183,11 +183,11 @@ func (w *writer) emptyTrash() error {
 }
 
 // weight returns what a block counts toward the limits. Its least value bounds the number of files.
-func (w *writer) weight(b *block) int64 {
+func (k *Archive) weight(b *block) int64 {
 	if b.size == 0 {
 		return 0
 	}
-	return max(b.size, int64(w.blockSize/16))
+	return max(b.size, int64(k.blockSize/16))
 }
 
 // trim drops the oldest full blocks while the files exceed the quota or their share of the disk. Without any room, it also
@@ -203,6 +203,9 @@ func (w *writer) trim() error {
 	}
 	w.mu.Lock()
 	indexed := w.indexBytes()
+	if len(full) == 0 {
+		w.limit = w.cfg.Bytes
+	}
 	w.mu.Unlock()
 	w.folder.SetStored(stored + indexed)
 	if len(full) == 0 {
@@ -213,8 +216,9 @@ func (w *writer) trim() error {
 	w.mu.Lock()
 	w.limitIndexes(min(w.cfg.Bytes, w.room-stored))
 	w.wakeIndexer()
-	if limit := min(w.cfg.Bytes, w.room); weight > limit || limit <= 0 {
-		w.dropOldest(full, weight-limit)
+	w.limit = min(w.cfg.Bytes, w.room)
+	if weight > w.limit || w.limit <= 0 {
+		w.dropOldest(full, weight-w.limit)
 	}
 	for _, h := range w.roots {
 		h.measure()

@@ -149,7 +149,8 @@ func listSpacesCommand(env *cli.Env) *cobra.Command {
 				return err
 			}
 			return printTable(env.Out, reply.Spaces, "NAME\tPATH\tNODES\tBYTES\tWEIGHT", func(s access.Space) []any {
-				return []any{s.Name, s.Path, cli.FormatUse(s.Nodes, s.MaxNodes), cli.FormatUse(s.Bytes, s.MaxBytes), s.Weight}
+				nodes, bytes := useOf(s)
+				return []any{s.Name, s.Path, nodes, bytes, s.Weight}
 			})
 		}),
 	}
@@ -169,9 +170,10 @@ func showSpaceCommand(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			nodes, bytes := useOf(s)
 			return env.Out.PrintList([]string{
 				"name: " + s.Name, "path: " + s.Path,
-				"nodes: " + cli.FormatUse(s.Nodes, s.MaxNodes), "bytes: " + cli.FormatUse(s.Bytes, s.MaxBytes),
+				"nodes: " + nodes, "bytes: " + bytes,
 				fmt.Sprint("weight: ", s.Weight), "owners: " + cell(owners),
 			}, struct {
 				access.Space
@@ -179,4 +181,12 @@ func showSpaceCommand(env *cli.Env) *cobra.Command {
 			}{s, owners})
 		}),
 	}
+}
+
+// useOf returns the nodes and the bytes of a space with their limits.
+func useOf(s access.Space) (nodes, bytes string) {
+	if s.HidesUse {
+		return "hidden", "hidden"
+	}
+	return cli.FormatUse(s.Nodes, s.MaxNodes), cli.FormatUse(s.Bytes, s.MaxBytes)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/historypolicy"
 	core "github.com/grove-coordination/grove/core/history"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/history"
 )
@@ -116,10 +117,14 @@ func historyListCommand(env *cli.Env) *cobra.Command {
 		Args:  cli.RangeArgs(0, 0),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
 			policies, err := historypolicy.List(ctx, c)
-			switch {
-			case err != nil:
+			if err != nil {
 				return err
-			case env.Out.JSON:
+			}
+			if len(policies) > 0 { // so the server is Grove
+				visible, _ := access.Do(ctx, c, access.Request{Do: access.ListSpaces}) // a client without an account sees none
+				historypolicy.AddQuotas(policies, visible.Spaces)
+			}
+			if env.Out.JSON {
 				return env.Out.PrintJSON(append([]historypolicy.Policy{}, policies...))
 			}
 			return historypolicy.PrintPolicies(env.Out.Stdout, policies)

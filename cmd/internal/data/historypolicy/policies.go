@@ -15,6 +15,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/access/own"
 	core "github.com/grove-coordination/grove/core/history"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // Client is what there is to do with the tree; *client.Client does it.
@@ -97,6 +98,29 @@ type Policy struct {
 	Path string
 	core.Policy
 	Wrong error
+
+	SpaceBytes int64 // limits all history of the path's space; 0: none, or not known
+}
+
+// AddQuotas gives each policy the quota of the innermost space that has its path.
+func AddQuotas(policies []Policy, spaces []access.Space) {
+	for i := range policies {
+		var inner access.Space
+		for _, space := range spaces {
+			if sdk.Below(policies[i].Path, space.Path) && len(space.Path) > len(inner.Path) {
+				inner = space
+			}
+		}
+		policies[i].SpaceBytes = inner.MaxBytes
+	}
+}
+
+// shownBytes returns the lower of the two limits of bytes.
+func (p Policy) shownBytes() string {
+	if 0 < p.SpaceBytes && p.SpaceBytes < p.Bytes {
+		return fmt.Sprint(p.SpaceBytes, " (quota of the space)")
+	}
+	return fmt.Sprint(p.Bytes)
 }
 
 // List returns all policies, sorted by path. A policy that cannot be read is no error: its field Wrong has the reason.
@@ -141,9 +165,10 @@ func (p Policy) MarshalJSON() ([]byte, error) {
 		}{p.Path, p.Wrong.Error()})
 	}
 	return json.Marshal(struct {
-		Path   string      `json:"path"`
-		Policy core.Policy `json:"policy"`
-	}{p.Path, p.Policy})
+		Path       string      `json:"path"`
+		Policy     core.Policy `json:"policy"`
+		SpaceBytes int64       `json:"space_bytes,omitempty"`
+	}{p.Path, p.Policy, p.SpaceBytes})
 }
 
 // PrintPolicies writes them as a table.
@@ -157,7 +182,7 @@ func PrintPolicies(out io.Writer, policies []Policy) error {
 		case p.Keep == 0:
 			fmt.Fprintf(w, "%s\tnothing\n", p.Path)
 		default:
-			fmt.Fprintf(w, "%s\t%d\t%s\t%d\t%d\n", p.Path, p.Keep, age(p.Age), p.Entries, p.Bytes)
+			fmt.Fprintf(w, "%s\t%d\t%s\t%d\t%s\n", p.Path, p.Keep, age(p.Age), p.Entries, p.shownBytes())
 		}
 	}
 	return w.Flush()

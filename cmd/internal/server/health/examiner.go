@@ -13,6 +13,8 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+	"github.com/grove-coordination/grove/sdk/usage"
 )
 
 const (
@@ -28,10 +30,14 @@ type Cluster interface {
 	VitalsOf(ctx context.Context, member string) ([]byte, error)
 }
 
+// OwnUses returns the uses that a client with complete identities may see.
+type OwnUses func(ctx context.Context, who []sdk.Identity) ([]usage.Use, error)
+
 // Examiner asks all members about their health. It implements http.Doctor. Many goroutines may use it.
 type Examiner struct {
 	cluster Cluster
 	local   func() doctor.Vitals
+	uses    OwnUses
 
 	turn chan struct{} // has a token while a caller reads or replaces last; unlike a mutex it works with simulated time
 	last *examination
@@ -45,8 +51,8 @@ type examination struct {
 }
 
 // NewExaminer returns an examiner for the server whose vitals local returns.
-func NewExaminer(cluster Cluster, local func() doctor.Vitals) *Examiner {
-	return &Examiner{cluster: cluster, local: local, turn: make(chan struct{}, 1)}
+func NewExaminer(cluster Cluster, local func() doctor.Vitals, uses OwnUses) *Examiner {
+	return &Examiner{cluster: cluster, local: local, uses: uses, turn: make(chan struct{}, 1)}
 }
 
 // Probes asks the running members for their vitals now.
@@ -60,12 +66,37 @@ func (e *Examiner) Findings(ctx context.Context, audience http.Audience) []http.
 	case http.Superuser:
 		probes = recent.probes
 	case http.Reader:
-		for _, p := range recent.probes {
-			probes = append(probes, p.Redacted())
-		}
+		probes = e.Redact(ctx, recent.probes, nil)
 	}
+	return recent.findings(probes)
+}
+
+// FindingsFor returns the findings for an http.Reader, with the names of its own user and spaces.
+func (e *Examiner) FindingsFor(ctx context.Context, who []sdk.Identity) []http.Finding {
+	recent := e.recent(ctx)
+	return recent.findings(e.Redact(ctx, recent.probes, who))
+}
+
+// Redact returns copies of probes for a client that sees no names but those of its own user and spaces.
+func (e *Examiner) Redact(ctx context.Context, probes []doctor.Probe, who []sdk.Identity) []doctor.Probe {
+	user := access.UserOf(who)
+	var own []usage.Use
+	if user != "" && slices.ContainsFunc(probes, func(p doctor.Probe) bool { return len(p.Accounts.NearLimit) > 0 }) {
+		ctx, cancel := context.WithTimeout(ctx, vitalsTimeout)
+		defer cancel()
+		own, _ = e.uses(ctx, who) // after an error the spaces stay hidden
+	}
+	redacted := make([]doctor.Probe, len(probes))
+	for i, p := range probes {
+		redacted[i] = p.RedactedFor(user, own)
+	}
+	return redacted
+}
+
+// findings runs the checks on the report, and on the probes that a client may see.
+func (x *examination) findings(probes []doctor.Probe) []http.Finding {
 	var found doctor.Findings
-	doctor.CheckCluster(&found, &recent.report, probes)
+	doctor.CheckCluster(&found, &x.report, probes)
 	findings := make([]http.Finding, len(found))
 	for i, f := range found {
 		findings[i] = http.Finding(f)

@@ -58,7 +58,7 @@ func localVitals() doctor.Vitals { return doctor.Vitals{Time: time.Now()} }
 
 func TestFindingsFitTheAudience(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := NewExaminer(new(fakeCluster), localVitals)
+		e := NewExaminer(new(fakeCluster), localVitals, nil)
 		public, reader, super := e.Findings(t.Context(), http.Public), e.Findings(t.Context(), http.Reader), e.Findings(t.Context(), http.Superuser)
 		if text := fmt.Sprint(public); strings.Contains(text, "n2") || !strings.Contains(text, "n1 leads") {
 			t.Error(text)
@@ -80,7 +80,7 @@ func TestFindingsFitTheAudience(t *testing.T) {
 func TestManyPagesShareOneExamination(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := new(fakeCluster)
-		e := NewExaminer(cluster, localVitals)
+		e := NewExaminer(cluster, localVitals, nil)
 		gone, leave := context.WithCancel(t.Context())
 		leave()
 		for round := range int64(2) {

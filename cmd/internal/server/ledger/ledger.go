@@ -71,7 +71,7 @@ func (l *Ledger) NearLimit() []usage.Use {
 	return usage.Fullest(l.filter(usage.Use.NearLimit), maxNamed)
 }
 
-// For returns the uses of a client's own user, and of the spaces that it may list. An administrator gets all.
+// For returns the uses of a client's own user, and of the spaces whose use it may see. An administrator gets all.
 // The identities must be complete.
 func (l *Ledger) For(ctx context.Context, who []sdk.Identity) ([]usage.Use, error) {
 	by := sdk.Operator{Identities: who}
@@ -93,13 +93,13 @@ func (l *Ledger) For(ctx context.Context, who []sdk.Identity) ([]usage.Use, erro
 	return l.filter(func(use usage.Use) bool { return spaces[use.Space] || user != "" && use.User == user }), nil
 }
 
-// spacesOf returns the names of the spaces that a client may list.
+// spacesOf returns the names of the spaces whose use a client may see.
 func (l *Ledger) spacesOf(ctx context.Context, by sdk.Operator) (map[string]bool, error) {
 	names := map[string]bool{}
 	for request := (access.Request{Do: access.ListSpaces}); ; {
 		page, err := l.accounts.Access(ctx, by, request)
 		for _, space := range page.Spaces {
-			names[space.Name] = true
+			names[space.Name] = !space.HidesUse
 		}
 		if err != nil || page.Next == "" {
 			return names, err
