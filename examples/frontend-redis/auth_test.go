@@ -49,3 +49,32 @@ func TestLoginOpensASpaceUntilItIsRevoked(t *testing.T) {
 	}
 	other.conversation([][2]string{{"GET open", "nil"}, {"GET other", `"1"`}})
 }
+
+func TestSubscriberIsDisconnectedWhenKeysAreHiddenOrRevealed(t *testing.T) {
+	node := openCore(t)
+	manage := func(request access.Request) {
+		_, err := node.Access(t.Context(), sdk.Operator{Identities: []sdk.Identity{sdk.Super}}, request)
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	token, hash := access.NewToken()
+	manage(access.Request{Do: access.AddAccount, Name: "ann"})
+	manage(access.Request{Do: access.AddToken, Name: "ann", TokenHash: hash})
+	grant, _ := plugins.ParseGrant([]string{"read", "write", "feed"})
+	address := start(t, plugins.Limit(node, grant))
+	give := access.Request{Do: access.ChangeAccount, Name: "ann", Roles: []string{"team.owner"}}
+	for i, change := range []access.Request{
+		{Do: access.AddSpace, Name: "team", Path: "/team"},
+		give, {Do: access.ChangeAccount, Name: "ann", RemoveRoles: give.Roles}, give,
+		{Do: access.RemoveSpace, Name: "team", Force: true},
+	} {
+		ann := dial(t, address)
+		ann.conversation([][2]string{{"AUTH " + token, "OK"}, {"PSUBSCRIBE *", `["psubscribe" "*" 1]`}})
+		manage(change)
+		_, err := io.ReadAll(ann.in) // returns when the frontend has closed the connection
+		if err != nil {
+			t.Fatalf("change %d: %v", i, err)
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -81,8 +82,13 @@ func (c *client) admit(ctx context.Context, names []string) error {
 	return c.follow(ctx)
 }
 
-// follow begins the feed with what is committed from now on, as far as the client may read it.
+// follow begins the feed with what is committed from now on, as far as the client may read it. Redis has no message for a
+// gap, so a subscriber is disconnected when it may read other keys.
 func (c *client) follow(ctx context.Context) error {
+	rights, err := sdk.Complete(c.host).AwaitRights(ctx, c.who, 0) // before the feed, so that no later change is missed
+	if err != nil && !errors.Is(err, sdk.CodeUnimplemented) {
+		return refusal("ERR " + err.Error())
+	}
 	status, err := c.host.Status(ctx)
 	if err != nil {
 		return refusal("ERR " + err.Error())
@@ -92,15 +98,20 @@ func (c *client) follow(ctx context.Context) error {
 		return refusal("ERR " + err.Error())
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	ended := make(chan struct{})
-	c.subs.stop = func() { cancel(); <-ended }
-	go func() { // ended by stop, or by the feed
-		defer close(ended)
-		defer feed.Close()
-		if err := c.pump(ctx, feed); ctx.Err() == nil {
-			c.hangUp(err)
+	var running sync.WaitGroup // stop ends its goroutines
+	c.subs.stop = func() { cancel(); running.Wait() }
+	end := func(why error) {
+		if ctx.Err() == nil {
+			c.hangUp(why)
 		}
-	}()
+	}
+	running.Go(func() {
+		defer feed.Close()
+		end(c.pump(ctx, feed))
+	})
+	if rights.Version != 0 { // the host has roles
+		running.Go(func() { end(c.awaitOtherKeys(ctx, rights)) })
+	}
 	return nil
 }
 

@@ -21,7 +21,7 @@ func Host(host sdk.Host) Source {
 }
 
 // HostAs works like [Host], and leaves out the nodes that a client with these identities may not read. The change of an
-// ACL, or of the client's roles, starts the copy again. The frontend needs the grant feed here too.
+// ACL, of a space or of the client's roles starts the copy again. The frontend needs the grant feed here too.
 func HostAs(host sdk.Host, who []sdk.Identity) Source {
 	complete := sdk.Complete(host)
 	source := reader{

@@ -12,7 +12,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -162,28 +161,26 @@ func TestCopyOfClientLosesNodeThatACLHides(t *testing.T) {
 
 func TestCopyOfClientFollowsItsRoles(t *testing.T) {
 	play(t, func(s *story) {
-		manage := func(request access.Request) {
-			admin := sdk.Operator{Identities: []sdk.Identity{sdk.Super}}
-			if _, err := s.server.Host().(*core.Node).Access(s.Context(), admin, request); err != nil {
-				s.Fatal(err)
-			}
-		}
 		s.put("/team/a", "1")
 		password, _ := access.HashPassword("ann", "secret", false)
-		manage(access.Request{Do: access.AddSpace, Name: "team", Path: "/team"})
-		manage(access.Request{Do: access.AddAccount, Name: "ann", Password: password})
+		s.manage(access.Request{Do: access.AddSpace, Name: "team", Path: "/team"})
+		s.manage(access.Request{Do: access.AddAccount, Name: "ann", Password: password})
 		who, err := sdk.LogIn(s.Context(), s.faults, sdk.Credentials{User: "ann", Secret: "secret"})
 		if err != nil {
 			s.Fatal(err)
 		}
 		s.keep(mirror.HostAs(s.faults, who), "/team")
 		s.expect(1, "")
-		manage(access.Request{Do: access.ChangeAccount, Name: "ann", Roles: []string{"team.owner"}})
+		s.manage(access.Request{Do: access.ChangeAccount, Name: "ann", Roles: []string{"team.owner"}})
 		s.expect(2, "/team= /team/a=1")
-		manage(access.Request{Do: access.AddAccount, Name: "bob", Password: password})
+		s.manage(access.Request{Do: access.AddAccount, Name: "bob", Password: password})
 		s.expect(2, "/team= /team/a=1")
-		manage(access.Request{Do: access.ChangeAccount, Name: "ann", RemoveRoles: []string{"team.owner"}})
+		s.manage(access.Request{Do: access.ChangeAccount, Name: "ann", RemoveRoles: []string{"team.owner"}})
 		s.expect(3, "")
+		s.manage(access.Request{Do: access.ChangeAccount, Name: "ann", Roles: []string{"team.owner"}})
+		s.expect(4, "/team= /team/a=1")
+		s.manage(access.Request{Do: access.RemoveSpace, Name: "team", Force: true}) // that would close private keys
+		s.expect(5, "/team= /team/a=1")
 	})
 }
 

@@ -8,8 +8,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// State has the rights of a client, and shows where spaces are. The removal of a space leaves the version of its owner's
-// rights as it is, although it closes private keys, and hides the changes that the owner has not read yet.
+// State has the rights of a client, and shows where spaces are. The removal of a space closes private keys, and hides the
+// changes that its owner has not read yet. The owner's rights do not say where that space was.
 type State struct {
 	Own    sdk.Rights
 	public sdk.Rights // of clients without a login, who may read everywhere but in spaces

@@ -197,7 +197,13 @@ func (t *Table) AllRights(who []sdk.Identity) sdk.Rights {
 	if all.Admin {
 		sum.Write([]byte("admin"))
 	}
-	all.Version, all.SpaceRemoved = sum.Sum64()|1, lastRemoval(t.spaces.former, all)
+	// A removal closes private keys and hides unread changes, even from an owner whose Subtrees stay the same.
+	// A stream stores its version, and learns of removals from AllStreams.
+	all.SpaceRemoved = lastRemoval(t.spaces.former, all)
+	if all.SpaceRemoved != 0 && !all.Admin && !IsStream(who) {
+		fmt.Fprint(sum, "removed", all.SpaceRemoved)
+	}
+	all.Version = sum.Sum64() | 1
 	return all
 }
 

@@ -3790,7 +3790,7 @@ type Rights struct {
 	Subtrees      []*SubtreePerm         `protobuf:"bytes,2,rep,name=subtrees,proto3" json:"subtrees,omitempty"`                              // in the order of their paths; the last one that contains a node decides
 	Keys          []*KeyPerm             `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`                                      // what the client may do besides; in the order of their roots and keys, and none overlap
 	Admin         bool                   `protobuf:"varint,4,opt,name=admin,proto3" json:"admin,omitempty"`                                   // no ACL allows less
-	SpaceRemoved  int64                  `protobuf:"varint,5,opt,name=space_removed,json=spaceRemoved,proto3" json:"space_removed,omitempty"` // the last zxid at which a space was removed where it may read; does not change version
+	SpaceRemoved  int64                  `protobuf:"varint,5,opt,name=space_removed,json=spaceRemoved,proto3" json:"space_removed,omitempty"` // the last zxid at which a space was removed where it may read
 	Changes       uint64                 `protobuf:"varint,6,opt,name=changes,proto3" json:"changes,omitempty"`                               // counts the changes of anybody's rights at this member; does not change version
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
