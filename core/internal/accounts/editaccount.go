@@ -114,6 +114,7 @@ func (e *edit) setRoles(a *account, r *access.Request) *access.Error {
 	}
 	a.GuestRoles = e.guestRolesAfter(a, r)
 	a.Roles = merged(a.Roles, r.Roles, r.RemoveRoles)
+	e.acceptSpaces(a, r.Roles)
 	ofSpace := map[string]int{}
 	for _, role := range a.Roles {
 		if space := spaceOfRole(role); space != "" {

@@ -23,7 +23,7 @@ func (e *edit) setStream(r *access.Request) *access.Error {
 	existing, exists := streamLike(e.Table, &s)
 	former := existing.Paths
 	if exists {
-		existing.Paths = s.Paths
+		existing.Paths, existing.Automatic, existing.Spaces = s.Paths, false, nil
 		err = e.storeStream(existing)
 	} else {
 		err = e.storeNewStream(s)

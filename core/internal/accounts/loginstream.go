@@ -33,6 +33,9 @@ func (e *edit) addStream() *access.Error {
 		return e.beginExtension(narrower, wider)
 	}
 	want.Paths = []string{"/"}
+	if a := e.accounts[want.Account]; a != nil {
+		want.Automatic, want.Spaces = true, spacesOfRoles(a.Roles)
+	}
 	return e.storeNewStream(want)
 }
 

@@ -32,7 +32,9 @@ func newStreamLogin(s *stream) credential {
 		s = s.beforeExtension()
 	}
 	limit := &access.Limit{Grants: readGrants(s.Paths)}
-	return newLogin(s.Account, &token{Token: access.Token{Account: s.Account, Limit: limit, External: s.External, Roles: s.Roles}})
+	login := newLogin(s.Account, &token{Token: access.Token{Account: s.Account, Limit: limit, External: s.External, Roles: s.Roles}})
+	login.stream = s
+	return login
 }
 
 func readGrants(paths []string) (grants []access.Grant) {
@@ -102,7 +104,9 @@ func CanAddStream(t *Table, who []sdk.Identity) bool {
 // streamOfReader describes a stream to its own reader.
 func streamOfReader(t *Table, s *stream) sdk.LoginStream {
 	found := sdk.LoginStream{ID: s.ID, OnDemand: s.OfTokens, Visible: []int64{s.ID}, Paths: slices.Clone(s.Paths)}
-	if !s.OfTokens {
+	if s.Automatic {
+		found.Lacks = spacesLeftOut(t, s)
+	} else if !s.OfTokens {
 		found.Lacks = slices.DeleteFunc(spacesOf(t, s), func(space string) bool {
 			return slices.ContainsFunc(s.Paths, func(path string) bool { return sdk.Below(space, path) || sdk.Below(path, space) })
 		})

@@ -12,6 +12,9 @@ type stream struct {
 	access.Stream
 	Ends      int64     `json:"ends,omitempty"`     // for a provider's user: the steady time at which the stream is deleted
 	Extension extension `json:"extension,omitzero"` // the last one
+
+	Automatic bool     `json:"automatic,omitempty"` // an account has got it on demand, and nobody has set its paths
+	Spaces    []string `json:"spaces,omitempty"`    // with Automatic: the names of those whose guest roles count for it
 }
 
 // servesSameLogins reports whether two streams of one user are for the same logins.

@@ -95,8 +95,9 @@ type token struct {
 // credential is one way to log in to an account. Its ID is ACCOUNT/KIND-NUMBER.
 type credential struct {
 	account string
-	token   *token // nil for a password or a link
-	old     bool   // a password that was replaced, and is kept for a while
+	token   *token  // nil for a password or a link
+	old     bool    // a password that was replaced, and is kept for a while
+	stream  *stream // nil unless it is the credential of a stream
 	reach   *lazyReach
 }
 
@@ -254,6 +255,9 @@ func (t *Table) dropRole(name string) {
 func (t *Table) rolesOf(c credential) []string {
 	if c.token != nil && c.token.External {
 		return c.token.Roles
+	}
+	if c.stream != nil && c.stream.Automatic {
+		return c.stream.acceptedRoles(t.accounts[c.account])
 	}
 	return t.accounts[c.account].Roles
 }

@@ -19,6 +19,8 @@ type ownStream struct {
 // remedyFor says how the stream gets the nodes below a path.
 func (s ownStream) remedyFor(path string) string {
 	switch {
+	case slices.Contains(s.Paths, "/") && slices.ContainsFunc(s.Lacks, func(space string) bool { return sdk.Below(path, space) }):
+		return "to accept the account's guest roles, " + s.adding()
 	case slices.ContainsFunc(s.Paths, func(own string) bool { return sdk.Below(path, own) || sdk.Below(own, path) }):
 		return "give the account a role that reads them"
 	case s.OnDemand:
