@@ -135,3 +135,51 @@ func TestOwnerHearsOfTheRemovalOfItsSpace(t *testing.T) {
 		}
 	})
 }
+
+// pipeline sends requests for consumers before it reads a reply. It counts the successes and the quota's refusals.
+func pipeline(t *testing.T, conn *client.Conn, user string, requests int, settings string) (created, refused int) {
+	t.Helper()
+	replies := subscribe(t, conn, conn.NewInbox())
+	for i := range requests {
+		body := fmt.Appendf(nil, `{"stream_name":"GROVE","config":{"durable_name":"%s%d","mem_storage":true,%s}}`, user, i, settings)
+		err := conn.PublishRequest(fmt.Sprint("$JS.API.CONSUMER.CREATE.GROVE.", user, i), replies.Subject, body)
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	for range requests {
+		reply := string(heard(t, replies).Data)
+		if strings.Contains(reply, "the user "+user+" has") {
+			refused++
+		} else if !strings.Contains(reply, `"error"`) {
+			created++
+		}
+	}
+	return created, refused
+}
+
+func TestPipelinedRequestsGetNoMoreSharedConsumers(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, nil)
+		for _, step := range []struct {
+			user  string
+			limit int
+		}{{"ann", 1000}, {"ben", 50}} {
+			created, refused := pipeline(t, o.connect(step.user), step.user, step.limit+100, `"ack_policy":"explicit"`)
+			if created != step.limit || refused != 100 {
+				t.Errorf("%s gets %d consumers and %d refusals", step.user, created, refused)
+			}
+		}
+	})
+}
+
+func TestFailedRequestsUseUpNoSharedConsumers(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		ann := openTeams(t, nil).connect("ann")
+		created, refused := pipeline(t, ann, "ann", 1200, `"max_waiting":-1,"filter_subject":"a..b"`)
+		if created != 0 || refused != 0 {
+			t.Errorf("%d are created, and %d refused", created, refused)
+		}
+		declare(t, ann, "worker")
+	})
+}

@@ -3,6 +3,7 @@ package consumers
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"slices"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -36,7 +37,7 @@ func (m *Monitor) holdingsOf(in *Inspector, s Stream, now reading, declared map[
 		h.byOwner[owner], existing[c.Name] = append(h.byOwner[owner], c), true
 	}
 	if now.silent == 0 {
-		in.Quota.keepOnly(func(name string) bool { return existing[name] })
+		in.Quota.keepOnly(existing)
 	}
 	return h
 }
@@ -52,6 +53,17 @@ func (h holdings) report() share.Report {
 		report.Add(share.Owner{User: owner}, len(own), limit)
 	}
 	return report
+}
+
+// warnIfFull names the owner of a stream that takes no more consumers. NATS refuses them itself, with an error that programs
+// know by its code, and whose text their libraries replace.
+func (h holdings) warnIfFull(log *slog.Logger, s Stream, warned bool) (full bool) {
+	full = !h.shared && h.total >= h.limit
+	if full && !warned {
+		log.Warn("NATS refuses further consumers on the stream of a user: see 'grove nats consumer list'",
+			"user", s.Account, "stream", s.ID, "limit", h.limit)
+	}
+	return full
 }
 
 // idle returns the consumers that give way if the stream is full. They are abandoned, have no unread work, and belong to

@@ -37,6 +37,7 @@ type checked struct {
 	history
 	totals     totals
 	uses       share.Report
+	full       bool      // it is the stream of an account, and takes no more consumers
 	emptySince time.Time // since when no check has found a consumer; zero if the last one has
 }
 
@@ -136,6 +137,7 @@ func (m *Monitor) check(ctx context.Context, in *Inspector, s Stream) checked {
 	if in.Quota != nil {
 		held := m.holdingsOf(in, s, now, declared)
 		next.uses = held.report()
+		next.full = held.warnIfFull(in.Log, s, last.full)
 		in.removeIdle(ctx, s, held.idle(next.history))
 	}
 	return next

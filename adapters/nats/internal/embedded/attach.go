@@ -117,10 +117,15 @@ func (w WaitingRequest) Refuse(conn *nats.Conn, status int, why string) error {
 }
 
 // Overhear subscribes to the requests with which the clients of a login account create or update consumers, on a connection
-// of [LoginAccount.ConnectPipe]. A request can come twice.
+// of [LoginAccount.ConnectPipe]. A request can come twice. One that a [Screen] takes comes only once it has passed.
 func (r *LoginAccount) Overhear(conn *nats.Conn, handle func(body []byte)) error {
+	hear := func(m *nats.Msg) {
+		if !strings.HasPrefix(m.Subject, screenedPrefix) {
+			handle(m.Data)
+		}
+	}
 	for _, subject := range withHeldTwins([]string{apiPrefix + "CONSUMER.CREATE.>", apiPrefix + "CONSUMER.DURABLE.>"}) {
-		if _, err := conn.Subscribe(subject, func(m *nats.Msg) { handle(m.Data) }); err != nil {
+		if _, err := conn.Subscribe(subject, hear); err != nil {
 			return err
 		}
 	}

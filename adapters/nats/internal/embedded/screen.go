@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"strings"
-	"sync"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
@@ -15,16 +14,13 @@ import (
 const screenedPrefix = heldPrefix + "screened."
 
 // Screen lets a function refuse the requests with which the clients of a login account create consumers on the shared
-// stream. Until it is turned on, they go straight to JetStream.
+// stream.
 type Screen struct {
 	login    *LoginAccount
 	requests []string // their subjects, without the prefix
-
-	mu         sync.Mutex // guards on and closed
-	on, closed bool
 }
 
-// NewScreen returns a screen that is off, on a connection of [LoginAccount.ConnectPipe]. Close it before GiveBack. Answering
+// NewScreen returns a working screen, on a connection of [LoginAccount.ConnectPipe]. Close it before GiveBack. Answering
 // is a connection of [LoginAccount.ConnectAsService], so a request gains no right.
 func (r *LoginAccount) NewScreen(conn, answering *nats.Conn, stream string, check func(body []byte) error) (*Screen, error) {
 	s := &Screen{login: r, requests: []string{
@@ -45,7 +41,15 @@ func (r *LoginAccount) NewScreen(conn, answering *nats.Conn, stream string, chec
 			return nil, err
 		}
 	}
-	return s, conn.FlushTimeout(loginTimeout)
+	err = conn.FlushTimeout(loginTimeout)
+	for _, request := range s.requests {
+		err = errors.Join(err, r.account.AddMapping(apiPrefix+request, screenedPrefix+request))
+	}
+	if err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
 }
 
 // take refuses a request, or sends it where it would have gone without the screen.
@@ -69,25 +73,8 @@ func (s *Screen) take(answering *nats.Conn, m *nats.Msg, check func(body []byte)
 	return answering.PublishMsg(&nats.Msg{Subject: subject, Reply: m.Reply, Header: m.Header, Data: m.Data})
 }
 
-// TurnOn makes the screen take all later requests. It may be called again.
-func (s *Screen) TurnOn() (err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.on || s.closed {
-		return nil
-	}
-	s.on = true
-	for _, request := range s.requests {
-		err = errors.Join(err, s.login.account.AddMapping(apiPrefix+request, screenedPrefix+request))
-	}
-	return err
-}
-
-// Close turns the screen off for good.
+// Close lets later requests go straight to JetStream.
 func (s *Screen) Close() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.closed = true
 	for _, request := range s.requests {
 		s.login.account.RemoveMapping(apiPrefix + request)
 	}

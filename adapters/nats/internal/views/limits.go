@@ -67,7 +67,7 @@ func (v *Views) Uses() []usage.Use {
 	return slices.Concat(logins.Uses(usage.NATSLogins), follows.Uses(usage.NATSFollows))
 }
 
-// countConsumers notes which consumers the login creates on the shared stream. Once its user has many, the quota decides.
+// countConsumers notes which consumers the login creates on the shared stream, and lets the quota decide.
 func (w *view) countConsumers(publishing, answering *nats.Conn) error {
 	quota, user := w.Consumers.Quota, w.owner.User
 	screen, err := w.loginAccount.NewScreen(publishing, answering, w.Consumers.Name, func(body []byte) error {
@@ -81,19 +81,8 @@ func (w *view) countConsumers(publishing, answering *nats.Conn) error {
 		return err
 	}
 	w.stops = append(w.stops, screen.Close)
-	screenIfMany := func() {
-		if !quota.HasMany(user) {
-			return
-		}
-		err := screen.TurnOn()
-		if err != nil {
-			w.end(err)
-		}
-	}
-	screenIfMany()
 	return w.loginAccount.Overhear(publishing, func(body []byte) {
 		w.Consumers.Names.Declare(w.account, body)
 		quota.Note(user, body)
-		screenIfMany()
 	})
 }
