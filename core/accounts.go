@@ -103,7 +103,7 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 
 // server returns what this server adds to the rights in a state. The caller holds the state while it uses the result.
 func (e *accountEditor) server(s *fsm.State) accounts.Server {
-	return accounts.Server{IsSuper: e.cfg.isSuper, WhyRefused: func(who []sdk.Identity, op *sdk.Op) string {
+	return accounts.Server{IsSuper: e.cfg.isSuper, Listed: e.cfg.ListedFor, KeepsLease: s.KeepsLease, WhyRefused: func(who []sdk.Identity, op *sdk.Op) string {
 		return gate.WhyRefused(s, who, op, e.cfg.LoginRequired, e.cfg.hasSuper() || s.Accounts.Counts().Admins > 0)
 	}}
 }

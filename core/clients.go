@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/question"
+	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -63,7 +64,7 @@ func (c *connections) clientsHere() []clientTold {
 	list := make([]clientTold, 0, len(all))
 	for _, served := range all {
 		client := clientTold{Session: served.Info().ID, Connected: served.Since().UnixMilli()}
-		for _, identity := range served.Identities() {
+		for _, identity := range tree.WithoutListedMarks(served.Identities()) {
 			client.Who = append(client.Who, identity.Shown())
 		}
 		list = append(list, client)

@@ -60,6 +60,7 @@ func (n *Node) wireGate(claims gate.Claims) {
 		Scheduler: n.scheduler, Use: n.spaceUse,
 		Store: n.store, Validators: n.door, Operators: n.control, Backpressure: n.backpressure, Contention: n.sessions.contention,
 		Logins: n.logins.checker, IsSuper: cfg.isSuper, HasSuper: func() bool { return cfg.hasSuper() || n.AccountCounts().Admins > 0 },
+		Listed:         cfg.ListedFor,
 		Connected:      newConnected(n),
 		Capacity:       func() int64 { return n.MemoryUse().Capacity },
 		Claims:         claims,

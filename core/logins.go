@@ -10,6 +10,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/login"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/session"
+	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -27,7 +28,9 @@ func (n *Node) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, er
 }
 
 // Identities returns the identities of a client with all that follows from them now, such as that of a superuser.
-func (n *Node) Identities(who []sdk.Identity) []sdk.Identity { return n.logins.complete(who) }
+func (n *Node) Identities(who []sdk.Identity) []sdk.Identity {
+	return tree.WithoutListedMarks(n.logins.complete(who))
+}
 
 // AwaitRights implements sdk.Authenticator.
 func (n *Node) AwaitRights(ctx context.Context, who []sdk.Identity, known uint64) (rights sdk.Rights, err error) {
@@ -83,6 +86,9 @@ func (n *Node) Revoke(identities []sdk.Identity) {
 	})
 }
 
+// ListedClient returns the identity by which Node.Revoke finds the clients of a name that Config.ListedFor had for a root.
+func ListedClient(root, commonName string) sdk.Identity { return tree.ListedMark(root, commonName) }
+
 // Revocations returns the number of the last revocation of one of these identities, or 0, and that of the last of all.
 // Only a program that checks passwords itself needs them: the identities from LogIn stop working after their revocation.
 func (n *Node) Revocations(who []sdk.Identity) (theirs, all uint64) {
@@ -114,7 +120,12 @@ func (l *logins) complete(who []sdk.Identity) []sdk.Identity {
 	if !l.revocations.Holds(who) {
 		return nil
 	}
-	return store.Get(l.store, func(s *fsm.State) []sdk.Identity { return s.Accounts.Complete(login.WithoutLocal(who), l.cfg.isSuper) })
+	return store.Get(l.store, func(s *fsm.State) []sdk.Identity { return l.completeIn(s, login.WithoutLocal(who)) })
+}
+
+// completeIn adds what the accounts and the configuration say of a client. The caller holds the state.
+func (l *logins) completeIn(s *fsm.State, who []sdk.Identity) []sdk.Identity {
+	return accounts.Listed(l.cfg.ListedFor).Mark(s.Accounts, s.Accounts.Complete(who, l.cfg.isSuper))
 }
 
 // revoke ends the logins that have one of these identities now, and wakes those who wait for rights. The caller holds the
@@ -196,6 +207,10 @@ func (r *readerLogin) refresh(state *fsm.State) error {
 	if !state.Accounts.Valid(who) || !r.all.revocations.Holds(r.given) || r.all.revocations.LastAfter(r.since, who) > 0 {
 		return sdk.ErrRevoked
 	}
-	r.who, r.seen = append([]sdk.Identity{}, state.Accounts.Complete(who, r.all.cfg.isSuper)...), now
+	mark := slices.IndexFunc(r.who, tree.IsListedMark)
+	if mark >= 0 && r.all.revocations.LastAfter(r.seen[0], r.who[mark:mark+1]) > 0 {
+		return sdk.ErrRevoked
+	}
+	r.who, r.seen = append([]sdk.Identity{}, r.all.completeIn(state, who)...), now
 	return nil
 }

@@ -192,7 +192,7 @@ func (o *opener) complete(request uint64, id int64, registered *session.Registra
 		if registered == nil {
 			return opened{err: sdk.ErrNoSession}
 		}
-		if err := o.gate.CheckSessions(o.sessions.state, id, w.login.Identities); err != nil {
+		if err := o.gate.CheckSessions(o.sessions.state, w.login.SessionID, w.login.Identities); err != nil {
 			return opened{err: err} // others have taken the room meanwhile, and the session expires
 		}
 		s := o.serve(w.login, sdk.SessionInfo{ID: id, Password: registered.Password, Timeout: registered.After()}, registered.Epoch)

@@ -111,29 +111,20 @@ func TestOwnerAdmitsNoUserOfAProvider(t *testing.T) {
 func TestOwnerSpoilsNoOpenLeaseOfAnother(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		w := openTeams(t)
-		ruby, bill := w.as("ruby"), w.as("bill")
-		for _, other := range []*client{ruby, w.as("")} {
-			lease := other.newLease()
-			bill.gets(sdk.CodeNoAuth, leasedPut("/apps/blue/a", lease))
-			other.must(endOfLease(lease))
+		bill := w.as("bill")
+		bill.gets(sdk.CodeNoAuth, leasedPut("/apps/blue/a", w.as("ruby").newLease()))
+		for _, user := range []*client{w.as("ruby"), openClient(t, w.node, loginBy("x509", "CN=jobs"))} {
+			lease := user.newLease(sdk.OpenACL()...)
+			bill.must(leasedPut("/apps/blue/a", lease))
+			w.as("nora").gets(sdk.CodeNoAuth, endOfLease(lease))
+			user.must(endOfLease(lease))
+			bill.lists("/apps/blue")
 		}
 
-		// An account that opens its lease to all can still end it for its own nodes.
-		opened := ruby.newLease(sdk.OpenACL()...)
-		ruby.must(leasedPut("/apps/red/a", opened))
-		bill.must(leasedPut("/apps/blue/a", opened))
-		ruby.must(endOfLease(opened))
-
-		// The owner can use a lease that names it, that of a colleague, and one from before its space.
-		forBill := sdk.ACL{Perms: sdk.PermWrite, Identity: sdk.Identity{Scheme: sdk.SchemeSASL, ID: "bill"}}
-		bill.must(leasedPut("/apps/blue/a", ruby.newLease(forBill)))
-		w.do(giveRoles("nora", "blue.owner"))
-		bill.must(leasedPut("/apps/blue/b", w.as("nora").newLease(sdk.OpenACL()...)))
-		early := w.as("").newLease()
-		w.do(access.Request{Do: access.AddSpace, Name: "green", Path: "/green"})
-		w.do(giveRoles("bill", "green.owner"))
-		w.restart()
-		w.as("bill").must(leasedPut("/green/a", early))
+		// A team can join the lease of a client without a login, and no stranger ends its lock then.
+		lease := w.as("").newLease()
+		bill.must(leasedPut("/apps/blue/lock", lease))
+		w.as("").gets(sdk.CodeNoAuth, endOfLease(lease))
 	})
 }
 

@@ -1,7 +1,9 @@
 package core
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -115,5 +117,50 @@ func TestOnlyTheRuleOfARoleReadsPrivateKeys(t *testing.T) {
 		if !strings.Contains(reason, "its author may not read") {
 			t.Errorf("the rule of an operator without a role says %q", reason)
 		}
+	})
+}
+
+func TestListedCertificateHasOnlyItsKeys(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1", ListedFor: func(name string) string { return map[string]string{"kube": "/etcd"}[name] }})
+		withTeam(t, n)
+		super := openClient(t, n, sdk.Login{Identities: []sdk.Identity{sdk.Super}})
+		for _, path := range []string{"/etcd", keyOutside, "/etcd2"} {
+			super.must(sdk.Op{Kind: sdk.OpCreate, Path: path, ACL: []sdk.ACL{{Perms: sdk.PermAll, Identity: tree.KeyClients}}})
+		}
+		login, mark := loginBy("x509", "CN=kube,O=shop"), ListedClient("/etcd", "kube")
+		kube := openClient(t, n, login)
+		kube.must(overwriteKey(keyOutside, "next"))
+		kube.gets(sdk.CodeNoAuth, get("/etcd2"))
+		mustAccess(t, n, access.Request{Do: access.AddSpace, Name: "db", Path: "/etcd/db"})
+		kube.gets(sdk.CodeNoAuth, get("/etcd/db"))
+		kube.gets(sdk.CodeNoAuth, overwriteKey("/etcd", "next"))
+		kube.gets(sdk.CodeNoAuth, sdk.Op{Kind: sdk.OpSetACL, Path: keyOutside, ACL: sdk.OpenACL(), Version: sdk.AnyVersion})
+		shown := slices.Concat(kube.ask(sdk.Op{Kind: sdk.OpWhoAmI}).Result.Who, n.Identities(login.Identities))
+		if slices.Contains(shown, mark) {
+			t.Errorf("programs see the identities %v", shown)
+		}
+		for _, subject := range []string{"CN=eve", "O=kube", `O=a\,CN=kube`, "CN=eve,CN=kube", "CN=kube+CN=eve", "2.5.4.3=#00,CN=kube"} {
+			openClient(t, n, loginBy("x509", subject)).gets(sdk.CodeNoAuth, get(keyOutside))
+		}
+		openClient(t, n, loginBy(mark.Scheme, mark.ID)).gets(sdk.CodeNoAuth, get(keyOutside))
+
+		feed, err := n.FollowAs(within(t), login.Identities, sdk.Following{From: n.store.Zxid()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		kube.must(overwriteKey(keyOutside, "last"))
+		changes := make([]sdk.Transaction, 8)
+		count, _ := feed.Next(within(t), changes)
+		seen := fmt.Sprint(changes[:count])
+		n.Revoke([]sdk.Identity{mark})
+		kube.isRevokedWithin(time.Second)
+		_, err = feed.Next(within(t), changes)
+		if !strings.Contains(seen, keyOutside) || !errors.Is(err, sdk.ErrRevoked) {
+			t.Errorf("the feed has %s, and ends with %v", seen, err)
+		}
+
+		n.store.Update(func(m *fsm.Machine) { accounts.SetLevel(m.Accounts, 5) })
+		openClient(t, n, login).gets(sdk.CodeNoAuth, get(keyOutside))
 	})
 }

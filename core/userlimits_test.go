@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/holdings"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -168,5 +169,59 @@ func TestAFleetConnectsWhileMemoryIsSpare(t *testing.T) {
 			t.Errorf("one more login: %v", code)
 		}
 		loggedInWith(t, n, "ann:first")
+	})
+}
+
+func TestUpgradeLimitsTheLeasesOnlyOfThoseWhoHadAnAccount(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		const capacity = 4 << 20
+		n := openNode(t, Config{ID: "n1", Memory: roomFor(capacity)})
+		withTeam(t, n)
+		n.store.Update(func(m *fsm.Machine) { m.Accounts.FirstLevel = 0 }) // as 0.5.0 has stored it
+		jobs, cron := loginBy("x509", "CN=jobs"), loginBy("sasl", "cron@REALM")
+		mustAccess(t, n, access.Request{Do: access.AddAccount, Name: "jobs", Identities: slices.Concat(jobs.Identities, cron.Identities)})
+		mustAccess(t, n, access.Request{Do: access.ChangeAccount, Name: "jobs", RemoveIdentities: cron.Identities})
+		mustAccess(t, n, access.Request{Do: access.RemoveAccount, Name: "jobs"})
+		for _, former := range []sdk.Login{jobs, cron} {
+			reason := leakLeases(t, n, former, 150)
+			if !strings.Contains(reason, "a tenth") {
+				t.Errorf("%v hears: %s", former.Identities, reason)
+			}
+		}
+
+		kube, code := openClient(t, n, loginBy("x509", "CN=kube")), sdk.OK
+		for i := 0; i < 5000 && code == sdk.OK; i++ {
+			code = kube.ask(dayLease(fmt.Sprintf("%02000d", i))).Code
+			time.Sleep(20 * time.Millisecond)
+		}
+		held := heldBy(n, "x509:CN=kube").LeaseBytes
+		want := usage.Use{Resource: usage.LeaseBytes, User: "x509:CN=kube", Amount: held, Limit: capacity}
+		if code != sdk.CodeQuotaExceeded || held < capacity*6/10 || !slices.Contains(Uses(n), want) {
+			t.Errorf("the certificate gets %v at %d bytes; the uses are %v", code, held, Uses(n))
+		}
+		time.Sleep(2 * time.Second)
+		ann := loggedInWith(t, n, "ann:first") // the reserve has kept room
+		ann.must(dayLease("ann"))
+		ann.must(create("/team/after", "value"))
+	})
+}
+
+func TestSessionsWithoutAnAccountReturnBelowLevel6(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1", MaxUserSessions: 100_000, ClientMemory: 16 << 20})
+		withTeam(t, n)
+		n.store.Update(func(m *fsm.Machine) { m.Level = 5 })
+		login := loginBy("x509", "CN=fleet")
+		away := openClient(t, n, login)
+		_ = away.Close() // its session stays
+		for range 512 {
+			openClient(t, n, login)
+		}
+		_, err := n.Open(within(t), login)
+		if !errors.Is(err, sdk.CodeQuotaExceeded) {
+			t.Errorf("one more session: %v", err)
+		}
+		login.SessionID, login.Password = away.Info().ID, resumeOf(away).Password
+		openClient(t, n, login).must(get("/"))
 	})
 }

@@ -1,10 +1,13 @@
 package core
 
 import (
+	"strings"
+
 	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/holdings"
 	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/usage"
 )
 
@@ -13,20 +16,32 @@ func holdingUses(n *Node) (uses []usage.Use) {
 	capacity := n.MemoryUse().Capacity
 	n.store.View(func(s *fsm.State) {
 		for held := range s.Holdings.Users() {
+			count, bytes, ofGroup := leaseLimits(s.Accounts, held.User, capacity)
 			if held.User == holdings.Anyone {
-				uses = append(uses, usage.Use{Resource: usage.LeaseBytes, Amount: held.LeaseBytes, Limit: capacity / holdings.GroupShare})
+				uses = append(uses, usage.Use{Resource: usage.LeaseBytes, Amount: held.LeaseBytes, Limit: ofGroup})
 				continue
 			}
 			uses = append(uses,
 				usage.Use{Resource: usage.Sessions, User: held.User, Amount: held.Sessions, Limit: int64(n.cfg.MaxUserSessions)},
-				usage.Use{Resource: usage.Leases, User: held.User, Amount: held.Leases, Limit: holdings.MaxUserLeases},
-				usage.Use{Resource: usage.LeaseBytes, User: held.User, Amount: held.LeaseBytes, Limit: capacity / holdings.UserShare})
+				usage.Use{Resource: usage.Leases, User: held.User, Amount: held.Leases, Limit: count},
+				usage.Use{Resource: usage.LeaseBytes, User: held.User, Amount: held.LeaseBytes, Limit: bytes})
 		}
 		for group, bytes := range s.Holdings.Groups() {
-			uses = append(uses, usage.Use{Resource: usage.LeaseBytes, User: group + "*", Amount: bytes, Limit: capacity / holdings.GroupShare})
+			_, _, ofGroup := leaseLimits(s.Accounts, group, capacity)
+			uses = append(uses, usage.Use{Resource: usage.LeaseBytes, User: group + "*", Amount: bytes, Limit: ofGroup})
 		}
 	})
 	return uses
+}
+
+// leaseLimits returns the limits on the leases of a user and of its group. A user that they spare gets those of the cluster.
+func leaseLimits(t *accounts.Table, user string, capacity int64) (count, bytes, ofGroup int64) {
+	scheme, id, hasScheme := strings.Cut(user, ":")
+	bare := hasScheme && (scheme == "x509" || scheme == sdk.SchemeSASL || user == holdings.Anyone)
+	if bare && accounts.SparedLeaseLimits(t, []sdk.Identity{{Scheme: scheme, ID: id}}) {
+		return sdk.MaxLeasesAtLevel4, capacity, capacity
+	}
+	return holdings.MaxUserLeases, capacity / holdings.UserShare, capacity / holdings.GroupShare
 }
 
 // accountUses returns who has the cluster's accounts, roles and tokens.

@@ -162,7 +162,6 @@ func TestSpaceOnARunningFrontendChecksEveryCall(t *testing.T) {
 
 func TestSpaceInsideTheRootLeavesTheRestOpen(t *testing.T) {
 	withShared(t, func(t *testing.T, s shared) {
-		beforeTheSpace := s.grant()
 		s.manage(access.Request{Do: access.AddSpace, Name: "team", Path: "/etcd/team"})
 		ann, bob := s.user("ann", "/etcd/team", sdk.PermAll), s.user("bob", "/etcd/team", sdk.PermRead)
 		s.expectOfEveryCall("nobody", t.Context(), "/open", nil)
@@ -172,9 +171,7 @@ func TestSpaceInsideTheRootLeavesTheRestOpen(t *testing.T) {
 
 		lease := must(s.LeaseGrant(ann, &pb.LeaseGrantRequest{TTL: 100})).ID
 		must(s.Put(ann, &pb.PutRequest{Key: []byte("/team/k"), Lease: lease}))
-		onLaterLease := &pb.PutRequest{Key: []byte("/team/k"), Lease: s.grant()}
-		expectError(t, "ann uses the lease of another", errOf(s.Put(ann, onLaterLease)), rpctypes.ErrGRPCPermissionDenied)
-		keys := &pb.LeaseTimeToLiveRequest{ID: beforeTheSpace, Keys: true}
+		keys := &pb.LeaseTimeToLiveRequest{ID: s.grant(), Keys: true}
 		must(s.Put(ann, &pb.PutRequest{Key: []byte("/team/public-lease"), Lease: keys.ID}))
 		expect(t, "nobody revokes that", status.Code(errOf(s.LeaseRevoke(t.Context(), &pb.LeaseRevokeRequest{ID: keys.ID}))), codes.PermissionDenied)
 		expect(t, "the keys of a public lease for a reader", len(must(s.LeaseTimeToLive(bob, keys)).Keys), 1)

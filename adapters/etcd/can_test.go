@@ -19,7 +19,8 @@ import (
 // On a cluster like that of 'grove init --etcd', with random roles and ACLs, Can gives the answer that a user gets at etcd's
 // port and in a session of another port. TestEveryFrontendDecidesLikeTheModel in cmd/grove asks the real ports.
 func TestCanAgreesWithThePortsOnPrivateKeys(t *testing.T) {
-	for state, space := range map[string]string{"auth enable": "", "root in a space": "/etcd", "space among the keys": "/etcd/app"} {
+	spaces := map[string]string{"auth enable": "", "root in a space": "/etcd", "space among the keys": "/etcd/app", "keys in no space": "/beside"}
+	for state, space := range spaces {
 		t.Run(state, func(t *testing.T) {
 			withLogins(t, func(t *testing.T, s shared, connect func(string) shared) {
 				listed := connect("listed")
@@ -27,7 +28,7 @@ func TestCanAgreesWithThePortsOnPrivateKeys(t *testing.T) {
 					listed.put(folder, "value", 0)
 					listed.put(folder+"/k", "value", 0)
 				}
-				var users []portUser
+				users := []portUser{listed.certificateUser("listed"), connect("unlisted").certificateUser("unlisted")}
 				if space == "" {
 					tokens := withUsers(t, listed.frontend).tokens
 					s.manage(access.Request{Do: access.AddAccount, Name: "web", Password: secret, Roles: []string{"etcd/app"}})
@@ -38,8 +39,12 @@ func TestCanAgreesWithThePortsOnPrivateKeys(t *testing.T) {
 					s.manage(access.Request{Do: access.AddSpace, Name: "keys", Path: space})
 				}
 				s.manage(access.Request{Do: access.AddSpace, Name: "elsewhere", Path: "/elsewhere"})
-				s.compareCan(append(users, s.portUser("ann", "secret", s.user("ann", "/etcd/app/a", sdk.PermAll)),
-					s.portUser("all", "secret", s.user("all", "/etcd", sdk.PermAll)),
+				anns, all := "/etcd/app/a", "/etcd"
+				if space == "/beside" { // a grant must reach a space
+					anns, all = space, "/"
+				}
+				s.compareCan(anns, append(users, s.portUser("ann", "secret", s.user("ann", anns, sdk.PermAll)),
+					s.portUser("all", "secret", s.user("all", all, sdk.PermAll)),
 					s.portUser("stranger", "secret", s.user("stranger", "/elsewhere", sdk.PermAll))))
 			})
 		})
@@ -53,20 +58,26 @@ type portUser struct {
 	name    string
 	calls   context.Context
 	session *sdk.ReopeningCaller
+	keys    pb.KVClient
 }
 
 func (s shared) portUser(name, password string, calls context.Context) portUser {
 	who := must(s.node.LogIn(s.t.Context(), sdk.Credentials{User: name, Secret: password, AnyKeyUser: true}))
-	return portUser{name, calls, openSession(s.t, s.node, who...)}
+	return portUser{name, calls, openSession(s.t, s.node, who...), s.KVClient}
 }
 
-func (s shared) compareCan(users []portUser) {
+// certificateUser returns the user of the connection's certificate, which has no account.
+func (s shared) certificateUser(name string) portUser {
+	return portUser{"x509:CN=" + name, s.t.Context(), openSession(s.t, s.node, sdk.Identity{Scheme: "x509", ID: "CN=" + name}), s.KVClient}
+}
+
+func (s shared) compareCan(anns string, users []portUser) {
 	random, operator, answers := rand.New(rand.NewPCG(1, 0)), openSession(s.t, s.node, sdk.Super), map[bool]int{}
 	perms := func() sdk.Perm { return sdk.Perm(1 + random.IntN(15)) }
 	for round := range 12 {
 		folder := comparedFolders[round%len(comparedFolders)]
 		if round >= len(comparedFolders) { // the first rounds have the ACL that the frontend gives
-			s.manage(access.Request{Do: access.ChangeRole, Name: "ann", Grants: grantsOn("/etcd/app/a", perms())})
+			s.manage(access.Request{Do: access.ChangeRole, Name: "ann", Grants: grantsOn(anns, perms())})
 			acl := []sdk.ACL{{Perms: perms(), Identity: etcd.Identity}, {Perms: perms(), Identity: sdk.Identity{Scheme: "sasl", ID: "ann"}}}
 			for _, path := range []string{"/etcd" + folder, "/etcd" + folder + "/k"} {
 				must(operator.Do(s.t.Context(), sdk.Op{Kind: sdk.OpSetACL, Path: path, ACL: acl, Version: sdk.AnyVersion}))
@@ -88,7 +99,7 @@ func (s shared) compareCan(users []portUser) {
 				inSession, atEtcd := s.try(user, operation, key)
 				expect(s.t, what+" in a session", inSession, said.Allowed)
 				expect(s.t, what+" at etcd's port", atEtcd, said.Allowed)
-				expect(s.t, what+" is open to a stranger", said.Allowed && user.name == "stranger", false)
+				expect(s.t, what+" is open to a stranger", said.Allowed && (user.name == "stranger" || user.name == "x509:CN=unlisted"), false)
 			}
 		}
 	}
@@ -106,18 +117,18 @@ func (s shared) try(user portUser, operation, key string) (inSession, atEtcd boo
 	switch operation {
 	case "read":
 		ask(sdk.Op{Kind: sdk.OpGetData})
-		_, err = s.Range(user.calls, &pb.RangeRequest{Key: []byte(key), RangeEnd: []byte(key + "!")})
+		_, err = user.keys.Range(user.calls, &pb.RangeRequest{Key: []byte(key), RangeEnd: []byte(key + "!")})
 	case "write":
 		ask(sdk.Op{Kind: sdk.OpSetData, Version: 1 << 20})
-		_, err = s.Put(user.calls, &pb.PutRequest{Key: []byte(key)})
+		_, err = user.keys.Put(user.calls, &pb.PutRequest{Key: []byte(key)})
 	case "create":
-		_, err = s.Put(user.calls, &pb.PutRequest{Key: []byte(key)})
+		_, err = user.keys.Put(user.calls, &pb.PutRequest{Key: []byte(key)})
 		ask(sdk.Op{Kind: sdk.OpCreate, ACL: sdk.OpenACL()})
 	case "delete":
 		ask(sdk.Op{Kind: sdk.OpDelete, Version: 1 << 20})
-		_, err = s.DeleteRange(user.calls, &pb.DeleteRangeRequest{Key: []byte(key)})
+		_, err = user.keys.DeleteRange(user.calls, &pb.DeleteRangeRequest{Key: []byte(key)})
 	}
-	if err != nil {
+	if err != nil && !errors.Is(err, rpctypes.ErrGRPCUserEmpty) {
 		expectError(s.t, operation+" "+key, err, rpctypes.ErrGRPCPermissionDenied)
 	}
 	return inSession, err == nil

@@ -49,7 +49,10 @@ func await(t testing.TB, what string, done func() bool) {
 // openNode opens a cluster of one member.
 func openNode(t testing.TB) *core.Node {
 	t.Helper()
-	node := must(core.Open(core.Config{ID: "n1", Dir: t.TempDir(), PeerListener: simtest.Listen(t), Disk: disktest.New(), SegmentSize: 1 << 20}))
+	node := must(core.Open(core.Config{
+		ID: "n1", Dir: t.TempDir(), PeerListener: simtest.Listen(t), Disk: disktest.New(), SegmentSize: 1 << 20,
+		ListedFor: func(name string) string { return map[string]string{"listed": "/etcd"}[name] }, // as in withLogins
+	}))
 	t.Cleanup(func() { _ = node.Close() })
 	return node
 }

@@ -25,7 +25,22 @@ func TestTeamSpoilsNoLeaseOfEtcdsUsers(t *testing.T) {
 		users := withUsers(t, connect("listed").frontend)
 		s.team("ann")
 		users.must("ann: login secret", "app: lease a")
-		users.expect("ann: put /ann/k a", "permission denied")
-		users.must("app: put /app a", "app: renew a", "app: lease-end a")
+		users.must("ann: put /ann/k a", "app: renew a", "app: put /app a", "app: renew a", "app: lease-end a")
+		users.must("app: lease b", "ann: put /ann/k b", "app: lease-end b")
+
+		// The lease of another user, and keys outside the spaces of teams, keep etcd's rule.
+		users.must("root: lease c", "ann: put /ann/k c", "app: lease d", "ann: put /ann/d d", "root: put /secret d")
+		for _, step := range []string{"renew c", "lease-end c", "renew d", "lease-end d"} {
+			users.expect("app: "+step, "permission denied")
+		}
+	})
+}
+
+func TestClientWithoutALoginKeepsALeaseThatATeamHasJoined(t *testing.T) {
+	withShared(t, func(t *testing.T, s shared) {
+		s.team("ann")
+		users := newTeller(t, s.conn)
+		users.must("ann: login secret", "x: lease a", "ann: put /ann/lock a", "x: renew a", "x: put /open a", "x: renew a")
+		users.expect("x: lease-end a", "permission denied")
 	})
 }

@@ -104,7 +104,7 @@ func (t *targets) obstacle(r roles, op *sdk.Op, exists map[string]bool) sdk.Code
 	switch node, acl := t.current(path); {
 	case !node.Present:
 		return sdk.CodeNoNode
-	case !tree.Permits(effectiveACL(r, acl, tree.TargetOf(op)), t.who, info.Perm):
+	case !tree.Permits(effectiveACL(r, acl, tree.TargetOf(op)), t.who, info.Perm) && !tree.PermitsListed(acl, t.who, tree.TargetOf(op), info.Perm):
 		return sdk.CodeNoAuth
 	}
 	if _, changed := exists[op.Path]; info.Change == sdk.Created && !op.Mode.Sequential() && !changed {

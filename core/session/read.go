@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -125,7 +126,7 @@ func (s *Served) answerRead(cookie uint64, kind sdk.OpKind, op *sdk.Op, who []sd
 	case sdk.OpAddWatch, sdk.OpCheckWatches, sdk.OpRemoveWatches:
 		reply.Code = s.core.Watch(s, op)
 	case sdk.OpWhoAmI:
-		reply.Result.Who = shown(who)
+		reply.Result.Who = shown(tree.WithoutListedMarks(who))
 	case sdk.OpAuth:
 		s.login.answer(&reply)
 	case sdk.OpSASL:

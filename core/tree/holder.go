@@ -81,6 +81,16 @@ func (h *holderTable) attached(nodes *nodeTable, id, bytes int64) ([]string, boo
 	return paths, true
 }
 
+// EveryLeased reports whether the paths of all nodes of a lease pass a test.
+func EveryLeased(t *Tree, id int64, test func(path string) bool) bool {
+	for node := range t.holders.byLease[id] {
+		if !test(t.nodes.path(node)) {
+			return false
+		}
+	}
+	return true
+}
+
 func leasePath(id int64) string { return sdk.LeasesRoot + "/" + strconv.FormatInt(id, 10) }
 
 // leaseID returns the id of the lease whose node has a path.

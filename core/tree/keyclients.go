@@ -46,7 +46,8 @@ func EffectiveACL(roles Roles, acl []sdk.ACL, path string) []sdk.ACL {
 	return acl
 }
 
-// PermitsAt works like Permits, with the effective ACL at a path. The caller must ask the roles too.
+// PermitsAt works like Permits, with the effective ACL at a path and with PermitsListed. The caller must ask the roles too.
 func PermitsAt(roles Roles, acl []sdk.ACL, who []sdk.Identity, path string, perm sdk.Perm) bool {
-	return Permits(acl, who, perm) || NamesKeyClients(acl) && Permits(EffectiveACL(roles, acl, path), nil, perm)
+	return Permits(acl, who, perm) ||
+		NamesKeyClients(acl) && Permits(EffectiveACL(roles, acl, path), nil, perm) || PermitsListed(acl, who, path, perm)
 }

@@ -26,8 +26,6 @@ func (w *write) put(op *sdk.Op) (result sdk.Result, code sdk.Code) {
 		return result, sdk.CodeTooLarge
 	}
 	switch {
-	case changes && op.Lease > 0 && !t.spaces.MayAttach(w.who.Identities, op.Lease, TargetOf(op)):
-		code = sdk.CodeNoAuth
 	case at == 0:
 		result, code = w.createWithParents(op)
 		at = t.nodes.find(result.Path)

@@ -135,13 +135,13 @@ func (w *write) spaceMayCount(path string) bool {
 }
 
 // mayEndLease reports whether the writer's roles and token let it delete every node of a lease. If they let it delete some,
-// the nodes that it may abandon do not hold those back.
+// the nodes that it may abandon do not hold those back. Guests never do.
 func (w *write) mayEndLease(id int64) bool {
 	t, deletes := w.tree, false
 	for node := range t.holders.byLease[id] {
 		path := t.nodes.path(node)
 		most, _ := t.roles.Rights(w.who.Identities, path)
-		if most&sdk.PermDelete != 0 {
+		if most&sdk.PermDelete != 0 || t.spaces.MayEvict(w.who.Identities, id, path) {
 			deletes = true
 		} else if !t.spaces.MayAbandon(w.who.Identities, id, path) {
 			return false

@@ -16,8 +16,8 @@ type Spaces interface {
 	RootOf(path string) string
 	// CreatesInSpaceBelow reports whether a client may create nodes in a team's space whose root is at or below a path.
 	CreatesInSpaceBelow(who []sdk.Identity, path string) bool
-	// MayAttach reports whether a client may attach the node at a path to a lease whose ACL it passes.
-	MayAttach(who []sdk.Identity, lease int64, path string) bool
+	// MayEvict reports whether the node at a path is a guest on a client's lease, and so does not keep it from ending that.
+	MayEvict(who []sdk.Identity, lease int64, path string) bool
 	// MayAbandon reports whether a client may end a lease although its roles do not let it delete the node at a path.
 	MayAbandon(who []sdk.Identity, lease int64, path string) bool
 }
@@ -27,7 +27,7 @@ type noSpaces struct{}
 
 func (noSpaces) RootOf(string) string                            { return "" }
 func (noSpaces) CreatesInSpaceBelow([]sdk.Identity, string) bool { return false }
-func (noSpaces) MayAttach([]sdk.Identity, int64, string) bool    { return true }
+func (noSpaces) MayEvict([]sdk.Identity, int64, string) bool     { return false }
 func (noSpaces) MayAbandon([]sdk.Identity, int64, string) bool   { return false }
 
 // SetSpaces makes a tree ask the spaces from now on. A snapshot of the tree does not record that.

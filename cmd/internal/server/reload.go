@@ -22,6 +22,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/server/reloadsocket"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // The outcomes of a reload that has not applied everything.
@@ -188,6 +189,9 @@ func (r *reloader) replaceCredentials(next *credentials.Set) {
 	old := r.credentials.Current()
 	r.credentials.Replace(next)
 	r.frontends.setUsers(next)
+	for _, name := range old.Unlisted(next) {
+		r.node.Revoke([]sdk.Identity{core.ListedClient(r.running.Etcd.Root, name)})
+	}
 	if lost := old.Lost(next, func(user string) bool { return isAccount(r.node, user) }); len(lost) > 0 {
 		r.node.Revoke(lost)
 		r.log.Info("the connections of removed or changed users and superusers were closed", "identities", len(lost))

@@ -47,7 +47,7 @@ func (s *story) apply(who []sdk.Identity, change Change) access.Reply {
 
 func (s *story) do(who []sdk.Identity, r access.Request) access.Reply {
 	if r.Do.Reads() {
-		return s.table.Answer(s.at.Nodes, who, &r, Server{noSuper, func([]sdk.Identity, *sdk.Op) string { return "" }})
+		return s.table.Answer(s.at.Nodes, who, &r, Server{IsSuper: noSuper, WhyRefused: func([]sdk.Identity, *sdk.Op) string { return "" }})
 	}
 	return s.apply(who, Change{Request: &r})
 }

@@ -45,6 +45,9 @@ func (e *edit) putAccount(r *access.Request) (err *access.Error) {
 	}
 	e.Table.putAccount(&a)
 	e.endWiderLogins(&a, old)
+	if !adds {
+		e.noteUnlinked(old.Links)
+	}
 	if e.HadAccounts = e.HadAccounts || !IsOfKeys(a.Name); adds {
 		e.Added = a.Name
 		e.warnOfACLs(a.Name, true)
@@ -187,7 +190,9 @@ func (e *edit) removeAccount(name string) *access.Error {
 	if len(e.accounts[name].Streams) > 0 {
 		e.StreamsChanged = e.at.Zxid
 	}
+	links := e.accounts[name].Links
 	e.dropAccount(name)
+	e.noteUnlinked(links)
 	e.warnOfACLs(name, false)
 	e.Logins, e.Removed = true, name
 	return nil

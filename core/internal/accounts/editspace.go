@@ -44,7 +44,6 @@ func (e *edit) putSpace(r *access.Request, forKeys bool) *access.Error {
 			e.warn("etcd's user root, and its roles with ranges in " + s.Path + ", can use these keys too")
 		}
 		e.warnOfProviders(owner.Name)
-		e.noteNewSpace(s.Path)
 	}
 	e.Reply.Spaces = []access.Space{withUse(&s, e.at.Nodes)}
 	return nil

@@ -57,6 +57,9 @@ func (t *Table) because(who []sdk.Identity, perm sdk.Perm, path, at string, acl 
 			return fmt.Sprintf("%sthe ACL of %s has %s:%s:%v", joined(role, "and "), at, id.Scheme, id.ID, access.Perms(entry.Perms))
 		}
 	}
+	if tree.PermitsListed(acl, who, path, perm) {
+		return "the certificate is listed as a client of etcd's keys"
+	}
 	return fmt.Sprintf("%sthe ACL of %s does not grant %s to the user", joined(role, "but "), at, name)
 }
 

@@ -30,6 +30,11 @@ type Server struct {
 
 	// WhyRefused returns why the member would refuse an operation that roles and the ACL allow, or "".
 	WhyRefused func(who []sdk.Identity, op *sdk.Op) string
+
+	// KeepsLease answers Can for a frontend of keys, which asks about the node of a lease.
+	KeepsLease func(who []sdk.Identity, root sdk.KeyRoot, path string) bool
+
+	Listed Listed
 }
 
 // Answer answers a request that changes nothing. The reply shares lists with the table.
@@ -37,6 +42,8 @@ func (t *Table) Answer(nodes *tree.Tree, who []sdk.Identity, r *access.Request, 
 	q := &query{Table: t, Request: r, nodes: nodes, who: who, caller: t.Caller(who)}
 	var err *access.Error
 	switch {
+	case r.Keys != "" && r.Do == access.Can && sdk.Below(r.Path, sdk.LeasesRoot):
+		q.reply.Decision = &access.Decision{Allowed: server.KeepsLease(who, r.Keys, r.Path)}
 	case r.Keys != "":
 		err = q.answerOfKeys()
 	case r.Do == access.Self:
@@ -174,7 +181,7 @@ func (q *query) can(server Server) *access.Error {
 		if a := q.accounts[q.Name]; a != nil { // it may have no credential yet
 			q.Table = q.withCredential(a, who[1].ID)
 		}
-		who = q.Complete(who, server.IsSuper)
+		who = server.Listed.Mark(q.Table, q.Complete(who, server.IsSuper))
 	}
 	if right := access.Right(q.Operation); slices.Contains(access.AllRights(), right) {
 		if q.Path != "" {

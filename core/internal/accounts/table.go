@@ -48,8 +48,8 @@ type head struct {
 	// FirstLevel is the feature level at the first change, or 0 if that was below feature.LoginStreams.
 	FirstLevel feature.Level `json:"first_level,omitempty"`
 
-	// SpacesAdded has the zxid of each space by its path, from feature.SpaceBounds on. A change replaces the map.
-	SpacesAdded map[string]int64 `json:"spaces_added,omitempty"`
+	// Unlinked has the identities that have lost their account, the oldest first; see unlinked.go. A change replaces the list.
+	Unlinked []sdk.Identity `json:"unlinked,omitempty"`
 
 	RuleVersions *ruleVersions `json:"rule_versions,omitempty"`
 

@@ -101,7 +101,7 @@ func (m *Machine) recordAuthors(who []sdk.Identity, effects []tree.Effect) []tre
 }
 
 func (m *Machine) recordAuthor(rule string, who []sdk.Identity, effects []tree.Effect) []tree.Effect {
-	logins := slices.DeleteFunc(slices.Clone(who), func(id sdk.Identity) bool {
+	logins := slices.DeleteFunc(slices.Clone(tree.WithoutListedMarks(who)), func(id sdk.Identity) bool {
 		return id.Scheme == sdk.SchemeCredential || id.Scheme == sdk.SchemeSuper // that of a role is valid only with its credential
 	})
 	actor := tree.Actor{Identities: append(logins, sdk.Super)} // the limit of a token would hold for it too

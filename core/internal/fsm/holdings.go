@@ -97,6 +97,15 @@ func (s *State) LeaseUser(who []sdk.Identity) string {
 	}
 }
 
+// WhyNoLease returns the limit of a user or a group that keeps a client from getting one more lease, or "".
+func (s *State) WhyNoLease(who []sdk.Identity, capacity int64) string {
+	reason := s.Holdings.WhyNoLease(s.LeaseUser(who), capacity)
+	if reason != "" && accounts.SparedLeaseLimits(s.Accounts, who) {
+		return ""
+	}
+	return reason
+}
+
 // checkLeaseRoom refuses a lease for which others have taken the room meanwhile, or that the reserve keeps out.
 func (m *Machine) checkLeaseRoom(t *txn.Txn) *sdk.Refusal {
 	last := len(t.Guards) - 1
@@ -104,7 +113,7 @@ func (m *Machine) checkLeaseRoom(t *txn.Txn) *sdk.Refusal {
 		return nil
 	}
 	user := m.LeaseUser(t.Identities)
-	reason := cmp.Or(m.Holdings.WhyNoLease(user, t.Guards[last].Zxid), m.Storage().WhyNoLease(user))
+	reason := cmp.Or(m.WhyNoLease(t.Identities, t.Guards[last].Zxid), m.Storage().WhyNoLease(user))
 	if reason == "" {
 		return nil
 	}
@@ -125,7 +134,7 @@ func (m *Machine) noteLease(who []sdk.Identity, id int64) {
 func (m *Machine) noteAttached(who []sdk.Identity, op *sdk.Op) {
 	attach := func(lease int64) {
 		if lease != 0 {
-			m.Holdings.Attach(lease, accounts.AccountOf(accounts.CredentialOf(who)))
+			m.Holdings.Attach(lease, m.LeaseUser(who))
 		}
 	}
 	switch op.Kind {

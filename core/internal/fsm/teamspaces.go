@@ -1,9 +1,9 @@
 package fsm
 
 import (
-	"slices"
-
 	"github.com/grove-coordination/grove/core/internal/accounts"
+	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
@@ -17,29 +17,33 @@ func (t teamSpaces) CreatesInSpaceBelow(who []sdk.Identity, path string) bool {
 	return accounts.CreatesInSpaceBelow(t.state.Accounts, who, path)
 }
 
-// MayAttach keeps the nodes of a space off an open lease whose user has no role for them, and could not end it afterwards.
-// A lease that is older than the space and has no account may be the team's own, from before its programs logged in.
-func (t teamSpaces) MayAttach(who []sdk.Identity, lease int64, path string) bool {
-	s, root := t.state, t.RootOf(path)
-	if root == "" || sdk.IsSuper(who) {
-		return true
-	}
-	user := s.Holdings.UserOfLease(lease)
-	if accounts.LoggedIn(who, user) {
-		return true
-	}
-	_, acl, stat, _ := s.Tree.Get(leasePath(lease))
-	namesWriter := func(entry sdk.ACL) bool {
-		return entry.Perms&sdk.PermWrite != 0 && slices.Contains(who, entry.Identity) &&
-			(entry.Scheme == sdk.SchemeDigest || access.UserOf([]sdk.Identity{entry.Identity}) != "")
-	}
-	if slices.ContainsFunc(acl, namesWriter) {
-		return true
-	}
-	granted, known := accounts.GrantedTo(s.Accounts, user, path)
-	older := stat.Czxid < s.Accounts.SpacesAdded[root]
-	opened := known && !older && !accounts.IsOfKeys(user) // beside a space, an account's lease is open only at its request
-	return granted&^sdk.PermRead != 0 || opened || !known && older
+// hosts reports whether a lease is the client's own, and another user has attached nodes to it. Its nodes in the spaces of
+// teams are then guests: they take no right from the client.
+func (t teamSpaces) hosts(who []sdk.Identity, lease int64) bool {
+	s := t.state
+	return s.Holdings.IsShared(lease) && s.Holdings.UserOfLease(lease) == s.LeaseUser(who)
+}
+
+// isGuest reports whether a node on such a lease is a guest, at which the limit of the client's token has a permission.
+func (t teamSpaces) isGuest(who []sdk.Identity, path string, perm sdk.Perm) bool {
+	return t.RootOf(path) != "" && accounts.LimitsAllow(t.state.Accounts, who, path, perm)
+}
+
+// MayEvict leaves out clients without a user. They all look alike, so any stranger could end a team's lock.
+func (t teamSpaces) MayEvict(who []sdk.Identity, lease int64, path string) bool {
+	return t.hosts(who, lease) && access.UserOf(who) != "" && t.isGuest(who, path, sdk.PermDelete)
+}
+
+// KeepsLease reports whether the lease at a path is the client's own, and only guests break etcd's rule that the client may
+// write all its keys below a root.
+func (s *State) KeepsLease(who []sdk.Identity, root sdk.KeyRoot, path string) bool {
+	const puts = sdk.PermWrite | sdk.PermCreate
+	lease, _ := tree.LeaseAt(s.Tree, path)
+	t := teamSpaces{s}
+	return s.Level.Has(feature.SpaceBounds) && t.hosts(who, lease.ID) && tree.EveryLeased(s.Tree, lease.ID, func(node string) bool {
+		most, _ := s.Accounts.Rights(who, node)
+		return most&puts != 0 || !sdk.Below(node, string(root)) || t.isGuest(who, node, puts)
+	})
 }
 
 // MayAbandon lets the user of a lease end it after an owner has taken a role away. The user could also let it run out. The

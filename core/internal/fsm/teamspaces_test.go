@@ -41,10 +41,9 @@ func TestSpaceBoundsBeginAtLevel6(t *testing.T) {
 		if err := m.Accounts.Capture().Save(&saved); err != nil {
 			t.Fatal(err)
 		}
-		for _, field := range []string{"guest_roles", "spaces_added"} {
-			if has := bytes.Contains(saved.Bytes(), []byte(field)); has != want {
-				t.Errorf("level %d: the snapshot has %s: %t", level, field, has)
-			}
+		has := bytes.Contains(saved.Bytes(), []byte("guest_roles"))
+		if has != want {
+			t.Errorf("level %d: the snapshot has guest_roles: %t", level, has)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -73,10 +74,12 @@ func (c *Connected) limitOf(user string, returns bool) int64 {
 	return max(share, c.sessions[user]+(spare-kept)/connectedBytes-unmeasured)
 }
 
-// hasRoom reports whether a user may connect a session. The caller holds mu.
-func (c *Connected) hasRoom(state *fsm.State, session int64, user string) bool {
-	last, _ := state.Holdings.LoginOf(session)
-	limit := c.limitOf(user, accounts.AccountOf(last.Credential) == user)
+// hasRoom reports whether a user may connect a session, which is 0 unless its client has resumed it. Below feature level 6
+// the state does not know the user of every session. The caller holds mu.
+func (c *Connected) hasRoom(state *fsm.State, resumed int64, user string) bool {
+	last, owned := state.Holdings.LoginOf(resumed)
+	unknown := resumed != 0 && !owned && !state.Level.Has(feature.UserLimits)
+	limit := c.limitOf(user, unknown || accounts.AccountOf(last.Credential) == user)
 	return limit == 0 || c.sessions[user] < limit
 }
 
@@ -97,7 +100,7 @@ func (c *Connected) admit(state *fsm.State, s *Session, who []sdk.Identity, rese
 	user := limitedUser(state, who)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	admitted := (c.users[s] == user || c.hasRoom(state, s.id, user)) && reserveInCluster()
+	admitted := (c.users[s] == user || c.hasRoom(state, s.resumed, user)) && reserveInCluster()
 	if admitted {
 		c.move(s, user)
 	}

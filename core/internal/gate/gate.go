@@ -28,6 +28,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/backpressure"
 	"github.com/grove-coordination/grove/core/internal/compound"
 	"github.com/grove-coordination/grove/core/internal/contention"
@@ -61,6 +62,8 @@ type Config struct {
 
 	// IsSuper reports whether the configuration makes an identity a superuser.
 	IsSuper func(sdk.Identity) bool
+	// Listed finds the certificates that have etcd's keys.
+	Listed accounts.Listed
 	// HasSuper reports whether this server has a superuser.
 	HasSuper func() bool
 	// Shortage returns why the cluster has no room for more data, or "".

@@ -27,7 +27,7 @@ func (s *Session) checkLeases(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 		return nil
 	}
 	capacity := s.cfg.Capacity()
-	reason := store.Get(s.cfg.Store, func(state *fsm.State) string { return state.Holdings.WhyNoLease(state.LeaseUser(who), capacity) })
+	reason := store.Get(s.cfg.Store, func(state *fsm.State) string { return state.WhyNoLease(who, capacity) })
 	if reason == "" {
 		return nil
 	}

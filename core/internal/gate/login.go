@@ -67,7 +67,7 @@ func (s *Session) Identify(given []sdk.Identity) ([]sdk.Identity, bool) {
 }
 
 func (g *Gate) complete(state *fsm.State, given []sdk.Identity) []sdk.Identity {
-	return slices.Clip(state.Accounts.Complete(login.WithoutLocal(given), g.cfg.IsSuper))
+	return slices.Clip(g.cfg.Listed.Mark(state.Accounts, state.Accounts.Complete(login.WithoutLocal(given), g.cfg.IsSuper)))
 }
 
 // Welcome takes note that a connection has got the identities who, which Identify has returned for given. The caller

@@ -34,6 +34,7 @@ type Session struct {
 	client   *Client
 	own      bool // the client ends with the session
 	id       int64
+	resumed  int64  // id if the session is older than the connection, or 0
 	plugin   string // that has opened the session; "" for a built-in frontend
 	readOnly bool
 	end      func(why error)
@@ -88,7 +89,7 @@ func (g *Gate) Open(login *sdk.Login, info sdk.SessionInfo) *Session {
 	s := &Session{
 		cfg: &g.cfg, client: c, own: !given, id: info.ID, plugin: login.Frontend, readOnly: info.ReadOnly,
 		work: c.account.Hold(), replies: c.account.Hold(), watches: c.account.Hold(),
-		require: login.Require, anyKeyUser: login.AnyKeyUser,
+		require: login.Require, anyKeyUser: login.AnyKeyUser, resumed: login.SessionID,
 	}
 	s.stranger.Store(!s.require.Admits(nil))
 	return s

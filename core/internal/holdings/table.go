@@ -122,7 +122,10 @@ func (t *Table) UserOfLease(id int64) string {
 	return ""
 }
 
-// Attach records that a user, or with "" a client without an account, has attached a node to a lease.
+// IsShared reports whether a client other than its user has attached a node to a lease.
+func (t *Table) IsShared(id int64) bool { return t.leases[id].shared }
+
+// Attach records that a user, or with "" a client without one, has attached a node to a lease.
 func (t *Table) Attach(id int64, user string) {
 	if l, owned := t.leases[id]; owned && l.user.User != user {
 		l.shared = true

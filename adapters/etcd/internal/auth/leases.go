@@ -2,6 +2,7 @@ package auth
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"slices"
 	"strconv"
@@ -12,13 +13,14 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // leaseReader applies etcd's rule for leases, which have no owner: a caller may renew a lease, or attach a key to it, if it
 // may write all keys of the lease. Listing them needs read. The cluster itself checks a revocation.
 //
 // For its own lease, an account needs only one of the keys. Otherwise an owner that takes a role from it would end its
-// keys in other spaces too.
+// keys in other spaces too. Nor do the keys count that a team has attached to the caller's lease.
 type leaseReader struct {
 	root    sdk.KeyRoot
 	session *sdk.ReopeningCaller // of a superuser, which sees all keys; it never waits behind a write
@@ -54,7 +56,8 @@ func (l leaseReader) check(ctx context.Context, c *Caller, request any) error {
 	slices.Sort(ids)
 	for _, id := range slices.Compact(ids) {
 		paths, err := l.children(ctx, sdk.Op{Kind: sdk.OpGetLease, Lease: id, Version: sdk.AnyVersion})
-		if err == nil && !l.allow(c.Rights(), paths, perms) && !isPrivateAndInUse(ctx, c, id, paths) {
+		if err == nil && !l.allow(c.Rights(), paths, perms) && !isPrivateAndInUse(ctx, c, id, paths) &&
+			(perms == sdk.PermRead || !l.keeps(ctx, c, id)) {
 			err = c.Check(ctx, func(r *Rights) bool { return l.allow(r, paths, perms) })
 		}
 		if err != nil {
@@ -81,6 +84,22 @@ func isPrivateAndInUse(ctx context.Context, c *Caller, id int64, paths []string)
 	withoutLogin := store.WithSessions(ctx, nil)
 	replies, err := c.guard.store.Read(withoutLogin, sdk.Op{Kind: sdk.OpGetLease, Lease: id, Limit: -1})
 	return err == nil && replies[0].Code == sdk.CodeNoAuth
+}
+
+// keeps asks the cluster whether a lease is the caller's, and the keys that it may not write are those of teams that have
+// joined the lease. An older server refuses the question.
+func (l leaseReader) keeps(ctx context.Context, c *Caller, id int64) bool {
+	if c.refusal != nil {
+		return false
+	}
+	question := access.Request{Do: access.Can, Keys: l.root, Path: sdk.JoinPath(sdk.LeasesRoot, strconv.FormatInt(id, 10))}
+	replies, err := c.guard.store.Read(ctx, sdk.Op{Kind: sdk.OpReconfig, Members: new(question.Reshape())})
+	if err != nil {
+		return false
+	}
+	var reply access.Reply
+	err = json.Unmarshal(replies[0].Result.Data, &reply)
+	return err == nil && reply.Decision != nil && reply.Decision.Allowed
 }
 
 // children returns the nodes of a lease, or the children of a node. What does not exist has none.

@@ -51,7 +51,7 @@ func (n namer) client(a *core.Audited) (users, address, claims string) {
 	var verified, claimed []string
 	for _, id := range a.Who {
 		switch {
-		case id == sdk.Anyone, id.Scheme == sdk.SchemeCredential:
+		case id.Scheme == sdk.Anyone.Scheme, id.Scheme == sdk.SchemeCredential:
 		case slices.Contains(a.Claimed, id):
 			if len(claimed) < maxClaims {
 				claimed = append(claimed, n.claim(id))

@@ -22,9 +22,10 @@ type Set struct {
 	super     []sdk.Identity
 	digest    digest.Algorithm
 	sasl      config.SASL
-	clients   *portConfig // nil if no port for clients has TLS
-	peers     *peerConfig // nil if the members use no TLS
-	edition   uint64      // see Store.Edition
+	clients   *portConfig       // nil if no port for clients has TLS
+	peers     *peerConfig       // nil if the members use no TLS
+	listed    map[string]string // see readListed
+	edition   uint64            // see Store.Edition
 }
 
 // Read reads all files that cfg names for logins and TLS. Its error names the key at fault.
@@ -38,6 +39,10 @@ func Read(cfg *config.Config, log *slog.Logger) (_ *Set, err error) {
 		s.passwords[u.Name] = u.Password
 	}
 	s.super = cfg.Superusers(s.Users)
+	s.listed, err = readListed(cfg)
+	if err != nil {
+		return nil, err
+	}
 	if s.Kerberos, err = cfg.KerberosKeys(); err != nil {
 		return nil, err
 	}
