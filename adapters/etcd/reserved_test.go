@@ -6,11 +6,14 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/budget"
 	"github.com/grove-coordination/grove/sdk/simtest"
@@ -64,6 +67,54 @@ func TestAReadWithoutMemoryAllocatesNoResult(t *testing.T) {
 				t.Errorf("%s allocates %d bytes, and %d without memory: %v", name, whole, refused, err)
 			}
 		}
+	})
+}
+
+func TestEventsAreReservedBeforeTheyAreCollected(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		node := openNode(t)
+		serve(t, node, nil).putLongKeys("a")
+		err := budget.Do(t.Context(), fullMemory{}, func(ctx context.Context) error {
+			_, err := node.KeyEventPage(ctx, "/etcd", sdk.KeyPrefix(""), 1, 0)
+			return err
+		})
+		expect(t, "reading events without memory", err, sdk.ErrOverwhelmed)
+	})
+}
+
+// pageCounter counts the pages with events that its node has built.
+type pageCounter struct {
+	*core.Node
+	pages atomic.Int64
+}
+
+func (c *pageCounter) KeyEventPage(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from, offset int64) (sdk.KeyEventPage, error) {
+	page, err := c.Node.KeyEventPage(ctx, root, span, from, offset)
+	if len(page.Events) > 0 {
+		c.pages.Add(1)
+	}
+	return page, err
+}
+
+// The connection has room for the events of one stream at a time.
+func TestWatchersOfThePastWaitWithoutEventsAndMissNone(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		node := &pageCounter{Node: openNode(t)}
+		f, last := serve(t, node, smallBudget), int64(0)
+		for i := range 10 {
+			last = f.put(fmt.Sprint(i), strings.Repeat("x", 70<<10), 0)
+		}
+		n := f.neighbour()
+		streams := []watchStream{n.watch(1), n.watch(1), n.watch(1), n.watch(1)}
+		synctest.Wait()
+		expect(t, "pages before the client reads", node.pages.Load(), 1)
+		var reading sync.WaitGroup
+		for _, stream := range streams {
+			reading.Go(func() { expect(t, "events", len(stream.until(last)), 10) })
+		}
+		reading.Wait()
+		synctest.Wait()
+		expect(t, "bytes in work", f.metric("etcd_client_bytes", "work"), 0)
 	})
 }
 

@@ -2,6 +2,7 @@ package http
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"math"
 	"net"
@@ -10,7 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/adapters/internal/jsonsize"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/budget"
 )
 
 const (
@@ -73,6 +76,28 @@ func (a *account) work(ctx context.Context, extra int) error {
 	a.charging.Lock()
 	defer a.charging.Unlock()
 	return a.set(ctx, sdk.ForWork, a.kept, max(a.extra, extra))
+}
+
+// reserveJSON waits until the request has the memory to encode a value. It refuses only a value whose JSON alone exceeds one
+// client's limit.
+func (a *account) reserveJSON(ctx context.Context, value any) error {
+	size := jsonsize.Of(value)
+	if size < eventChunk { // requestCost covers it
+		return nil
+	}
+	a.charging.Lock()
+	defer a.charging.Unlock()
+	total := max(min(a.kept+jsonsize.Copies*size, budget.LimitOf(a.hold)), requestCost+size)
+	return a.set(ctx, sdk.ForWork, a.kept, max(a.extra, total-a.kept))
+}
+
+// marshal works like json.Marshal after reserveJSON.
+func (a *account) marshal(ctx context.Context, value any) ([]byte, error) {
+	err := a.reserveJSON(ctx, value)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(value)
 }
 
 // Reserve implements budget.Reserver.

@@ -2,7 +2,6 @@ package http
 
 import (
 	"bytes"
-	"encoding/json"
 
 	"github.com/grove-coordination/grove/adapters/http/internal/lock"
 	"github.com/grove-coordination/grove/sdk"
@@ -53,11 +52,14 @@ func (l locks) observe(c *call, path string) (any, error) {
 			if err := c.account.charge(ctx, sdk.ForWork, replyFactor*len(h.Data)); err != nil {
 				return err
 			}
+			state, err := c.account.marshal(ctx, stateOf(path, h))
+			if err != nil {
+				return err
+			}
 			if last == nil {
 				c.beginEvents()
 			}
-			state, _ := json.Marshal(stateOf(path, h)) // texts and numbers always marshal
-			event := ":\n\n"                           // a comment keeps the connection in use
+			event := ":\n\n" // a comment keeps the connection in use
 			if !bytes.Equal(state, last) {
 				if err := c.account.keep(ctx, sdk.ForWork, len(state)-len(last)); err != nil {
 					return err

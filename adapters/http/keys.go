@@ -2,6 +2,7 @@ package http
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"net/http"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/budget"
 )
 
 const (
@@ -100,8 +102,7 @@ type keyLister struct {
 func (l *keyLister) fill(span sdk.KeySpan, limit int) (more bool, _ error) {
 	visited := 0
 	for range mostKeyReads {
-		get := sdk.KeyStep{Kind: sdk.KeyGet, Span: span, Query: sdk.KeyQuery{Limit: searchNodes, NoData: true}}
-		result, err := sdk.Complete(l.host).ReadKeys(l.call.ctx, l.reach.root, 0, &sdk.KeyTxn{Then: []sdk.KeyStep{get}})
+		result, err := l.readNames(span)
 		if errors.Is(err, sdk.CodeNoNode) { // the root is an ordinary node
 			return false, nil
 		} else if err != nil {
@@ -127,6 +128,21 @@ func (l *keyLister) fill(span sdk.KeySpan, limit int) (more bool, _ error) {
 		}
 	}
 	return true, nil
+}
+
+// readNames returns the first keys of a span, in the memory of the request. If they do not fit, it asks for fewer.
+func (l *keyLister) readNames(span sdk.KeySpan) (result *sdk.KeyResult, err error) {
+	for limit := int64(searchNodes); ; limit = max(limit/8, 1) {
+		get := sdk.KeyStep{Kind: sdk.KeyGet, Span: span, Query: sdk.KeyQuery{Limit: limit, NoData: true}}
+		err = budget.Do(l.call.ctx, l.call.account, func(ctx context.Context) (err error) {
+			result, err = sdk.Complete(l.host).ReadKeys(ctx, l.reach.root, 0, &sdk.KeyTxn{Then: []sdk.KeyStep{get}})
+			return err
+		})
+		_, refused := errors.AsType[*failure](err)
+		if !refused || limit == 1 || l.call.ctx.Err() != nil {
+			return result, err
+		}
+	}
 }
 
 // visit adds a key to the page if the caller may find and read it. It returns the next key to look at, or "".

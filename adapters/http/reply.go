@@ -28,7 +28,8 @@ type raw struct {
 	body        []byte
 }
 
-// replyFactor is how many bytes a request is charged for each byte that it has read, until its reply is encoded.
+// replyFactor is how many bytes a request is charged for each byte that it has read, until its reply is encoded. That
+// spares most requests a second wait in reserveJSON, during which they would hold their result.
 const replyFactor = 3
 
 // reply is an answer that is ready to be sent.
@@ -40,8 +41,6 @@ type reply struct {
 // encode makes the reply of what a handler has returned.
 func (c *call) encode(status int, body any) *reply {
 	switch body := body.(type) {
-	case created:
-		return c.encode(http.StatusCreated, body.body)
 	case *Plan:
 		body.Warnings = append(body.Warnings, c.warnings.takeTexts()...)
 	case raw:
@@ -55,13 +54,20 @@ func (c *call) encode(status int, body any) *reply {
 	return &reply{status, raw{"application/json", append(c.warnings.addTo(text), '\n')}}
 }
 
-// prepare encodes an answer, and waits until the budget has room for it. Without room a read fails. The answer to another
+// prepare waits until the budget has room for an answer, and encodes it. Without room a read fails. The answer to another
 // request says what that has changed, so it is sent anyway.
 func (c *call) prepare(status int, body any) (*reply, error) {
-	r := c.encode(status, body)
-	c.body = nil
+	if made, ok := body.(created); ok {
+		status, body = http.StatusCreated, made.body
+	}
 	ctx, cancel := context.WithTimeout(c.account.ctx, writeTimeout)
 	defer cancel()
+	err := c.account.reserveJSON(ctx, body)
+	if err != nil && c.r.Method == http.MethodGet {
+		return nil, err
+	}
+	r := c.encode(status, body)
+	c.body = nil
 	if err := c.account.finish(ctx, len(r.body)); err != nil && c.r.Method == http.MethodGet {
 		return nil, err
 	}

@@ -3,7 +3,6 @@ package http
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -48,11 +47,12 @@ func (h watches) getSnapshot(c *call, path string) (any, error) {
 	}
 	c.w.Header().Set("Content-Type", "application/json")
 	begun := false
-	err = sendSnapshot(ctx, snapshot, func(chunk []byte) error {
+	err = sendSnapshot(ctx, c.account, snapshot, func(chunk []byte) error {
 		begun = true
 		return h.sendChunk(c, chunk)
 	})
-	if !begun && errors.Is(err, sdk.ErrRevoked) {
+	_, refused := errors.AsType[*failure](err)
+	if !begun && (refused || errors.Is(err, sdk.ErrRevoked)) {
 		return nil, err
 	} else if err != nil {
 		c.log.Debug("a snapshot was not sent whole", "error", err)
@@ -82,7 +82,7 @@ func (h watches) sendChunk(c *call, chunk []byte) error {
 }
 
 // sendSnapshot writes a JSON object with one node on each line. It never holds more than a chunk and a node.
-func sendSnapshot(ctx context.Context, snapshot sdk.Snapshot, send func([]byte) error) error {
+func sendSnapshot(ctx context.Context, memory *account, snapshot sdk.Snapshot, send func([]byte) error) error {
 	var chunk bytes.Buffer
 	fmt.Fprintf(&chunk, `{"zxid":%d,"nodes":[`, snapshot.Zxid())
 	separator, batch := "\n", make([]sdk.Change, snapshotBatch)
@@ -95,7 +95,7 @@ func sendSnapshot(ctx context.Context, snapshot sdk.Snapshot, send func([]byte) 
 			return err
 		}
 		for i := range batch[:n] {
-			line, err := json.Marshal(snapshotNode{batch[i].Path, batch[i].Version, show(batch[i].Data, false)})
+			line, err := memory.marshal(ctx, snapshotNode{batch[i].Path, batch[i].Version, show(batch[i].Data, false)})
 			if err != nil {
 				return err
 			}
@@ -106,7 +106,7 @@ func sendSnapshot(ctx context.Context, snapshot sdk.Snapshot, send func([]byte) 
 				if err := send(chunk.Bytes()); err != nil {
 					return err
 				}
-				chunk.Reset()
+				chunk = bytes.Buffer{} // its memory no longer counts
 			}
 		}
 	}

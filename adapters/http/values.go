@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/grove-coordination/grove/adapters/internal/jsonsize"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -57,7 +58,7 @@ func show(data []byte, base64 bool) shown {
 	case base64 || !utf8.Valid(data):
 		return shown{Base64: data}
 	}
-	return shown{Data: string(data)}
+	return shown{Data: jsonsize.Text(data)}
 }
 
 // bytes is the data in a request. Without data, and with null, the node has no data.

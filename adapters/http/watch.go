@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/http/internal/places"
+	"github.com/grove-coordination/grove/adapters/internal/jsonsize"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -288,7 +289,10 @@ func (w *watching) sendChanges(t *sdk.Transaction) (sent bool, err error) {
 		} else {
 			w.out, sent = fmt.Appendf(w.out, changeHead, t.Zxid, t.Time, sessionID(t.Session)), true
 		}
-		text, _ := json.Marshal(seen) // strings, bytes and numbers always marshal
+		text, err := w.call.account.marshal(w.ctx, seen)
+		if err != nil {
+			return false, err
+		}
 		if w.out = append(w.out, text...); len(w.out) < eventChunk {
 			continue
 		}
@@ -325,13 +329,13 @@ func (w *watching) flush() error {
 // cost returns the bytes that it takes to encode the largest change of a transaction.
 func (w *watching) cost(t *sdk.Transaction) (largest int) {
 	for i := range t.Changes {
-		size := 64 + len(t.Changes[i].Path)
-		if w.data {
-			size += len(t.Changes[i].Data)
+		size := replyFactor * (64 + len(t.Changes[i].Path))
+		if data := t.Changes[i].Data; w.data {
+			size += max(replyFactor*len(data), jsonsize.Of(show(data, false)))
 		}
 		largest = max(largest, size)
 	}
-	return replyFactor * largest
+	return largest
 }
 
 // seen returns a change, with the data if the caller wants that, and reports whether the caller may learn of it.

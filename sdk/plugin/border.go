@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/budget"
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
 )
 
@@ -43,6 +44,8 @@ type served struct {
 
 	unused unused   // of a feed
 	unsent sdk.Hold // of a session: the messages that have left the core, and wait for the window
+
+	result *budget.Reservation // of a call of sdk.KeyReader
 }
 
 func newBorder(p packets, host sdk.Host, t *traffic, ready func(where, whyNot string)) *border {

@@ -5,15 +5,20 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/budget"
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
 )
 
-// answerKeys begins a call of sdk.KeyReader. Its last frame is the one that ask returns.
+// answerKeys begins a call of sdk.KeyReader. Its last frame is the one that ask returns. The call is a client of its
+// own at the gate, so a result that the plugin does not read ends only that call.
 func (b *border) answerKeys(ctx context.Context, id uint64, window uint32, ask func(context.Context, *served) (*pluginpb.Frame, error)) error {
 	return b.begin(ctx, id, window, func(ctx context.Context, s *served) error {
+		client := b.host.Admit(gateName, "", s.end)
+		defer client.Close()
+		s.result = &budget.Reservation{Hold: client.Hold()}
 		frame, err := ask(ctx, s)
 		if err != nil {
-			return err
+			return because(ctx, err)
 		}
 		return b.tell(ctx, s, frame)
 	})
@@ -25,7 +30,11 @@ func (b *border) readKeys(ctx context.Context, id uint64, request *pluginpb.Read
 		if txn == nil {
 			txn = new(sdk.KeyTxn)
 		}
-		result, err := b.host.ReadKeys(ctx, sdk.KeyRoot(request.GetRoot()), request.GetRevision(), txn)
+		var result *sdk.KeyResult
+		err := budget.Do(ctx, s.result, func(ctx context.Context) (err error) {
+			result, err = b.host.ReadKeys(ctx, sdk.KeyRoot(request.GetRoot()), request.GetRevision(), txn)
+			return err
+		})
 		if err != nil {
 			return nil, err
 		}
@@ -40,7 +49,11 @@ func (b *border) readKeys(ctx context.Context, id uint64, request *pluginpb.Read
 
 func (b *border) readKeyEvents(ctx context.Context, id uint64, request *pluginpb.ReadKeyEvents) error {
 	return b.answerKeys(ctx, id, request.GetWindow(), func(ctx context.Context, s *served) (*pluginpb.Frame, error) {
-		got, err := b.host.KeyEvents(ctx, sdk.KeyRoot(request.GetRoot()), keySpanOf(request.GetSpan()), request.GetFrom())
+		var got sdk.KeyEvents
+		err := budget.Do(ctx, s.result, func(ctx context.Context) (err error) {
+			got, err = b.host.KeyEvents(ctx, sdk.KeyRoot(request.GetRoot()), keySpanOf(request.GetSpan()), request.GetFrom())
+			return err
+		})
 		if err == nil {
 			err = sendKeys(ctx, b, s, got.Events, keyEventSize, keyEvent)
 		}
@@ -53,7 +66,8 @@ func sendKeys[T any](ctx context.Context, b *border, s *served, list []T, size f
 	const atOnce = 4096 // sendAll clears its list, so it gets a copy
 	frames := cargo[T]{size, func(id uint64, list []T) ([]byte, error) {
 		return encode(&pluginpb.Frame{Id: id, Body: &pluginpb.Frame_Keys{Keys: &pluginpb.Keys{Keys: each(list, convert)}}})
-	}, func(int, []T) {}}
+	}, func(int, []T) { s.result.AwaitClient() }}
+	s.result.AwaitClient()
 	for part := range slices.Chunk(list, atOnce) {
 		if err := sendAll(ctx, b, s, slices.Clone(part), frames); err != nil {
 			return err

@@ -1,12 +1,16 @@
 package revisions
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
+	"strings"
 
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/budget"
 )
 
 // A batch of events ends with the revision that passes one of these limits.
@@ -14,6 +18,11 @@ const (
 	batchBytes   = 1 << 20 // of its keys and data
 	batchEvents  = 1000
 	batchScanned = 1 << 14 // events that were looked at
+)
+
+const (
+	eventBytes = 400       // about the memory of an event in a batch and in the reply made of it, beside its key and data
+	maxCopied  = 256 << 10 // bytes of an event that a batch copies; a larger one fills much of its page
 )
 
 // extent says which revisions of a root a member has at one moment.
@@ -103,7 +112,7 @@ func (k *Archive) events(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan
 
 // collect returns the next batch of the events in a span. With splits, it ends within a revision at twice the limits.
 func (s *scan) collect(ctx context.Context, span sdk.KeySpan, x *extent, splits bool) (events []sdk.KeyEvent, err error) {
-	bytes, scanned := 0, 0
+	bytes, scanned, meter := 0, 0, budget.MeterOf(ctx)
 	err = s.run(ctx, x.revision, func(e *event) bool {
 		if e.at.part == 0 && (bytes >= batchBytes || len(events) >= batchEvents || scanned >= batchScanned) {
 			return false
@@ -119,8 +128,27 @@ func (s *scan) collect(ctx context.Context, span sdk.KeySpan, x *extent, splits 
 			found.Previous = new(e.before)
 			bytes += len(e.before.Data)
 		}
+		refused := detach(&found, meter)
 		events = append(events, found)
-		return true
+		return refused == nil
 	})
-	return events, err
+	return events, cmp.Or(err, meter.Err())
+}
+
+// detach reserves the memory of an event and of its encoded copy. It then copies a small event out of its page, because a
+// reader that waits would keep the whole page in memory.
+func detach(e *sdk.KeyEvent, meter *budget.Meter) error {
+	size := len(e.Key.Key) + len(e.Key.Data)
+	if e.Previous != nil {
+		size += len(e.Previous.Data)
+	}
+	err := meter.Add(eventBytes + 2*size)
+	if err != nil || size > maxCopied {
+		return err
+	}
+	e.Key.Key, e.Key.Data = strings.Clone(e.Key.Key), slices.Clone(e.Key.Data)
+	if e.Previous != nil {
+		e.Previous.Key, e.Previous.Data = e.Key.Key, slices.Clone(e.Previous.Data)
+	}
+	return nil
 }

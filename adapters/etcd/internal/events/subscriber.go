@@ -6,10 +6,13 @@ import (
 	"sort"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/budget"
 )
 
 // Subscriber holds the watchers of one goroutine.
 type Subscriber struct {
+	Memory budget.Reserver // in which the host reserves the events that it reads from the history; may be nil
+
 	hub  *Hub
 	wake chan struct{}
 
@@ -115,7 +118,7 @@ func (s *Subscriber) Next(ctx context.Context) (Batch, error) {
 		return batch, nil
 	}
 	w := batch.Watcher
-	history, err := s.hub.source.Events(ctx, w.span, from, 0)
+	history, err := s.readHistory(ctx, w.span, from, 0)
 	if compacted, ok := errors.AsType[*sdk.KeysCompactedError](err); ok {
 		batch.Compacted = compacted.Floor
 		return batch, nil
@@ -137,7 +140,7 @@ func (s *Subscriber) Next(ctx context.Context) (Batch, error) {
 // Rest returns the next events of the revision within which a batch has ended.
 func (s *Subscriber) Rest(ctx context.Context, before Batch) (Batch, error) {
 	batch := Batch{Watcher: before.Watcher, Revision: before.Revision}
-	history, err := s.hub.source.Events(ctx, batch.Watcher.span, batch.Revision, before.Offset)
+	history, err := s.readHistory(ctx, batch.Watcher.span, batch.Revision, before.Offset)
 	if compacted, ok := errors.AsType[*sdk.KeysCompactedError](err); ok {
 		batch.Compacted = compacted.Floor
 		return batch, nil
@@ -147,6 +150,15 @@ func (s *Subscriber) Rest(ctx context.Context, before Batch) (Batch, error) {
 	}
 	batch.Events = upTo(history.Events, batch.Revision)
 	return batch, err
+}
+
+// readHistory returns a page of the history as soon as the subscriber has the memory for it.
+func (s *Subscriber) readHistory(ctx context.Context, span sdk.KeySpan, from, offset int64) (page sdk.KeyEventPage, err error) {
+	err = budget.Do(ctx, s.Memory, func(ctx context.Context) (err error) {
+		page, err = s.hub.source.Events(ctx, span, from, offset)
+		return err
+	})
+	return page, err
 }
 
 // upTo returns the events up to a revision.

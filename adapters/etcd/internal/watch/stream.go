@@ -53,10 +53,11 @@ type watcher struct {
 }
 
 func newStream(ctx context.Context, s *Service, send func(*pb.WatchResponse) error) *stream {
-	caller := auth.CallerOf(ctx)
+	caller, subscriber := auth.CallerOf(ctx), s.Hub.Subscribe()
+	subscriber.Memory = eventMemory{client.CallOf(ctx)}
 	return &stream{
 		Service: s, call: client.CallOf(ctx), caller: caller, opening: caller.Opening(), rights: caller.Rights(), send: send,
-		subscriber: s.Hub.Subscribe(), byID: map[int64]*events.Watcher{}, watchers: map[*events.Watcher]*watcher{},
+		subscriber: subscriber, byID: map[int64]*events.Watcher{}, watchers: map[*events.Watcher]*watcher{},
 	}
 }
 
@@ -144,9 +145,14 @@ func (s *stream) remove(id int64) {
 
 // deliver sends the next batch of events.
 func (s *stream) deliver(ctx context.Context) error {
+	defer s.call.Unreserve()
 	batch, err := s.subscriber.Next(ctx)
 	if err != nil || batch.Watcher == nil {
 		return store.Failure(err)
+	}
+	err = s.subscriber.Memory.Reserve(ctx, s.watchers[batch.Watcher].responseBytes(batch.Events))
+	if err != nil {
+		return err
 	}
 	if err := s.caller.CatchUp(ctx); err != nil {
 		return err
@@ -170,9 +176,6 @@ func (s *stream) sendBatch(ctx context.Context, w *watcher, batch events.Batch) 
 	}
 	header, fragments, size := s.Cluster.Header(batch.Revision), w.request.GetFragment(), 0
 	pending := w.messages(batch.Events)
-	if batch.Offset > 0 {
-		defer s.call.Unreserve()
-	}
 	for batch.Offset > 0 {
 		if batch, err = s.subscriber.Rest(ctx, batch); err != nil {
 			return store.Failure(err)

@@ -9,6 +9,7 @@ import (
 	"io"
 	"unicode/utf8"
 
+	"github.com/grove-coordination/grove/adapters/internal/jsonsize"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -41,14 +42,14 @@ const hiddenData = "this server shows data only to clients that have logged in, 
 
 // response is the body of a reply. It describes a node, with its data for get and its children for list.
 type response struct {
-	Path     string    `json:"path"`
-	Data     *string   `json:"data,omitempty"` // the data, if it is UTF-8
-	Base64   []byte    `json:"data_base64,omitempty"`
-	Children *[]string `json:"children,omitempty"`
-	Version  int32     `json:"version"`
-	Mzxid    int64     `json:"mzxid"`
-	Mtime    int64     `json:"mtime"`
-	Owner    string    `json:"owner,omitempty"`
+	Path     string         `json:"path"`
+	Data     *jsonsize.Text `json:"data,omitempty"` // the data, if it is UTF-8
+	Base64   []byte         `json:"data_base64,omitempty"`
+	Children *[]string      `json:"children,omitempty"`
+	Version  int32          `json:"version"`
+	Mzxid    int64          `json:"mzxid"`
+	Mtime    int64          `json:"mtime"`
+	Owner    string         `json:"owner,omitempty"`
 
 	Warnings []sdk.Warning `json:"warnings,omitempty"`
 }
@@ -103,7 +104,7 @@ func (h *handler) get(body []byte) (any, *failure) {
 	switch {
 	case result.Data == nil:
 	case utf8.Valid(result.Data):
-		a.Data = new(string(result.Data))
+		a.Data = new(jsonsize.Text(result.Data))
 	default:
 		a.Base64 = result.Data
 	}

@@ -12,8 +12,10 @@ import (
 	"github.com/nats-io/nats.go/micro"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/grove-coordination/grove/adapters/internal/jsonsize"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/queue"
+	"github.com/grove-coordination/grove/adapters/nats/internal/replies"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -40,6 +42,7 @@ type Config struct {
 	Host       sdk.Host
 	Visibility message.Visibility
 	Outages    *sdk.OutageSignal // says when other members must get these requests; may be nil
+	Memory     replies.Memory    // for the replies to get and list
 
 	// OneLogin makes a small service for the clients of one login, which Host adds to the sessions. It leaves the status and
 	// $SRV to the service of all clients.
@@ -140,11 +143,16 @@ func (s *service) statusReceiver(status func() any) nats.MsgHandler {
 func (s *service) receiver(ctx context.Context, name string, answer endpoint) nats.MsgHandler {
 	count := s.directory.add(name, s.Prefix+"."+name)
 	full := &failure{sdk.CodeSystemError, queue.ErrFull.Error()}
-	refusal := ErrorReply(full.Code, full.Text)
+	refusal, reads := ErrorReply(full.Code, full.Text), name == "get" || name == "list"
 	return func(m *nats.Msg) {
 		serve := func() {
 			started := time.Now()
 			reply, failed := s.serve(ctx, m, answer)
+			if reads && failed == nil { // the reply to a write must not fail
+				memory := s.Memory.Begin()
+				defer memory.Free()
+				failed = reserve(ctx, memory, reply)
+			}
 			err := respond(m, reply, failed)
 			count(time.Since(started), err)
 		}
@@ -155,7 +163,7 @@ func (s *service) receiver(ctx context.Context, name string, answer endpoint) na
 			count(0, full)
 		}
 		r := queue.Request{Msg: m, Serve: serve, Refuse: refuse}
-		if name != "get" && name != "list" {
+		if !reads {
 			r.Scope = func() string { return scopeOf(m.Data) }
 		}
 		s.requests.Add(r)
@@ -175,6 +183,15 @@ func (s *service) serve(ctx context.Context, m *nats.Msg, answer endpoint) (any,
 	callers, giveBack := s.sessions.Borrow(queue.ClientOf(m))
 	defer giveBack()
 	return answer(&handler{ctx: ctx, host: s.Host, session: &session{callers: callers}, visibility: s.Visibility, account: s.OneLogin}, m.Data)
+}
+
+// reserve waits for the memory in which a reply is encoded.
+func reserve(ctx context.Context, memory *replies.Reply, reply any) *failure {
+	err := memory.Reserve(ctx, replies.Copies*jsonsize.Of(reply))
+	if err != nil {
+		return &failure{sdk.CodeSystemError, err.Error()}
+	}
+	return nil
 }
 
 // respond sends a failure, or else a reply as JSON. If NATS rejects the reply, it sends that as a failure. It returns the

@@ -9,7 +9,9 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/grove-coordination/grove/adapters/internal/jsonsize"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/replies"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -45,13 +47,13 @@ type OfLogin interface {
 
 // node is an element of page.Nodes. Its keys are those of a message with a JSON body.
 type node struct {
-	Path      string  `json:"path"`
-	Version   int32   `json:"version"`
-	Owner     string  `json:"owner,omitempty"`
-	Data      *string `json:"data,omitempty"`
-	Base64    []byte  `json:"data_base64,omitempty"`
-	Truncated bool    `json:"data_truncated,omitempty"`
-	Withheld  bool    `json:"data_withheld,omitempty"`
+	Path      string         `json:"path"`
+	Version   int32          `json:"version"`
+	Owner     string         `json:"owner,omitempty"`
+	Data      *jsonsize.Text `json:"data,omitempty"`
+	Base64    []byte         `json:"data_base64,omitempty"`
+	Truncated bool           `json:"data_truncated,omitempty"`
+	Withheld  bool           `json:"data_withheld,omitempty"`
 }
 
 // reader divides an open snapshot into pages.
@@ -71,7 +73,7 @@ type reader struct {
 func (r *reader) done() bool { return r.ended && len(r.unsent) == 0 }
 
 // nextPage returns the next page, whose nodes have at most limit bytes.
-func (r *reader) nextPage(ctx context.Context, limit int) (page, error) {
+func (r *reader) nextPage(ctx context.Context, memory *replies.Reply, limit int) (page, error) {
 	p, size := r.head, 0
 	p.Nodes = []json.RawMessage{}
 	for range pageNodes {
@@ -79,7 +81,12 @@ func (r *reader) nextPage(ctx context.Context, limit int) (page, error) {
 			return p, err
 		}
 		if c := &r.unsent[0]; r.includes(c.Path) {
-			text, err := r.encode(c, limit)
+			n := r.nodeOf(c)
+			err := memory.Reserve(ctx, replies.Copies*(size+jsonsize.Of(n)))
+			if err != nil {
+				return p, err
+			}
+			text, err := encode(n, c, limit)
 			if err != nil {
 				return p, err
 			}
@@ -105,16 +112,21 @@ func (r *reader) fill(ctx context.Context) error {
 	return nil
 }
 
-// encode returns a node as JSON of at most limit bytes. It truncates data that do not fit.
-func (r *reader) encode(c *sdk.Change, limit int) ([]byte, error) {
+// nodeOf returns what the client may see of a node.
+func (r *reader) nodeOf(c *sdk.Change) node {
 	n := node{Path: c.Path, Version: c.Version, Owner: message.SessionID(c.Owner), Withheld: !r.visibility.Shows(!c.Private)}
 	switch {
 	case n.Withheld || c.Data == nil:
 	case utf8.Valid(c.Data):
-		n.Data = new(string(c.Data))
+		n.Data = new(jsonsize.Text(c.Data))
 	default:
 		n.Base64 = c.Data
 	}
+	return n
+}
+
+// encode returns the node of a change as JSON of at most limit bytes. It truncates data that do not fit.
+func encode(n node, c *sdk.Change, limit int) ([]byte, error) {
 	text := mustMarshal(n)
 	if len(text) > limit && !n.Withheld { // base64 may be shorter than escaped text
 		n.Data, n.Base64, n.Truncated = nil, nil, true

@@ -15,6 +15,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/queue"
+	"github.com/grove-coordination/grove/adapters/nats/internal/replies"
 	"github.com/grove-coordination/grove/adapters/nats/internal/service"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -42,6 +43,7 @@ type Config struct {
 	OneLogin   bool // the clients have one login, and may keep only one snapshot open, so that other logins get theirs
 
 	Outages *sdk.OutageSignal // says when other members must get the requests; may be nil
+	Memory  replies.Memory    // for the pages
 
 	// StreamEnd returns the last sequence number of the stream named Stream, and the zxid there. It is nil without JetStream.
 	StreamEnd func(ctx context.Context) (sequence uint64, zxid int64, err error)
@@ -191,7 +193,8 @@ func (s *server) sendPage(ctx context.Context, request *nats.Msg, r *reader) {
 	started := time.Now()
 	reading, cancel := context.WithTimeout(ctx, pageTimeout)
 	defer cancel()
-	p, err := r.nextPage(reading, int(s.conn.MaxPayload())-len(mustMarshal(r.head))-len(s.pages)-replyReserve)
+	memory := s.Memory.Begin()
+	p, err := r.nextPage(reading, memory, int(s.conn.MaxPayload())-len(mustMarshal(r.head))-len(s.pages)-replyReserve)
 	switch {
 	case err != nil || r.done():
 		_ = r.source.Close() // the page is complete, or err says why not
@@ -207,6 +210,7 @@ func (s *server) sendPage(ctx context.Context, request *nats.Msg, r *reader) {
 	} else {
 		_ = request.Respond(mustMarshal(p)) // without a connection, the client's request times out
 	}
+	memory.Free()
 	select {
 	case <-time.After(time.Since(started)):
 	case <-reading.Done():

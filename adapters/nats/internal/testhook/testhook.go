@@ -1,10 +1,12 @@
-// Package testhook has the two variables through which package natstest gives the adapter a network in memory. Both are nil
+// Package testhook has the variables through which tests give the adapter a network in memory, and a budget. All are nil
 // in the product. They need no lock, because they change only while no adapter runs.
 package testhook
 
 import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
+
+	"github.com/grove-coordination/grove/sdk/budget"
 )
 
 var (
@@ -13,4 +15,7 @@ var (
 
 	// Dialer connects to an external server.
 	Dialer nats.CustomDialer
+
+	// Replies is the memory for the replies to accounts.
+	Replies *budget.Budget
 )

@@ -16,11 +16,14 @@ import (
 	"github.com/nats-io/nats.go"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/grove-coordination/grove/adapters/internal/jsonsize"
 	"github.com/grove-coordination/grove/adapters/nats/internal/fanout"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/queue"
+	"github.com/grove-coordination/grove/adapters/nats/internal/replies"
 	"github.com/grove-coordination/grove/adapters/nats/internal/service"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/budget"
 )
 
 const (
@@ -57,7 +60,7 @@ type page struct {
 type pageMessage struct {
 	Subject string            `json:"subject"`
 	Headers map[string]string `json:"headers"`
-	Body    *string           `json:"body,omitempty"`
+	Body    *jsonsize.Text    `json:"body,omitempty"`
 	Base64  []byte            `json:"body_base64,omitempty"`
 }
 
@@ -79,7 +82,11 @@ func (w *view) startFollow(conn *nats.Conn) (stop func(), err error) {
 			return
 		}
 		q, at, err := parseFollow(m.Data)
-		answer := func() { _ = m.RespondMsg(w.answerFollow(q, at)) } // the client may have gone
+		answer := func() {
+			memory := w.memory.Begin()
+			defer memory.Free()
+			_ = m.RespondMsg(w.answerFollow(memory, q, at)) // the client may have gone
+		}
 		refuse := func() {
 			text := fmt.Sprintf("%d requests to follow with this login of %v are waiting, which is the limit", maxFollowing, w.owner)
 			_ = m.RespondMsg(service.ErrorReply(sdk.CodeSystemError, text))
@@ -108,18 +115,22 @@ func (w *view) startFollow(conn *nats.Conn) (stop func(), err error) {
 	return stop, nil
 }
 
-// answerFollow returns the reply to a request.
-func (w *view) answerFollow(q followRequest, at *message.Position) *nats.Msg {
+// answerFollow returns the reply to a request. Without memory for its page, it drops that, waits, and reads it again.
+func (w *view) answerFollow(memory budget.Reserver, q followRequest, at *message.Position) *nats.Msg {
 	var p page
 	status, err := w.statusOrEnd()
-	switch {
-	case err != nil:
-		err = fmt.Errorf("status: %w", err)
-	case q.Path != "":
-		p, err = w.readForCopy(q, *at, status)
-	default:
-		p, err = w.readPage(w.life, q, *cmp.Or(at, new(message.After(status.Zxid))), status.Last)
+	if err != nil {
+		return service.ErrorReply(sdk.CodeConnectionLoss, "status: "+err.Error())
 	}
+	err = budget.Do(w.life, memory, func(ctx context.Context) (err error) {
+		if q.Path != "" {
+			p, err = w.readForCopy(ctx, q, *at, status)
+		} else {
+			p, err = w.readPage(ctx, q, *cmp.Or(at, new(message.After(status.Zxid))), status.Last)
+		}
+		q.WaitMS = min(q.WaitMS, searchTime.Milliseconds()) // a further attempt holds memory from its start
+		return err
+	})
 	if err != nil {
 		return service.ErrorReply(sdk.CodeConnectionLoss, err.Error())
 	}
@@ -139,7 +150,7 @@ func (w *view) statusOrEnd() (sdk.Status, error) {
 }
 
 // readForCopy returns a page that was read with the rights of the copy's snapshot, or a gap if the login has others now.
-func (w *view) readForCopy(q followRequest, at message.Position, status sdk.Status) (page, error) {
+func (w *view) readForCopy(ctx context.Context, q followRequest, at message.Position, status sdk.Status) (page, error) {
 	if status.Zxid < at.Zxid {
 		return page{}, fmt.Errorf("this member has not reached zxid %d: ask again", at.Zxid)
 	}
@@ -149,10 +160,10 @@ func (w *view) readForCopy(q followRequest, at message.Position, status sdk.Stat
 	}
 	unmoved := page{After: formatPosition(at), Messages: []json.RawMessage{}}
 	if rights.digest != q.Rights {
-		unmoved.Messages = append(unmoved.Messages, encode(w.Format.Gap(at.ResumeAfter(), status.Zxid, false).NATS()))
+		unmoved.Messages = append(unmoved.Messages, mustMarshal(elementOf(w.Format.Gap(at.ResumeAfter(), status.Zxid, false).NATS())))
 		return unmoved, nil
 	}
-	ctx, cancel := context.WithCancel(w.life)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(rights.period, cancel)()
 	p, err := w.readPage(ctx, q, at, status.Last)
@@ -258,26 +269,32 @@ func (w *view) readPage(ctx context.Context, q followRequest, at message.Positio
 		if msg.Header.Get(message.HeaderPath) != "" && !server.SubjectMatchesFilter(msg.Subject, q.Subject) {
 			continue
 		}
-		text := encode(msg)
-		if size += len(text); size > pageBytes && len(p.Messages) > 0 {
+		element := elementOf(msg)
+		length := jsonsize.Of(element)
+		size += length
+		if size > pageBytes && len(p.Messages) > 0 {
 			return p, nil
 		}
-		p.Messages = append(p.Messages, text)
+		err = budget.MeterOf(ctx).Add(replies.Copies * length)
+		if err != nil {
+			return page{}, err
+		}
+		p.Messages = append(p.Messages, mustMarshal(element))
 	}
 }
 
-// encode returns a message as an element of a page.
-func encode(msg *nats.Msg) []byte {
+// elementOf returns a message as an element of a page.
+func elementOf(msg *nats.Msg) pageMessage {
 	m := pageMessage{Subject: msg.Subject, Headers: make(map[string]string, len(msg.Header))}
 	for key := range msg.Header {
 		m.Headers[key] = msg.Header.Get(key)
 	}
 	if len(msg.Data) <= maxText && utf8.Valid(msg.Data) {
-		m.Body = new(string(msg.Data))
+		m.Body = new(jsonsize.Text(msg.Data))
 	} else {
 		m.Base64 = msg.Data
 	}
-	return mustMarshal(m)
+	return m
 }
 
 func mustMarshal(v any) []byte {

@@ -51,6 +51,7 @@ type view struct {
 func newView(ctx context.Context, c Config, who []sdk.Identity) *view {
 	w := &view{Config: c, host: &loginHost{Host: c.Host, who: who}, account: spaces.AccountOf(who), clients: map[uint64]struct{}{}, ready: make(chan struct{})}
 	w.owner, w.streamsChanged = share.Owner{User: access.UserOf(who)}, make(chan struct{}, 1)
+	w.memory.User = w.owner.User
 	w.life, w.end = context.WithCancelCause(ctx)
 	return w
 }
@@ -217,12 +218,12 @@ func (w *view) startRequests(server *embedded.Server, conn *nats.Conn) error {
 	}
 	if err == nil && w.Requests {
 		err = keep(service.Start(w.life, conn, service.Config{
-			Prefix: w.Service, Requests: true, Host: w.host, Visibility: message.ShowAll, OneLogin: true,
+			Prefix: w.Service, Requests: true, Host: w.host, Visibility: message.ShowAll, OneLogin: true, Memory: w.memory,
 		}))
 	}
 	if err == nil && w.Snapshots != nil {
 		c := *w.Snapshots
-		c.Host, c.OneLogin = w.host, true
+		c.Host, c.OneLogin, c.Memory = w.host, true, w.memory
 		err = keep(snapshot.Start(w.life, conn, c))
 	}
 	return err

@@ -1,6 +1,7 @@
 package views
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +17,9 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/fanout"
 	"github.com/grove-coordination/grove/adapters/nats/internal/fence"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/replies"
 	"github.com/grove-coordination/grove/adapters/nats/internal/snapshot"
+	"github.com/grove-coordination/grove/adapters/nats/internal/testhook"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
@@ -53,6 +56,7 @@ type Config struct {
 	Hub         *fanout.Hub
 	subscribers *fanout.Subscribers    // set by New
 	idleStreams *consumers.IdleStreams // likewise
+	memory      replies.Memory         // likewise; a view sets the user
 
 	Log *slog.Logger
 }
@@ -76,6 +80,7 @@ type Views struct {
 func New(c Config, server *embedded.Server) *Views {
 	c.subscribers = fanout.NewSubscribers(c.Hub, server.Subscriptions(), c.Format)
 	c.idleStreams = &consumers.IdleStreams{Inspector: c.Consumers}
+	c.memory.Budget = cmp.Or(testhook.Replies, replies.NewBudget())
 	v := &Views{config: c, server: server, byLogin: map[string]*view{}, byClient: map[uint64]*view{}, checked: make(chan struct{})}
 	v.life, v.end = context.WithCancelCause(context.Background())
 	if c.Consumers != nil {

@@ -50,7 +50,7 @@ var rules = []rule{
 	{rooms: []string{"sdk/mirror"}, ours: []string{"sdk", "sdk/client"}},
 	{rooms: []string{"sdk/mirror/natsmirror"}, ours: []string{"sdk", "sdk/mirror"}, others: []string{"github.com/nats-io/nats.go/..."}},
 	{rooms: []string{"sdk/client/..."}, ours: []string{"sdk", "sdk/wire", "sdk/client/..."}},
-	{rooms: []string{"sdk/plugin/..."}, ours: []string{"sdk", "sdk/plugin/..."}, others: everything},
+	{rooms: []string{"sdk/plugin/..."}, ours: []string{"sdk", "sdk/budget", "sdk/plugin/..."}, others: everything},
 	{rooms: []string{"sdk/sdktest"}, ours: []string{"sdk"}, others: everything},
 
 	{rooms: []string{"core/tree"}, ours: []string{"sdk", "core/internal/bulk", "core/internal/keys"}, never: impure},
