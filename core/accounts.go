@@ -85,7 +85,7 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 			refusal = s.Accounts.Authorize(by.Identities, &caller, request)
 			refusal = cmp.Or(refusal, checkAddStream(e.cfg, s.Accounts, request),
 				accounts.CheckGivingWay(s.Accounts, by.Identities, request, time.Now().UnixMilli(), givesStreamsToAll(e.cfg, s.Accounts)),
-				checkStreamMemory(accounts.StreamsAfter(s.Accounts, &caller, request), memory))
+				checkStreamMemory(accounts.StreamsAfter(s.Accounts, &caller, request), streamsOfUser(e.cfg, s.Accounts, memory), memory))
 		}
 	})
 	if refusal == nil && !caller.Admin && !request.Do.Reads() && (len(caller.Accounts) > 0 || request.Keys != "") {

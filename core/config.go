@@ -116,6 +116,9 @@ type Config struct {
 	// token with a limit does. It is "false" (the default), "true", or "auto": if the cluster had no account below level 6.
 	AccountStreams string
 
+	// PlanStreams regularly gets the number of those streams, or 0 while AccountStreams is not in effect. It may be nil.
+	PlanStreams func(count int)
+
 	Digest digest.Algorithm // of the identities that passwords prove, the same on every node; default SHA-1
 
 	PeerListener net.Listener // optional: used instead of Peer

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"math"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/capacity"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/storage"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/tree"
@@ -53,7 +55,7 @@ type memoryGuard struct {
 
 	gate   capacity.Gate
 	window capacity.Window
-	own    atomic.Pointer[capacity.Report] // never nil
+	own    atomic.Pointer[capacity.Report] // never nil once the guard is prepared
 	spare  atomic.Int64                    // see MemoryBudget
 
 	// The goroutine of watch owns these.
@@ -78,7 +80,17 @@ func (g *memoryGuard) readBudget() {
 		b = g.cfg.Memory(g.gate.Data())
 	}
 	g.spare.Store(b.Spare)
-	g.own.Store(&capacity.Report{Limit: b.Limit, Now: b.Capacity, Steady: b.Steady})
+	g.own.Store(&capacity.Report{Limit: b.Limit, Now: g.keepReserve(b), Steady: b.Steady})
+}
+
+// keepReserve returns the capacity of a budget. In a cluster with a reserve, a shortage lowers it only until the data reaches
+// the reserve. One team's requests could otherwise stop the writes of all.
+func (g *memoryGuard) keepReserve(b MemoryBudget) int64 {
+	before := g.own.Load()
+	if before == nil || b.Capacity >= before.Now || store.Get(g.store, func(s *fsm.State) bool { return s.Storage().Reserve.Capacity == 0 }) {
+		return b.Capacity
+	}
+	return max(b.Capacity, min(before.Now, b.Steady, storage.WithReserve(g.gate.Data())))
 }
 
 // watch reads the budget, frees what was deleted during a snapshot, and logs a change of the level.
@@ -91,30 +103,32 @@ func (g *memoryGuard) watch(ctx context.Context) {
 			g.gate.SetData(m.Tree.Footprint())
 		})
 	}
+	if g.cfg.PlanStreams != nil {
+		g.cfg.PlanStreams(store.Get(g.store, func(s *fsm.State) int { return plannedStreams(g.cfg, s.Accounts) }))
+	}
 	g.readBudget()
 	g.window.Fit(g.gate.SmallestLimit())
 	g.fitLasting()
 	if g.cfg.ClientMemory == 0 {
-		g.clients.LimitLarge(int64(g.maxRead() / 3)) // the rest is for their copies and garbage
+		g.clients.LimitLarge(g.largeRoom())
 	}
 	g.window.Expire(time.Now())
 	g.logLevel(g.gate.State())
 }
 
+// largeRoom returns the bytes for large requests and replies. The rest of the free memory is for their copies and garbage.
+func (g *memoryGuard) largeRoom() int64 {
+	return min(int64(g.maxRead()), cmp.Or(g.spare.Load(), math.MaxInt64)) / 3
+}
+
 // fitLasting tells the budget of each new measurement. The watches of large users leave an eighth of the memory limit spare.
-// Where teams share the capacity, they also leave what the data and the change log may still take: a capacity that falls
-// below the data would stop the writes of all.
 func (g *memoryGuard) fitLasting() {
 	spare, own := g.spare.Load(), g.own.Load()
 	if spare == g.fitted {
 		return
 	}
 	g.fitted = spare
-	kept := own.Limit / 8
-	if store.Get(g.store, func(s *fsm.State) bool { return s.Accounts.HasTeams() }) {
-		kept = max(kept, own.Now-g.gate.Data()+g.cfg.Feed.Bytes)
-	}
-	g.clients.LimitLasting(spare - kept)
+	g.clients.LimitLasting(spare - own.Limit/8)
 }
 
 // ownState compares so many bytes of data with the capacity of this node alone.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -105,6 +106,28 @@ func TestBusyTeamTakesNoHistoryUnderACommonPolicy(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The requests of a team take so much memory that the member has room for less data than it holds.
+func TestShortageOfMemoryLeavesTheReserve(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		var taken atomic.Int64
+		w := openTeamsOn(t, Config{ID: "n1", Memory: func(int64) MemoryBudget {
+			return MemoryBudget{Limit: 64 << 20, Capacity: 4<<20 - taken.Load(), Steady: 4 << 20}
+		}})
+		ruby := w.as("ruby")
+		ruby.must(create("/apps/red/a", strings.Repeat(tenKB, 100)))
+		time.Sleep(time.Second)
+		taken.Store(3900 << 10)
+		for round := range 3 {
+			time.Sleep(5 * time.Second)
+			ruby.exhaust("the space red", createsOfTenKB(fmt.Sprint("/apps/red/", round, "-")))
+			w.as("bill").must(create(fmt.Sprint("/apps/blue/", round), "small"))
+		}
+		if use := w.node.MemoryUse(); use.Capacity > 1_130_000 {
+			t.Errorf("the capacity is over a ninth above the data at which the shortage began: %+v", use)
+		}
+	})
 }
 
 // A team without a quota takes all that it can get, with many writes in flight, and then elsewhere too.

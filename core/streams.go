@@ -76,9 +76,33 @@ func checkAddStream(cfg *Config, t *accounts.Table, request *access.Request) *ac
 // keeps a copy of each stream on each member.
 const limitPerStream = 8 << 20
 
+// limitPerBusyStream is that part for a stream that gets megabytes of changes. One write can keep all streams of a user busy.
+const limitPerBusyStream = 128 << 20
+
+// streamsOfUser returns how many streams one user may have. Without Config.AccountStreams it is the number of release 0.5.0.
+func streamsOfUser(cfg *Config, t *accounts.Table, limit int64) int {
+	if limit <= 0 || !givesStreamsToAll(cfg, t) {
+		return access.MaxAccountStreams
+	}
+	return int(min(max(limit/limitPerBusyStream-1, 2), access.MaxAccountStreams)) // the shared stream needs a part too
+}
+
+// plannedStreams returns the number for Config.PlanStreams.
+func plannedStreams(cfg *Config, t *accounts.Table) int {
+	if !givesStreamsToAll(cfg, t) {
+		return 0
+	}
+	return accounts.CountStreams(t)
+}
+
 // checkStreamMemory refuses a number of streams for which a memory limit is too low. The limit is 0 for none.
-func checkStreamMemory(streams int, limit int64) *access.Error {
-	if limit <= 0 || int64(streams)*limitPerStream <= limit {
+func checkStreamMemory(streams accounts.StreamCount, ofUser int, limit int64) *access.Error {
+	if streams.Own > ofUser && ofUser < access.MaxAccountStreams { // Apply enforces the highest number
+		return &access.Error{Code: sdk.CodeBadArguments, Message: fmt.Sprintf(
+			"%s has %d streams, which is the limit for a member with %d MiB: raise its memory limit, or remove one with 'grove stream remove'",
+			streams.User, streams.Own-1, limit>>20)}
+	}
+	if limit <= 0 || int64(streams.All)*limitPerStream <= limit {
 		return nil
 	}
 	return &access.Error{Code: sdk.CodeBadArguments, Message: fmt.Sprintf(
@@ -88,7 +112,9 @@ func checkStreamMemory(streams int, limit int64) *access.Error {
 // streamUses returns the streams of each user.
 func streamUses(n *Node) (uses []usage.Use) {
 	free, held := int64(access.MaxStreams), map[string]int64{}
-	if limit := n.accounts.memory(); limit > 0 {
+	limit := n.accounts.memory()
+	ofUser := store.Get(n.store, func(s *fsm.State) int { return streamsOfUser(n.accounts.cfg, s.Accounts, limit) })
+	if limit > 0 {
 		free = min(free, limit/limitPerStream)
 	}
 	for _, s := range store.Get(n.store, func(s *fsm.State) sdk.Streams { return accounts.AllStreams(s.Accounts, s.Zxid) }).List {
@@ -96,7 +122,7 @@ func streamUses(n *Node) (uses []usage.Use) {
 		free = max(0, free-1)
 	}
 	for user, own := range held {
-		uses = append(uses, usage.Use{Resource: usage.NATSStreams, User: user, Amount: own, Limit: min(access.MaxAccountStreams, own+free)})
+		uses = append(uses, usage.Use{Resource: usage.NATSStreams, User: user, Amount: own, Limit: min(int64(ofUser), own+free)})
 	}
 	return uses
 }

@@ -1,10 +1,12 @@
 package core
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
@@ -19,6 +21,31 @@ func TestMemoryLimitsTheNumberOfStreams(t *testing.T) {
 			t.Errorf("the third stream: %v", err)
 		}
 	})
+}
+
+// Each of Ruby's tokens reads another path. Clusters without the key keep the limit of release 0.5.0.
+func TestMemoryLimitsTheStreamsOfAUser(t *testing.T) {
+	for key, want := range map[string]int{"true": 3, "false": access.MaxAccountStreams} {
+		simulate(t, func(t *testing.T) {
+			budget := MemoryBudget{Limit: 4 * limitPerBusyStream, Capacity: 4 << 20, Steady: 4 << 20}
+			w := openTeamsOn(t, Config{ID: "n1", AccountStreams: key, Memory: func(int64) MemoryBudget { return budget }})
+			var err error
+			for i := 0; err == nil && i <= want; i++ {
+				token, hash := access.NewToken()
+				limit := &access.Limit{Grants: []access.Grant{{Path: fmt.Sprint("/apps/red/", i), Perms: access.Perms(sdk.PermRead)}}}
+				w.do(access.Request{Do: access.AddToken, Name: "ruby", TokenHash: hash, Limit: limit})
+				var who []sdk.Identity
+				who, err = sdk.LogIn(t.Context(), w.node, sdk.Credentials{Secret: token})
+				if err == nil {
+					_, err = w.node.StreamOf(t.Context(), who, true)
+				}
+			}
+			if err == nil || !strings.Contains(err.Error(), fmt.Sprintf("ruby has %d streams", want)) {
+				t.Errorf("with the key %s: %v", key, err)
+			}
+			w.do(access.Request{Do: access.SetStream, Name: "bill"})
+		})
+	}
 }
 
 func TestOnlyTheKeyGivesEveryLoginAStream(t *testing.T) {

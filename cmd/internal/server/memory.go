@@ -33,7 +33,7 @@ func newMemoryBudget(limit int64, withNATS bool, log *slog.Logger) memoryBudget 
 
 // fitCore limits the core's data, its log between snapshots and its change log to their shares of the memory.
 func (m memoryBudget) fitCore(conf *core.Config) {
-	conf.Memory, conf.SnapshotBytes = m.watcher.Budget, m.watcher.SnapshotBytes()
+	conf.Memory, conf.PlanStreams, conf.SnapshotBytes = m.watcher.Budget, m.watcher.PlanStreams, m.watcher.SnapshotBytes()
 	if limit, source := m.watcher.Limit(); limit > 0 {
 		m.log.Info("the data has a limit", "capacity", m.watcher.Budget(0).Capacity, "limit", limit, "source", source)
 	}

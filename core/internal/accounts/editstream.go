@@ -169,8 +169,17 @@ func (e *edit) removeStream(r *access.Request) *access.Error {
 	return nil
 }
 
-// StreamsAfter returns the number of streams after a request that adds one, and 0 for any other request.
-func StreamsAfter(t *Table, c *access.Caller, r *access.Request) int {
+// CountStreams returns the number of all streams.
+func CountStreams(t *Table) int { return len(t.streams) }
+
+// StreamCount has the number of all streams, and of those of one user.
+type StreamCount struct {
+	All, Own int
+	User     string
+}
+
+// StreamsAfter returns the numbers of streams after a request that adds one, and zeros for any other request.
+func StreamsAfter(t *Table, c *access.Caller, r *access.Request) StreamCount {
 	want := wantedStream(c)
 	if r.Do == access.SetStream && cmp.Or(r.Name, want.Account) != want.Account {
 		want = stream{Stream: access.Stream{Account: r.Name}}
@@ -178,7 +187,7 @@ func StreamsAfter(t *Table, c *access.Caller, r *access.Request) int {
 	adds := r.Do == access.SetStream || r.Do == access.AddStream && withFewerRoles(t, &want) == nil
 	_, exists := streamLike(t, &want)
 	if !adds || exists || t.accounts[want.Account] == nil && !want.External {
-		return 0
+		return StreamCount{}
 	}
-	return len(t.streams) + 1
+	return StreamCount{All: len(t.streams) + 1, Own: len(streamsOf(t, want.Account)) + 1, User: want.Account}
 }

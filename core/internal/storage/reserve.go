@@ -23,6 +23,9 @@ type Reserve struct {
 	leaseBases map[string]int64 // the bytes of each user's leases then
 }
 
+// WithReserve returns the capacity whose reserve begins at so many bytes of data.
+func WithReserve(data int64) int64 { return data + data/(reserveShare-1) }
+
 // Short implements history.Owners.
 func (m Meter) Short() bool { return m.divided() || m.Reserve.Capacity > 0 && m.undivided() < 0 }
 

@@ -32,19 +32,22 @@ type IdleStreams struct {
 // IsStreamLimit reports whether sdk.StreamKeeper.StreamOf has failed at a limit on the number of streams. Only the code and
 // the text of an error reach a plugin.
 func IsStreamLimit(err error) bool {
-	return errors.Is(err, sdk.CodeBadArguments) &&
-		(strings.Contains(err.Error(), " streams, which is the limit") || strings.Contains(err.Error(), " streams of accounts"))
+	return errors.Is(err, sdk.CodeBadArguments) && (isUsersLimit(err) || strings.Contains(err.Error(), " streams of accounts"))
 }
 
-// MakeRoom removes one stream for an account, and reports whether it has. That stream holds no unread work. Either nobody
-// has read it for long, or it is the account's own and all its tokens have ended.
-func (i *IdleStreams) MakeRoom(ctx context.Context, account string) bool {
+func isUsersLimit(err error) bool {
+	return strings.Contains(err.Error(), " streams, which is the limit")
+}
+
+// MakeRoom removes one stream after an account's refusal, and reports whether it has. That stream holds no unread work.
+// Either nobody has read it for long, or it is the account's own and all its tokens have ended.
+func (i *IdleStreams) MakeRoom(ctx context.Context, account string, refusal error) bool {
 	if i.pauses(account) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, roomTimeout)
 	defer cancel()
-	for _, s := range i.candidates(ctx, account) {
+	for _, s := range i.candidates(ctx, account, isUsersLimit(refusal)) {
 		finished, forLong := i.inspect(ctx, s)
 		if finished && (forLong || s.Account == account) && i.remove(ctx, s, forLong) == nil {
 			i.Inspector.Log.Info("an idle stream is removed at the limit of streams", "stream", s.ID, "account", s.Account, "for", account)
@@ -69,7 +72,7 @@ func (i *IdleStreams) pauses(account string) bool {
 
 // candidates returns the streams that may give way to an account: first those without consumers, then those of the
 // largest owner, then the oldest.
-func (i *IdleStreams) candidates(ctx context.Context, account string) []Stream {
+func (i *IdleStreams) candidates(ctx context.Context, account string, onlyOwn bool) []Stream {
 	streams, _ := i.Inspector.Streams(ctx) // after an error, none gives way
 	held, last := map[string]int{}, map[int64]checked{}
 	for _, s := range streams {
@@ -77,7 +80,7 @@ func (i *IdleStreams) candidates(ctx context.Context, account string) []Stream {
 		last[s.ID] = i.Inspector.Monitor.last(s.ID)
 	}
 	streams = slices.DeleteFunc(streams, func(s Stream) bool {
-		return s.ID == 0 || s.Account != account && (held[account] >= access.MaxAccountStreams || !last[s.ID].unused())
+		return s.ID == 0 || s.Account != account && (onlyOwn || held[account] >= access.MaxAccountStreams || !last[s.ID].unused())
 	})
 	slices.SortFunc(streams, func(a, b Stream) int {
 		return cmp.Or(len(last[a.ID].consumers)-len(last[b.ID].consumers), held[b.Account]-held[a.Account], cmp.Compare(a.ID, b.ID))

@@ -105,7 +105,7 @@ func (l *streamLink) update(add bool) (deadline time.Time, err error) {
 		return l.deadline, context.Cause(l.life)
 	}
 	s, err := l.streamOf(l.life, add)
-	if consumers.IsStreamLimit(err) && l.idleStreams.MakeRoom(l.life, l.owner.User) {
+	if consumers.IsStreamLimit(err) && l.idleStreams.MakeRoom(l.life, l.owner.User, err) {
 		s, err = l.streamOf(l.life, add)
 	}
 	switch {

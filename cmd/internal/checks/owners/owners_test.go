@@ -25,8 +25,8 @@ import (
 // hang bounds each wait. It is below the minute for which an HTTP request waits in a queue.
 const hang = 30 * time.Second
 
-// All stories together fail at 256 and 512 MiB: a busy stream of NATS and large requests do not depend on the spare memory.
-var togetherMiB = flag.Int64("together", 0, "also take all resources together, from a member with this many MiB")
+// The default is the least memory that limits.md allows for teams with streams of their own.
+var togetherMiB = flag.Int64("together", 512, "MiB of the member from which one team takes all resources together")
 
 // story says how a team takes a resource.
 type story struct {
@@ -71,9 +71,7 @@ func TestNoTeamStopsAnother(t *testing.T) {
 	for _, s := range stories {
 		t.Run(string(s.resource), func(t *testing.T) { s.tell(startMember(t, grove, cmp.Or(s.memory, memoryLimit), s.flags)) })
 	}
-	if *togetherMiB > 0 {
-		t.Run("together", func(t *testing.T) { takeEverything(startMember(t, grove, *togetherMiB<<20, nil)) })
-	}
+	t.Run("together", func(t *testing.T) { takeEverything(startMember(t, grove, *togetherMiB<<20, nil)) })
 }
 
 func hasStory(resource usage.Resource) bool {

@@ -314,10 +314,11 @@ func (c *team) addConsumer(ctx context.Context, i int) error {
 	return declareConsumer(ctx, conn, fmt.Sprint("worker", i))
 }
 
-// addStream declares a consumer with a token for a new path, which gets a stream of its own.
+// addStream declares a consumer with a token for a new path, which gets a stream of its own. All have the large keys too.
 func (c *team) addStream(ctx context.Context, i int) error {
 	token, hash := access.NewToken()
-	limit := &access.Limit{Grants: []access.Grant{{Path: c.path(fmt.Sprint("part", i)), Perms: access.Perms(sdk.PermRead)}}}
+	read := access.Perms(sdk.PermRead)
+	limit := &access.Limit{Grants: []access.Grant{{Path: c.path(fmt.Sprint("part", i)), Perms: read}, {Path: c.path("large"), Perms: read}}}
 	err := c.manage(ctx, access.Request{Do: access.AddToken, TokenHash: hash, Limit: limit})
 	if err != nil {
 		return err

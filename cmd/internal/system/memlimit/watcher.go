@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"math"
 	"sync"
+	"sync/atomic"
 
 	"github.com/grove-coordination/grove/core"
 )
@@ -26,6 +27,8 @@ const samples = 5
 type Watcher struct {
 	cfg    Config
 	system system
+
+	planned atomic.Int64 // bytes to which the NATS process may grow at any moment
 
 	// The goroutine that calls Measure owns these.
 	goLimit int64  // that was set last
@@ -82,20 +85,24 @@ func (w *Watcher) Measure() {
 		return
 	}
 	s := sample{heap: math.MaxInt64, steady: math.MaxInt64}
-	goLimit := int64(math.MaxInt64)
+	goLimit, usable, frontends := int64(math.MaxInt64), int64(math.MaxInt64), int64(0)
+	if w.cfg.Limit > 0 {
+		frontends = w.system.frontends()
+	}
 	for _, b := range bounds {
 		heap := b.heap(w.cfg.NATS)
 		if heap < s.heap {
 			s.bound, s.heap = b, heap
 		}
+		usable = min(usable, w.usable(b, frontends))
 		if b.source != sourceGo {
-			goLimit = min(goLimit, heap/10*9) // Go's limit is soft, and the kernel needs memory for the process too
+			goLimit = min(goLimit, w.usable(b, frontends)/10*9) // Go's limit is soft, and the kernel needs memory for the process too
 		}
 		s.steady = min(s.steady, bound{source: b.source, limit: b.limit}.heap(w.cfg.NATS))
 		s.least, s.nats = smallest(s.least, b.limit), smallest(s.nats, b.natsShare())
 	}
 	live, cycles := w.cfg.Runtime.Heap()
-	s.spare = nearlyFull(s.heap) - live
+	s.spare = nearlyFull(usable) - live
 	w.mu.Lock()
 	s.data = w.data
 	w.shrunk = w.shrunk || len(w.recent) > 0 && s.data < w.recent[len(w.recent)-1].data
@@ -106,7 +113,7 @@ func (w *Watcher) Measure() {
 		free()
 	}
 
-	goLimit = min(goLimit, w.besideFrontends(bounds, live))
+	goLimit = min(goLimit, w.besideFrontends(bounds, frontends, live))
 	// Below what the data needs, a limit would keep the collector busy and free nothing.
 	w.limitCollector(smallest(max(goLimit, s.data/4*5+2*idleBytes), w.cfg.Runtime.GivenLimit()))
 	w.refresh(s, cycles)
