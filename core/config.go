@@ -85,7 +85,8 @@ type Config struct {
 
 	// ListedFor returns the root of etcd's keys that a certificate with a common name may use at every port, or "". When a
 	// name leaves the list, pass its ListedClient to Node.Revoke. The function must not wait. Nil: no name is listed.
-	ListedFor func(commonName string) (root string)
+	// loggedIn says that the client has also given a password or a token.
+	ListedFor func(commonName string, loggedIn bool) (root string)
 
 	// HasSuper reports whether the list of IsSuper has an entry now. The function must not wait. Nil: it has one.
 	HasSuper func() bool

@@ -83,8 +83,8 @@ func (g *memoryGuard) readBudget() {
 	g.own.Store(&capacity.Report{Limit: b.Limit, Now: g.keepReserve(b), Steady: b.Steady})
 }
 
-// keepReserve returns the capacity of a budget. In a cluster with a reserve, a shortage lowers it only until the data reaches
-// the reserve. One team's requests could otherwise stop the writes of all.
+// keepReserve returns the capacity of a budget. In a cluster with a reserve, a shortage lowers it only until the data
+// reaches the reserve. One team's requests could otherwise stop the writes of all.
 func (g *memoryGuard) keepReserve(b MemoryBudget) int64 {
 	before := g.own.Load()
 	if before == nil || b.Capacity >= before.Now || store.Get(g.store, func(s *fsm.State) bool { return s.Storage().Reserve.Capacity == 0 }) {

@@ -113,18 +113,18 @@ func TestOwnerSpoilsNoOpenLeaseOfAnother(t *testing.T) {
 		w := openTeams(t)
 		bill := w.as("bill")
 		bill.gets(sdk.CodeNoAuth, leasedPut("/apps/blue/a", w.as("ruby").newLease()))
-		for _, user := range []*client{w.as("ruby"), openClient(t, w.node, loginBy("x509", "CN=jobs"))} {
-			lease := user.newLease(sdk.OpenACL()...)
-			bill.must(leasedPut("/apps/blue/a", lease))
-			w.as("nora").gets(sdk.CodeNoAuth, endOfLease(lease))
-			user.must(endOfLease(lease))
-			bill.lists("/apps/blue")
-		}
+		lease := w.as("ruby").newLease(sdk.OpenACL()...)
+		bill.must(leasedPut("/apps/blue/a", lease))
+		w.as("nora").gets(sdk.CodeNoAuth, endOfLease(lease))
+		w.as("ruby").must(endOfLease(lease))
+		bill.lists("/apps/blue")
 
-		// A team can join the lease of a client without a login, and no stranger ends its lock then.
-		lease := w.as("").newLease()
-		bill.must(leasedPut("/apps/blue/lock", lease))
-		w.as("").gets(sdk.CodeNoAuth, endOfLease(lease))
+		// A team can join the lease of a client without an account, and no stranger ends its lock then.
+		for _, user := range []*client{w.as(""), openClient(t, w.node, loginBy("x509", "CN=jobs"))} {
+			lease = user.newLease(sdk.OpenACL()...)
+			bill.must(leasedPut("/apps/blue/lock", lease))
+			user.gets(sdk.CodeNoAuth, endOfLease(lease))
+		}
 	})
 }
 

@@ -122,7 +122,9 @@ func TestOnlyTheRuleOfARoleReadsPrivateKeys(t *testing.T) {
 
 func TestListedCertificateHasOnlyItsKeys(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		n := openNode(t, Config{ID: "n1", ListedFor: func(name string) string { return map[string]string{"kube": "/etcd"}[name] }})
+		n := openNode(t, Config{ID: "n1", ListedFor: func(name string, loggedIn bool) string {
+			return map[bool]string{true: "/etcd"}[name == "kube" && !loggedIn]
+		}})
 		withTeam(t, n)
 		super := openClient(t, n, sdk.Login{Identities: []sdk.Identity{sdk.Super}})
 		for _, path := range []string{"/etcd", keyOutside, "/etcd2"} {
@@ -144,6 +146,15 @@ func TestListedCertificateHasOnlyItsKeys(t *testing.T) {
 			openClient(t, n, loginBy("x509", subject)).gets(sdk.CodeNoAuth, get(keyOutside))
 		}
 		openClient(t, n, loginBy(mark.Scheme, mark.ID)).gets(sdk.CodeNoAuth, get(keyOutside))
+
+		token, hash := access.NewToken() // of a user for whom kube is a gateway
+		mustAccess(t, n, access.Request{Do: access.AddAccount, Name: "gina"})
+		mustAccess(t, n, access.Request{Do: access.AddToken, Name: "gina", TokenHash: hash})
+		gina, err := sdk.LogIn(within(t), n, sdk.Credentials{Secret: token})
+		if err != nil {
+			t.Fatal(err)
+		}
+		openClient(t, n, sdk.Login{Identities: slices.Concat(login.Identities, gina)}).gets(sdk.CodeNoAuth, get(keyOutside))
 
 		feed, err := n.FollowAs(within(t), login.Identities, sdk.Following{From: n.store.Zxid()})
 		if err != nil {

@@ -51,7 +51,7 @@ func openNode(t testing.TB) *core.Node {
 	t.Helper()
 	node := must(core.Open(core.Config{
 		ID: "n1", Dir: t.TempDir(), PeerListener: simtest.Listen(t), Disk: disktest.New(), SegmentSize: 1 << 20,
-		ListedFor: func(name string) string { return map[string]string{"listed": "/etcd"}[name] }, // as in withLogins
+		ListedFor: func(name string, _ bool) string { return map[string]string{"listed": "/etcd"}[name] }, // as in withLogins
 	}))
 	t.Cleanup(func() { _ = node.Close() })
 	return node

@@ -104,7 +104,7 @@ func openBackend(ctx context.Context, cfg *config.Config, opts backendOptions) (
 	if err := b.openEngine(&conf, opts); err != nil {
 		return nil, err
 	}
-	conf.ListedFor = opts.credentials.ListedFor
+	conf.ListedFor = opts.credentials.ListedFor(cfg.Etcd.TLS)
 	conf.PeerTLS, conf.IsSuper, conf.HasSuper = opts.credentials.PeerTLS(), opts.credentials.IsSuper, opts.credentials.HasSuper
 	conf.FileUser, conf.HasFileUser, conf.Logins = opts.credentials.FileUser, opts.credentials.HasFileUser, opts.logins
 	conf.Ensemble = &migration.Ensemble{Ensemble: learner.Ensemble{TLS: conf.PeerTLS, Login: opts.credentials.EnsembleLogin}}

@@ -9,7 +9,7 @@ import (
 )
 
 // Listed returns the root of the keys for which a member lists the common name of a certificate, or "". It may be nil.
-type Listed func(commonName string) (root string)
+type Listed func(commonName string, loggedIn bool) (root string)
 
 // Mark returns the identities of a client, from feature level 6 on with the tree.ListedMark of its certificate. It drops a
 // mark that the client has brought. The list that it gets stays as it is.
@@ -20,7 +20,7 @@ func (listed Listed) Mark(t *Table, who []sdk.Identity) []sdk.Identity {
 		return who
 	}
 	name := commonName(who[at].ID)
-	root := listed(name)
+	root := listed(name, slices.ContainsFunc(who, isSecret))
 	if name == "" || root == "" {
 		return who
 	}

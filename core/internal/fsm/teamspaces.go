@@ -5,7 +5,6 @@ import (
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // teamSpaces implements tree.Spaces with the accounts and the users of leases.
@@ -29,9 +28,9 @@ func (t teamSpaces) isGuest(who []sdk.Identity, path string, perm sdk.Perm) bool
 	return t.RootOf(path) != "" && accounts.LimitsAllow(t.state.Accounts, who, path, perm)
 }
 
-// MayEvict leaves out clients without a user. They all look alike, so any stranger could end a team's lock.
+// MayEvict leaves out clients without an account. Many of them look alike, so a stranger could end a team's lock.
 func (t teamSpaces) MayEvict(who []sdk.Identity, lease int64, path string) bool {
-	return t.hosts(who, lease) && access.UserOf(who) != "" && t.isGuest(who, path, sdk.PermDelete)
+	return t.hosts(who, lease) && accounts.CredentialOf(who) != "" && t.isGuest(who, path, sdk.PermDelete)
 }
 
 // KeepsLease reports whether the lease at a path is the client's own, and only guests break etcd's rule that the client may

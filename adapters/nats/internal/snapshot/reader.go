@@ -83,6 +83,9 @@ func (r *reader) nextPage(ctx context.Context, memory *replies.Reply, limit int)
 		if c := &r.unsent[0]; r.includes(c.Path) {
 			n := r.nodeOf(c)
 			err := memory.Reserve(ctx, replies.Copies*(size+jsonsize.Of(n)))
+			if err != nil && len(p.Nodes) > 0 { // a short page keeps the snapshot open
+				break
+			}
 			if err != nil {
 				return p, err
 			}

@@ -64,7 +64,12 @@ func isRefusalOf(subject string, err error) bool {
 
 // printGap prints the warning for the message of a gap.
 func (t *tail) printGap(header nats.Header) {
-	t.warnOfGap(fmt.Sprintf("the changes after zxid %s through %s are missing", header.Get("Grove-Gap-From"), header.Get("Grove-Gap-To")))
+	from, to := header.Get("Grove-Gap-From"), header.Get("Grove-Gap-To")
+	gap := fmt.Sprintf("the changes after zxid %s through %s are missing", from, to)
+	if from == to {
+		gap = fmt.Sprintf("after zxid %s, you may read other nodes than before", to)
+	}
+	t.warnOfGap(gap)
 }
 
 // warnOfGap prints which changes are missing.

@@ -17,8 +17,16 @@ func readListed(cfg *config.Config) (map[string]string, error) {
 	return roots, err
 }
 
-// ListedFor returns etcd's root if a certificate with a common name has its keys at every port, and otherwise "".
-func (s *Store) ListedFor(commonName string) string { return s.Current().listed[commonName] }
+// ListedFor returns core.Config.ListedFor for a value of etcd.tls. Under want, a login replaces the certificate as it does at
+// etcd's port, so a listed gateway does not pass its keys on to its users.
+func (s *Store) ListedFor(mode string) func(commonName string, loggedIn bool) string {
+	return func(commonName string, loggedIn bool) string {
+		if loggedIn && mode == "want" {
+			return ""
+		}
+		return s.Current().listed[commonName]
+	}
+}
 
 // Unlisted returns the common names that this set lists and the next one does not.
 func (s *Set) Unlisted(next *Set) (names []string) {

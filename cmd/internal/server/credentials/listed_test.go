@@ -19,11 +19,14 @@ func TestListedNamesCountOnlyWithTheSameAuthorities(t *testing.T) {
 		return set
 	}
 	first := read("", "kube")
-	if NewStore(first).ListedFor("kube") != "/etcd" || first.Unlisted(read("ca.pem", "kube", "more")) != nil {
+	if NewStore(first).ListedFor("want")("kube", false) != "/etcd" || first.Unlisted(read("ca.pem", "kube", "more")) != nil {
 		t.Error("the listed name lacks its keys")
 	}
+	if NewStore(first).ListedFor("want")("kube", true) != "" || NewStore(first).ListedFor("need")("kube", true) != "/etcd" {
+		t.Error("a login must replace the certificate under want, and only there")
+	}
 	for what, next := range map[string]*Set{"another name": read("", "eve"), "no list": read(""), "other authorities": read("etcd.pem", "kube")} {
-		if NewStore(next).ListedFor("kube") != "" || !slices.Equal(first.Unlisted(next), []string{"kube"}) {
+		if NewStore(next).ListedFor("want")("kube", false) != "" || !slices.Equal(first.Unlisted(next), []string{"kube"}) {
 			t.Errorf("with %s, the name keeps its keys", what)
 		}
 	}

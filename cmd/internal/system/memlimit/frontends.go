@@ -41,8 +41,8 @@ func (w *Watcher) PlanStreams(count int) {
 	}
 }
 
-// usable returns the heap that a limit leaves beside frontends of so many bytes, or beside those that are planned. They count
-// with at most twice the share of NATS, so the data still fits beside a large plugin.
+// usable returns the heap that a limit leaves beside frontends of so many bytes, or beside those that are planned. They
+// count with at most twice the share of NATS, so the data still fits beside a large plugin.
 func (w *Watcher) usable(b bound, frontends int64) int64 {
 	if w.cfg.NATS {
 		b.others = max(b.others, min(max(frontends, w.planned.Load()), 2*b.natsShare()))
