@@ -133,7 +133,10 @@ func (c *Client) do(ctx context.Context, op *sdk.Op, watch watcher) (sdk.Message
 		if err != nil {
 			return sdk.Message{}, failure(op, err)
 		}
-		call, err := conn.send(op, watch)
+		if ctx.Err() != nil {
+			return sdk.Message{}, failure(op, ctx.Err())
+		}
+		call, err := conn.send(ctx, op, watch)
 		switch {
 		case errors.Is(err, errBroken): // nothing was sent
 			c.lost(ctx, conn)
@@ -142,13 +145,13 @@ func (c *Client) do(ctx context.Context, op *sdk.Op, watch watcher) (sdk.Message
 			return sdk.Message{}, failure(op, err)
 		}
 		question := c.askForWarnings(conn, op, call)
-		m, err := call.wait(ctx)
+		m, err := call.wait()
 		if errors.Is(err, errBroken) {
 			c.lost(ctx, conn)
 			continue
 		}
 		if question != nil && err == nil {
-			m.Result.Warnings = c.takeWarnings(ctx, question)
+			m.Result.Warnings = c.takeWarnings(question)
 		}
 		switch {
 		case op.Kind.Info().Reads && m.Code == sdk.CodeNoAuth:
@@ -251,9 +254,9 @@ func (c *Client) closeSession() error {
 		conn, moving := c.conn, c.moving && len(c.dialer.config.Servers) > 1
 		c.mu.Unlock()
 		if conn != nil {
-			call, err := conn.send(op, nil)
+			call, err := conn.send(ctx, op, nil)
 			if err == nil {
-				_, err = call.wait(ctx)
+				_, err = call.wait()
 			}
 			if !errors.Is(err, errBroken) {
 				return failure(op, err)

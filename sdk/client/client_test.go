@@ -313,7 +313,7 @@ func FuzzServer(f *testing.F) {
 		defer near.Close()
 		defer far.Close()
 		c := newConn(near, wire.NewReader(bytes.NewReader(stream), replyLimit), time.Minute)
-		call, err := c.send(&sdk.Op{Kind: sdk.OpGetData, Path: "/a", Watch: true}, newWatch())
+		call, err := c.send(t.Context(), &sdk.Op{Kind: sdk.OpGetData, Path: "/a", Watch: true}, newWatch())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -53,45 +53,12 @@ func newConn(nc net.Conn, frames *wire.Reader, timeout time.Duration) *conn {
 	}
 }
 
-// call is one operation that waits for its reply.
-type call struct {
-	xid   int32
-	kind  sdk.OpKind
-	path  string
-	watch watcher // nil for none
-	sent  time.Time
-	done  chan struct{} // closed when what follows is set
-	reply sdk.Message
-	err   error
-}
-
-// wait returns the reply, with its code as the error.
-func (c *call) wait(ctx context.Context) (sdk.Message, error) {
-	select {
-	case <-c.done:
-		return c.reply, c.err
-	case <-ctx.Done():
-		return sdk.Message{}, ctx.Err()
-	}
-}
-
-// lost reports whether an error of wait says that the reply did not arrive. The server itself never replies with a
-// connection loss.
-func (c *call) lost(err error) bool {
-	return err != nil && (errors.Is(err, sdk.CodeConnectionLoss) || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded))
-}
-
-func (c *call) finish(err error) {
-	c.err = err
-	close(c.done)
-}
-
 // send puts an operation in line. It keeps nothing of it. The error is errBroken or ErrClosed, or says what is wrong
-// with the operation; either way nothing is sent.
+// with the operation; either way nothing is sent. Nor is it if ctx ends while the operation is in line.
 //
 // No request follows the one that closes the session. The server hangs up after its reply, so a later write could fail and
 // break the connection before the reply is read.
-func (c *conn) send(op *sdk.Op, watch watcher) (*call, error) {
+func (c *conn) send(ctx context.Context, op *sdk.Op, watch watcher) (*call, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.ended {
@@ -112,7 +79,8 @@ func (c *conn) send(op *sdk.Op, watch watcher) (*call, error) {
 	if size := len(out) - len(c.out); size > c.limit {
 		return nil, fmt.Errorf("request of %d bytes, limit %d: %w", size, c.limit, sdk.CodeBadArguments)
 	}
-	call := &call{xid: xid, kind: op.Kind, path: op.Path, watch: watch, sent: time.Now(), done: make(chan struct{})}
+	call := &call{ctx: ctx, xid: xid, kind: op.Kind, path: op.Path, watch: watch, sent: time.Now(), done: make(chan struct{})}
+	call.from, call.to = len(c.out), len(out)
 	c.xid, c.out, c.calls, c.ended = next, out, append(c.calls, call), op.Kind == sdk.OpCloseSession
 	c.stir()
 	return call, nil
@@ -165,7 +133,7 @@ func (c *conn) serve(ctx context.Context, memory *memory) error {
 // fail breaks the connection: what is unanswered is lost.
 func (c *conn) fail() { c.failWith(sdk.CodeConnectionLoss) }
 
-// failWith breaks the connection, and gives the unanswered calls an error.
+// failWith breaks the connection, and gives the unanswered calls an error: errBroken if they were not written.
 func (c *conn) failWith(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -176,7 +144,11 @@ func (c *conn) failWith(err error) {
 	c.nc.Close()
 	close(c.dead)
 	for _, call := range c.calls {
-		call.finish(err)
+		if call.written() {
+			call.finish(err)
+		} else {
+			call.finish(errBroken)
+		}
 	}
 	c.calls = nil
 }
@@ -194,10 +166,7 @@ func (c *conn) write() {
 			c.prime(wire.XidPing, &sdk.Op{Kind: sdk.OpPing})
 		case <-c.wake:
 		}
-		c.mu.Lock()
-		batch := c.out
-		c.out = spare[:0]
-		c.mu.Unlock()
+		batch := c.takeBatch(spare)
 		if spare = batch; len(batch) == 0 {
 			continue
 		}
@@ -207,6 +176,32 @@ func (c *conn) write() {
 		}
 		ping.Reset(c.idle)
 	}
+}
+
+// takeBatch returns the frames that are in line, and begins a new line in spare. It drops the calls whose contexts have ended.
+func (c *conn) takeBatch(spare []byte) []byte {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.broken {
+		return nil
+	}
+	out := c.out
+	c.out = spare[:0]
+	first := len(c.calls)
+	for first > 0 && !c.calls[first-1].written() {
+		first--
+	}
+	kept, batch, rest := c.calls[:first], out[:0], 0
+	for _, call := range c.calls[first:] {
+		if call.claim() {
+			kept = append(kept, call)
+		} else {
+			batch, rest = append(batch, out[rest:call.from]...), call.to
+		}
+	}
+	clear(c.calls[len(kept):])
+	c.calls = kept
+	return append(batch, out[rest:]...)
 }
 
 // read takes replies and events as they come until there is something wrong.

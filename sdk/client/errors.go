@@ -16,6 +16,9 @@ var ErrNoSession = errors.New("no session")
 // the cause too: [sdk.CodeConnectionLoss] or that of the context.
 var ErrUnknownOutcome = errors.New("the outcome is unknown")
 
+// ErrMaybeApplied is the same error as [ErrUnknownOutcome], which is the released name and the one to use.
+var ErrMaybeApplied = ErrUnknownOutcome
+
 // unknownOutcome is the error of a write without a reply. Its text is that of the cause.
 type unknownOutcome struct{ error }
 

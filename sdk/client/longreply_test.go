@@ -17,11 +17,11 @@ func TestReplyBeyondTheLimit(t *testing.T) {
 	for kind, want := range map[sdk.OpKind]error{sdk.OpGetChildren: sdk.CodeMarshallingError, sdk.OpDelete: sdk.CodeConnectionLoss} {
 		near, _ := net.Pipe()
 		c := newConn(near, wire.NewReader(bytes.NewReader(binary.BigEndian.AppendUint32(nil, replyLimit+1)), replyLimit), time.Minute)
-		call, err := c.send(&sdk.Op{Kind: kind, Path: "/a"}, nil)
+		call, err := c.send(t.Context(), &sdk.Op{Kind: kind, Path: "/a"}, nil)
 		if err = errors.Join(err, c.serve(t.Context(), new(memory))); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := call.wait(t.Context()); !errors.Is(err, want) {
+		if _, err := call.wait(); !errors.Is(err, want) {
 			t.Errorf("%v: %v, want %v", kind, err, want)
 		}
 	}

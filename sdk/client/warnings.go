@@ -1,7 +1,6 @@
 package client
 
 import (
-	"context"
 	"encoding/json"
 	"slices"
 	"strconv"
@@ -15,7 +14,7 @@ func (c *Client) askForWarnings(conn *conn, op *sdk.Op, write *call) *call {
 	if c.warn == nil || !mayBeJudged(*op) {
 		return nil
 	}
-	question, _ := conn.send(&sdk.Op{Kind: sdk.OpGetData, Path: sdk.JoinPath(sdk.WarningsPath, strconv.Itoa(int(write.xid)))}, nil)
+	question, _ := conn.send(write.ctx, &sdk.Op{Kind: sdk.OpGetData, Path: sdk.JoinPath(sdk.WarningsPath, strconv.Itoa(int(write.xid)))}, nil)
 	return question
 }
 
@@ -33,8 +32,8 @@ func mayBeJudged(op sdk.Op) bool {
 
 // takeWarnings waits for the answer, and reports the warnings in it. ZooKeeper and earlier releases of Grove answer that
 // there is no such node. If the connection breaks, the warnings are lost.
-func (c *Client) takeWarnings(ctx context.Context, question *call) (warnings []sdk.Warning) {
-	if m, err := question.wait(ctx); err != nil || json.Unmarshal(m.Result.Data, &warnings) != nil {
+func (c *Client) takeWarnings(question *call) (warnings []sdk.Warning) {
+	if m, err := question.wait(); err != nil || json.Unmarshal(m.Result.Data, &warnings) != nil {
 		return nil
 	}
 	for _, w := range warnings {
