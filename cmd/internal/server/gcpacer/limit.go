@@ -16,10 +16,12 @@ func Limit(bytes int64) {
 	sample := []metrics.Sample{
 		{Name: "/memory/classes/total:bytes"}, {Name: "/gc/heap/live:bytes"},
 		{Name: "/memory/classes/heap/released:bytes"}, {Name: "/memory/classes/heap/free:bytes"}, {Name: "/memory/classes/heap/objects:bytes"},
+		{Name: "/gc/scan/heap:bytes"},
 	}
 	metrics.Read(sample)
 	value := func(i int) int64 { return int64(sample[i].Value.Uint64()) }
 	overhead := value(0) - value(2) - value(3) - value(4)
-	debug.SetMemoryLimit(max(bytes, overhead+value(1)+max(value(1)/4, leastGarbage)))
+	garbage := max(min(value(5), value(1))/4, value(1)/8, leastGarbage) // buffers without pointers cost a collection little
+	debug.SetMemoryLimit(max(bytes, overhead+value(1)+garbage))
 	runtime.AddCleanup(new(*byte), Limit, bytes)
 }

@@ -37,8 +37,11 @@ func TestTheLimitFollowsTheLiveData(t *testing.T) {
 	const limit = 64 << 20
 	Limit(limit)
 	collectUntil(limit, limit)
-	live := make([]byte, 2*limit) // untouched, so it takes no real memory
+	pointers := make([]*byte, 2*limit/8) // untouched, so it takes no real memory
 	collectUntil(2*limit+limit/2, 4*limit)
-	runtime.KeepAlive(live)
+	runtime.KeepAlive(pointers)
+	buffer := make([]byte, 2*limit)
+	collectUntil(2*limit+limit/4, 2*limit+limit/2-1)
+	runtime.KeepAlive(buffer)
 	collectUntil(limit, limit)
 }
