@@ -19,6 +19,7 @@ const (
 	noteAfter  = 5 * 60_000 // without a renewal, after which the leader notes the end of a lease
 	clockEvery = 60_000     // between two notes of the clock, while a lease has a noted end
 	grace      = 10_000     // the least that a new leader gives to a lease with a noted end
+	noteFirst  = 10_000     // replaces the first two at the start of a term, because the next election may come soon
 )
 
 const (
@@ -41,6 +42,7 @@ type Timer struct {
 	clock    time.Duration // see now
 	read     time.Time     // when clock was advanced
 	clockLog int64         // the time that the tree has, or is about to get
+	started  int64         // the time at the start of the term
 	waits    bool          // for a record to be applied
 }
 
@@ -53,6 +55,7 @@ type lease struct {
 	place          int   // in the queue
 	noted          bool  // the tree has its end
 	set            bool  // the tree has the time that it had left, which a renewal must clear
+	inherited      bool  // it is from before this term, and was not renewed since
 	decided        bool  // a decision about it is or was in the log, so a renewal must follow it there
 }
 
@@ -98,13 +101,13 @@ func (t *Timer) start(term uint64, state *fsm.State, steady int64) {
 			left = max(stored.Left, min(grace, stored.TTL))
 		}
 		l := &lease{id: stored.ID, ttl: stored.TTL, mzxid: stored.Mzxid, end: now + left, wall: wall + left - stored.TTL, place: len(t.queue)}
-		l.set = stored.Left > 0
+		l.set, l.inherited = stored.Left > 0, true
 		t.setNoted(l, stored.End > 0)
 		l.due = l.next()
 		t.leases[l.id], t.queue = l, append(t.queue, l)
 	}
 	heap.Init(&t.queue)
-	t.clock, t.read, t.clockLog = time.Duration(now)*time.Millisecond, time.Now(), now
+	t.clock, t.read, t.clockLog, t.started = time.Duration(now)*time.Millisecond, time.Now(), now, now
 }
 
 // now returns the time in milliseconds. The caller holds mu.
@@ -118,6 +121,9 @@ func (t *Timer) now() int64 {
 func (l *lease) next() int64 {
 	if l.decided {
 		return l.end
+	}
+	if l.inherited {
+		return min(l.end, l.end-l.ttl+noteFirst)
 	}
 	return min(l.end, l.end-l.ttl+noteAfter)
 }
@@ -156,7 +162,7 @@ func (t *Timer) Changed(state *fsm.State, effect *tree.Effect) {
 		t.leases[l.id] = l
 		heap.Push(&t.queue, l)
 	}
-	l.mzxid, l.set = stored.Mzxid, stored.Left > 0
+	l.mzxid, l.set, l.inherited = stored.Mzxid, stored.Left > 0, false
 	if stored.End == 0 { // granted, renewed, or given another end
 		left := cmp.Or(stored.Left, stored.TTL)
 		l.ttl, l.end, l.wall = stored.TTL, t.now()+left, stored.Mtime+left-stored.TTL
@@ -189,7 +195,7 @@ func (t *Timer) Decide() {
 	if t.waits {
 		return
 	}
-	if t.noted > 0 && now-t.clockLog >= clockEvery {
+	if t.noted > 0 && now-t.clockLog >= min(max(t.clockLog-t.started, noteFirst), clockEvery) {
 		record.Steady = now
 	}
 	cutoff := now
@@ -233,7 +239,7 @@ func (t *Timer) look(id int64, renew bool, now, wall int64) (renewal, bool) {
 		return renewal{}, false
 	}
 	if renew {
-		l.end, l.wall = now+l.ttl, wall
+		l.end, l.wall, l.inherited = now+l.ttl, wall, false
 	}
 	return renewal{age: now - (l.end - l.ttl), wall: l.wall}, true
 }

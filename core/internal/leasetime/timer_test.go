@@ -236,6 +236,24 @@ func TestElectionsDoNotKeepLongLeasesAlive(t *testing.T) {
 	})
 }
 
+// The leader changes every 15 s. Only the lease 2 is renewed, and as late as possible.
+func TestFrequentElectionsEndOnlyAbandonedLeases(t *testing.T) {
+	tell(t, 4, func(l *leader) {
+		l.grant(1, 2*time.Minute)
+		l.grant(2, 31*time.Second)
+		for term := 1; term <= 16; term++ {
+			l.pass(15 * time.Second)
+			if term%2 == 0 && l.renew(2) == "not at all" || term <= 8 && !l.has(1) {
+				l.Fatalf("a lease has ended early, in the term %d", term)
+			}
+			l.elect(time.Second)
+		}
+		if l.has(1) {
+			l.Error("the abandoned lease has lasted for twice its time")
+		}
+	})
+}
+
 // The renewal comes while the note is on its way, and the next leader follows at once.
 func TestNoteDoesNotShortenALaterRenewal(t *testing.T) {
 	tell(t, 4, func(l *leader) {
