@@ -85,6 +85,21 @@ func TestAllHistoryOfASpaceHasOneQuota(t *testing.T) {
 	})
 }
 
+func TestHistoryAgesWithoutAWrite(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openTeams(t)
+		ruby := w.as("ruby")
+		ruby.must(create(history.PolicyPath("/apps/red"), `{"keep":20,"age":"10s"}`))
+		ruby.must(create("/apps/red/a", "leaked"))
+		time.Sleep(8 * time.Second)
+		w.as("ruby").must(set("/apps/red/a", "new"))
+		for _, want := range []int32{2, 1, 0} {
+			w.as("ruby").countsEntries("/apps/red/a", want)
+			time.Sleep(8 * time.Second)
+		}
+	})
+}
+
 func TestBusyTeamTakesNoHistoryUnderACommonPolicy(t *testing.T) {
 	for _, policy := range []string{`{"keep":100,"entries":8}`, `{"keep":100,"bytes":85000}`} {
 		simulate(t, func(t *testing.T) {

@@ -11,13 +11,16 @@ import (
 // trimsTogether is the number of Trim records that the leader proposes at a time while the history has too many entries.
 const trimsTogether = 4
 
+// agingDelay is the milliseconds for which the leader leaves an old entry to the next write, which needs no further record.
+const agingDelay = 2000
+
 // trimmer keeps, on the leader, the history within the capacity and its policies. A full store has no writes that would.
 type trimmer struct {
 	choreBase
 	gate *capacity.Gate
 }
 
-// trim proposes Trim records if the history has too many entries, or its ceiling is out of date.
+// trim proposes Trim records if the history has too many or too old entries, or its ceiling is out of date.
 func (t *trimmer) trim() {
 	term := t.leadership.OwnTerm()
 	if term == 0 || !t.store.Level().Has(feature.HistoryRoom) || t.store.Migration().Follows() {
@@ -28,7 +31,7 @@ func (t *trimmer) trim() {
 		record.Ceiling = historyCeiling(s, bytes)
 		if s.HistoryExceeds() {
 			count = trimsTogether
-		} else if record.Ceiling != s.HistoryCeiling {
+		} else if record.Ceiling != s.HistoryCeiling || s.HistoryAged(t.store.SteadyNow()-agingDelay) {
 			count = 1
 		}
 	})

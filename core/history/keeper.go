@@ -39,6 +39,9 @@ type Keeper struct {
 	// KeepsACLs adds the ACL of a node to the entry of its delete, from feature level 6 on.
 	KeepsACLs bool
 
+	// TrimsAged lets Trim delete the entries that are too old, from feature level 6 on.
+	TrimsAged bool
+
 	// Frugal limits what deletes add to the history, from feature level 5 on; see the package comment.
 	Frugal bool
 	// Ceiling is the tree.Size that the entries of deletes must not make the tree pass; 0: none.

@@ -97,11 +97,30 @@ func Exceeds(k *Keeper) bool {
 	return k.exceeds(&k.orphans)
 }
 
-// Trim deletes up to 1000 such entries as a transaction of its own, and returns the effects.
+// hasAged reports whether Trim would delete an entry of a ledger for its age, at a steady time.
+func (k *Keeper) hasAged(t Tree, l *ledger, now int64) bool {
+	if !k.TrimsAged || l.Age == 0 {
+		return false
+	}
+	first := slices.IndexFunc(l.lines, func(e line) bool { return e.there(t) })
+	return first >= 0 && now-k.Calendar.Steady(l.lines[first].zxid, l.lines[first].time) > l.Age.Milliseconds()
+}
+
+// HasAged reports whether Trim would delete entries for their age, at a steady time. It only reads.
+func HasAged(k *Keeper, t Tree, now int64) bool {
+	for _, l := range k.policies {
+		if k.hasAged(t, l, now) {
+			return true
+		}
+	}
+	return false
+}
+
+// Trim deletes up to 1000 entries of Exceeds and HasAged as a transaction of its own, and returns the effects.
 func Trim(k *Keeper, t Tree, at tree.Stamp) []tree.Effect {
 	r := recording{Keeper: k, tree: t, at: at}
 	for _, path := range slices.Sorted(maps.Keys(k.policies)) {
-		if l := k.policies[path]; k.exceeds(l) {
+		if l := k.policies[path]; k.exceeds(l) || k.hasAged(t, l, k.Calendar.Steady(at.Zxid, at.Time)) {
 			r.touch(l)
 		}
 	}

@@ -77,6 +77,7 @@ const (
 	UserLimits   Feature = 6 // a name without an account is a user, Apply checks the limits of users, and idle tokens make room
 
 	DeletedACLs Feature = 6 // the history keeps the ACL of a deleted node
+	QuietAging  Feature = 6 // a Trim record also deletes the entries of the history that are too old
 
 	SmallLeaps Feature = 6 // zxids and revisions that are ahead of the clock let it catch up
 

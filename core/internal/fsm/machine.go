@@ -69,6 +69,7 @@ func (m *Machine) adoptLevel() {
 	}
 	m.history.Frugal, m.history.Ceiling = m.Level.Has(feature.HistoryRoom), m.HistoryCeiling
 	m.history.Discreet = m.Level.Has(feature.SecretNames)
+	m.history.TrimsAged = m.Level.Has(feature.QuietAging)
 	m.history.KeepsACLs = m.Level.Has(feature.DeletedACLs)
 	m.adoptOwners()
 	accounts.SetLevel(m.Accounts, m.Level)

@@ -5,13 +5,16 @@ import "github.com/grove-coordination/grove/core/history"
 // HistoryExceeds reports whether a Trim record would delete entries of the history.
 func (s *State) HistoryExceeds() bool { return history.Exceeds(s.keeper) }
 
+// HistoryAged reports whether a Trim record would delete entries for their age, at a steady time.
+func (s *State) HistoryAged(now int64) bool { return history.HasAged(s.keeper, s.Tree, now) }
+
 // KeepsHistory reports whether a policy keeps the history of a path.
 func (s *State) KeepsHistory(path string) bool { return history.Covers(s.keeper, path) }
 
 // applyTrim notes the ceiling of the history, and deletes some of the entries that no policy keeps.
 func (m *Machine) applyTrim(ceiling int64) {
 	m.HistoryCeiling, m.history.Ceiling = ceiling, ceiling
-	if m.HistoryExceeds() {
+	if m.HistoryExceeds() || m.HistoryAged(m.Calendar.Steady(m.Zxid+1, m.Time)) {
 		m.Zxid++
 		m.tellClients(history.Trim(&m.history, m.Tree, m.stamp()))
 	}
