@@ -4,52 +4,43 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
 	"net"
-	"os"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/relay"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// consumerPortVariable has the address and the secret of the port at which the server asks for the consumers. The other end
-// is in cmd/internal/server/consumerport.
-const consumerPortVariable = "GROVE_NATS_CONSUMER_PORT"
-
-// startListings starts to answer the server's questions for consumers, if the environment names a port.
+// startListings starts to answer the server's questions for consumers, if the settings ask for that. The other end is in
+// cmd/internal/server/natsconsumers.
 func (f *Frontend) startListings(ctx context.Context) (stop func()) {
-	address, secret, named := strings.Cut(os.Getenv(consumerPortVariable), " ")
-	if !named || f.consumers == nil {
+	if f.settings.Listings == "" || f.consumers == nil {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var answering sync.WaitGroup
 	answering.Go(func() {
-		for ctx.Err() == nil {
-			if err := f.answerListing(ctx, address, secret); err != nil {
-				sleep.For(ctx, time.Second)
+		for {
+			conn, err := relay.Await(ctx, relay.DialTCP, f.settings.Listings, relay.Consumers)
+			if err != nil {
+				return
+			}
+			if err := f.answerListing(ctx, conn); err != nil {
+				sleep.For(ctx, time.Second) // the server repeats its question at once
 			}
 		}
 	})
 	return func() { cancel(); answering.Wait() }
 }
 
-// answerListing connects to the server, waits for its question, and answers it.
-func (f *Frontend) answerListing(ctx context.Context, address, secret string) error {
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
-	if err != nil {
-		return err
-	}
+// answerListing answers one question of the server, and closes the connection.
+func (f *Frontend) answerListing(ctx context.Context, conn net.Conn) error {
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	if _, err := io.WriteString(conn, secret); err != nil {
-		return err
-	}
 	var question struct {
 		consumers.Viewer
 		AllAccounts []string // in place of a viewer: the names of all accounts

@@ -33,6 +33,8 @@ type Settings struct {
 	AccountMaxBytes int64  `json:"account_max_bytes"` // embedded: of each stream that an account has for itself; 0: 64 MiB
 	Token           string `json:"token"`             // with url: file with a token of Grove; the adapter publishes what that may read
 
+	Listings string `json:"listings"` // what Relay.Setting returns, to list the consumers for the Grove server; may be empty
+
 	Founders []string `json:"founders"` // with relay: the ids of a new cluster's members, so that clients can connect before it serves
 
 	StoreKey     string   `json:"store_key"`      // embedded: encrypts its streams; empty: they are in clear text

@@ -39,7 +39,7 @@ const moduleCache = "wasm-cache"
 // backend holds the core and the parts that the core calls: the validator engine, the audit log and the NATS relay.
 type backend struct {
 	node  *core.Node
-	relay *nats.Relay // nil if the embedded NATS server cannot be part of a cluster
+	relay *nats.Relay // nil without NATS
 	audit *audit.Log  // nil for none
 
 	log    *slog.Logger
@@ -110,7 +110,7 @@ func openBackend(ctx context.Context, cfg *config.Config, opts backendOptions) (
 	conf.Ensemble = &migration.Ensemble{Ensemble: learner.Ensemble{TLS: conf.PeerTLS, Login: opts.credentials.EnsembleLogin}}
 	conf.VerifyToken = opts.providers.Verify
 	opts.memory.fitCore(&conf)
-	if err := b.openRelay(&conf, cfg.NATS); err != nil {
+	if err := b.openRelay(ctx, &conf, cfg.NATS); err != nil {
 		return nil, err
 	}
 	if err := b.openAuditLog(&conf, cfg.Log.Audit); err != nil {
@@ -234,13 +234,15 @@ func (b *backend) openAuditLog(conf *core.Config, file string) error {
 
 const relayName = "relay of the NATS servers"
 
-// openRelay lets the core pass the other members' NATS connections to a relay, if the settings need one.
-func (b *backend) openRelay(conf *core.Config, settings config.NATS) (err error) {
-	if b.relay, err = newRelay(settings); err != nil || b.relay == nil {
+// openRelay opens the relay to the NATS frontend. The core passes it the other members' connections, if the settings allow.
+func (b *backend) openRelay(ctx context.Context, conf *core.Config, settings config.NATS) (err error) {
+	if b.relay, err = newRelay(ctx, settings); err != nil || b.relay == nil {
 		return err
 	}
 	b.closeLater(relayName, b.relay)
-	conf.Link = b.relay.Serve
+	if mayJoinNATS(&settings) {
+		conf.Link = b.relay.Serve
+	}
 	return nil
 }
 

@@ -7,16 +7,16 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/access/openid"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
-	"github.com/grove-coordination/grove/cmd/internal/server/consumerport"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
-	"github.com/grove-coordination/grove/cmd/internal/server/dialback"
 	"github.com/grove-coordination/grove/cmd/internal/server/health"
 	"github.com/grove-coordination/grove/cmd/internal/server/ledger"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
+	"github.com/grove-coordination/grove/cmd/internal/server/natsconsumers"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
@@ -46,8 +46,8 @@ type frontendOptions struct {
 	checkup       *checkup
 	logs          func() doctor.Logs
 	providers     *openid.Verifier
-	consumers     *consumerport.Port // nil without a stream
-	natsProfiles  *dialback.Port     // nil without NATS
+	consumers     *natsconsumers.Client // nil without a stream
+	natsProfiles  *nats.Relay           // nil without NATS
 }
 
 // newFrontends creates the built-in frontends. They accept no connections until their tasks run.

@@ -15,9 +15,9 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
-	"github.com/grove-coordination/grove/cmd/internal/server/consumerport"
-	"github.com/grove-coordination/grove/cmd/internal/server/dialback"
+	"github.com/grove-coordination/grove/cmd/internal/server/natsconsumers"
 	"github.com/grove-coordination/grove/cmd/internal/server/profiling"
+	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
@@ -61,50 +61,33 @@ func writesNATSNodes(grant string) bool {
 // threads in two processes, which costs ten times as much as a message, and in a cluster a round of replication.
 const natsLinger = 8 * time.Millisecond
 
-// newRelay returns the relay that connects this member's embedded NATS server to those of the other members. It returns
-// nil if the settings rule out such a NATS cluster.
-func newRelay(c config.NATS) (*nats.Relay, error) {
+// mayJoinNATS reports whether the settings let this member's embedded NATS server join those of the other members.
+func mayJoinNATS(c *config.NATS) bool { return c.Replicated != "false" && c.URL == "" && c.JetStream }
+
+// newRelay returns the relay through which this server and the other members reach the NATS frontend, or nil without NATS.
+func newRelay(ctx context.Context, c config.NATS) (*nats.Relay, error) {
 	switch {
-	case !c.Enabled || c.Replicated == "false", c.Replicated == "auto" && (c.URL != "" || !c.JetStream):
+	case !c.Enabled:
 		return nil, nil
+	case c.Replicated == "false", c.Replicated == "auto":
 	case c.URL != "":
 		return nil, errors.New("nats.replicated: cannot be set together with nats.url: the servers there have a cluster of their own")
 	case !c.JetStream:
 		return nil, errors.New("nats.replicated: needs nats.jetstream")
 	}
-	return nats.NewRelay()
+	listener, err := network.Listen(ctx, "127.0.0.1:0")
+	if err != nil {
+		return nil, fmt.Errorf("nats: open the port of the relay: %w", err)
+	}
+	return nats.NewRelayOn(listener), nil
 }
 
-// openConsumerPort opens the port at which the console gets the consumers, and names it in the spec of the NATS frontend. It
-// returns nil without a stream.
-func (b *backend) openConsumerPort(ctx context.Context, cfg *config.Config, specs []plugins.Spec) (*consumerport.Port, error) {
-	i := slices.IndexFunc(specs, func(spec plugins.Spec) bool { return spec.Name == natsName })
-	if i < 0 || !cfg.NATS.Enabled || !cfg.NATS.JetStream {
-		return nil, nil
+// natsConsumers returns the client with which the console gets the consumers, or nil without a stream.
+func (b *backend) natsConsumers(c *config.NATS) *natsconsumers.Client {
+	if b.relay == nil || !c.JetStream {
+		return nil
 	}
-	port, err := consumerport.Open(ctx)
-	if err != nil {
-		return nil, err
-	}
-	b.closeLater("port for the list of NATS consumers", port)
-	specs[i].Env = append(specs[i].Env, port.Variable())
-	return port, nil
-}
-
-// openProfilingPort opens the port at which the server gets the profiles of the NATS process, and names it in the spec of
-// that process. It returns nil without NATS or without the admin port.
-func (b *backend) openProfilingPort(ctx context.Context, cfg *config.Config, specs []plugins.Spec) (*dialback.Port, error) {
-	i := slices.IndexFunc(specs, func(spec plugins.Spec) bool { return spec.Name == natsName })
-	if i < 0 || !cfg.NATS.Enabled || cfg.Listen.Admin == "" {
-		return nil, nil
-	}
-	port, err := dialback.Open(ctx, profiling.Variable)
-	if err != nil {
-		return nil, fmt.Errorf("nats: open the port for profiles: %w", err)
-	}
-	b.closeLater("port for the profiles of NATS", port)
-	specs[i].Env = append(specs[i].Env, port.Variable())
-	return port, nil
+	return natsconsumers.New(b.relay.DialConsumers)
 }
 
 // checkNATSLevel returns an error if the feature level is too low for a NATS cluster, whose data a member of an earlier
@@ -140,6 +123,9 @@ func natsSpec(cfg *config.Config, relay *nats.Relay, keys *datakey.Keyring, memo
 	settings["rest"], settings["founders"] = mayRest(cfg), founders(cfg)
 	settings["store_key"], settings["old_store_keys"] = keys.Secret(natsKeyPurpose), keys.OlderSecrets(natsKeyPurpose)
 	spec, err := pluginSpec(config.Frontend{Name: natsName, Command: self, Args: args, Grant: grant, Config: settings})
+	if relay != nil && cfg.Listen.Admin != "" {
+		spec.Env = append(spec.Env, profiling.Variable+"="+relay.Setting())
+	}
 	spec.Linger = natsLinger
 	spec.Backpressure = cfg.NATS.Backpressure == "true" || cfg.NATS.Backpressure == "auto" && cfg.NATS.URL == ""
 	return spec, err
@@ -164,12 +150,15 @@ func founders(cfg *config.Config) (ids []string) {
 
 // natsSettings translates the section nats into the JSON keys of [nats.Settings].
 func natsSettings(c *config.NATS, relay *nats.Relay) map[string]any {
-	relaySetting := ""
+	var listings, routes string
 	if relay != nil {
-		relaySetting = relay.Setting()
+		listings = relay.Setting()
+	}
+	if mayJoinNATS(c) {
+		routes = listings
 	}
 	return map[string]any{
-		"url": c.URL, "listen": c.Listen, "relay": relaySetting, "form": relay != nil && c.Replicated == "auto",
+		"url": c.URL, "listen": c.Listen, "listings": listings, "relay": routes, "form": routes != "" && c.Replicated == "auto",
 		"stream": c.Stream, "jetstream": c.JetStream, "max_bytes": c.MaxBytes, "replicas": c.Replicas,
 		"subject": c.Subject, "body": c.Body, "cluster": c.Cluster, "data": c.Data, "details": c.Details,
 		"paths": c.Paths, "kinds": c.Kinds, "snapshot": c.Snapshot, "elect": c.Elect,

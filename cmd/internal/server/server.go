@@ -124,14 +124,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	if err != nil {
 		return err
 	}
-	consumers, err := backend.openConsumerPort(ctx, &cfg, specs)
-	if err != nil {
-		return err
-	}
-	natsProfiles, err := backend.openProfilingPort(ctx, &cfg, specs)
-	if err != nil {
-		return err
-	}
+	consumers := backend.natsConsumers(&cfg.NATS)
 	meters.Registry.MustRegister(followEtcd(specs))
 	specsOf := func(now *config.Config) ([]plugins.Spec, error) { return reloadSpecs(&cfg, specs, now, memory) }
 	control.readSpecs.Store(new(func() ([]plugins.Spec, error) {
@@ -146,7 +139,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	builtin := newFrontends(&cfg, frontendOptions{
 		node: backend.node, ports: ports, metrics: meters, log: log, credentials: known, logins: frontGuard,
 		pluginStates: supervisor.Status, pluginMetrics: supervisor.Reported, version: opts.Version, built: opts.Built,
-		checkup: checkup, logs: logStates(logOut, backend.audit), providers: providers, consumers: consumers, natsProfiles: natsProfiles,
+		checkup: checkup, logs: logStates(logOut, backend.audit), providers: providers, consumers: consumers, natsProfiles: backend.relay,
 	})
 	meters.Observe(backend.node, memory.watcher, builtin.commands)
 	meters.ObserveLogins(guard, supervisor.Reported)

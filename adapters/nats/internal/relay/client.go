@@ -6,21 +6,47 @@ import (
 	"fmt"
 	"net"
 	"strings"
+	"time"
+
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
 )
+
+// redialPause is how long Await waits after a failure.
+const redialPause = time.Second
+
+// Dialer connects to the address of a relay.
+type Dialer func(ctx context.Context, address string) (net.Conn, error)
+
+// DialTCP connects through the network of the operating system.
+func DialTCP(ctx context.Context, address string) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, "tcp", address)
+}
+
+// Await waits until the server connects to a service, and returns that connection. It fails only when ctx ends.
+func Await(ctx context.Context, dial Dialer, setting, service string) (net.Conn, error) {
+	for ctx.Err() == nil {
+		conn, err := request(ctx, dial, setting, service)
+		if err == nil {
+			return conn, nil
+		}
+		sleep.For(ctx, redialPause)
+	}
+	return nil, ctx.Err()
+}
 
 // Dial connects to the adapter of another member. Setting is the result of [Relay.Setting].
 func Dial(ctx context.Context, setting, member string) (net.Conn, error) {
-	return request(ctx, setting, requestDial+member)
+	return request(ctx, DialTCP, setting, requestDial+member)
 }
 
 // Accept waits until the adapter of another member connects, and returns that connection.
 func Accept(ctx context.Context, setting string) (net.Conn, error) {
-	return request(ctx, setting, requestWait)
+	return request(ctx, DialTCP, setting, requestWait)
 }
 
 // MayForm returns nil if the members may form a NATS cluster, and otherwise the reason why not.
 func MayForm(ctx context.Context, setting string) error {
-	conn, err := request(ctx, setting, requestForm)
+	conn, err := request(ctx, DialTCP, setting, requestForm)
 	if err == nil {
 		_ = conn.Close()
 	}
@@ -28,9 +54,9 @@ func MayForm(ctx context.Context, setting string) error {
 }
 
 // request sends a request to the relay, and returns the connection once the relay has answered that it is ready.
-func request(ctx context.Context, setting, text string) (net.Conn, error) {
+func request(ctx context.Context, dial Dialer, setting, text string) (net.Conn, error) {
 	address, secret, _ := strings.Cut(setting, " ")
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	conn, err := dial(ctx, address)
 	if err != nil {
 		return nil, err
 	}

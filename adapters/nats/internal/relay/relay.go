@@ -13,12 +13,13 @@ import (
 	"time"
 )
 
-// Relay connects the adapter of this member to the adapters of the other members.
+// Relay connects the adapter of this member to its server, and to the adapters of the other members.
 type Relay struct {
 	listener  net.Listener
 	secret    string
-	waiting   chan net.Conn // holds at most one connection, on which the adapter waits for another member
-	waitingMu sync.Mutex    // guards replacing the connection in waiting
+	greetings greetings
+	waiting   map[string]chan net.Conn // by request; each holds at most one connection on which the adapter waits
+	waitingMu sync.Mutex               // guards replacing a connection in waiting
 
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
@@ -27,6 +28,12 @@ type Relay struct {
 
 // Timeout is how long a new connection may take to send its first line, and how long Serve waits for the adapter.
 const Timeout = 5 * time.Second
+
+// The services that the adapter offers to its server; see [Await] and [Relay.Take].
+const (
+	Consumers = "consumers"
+	Profiles  = "profiles"
+)
 
 const (
 	maxLine = 256 // the bytes of a first line
@@ -43,9 +50,17 @@ func New() (*Relay, error) {
 	if err != nil {
 		return nil, fmt.Errorf("relay: %w", err)
 	}
-	r := &Relay{listener: listener, secret: rand.Text(), waiting: make(chan net.Conn, 1)}
+	return NewOn(listener), nil
+}
+
+// NewOn works like New with a loopback port that is already open. Close closes it.
+func NewOn(listener net.Listener) *Relay {
+	r := &Relay{listener: listener, secret: rand.Text(), waiting: map[string]chan net.Conn{}}
+	for _, request := range []string{requestWait, Consumers, Profiles} {
+		r.waiting[request] = make(chan net.Conn, 1)
+	}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
-	return r, nil
+	return r
 }
 
 // Setting returns the relay's address and secret, as the value of the adapter's setting relay.
@@ -55,9 +70,11 @@ func (r *Relay) Setting() string { return r.listener.Addr().String() + " " + r.s
 // the connection to Serve. The function mayForm returns why the members cannot form a NATS cluster yet, or nil.
 func (r *Relay) Start(link func(ctx context.Context, member string) (net.Conn, error), mayForm func() error) {
 	r.running.Go(func() {
+		defer r.greetings.closeAll()
 		for {
 			conn, err := r.listener.Accept()
 			if err == nil {
+				r.greetings.add(conn)
 				r.running.Go(func() { r.handle(conn, link, mayForm) })
 				continue
 			}
@@ -78,10 +95,8 @@ func (r *Relay) Close() error {
 	r.cancel()
 	err := r.listener.Close()
 	r.running.Wait()
-	select {
-	case conn := <-r.waiting:
-		_ = conn.Close()
-	default:
+	for _, waiting := range r.waiting {
+		closeWaiting(waiting)
 	}
 	return err
 }
@@ -90,10 +105,23 @@ func (r *Relay) Close() error {
 func (r *Relay) Serve(link net.Conn) {
 	defer link.Close()
 	select {
-	case conn := <-r.waiting:
+	case conn := <-r.waiting[requestWait]:
 		r.connect(conn, link)
 	case <-time.After(Timeout): // this member has no adapter at the moment
 	case <-r.ctx.Done():
+	}
+}
+
+// Take waits for a connection to a service of the adapter, which may have ended since. The caller must close it.
+func (r *Relay) Take(ctx context.Context, service string) (net.Conn, error) {
+	select {
+	case conn := <-r.waiting[service]:
+		_, _ = fmt.Fprintln(conn, answerReady) // if it fails, so does the caller's request
+		return conn, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-r.ctx.Done():
+		return nil, net.ErrClosed
 	}
 }
 
@@ -101,13 +129,18 @@ func (r *Relay) Serve(link net.Conn) {
 func (r *Relay) handle(conn net.Conn, link func(ctx context.Context, member string) (net.Conn, error), mayForm func() error) {
 	_ = conn.SetDeadline(time.Now().Add(Timeout)) // fails only when the connection has ended
 	line, err := ReadLine(conn)
+	r.greetings.remove(conn)
 	secret, request, _ := strings.Cut(line, " ")
 	if err != nil || subtle.ConstantTimeCompare([]byte(secret), []byte(r.secret)) == 0 || conn.SetDeadline(time.Time{}) != nil {
 		_ = conn.Close()
 		return
 	}
+	if waiting := r.waiting[request]; waiting != nil {
+		r.park(conn, waiting)
+		return
+	}
+	defer conn.Close()
 	if request == requestForm {
-		defer conn.Close()
 		answer := answerReady
 		if err := mayForm(); err != nil {
 			answer = oneLine(err)
@@ -117,10 +150,9 @@ func (r *Relay) handle(conn net.Conn, link func(ctx context.Context, member stri
 	}
 	member, dials := strings.CutPrefix(request, requestDial)
 	if !dials {
-		r.park(conn)
+		_, _ = fmt.Fprintln(conn, "the request is unknown") // the adapter may have gone
 		return
 	}
-	defer conn.Close()
 	other, err := link(r.ctx, member)
 	if err != nil {
 		_, _ = fmt.Fprintln(conn, oneLine(err)) // the adapter may have gone
@@ -130,16 +162,21 @@ func (r *Relay) handle(conn net.Conn, link func(ctx context.Context, member stri
 	r.connect(conn, other)
 }
 
-// park keeps a connection until another member needs it. It replaces one that an earlier process of the adapter has left.
-func (r *Relay) park(conn net.Conn) {
+// park keeps a connection until it is needed. It replaces one that an earlier process of the adapter has left.
+func (r *Relay) park(conn net.Conn, waiting chan net.Conn) {
 	r.waitingMu.Lock()
 	defer r.waitingMu.Unlock()
+	closeWaiting(waiting)
+	waiting <- conn
+}
+
+// closeWaiting closes the connection that waits, if there is one.
+func closeWaiting(waiting <-chan net.Conn) {
 	select {
-	case old := <-r.waiting:
-		_ = old.Close()
+	case conn := <-waiting:
+		_ = conn.Close()
 	default:
 	}
-	r.waiting <- conn
 }
 
 // connect tells the adapter that the connection is ready, and copies until one side ends it.

@@ -7,25 +7,20 @@ import (
 	"net"
 	"net/http"
 	"net/http/httputil"
-	"strings"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/server/dialback"
+	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
-	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 )
 
-// Variable names the server's port in the environment of the NATS process.
+// Variable names the server's relay in the environment of the NATS process.
 const Variable = "GROVE_NATS_PROFILING_PORT"
 
-const (
-	connectTimeout = 5 * time.Second // for a NATS process that is starting
-	redialPause    = time.Second
-)
+const connectTimeout = 5 * time.Second // for a NATS process that is starting
 
 // natsProxy returns a handler that passes requests to the NATS process, without their logins.
-func natsProxy(port *dialback.Port) http.Handler {
-	if port == nil {
+func natsProxy(relay *nats.Relay) http.Handler {
+	if relay == nil {
 		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			refuse(w, http.StatusNotFound, "this server has no NATS process: nats.enabled is false")
 		})
@@ -35,7 +30,7 @@ func natsProxy(port *dialback.Port) http.Handler {
 			r.Out.URL.Scheme, r.Out.URL.Host, r.Out.Header = "http", "nats", http.Header{}
 		},
 		Transport: &http.Transport{
-			DialContext:           func(ctx context.Context, _, _ string) (net.Conn, error) { return connect(ctx, port) },
+			DialContext:           func(ctx context.Context, _, _ string) (net.Conn, error) { return connect(ctx, relay) },
 			DisableKeepAlives:     true,
 			ResponseHeaderTimeout: maxSeconds*time.Second + sendTimeout,
 		},
@@ -46,60 +41,36 @@ func natsProxy(port *dialback.Port) http.Handler {
 	}
 }
 
-// connect takes the waiting connection, and makes the NATS process accept it.
-func connect(ctx context.Context, port *dialback.Port) (net.Conn, error) {
+// connect waits for a connection to the NATS process.
+func connect(ctx context.Context, relay *nats.Relay) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	conn, err := port.Take(ctx)
-	if err != nil {
-		return nil, err
-	}
-	_, _ = conn.Write([]byte{0}) // if it fails, so does the request
-	return conn, nil
+	return relay.DialProfiles(ctx)
 }
 
 // ServeNATS answers the server's requests in the NATS process, until ctx ends. setting is the value of [Variable], without
 // which it returns at once.
 func ServeNATS(ctx context.Context, setting string) {
-	address, secret, named := strings.Cut(setting, " ")
-	if !named {
+	if setting == "" {
 		return
 	}
 	server := &http.Server{Handler: ownPages(natsPath), ReadHeaderTimeout: sendTimeout}
 	defer server.Close()
-	_ = server.Serve(&dialingListener{ctx, address, secret}) // it fails only when ctx ends
+	_ = server.Serve(&dialingListener{ctx, setting}) // it fails only when ctx ends
 }
 
 // dialingListener gets its connections by dialing the server, until ctx ends.
 type dialingListener struct {
-	ctx             context.Context
-	address, secret string
+	ctx     context.Context
+	setting string
 }
 
 // Accept implements net.Listener.
 func (l *dialingListener) Accept() (net.Conn, error) {
-	for l.ctx.Err() == nil {
-		conn, err := l.offer()
-		if err == nil {
-			return conn, nil
-		}
-		sleep.For(l.ctx, redialPause)
-	}
-	return nil, net.ErrClosed
-}
-
-// offer opens a connection, and waits until the server takes it.
-func (l *dialingListener) offer() (net.Conn, error) {
-	conn, err := network.Dial(l.ctx, l.address, nil)
+	dial := func(ctx context.Context, address string) (net.Conn, error) { return network.Dial(ctx, address, nil) }
+	conn, err := nats.AcceptProfiles(l.ctx, dial, l.setting)
 	if err != nil {
-		return nil, err
-	}
-	defer context.AfterFunc(l.ctx, func() { _ = conn.Close() })()
-	_, _ = io.WriteString(conn, l.secret) // if it fails, so does the read
-	_, err = io.ReadFull(conn, make([]byte, 1))
-	if err != nil {
-		_ = conn.Close()
-		return nil, err
+		return nil, net.ErrClosed
 	}
 	return conn, nil
 }

@@ -1,7 +1,7 @@
 // Package profiling serves Go's profiles of the server and of its NATS process, in the form that 'go tool pprof' reads.
 //
 // It checks no login: the admin port does. The server passes a request for the NATS process on as HTTP, over a connection of
-// package dialback on which it first sends one byte.
+// its relay.
 package profiling
 
 import (
@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/server/dialback"
+	"github.com/grove-coordination/grove/adapters/nats"
 )
 
 const (
@@ -23,11 +23,11 @@ const (
 	maxBody     = 1 << 20     // bytes of addresses whose names pprof asks for
 )
 
-// Pages returns the handler for all below /debug/pprof/. nats is nil if the server has no NATS process.
-func Pages(nats *dialback.Port) http.Handler {
+// Pages returns the handler for all below /debug/pprof/. relay is nil if the server has no NATS process.
+func Pages(relay *nats.Relay) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle(serverPath, ownPages(serverPath))
-	mux.Handle(natsPath, natsProxy(nats))
+	mux.Handle(natsPath, natsProxy(relay))
 	return http.MaxBytesHandler(limitTime(mux), maxBody)
 }
 

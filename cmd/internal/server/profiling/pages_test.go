@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/server/dialback"
+	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
@@ -41,17 +41,15 @@ func TestProfilesOfTheServer(t *testing.T) {
 func TestProfilesOfTheNATSProcess(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		ctx := networktest.Context(t)
-		port, err := dialback.Open(ctx, Variable)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer port.Close()
-		pages := Pages(port)
+		relay := nats.NewRelayOn(simtest.Listen(t))
+		defer relay.Close()
+		relay.Start(nil, nil)
+		pages := Pages(relay)
 		for range 2 {
 			expect(t, pages, "nats/heap", 503, "does not answer")
 			life, end := context.WithCancel(ctx)
 			var process, long sync.WaitGroup
-			process.Go(func() { ServeNATS(life, strings.TrimPrefix(port.Variable(), Variable+"=")) })
+			process.Go(func() { ServeNATS(life, relay.Setting()) })
 			began := time.Now()
 			long.Go(func() { expect(t, pages, "nats/goroutine?seconds=300", 200, gzipped) })
 			synctest.Wait()

@@ -1,4 +1,4 @@
-package consumerport
+package natsconsumers
 
 import (
 	"context"
@@ -18,7 +18,7 @@ type Accounts interface {
 
 // SendAccounts gives the NATS process the names of the accounts while its metrics count consumers without a known owner,
 // until ctx ends. That process stores only hashes of the owners, and no plugin can list the accounts.
-func (p *Port) SendAccounts(ctx context.Context, accounts Accounts, metrics func() []sdk.Metric) {
+func (c *Client) SendAccounts(ctx context.Context, accounts Accounts, metrics func() []sdk.Metric) {
 	tick := time.NewTicker(accountsInterval)
 	defer tick.Stop()
 	for {
@@ -32,7 +32,7 @@ func (p *Port) SendAccounts(ctx context.Context, accounts Accounts, metrics func
 		}
 		names, err := namesOf(ctx, accounts)
 		if err == nil && len(names) > 0 {
-			_, _ = p.request(ctx, viewer{AllAccounts: names}) // the next round tries again
+			_, _ = c.request(ctx, viewer{AllAccounts: names}) // the next round tries again
 		}
 	}
 }

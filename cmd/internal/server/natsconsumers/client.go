@@ -1,29 +1,26 @@
-// Package consumerport lets a server ask the process of its NATS frontend for the consumers, and helps it name their owners.
+// Package natsconsumers lets a server ask its NATS frontend for the consumers, and helps it name their owners.
 //
-// For each listing the server takes a connection of package dialback, sends the viewer, and reads the reply. So no NATS
+// For each listing the server takes a connection from the relay, sends the viewer, and reads the reply. So no NATS
 // login is involved. The other end is in adapters/nats/listings.go.
-package consumerport
+package natsconsumers
 
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net"
 	"time"
-
-	"github.com/grove-coordination/grove/cmd/internal/server/dialback"
 )
 
 const (
-	variable = "GROVE_NATS_CONSUMER_PORT" // has the address and the secret
-
 	listingTimeout  = 5 * time.Second // for a whole listing
 	maxListingBytes = 4 << 20
 )
 
-// Port is the server's end.
-type Port struct{ *dialback.Port }
+// Client is the server's end.
+type Client struct {
+	dial func(context.Context) (net.Conn, error)
+}
 
 // viewer says whose consumers a listing has.
 type viewer struct {
@@ -34,28 +31,22 @@ type viewer struct {
 	AllAccounts []string `json:",omitempty"` // in place of the other fields; see SendAccounts
 }
 
-// Open opens the port. The caller must close it.
-func Open(ctx context.Context) (*Port, error) {
-	port, err := dialback.Open(ctx, variable)
-	if err != nil {
-		return nil, fmt.Errorf("nats: open the port for the list of consumers: %w", err)
-	}
-	return &Port{port}, nil
-}
+// New returns a client that gets its connections from dial, which waits for a frontend until ctx ends.
+func New(dial func(ctx context.Context) (net.Conn, error)) *Client { return &Client{dial} }
 
 // List returns the consumers as JSON. With all it has every one. Otherwise it has those of some streams of accounts, and
 // of the shared stream those that some accounts have declared, or all if that stream is open to every client.
-func (p *Port) List(ctx context.Context, all bool, accounts []string, streams []int64) (json.RawMessage, error) {
-	return p.request(ctx, viewer{All: all, Accounts: accounts, Streams: streams})
+func (c *Client) List(ctx context.Context, all bool, accounts []string, streams []int64) (json.RawMessage, error) {
+	return c.request(ctx, viewer{All: all, Accounts: accounts, Streams: streams})
 }
 
 // request sends a viewer to the process that runs now, and returns its reply.
-func (p *Port) request(ctx context.Context, v viewer) (json.RawMessage, error) {
+func (c *Client) request(ctx context.Context, v viewer) (json.RawMessage, error) {
 	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
 	defer cancel()
 	deadline, _ := ctx.Deadline()
 	for {
-		conn, err := p.Take(ctx)
+		conn, err := c.dial(ctx)
 		if err != nil {
 			return nil, err
 		}
