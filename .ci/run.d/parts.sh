@@ -98,7 +98,7 @@ part_suites() {
 
 part_clients() {
   need_java
-  once .ci/packages python3-kazoo python3-pure-sasl
+  once .ci/packages python3-kazoo python3-pure-sasl python3-yaml
   once .ci/with-server .ci/clients
   once .ci/with-server .ci/recipes
   once .ci/with-server .ci/scenarios

@@ -1,11 +1,13 @@
 """Tests with a server at localhost:2181, or at $ZK: python3 -m unittest test_pyzookeeper
 
-The tests run in the order of their names: create, delete, set. Each finds what the one before has left, and the second run
-finds what the first has left.
+The tests run in the order of their names: create, delete, get, set. Each finds what the one before has left, and the second
+run finds what the first has left.
 """
 
 import os
 import unittest
+
+from kazoo.client import KazooClient
 
 from pyzookeeper import ZooKeeper
 
@@ -32,6 +34,16 @@ class TestZooKeeper(unittest.TestCase):
         """A node is deleted once."""
         self.assertTrue(self.zk.delete(PATH))
         self.assertFalse(self.zk.delete(PATH))
+
+    def test_get_without_data(self) -> None:
+        """A node that another client has created with null data reads as an empty text."""
+        other = KazooClient(os.environ.get("ZK", "localhost:2181"))
+        other.start()
+        self.addCleanup(other.close)
+        self.addCleanup(other.stop)
+        path = other.create("/null-", None, ephemeral=True, sequence=True)
+        self.assertIsNone(other.get(path)[0])
+        self.assertEqual(self.zk.get(path), "")
 
     def test_set(self) -> None:
         """A node that was deleted gets a value, and then another one."""
