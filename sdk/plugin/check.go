@@ -40,6 +40,5 @@ func (c *Client) CheckSettings(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer running.stop()
-	return c.configure(ctx, running.rpc, c.settings.get())
+	return running.stopAfter(c.configure(ctx, running.rpc, c.settings.get()))
 }

@@ -131,11 +131,7 @@ func (c *Client) serve(ctx context.Context, host sdk.Host) (err error) {
 	}
 	c.began(running.process)
 	defer c.began(nil)
-	defer func() {
-		if running.stop(); errors.Is(err, errGone) {
-			err = fmt.Errorf("%w%s", err, running.process.ended())
-		}
-	}()
+	defer func() { err = running.stopAfter(err) }()
 	defer c.settings.disconnect()
 	if err := c.configureRunning(ctx, running.rpc); err != nil {
 		return err

@@ -42,12 +42,13 @@
 // When the stream ends, for any reason, the host closes the sessions and feeds of the plugin and kills its process group.
 // The plugin stops its frontend and exits. So nothing remains of a plugin or host that was killed. The host ends a plugin
 // that does not answer three health checks in a row, or whose frontend reports ten problems in a row. A host holds a lock on
-// the folder with the plugin's socket. The next host removes such folders that are not locked.
+// the folder with the plugin's socket. The next host removes such folders that are not locked. Package internal/children
+// says how the processes that a plugin has started end with it.
 //
 // # Goroutines
 //
 // The host has four for each plugin: a reader, which is the goroutine that calls Serve, a writer and two health checks. With
 // the socket, a fifth waits for the end of the stream. It has two for each session, and one for each feed and each
 // snapshot. A plugin has a reader, a writer and one that reports when the frontend is ready. All of them end with the
-// stream.
+// stream. The host also has one that waits for the process and one that reads its standard error; both end with the process.
 package plugin

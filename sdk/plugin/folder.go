@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+
+	"github.com/grove-coordination/grove/sdk/plugin/internal/children"
 )
 
 // folder is a private folder for a plugin's socket and temporary files. It is marked as in use for as long as this
@@ -21,6 +23,7 @@ type folder struct {
 const (
 	folderPrefix = "grove-plugin-"
 	markName     = "host"
+	groupName    = "host-children" // see noteGroup
 )
 
 // newFolder makes a folder, and removes those that hosts of this user have left when they were killed. If the system has no
@@ -81,6 +84,11 @@ func shorter(folder string) string {
 	return absolute
 }
 
+// noteGroup lets sweep find the plugin's children if this host is killed.
+func (f *folder) noteGroup(group *children.Group) {
+	_ = os.WriteFile(filepath.Join(f.path, groupName), []byte(group.Mark()), 0o600) // a full disk must not stop the plugin
+}
+
 func (f *folder) remove() error {
 	return errors.Join(os.RemoveAll(f.path), f.mark.Close())
 }
@@ -96,6 +104,8 @@ func sweep(base string, log *slog.Logger) {
 		if !entry.IsDir() || !strings.HasPrefix(entry.Name(), folderPrefix) || !abandoned(path) {
 			continue
 		}
+		mark, _ := os.ReadFile(filepath.Join(path, groupName)) // missing if no process has started
+		children.EndMarked(string(mark))
 		if err := os.RemoveAll(path); err != nil {
 			log.Debug("cannot remove the temporary folder of an earlier server", "folder", path, "error", err)
 			continue

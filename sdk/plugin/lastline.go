@@ -2,44 +2,45 @@ package plugin
 
 import (
 	"fmt"
-	"strings"
+	"log/slog"
 	"sync"
+
+	"github.com/grove-coordination/grove/sdk/plugin/internal/errorline"
 )
 
-// maxLastLine is the length of the longest line that an error quotes, in bytes. A longer line is left out instead of cut,
-// because the supervisor could not hide a secret of which only the beginning is left.
-const maxLastLine = 400
-
-// lastLine remembers the last line of a process's standard error, which often says why the process has ended.
+// lastLine remembers those lines of a process's standard error that say why the process has ended.
 type lastLine struct {
-	mu    sync.Mutex // guards what follows
-	text  string
-	place string // the innermost frame of the Python traceback that text belongs to, or ""
+	mu     sync.Mutex // guards finder
+	finder errorline.Finder
 }
 
-// note takes the next line. In a Python traceback, indented lines lie between the innermost frame and the exception.
-func (l *lastLine) note(line string) {
+// note takes the next line or log record. A record often has its cause in an attribute.
+func (l *lastLine) note(text string, attrs []slog.Attr) {
+	for _, attr := range attrs {
+		if attr.Key == "error" || attr.Key == "err" {
+			text += ": " + attr.Value.String()
+		}
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !strings.HasPrefix(l.text, " ") {
-		l.place = ""
-	}
-	if place, ok := strings.CutPrefix(line, `  File "`); ok {
-		l.place = strings.Replace(place, `"`, "", 1)
-	}
-	l.text = line
+	l.finder.Note(text)
 }
 
-// suffix returns the line as the end of an error, or "" if there is none to quote.
-func (l *lastLine) suffix() string {
+func (l *lastLine) hasError() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	text := strings.TrimSpace(l.text)
-	if text == "" || len(text) > maxLastLine {
-		return ""
+	return l.finder.Failure() != ""
+}
+
+// suffix returns the lines as the end of an error, or "" if there is none to quote.
+func (l *lastLine) suffix() (quoted string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if failure := l.finder.Failure(); failure != "" {
+		quoted = fmt.Sprintf("; its error: %q", failure)
 	}
-	if l.place != "" && len(l.place) <= maxLastLine {
-		text += " (" + l.place + ")"
+	if last := l.finder.Last(); last != "" {
+		quoted += fmt.Sprintf("; its last message on standard error: %q", last)
 	}
-	return fmt.Sprintf("; its last line on standard error: %q", text)
+	return quoted
 }

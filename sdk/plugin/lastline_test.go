@@ -5,6 +5,8 @@ package plugin
 import (
 	"strings"
 	"testing"
+
+	"github.com/grove-coordination/grove/sdk/plugin/internal/errorline"
 )
 
 func TestFailedStartQuotesStandardError(t *testing.T) {
@@ -16,8 +18,9 @@ func TestFailedStartQuotesStandardError(t *testing.T) {
 		"after traceback": {traceback + "bye\n\n", `: "bye"`},
 		"no newline":      {"one\ncan't open file 'a.py'", `: "can't open file 'a.py'"`},
 		"log record":      {`{"@level":"error","@message":"no port"}`, `: "no port"`},
+		"record's error":  {`{"@message":"cannot listen","error":"no port"}`, `: "cannot listen: no port"`},
 		"escape":          {"\x1b[2J", `: "\x1b[2J"`},
-		"too long":        {"one\n" + strings.Repeat("x", maxLastLine+1), "(exit status 1)"},
+		"too long":        {"one\n" + strings.Repeat("x", errorline.MaxLine+1), "(exit status 1)"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

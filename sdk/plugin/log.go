@@ -80,7 +80,7 @@ func (w *lineLog) emit() {
 		level, text, attrs = w.level, string(line), []slog.Attr{slog.String("stream", w.stream)}
 	}
 	if w.last != nil {
-		w.last.note(text)
+		w.last.note(text, attrs)
 	}
 	w.log.LogAttrs(context.Background(), level, text, attrs...)
 }

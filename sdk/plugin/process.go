@@ -10,26 +10,34 @@ import (
 	"log/slog"
 	"os"
 	"os/exec"
-	"runtime"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/go-plugin/runner"
+
+	"github.com/grove-coordination/grove/sdk/plugin/internal/children"
 )
+
+// flushTime is how long the children of a failed process may pass on its error, as tee does for a script.
+const flushTime = 250 * time.Millisecond
 
 // process is a plugin's operating system process, as go-plugin wants to see it. It is started once.
 type process struct {
 	cmd    *exec.Cmd
 	pin    []byte // SHA-256 of the executable, nil for none
+	dir    *folder
 	stdout *opening
 	stderr *lineLog
-	gone   chan struct{} // closed once it was waited for
+
+	killed     chan struct{} // closed by Kill
+	stdoutRead chan struct{} // closed by Wait
+	gone       chan struct{} // closed when the process and its children have ended, and their output is in the log
 
 	mu   sync.Mutex       // guards what follows
 	pid  int              // 0 before the start
-	dead bool             // it must not be started, or was waited for: the pid may be another's
+	dead bool             // Kill was called
 	exit *os.ProcessState // of the process, once it was waited for
 }
 
@@ -37,41 +45,26 @@ var _ runner.Runner = (*process)(nil)
 
 // newProcess prepares a process. It gets nothing of the host's environment but PATH; its temporary files go to dir
 // and its stderr to the log.
-func newProcess(command Command, dir string, log *slog.Logger) (*process, error) {
+func newProcess(command Command, dir *folder, log *slog.Logger) (*process, error) {
 	cmd := exec.Command(command.Path, command.Args...)
 	if cmd.Err != nil {
 		return nil, withFileRemedy(command.Path, cmd.Err)
 	}
-	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "TMPDIR=" + dir}, command.Env...)
-	stderr := &lineLog{log: log, stream: "stderr", level: slog.LevelWarn, last: new(lastLine)}
-	cmd.Stderr = stderr
-	cmd.WaitDelay = goodbye // for a grandchild that holds stderr
-	isolate(cmd)
-	stdout, err := cmd.StdoutPipe()
-	if err != nil {
-		return nil, err
-	}
-	said := newOpening(stdout, &lineLog{log: log, stream: "stdout", level: slog.LevelWarn})
-	return &process{cmd: cmd, pin: command.SHA256, stdout: said, stderr: stderr, gone: make(chan struct{})}, nil
+	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "TMPDIR=" + dir.path}, command.Env...)
+	return &process{
+		cmd: cmd, pin: command.SHA256, dir: dir, stdout: new(opening),
+		stderr: &lineLog{log: log, stream: "stderr", level: slog.LevelWarn, last: new(lastLine)},
+		killed: make(chan struct{}), stdoutRead: make(chan struct{}), gone: make(chan struct{}),
+	}, nil
 }
 
-// Start implements runner.Runner. The thread that starts the process must live as long as the process does, as
-// the kernel kills the process with it (see isolate); so a goroutine keeps it until the process is gone.
+// Start implements runner.Runner.
 func (p *process) Start(context.Context) error {
-	if err := checkPin(p.cmd.Path, p.pin); err != nil {
-		return fmt.Errorf("%w%w", errNoStart, err)
+	err := checkPin(p.cmd.Path, p.pin)
+	if err == nil {
+		err = p.start()
 	}
-	started := make(chan error, 1)
-	go func() {
-		runtime.LockOSThread()
-		defer runtime.UnlockOSThread()
-		err := p.start()
-		started <- err
-		if err == nil {
-			<-p.gone
-		}
-	}()
-	if err := <-started; err != nil {
+	if err != nil {
 		return fmt.Errorf("%w%w", errNoStart, err)
 	}
 	return nil
@@ -86,11 +79,63 @@ func (p *process) start() error {
 	if p.dead {
 		return errors.New("stopped before it was started")
 	}
-	if err := p.cmd.Start(); err != nil {
+	stdout, err := p.cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	stderr, err := p.cmd.StderrPipe()
+	if err != nil {
+		return errors.Join(err, stdout.Close())
+	}
+	group, err := children.Start(p.cmd)
+	if err != nil {
 		return withFileRemedy(p.cmd.Path, err)
 	}
+	p.dir.noteGroup(group)
 	p.pid = p.cmd.Process.Pid
+	p.stdout = newOpening(stdout, &lineLog{log: p.stderr.log, stream: "stdout", level: slog.LevelWarn})
+	go p.watch(group, stderr)
 	return nil
+}
+
+// watch waits for the process to exit, ends its children, and closes gone. Wait cannot do that, because go-plugin calls it
+// only after the last child has closed standard output.
+func (p *process) watch(group *children.Group, stderr io.ReadCloser) {
+	defer close(p.gone)
+	stderrRead := make(chan struct{})
+	go func() {
+		defer close(stderrRead)
+		_, _ = io.Copy(p.stderr, stderr) // fails when the pipe is closed below
+		p.stderr.emit()                  // the last line may lack its end
+	}()
+	exit, err := p.cmd.Process.Wait() // cmd.Wait would close the pipes before they are read
+	p.mu.Lock()
+	p.exit = exit
+	p.mu.Unlock()
+	if err == nil && exit.Success() { // a script may have left the frontend itself in the background
+		select {
+		case <-p.stdoutRead:
+		case <-p.killed:
+		}
+	} else {
+		awaitAll(flushTime, stderrRead)
+	}
+	group.End()
+	awaitAll(goodbye, stderrRead, p.stdoutRead) // a process that End cannot reach may hold the pipes
+	_, _ = stderr.Close(), p.stdout.Close()
+	<-stderrRead
+}
+
+// awaitAll returns when all channels are closed, or after the timeout.
+func awaitAll(timeout time.Duration, channels ...<-chan struct{}) {
+	late := time.After(timeout)
+	for _, closed := range channels {
+		select {
+		case <-closed:
+		case <-late:
+			return
+		}
+	}
 }
 
 // checkPin reports whether the executable has the SHA-256 it was pinned to.
@@ -113,15 +158,16 @@ func checkPin(path string, pin []byte) error {
 	return nil
 }
 
-// Wait implements runner.Runner.
+// Wait implements runner.Runner. go-plugin calls it once, when it has read all of standard output.
 func (p *process) Wait(context.Context) error {
-	err := p.cmd.Wait()
-	p.stderr.emit() // the last line may lack its end
+	close(p.stdoutRead)
+	<-p.gone
 	p.mu.Lock()
-	p.dead, p.exit = true, p.cmd.ProcessState
-	p.mu.Unlock()
-	close(p.gone)
-	return err
+	defer p.mu.Unlock()
+	if p.exit != nil && !p.exit.Success() {
+		return &exec.ExitError{ProcessState: p.exit}
+	}
+	return nil
 }
 
 // started reports whether there is or was a process.
@@ -145,22 +191,25 @@ func (p *process) ended() string {
 func (p *process) number() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.dead {
+	if p.dead || p.exit != nil {
 		return 0
 	}
 	return p.pid
 }
 
-// Kill implements runner.Runner: it ends the process and whatever that has started.
+// Kill implements runner.Runner: it kills the process, after which watch ends the children.
 func (p *process) Kill(context.Context) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	running := p.pid != 0 && !p.dead
-	p.dead = true
-	if !running {
+	if p.dead {
 		return nil
 	}
-	return killAll(p.cmd.Process)
+	p.dead = true
+	close(p.killed)
+	if p.pid == 0 || p.exit != nil {
+		return nil
+	}
+	return p.cmd.Process.Kill()
 }
 
 // Stdout implements runner.Runner: the handshake comes on it.

@@ -41,6 +41,9 @@ func TestMain(m *testing.M) {
 	case "garbage":
 		fmt.Println("hello, I am no plugin")
 		_, _ = io.Copy(io.Discard, os.Stdin)
+	case "host of script":
+		fmt.Println(New(Command{Path: "bash", Args: os.Args[2:], Settings: []byte("{}")}).Serve(context.Background(), &fakeCore{}))
+		os.Exit(1)
 	case "host":
 		hostOf(os.Args[2])
 	}
@@ -60,6 +63,7 @@ type settings struct {
 	Print  bool   `json:"print"`
 	Echo   int    `json:"echo"` // operations to send through a session
 	Bad    bool   `json:"bad"`
+	Panic  string `json:"panic"` // the method that panics
 }
 
 func (f *testFrontend) Name() string { return "test" }
@@ -67,6 +71,9 @@ func (f *testFrontend) Name() string { return "test" }
 func (f *testFrontend) Configure(raw []byte) error {
 	if err := json.Unmarshal(raw, &f.settings); err != nil {
 		return err
+	}
+	if f.Panic == "Configure" {
+		panic("no port")
 	}
 	if f.Bad {
 		return errors.New("bad: must not be set")
@@ -84,6 +91,9 @@ func (f *testFrontend) Ready() (string, error) {
 }
 
 func (f *testFrontend) Serve(ctx context.Context, host sdk.Host) error {
+	if f.Panic == "Serve" {
+		go panic("no port")
+	}
 	if f.Fail != "" {
 		return errors.New(f.Fail)
 	}

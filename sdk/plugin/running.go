@@ -37,7 +37,7 @@ func launch(ctx context.Context, command Command, log *slog.Logger) (*running, e
 	if err != nil {
 		return nil, err
 	}
-	p, err := newProcess(command, dir.path, log)
+	p, err := newProcess(command, dir, log)
 	if err != nil {
 		return nil, errors.Join(err, dir.remove())
 	}
@@ -125,6 +125,19 @@ func (r *running) stop() {
 	r.client.Kill()
 	_ = r.process.Kill(context.Background())
 	_ = r.dir.remove()
+}
+
+// stopAfter stops the process and returns err. If the process has died, it adds the exit status and the reason.
+func (r *running) stopAfter(err error) error {
+	r.stop()
+	if !errors.Is(err, errGone) {
+		return err
+	}
+	ended, said := r.process.ended(), r.process.stderr.last
+	if ended == "" && !said.hasError() { // an ordinary message does not explain a kill
+		return err
+	}
+	return fmt.Errorf("%w%s%s", err, ended, said.suffix())
 }
 
 // drain asks the frontend to end; the stream ends when it has, or is ended here when it does not.

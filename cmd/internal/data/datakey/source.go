@@ -8,8 +8,9 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"strings"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/system/shell"
 )
 
 const (
@@ -103,8 +104,8 @@ func run(ctx context.Context, command []string, timeout time.Duration) ([]byte, 
 		err = fmt.Errorf("it did not end within %s", timeout)
 	}
 	message := "the command failed: " + Redact(err.Error())
-	if said := strings.Join(strings.Fields(Redact(errorOutput.kept.String())), " "); said != "" {
-		message += ": " + strings.ToValidUTF8(said[:min(len(said), maxErrorOutput)], "")
+	if said := shell.Excerpt(Redact(errorOutput.kept.String()), maxErrorOutput); said != "" {
+		message += ": " + said
 	}
 	return nil, errors.New(message)
 }

@@ -1,4 +1,4 @@
-// Package shell turns a command line that a user has given into a program and its arguments.
+// Package shell turns a command line that a user has given into a program and its arguments, and quotes its output.
 package shell
 
 import "runtime"

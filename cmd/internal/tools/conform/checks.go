@@ -19,7 +19,7 @@ func byHand(ctx context.Context, t *trial) error {
 	cmd := exec.CommandContext(ctx, t.subject.Path, t.subject.Args...)
 	cmd.Env = append(os.Environ(), t.subject.Env...)
 	cmd.WaitDelay = time.Second
-	out, err := cmd.CombinedOutput()
+	out, err := runAndEndChildren(cmd)
 	exit, failed := errors.AsType[*exec.ExitError](err)
 	if ctx.Err() != nil || !failed || !exit.Exited() { // the check fails, and shows this
 		slog.New(t.said).Info(string(out))

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/system/shell"
 )
 
 // address is the host and port of where the program says that it serves, "" when there are none.
@@ -93,10 +95,9 @@ func (t *trial) command(ctx context.Context) error {
 	})
 	cmd.Env = append(append(cmd.Env, t.login...), "GROVE_WHERE="+t.where, "GROVE_ADDRESS="+t.address())
 	cmd.WaitDelay = time.Second
-	out, err := cmd.CombinedOutput()
+	out, err := runAndEndChildren(cmd)
 	if err != nil {
-		lines := strings.Split(strings.TrimSpace(string(out)), "\n")
-		return fmt.Errorf("client: %w: %.200s", errors.Join(err, ctx.Err()), lines[len(lines)-1])
+		return fmt.Errorf("client: %w: %s", errors.Join(err, ctx.Err()), shell.Excerpt(string(out), 600))
 	}
 	return nil
 }

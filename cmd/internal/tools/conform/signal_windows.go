@@ -3,6 +3,7 @@ package conform
 import (
 	"errors"
 	"os"
+	"os/exec"
 )
 
 // errNoPause is why a check fails that stops a process for a while.
@@ -28,3 +29,5 @@ func alive(pid int) bool {
 	_ = process.Release()
 	return true
 }
+
+func runAndEndChildren(cmd *exec.Cmd) ([]byte, error) { return cmd.CombinedOutput() }
