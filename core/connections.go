@@ -41,7 +41,8 @@ type connections struct {
 // connection is a served session with its gate.
 type connection struct {
 	*session.Served
-	gate *gate.Session
+	gate     *gate.Session
+	extended bool // see extendedWatches
 }
 
 func newConnections(s *store.Store, maxWatches int) *connections {
@@ -77,7 +78,7 @@ func (c *connections) view(read func()) {
 func (c *connections) add(gated *gate.Session, connect func(id uint64) *session.Served) *session.Served {
 	c.lastID++
 	s := connect(uint64(c.lastID))
-	c.byID[c.lastID] = connection{s, gated}
+	c.byID[c.lastID] = connection{Served: s, gate: gated}
 	if info := s.Info(); info.ReadOnly {
 		c.readers[s] = struct{}{}
 	} else {

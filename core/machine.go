@@ -173,6 +173,9 @@ func (n machine) Notify(notice fsm.Notice) error {
 		hidden, silenced := n.logins.hiddenBy(notice.Access), n.logins.watchers.silenced(n.connections, notice.Access)
 		spared := n.accounts.applied(state, notice.Record, notice.Access, hidden, silenced)
 		if notice.Access.Reply.Error == "" {
+			if notice.Access.OtherRights {
+				extendedWatches{n.connections}.rightsChanged(silenced, spared)
+			}
 			n.logins.applied(state, notice.Access, hidden, silenced, spared)
 			n.spaceUse.Prune(state)
 		}

@@ -106,6 +106,12 @@ func (c *sessionCore) Read(s *session.Served, who []sdk.Identity, op *sdk.Op) (s
 			return most == 0
 		})}, sdk.OK
 	}
+	if op.Kind == sdk.OpMultiRead {
+		result, ok := extendedWatches{c.connections}.readChanged(s, who, op)
+		if ok {
+			return result, sdk.OK
+		}
+	}
 	result, code := c.state.Tree.Read(who, op)
 	if code == sdk.CodeNoAuth {
 		result.Refusal = c.state.Accounts.Explain(c.state.Tree, who, op, &result, code)
@@ -135,10 +141,18 @@ func (c *sessionCore) Watch(s *session.Served, op *sdk.Op) sdk.Code {
 // Package resume finds the events that persistent and recursive watches have missed.
 func (c *sessionCore) ResumeWatches(ctx context.Context, s *session.Served, who []sdk.Identity, w *sdk.Watches) func(func(*sdk.Event)) {
 	var replay *resume.Replay
-	if len(w.Persistent)+len(w.Recursive) > 0 {
+	after, extended := takeMarker(w)
+	switch {
+	case len(w.Persistent)+len(w.Recursive) == 0:
+	case extended:
+		replay = c.resume.PrepareAfter(ctx, s, who, w, after)
+	default:
 		replay = c.resume.Prepare(ctx, s, who, w)
 	}
 	return func(tell func(*sdk.Event)) {
+		if extended {
+			tell(extendedWatches{c.connections}.enable(s, who))
+		}
 		c.connections.resumeList(s, who, watch.DataList, w.Data, w.RelativeZxid, tell)
 		c.connections.resumeList(s, who, watch.ExistList, w.Exist, w.RelativeZxid, tell)
 		c.connections.resumeList(s, who, watch.ChildList, w.Child, w.RelativeZxid, tell)

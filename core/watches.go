@@ -110,6 +110,9 @@ func (c *connections) changeWatches(s *session.Served, op *sdk.Op) sdk.Code {
 // fire sends the events of one effect to the sessions that watch and may see it, and counts them. The caller holds the
 // state.
 func (c *connections) fire(e *tree.Effect) (sent int64) {
+	if e.Kind == sdk.ACLChanged {
+		extendedWatches{c}.aclChanged(e.Path)
+	}
 	c.watch.Fire(watch.Firing{
 		Kind: e.Kind, Path: e.Path, Zxid: c.state.Zxid,
 		Hidden: func(id watch.ID, path string) bool {

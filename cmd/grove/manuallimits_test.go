@@ -51,6 +51,8 @@ func readable(value string) string {
 var fixedLimits = []struct{ text, number, file, source string }{
 	{"[life of a token]", "30 days", "sdk/access/records.go", "DefaultTTL = 30 * 24 * 3600 * 1000"},
 	{"first request", "8 KiB", "adapters/zookeeper/source.go", "maxGreeting = 8 << 10"},
+	{"changes that a cache reads", "4 MiB", "core/internal/resume/changed.go", "maxChangedBytes = 4 << 20"},
+	{"subtrees that", "1,024", "core/internal/resume/losses.go", "maxLosses = 1024"},
 	{"request, and so", "64 MiB", "sdk/wire/frame.go", "HighestFrameLimit = 64 << 20"},
 	{"paths and ACLs of a write", "8 MiB", "core/internal/gate/large.go", "maxNames = 8 << 20"},
 	{"operations of a", "600,000", "sdk/wire/multi.go", "maxParts = 600_000"},

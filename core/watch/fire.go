@@ -51,6 +51,11 @@ func (t *Table) Fire(c Firing, deliver func(ID, *sdk.Event)) {
 	t.release()
 }
 
+// EachLasting calls f once for each watcher whose persistent or recursive watches cover a node. f must not call the table.
+func (t *Table) EachLasting(path string, f func(ID)) {
+	t.tell(Firing{Path: path}, sdk.EventDataChanged, func(id ID, _ *sdk.Event) { f(id) }, Persistent, Recursive)
+}
+
 // tell makes one event of a change and hands it to the watchers of the kinds named, in that order. That children
 // changed is an event of the parent.
 func (t *Table) tell(c Firing, kind sdk.EventKind, deliver func(ID, *sdk.Event), to ...Kind) {

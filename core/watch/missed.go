@@ -51,6 +51,15 @@ func (l *Lasting) Missed(t *sdk.Transaction, emit func(sdk.Event)) {
 	}
 }
 
+// ChangedACLs passes to emit the watched nodes whose ACL a transaction has changed.
+func (l *Lasting) ChangedACLs(t *sdk.Transaction, emit func(path string)) {
+	for i := range t.Changes {
+		if c := &t.Changes[i]; c.Kind == sdk.ACLChanged && l.watches(c.Path, t.Zxid) {
+			emit(c.Path)
+		}
+	}
+}
+
 // watches reports whether what a transaction did to a node is told. Of what lies above it only paths as long as one that is
 // watched are looked up: a very deep path must not cost its length squared.
 func (l *Lasting) watches(path string, zxid int64) bool {

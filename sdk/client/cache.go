@@ -23,7 +23,11 @@ type Node struct {
 // session lives. While there is no connection it shows the last state that it knows; AsOf tells how old that is. All
 // methods may be called by many goroutines at once.
 //
-// A cache has one goroutine. It reads what events of a recursive watch name, and everything after a reconnect.
+// Against Grove, a cache shows all changes of a multi at once. Use Snapshot to read several nodes at one moment. With
+// ZooKeeper, with Grove up to 0.5.0, and below /grove and /zookeeper, it can show half of a multi while writes never pause.
+//
+// A cache has one goroutine. It reads what the events of a recursive watch name, also after a reconnect, and a whole subtree
+// only after [EventLost].
 type Cache struct {
 	client *Client
 	root   string
@@ -37,7 +41,8 @@ type Cache struct {
 	watch    *LastingWatch              // nil until it is set
 	working  bool                       // events were taken, and nodes does not show them yet
 	asOf     time.Time                  // of nodes while working
-	moved    chan struct{}              // closed, and made anew, when working ends
+	moved    chan struct{}              // closed, and made anew, when a step ends
+	steps    int                        // that have ended
 	err      error
 	listener []*Changes
 }
@@ -123,9 +128,12 @@ func (k *Cache) Sync(ctx context.Context) error {
 	if err := k.client.Sync(ctx, k.root); err != nil {
 		return err
 	}
+	k.mu.RLock()
+	enough := k.steps + 2 // a step that is under way may have begun before the last event
+	k.mu.RUnlock()
 	for {
 		k.mu.RLock()
-		busy, moved := k.working || !k.watch.events.empty(), k.moved
+		busy, moved := k.steps < enough && (k.working || !k.watch.events.empty()), k.moved
 		k.mu.RUnlock()
 		if !busy {
 			return nil
@@ -172,28 +180,50 @@ func (k *Cache) follow(ctx context.Context) error {
 	k.mu.Lock()
 	k.watch = watch
 	k.mu.Unlock()
-	if err := k.readAll(ctx); err != nil {
-		return err
-	}
-	k.rest()
-	select {
-	case <-k.ready:
-	default:
-		close(k.ready)
-	}
-	for {
-		if err := k.work(ctx, watch); err != nil {
+	pending := []sdk.Event{{Kind: EventLost, Path: k.root, Zxid: -1}}
+	for err == nil {
+		began, step := k.client.memory.eventsUpTo(), newCacheStep(k, watch.events, pending)
+		err = step.run(ctx)
+		if err != nil {
 			return err
 		}
-		k.rest()
+		k.show(step, began)
+		pending = step.pending
+		if len(pending) == 0 {
+			err = k.await(ctx, watch)
+		}
 	}
+	return err
 }
 
-// rest says that the cache shows what it was told.
-func (k *Cache) rest() {
+// await waits for an event and leaves it where it is. From then on the cache is at work: AsOf never finds the queue empty
+// while nodes does not show an event that was in it.
+func (k *Cache) await(ctx context.Context, watch *LastingWatch) error {
+	for watch.events.empty() && !watch.events.ended() {
+		select {
+		case <-watch.events.more:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	upTo := k.AsOf()
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.working = false
+	k.working, k.asOf = true, upTo
+	return nil
+}
+
+// show stores what a step has read, and tells the readers. The step has all events up to a time.
+func (k *Cache) show(step *cacheStep, upTo time.Time) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	changes := k.removeGone(step.read)
+	k.tell(append(changes, k.putFound(step.read)...))
+	if k.steps == 0 {
+		close(k.ready)
+	}
+	k.steps++
+	k.working, k.asOf = len(step.pending) > 0, upTo
 	close(k.moved)
 	k.moved = make(chan struct{})
 }

@@ -1,7 +1,11 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"math"
+	"slices"
+	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -21,7 +25,6 @@ func (c Change) Path() string {
 
 // Changes tells one reader what changes in a cache.
 type Changes struct {
-	cache *Cache
 	queue *queue[Change]
 }
 
@@ -31,11 +34,24 @@ type Changes struct {
 func (k *Cache) Changes() *Changes {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	l := &Changes{cache: k, queue: newQueue[Change]()}
-	l.queue.limit += len(k.nodes)
+	var first []Change
 	for _, n := range k.sorted() {
-		l.queue.put(Change{After: &n})
+		first = append(first, Change{After: &n})
 	}
+	return k.listen(first)
+}
+
+// SnapshotAndChanges returns what the cache has, in the order of the paths, and the changes from that moment on.
+func (k *Cache) SnapshotAndChanges() ([]Node, *Changes) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.sorted(), k.listen(nil)
+}
+
+// listen returns a new reader that begins with some changes. The caller holds mu.
+func (k *Cache) listen(first []Change) *Changes {
+	l := &Changes{queue: newQueue[Change]()}
+	l.queue.putBatch(first)
 	if k.err != nil {
 		l.queue.end(k.err)
 		return l
@@ -48,33 +64,54 @@ func (k *Cache) Changes() *Changes {
 // the cache has ended.
 func (l *Changes) Next(ctx context.Context) (Change, error) { return l.queue.next(ctx) }
 
-// put shows what was read of a node, nil for one that is gone. The caller holds mu. A node that was deleted and created
-// again meanwhile was both for the readers.
-func (k *Cache) put(path string, now *Node) {
-	before, was := k.nodes[path]
-	switch {
-	case now == nil && !was:
-		return
-	case now == nil:
-		delete(k.nodes, path)
-		k.index(path, false)
-		k.tell(Change{Before: &before})
-		return
-	case was && before.Stat.Czxid != now.Stat.Czxid:
-		k.tell(Change{Before: &before})
-		was = false
-	case was && before.Stat.Mzxid == now.Stat.Mzxid:
-		now.Data = before.Data
-		k.nodes[path] = *now // the list of children has changed
-		return
+// NextBatch works like Next, and returns all changes that wait. They lead to a state that the cache has shown, so a reader
+// that applies them together shows no half of a multi either.
+func (l *Changes) NextBatch(ctx context.Context) ([]Change, error) {
+	return l.queue.take(ctx, math.MaxInt)
+}
+
+// removeGone removes the nodes that a step has not found, or has found created again. It returns the changes, children
+// first. The caller holds mu.
+func (k *Cache) removeGone(read map[string]reading) (changes []Change) {
+	for path, r := range read {
+		before, was := k.nodes[path]
+		if was && (r.node == nil || r.node.Stat.Czxid != before.Stat.Czxid) {
+			delete(k.nodes, path)
+			k.index(path, false)
+			changes = append(changes, Change{Before: &before})
+		}
 	}
-	k.nodes[path] = *now
-	k.index(path, true)
-	change := Change{After: now}
-	if was {
-		change.Before = &before
+	slices.SortFunc(changes, func(a, b Change) int { return strings.Compare(b.Path(), a.Path()) })
+	return changes
+}
+
+// putFound stores the nodes that a step has found. It returns the changes in the order of their writes, so parents come
+// first. The caller holds mu.
+func (k *Cache) putFound(read map[string]reading) (changes []Change) {
+	for path, r := range read {
+		switch before, was := k.nodes[path]; {
+		case r.node == nil:
+			continue
+		case !was:
+			k.index(path, true)
+			changes = append(changes, Change{After: r.node})
+		case before.Stat.Mzxid != r.node.Stat.Mzxid:
+			changes = append(changes, Change{Before: &before, After: r.node})
+		default:
+			r.node.Data = before.Data
+		}
+		k.nodes[path] = *r.node
 	}
-	k.tell(change)
+	zxid := func(c Change) int64 {
+		if c.Before == nil {
+			return c.After.Stat.Czxid
+		}
+		return c.After.Stat.Mzxid
+	}
+	slices.SortFunc(changes, func(a, b Change) int {
+		return cmp.Or(cmp.Compare(zxid(a), zxid(b)), strings.Compare(a.Path(), b.Path()))
+	})
+	return changes
 }
 
 // index adds a node to the names of its parent's children, or removes it.
@@ -93,10 +130,11 @@ func (k *Cache) index(path string, there bool) {
 	}
 }
 
-func (k *Cache) tell(c Change) {
+func (k *Cache) tell(changes []Change) {
 	kept := k.listener[:0]
 	for _, l := range k.listener {
-		if l.queue.put(c); !l.queue.ended() {
+		l.queue.putBatch(changes)
+		if !l.queue.ended() {
 			kept = append(kept, l)
 		}
 	}

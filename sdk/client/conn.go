@@ -248,11 +248,11 @@ func (c *conn) take(h wire.ReplyHeader, body []byte, memory *memory) error {
 	c.unadmitted = h.Code == sdk.CodeAuthRequired
 	switch h.Xid {
 	case wire.XidPing:
-		c.answerPing(memory)
+		c.answerPing(memory, h.Zxid)
 		return nil
 	case wire.XidSetWatches:
 		if c.restoring--; c.restoring == 0 {
-			memory.watches.reconnected(memory.eventsUpTo())
+			memory.restored(h.Zxid)
 		}
 		return nil
 	case wire.XidAuth:
@@ -260,7 +260,7 @@ func (c *conn) take(h wire.ReplyHeader, body []byte, memory *memory) error {
 	case wire.XidEvent:
 		event, err := wire.DecodeEvent(h, body)
 		if err == nil {
-			memory.watches.fire(event, memory.eventsUpTo())
+			memory.takeEvent(event, c.restoring > 0)
 		}
 		return err
 	}
@@ -280,7 +280,7 @@ func (c *conn) answer(h wire.ReplyHeader, body []byte, memory *memory) error {
 	}
 	c.calls = c.calls[1:]
 	memory.saw(h.Zxid)
-	c.heard(memory, call.sent)
+	c.heard(memory, call.sent, h.Zxid)
 	if call.watch != nil {
 		call.watch.set(&memory.watches, call, h.Code)
 	}
@@ -289,20 +289,21 @@ func (c *conn) answer(h wire.ReplyHeader, body []byte, memory *memory) error {
 }
 
 // answerPing notes the reply to the first of the unanswered pings.
-func (c *conn) answerPing(memory *memory) {
+func (c *conn) answerPing(memory *memory, zxid int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.pings) > 0 {
-		c.heard(memory, c.pings[0])
+		c.heard(memory, c.pings[0], zxid)
 		c.pings = c.pings[1:]
 	}
 }
 
 // heard notes that the server has replied to a request that was sent at a time.
-func (c *conn) heard(memory *memory, sent time.Time) {
+func (c *conn) heard(memory *memory, sent time.Time, zxid int64) {
 	memory.confirm(sent, c.expiry)
 	if c.restoring == 0 {
 		memory.complete(sent)
+		memory.continuity.advance(zxid)
 	}
 }
 

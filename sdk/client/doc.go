@@ -20,7 +20,7 @@
 // that it cannot use.
 //
 // A read can leave a watch that fires once. [Client.Watch] leaves one that stays, also for all nodes below a path.
-// [Client.Cache] keeps a copy of a node and of all below it in memory.
+// It gets [EventLost] when it may lack events. [Client.Cache] keeps a copy of a node and of all below it in memory.
 //
 // Errors name the operation and the path, and wrap an [sdk.Code]: "create /a/b: node does not exist". If a validator
 // has refused a write, the error also wraps an [sdk.Refusal] with the name of the rule and its reason; [Config.OnWarning]

@@ -8,12 +8,19 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/wire/watchext"
 )
 
 // EventReconnected is the kind of an event that the client itself adds to a lasting watch: the session has another
-// connection, and the watch is set there. Grove has sent what the watch missed before this event. Apache ZooKeeper does
-// not send it, so a program that may be connected to ZooKeeper looks at the nodes again.
+// connection, and the watch is set there. The missed events, or else [EventLost], have come before this event.
 const EventReconnected sdk.EventKind = -1
+
+// EventLost is the kind of an event that says that a lasting watch may have lost events. Read the node at its path again,
+// and under a recursive watch all below it. The watch continues.
+//
+// Grove causes it when it cannot replay all that the watch has missed, and when an ACL, the roles or the client's identities
+// have changed. With ZooKeeper, and with Grove up to 0.5.0, it comes after every reconnect, and at no other time.
+const EventLost = watchext.EventLost
 
 var (
 	errWatchClosed = errors.New("the watch is closed")
@@ -46,7 +53,7 @@ type told struct {
 // again reports whether the watch was told of an event before. Events of Apache ZooKeeper before version 3.9 have no
 // zxid.
 func (t *told) again(e sdk.Event) bool {
-	if e.Zxid <= 0 {
+	if e.Zxid <= 0 || e.Kind == EventLost {
 		return false
 	}
 	if e.Zxid < t.zxid || t.events[e] {
@@ -56,6 +63,12 @@ func (t *told) again(e sdk.Event) bool {
 		t.zxid, t.events = e.Zxid, make(map[sdk.Event]bool, 1)
 	}
 	t.events[e] = true
+	switch e.Kind { // a multi can create and delete a node several times, and the last of these events must come
+	case sdk.EventCreated:
+		delete(t.events, sdk.Event{Kind: sdk.EventDeleted, Path: e.Path, Zxid: e.Zxid})
+	case sdk.EventDeleted:
+		delete(t.events, sdk.Event{Kind: sdk.EventCreated, Path: e.Path, Zxid: e.Zxid})
+	}
 	return false
 }
 
@@ -69,6 +82,9 @@ func (w *LastingWatch) since() time.Time {
 
 // tell puts an event in the queue. All events up to a time have come before it. The caller holds the table of watches.
 func (w *LastingWatch) tell(e sdk.Event, upTo time.Time) {
+	if w.client.memory.watches.split && e.Zxid > 0 && e.Zxid < w.latest.zxid { // it may be late, and no repetition
+		e = sdk.Event{Kind: EventLost, Path: e.Path, Zxid: -1}
+	}
 	if w.latest.again(e) {
 		return
 	}
@@ -90,6 +106,7 @@ func (c *Client) Watch(ctx context.Context, path string, kind sdk.WatchType) (*L
 		return nil, failure(op, err)
 	}
 	defer c.unlockLasting()
+	c.extendWatches(ctx, path)
 	w := &LastingWatch{stay: stay{path, kind}, client: c, events: newQueue[sdk.Event]()}
 	if _, err := c.do(ctx, op, w); err != nil {
 		w.Close() // the reply may still come
@@ -192,6 +209,9 @@ func (t *watchTable) fireLasting(e sdk.Event, upTo time.Time) {
 	if len(t.stay) == 0 {
 		return
 	}
+	if e.Kind == EventLost {
+		t.loseBelow(e, upTo)
+	}
 	for _, w := range t.stay[stay{e.Path, sdk.WatchPersistent}] {
 		w.tell(e, upTo)
 	}
@@ -205,12 +225,27 @@ func (t *watchTable) fireLasting(e sdk.Event, upTo time.Time) {
 	}
 }
 
-// reconnected tells every lasting watch that it is set on another connection.
-func (t *watchTable) reconnected(upTo time.Time) {
+// loseBelow passes an EventLost to the watches below its path, each with its own path. The caller holds mu.
+func (t *watchTable) loseBelow(e sdk.Event, upTo time.Time) {
+	for key, list := range t.stay {
+		if key.path == e.Path || !sdk.Below(key.path, e.Path) {
+			continue
+		}
+		for _, w := range list {
+			w.tell(sdk.Event{Kind: EventLost, Path: key.path, Zxid: e.Zxid}, upTo)
+		}
+	}
+}
+
+// reconnected tells every lasting watch that another connection has set it at a zxid.
+func (t *watchTable) reconnected(zxid int64, upTo time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for key, list := range t.stay {
 		for _, w := range list {
+			if w.latest.zxid > zxid { // the server is behind, so its next events are no repetitions
+				w.latest = told{}
+			}
 			w.tell(sdk.Event{Kind: EventReconnected, Path: key.path, Zxid: -1}, upTo)
 		}
 	}

@@ -4,12 +4,15 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // memory is what a client knows from one connection to the next: how far it has seen, and what it watches.
 type memory struct {
-	zxid    atomic.Int64 // of the latest reply
-	watches watchTable
+	zxid       atomic.Int64 // of the latest reply
+	watches    watchTable
+	continuity continuity
 
 	mu        sync.Mutex // guards what follows
 	confirmed time.Time  // when the latest request was sent to which the server has replied
@@ -43,6 +46,25 @@ func (m *memory) complete(sent time.Time) {
 	if sent.After(m.completed) {
 		m.completed = sent
 	}
+}
+
+// takeEvent passes an event of the server to the watches. restoring says that the connection has not set them all yet.
+func (m *memory) takeEvent(e sdk.Event, restoring bool) {
+	e, counts := m.continuity.translate(e)
+	if counts {
+		m.watches.fire(e, m.eventsUpTo())
+	}
+	if !restoring {
+		m.continuity.advance(e.Zxid - 1) // its own transaction may have more events
+	}
+}
+
+// restored tells the lasting watches that a new connection has set them all at a zxid.
+func (m *memory) restored(zxid int64) {
+	if m.continuity.endRestore(zxid) {
+		m.watches.fire(allLost(), m.eventsUpTo())
+	}
+	m.watches.reconnected(zxid, m.eventsUpTo())
 }
 
 func (m *memory) session() (confirmed time.Time, timeout time.Duration) {

@@ -15,7 +15,7 @@ var ErrUnread = errors.New("more than 65536 events were not read in time")
 
 // queue holds what one goroutine puts in and others take out. A full queue ends with ErrUnread.
 type queue[T any] struct {
-	mu    sync.Mutex // guards items and err
+	mu    sync.Mutex // guards items, err and limit
 	items []T
 	err   error
 	limit int
@@ -36,6 +36,14 @@ func (q *queue[T]) put(items ...T) {
 		q.items = append(q.items, items...)
 	}
 	q.stir()
+}
+
+// putBatch works like put. The largest batch does not count for the limit, because no reader can take it while it is put in.
+func (q *queue[T]) putBatch(items []T) {
+	q.mu.Lock()
+	q.limit = max(q.limit, maxUnread+len(items))
+	q.mu.Unlock()
+	q.put(items...)
 }
 
 // end lets the items be taken that are there, and then gives the error.

@@ -58,6 +58,7 @@ type watchTable struct {
 	mu     sync.Mutex // guards what follows
 	set    [watchKinds]map[string][]*Watch
 	stay   map[stay][]*LastingWatch
+	split  bool // the lasting watches are set again in several requests, whose events can be out of order
 	closed bool
 }
 
@@ -136,19 +137,20 @@ func (t *watchTable) batches(since int64) []*sdk.Watches {
 		}
 		return all[len(all)-1]
 	}
-	for kind, paths := range t.set {
-		for path := range paths {
-			last := room(path)
-			list := [watchKinds]*[]string{&last.Data, &last.Exist, &last.Child}[kind]
-			*list = append(*list, path)
-		}
-	}
-	for key := range t.stay {
+	for key := range t.stay { // first, so that the event of a one-shot watch does not overtake those that they have missed
 		last := room(key.path)
 		if key.kind == sdk.WatchRecursive {
 			last.Recursive = append(last.Recursive, key.path)
 		} else {
 			last.Persistent = append(last.Persistent, key.path)
+		}
+	}
+	t.split = len(all) > 1
+	for kind, paths := range t.set {
+		for path := range paths {
+			last := room(path)
+			list := [watchKinds]*[]string{&last.Data, &last.Exist, &last.Child}[kind]
+			*list = append(*list, path)
 		}
 	}
 	return all

@@ -8,7 +8,7 @@ import (
 )
 
 // Client returns a source that opens sessions of its own. The copy starts again with each new session. It has the limits of
-// a [client.Cache]: it skips the states between quick changes of a node, and can show a part of a transaction.
+// a [client.Cache]: it skips the states between quick changes of a node. Against Grove, an update has no half of a multi.
 func Client(config client.Config) Source {
 	return func(ctx context.Context, root string, send func(Update) error) error {
 		c, err := client.Dial(ctx, config)
@@ -34,36 +34,31 @@ func Client(config client.Config) Source {
 
 // sendCache sends the nodes of a cache, and then its changes.
 func sendCache(ctx context.Context, cache *client.Cache, send func(Update) error) error {
-	changes := cache.Changes() // begins before the snapshot, so it repeats what that has
+	nodes, changes := cache.SnapshotAndChanges()
 	defer changes.Close()
-	written := map[string]int64{} // the zxid of the data of each node in the copy
-	first := Update{Fresh: true}
-	for _, node := range cache.Snapshot() {
-		written[node.Path] = node.Stat.Mzxid
-		first.Changes = append(first.Changes, changeOf(sdk.Created, &node))
-	}
-	if err := send(first); err != nil {
-		return err
+	update := Update{Fresh: true}
+	for _, node := range nodes {
+		update.Changes = append(update.Changes, changeOf(sdk.Created, &node))
 	}
 	for {
-		c, err := changes.Next(ctx)
+		err := send(update)
 		if err != nil {
 			return err
 		}
-		var change sdk.Change
-		switch zxid, known := written[c.Path()]; {
-		case c.After == nil && known && c.Before.Stat.Mzxid >= zxid:
-			delete(written, c.Path())
-			change = sdk.Change{Kind: sdk.Deleted, Path: c.Path()}
-		case c.After == nil, known && c.After.Stat.Mzxid <= zxid:
-			continue
-		case known:
-			written[c.Path()], change = c.After.Stat.Mzxid, changeOf(sdk.Changed, c.After)
-		default:
-			written[c.Path()], change = c.After.Stat.Mzxid, changeOf(sdk.Created, c.After)
-		}
-		if err := send(Update{Changes: []sdk.Change{change}}); err != nil {
+		batch, err := changes.NextBatch(ctx)
+		if err != nil {
 			return err
+		}
+		update = Update{Changes: make([]sdk.Change, len(batch))}
+		for i, c := range batch {
+			switch {
+			case c.After == nil:
+				update.Changes[i] = sdk.Change{Kind: sdk.Deleted, Path: c.Path()}
+			case c.Before == nil:
+				update.Changes[i] = changeOf(sdk.Created, c.After)
+			default:
+				update.Changes[i] = changeOf(sdk.Changed, c.After)
+			}
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/watch"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/wire/watchext"
 )
 
 const (
@@ -34,6 +35,10 @@ type Replay struct {
 
 	unchecked []sdk.Event // events whose permission is not checked yet
 	events    []sdk.Event
+
+	// Only PrepareAfter sets these.
+	lost       losses
+	sameRights func(*fsm.State) bool // reports whether the roles and spaces are known to be as at the client's position
 }
 
 // Prepare searches the feed for the events that a returning client has missed. That may take a while, and the caller holds
@@ -42,6 +47,17 @@ func (s *Service) Prepare(ctx context.Context, connection *session.Served, who [
 	r := &Replay{who: who, paths: *w, watches: watch.NewLasting(w.Persistent, w.Recursive)}
 	read := s.lookUp(ctx, connection)
 	r.since = r.watches.Skip(read.local, max(read.position.zxid, w.RelativeZxid))
+	r.search(s.cfg.Store, func() bool { return ctx.Err() != nil || connection.Ended() })
+	return r
+}
+
+// PrepareAfter is Prepare for a client that has all events up to a zxid. The replay begins with a watchext.EventLost for
+// each subtree of which it may lack events.
+func (s *Service) PrepareAfter(ctx context.Context, connection *session.Served, who []sdk.Identity, w *sdk.Watches, zxid int64) *Replay {
+	r := &Replay{who: who, paths: *w, watches: watch.NewLasting(w.Persistent, w.Recursive), since: zxid, lost: newLosses(w)}
+	r.sameRights = func(state *fsm.State) bool {
+		return zxid <= state.Zxid && (state.Accounts.Version() == 0 || zxid > s.rightsChanged && zxid >= state.AppliedAfter())
+	}
 	r.search(s.cfg.Store, func() bool { return ctx.Err() != nil || connection.Ended() })
 	return r
 }
@@ -77,6 +93,10 @@ func (r *Replay) Deliver(state *fsm.State, send func(*sdk.Event)) {
 		}
 		r.checkAll(state)
 	}
+	if r.lost.open() && !r.sameRights(state) {
+		r.lost.add("/")
+	}
+	r.lost.deliver(send) // first, because the connection may break after any event
 	for i := range r.events {
 		send(&r.events[i])
 	}
@@ -86,12 +106,14 @@ func (r *Replay) Deliver(state *fsm.State, send func(*sdk.Event)) {
 // continues with the oldest that are left.
 func (r *Replay) nextBatch(state *fsm.State) []sdk.Transaction {
 	if floor := state.Feed.Floor(); r.since < floor {
+		r.lost.add("/")
 		dropped := gap{tree: state.Tree, after: r.since, last: floor}
 		r.unchecked = append(r.unchecked, dropped.derive(r.paths.Persistent, r.paths.Recursive)...)
 		r.checkAll(state)
 		r.since = floor
 	}
 	if begin, replaced := state.Feed.Replaced(r.since); replaced {
+		r.lost.add("/")
 		r.since = begin
 	}
 	count, _ := state.Feed.After(r.since, r.batch[:]) // cannot fail, because the feed reaches back to since
@@ -104,6 +126,11 @@ func (r *Replay) nextBatch(state *fsm.State) []sdk.Transaction {
 // match adds the events that a transaction causes for the watches.
 func (r *Replay) match(t *sdk.Transaction) {
 	r.watches.Missed(t, func(e sdk.Event) { r.unchecked = append(r.unchecked, e) })
+	if r.lost.open() {
+		r.watches.ChangedACLs(t, func(path string) {
+			r.unchecked = append(r.unchecked, sdk.Event{Kind: watchext.EventLost, Path: path, Zxid: t.Zxid})
+		})
+	}
 }
 
 // checkAll checks the permissions of all events that are left.
@@ -122,8 +149,15 @@ func (r *Replay) checkPermissions(state *fsm.State) {
 		if e.Path != path {
 			path, permitted = e.Path, mayRead(state, r.who, e.Path)
 		}
-		if permitted && (!state.Accounts.WasInSpace(e.Path, e.Zxid) || sdk.IsSuper(r.who)) {
+		switch {
+		case wasHidden(state, r.who, e.Path, e.Zxid):
+		case permitted && e.Kind != watchext.EventLost:
 			r.events = append(r.events, e)
+		case r.lost.open() && (e.Kind == watchext.EventLost || e.Kind == sdk.EventDeleted): // the client may have read it before
+			lost, visible := LostPath(state, r.who, e.Path)
+			if visible {
+				r.lost.add(lost)
+			}
 		}
 	}
 	r.unchecked = slices.Delete(r.unchecked, 0, len(batch))
@@ -140,15 +174,22 @@ func (r *Replay) condense() {
 	}
 	seen := make(map[key]struct{}, MaxEvents)
 	first := len(r.events)
-	for i := first - 1; i >= 0 && len(seen) < MaxEvents; i-- {
+	for i := first - 1; i >= 0; i-- {
 		e := r.events[i]
-		if _, later := seen[key{e.Kind, e.Path}]; !later {
+		if _, later := seen[key{e.Kind, e.Path}]; !later && len(seen) < MaxEvents {
 			seen[key{e.Kind, e.Path}] = struct{}{}
 			first--
 			r.events[first] = e
+		} else {
+			r.lost.add(e.Path)
 		}
 	}
 	r.events = slices.Delete(r.events, 0, first)
+}
+
+// wasHidden reports whether a space that is removed by now may have hidden a change from a client.
+func wasHidden(state *fsm.State, who []sdk.Identity, path string, zxid int64) bool {
+	return state.Accounts.WasInSpace(path, zxid) && !sdk.IsSuper(who)
 }
 
 // mayRead reports whether a client may read a node or, if it is deleted, its nearest ancestor.

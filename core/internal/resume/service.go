@@ -5,6 +5,8 @@
 // of its last event. So when a connection ends, the server records the client's read position: up to which zxid it has read
 // the events. When the client returns, its new server asks all members for that position, and searches the feed from there,
 // with the matching rules of core/watch.
+//
+// Grove's own client names its position itself, and is told which events the replay may lack; see package watchext.
 package resume
 
 import (
@@ -38,6 +40,8 @@ type Config struct {
 type Service struct {
 	cfg Config
 	ctx context.Context // ends when the server stops; questions serve many clients, so none of them may end one
+
+	rightsChanged int64 // the zxid of the last change of roles or spaces; the lock of the state guards it
 
 	mu      sync.Mutex // guards the fields below; no other lock is taken under it
 	records map[int64]record
@@ -127,6 +131,9 @@ func (s *Service) Prune(now time.Time) {
 		})
 	})
 }
+
+// RightsChanged notes that roles or spaces have changed at a zxid. The caller holds the write lock of the state.
+func (s *Service) RightsChanged(zxid int64) { s.rightsChanged = zxid }
 
 // Reset forgets all positions, because the server has replaced its state.
 func (s *Service) Reset() {

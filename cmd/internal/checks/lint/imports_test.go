@@ -37,7 +37,7 @@ var impure = []string{
 var rules = []rule{
 	{rooms: []string{"sdk", "sdk/textfile", "sdk/onethread", "sdk/simtest"}},
 	{rooms: []string{"sdk/pemfile"}, ours: []string{"sdk/textfile"}},
-	{rooms: []string{"sdk/wire", "sdk/abi", "sdk/digest", "sdk/usage"}, ours: []string{"sdk"}},
+	{rooms: []string{"sdk/wire", "sdk/abi", "sdk/digest", "sdk/usage", "sdk/wire/watchext"}, ours: []string{"sdk"}},
 	{rooms: []string{"sdk/budget"}, ours: []string{"sdk", "sdk/usage"}},
 	{rooms: []string{"sdk/access"}, ours: []string{"sdk"}, others: []string{"golang.org/x/crypto/argon2", "golang.org/x/crypto/bcrypt"}},
 	{rooms: []string{"sdk/access/granted"}, ours: []string{"sdk", "sdk/access"}},
@@ -49,7 +49,7 @@ var rules = []rule{
 	{rooms: []string{"sdk/recipes"}, ours: []string{"sdk", "sdk/client"}},
 	{rooms: []string{"sdk/mirror"}, ours: []string{"sdk", "sdk/client"}},
 	{rooms: []string{"sdk/mirror/natsmirror"}, ours: []string{"sdk", "sdk/mirror"}, others: []string{"github.com/nats-io/nats.go/..."}},
-	{rooms: []string{"sdk/client/..."}, ours: []string{"sdk", "sdk/wire", "sdk/client/..."}},
+	{rooms: []string{"sdk/client/..."}, ours: []string{"sdk", "sdk/wire", "sdk/client/...", "sdk/wire/watchext"}},
 	{rooms: []string{"sdk/plugin/..."}, ours: []string{"sdk", "sdk/budget", "sdk/plugin/..."}, others: everything},
 	{rooms: []string{"sdk/sdktest"}, ours: []string{"sdk"}, others: everything},
 
@@ -67,7 +67,7 @@ var rules = []rule{
 	{rooms: []string{"core/replica/..."}, ours: []string{"core/internal/histogram", "core/internal/leap", "core/internal/planted", "core/internal/probe", "core/internal/question",
 		"core/internal/bulk", "core/internal/sleep", "core/internal/timescale", "core/internal/varint", "core/replica/..."}, others: everything},
 	{rooms: []string{"core/internal/native/..."}, ours: []string{"sdk", "sdk/validators/...", "core/internal/native/..."}, others: everything},
-	{rooms: []string{"core/..."}, ours: []string{"sdk", "sdk/access", "sdk/budget", "sdk/digest", "sdk/usage", "core/..."}, others: everything},
+	{rooms: []string{"core/..."}, ours: []string{"sdk", "sdk/access", "sdk/budget", "sdk/digest", "sdk/usage", "core/...", "sdk/wire/watchext"}, others: everything},
 
 	{rooms: []string{"wasm/wasmtest"}, ours: []string{"sdk/...", "wasm/..."}, others: everything},
 	{rooms: []string{"wasm/..."}, ours: []string{"sdk", "sdk/abi", "wasm/..."}, others: []string{"github.com/tetratelabs/wazero/..."}},

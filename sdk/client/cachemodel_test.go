@@ -1,0 +1,229 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/clienttest"
+)
+
+// outages is a story with a writer, and a reader whose line can be down and whose requests are counted.
+type outages struct {
+	*testing.T
+	server         *clienttest.Server
+	reader, writer *client.Client
+	down           atomic.Bool
+	requests       atomic.Int64
+	login          atomic.Pointer[[]client.Credential] // of the reader's next connection
+	tamper         atomic.Pointer[func([]byte) []byte] // gets what the reader writes
+}
+
+// tampered is a connection of the reader.
+type tampered struct {
+	net.Conn
+	story *outages
+}
+
+func (c tampered) Write(b []byte) (int, error) {
+	if tamper := c.story.tamper.Load(); tamper != nil {
+		b = (*tamper)(b)
+	}
+	return c.Conn.Write(b)
+}
+
+func withOutages(t *testing.T, tell func(*outages)) {
+	live(t, func(t *testing.T, s *clienttest.Server) {
+		o := &outages{T: t, server: s, writer: open(t, s, "writer")}
+		o.login.Store(new([]client.Credential))
+		config := s.Config("reader")
+		dial := config.Dial
+		config.RenewAuth = func() ([]client.Credential, error) { return *o.login.Load(), nil }
+		config.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			if o.down.Load() {
+				return nil, errors.New("the line is down")
+			}
+			conn, err := dial(ctx, network, address)
+			return tampered{conn, o}, err
+		}
+		s.Intercept("reader", func(kind sdk.OpKind) clienttest.Fault {
+			if kind != sdk.OpPing && kind != sdk.OpSync {
+				o.requests.Add(1)
+			}
+			return clienttest.NoFault
+		})
+		var err error
+		o.reader, err = client.Dial(t.Context(), config)
+		o.check(err)
+		t.Cleanup(func() { _ = o.reader.Close() }) // the line may be down
+		tell(o)
+	})
+}
+
+func (o *outages) check(err error) {
+	o.Helper()
+	if err != nil {
+		o.Fatal(err)
+	}
+}
+
+func (o *outages) write(ops ...sdk.Op) {
+	o.Helper()
+	_, err := o.writer.Multi(o.Context(), ops...)
+	o.check(err)
+}
+
+func putOp(path, data string) sdk.Op { return sdk.Op{Kind: sdk.OpPut, Path: path, Data: []byte(data)} }
+func dropOp(path string) sdk.Op {
+	return sdk.Op{Kind: sdk.OpDelete, Path: path, Version: sdk.AnyVersion}
+}
+
+// away calls f while the reader has no connection, and waits until it is back.
+func (o *outages) away(f func()) {
+	o.Helper()
+	o.down.Store(true)
+	o.server.Break("reader")
+	wait(time.Millisecond)
+	f()
+	o.down.Store(false)
+	o.check(o.reader.Sync(o.Context(), "/"))
+}
+
+func (o *outages) cache(root string) *client.Cache {
+	k := cached(o.T, o.reader, root)
+	o.check(k.Sync(o.Context()))
+	return k
+}
+
+func contents(nodes []client.Node) map[string]string {
+	all := map[string]string{}
+	for _, n := range nodes {
+		all[n.Path] = string(n.Data)
+	}
+	return all
+}
+
+// randomMultis returns multis, and the subtree after each. The data of its root is the number of the multi. Each multi also
+// replaces a node with one of a new name, so a reader that lags cannot know what to read.
+func randomMultis(random *rand.Rand, count int) (multis [][]sdk.Op, states []map[string]string) {
+	state := map[string]string{}
+	for i := range count {
+		number := strconv.Itoa(i)
+		ops := []sdk.Op{putOp("/a", number), putOp("/a/turn-"+number, number)}
+		state["/a"], state["/a/turn-"+number] = number, number
+		if last := fmt.Sprint("/a/turn-", i-1); i > 0 {
+			ops = append(ops, dropOp(last))
+			delete(state, last)
+		}
+		for range random.IntN(6) {
+			path := fmt.Sprint("/a/", random.IntN(12))
+			if state[path] != "" && random.IntN(2) == 0 {
+				ops = append(ops, dropOp(path+"/child"), dropOp(path))
+				delete(state, path+"/child")
+				delete(state, path)
+			} else {
+				ops = append(ops, putOp(path, number), putOp(path+"/child", number))
+				state[path], state[path+"/child"] = number, number
+			}
+		}
+		multis, states = append(multis, ops), append(states, maps.Clone(state))
+	}
+	return multis, states
+}
+
+// followModel compares the cache, and a copy that is made of its changes, with the model until they have its last state. It
+// returns how many states it has seen.
+func followModel(t *testing.T, k *client.Cache, states []map[string]string) (seen int) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	nodes, changes := k.SnapshotAndChanges()
+	for copied := contents(nodes); !maps.Equal(copied, states[len(states)-1]); seen++ {
+		batch, err := changes.NextBatch(ctx)
+		if err != nil {
+			t.Error(err)
+			return seen
+		}
+		for _, c := range batch {
+			delete(copied, c.Path())
+			if c.After != nil {
+				copied[c.Path()] = string(c.After.Data)
+			}
+		}
+		for _, got := range []map[string]string{copied, contents(k.Snapshot())} {
+			number, _ := strconv.Atoi(got["/a"])
+			if !maps.Equal(got, states[number]) {
+				t.Errorf("the cache shows %v\nthe model has   %v", got, states[number])
+				return seen
+			}
+		}
+	}
+	return seen
+}
+
+// Three multis pass while a request of the cache is on its way, and its connection breaks at random.
+func TestCacheShowsWholeMultisAndKeepsUp(t *testing.T) {
+	for seed := range uint64(3) {
+		withOutages(t, func(o *outages) {
+			random := rand.New(rand.NewPCG(seed, 1))
+			multis, states := randomMultis(random, 300)
+			o.tamper.Store(new(func(b []byte) []byte { wait(3 * time.Millisecond); return b }))
+			k := cached(o.T, o.reader, "/a")
+			var follower sync.WaitGroup
+			defer follower.Wait()
+			follower.Go(func() {
+				seen := followModel(o.T, k, states)
+				if seen < 10 {
+					o.Errorf("seed %d: the cache has shown only %d states", seed, seen)
+				}
+			})
+			for _, ops := range multis {
+				o.write(ops...)
+				wait(time.Millisecond)
+				if random.IntN(50) == 0 {
+					o.server.Break("reader")
+				}
+			}
+		})
+	}
+}
+
+func TestReconnectOfACacheCostsWhatHasChanged(t *testing.T) {
+	withOutages(t, func(o *outages) {
+		var ops []sdk.Op
+		for i := range 5000 {
+			ops = append(ops, putOp(fmt.Sprint("/a/", i), "old"))
+		}
+		o.write(ops...)
+		k := o.cache("/a")
+		want := contents(k.Snapshot())
+		expect := func(what string, requests int64) {
+			o.Helper()
+			o.check(k.Sync(o.Context()))
+			got := o.requests.Swap(0)
+			if same := maps.Equal(contents(k.Snapshot()), want); got != requests || !same {
+				o.Errorf("%s: %d requests, want %d; the nodes are right: %v", what, got, requests, same)
+			}
+		}
+		expect("the first copy", 5004)
+		o.away(func() {})
+		expect("no change", 1)
+		o.away(func() { o.write(putOp("/a/1", "new"), dropOp("/a/2"), putOp("/a/x", "new"), putOp("/b", "")) })
+		want["/a/1"], want["/a/x"] = "new", "new"
+		delete(want, "/a/2")
+		expect("three changes", 4)
+		if !slices.Contains(k.Children("/a"), "x") {
+			o.Error("the new node is no child")
+		}
+	})
+}

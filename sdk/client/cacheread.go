@@ -1,0 +1,158 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/wire/watchext"
+)
+
+// readsAtOnce is how many nodes a cache reads without waiting for the replies.
+const readsAtOnce = 64
+
+// readPending reads what the pending events name. Afterwards, the events that have come meanwhile are pending.
+func (s *cacheStep) readPending(ctx context.Context) error {
+	events := s.pending
+	s.pending = nil
+	lost := map[string]bool{}
+	for _, e := range events {
+		if e.Kind == EventLost {
+			lost[e.Path] = true
+		}
+	}
+	var nodes, trees []string
+	seen := map[string]bool{}
+	for _, e := range events {
+		switch parent, _ := sdk.SplitPath(e.Path); {
+		case seen[e.Path], belowAny(parent, lost):
+		case lost[e.Path]:
+			trees = append(trees, e.Path)
+		default:
+			nodes = append(nodes, e.Path)
+		}
+		seen[e.Path] = true
+	}
+	s.dropTrees(lost)
+	err := s.readTrees(ctx, trees)
+	if err != nil {
+		return err
+	}
+	return s.readNodes(ctx, nodes)
+}
+
+// belowAny reports whether a path or one of its ancestors is among the roots.
+func belowAny(path string, roots map[string]bool) bool {
+	for ; path != "" && len(roots) > 0; path, _ = sdk.SplitPath(path) {
+		if roots[path] {
+			return true
+		}
+	}
+	return false
+}
+
+// dropTrees takes the nodes of some subtrees for gone, until the step reads them again.
+func (s *cacheStep) dropTrees(roots map[string]bool) {
+	if len(roots) == 0 {
+		return
+	}
+	for path := range s.read {
+		if belowAny(path, roots) {
+			s.read[path] = reading{}
+		}
+	}
+	for path := range s.cache.nodes { // without the lock, because only this goroutine changes them
+		if belowAny(path, roots) {
+			s.read[path] = reading{}
+		}
+	}
+}
+
+// readTrees reads nodes and all below them.
+func (s *cacheStep) readTrees(ctx context.Context, level []string) error {
+	for len(level) > 0 {
+		err := s.readNodes(ctx, level)
+		if err != nil {
+			return err
+		}
+		parents := slices.DeleteFunc(level, func(path string) bool {
+			node := s.read[path].node
+			return node == nil || node.Stat.NumChildren == 0
+		})
+		level = nil
+		err = s.askEach(ctx, sdk.OpGetChildren2, parents, func(path string, reply *sdk.Message) {
+			for _, name := range reply.Result.Children {
+				level = append(level, sdk.JoinPath(path, name))
+			}
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *cacheStep) readNodes(ctx context.Context, paths []string) error {
+	return s.askEach(ctx, sdk.OpGetData, paths, func(path string, reply *sdk.Message) {
+		s.read[path] = reading{}
+		if r := &reply.Result; reply.Code == sdk.OK {
+			s.read[path] = reading{&Node{Path: path, Data: r.Data, Stat: r.Stat}, r.Stat.Mzxid}
+		}
+	})
+}
+
+// askEach sends a read for each path, and passes the replies to use in that order. It is no error that a node is gone, or
+// that the client may not read it.
+func (s *cacheStep) askEach(ctx context.Context, kind sdk.OpKind, paths []string, use func(string, *sdk.Message)) error {
+	for chunk := range slices.Chunk(paths, readsAtOnce) {
+		replies, failures := make([]sdk.Message, len(chunk)), make([]error, len(chunk))
+		var calls sync.WaitGroup
+		for i, path := range chunk {
+			calls.Go(func() { replies[i], failures[i] = s.cache.client.do(ctx, &sdk.Op{Kind: kind, Path: path}, nil) })
+		}
+		calls.Wait()
+		for i, err := range failures {
+			if err != nil && !errors.Is(err, sdk.CodeNoNode) && !errors.Is(err, sdk.CodeNoAuth) {
+				return err
+			}
+			s.horizon = max(s.horizon, replies[i].Zxid)
+			use(chunk[i], &replies[i])
+		}
+		err := s.collect()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readChanged asks the server for all nodes that have changed since the first pending event, as they are at one moment. So
+// the step can end although the writers are faster than a round trip. If the server declines, the events stay pending.
+func (s *cacheStep) readChanged(ctx context.Context) error {
+	c := s.cache.client
+	first := slices.IndexFunc(s.pending, func(e sdk.Event) bool { return e.Zxid > 0 })
+	if first < 0 || !c.memory.continuity.extended() {
+		return nil
+	}
+	marker := sdk.Op{Kind: sdk.OpGetChildren, Path: watchext.Marker(s.cache.root, s.pending[first].Zxid-1)}
+	reply, err := c.do(ctx, &sdk.Op{Kind: sdk.OpMultiRead, Ops: []sdk.Op{marker}}, nil)
+	if err != nil && reply.Code == sdk.OK {
+		return err
+	}
+	results := reply.Result.Multi
+	if len(results) < 2 || len(results) != 1+len(results[0].Children) {
+		return nil
+	}
+	s.horizon = max(s.horizon, reply.Zxid)
+	for i, r := range results[1:] {
+		path, read := strings.Clone(results[0].Children[i]), reading{upTo: reply.Zxid}
+		if r.Code == sdk.OK { // with copies, so that one node does not keep the whole reply in memory
+			read.node = &Node{Path: path, Data: slices.Clone(r.Data), Stat: r.Stat}
+		}
+		s.read[path] = read
+	}
+	return s.collect()
+}

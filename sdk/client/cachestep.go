@@ -1,0 +1,93 @@
+package client
+
+import (
+	"context"
+	"slices"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/wire/watchext"
+)
+
+// Writers can overtake the reads of a step again and again. So the step asks for less after so many rounds.
+const (
+	exactRounds = 3 // afterwards it waits only for the rest of a multi
+	multiRounds = 8 // afterwards it does that only if the server can read all changed nodes at once
+)
+
+// cacheStep reads what a cache will show next, all at once. Only the goroutine of the cache uses it.
+//
+// A server sends an event before any reply that shows its change. So the step has the subtree as it was at the zxid of its
+// latest reply, once it has read each node after the last event of that node up to this zxid.
+type cacheStep struct {
+	cache   *Cache
+	events  *queue[sdk.Event]
+	pending []sdk.Event // taken from events; read may not show them yet
+	read    map[string]reading
+	horizon int64         // the zxid of the latest reply
+	sizes   map[int64]int // the number of events of each transaction
+}
+
+// reading is what a step has read of one node.
+type reading struct {
+	node *Node // nil if it is gone, or the client may not read it
+	upTo int64 // it shows at least the changes up to this zxid
+}
+
+// newCacheStep returns a step that begins with the events that the step before has left pending.
+func newCacheStep(k *Cache, events *queue[sdk.Event], left []sdk.Event) *cacheStep {
+	s := &cacheStep{cache: k, events: events, read: map[string]reading{}, sizes: map[int64]int{}}
+	s.add(left)
+	return s
+}
+
+// run reads until the cache can show the result. That has at least the events that came before the call.
+func (s *cacheStep) run(ctx context.Context) error {
+	err := s.collect()
+	for round := 1; err == nil; round++ {
+		err = s.readPending(ctx)
+		if err != nil || s.settle(round) {
+			break
+		}
+		err = s.readChanged(ctx)
+		if s.settle(round) {
+			break
+		}
+	}
+	return err
+}
+
+// collect takes the events that have arrived. It fails if the watch has ended, because some may be missing then.
+func (s *cacheStep) collect() error {
+	events, _ := s.events.poll(maxUnread)
+	s.add(events)
+	_, err := s.events.poll(0)
+	return err
+}
+
+func (s *cacheStep) add(events []sdk.Event) {
+	for _, e := range events {
+		if e.Kind != EventReconnected {
+			s.pending = append(s.pending, e)
+			s.sizes[e.Zxid]++
+		}
+	}
+}
+
+// settle drops the pending events that the step has read, and reports whether the others can wait for the next step.
+func (s *cacheStep) settle(round int) bool {
+	s.pending = slices.DeleteFunc(s.pending, func(e sdk.Event) bool {
+		return e.Kind != EventLost && e.Zxid > 0 && e.Zxid <= s.read[e.Path].upTo
+	})
+	extended := s.cache.client.memory.continuity.extended()
+	return !slices.ContainsFunc(s.pending, func(e sdk.Event) bool {
+		switch {
+		case e.Zxid > s.horizon:
+			return false
+		case round <= exactRounds:
+			return true
+		case e.Zxid <= 0:
+			return e.Kind == EventLost
+		}
+		return s.sizes[e.Zxid] > 1 && (round <= multiRounds || extended && !watchext.IsSystem(e.Path))
+	})
+}
