@@ -188,7 +188,7 @@ func (e *accountEditor) propose(ctx context.Context, by sdk.Operator, change *ac
 	return control.AccessResult{Reply: unknownOutcome}
 }
 
-var unknownOutcome = access.Reply{Code: sdk.CodeConnectionLoss, Error: "the cluster has not confirmed the change, which may still take effect"}
+var unknownOutcome = access.Reply{Code: sdk.CodeConnectionLoss, Error: access.ReasonUnconfirmed}
 
 // applied gives a change of this server its outcome. It returns the session that waits for it, or 0. That session ends
 // after its reply if its login is out of date, or a watch is silenced. The caller holds the state.

@@ -35,8 +35,14 @@ func askAccess(c *call, request access.Request) (reply access.Reply, err error) 
 	if err := json.Unmarshal(m.Result.Data, &reply); err != nil {
 		return reply, fmt.Errorf("read the host's reply about accounts: %w", err)
 	}
+	if reply.Error == access.ReasonUnconfirmed {
+		noteUnanswered(c.ctx)
+	}
 	if reply.Error != "" {
 		return reply, explained(reply.Code).saying("%s", reply.Error)
+	}
+	if !request.Do.Reads() { // the change is made, so a lack of memory must not look like a refusal
+		return reply, nil
 	}
 	return reply, c.account.work(c.ctx, replyFactor*len(m.Result.Data))
 }

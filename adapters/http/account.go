@@ -43,7 +43,7 @@ type account struct {
 // openAccount admits a request at the gate. The caller closes the account before its handler returns.
 func openAccount(host sdk.Host, w http.ResponseWriter, r *http.Request) *account {
 	a := &account{kept: requestCost + headerKeyCost*len(r.Header), conn: http.NewResponseController(w)}
-	a.ctx, a.cancel = context.WithCancelCause(r.Context())
+	a.ctx, a.cancel = context.WithCancelCause(trackUnanswered(r.Context()))
 	a.client = sdk.Admit(host, frontend, name(r.RemoteAddr), a.giveUp)
 	a.hold = a.client.Hold()
 	return a

@@ -124,6 +124,9 @@ func (c *caller) submit(ctx context.Context, op *sdk.Op) (sdk.Message, error) {
 	}
 	m, err := c.session.Call(ctx, *op)
 	sent := !errors.Is(err, sdk.ErrNotSent)
+	if err != nil && sent && changesState(op) {
+		noteUnanswered(ctx)
+	}
 	why := c.givenUp.Load()
 	if why != nil && errors.Is(err, sdk.ErrSessionClosed) {
 		err = fmt.Errorf("%w: %w", sdk.ErrSessionClosed, *why)

@@ -39,24 +39,29 @@ func (c *call) optionalBody(into any) error {
 	return c.decodeAnyType(into)
 }
 
-// decodeAnyType decodes the body whatever its content type. It is stricter than encoding/json, which lets the last of
-// several equal keys win, finds keys in any case of letters, and replaces what is no Unicode.
+// decodeAnyType decodes the body whatever its content type.
 func (c *call) decodeAnyType(into any) error {
-	if !utf8.Valid(c.body) || loneSurrogate(c.body) {
+	return decodeStrictly(c.body, into, func(bytes int) error { return c.account.keep(c.ctx, sdk.ForWork, bytes) })
+}
+
+// decodeStrictly decodes a body, and calls reserve for the memory that it needs. It is stricter than encoding/json,
+// which lets the last of several equal keys win, finds keys in any case of letters, and replaces what is no Unicode.
+func decodeStrictly(body []byte, into any, reserve func(bytes int) error) error {
+	if !utf8.Valid(body) || loneSurrogate(body) {
 		return bad("the body is not valid Unicode; data that is no text can be sent as data_base64")
 	}
-	if err := c.account.keep(c.ctx, sdk.ForWork, len(c.body)); err != nil { // for the texts in it
+	if err := reserve(len(body)); err != nil { // for the texts in it
 		return err
 	}
-	d := &checker{Decoder: json.NewDecoder(bytes.NewReader(c.body))}
+	d := &checker{Decoder: json.NewDecoder(bytes.NewReader(body))}
 	d.UseNumber()
 	if err := check(d, reflect.TypeOf(into).Elem(), ""); err != nil {
 		return err
 	}
-	if err := c.account.keep(c.ctx, sdk.ForWork, d.items*itemCost); err != nil {
+	if err := reserve(d.items * itemCost); err != nil {
 		return err
 	}
-	if err := json.Unmarshal(c.body, into); err != nil {
+	if err := json.Unmarshal(body, into); err != nil {
 		return badJSON(err)
 	}
 	return nil

@@ -110,8 +110,9 @@ var (
 		"the login has ended or changed before the answer came; a write may have been applied"}
 	errLate = &failure{http.StatusGatewayTimeout, "OperationTimeout",
 		"there is no answer yet; a write may still be applied"}
-	errEnded = &failure{http.StatusServiceUnavailable, "ConnectionLoss", "the server has lost its leader; nothing was changed"}
-	errBusy  = &failure{http.StatusServiceUnavailable, "Busy", "the server has too many callers at the moment; try again"}
+	errTimeout = &failure{http.StatusGatewayTimeout, "OperationTimeout", "the request has run out of time"}
+	errEnded   = &failure{http.StatusServiceUnavailable, "ConnectionLoss", "the server has lost its leader; nothing was changed"}
+	errBusy    = &failure{http.StatusServiceUnavailable, "Busy", "the server has too many callers at the moment; try again"}
 
 	errStopping = &failure{http.StatusServiceUnavailable, "ConnectionLoss", "the server stops; repeat the request at another member"}
 	errLevel    = &failure{http.StatusNotImplemented, "Unimplemented",
@@ -150,7 +151,7 @@ func explained(err error) *failure {
 	case errors.As(err, &code):
 		return answered(code, "").(*failure)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		return errLate
+		return errTimeout
 	case errors.Is(err, sdk.ErrNotServing), errors.Is(err, sdk.ErrSessionClosed), errors.Is(err, sdk.ErrNoSession):
 		return &failure{http.StatusServiceUnavailable, "ConnectionLoss", err.Error()}
 	}

@@ -187,6 +187,7 @@ func withdraw(c *call, request *lock.Request, cause error) error {
 			case <-ctx.Done():
 			}
 		}
+		noteUnanswered(c.ctx)
 		c.log.Warn("a lease may stay in the queue of a lock until it ends", "path", request.Path, "lease", request.Lease, "error", err)
 		return f.saying("%v; the lease may still be in the queue: repeat the request, or revoke the lease", f)
 	}

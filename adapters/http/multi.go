@@ -2,6 +2,7 @@ package http
 
 import (
 	"cmp"
+	"fmt"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -18,7 +19,40 @@ var kinds = map[string]sdk.OpKind{
 }
 
 func (n nodes) multi(c *call, t *transaction) (any, error) {
-	multi := sdk.Op{Kind: sdk.OpMulti}
+	multi, err := t.compile()
+	if err != nil {
+		return nil, err
+	}
+	m, err := doInheriting(c, multi.Op())
+	if err != nil {
+		return nil, err
+	}
+	_, results, err := multi.Results(&m.Result)
+	return struct {
+		Zxid    int64 `json:"zxid"`
+		Results any   `json:"results"`
+	}{m.Zxid, results}, err
+}
+
+// Multi is a valid body of /v1/multi. The command 'grove multi' takes the same.
+type Multi struct {
+	changes []change
+	ops     []sdk.Op // one for each change
+}
+
+// ParseMulti reads a body of /v1/multi.
+func ParseMulti(body []byte) (*Multi, error) {
+	var t transaction
+	err := decodeStrictly(body, &t, func(int) error { return nil })
+	if err != nil {
+		return nil, err
+	}
+	return t.compile()
+}
+
+// compile makes an operation of each change.
+func (t *transaction) compile() (*Multi, error) {
+	multi := &Multi{changes: t.Ops}
 	for i := range t.Ops {
 		kind, known := kinds[t.Ops[i].Op]
 		if !known {
@@ -28,33 +62,37 @@ func (n nodes) multi(c *call, t *transaction) (any, error) {
 		if err != nil {
 			return nil, explained(err).saying("ops[%d]: %v", i, err)
 		}
-		multi.Ops = append(multi.Ops, op)
+		multi.ops = append(multi.ops, op)
 	}
-	m, err := doInheriting(c, multi)
-	if err != nil {
-		return nil, err
-	}
-	return t.results(&m, multi.Ops)
+	return multi, nil
 }
 
-// results returns the answer to a transaction: the error of the operation that has failed, or the outcome of each.
-func (t *transaction) results(m *sdk.Message, ops []sdk.Op) (any, error) {
-	done := struct {
-		Zxid    int64     `json:"zxid"`
-		Results []outcome `json:"results"`
-	}{m.Zxid, make([]outcome, len(m.Result.Multi))}
-	for i := range m.Result.Multi {
-		r := &m.Result.Multi[i]
+// Op returns the operation for [sdk.DoInheriting].
+func (m *Multi) Op() sdk.Op { return sdk.Op{Kind: sdk.OpMulti, Ops: m.ops} }
+
+// Results returns the path of each operation and the value of the key "results", or the error of the operation that has
+// failed.
+func (m *Multi) Results(result *sdk.Result) (paths []string, results any, err error) {
+	if r := result.Refusal; r != nil {
+		return nil, nil, fmt.Errorf("ops[%d]: %s: %w; nothing was changed", r.Op, r.Path, r)
+	}
+	if len(result.Multi) > len(m.ops) {
+		return nil, nil, fmt.Errorf("the server has sent %d results for %d operations", len(result.Multi), len(m.ops))
+	}
+	outcomes := make([]outcome, len(result.Multi))
+	for i := range result.Multi {
+		r := &result.Multi[i]
 		if r.Code != sdk.OK && r.Code != sdk.CodeRuntimeInconsistency {
-			f := t.Ops[i].failure(r.Code, &ops[i])
-			return nil, f.saying("ops[%d]: %v; nothing was changed", i, f)
+			f := m.changes[i].failure(r.Code, &m.ops[i])
+			return nil, nil, f.saying("ops[%d]: %v; nothing was changed", i, f)
 		}
-		done.Results[i].Path = cmp.Or(r.Path, ops[i].Path)
+		outcomes[i].Path = cmp.Or(r.Path, m.ops[i].Path)
+		paths = append(paths, outcomes[i].Path)
 		if r.Stat != (sdk.Stat{}) {
-			done.Results[i].Stat = new(statOf(&r.Stat))
+			outcomes[i].Stat = new(statOf(&r.Stat))
 		}
 	}
-	return done, nil
+	return paths, outcomes, nil
 }
 
 // outcome is what one operation of a transaction has done.

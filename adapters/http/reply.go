@@ -20,6 +20,8 @@ type problem struct {
 	Error   string       `json:"error"`
 	Message string       `json:"message"`
 	Refusal *sdk.Refusal `json:"refusal,omitempty"`
+
+	UnknownOutcome bool `json:"unknown_outcome,omitempty"` // a write of the request may have been applied
 }
 
 // raw is the body of an answer that is not made into JSON.
@@ -120,7 +122,7 @@ func (c *call) fail(err error, f *failure) {
 	if half := mostMessage / 2; len(f.message) > mostMessage { // the cause is often at the end
 		f = f.saying("%s…%s", strings.ToValidUTF8(f.message[:half], ""), strings.ToValidUTF8(f.message[len(f.message)-half:], ""))
 	}
-	body := problem{Error: f.name, Message: f.message}
+	body := problem{Error: f.name, Message: f.message, UnknownOutcome: hasUnanswered(c.account.ctx)}
 	if r, refused := errors.AsType[refusal](err); refused {
 		body.Refusal = r.details
 	}

@@ -142,6 +142,8 @@ func (h *sessions) endSession(c *call) (any, error) {
 		return nil, &failure{http.StatusForbidden, "NoAuth", "ending a session needs the right sessions, or a user of auth.super"}
 	case errors.Is(err, sdk.ErrNoSession):
 		return nil, &failure{http.StatusNotFound, "NoSession", sessionID(id) + ": there is no such session"}
+	case err != nil && !errors.Is(err, sdk.CodeUnimplemented): // the host does not say whether it has proposed the end
+		noteUnanswered(c.ctx)
 	}
 	return map[string]any{"id": sessionID(id)}, err
 }

@@ -29,6 +29,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	help := &checkedWriter{to: stdout}
 	root.SetOut(help)
 	cmd, err := root.ExecuteContextC(ctx)
+	err = env.Conn.MarkUnknownOutcome(err)
 	if help.err != nil {
 		err = cli.Fail(help.err)
 	}

@@ -32,6 +32,7 @@ var sampleArgs = map[string]string{
 	"lock":              "/a -- true",
 	"logout":            "--token t",
 	"migrate start":     "--from 127.0.0.1:1",
+	"multi":             "multi.json",
 	"nats status":       "--url nats://ADDRESS",
 	"nats tail":         "--url nats://ADDRESS",
 	"quota set":         "/a --nodes 1",
@@ -136,6 +137,7 @@ func writeSamples(t *testing.T) {
 			t.Fatal(line, errs)
 		}
 		clitest.WriteFile(t, ".", "export.yaml", out)
+		clitest.WriteFile(t, ".", "multi.json", `{"ops": [{"op": "check", "path": "/"}]}`)
 	}
 }
 

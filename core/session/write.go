@@ -12,6 +12,9 @@ import (
 // submitWrite has the validators judge a write, and proposes it as soon as the log has room. When the log has committed it,
 // Apply answers it through Applied.
 func (s *Served) submitWrite(ctx context.Context, cookie uint64, op *sdk.Op) error {
+	if abandoned(ctx, op) {
+		return ctx.Err()
+	}
 	op = txn.WithoutStrayModes(op)
 	s.turns.letCatchUp()
 	s.mu.Lock()
@@ -38,6 +41,9 @@ func (s *Served) submitWrite(ctx context.Context, cookie uint64, op *sdk.Op) err
 		s.submitHeld.Store(false)
 	}
 	for {
+		if verdict.Refusal == nil && abandoned(ctx, op) { // while it has waited, or was judged
+			return ctx.Err()
+		}
 		room, err := s.enter(&write, aside || verdict.Early, &verdict, op, &held)
 		if room == nil {
 			return err
@@ -47,6 +53,12 @@ func (s *Served) submitWrite(ctx context.Context, cookie uint64, op *sdk.Op) err
 		}
 		verdict.Refusal = s.gate.Shortage(who, verdict.final(op)) // or each waiting session could add one more write to the data
 	}
+}
+
+// abandoned reports whether a write must not begin, because its context has ended. A session still ends, since a frontend
+// that stops often has no other context.
+func abandoned(ctx context.Context, op *sdk.Op) bool {
+	return ctx.Err() != nil && op.Kind != sdk.OpCloseSession
 }
 
 // enter adds a write to the queue, and answers or proposes it. If the log is full, enter undoes everything and returns a

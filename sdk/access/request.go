@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/internal/outcome"
 )
 
 // Action says what a request asks for.
@@ -129,6 +130,15 @@ func (e *Error) Error() string { return e.Message }
 
 // Unwrap returns the code.
 func (e *Error) Unwrap() error { return e.Code }
+
+// ReasonUnconfirmed is the message of a change whose outcome the server has not learnt. Clients compare it, so it never
+// changes.
+const ReasonUnconfirmed = "the cluster has not confirmed the change, which may still take effect"
+
+// Is lets errors.Is find client.ErrUnknownOutcome in the error of a change that may have been applied.
+func (e *Error) Is(target error) bool {
+	return target == outcome.ErrUnknown && e.Message == ReasonUnconfirmed
+}
 
 // Err returns the failure in a reply as an *Error, or nil.
 func (r *Reply) Err() error {

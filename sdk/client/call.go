@@ -47,8 +47,8 @@ func (c *call) wait() (sdk.Message, error) {
 	}
 }
 
-// claim marks the call as written and reports true, unless its context has ended. It also looks at the deadline, because after
-// a pause of the process the writer can run before the context's timer.
+// claim marks the call as written and reports true, unless its context has ended. It also looks at the deadline,
+// because after a pause of the process the writer can run before the context's timer.
 func (c *call) claim() bool {
 	deadline, limited := c.ctx.Deadline()
 	if c.ctx.Err() != nil || limited && time.Until(deadline) <= 0 {

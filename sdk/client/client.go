@@ -14,11 +14,12 @@ var ErrClosed = errors.New("client is closed")
 
 // Client is one session. All methods may be called by many goroutines at once.
 type Client struct {
-	dialer *dialer
-	memory *memory
-	warn   func(sdk.Warning)  // may be nil
-	stop   context.CancelFunc // ends run
-	done   chan struct{}      // closed when run has ended
+	dialer  *dialer
+	memory  *memory
+	warn    func(sdk.Warning)  // may be nil
+	unknown func(sdk.Op)       // may be nil
+	stop    context.CancelFunc // ends run
+	done    chan struct{}      // closed when run has ended
 
 	mu      sync.Mutex    // guards what follows
 	conn    *conn         // nil while there is none
@@ -42,6 +43,7 @@ func Dial(ctx context.Context, config Config) (*Client, error) {
 	c := &Client{
 		memory:  newMemory(),
 		warn:    config.OnWarning,
+		unknown: config.OnUnknownOutcome,
 		done:    make(chan struct{}),
 		changed: make(chan struct{}),
 		lasting: make(chan struct{}, 1),
@@ -166,6 +168,9 @@ func (c *Client) do(ctx context.Context, op *sdk.Op, watch watcher) (sdk.Message
 		case !call.lost(err):
 			return m, failure(op, err)
 		case !repeatable(op.Kind):
+			if c.unknown != nil {
+				c.unknown(*op)
+			}
 			return m, failure(op, unknownOutcome{err})
 		case ctx.Err() != nil:
 			return m, failure(op, err)

@@ -47,6 +47,9 @@ type Config struct {
 	// OnWarning, when set, gets the warnings of rules about each write that succeeds, before its call returns. Many goroutines
 	// may call it at once. [Client.Do] then also returns them in the result. It costs a read behind each write.
 	OnWarning func(sdk.Warning)
+	// OnUnknownOutcome, when set, gets each write that was sent and has got no reply, before its call returns. It must not keep
+	// or change the operation. Many goroutines may call it at once. See [ErrUnknownOutcome].
+	OnUnknownOutcome func(sdk.Op)
 }
 
 // Credential proves an identity. For the schemes "digest" and "sasl" the secret is "user:password"; with "sasl" the

@@ -178,7 +178,8 @@ func (c *conn) write() {
 	}
 }
 
-// takeBatch returns the frames that are in line, and begins a new line in spare. It drops the calls whose contexts have ended.
+// takeBatch returns the frames that are in line, and begins a new line in spare. It drops the calls whose contexts have
+// ended.
 func (c *conn) takeBatch(spare []byte) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -5,6 +5,9 @@
 // of several goroutines share the connection, and are sent in the order in which they were made, without waiting for each
 // other.
 //
+// The client sends nothing whose context has ended, also if it ends while the call waits for a connection or in the queue.
+// It cannot take back what it has begun to write to the connection.
+//
 // A call that waits for a connection has not been sent. If the connection breaks before the reply arrives, the client
 // sends a read again on the next connection, until the context of the call ends. It sends a write once: the call returns
 // an error that wraps [ErrUnknownOutcome], and the caller has to find out whether the write took effect.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/internal/outcome"
 )
 
 // ErrNoSession is the reason of Dial when a server took the connection and gave no session: it does not serve, as without
@@ -13,11 +14,8 @@ var ErrNoSession = errors.New("no session")
 
 // ErrUnknownOutcome is in the error of a write that was sent and whose reply did not arrive: the connection broke, or the
 // context of the call ended. The server may have applied the write, may still apply it, or never will. The error wraps
-// the cause too: [sdk.CodeConnectionLoss] or that of the context.
-var ErrUnknownOutcome = errors.New("the outcome is unknown")
-
-// ErrMaybeApplied is the same error as [ErrUnknownOutcome], which is the released name and the one to use.
-var ErrMaybeApplied = ErrUnknownOutcome
+// the cause too: [sdk.CodeConnectionLoss] or that of the context. A write whose error lacks it was not applied.
+var ErrUnknownOutcome = outcome.ErrUnknown
 
 // unknownOutcome is the error of a write without a reply. Its text is that of the cause.
 type unknownOutcome struct{ error }

@@ -18,6 +18,7 @@ func TestReplyBeyondTheLimit(t *testing.T) {
 		near, _ := net.Pipe()
 		c := newConn(near, wire.NewReader(bytes.NewReader(binary.BigEndian.AppendUint32(nil, replyLimit+1)), replyLimit), time.Minute)
 		call, err := c.send(t.Context(), &sdk.Op{Kind: kind, Path: "/a"}, nil)
+		c.takeBatch(nil) // the request counts as written
 		if err = errors.Join(err, c.serve(t.Context(), new(memory))); err != nil {
 			t.Fatal(err)
 		}

@@ -47,6 +47,8 @@ func (l *link) send(ctx context.Context, encoded []byte) error {
 		select {
 		case <-room:
 		case <-ctx.Done():
+		}
+		if ctx.Err() != nil { // also if room has come at the same time
 			return context.Cause(ctx)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"io"
+	"sync/atomic"
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli/profile"
@@ -35,6 +36,8 @@ type Connection struct {
 
 	stderr    io.Writer
 	onWarning func(sdk.Warning) // see client.Config
+
+	unanswered atomic.Bool // a write of the command has got no answer
 }
 
 // ClientConfig returns the configuration of a client. It reads the files with certificates and passwords. The client reads

@@ -9,10 +9,11 @@ import (
 
 // These exit statuses have the same meaning for all commands. Some commands define more.
 const (
-	ExitOK     = 0
-	ExitFailed = 1  // the operation failed
-	ExitUsage  = 2  // the command line or the configuration is wrong
-	ExitLost   = 76 // the command lost the lock or the ephemeral node that it held
+	ExitOK      = 0
+	ExitFailed  = 1  // the operation failed
+	ExitUsage   = 2  // the command line or the configuration is wrong
+	ExitUnknown = 74 // the command failed, and one of its writes may have been applied
+	ExitLost    = 76 // the command lost the lock or the ephemeral node that it held
 )
 
 // ExitError reports that a command was called correctly and could not do its work.

@@ -46,6 +46,7 @@ func (c *Connection) AwaitStart(ctx context.Context, starting func(error) bool, 
 
 // Dial opens a session. With --retry it waits for servers that do not listen yet.
 func (c *Connection) Dial(ctx context.Context, config client.Config) (session *client.Client, err error) {
+	config.OnUnknownOutcome = c.onUnknownOutcome
 	err = c.AwaitStart(ctx, IsDown, func() (err error) {
 		session, err = network.DialSession(ctx, config)
 		return err

@@ -35,11 +35,11 @@ var impure = []string{
 
 // rules are the import rules of the house, the narrow ones before the wide ones.
 var rules = []rule{
-	{rooms: []string{"sdk", "sdk/textfile", "sdk/onethread", "sdk/simtest"}},
+	{rooms: []string{"sdk", "sdk/textfile", "sdk/onethread", "sdk/simtest", "sdk/internal/outcome"}},
 	{rooms: []string{"sdk/pemfile"}, ours: []string{"sdk/textfile"}},
 	{rooms: []string{"sdk/wire", "sdk/abi", "sdk/digest", "sdk/usage", "sdk/wire/watchext"}, ours: []string{"sdk"}},
 	{rooms: []string{"sdk/budget"}, ours: []string{"sdk", "sdk/usage"}},
-	{rooms: []string{"sdk/access"}, ours: []string{"sdk"}, others: []string{"golang.org/x/crypto/argon2", "golang.org/x/crypto/bcrypt"}},
+	{rooms: []string{"sdk/access"}, ours: []string{"sdk", "sdk/internal/outcome"}, others: []string{"golang.org/x/crypto/argon2", "golang.org/x/crypto/bcrypt"}},
 	{rooms: []string{"sdk/access/granted"}, ours: []string{"sdk", "sdk/access"}},
 	{rooms: []string{"sdk/guest/..."}, ours: []string{"sdk", "sdk/abi", "sdk/guest/..."}},
 	{rooms: []string{"sdk/validators"}, ours: []string{"sdk", "sdk/guest"}},
@@ -49,7 +49,7 @@ var rules = []rule{
 	{rooms: []string{"sdk/recipes"}, ours: []string{"sdk", "sdk/client"}},
 	{rooms: []string{"sdk/mirror"}, ours: []string{"sdk", "sdk/client"}},
 	{rooms: []string{"sdk/mirror/natsmirror"}, ours: []string{"sdk", "sdk/mirror"}, others: []string{"github.com/nats-io/nats.go/..."}},
-	{rooms: []string{"sdk/client/..."}, ours: []string{"sdk", "sdk/wire", "sdk/client/...", "sdk/wire/watchext"}},
+	{rooms: []string{"sdk/client/..."}, ours: []string{"sdk", "sdk/wire", "sdk/client/...", "sdk/wire/watchext", "sdk/internal/outcome"}},
 	{rooms: []string{"sdk/plugin/..."}, ours: []string{"sdk", "sdk/budget", "sdk/plugin/..."}, others: everything},
 	{rooms: []string{"sdk/sdktest"}, ours: []string{"sdk"}, others: everything},
 

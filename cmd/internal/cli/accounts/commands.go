@@ -55,9 +55,6 @@ func send(ctx context.Context, out *cli.Output, c *client.Client, request access
 	if reply.Warning != "" {
 		fmt.Fprintln(out.Stderr, "warning:", reply.Warning)
 	}
-	if errors.Is(err, client.ErrUnknownOutcome) && !request.Do.Reads() {
-		err = fmt.Errorf("%w; the change may still take effect", err)
-	}
 	return reply, err
 }
 

@@ -26,6 +26,7 @@ const superUser = "super"
 
 // userImport turns the users of a file into accounts.
 type userImport struct {
+	conn         *cli.Connection
 	out          *cli.Output
 	users        []sasl.User
 	roles        []string
@@ -40,7 +41,7 @@ type imported struct {
 }
 
 func importCommand(env *cli.Env) *cobra.Command {
-	m := &userImport{out: env.Out}
+	m := &userImport{out: env.Out, conn: env.Conn}
 	cmd := &cobra.Command{
 		Use: "import FILE", Short: "Make accounts for the users of sasl.users_file", Args: names(1, 1),
 		Long: "Make an account for each line NAME:PASSWORD of a file, such as that of sasl.users_file. The passwords stay the same, and\n" +
@@ -145,6 +146,9 @@ func (m *userImport) add(ctx context.Context, c *client.Client, entry *imported,
 		return retry.IfLost(ctx, func() error {
 			attempts++
 			_, err := access.Do(ctx, c, access.Request{Do: access.AddAccount, Name: entry.Name, Password: hash, Roles: entry.Roles})
+			if errors.Is(err, client.ErrUnknownOutcome) { // the next attempt may fail for another reason
+				m.conn.NoteUnanswered()
+			}
 			return err
 		})
 	})

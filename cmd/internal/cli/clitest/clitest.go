@@ -30,7 +30,7 @@ func RunWithInput(ctx context.Context, commands func(*cli.Env) []*cobra.Command,
 	root.AddCommand(commands(env)...)
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
-	return stdout.String(), err
+	return stdout.String(), env.Conn.MarkUnknownOutcome(err)
 }
 
 // WriteFile writes the file name below dir, creates missing folders, and replaces each DIR in text with dir.

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go/micro"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // consumerClient sends the requests consumer.list and consumer.remove.
@@ -70,7 +71,15 @@ func (c consumerClient) list(ctx context.Context, which consumerSelection) (list
 }
 
 // remove deletes a consumer. With the name of a stream it asks JetStream, and otherwise Grove.
-func (c consumerClient) remove(ctx context.Context, consumer listedConsumer, stream string) error {
+func (c consumerClient) remove(ctx context.Context, consumer listedConsumer, stream string) (err error) {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	defer func() {
+		if isUnanswered(err) {
+			c.flags.NoteUnanswered()
+		}
+	}()
 	if stream == "" {
 		return c.request(ctx, "remove", consumerSelection{&consumer.Stream, consumer.Name}, new(struct{}))
 	}
@@ -81,6 +90,20 @@ func (c consumerClient) remove(ctx context.Context, consumer listedConsumer, str
 	return js.DeleteConsumer(ctx, stream, consumer.Name)
 }
 
+// isUnanswered reports whether a request has got no answer from NATS, or Grove has got none from JetStream.
+func isUnanswered(err error) bool {
+	reply, replied := errors.AsType[serviceError](err)
+	if replied {
+		return reply.code == strconv.Itoa(int(sdk.CodeConnectionLoss))
+	}
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || errors.Is(err, nats.ErrConnectionClosed)
+}
+
+// serviceError holds the headers of an error that Grove's service has sent.
+type serviceError struct{ code, text string }
+
+func (e serviceError) Error() string { return e.text }
+
 func (c consumerClient) request(ctx context.Context, verb string, which consumerSelection, reply any) error {
 	body, _ := json.Marshal(which) // cannot fail
 	msg, err := c.conn.RequestWithContext(ctx, c.service+".consumer."+verb, body)
@@ -90,7 +113,7 @@ func (c consumerClient) request(ctx context.Context, verb string, which consumer
 	case err != nil:
 		return err
 	case msg.Header.Get(micro.ErrorHeader) != "":
-		return errors.New(msg.Header.Get(micro.ErrorHeader))
+		return serviceError{msg.Header.Get(micro.ErrorCodeHeader), msg.Header.Get(micro.ErrorHeader)}
 	}
 	return json.Unmarshal(msg.Data, reply)
 }

@@ -21,11 +21,14 @@ type nodeData struct {
 	data []byte // nil means no data
 }
 
-// explain adds the likely cause to the error of a write. A server closes the connection on a request far beyond its limit,
-// so it cannot tell the reason.
-func (d *nodeData) explain(err error) error {
-	if len(d.data) > wire.DefaultFrameLimit && errors.Is(err, sdk.CodeConnectionLoss) {
-		return fmt.Errorf("%w; check that the server's zookeeper.max_frame allows %d bytes of data", err, len(d.data))
+// explain adds the likely cause to the error of a write.
+func (d *nodeData) explain(err error) error { return explainSize(len(d.data), err) }
+
+// explainSize adds the likely cause to the error of a large write. A server closes the connection on a request far
+// beyond its limit, so it cannot tell the reason.
+func explainSize(size int, err error) error {
+	if size > wire.DefaultFrameLimit && errors.Is(err, sdk.CodeConnectionLoss) {
+		return fmt.Errorf("%w; check that the server's zookeeper.max_frame allows %d bytes of data", err, size)
 	}
 	return err
 }
