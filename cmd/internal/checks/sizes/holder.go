@@ -47,7 +47,7 @@ func startHolder(address string, sessions int) (*holder, error) {
 
 // await returns when all sessions have connected once more.
 func (h *holder) await() error {
-	if err := h.output.SetReadDeadline(time.Now().Add(patience)); err != nil {
+	if err := h.output.SetReadDeadline(time.Now().Add(serverTimeout)); err != nil {
 		return err
 	}
 	if _, err := h.lines.ReadString('\n'); err != nil {
@@ -85,13 +85,13 @@ func hold(address, sessions string) error {
 // while it has one of the turns.
 func (c *session) keep(address string, turns chan struct{}, connected func()) error {
 	for {
-		known := c.info.SessionID
+		known := c.Session.SessionID
 		turns <- struct{}{}
 		for c.connect(address) != nil {
 			time.Sleep(100 * time.Millisecond)
 		}
 		<-turns
-		path := fmt.Sprint("/session-", c.info.SessionID)
+		path := fmt.Sprint("/session-", c.Session.SessionID)
 		ops := []sdk.Op{{Kind: sdk.OpCreate, Path: path, Mode: sdk.ModeEphemeral, ACL: openACL}, {Kind: sdk.OpExists, Path: path, Watch: true}}
 		if known != 0 {
 			ops = ops[1:]
@@ -106,9 +106,9 @@ func (c *session) keep(address string, turns chan struct{}, connected func()) er
 
 // idle pings until the connection ends, and closes it.
 func (c *session) idle() {
-	defer c.conn.Close()
-	for c.conn.SetReadDeadline(time.Now().Add(10*time.Second)) == nil {
-		_, err := c.frames.Next()
+	defer c.Socket.Close()
+	for c.Socket.SetReadDeadline(time.Now().Add(10*time.Second)) == nil {
+		_, err := c.Frames.Next()
 		if !errors.Is(err, os.ErrDeadlineExceeded) || c.do(sdk.Op{Kind: sdk.OpPing}) != nil {
 			return
 		}

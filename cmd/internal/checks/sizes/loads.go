@@ -98,8 +98,8 @@ func watches(s *server, n int) {
 	c := s.dial()
 	reconnect := func(as func([]string) sdk.Watches) error {
 		const batch = 8192 // about the 128 KiB that the Java client sends at a time
-		seen := c.header.Zxid
-		err := errors.Join(c.conn.Close(), c.connect(s.ZooKeeper))
+		seen := c.Session.Zxid
+		err := errors.Join(c.Socket.Close(), c.connect(s.ZooKeeper))
 		for i := 0; i < n && err == nil; {
 			var paths []string
 			for ; i < n && len(paths) < batch; i++ {
@@ -132,7 +132,7 @@ func watches(s *server, n int) {
 	s.step("finish the snapshot", n, s.awaitSnapshot)
 	s.step("close", n, func() error {
 		defer time.Sleep(2 * time.Second) // the server drops the watches after its reply
-		return errors.Join(c.do(sdk.Op{Kind: sdk.OpCloseSession}), c.conn.Close())
+		return errors.Join(c.do(sdk.Op{Kind: sdk.OpCloseSession}), c.Socket.Close())
 	})
 }
 

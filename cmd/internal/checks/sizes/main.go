@@ -81,7 +81,7 @@ func (s *server) step(name string, items int, do func() error) {
 	if s.err != nil {
 		return
 	}
-	defer other.conn.Close()
+	defer other.Socket.Close()
 	done, failed := make(chan struct{}), make(chan error)
 	var writes []time.Duration
 	go func() { failed <- other.probe(done, &writes) }() // ends when done is closed

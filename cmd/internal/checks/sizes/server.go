@@ -12,8 +12,8 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/testcluster"
 )
 
-// patience bounds every wait for the server.
-const patience = 5 * time.Minute
+// serverTimeout bounds every wait for the server.
+const serverTimeout = 5 * time.Minute
 
 // server is a process of grove serve with the default settings, without NATS.
 type server struct {
@@ -79,7 +79,7 @@ func (s *server) start() error {
 func (s *server) awaitSession() error {
 	return s.await("a session", func() bool {
 		c := &session{}
-		return c.connect(s.ZooKeeper) == nil && c.conn.Close() == nil
+		return c.connect(s.ZooKeeper) == nil && c.Socket.Close() == nil
 	})
 }
 
@@ -97,9 +97,9 @@ func (s *server) restart(name string, items int) {
 
 // await polls a condition.
 func (s *server) await(what string, holds func() bool) error {
-	for deadline := time.Now().Add(patience); !holds(); {
+	for deadline := time.Now().Add(serverTimeout); !holds(); {
 		if time.Now().After(deadline) {
-			return fmt.Errorf("waited %v for %s", patience, what)
+			return fmt.Errorf("waited %v for %s", serverTimeout, what)
 		}
 		if !s.Running() {
 			return errors.New("the server has ended")

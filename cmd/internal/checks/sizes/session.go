@@ -6,19 +6,13 @@ import (
 	"net"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/tools/zkconn"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
 // session is a client that pipelines requests and counts events. One goroutine uses it.
-type session struct {
-	conn   net.Conn
-	frames *wire.Reader
-	info   wire.ConnectResponse
-	header wire.ReplyHeader // of the last reply
-	body   []byte           // of the last reply
-	events int
-}
+type session struct{ zkconn.Conn }
 
 // dial opens a session. A failure is in s.err.
 func (s *server) dial() *session {
@@ -30,57 +24,34 @@ func (s *server) dial() *session {
 }
 
 // connect opens the session, or resumes it on a new connection.
-func (c *session) connect(address string) (err error) {
-	if c.conn, err = net.Dial("tcp", address); err != nil {
+func (c *session) connect(address string) error {
+	socket, err := net.Dial("tcp", address)
+	if err != nil {
 		return err
 	}
-	c.frames = wire.NewReader(c.conn, 1<<30)
-	hello := wire.ConnectRequest{TimeoutMillis: 40_000, SessionID: c.info.SessionID, Password: c.info.Password[:]}
-	sent := c.send(wire.AppendConnectRequest(nil, &hello))
-	body, err := c.frames.Next()
-	if err = errors.Join(sent, err); err != nil {
-		return errors.Join(err, c.conn.Close())
+	c.Conn = zkconn.Conn{Socket: socket, Frames: wire.NewReader(socket, 1<<30), Timeout: serverTimeout, Session: c.Session, Events: c.Events}
+	if err := c.Connect(40 * time.Second); err != nil {
+		return errors.Join(err, socket.Close())
 	}
-	return wire.DecodeConnectResponse(body, &c.info)
-}
-
-func (c *session) send(frames []byte) error {
-	if err := c.conn.SetDeadline(time.Now().Add(patience)); err != nil {
-		return err
-	}
-	_, err := c.conn.Write(frames)
-	return err
-}
-
-// receive reads up to the next reply, and returns its code as an error.
-func (c *session) receive() error {
-	for ; ; c.events++ {
-		frame, err := c.frames.Next()
-		if err != nil {
-			return err
-		}
-		if c.header, c.body, err = wire.DecodeReplyHeader(frame); err != nil || c.header.Xid != -1 {
-			return errors.Join(err, c.header.Code.Err())
-		}
-	}
+	return nil
 }
 
 // each sends n requests, with up to 256 in flight. All of them must succeed.
-func (c *session) each(n int, op func(i int) sdk.Op) (err error) {
+func (c *session) each(n int, op func(i int) sdk.Op) error {
 	const window = 256
-	var out []byte
 	for sent, received := 0, 0; received < n; received++ {
 		if sent < n && sent-received < window/2 {
-			for out = out[:0]; sent < min(n, received+window); sent++ {
-				if out, err = wire.AppendRequest(out, int32(sent+1), new(op(sent))); err != nil {
+			for ; sent < min(n, received+window); sent++ {
+				if err := c.Queue(new(op(sent))); err != nil {
 					return err
 				}
 			}
-			if err := c.send(out); err != nil {
+			if err := c.Flush(); err != nil {
 				return err
 			}
 		}
-		if err := c.receive(); err != nil {
+		reply, err := c.NextReply()
+		if err := errors.Join(err, reply.Code.Err()); err != nil {
 			return fmt.Errorf("request %d of %d: %w", received+1, n, err)
 		}
 	}
@@ -99,18 +70,17 @@ func (c *session) do(ops ...sdk.Op) error {
 
 // ask sends a request and decodes the reply.
 func (c *session) ask(op sdk.Op) (sdk.Result, error) {
-	var m sdk.Message
-	err := c.do(op)
-	if err == nil {
-		err = wire.DecodeReply(c.header, op.Kind, c.body, &m)
+	if err := c.do(op); err != nil {
+		return sdk.Result{}, err
 	}
-	return m.Result, err
+	return c.Result()
 }
 
 // expectEvents checks the number of events since the last call.
 func (c *session) expectEvents(want int) error {
-	got := c.events
-	if c.events = 0; got != want {
+	got := c.Events
+	c.Events = 0
+	if got != want {
 		return fmt.Errorf("%d events arrived, want %d", got, want)
 	}
 	return nil

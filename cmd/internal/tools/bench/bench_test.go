@@ -16,7 +16,6 @@ import (
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk/client"
-	"github.com/grove-coordination/grove/sdk/wire"
 )
 
 func TestMain(m *testing.M) {
@@ -246,32 +245,6 @@ func lead(near net.Conn, server string, limit int64) {
 		near.Close()
 	}()
 	_, _ = io.CopyN(far, near, limit)
-}
-
-// TestOneWriteForManyRequests: what becomes due together goes out together.
-func TestOneWriteForManyRequests(t *testing.T) {
-	near, far := net.Pipe()
-	defer near.Close()
-	defer far.Close()
-	l := &line{nc: near, frames: wire.NewReader(near, replyLimit)}
-	f := &field{config: &Config{}, root: "/r"}
-	for range 5 {
-		if err := l.ask(f.create("/r/a")); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want := len(l.out)
-	got := make(chan int)
-	go func() {
-		n, _ := far.Read(make([]byte, 1<<16))
-		got <- n
-	}()
-	if err := l.flush(); err != nil {
-		t.Fatal(err)
-	}
-	if n := <-got; n != want {
-		t.Errorf("%d of %d bytes came at once", n, want)
-	}
 }
 
 func TestCheck(t *testing.T) {

@@ -19,18 +19,19 @@ func (w *worker) createElsewhere(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer reader.close()
+	defer reader.CloseSession()
 	for w.run.more() {
 		w.made++
 		path := fmt.Sprintf("%s/e%d-%d", w.run.field.root, w.number, w.made)
-		if h, err := w.line.do(w.run.field.create(path)); err != nil || h.code != sdk.OK {
-			return errors.Join(err, h.code.Err())
+		if reply, err := w.conn.Do(w.run.field.create(path)); err != nil || reply.Code != sdk.OK {
+			return errors.Join(err, reply.Code.Err())
 		}
-		h, err := reader.do(&sdk.Op{Kind: sdk.OpExists, Path: path})
+		reply, err := reader.Do(&sdk.Op{Kind: sdk.OpExists, Path: path})
 		if err != nil {
 			return err
 		}
-		if w.times.add(h.took); h.code == sdk.CodeNoNode {
+		w.times.add(reply.Took)
+		if reply.Code == sdk.CodeNoNode {
 			w.fail(errMissing)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/tools/zkconn"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -16,7 +17,7 @@ type fanOut struct {
 	watched string
 	written atomic.Int64 // when, nanoseconds since start
 	start   time.Time
-	armed   chan bool     // from each watcher: it has its watch, in lockstep its event, or it has ended; room for one of each
+	armed   chan bool     // from each watcher: it has its watch, in lockstep its event, or it has ended; it holds one of each
 	again   chan struct{} // in lockstep, to each watcher: all have the event. Closed at the end
 
 	counting sync.Mutex // guards the first worker's histogram
@@ -31,7 +32,7 @@ func (r *run) fanOut(ctx context.Context) {
 		r.unwritten(err)
 		return
 	}
-	defer writer.close()
+	defer writer.CloseSession()
 	var all sync.WaitGroup
 	for _, w := range r.workers {
 		all.Go(func() {
@@ -45,9 +46,10 @@ func (r *run) fanOut(ctx context.Context) {
 	r.over.Store(true)
 	close(f.again)
 	for _, w := range r.workers {
-		w.line.nc.Close() // they wait for events that nobody makes any more
+		w.conn.Socket.Close() // they wait for events that nobody makes any more
 	}
-	if all.Wait(); err != nil {
+	all.Wait()
+	if err != nil {
 		r.unwritten(err)
 	}
 }
@@ -61,7 +63,7 @@ func (r *run) unwritten(err error) {
 }
 
 // write writes whenever all that are left have their watch, until the run is over or nobody watches.
-func (f *fanOut) write(l *line) error {
+func (f *fanOut) write(conn *zkconn.Conn) error {
 	op := &sdk.Op{Kind: sdk.OpSetData, Path: f.watched, Data: f.run.field.value, Version: sdk.AnyVersion}
 	for watchers := len(f.run.workers); ; {
 		watchers = f.await(watchers)
@@ -69,7 +71,7 @@ func (f *fanOut) write(l *line) error {
 			return nil
 		}
 		f.written.Store(int64(time.Since(f.start)))
-		if _, err := l.do(op); err != nil {
+		if _, err := conn.Do(op); err != nil {
 			return err
 		}
 		if f.run.config.Lockstep {
@@ -96,15 +98,15 @@ func (f *fanOut) await(watchers int) (left int) {
 func (f *fanOut) watch(w *worker) error {
 	op := &sdk.Op{Kind: sdk.OpGetData, Path: f.watched, Watch: true}
 	for {
-		h, err := w.line.do(op)
+		reply, err := w.conn.Do(op)
 		if err != nil {
 			return err
 		}
-		if h.code != sdk.OK {
-			return h.code
+		if reply.Code != sdk.OK {
+			return reply.Code
 		}
 		f.armed <- true
-		if _, err := w.line.hear(); err != nil {
+		if _, err := w.conn.Next(); err != nil {
 			return err
 		}
 		f.count(time.Since(f.start) - time.Duration(f.written.Load()))

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"strings"
 
+	"github.com/grove-coordination/grove/cmd/internal/tools/zkconn"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -29,31 +30,31 @@ func lay(ctx context.Context, config *Config) (*field, error) {
 	if config.Data != "" {
 		f.value = []byte(config.Data)
 	}
-	l, err := dial(ctx, config.Servers[0], config)
+	conn, err := dial(ctx, config.Servers[0], config)
 	if err != nil {
 		return nil, err
 	}
-	defer l.close()
-	if h, err := l.do(f.create(f.root)); err != nil || h.code != sdk.OK {
-		return nil, fmt.Errorf("create %s: %w", f.root, errors.Join(err, h.code.Err()))
+	defer conn.CloseSession()
+	if reply, err := conn.Do(f.create(f.root)); err != nil || reply.Code != sdk.OK {
+		return nil, fmt.Errorf("create %s: %w", f.root, errors.Join(err, reply.Code.Err()))
 	}
-	return f, f.plant(ctx, l)
+	return f, f.plant(ctx, conn)
 }
 
 // plant makes the keys, many at a time.
-func (f *field) plant(ctx context.Context, l *line) error {
+func (f *field) plant(ctx context.Context, conn *zkconn.Conn) error {
 	keys := f.keys()
 	for next, done := 0, 0; done < keys; done++ {
 		for ; next < keys && next-done < batch; next++ {
-			if err := l.ask(f.create(f.key(next))); err != nil {
+			if err := conn.Queue(f.create(f.key(next))); err != nil {
 				return err
 			}
 		}
-		if err := errors.Join(ctx.Err(), l.flush()); err != nil {
+		if err := errors.Join(ctx.Err(), conn.Flush()); err != nil {
 			return err
 		}
-		if h, err := l.hear(); err != nil || h.code != sdk.OK {
-			return fmt.Errorf("create %s: %w", f.key(done), errors.Join(err, h.code.Err()))
+		if reply, err := conn.Next(); err != nil || reply.Code != sdk.OK {
+			return fmt.Errorf("create %s: %w", f.key(done), errors.Join(err, reply.Code.Err()))
 		}
 	}
 	return nil

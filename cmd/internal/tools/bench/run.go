@@ -89,7 +89,7 @@ func (r *run) open(ctx context.Context) error {
 	}
 	for _, w := range r.workers {
 		var err error
-		if w.line, err = dial(ctx, w.server, r.config); err != nil {
+		if w.conn, err = dial(ctx, w.server, r.config); err != nil {
 			return err
 		}
 	}
@@ -98,8 +98,8 @@ func (r *run) open(ctx context.Context) error {
 
 func (r *run) hangUp() {
 	for _, w := range r.workers {
-		if w.line != nil {
-			w.line.close()
+		if w.conn != nil {
+			w.conn.CloseSession()
 		}
 	}
 }

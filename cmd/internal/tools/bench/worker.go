@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/tools/zkconn"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -14,9 +15,9 @@ type worker struct {
 	run    *run
 	number int
 	server string
-	line   *line // nil with the load connect
-	made   int64 // by its creates
-	lost   bool  // its session broke, or could not be opened
+	conn   *zkconn.Conn // nil with the load connect
+	made   int64        // by its creates
+	lost   bool         // its session broke, or could not be opened
 	tally
 }
 
@@ -32,10 +33,10 @@ type tally struct {
 	errors map[string]int64 // codes in words, and why sessions broke
 }
 
-func (t *tally) count(h heard) {
-	t.times.add(h.took)
-	if h.code != sdk.OK {
-		t.fail(h.code)
+func (t *tally) count(reply zkconn.Reply) {
+	t.times.add(reply.Took)
+	if reply.Code != sdk.OK {
+		t.fail(reply.Code)
 	}
 }
 
@@ -50,35 +51,35 @@ func (t *tally) fail(err error) {
 // in one piece is answered in one.
 func (w *worker) pump() error {
 	for range w.run.config.Depth {
-		if err := w.ask(w.line); err != nil {
+		if err := w.ask(w.conn); err != nil {
 			return err
 		}
 	}
-	err := w.line.flush()
-	for err == nil && len(w.line.open) > 0 {
-		if err = w.hear(w.line); err == nil && !w.line.frames.Buffered() {
-			err = w.line.flush()
+	err := w.conn.Flush()
+	for err == nil && w.conn.Pending() > 0 {
+		if err = w.hear(w.conn); err == nil && !w.conn.Frames.Buffered() {
+			err = w.conn.Flush()
 		}
 	}
 	return err
 }
 
 // hear takes a reply and asks what comes next.
-func (w *worker) hear(l *line) error {
-	h, err := l.hear()
+func (w *worker) hear(conn *zkconn.Conn) error {
+	reply, err := conn.Next()
 	if err != nil {
 		return err
 	}
-	w.count(h)
-	return w.ask(l)
+	w.count(reply)
+	return w.ask(conn)
 }
 
 // ask puts the next operation in line, unless the run is over.
-func (w *worker) ask(l *line) error {
+func (w *worker) ask(conn *zkconn.Conn) error {
 	if !w.run.more() {
 		return nil
 	}
-	return l.ask(w.next())
+	return conn.Queue(w.next())
 }
 
 // next is the next operation of the load.
@@ -107,10 +108,10 @@ func (w *worker) set() *sdk.Op {
 func (w *worker) connects(ctx context.Context) error {
 	for w.run.more() {
 		start := time.Now()
-		l, err := dial(ctx, w.server, w.run.config)
+		conn, err := dial(ctx, w.server, w.run.config)
 		if ctx.Err() != nil {
 			if err == nil {
-				l.close()
+				conn.CloseSession()
 			}
 			return nil
 		}
@@ -118,7 +119,7 @@ func (w *worker) connects(ctx context.Context) error {
 			return err
 		}
 		w.times.add(time.Since(start))
-		l.close()
+		conn.CloseSession()
 	}
 	return nil
 }

@@ -57,7 +57,7 @@ func TestBeliefEndsWithSilence(t *testing.T) {
 	s.heard = s.heard.Add(-silenceLimit)
 	_ = s.idle(2 * probeEvery)
 	_, _ = accepted.Write([]byte{0, 0, 0, 1, 0})
-	if _, err := s.exchange([]byte{0}); !errors.Is(err, errSilent) || s.believed.Sub(s.heard) > silenceLimit {
+	if err := s.exchange(func() error { return nil }); !errors.Is(err, errSilent) || s.believed.Sub(s.heard) > silenceLimit {
 		t.Errorf("the client believes for %v; error %v", s.believed.Sub(s.heard), err)
 	}
 }

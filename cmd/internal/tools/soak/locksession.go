@@ -9,6 +9,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/tools/zkconn"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
@@ -31,13 +32,9 @@ var errSilent = errors.New("the server is silent")
 // answered, and those before the kernel said that the connection was open and had nothing to read. A starved client
 // believes for a shorter time than a real one, and never for a longer one.
 type lockSession struct {
-	conn   net.Conn
+	conn   zkconn.Conn
 	socket *net.TCPConn // below conn, if that has TLS
 	input  *bufio.Reader
-	frames *wire.Reader
-	ticket wire.ConnectResponse
-	xid    int32
-	zxid   int64 // the highest that the server has told
 
 	heard    time.Time // the last reply has arrived at this time or later
 	believed time.Time // the client has believed in its session up to this time, at least
@@ -50,7 +47,10 @@ func newLockSession(conn net.Conn) *lockSession {
 		socket = secured.NetConn()
 	}
 	input := bufio.NewReader(conn)
-	return &lockSession{conn: conn, socket: socket.(*net.TCPConn), input: input, frames: wire.NewReader(input, wire.DefaultFrameLimit), heard: time.Now()}
+	return &lockSession{
+		conn:   zkconn.Conn{Socket: conn, Frames: wire.NewReader(input, wire.DefaultFrameLimit)},
+		socket: socket.(*net.TCPConn), input: input, heard: time.Now(),
+	}
 }
 
 // openLockSession connects to a server. It continues the session of an earlier connection, if there is one.
@@ -63,15 +63,11 @@ func openLockSession(at *node, earlier *lockSession) (*lockSession, error) {
 	}
 	s := newLockSession(conn)
 	if earlier != nil {
-		s.ticket, s.zxid = earlier.ticket, earlier.zxid
+		s.conn.Session = earlier.conn.Session
 	}
-	body, err := s.exchange(wire.AppendConnectRequest(nil, &wire.ConnectRequest{
-		LastZxidSeen: s.zxid, TimeoutMillis: int32(sessionTime.Milliseconds()), SessionID: s.ticket.SessionID, Password: s.ticket.Password[:],
-	}))
-	if err == nil {
-		err = wire.DecodeConnectResponse(body, &s.ticket)
-	}
-	if err == nil && int64(s.ticket.TimeoutMillis) != sessionTime.Milliseconds() {
+	s.conn.QueueConnect(sessionTime)
+	err = s.exchange(s.conn.ReadConnect)
+	if err == nil && int64(s.conn.Session.TimeoutMillis) != sessionTime.Milliseconds() {
 		err = sdk.CodeSessionExpired
 	}
 	if err != nil {
@@ -83,60 +79,52 @@ func openLockSession(at *node, earlier *lockSession) (*lockSession, error) {
 
 // call sends a request and waits for the reply. It returns the reply's code as the error.
 func (s *lockSession) call(op sdk.Op) (sdk.Stat, error) {
-	s.xid++
-	xid := s.xid
-	if op.Kind == sdk.OpPing {
-		xid = wire.XidPing
-	}
-	request, err := wire.AppendRequest(nil, xid, &op)
-	if err != nil {
+	if err := s.conn.Queue(&op); err != nil {
 		return sdk.Stat{}, err
 	}
 	promised := s.promised
-	frame, err := s.exchange(request)
+	var reply zkconn.Reply
+	err := s.exchange(func() (err error) {
+		reply, err = s.conn.Next()
+		return err
+	})
 	if err != nil {
 		return sdk.Stat{}, err
 	}
-	header, body, err := wire.DecodeReplyHeader(frame)
-	if err != nil {
-		return sdk.Stat{}, err
-	}
-	if header.Xid != xid {
+	if s.conn.Pending() > 0 {
 		return sdk.Stat{}, errors.New("the reply belongs to another request")
 	}
-	if header.Code == sdk.CodeSessionExpired {
+	if reply.Code == sdk.CodeSessionExpired {
 		s.promised = promised // this reply does not say that the session lives
 	}
-	s.zxid = max(s.zxid, header.Zxid)
-	var reply sdk.Message
-	if err := wire.DecodeReply(header, op.Kind, body, &reply); err != nil {
+	result, err := s.conn.Result()
+	if err != nil {
 		return sdk.Stat{}, err
 	}
-	return reply.Result.Stat, header.Code.Err()
+	return result.Stat, reply.Code.Err()
 }
 
-// exchange sends a frame and returns the next one that arrives.
-func (s *lockSession) exchange(request []byte) ([]byte, error) {
+// exchange sends the queued request, and calls read when something has arrived.
+func (s *lockSession) exchange(read func() error) error {
 	sent, limit := time.Now(), s.heard.Add(silenceLimit)
-	if _, err := s.conn.Write(request); err != nil {
-		return nil, err
+	if err := s.conn.Flush(); err != nil {
+		return err
 	}
 	if !s.watch(limit) {
-		return nil, errSilent
+		return errSilent
 	}
-	if err := s.conn.SetReadDeadline(limit); err != nil {
-		return nil, err
+	if err := s.conn.Socket.SetReadDeadline(limit); err != nil {
+		return err
 	}
-	frame, err := s.frames.Next()
-	if err != nil {
-		return nil, err
+	if err := read(); err != nil {
+		return err
 	}
 	if time.Now().After(limit) {
-		return nil, errSilent // the reply may have come too late
+		return errSilent // the reply may have come too late
 	}
 	s.believe(sent)
 	s.heard, s.promised = s.believed, sent.Add(silenceLimit)
-	return frame, nil
+	return nil
 }
 
 // idle waits without a request. It returns an error if the client stops believing meanwhile.
@@ -150,7 +138,7 @@ func (s *lockSession) idle(d time.Duration) error {
 // watch waits until a time, and returns true as soon as something has arrived or the connection has ended.
 func (s *lockSession) watch(until time.Time) bool {
 	for time.Now().Before(until) {
-		_ = s.conn.SetReadDeadline(time.Now().Add(probeEvery)) // on a closed connection Peek fails too
+		_ = s.conn.Socket.SetReadDeadline(time.Now().Add(probeEvery)) // on a closed connection Peek fails too
 		if _, err := s.input.Peek(1); !errors.Is(err, os.ErrDeadlineExceeded) {
 			return true
 		}
@@ -172,4 +160,4 @@ func (s *lockSession) believe(at time.Time) {
 }
 
 // close ends the connection. The session lasts until its timeout.
-func (s *lockSession) close() { _ = s.conn.Close() }
+func (s *lockSession) close() { _ = s.conn.Socket.Close() }
