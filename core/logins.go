@@ -86,6 +86,12 @@ func (n *Node) Revoke(identities []sdk.Identity) {
 	})
 }
 
+// CheckLogin calls check, with which a frontend checks a password itself. It returns the identities from check with a
+// credential, or nil if there are none. Like those from LogIn, they stop working when Revoke names one of them.
+func (n *Node) CheckLogin(check func() []sdk.Identity) []sdk.Identity {
+	return n.logins.revocations.Check(check)
+}
+
 // ListedClient returns the identity by which Node.Revoke finds the clients of a name that Config.ListedFor had for a root.
 func ListedClient(root, commonName string) sdk.Identity { return tree.ListedMark(root, commonName) }
 

@@ -71,21 +71,24 @@ func (c *caller) start(host sdk.Host, client sdk.Client, require sdk.Requirement
 	if most := client.MaxWrite(); most > 0 && most <= c.maxData {
 		c.maxData = 0
 	}
-	session, err := host.Open(ctx, sdk.Login{Timeout: sessionTimeout, Identities: p.who, Client: client, Require: require, AnyKeyUser: true})
+	who, err := p.withLocalCredential(ctx, host, p.who)
+	if err != nil {
+		return err
+	}
+	session, err := callAs(ctx, host, &p, &who, func() (sdk.Session, error) {
+		return host.Open(ctx, sdk.Login{Timeout: sessionTimeout, Identities: who, Client: client, Require: require, AnyKeyUser: true})
+	})
 	if errors.Is(err, sdk.CodeQuotaExceeded) { // the text names the user and its limit
 		return explained(err).saying("%v", err)
 	}
 	if err != nil {
 		return err
 	}
-	c.session, c.proved = sdk.NewCaller(session), p.who
+	c.session, c.proved = sdk.NewCaller(session), who
 	if p.digest {
 		var m sdk.Message
 		m, err = c.ask(ctx, &sdk.Op{Kind: sdk.OpAuth, Scheme: sdk.SchemeDigest, Data: []byte(p.user + ":" + p.password)})
-		c.proved = slices.Concat(p.who, m.Result.Who)
-	}
-	if err == nil {
-		err = p.confirm(ctx)
+		c.proved = slices.Concat(who, m.Result.Who)
 	}
 	if err != nil {
 		c.end()

@@ -54,7 +54,8 @@ type Config struct {
 	// WrongPassword reports whether the configuration has another password for a user. A refusal and /v1/whoami then say
 	// so. It may be nil.
 	WrongPassword func(mechanism, user, password string) bool
-	// Edition returns a number that changes when users or superusers do. Requests do not share sessions across a change.
+	// Edition returns a number that changes when the superusers do. Requests do not share sessions across a change, so a
+	// new superuser has its rights at once.
 	Edition func() uint64
 	Logins  sdk.LoginGuard // logs, counts and slows down failed logins
 

@@ -29,6 +29,7 @@ type login struct {
 	subject    string            // of the client certificate; "" for none
 	credential string            // names the password or the token of an account, with any local credential; "" for none
 	password   [sha256.Size]byte // a salted hash of a user and a password that belong to no account
+	fileUser   bool              // Config.Login has accepted them
 	edition    uint64            // see Config.Edition
 	user       string            // against whose limits the requests count; "" for none
 }
@@ -42,17 +43,7 @@ type proof struct {
 	digest         bool // the next two are set. A login to an account has no digest, which would put a fast hash into the log
 	user, password string
 
-	holds func(context.Context) error // repeats the login of a user of Config.Login; nil for others
-}
-
-// confirm returns errRevoked if a reload or a new account has ended the login of a user of Config.Login. The host has not
-// checked that password, so it ends only the sessions, feeds and snapshots that are open at that moment. Call confirm after
-// opening one.
-func (p *proof) confirm(ctx context.Context) error {
-	if p.holds == nil {
-		return nil
-	}
-	return p.holds(ctx)
+	fileUser func(context.Context) []sdk.Identity // returns what Config.Login proves now; nil if it has proved nothing
 }
 
 // logins finds out who has sent a request. Config describes the fields after salt.
@@ -144,7 +135,7 @@ func (g *logins) ask(ctx context.Context, address, user, secret string) ([]sdk.I
 // credentialIn returns the ID of the first credential of an account among some identities, or "".
 func credentialIn(who []sdk.Identity) string {
 	for _, id := range who {
-		if id.Scheme == sdk.SchemeCredential {
+		if id.Scheme == sdk.SchemeCredential && !isLocalCredential(id) {
 			return id.ID
 		}
 	}
@@ -159,11 +150,12 @@ func (g *logins) acceptPassword(c *call, user, password string) {
 	if len(known) == 0 {
 		return
 	}
-	c.proof.holds = func(ctx context.Context) error {
+	c.login.fileUser = true
+	c.proof.fileUser = func(ctx context.Context) []sdk.Identity {
 		if _, err := g.ask(ctx, address, user, password); !errors.Is(err, sdk.ErrNoAccount) || !slices.Equal(g.login(user, password), known) {
-			return errRevoked
+			return nil
 		}
-		return nil
+		return known
 	}
 }
 

@@ -256,3 +256,31 @@ func TestLinkedCertificate(t *testing.T) {
 		})
 	}
 }
+
+// TestAddedFileUser: a password proves its user as soon as the file has it, although it has opened a session before.
+func TestAddedFileUser(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		file := &usersFile{}
+		bob := serve(t, open(t, core.Config{}), http.Config{Login: file.login}).as("bob", "file")
+		for _, added := range []bool{false, true} {
+			file.removed.Store(!added)
+			got := bob.send("GET", "/v1/whoami", "")
+			if got.status != 200 || strings.Contains(got.text, "sasl:bob") != added || strings.Contains(got.text, sdk.SchemeCredential) {
+				t.Errorf("added %v: %+v", added, got)
+			}
+		}
+	})
+}
+
+// TestHarmlessReloadDuringLogin: a request succeeds if a reload that overtakes its login leaves the password as it is.
+func TestHarmlessReloadDuringLogin(t *testing.T) {
+	for _, before := range []string{"session", "feed", "snapshot"} {
+		simtest.Run(t, func(t *testing.T) {
+			node := open(t, core.Config{})
+			host := reloadingHost{node, before, sync.OnceFunc(func() { node.Revoke(bobOfFile) })}
+			bob := serve(t, host, http.Config{Login: new(usersFile).login}).as("bob", "file")
+			bob.ask("GET", "/v1/snapshot?path=/", "", nil)
+			bob.watch("", "").want("ready", "")
+		})
+	}
+}

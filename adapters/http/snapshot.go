@@ -35,16 +35,15 @@ func (h watches) getSnapshot(c *call, path string) (any, error) {
 	}
 	ctx, leave := c.lasting()
 	defer leave()
-	snapshot, err := sdk.Complete(h.host).SnapshotAs(ctx, proved, path)
+	snapshot, err := callAs(ctx, h.host, &c.proof, &proved, func() (sdk.Snapshot, error) {
+		return sdk.Complete(h.host).SnapshotAs(ctx, proved, path)
+	})
 	if errors.Is(err, sdk.ErrRevoked) || errors.Is(err, sdk.CodeUnimplemented) {
 		return nil, err
 	} else if err != nil { // too many snapshots are open, or a migration is copying the tree
 		return nil, errBusy.saying("%v", err)
 	}
 	defer snapshot.Close()
-	if err := c.proof.confirm(ctx); err != nil {
-		return nil, err
-	}
 	c.w.Header().Set("Content-Type", "application/json")
 	begun := false
 	err = sendSnapshot(ctx, c.account, snapshot, func(chunk []byte) error {

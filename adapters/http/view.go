@@ -20,7 +20,10 @@ type view struct {
 func viewOf(c *call) (v view, err error) {
 	var rights sdk.Rights
 	err = c.as(func(s *caller) (err error) {
-		rights, err = sdk.Complete(c.callers.host).AwaitRights(c.ctx, s.proved, 0)
+		host, who := c.callers.host, s.proved
+		rights, err = callAs(c.ctx, host, &c.proof, &who, func() (sdk.Rights, error) {
+			return sdk.Complete(host).AwaitRights(c.ctx, who, 0)
+		})
 		if errors.Is(err, sdk.CodeUnimplemented) {
 			return nil
 		}

@@ -127,19 +127,14 @@ func (h watches) newest(c *call) (zxid int64, proved []sdk.Identity, err error) 
 
 // open returns the feed of the caller.
 func (w *watching) open() (feed sdk.Feed, err error) {
-	feed, err = sdk.Complete(w.host).FollowAs(w.ctx, w.proved, w.want)
+	feed, err = callAs(w.ctx, w.host, &w.call.proof, &w.proved, func() (sdk.Feed, error) {
+		return sdk.Complete(w.host).FollowAs(w.ctx, w.proved, w.want)
+	})
 	w.filtered = !errors.Is(err, sdk.CodeUnimplemented)
 	if !w.filtered {
 		feed, err = w.host.Follow(w.ctx, w.want)
 	}
-	if err != nil {
-		return nil, err
-	}
-	if err := w.call.proof.confirm(w.ctx); err != nil {
-		feed.Close()
-		return nil, err
-	}
-	return feed, nil
+	return feed, err
 }
 
 // run sends where the events begin, and then the events.

@@ -88,6 +88,16 @@ func (r *Revocations) Holds(who []sdk.Identity) bool {
 	return true
 }
 
+// Check returns the identities from check with a local credential, or nil if there are none.
+func (r *Revocations) Check(check func() []sdk.Identity) []sdk.Identity {
+	count := r.Count() // before the check, which a revocation may overtake
+	who := check()
+	if len(who) == 0 {
+		return nil
+	}
+	return withLocal(who, count)
+}
+
 // withLocal adds a local credential to identities whose check began after so many revocations.
 func withLocal(who []sdk.Identity, count uint64) []sdk.Identity {
 	id := localPrefix + strconv.FormatUint(count, 10)

@@ -25,7 +25,8 @@ func (s *Store) Current() *Set { return s.current.Load() }
 // Replace puts next in force. It must have TLS for the same kinds of ports as the first set.
 func (s *Store) Replace(next *Set) {
 	old := s.Current()
-	if next.edition = old.edition; !slices.Equal(old.Users, next.Users) || !slices.Equal(old.super, next.super) {
+	next.edition = old.edition
+	if !slices.Equal(old.super, next.super) {
 		next.edition++
 	}
 	if next.Kerberos != nil {
@@ -34,7 +35,7 @@ func (s *Store) Replace(next *Set) {
 	s.current.Store(next)
 }
 
-// Edition returns a number that changes when the users or the superusers do.
+// Edition returns a number that changes when the superusers do.
 func (s *Store) Edition() uint64 { return s.Current().edition }
 
 // IsSuper reports whether an identity may do everything.
