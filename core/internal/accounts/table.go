@@ -223,8 +223,10 @@ func (t *Table) putToken(k *token) {
 		t.tokensOf[k.Account] = map[string]struct{}{}
 	}
 	t.tokensOf[k.Account][k.ID] = struct{}{}
-	if t.credentials[k.credential()] = newLogin(k.Account, k); k.Revoked || k.Suspended != 0 {
+	if k.Revoked || k.Suspended != 0 {
 		delete(t.credentials, k.credential())
+	} else {
+		t.credentials[k.credential()] = newLogin(k.Account, k)
 	}
 }
 
@@ -234,7 +236,8 @@ func (t *Table) dropToken(id string) {
 	countToken(t, k.Account, -1)
 	countGrants(t, k, -1)
 	delete(t.credentials, k.credential())
-	if delete(t.tokensOf[k.Account], id); len(t.tokensOf[k.Account]) == 0 {
+	delete(t.tokensOf[k.Account], id)
+	if len(t.tokensOf[k.Account]) == 0 {
 		delete(t.tokensOf, k.Account)
 	}
 }

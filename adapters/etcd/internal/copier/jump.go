@@ -98,7 +98,8 @@ func (j *jump) readDifferences(ctx context.Context) (err error) {
 	skipOurs := func(before *mvccpb.KeyValue) {
 		for ; ours.current != nil && (before == nil || bytes.Compare(ours.current.GetKey(), before.GetKey()) < 0); ours.next(ctx, &err) {
 			key := ours.current.GetKey()
-			if delete(lacked, string(key)); !inLast[string(key)] {
+			delete(lacked, string(key))
+			if !inLast[string(key)] {
 				j.stale = append(j.stale, key)
 			}
 		}
