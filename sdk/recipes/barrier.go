@@ -18,36 +18,16 @@ type Barrier struct {
 	Path   string // the barrier is set while this node is there
 }
 
-// Set sets the barrier, if it is not set.
+// Set sets the barrier, if it is not set. If the reply is lost and another program may have lifted the barrier since, Set
+// leaves it lifted, and the error wraps [client.ErrUnknownOutcome].
 func (b *Barrier) Set(ctx context.Context) error {
-	for {
-		err := withParents(ctx, b.Client, b.Path, sdk.ModeContainer, nil, func() error {
-			_, err := create(ctx, b.Client, b.Path, nil, sdk.ModePersistent, nil)
-			return err
-		})
-		switch {
-		case errors.Is(err, sdk.CodeNodeExists):
-			return nil
-		case errors.Is(err, client.ErrUnknownOutcome) && ctx.Err() == nil:
-			continue // to set it twice does no harm
-		}
-		return err
-	}
+	isSet := func(f finding) bool { return f.there }
+	return except(createOnce(ctx, b.Client, b.Path, nil, sdk.ModeContainer, nil, isSet), sdk.CodeNodeExists)
 }
 
-// Lift lets all go on that wait, and those that come later.
-func (b *Barrier) Lift(ctx context.Context) error {
-	for {
-		err := b.Client.Delete(ctx, b.Path, sdk.AnyVersion)
-		switch {
-		case errors.Is(err, sdk.CodeNoNode):
-			return nil
-		case errors.Is(err, client.ErrUnknownOutcome) && ctx.Err() == nil:
-			continue
-		}
-		return err
-	}
-}
+// Lift lets all go on that wait, and those that come later. After a lost reply it leaves a barrier that was set anew.
+// It is a clean-up, so it also works with a context that has ended: see the package comment.
+func (b *Barrier) Lift(ctx context.Context) error { return deleteOnce(ctx, b.Client, b.Path) }
 
 // Wait waits until the barrier is not set. A barrier that is lifted and set again at once may keep a program waiting.
 func (b *Barrier) Wait(ctx context.Context) error {
@@ -87,16 +67,16 @@ func (b *DoubleBarrier) Enter(ctx context.Context) (*Hold, error) {
 	if err != nil {
 		return nil, fmt.Errorf("enter %s: %w", b.Path, err)
 	}
-	node, stat, err := createIn(ctx, b.Client, b.Path, memberName, b.Data, b.ACL)
+	o, err := createIn(ctx, b.Client, b.Path, memberName, b.Data, b.ACL)
 	if err == nil && !open {
-		if err = b.gather(ctx, stat.Czxid, opened); err != nil {
-			abandon(b.Client, node)
+		if err = b.gather(ctx, o.token, opened); err != nil {
+			o.giveUp(ctx)
 		}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("enter %s: %w", b.Path, err)
 	}
-	return newHold(ctx, b.Client, node, stat.Czxid), nil
+	return newHold(ctx, o), nil
 }
 
 func (b *DoubleBarrier) ready() *Barrier {
@@ -114,8 +94,8 @@ func (b *DoubleBarrier) gather(ctx context.Context, entered int64, opened *clien
 		if err != nil {
 			return err
 		}
-		if opens {
-			return b.ready().Set(ctx)
+		if opens { // the round cannot end while this program is a member, so a repeat is safe
+			return repeat(ctx, func() error { return b.ready().Set(ctx) })
 		}
 		if w, err := b.Client.AwaitWatch(ctx, opened, changed); w != changed {
 			return err

@@ -40,13 +40,8 @@ func (n *Counter) Add(ctx context.Context, delta int64) (int64, error) {
 			return value + delta, nil
 		case errors.Is(err, sdk.CodeBadVersion), errors.Is(err, sdk.CodeNodeExists), errors.Is(err, sdk.CodeNoNode):
 			continue // another was faster
-		case !errors.Is(err, client.ErrUnknownOutcome) || ctx.Err() != nil:
-			return 0, err
 		}
-		// The connection is another one, on which nothing arrives any more that was sent on the one before.
-		if _, now, readErr := n.read(ctx); readErr != nil || now != version {
-			return 0, err
-		}
+		return 0, err
 	}
 }
 
@@ -80,12 +75,14 @@ func (n *Counter) write(ctx context.Context, value int64, version int32) error {
 	if n.Layout == Kazoo {
 		data = strconv.AppendInt(nil, value, 10)
 	}
+	never := func(finding) bool { return false } // another program may have written the same number
 	if version == missing {
-		_, err := createWithParents(ctx, n.Client, n.Path, data, sdk.ModePersistent, nil)
-		return err
+		return createOnce(ctx, n.Client, n.Path, data, sdk.ModePersistent, nil, never)
 	}
-	_, err := n.Client.Set(ctx, n.Path, data, version)
-	return err
+	return settle(ctx, n.Client, n.Path, never, func() error {
+		_, err := n.Client.Set(ctx, n.Path, data, version)
+		return err
+	})
 }
 
 // IDs gives numbers that no program gets twice, from 1 on. It reserves a block of them in a counter at a time, so that
@@ -110,7 +107,7 @@ func (g *IDs) Next(ctx context.Context) (int64, error) {
 			block = 1000
 		}
 		end, err := g.Counter.Add(ctx, block)
-		for errors.Is(err, client.ErrUnknownOutcome) && ctx.Err() == nil {
+		for unanswered(err) && ctx.Err() == nil {
 			end, err = g.Counter.Add(ctx, block) // the numbers of the call before are lost
 		}
 		if err != nil {

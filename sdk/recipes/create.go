@@ -46,7 +46,7 @@ func copySuffices(shown []sdk.ACL, mode sdk.CreateMode) bool {
 }
 
 // mayBeDone reports whether the server may have applied a write.
-func mayBeDone(err error) bool { return err == nil || errors.Is(err, client.ErrUnknownOutcome) }
+func mayBeDone(err error) bool { return err == nil || unanswered(err) }
 
 // createByPut lets the server copy the ACL of the parent. A put creates a container only as the parent of another node, so
 // the transaction creates and deletes a child.
@@ -108,7 +108,7 @@ func withParents(ctx context.Context, c *client.Client, path string, mode sdk.Cr
 		}
 		for _, parent := range missing {
 			_, err := create(ctx, c, parent, nil, mode, acl)
-			if errors.Is(err, sdk.CodeNoNode) || errors.Is(err, client.ErrUnknownOutcome) && ctx.Err() == nil {
+			if errors.Is(err, sdk.CodeNoNode) || unanswered(err) && ctx.Err() == nil {
 				break // the next try tells whether the parent is there
 			}
 			if err != nil && !errors.Is(err, sdk.CodeNodeExists) {
@@ -127,13 +127,16 @@ func createWithParents(ctx context.Context, c *client.Client, path string, data 
 	return node, err
 }
 
-// createFolder creates a persistent node for the children of a recipe, and its missing parents.
+// createFolder creates a persistent node for the children of a recipe, and its parents, if they are missing.
 func createFolder(ctx context.Context, c *client.Client, path string, data []byte, chosen []sdk.ACL) error {
 	acl, err := folderACL(ctx, c, chosen)
-	if err == nil {
-		_, err = createWithParents(ctx, c, path, data, sdk.ModePersistent, acl)
+	if err != nil {
+		return err
 	}
-	return err
+	return repeat(ctx, func() error {
+		_, err := createWithParents(ctx, c, path, data, sdk.ModePersistent, acl)
+		return except(err, sdk.CodeNodeExists)
+	})
 }
 
 // contenderACL returns the ACL of an ephemeral node with a random name, which all other contenders must be able to watch.

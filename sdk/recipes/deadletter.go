@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/client"
 )
 
 // Letter is an entry of a queue that was given out too often.
@@ -16,12 +15,12 @@ type Letter struct {
 }
 
 // bury makes an entry a dead letter. The caller has the lease on it.
-func (q *Queue) bury(ctx context.Context, name string, data []byte, count int32) error {
+func (q *Queue) bury(ctx context.Context, lease *owner, name string, data []byte, count int32) error {
 	err := createFolder(ctx, q.Client, q.Path+"/dead", nil, q.ACL)
-	if err != nil && !errors.Is(err, sdk.CodeNodeExists) && !errors.Is(err, client.ErrUnknownOutcome) {
+	if err != nil {
 		return err
 	}
-	err = q.finish(ctx, name, count, q.create("dead", name, data))
+	err = q.finish(ctx, lease, name, count, q.create("dead", name, data))
 	if errors.Is(err, ErrLost) {
 		return nil // another worker sees to it
 	}
@@ -54,8 +53,11 @@ func (q *Queue) DeadLetters(ctx context.Context) ([]Letter, error) {
 }
 
 // Revive puts a dead letter back into the queue, with its old name and place, and counts its attempts anew.
+// If the reply is lost and the entry has left the queue again, the error wraps client.ErrUnknownOutcome.
 func (q *Queue) Revive(ctx context.Context, letter Letter) error {
-	return multi(ctx, q.Client,
-		sdk.Op{Kind: sdk.OpDelete, Path: q.node("dead", letter.Name), Version: sdk.AnyVersion},
-		q.create("entries", letter.Name, letter.Data))
+	return lookAndSettle(ctx, q.Client, q.node("entries", letter.Name), hasData(letter.Data), func() error {
+		return multi(ctx, q.Client,
+			sdk.Op{Kind: sdk.OpDelete, Path: q.node("dead", letter.Name), Version: sdk.AnyVersion},
+			q.create("entries", letter.Name, letter.Data))
+	})
 }

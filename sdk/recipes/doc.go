@@ -8,10 +8,19 @@
 //   - A process that was stopped for a while cannot notice that in time: its next instruction may be a write. So each hold
 //     has a token, [Hold.Token], which is greater than that of every earlier holder. The program sends it with each request
 //     to whatever the lock protects, and that refuses a request whose token is smaller than one that it has seen.
+//     For a write to the tree, [Hold.Fence] lets the server make that check.
 //   - The node of a lost hold stays until Release, or until the session ends. So the program can finish its work first.
 //
-// A lost reply or connection does not make a second node, and leaves none behind: see [client.Client.CreateProtected]. A
+// Each ephemeral node belongs to one hold, also when goroutines share a client. A lost reply, an outage or an ended context
+// does not make a second node, and leaves none behind: the delete goes on in the background until a server confirms it. A
 // program that wants to continue after its session has expired uses the recipes inside [client.Run].
+//
+// After a lost reply a recipe reads what has happened. If later writes hide that, it does not write again, and its error
+// wraps [client.ErrUnknownOutcome].
+//
+// A program can defer a clean-up with a context that may end. [Hold.Release] then works in the background. [Job.Done],
+// [Barrier.Lift] and [Publisher.Withdraw] try for up to 5 s if the client is connected, unless the context has ended
+// because a hold was lost or released.
 //
 // A recipe without an ACL gives its nodes that of their parent. Missing parents get the ACL of the recipe, or else that of
 // the node above. In these, a client that may create and read may also write and delete. The server hides the entries of

@@ -8,6 +8,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/clienttest"
 	"github.com/grove-coordination/grove/sdk/recipes"
@@ -52,6 +53,28 @@ func ExampleLock() {
 		log.Fatal(err)
 	}
 	// Output: has the lock: true
+}
+
+func ExampleHold_Fence() {
+	ctx := context.Background()
+	c, err := client.Dial(ctx, config)
+	check(err)
+	defer c.Close()
+	_, err = c.Create(ctx, "/result", nil, sdk.ModePersistent, nil)
+	check(err)
+
+	lock := recipes.Lock{Client: c, Path: "/locks/result"}
+	err = lock.Do(ctx, func(ctx context.Context, _ int64) error {
+		fence, err := recipes.HoldOf(ctx).Fence(ctx)
+		if err != nil {
+			return err
+		}
+		write := sdk.Op{Kind: sdk.OpSetData, Path: "/result", Data: []byte("42"), Version: sdk.AnyVersion}
+		_, err = c.Multi(ctx, append(fence, write)...)
+		return err
+	})
+	fmt.Println("written:", err == nil)
+	// Output: written: true
 }
 
 func ExampleLock_Do() {

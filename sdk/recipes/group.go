@@ -33,21 +33,15 @@ type Member struct {
 // until it is free.
 func (g *Group) Join(ctx context.Context, name string, data []byte) (*Hold, error) {
 	path := sdk.JoinPath(g.Path, name)
-	for sent := false; ; {
-		var stat sdk.Stat
+	for {
+		var o *owner
 		err := withParents(ctx, g.Client, path, sdk.ModeContainer, g.ACL, func() (err error) {
-			stat, err = createMember(ctx, g.Client, path, data, g.ACL)
+			o, err = createNamed(ctx, g.Client, path, func() (sdk.Stat, error) { return createMember(ctx, g.Client, path, data, g.ACL) })
 			return err
 		})
 		switch {
 		case err == nil:
-			return newHold(ctx, g.Client, path, stat.Czxid), nil
-		case errors.Is(err, client.ErrUnknownOutcome):
-			if sent = true; ctx.Err() != nil {
-				_ = remove(ctx, g.Client, path) // goes on in the background
-				return nil, fmt.Errorf("join %s: %w", g.Path, err)
-			}
-			continue
+			return newHold(ctx, o), nil
 		case !errors.Is(err, sdk.CodeNodeExists):
 			return nil, fmt.Errorf("join %s: %w", g.Path, err)
 		}
@@ -55,8 +49,6 @@ func (g *Group) Join(ctx context.Context, name string, data []byte) (*Hold, erro
 		switch {
 		case err != nil:
 			return nil, fmt.Errorf("join %s: %w", g.Path, err)
-		case there && stat.EphemeralOwner == g.Client.SessionID() && sent: // the reply was lost
-			return newHold(ctx, g.Client, path, stat.Czxid), nil
 		case there && stat.EphemeralOwner == g.Client.SessionID():
 			return nil, fmt.Errorf("join %s: this client is a member called %s: %w", g.Path, name, sdk.CodeNodeExists)
 		}

@@ -1,11 +1,9 @@
 package recipes
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -29,23 +27,18 @@ const glance = time.Second
 // Release, or until it may be lost. All methods may be called by many goroutines at once.
 type Hold struct {
 	client *client.Client
-	node   string
-	twins  []string // further nodes of a lock, for contenders of other layouts
-	token  int64
+	owner  *owner
 	ctx    context.Context
 	end    context.CancelCauseFunc
-	after  func() // called once after Release, unless it is nil
-	once   sync.Once
 }
 
-// newHold begins to watch over a node of this session. The hold keeps the values of ctx, and not its end.
-func newHold(ctx context.Context, c *client.Client, node string, token int64, twins ...string) *Hold {
-	h := &Hold{client: c, node: node, twins: twins, token: token}
-	h.ctx, h.end = context.WithCancelCause(context.WithoutCancel(ctx))
+// newHold begins to watch over the nodes of an owner. The hold keeps the values of ctx, and not its end.
+func newHold(ctx context.Context, o *owner) *Hold {
+	h := &Hold{client: o.client, owner: o}
+	h.ctx, h.end = context.WithCancelCause(context.WithValue(context.WithoutCancel(ctx), holdKey{}, h))
 	go h.guardSession()
-	go h.guardNode(node)
-	for _, twin := range twins {
-		go h.guardNode(twin)
+	for _, node := range o.nodes {
+		go h.guardNode(node)
 	}
 	return h
 }
@@ -55,10 +48,10 @@ func newHold(ctx context.Context, c *client.Client, node string, token int64, tw
 func (h *Hold) Context() context.Context { return h.ctx }
 
 // Token is the zxid that created the node of the hold. Who holds the same thing later has a greater one.
-func (h *Hold) Token() int64 { return h.token }
+func (h *Hold) Token() int64 { return h.owner.token }
 
 // Node is the path of the node of the hold.
-func (h *Hold) Node() string { return h.node }
+func (h *Hold) Node() string { return h.owner.nodes[0] }
 
 // Check looks at the clocks, and returns the cause if the hold has ended. It notices at once that the process was stopped
 // for too long, while the context may take a moment.
@@ -69,18 +62,12 @@ func (h *Hold) Check() error {
 	return context.Cause(h.ctx)
 }
 
-// Release ends the context and gives back what is held. If ctx ends before a server has confirmed it, the release goes on
-// in the background while the session lives; the error says that.
+// Release ends the context and gives back what is held. If ctx has ended or ends before a server has confirmed it, or if the
+// server refuses, Release returns that error and goes on in the background while the session lives. A second call does not
+// touch what a later hold has got.
 func (h *Hold) Release(ctx context.Context) error {
 	h.end(ErrReleased)
-	err := remove(ctx, h.client, h.node)
-	for _, twin := range h.twins {
-		err = cmp.Or(err, remove(ctx, h.client, twin))
-	}
-	if h.after != nil {
-		h.once.Do(h.after)
-	}
-	return err
+	return h.owner.release(ctx)
 }
 
 // Remaining returns how long the session is certain to live, by the clock that says less. Each reply of a server extends
@@ -122,28 +109,50 @@ func (h *Hold) guardSession() {
 // guardNode ends the hold when somebody has deleted one of its nodes, or when roles hide it. It ends with the
 // hold, or with the session.
 func (h *Hold) guardNode(node string) {
-	_, _, w, err := h.client.GetW(h.ctx, node)
-	for err == nil {
-		if err = fired(h.ctx, h.client, w); err == nil {
-			_, _, w, err = h.client.GetW(h.ctx, node)
-		}
-	}
+	err := h.watchNode(node)
 	for errors.Is(err, sdk.CodeNoAuth) && !lacksRole(err) { // an ACL may hide a program's own node, and roles may follow
 		select {
 		case <-h.ctx.Done():
 			return
 		case <-time.After(h.client.SessionTimeout() / 3):
 		}
-		if _, _, failed := h.client.Exists(h.ctx, node); lacksRole(failed) {
+		stat, there, failed := h.client.Exists(h.ctx, node)
+		if lacksRole(failed) {
 			err = failed
+		} else if failed == nil && (!there || h.replacedBy(stat)) {
+			err = sdk.CodeNoNode
 		}
 	}
-	if errors.Is(err, sdk.CodeNoNode) {
-		h.end(fmt.Errorf("%w: somebody has deleted %s", ErrLost, node))
+	if errors.Is(err, sdk.CodeNoNode) && !h.owner.releasing.Load() {
+		h.end(deletedError(node))
+		if h.owner.named {
+			h.owner.abandon() // frees the name
+		}
 	} else if lacksRole(err) { // it would not hear of a delete
 		h.end(fmt.Errorf("%w: %w", ErrLost, err))
 	}
 }
+
+// watchNode returns sdk.CodeNoNode when a node of the hold is gone, or the reason why it cannot watch the node.
+func (h *Hold) watchNode(node string) error {
+	for {
+		_, stat, w, err := h.client.GetW(h.ctx, node)
+		if err != nil {
+			return err
+		}
+		if h.replacedBy(stat) {
+			return sdk.CodeNoNode
+		}
+		if err := fired(h.ctx, h.client, w); err != nil {
+			return err
+		}
+	}
+}
+
+// replacedBy reports whether the Stat is that of a later holder's node with the same path.
+func (h *Hold) replacedBy(stat sdk.Stat) bool { return h.owner.named && stat.Czxid != h.Token() }
+
+func deletedError(node string) error { return fmt.Errorf("%w: somebody has deleted %s", ErrLost, node) }
 
 // lacksRole reports whether roles have refused a read.
 func lacksRole(err error) bool {
@@ -154,11 +163,11 @@ func lacksRole(err error) bool {
 // during calls work with a context that ends with ctx and with the hold, and releases the hold. The error is that of
 // work; if work returns none though the hold was lost, it is the cause.
 func (h *Hold) during(ctx context.Context, work func(ctx context.Context, token int64) error) error {
-	both, cancel := context.WithCancelCause(ctx)
+	both, cancel := context.WithCancelCause(context.WithValue(ctx, holdKey{}, h))
 	defer cancel(nil)
 	stop := context.AfterFunc(h.ctx, func() { cancel(context.Cause(h.ctx)) })
 	defer stop()
-	err := work(both, h.token)
+	err := work(both, h.owner.token)
 	if lost := h.Check(); err == nil {
 		err = lost
 	}
@@ -172,3 +181,14 @@ func (h *Hold) during(ctx context.Context, work func(ctx context.Context, token 
 
 // releaseTime is how long a program waits for the confirmation of a release after its work.
 const releaseTime = 5 * time.Second
+
+// forCleanUp returns the context for a call that programs defer. If ctx has already ended and the client is connected, the
+// call gets releaseTime. It gets none if ctx has ended with a hold, because the next holder is in charge then.
+func forCleanUp(ctx context.Context, c *client.Client) (context.Context, context.CancelFunc) {
+	cause := context.Cause(ctx)
+	state, _ := c.State()
+	if cause == nil || errors.Is(cause, ErrLost) || errors.Is(cause, ErrReleased) || state != client.StateConnected {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(context.WithoutCancel(ctx), releaseTime)
+}

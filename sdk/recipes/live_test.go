@@ -24,6 +24,17 @@ func live(t *testing.T, test func(t *testing.T, s *clienttest.Server)) {
 // wait lets simulated time pass.
 func wait(d time.Duration) { time.Sleep(d) }
 
+// moment lets all goroutines do what they can.
+const moment = 10 * time.Millisecond
+
+// begin runs a call beside the story, and gives it a moment.
+func begin(call func() error) <-chan error {
+	result := make(chan error, 1)
+	go func() { result <- call() }()
+	wait(moment)
+	return result
+}
+
 // open is a client on a host, which ends with the test.
 func open(t *testing.T, s *clienttest.Server, host string) *client.Client {
 	t.Helper()

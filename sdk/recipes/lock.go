@@ -14,6 +14,7 @@ import (
 // When the session of the holder is lost, the context of the hold ends before another program can get the lock, unless
 // the process stands still. For that case the token of each holder is greater than those before: see [Hold.Token]. If an
 // operator deletes the node of the holder, the next one gets the lock at once, and the holder learns of it afterwards.
+// [Hold.Fence] protects writes to the tree in both cases.
 //
 // Curator and kazoo see only nodes of their own layout. A contender that finds one of another layout warns, and queues again
 // with a node in each layout, so that both sides wait for each other. That does not stop a program of another layout that
@@ -55,30 +56,16 @@ func (l *Lock) enter(ctx context.Context, wait bool) (*Hold, error) {
 	if name == "" {
 		name = l.Layout.lockName()
 	}
-	node, stat, err := createIn(ctx, l.Client, l.Path, name, l.Data, l.ACL)
+	o, err := createIn(ctx, l.Client, l.Path, name, l.Data, l.ACL)
 	if err != nil {
 		return nil, fmt.Errorf("lock %s: %w", l.Path, err)
 	}
-	t := newTicket(l, node, stat.Czxid)
-	hold, err := t.acquire(ctx, wait)
+	hold, err := newTicket(l, o).acquire(ctx, wait)
 	if err != nil {
-		go t.abandon() // ends with the session: every call fails then
+		o.giveUp(ctx)
 		return nil, fmt.Errorf("lock %s: %w", l.Path, err)
 	}
 	return hold, nil
-}
-
-// createIn makes a protected sequential ephemeral node below path.
-func createIn(ctx context.Context, c *client.Client, path, name string, data []byte, acl []sdk.ACL) (node string, stat sdk.Stat, err error) {
-	wanted := sdk.JoinPath(path, name)
-	err = withParents(ctx, c, wanted, sdk.ModeContainer, acl, func() error {
-		acl, err := contenderACL(ctx, c, wanted, data, acl)
-		if err == nil {
-			node, stat, err = c.CreateProtected(ctx, wanted, data, sdk.ModeEphemeralSequential, acl)
-		}
-		return err
-	})
-	return node, stat, err
 }
 
 // Contender is a program that holds or wants a lock or a leadership.

@@ -10,40 +10,6 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// over reports whether an error says that the session is over, and with it the ephemeral nodes.
-func over(err error) bool {
-	return errors.Is(err, sdk.CodeSessionExpired) || errors.Is(err, client.ErrClosed)
-}
-
-// remove deletes an ephemeral node of this session, however often the connection breaks. When ctx ends, it goes on in the
-// background until the node is gone.
-func remove(ctx context.Context, c *client.Client, node string) error {
-	err := removeOnce(ctx, c, node)
-	for errors.Is(err, client.ErrUnknownOutcome) && ctx.Err() == nil {
-		err = removeOnce(ctx, c, node)
-	}
-	if err != nil && ctx.Err() != nil {
-		abandon(c, node)
-	}
-	return err
-}
-
-// abandon deletes an ephemeral node of this session in the background.
-func abandon(c *client.Client, node string) {
-	go func() { _ = remove(context.Background(), c, node) }() // ends with the session: every call fails then
-}
-
-func removeOnce(ctx context.Context, c *client.Client, node string) error {
-	stat, there, err := c.Exists(ctx, node)
-	if err == nil && there && stat.EphemeralOwner == c.SessionID() { // not that of another with the same name
-		err = c.Delete(ctx, node, sdk.AnyVersion)
-	}
-	if over(err) || errors.Is(err, sdk.CodeNoNode) {
-		return nil
-	}
-	return err
-}
-
 // gone waits until a node is deleted or changed.
 func gone(ctx context.Context, c *client.Client, node string) error {
 	_, _, w, err := c.GetW(ctx, node)

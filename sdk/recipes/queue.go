@@ -51,6 +51,7 @@ func (q *Queue) PutPriority(ctx context.Context, data []byte, priority int) (str
 }
 
 // Take waits for an entry and a lease on it. Release gives the entry back to the queue, Job.Done removes it.
+// If ctx or the session ends during its last request, the attempt may count, as that of a worker that dies does.
 func (q *Queue) Take(ctx context.Context) (*Job, error) {
 	for {
 		entries, entriesWatch, err := q.list(ctx, "entries")
@@ -82,7 +83,7 @@ func (q *Queue) list(ctx context.Context, kind string) ([]string, *client.Watch,
 		names, _, w, err := q.Client.ChildrenW(ctx, path)
 		if errors.Is(err, sdk.CodeNoNode) {
 			err = createFolder(ctx, q.Client, path, nil, q.ACL)
-			if err == nil || errors.Is(err, sdk.CodeNodeExists) || errors.Is(err, client.ErrUnknownOutcome) && ctx.Err() == nil {
+			if err == nil {
 				continue
 			}
 		}
@@ -93,26 +94,21 @@ func (q *Queue) list(ctx context.Context, kind string) ([]string, *client.Watch,
 
 // try gets the lease on an entry. The job is nil when another was faster, or when the entry is a dead letter by then.
 func (q *Queue) try(ctx context.Context, name string) (*Job, error) {
-	lease := q.node("taken", name)
-	token, err := q.lease(ctx, lease)
-	if token == 0 || err != nil {
-		return nil, err
+	lease, err := q.lease(ctx, q.node("taken", name))
+	if err != nil {
+		return nil, except(err, sdk.CodeNodeExists)
 	}
-	job, err := q.open(ctx, name)
+	job, err := q.open(ctx, lease, name)
 	if job == nil || err != nil {
-		abandon(q.Client, lease)
-		if errors.Is(err, client.ErrUnknownOutcome) && ctx.Err() == nil {
-			err = nil // the attempt may have been counted; the entry is free again at once
+		lease.giveUp(ctx)
+		if unanswered(err) && ctx.Err() == nil {
+			err = nil // the entry is free again, and Take looks at it anew
 		}
 		return nil, err
 	}
-	job.Hold = newHold(ctx, q.Client, lease, token)
+	job.Hold = newHold(ctx, lease)
 	if q.Lease > 0 {
-		timer := time.AfterFunc(q.Lease, func() {
-			job.end(fmt.Errorf("%w: the lease of %v has ended", ErrLost, q.Lease))
-			abandon(q.Client, lease)
-		})
-		context.AfterFunc(job.Context(), func() { timer.Stop() })
+		go job.expire(q.Lease)
 	}
 	return job, nil
 }

@@ -1,6 +1,7 @@
 package recipes
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -29,6 +30,9 @@ func (r rollout) reaches(instance, name string) bool {
 }
 
 // Publisher writes the values that programs follow with [Settings]. The value NAME is JSON in the node PATH/NAME.
+//
+// If a reply is lost and another program may have changed the value since, a method leaves that change as it is. Its error
+// then wraps [client.ErrUnknownOutcome].
 type Publisher struct {
 	Client *client.Client
 	Path   string    // the node that has a child for each value; made when missing
@@ -69,34 +73,40 @@ func (p *Publisher) Promote(ctx context.Context, name string) error {
 	if err := json.Unmarshal(data, &staged); err != nil {
 		return fmt.Errorf("promote %s: %w", name, err)
 	}
-	_, err = p.Client.Multi(ctx,
-		sdk.Op{Kind: sdk.OpSetData, Path: sdk.JoinPath(p.Path, name), Data: staged.Value, Version: sdk.AnyVersion},
-		sdk.Op{Kind: sdk.OpDelete, Path: p.next(name), Version: stat.Version})
-	return err
+	path := sdk.JoinPath(p.Path, name)
+	promoted := func(next finding) bool {
+		present, _, err := p.Client.Get(ctx, path)
+		return err == nil && bytes.Equal(present, staged.Value) && wasDeleted(next)
+	}
+	return settle(ctx, p.Client, p.next(name), promoted, func() error {
+		_, err := p.Client.Multi(ctx,
+			sdk.Op{Kind: sdk.OpSetData, Path: path, Data: staged.Value, Version: sdk.AnyVersion},
+			sdk.Op{Kind: sdk.OpDelete, Path: p.next(name), Version: stat.Version})
+		return err
+	})
 }
 
-// Withdraw takes the staged value back: all programs use the present one.
+// Withdraw takes the staged value back: all programs use the present one, or their initial one if none was set.
+// It is a clean-up, so it also works with a context that has ended: see the package comment.
 func (p *Publisher) Withdraw(ctx context.Context, name string) error {
-	err := p.Client.Delete(ctx, p.next(name), sdk.AnyVersion)
-	if errors.Is(err, sdk.CodeNoNode) {
-		return nil
-	}
-	return err
+	return deleteOnce(ctx, p.Client, p.next(name))
 }
 
 func (p *Publisher) next(name string) string {
 	return sdk.JoinPath(sdk.JoinPath(p.Path, name), nextName)
 }
 
-// write repeats what it does until the outcome is known: writing the same twice does no harm.
+// write sets or creates a node, at most once.
 func (p *Publisher) write(ctx context.Context, path string, data []byte) error {
 	for {
-		_, err := p.Client.Set(ctx, path, data, sdk.AnyVersion)
+		err := lookAndSettle(ctx, p.Client, path, hasData(data), func() error {
+			_, err := p.Client.Set(ctx, path, data, sdk.AnyVersion)
+			return err
+		})
 		if errors.Is(err, sdk.CodeNoNode) {
-			_, err = createWithParents(ctx, p.Client, path, data, sdk.ModePersistent, p.ACL)
+			err = createOnce(ctx, p.Client, path, data, sdk.ModePersistent, p.ACL, hasData(data))
 		}
-		again := errors.Is(err, client.ErrUnknownOutcome) || errors.Is(err, sdk.CodeNodeExists)
-		if !again || ctx.Err() != nil {
+		if !errors.Is(err, sdk.CodeNodeExists) {
 			return err
 		}
 	}

@@ -59,19 +59,22 @@ func (s *Semaphore) enter(ctx context.Context, wait bool) (hold *Hold, err error
 		return nil, err
 	}
 	err = turn.during(ctx, func(counting context.Context, _ int64) error {
-		node, stat, err := createIn(counting, s.Client, leases, leaseName, s.Data, s.ACL)
+		o, err := createIn(counting, s.Client, leases, leaseName, s.Data, s.ACL)
 		if err != nil {
 			return err
 		}
-		if err := s.await(counting, node, stat.Czxid, wait); err != nil {
-			abandon(s.Client, node)
+		if err := s.await(counting, o.nodes[0], o.token, wait); err != nil {
+			o.giveUp(counting)
 			return err
 		}
-		hold = newHold(ctx, s.Client, node, stat.Czxid)
+		hold = newHold(ctx, o)
 		return nil
 	})
 	if hold != nil {
-		return hold, nil // the lock of the counting ends with the session, if its release has failed
+		return hold, nil // a failed release of the lock goes on in the background
+	}
+	if lost := turn.Check(); errors.Is(lost, ErrLost) && errors.Is(err, context.Canceled) {
+		err = fmt.Errorf("%w: %w", lost, err)
 	}
 	return nil, fmt.Errorf("semaphore %s: %w", s.Path, err)
 }
@@ -96,7 +99,7 @@ func (s *Semaphore) await(ctx context.Context, node string, created int64, wait 
 		case err != nil:
 			return err
 		case !slices.Contains(own, node):
-			return fmt.Errorf("%w: somebody has deleted %s", ErrLost, node)
+			return deletedError(node)
 		case len(own)+rivals <= s.Limit:
 			return nil
 		case !wait:
@@ -112,7 +115,7 @@ func (s *Semaphore) await(ctx context.Context, node string, created int64, wait 
 func (s *Semaphore) agree(ctx context.Context) error {
 	limit := strconv.Itoa(s.Limit)
 	err := createFolder(ctx, s.Client, s.Path, []byte(limit), s.ACL)
-	if err != nil && !errors.Is(err, sdk.CodeNodeExists) && !errors.Is(err, client.ErrUnknownOutcome) {
+	if err != nil {
 		return err
 	}
 	data, _, err := s.Client.Get(ctx, s.Path)

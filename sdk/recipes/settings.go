@@ -23,15 +23,26 @@ type Settings struct {
 	file     string
 	instance string
 
-	mu   sync.Mutex // guards what follows
-	good map[string]json.RawMessage
-	take map[string]func(json.RawMessage) error // of the settings, by name
+	mu      sync.Mutex                 // guards what follows
+	good    map[string]json.RawMessage // as in the file: NAME is the present value, and NAME/next the staged one in use
+	unsaved bool                       // good differs from the file
+	tree    map[string]json.RawMessage // what Follow has seen last, with the same keys; nil before that
+	bound   map[string]binding         // by name
 }
+
+// binding connects Settings with a Setting of any type.
+type binding struct {
+	check func(raw json.RawMessage) error
+	use   func(raw json.RawMessage, refused error) // raw has passed check, or is nil for the initial value
+}
+
+// stagedKey returns the key of a setting's staged value.
+func stagedKey(name string) string { return name + "/" + nextName }
 
 // OpenSettings reads the last good values from a file, if it is there. An empty name stands for no file. The instance
 // names the program in staged roll-outs, as its host does.
 func OpenSettings(file, instance string) (*Settings, error) {
-	s := &Settings{file: file, instance: instance, good: map[string]json.RawMessage{}, take: map[string]func(json.RawMessage) error{}}
+	s := &Settings{file: file, instance: instance, good: map[string]json.RawMessage{}, bound: map[string]binding{}}
 	if file == "" {
 		return s, nil
 	}
@@ -69,32 +80,57 @@ func (v *Setting[T]) Refused() error {
 // another. The check may be nil. A name is used once.
 func NewSetting[T any](s *Settings, name string, initial T, check func(T) error) *Setting[T] {
 	v := &Setting[T]{}
-	v.value.Store(&initial)
-	take := func(raw json.RawMessage) error {
-		var next T
-		err := json.Unmarshal(raw, &next)
-		if err == nil && check != nil {
-			err = check(next)
-		}
-		if err != nil {
-			v.refused.Store(&err)
+	s.bind(name, binding{
+		check: func(raw json.RawMessage) error {
+			var next T
+			err := json.Unmarshal(raw, &next)
+			if err == nil && check != nil {
+				err = check(next)
+			}
 			return err
-		}
-		v.value.Store(&next)
-		v.refused.Store(nil)
-		return nil
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.take[name] = take
-	if raw, ok := s.good[name]; ok {
-		_ = take(raw) // Refused tells
-	}
+		},
+		use: func(raw json.RawMessage, refused error) {
+			next := &initial
+			if raw != nil {
+				next = new(T)
+				_ = json.Unmarshal(raw, next) // check has decoded it before
+			}
+			v.value.Store(next)
+			v.refused.Store(&refused)
+		},
+	})
 	return v
 }
 
+// bind gives a new setting the value of the file, and then that of the tree if Follow has read it.
+func (s *Settings) bind(name string, b binding) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.bound[name] = b
+	var value json.RawMessage
+	var refused error
+	for _, key := range []string{name, stagedKey(name)} {
+		raw, saved := s.good[key]
+		if !saved {
+			continue
+		}
+		refused = b.check(raw)
+		if refused == nil {
+			value = raw
+		} else {
+			delete(s.good, key)
+		}
+	}
+	b.use(value, refused)
+	if s.tree != nil {
+		s.apply(name)
+		_ = s.save() // Follow tries again at the next change, and reports the error
+	}
+}
+
 // Follow takes the values below a path, and each that changes, until ctx ends or the session is over. It returns why. A
-// value that is deleted stays as it was.
+// staged value lasts only while the tree stages it for this instance. A node without data stands for the initial value. A
+// present value that is deleted stays as it was.
 func (s *Settings) Follow(ctx context.Context, c *client.Client, path string) error {
 	for nodes, err := range followAll(ctx, c, path) {
 		if err != nil {
@@ -111,22 +147,53 @@ func (s *Settings) Follow(ctx context.Context, c *client.Client, path string) er
 func (s *Settings) update(values map[string]json.RawMessage) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	changed := false
-	for name, raw := range values {
-		take := s.take[name]
-		if take == nil || take(raw) != nil || string(raw) == string(s.good[name]) {
-			continue
-		}
-		s.good[name], changed = raw, true
-	}
-	if !changed || s.file == "" {
-		return nil
+	s.tree = values
+	for name := range s.bound {
+		s.apply(name)
 	}
 	return s.save()
 }
 
-// save replaces the file as a whole, so that a crash leaves the old one or the new one. The caller holds mu.
+// apply gives a setting the last good staged value, or else the last good present one. The caller holds mu.
+func (s *Settings) apply(name string) {
+	b, key := s.bound[name], stagedKey(name)
+	var refused error
+	if present, there := s.tree[name]; there {
+		refused = s.accept(b, name, present)
+	}
+	staged := s.tree[key]
+	stagedRefused := s.accept(b, key, staged)
+	if staged != nil {
+		refused = stagedRefused
+	}
+	if s.good[key] == nil {
+		key = name
+	}
+	b.use(s.good[key], refused)
+}
+
+// accept makes raw the good value of a key, unless the check refuses it. An empty one removes the key. The caller holds mu.
+func (s *Settings) accept(b binding, key string, raw json.RawMessage) error {
+	switch {
+	case string(raw) == string(s.good[key]):
+		return nil
+	case len(raw) == 0:
+		delete(s.good, key)
+	default:
+		if err := b.check(raw); err != nil {
+			return err
+		}
+		s.good[key] = raw
+	}
+	s.unsaved = true
+	return nil
+}
+
+// save replaces an outdated file as a whole, so that a crash leaves the old one or the new one. The caller holds mu.
 func (s *Settings) save() error {
+	if !s.unsaved || s.file == "" {
+		return nil
+	}
 	data, err := json.MarshalIndent(s.good, "", "  ")
 	if err != nil {
 		return err
@@ -143,23 +210,23 @@ func (s *Settings) save() error {
 	if err != nil {
 		return fmt.Errorf("save last good settings: %w", errors.Join(err, os.Remove(next.Name())))
 	}
+	s.unsaved = false
 	return nil
 }
 
-// valuesFor are the values below path that an instance uses, by name: those that are being rolled out to it, or else the
-// present ones.
+// valuesFor returns the present values below path by name, and those that are staged for an instance by stagedKey.
 func valuesFor(instance, path string, nodes []client.Node) map[string]json.RawMessage {
 	values := map[string]json.RawMessage{}
-	for _, n := range nodes { // a node comes before those below it
+	for _, n := range nodes {
 		parent, name := sdk.SplitPath(n.Path)
 		above, setting := sdk.SplitPath(parent)
 		switch {
-		case parent == path && n.Path != path && len(n.Data) > 0:
+		case parent == path && n.Path != path:
 			values[name] = n.Data
 		case above == path && name == nextName:
 			var next rollout
 			if json.Unmarshal(n.Data, &next) == nil && next.reaches(instance, setting) {
-				values[setting] = next.Value
+				values[stagedKey(setting)] = next.Value
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/clienttest"
 	"github.com/grove-coordination/grove/sdk/recipes"
 )
@@ -108,5 +109,37 @@ func TestStagedRollOut(t *testing.T) {
 				t.Errorf("Follow returns %v", err)
 			}
 		}
+	})
+}
+
+// A staged value lasts only while the tree has it, in the running program and in its file.
+func TestSettingsFollowTheTree(t *testing.T) {
+	live(t, func(t *testing.T, s *clienttest.Server) {
+		ctx, c, file := t.Context(), open(t, s, "a"), filepath.Join(t.TempDir(), "settings.json")
+		publisher := recipes.Publisher{Client: c, Path: "/config"}
+		must(t, publisher.Stage(ctx, "rate", 20, 100))
+		settings := got(recipes.OpenSettings(file, "host"))(t)
+		begin(func() error { return settings.Follow(ctx, c, "/config") })
+		rate := recipes.NewSetting(settings, "rate", 10, positive) // after Follow has read the tree
+		gives := func(err error, want int, refused bool) {
+			t.Helper()
+			must(t, err)
+			wait(time.Second)
+			saved := recipes.NewSetting(got(recipes.OpenSettings(file, "host"))(t), "rate", 10, positive)
+			if rate.Get() != want || saved.Get() != want || (rate.Refused() != nil) != refused {
+				t.Errorf("the rate is %d, and %d in the file, want %d; refused: %v", rate.Get(), saved.Get(), want, rate.Refused())
+			}
+		}
+		gives(nil, 20, false)
+		gives(publisher.Stage(ctx, "rate", 20, 0), 10, false)
+		gives(publisher.Stage(ctx, "rate", 20, 100), 20, false)
+		gives(publisher.Stage(ctx, "rate", -1, 100), 20, true)
+		gives(publisher.Withdraw(ctx, "rate"), 10, false)
+		gives(publisher.Stage(ctx, "rate", -1, 100), 10, true)
+		gives(publisher.Set(ctx, "rate", 30), 30, true)
+		gives(publisher.Stage(ctx, "rate", 40, 100), 40, false)
+		gives(publisher.Set(ctx, "rate", -1), 40, false)
+		gives(publisher.Withdraw(ctx, "rate"), 30, true)
+		gives(c.Delete(ctx, "/config/rate", sdk.AnyVersion), 30, false)
 	})
 }

@@ -3,28 +3,25 @@ package recipes
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/client"
 )
 
 // ticket is one attempt to get a lock. It begins with one node, and gets a twin for each other scheme that it meets.
 type ticket struct {
-	lock     *Lock
-	own      place // as last seen
-	token    int64
-	requeued bool // the nodes and the token may have changed
-	warning  layoutWarning
+	lock    *Lock
+	own     place // as last seen
+	owner   *owner
+	warning layoutWarning
 }
 
-func newTicket(l *Lock, node string, token int64) *ticket {
-	_, name := sdk.SplitPath(node)
+func newTicket(l *Lock, o *owner) *ticket {
+	_, name := sdk.SplitPath(o.nodes[0])
 	own, _ := placeOf(name)
-	return &ticket{lock: l, own: own, token: token, warning: layoutWarning{warn: l.Warn}}
+	return &ticket{lock: l, own: own, owner: o, warning: layoutWarning{warn: l.Warn}}
 }
 
 func (t *ticket) path(name string) string { return sdk.JoinPath(t.lock.Path, name) }
@@ -43,8 +40,8 @@ func (t *ticket) acquire(ctx context.Context, wait bool) (*Hold, error) {
 	if err := t.awaitTurn(ctx, wait); err != nil {
 		return nil, err
 	}
-	nodes := t.nodes()
-	if t.requeued {
+	if t.owner.prefix != "" { // requeue has replaced the nodes
+		nodes := t.nodes()
 		stat, found, err := t.lock.Client.Exists(ctx, nodes[0])
 		if err != nil {
 			return nil, err
@@ -52,9 +49,9 @@ func (t *ticket) acquire(ctx context.Context, wait bool) (*Hold, error) {
 		if !found {
 			return nil, t.deleted()
 		}
-		t.token = stat.Czxid
+		t.owner.nodes, t.owner.token, t.owner.prefix = nodes, stat.Czxid, ""
 	}
-	hold := newHold(ctx, t.lock.Client, nodes[0], t.token, nodes[1:]...)
+	hold := newHold(ctx, t.owner)
 	if t.lock.Warn != nil {
 		go t.watchStrangers(hold.Context())
 	}
@@ -99,7 +96,7 @@ func (t *ticket) awaitLeave(ctx context.Context, places []place, next string) er
 		if err := gone(patient, t.lock.Client, t.path(next)); patient.Err() == nil {
 			return err
 		}
-		if err := remove(ctx, t.lock.Client, t.path(t.own.twins[twin])); err != nil {
+		if err := deleteUnique(ctx, t.lock.Client, t.path(t.own.twins[twin])); err != nil {
 			return err
 		}
 		t.own.twins, t.own.schemes = slices.Delete(t.own.twins, twin, twin+1), slices.Delete(t.own.schemes, twin+1, twin+2)
@@ -126,7 +123,7 @@ func (t *ticket) look(ctx context.Context) ([]place, error) {
 }
 
 func (t *ticket) deleted() error {
-	return fmt.Errorf("%w: somebody has deleted %s", ErrLost, t.path(t.own.name))
+	return deletedError(t.path(t.own.name))
 }
 
 // findStranger returns a contender that may ignore the ticket. It warns of any whose own layout is not that of the lock,
@@ -155,9 +152,9 @@ func (t *ticket) requeue(ctx context.Context, added scheme) error {
 		name := t.own.id + s.marker(t.own.shared)
 		ops = append(ops, sdk.Op{Kind: sdk.OpCreate, Path: t.path(name), Data: t.lock.Data, Mode: sdk.ModeEphemeralSequential, ACL: acl})
 	}
-	t.requeued = true
+	t.owner.prefix = t.path(t.own.id)
 	_, err = t.lock.Client.Multi(ctx, ops...)
-	if errors.Is(err, client.ErrUnknownOutcome) || errors.Is(err, sdk.CodeNoNode) {
+	if unanswered(err) || errors.Is(err, sdk.CodeNoNode) {
 		return t.lock.Client.Sync(ctx, t.lock.Path)
 	}
 	return err
@@ -174,16 +171,5 @@ func (t *ticket) watchStrangers(ctx context.Context) {
 		if fired(ctx, t.lock.Client, w) != nil {
 			return
 		}
-	}
-}
-
-// abandon deletes the nodes of a ticket that did not get the lock.
-func (t *ticket) abandon() {
-	ctx := context.Background()
-	if t.requeued && t.lock.Client.Sync(ctx, t.lock.Path) == nil { // the outcome of requeue may be unknown
-		_, _ = t.look(ctx) // after an error, the nodes are gone or end with the session
-	}
-	for _, node := range t.nodes() {
-		_ = remove(ctx, t.lock.Client, node)
 	}
 }

@@ -53,7 +53,8 @@ type Transaction struct {
 
 // Begin begins a transaction. The data is for the participants, and must have a form in JSON. The program that begins a
 // transaction is one of the participants, and calls Done like the others: then it can repeat Begin after an error, and finds
-// the transaction that it has begun.
+// the transaction that it has begun. If the reply is lost and the transaction may have been finished since, Begin does not
+// begin it again, and the error wraps [client.ErrUnknownOutcome].
 func (t *Transactions) Begin(ctx context.Context, id string, data any, participants ...string) error {
 	if names := slices.Sorted(slices.Values(participants)); len(names) == 0 || len(slices.Compact(names)) < len(participants) {
 		return fmt.Errorf("begin %s: a transaction needs participants, and each of them once", id)
@@ -67,26 +68,15 @@ func (t *Transactions) Begin(ctx context.Context, id string, data any, participa
 	if err != nil {
 		return fmt.Errorf("begin %s: %w", id, err)
 	}
-	path := sdk.JoinPath(t.Path, id)
-	for {
-		err := withParents(ctx, t.Client, path, sdk.ModeContainer, t.ACL, func() error {
-			_, err := create(ctx, t.Client, path, text, sdk.ModePersistent, t.ACL)
-			return err
-		})
-		if errors.Is(err, client.ErrUnknownOutcome) && ctx.Err() == nil {
-			continue
-		}
-		if errors.Is(err, sdk.CodeNodeExists) {
-			there, getErr := t.Get(ctx, id)
-			if getErr == nil && slices.Equal(there.Participants, participants) && string(there.Data) == string(about) {
-				return nil
-			}
-		}
-		if err != nil {
-			return fmt.Errorf("begin: %w", err)
-		}
+	same := func(there Transaction, err error) bool {
+		return err == nil && slices.Equal(there.Participants, participants) && string(there.Data) == string(about)
+	}
+	found := func(f finding) bool { return f.there && same(decodeTransaction(id, f.data)) }
+	err = createOnce(ctx, t.Client, sdk.JoinPath(t.Path, id), text, sdk.ModeContainer, t.ACL, found)
+	if err == nil || errors.Is(err, sdk.CodeNodeExists) && same(t.Get(ctx, id)) {
 		return nil
 	}
+	return fmt.Errorf("begin: %w", err)
 }
 
 // Get asks for the state of a transaction, and with it for the outcome. A transaction is there until all participants are
@@ -182,24 +172,31 @@ func decodeTransaction(id string, data []byte) (state Transaction, err error) {
 	return state, nil
 }
 
-func (t *Transactions) read(ctx context.Context, id string) (state Transaction, version int32, err error) {
+func (t *Transactions) read(ctx context.Context, id string) (state Transaction, stat sdk.Stat, err error) {
 	data, stat, err := t.Client.Get(ctx, sdk.JoinPath(t.Path, id))
 	if err != nil {
-		return state, 0, err
+		return state, stat, err
 	}
 	state, err = decodeTransaction(id, data)
-	return state, stat.Version, err
+	return state, stat, err
 }
 
 // change reads a transaction, changes it and writes it, until no other program has changed it in between. When the reply to
 // a write is lost, the next reading tells whether there is still something to change.
 func (t *Transactions) change(ctx context.Context, id string, alter func(*Transaction) (changed bool, err error)) (Outcome, error) {
 	path := sdk.JoinPath(t.Path, id)
+	var lost error  // of the latest unanswered write
+	var begun int64 // the zxid that created the transaction
 	for {
-		state, version, err := t.read(ctx, id)
-		if err != nil {
-			return Undecided, err
+		state, stat, err := t.read(ctx, id)
+		if err == nil && begun != 0 && stat.Czxid != begun {
+			err = fmt.Errorf("transaction %s is finished, and another has its ID: %w", id, sdk.CodeNoNode)
 		}
+		if err != nil {
+			return Undecided, unresolved(lost, err)
+		}
+		begun = stat.Czxid
+		known := state.Outcome
 		changed, err := alter(&state)
 		if err != nil {
 			return state.Outcome, fmt.Errorf("transaction %s: %w", id, err)
@@ -208,16 +205,20 @@ func (t *Transactions) change(ctx context.Context, id string, alter func(*Transa
 			return state.Outcome, nil
 		}
 		if len(state.Finished) == len(state.Participants) {
-			err = t.Client.Delete(ctx, path, version)
+			err = t.Client.Delete(ctx, path, stat.Version)
 		} else {
 			var text []byte
 			if text, err = json.Marshal(state); err == nil {
-				_, err = t.Client.Set(ctx, path, text, version)
+				_, err = t.Client.Set(ctx, path, text, stat.Version)
 			}
 		}
-		again := errors.Is(err, sdk.CodeBadVersion) || errors.Is(err, client.ErrUnknownOutcome)
-		if !again || ctx.Err() != nil {
-			return state.Outcome, err
+		switch {
+		case err == nil:
+			return state.Outcome, nil
+		case unanswered(err):
+			lost = err
+		case !errors.Is(err, sdk.CodeBadVersion):
+			return known, unresolved(lost, err)
 		}
 	}
 }
