@@ -1,8 +1,10 @@
 package nats
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -56,6 +58,8 @@ type Frontend struct {
 	fence     *fence.Fence         // set by Serve
 	outages   *sdk.OutageSignal    // set by Serve
 
+	embeddedLog *slog.Logger // see Embed; nil if the adapter has a process of its own
+
 	consumerMonitor consumers.Monitor
 	views           atomic.Pointer[views.Views] // of the last embedded server; nil before the first
 
@@ -98,6 +102,9 @@ func New() *Frontend {
 		healthTimeout: healthTimeout, repairDue: make(chan error, 1), ledger: leader.NewLedger(),
 	}
 }
+
+// Embed prepares the adapter for a process that outlives it, and gives it a logger. Call it before Serve.
+func (f *Frontend) Embed(log *slog.Logger) { f.embeddedLog = log }
 
 // Name implements sdk.Frontend.
 func (f *Frontend) Name() string { return "nats" }
@@ -158,7 +165,7 @@ func (f *Frontend) report(err error) {
 // Serve implements sdk.Frontend: it publishes until ctx ends. It waits for a NATS server that is away; it returns an
 // error when its own cannot start, or when the stream cannot be used.
 func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
-	f.log = slog.Default().With("room", "nats")
+	f.log = cmp.Or(f.embeddedLog, slog.Default()).With("room", "nats")
 	f.whole, host = host, spaces.Hide(host)
 	f.hub, f.fence = fanout.NewHub(f.whole), fence.New(f.whole)
 	var err error
@@ -186,6 +193,10 @@ func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 		err := f.unlessStuck(func() error { return f.serveUntilPause(ctx, host, member) })
 		switch {
 		case ctx.Err() != nil:
+			return nil
+		case errors.Is(err, errStuck) && f.embeddedLog != nil: // a second server would share the files of the stuck one
+			f.report(fmt.Errorf("%w; restart the program", err))
+			<-ctx.Done()
 			return nil
 		case errors.Is(err, errPaused):
 			f.log.Warn("NATS is stopped on this member until its pause ends", "reason", err)

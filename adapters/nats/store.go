@@ -76,6 +76,8 @@ func (f *Frontend) untilDamaged(ctx context.Context) (_ context.Context, stop fu
 	return ctx, func() { cancel(nil); <-done }
 }
 
+var errStuck = errors.New("the embedded server does not stop for a repair")
+
 // unlessStuck returns the result of serve, or an error if the embedded server does not stop for a repair. Nats-server can
 // loop over a damaged sequence number, and then only the end of the process helps.
 func (f *Frontend) unlessStuck(serve func() error) error {
@@ -91,7 +93,7 @@ func (f *Frontend) unlessStuck(serve func() error) error {
 		case damage = <-f.repairDue:
 			stuck = time.After(stopTimeout)
 		case <-stuck:
-			return fmt.Errorf("the embedded server does not stop for a repair: %s", damage.Error())
+			return fmt.Errorf("%w: %s", errStuck, damage.Error())
 		}
 	}
 }

@@ -2,14 +2,12 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
-	"fmt"
 	"io"
 	"math/big"
 	"net"
@@ -59,29 +57,22 @@ func only(t *testing.T, change func(*config.Config)) {
 	cfg.Listen = config.Listen{Admin: "127.0.0.1:0", Peer: "127.0.0.1:0"}
 	cfg.NATS.Enabled = false
 	change(&cfg)
-	ctx, cancel := context.WithCancel(networktest.Context(t))
-	told, out := io.Pipe()
-	done := make(chan error, 1)
-	go func() {
-		err := server.Run(ctx, cfg, server.Options{Out: out, Log: io.Discard, Version: version().Version})
-		out.CloseWithError(fmt.Errorf("server: %w", io.ErrUnexpectedEOF))
-		done <- err
-	}()
+	runServer(t, cfg)
+}
+
+// runServer runs a server until the test ends.
+func runServer(t *testing.T, cfg config.Config) server.Addresses {
+	t.Helper()
+	s, err := server.Start(networktest.Context(t), cfg, server.Options{Version: version().Version})
+	if err != nil {
+		t.Fatal(err)
+	}
 	t.Cleanup(func() {
-		cancel()
-		if err := <-done; err != nil {
+		if err := s.Stop(); err != nil {
 			t.Error(err)
 		}
 	})
-	text := make([]byte, 0, 4096)
-	for !strings.Contains(string(text), "other nodes") {
-		n, err := told.Read(text[len(text):cap(text)])
-		if err != nil {
-			t.Fatal(err)
-		}
-		text = text[:len(text)+n]
-	}
-	go io.Copy(io.Discard, told) // until the server ends
+	return s.Addresses()
 }
 
 // TestCommandsSpeakTLS: on a server with a TLS port alone that needs certificates, every command works that a profile or the

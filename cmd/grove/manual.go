@@ -23,7 +23,7 @@ var contents = []string{
 	"tutorial", "team", "concepts", "compare",
 	"install", "configuration", "cluster", "backup", "integrity", "upgrade", "monitoring", "security", "encryption",
 	"commands", "zookeeper", "etcd", "applications", "http", "migration", "etcd-move",
-	"validators", "rules", "modules", "frontends", "nats", "history", "recipes",
+	"validators", "rules", "modules", "frontends", "nats", "history", "recipes", "embedding",
 	"troubleshooting", "limits", "older", "benchmarks", "design", "contributing",
 }
 

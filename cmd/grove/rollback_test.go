@@ -1,9 +1,7 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,13 +9,11 @@ import (
 	"net/http"
 	"net/url"
 	"reflect"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
-	"github.com/grove-coordination/grove/cmd/internal/server"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
 	"github.com/grove-coordination/grove/sdk"
@@ -242,8 +238,6 @@ type httpServer struct {
 	zookeeper, admin, http string
 }
 
-var listening = regexp.MustCompile(`(ZooKeeper clients|admin|HTTP API) +(?:http://)?(\S+)`)
-
 func startWithHTTP(t *testing.T, changes ...func(*config.Config)) httpServer {
 	cfg := config.Default()
 	cfg.DataDir = t.TempDir()
@@ -253,31 +247,8 @@ func startWithHTTP(t *testing.T, changes ...func(*config.Config)) httpServer {
 	for _, change := range changes {
 		change(&cfg)
 	}
-	ctx, cancel := context.WithCancel(context.WithoutCancel(networktest.Context(t)))
-	printed, out := io.Pipe()
-	done := make(chan error, 1)
-	go func() {
-		err := server.Run(ctx, cfg, server.Options{Out: out, Log: io.Discard})
-		out.Close()
-		done <- err
-	}()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-done; err != nil {
-			t.Error(err)
-		}
-	})
-	addresses := map[string]string{}
-	for lines := bufio.NewScanner(printed); len(addresses) < 3; {
-		if !lines.Scan() {
-			t.Fatal("the server has not printed its addresses")
-		}
-		if m := listening.FindStringSubmatch(lines.Text()); m != nil {
-			addresses[m[1]] = m[2]
-		}
-	}
-	go io.Copy(io.Discard, printed) // until the server ends
-	return httpServer{t, addresses["ZooKeeper clients"], addresses["admin"], addresses["HTTP API"]}
+	at := runServer(t, cfg)
+	return httpServer{t, at.ZooKeeper, strings.TrimPrefix(at.Admin, "http://"), strings.TrimPrefix(at.HTTP, "http://")}
 }
 
 func (s httpServer) dial(user string) *client.Client {

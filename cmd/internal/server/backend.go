@@ -25,7 +25,6 @@ import (
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/replica/cluster"
-	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/wasm"
 )
@@ -82,8 +81,8 @@ func openBackend(ctx context.Context, cfg *config.Config, opts backendOptions) (
 			b.close()
 		}
 	}()
-	if err := prepareDataDir(cfg.DataDir, b.log); err != nil {
-		return nil, err
+	if err := os.MkdirAll(cfg.DataDir, 0o700); err != nil {
+		return nil, fmt.Errorf("data.dir: %w", err)
 	}
 
 	conf := coreConfig(cfg, opts.ports, b.log)
@@ -129,17 +128,6 @@ func openBackend(ctx context.Context, cfg *config.Config, opts backendOptions) (
 	opts.pacer.Loaded(func() bool { return b.node.Activity().Snapshot })
 	b.startRelay()
 	return b, nil
-}
-
-// prepareDataDir creates the data folder, and reserves file descriptors for the log.
-func prepareDataDir(dir string, log *slog.Logger) error {
-	if err := disk.ReserveDescriptors(); err != nil {
-		log.Warn("no file descriptors are kept for the log", "error", err)
-	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("data.dir: %w", err)
-	}
-	return nil
 }
 
 // coreConfig translates the settings that the core takes as they are.

@@ -1,9 +1,10 @@
 // Package server builds one server from its configuration and runs it. The command "grove serve" calls [Run].
+// Package embedded calls [Start], which runs the same parts in a process that belongs to another program (embedded.go).
 //
 // Run starts the parts of a server in this order, and stops them in the reverse order:
 //
 //  1. The listeners: all TCP ports of this process (listeners.go).
-//  2. The memory budget (memory.go), and the pacer of the garbage collector (package gcpacer).
+//  2. The memory budget (memory.go), and the settings of the process, such as those of the garbage collector (process.go).
 //  3. The backend: the core, which holds the tree and replicates it, with the validator engine, the audit log and the relay
 //     between the members' NATS servers (backend.go).
 //  4. The frontends, which turn a protocol into requests to the core. ZooKeeper, HTTP and the admin port run in this process

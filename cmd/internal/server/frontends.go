@@ -47,7 +47,7 @@ type frontendOptions struct {
 	logs          func() doctor.Logs
 	providers     *openid.Verifier
 	consumers     *natsconsumers.Client // nil without a stream
-	natsProfiles  *nats.Relay           // nil without NATS
+	natsProfiles  *nats.Relay           // nil without a NATS process
 }
 
 // newFrontends creates the built-in frontends. They accept no connections until their tasks run.

@@ -20,14 +20,14 @@ type memoryBudget struct {
 	log       *slog.Logger
 }
 
-// newMemoryBudget finds the server's memory limit and sets the garbage collector's limit accordingly. limit is the value of
+// newMemoryBudget finds the server's memory limit and tells runtime the collector's limit. limit is the value of
 // memory.limit. withNATS reserves a share for the NATS process.
-func newMemoryBudget(limit int64, withNATS bool, log *slog.Logger) memoryBudget {
+func newMemoryBudget(limit int64, withNATS bool, runtime memlimit.Runtime, log *slog.Logger) memoryBudget {
 	if limit == config.MemoryOff {
 		return memoryBudget{log: log}
 	}
 	return memoryBudget{log: log, watcher: memlimit.New(memlimit.Config{
-		Limit: limit, NATS: withNATS, Root: os.DirFS("/"), Runtime: memlimit.Process{}, Logger: log,
+		Limit: limit, NATS: withNATS, Root: os.DirFS("/"), Runtime: runtime, Logger: log,
 	})}
 }
 

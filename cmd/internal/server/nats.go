@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
 	"github.com/grove-coordination/grove/cmd/internal/server/natsconsumers"
+	"github.com/grove-coordination/grove/cmd/internal/server/natsport"
 	"github.com/grove-coordination/grove/cmd/internal/server/profiling"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/core"
@@ -129,6 +131,20 @@ func natsSpec(cfg *config.Config, relay *nats.Relay, keys *datakey.Keyring, memo
 	spec.Linger = natsLinger
 	spec.Backpressure = cfg.NATS.Backpressure == "true" || cfg.NATS.Backpressure == "auto" && cfg.NATS.URL == ""
 	return spec, err
+}
+
+// embedNATS makes the NATS frontend among specs run in this process.
+func embedNATS(specs []plugins.Spec) {
+	i := slices.IndexFunc(specs, func(spec plugins.Spec) bool { return spec.Name == natsName })
+	if i < 0 {
+		return
+	}
+	specs[i].Command, specs[i].Args, specs[i].Env = "", nil, nil
+	specs[i].Builtin = func(log *slog.Logger) sdk.Frontend {
+		frontend := natsport.New(func() *slog.Logger { return log })
+		frontend.Embed(log)
+		return frontend
+	}
 }
 
 // mayRest reports whether the embedded server may wait for its first client. The change log must reach as far as its

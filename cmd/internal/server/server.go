@@ -15,7 +15,6 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/data/foreign"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
-	"github.com/grove-coordination/grove/cmd/internal/server/gcpacer"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
 	"github.com/grove-coordination/grove/cmd/internal/server/reloadsocket"
 	"github.com/grove-coordination/grove/cmd/internal/system/spool"
@@ -43,6 +42,11 @@ type Options struct {
 	Hangups <-chan os.Signal
 	// ReloadSocket is the path of a socket at which "grove reload" asks for a reload; "" for none.
 	ReloadSocket string
+
+	// Frontends are the program's own frontends.
+	Frontends []OwnFrontend
+
+	embedded *Embedded // set by Start; nil if the server may change the settings of its process, and start its executable
 }
 
 // Run runs a server until ctx is canceled, and then returns nil. It returns an error if the server cannot start, if a
@@ -99,8 +103,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	defer ports.close()
 	ports.secureAdmin(cfg.TLS, known)
 
-	memory := newMemoryBudget(cfg.MemoryLimit, cfg.NATS.Enabled, log)
-	pacer := gcpacer.Start(ctx, memory.watcher)
+	memory, pacer := manageProcess(ctx, &cfg, opts.embedded != nil, log)
 	defer pacer.Stop()
 
 	meters := metrics.New()
@@ -124,6 +127,15 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	if err != nil {
 		return err
 	}
+	specs, err = withOwnFrontends(specs, opts.Frontends, &cfg)
+	if err != nil {
+		return err
+	}
+	natsProfiles := backend.relay
+	if opts.embedded != nil {
+		embedNATS(specs)
+		natsProfiles = nil
+	}
 	consumers := backend.natsConsumers(&cfg.NATS)
 	meters.Registry.MustRegister(followEtcd(specs))
 	specsOf := func(now *config.Config) ([]plugins.Spec, error) { return reloadSpecs(&cfg, specs, now, memory) }
@@ -139,7 +151,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	builtin := newFrontends(&cfg, frontendOptions{
 		node: backend.node, ports: ports, metrics: meters, log: log, credentials: known, logins: frontGuard,
 		pluginStates: supervisor.Status, pluginMetrics: supervisor.Reported, version: opts.Version, built: opts.Built,
-		checkup: checkup, logs: logStates(logOut, backend.audit), providers: providers, consumers: consumers, natsProfiles: backend.relay,
+		checkup: checkup, logs: logStates(logOut, backend.audit), providers: providers, consumers: consumers, natsProfiles: natsProfiles,
 	})
 	meters.Observe(backend.node, memory.watcher, builtin.commands)
 	meters.ObserveLogins(guard, supervisor.Reported)
@@ -166,7 +178,13 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 		func(ctx context.Context) error { providers.Run(ctx); return nil },
 		func(ctx context.Context) error { ports.admission.Run(ctx); return nil },
 		func(ctx context.Context) error { recovery.Serve(ctx, cfg.DataDir, backend.node, log); return nil },
-		func(ctx context.Context) error { banner.print(ctx, &cfg); return nil },
+		func(ctx context.Context) error {
+			if opts.embedded != nil {
+				return opts.embedded.attend(ctx, pluginHost{backend.node, frontGuard}, directory{&cfg, ports, supervisor.Status}, reloader)
+			}
+			banner.print(ctx, &cfg)
+			return nil
+		},
 	))
 }
 

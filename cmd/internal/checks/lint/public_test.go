@@ -17,7 +17,8 @@ var publicAPI = []string{
 	"sdk/budget", "sdk/plugin", "sdk/plugin/pluginpb", "sdk/sdktest", "sdk/simtest", "sdk/usage", // for frontends
 	"sdk/plugin/plugintest",               // for their tests
 	"sdk/mirror", "sdk/mirror/natsmirror", // for copies of a subtree
-	"core", "plugins", // to embed a server
+	"cmd/embedded", "cmd/embedded/grovetest", // to embed a whole server
+	"core", "plugins", // to embed parts of one
 	"adapters/zookeeper", "adapters/zookeeper/kerberos", "adapters/zookeeper/sasl", // ZooKeeper's protocol for any host
 	"adapters/etcd", "adapters/etcd/snapshot", // etcd's protocol, likewise, and the files that it gives
 }

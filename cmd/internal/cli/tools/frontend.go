@@ -8,14 +8,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/grove-coordination/grove/adapters/nats"
-	"github.com/grove-coordination/grove/cmd/internal/access/logins"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/server/etcdport"
 	"github.com/grove-coordination/grove/cmd/internal/server/gcpacer"
+	"github.com/grove-coordination/grove/cmd/internal/server/natsport"
 	"github.com/grove-coordination/grove/cmd/internal/server/profiling"
 	"github.com/grove-coordination/grove/cmd/internal/tools/soak/teams"
-	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/plugin"
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
 )
@@ -54,29 +52,11 @@ func frontendNATSCommand() *cobra.Command {
 			gcpacer.MakeRoom()
 			// The goroutine ends with the process.
 			go profiling.ServeNATS(context.Background(), os.Getenv(profiling.Variable))
-			plugin.Serve(newGuardedNATS()) // does not return
+			plugin.Serve(natsport.New(slog.Default)) // does not return
 		},
 	}
 	cmd.Flags().Int64Var(&memory, "memory", 0, "collect garbage to stay below so many `BYTES`")
 	return cmd
-}
-
-// guardedNATS is the NATS frontend with a guard for its logins, whose counts it reports to the server.
-type guardedNATS struct {
-	*nats.Frontend
-	guard sdk.Meter
-}
-
-// Metrics implements sdk.Meter.
-func (g guardedNATS) Metrics() []sdk.Metric {
-	return append(g.Frontend.Metrics(), g.guard.Metrics()...)
-}
-
-func newGuardedNATS() guardedNATS {
-	frontend, guard := nats.New(), logins.New(slog.Default, nil)
-	guard.Expect(frontend.Name(), sdk.MechanismPassword, sdk.MechanismNKey, sdk.MechanismCertificate)
-	frontend.GuardLogins(guard)
-	return guardedNATS{frontend, guard}
 }
 
 func frontendEtcdCommand() *cobra.Command {

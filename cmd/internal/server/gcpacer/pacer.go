@@ -39,9 +39,16 @@ type Pacer struct {
 
 // Start starts a pacer. Its goroutine runs until ctx ends or Stop is called.
 func Start(ctx context.Context, limiter Limiter) *Pacer {
+	return start(ctx, limiter, os.Getenv("GOGC") == "")
+}
+
+// Watch starts a pacer that only calls the limiter, and leaves the garbage collector alone.
+func Watch(ctx context.Context, limiter Limiter) *Pacer { return start(ctx, limiter, false) }
+
+func start(ctx context.Context, limiter Limiter, tune bool) *Pacer {
 	p := &Pacer{limiter: limiter, percent: 100}
 	ctx, p.cancel = context.WithCancel(ctx)
-	p.running.Go(func() { p.run(ctx) })
+	p.running.Go(func() { p.run(ctx, tune) })
 	return p
 }
 
@@ -57,8 +64,7 @@ func (p *Pacer) Loaded(snapshotting func() bool) { p.snapshotting.Store(&snapsho
 // SnapshotDone tells the pacer that a snapshot has ended, so that the old state which it kept is garbage.
 func (p *Pacer) SnapshotDone() { p.releaser.snapshotDone.Store(true) }
 
-func (p *Pacer) run(ctx context.Context) {
-	tune := os.Getenv("GOGC") == ""
+func (p *Pacer) run(ctx context.Context, tune bool) {
 	pace := time.NewTicker(paceInterval)
 	defer pace.Stop()
 	loading := time.NewTicker(loadingInterval)

@@ -22,7 +22,7 @@ const connectTimeout = 5 * time.Second // for a NATS process that is starting
 func natsProxy(relay *nats.Relay) http.Handler {
 	if relay == nil {
 		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			refuse(w, http.StatusNotFound, "this server has no NATS process: nats.enabled is false")
+			refuse(w, http.StatusNotFound, "this server has no NATS process: nats.enabled is false, or a Go program embeds the server")
 		})
 	}
 	return &httputil.ReverseProxy{

@@ -1,13 +1,10 @@
-// Package servertest runs a server in the process of a test. [Server.Stop] ends its goroutines.
+// Package servertest has the settings and the users of a small server for Grove's stories, which can run on virtual time.
+// Package grovetest starts whole servers on real ports.
 package servertest
 
 import (
-	"bufio"
 	"context"
-	"errors"
-	"io"
-	"regexp"
-	"sync"
+	"strings"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/cmd/internal/config"
@@ -70,33 +67,12 @@ type Server struct {
 	Stop func() error
 }
 
-var announced = regexp.MustCompile(`(ZooKeeper clients|admin|other nodes) +(?:http://)?(\S+)`)
-
-// Start starts a server, and returns when it has printed its three addresses. It discards the server's output and log.
-// It takes the network from ctx, and runs until Stop.
+// Start calls server.Start, and discards the log. The server takes the network from ctx, and runs until Stop.
 func Start(ctx context.Context, cfg config.Config, opts server.Options) (*Server, error) {
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	printed, out := io.Pipe()
-	opts.Out, opts.Log = out, io.Discard
-	done := make(chan error, 1)
-	go func() {
-		done <- server.Run(ctx, cfg, opts)
-		_ = out.Close() // cannot fail
-	}()
-	s := &Server{Stop: sync.OnceValue(func() error {
-		cancel()
-		return <-done
-	})}
-	missing := map[string]*string{"ZooKeeper clients": &s.ZooKeeper, "admin": &s.Admin, "other nodes": &s.Peer}
-	for lines := bufio.NewScanner(printed); len(missing) > 0 && lines.Scan(); {
-		if m := announced.FindStringSubmatch(lines.Text()); m != nil && missing[m[1]] != nil {
-			*missing[m[1]] = m[2]
-			delete(missing, m[1])
-		}
+	s, err := server.Start(ctx, cfg, opts)
+	if err != nil {
+		return nil, err
 	}
-	go func() { _, _ = io.Copy(io.Discard, printed) }() // until the server ends
-	if len(missing) > 0 {
-		return nil, errors.Join(errors.New("the server has not printed its addresses"), s.Stop())
-	}
-	return s, nil
+	at := s.Addresses()
+	return &Server{ZooKeeper: at.ZooKeeper, Admin: strings.TrimPrefix(at.Admin, "http://"), Peer: at.Peer, Stop: s.Stop}, nil
 }

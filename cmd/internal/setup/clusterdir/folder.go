@@ -269,3 +269,6 @@ func ProfilePath(name string) string { return userPath(name, profileFile) }
 func CertificatePaths(name string) (authority, certificate string) {
 	return userPath(name, authorityFile), userPath(name, clientFile)
 }
+
+// LoginPath returns the path of a user's name and password below the folder, with slashes.
+func LoginPath(name string) string { return userPath(name, loginFile) }

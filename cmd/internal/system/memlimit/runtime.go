@@ -39,3 +39,19 @@ func (Process) Heap() (live int64, cycles uint64) {
 
 // Collect implements Runtime.
 func (Process) Collect() { runtime.GC() }
+
+// SharedProcess is the Runtime of a process whose garbage collector belongs to another program. It only measures.
+type SharedProcess struct{ Process }
+
+// GivenLimit implements Runtime. It returns the limit that the program has set last.
+func (SharedProcess) GivenLimit() int64 {
+	s := []metrics.Sample{{Name: "/gc/gomemlimit:bytes"}}
+	metrics.Read(s)
+	return smallest(int64(s[0].Value.Uint64()))
+}
+
+// SetLimit implements Runtime, and does nothing.
+func (SharedProcess) SetLimit(int64) {}
+
+// Collect implements Runtime, and does nothing.
+func (SharedProcess) Collect() {}

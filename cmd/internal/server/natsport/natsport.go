@@ -1,0 +1,27 @@
+// Package natsport makes the NATS frontend as Grove runs it: as a plugin, or in an embedded server.
+package natsport
+
+import (
+	"log/slog"
+
+	"github.com/grove-coordination/grove/adapters/nats"
+	"github.com/grove-coordination/grove/cmd/internal/access/logins"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Frontend is the frontend with a guard for its logins.
+type Frontend struct {
+	*nats.Frontend
+	guard sdk.Meter
+}
+
+// New returns a frontend whose guard calls log for each line.
+func New(log func() *slog.Logger) Frontend {
+	frontend, guard := nats.New(), logins.New(log, nil)
+	guard.Expect(frontend.Name(), sdk.MechanismPassword, sdk.MechanismNKey, sdk.MechanismCertificate)
+	frontend.GuardLogins(guard)
+	return Frontend{frontend, guard}
+}
+
+// Metrics implements sdk.Meter. It adds the counts of the guard.
+func (f Frontend) Metrics() []sdk.Metric { return append(f.Frontend.Metrics(), f.guard.Metrics()...) }
