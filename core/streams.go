@@ -76,7 +76,7 @@ func checkAddStream(cfg *Config, t *accounts.Table, request *access.Request) *ac
 // keeps a copy of each stream on each member.
 const limitPerStream = 8 << 20
 
-// limitPerBusyStream is that part for a stream that gets megabytes of changes. One write can keep all streams of a user busy.
+// limitPerBusyStream is that part for a stream that gets megabytes. One write can keep all streams of a user busy.
 const limitPerBusyStream = 128 << 20
 
 // streamsOfUser returns how many streams one user may have. Without Config.AccountStreams it is the number of 0.5.0.

@@ -17,8 +17,8 @@ func readListed(cfg *config.Config) (map[string]string, error) {
 	return roots, err
 }
 
-// ListedFor returns core.Config.ListedFor for a value of etcd.tls. Under want, a login replaces the certificate as it does at
-// etcd's port, so a listed gateway does not pass its keys on to its users.
+// ListedFor returns core.Config.ListedFor for a value of etcd.tls. Under want, a login replaces the certificate as it does
+// at etcd's port, so a listed gateway does not pass its keys on to its users.
 func (s *Store) ListedFor(mode string) func(commonName string, loggedIn bool) string {
 	return func(commonName string, loggedIn bool) string {
 		if loggedIn && mode == "want" {
