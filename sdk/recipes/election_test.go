@@ -50,6 +50,7 @@ func TestLeaders(t *testing.T) {
 		go func() { // loses the leadership once, while it keeps its session, and leads again after b
 			first <- a.Lead(t.Context(), func(ctx context.Context, token int64) error {
 				if terms++; terms == 2 {
+					wait(time.Second) // the observer can miss a term that takes no time
 					return done
 				}
 				<-ctx.Done()
