@@ -1,40 +1,8 @@
 // Package core is one server of a cluster. [Node] wires the packages below it, and is the [sdk.Host] that frontends use. A
-// program may import core to embed a server.
+// program that wants a whole server, with its ports, modules and NATS, imports cmd/embedded instead.
 //
-// # The way of a write
-//
-// Each frontend turns a request into an [sdk.Op], and calls Submit of an [sdk.Session], most through an [sdk.Caller]:
-//
-//	ZooKeeper   adapters/zookeeper/request.go: conn.submit
-//	HTTP        adapters/http/data.go: nodes.putData, then put, doInheriting and caller.do
-//	a plugin    sdk/plugin/remote_session.go sends it to the server's process, where border_session.go submits it to the
-//	            limitedSession of plugins/limit.go, which checks the grant
-//	etcd        adapters/etcd/internal/kv/writer.go: writer.write, then Store.Write; then as a plugin
-//	NATS        adapters/nats/internal/service/requests.go: handler.serve, then session.Do; then as a plugin
-//
-// From there all writes go one way:
-//
-//	session/served.go       Served.Submit waits while the gate says that the session has too much or is too fast
-//	session/write.go        Served.submitWrite asks for a verdict, at once or later (session/rejudge.go)
-//	internal/gate/turns.go  Session.TryTurn asks package scheduler for a turn, while the write competes with others
-//	internal/gate/judge.go  Session.JudgeEagerly runs the checks and the validators, and audits a refusal
-//	session/write.go        Served.propose numbers the write and encodes a txn.Txn
-//	proposer.go             proposer.offer gives it to replica.Log, through a failover.Sender; a majority commits it
-//	machine.go              machine.Apply gets it on every member, and takes the lock of the state
-//	internal/fsm/write.go   Machine.applyWrite checks its number and verdict; tree.Tree.Write does the rest
-//	replies.go              replies.Changed sends the events; replies.Written audits the write and calls Served.Applied
-//	session/deliver.go      the frontend takes the reply with Served.Next or Served.Poll
-//
-// The outcome of a write is known only from Apply, on the leader and on followers.
-//
-// # The parts
-//
-// The packages in core/internal hold the replicated state (fsm, store) and the services. Package gate has the rules for
-// every request, package accounts decides what roles allow, and package login checks passwords and tokens. Package control
-// receives every operator's request, and passes it to reconfig, migrate or backup. Package resume finds the events that a
-// returning client has missed, and package backpressure slows down writes that NATS cannot keep up with. This package has
-// the parts that serve sessions (opener, connections, sessionCore), and the chores, such as expiring sessions and deleting
-// empty containers. wire.go connects them all, and questions.go says which part answers another member.
+// The outcome of a write is known only from Apply, on the leader and on followers. DESIGN.md follows a write through the
+// files, and names the parts.
 //
 // # Order
 //

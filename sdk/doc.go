@@ -1,6 +1,22 @@
 // Package sdk has the types that all parts of Grove share: operations and their results, events, changes, sessions, and the
 // interfaces between the core, its frontends and its validators.
 //
+// # The package for each task
+//
+//	read, write and watch nodes               sdk/client
+//	take a lock, elect a leader, use a queue  sdk/recipes
+//	keep a copy of a subtree                  sdk/mirror, and over NATS sdk/mirror/natsmirror
+//	read and restore earlier versions         sdk/history
+//	manage accounts, roles and spaces         sdk/access
+//	write a validator module                  sdk/guest
+//	write a frontend                          this package and sdk/plugin
+//	run a whole server in your program        cmd/embedded
+//	test against a whole server or cluster    cmd/embedded/grovetest
+//	test a client with lost replies           sdk/clienttest
+//	test a frontend with a failing host       sdk/plugin/plugintest and sdk/sdktest
+//
+// # This package
+//
 // It has almost no behaviour, and imports little of the standard library and nothing else. So a frontend or validator of a
 // third party depends on these types only, and a validator can contain all of them in its WebAssembly module. Numbers that
 // are sent or stored (kinds of operations, error codes, kinds of events, permissions) are ZooKeeper's own. Numbers are only

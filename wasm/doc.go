@@ -1,7 +1,7 @@
-// Package wasm runs validators: it makes an [sdk.Validator] from a WebAssembly module. Limits of fuel, memory and output
-// hold whatever the module does.
+// Package wasm, which is for Grove's own use, runs validators: it makes an [sdk.Validator] from a WebAssembly module.
+// Limits of fuel, memory and output hold whatever the module does.
 //
-// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
+// This package is importable only so that programs for earlier releases keep working.
 //
 // # Loading
 //

@@ -1,12 +1,13 @@
-// Package nats publishes every committed change of the tree to NATS: one message for each change, with the subject
-// <prefix>.<kind>.<path> and the new data as its body. Without the address of a NATS server it starts an embedded one.
+// Package nats, which is for Grove's own use, publishes every committed change of the tree to NATS: one message for each
+// change, with the subject <prefix>.<kind>.<path> and the new data as its body. Without the address of a NATS server it
+// starts an embedded one.
 //
 // The adapter is an [sdk.Frontend]. "grove serve" runs it as a plugin process, so the change log (core/feed) reaches it
 // through packages plugins and sdk/plugin. It needs only the change log. If it may open sessions, it also elects one server
 // to publish, and reads the tree after a gap. This package holds the [Settings], connects to NATS, and starts, retries and
 // restarts the parts. The parts are the packages below internal.
 //
-// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
+// This package is importable only so that programs for earlier releases keep working.
 //
 // # Accounts
 //

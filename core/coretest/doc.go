@@ -1,5 +1,6 @@
-// Package coretest runs clusters of real nodes in one process, with simulated time, network and disks. It makes connections,
-// disks and nodes fail, and checks what clients saw. It is for tests inside testing/synctest, and only tests import it.
+// Package coretest, which is for Grove's own use, runs clusters of real nodes in one process, with simulated time, network
+// and disks. It makes connections, disks and nodes fail, and checks what clients saw. It is for tests inside
+// testing/synctest, and only tests import it.
 //
 //	Network   connections that can be slow, stall in one or both directions, and break
 //	Disk      where the nodes write their logs: real files, from which a power cut removes what was not synced
@@ -16,5 +17,5 @@
 // Each client runs on the goroutine of its caller. Each crashed node has a goroutine that closes what is left of the node;
 // Close waits for it.
 //
-// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
+// This package is importable only so that programs for earlier releases keep working.
 package coretest

@@ -1,5 +1,5 @@
-// Package feed keeps the change log: the newest committed transactions, in memory and within limits. Frontends such as the
-// NATS publisher, called readers here, read them in order and without a gap.
+// Package feed, which is for Grove's own use, keeps the change log: the newest committed transactions, in memory and within
+// limits. Frontends such as the NATS publisher, called readers here, read them in order and without a gap.
 //
 // The [Window] is part of the replicated state. Every node appends the same transactions in the same order. Which ones are
 // dropped depends only on the transactions and the [Limits]: on their sizes by a fixed measure, and on their own times. So
@@ -22,7 +22,7 @@
 // The package has no goroutine, clock or lock, and no I/O except in Save and Load. Append needs the write lock of the node's
 // state. All other methods only read, and may run concurrently.
 //
-// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
+// This package is importable only so that programs for earlier releases keep working.
 //
 // # Format
 //

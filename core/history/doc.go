@@ -1,5 +1,5 @@
-// Package history keeps earlier versions of nodes, in subtrees that have a policy. It stores them as nodes of the tree. So
-// history is replicated and in snapshots, and every ZooKeeper client can read it.
+// Package history, which is for Grove's own use, keeps earlier versions of nodes, in subtrees that have a policy. It stores
+// them as nodes of the tree. So history is replicated and in snapshots, and every ZooKeeper client can read it.
 //
 // A policy is a node /grove/history/on/NAME, with the text of a [Policy] as data. NAME is the path that the policy is for,
 // escaped by [Name]. If several ancestors of a node have a policy, the nearest one counts. A policy that keeps 0 changes
@@ -15,7 +15,7 @@
 // before its first recorded change, that change creates two entries, provided that the policy keeps more than one. The first
 // entry has the earlier data, with the transaction and the time that wrote it, but without the writer.
 //
-// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
+// This package is importable only so that programs for earlier releases keep working.
 //
 // # Bounds
 //

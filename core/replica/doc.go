@@ -1,6 +1,6 @@
-// Package replica is a replicated log on hashicorp/raft and raft-wal: every node applies the records that any node
-// proposes, in one order. It does not know what the records mean. Its only caller is the node in package core, which
-// implements [Machine].
+// Package replica, which is for Grove's own use, is a replicated log on hashicorp/raft and raft-wal: every node applies the
+// records that any node proposes, in one order. It does not know what the records mean. Its only caller is the node in
+// package core, which implements [Machine].
 //
 //	package             job
 //	replica             propose, order, apply, and follow changes of the leader
@@ -13,7 +13,7 @@
 //	replica/raftlog     the log messages of hashicorp/raft
 //	replica/model       no Go code: a model of the commit rules for spin
 //
-// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
+// This package is importable only so that programs for earlier releases keep working.
 //
 // # The parts of a Log
 //

@@ -1,5 +1,5 @@
-// Package roster keeps the list of the cluster's members that clients see: the members that the log names, and the address
-// for clients that each member announces.
+// Package roster, which is for Grove's own use, keeps the list of the cluster's members that clients see: the members that
+// the log names, and the address for clients that each member announces.
 //
 // The [Roster] is part of the replicated state. The node /zookeeper/config has its text in the format of ZooKeeper's dynamic
 // configuration, so that ZooKeeper clients find the servers there:
@@ -30,5 +30,5 @@
 //
 // [Load] also reads version 1, which has no second port, and in which every address for clients was announced by its member.
 //
-// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
+// This package is importable only so that programs for earlier releases keep working.
 package roster

@@ -1,5 +1,6 @@
-// Package session keeps the sessions of clients. It numbers, encodes (core/txn) and proposes their writes, answers their
-// operations in order, and finds the sessions that have expired. It has three types for three views of one session:
+// Package session, which is for Grove's own use, keeps the sessions of clients. It numbers, encodes (core/txn) and proposes
+// their writes, answers their operations in order, and finds the sessions that have expired. It has three types for three
+// views of one session:
 //
 //   - [Table], from core/internal/sessiontable, is replicated: the sessions, their passwords, time-outs and epochs, and the
 //     number of the next write of each. It is pure and changes only through Apply.
@@ -7,7 +8,7 @@
 //     implements [sdk.Session].
 //   - [Tracker] belongs to the leader: it notes when each session was last heard of, and finds the ones that have expired.
 //
-// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
+// This package is importable only so that programs for earlier releases keep working.
 //
 // # Order
 //

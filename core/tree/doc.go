@@ -1,5 +1,5 @@
-// Package tree stores the nodes in memory, with their data, stats, ACLs and owners. It answers reads and applies writes,
-// and checks the ACLs and roles of both (roles.go).
+// Package tree, which is for Grove's own use, stores the nodes in memory, with their data, stats, ACLs and owners. It
+// answers reads and applies writes, and checks the ACLs and roles of both (roles.go).
 //
 // It is pure: it has no goroutine, no clock, no input or output, and no randomness except in hashes, which no caller can
 // see. The zxid and the time of a transaction are arguments. So the same writes in the same order make the same tree and
@@ -20,7 +20,7 @@
 // made when a reader first asks for them, and are shared by all readers until a child is created or deleted. Then they are
 // updated, not made again. For a node with very many children, call Ready and Prepare before the read.
 //
-// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
+// This package is importable only so that programs for earlier releases keep working.
 //
 // # Parts
 //

@@ -1,10 +1,10 @@
-// Package txn encodes and decodes the records of the replicated log. A record describes one transaction: one server
-// proposes it, and every server applies it in the same order.
+// Package txn, which is for Grove's own use, encodes and decodes the records of the replicated log. A record describes one
+// transaction: one server proposes it, and every server applies it in the same order.
 //
 // The package decides nothing about a record and does not apply it. It is pure, and any number of goroutines may call its
 // functions.
 //
-// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
+// This package is importable only so that programs for earlier releases keep working.
 //
 // # Format
 //

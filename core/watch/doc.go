@@ -1,4 +1,5 @@
-// Package watch records which session of a server watches which path, and turns changes of the tree into their events.
+// Package watch, which is for Grove's own use, records which session of a server watches which path, and turns changes of
+// the tree into their events.
 //
 // It has the kinds of watches that ZooKeeper has. getData and exists leave a [Data] watch, and getChildren leaves a [Child]
 // watch; these are used up by their first event. addWatch leaves a [Persistent] or a [Recursive] watch, which stays.
@@ -16,7 +17,7 @@
 // Watches belong to a connection and are not replicated. Each node knows only the watches of the clients that it serves, and
 // a client that reconnects registers its watches again.
 //
-// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
+// This package is importable only so that programs for earlier releases keep working.
 //
 // # Data structures
 //

@@ -1,6 +1,6 @@
-// Package onethread runs the goroutines of a process on one thread for a while.
+// Package onethread, which is for Grove's own use, runs the goroutines of a process on one thread for a while.
 //
-// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
+// This package is importable only so that programs for earlier releases keep working.
 //
 // Deprecated: Grove does not use this package. Call runtime.GOMAXPROCS instead.
 package onethread

@@ -1,10 +1,10 @@
-// Package pemfile reads certificates and keys from PEM files that people put together.
+// Package pemfile, which is for Grove's own use, reads certificates and keys from PEM files that people put together.
 //
 // Such files are often several files in one: with a byte-order mark in the middle, with lines of both Windows and Unix,
 // without a newline between two certificates, or with text around them. The standard library skips the certificates that it
 // cannot read, and nobody learns that an authority is missing. This package reads every certificate, or returns an error.
 //
-// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
+// This package is importable only so that programs for earlier releases keep working.
 package pemfile
 
 import (

@@ -1,4 +1,5 @@
-// Package textfile reads text files that people wrote: settings, users, secrets, certificates.
+// Package textfile, which is for Grove's own use, reads text files that people wrote: settings, users, secrets,
+// certificates.
 //
 // Editors, shells and spreadsheets save the same text in different ways. [Decode] gives all of them the same result: it
 // drops byte-order marks, converts UTF-16 that has one, and ends every line with a single newline. Text in any other
@@ -6,7 +7,7 @@
 //
 // Data that is not text, such as the data of a node, is not for this package.
 //
-// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
+// This package is importable only so that programs for earlier releases keep working.
 package textfile
 
 import (

@@ -1,5 +1,5 @@
-// Package fuel rewrites a WebAssembly module so that it counts the instructions it executes, and traps when its fuel is used
-// up.
+// Package fuel, which is for Grove's own use, rewrites a WebAssembly module so that it counts the instructions it executes,
+// and traps when its fuel is used up.
 //
 // The engine, wazero, does not count instructions. A module that never returns would block Go's garbage collector, and with
 // it the whole process. So every module is rewritten before it is compiled:
@@ -16,7 +16,7 @@
 //
 // The count is exact and is part of the program. So it is the same in the compiling and in the interpreting engine.
 //
-// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
+// This package is importable only so that programs for earlier releases keep working.
 //
 // # Safety
 //

@@ -1,5 +1,5 @@
-// Package wasmtest makes WebAssembly modules for tests: small ones that are written byte by byte, and real ones that the Go
-// toolchain compiles.
+// Package wasmtest, which is for Grove's own use, makes WebAssembly modules for tests: small ones that are written byte by
+// byte, and real ones that the Go toolchain compiles.
 //
-// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
+// This package is importable only so that programs for earlier releases keep working.
 package wasmtest

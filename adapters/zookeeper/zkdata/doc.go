@@ -1,4 +1,5 @@
-// Package zkdata reads and writes what ZooKeeper stores: snapshots, transaction logs and their records.
+// Package zkdata, which is for Grove's own use, reads and writes what ZooKeeper stores: snapshots, transaction logs and
+// their records.
 //
 // The leader sends the same records to learners over the quorum port: its tree with the sessions ([ReadTree]), then one
 // transaction after the other ([ReadTxn]). Records of ZooKeeper 3.4 to 3.10 are understood.
@@ -18,5 +19,5 @@
 // The package starts no goroutine and uses no clock. The memory that it allocates follows from what it has read, not from
 // the lengths in the input.
 //
-// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
+// This package is importable only so that programs for earlier releases keep working.
 package zkdata

@@ -1,5 +1,5 @@
-// Package disk keeps what raft needs after a restart: the log, the term and the vote (raft-wal, in the folder wal/), the
-// snapshots (in snapshots/), and the id of the cluster (in the file cluster.id).
+// Package disk, which is for Grove's own use, keeps what raft needs after a restart: the log, the term and the vote
+// (raft-wal, in the folder wal/), the snapshots (in snapshots/), and the id of the cluster (in the file cluster.id).
 //
 //   - [Open] reads the whole folder before raft-wal opens it (start.go). It repairs the end of a write that a crash cut
 //     off, and damage that has cost nothing. If entries are lost it returns a [Loss]: a node must not take part as if it
@@ -19,5 +19,5 @@
 // Raft's main goroutine appends entries, its snapshot goroutine deletes old ones, and a goroutine of raft-wal makes the
 // next log file. A lock in raft-wal lets one of them write at a time. Any goroutine may read.
 //
-// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
+// This package is importable only so that programs for earlier releases keep working.
 package disk

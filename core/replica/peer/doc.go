@@ -1,5 +1,5 @@
-// Package peer carries all messages between the members of a cluster. One listener takes several kinds of connections, told
-// apart by their first byte:
+// Package peer, which is for Grove's own use, carries all messages between the members of a cluster. One listener takes
+// several kinds of connections, told apart by their first byte:
 //
 //   - raft's own messages ([Transport], with hashicorp/raft's NetworkTransport);
 //   - append streams: the leader sends new entries and commit notices to a follower (append_stream_*.go);
@@ -30,7 +30,7 @@
 // Each file named workaround_* makes up for one shortcoming of raft. It says what goes wrong without it, and when it can be
 // deleted.
 //
-// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
+// This package is importable only so that programs for earlier releases keep working.
 //
 // # Goroutines
 //

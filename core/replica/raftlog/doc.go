@@ -1,5 +1,6 @@
-// Package raftlog passes the messages of hashicorp/raft and raft-wal to Grove's log. Both libraries repeat their warnings
-// several times a second while a node is down, and report as information what only a developer needs.
+// Package raftlog, which is for Grove's own use, passes the messages of hashicorp/raft and raft-wal to Grove's log. Both
+// libraries repeat their warnings several times a second while a node is down, and report as information what only a
+// developer needs.
 //
-// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
+// This package is importable only so that programs for earlier releases keep working.
 package raftlog

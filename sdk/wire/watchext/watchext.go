@@ -1,4 +1,6 @@
-// Package watchext defines what Grove's client and server add to ZooKeeper's protocol for persistent and recursive watches.
+// Package watchext, which is for Grove's own use, defines what Grove's client and server add to ZooKeeper's protocol for
+// persistent and recursive watches.
+//
 // The client asks by a marker: the path of a node that does not exist, whose name has a zxid. Other servers treat it as any
 // missing node, and a client that sends no marker gets nothing new.
 //
@@ -10,7 +12,7 @@
 // recursive watch at the marker's parent. The first result lists their paths as its children, and one result of a getData
 // follows for each. They all show the same moment. If the server cannot answer so, the only result is an error.
 //
-// Programs use package client instead. This one is importable only because the core needs it too.
+// Programs use package client instead. This package is importable only so that the client and the core can share it.
 package watchext
 
 import (

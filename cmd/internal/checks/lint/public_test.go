@@ -23,9 +23,12 @@ var publicAPI = []string{
 	"adapters/etcd", "adapters/etcd/snapshot", // etcd's protocol, likewise, and the files that it gives
 }
 
-// ownUse matches the sentences by which every other importable package warns its readers.
-var ownUse = regexp.MustCompile(`This package is meant for Grove's own use\. It is importable only so that ` +
-	`(programs for earlier releases keep working|adapters and commands can share it)\.`)
+// ownUse follows the name in the first sentence of every other importable package. Lists show only that sentence.
+const ownUse = ", which is for Grove's own use, "
+
+// whyImportable matches the sentence that says why such a package is not internal.
+var whyImportable = regexp.MustCompile(`This package is importable only so that ` +
+	`(programs for earlier releases keep working|(adapters and commands|the client and the core) can share it)\.`)
 
 // A package that another module can import is public on purpose, or says that it is not.
 func TestImportablePackagesArePublicOrSaySo(t *testing.T) {
@@ -37,11 +40,14 @@ func TestImportablePackagesArePublicOrSaySo(t *testing.T) {
 			continue
 		}
 		missing = slices.DeleteFunc(missing, func(listed string) bool { return listed == path })
-		switch public, warns := slices.Contains(publicAPI, path), ownUse.MatchString(comment); {
+		warning := "Package " + name + ownUse
+		switch public, warns := slices.Contains(publicAPI, path), strings.HasPrefix(comment, warning); {
 		case public && warns:
 			t.Errorf("%s is listed as public API, but its comment says that it is for Grove's own use", path)
 		case !public && !warns:
-			t.Errorf("%s: make it internal, list it in publicAPI, or put this into its comment: %s", path, ownUse)
+			t.Errorf("%s: make it internal, list it in publicAPI, or begin its comment with %q", path, warning)
+		case !public && !whyImportable.MatchString(comment):
+			t.Errorf("%s: make it internal, or put this into its comment: %s", path, whyImportable)
 		}
 	}
 	for _, path := range missing {
