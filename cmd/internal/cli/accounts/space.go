@@ -90,7 +90,7 @@ func addSpace(ctx context.Context, out *cli.Output, c *client.Client, request ac
 			return fmt.Errorf("the space exists now, but 'grove user grant %s %s' has failed: %w", owner, role, err)
 		}
 	}
-	warnOfNodes(ctx, out, c, reply.Spaces[0])
+	warnOfNodes(ctx, out, c, reply.Spaces[0], !strings.Contains(reply.Warning, "the ACL of "))
 	warnIfOver(out, reply.Spaces[0])
 	if out.JSON {
 		return out.PrintJSON(reply.Spaces[0])
