@@ -222,6 +222,7 @@ func (d *dialer) prime(c *conn) *conn {
 			c.prime(wire.XidAuth, &sdk.Op{Kind: sdk.OpAuth, Scheme: a.Scheme, Data: a.Secret})
 		}
 	}
+	d.memory.watches.expectReplay()
 	batches := d.memory.continuity.beginRestore(d.memory.watches.batches(d.memory.zxid.Load()))
 	c.restoring = len(batches) // before the first of them is sent
 	for _, w := range batches {

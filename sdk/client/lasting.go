@@ -47,7 +47,22 @@ type LastingWatch struct {
 // what it was told shortly before.
 type told struct {
 	zxid   int64
-	events map[sdk.Event]bool
+	events map[sdk.Event]tally
+}
+
+// tally counts one event of a transaction. A multi can create and delete a node several times.
+type tally struct {
+	times   int  // that the watch has got it
+	repeats int  // of those, that the present connection may still replay
+	undone  bool // a delete has followed this create, or a create this delete
+}
+
+// expectReplay notes that a new connection may send all these events again.
+func (t *told) expectReplay() {
+	for e, count := range t.events {
+		count.repeats = count.times
+		t.events[e] = count
+	}
 }
 
 // again reports whether the watch was told of an event before. Events of Apache ZooKeeper before version 3.9 have no
@@ -56,20 +71,35 @@ func (t *told) again(e sdk.Event) bool {
 	if e.Zxid <= 0 || e.Kind == EventLost {
 		return false
 	}
-	if e.Zxid < t.zxid || t.events[e] {
+	count, known := t.events[e]
+	switch {
+	case count.repeats > 0:
+		count.repeats--
+		t.events[e] = count
 		return true
+	case e.Zxid < t.zxid, known && !count.undone:
+		return true
+	case e.Zxid > t.zxid:
+		t.zxid, t.events = e.Zxid, make(map[sdk.Event]tally, 1)
 	}
-	if e.Zxid > t.zxid {
-		t.zxid, t.events = e.Zxid, make(map[sdk.Event]bool, 1)
-	}
-	t.events[e] = true
-	switch e.Kind { // a multi can create and delete a node several times, and the last of these events must come
+	t.events[e] = tally{times: count.times + 1}
+	switch e.Kind {
 	case sdk.EventCreated:
-		delete(t.events, sdk.Event{Kind: sdk.EventDeleted, Path: e.Path, Zxid: e.Zxid})
+		t.undo(sdk.EventDeleted, e.Path)
 	case sdk.EventDeleted:
-		delete(t.events, sdk.Event{Kind: sdk.EventCreated, Path: e.Path, Zxid: e.Zxid})
+		t.undo(sdk.EventCreated, e.Path)
 	}
 	return false
+}
+
+// undo lets an event of the transaction come once more.
+func (t *told) undo(kind sdk.EventKind, path string) {
+	e := sdk.Event{Kind: kind, Path: path, Zxid: t.zxid}
+	count, known := t.events[e]
+	if known {
+		count.undone = true
+		t.events[e] = count
+	}
 }
 
 // since is a time up to which all events had arrived and been taken, when the first of those came that are in the queue.
@@ -233,6 +263,17 @@ func (t *watchTable) loseBelow(e sdk.Event, upTo time.Time) {
 		}
 		for _, w := range list {
 			w.tell(sdk.Event{Kind: EventLost, Path: key.path, Zxid: e.Zxid}, upTo)
+		}
+	}
+}
+
+// expectReplay prepares the lasting watches for the events that a new connection sends again.
+func (t *watchTable) expectReplay() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, list := range t.stay {
+		for _, w := range list {
+			w.latest.expectReplay()
 		}
 	}
 }

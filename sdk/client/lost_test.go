@@ -143,6 +143,21 @@ func TestWatcherGetsTheLastCreateOfAMulti(t *testing.T) {
 	})
 }
 
+// No reply follows the events, so the client cannot know that it has them all, and the server replays the multi.
+func TestWatcherGetsTheReplacementOfANodeOnce(t *testing.T) {
+	withOutages(t, func(o *outages) {
+		o.write(putOp("/a", ""))
+		w := o.watch("/a")
+		o.write(dropOp("/a"), putOp("/a", ""))
+		wait(100 * time.Millisecond)
+		o.away(func() {})
+		events := o.events(w)
+		if len(events) != 3 || events[2].Kind != client.EventReconnected {
+			o.Errorf("the events are %v", events)
+		}
+	})
+}
+
 // Long paths make the client set its watches again in several requests. The events of an inner watch can then come first.
 func TestCacheBesideManyWatches(t *testing.T) {
 	withOutages(t, func(o *outages) {
