@@ -19,8 +19,8 @@
 // wraps [client.ErrUnknownOutcome].
 //
 // A program can defer a clean-up with a context that may end. [Hold.Release] then works in the background. [Job.Done],
-// [Barrier.Lift] and [Publisher.Withdraw] try for up to 5 s if the client is connected, unless the context has ended
-// because a hold was lost or released.
+// [Barrier.Lift] and [Publisher.Withdraw] try for up to 5 s if the client is connected, but not after the end of a hold
+// from which the context comes.
 //
 // A recipe without an ACL gives its nodes that of their parent. Missing parents get the ACL of the recipe, or else that of
 // the node above. In these, a client that may create and read may also write and delete. The server hides the entries of

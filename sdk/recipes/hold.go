@@ -183,12 +183,19 @@ func (h *Hold) during(ctx context.Context, work func(ctx context.Context, token 
 const releaseTime = 5 * time.Second
 
 // forCleanUp returns the context for a call that programs defer. If ctx has already ended and the client is connected, the
-// call gets releaseTime. It gets none if ctx has ended with a hold, because the next holder is in charge then.
+// call gets releaseTime. If ctx comes from a hold, that time ends with the hold, because the next holder is in charge then.
 func forCleanUp(ctx context.Context, c *client.Client) (context.Context, context.CancelFunc) {
 	cause := context.Cause(ctx)
 	state, _ := c.State()
 	if cause == nil || errors.Is(cause, ErrLost) || errors.Is(cause, ErrReleased) || state != client.StateConnected {
 		return ctx, func() {}
 	}
-	return context.WithTimeout(context.WithoutCancel(ctx), releaseTime)
+	hold := HoldOf(ctx)
+	if hold == nil {
+		return context.WithTimeout(context.WithoutCancel(ctx), releaseTime)
+	}
+	if hold.Check() != nil { // ctx has only the cause that came first
+		return ctx, func() {}
+	}
+	return context.WithTimeout(hold.ctx, releaseTime)
 }

@@ -136,3 +136,28 @@ func TestCleanUpsWithAnEndedContext(t *testing.T) {
 		}
 	})
 }
+
+// The leader's work runs out of time first, so the cause of its context says nothing of the later loss.
+func TestCleanUpOfALeaderEndsWithItsLeadership(t *testing.T) {
+	live(t, func(t *testing.T, s *clienttest.Server) {
+		c, next := open(t, s, "a"), open(t, s, "b")
+		own, others := recipes.Barrier{Client: c, Path: "/b"}, recipes.Barrier{Client: next, Path: "/b"}
+		leader := got(asLeader(t.Context(), c, "/l"))(t)
+		work, cancel := context.WithTimeout(leader.Context(), time.Second)
+		defer cancel()
+		must(t, own.Set(work))
+		<-work.Done()
+		must(t, own.Lift(work))
+		requireGone(t, c, "/b")
+
+		must(t, next.Delete(t.Context(), leader.Node(), sdk.AnyVersion))
+		<-leader.Context().Done()
+		must(t, others.Set(t.Context()))
+		err := own.Lift(work)
+		_, set, readErr := next.Exists(t.Context(), "/b")
+		must(t, readErr)
+		if !set || !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("the next leader's barrier is set: %v; the former leader's Lift returns %v", set, err)
+		}
+	})
+}
