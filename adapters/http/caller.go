@@ -53,7 +53,7 @@ func (c *caller) run(host sdk.Host, require sdk.Requirement) {
 		case event := <-c.session.Events():
 			c.waiters.wake(event.Path)
 		case <-c.entry.Context().Done():
-			c.end()
+			closeSession(c.session)
 			return
 		}
 	}
@@ -75,7 +75,8 @@ func (c *caller) start(host sdk.Host, client sdk.Client, require sdk.Requirement
 	if err != nil {
 		return err
 	}
-	session, err := callAs(ctx, host, &p, &who, func() (sdk.Session, error) {
+	discard := func(s sdk.Session) error { closeSession(sdk.NewCaller(s)); return nil }
+	session, err := callAs(ctx, host, &p, &who, discard, func() (sdk.Session, error) {
 		return host.Open(ctx, sdk.Login{Timeout: sessionTimeout, Identities: who, Client: client, Require: require, AnyKeyUser: true})
 	})
 	if errors.Is(err, sdk.CodeQuotaExceeded) { // the text names the user and its limit
@@ -91,16 +92,16 @@ func (c *caller) start(host sdk.Host, client sdk.Client, require sdk.Requirement
 		c.proved = slices.Concat(who, m.Result.Who)
 	}
 	if err != nil {
-		c.end()
+		closeSession(c.session)
 	}
 	return err
 }
 
-// end closes the session. If the host does not answer, the session expires.
-func (c *caller) end() {
+// closeSession closes a session. If the host does not answer, the session expires.
+func closeSession(session *sdk.Caller) {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
-	_ = c.session.Close(ctx)
+	_ = session.Close(ctx)
 }
 
 // do carries out an operation and waits for the reply. errNotSent says that the operation had no effect.

@@ -16,17 +16,13 @@ type loginChecker interface {
 
 // withLocalCredential checks the password of a user of Config.Login again, and returns who with a new local credential in
 // place of any old one. The host then ends or refuses all that has this credential when a reload or a new account revokes
-// the user. For other callers it returns who.
+// the user. For other callers, and for a host that is no loginChecker, it returns who.
 func (p *proof) withLocalCredential(ctx context.Context, host sdk.Host, who []sdk.Identity) ([]sdk.Identity, error) {
-	if p.fileUser == nil {
+	checker, ok := sdk.Capability[loginChecker](host)
+	if p.fileUser == nil || !ok {
 		return who, nil
 	}
-	var proved []sdk.Identity
-	if checker, ok := sdk.Capability[loginChecker](host); ok {
-		proved = checker.CheckLogin(func() []sdk.Identity { return p.fileUser(ctx) })
-	} else {
-		proved = p.fileUser(ctx)
-	}
+	proved := checker.CheckLogin(func() []sdk.Identity { return p.fileUser(ctx) })
 	if len(proved) == 0 {
 		return nil, sdk.ErrRevoked
 	}
@@ -40,15 +36,26 @@ func isLocalCredential(id sdk.Identity) bool {
 
 // callAs calls f, which uses the identities in who. If a reload has revoked those of a user of Config.Login but has
 // left its password, callAs renews them and calls f again.
-func callAs[T any](ctx context.Context, host sdk.Host, p *proof, who *[]sdk.Identity, f func() (T, error)) (T, error) {
+//
+// A host that is no loginChecker ends only what is open at a reload. There callAs checks the password after f, and passes
+// the result to discard if the login has ended.
+func callAs[T any](ctx context.Context, host sdk.Host, p *proof, who *[]sdk.Identity, discard func(T) error, f func() (T, error)) (none T, _ error) {
 	result, err := f()
-	if p.fileUser == nil || !errors.Is(err, sdk.ErrRevoked) {
+	if p.fileUser == nil {
 		return result, err
 	}
-	renewed, err := p.withLocalCredential(ctx, host, *who)
-	if err != nil {
-		return result, err
+	if errors.Is(err, sdk.ErrRevoked) {
+		renewed, refusal := p.withLocalCredential(ctx, host, *who)
+		if refusal != nil {
+			return none, refusal
+		}
+		*who = renewed
+		result, err = f()
 	}
-	*who = renewed
-	return f()
+	_, checked := sdk.Capability[loginChecker](host)
+	if err == nil && !checked && len(p.fileUser(ctx)) == 0 {
+		_ = discard(result) // the ended login is the cause
+		return none, sdk.ErrRevoked
+	}
+	return result, err
 }

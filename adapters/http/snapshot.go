@@ -35,7 +35,7 @@ func (h watches) getSnapshot(c *call, path string) (any, error) {
 	}
 	ctx, leave := c.lasting()
 	defer leave()
-	snapshot, err := callAs(ctx, h.host, &c.proof, &proved, func() (sdk.Snapshot, error) {
+	snapshot, err := callAs(ctx, h.host, &c.proof, &proved, sdk.Snapshot.Close, func() (sdk.Snapshot, error) {
 		return sdk.Complete(h.host).SnapshotAs(ctx, proved, path)
 	})
 	if errors.Is(err, sdk.ErrRevoked) || errors.Is(err, sdk.CodeUnimplemented) {

@@ -21,7 +21,7 @@ func viewOf(c *call) (v view, err error) {
 	var rights sdk.Rights
 	err = c.as(func(s *caller) (err error) {
 		host, who := c.callers.host, s.proved
-		rights, err = callAs(c.ctx, host, &c.proof, &who, func() (sdk.Rights, error) {
+		rights, err = callAs(c.ctx, host, &c.proof, &who, func(sdk.Rights) error { return nil }, func() (sdk.Rights, error) {
 			return sdk.Complete(host).AwaitRights(c.ctx, who, 0)
 		})
 		if errors.Is(err, sdk.CodeUnimplemented) {

@@ -126,15 +126,15 @@ func (h watches) newest(c *call) (zxid int64, proved []sdk.Identity, err error) 
 }
 
 // open returns the feed of the caller.
-func (w *watching) open() (feed sdk.Feed, err error) {
-	feed, err = callAs(w.ctx, w.host, &w.call.proof, &w.proved, func() (sdk.Feed, error) {
-		return sdk.Complete(w.host).FollowAs(w.ctx, w.proved, w.want)
+func (w *watching) open() (sdk.Feed, error) {
+	return callAs(w.ctx, w.host, &w.call.proof, &w.proved, sdk.Feed.Close, func() (sdk.Feed, error) {
+		feed, err := sdk.Complete(w.host).FollowAs(w.ctx, w.proved, w.want)
+		w.filtered = !errors.Is(err, sdk.CodeUnimplemented)
+		if !w.filtered {
+			return w.host.Follow(w.ctx, w.want)
+		}
+		return feed, err
 	})
-	w.filtered = !errors.Is(err, sdk.CodeUnimplemented)
-	if !w.filtered {
-		feed, err = w.host.Follow(w.ctx, w.want)
-	}
-	return feed, err
 }
 
 // run sends where the events begin, and then the events.
