@@ -37,8 +37,12 @@ type run struct {
 // Name implements sdk.Frontend.
 func (b *builtin) Name() string { return b.name }
 
-// Serve implements sdk.Frontend. It returns a panic of the frontend's Serve as an error.
+// Serve implements sdk.Frontend. It returns a panic of the frontend's Serve as an error. However the frontend ends,
+// Serve cancels its context and closes its sessions, whose pings would otherwise keep its locks from the next one.
 func (b *builtin) Serve(ctx context.Context, host sdk.Host) (err error) {
+	defer b.traffic.closeSessions()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	defer func() {
 		if cause := recover(); cause != nil {
 			b.log.Error("a frontend has crashed", "panic", cause, "stack", string(debug.Stack()))

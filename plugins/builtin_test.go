@@ -83,3 +83,43 @@ func TestABuiltinFrontendIsSupervisedLikeAProcess(t *testing.T) {
 		expect(err, `<nil>: running at "third", life 4: plugin inner: panic: a bug`)
 	})
 }
+
+// lockTaker creates an ephemeral node, reports the result, and panics.
+type lockTaker struct {
+	report func(context.Context, error)
+}
+
+func (lockTaker) Name() string { return "taker" }
+
+func (f lockTaker) Serve(ctx context.Context, host sdk.Host) error {
+	session, err := host.Open(ctx, sdk.Login{Timeout: 5 * time.Second})
+	if err != nil {
+		return err
+	}
+	_, err = sdk.NewCaller(session).Do(ctx, sdk.Op{Kind: sdk.OpCreate, Path: "/lock", Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()})
+	f.report(ctx, err)
+	panic("a bug")
+}
+
+func TestACrashedBuiltinFrontendLosesItsContextAndItsLock(t *testing.T) {
+	withTeam(t, func(t *testing.T, r *team) {
+		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+		defer stop()
+		var last context.Context
+		holders := 0
+		taker := lockTaker{func(life context.Context, err error) {
+			if last != nil && last.Err() == nil {
+				t.Error("the context of the crashed frontend has not ended")
+			}
+			last = life
+			if err == nil {
+				holders++
+			}
+		}}
+		spec := Spec{Name: "taker", Grant: grant(t, "write"), Builtin: func(*slog.Logger) sdk.Frontend { return taker }}
+		err := New(quiet, nil).Run(ctx, r.node, []Spec{spec})
+		if err != nil || holders < 2 {
+			t.Errorf("%d frontends have had the lock, and Run returns %v", holders, err)
+		}
+	})
+}

@@ -3,6 +3,7 @@ package plugins
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -94,18 +95,20 @@ func (l *limited) open(ctx context.Context, login sdk.Login, mustLogIn bool) (sd
 			return l.grant.op(op)
 		}
 	}
-	granted := l.limit(session, check)
-	granted.slot = slot
+	granted := l.limit(session, check, slot)
 	if l.explains {
 		return &explainingSession{limitedSession: granted, grant: l.grant, refusals: map[uint64]*sdk.Refusal{}}, nil
 	}
 	return granted, nil
 }
 
-func (l *limited) limit(session sdk.Session, check func(*sdk.Op) sdk.Code) *limitedSession {
-	return &limitedSession{
+func (l *limited) limit(session sdk.Session, check func(*sdk.Op) sdk.Code, slot *slot) *limitedSession {
+	granted := &limitedSession{
 		Session: session, check: check, logins: l.logins, strangers: l.strangers, traffic: l.traffic, closed: count(&l.traffic.sessions),
+		slot: slot,
 	}
+	l.traffic.connected.Store(granted, nil)
+	return granted
 }
 
 // identitiesOf returns those of a session's client, if the session tells them.
@@ -294,6 +297,7 @@ type limitedSession struct {
 
 // Close implements sdk.Session.
 func (s *limitedSession) Close() error {
+	s.traffic.connected.Delete(s)
 	s.closed()
 	s.slot.release()
 	return s.Session.Close()
@@ -302,6 +306,9 @@ func (s *limitedSession) Close() error {
 // Next implements sdk.Session. The plugin may use the identities in the reply to an OpAuth like those of LogIn.
 func (s *limitedSession) Next(ctx context.Context, dst []sdk.Message) (int, error) {
 	n, err := s.Session.Next(ctx, dst)
+	if errors.Is(err, sdk.ErrSessionClosed) {
+		s.traffic.connected.Delete(s)
+	}
 	s.traffic.messages.Add(int64(n))
 	for i := range dst[:n] {
 		switch m := &dst[i]; {

@@ -216,7 +216,7 @@ func TestReloadBeforeTheReplyOfOpAuthEndsTheLogin(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer inner.Close()
-		session, replies := host.limit(lateReply{inner, r.node}, host.grant.op), make([]sdk.Message, 1)
+		session, replies := host.limit(lateReply{inner, r.node}, host.grant.op, nil), make([]sdk.Message, 1)
 		if err := session.Submit(t.Context(), 1, &auth); err != nil {
 			t.Fatal(err)
 		}

@@ -22,7 +22,7 @@ func (l *limited) openOwn(ctx context.Context, login sdk.Login, id sdk.Identity)
 	if err != nil {
 		return nil, err
 	}
-	return l.limit(session, func(op *sdk.Op) sdk.Code { return granted(op.Who == sdk.Identity{} && ownOp(id.ID, op)) }), nil
+	return l.limit(session, func(op *sdk.Op) sdk.Code { return granted(op.Who == sdk.Identity{} && ownOp(id.ID, op)) }, nil), nil
 }
 
 // ownOp reports whether a frontend's own session may send an operation. It may use its subtree, and prepare the way to it.

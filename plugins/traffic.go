@@ -15,6 +15,14 @@ type traffic struct {
 	sessions, snapshots                atomic.Int64 // open
 	operations, messages, transactions atomic.Int64
 	feeds                              sync.Map // has each open *limitedFeed as a key
+	connected                          sync.Map // has each *limitedSession as a key until it is closed or has ended
+}
+
+// closeSessions closes the sessions that a frontend has left. They expire unless their clients resume them.
+func (t *traffic) closeSessions() {
+	for session := range t.connected.Range {
+		_ = session.(*limitedSession).Close() // the frontend has ended
+	}
 }
 
 func (t *traffic) usage() plugin.Usage {
