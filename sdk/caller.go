@@ -159,13 +159,22 @@ func (c *Caller) submit(ctx context.Context, ops []Op) (k *call, sent int, err e
 	k = c.expect(len(ops))
 	for i := range ops {
 		c.unanswered.Add(1)
-		if err := c.session.Submit(ctx, k.first+uint64(i), &ops[i]); err != nil {
+		if err := c.send(ctx, k.first+uint64(i), &ops[i]); err != nil {
 			c.unanswered.Add(-1)
 			c.abandon(k, i, len(ops))
 			return k, i, err
 		}
 	}
 	return k, len(ops), nil
+}
+
+// send submits an operation, unless it is a write whose context has ended. The session may still end, because a frontend
+// that stops often has no other context.
+func (c *Caller) send(ctx context.Context, cookie uint64, op *Op) error {
+	if op.Kind.Writes() && op.Kind != OpCloseSession && ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return c.session.Submit(ctx, cookie, op)
 }
 
 // expect gives the next n cookies to a new call. The caller has the turn.

@@ -87,7 +87,7 @@ func LinkedLogin(ctx context.Context, host Host, link Identity) ([]Identity, err
 
 // Rights are the most that roles and the limit of a token allow a client. ACLs may allow less.
 type Rights struct {
-	Version  uint64        // is never 0, and changes with Subtrees, Keys and Admin
+	Version  uint64        // is never 0, and changes with Subtrees, Keys, Admin and SpaceRemoved
 	Subtrees []SubtreePerm // in the order of their paths; the first is "/"
 	Keys     []KeyPerm     // what the client may do besides; in the order of their roots and keys, and none overlap
 	Admin    bool          // no ACL allows less, as the client or the account of its limited token is an administrator

@@ -12,9 +12,7 @@ import (
 // submitWrite has the validators judge a write, and proposes it as soon as the log has room. When the log has committed it,
 // Apply answers it through Applied.
 func (s *Served) submitWrite(ctx context.Context, cookie uint64, op *sdk.Op) error {
-	if abandoned(ctx, op) {
-		return ctx.Err()
-	}
+	onlyTries := ctx.Err() != nil // with an ended context, a frontend submits what need not wait
 	op = txn.WithoutStrayModes(op)
 	s.turns.letCatchUp()
 	s.mu.Lock()
@@ -41,7 +39,7 @@ func (s *Served) submitWrite(ctx context.Context, cookie uint64, op *sdk.Op) err
 		s.submitHeld.Store(false)
 	}
 	for {
-		if verdict.Refusal == nil && abandoned(ctx, op) { // while it has waited, or was judged
+		if verdict.Refusal == nil && !onlyTries && abandoned(ctx, op) { // while it has waited, or was judged
 			return ctx.Err()
 		}
 		room, err := s.enter(&write, aside || verdict.Early, &verdict, op, &held)

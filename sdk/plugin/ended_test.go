@@ -10,7 +10,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
-func TestASessionTakesNoWriteWhoseContextHasEnded(t *testing.T) {
+func TestACallerSendsNoWriteWhoseContextHasEnded(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		near := clienttest.Start(t).Host()
 		far, _ := connect(t, near)
@@ -22,7 +22,7 @@ func TestASessionTakesNoWriteWhoseContextHasEnded(t *testing.T) {
 				t.Fatal(err)
 			}
 			caller := sdk.NewCaller(session)
-			for range 30 { // the Caller itself notices the end only half of the time
+			for range 30 { // a select alone notices the end only half of the time
 				_, err = caller.Do(ended, sdk.Op{Kind: sdk.OpCreate, Path: "/late", ACL: sdk.OpenACL()})
 				if !errors.Is(err, sdk.ErrNotSent) || !errors.Is(err, context.Canceled) {
 					t.Errorf("%T: the write may have been sent: %v", host, err)

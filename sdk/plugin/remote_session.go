@@ -38,9 +38,6 @@ func (s *session) Submit(ctx context.Context, cookie uint64, o *sdk.Op) error {
 	if err := s.call.up.wait(ctx); err != nil {
 		return err
 	}
-	if ctx.Err() != nil && o.Kind.Writes() && o.Kind != sdk.OpCloseSession { // the core has this rule, but does not see ctx
-		return ctx.Err()
-	}
 	s.call.up.take(len(encoded))
 	if err := s.remote.link.send(ctx, encoded); err != nil {
 		s.call.up.give(len(encoded))
