@@ -36,7 +36,11 @@ func TestLargeRepliesWaitForMemory(t *testing.T) {
 			if code != "" {
 				t.Errorf("%s: ben needs little, and gets %v", subject, reply)
 			}
-			for _, want := range []string{"a reply to the user ann needs", large} {
+			first := "a reply to the user ann needs"
+			if subject == snapshotSubject { // its first page ends before the large node
+				first = "next:" + snapshotSubject
+			}
+			for _, want := range []string{first, large} {
 				reply, _ := ask(t, ann, subject, body)
 				if text := fmt.Sprint(reply); !strings.Contains(text, want) {
 					t.Errorf("%s: %.200q lacks %.40q", subject, text, want)

@@ -37,7 +37,7 @@ type Connection struct {
 	stderr    io.Writer
 	onWarning func(sdk.Warning) // see client.Config
 
-	unanswered atomic.Bool // a write of the command has got no answer
+	unanswered *atomic.Bool // a write of the command has got no answer; copies of the Connection share it
 }
 
 // ClientConfig returns the configuration of a client. It reads the files with certificates and passwords. The client reads
