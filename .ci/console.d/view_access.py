@@ -292,7 +292,8 @@ def shows_part_of_space(page: Page, api: Api) -> None:
     page.sees("#tree", "payroll")
     api.send("PATCH", "users?name=bob", {"remove_roles": ["admin"]})
     page.lacks(".row[title='/shop/payroll']")
-    assert page.text("#login") == "bob" and not page.count("dialog")
+    wait(lambda: page.text("#login") == "bob", "the header no longer calls bob a superuser")
+    assert not page.count("dialog")
 
 
 def asks_again(page: Page, api: Api) -> None:
