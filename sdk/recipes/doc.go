@@ -12,7 +12,7 @@
 //   - The node of a lost hold stays until Release, or until the session ends. So the program can finish its work first.
 //
 // Each ephemeral node belongs to one hold, also when goroutines share a client. A lost reply, an outage or an ended context
-// does not make a second node, and leaves none behind: the delete goes on in the background until a server confirms it. A
+// does not make a second node, and leaves none behind: the delete continues in the background until a server confirms it. A
 // program that wants to continue after its session has expired uses the recipes inside [client.Run].
 //
 // After a lost reply a recipe reads what has happened. If later writes hide that, it does not write again, and its error

@@ -63,7 +63,7 @@ func (h *Hold) Check() error {
 }
 
 // Release ends the context and gives back what is held. If ctx has ended or ends before a server has confirmed it, or if the
-// server refuses, Release returns that error and goes on in the background while the session lives. A second call does not
+// server refuses, Release returns that error and continues in the background while the session lives. A second call does not
 // touch what a later hold has got.
 func (h *Hold) Release(ctx context.Context) error {
 	h.end(ErrReleased)

@@ -47,7 +47,7 @@ type finding struct {
 	there   bool
 	data    []byte
 	created bool // the node is newer than the start of the write
-	touched bool // somebody may have written, created or deleted the node since then
+	touched bool // another client may have written, created or deleted the node since then
 }
 
 // wasDeleted reports whether the node that the write meant is gone.

@@ -84,7 +84,7 @@ func (o *owner) free() {
 	}
 }
 
-// release deletes the nodes. After an error, also that of ctx, it goes on in the background.
+// release deletes the nodes. After an error, also that of ctx, it continues in the background.
 func (o *owner) release(ctx context.Context) error {
 	o.releasing.Store(true)
 	err := o.remove(ctx)

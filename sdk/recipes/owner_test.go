@@ -72,7 +72,7 @@ func TestOnlyTheHolderPassesItsFence(t *testing.T) {
 func TestReleaseOutlastsItsContextAndARefusal(t *testing.T) {
 	eachHold(t, func(t *testing.T, c *client.Client, acquire func() *recipes.Hold) {
 		hold := acquire()
-		_ = hold.Release(hold.Context()) // goes on in the background
+		_ = hold.Release(hold.Context()) // continues in the background
 		wait(moment)
 		requireGone(t, c, hold.Node())
 

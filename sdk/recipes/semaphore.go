@@ -71,7 +71,7 @@ func (s *Semaphore) enter(ctx context.Context, wait bool) (hold *Hold, err error
 		return nil
 	})
 	if hold != nil {
-		return hold, nil // a failed release of the lock goes on in the background
+		return hold, nil // a failed release of the lock continues in the background
 	}
 	if lost := turn.Check(); errors.Is(lost, ErrLost) && errors.Is(err, context.Canceled) {
 		err = fmt.Errorf("%w: %w", lost, err)
