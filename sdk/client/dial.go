@@ -88,6 +88,9 @@ func (d *dialer) round(ctx context.Context) (c *conn, deaf bool, last error) {
 	deaf = true
 	busy := false
 	for range d.config.Servers {
+		if last != nil && isOver(ctx) { // the next server would fail at once, and its error would hide the cause
+			break
+		}
 		server := d.config.Servers[d.next]
 		d.next = (d.next + 1) % len(d.config.Servers)
 		nc, err := d.dial(ctx, server)

@@ -71,6 +71,9 @@ func readMulti(ctx context.Context, env *cli.Env, name string) (*http.Multi, err
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
+	if len(multi.Op().Ops) == 0 {
+		return nil, fmt.Errorf("%s: the list ops is missing or empty", name)
+	}
 	return multi, nil
 }
 

@@ -68,7 +68,8 @@ func TestInputOfMulti(t *testing.T) {
 			"":          "not a whole JSON object",
 			text + text: "not JSON",
 			`{"ops": [{"op": "set", "path": "/a", "verison": 1}]}`: `"ops[0].verison" is not known`,
-			`{"ops": [{"op": "move", "path": "/a"}]}`:              `"move" is none of`,
+			`{}`: "the list ops is missing or empty",
+			`{"ops": [{"op": "move", "path": "/a"}]}`: `"move" is none of`,
 		} {
 			run("multi -", input, cli.ExitFailed, cause)
 		}
