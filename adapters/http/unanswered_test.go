@@ -13,8 +13,8 @@ import (
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
-// lossyHost has sessions that drop requests about accounts and about /lost, and hold a create of /held until its
-// context ends.
+// lossyHost has sessions that drop requests about accounts and about /lost. A write of /held or /late waits, as for
+// room in the log, unless its context ends first.
 type lossyHost struct{ *core.Node }
 
 type lossySession struct{ sdk.Session }
@@ -28,8 +28,13 @@ func (s lossySession) Submit(ctx context.Context, cookie uint64, op *sdk.Op) err
 	if op.Path == "/lost" || op.Kind == sdk.OpReconfig {
 		return nil
 	}
-	if op.Path == "/held" && op.Kind.Writes() {
-		<-ctx.Done()
+	wait := map[string]time.Duration{"/held": time.Hour, "/late": 1500 * time.Millisecond}[op.Path]
+	if wait > 0 && op.Kind.Writes() {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(wait):
+		}
 	}
 	return s.Session.Submit(ctx, cookie, op)
 }
@@ -64,7 +69,7 @@ func TestNoWriteBeginsAfterItsClientHasGone(t *testing.T) {
 		a := serve(t, lossyHost{open(t, core.Config{})}, http.Config{})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		request, err := nethttp.NewRequestWithContext(ctx, "PUT", a.url+"/v1/data?path=/held&create=true", strings.NewReader("x"))
+		request, err := nethttp.NewRequestWithContext(ctx, "PUT", a.url+"/v1/data?path=/late&create=true", strings.NewReader("x"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -73,7 +78,7 @@ func TestNoWriteBeginsAfterItsClientHasGone(t *testing.T) {
 			response.Body.Close()
 			t.Fatal("the write was not held:", response.Status)
 		}
-		time.Sleep(time.Second)
-		a.fails("GET", "/v1/node?path=/held", "", 404, "NoNode")
+		time.Sleep(5 * time.Second)
+		a.fails("GET", "/v1/node?path=/late", "", 404, "NoNode")
 	})
 }
