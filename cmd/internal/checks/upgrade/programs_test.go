@@ -98,7 +98,7 @@ func TestValidators(t *testing.T) {
 func testValidators(t *testing.T, today *version, source, tests string) {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "guest.test")
-	run(t, today.source, "go", "test", "-c", "-o", program, "./sdk/guest")
+	run(t, today.source, "go", "test", "-c", "-tags", "slow", "-o", program, "./sdk/guest")
 	out := run(t, filepath.Join(source, "sdk", "guest"), "env", "GROVE_GUESTS=require", program, "-test.v", "-test.run", tests)
 	for _, language := range []string{"go", "rust", "assemblyscript", "c"} {
 		if !strings.Contains(out, "--- PASS: TestVectors/"+language+" ") {
@@ -135,9 +135,9 @@ func TestSources(t *testing.T) {
 	run(t, dir, "cp", filepath.Join(source, "go.mod"), filepath.Join(source, "go.sum"), ".")
 	run(t, dir, "go", "mod", "edit", "-module", programs, "-require", grove+"@v0.0.0", "-replace", grove+"="+source)
 	run(t, dir, "sh", "-c", "grep -rl "+grove+"/examples/ --include=*.go . | xargs sed -i s#"+grove+"/examples/#"+programs+"/examples/#")
-	run(t, dir, "go", "vet", "./...")
+	run(t, dir, "go", "vet", "-tags", "slow", "./...")
 	run(t, dir, "redis-cli", "--version") // without it, an example leaves out a test
-	run(t, dir, "go", "test", "./...")
+	run(t, dir, "go", "test", "-tags", "slow", "./...")
 	testValidators(t, today, dir, "^TestVectors$")
 	conform(t, today, `{"listen": "127.0.0.1:0"}`, python(t, dir))
 }
