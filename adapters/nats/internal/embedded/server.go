@@ -15,6 +15,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/testhook"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -30,6 +31,8 @@ const (
 	syncInterval     = 5 * time.Second
 	startTimeout     = 10 * time.Second
 	loginTimeout     = 10 * time.Second // for a client's TLS handshake, and then for its login; a busy machine can exceed the default of 2 s
+	requestsTimeout  = 2 * time.Second  // see awaitRequests
+	requestsInterval = 5 * time.Millisecond
 )
 
 // MinPingInterval keeps the first ping out of a client's login, where nats.go would take it for an error.
@@ -215,16 +218,31 @@ func (s *Server) Dir() string { return s.dir }
 
 // Stop shuts the server down and unlocks its folder. When it returns, all stored messages are on disk.
 func (s *Server) Stop() {
-	if s.stopWatching(); s.accounts != nil {
+	s.stopWatching()
+	if s.accounts != nil {
 		s.accounts.Close()
 	}
 	for _, account := range s.streamAccounts.All() {
 		account.JetStream.Conn().Close()
 	}
+	s.awaitRequests()
 	s.Shutdown()
 	s.WaitForShutdown()
 	s.diversion.close()
 	_ = s.lock.Close()
+}
+
+// awaitRequests waits until JetStream has carried out the requests that it has taken, or for requestsTimeout. Shutdown misses
+// a stream or a consumer that is being created, whose goroutines and open files would then stay in this process.
+func (s *Server) awaitRequests() {
+	ctx, cancel := context.WithTimeout(context.Background(), requestsTimeout)
+	defer cancel()
+	for {
+		state, err := s.Jsz(nil)
+		if err != nil || state.API.Inflight == 0 || !sleep.For(ctx, requestsInterval) {
+			return
+		}
+	}
 }
 
 // maxCatchUp is how many bytes may be on their way to copies that catch up. The default of 64 MiB is all the memory

@@ -2,6 +2,7 @@ package restore
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -89,5 +90,27 @@ func TestARestoreOutlastsAnArchiveThatPausesForAMinute(t *testing.T) {
 			t.Error("a second restore has ended with ", err)
 		}
 		wantAll(t, infoOf(t, conn))
+	})
+}
+
+// A server that is stopped during a restore would leave the goroutines of the stream.
+func TestACancelledRestoreHasEndedAtTheServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, err := server.NewServer(&server.Options{DontListen: true, JetStream: true, StoreDir: t.TempDir(), NoSigs: true})
+		check(t, err)
+		s.Start()
+		defer func() { s.Shutdown(); s.WaitForShutdown(); time.Sleep(time.Hour) }()
+		conn, err := nats.Connect("", nats.InProcessServer(s))
+		check(t, err)
+		defer conn.Close()
+		ended, err := conn.SubscribeSync(server.JSAdvisoryStreamRestoreCompletePre + ".S")
+		check(t, err)
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+
+		err = Send(ctx, conn, streamConfig(1), archiveWith(t, func() error { cancel(); return nil }))
+		if advisories, _, _ := ended.Pending(); !errors.Is(err, context.Canceled) || advisories != 1 {
+			t.Errorf("Send has returned %v after %d advisories of the end", err, advisories)
+		}
 	})
 }

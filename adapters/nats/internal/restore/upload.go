@@ -17,7 +17,8 @@ import (
 
 const (
 	answerTimeout = 10 * time.Second // for one request; a server that has stopped never answers
-	chunkBytes    = 256 << 10        // the most that one request carries
+	abortTimeout  = 2 * time.Second
+	chunkBytes    = 256 << 10 // the most that one request carries
 
 	serverPatience = 5 * time.Second // nats-server ends a restore after such a pause between two chunks
 	idleInterval   = time.Second     // the longest pause that upload makes
@@ -52,11 +53,22 @@ func upload(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig,
 		return jetstream.StreamState{}, err
 	}
 	if err := sendFrames(ctx, conn, subject, first, archive); err != nil {
-		_ = conn.PublishRequest(subject, conn.NewInbox(), nil) // otherwise the server waits for more
+		abort(ctx, conn, subject)
 		return jetstream.StreamState{}, err
 	}
 	last, err := request(ctx, conn, subject, nil)
+	if err != nil && ctx.Err() != nil {
+		abort(ctx, conn, subject)
+	}
 	return last.State, err
+}
+
+// abort ends the archive, and waits for at most abortTimeout until the server has ended the restore. The caller may stop the
+// server next, which would miss a stream that the restore is still creating.
+func abort(ctx context.Context, conn *nats.Conn, subject string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
+	defer cancel()
+	_, _ = request(ctx, conn, subject, nil) // the caller has the first error
 }
 
 // begin asks for a restore, and returns the subject for the chunks.
