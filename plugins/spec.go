@@ -38,6 +38,8 @@ type Spec struct {
 	// Builtin replaces Command for a frontend that runs in this process. The supervisor calls it at each start. The grant
 	// holds, but nothing ends a frontend that hangs, and a panic outside its Serve ends the process.
 	Builtin func(*slog.Logger) sdk.Frontend
+	// Explain gives a built-in frontend the refusals that a plugin gets, which name a missing grant and the remedy.
+	Explain bool
 }
 
 // same reports whether two specs describe the same plugin. It cannot tell two functions apart.
@@ -47,10 +49,10 @@ func (s Spec) same(other Spec) bool {
 }
 
 // explains reports whether the reply to an operation that lacks a grant or an ACL gets an [sdk.Refusal] with the remedy.
-// Grove's own frontends, and those in this process, have their own words for that.
+// Grove's own frontends have their own words for that.
 func (s Spec) explains() bool {
 	own := len(s.Args) >= 2 && s.Args[0] == "frontend" && (s.Args[1] == "nats" || s.Args[1] == "etcd")
-	return !own && s.Builtin == nil
+	return !own && (s.Builtin == nil || s.Explain)
 }
 
 // pin is the digest in bytes, nil for none.

@@ -142,9 +142,11 @@ func TestOwnFrontendKeepsItsGrantThroughAReload(t *testing.T) {
 		expect(t, server.Reload(), "")
 		expect(t, life.Err(), "")
 		expect(t, create(life, host, "/mine"), "")
-		if err := create(life, host, "/other"); !errors.Is(err, sdk.CodeNoAuth) {
+		err := create(life, host, "/other")
+		if !errors.Is(err, sdk.CodeNoAuth) {
 			t.Errorf("a write beyond the grant: %v", err)
 		}
+		expect(t, err, "the frontend lacks the grant write:/other")
 
 		expect(t, server.Close(), "")
 		<-server.Done()

@@ -32,7 +32,7 @@ func withOwnFrontends(specs []plugins.Spec, own []OwnFrontend, cfg *config.Confi
 		if err != nil {
 			return nil, err
 		}
-		added[0].Builtin = f.New
+		added[0].Builtin, added[0].Explain = f.New, true
 		specs = slices.Insert(specs, len(specs)-len(cfg.Frontends), added...)
 	}
 	return specs, nil
