@@ -16,6 +16,9 @@ const maxOpening = 8 << 10
 // mustServe is the remedy for a program that makes no handshake.
 const mustServe = "a frontend must call plugin.Serve or grove_frontend.serve"
 
+// noHandshake is the fault of a program that has written no line.
+const noHandshake = "ended before the handshake: " + mustServe + ", and the server's log has what it printed"
+
 // opening is the standard output of a process. The first line is the handshake, which goes to who reads it; the rest
 // is noise, and goes to the log. It is read by one goroutine.
 type opening struct {
@@ -69,7 +72,7 @@ func (o *opening) fault() string {
 	parts := strings.Split(line, "|")
 	switch {
 	case line == "":
-		return "ended before the handshake: " + mustServe + ", and the server's log has what it printed"
+		return noHandshake
 	case len(parts) < 5 || parts[0] != strconv.Itoa(goPlugin):
 		return fmt.Sprintf("wrote %.80q to standard output before the handshake: %s, and print nothing before that", line, mustServe)
 	case parts[1] != strconv.Itoa(version):

@@ -21,6 +21,8 @@ func TestWhatIsNoPluginIsSaid(t *testing.T) {
 		"noise":    {"echo listening on port 80; sleep 60", `wrote "listening on port 80" to standard output before the handshake`},
 		"silent":   {"exit 3", "log has what it printed (exit status 3)"},
 		"status 0": {"exit 0", "ended before the handshake: a frontend must call plugin.Serve"},
+		"error":    {"echo 'no port' >&2; exit 1", `ended before the handshake (exit status 1); its last message on standard error: "no port"`},
+		"usage":    {"echo 'a tool' >&2", "ended before the handshake: a frontend must call plugin.Serve"},
 		"version":  {"echo '1|9|unix|/tmp/x|grpc|'; sleep 60", `speaks version "9" of the protocol, this server speaks 1`},
 		"netrpc":   {"echo '1|1|unix|/tmp/x|netrpc|'; sleep 60", `speaks "netrpc", not grpc`},
 		"old form": {"echo '1|1|unix|/tmp/x'; sleep 60", "before the handshake"},

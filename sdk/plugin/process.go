@@ -187,6 +187,13 @@ func (p *process) ended() string {
 	return ""
 }
 
+// succeeded reports whether the process has ended with status 0.
+func (p *process) succeeded() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.exit != nil && p.exit.Success()
+}
+
 // number is the process id, 0 when there is none.
 func (p *process) number() int {
 	p.mu.Lock()
