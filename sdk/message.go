@@ -59,6 +59,9 @@ const (
 	EventChildrenChanged EventKind = 4
 )
 
+// eventsLost is client.EventLost, which ZooKeeper does not have.
+const eventsLost EventKind = -2
+
 // String is the name ZooKeeper gives the event.
 func (k EventKind) String() string {
 	switch k {
@@ -70,6 +73,8 @@ func (k EventKind) String() string {
 		return "NodeDataChanged"
 	case EventChildrenChanged:
 		return "NodeChildrenChanged"
+	case eventsLost:
+		return "EventsLost"
 	}
 	return "None"
 }

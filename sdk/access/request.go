@@ -181,6 +181,8 @@ func Do(ctx context.Context, conn Conn, request Request) (all Reply, err error) 
 		text, _, err := conn.Reconfig(ctx, request.Reshape())
 		if errors.Is(err, sdk.CodeBadArguments) || errors.Is(err, sdk.CodeReconfigDisabled) {
 			return all, fmt.Errorf("the server has no accounts, or the request is too large for it: %w", err)
+		} else if errors.Is(err, outcome.ErrUnknown) { // the client names only the reconfig that carries the request
+			return all, fmt.Errorf("%s: %w", strings.TrimSpace(string(request.Do)+" "+request.Name), err)
 		} else if err != nil {
 			return all, err
 		}

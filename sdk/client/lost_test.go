@@ -192,3 +192,9 @@ func TestPingsAdvanceThePositionOfAWatcher(t *testing.T) {
 		o.expect(w, "/a", k, "") // once
 	})
 }
+
+func TestALogTellsLostEventsFromAReconnect(t *testing.T) {
+	if got := fmt.Sprint(client.EventLost, client.EventReconnected); got != "EventsLost None" {
+		t.Errorf("the two kinds print as %q", got)
+	}
+}

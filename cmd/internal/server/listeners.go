@@ -86,7 +86,7 @@ func listenAt(ctx context.Context, address, dataDir string, log *slog.Logger) (n
 // listenError names the key whose port could not be opened.
 func listenError(key, address string, err error) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return fmt.Errorf("%s: %s is in use; is another server running? Choose another address with --%s", key, address, key)
+		return fmt.Errorf("%s: %s is in use; is another server running? Choose another address; grove serve takes it with --%s", key, address, key)
 	}
 	return fmt.Errorf("%s: %w", key, err)
 }
