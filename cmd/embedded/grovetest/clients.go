@@ -12,8 +12,8 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// Login returns the account of a secured cluster's administrator, which works at every port. It passes all ACLs, so add an
-// ordinary account with package sdk/access to test rights. In an open cluster both results are empty.
+// Login returns the account of a secured cluster's administrator, which works at every port. It passes all ACLs, so the
+// example adds an ordinary account. In an open cluster both results are empty.
 func (c *Cluster) Login() (user, password string) { return c.user, c.password }
 
 // TLS returns a new configuration with which a client trusts the members, or nil in an open cluster.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/embedded/grovetest"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
@@ -90,4 +91,48 @@ func ExampleCluster_InstallRule() {
 	if refusal, refused := errors.AsType[*sdk.Refusal](err); refused {
 		fmt.Println("refused by", refusal.Validator) // frozen
 	}
+}
+
+// The administrator passes every ACL. So a test of rights adds a space, and works as its owner.
+func ExampleCluster_Login() {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
+	defer cancel()
+	cluster, err := grovetest.Open(ctx, grovetest.Options{Secured: true})
+	if err != nil {
+		panic(err)
+	}
+	defer cluster.Close()
+	admin, err := client.Dial(ctx, cluster.ClientConfig())
+	if err != nil {
+		panic(err)
+	}
+	defer admin.Close()
+	password, err := access.HashPassword("ann", "a long secret", false)
+	if err != nil {
+		panic(err)
+	}
+	for _, request := range []access.Request{
+		{Do: access.AddSpace, Name: "shop", Path: "/shop"},
+		{Do: access.AddAccount, Name: "ann", Password: password, Roles: []string{access.OwnerRole("shop")}},
+	} {
+		_, err = access.Do(ctx, admin, request)
+		if err != nil {
+			panic(err)
+		}
+	}
+
+	config := cluster.ClientConfig()
+	config.Auth = []client.Credential{{Scheme: sdk.SchemeAccount, Secret: []byte("ann:a long secret")}}
+	ann, err := client.Dial(ctx, config)
+	if err != nil {
+		panic(err)
+	}
+	defer ann.Close()
+	_, err = ann.Create(ctx, "/shop/prices", nil, sdk.ModePersistent, sdk.OpenACL())
+	fmt.Println(err)
+	_, err = ann.Create(ctx, "/bank", nil, sdk.ModePersistent, sdk.OpenACL())
+	fmt.Println(errors.Is(err, sdk.CodeNoAuth))
+	// Output:
+	// <nil>
+	// true
 }
