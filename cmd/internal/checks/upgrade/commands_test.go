@@ -3,6 +3,7 @@
 package upgrade
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -83,8 +84,23 @@ SOURCE=. NOW=2026-01-01T00:00:00Z MEMBERS=n1=127.0.0.1:2888 i=1
 `
 	shell := exec.CommandContext(t.Context(), "unshare", "--map-root-user", "--net", "bash", "-c", "exec 3>&1\n"+wrapper+strings.Join(lines, "\n")+"\nwait\necho done >&3")
 	shell.Dir, shell.Env = t.TempDir(), append(os.Environ(), "GROVE="+today.grove(), "RELEASE="+release.grove())
+	createRedirected(t, shell.Dir, lines)
 	if out, err := shell.CombinedOutput(); err != nil || string(out) != "done\n" {
 		t.Errorf("this version does not accept: %v\n%s", err, out)
+	}
+}
+
+var redirection = regexp.MustCompile(` [<>] *(\w[\w./-]*)`)
+
+// createRedirected creates the files that command lines read or write. Without them the shell would not run those commands.
+func createRedirected(t *testing.T, dir string, lines []string) {
+	t.Helper()
+	for _, m := range redirection.FindAllStringSubmatch(strings.Join(lines, "\n"), -1) {
+		file := filepath.Join(dir, m[1])
+		err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, nil, 0o600))
+		if err != nil {
+			t.Fatal(err)
+		}
 	}
 }
 
