@@ -131,7 +131,7 @@ part_crowd-soak() {
 
 part_applications() { once .ci/applications; }
 part_console() { repeatable .ci/console; }
-part_etcd() { once .ci/etcd judges; }
+part_etcd() { .ci/step 7200 .ci/etcd judges; } # with an empty cache, and beside another part, it takes an hour
 part_etcd-robust() { once .ci/etcd-robust; }
 part_etcd-suite() { once .ci/etcd-suite; }
 part_frontends() { repeatable .ci/frontends; }
