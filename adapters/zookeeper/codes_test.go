@@ -152,7 +152,8 @@ func TestEachClientGetsOnlyCodesThatItKnows(t *testing.T) {
 func TestAllClientsKnowAllEvents(t *testing.T) {
 	const syncConnected = "\x00\x00\x00\x03"
 	for name, kind := range declared(t, "EventKind") {
-		if kind < 1 || kind > 4 {
+		// Only a client that asks gets eventsLost, as TestWatcherIsToldAroundAServerThatKnowsNoMarker shows.
+		if (kind < 1 || kind > 4) && name != "eventsLost" {
 			t.Errorf("Java 3.4, kazoo and ClickHouse do not know sdk.%s: decide what they get", name)
 		}
 		if frame := wire.AppendEvent(nil, &sdk.Event{Kind: sdk.EventKind(kind)}); string(frame[24:28]) != syncConnected {

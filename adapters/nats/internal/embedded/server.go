@@ -232,8 +232,8 @@ func (s *Server) Stop() {
 	_ = s.lock.Close()
 }
 
-// awaitRequests waits until JetStream has carried out the requests that it has taken, or for requestsTimeout. Shutdown misses
-// a stream or a consumer that is being created, whose goroutines and open files would then stay in this process.
+// awaitRequests waits until JetStream has carried out the requests that it has taken, or for requestsTimeout. Shutdown
+// misses a stream or a consumer that is being created, whose goroutines and open files would then stay in this process.
 func (s *Server) awaitRequests() {
 	ctx, cancel := context.WithTimeout(context.Background(), requestsTimeout)
 	defer cancel()
