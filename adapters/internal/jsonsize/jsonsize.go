@@ -21,8 +21,9 @@ type Text []byte
 // MarshalText implements encoding.TextMarshaler.
 func (t Text) MarshalText() ([]byte, error) { return t, nil }
 
-// Of returns the length of a value in JSON. It is exact for texts and bytes, and can be a few bytes off for each other
-// value. It calls no method of the value, which must have no cycle.
+// Of returns the length of a value in JSON. It is exact for UTF-8 and bytes, and can be a few bytes off for each other
+// value. An invalid byte in a text counts as an escape, the longest form that a version of Go gives it. Of calls no method
+// of the value, which must have no cycle.
 func Of(value any) int { return of(reflect.ValueOf(value)) }
 
 func of(v reflect.Value) (size int) {

@@ -20,9 +20,13 @@ func TestTextsAndBytesAreExact(t *testing.T) {
 	for b := range 256 {
 		texts = append(texts, string([]byte{'a', byte(b)}))
 	}
+	// Go 1.26 replaces an invalid byte with an escape. Go 1.27 writes the replacement character itself, which is shorter.
+	replaced, _ := json.Marshal("\xff")
+	saved := len(`"\ufffd"`) - len(replaced)
 	for _, text := range texts {
-		compare(t, text, 0)
-		compare(t, Text(text), 0)
+		invalid := len(text) - len(strings.ToValidUTF8(text, ""))
+		compare(t, text, invalid*saved)
+		compare(t, Text(text), invalid*saved)
 		compare(t, []byte(text), 0)
 	}
 }
