@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unicode/utf8"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -186,7 +187,12 @@ func FuzzAppendText(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := appendText(nil, text); string(got) != string(want) {
+		got := appendText(nil, text)
+		if !utf8.ValidString(text) { // Go 1.27 no longer escapes the character that replaces an invalid byte
+			unescape := strings.NewReplacer(`\\`, `\\`, `\ufffd`, "\ufffd")
+			got, want = []byte(unescape.Replace(string(got))), []byte(unescape.Replace(string(want)))
+		}
+		if string(got) != string(want) {
 			t.Errorf("%q is written %s, want %s", text, got, want)
 		}
 	})
