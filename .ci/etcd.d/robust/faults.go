@@ -138,8 +138,8 @@ func deafen(c *cluster, victims []*member) (func() error, error) {
 	return cutLinks(c, func(_, to *member) bool { return to == victims[0] })
 }
 
-// flap lets a member lose its connections again and again, each time before it has the answers to its latest writes. Its
-// frontend then does not know their outcome, while the clients still wait.
+// flap lets a member lose its connections again and again, each time before it has the answers to its latest writes. It
+// must then find out which of them were applied, while the clients still wait.
 func flap(c *cluster, victims []*member) (func() error, error) {
 	const deaf, well = 200 * time.Millisecond, 500 * time.Millisecond
 	ctx, stop := context.WithCancel(context.Background())
