@@ -40,7 +40,7 @@ part_race() { once .ci/race; }
 
 part_long-race() {
   once .ci/packages nats-server
-  .ci/step 7200 .ci/race all
+  .ci/step 9000 .ci/race all # on two busy cores it takes almost two hours
 }
 
 # part_lint [all]: passes its argument to .ci/lint.
