@@ -91,7 +91,13 @@ func TestPublisherWithATokenGivesAGapWhenItsSpaceIsRemoved(t *testing.T) {
 		c.start(c.file, true)
 		takes(t, worker, "gap=", "snapshot.red.a=2")
 		c.do(access.Request{Do: access.RemoveSpace, Name: "blue", Force: true})
-		c.write("/red/a", "3") // a running publisher notices the removal when it next reads the change log
-		takes(t, worker, "gap=", "snapshot.red.a=3")
+		// A running publisher notices the removal when it next reads the change log. That may be before this write or after it,
+		// so the write is either a change or a part of the snapshot.
+		c.write("/red/b", "3")
+		takes(t, worker, "gap=", "snapshot.red.a=2")
+		msg, err := declare(t, conn, "later", "grove.created.red.b", "grove.snapshot.red.b").Next()
+		if err != nil || string(msg.Data()) != "3" {
+			t.Errorf("the write after the removal is missing: %v", err)
+		}
 	})
 }
