@@ -60,7 +60,7 @@ func (v *version) program(name string) string { return filepath.Join(v.bin, name
 
 // restoreCommand returns the arguments of a restore that leaves the leases valid. Up to 0.5.0, every restore does.
 func (v *version) restoreCommand(args ...string) []string {
-	if v.source == sourceOfToday {
+	if v.source == sourceOfToday || *levelOfRelease >= 6 {
 		args = append(args, "--keep-leases")
 	}
 	return append([]string{"backup", "restore"}, args...)
