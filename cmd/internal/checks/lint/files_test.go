@@ -206,6 +206,8 @@ func receiverName(e ast.Expr) string {
 		return receiverName(e.X)
 	case *ast.IndexListExpr:
 		return receiverName(e.X)
+	case *ast.SelectorExpr: // an embedded type of another package
+		return e.Sel.Name
 	case *ast.Ident:
 		return e.Name
 	}
