@@ -4,8 +4,8 @@
 short_tier=(tests lint simulation last-release race whole-soak)
 # Two of these run at a time. The longest come first, so that no row has to wait long for the other.
 mostly_waiting=(etcd kubernetes suites install oracle migration console nats-stories subscribers clients keeper nats frontends powercut registry)
-long_tier=(tests long-lint builds scripts slow long-simulation planted long-race long-tests whole-soak-long crowd-soak soak upgrade manual
-  released-manual etcd-suite etcd-robust applications fuzz measurements guests arm64 model "${mostly_waiting[@]}")
+long_tier=(tests long-lint builds scripts slow long-simulation planted long-race-{adapters,cmd,core,sdk} long-tests whole-soak-long crowd-soak
+  soak upgrade manual released-manual etcd-suite etcd-robust applications fuzz measurements guests arm64 model "${mostly_waiting[@]}")
 export short_tier long_tier mostly_waiting
 
 # once COMMAND...: runs a command that gets no second attempt.
@@ -38,10 +38,16 @@ part_long-tests() {
 
 part_race() { once .ci/race; }
 
-part_long-race() {
+# long_race DIRECTORY...: on two busy cores, all directories together take almost two hours.
+long_race() {
   once .ci/packages nats-server
-  .ci/step 9000 .ci/race all # on two busy cores it takes almost two hours
+  .ci/step 5400 .ci/race all "$@"
 }
+
+part_long-race-adapters() { long_race adapters; }
+part_long-race-cmd() { long_race cmd; }
+part_long-race-core() { long_race core; }
+part_long-race-sdk() { long_race sdk plugins; }
 
 # part_lint [all]: passes its argument to .ci/lint.
 # shellcheck disable=SC2120

@@ -27,8 +27,8 @@ class GoTests(unittest.TestCase):
         (self.folder / "p_test.go").write_text(TESTS)
 
     def command(self, *args):
-        done = subprocess.run(args, cwd=self.folder, env=os.environ | {"CI_PASSED": "passed"}, capture_output=True,
-                              text=True, check=False)
+        env = os.environ | {"CI_PASSED": "passed", "CI_PART_RESULT": os.devnull}  # some of these tests must fail
+        done = subprocess.run(args, cwd=self.folder, env=env, capture_output=True, text=True, check=False)
         return done.returncode, done.stdout
 
     def test_only_tests_that_pass_give_status_0(self):

@@ -1,4 +1,5 @@
-# Runs .ci/run for every push and pull request, and `.ci/run all` every night. .ci/README.md describes the checks.
+# Runs .ci/run for every push and pull request, and all parts every night, each in its own job.
+# .ci/README.md describes the checks.
 name: checks
 
 on:
@@ -16,11 +17,38 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  run:
+  plan:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    env:
+      TIER: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'long' || 'short' }}
+    outputs:
+      tier: ${{ steps.list.outputs.tier }}
+      parts: ${{ steps.list.outputs.parts }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+
+      - name: List the parts
+        id: list
+        run: |
+          . .ci/run.d/parts.sh
+          declare -n parts=${TIER}_tier
+          echo "tier=$TIER" >>"$GITHUB_OUTPUT"
+          echo "parts=$(jq -cn '$ARGS.positional' --args "${parts[@]}")" >>"$GITHUB_OUTPUT"
+
+  part:
+    needs: plan
+    name: ${{ matrix.part }}
     runs-on: ubuntu-24.04
     timeout-minutes: 300 # only against a hang
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.plan.outputs.parts) }}
     env:
-      TIER: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'all' || '' }}
+      PART: ${{ matrix.part }}
     steps:
       - uses: actions/checkout@v5
         with:
@@ -36,15 +64,48 @@ jobs:
             .ci/**/go.sum
 
       - uses: mamba-org/setup-micromamba@v2
-        if: env.TIER == 'all'
+        if: needs.plan.outputs.tier == 'long'
         with:
           init-shell: none
 
       # The checks run as root, with the tools and caches of the runner's user.
-      - name: Run the checks
+      - name: Run the part
         run: |
           sudo git config --system --add safe.directory '*'
-          sudo env "PATH=$PATH" "HOME=$HOME" CI=true .ci/run ${TIER:+"$TIER"}
+          sudo env "PATH=$PATH" "HOME=$HOME" CI=true "CI_RESULTS=$RUNNER_TEMP/results" .ci/run "$PART"
+
+      - uses: actions/upload-artifact@v4
+        if: needs.plan.outputs.tier == 'long'
+        with:
+          name: result-${{ matrix.part }}
+          path: ${{ runner.temp }}/results
+          if-no-files-found: error
 
       - name: Let the runner save Go's caches
         run: sudo chown -R "$(id -u)" "$(go env GOCACHE)" "$(go env GOMODCACHE)"
+
+  # This job starts only if every part has passed, so .ci/run only prints the results and runs the census.
+  census:
+    needs: [plan, part]
+    if: needs.plan.outputs.tier == 'long'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+          cache: false
+
+      - uses: actions/download-artifact@v5
+        with:
+          pattern: result-*
+          merge-multiple: true
+          path: ${{ runner.temp }}/results
+
+      - name: Run the census
+        run: CI_RESULTS=$RUNNER_TEMP/results .ci/run all --resume
