@@ -34,16 +34,21 @@ func (r *Rule) formatKey() string {
 	return fmt.Sprintf("%s %q %q %s", r.Format, r.Paths, r.MessageType, r.Descriptors)
 }
 
-// checkFormatLevel refuses the formats and their keys, even empty ones, that a member of release 0.5.0 cannot read.
+// checkFormatLevel refuses a format or its keys, even empty keys, while members that cannot read them can run.
 func (r *Rule) checkFormatLevel(text []byte, level feature.Level) error {
-	if level.Has(feature.RuleFormats) {
-		return nil
+	needed, err := r.format().Feature()
+	if err != nil {
+		return err
 	}
+	cause := "the format " + r.Format
 	var keys map[string]json.RawMessage
 	_ = json.Unmarshal(text, &keys) // checkRuleText has read it
-	if r.format().IsJSONOrYAML() && keys["descriptors"] == nil && keys["message_type"] == nil {
+	if needed < feature.RuleFormats && (keys["descriptors"] != nil || keys["message_type"] != nil) {
+		needed, cause = feature.RuleFormats, "the keys descriptors and message_type"
+	}
+	if max(level, feature.First).Has(needed) {
 		return nil
 	}
-	return fmt.Errorf("%s %d for a format other than json and yaml, and the cluster has level %d: "+
-		"upgrade all members, then run 'grove member upgrade'", NeedsLevel, feature.RuleFormats, level)
+	return fmt.Errorf("%s %d for %s, and the cluster has level %d: upgrade all members, then run 'grove member upgrade'",
+		NeedsLevel, needed, cause, level)
 }

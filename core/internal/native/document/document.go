@@ -8,34 +8,30 @@ package document
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk/validators/schema"
 )
 
-// Parser returns the function that parses data of a format: json, yaml, or "" for either. With "", data that begins as an
-// object, a list or a string of JSON must be JSON, so that a mistake in it does not pass as YAML.
+// Parser is [Format.Parser] for a format that has only a name. For any other name, the function fails on all data.
 func Parser(format string) func(data []byte) (any, error) {
-	return func(data []byte) (value any, err error) {
-		if len(data) > maxSize {
-			return nil, tooLarge(maxSize)
-		}
-		name := "JSON"
-		if format == "json" || format == "" && meantAsJSON(data) {
-			value, err = schema.ParseJSON(data)
-		} else {
-			name = "YAML"
-			value, err = parseYAML(data)
-		}
-		if err == nil {
-			return value, nil
-		}
-		if format == "" && (name == "YAML" || len(data) == 0) {
-			name = "JSON or YAML"
-		}
-		return nil, fmt.Errorf("must be %s: %w", name, err)
+	parse, err := Format{Name: format}.Parser()
+	if err != nil {
+		return func([]byte) (any, error) { return nil, err }
 	}
+	return parse
+}
+
+// parseJSONOrYAML parses either format. Data that begins as an object, a list or a string of JSON must be JSON, so that a
+// mistake in it does not pass as YAML.
+func parseJSONOrYAML(data []byte) (any, error) {
+	switch {
+	case len(data) == 0:
+		return named("JSON or YAML", schema.ParseJSON)(data)
+	case meantAsJSON(data):
+		return named("JSON", schema.ParseJSON)(data)
+	}
+	return named("JSON or YAML", parseYAML)(data)
 }
 
 // maxSize limits a document, whose values can take fifty times its bytes.

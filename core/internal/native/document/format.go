@@ -6,26 +6,68 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/sdk/validators/schema"
 )
 
 // Format holds the keys of a rule that say how its data is written.
 type Format struct {
-	Name        string // one of formatNames, or "" for JSON or YAML
+	Name        string // a name from the table formats; "" for JSON or YAML
 	Descriptors []byte // for protobuf: a FileDescriptorSet
 	MessageType string // for protobuf: the full name of a message in it
 }
 
-var formatNames = []string{"json", "yaml", "yaml-documents", "toml", "properties", "protobuf"}
+// parseFunc returns the value of a document. Its error names the format.
+type parseFunc = func(data []byte) (any, error)
+
+// formatSpec describes one format.
+type formatSpec struct {
+	name    string
+	parser  func(Format) (parseFunc, error)
+	size    int             // limit of a document, in bytes
+	feature feature.Feature // the level from which all members can read the format
+}
+
+// formats lists all formats. A new format needs a feature level that no earlier release supports.
+var formats = []formatSpec{
+	{"", fixed(parseJSONOrYAML), maxSize, feature.First},
+	{"json", fixed(named("JSON", schema.ParseJSON)), maxSize, feature.RuleKinds},
+	{"yaml", fixed(named("YAML", parseYAML)), maxSize, feature.RuleKinds},
+	{"yaml-documents", fixed(named("YAML", parseYAMLDocuments)), maxSize, feature.RuleFormats},
+	{"toml", fixed(named("TOML", parseTOML)), maxSmallSize, feature.RuleFormats},
+	{"properties", fixed(named("Java properties", parseProperties)), maxSmallSize, feature.RuleFormats},
+	{"protobuf", protobufParser, maxSmallSize, feature.RuleFormats},
+}
+
+func (f Format) spec() (formatSpec, error) {
+	var names []string
+	for _, spec := range formats {
+		if spec.name == f.Name {
+			return spec, nil
+		}
+		if spec.name != "" {
+			names = append(names, spec.name)
+		}
+	}
+	return formatSpec{}, fmt.Errorf("format: %.40q is not one of %v", f.Name, names)
+}
+
+// Feature returns the feature that a cluster needs for the format.
+func (f Format) Feature() (feature.Feature, error) {
+	spec, err := f.spec()
+	return spec.feature, err
+}
 
 // Check refuses an unknown format, and keys that it lacks or would ignore.
 func (f Format) Check() error {
+	_, err := f.spec()
 	switch {
-	case f.Name != "" && !slices.Contains(formatNames, f.Name):
-		return fmt.Errorf("format: %.40q is not one of %v", f.Name, formatNames)
+	case err != nil:
+		return err
 	case f.Name == "protobuf" && (len(f.Descriptors) == 0 || f.MessageType == ""):
 		return errors.New("the format protobuf needs the keys descriptors and message_type (--descriptors, --message-type)")
 	case f.Name != "protobuf" && (len(f.Descriptors) > 0 || f.MessageType != ""):
@@ -42,32 +84,38 @@ func (f Format) Parser() (func(data []byte) (any, error), error) {
 	if err := f.Check(); err != nil {
 		return nil, err
 	}
-	switch f.Name {
-	case "yaml-documents":
-		return limited("YAML", maxSize, parseYAMLDocuments), nil
-	case "toml":
-		return limited("TOML", maxSmallSize, parseTOML), nil
-	case "properties":
-		return limited("Java properties", maxSmallSize, parseProperties), nil
-	case "protobuf":
-		message, err := findMessage(f.Descriptors, f.MessageType)
-		if err != nil {
-			return nil, err
-		}
-		return limited("a Protobuf message "+f.MessageType, maxSmallSize, message.parse), nil
+	spec, _ := f.spec() // Check has found it
+	parse, err := spec.parser(f)
+	if err != nil {
+		return nil, err
 	}
-	return Parser(f.Name), nil
+	return func(data []byte) (any, error) {
+		if len(data) > spec.size {
+			return nil, tooLarge(spec.size)
+		}
+		return parse(data)
+	}, nil
+}
+
+// fixed is for a format whose parser needs no other key of the rule.
+func fixed(parse parseFunc) func(Format) (parseFunc, error) {
+	return func(Format) (parseFunc, error) { return parse, nil }
+}
+
+func protobufParser(f Format) (parseFunc, error) {
+	message, err := findMessage(f.Descriptors, f.MessageType)
+	if err != nil {
+		return nil, err
+	}
+	return named("a Protobuf message "+f.MessageType, message.parse), nil
 }
 
 // maxSmallSize replaces maxSize for the formats in which two bytes can make an object or a key.
 const maxSmallSize = 2 << 20
 
-// limited returns a parser that refuses more than size bytes, and whose errors name the format.
-func limited(format string, size int, parse func([]byte) (any, error)) func([]byte) (any, error) {
+// named returns a parser whose errors name the format.
+func named(format string, parse parseFunc) parseFunc {
 	return func(data []byte) (any, error) {
-		if len(data) > size {
-			return nil, tooLarge(size)
-		}
 		value, err := parse(data)
 		if err != nil {
 			return nil, fmt.Errorf("must be %s: %w", format, err)
