@@ -1,8 +1,7 @@
 package doctor
 
 // checkEditions reports each rule whose verdicts the newest edition would change, once for all members.
-// Below feature level 6 that is no warning: no operator can mend it yet, and a rolling upgrade may wait for the status 0.
-// Neither is it one for a module, which may be right only in edition 1.
+// That is advice and no warning: the rule works as it was installed, and may be right only in edition 1.
 func checkEditions(found *Findings, probes []Probe) {
 	seen := map[Rule]bool{}
 	for i := range probes {
@@ -30,7 +29,7 @@ func reportEdition(found *Findings, rule Rule) {
 	case rule.KeepsEdition:
 		found.ok("validators", "%s; only if its module is written for edition 2 ('grove manual modules'), run: %s", text, help)
 	case rule.Updatable:
-		found.warn("validators", help, "%s", text)
+		found.ok("validators", "%s; to change that ('grove manual older'), run: %s", text, help)
 	default:
 		found.ok("validators", "%s; at feature level 6, run: %s", text, help)
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestAModuleOfEdition1IsNoWarningAndHidesNone(t *testing.T) {
+func TestEdition1IsNoWarningAndAModuleHidesNoOtherRule(t *testing.T) {
 	plain := Rule{Name: "shop:m", Outdated: "differs", Updatable: true}
 	module := plain
 	module.KeepsEdition = true
@@ -13,7 +13,7 @@ func TestAModuleOfEdition1IsNoWarningAndHidesNone(t *testing.T) {
 	for _, name := range []string{"NAME", "shop:m"} {
 		var found Findings
 		checkEditions(&found, []Probe{probe, probe})
-		if len(found) != 2 || found[0].State != OK || found[1].State != Warning || !strings.Contains(found[0].Text, "upgrade "+name) {
+		if len(found) != 2 || found[0].State != OK || found[1].State != OK || !strings.Contains(found[0].Text, "upgrade "+name) {
 			t.Errorf("%s: %+v", name, found)
 		}
 		probe.NameRules([]ReadableRule{{Rule: plain, Module: "digest"}})
