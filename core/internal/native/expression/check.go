@@ -20,12 +20,13 @@ type Check struct {
 
 // check is a compiled Check.
 type check struct {
-	program cel.Program
-	lenient cel.Program // in which an absent operand of && or || hides no error of the other one
-	message message
-	warn    bool
-	fields  fields // for a ratchet; nil: the check spares nothing
-	once    bool   // it has the same result for all children of a node that have the same parameters
+	program  cel.Program
+	lenient  cel.Program // in which an absent operand of && or || hides no error of the other one
+	branches branchProgram
+	message  message
+	warn     bool
+	fields   fields // for a ratchet; nil: the check spares nothing
+	once     bool   // it has the same result for all children of a node that have the same parameters
 
 	readsOld, readsTree, readsParams bool // it or its message
 	readsCaller                      bool
@@ -77,6 +78,7 @@ func compileCheck(from Check, rule Config) (c *check, err error) {
 	if c.program, err = s.plan(rule.Fuel, nil); err != nil {
 		return nil, err
 	}
+	c.branches = s.planBranches(rule.Fuel, nil)
 	c.lenient, err = s.plan(rule.Fuel, skipAbsent)
 	return c, err
 }

@@ -24,6 +24,7 @@ const maxValidationText = 256 << 10
 // validation is a compiled entry of x-kubernetes-validations.
 type validation struct {
 	program     cel.Program
+	branches    branchProgram
 	transition  bool // it uses oldSelf
 	optionalOld bool
 	message     string
@@ -43,8 +44,9 @@ type compileKey struct {
 }
 
 type compiled struct {
-	program cel.Program
-	usesOld bool
+	program  cel.Program
+	branches branchProgram
+	usesOld  bool
 }
 
 func (b *builder) validations(value any, place string, tracked bool) (list []*validation, err error) {
@@ -87,6 +89,7 @@ func (b *builder) validation(entry any, tracked bool) (*validation, error) {
 		return nil, fmt.Errorf("rule: %w", err)
 	}
 	v.program, v.transition, v.message = rule.program, rule.usesOld, cmp.Or(texts["message"], "must satisfy "+oneLine(texts["rule"]))
+	v.branches = rule.branches
 	if text := texts["messageExpression"]; text != "" {
 		message, err := b.compile(text, cel.StringType, messageFuel)
 		if v.computed = message.program; err != nil {
@@ -119,6 +122,7 @@ func (b *builder) compile(text string, result *cel.Type, fuel uint64) (c compile
 	}
 	c.usesOld, b.readsOld = s.uses["oldSelf"], b.readsOld || s.uses["oldSelf"]
 	c.program, err = s.plan(fuel, unescapeFields)
+	c.branches = s.planBranches(fuel, unescapeFields)
 	b.compiled[compileKey{text, result}] = c
 	return c, err
 }

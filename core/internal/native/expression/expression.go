@@ -136,6 +136,7 @@ func (e *Expression) run(v *variables, warnings bool) *sdk.Rejection {
 		if op := &v.write.Ops[i]; op != v.op {
 			v.op, v.new, v.old = op, forms{}, forms{}
 		}
+		warned := false
 		for _, c := range e.checks {
 			if c.warn != warnings {
 				continue
@@ -152,6 +153,10 @@ func (e *Expression) run(v *variables, warnings bool) *sdk.Rejection {
 				return &sdk.Rejection{Op: i, Code: sdk.CodeBadArguments, Reason: reason}
 			}
 			v.write.Warn(i, reason)
+			warned = true
+		}
+		if c, problem := failsWhateverIsUnknown(v, e.checks, warnings); c != nil && !warned {
+			return &sdk.Rejection{Op: i, Code: sdk.CodeBadArguments, Reason: v.op.Path + ": " + problem + c.message.render(v)}
 		}
 	}
 	return nil

@@ -157,7 +157,7 @@ func (t *tree) content(path, form string, empty ref.Val) ref.Val {
 	return t.with(path, func(n *node) ref.Val {
 		switch {
 		case t == &t.others.before && path == t.others.unknownOld:
-			return types.WrapErr(errAbsent)
+			return types.WrapErr(errUnknown)
 		case !n.Present:
 			return types.WrapErr(fmt.Errorf("%s does not exist", path))
 		case len(n.Data) == 0:

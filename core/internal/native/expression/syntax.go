@@ -96,12 +96,12 @@ type wrapper struct {
 
 func newWrapper(tree *ast.AST) *wrapper { return &wrapper{ast.NewExprFactory(), ast.MaxID(tree)} }
 
-// wrap replaces an expression by a call of a function with it.
-func (w *wrapper) wrap(function string, e ast.Expr) {
+// wrap replaces an expression by a call of a function with it, after the leading arguments.
+func (w *wrapper) wrap(function string, e ast.Expr, leading ...ast.Expr) {
 	w.lastID++
 	inner := w.factory.NewUnspecifiedExpr(w.lastID)
 	inner.SetKindCase(e)
-	e.SetKindCase(w.factory.NewCall(e.ID(), function, inner))
+	e.SetKindCase(w.factory.NewCall(e.ID(), function, append(leading, inner)...))
 }
 
 // instrument changes a parsed expression in three ways. Loops go through maps in the order of their keys. Lists and maps

@@ -159,7 +159,7 @@ func (w *walk) visitItems(p *place, depth int) (reason string) {
 
 // judge returns the reason if an expression fails at a place, or "".
 func (w *walk) judge(rule *validation, p *place) string {
-	if p.optional = rule.optionalOld; rule.transition && p.old == nil && (!p.optional || w.unknown.Old) {
+	if p.optional = rule.optionalOld; rule.transition && p.old == nil && (!p.optional || w.unknown.Old && !w.failsForAnyOld(rule, p)) {
 		return ""
 	}
 	result, err := w.tank.evaluate(rule.program, p)
@@ -177,6 +177,13 @@ func (w *walk) judge(rule *validation, p *place) string {
 		return pointer + ": " + reason
 	}
 	return reason
+}
+
+// failsForAnyOld reports whether an expression fails at a place, whatever oldSelf is.
+func (w *walk) failsForAnyOld(rule *validation, p *place) bool {
+	unknown := &place{self: p.self, old: types.WrapErr(errUnknown)}
+	index, _ := failsInEveryBranch([]branchProgram{rule.branches}, unknown, &w.tank)
+	return index >= 0
 }
 
 // unchanged reports whether the write keeps a value as it is. An item without an old version is unchanged if its list is.

@@ -54,7 +54,7 @@ func (*variables) Parent() interpreter.Activation { return nil }
 // ResolveName implements interpreter.Activation.
 func (v *variables) ResolveName(name string) (any, bool) {
 	if v.unknown.hides(name) {
-		return types.WrapErr(errAbsent), true
+		return types.WrapErr(errUnknown), true
 	}
 	switch name {
 	case "op":
