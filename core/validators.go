@@ -69,6 +69,12 @@ func (n nodes) HoldsKeys(path string) (holds bool) {
 	return holds
 }
 
+// LeaseOf returns the lease to which a node is attached, or 0.
+func (n nodes) LeaseOf(path string) (lease int64) {
+	n.store.View(func(s *fsm.State) { lease = s.Tree.Holder(path) })
+	return lease
+}
+
 // KeyRoots returns the roots of the counted subtrees.
 func (n nodes) KeyRoots() (roots []string) {
 	n.store.View(func(s *fsm.State) {

@@ -11,6 +11,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/native/expression"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/validators"
 )
 
 // NewestEdition is the edition of new rules without a module. A stored rule keeps its edition, and so its verdicts.
@@ -40,21 +41,64 @@ func checkEditionLevel(rule []byte, level feature.Level) error {
 }
 
 // Outdated returns what the rule does in edition 1 and not in the newest one, or "". The roots are those of etcd's keys.
-func (r *Rule) Outdated(roots ...string) string { return r.outdated(r.admitsNonObjects(), roots) }
+func (r *Rule) Outdated(roots ...string) string { return r.outdated(r.usage(), roots) }
 
-func (r *Rule) outdated(nonObjects bool, roots []string) string {
+func (r *Rule) outdated(uses expression.Usage, roots []string) string {
 	var ways []string
-	if nonObjects {
+	if uses.NonObjects {
 		ways = append(ways, "reads a value that is no object as one without fields")
 	}
-	switch {
-	case !slices.ContainsFunc(roots, r.meetsKeys):
-	case r.judgesOnlyData():
-		ways = append(ways, "accepts a new key of etcd with an empty value")
-	default:
-		ways = append(ways, "cannot tell an empty key of etcd from a parent")
+	judges := slices.ContainsFunc(roots, r.judgesKeys)
+	meets := judges || slices.ContainsFunc(roots, r.namesKeys)
+	if meets && r.Kind() == "module" {
+		return "cannot tell an empty key of etcd from a parent"
+	}
+	if judges {
+		ways = append(ways, r.keyDifferences(uses)...)
+	}
+	if meets && uses.Tree {
+		ways = append(ways, "counts a parent directory as a key of etcd")
 	}
 	return strings.Join(ways, ", and ")
+}
+
+// keyDifferences returns what the rule does with writes of etcd's keys only in edition 1.
+func (r *Rule) keyDifferences(uses expression.Usage) (ways []string) {
+	creates, sets := r.hasKind("create"), r.hasKind("set")
+	if uses.Metadata && (creates || r.hasKind("delete")) {
+		ways = append(ways, "checks the parent directories of etcd's keys")
+	}
+	if uses.New && (creates || sets) {
+		ways = append(ways, "accepts a key of etcd with an empty value unchecked")
+	} else if uses.Old {
+		ways = append(ways, "ignores the old value of a key of etcd if it is empty")
+	}
+	if ways == nil && (creates != sets || creates && r.Builtin == "naming") {
+		ways = append(ways, "treats a new key of etcd as a set if other keys are below it")
+	}
+	return ways
+}
+
+// usage returns what the validator looks at. It compiles the expressions.
+func (r *Rule) usage() expression.Usage {
+	uses := expression.UsageOf(r.expressions())
+	switch r.Builtin {
+	case "":
+		uses.New = uses.New || r.Schema != nil
+	case "typed", "json-schema":
+		uses.New = true
+	case "monotonic":
+		uses.New, uses.Metadata = true, true
+	case "references":
+		uses.Tree, uses.Metadata = true, true
+	case "size":
+		v, _ := validators.Size(r.settings()) // wrong settings give no verdicts
+		uses.Tree = v.Reads == string(ReadsTree)
+	case "naming": // it checks parents in both editions
+	default:
+		uses.Metadata = true
+	}
+	return uses
 }
 
 // expressions returns the texts of the keys cel and checks.
@@ -68,16 +112,19 @@ func (r *Rule) expressions() (texts []string) {
 	return texts
 }
 
-func (r *Rule) admitsNonObjects() bool {
-	return slices.ContainsFunc(r.expressions(), expression.AdmitsNonObjects)
+// reaches reports whether the space of the rule, if it has a space, overlaps with the keys below a root.
+func (r *Rule) reaches(root string) bool {
+	return r.within == "" || sdk.Below(r.within, root) || sdk.Below(root, r.within)
 }
 
-// meetsKeys reports whether the rule judges nodes below a root, or names the root in order to read there.
-func (r *Rule) meetsKeys(root string) bool {
-	if r.within != "" && !sdk.Below(r.within, root) && !sdk.Below(root, r.within) {
-		return false
-	}
-	return slices.ContainsFunc(r.Paths, func(pattern string) bool { return matchesBelow(pattern, root) }) ||
+// judgesKeys reports whether the rule judges nodes below a root.
+func (r *Rule) judgesKeys(root string) bool {
+	return r.reaches(root) && slices.ContainsFunc(r.Paths, func(pattern string) bool { return matchesBelow(pattern, root) })
+}
+
+// namesKeys reports whether the rule names a root, so that it may read there.
+func (r *Rule) namesKeys(root string) bool {
+	return r.reaches(root) &&
 		slices.ContainsFunc(append(r.expressions(), string(r.Settings)), func(text string) bool { return strings.Contains(text, root+"/") })
 }
 
@@ -91,11 +138,11 @@ var opVariable = regexp.MustCompile(`\bop\b`)
 
 // traits holds what the editions need to know of a rule in force.
 type traits struct {
-	tellsCreates bool        // it may judge a create otherwise than a set with the same data
-	nonObjects   func() bool // Rule.admitsNonObjects, which compiles
+	tellsCreates bool                    // it may judge a create otherwise than a set with the same data
+	usage        func() expression.Usage // Rule.usage, which compiles
 }
 
 func traitsOf(r *Rule) traits {
 	alike := r.judgesOnlyData() || r.Module == "" && r.Builtin == "" && !slices.ContainsFunc(r.expressions(), opVariable.MatchString)
-	return traits{tellsCreates: !alike || r.hasKind("create") != r.hasKind("set"), nonObjects: sync.OnceValue(r.admitsNonObjects)}
+	return traits{tellsCreates: !alike || r.hasKind("create") != r.hasKind("set"), usage: sync.OnceValue(r.usage)}
 }

@@ -45,7 +45,7 @@ func matchesBelow(pattern, root string) bool {
 func (d *Door) tellOfKeys(r *active, who []sdk.Identity, status *RuleStatus) {
 	roots := d.keyRoots()
 	if !r.isEdition2() {
-		status.Outdated = r.outdated(r.traits.nonObjects(), roots)
+		status.Outdated = r.outdated(r.traits.usage(), roots)
 		status.Updatable = status.Outdated != "" && feature.Level(d.nodes.FeatureLevel()).Has(feature.RuleEditions)
 	}
 	forgotten := d.forgottenRoot(r.Rule, who, roots, false)

@@ -3,6 +3,7 @@ package rules
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"strconv"
@@ -62,6 +63,26 @@ func LowerEdition(r *admit.Rule) (warnings []string) {
 		return nil
 	}
 	return []string{"the rule " + outdated + ", because the cluster is below feature level 6"}
+}
+
+// EditionWarning returns how the verdicts of a rule differ from those of release 0.5.0, or "". It is for a rule whose author has
+// named no edition. The caller adds how to name an edition.
+func EditionWarning(ctx context.Context, server Requester, r *admit.Rule) string {
+	if r.Edition < 2 || r.Module != "" {
+		return ""
+	}
+	outdated := r.Outdated(keyRoots(ctx, server, r.Paths)...)
+	if outdated == "" {
+		return ""
+	}
+	return "the rule gets edition 2, which changes verdicts. Only edition 1 " + outdated
+}
+
+// Edition returns the key edition of an installed rule, or 0.
+func (in *Installed) Edition(name string) int {
+	var r admit.Rule
+	_ = json.Unmarshal(in.Data(name), &r) // a missing or broken rule has no edition
+	return r.Edition
 }
 
 // KeepEdition gives a rule edition 1 if it then equals the installed one. A module keeps the installed edition.

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -60,6 +61,20 @@ type Vetting struct {
 	madeStrict bool   // the last rule has got the key strict, which it lacked
 	lenient    string // why the rule must do without that key; "" if it need not
 	noEditions bool   // the cluster has refused the key edition
+
+	defaulted *admit.Rule // the last rule, unless its author has named the edition or the rule had it before
+}
+
+// WarnOfEdition adds a warning if the default edition changes verdicts of the last rule. Call it when the server has the rule.
+func (v *Vetting) WarnOfEdition(ctx context.Context, server Requester) {
+	if v.defaulted == nil {
+		return
+	}
+	warning := EditionWarning(ctx, server, v.defaulted)
+	if warning != "" {
+		v.Warnings = append(v.Warnings, warning+". To keep the verdicts of release 0.5.0, give --edition 1 to "+
+			"'grove validator install' or 'upgrade'; --edition 2 hides this warning")
+	}
 }
 
 // Run calls write, which vets a rule and stores it. If the cluster refuses a key that the vetting has added, Run tries again
@@ -111,6 +126,9 @@ func reasonOf(err error) string {
 func (v *Vetting) Check(r *admit.Rule) {
 	v.Warnings = Vet(r)
 	SetEdition(r, v.Edition)
+	if v.Edition == 0 {
+		v.defaulted = r
+	}
 	if v.noEditions {
 		v.Warnings = append(v.Warnings, LowerEdition(r)...)
 	}
@@ -144,8 +162,8 @@ func (v *Vetting) Edit(wanted Edits) Change {
 			if v.Edition == 0 {
 				keepModuleEdition(&r, &was.Rule)
 			}
-			if v.Edition == 0 && r.Edition > was.Edition && was.Outdated(admit.UsualKeyRoot) != "" {
-				v.Warnings = append(v.Warnings, "the rule gets edition 2, which changes some verdicts: see 'grove manual older'")
+			if r.Edition == was.Edition {
+				v.defaulted = nil
 			}
 			v.madeStrict = v.madeStrict && !was.Strict // a typing error must not switch off what a rule has enforced
 		}

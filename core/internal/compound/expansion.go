@@ -164,6 +164,7 @@ func (e *expansion) put(op *sdk.Op) {
 	}
 	tree.OpenNewSpace(e.state.Tree, op, creates)
 	if last := &creates[len(creates)-1]; op.Lease > 0 { // validators know a node that ends by itself as one with a time to live
+		last.Lease = op.Lease
 		if last.Kind, last.Mode = sdk.OpCreateTTL, sdk.ModeTTL; op.Mode.Sequential() {
 			last.Mode = sdk.ModeTTLSequential
 		}
@@ -180,7 +181,7 @@ func (e *expansion) set(op *sdk.Op) {
 		e.grow(&sdk.Op{Kind: sdk.OpSetData, Path: op.Path})
 		return
 	}
-	e.add(sdk.Op{Kind: sdk.OpSetData, Path: op.Path, Data: op.Data, Version: sdk.AnyVersion})
+	e.add(sdk.Op{Kind: sdk.OpSetData, Path: op.Path, Data: op.Data, Version: sdk.AnyVersion, Lease: op.Lease})
 	if op.Lease <= 0 {
 		return
 	}

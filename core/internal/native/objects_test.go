@@ -27,8 +27,8 @@ func TestOnlyAnObjectHasOptionalFields(t *testing.T) {
 		{`new.ttl > old.?ttl.orValue(0)`, []string{`ttl: 1`}, nil},
 		{`new > 5`, []string{`6`}, nil},
 	} {
-		if got := expression.AdmitsNonObjects(test.cel); got != (test.refused != nil) {
-			t.Errorf("%s: AdmitsNonObjects is %v", test.cel, got)
+		if got := expression.UsageOf([]string{test.cel}).NonObjects; got != (test.refused != nil) {
+			t.Errorf("%s: NonObjects is %v", test.cel, got)
 		}
 		for _, objects := range []bool{false, true} {
 			v, err := Load(Rule{CEL: test.cel, Objects: objects})

@@ -105,6 +105,7 @@ func (a *application) run(ctx context.Context, env *cli.Env) error {
 		if err != nil {
 			return err
 		}
+		warnOfEditions(ctx, env.Out, c, p, folder)
 		if err := env.Out.PrintList(result.lines(), result); err != nil {
 			return err
 		}

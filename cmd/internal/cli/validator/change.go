@@ -44,7 +44,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 				return v.Edit(fitted)(s, current)
 			}
 			defer noteSlowWrite(env.Out)()
-			return v.run(env.Out, func() error {
+			return v.run(ctx, env.Out, c, func() error {
 				return retry.IfLost(ctx, func() error { return rules.Upgrade(ctx, c, name, m, change) })
 			})
 		}),

@@ -41,6 +41,20 @@ func (a *application) commitInEdition1(ctx context.Context, env *cli.Env, c *cli
 	return a.commit(ctx, env, c, p)
 }
 
+// warnOfEditions names the rules whose verdicts change because a plan gives them the default edition.
+func warnOfEditions(ctx context.Context, out *cli.Output, c *client.Client, p *rules.Plan, folder []*fileRule) {
+	for _, r := range folder {
+		if r.hasEdition || p.From.Edition(r.Name) == r.Edition {
+			continue
+		}
+		warning := rules.EditionWarning(ctx, c, &r.Rule)
+		if warning != "" {
+			fmt.Fprintf(out.Stderr, "warning: %s: %s. To keep the verdicts of release 0.5.0, as --edition 1 does for install, "+
+				"add 'edition: 1' to the file; 'edition: 2' hides this warning\n", r.file, warning)
+		}
+	}
+}
+
 // exportedEdition returns the key edition for the file of a rule, or nil if the rule needs none to keep its verdicts.
 func exportedEdition(r *admit.Rule) json.RawMessage {
 	if r.Module != "" && r.Edition > 1 {

@@ -120,7 +120,7 @@ func install(ctx context.Context, env *cli.Env, in installation) error {
 		// A new cluster raises its feature level a moment after it opens the first sessions.
 		if err := env.Conn.AwaitStart(ctx, rules.NeedsLevel, func() error {
 			defer noteSlowWrite(env.Out)()
-			return in.vetting.run(env.Out, func() error {
+			return in.vetting.run(ctx, env.Out, c, func() error {
 				return retry.IfLost(ctx, func() error { return in.install(ctx, c, m) })
 			})
 		}); err != nil {

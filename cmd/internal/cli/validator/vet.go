@@ -1,6 +1,7 @@
 package validator
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -19,10 +20,11 @@ func (v *vetting) addFlag(flags *pflag.FlagSet) {
 }
 
 // run calls write, which vets a rule and stores it, and prints the warnings.
-func (v *vetting) run(out *cli.Output, write func() error) error {
+func (v *vetting) run(ctx context.Context, out *cli.Output, server rules.Requester, write func() error) error {
 	if err := v.Run(write); err != nil {
 		return err
 	}
+	v.WarnOfEdition(ctx, server)
 	v.warn(out)
 	return nil
 }

@@ -166,7 +166,7 @@ func (e *existing) moduleSeesOld() bool {
 }
 
 func (e *existing) set() *sdk.Op {
-	return &sdk.Op{Kind: sdk.OpSetData, Path: e.create.Path, Data: e.create.Data, Version: e.stat.Version}
+	return &sdk.Op{Kind: sdk.OpSetData, Path: e.create.Path, Data: e.create.Data, Version: e.stat.Version, Lease: e.create.Lease}
 }
 
 // ask judges one write. A create meets no node. A set meets an empty one, so that a ratchet spares nothing, but a module

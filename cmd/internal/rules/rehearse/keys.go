@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -12,28 +13,24 @@ import (
 // maxKept limits the bytes of the keys that a keySource remembers.
 const maxKept = 32 << 20
 
-// requester is a Source that can ask for the attributes of a node.
-type requester interface {
-	Do(ctx context.Context, op sdk.Op) (sdk.Result, error)
-}
-
 // keySource is a Source that knows where etcd's keys are. It reads a key once, because a rule that lists keys looks at each
 // of them for every write.
 type keySource struct {
 	Source
 	ctx     context.Context // of the scan
-	server  requester       // nil: it has no keys
+	server  rules.Requester // nil: it has no keys
 	folders map[string]bool // whether they hold keys
 	kept    map[string]sdk.Node
-	bytes   int   // of kept
-	err     error // of the search for a root; the next read returns it
+	bytes   int    // of kept
+	deleted string // the last key that was deleted before its lease could be read
+	err     error  // of the search for a root or a lease; the next read returns it
 }
 
 // withKeys returns the source for a scan or a replay, and lets the rule ask it for etcd's keys.
 func (r *Rehearsal) withKeys(ctx context.Context, source Source) *keySource {
 	k := &keySource{Source: source, ctx: ctx, folders: make(map[string]bool), kept: make(map[string]sdk.Node)}
 	if r.rule.Edition > 1 {
-		k.server, _ = source.(requester)
+		k.server, _ = source.(rules.Requester)
 	}
 	r.stage.keys = k
 	return k
@@ -55,6 +52,27 @@ func (s *stage) Peek(path string) sdk.Node {
 	return s.Get(path)
 }
 
+// LeaseOf returns the lease of a key to package admit, which asks only if the key may belong to a lock.
+func (s *stage) LeaseOf(path string) int64 {
+	if p, ok := s.tree.(*past); ok {
+		p.mayBeLock = true
+		return 0
+	}
+	if s.keys == nil || s.keys.server == nil {
+		return 0
+	}
+	result, err := s.keys.server.Do(s.keys.ctx, sdk.Op{Kind: sdk.OpGetNode, Path: path})
+	switch {
+	case errors.Is(err, sdk.CodeNoNode):
+		s.keys.deleted = path
+	case err != nil && !errors.Is(err, sdk.CodeNoAuth):
+		s.keys.err = fmt.Errorf("%s: %w", path, err)
+	case result.Attributes != nil:
+		return result.Attributes.Lease
+	}
+	return 0
+}
+
 func (k *keySource) holdsKeys(path string) bool {
 	if k.server == nil || path == "/" || sdk.ValidatePath(path) != nil {
 		return false
@@ -70,19 +88,15 @@ func (k *keySource) holdsKeys(path string) bool {
 
 // isRoot asks the server whether a node is the root of a counted subtree.
 func (k *keySource) isRoot(path string) bool {
-	result, err := k.server.Do(k.ctx, sdk.Op{Kind: sdk.OpGetNode, Path: path})
+	isRoot, err := rules.IsKeyRoot(k.ctx, k.server, path)
 	switch {
-	case err == nil:
-		return result.Attributes != nil && result.Attributes.Revision > 0
-	case errors.Is(err, sdk.CodeNoAuth): // as for the owner of a space below the root
-		return path == admit.UsualKeyRoot
 	case errors.Is(err, sdk.CodeUnimplemented):
 		k.server = nil
 		_, _, _ = k.Source.Get(k.ctx, "/") // ZooKeeper closes the connection now, which may fail one request
-	case !errors.Is(err, sdk.CodeNoNode):
+	case err != nil:
 		k.err = err
 	}
-	return false
+	return isRoot
 }
 
 // Get implements Source.

@@ -56,6 +56,9 @@ func ReadLog(from io.Reader, room int64) (log []Transaction, omitted int, err er
 // op is the operation that has this effect, and nil for an effect of a kind that is not known.
 func (c *Change) op() *sdk.Op {
 	op := &sdk.Op{Path: c.Path, Data: c.Data, Version: sdk.AnyVersion}
+	if c.Data != nil && len(c.Data) == 0 && c.Kind != sdk.Deleted.String() {
+		op.Lease = sdk.KeepLease // the key may belong to a lock: see stage.LeaseOf
+	}
 	switch c.Kind {
 	case sdk.Created.String():
 		op.Kind = sdk.OpCreate

@@ -32,7 +32,7 @@ func (r *Rehearsal) Replay(ctx context.Context, source Source, log []Transaction
 
 func (r *Rehearsal) again(ctx context.Context, past *past, t *Transaction, op *sdk.Op, count *Count, report func(Finding) error) error {
 	before := r.calls()
-	past.unknown = false
+	past.unknown, past.mayBeLock = false, false
 	verdict, fault := r.Judge(ctx, past, t.Session, nil, op)
 	if r.calls() > before || fault != nil {
 		count.Judged++
@@ -40,11 +40,16 @@ func (r *Rehearsal) again(ctx context.Context, past *past, t *Transaction, op *s
 	switch {
 	case past.live.err != nil:
 		return past.live.err
-	case past.unknown, fault == nil && r.needsCaller(verdict):
+	case past.unknown, past.mayBeLock && severityOf(verdict) != accepted && hasEmptyKey(op), fault == nil && r.needsCaller(verdict):
 		count.Undecided++
 		return nil
 	}
 	return count.add(verdict, t.Zxid, op, report)
+}
+
+// hasEmptyKey reports whether a write from the log stores an empty value.
+func hasEmptyKey(op *sdk.Op) bool {
+	return op.Lease == sdk.KeepLease || slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return hasEmptyKey(&part) })
 }
 
 // past is the tree as it was between two transactions of the log.
@@ -53,6 +58,8 @@ type past struct {
 	first   map[string]string   // of each node that the log names, the kind of its first change
 	nodes   map[string]sdk.Node // those that have changed so far; absent ones when they were deleted
 	unknown bool                // something was asked for that is not known
+
+	mayBeLock bool // the write has a key whose name may be that of its lease; the log has no leases
 }
 
 var _ admit.Nodes = (*past)(nil)

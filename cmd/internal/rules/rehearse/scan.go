@@ -1,6 +1,7 @@
 package rehearse
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -107,12 +108,15 @@ func (r *Rehearsal) scanNode(ctx context.Context, source Source, created creatio
 			return err
 		}
 	}
+	if len(op.Data) == 0 {
+		op.Lease = sdk.KeepLease // the key may belong to a lock: see stage.LeaseOf
+	}
 	before := r.calls()
 	tree := &earlier{live: live{ctx: ctx, source: source, hidden: path}, zxid: stat.Mzxid, created: created}
 	node := existing{Rehearsal: r, tree: tree, create: *op, stat: stat}
 	verdict, undecided := node.verdict(ctx)
-	if node.tree.err != nil {
-		return node.tree.err
+	if err := cmp.Or(node.tree.err, r.stage.keys.err); err != nil || r.stage.keys.deleted == path {
+		return err
 	}
 	if r.calls() > before {
 		count.Judged++

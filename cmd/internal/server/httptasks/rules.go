@@ -65,16 +65,19 @@ func (Rules) Install(ctx context.Context, c http.Caller, r *http.Rule) error {
 	if err := checkName(r.Name); err != nil {
 		return err
 	}
-	return vetted(r, func(v *rules.Vetting) error {
+	return vetted(ctx, c, r, func(v *rules.Vetting) error {
 		v.Check(&rule)
 		return rules.Add(ctx, &session{caller: c}, rules.Named{Name: r.Name, Rule: rule})
 	})
 }
 
 // vetted calls write, which vets a rule and stores it, and passes the warnings on to the client.
-func vetted(r *http.Rule, write func(*rules.Vetting) error) error {
+func vetted(ctx context.Context, c http.Caller, r *http.Rule, write func(*rules.Vetting) error) error {
 	var v rules.Vetting
 	err := v.Run(func() error { return write(&v) })
+	if err == nil {
+		v.WarnOfEdition(ctx, &session{caller: c})
+	}
 	r.Warnings = v.Warnings
 	return err
 }
@@ -88,7 +91,7 @@ func (Rules) Rewrite(ctx context.Context, c http.Caller, r *http.Rule) error {
 	if err := checkName(r.Name); err != nil {
 		return err
 	}
-	return vetted(r, func(v *rules.Vetting) error {
+	return vetted(ctx, c, r, func(v *rules.Vetting) error {
 		return rules.Rewrite(ctx, &session{caller: c}, r.Name, &rule, r.Format != nil, v)
 	})
 }

@@ -84,12 +84,6 @@ func (v *variables) resolveObject(name string) any {
 	return value
 }
 
-// AdmitsNonObjects reports whether [Config.Objects] changes the meaning of an expression.
-func AdmitsNonObjects(text string) bool {
-	s, err := level4.check(text, cel.BoolType)
-	return err == nil && len(findObjects(s.checked.NativeRep())) > 0
-}
-
 // objectPlaces holds the hidden name for each part of an expression that must be an object, by the ID of the part.
 type objectPlaces map[int64]string
 
