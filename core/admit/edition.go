@@ -9,9 +9,9 @@ import (
 	"sync"
 
 	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/native"
 	"github.com/grove-coordination/grove/core/internal/native/expression"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/validators"
 )
 
 // NewestEdition is the edition of new rules without a module. A stored rule keeps its edition, and so its verdicts.
@@ -92,8 +92,9 @@ func (r *Rule) usage() expression.Usage {
 	case "references":
 		uses.Tree, uses.Metadata = true, true
 	case "size":
-		v, _ := validators.Size(r.settings()) // wrong settings give no verdicts
-		uses.Tree = v.Reads == string(ReadsTree)
+		v, _ := native.Load(r.native()) // wrong settings give no verdicts
+		reader, loaded := v.(interface{ Reads() string })
+		uses.Tree = loaded && reader.Reads() == string(ReadsTree)
 	case "naming": // it checks parents in both editions
 	default:
 		uses.Metadata = true

@@ -36,11 +36,11 @@ func (r *Rule) formatKey() string {
 
 // checkFormatLevel refuses a format or its keys, even empty keys, while members that cannot read them can run.
 func (r *Rule) checkFormatLevel(text []byte, level feature.Level) error {
-	needed, err := r.format().Feature()
+	since, err := r.format().Level()
 	if err != nil {
 		return err
 	}
-	cause := "the format " + r.Format
+	needed, cause := feature.Feature(since), "the format "+r.Format
 	var keys map[string]json.RawMessage
 	_ = json.Unmarshal(text, &keys) // checkRuleText has read it
 	if needed < feature.RuleFormats && (keys["descriptors"] != nil || keys["message_type"] != nil) {

@@ -65,8 +65,8 @@ func LowerEdition(r *admit.Rule) (warnings []string) {
 	return []string{"the rule " + outdated + ", because the cluster is below feature level 6"}
 }
 
-// EditionWarning returns how the verdicts of a rule differ from those of release 0.5.0, or "". It is for a rule whose author has
-// named no edition. The caller adds how to name an edition.
+// EditionWarning returns how the verdicts of a rule differ from those of release 0.5.0, or "". It is for a rule whose
+// author has named no edition. The caller adds how to name an edition.
 func EditionWarning(ctx context.Context, server Requester, r *admit.Rule) string {
 	if r.Edition < 2 || r.Module != "" {
 		return ""

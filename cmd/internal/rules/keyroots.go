@@ -26,7 +26,8 @@ func IsKeyRoot(ctx context.Context, server Requester, path string) (bool, error)
 	return err == nil && result.Attributes != nil && result.Attributes.Revision > 0, err
 }
 
-// keyRoots returns the roots of etcd's keys with which some patterns begin. It adds the default root, which can appear later.
+// keyRoots returns the roots of etcd's keys with which some patterns begin.
+// It adds the default root, which can appear later.
 func keyRoots(ctx context.Context, server Requester, patterns []string) []string {
 	roots, asked := []string{admit.UsualKeyRoot}, map[string]bool{}
 	for _, pattern := range patterns {

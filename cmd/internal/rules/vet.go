@@ -65,7 +65,8 @@ type Vetting struct {
 	defaulted *admit.Rule // the last rule, unless its author has named the edition or the rule had it before
 }
 
-// WarnOfEdition adds a warning if the default edition changes verdicts of the last rule. Call it when the server has the rule.
+// WarnOfEdition adds a warning if the default edition changes verdicts of the last rule.
+// Call it when the server has the rule.
 func (v *Vetting) WarnOfEdition(ctx context.Context, server Requester) {
 	if v.defaulted == nil {
 		return

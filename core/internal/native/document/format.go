@@ -10,7 +10,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/sdk/validators/schema"
 )
 
@@ -26,21 +25,21 @@ type parseFunc = func(data []byte) (any, error)
 
 // formatSpec describes one format.
 type formatSpec struct {
-	name    string
-	parser  func(Format) (parseFunc, error)
-	size    int             // limit of a document, in bytes
-	feature feature.Feature // the level from which all members can read the format
+	name   string
+	parser func(Format) (parseFunc, error)
+	size   int // limit of a document, in bytes
+	level  int // the feature level from which all members can read the format
 }
 
 // formats lists all formats. A new format needs a feature level that no earlier release supports.
 var formats = []formatSpec{
-	{"", fixed(parseJSONOrYAML), maxSize, feature.First},
-	{"json", fixed(named("JSON", schema.ParseJSON)), maxSize, feature.RuleKinds},
-	{"yaml", fixed(named("YAML", parseYAML)), maxSize, feature.RuleKinds},
-	{"yaml-documents", fixed(named("YAML", parseYAMLDocuments)), maxSize, feature.RuleFormats},
-	{"toml", fixed(named("TOML", parseTOML)), maxSmallSize, feature.RuleFormats},
-	{"properties", fixed(named("Java properties", parseProperties)), maxSmallSize, feature.RuleFormats},
-	{"protobuf", protobufParser, maxSmallSize, feature.RuleFormats},
+	{"", fixed(parseJSONOrYAML), maxSize, 1},
+	{"json", fixed(named("JSON", schema.ParseJSON)), maxSize, 3},
+	{"yaml", fixed(named("YAML", parseYAML)), maxSize, 3},
+	{"yaml-documents", fixed(named("YAML", parseYAMLDocuments)), maxSize, 6},
+	{"toml", fixed(named("TOML", parseTOML)), maxSmallSize, 6},
+	{"properties", fixed(named("Java properties", parseProperties)), maxSmallSize, 6},
+	{"protobuf", protobufParser, maxSmallSize, 6},
 }
 
 func (f Format) spec() (formatSpec, error) {
@@ -56,10 +55,10 @@ func (f Format) spec() (formatSpec, error) {
 	return formatSpec{}, fmt.Errorf("format: %.40q is not one of %v", f.Name, names)
 }
 
-// Feature returns the feature that a cluster needs for the format.
-func (f Format) Feature() (feature.Feature, error) {
+// Level returns the feature level that a cluster needs for the format.
+func (f Format) Level() (int, error) {
 	spec, err := f.spec()
-	return spec.feature, err
+	return spec.level, err
 }
 
 // Check refuses an unknown format, and keys that it lacks or would ignore.

@@ -151,8 +151,8 @@ func isCondition(e ast.NavigableExpr) bool {
 	return slices.Contains(logical, call.FunctionName()) || call.FunctionName() == operators.Conditional && call.Args()[0].ID() == e.ID()
 }
 
-// conditionKey returns a text that is the same for equal conditions, and for a == b and a != b. It returns "" for a condition
-// that depends on a loop around it.
+// conditionKey returns a text that is the same for equal conditions, and for a == b and a != b. It returns "" for a
+// condition that depends on a loop around it.
 func conditionKey(e ast.NavigableExpr) string {
 	for _, name := range ast.MatchDescendants(e, ast.KindMatcher(ast.IdentKind)) {
 		if loop := loopOf(name); loop != nil && loop.Depth() < e.Depth() {
