@@ -64,7 +64,12 @@ func Dial(ctx context.Context, config Config) (*Client, error) {
 // that reads.
 func (c *Client) run(ctx context.Context, conn *conn) {
 	for {
+		f := &failover{dialer: c.dialer, conn: conn, current: c.dialer.last, next: make(chan []attempt, 1)}
+		serving, stop := context.WithCancel(ctx)
+		c.background(func() { f.run(serving) })
 		err := conn.serve(ctx, c.memory)
+		stop()
+		c.dialer.first = f.firstAttempts()
 		c.attach(nil)
 		if err == nil {
 			conn, err = c.dialer.connect(ctx, false)

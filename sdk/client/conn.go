@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,6 +24,8 @@ type conn struct {
 	limit  int           // of the length of a request
 	wake   chan struct{} // holds one when out has grown
 	dead   chan struct{} // closed when the connection is broken
+
+	progress *progress // of the server's replies
 
 	// For the goroutine that reads:
 	restoring  int  // requests that set watches again and have no reply yet
@@ -50,6 +53,8 @@ func newConn(nc net.Conn, frames *wire.Reader, timeout time.Duration) *conn {
 		limit:  requestLimit,
 		wake:   make(chan struct{}, 1),
 		dead:   make(chan struct{}),
+
+		progress: new(progress),
 	}
 }
 
@@ -102,6 +107,23 @@ func (c *conn) prime(xid int32, op *sdk.Op) {
 		c.pings = append(c.pings, time.Now())
 	}
 	c.stir()
+}
+
+// pingOnce sends a ping, unless an earlier ping is unanswered.
+func (c *conn) pingOnce() {
+	c.mu.Lock()
+	unanswered := len(c.pings) > 0
+	c.mu.Unlock()
+	if !unanswered {
+		c.prime(wire.XidPing, &sdk.Op{Kind: sdk.OpPing})
+	}
+}
+
+// awaitsWrite reports whether a request is unanswered that the client could not repeat on another connection.
+func (c *conn) awaitsWrite() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.ContainsFunc(c.calls, func(call *call) bool { return !repeatable(call.kind) })
 }
 
 func (c *conn) stir() {
@@ -216,6 +238,7 @@ func (c *conn) read(memory *memory) error {
 			}
 			return err
 		}
+		c.progress.endFrame()
 		h, body, err := wire.DecodeReplyHeader(frame)
 		if err == nil {
 			err = c.take(h, body, memory)
@@ -302,6 +325,7 @@ func (c *conn) answerPing(memory *memory, zxid int64) {
 // heard notes that the server has replied to a request that was sent at a time.
 func (c *conn) heard(memory *memory, sent time.Time, zxid int64) {
 	memory.confirm(sent, c.expiry)
+	c.progress.replied(sent)
 	if c.restoring == 0 {
 		memory.complete(sent)
 		memory.continuity.advance(zxid)

@@ -6,9 +6,11 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"iter"
 	"math"
 	"math/rand/v2"
 	"net"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -17,12 +19,18 @@ import (
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
-// dialer makes connections for one session. One goroutine at a time uses it.
+// dialer makes connections for one session. One goroutine at a time uses it, but any may call resolve, patience and dial.
 type dialer struct {
 	config Config
 	memory *memory
 	next   int       // server to try
 	began  time.Time // when Dial was called
+
+	last    endpoint  // of the latest TCP connection for the session
+	first   []attempt // with which the next round begins
+	lookup  func(ctx context.Context, network, host string) ([]netip.Addr, error)
+	open    func(ctx context.Context, network, address string) (net.Conn, error)
+	calling chan struct{} // holds one during a call of Config.Dial
 
 	logins logins
 
@@ -30,12 +38,21 @@ type dialer struct {
 	session sdk.SessionInfo
 }
 
+// attempt is one try to connect.
+type attempt struct {
+	endpoint
+	patience time.Duration // for each step of the way to a session
+}
+
 func newDialer(config Config, memory *memory) *dialer {
 	config.Servers = slices.Clone(config.Servers)
 	rand.Shuffle(len(config.Servers), func(i, j int) {
 		config.Servers[i], config.Servers[j] = config.Servers[j], config.Servers[i]
 	})
-	return &dialer{config: config, memory: memory, began: time.Now(), logins: logins{current: config.Auth, source: config.RenewAuth}}
+	d := &dialer{config: config, memory: memory, began: time.Now(), logins: logins{current: config.Auth, source: config.RenewAuth}}
+	d.lookup, d.open = net.DefaultResolver.LookupNetIP, new(net.Dialer).DialContext
+	d.calling = make(chan struct{}, 1)
+	return d
 }
 
 func (d *dialer) sessionID() int64 {
@@ -64,7 +81,7 @@ func (d *dialer) connect(ctx context.Context, giveUp bool) (*conn, error) {
 		case last == nil || !isOver(ctx):
 			last = err
 		}
-		pause(ctx, wait/2+rand.N(wait/2))
+		pause(ctx, jitter(wait))
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("%w; last: %w", ctx.Err(), last)
 		}
@@ -87,13 +104,13 @@ func final(err error) bool {
 func (d *dialer) round(ctx context.Context) (c *conn, deaf bool, last error) {
 	deaf = true
 	busy := false
-	for range d.config.Servers {
+	for a := range d.attempts(ctx) {
 		if last != nil && isOver(ctx) { // the next server would fail at once, and its error would hide the cause
 			break
 		}
-		server := d.config.Servers[d.next]
-		d.next = (d.next + 1) % len(d.config.Servers)
-		nc, err := d.dial(ctx, server)
+		server := a.server
+		nc, reached, err := d.dial(ctx, a, a.patience)
+		d.last = cmp.Or(reached, d.last)
 		if errors.Is(err, errBusy) {
 			busy = true
 			last = fmt.Errorf("connect to %s: %w", server, err)
@@ -104,7 +121,7 @@ func (d *dialer) round(ctx context.Context) (c *conn, deaf bool, last error) {
 			last = fmt.Errorf("connect to %s: %w", server, err)
 			continue
 		}
-		if c, err = d.login(ctx, nc); err == nil {
+		if c, err = d.login(ctx, nc, a.patience); err == nil {
 			return c, false, nil
 		}
 		nc.Close()
@@ -121,29 +138,75 @@ func (d *dialer) round(ctx context.Context) (c *conn, deaf bool, last error) {
 	return nil, deaf, last
 }
 
+// attempts yields the attempts of one round: those that a failover has chosen, and then each address of each server.
+func (d *dialer) attempts(ctx context.Context) iter.Seq[attempt] {
+	return func(yield func(attempt) bool) {
+		servers, first := d.config.Servers, d.first
+		d.first = nil
+		for _, a := range first {
+			d.next = (slices.Index(servers, a.server) + 1) % len(servers)
+			if !yield(a) {
+				return
+			}
+		}
+		for range servers {
+			endpoints := d.resolve(ctx, servers[d.next], d.last)
+			d.next = (d.next + 1) % len(servers)
+			for _, e := range endpoints {
+				if !yield(attempt{e, d.patience(len(endpoints))}) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // waitsForBusy reports whether Dial tries a busy server again: until the deadline of ctx, or else for a session timeout.
 func (d *dialer) waitsForBusy(ctx context.Context) bool {
 	_, hasDeadline := ctx.Deadline()
 	return hasDeadline || time.Since(d.began) < d.config.Timeout
 }
 
-// patience is how long one server may take over one step of the way to a session.
-func (d *dialer) patience() time.Duration {
-	return max(minAttempt, d.config.Timeout/time.Duration(len(d.config.Servers)))
+// patience is how long one server may take over one step of the way to a session, if its name has that many addresses.
+func (d *dialer) patience(addresses int) time.Duration {
+	_, granted := d.memory.session()
+	return max(minAttempt, cmp.Or(granted, d.config.Timeout)/time.Duration(max(addresses, len(d.config.Servers))))
 }
 
-// dial connects to a server, and makes the TLS handshake if there is one.
-func (d *dialer) dial(ctx context.Context, server string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, d.patience())
+// callDial calls Config.Dial, which need not be safe for concurrent use. The limit begins when the call does.
+func (d *dialer) callDial(ctx context.Context, address string, limit time.Duration) (net.Conn, error) {
+	d.calling <- struct{}{}
+	defer func() { <-d.calling }()
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	open := d.config.Dial
-	if open == nil {
-		open = new(net.Dialer).DialContext
+	return d.config.Dial(ctx, "tcp", address)
+}
+
+// dial connects to a server, and makes the TLS handshake if there is one. It sets reached even if the handshake fails.
+// callLimit is how long a call of Config.Dial may keep other calls waiting.
+func (d *dialer) dial(ctx context.Context, a attempt, callLimit time.Duration) (nc net.Conn, reached endpoint, err error) {
+	ctx, cancel := context.WithTimeout(ctx, a.patience)
+	defer cancel()
+	reached = a.endpoint
+	if d.config.Dial != nil { // its remote address may be that of a proxy
+		nc, err = d.callDial(ctx, a.address, callLimit)
+	} else if nc, err = d.open(ctx, "tcp", a.address); err == nil {
+		reached.address = nc.RemoteAddr().String()
 	}
-	nc, err := open(ctx, "tcp", server)
-	if err != nil || d.config.TLS == nil {
-		return nc, err
+	if err != nil {
+		return nil, endpoint{}, err
 	}
+	if d.config.TLS != nil {
+		nc, err = d.handshake(ctx, nc, a.server)
+	}
+	return nc, reached, err
+}
+
+// handshake secures a connection with TLS, or closes it.
+func (d *dialer) handshake(ctx context.Context, nc net.Conn, server string) (net.Conn, error) {
 	config := d.config.TLS.Clone()
 	if config.ServerName == "" {
 		config.ServerName, _, _ = net.SplitHostPort(server)
@@ -160,15 +223,16 @@ func (d *dialer) dial(ctx context.Context, server string) (net.Conn, error) {
 }
 
 // login asks for the session on a fresh connection, a new one the first time.
-func (d *dialer) login(ctx context.Context, nc net.Conn) (*conn, error) {
+func (d *dialer) login(ctx context.Context, nc net.Conn, patience time.Duration) (*conn, error) {
 	stop := context.AfterFunc(ctx, func() { nc.Close() })
 	defer stop()
-	line := &patient{Conn: nc, limit: d.patience()}
+	line := &patient{Conn: nc, limit: patience}
 	asked := time.Now()
 	if _, err := line.Write(wire.AppendConnectRequest(nil, d.request())); err != nil {
 		return nil, err
 	}
-	frames := wire.NewReader(line, replyLimit)
+	progress := &progress{source: line}
+	frames := wire.NewReader(progress, replyLimit)
 	body, err := frames.Next()
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNoSession, err)
@@ -190,6 +254,8 @@ func (d *dialer) login(ctx context.Context, nc net.Conn) (*conn, error) {
 	d.memory.confirm(asked, timeout) // only now, so a client that cannot log in does not count on its locks
 	line.limit = timeout * 2 / 3
 	c := newConn(line, frames, timeout)
+	c.progress = progress
+	progress.replied(asked)
 	c.limit = cmp.Or(max(d.config.RequestLimit, 0), c.limit)
 	c.explainsReads.Store(d.logins.hasAccount())
 	return d.prime(c), nil
@@ -237,6 +303,9 @@ func (d *dialer) prime(c *conn) *conn {
 	}
 	return c
 }
+
+// jitter returns a random duration between half of d and d.
+func jitter(d time.Duration) time.Duration { return d/2 + rand.N(d/2) }
 
 // pause waits, or less when ctx ends.
 func pause(ctx context.Context, d time.Duration) {

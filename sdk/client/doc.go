@@ -18,6 +18,10 @@
 // time until which the session cannot expire. When the session has expired or was closed, the client ends with it: every
 // call fails, every watch ends, and [Client.Done] is closed. [Run] opens a new session then.
 //
+// The client leaves a server that has sent nothing for two thirds of the session timeout. That keeps the session, but is too
+// late for a lock. So once a program has called AliveUntil, as every hold of package recipes does, the client checks the
+// health of the servers when a reply is late. It moves after about a third of the timeout if only its own server fails.
+//
 // The client logs in on each connection, with the secret that [Config.RenewAuth] has then. It ends when a server refuses
 // that secret, or when servers have broken off its logins for a session timeout. So it does not keep alive a session
 // that it cannot use.
@@ -30,6 +34,7 @@
 // gets warnings. In a cluster with accounts, that of a read or a write also names the role or the permission that is
 // missing.
 //
-// A client has two goroutines. One makes connections and reads. The other writes and sends pings. Each cache has one
-// more, and so has each removal of a lasting watch or of a node whose creator has given up.
+// A client has three goroutines. The first makes connections and reads, the second writes and sends pings, and the third
+// watches for a silent server. Each cache and each health check has one more, and so has each
+// removal of a lasting watch or of a node whose creator has given up.
 package client

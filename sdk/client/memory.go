@@ -14,13 +14,19 @@ type memory struct {
 	watches    watchTable
 	continuity continuity
 
+	needed chan struct{} // closed when the program has asked how long the session is certain to live
+	need   func()        // closes needed, once
+
 	mu        sync.Mutex // guards what follows
 	confirmed time.Time  // when the latest request was sent to which the server has replied
 	timeout   time.Duration
 	completed time.Time // like confirmed, of connections on which all watches are set again
 }
 
-func newMemory() *memory { return &memory{} }
+func newMemory() *memory {
+	needed := make(chan struct{})
+	return &memory{needed: needed, need: sync.OnceFunc(func() { close(needed) })}
+}
 
 // saw notes the zxid of a reply. Events do not count: one that is still on its way must not be thought seen.
 func (m *memory) saw(zxid int64) {

@@ -89,7 +89,11 @@ func (c *Client) SessionTimeout() time.Duration {
 // heard of the client and has not told the leader. Every reply moves the time on; the client pings often enough for that
 // while it is connected. Later than that, another client may already have what ephemeral nodes of this session kept from
 // it.
+//
+// From the first call on, the client leaves a silent server for a healthy server before that time. For that it sends a ping
+// after a twelfth of the timeout without a reply.
 func (c *Client) AliveUntil() time.Time {
+	c.memory.need()
 	confirmed, timeout := c.memory.session()
 	return confirmed.Add(timeout / 3 * 2)
 }

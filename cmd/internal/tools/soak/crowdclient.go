@@ -59,6 +59,11 @@ func (c *crowdClient) open(ctx context.Context) (*client.Client, error) {
 	config := c.config
 	config.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 		k := c.session.Load()
+		if k != nil {
+			if state, _ := k.State(); state == client.StateConnected { // a health check
+				return c.config.Dial(ctx, network, address)
+			}
+		}
 		if k != nil && !k.AliveUntil().Equal(alive) {
 			alive = k.AliveUntil()
 			c.crowd.noteDisconnect(last)
