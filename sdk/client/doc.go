@@ -35,6 +35,6 @@
 // missing.
 //
 // A client has three goroutines. The first makes connections and reads, the second writes and sends pings, and the third
-// watches for a silent server. Each cache and each health check has one more, and so has each
-// removal of a lasting watch or of a node whose creator has given up.
+// watches for a silent server. Each cache and each health check has one more, and so has each removal of a lasting watch
+// or of a node whose creator has given up.
 package client
