@@ -19,7 +19,8 @@ import (
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
-// dialer makes connections for one session. One goroutine at a time uses it, but any may call resolve, patience and dial.
+// dialer makes connections for one session. One goroutine at a time uses it. A failover also calls resolve, patience,
+// dialTCP and handshake.
 type dialer struct {
 	config Config
 	memory *memory
@@ -109,8 +110,7 @@ func (d *dialer) round(ctx context.Context) (c *conn, deaf bool, last error) {
 			break
 		}
 		server := a.server
-		nc, reached, err := d.dial(ctx, a, a.patience)
-		d.last = cmp.Or(reached, d.last)
+		nc, err := d.dial(ctx, a)
 		if errors.Is(err, errBusy) {
 			busy = true
 			last = fmt.Errorf("connect to %s: %w", server, err)
@@ -173,40 +173,42 @@ func (d *dialer) patience(addresses int) time.Duration {
 	return max(minAttempt, cmp.Or(granted, d.config.Timeout)/time.Duration(max(addresses, len(d.config.Servers))))
 }
 
-// callDial calls Config.Dial, which need not be safe for concurrent use. The limit begins when the call does.
-func (d *dialer) callDial(ctx context.Context, address string, limit time.Duration) (net.Conn, error) {
+// dial connects to a server for the session, and makes the TLS handshake if there is one.
+func (d *dialer) dial(ctx context.Context, a attempt) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, a.patience)
+	defer cancel()
+	nc, err := d.dialTCP(ctx, a.address, a.patience)
+	if err != nil {
+		return nil, err
+	}
+	d.last = a.endpoint
+	if d.config.Dial == nil { // otherwise the remote address may be that of a proxy
+		d.last.address = nc.RemoteAddr().String()
+	}
+	return d.handshake(ctx, nc, a.server)
+}
+
+// dialTCP opens a connection. Config.Dial need not be safe for concurrent use, so its calls take turns, and callLimit is
+// how long this call may keep the others waiting.
+func (d *dialer) dialTCP(ctx context.Context, address string, callLimit time.Duration) (net.Conn, error) {
+	if d.config.Dial == nil {
+		return d.open(ctx, "tcp", address)
+	}
 	d.calling <- struct{}{}
 	defer func() { <-d.calling }()
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
 	return d.config.Dial(ctx, "tcp", address)
 }
 
-// dial connects to a server, and makes the TLS handshake if there is one. It sets reached even if the handshake fails.
-// callLimit is how long a call of Config.Dial may keep other calls waiting.
-func (d *dialer) dial(ctx context.Context, a attempt, callLimit time.Duration) (nc net.Conn, reached endpoint, err error) {
-	ctx, cancel := context.WithTimeout(ctx, a.patience)
-	defer cancel()
-	reached = a.endpoint
-	if d.config.Dial != nil { // its remote address may be that of a proxy
-		nc, err = d.callDial(ctx, a.address, callLimit)
-	} else if nc, err = d.open(ctx, "tcp", a.address); err == nil {
-		reached.address = nc.RemoteAddr().String()
-	}
-	if err != nil {
-		return nil, endpoint{}, err
-	}
-	if d.config.TLS != nil {
-		nc, err = d.handshake(ctx, nc, a.server)
-	}
-	return nc, reached, err
-}
-
-// handshake secures a connection with TLS, or closes it.
+// handshake secures a connection if the client uses TLS. It closes the connection after an error.
 func (d *dialer) handshake(ctx context.Context, nc net.Conn, server string) (net.Conn, error) {
+	if d.config.TLS == nil {
+		return nc, nil
+	}
 	config := d.config.TLS.Clone()
 	if config.ServerName == "" {
 		config.ServerName, _, _ = net.SplitHostPort(server)

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// dialerOfName returns a dialer whose only server is a name with these addresses. It was last connected to the first address.
+// dialerOfName returns a dialer whose only server is a name with these addresses. It has used the first address.
 func dialerOfName(addresses ...string) *dialer {
 	d := newDialer(Config{Servers: []string{"grove:2181"}, Timeout: time.Hour}, newMemory())
 	d.memory.confirm(time.Now(), 12*time.Second)

@@ -2,7 +2,9 @@ package client
 
 import (
 	"context"
+	"errors"
 	"io"
+	"net"
 	"regexp"
 	"slices"
 	"sync"
@@ -149,18 +151,24 @@ func (f *failover) firstAttempts() []attempt {
 // that check. The mode is empty if ctx has ended.
 func (f *failover) awaitHealthy(ctx context.Context, e endpoint) (mode string, took time.Duration) {
 	for ctx.Err() == nil {
-		began := time.Now()
-		if mode := f.checkHealth(ctx, e); mode != "" {
-			return mode, time.Since(began)
+		interval := f.conn.expiry / checkDivisor
+		nc, err := f.dialer.dialTCP(ctx, e.address, interval)
+		if errors.Is(err, context.DeadlineExceeded) {
+			interval *= 4 // leaves Config.Dial to the checks of the other servers
+		} else if err == nil {
+			began := time.Now()
+			if mode := f.checkHealth(ctx, nc, e.server); mode != "" {
+				return mode, time.Since(began)
+			}
 		}
-		pause(ctx, f.conn.expiry/checkDivisor)
+		pause(ctx, interval)
 	}
 	return "", 0
 }
 
-// checkHealth returns the mode of a server that accepts writes, and otherwise "".
-func (f *failover) checkHealth(ctx context.Context, e endpoint) string {
-	nc, _, err := f.dialer.dial(ctx, attempt{e, f.conn.expiry}, f.conn.expiry/checkDivisor)
+// checkHealth returns the mode of a server that accepts writes, and otherwise "". It closes the connection.
+func (f *failover) checkHealth(ctx context.Context, nc net.Conn, server string) string {
+	nc, err := f.dialer.handshake(ctx, nc, server)
 	if err != nil {
 		return ""
 	}

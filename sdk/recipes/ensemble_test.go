@@ -30,6 +30,7 @@ type ensemble struct {
 func withEnsemble(t *testing.T, size int, story func(*ensemble)) {
 	synctest.Test(t, func(t *testing.T) {
 		e := &ensemble{T: t, peers: simnet.New(1), clients: simnet.New(2)}
+		e.clients.SetLatency(time.Millisecond)
 		e.host = e.clients.Listen("app")
 		t.Cleanup(func() { e.peers.Wait(); e.clients.Wait() })
 		var members []cluster.Member

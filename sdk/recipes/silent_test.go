@@ -16,7 +16,7 @@ func (e *ensemble) lock(c *client.Client) *recipes.Hold {
 	return got(lockIn(recipes.Curator)(e.Context(), c, fmt.Sprint("/lock", c.SessionID())))(e.T)
 }
 
-// requireKept waits for more than a session timeout. No hold may come so near to its end that "grove lock" would send SIGTERM.
+// requireKept outwaits a session timeout. No hold may come so near to its end that "grove lock" would send SIGTERM.
 func (e *ensemble) requireKept(timeout time.Duration, holds ...*recipes.Hold) {
 	e.Helper()
 	for began := time.Now(); time.Since(began) < timeout*3/2; wait(timeout / 200) {
@@ -56,7 +56,11 @@ func TestHoldsOutliveASilentMember(t *testing.T) {
 				withEnsemble(t, story.size, func(e *ensemble) {
 					var holds []*recipes.Hold
 					for i, acquire := range []acquirer{lockIn(recipes.Curator), leaseIn(recipes.Curator), asReader, asWriter, asLeader, asMember} {
-						holds = append(holds, got(acquire(e.Context(), e.open(story.member, timeout), fmt.Sprint("/", i)))(e.T))
+						c := e.open(story.member, timeout)
+						if i%2 == 0 { // the next member asks the silent member which events the client has read
+							got(c.Watch(e.Context(), "/", sdk.WatchRecursive))(e.T)
+						}
+						holds = append(holds, got(acquire(e.Context(), c, fmt.Sprint("/", i)))(e.T))
 						wait(timeout / 17)
 					}
 					story.fail(e)
