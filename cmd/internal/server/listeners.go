@@ -29,7 +29,7 @@ type listeners struct {
 // listen opens all ports, or none. The only exception is the default HTTP port: if it is in use, the server
 // starts without it, because the user did not ask for that port.
 func listen(ctx context.Context, addresses config.Listen, dataDir string, log *slog.Logger) (*listeners, error) {
-	l := &listeners{admission: admission.New()}
+	l := new(listeners)
 	for _, port := range []struct {
 		key, address string
 		into         *net.Listener

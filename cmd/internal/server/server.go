@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/access/recovery"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/data/foreign"
+	"github.com/grove-coordination/grove/cmd/internal/server/admission"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
 	"github.com/grove-coordination/grove/cmd/internal/server/reloadsocket"
@@ -101,6 +102,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 		return err
 	}
 	defer ports.close()
+	ports.admission = admission.New(cfg.Cluster.ElectionTimeout)
 	ports.secureAdmin(cfg.TLS, known)
 
 	memory, pacer := manageProcess(ctx, &cfg, opts.embedded != nil, log)

@@ -5,7 +5,8 @@
 // controller limits how many begin, and not how many are under way. So a client that stalls blocks nobody.
 //
 // The measure of load is how late a goroutine wakes. Raft's goroutines suffer the same delay, whether its cause
-// is a container's quota, another process or Go's own queue.
+// is a container's quota, another process or Go's own queue. A short delay only slows a sudden crowd down. The limit
+// stays low only while the delay approaches the election timeout.
 //
 // [Controller.Run] has two goroutines: one admits connections, and one samples the delay for the operator.
 package admission
@@ -57,9 +58,9 @@ type Controller struct {
 	stopped bool
 }
 
-// New returns a controller. The caller runs Run.
-func New() *Controller {
-	return &Controller{pause: pause, arrived: make(chan struct{}, 1), limit: newLimit(runtime.GOMAXPROCS(0))}
+// New returns a controller for a member with the given election timeout. The caller runs Run.
+func New(electionTimeout time.Duration) *Controller {
+	return &Controller{pause: pause, arrived: make(chan struct{}, 1), limit: newLimit(runtime.GOMAXPROCS(0), electionTimeout)}
 }
 
 // pause sleeps, and returns how much longer than d that took.

@@ -28,10 +28,12 @@ func (c *fakeConn) Close() error {
 	return nil
 }
 
+const electionTimeout, shortestTimeout = 500 * time.Millisecond, 100 * time.Millisecond
+
 // start runs a controller for two processors, whose goroutines wake late by what delay returns.
-func start(t *testing.T, delay func() time.Duration) *Controller {
-	c := New()
-	c.limit = newLimit(2)
+func start(t *testing.T, electionTimeout time.Duration, delay func() time.Duration) *Controller {
+	c := New(electionTimeout)
+	c.limit = newLimit(2, electionTimeout)
 	c.pause = func(ctx context.Context, d time.Duration) time.Duration {
 		pause(ctx, d)
 		late := delay()
@@ -42,6 +44,7 @@ func start(t *testing.T, delay func() time.Duration) *Controller {
 	return c
 }
 
+// starved returns a delay that endangers Raft with shortestTimeout.
 func starved() time.Duration { return 90 * time.Millisecond }
 
 // processor does one piece of work after the other.
@@ -65,7 +68,7 @@ func TestLimitFollowsTheMember(t *testing.T) {
 	for _, handshake := range []time.Duration{100 * time.Microsecond, time.Millisecond, 5 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
 			var p processor
-			c := start(t, func() time.Duration { return p.add(0) })
+			c := start(t, electionTimeout, func() time.Duration { return p.add(0) })
 			began := time.Now()
 			var crowd sync.WaitGroup
 			for i := range clients {
@@ -88,7 +91,7 @@ func TestLimitFollowsTheMember(t *testing.T) {
 
 func TestStarvedMemberAdmitsFewAndSaysSo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := start(t, starved)
+		c := start(t, shortestTimeout, starved)
 		var refused atomic.Int64
 		for i := range 5000 {
 			go func() {
@@ -113,7 +116,7 @@ func TestStarvedMemberAdmitsFewAndSaysSo(t *testing.T) {
 
 func TestQuietMemberDelaysNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := start(t, func() time.Duration { return time.Millisecond })
+		c := start(t, electionTimeout, func() time.Duration { return time.Millisecond })
 		for range 1000 {
 			time.Sleep(5 * time.Millisecond)
 			began := time.Now()
@@ -125,12 +128,44 @@ func TestQuietMemberDelaysNobody(t *testing.T) {
 	})
 }
 
+// A batch job uses up the CPU quota of each period. That delays every goroutine, but endangers nobody.
+func TestThrottledMemberAdmitsShortRequests(t *testing.T) {
+	for _, stop := range []time.Duration{40 * time.Millisecond, 90 * time.Millisecond, 190 * time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			c := start(t, electionTimeout, func() time.Duration { return stop })
+			var scripts sync.WaitGroup
+			for i := range 4500 {
+				time.Sleep(time.Second / 150)
+				scripts.Go(func() { _ = c.Admit(&fakeConn{host: i % 20}) })
+			}
+			scripts.Wait()
+			if s := c.State(); s.Admitted != 4500 || s.Starved == 0 {
+				t.Errorf("with stops of %v: %+v", stop, s)
+			}
+		})
+	}
+}
+
+func TestThrottledMemberRecoversItsRate(t *testing.T) {
+	l := newLimit(2, electionTimeout)
+	for range 20 {
+		l.earn(400*time.Millisecond, true)
+	}
+	lowest := l.rate
+	for range 20 {
+		l.earn(90*time.Millisecond, true)
+	}
+	if lowest != l.least || l.rate < 2*lowest {
+		t.Errorf("the rate fell to %v, and is %v after two seconds at the quota", lowest, l.rate)
+	}
+}
+
 func TestFloodKeepsNobodyElseOut(t *testing.T) {
 	for name, test := range map[string]struct{ host, floodingHosts int }{
 		"a client beside one address": {7, 1}, "a probe beside a crowd": {0, 1000},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c := start(t, starved)
+			c := start(t, shortestTimeout, starved)
 			for i := range 1000 {
 				time.AfterFunc(time.Duration(i)*time.Millisecond, func() { _ = c.Admit(&fakeConn{host: 100 + i%test.floodingHosts}) })
 			}

@@ -21,7 +21,7 @@ func TestClientThatHasLeftGetsNoTurn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, hello := New(), &tls.ClientHelloInfo{Conn: conn}
+	c, hello := New(electionTimeout), &tls.ClientHelloInfo{Conn: conn}
 	if err := c.AdmitTLS(hello); err != nil {
 		t.Fatalf("a client that waits: %v", err)
 	}
