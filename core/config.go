@@ -72,7 +72,8 @@ type Config struct {
 	Vitals func() []byte
 
 	// LastCrowded returns when this server last turned a client away, or let it wait long, for lack of processor time. While
-	// any member does, sessions and leases last up to a minute longer. Many goroutines may call it at once. Nil: never.
+	// any member does so after an event that makes clients reconnect, sessions and leases last up to a minute longer.
+	// Many goroutines may call it at once. Nil: never.
 	LastCrowded func() time.Time
 
 	FixedMembers bool           // refuse reconfigurations

@@ -250,6 +250,9 @@ func (n machine) Follow(leader string, term uint64) {
 // the state.
 func (n machine) resumeServing(state *fsm.State) {
 	n.leadership.become(nil)
+	if state.Zxid > 0 { // a new cluster has no clients that could reconnect
+		n.chores.expirer.grace.NoteDisruption()
+	}
 	if !state.Migration.Follows() {
 		n.connections.endReaders(errServesAgain)
 	}

@@ -21,6 +21,9 @@ func (n replies) Opened(t *txn.Txn, id int64, registration *session.Registration
 	if registration != nil {
 		n.chores.expirer.track(id, registration)
 		n.connections.supersede(id)
+		if t.Kind == txn.Resume {
+			n.chores.expirer.grace.NoteResumed()
+		}
 	}
 	if t.Origin == n.cfg.ID {
 		n.opener.complete(t.Request, id, registration)

@@ -92,7 +92,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 
 // wireFailover makes the parts that keep the clients through a change of the leader.
 func (n *Node) wireFailover() {
-	e := election{n}
+	e := &election{Node: n}
 	n.proposer.sender = failover.NewSender(failover.Config{
 		Propose: func(record []byte) error { return n.log.Propose(record) }, NewMark: newMark,
 		Term:    func() uint64 { return n.log.Status().Term },

@@ -30,6 +30,9 @@ type Status struct {
 	DiskError    error    // a write has failed: this node takes no part until it is restarted; nil: none
 	Halted       error    // why this node applies nothing and does not serve, see halt.go; nil: it does
 	NoLeader     error    // why this node has no leader, such as membership.ErrRemoved; nil: it has one, or the reason is not known
+
+	LeaderContact time.Time // when this node last heard from a leader, or was the leader
+	LiveFollowers int       // on the leader: how many of Followers have accepted a recent heartbeat
 }
 
 // Written is how long this node took to write an entry to its disk; 0 if the entry is not among the last ones.
@@ -43,12 +46,21 @@ func (l *Log) Status() Status {
 		Term: l.raft.CurrentTerm(), LastIndex: l.raft.LastIndex(), CommitIndex: l.raft.CommitIndex(), AppliedIndex: l.raft.AppliedIndex(),
 		Members: l.members.Members(), MembersIndex: l.fsm.membersIndex.Load(),
 		FreeBytes: l.space.Free(), LowSpace: l.space.Low(), DiskError: l.store.Err(), Halted: l.fsm.halt.err(), NoLeader: l.members.NoLeaderReason(),
+		LeaderContact: l.raft.LastContact(),
 	}
 	if s.NoLeader == nil && leader == "" {
 		s.NoLeader = lacksEntries(l.store)
 	}
 	if p := l.leadership.proposer.Load(); p != nil {
 		s.Followers = slices.DeleteFunc(p.followers(), func(id string) bool { return !l.raft.isOtherMember(id) })
+	}
+	for _, id := range s.Followers {
+		if time.Since(l.transport.Contacts.Of(raft.ServerID(id)).Sent) < 2*l.cfg.HeartbeatTimeout {
+			s.LiveFollowers++
+		}
+	}
+	if s.Role == "leader" {
+		s.LeaderContact = time.Now()
 	}
 	if s.Role == "leader" && l.watchdog.verdict().stops {
 		s.Role, s.Leader = "follower", "" // raft steps down only when its disk answers

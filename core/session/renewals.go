@@ -18,6 +18,9 @@ type leaseAsker interface {
 // maxRenewals is the number of renewals that a session sends to the leader at once.
 const maxRenewals = 256
 
+// RenewsLeases reports whether the client has used this connection to renew a lease.
+func (s *Served) RenewsLeases() bool { return s.renews.Load() }
+
 // asksLeader reports whether the leader's memory has the answer to an operation of a kind. The caller holds no lock.
 func (s *Served) asksLeader(op *sdk.Op, kind sdk.OpKind) bool {
 	return op.Kind == kind && s.leases != nil && !s.info.ReadOnly && s.leases.LeaderRenews()

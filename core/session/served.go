@@ -45,6 +45,7 @@ type Served struct {
 	heard        atomic.Bool  // something was submitted since Heard was last asked
 	waitsForNode atomic.Bool  // Submit waits for this node, and not for the client: Heard counts that as heard
 	submitHeld   atomic.Bool  // Submit is at a step that HeldUp counts
+	renews       atomic.Bool  // the client has submitted an sdk.OpRenewLease
 	full         atomic.Bool  // it watches more than it may
 	lease        *lease.Lease // nil: the session needs none
 	readAt       atomic.Int64 // by Elapsed, the last read that found nothing waiting
@@ -133,6 +134,9 @@ func (s *Served) Submit(ctx context.Context, cookie uint64, op *sdk.Op) error {
 		return err
 	}
 	s.heard.Store(true)
+	if op.Kind == sdk.OpRenewLease {
+		s.renews.Store(true)
+	}
 	if err := s.awaitLease(ctx, op); err != nil {
 		return err
 	}

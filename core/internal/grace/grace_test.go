@@ -23,6 +23,9 @@ func TestEarlierLeaderHearsOfAllSessionsForALimitedTime(t *testing.T) {
 			Leader: func() string { return "n1" }, Members: func() int { return 3 },
 			ReportAll: func(context.Context) { reports, last = reports+1, time.Since(began) },
 		}
+		followers := 1000 // so that the disruptions never end
+		k.Followers = func() int { followers--; return followers }
+		k.NoteDisruption()
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 		defer cancel()
 		k.Run(ctx)

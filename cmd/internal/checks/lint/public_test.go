@@ -65,7 +65,11 @@ func importable(path, name string) bool {
 
 // addedNames has the reason for each name that a package for Grove's own use has exported since release 0.6.0. A key has the
 // form "core/tree.Tree.Get". The reason says why the name cannot be unexported or in an internal package.
-var addedNames = map[string]string{}
+var addedNames = map[string]string{
+	"core/replica.Status.LeaderContact": "package core needs it to refuse lease renewals in time",
+	"core/replica.Status.LiveFollowers": "package core needs it to notice that a member's clients must reconnect",
+	"core/session.Served.RenewsLeases":  "package core closes these connections early during a partition",
+}
 
 // releasedNames is the number of names in testdata/own-use-names.txt. That file describes release 0.6.0, and never grows.
 const releasedNames = 2078

@@ -22,8 +22,8 @@ const (
 
 // limit is a token bucket. Its rate falls while the process is delayed, and rises while connections wait and it is not.
 //
-// A delay alone is harmless: any batch job under a CPU quota causes delays. So the rate stays above a floor, which rises slowly
-// with the demand, and falls only when a delay endangers Raft.
+// A delay alone is harmless: any batch job under a CPU quota causes delays. So the rate stays above a floor. The floor
+// rises slowly with the demand, and falls only when a delay endangers Raft.
 type limit struct {
 	rate, first, least float64
 	floor, firstFloor  float64
