@@ -24,11 +24,22 @@ import (
 // the other's log, snapshots and backups. It also continues the stream of an account, and knows the user of a session.
 func TestLevel5Folder(t *testing.T) {
 	t.Parallel()
-	release, today := programs(t)
+	release, _ := programs(t)
 	s := newEncryptedServer(t, "n1", release)
 	s.start(release)
-	data := writeLevel5(s)
-	stream := subscribe(s, 1, nats.UserInfo("team", passwordOf("team")))
+	alternatePrograms(s, writeLevel5(s), subscribe(s, 1, nats.UserInfo("team", passwordOf("team"))))
+}
+
+// storedData is what clients have stored at level 5 or later. The methods of level5 describe it.
+type storedData interface {
+	author() string
+	goOn(*server)
+	restore(*server, *version)
+}
+
+// alternatePrograms lets each program continue from the other's log, snapshots and backups.
+func alternatePrograms(s *server, data storedData, stream *subscriber) {
+	release, today := programs(s.t)
 	change := func(v *version) {
 		checkEnded := absentSession(s, data.author())
 		stream.write(s)
@@ -51,9 +62,14 @@ func TestLevel5Folder(t *testing.T) {
 // at that member. All members must have the same digest, which also covers what no client sees, such as the ages of tokens.
 func TestLevel5Cluster(t *testing.T) {
 	t.Parallel()
-	release, today := programs(t)
+	release, _ := programs(t)
 	nodes := startEncrypted(t, release, "--snapshot.entries=50", "--snapshot.interval=1s", "--log.level=debug")
-	data := writeLevel5(nodes[0])
+	upgradeMembers(t, nodes, writeLevel5(nodes[0]))
+}
+
+// upgradeMembers upgrades the followers and then the leader, and downgrades that member again.
+func upgradeMembers(t *testing.T, nodes []*server, data storedData) {
+	release, today := programs(t)
 	change := func(s *server, v *version) {
 		s.restart(v)
 		data.goOn(s)
@@ -232,11 +248,16 @@ func absentSession(s *server, user string) (checkEnded func()) {
 // restore lets the clients continue at a copy of a server, which another program has restored.
 func (d *level5) restore(s *server, v *version) {
 	restored, copied := s.restoreEncrypted(v), *d
-	revision := restored.readAppKeys(0).revision
-	if revision < 1e13 {
-		s.t.Errorf("%s restores the revision %d, want one of 14 digits", v.name, revision)
-	}
-	copied.below.keys.earlier, copied.team.readable = nil, 0 // a backup has only the latest revision
+	copied.afterRestore(restored)
 	copied.goOn(restored)
 	restored.stop()
+}
+
+// afterRestore checks the revision of a restored server, and forgets the earlier revisions, which a backup lacks.
+func (d *level5) afterRestore(s *server) {
+	revision := s.readAppKeys(0).revision
+	if revision < 1e13 {
+		s.t.Errorf("%s restores the revision %d, want one of 14 digits", s.version.name, revision)
+	}
+	d.below.keys.earlier, d.team.readable = nil, 0
 }
