@@ -20,7 +20,7 @@ var raisedDefaults = map[string][2]string{"--etcd.max_history": {"256MiB", "2GiB
 // samples has a value for each flag that has no default, and refuses unset.
 var samples = map[string]string{
 	"--ttl": "1", "-t": "1", "--data": "1", "--nodes": "1", "--max-bytes": "1", "--max-nodes": "1", "--weight": "1",
-	"--keep-old": "1h", "--total": "1",
+	"--keep-old": "1h", "--total": "1", "--above": "1",
 }
 
 // Every command of the release is there with all its flags, and the flags have the same defaults.
@@ -37,6 +37,8 @@ func TestCommandsAndFlags(t *testing.T) {
 				value = "key=value"
 			case name == "--identity" && command[0] == "user": // elsewhere it is a switch or a file
 				value = "x509:CN=ann"
+			case name == "--as" && value == "yours": // the help describes this default in words
+				value = "sasl:ann"
 			case value == unset && samples[name] != "":
 				value = samples[name]
 			}
