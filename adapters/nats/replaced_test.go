@@ -138,7 +138,7 @@ func TestSubjectsOfAStreamFitItsMemory(t *testing.T) {
 func TestExistingAndFilledStreamsFitTheMemory(t *testing.T) {
 	natstest.Run(t, func(t *testing.T) {
 		dir := t.TempDir()
-		o := openTeams(t, map[string]any{"store_dir": dir})
+		o := openTeams(t, map[string]any{"store_dir": dir, "memory": 48_000})
 		declare(t, o.connect(""), "away", "grove.*.n0")
 		for i := range 100 {
 			o.write(fmt.Sprint("/n", i), "")
@@ -157,6 +157,9 @@ func TestExistingAndFilledStreamsFitTheMemory(t *testing.T) {
 		takes(t, declare(t, conn, "current", "grove.*.n99"), "created.n99=")
 		if filled := infoOfStream(t, conn).State; filled.NumSubjects < 35 || filled.NumSubjects > 41 || filled.FirstSeq != surveyed.FirstSeq {
 			t.Errorf("the stream was announced as %+v, and is %+v", surveyed, filled)
+		}
+		if peak := o.addSubjects(conn, "/more", 30); peak > 45 {
+			t.Errorf("the filled stream has grown to %d subjects", peak)
 		}
 	})
 }

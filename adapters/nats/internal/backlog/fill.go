@@ -73,7 +73,7 @@ func Fill(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig, c
 	if c.Format.Visibility != message.ShowAll {
 		config = eraser.Erased(config, last)
 	}
-	return restore.Finish(ctx, conn, config)
+	return restore.Finish(ctx, conn, publisher.WithoutExemption(config, state.NumSubjects, c.SubjectBytes))
 }
 
 var errNotEmpty = errors.New("the backlog has a message")

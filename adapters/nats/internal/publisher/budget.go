@@ -75,6 +75,9 @@ func (b *SubjectBudget) limit(growing *subjectShare) int64 {
 	return b.each
 }
 
+// equalPart divides the budget evenly among the streams. The caller holds mu.
+func (b *SubjectBudget) equalPart() int64 { return min(b.each, b.total/int64(len(b.shares))) }
+
 // wakeLargest makes the streams above the limit count again, except one. The caller holds mu.
 func (b *SubjectBudget) wakeLargest(except *subjectShare) {
 	limit := b.limit(nil)
@@ -109,7 +112,25 @@ func (s *subjectShare) isDue(uncounted int64) bool {
 	b := s.budget
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return s.recount || uncounted > min(b.each, max(s.used, b.total/int64(len(b.shares))))/countsPerLimit
+	return s.recount || uncounted > s.countIntervalLocked()
+}
+
+// countInterval returns the cost of the subjects that the stream may send between two counts.
+func (s *subjectShare) countInterval() int64 {
+	s.budget.mu.Lock()
+	defer s.budget.mu.Unlock()
+	return s.countIntervalLocked()
+}
+
+func (s *subjectShare) countIntervalLocked() int64 {
+	return max(min(s.used, s.budget.each), s.budget.equalPart()) / countsPerLimit
+}
+
+// guaranteed returns the stream's limit if all streams are full.
+func (s *subjectShare) guaranteed() int64 {
+	s.budget.mu.Lock()
+	defer s.budget.mu.Unlock()
+	return s.budget.equalPart()
 }
 
 // untilRecount returns a context that ends when the stream must shrink for others.

@@ -33,12 +33,13 @@ type follower struct {
 	doubt    doubt
 	owed     *Target // the stream, if its subscribers are owed a gap (owed.go)
 
-	laggards *laggards // nil without a stream
-	subjects subjectMeter
-	share    *subjectShare   // nil without a limit for subjects
-	resumed  *resumed        // nil without a stream
-	told     map[string]bool // the ordered consumers that have got a gap for their start, by readerOf
-	term     Term            // nil unless the stream is embedded
+	laggards  *laggards // nil without a stream
+	subjects  subjectMeter
+	share     *subjectShare   // nil without a limit for subjects
+	exemption exemption       // from that limit
+	resumed   *resumed        // nil without a stream
+	told      map[string]bool // the ordered consumers that have got a gap for their start, by readerOf
+	term      Term            // nil unless the stream is embedded
 
 	interest func(subject string) bool // see Direct; nil if every change gets a message
 	batch    int                       // replaces transactionBatch if it is larger

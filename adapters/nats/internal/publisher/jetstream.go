@@ -70,10 +70,11 @@ func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored i
 	end, err := reader.findTail(ctx)
 	original := t // the loop may set t.Shared
 	p.laggards.begin(t, err == nil && !end.position.EndsTransaction())
+	exempt := exemptionOf(t.Stream.CachedInfo())
 	for err == nil {
 		f := p.newFollower(c, jsapi.MessageLimit(t.Conn, t.Stream.CachedInfo().Config))
 		f.position, f.term, f.laggards = end.position, t.Term, &p.laggards
-		f.resumed, f.share = &p.resumed, share
+		f.resumed, f.share, f.exemption = &p.resumed, share, exempt
 		f.refreshLimit = func(ctx context.Context, previous int) int {
 			return jsapi.RefreshMessageLimit(ctx, t.Conn, t.Stream, previous)
 		}

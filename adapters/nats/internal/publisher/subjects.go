@@ -19,7 +19,7 @@ import (
 
 const (
 	countsPerLimit = 16 // the publisher counts the subjects so often while it publishes enough to reach the limit
-	dropsPerStream = 8  // it drops this fraction of the messages at a time
+	dropsPerStream = 8  // it drops this fraction of the messages at a time, or less with an exemption
 )
 
 // SubjectCost returns about how many bytes of memory NATS needs for a subject of this length, in the indexes of its stream
@@ -67,13 +67,15 @@ func (f *follower) limitSubjects(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		used := f.subjects.cost(info.State.NumSubjects)
+		charged := f.exemption.charged(info.State)
+		used := f.subjects.cost(charged)
 		limit := f.share.report(used)
+		f.recordSubjects(ctx, info)
 		if used <= limit {
 			return nil
 		}
 		// The last message has the position. The loop must also end before the gaps that it adds.
-		keep := info.State.FirstSeq + info.State.Msgs/dropsPerStream
+		keep := info.State.FirstSeq + info.State.Msgs*charged/info.State.NumSubjects/dropsPerStream
 		if keep == info.State.FirstSeq || keep >= last {
 			return nil
 		}
