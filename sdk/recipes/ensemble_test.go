@@ -24,6 +24,7 @@ type ensemble struct {
 	peers, clients *simnet.Network
 	host           *simnet.Listener // of all clients, with the name "app"
 	names          []string         // of the members, the leader first
+	silent         sync.Map         // has the addresses of the silent members
 	dials          atomic.Int32     // by clients that have their session
 }
 
@@ -59,7 +60,7 @@ func (e *ensemble) start(name string, members []cluster.Member) *core.Node {
 	node := got(core.Open(core.Config{
 		ID: name, Dir: e.TempDir(), Members: members, PeerListener: e.peers.Listen(name), SegmentSize: 1 << 20, MinFree: 1, Logger: quiet,
 	}))(e.T)
-	frontend := zookeeper.New(zookeeper.Config{Listener: e.clients.Listen(name), Logger: quiet})
+	frontend := zookeeper.New(zookeeper.Config{Listener: memberPort{e.clients.Listen(name), e}, Logger: quiet})
 	ctx, stop := context.WithCancel(context.Background())
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = frontend.Serve(ctx, node) })
@@ -116,6 +117,31 @@ func (e *ensemble) isolate(member int) {
 func (e *ensemble) silence(members ...int) {
 	for _, member := range members {
 		e.isolate(member)
+		e.silent.Store(simnet.Addr(e.names[member]), true)
 		e.clients.Cut("app", e.names[member])
 	}
+}
+
+// memberPort hides from clients that a silent member closes their connections. A cut of the network would let that pass.
+type memberPort struct {
+	net.Listener
+	ensemble *ensemble
+}
+
+func (p memberPort) Accept() (net.Conn, error) {
+	nc, err := p.Listener.Accept()
+	return memberConn{nc, p.ensemble}, err
+}
+
+type memberConn struct {
+	net.Conn
+	ensemble *ensemble
+}
+
+func (c memberConn) Close() error {
+	if _, silent := c.ensemble.silent.Load(c.LocalAddr().String()); silent {
+		context.AfterFunc(c.ensemble.Context(), func() { c.Conn.Close() })
+		return c.SetDeadline(time.Now())
+	}
+	return c.Conn.Close()
 }
