@@ -41,7 +41,7 @@ type Config struct {
 	RenewAuth func() ([]Credential, error)
 	// Dial, when set, makes the connections, as through a proxy. TLS is spoken on them if it is set too.
 	// After a call of [Client.AliveUntil] it also makes the connections for health checks, when a reply is late.
-	// A client makes one call at a time.
+	// A client makes one call at a time, unless the call for a health check continues after its context has ended.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// RequestLimit is the length in bytes of the longest request that the client sends. The default is that of a server,
 	// 1,048,575. Grove refuses a request above its own limit, and ZooKeeper closes the connection.

@@ -177,7 +177,7 @@ func (d *dialer) patience(addresses int) time.Duration {
 func (d *dialer) dial(ctx context.Context, a attempt) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.patience)
 	defer cancel()
-	nc, err := d.dialTCP(ctx, a.address, a.patience)
+	nc, err := d.dialTCP(ctx, a.address, a.patience, time.After(min(a.patience, minAttempt)/2))
 	if err != nil {
 		return nil, err
 	}
@@ -189,13 +189,18 @@ func (d *dialer) dial(ctx context.Context, a attempt) (net.Conn, error) {
 }
 
 // dialTCP opens a connection. Config.Dial need not be safe for concurrent use, so its calls take turns, and callLimit is
-// how long this call may keep the others waiting.
-func (d *dialer) dialTCP(ctx context.Context, address string, callLimit time.Duration) (net.Conn, error) {
+// how long this call may keep the others waiting. Config.Dial may also ignore its context, so a call stops waiting for its
+// turn when overdue delivers. A health check passes nil.
+func (d *dialer) dialTCP(ctx context.Context, address string, callLimit time.Duration, overdue <-chan time.Time) (net.Conn, error) {
 	if d.config.Dial == nil {
 		return d.open(ctx, "tcp", address)
 	}
-	d.calling <- struct{}{}
-	defer func() { <-d.calling }()
+	select {
+	case d.calling <- struct{}{}:
+		defer func() { <-d.calling }()
+	case <-overdue:
+	case <-ctx.Done():
+	}
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}

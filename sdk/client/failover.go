@@ -152,7 +152,7 @@ func (f *failover) firstAttempts() []attempt {
 func (f *failover) awaitHealthy(ctx context.Context, e endpoint) (mode string, took time.Duration) {
 	for ctx.Err() == nil {
 		interval := f.conn.expiry / checkDivisor
-		nc, err := f.dialer.dialTCP(ctx, e.address, interval)
+		nc, err := f.dialer.dialTCP(ctx, e.address, interval, nil)
 		if errors.Is(err, context.DeadlineExceeded) {
 			interval *= 4 // leaves Config.Dial to the checks of the other servers
 		} else if err == nil {

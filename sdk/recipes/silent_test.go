@@ -1,10 +1,14 @@
 package recipes_test
 
 import (
+	"context"
 	"fmt"
+	"net"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/grove-coordination/grove/core/replica/simnet"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/recipes"
@@ -153,6 +157,30 @@ func TestHoldEndsOnTimeWhenNoMemberAnswers(t *testing.T) {
 		wait(usualTimeout*2/3 + moment)
 		if hold.Context().Err() == nil {
 			e.Error("the hold continues")
+		}
+	})
+}
+
+// The health check of the silent member stays in Config.Dial, as in net.Dial. The client must reconnect without that call.
+func TestSessionOutlivesASilentMemberIfDialIgnoresItsContext(t *testing.T) {
+	withEnsemble(t, 3, func(e *ensemble) {
+		var silent atomic.Bool
+		servers := []string{simnet.Addr(e.names[0]), simnet.Addr(e.names[1])}
+		c := e.dial(client.Config{Servers: servers, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+			if silent.Load() == (address == servers[0]) {
+				return e.host.DialContext(ctx, network, address)
+			}
+			if silent.Load() {
+				wait(2 * usualTimeout)
+			}
+			return nil, net.ErrClosed
+		}})
+		e.lock(c)
+		silent.Store(true)
+		e.silence(1)
+		wait(3 * usualTimeout)
+		if state, _ := c.State(); state != client.StateConnected {
+			e.Errorf("the client is %v", state)
 		}
 	})
 }
