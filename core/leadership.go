@@ -67,6 +67,10 @@ func (l *leadership) hopeless() error {
 	if outage, _ := l.outage.Current(); outage != sdk.NoOutage && outage != sdk.OutageStarting && l.serving.Load() != nil {
 		return outage
 	}
+	// The member has sent lease renewals away. etcd's clients log in again before they renew, and a login needs the leader.
+	if why := l.serving.Load(); why != nil && *why == errNoLeader && l.hadLeader.Load() {
+		return sdk.OutageCutOff
+	}
 	return nil
 }
 

@@ -72,6 +72,12 @@ func TestPartitionedMemberRefusesRenewalsInTime(t *testing.T) {
 						}
 					})
 				}
+				opening.Go(func() {
+					err := s.Node(member).Sync(t.Context())
+					if !errors.Is(err, sdk.ErrNotServing) {
+						t.Errorf("the linearizable read of a login: %v", err)
+					}
+				})
 				replies := exchange(t.Context(), renewer, []sdk.Op{renewal})
 				opening.Wait()
 				if len(replies) > 0 || time.Since(began) > limit {
