@@ -69,7 +69,7 @@ func (r *Rule) keyDifferences(uses expression.Usage) (ways []string) {
 		ways = append(ways, "checks the parent directories of etcd's keys")
 	}
 	if uses.New && (creates || sets) {
-		ways = append(ways, "accepts a key of etcd with an empty value unchecked")
+		ways = append(ways, "accepts a key of etcd with an empty value unchecked (locks work in both editions)")
 	} else if uses.Old {
 		ways = append(ways, "ignores the old value of a key of etcd if it is empty")
 	}

@@ -29,7 +29,7 @@ func reportEdition(found *Findings, rule Rule) {
 	case rule.KeepsEdition:
 		found.ok("validators", "%s; only if its module is written for edition 2 ('grove manual modules'), run: %s", text, help)
 	case rule.Updatable:
-		found.ok("validators", "%s; to change that ('grove manual older'), run: %s", text, help)
+		found.ok("validators", "%s; keep it if you rely on that, as an allow-list of directories does; otherwise run: %s", text, help)
 	default:
 		found.ok("validators", "%s; at feature level 6, run: %s", text, help)
 	}
