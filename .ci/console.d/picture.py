@@ -1,4 +1,4 @@
-"""Makes console.png, the picture of the console in the README and the manual, from a real server with example data.
+"""Makes console.png, the picture of the console in the manual, from a real server with example data.
 
 picture.py GROVE MODULE PICTURES: the server's program, the validator typed.wasm, and the folder for the picture
 """

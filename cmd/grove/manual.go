@@ -18,14 +18,37 @@ import (
 //go:embed manual/*.md
 var manual embed.FS
 
-// contents is the order in which the pages are listed: getting started, running a server, using it, and looking things up.
-var contents = []string{
-	"tutorial", "team", "concepts", "compare",
-	"install", "configuration", "cluster", "backup", "integrity", "upgrade", "monitoring", "security", "encryption",
-	"commands", "zookeeper", "etcd", "applications", "http", "migration", "etcd-move",
-	"validators", "rules", "modules", "frontends", "nats", "history", "recipes", "embedding",
-	"troubleshooting", "limits", "older", "benchmarks", "design", "contributing",
+// parts lists the pages in their order. The name of a page that a release had must stay.
+var parts = []struct {
+	name  string
+	pages []string
+}{
+	{"Start", []string{
+		"install", "tutorial", "concepts", "guarantees", "glossary", "compare",
+	}},
+	{"Guides", []string{
+		"connect", "nodes", "locks", "history", "validators", "rules", "modules", "nats", "mirror", "frontends", "etcd",
+		"console", "embedding",
+	}},
+	{"Operations", []string{
+		"production", "kubernetes", "cluster", "configuration", "security", "team", "sso", "encryption", "monitoring",
+		"nats-operations", "backup", "upgrade", "troubleshooting", "migration", "etcd-move",
+	}},
+	{"Reference", []string{
+		"commands", "cli", "settings", "metrics", "limits", "known-limitations", "access", "logs", "zookeeper",
+		"etcd-reference", "http", "nats-reference", "validator-reference", "frontend-reference", "recipes",
+		"history-reference", "cluster-reference", "backup-reference", "migration-reference", "integrity", "applications",
+		"upgrade-notes", "older", "benchmarks", "design", "contributing",
+	}},
 }
+
+// contents has the names of all pages.
+var contents = func() (names []string) {
+	for _, part := range parts {
+		names = append(names, part.pages...)
+	}
+	return names
+}()
 
 func manualCommand(out *cli.Output) *cobra.Command {
 	return &cobra.Command{
@@ -53,16 +76,23 @@ func manualCommand(out *cli.Output) *cobra.Command {
 }
 
 func listPages(out *cli.Output) error {
-	pages := listed()
 	if out.JSON {
+		pages := listed()
 		for i := range pages {
 			pages[i].Text = ""
 		}
 		return out.PrintJSON(pages)
 	}
 	table := tabwriter.NewWriter(out.Stdout, 0, 0, 3, ' ', 0)
-	for _, p := range pages {
-		fmt.Fprintf(table, "%s\t%s\n", p.Name, p.Summary)
+	for i, part := range parts {
+		if i > 0 {
+			fmt.Fprintln(table)
+		}
+		fmt.Fprintf(table, "%s:\n", part.name)
+		for _, name := range part.pages {
+			p, _ := readPage(name)
+			fmt.Fprintf(table, "%s\t%s\n", p.Name, p.Summary)
+		}
 	}
 	return table.Flush()
 }

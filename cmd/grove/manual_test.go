@@ -44,6 +44,28 @@ func TestManualListsEveryPage(t *testing.T) {
 	}
 }
 
+// Messages and scripts of earlier releases name these pages.
+func TestManualKeepsReleasedPages(t *testing.T) {
+	const released = `applications backup benchmarks cluster commands compare concepts configuration contributing design
+		embedding encryption etcd etcd-move frontends history http install integrity limits migration modules
+		monitoring nats older recipes rules security team troubleshooting tutorial upgrade validators zookeeper`
+	for _, name := range strings.Fields(released) {
+		if _, ok := readPage(name); !ok {
+			t.Errorf("'grove manual %s' prints no page", name)
+		}
+	}
+}
+
+func TestManualGuidesNameNoRelease(t *testing.T) {
+	release := regexp.MustCompile(`(?i)feature\s+level|(^|[^.\w])0\.[1-9]\.0\b`)
+	for _, name := range parts[1].pages {
+		p, _ := readPage(name)
+		if found := release.FindString(p.Text); found != "" {
+			t.Errorf("the guide %s mentions %q, which belongs in the upgrade notes", name, found)
+		}
+	}
+}
+
 var (
 	link    = regexp.MustCompile(`\]\(([^()\s]+)\)`)
 	heading = regexp.MustCompile(`^#+ +(.*)$`)
