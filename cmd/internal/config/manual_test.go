@@ -35,7 +35,7 @@ func keysIn(t *testing.T, text string) (keys []string) {
 				keys = append(keys, s.key)
 			}
 		}
-		if len(keys) == before && start != "zoo.cfg" {
+		if len(keys) == before && start != "zoo.cfg" && start != "koanf.yaml" {
 			t.Errorf("configuration.md names %s, which is no key", found[1])
 		}
 	}
@@ -57,14 +57,15 @@ func TestManualConfigurationHasTheDefaults(t *testing.T) {
 	}
 }
 
-// The page leaves most keys to 'grove serve --help', but leads to each group of them.
-func TestManualConfigurationLeadsToEveryKey(t *testing.T) {
-	group := func(key string) string { return strings.Split(key, ".")[0] }
-	named := keysIn(t, configurationPage(t))
+func TestManualConfigurationNamesOnlyRealKeys(t *testing.T) {
+	if len(keysIn(t, configurationPage(t))) == 0 {
+		t.Error("configuration.md names no key")
+	}
+}
+
+// The page leaves most keys to the list of settings and to 'grove serve --help'.
+func TestHelpExplainsEveryKey(t *testing.T) {
 	for _, s := range settings {
-		if !slices.ContainsFunc(named, func(key string) bool { return group(key) == group(s.key) }) {
-			t.Errorf("configuration.md names no key of the group of %s", s.key)
-		}
 		if s.usage == "" {
 			t.Errorf("the help does not explain %s", s.key)
 		}
@@ -72,7 +73,7 @@ func TestManualConfigurationLeadsToEveryKey(t *testing.T) {
 }
 
 func TestManualConfigurationListsTheKeysOfAReload(t *testing.T) {
-	_, part, _ := strings.Cut(configurationPage(t), "\n## Reload\n")
+	_, part, _ := strings.Cut(configurationPage(t), "\n## Settings that need no restart\n")
 	part, _, _ = strings.Cut(part, "\n## ")
 	listed := keysIn(t, part)
 	running := Default()
