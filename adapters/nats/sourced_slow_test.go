@@ -18,11 +18,11 @@ import (
 
 // sourceInManual returns the settings that the manual gives for a sourced stream.
 func sourceInManual(t *testing.T) (consumer jetstream.ConsumerConfig, source jetstream.StreamSource) {
-	page, err := os.ReadFile("../../cmd/grove/manual/nats.md")
+	page, err := os.ReadFile("../../cmd/grove/manual/nats-reference.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, rest, _ := strings.Cut(string(page), "### A stream that sources Grove's")
+	_, rest, _ := strings.Cut(string(page), "### Sourced streams and leaf nodes")
 	for _, settings := range []any{&consumer, &source} {
 		_, rest, _ = strings.Cut(rest, "```json")
 		if err := json.NewDecoder(strings.NewReader(rest)).Decode(settings); err != nil {

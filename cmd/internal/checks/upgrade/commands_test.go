@@ -14,7 +14,7 @@ import (
 	"testing"
 )
 
-// raisedDefaults has the limits whose default has risen, with the old and the new one. older.md names each.
+// raisedDefaults has the limits whose default has risen, with the old and the new one. upgrade-notes.md names each.
 var raisedDefaults = map[string][2]string{"--etcd.max_history": {"256MiB", "2GiB"}, "--session.shared_write_rate": {"16000", unset}}
 
 // samples has a value for each flag that has no default, and refuses unset.
