@@ -71,12 +71,6 @@ func serveCommand(out *cli.Output) *cobra.Command {
 	cmd.Flags().StringVar(&machineFile, machine.Flag, "", "take the clock and the name service from this `FILE` of 'grove soak'")
 	cmd.Flags().Lookup(machine.Flag).Hidden = true
 	cmd.Flags().AddFlagSet(flags)
-	cmd.SetHelpFunc(func(cmd *cobra.Command, args []string) {
-		for _, name := range config.ClientFlags {
-			cmd.InheritedFlags().Lookup(name).Hidden = true
-		}
-		cmd.Parent().HelpFunc()(cmd, args)
-	})
 	return cmd
 }
 

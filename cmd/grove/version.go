@@ -15,7 +15,7 @@ import (
 func versionCommand(out *cli.Output) *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
-		Short: "Print the version of this program",
+		Short: "Print the version of this binary",
 		Args:  cli.RangeArgs(0, 0),
 		RunE: func(*cobra.Command, []string) error {
 			build := version()

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
@@ -59,13 +60,43 @@ func (c *Connection) ClusterReport(ctx context.Context) (report *zookeeper.Clust
 	if err != nil {
 		return nil, "", err
 	}
-	for _, server := range splitList(c.Servers) {
-		report, failure := FetchClusterReport(ctx, server, secure)
-		if failure == nil {
-			return report, server, nil
+	return firstReport(ctx, splitList(c.Servers), secure)
+}
+
+// reportHeadStart is the time after which firstReport also asks the next server.
+const reportHeadStart = time.Second
+
+// firstReport asks the servers in turn, and does not let a silent server use up the timeout. Its return cancels the requests
+// that are still open.
+func firstReport(ctx context.Context, servers []string, secure *tls.Config) (_ *zookeeper.ClusterReport, _ string, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	type reply struct {
+		report *zookeeper.ClusterReport
+		server string
+		err    error
+	}
+	replies := make(chan reply, len(servers))
+	for pending := len(servers); pending > 0; {
+		var askNext <-chan time.Time
+		if len(servers) > 0 {
+			server := servers[0]
+			servers, askNext = servers[1:], time.After(reportHeadStart)
+			go func() {
+				report, err := FetchClusterReport(ctx, server, secure)
+				replies <- reply{report, server, err}
+			}()
 		}
-		if !IsTLSRefusal(err) { // that is the cause, even if the next server is down
-			err = fmt.Errorf("connect to %s: %w", server, failure)
+		select {
+		case <-askNext:
+		case r := <-replies:
+			if r.err == nil {
+				return r.report, r.server, nil
+			}
+			pending--
+			if !IsTLSRefusal(err) { // that is the cause, even if the next server is down
+				err = fmt.Errorf("connect to %s: %w", r.server, r.err)
+			}
 		}
 	}
 	return nil, "", err

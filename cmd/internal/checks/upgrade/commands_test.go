@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -27,10 +28,11 @@ var samples = map[string]string{
 func TestCommandsAndFlags(t *testing.T) {
 	t.Parallel()
 	release, today := programs(t)
+	releaseGlobal, todayGlobal := release.globalFlags(t), today.globalFlags(t)
 	commands := 0
 	for command, text := range release.commands(t) {
 		commands++
-		long, short, before := slices.Clone(command), slices.Clone(command), flags(text)
+		long, short, before := slices.Clone(command), slices.Clone(command), flags(releaseGlobal(text)+text)
 		for name, value := range before {
 			switch {
 			case value == "[]": // an empty map, which a user cannot type
@@ -52,7 +54,11 @@ func TestCommandsAndFlags(t *testing.T) {
 			today.help(t, short...)
 		}
 		now := today.help(t, long...) // refuses a flag that it does not know, or whose value has another form
-		for name, value := range flags(now) {
+		after := flags(todayGlobal(now) + now)
+		if before["--timeout"] != "" && after["--timeout"] == "" {
+			t.Errorf("grove %s: the test does not find the global flags", strings.Join(command, " "))
+		}
+		for name, value := range after {
 			if was, ok := before[name]; ok && was != value && raisedDefaults[name] != [2]string{was, value} {
 				t.Errorf("grove %s: the default of %s is %q, and was %q", strings.Join(command, " "), name, value, was)
 			}
@@ -114,6 +120,17 @@ func (v *version) help(t *testing.T, args ...string) string {
 		t.Errorf("%s: grove %s --help: %v\n%s", v.name, strings.Join(args, " "), err, out)
 	}
 	return string(out)
+}
+
+// globalFlags returns a function that gives the global flags that a help text leaves to their help topic.
+func (v *version) globalFlags(t *testing.T) func(help string) string {
+	topic := sync.OnceValue(func() string { return v.help(t, "flags") })
+	return func(help string) string {
+		if !strings.Contains(help, "'grove help flags'") {
+			return ""
+		}
+		return topic()
+	}
 }
 
 var (

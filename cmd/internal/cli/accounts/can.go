@@ -22,7 +22,7 @@ var onNodes = []string{"read", "write", "create", "delete", "admin"}
 
 func canCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "can USER OPERATION [PATH]", Short: "Say whether a user may do something, and which entry decides", Args: names(2, 3),
+		Use: "can USER OPERATION [PATH]", Short: "Check whether a user has a permission, and name the role or ACL that decides", Args: names(2, 3),
 		Long: "Say whether a user may do something, and which role or ACL decides. Validators and quotas may still refuse a write.\n\n" +
 			"USER is an account, or an identity such as world:anyone or x509:CN=alice. OPERATION is read, write, create, delete or\n" +
 			"admin with a PATH, or backup, members, rules or sessions without. Users can ask about themselves, owners about their\n" +

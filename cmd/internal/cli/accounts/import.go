@@ -43,7 +43,7 @@ type imported struct {
 func importCommand(env *cli.Env) *cobra.Command {
 	m := &userImport{out: env.Out, conn: env.Conn}
 	cmd := &cobra.Command{
-		Use: "import FILE", Short: "Make accounts for the users of sasl.users_file", Args: names(1, 1),
+		Use: "import FILE", Short: "Create accounts for the users of sasl.users_file", Args: names(1, 1),
 		Long: "Make an account for each line NAME:PASSWORD of a file, such as that of sasl.users_file. The passwords stay the same, and\n" +
 			"the user super gets the role admin. An account that exists stays as it is, so you can repeat the command.\n\n" +
 			"An account hides the user of the same name in the file. Connected clients of that user log in again.",

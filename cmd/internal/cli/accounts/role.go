@@ -16,7 +16,7 @@ import (
 
 func roleCommand(env *cli.Env) *cobra.Command {
 	return cli.Parent(&cobra.Command{
-		Use: "role", Short: "Manage roles, which give accounts permissions and rights",
+		Use: "role", Short: "Manage roles, which grant permissions to accounts (RBAC)",
 		Long: "Manage roles, which give accounts permissions in spaces, and the rights of operators. 'grove user grant' gives a role to\n" +
 			"an account. A role named SPACE.NAME belongs to that space, whose owners manage it. The role admin may do everything.",
 	},
@@ -58,7 +58,7 @@ func findRole(ctx context.Context, c *client.Client, name string) (access.Role, 
 func grantCommand(env *cli.Env) *cobra.Command {
 	var given access.Limit
 	return &cobra.Command{
-		Use: "grant NAME {PATH:PERMS | RIGHT}...", Short: "Add permissions or rights to a role",
+		Use: "grant NAME {PATH:PERMS | RIGHT}...", Short: "Grant permissions to a role",
 		Long:    "Add permissions or rights to a role. It keeps what it has.\n\n" + grantsHelp,
 		Example: "  grove role grant team.app /team/shared:w",
 		Args:    names(2, anyNumber), ValidArgsFunction: complete(env, access.ListRoles, ""), PreRunE: grantsAfterName(&given),
@@ -78,7 +78,7 @@ func grantCommand(env *cli.Env) *cobra.Command {
 func revokeCommand(env *cli.Env) *cobra.Command {
 	var taken access.Limit
 	return &cobra.Command{
-		Use: "revoke NAME {PATH[:PERMS] | RIGHT}...", Short: "Take permissions or rights from a role",
+		Use: "revoke NAME {PATH[:PERMS] | RIGHT}...", Short: "Revoke permissions from a role",
 		Long:    "Take permissions or rights from a role. A PATH without letters loses all. Open connections lose them at once.\n\n" + grantsHelp,
 		Example: "  grove role revoke team.app /team/shared:w\n  grove role revoke team.app /team/shared",
 		Args:    names(2, anyNumber), ValidArgsFunction: complete(env, access.ListRoles, ""),

@@ -16,7 +16,7 @@ import (
 
 func spaceCommand(env *cli.Env) *cobra.Command {
 	return cli.Parent(&cobra.Command{
-		Use: "space", Short: "Give teams subtrees with owners, quotas and shares of the writes",
+		Use: "space", Short: "Manage spaces: team subtrees with owners, quotas and a share of the write throughput",
 		Long: "Give teams subtrees with owners, quotas and shares of the writes. In a space, a role and the node's ACL must both allow\n" +
 			"a request. The role SPACE.owner may do everything there, and manages the roles named SPACE.NAME.",
 	}, addSpaceCommand(env), setSpaceCommand(env), removeSpaceCommand(env), listSpacesCommand(env), showSpaceCommand(env))

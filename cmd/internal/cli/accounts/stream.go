@@ -13,7 +13,7 @@ import (
 
 func streamCommand(env *cli.Env) *cobra.Command {
 	return cli.Parent(&cobra.Command{
-		Use: "stream", Short: "Manage the NATS streams that accounts have for themselves",
+		Use: "stream", Short: "Manage the private NATS streams of accounts",
 		Long: "Manage the NATS streams that accounts have for themselves. Such a stream has what its account may read, also in\n" +
 			"spaces, and no other account reaches its consumers. A token with --allow gets one for its paths when it first\n" +
 			"uses JetStream. With nats.account_streams, as after 'grove init', any other login then gets one for all that it may\n" +
@@ -45,7 +45,7 @@ func setStreamCommand(env *cli.Env) *cobra.Command {
 
 func extendStreamCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "extend ID PATH...", Short: "Hand the stream of tokens, with its consumers, to tokens with more paths", Args: names(2, anyNumber),
+		Use: "extend ID PATH...", Short: "Transfer a token stream and its consumers to tokens with more paths", Args: names(2, anyNumber),
 		Long: "Hand the stream of tokens, with its consumers, to the tokens that may read its paths and these too. Run it before\n" +
 			"you use such a token. The present tokens lose the stream at once. Ten seconds later it gets a gap and a snapshot,\n" +
 			"and then the changes of the new paths. 'grove stream list' prints the IDs.",

@@ -21,7 +21,7 @@ func createTokenCommand(env *cli.Env) *cobra.Command {
 	request := access.Request{Do: access.AddToken}
 	var allowed []string
 	cmd := &cobra.Command{
-		Use: "create [USER]", Short: "Make a token for an account, by default your own, and print it once", Args: names(0, 1),
+		Use: "create [USER]", Short: "Create a token for an account, by default your own, and print it once", Args: names(0, 1),
 		Long: "Make a token for an account, by default your own, and print it once. It may do all that the account may. With --allow\n" +
 			"it may do only what both the account and these flags allow. After 'grove login', the command asks for your password.\n\n" + grantsHelp,
 		Example:           "  grove token create --ttl 8h >token\n  T=$(grove token create shop --allow /team/app:r --comment dashboard)",
@@ -85,7 +85,7 @@ func listTokensCommand(env *cli.Env) *cobra.Command {
 
 func revokeTokenCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "revoke ID", Short: "End a token, and the connections that use it", Args: names(1, 1),
+		Use: "revoke ID", Short: "Revoke a token, and close the connections that use it", Args: names(1, 1),
 		Long:              "End a token, and the connections that use it. 'grove token list' prints the IDs; the token itself works too.",
 		ValidArgsFunction: complete(env, access.ListTokens, ""),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {

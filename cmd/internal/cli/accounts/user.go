@@ -22,14 +22,14 @@ func userCommand(env *cli.Env) *cobra.Command {
 	},
 		addUserCommand(env), listUsersCommand(env), showUserCommand(env), passwordCommand(env), importCommand(env),
 		removeCommand(env, access.RemoveAccount, &cobra.Command{
-			Use: "remove NAME", Short: "Remove an account, and end its tokens and sessions",
+			Use: "remove NAME", Short: "Remove an account, revoke its tokens and close its sessions",
 			ValidArgsFunction: complete(env, access.ListAccounts, ""),
 		}),
-		rolesCommand(env, "grant", "Give roles to an account", func(r *access.Request) *[]string { return &r.Roles }),
-		rolesCommand(env, "revoke", "Take roles from an account", func(r *access.Request) *[]string { return &r.RemoveRoles }),
+		rolesCommand(env, "grant", "Grant roles to an account", func(r *access.Request) *[]string { return &r.Roles }),
+		rolesCommand(env, "revoke", "Revoke roles from an account", func(r *access.Request) *[]string { return &r.RemoveRoles }),
 		linkCommand(env, "link", "Let a certificate, a Kerberos name or an address log in to an account",
 			func(r *access.Request) *[]sdk.Identity { return &r.Identities }),
-		linkCommand(env, "unlink", "End the logins of a certificate, a Kerberos name or an address to an account",
+		linkCommand(env, "unlink", "Unlink a certificate, a Kerberos name or an address from an account",
 			func(r *access.Request) *[]sdk.Identity { return &r.RemoveIdentities }),
 	)
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 )
 
-// Commands returns the commands member, doctor, top and ready.
+// Commands returns the commands status, member, doctor, top and ready.
 func Commands(env *cli.Env) []*cobra.Command {
-	return []*cobra.Command{memberCommand(env), doctorCommand(env), topCommand(env), readyCommand(env)}
+	return []*cobra.Command{statusCommand(env), memberCommand(env), doctorCommand(env), topCommand(env), readyCommand(env)}
 }

@@ -22,7 +22,7 @@ var exitStatuses = map[string]int{doctor.OK: cli.ExitOK, doctor.Warning: exitWar
 func doctorCommand(env *cli.Env) *cobra.Command {
 	var config, data string
 	cmd := &cobra.Command{
-		Use: "doctor", Short: "Check a running cluster, the settings of a server, or a stopped data folder", Args: cli.RangeArgs(0, 0),
+		Use: "doctor", Short: "Diagnose a running cluster, a configuration file, or the data directory of a stopped member", Args: cli.RangeArgs(0, 0),
 		Long: "Check the cluster of the server at --server, and print a line for each check: what is wrong, and a command that shows more\n" +
 			"or helps. With --config, check the settings of a server instead, and with --data the data folder of a stopped one.\n\n" +
 			"Exit status: 0 all is well, 3 there are warnings, 4 there is a problem, 1 the checks could not be made, 2 wrong usage.",
@@ -32,7 +32,7 @@ func doctorCommand(env *cli.Env) *cobra.Command {
 			case config != "":
 				doctor.CheckConfig(&found, config)
 			case data == "":
-				if err := checkCluster(cmd.Context(), env, &found); err != nil {
+				if _, _, err := checkCluster(cmd.Context(), env, &found); err != nil {
 					if len(found) > 0 { // the command's own certificate may be the cause
 						_ = printFindings(env.Out, found) // err matters more
 					}

@@ -27,27 +27,27 @@ const (
 	startGrace    = 15 * time.Second // just after the start of a member, when NATS may have to elect its leaders
 )
 
-// checkCluster checks all members of the cluster. It returns an error if no server sends a cluster report.
-func checkCluster(ctx context.Context, env *cli.Env, found *doctor.Findings) error {
+// checkCluster checks all members of the cluster, and returns what it has collected. It fails if no server sends a cluster report.
+func checkCluster(ctx context.Context, env *cli.Env, found *doctor.Findings) (*zookeeper.ClusterReport, []doctor.Probe, error) {
 	if err := checkOwnCertificate(env.Conn, found); err != nil {
-		return err
+		return nil, nil, err
 	}
 	if err := awaitCluster(ctx, env); err != nil {
-		return cli.AdviseTLS(err)
+		return nil, nil, cli.AdviseTLS(err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()
 	report, server, err := env.Conn.ClusterReport(ctx)
 	if err != nil {
-		return cli.AdviseTLS(err)
+		return nil, nil, cli.AdviseTLS(err)
 	}
 	probes := prober{env, report, server}.awaitFrontends(ctx)
 	prober{env, report, server}.nameRules(ctx, probes)
 	doctor.CheckCluster(found, report, probes)
 	if slices.ContainsFunc(probes, func(p doctor.Probe) bool { return p.ID == report.Node && len(p.Certificates) > 0 }) {
-		return nil
+		return report, probes, nil
 	}
-	return checkServedCertificates(ctx, env.Conn, found, server)
+	return report, probes, checkServedCertificates(ctx, env.Conn, found, server)
 }
 
 // awaitCluster obeys --retry: it waits for a report, and for a server that has just started to serve. It does not delay the

@@ -31,7 +31,7 @@ func memberCommand(env *cli.Env) *cobra.Command {
 func memberAddCommand(env *cli.Env) *cobra.Command {
 	var observer bool
 	cmd := &cobra.Command{
-		Use: "add ID HOST[:PORT]", Short: "Add a server by its peer address (listen.peer)", Args: cli.RangeArgs(2, 2),
+		Use: "add ID HOST[:PORT]", Short: "Add a member by its peer address (listen.peer)", Args: cli.RangeArgs(2, 2),
 		Long: "Add a server by its peer address (listen.peer). The server must run with --cluster.join; without it, it is a cluster\n" +
 			"of its own. The command waits until a voter has copied the data, and does not wait for an observer, which may\n" +
 			"start later. A server with --cluster.join also adds itself, so you seldom need this command.",

@@ -19,7 +19,7 @@ import (
 
 func memberUpgradeCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "upgrade", Short: "Let the cluster use what the new release adds, after an upgrade", Args: cli.RangeArgs(0, 0),
+		Use: "upgrade", Short: "Confirm an upgrade, which enables the features of the new release", Args: cli.RangeArgs(0, 0),
 		Long: "Raise the feature level of the cluster to the newest that every member supports. Until then the cluster writes only\n" +
 			"what the release before can read, and you can go back to it. Afterwards you cannot.\n\n" +
 			"The exit status is 1 if a member keeps the level from rising, because it runs an older release or does not answer.",

@@ -18,7 +18,7 @@ import (
 
 func memberListCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "Print the members of the cluster: which one leads, which are down or behind", Args: cli.RangeArgs(0, 0),
+		Use: "list", Short: "Print the members of the cluster, with their roles, addresses and states", Args: cli.RangeArgs(0, 0),
 		Long: "Print the members of the cluster. The last column says which one leads, which ones are down and why, and how many\n" +
 			"entries of the log a member lacks. The server at --server asks the others, also when the cluster has no leader.",
 		RunE: func(cmd *cobra.Command, args []string) error {

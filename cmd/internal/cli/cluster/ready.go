@@ -15,7 +15,7 @@ import (
 func readyCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "ready",
-		Short: "Tell whether a server serves clients, for health checks of containers",
+		Short: "Check whether a member serves clients, for readiness probes",
 		Long: `Prints what the server's admin port says at /readyz: ok, and a line for each member that is down or behind.
 
 The status is 0 while the server serves clients. Otherwise it is 1, and the message is the reason. With --retry the

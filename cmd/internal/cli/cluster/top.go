@@ -41,7 +41,7 @@ func topCommand(env *cli.Env) *cobra.Command {
 	var o topOptions
 	cmd := &cobra.Command{
 		Use:   "top",
-		Short: "Show which clients and which paths keep the server busy, until interrupted",
+		Short: "Show the busiest clients and paths of a member, until interrupted",
 		Long: "Show which clients of the server at --server send the most requests, and which paths they read and write. The\n" +
 			"list is renewed until you interrupt the command. Only administrators see the paths.\n\n" +
 			"Requests over HTTP and of other frontends are not counted.",

@@ -33,7 +33,7 @@ read backups, 5 a file cannot be read or written, or lacks the moment of --until
 func backupCommand(env *cli.Env, version string) *cobra.Command {
 	return cli.Parent(&cobra.Command{
 		Use:   "backup",
-		Short: "Save, check and restore the data of a cluster or of a stopped server",
+		Short: "Save, verify and restore backups",
 		Long: "Save the data of a running cluster or of a stopped server, check such a backup, and make a new cluster of it.\n\n" +
 			"Only an administrator, or an account with the right backup, can read a backup. The file has all nodes with their\n" +
 			"ACLs and history, the accounts, the validators and the sessions. 'grove manual encryption' shows how to encrypt it.\n\n" + exitStatusHelp,

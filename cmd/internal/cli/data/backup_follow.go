@@ -25,7 +25,7 @@ func backupFollowCommand(env *cli.Env, version string) *cobra.Command {
 	var maxSize string
 	var keys *keyFlags
 	cmd := &cobra.Command{
-		Use: "follow FOLDER", Short: "Keep a backup and all changes since, to restore any moment", Args: cli.RangeArgs(1, 1),
+		Use: "follow FOLDER", Short: "Back up continuously, for point-in-time recovery", Args: cli.RangeArgs(1, 1),
 		Long: "Keep a base, which is a backup, and all changes since in a folder, until the command is ended. 'grove backup restore\n" +
 			"--until' brings back any moment from there.\n\n" +
 			"The command continues what an earlier one has begun in the folder. It waits for servers that do not answer. When changes\n" +

@@ -27,7 +27,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 	var keys *keyFlags
 	var above zxidFlag
 	cmd := &cobra.Command{
-		Use: "restore FILE|FOLDER", Short: "Make the data folder of a new cluster from a backup", Args: cli.RangeArgs(1, 1),
+		Use: "restore FILE|FOLDER", Short: "Restore a backup into a new data directory, or a subtree into a running cluster", Args: cli.RangeArgs(1, 1),
 		Long: "Make the data folder of a new cluster from a backup, or from a folder of 'grove backup follow'. The server that starts\n" +
 			"with the data folder is a cluster alone. The command fails if the backup does not cover the moment of --until.\n\n" +
 			"If a folder holds several clusters, the command lists them, and takes the one that ran at that moment. If the newest one\n" +

@@ -23,7 +23,7 @@ func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
 	var retention backup.Retention
 	var keys *keyFlags
 	cmd := &cobra.Command{
-		Use: "save FILE", Short: "Save the data of a running or stopped server into a new file or a pipe", Args: cli.RangeArgs(1, 1),
+		Use: "save FILE", Short: "Back up a running cluster or a stopped member to a file or a pipe", Args: cli.RangeArgs(1, 1),
 		Long: "Save the data of the server at --server, as of one moment, while clients continue to write. The file appears when it is\n" +
 			"complete. --timeout is the time for each answer of the server, and not for the backup.\n\n" +
 			"With --data, save the data folder of a stopped server instead. That fails if damage has cost data, unless --salvage\n" +

@@ -32,7 +32,7 @@ func configImportCommand(out *cli.Output) *cobra.Command {
 	var flags importFlags
 	cmd := &cobra.Command{
 		Use:   "import FILE",
-		Short: "Translate a configuration of ZooKeeper or etcd into one of Grove",
+		Short: "Convert a ZooKeeper or etcd configuration to a Grove configuration",
 		Long: "Translate a zoo.cfg, etcd's YAML file, or a file with ETCD_* variables into a configuration of Grove. On standard\n" +
 			"error, the command prints a line with the reason for each setting that it leaves out, or that has another meaning.\n\n" +
 			"For ZooKeeper, it also reads the file of dynamicConfigFile, and myid in the data folder. Relative paths start from\n" +

@@ -11,7 +11,7 @@ import (
 
 func logCommand(out *cli.Output) *cobra.Command {
 	return cli.Parent(&cobra.Command{
-		Use: "log", Short: "Print the log of a stopped server",
+		Use: "log", Short: "Print the Raft log of a stopped member",
 	}, logDumpCommand(out))
 }
 

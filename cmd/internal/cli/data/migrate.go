@@ -31,7 +31,7 @@ func migrateCommand(env *cli.Env) *cobra.Command {
 func migrateStartCommand(env *cli.Env) *cobra.Command {
 	var from string
 	cmd := &cobra.Command{
-		Use: "start --from HOST:PORT,...", Short: "Follow an ensemble", Args: cli.RangeArgs(0, 0),
+		Use: "start --from HOST:PORT,...", Short: "Start replicating from a ZooKeeper ensemble", Args: cli.RangeArgs(0, 0),
 		Long: "Follow a live ensemble. Until 'grove migrate finish', this cluster serves only clients that connect read-only. A second\n" +
 			"call begins again from nothing, perhaps with another ensemble.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -47,7 +47,7 @@ func migrateStartCommand(env *cli.Env) *cobra.Command {
 
 func migrateStatusCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "status", Short: "Print how far the migration is, and what does not carry over", Args: cli.RangeArgs(0, 0),
+		Use: "status", Short: "Print the progress of the migration, and what does not carry over", Args: cli.RangeArgs(0, 0),
 		Long: "Print how far the migration is, and what does not carry over. Local sessions of the ensemble are not in the list, because\n" +
 			"only the server of their client knows them. They own no nodes, and their clients get new sessions.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -86,7 +86,7 @@ func migrateFinishCommand(env *cli.Env) *cobra.Command {
 
 func migrateCloseCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "close", Short: "Give up the way back to the ensemble", Args: cli.RangeArgs(0, 0),
+		Use: "close", Short: "End the migration, and give up the rollback to the ensemble", Args: cli.RangeArgs(0, 0),
 		Long: "Give up the way back to the ensemble. Until then sessions have the passwords that ZooKeeper would give them, which\n" +
 			"follow from their numbers. Afterwards each session gets a random one when its client next connects.",
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -19,11 +19,11 @@ import (
 func snapshotCommand(env *cli.Env) *cobra.Command {
 	return cli.Parent(&cobra.Command{
 		Use:   "snapshot",
-		Short: "Convert data from and to the files of a ZooKeeper server, or for etcd",
+		Short: "Import data from ZooKeeper or Keeper, or export data for ZooKeeper or etcd",
 		Long: "Convert data from and to the files of a ZooKeeper server, with 'restore --zookeeper' and 'export --zookeeper'.\n" +
 			"'export --etcd' writes a snapshot for etcd.\n\n" +
-			"The other forms do the same as 'grove backup', and exit with status 1 after every failure. 'grove manual backup' shows\n" +
-			"how to back up a server or a cluster.",
+			"For backups, use 'grove backup'. 'snapshot save', 'inspect', 'verify' and 'restore FILE' are older forms of its commands,\n" +
+			"which exit with status 1 after every failure.",
 	}, snapshotSaveCommand(env), snapshotInspectCommand(env), snapshotVerifyCommand(env), snapshotRestoreCommand(env), snapshotExportCommand(env.Out))
 }
 
@@ -31,7 +31,8 @@ func snapshotSaveCommand(env *cli.Env) *cobra.Command {
 	var dir string
 	var keys *keyFlags
 	cmd := &cobra.Command{
-		Use: "save FILE", Short: "Save the data folder of a stopped server, as 'grove backup save --data' does", Args: cli.RangeArgs(1, 1),
+		Use: "save FILE", Hidden: true, // duplicates 'grove backup'
+		Short: "Save the data directory of a stopped server, as 'grove backup save --data' does", Args: cli.RangeArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return cli.Fail(saveFolder(cmd.Context(), env, dir, args[0], keys, false))
 		},
@@ -51,7 +52,8 @@ func dataFlag(cmd *cobra.Command, dir *string, usage string) {
 func snapshotInspectCommand(env *cli.Env) *cobra.Command {
 	var keys *keyFlags
 	cmd := &cobra.Command{
-		Use: "inspect FILE|FOLDER", Short: "Print what is in a backup or a data folder, as 'grove backup verify' does", Args: cli.RangeArgs(1, 1),
+		Use: "inspect FILE|FOLDER", Hidden: true, // duplicates 'grove backup'
+		Short: "Print what is in a backup or a data directory, as 'grove backup verify' does", Args: cli.RangeArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			from, err := openSource(cmd.Context(), env, args[0], keys)
 			if err != nil {
@@ -67,7 +69,8 @@ func snapshotInspectCommand(env *cli.Env) *cobra.Command {
 func snapshotVerifyCommand(env *cli.Env) *cobra.Command {
 	var keys *keyFlags
 	cmd := &cobra.Command{
-		Use: "verify FILE|FOLDER", Short: "Check a backup or a data folder for damage, and print one line", Args: cli.RangeArgs(1, 1),
+		Use: "verify FILE|FOLDER", Hidden: true, // duplicates 'grove backup'
+		Short: "Check a backup or a data directory for damage, and print one line", Args: cli.RangeArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			from, err := openSource(cmd.Context(), env, args[0], keys)
 			if err != nil {
@@ -95,7 +98,7 @@ func snapshotRestoreCommand(env *cli.Env) *cobra.Command {
 	var keys *keyFlags
 	cmd := &cobra.Command{
 		Use:   "restore FILE | --zookeeper FOLDER | --keeper HOST:PORT",
-		Short: "Restore a saved file, or the data of ZooKeeper or Keeper, into an empty data folder",
+		Short: "Restore a saved file, or the data of ZooKeeper or Keeper, into an empty data directory",
 		Long: "Restore a saved file into an empty data folder. The server that starts with the folder is a new cluster alone.\n\n" +
 			"To restore a cluster, restore the same file on each member, with the same --members, and start them with the\n" +
 			"same list in cluster.members.\n\n" +

@@ -18,14 +18,14 @@ const standardStream = "-"
 func Command(env *cli.Env) *cobra.Command {
 	return cli.Parent(&cobra.Command{
 		Use:   "key",
-		Short: "Make and replace the keys that encrypt data folders and backups",
+		Short: "Create and rotate the keys that encrypt data directories and backups",
 		Long:  "Make and replace the keys that encrypt data folders and backups. 'grove manual encryption' explains them.",
 	}, newCommand(env.Out), listCommand(env), changeCommand(env, datakey.Rotate, &cobra.Command{
 		Use:   "rotate FILE",
-		Short: "Add a new key that encrypts, and keep the others to decrypt",
+		Short: "Add a new encryption key, and keep the old keys for decryption",
 	}), changeCommand(env, datakey.TurnOff, &cobra.Command{
 		Use:   "off FILE",
-		Short: "Let no key encrypt, and keep all to decrypt",
+		Short: "Turn encryption off, and keep all keys for decryption",
 	}))
 }
 

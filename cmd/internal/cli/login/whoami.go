@@ -45,7 +45,7 @@ type space struct {
 
 func whoamiCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "whoami", Short: "Print as which user the cluster knows you, your roles and spaces, and when your token expires",
+		Use: "whoami", Short: "Print your user name, roles and spaces, and when your token expires",
 		Args: cli.RangeArgs(0, 0),
 	}
 	cmd.RunE = env.Action(func(ctx context.Context, c *client.Client, _ []string) error {

@@ -25,13 +25,13 @@ func consumerCommand(env *cli.Env) *cobra.Command {
 			"administrator all. A client without an account has those of the shared stream, within its permissions in NATS.",
 	},
 		withConsumers(env, listConsumers, &cobra.Command{
-			Use: "list", Short: "Print your consumers, those that are furthest behind first", Args: cli.RangeArgs(0, 0),
+			Use: "list", Short: "Print your consumers, sorted by lag", Args: cli.RangeArgs(0, 0),
 			Long: "Print your consumers, those that are furthest behind first. PENDING counts the messages that a consumer has not\n" +
 				"got, and UNACKED those that it has not acknowledged. STATE is ok, lagging, near_limit or abandoned, as of the\n" +
 				"member's last check; see 'grove manual nats'. The command does not wake a server that rests.",
 		}),
 		withConsumers(env, removeConsumer, &cobra.Command{
-			Use: "remove NAME", Short: "Delete a consumer, and its place in the stream", Args: cli.RangeArgs(1, 1),
+			Use: "remove NAME", Short: "Delete a consumer and its offset", Args: cli.RangeArgs(1, 1),
 			Long: "Delete a consumer, and its place in the stream. Stop its program first, which may otherwise declare it again.\n" +
 				"If several of your streams have that name, choose one with --stream.",
 			Example: "  grove nats consumer remove worker\n  grove nats consumer remove worker --stream shared",

@@ -41,7 +41,7 @@ func statusCommand(env *cli.Env) *cobra.Command {
 	var server target
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Print the state of Grove's publishers to NATS, and how far they are behind",
+		Short: "Print the state and the lag of Grove's publishers to NATS",
 		Long: "Print the state of each Grove server that publishes to this NATS server, or waits to do so. LAG is the distance\n" +
 			"in zxids from the last published change to the last change, and BEHIND the time since that change was made.\n" +
 			"NOTE says why nothing is published, and which copies of the stream are behind. The other columns count since\n" +

@@ -23,7 +23,7 @@ func getACLCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "getacl PATH",
 		Aliases: []string{"getAcl"},
-		Short:   "Print who may do what with a node",
+		Short:   "Print the ACL of a node",
 		Long: "Print the ACL of a node, with one entry in each line. In a space a client needs a role too, so the ACL may list more\n" +
 			"than the client can do. 'grove can' tells what both allow together.\n\n" + aclHelp,
 		Args: cli.RangeArgs(1, 1),
@@ -56,7 +56,7 @@ func setACLCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "setacl PATH ACL",
 		Aliases: []string{"setAcl"},
-		Short:   "Change who may do what with a node",
+		Short:   "Replace the ACL of a node",
 		Long: "Replace the ACL of a node. With --recursive, also replace the ACLs of the nodes below it. The command then\n" +
 			"continues after a node that it may not change, names each such node, and exits with status 1.\n\n" + aclHelp,
 		Args: func(cmd *cobra.Command, args []string) error {

@@ -20,7 +20,7 @@ func exportCommand(env *cli.Env) *cobra.Command {
 	var withoutACL bool
 	cmd := &cobra.Command{
 		Use:   "export PATH",
-		Short: "Print a node and all below it as YAML or JSON, for 'grove import'",
+		Short: "Print a subtree as YAML or JSON, for 'grove import'",
 		Long: "Print a node and all below it as YAML, or with --json as JSON: paths, data, ACLs (unless the node and its parent are open),\n" +
 			"containers, times to live, and the counters of sequential children. YAML names spaces, quotas and rules in comments.\n" +
 			"Ephemeral nodes are left out, and so are /, /grove and /zookeeper when PATH is /.\n\n" +

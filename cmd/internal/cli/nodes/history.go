@@ -69,7 +69,7 @@ func historyOnCommand(env *cli.Env) *cobra.Command {
 	var age string
 	cmd := &cobra.Command{
 		Use:   "on PATH",
-		Short: "Keep the changes of a node and of everything below it",
+		Short: "Record the changes of a subtree",
 		Long: "Create or replace the policy that keeps the changes of a node and of everything below it. The\n" +
 			"history has the changes that follow, and the data that a node has before the first of them.\n\n" +
 			"With a login, only that user and administrators can change the policy. Without one, every client can, and the\n" +
@@ -102,7 +102,7 @@ func historyOnCommand(env *cli.Env) *cobra.Command {
 func historyOffCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "off PATH",
-		Short: "Delete the history of a node and of everything below it, and keep no more changes",
+		Short: "Delete the history of a subtree, and stop recording its changes",
 		Args:  cli.RangeArgs(1, 1),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			return historypolicy.Off(ctx, c, args[0])

@@ -18,7 +18,7 @@ func setCommand(env *cli.Env) *cobra.Command {
 	changes := numbers{} // a negative number removes a limit
 	cmd := &cobra.Command{
 		Use:   "set PATH",
-		Short: "Set hard limits for a node and everything below it",
+		Short: "Set hard limits for a subtree",
 		Long: "Set hard limits for a node and everything below it. The server refuses a write that would exceed one. Limits\n" +
 			"without a flag stay as they are, and the value none removes one.",
 		Example: "  grove quota set /team --total 100MiB --nodes 50000",

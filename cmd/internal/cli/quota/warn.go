@@ -28,7 +28,7 @@ func warn(ctx context.Context, out *cli.Output, c *client.Client, path string) e
 		if err != nil && !errors.Is(err, sdk.CodeNoAuth) {
 			return err
 		} else if who != "" {
-			fmt.Fprintf(out.Stderr, "warning: %s can change the quota of %s; 'grove manual commands' says how to protect it\n", who, path)
+			fmt.Fprintf(out.Stderr, "warning: %s can change the quota of %s; 'grove manual cli' says how to protect it\n", who, path)
 			break
 		}
 	}

@@ -19,7 +19,7 @@ func electCommand(env *cli.Env) *cobra.Command {
 	h := &holder{runner: runner{env: env}}
 	cmd := &cobra.Command{
 		Use:   "elect PATH [flags] [-- COMMAND [ARGUMENT...]]",
-		Short: "Run a command while this program is the leader, or print who leads",
+		Short: "Run a command as the elected leader, or print the current leader",
 		Long: "Be a candidate for the leadership at PATH, and run a command as the leader. When the leadership may be lost, end the command,\n" +
 			"and be a candidate again. This program ends when the command ends by itself. Programs that use LeaderSelector of Curator take\n" +
 			"part, or with --layout those that use its LeaderLatch or kazoo's Election.\n\n" +

@@ -18,7 +18,7 @@ func lockCommand(env *cli.Env) *cobra.Command {
 	h := &holder{runner: runner{env: env}}
 	cmd := &cobra.Command{
 		Use:   "lock PATH [flags] -- COMMAND [ARGUMENT...]",
-		Short: "Run a command while no other program has the same lock",
+		Short: "Run a command while holding a distributed lock",
 		Long: "Wait for the lock at PATH, run a command, and release the lock. Programs that use the locks of Curator share it, or\n" +
 			"with --layout kazoo those of kazoo.\n\n" +
 			"The exit status is that of the command, or 75 if the lock was not free in time or no server has answered, 76 if the lock " +

@@ -27,7 +27,7 @@ func membersCommand(env *cli.Env) *cobra.Command {
 	var follow bool
 	cmd := &cobra.Command{
 		Use:   "members PATH",
-		Short: "Print the members of a group, or the instances of a service",
+		Short: "Print the registered instances of a service or group",
 		Long: "Print the members of a group, or the instances of a service that 'grove register' and Curator's service discovery show: in each\n" +
 			"line the name, and the data or the address. With --follow, print the members with a + before them, then each that joins or\n" +
 			"changes with a +, and each that leaves with a -, until interrupted.",

@@ -29,7 +29,7 @@ func registerCommand(env *cli.Env) *cobra.Command {
 	r := &registration{runner: runner{env: env}}
 	cmd := &cobra.Command{
 		Use:   "register PATH HOST:PORT [flags] [-- COMMAND [ARGUMENT...]]",
-		Short: "Show others where a service is, while a command runs or until interrupted",
+		Short: "Register a service instance, while a command runs or until interrupted",
 		Long: "Show others that an instance of a service is at HOST:PORT. The last part of PATH is the name of the service. 'grove members PATH'\n" +
 			"prints the instances, and Curator's service discovery finds them.\n\n" +
 			"With a command, run it, and show the instance until the command ends. Without one, show it until interrupted. When no server\n" +

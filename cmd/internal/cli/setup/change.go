@@ -40,7 +40,7 @@ func (in *initializer) change(edit func(f *clusterdir.Folder, args []string) (ad
 
 func (in *initializer) addMemberCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "add-member [ID=]HOST[:PORT]", Short: "Write the folder of a member that joins the cluster when it starts",
+		Use: "add-member [ID=]HOST[:PORT]", Short: "Write the directory of a member that joins the cluster when it starts",
 		Long: "Write the folder of a member that joins the cluster when it starts. The other members need no change.\n\n" + memberHelp,
 		Args: cli.RangeArgs(1, 1),
 		RunE: in.change(func(f *clusterdir.Folder, args []string) (string, error) {

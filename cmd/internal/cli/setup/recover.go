@@ -17,7 +17,7 @@ import (
 func RecoverCommand(env *cli.Env) *cobra.Command {
 	var dir, file string
 	cmd := &cobra.Command{
-		Use: "recover NAME --data.dir FOLDER", Short: "Make an administrator with nothing but a member's data folder", Args: cli.RangeArgs(1, 1),
+		Use: "recover NAME --data.dir FOLDER", Short: "Regain administrator access, using only a member's data directory", Args: cli.RangeArgs(1, 1),
 		Long: "Give an account a new password and the role admin, and print the password. The account is added if it is missing; its\n" +
 			"tokens and certificates go on working. Use the command for the first administrator, or when no administrator can log in.\n\n" +
 			"Run it on the machine of any member, as root or as the server's user. It leaves a request in the data folder. The server\n" +

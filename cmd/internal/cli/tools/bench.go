@@ -19,7 +19,7 @@ func benchCommand(env *cli.Env) *cobra.Command {
 	config := bench.Config{}
 	cmd := &cobra.Command{
 		Use:   "bench " + strings.Join(bench.Loads, "|"),
-		Short: "Measure how fast a server answers",
+		Short: "Measure throughput and latency",
 		Long: "Measure how many operations one or several servers answer per second, and how long each operation takes.\n" +
 			"The command works with every server that speaks ZooKeeper's protocol.\n\n" +
 			"  get, set, create   read, write or create nodes\n" +

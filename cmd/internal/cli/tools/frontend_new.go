@@ -17,7 +17,7 @@ func frontendNewCommand(out *cli.Output) *cobra.Command {
 	var language, source string
 	cmd := &cobra.Command{
 		Use:   "new NAME",
-		Short: "Create a folder with a small frontend that works, its tests and a README",
+		Short: "Create a frontend project, with tests and a README",
 		Args:  cli.RangeArgs(1, 1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			files, err := frontendkit.New(".", args[0], language, frontendkit.Grove{Version: releaseVersion(), Source: source})

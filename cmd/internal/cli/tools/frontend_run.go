@@ -40,7 +40,7 @@ func frontendRestartCommand(env *cli.Env) *cobra.Command {
 
 func frontendReloadCommand(env *cli.Env) *cobra.Command {
 	return frontendRequestCommand(env, printEach(describeReload), &cobra.Command{
-		Use: "reload", Short: "Make all members apply the key frontends of their configuration", Args: cli.RangeArgs(0, 0),
+		Use: "reload", Short: "Reload the frontends setting on all members", Args: cli.RangeArgs(0, 0),
 		Long: "Make each member read its own configuration again, and start, restart or stop the frontends whose entries have\n" +
 			"changed. If a new entry does not work, the member keeps its old frontends. Other keys need a restart of the server.\n\n" +
 			changeHelp,

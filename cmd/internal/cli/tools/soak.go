@@ -63,7 +63,7 @@ func soakCommand(out *cli.Output) *cobra.Command {
 	config := soak.Config{Out: out.Stderr}
 	cmd := &cobra.Command{
 		Use:   "soak",
-		Short: "Test whether a cluster loses writes or gives a lock twice while its servers fail",
+		Short: "Test whether a cluster loses writes or grants a lock twice while its members fail",
 		Long:  soakHelp,
 		Args:  cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {

@@ -37,7 +37,7 @@ func applyCommand(env *cli.Env) *cobra.Command {
 	var a application
 	cmd := &cobra.Command{
 		Use:   "apply -f FOLDER",
-		Short: "Make the installed rules equal to the files in a folder",
+		Short: "Make the installed rules match the files in a directory",
 		Long: "Run the test cases in a folder. Then add, change and remove rules in one transaction, so that they equal the\n" +
 			"folder's files NAME.rule.yaml. 'grove manual rules' explains the folder.",
 		Args: cli.RangeArgs(0, 0),

@@ -25,7 +25,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 	var v vetting
 	cmd := &cobra.Command{
 		Use:   "upgrade NAME --schema FILE | --cel EXPRESSION | --settings FILE | --module FILE ...",
-		Short: "Change what a rule checks, and keep the rule before for rollback",
+		Short: "Change what a rule validates, and keep the previous version for rollback",
 		Args:  cli.RangeArgs(1, 1),
 		RunE: changeAction(env, func(ctx context.Context, c *client.Client, name string) error {
 			v.Edition = from.edition
@@ -87,7 +87,7 @@ func rollbackCommand(env *cli.Env) *cobra.Command {
 func modeCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "mode NAME enforce|warn|audit|off",
-		Short: "Let a rule refuse writes (enforce), warn their clients (warn), only record refusals (audit), or not run (off)",
+		Short: "Set the mode of a rule: enforce, warn, audit or off",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if err := cli.RangeArgs(2, 2)(cmd, args); err != nil {
 				return err

@@ -21,7 +21,7 @@ func exportCommand(env *cli.Env) *cobra.Command {
 	var space string
 	cmd := &cobra.Command{
 		Use:   "export FOLDER",
-		Short: "Write the installed rules into a new folder, for apply",
+		Short: "Write the installed rules into a new directory, for apply",
 		Args:  cli.RangeArgs(1, 1),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			if err := export(ctx, env.Out, c, space, args[0]); err != nil {

@@ -30,7 +30,7 @@ func installCommand(env *cli.Env) *cobra.Command {
 	var in installation
 	cmd := &cobra.Command{
 		Use:   "install NAME --path GLOB --schema FILE | --cel EXPRESSION | --builtin NAME | --module FILE",
-		Short: "Install a rule that checks the writes to some paths",
+		Short: "Install a rule, which applies a validator to paths",
 		Long: "Create a rule that checks writes with a JSON Schema, an expression, a finished validator or a WebAssembly module.\n" +
 			"All servers enforce the rule. A rule with the same name is replaced, and kept for a rollback.\n\n" +
 			"The rule sees only data that you may read, and refuses writes of other data.\n" +

@@ -20,7 +20,7 @@ func testCommand(out *cli.Output) *cobra.Command {
 	var vet vetting
 	cmd := casesCommand(out, &vet, compareCases, &cobra.Command{
 		Use:   "test [MODULE] CASES | -f FOLDER",
-		Short: "Test a validator with the writes in a file, or a folder of rules, without a server",
+		Short: "Test a validator with the writes in a file, or a directory of rules, without a server",
 		Long: "Let a validator judge the writes in a YAML file like a server, and compare the verdicts with those that the file\n" +
 			"expects. The validator is a module in a file, or one of --schema, --cel and --builtin. 'grove manual validators'\n" +
 			"has an example of the file, whose keys are:\n\n" +
