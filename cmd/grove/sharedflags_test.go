@@ -102,7 +102,7 @@ var obstacles = []struct {
 func TestEveryCommandObeysOrRefusesRetry(t *testing.T) {
 	t.Chdir(t.TempDir())
 	clitest.WriteFile(t, ".", "users", "ann:secret\n")
-	clitest.WriteFile(t, ".", "folder/a.rule.yaml", "paths: [/a]\ncel: new.a > 0\n")
+	clitest.WriteFile(t, ".", "dir/a.rule.yaml", "paths: [/a]\ncel: new.a > 0\n")
 	simulate(t, writeSamples)
 	for name, line := range commandLines(newRoot(cli.NewEnv(nil, io.Discard, io.Discard)), map[string]string{}) {
 		warnings, err := refusal(t, strings.Replace(line, name, name+" --retry", 1))

@@ -23,7 +23,7 @@ func memberCommand(env *cli.Env) *cobra.Command {
 			"To add a server, start it with the peer address (listen.peer) of any member:\n" +
 			"  grove serve --node.id ID --listen.peer OWN_HOST:PORT --cluster.join HOST:PORT\n" +
 			"The server copies the data and then becomes a voting member by itself, or with --cluster.observer an observer.\n\n" +
-			"To move a member to another address, stop it, and start it there with its data folder, its ID and\n" +
+			"To move a member to another address, stop it, and start it there with its data directory, its ID and\n" +
 			"--cluster.join. 'grove manual cluster' shows all steps.",
 	}, memberListCommand(env), memberAddCommand(env), memberPromoteCommand(env), memberRemoveCommand(env), memberUpgradeCommand(env))
 }

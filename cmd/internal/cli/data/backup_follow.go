@@ -25,10 +25,10 @@ func backupFollowCommand(env *cli.Env, version string) *cobra.Command {
 	var maxSize string
 	var keys *keyFlags
 	cmd := &cobra.Command{
-		Use: "follow FOLDER", Short: "Back up continuously, for point-in-time recovery", Args: cli.RangeArgs(1, 1),
-		Long: "Keep a base, which is a backup, and all changes since in a folder, until the command is ended. 'grove backup restore\n" +
+		Use: "follow DIR", Short: "Back up continuously, for point-in-time recovery", Args: cli.RangeArgs(1, 1),
+		Long: "Keep a base, which is a backup, and all changes since in a directory, until the command is ended. 'grove backup restore\n" +
 			"--until' brings back any moment from there.\n\n" +
-			"The command continues what an earlier one has begun in the folder. It waits for servers that do not answer. When changes\n" +
+			"The command continues what an earlier one has begun in the directory. It waits for servers that do not answer. When changes\n" +
 			"are missing, because it did not run for long, and when the changes take more than --max-size, it saves a new base.\n\n" +
 			"It verifies each new base, and then deletes old ones of the same cluster. The files of other clusters stay.\n\n" + exitStatusHelp,
 		PreRunE: func(_ *cobra.Command, args []string) error {

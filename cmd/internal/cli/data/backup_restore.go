@@ -27,12 +27,12 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 	var keys *keyFlags
 	var above zxidFlag
 	cmd := &cobra.Command{
-		Use: "restore FILE|FOLDER", Short: "Restore a backup into a new data directory, or a subtree into a running cluster", Args: cli.RangeArgs(1, 1),
-		Long: "Make the data folder of a new cluster from a backup, or from a folder of 'grove backup follow'. The server that starts\n" +
-			"with the data folder is a cluster alone. The command fails if the backup does not cover the moment of --until.\n\n" +
-			"If a folder holds several clusters, the command lists them, and takes the one that ran at that moment. If the newest one\n" +
+		Use: "restore FILE|DIR", Short: "Restore a backup into a new data directory, or a subtree into a running cluster", Args: cli.RangeArgs(1, 1),
+		Long: "Make the data directory of a new cluster from a backup, or from a directory of 'grove backup follow'. The server that starts\n" +
+			"with the data directory is a cluster alone. The command fails if the backup does not cover the moment of --until.\n\n" +
+			"If a directory holds several clusters, the command lists them, and takes the one that ran at that moment. If the newest one\n" +
 			"began empty and has fewer nodes than another, you must choose with --cluster or --until.\n\n" +
-			"The key file decrypts the backup, and encrypts the data folder.\n\n" + pipeHelp + "\n\n" +
+			"The key file decrypts the backup, and encrypts the data directory.\n\n" + pipeHelp + "\n\n" +
 			"To restore a cluster, restore the same backup on each member, with the same --members and --until, and start them with\n" +
 			"the same list in cluster.members.\n\n" +
 			"The new cluster does not renew the leases of the backup, so their holders learn that they have lost their locks. The\n" +
@@ -77,12 +77,12 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 	}
 	restoreFlags(cmd, &dir, &node, &list)
 	cmd.Flags().StringVar(&until, "until", "", "restore the state at `ZXID|TIME`, such as 0x68a72033c9c06 or 2026-01-31T12:00:00Z; default: the newest")
-	cmd.Flags().StringVar(&clusterID, "cluster", "", "restore the cluster with this `ID` from a folder that holds several")
+	cmd.Flags().StringVar(&clusterID, "cluster", "", "restore the cluster with this `ID` from a directory that holds several")
 	cmd.Flags().BoolVar(&keepLeases, "keep-leases", false, "let clients renew the leases of the backup; safe only if it has every write; give it on all members or on none")
 	cmd.Flags().Var(&above, "above", "continue above this `ZXID` of the old cluster, if its zxids were ahead of the clock; the same on each member")
 	cmd.Flags().StringVar(&subtree.path, "path", "", "restore only the node `PATH` and those below it, into the running cluster at --server")
 	cmd.Flags().BoolVar(&subtree.remove, "delete", false, "with --path: delete the nodes below it that the backup does not have")
-	cmd.Flags().BoolVar(&subtree.dryRun, "dry-run", false, "with --path: print what would change, let the server judge it, and change nothing")
+	cmd.Flags().BoolVar(&subtree.dryRun, "dry-run", false, "with --path: print what would change, let the server validate it, and change nothing")
 	keys = addKeyFlags(cmd).toRestore()
 	return cmd
 }

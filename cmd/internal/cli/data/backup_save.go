@@ -26,10 +26,10 @@ func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
 		Use: "save FILE", Short: "Back up a running cluster or a stopped member to a file or a pipe", Args: cli.RangeArgs(1, 1),
 		Long: "Save the data of the server at --server, as of one moment, while clients continue to write. The file appears when it is\n" +
 			"complete. --timeout is the time for each answer of the server, and not for the backup.\n\n" +
-			"With --data, save the data folder of a stopped server instead. That fails if damage has cost data, unless --salvage\n" +
+			"With --data, save the data directory of a stopped server instead. That fails if damage has cost data, unless --salvage\n" +
 			"is given: the backup then ends before the damage.\n\n" +
 			"--key-file, --key-command, --config or --recipient encrypt the backup. Encrypted data need one of them, or --clear-text.\n\n" +
-			"With --keep or --keep-for, FILE is a folder. The command names the backup after the time, verifies it, and then deletes\n" +
+			"With --keep or --keep-for, FILE is a directory. The command names the backup after the time, verifies it, and then deletes\n" +
 			"the oldest backups of the same cluster. Those of other clusters stay.\n\n" +
 			"FILE can be a pipe, or - for standard output; messages then go to standard error.\n\n" + exitStatusHelp,
 		Example: "  grove backup save monday.grove --user @admin.login\n  grove backup save - --data /var/lib/grove | ssh vault 'cat >stopped.grove'",
@@ -62,10 +62,10 @@ func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
 			return backupError(saveServer(cmd.Context(), env, args[0], version, keys, false), exitFile)
 		},
 	}
-	cmd.Flags().StringVar(&dir, "data", "", "save this data `FOLDER` of a stopped server")
+	cmd.Flags().StringVar(&dir, "data", "", "save this data `DIR` of a stopped server")
 	cmd.Flags().BoolVar(&salvage, "salvage", false, "with --data: save what lies before the damage, and drop the later writes")
-	cmd.Flags().IntVar(&retention.Keep, "keep", 0, "save into a folder, and keep this `NUMBER` of backups there")
-	cmd.Flags().DurationVar(&retention.KeepFor, "keep-for", 0, "save into a folder, and keep the backups of this last `TIME` there, such as 336h")
+	cmd.Flags().IntVar(&retention.Keep, "keep", 0, "save into a directory, and keep this `NUMBER` of backups there")
+	cmd.Flags().DurationVar(&retention.KeepFor, "keep-for", 0, "save into a directory, and keep the backups of this last `TIME` there, such as 336h")
 	keys = addKeyFlags(cmd).toSave()
 	return cmd
 }

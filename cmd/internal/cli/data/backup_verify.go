@@ -10,8 +10,8 @@ import (
 func backupVerifyCommand(env *cli.Env) *cobra.Command {
 	var keys *keyFlags
 	cmd := &cobra.Command{
-		Use: "verify FILE|FOLDER", Short: "Read a whole backup, and print what is in it or where it is damaged", Args: cli.RangeArgs(1, 1),
-		Long: "Read a whole backup, a folder of 'grove backup follow' or the data folder of a stopped server, and print what is in it\n" +
+		Use: "verify FILE|DIR", Short: "Read a whole backup, and print what is in it or where it is damaged", Args: cli.RangeArgs(1, 1),
+		Long: "Read a whole backup, a directory of 'grove backup follow' or the data directory of a stopped server, and print what is in it\n" +
 			"or where it is damaged.\n\n" + pipeHelp + "\n\n" + exitStatusHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			from, err := openSource(cmd.Context(), env, args[0], keys)

@@ -35,8 +35,8 @@ func configImportCommand(out *cli.Output) *cobra.Command {
 		Short: "Convert a ZooKeeper or etcd configuration to a Grove configuration",
 		Long: "Translate a zoo.cfg, etcd's YAML file, or a file with ETCD_* variables into a configuration of Grove. On standard\n" +
 			"error, the command prints a line with the reason for each setting that it leaves out, or that has another meaning.\n\n" +
-			"For ZooKeeper, it also reads the file of dynamicConfigFile, and myid in the data folder. Relative paths start from\n" +
-			"the working folder. The options of SERVER_JVMFLAGS can follow as they are. With --output, the command converts key\n" +
+			"For ZooKeeper, it also reads the file of dynamicConfigFile, and myid in the data directory. Relative paths start from\n" +
+			"the working directory. The options of SERVER_JVMFLAGS can follow as they are. With --output, the command converts key\n" +
 			"stores of Java to PEM files beside the output.\n\n" +
 			"For etcd, -D adds a flag of etcd's command line, and --port-offset lets Grove run beside etcd on the same machines.",
 		Example: "  grove config import /etc/zookeeper/zoo.cfg -o grove.yaml $SERVER_JVMFLAGS\n" +

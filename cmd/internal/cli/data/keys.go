@@ -50,7 +50,7 @@ func (k *keyFlags) toSave() *keyFlags {
 
 // toRestore adds the flags of a command that writes a data folder.
 func (k *keyFlags) toRestore() *keyFlags {
-	k.flags.BoolVar(&k.clearText, "clear-text", false, "do not encrypt the data folder, even if the backup is encrypted")
+	k.flags.BoolVar(&k.clearText, "clear-text", false, "do not encrypt the data directory, even if the backup is encrypted")
 	return k.toRead()
 }
 

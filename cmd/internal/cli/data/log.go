@@ -21,7 +21,7 @@ func logDumpCommand(out *cli.Output) *cobra.Command {
 	var flags *keyFlags
 	cmd := &cobra.Command{
 		Use: "dump", Short: "Print the entries of the log: which session changed which node, and when", Args: cli.RangeArgs(0, 0),
-		Long: "Print the entries of the log in the data folder of a stopped server: which session changed which node, and when.\n" +
+		Long: "Print the entries of the log in the data directory of a stopped server: which session changed which node, and when.\n" +
 			"The data of the nodes is not printed.",
 		PreRunE: func(*cobra.Command, []string) error {
 			if to > 0 && from > to {

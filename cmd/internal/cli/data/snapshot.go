@@ -42,7 +42,7 @@ func snapshotSaveCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-const stoppedFolderUsage = "data `FOLDER` of the stopped server"
+const stoppedFolderUsage = "data `DIR` of the stopped server"
 
 // dataFlag defines the flag --data.
 func dataFlag(cmd *cobra.Command, dir *string, usage string) {
@@ -52,7 +52,7 @@ func dataFlag(cmd *cobra.Command, dir *string, usage string) {
 func snapshotInspectCommand(env *cli.Env) *cobra.Command {
 	var keys *keyFlags
 	cmd := &cobra.Command{
-		Use: "inspect FILE|FOLDER", Hidden: true, // duplicates 'grove backup'
+		Use: "inspect FILE|DIR", Hidden: true, // duplicates 'grove backup'
 		Short: "Print what is in a backup or a data directory, as 'grove backup verify' does", Args: cli.RangeArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			from, err := openSource(cmd.Context(), env, args[0], keys)
@@ -69,7 +69,7 @@ func snapshotInspectCommand(env *cli.Env) *cobra.Command {
 func snapshotVerifyCommand(env *cli.Env) *cobra.Command {
 	var keys *keyFlags
 	cmd := &cobra.Command{
-		Use: "verify FILE|FOLDER", Hidden: true, // duplicates 'grove backup'
+		Use: "verify FILE|DIR", Hidden: true, // duplicates 'grove backup'
 		Short: "Check a backup or a data directory for damage, and print one line", Args: cli.RangeArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			from, err := openSource(cmd.Context(), env, args[0], keys)
@@ -97,9 +97,9 @@ func snapshotRestoreCommand(env *cli.Env) *cobra.Command {
 	var from migration.Source
 	var keys *keyFlags
 	cmd := &cobra.Command{
-		Use:   "restore FILE | --zookeeper FOLDER | --keeper HOST:PORT",
+		Use:   "restore FILE | --zookeeper DIR | --keeper HOST:PORT",
 		Short: "Restore a saved file, or the data of ZooKeeper or Keeper, into an empty data directory",
-		Long: "Restore a saved file into an empty data folder. The server that starts with the folder is a new cluster alone.\n\n" +
+		Long: "Restore a saved file into an empty data directory. The server that starts with the directory is a new cluster alone.\n\n" +
 			"To restore a cluster, restore the same file on each member, with the same --members, and start them with the\n" +
 			"same list in cluster.members.\n\n" +
 			"With --zookeeper, the data come from a stopped ZooKeeper server: nodes, sessions and quotas. 'grove manual migration'\n" +
@@ -135,9 +135,9 @@ func snapshotRestoreCommand(env *cli.Env) *cobra.Command {
 			return cli.Fail(err)
 		},
 	}
-	cmd.Flags().StringVar(&from.Data, "zookeeper", "", "`FOLDER` with the snapshots of a stopped ZooKeeper server (its dataDir)")
+	cmd.Flags().StringVar(&from.Data, "zookeeper", "", "`DIR` with the snapshots of a stopped ZooKeeper server (its dataDir)")
 	cmd.Flags().StringVar(&keeper, "keeper", "", "`HOST[:PORT]` for clients of a running ClickHouse Keeper; --auth and the TLS flags apply to it")
-	cmd.Flags().StringVar(&from.Logs, "zookeeper-logs", "", "`FOLDER` with its logs (dataLogDir), if that is another one")
+	cmd.Flags().StringVar(&from.Logs, "zookeeper-logs", "", "`DIR` with its logs (dataLogDir), if that is another one")
 	restoreFlags(cmd, &dir, &node, &list)
 	keys = addKeyFlags(cmd).toRestore()
 	return cmd
@@ -145,7 +145,7 @@ func snapshotRestoreCommand(env *cli.Env) *cobra.Command {
 
 // restoreFlags defines the flags that describe the new cluster and this member of it.
 func restoreFlags(cmd *cobra.Command, dir, node, list *string) {
-	dataFlag(cmd, dir, "`FOLDER` to restore into, which must be missing or empty")
+	dataFlag(cmd, dir, "`DIR` to restore into, which must be missing or empty")
 	cmd.Flags().StringVar(node, "node", config.Default().NodeID, "`NAME` of the node (node.id)")
 	cmd.Flags().StringVar(list, "members", "", "all members of the new cluster, each `ID=HOST:PORT` with its listen.peer, separated by commas (default: only this server)")
 }

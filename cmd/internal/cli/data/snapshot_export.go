@@ -27,7 +27,7 @@ func snapshotExportCommand(out *cli.Output) *cobra.Command {
 		PreRunE: func(*cobra.Command, []string) error {
 			switch {
 			case (zookeeper == "") == (etcd.file == ""):
-				return errors.New("export: give either --zookeeper FOLDER or --etcd FILE")
+				return errors.New("export: give either --zookeeper DIR or --etcd FILE")
 			case zookeeper != "" && etcd != (etcdExportFlags{}):
 				return errors.New("export: --complete, --passwords and --root need --etcd")
 			case outdated && zookeeper == "":
@@ -48,7 +48,7 @@ func snapshotExportCommand(out *cli.Output) *cobra.Command {
 		},
 	}
 	dataFlag(cmd, &dir, stoppedFolderUsage)
-	cmd.Flags().StringVar(&zookeeper, "zookeeper", "", "dataDir of the ZooKeeper server, a `FOLDER` without data")
+	cmd.Flags().StringVar(&zookeeper, "zookeeper", "", "dataDir of the ZooKeeper server, a `DIR` without data")
 	cmd.Flags().BoolVar(&outdated, "outdated", false, "the data may lack writes, so ZooKeeper must skip their zxids and resume no session")
 	cmd.Flags().StringVar(&etcd.file, "etcd", "", "new `FILE` for 'etcdutl snapshot restore'")
 	cmd.Flags().BoolVar(&etcd.complete, "complete", false, "the data have every write of the cluster, so leases and watches may continue at etcd")

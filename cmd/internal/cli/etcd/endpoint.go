@@ -34,7 +34,7 @@ type endpoint struct {
 
 func (e *endpoint) addFlags(flags *pflag.FlagSet, flag, name string) {
 	e.flag = "--" + flag
-	flags.StringVar(&e.ca, flag+"-ca", "", "PEM `FILE` with the authorities of "+name+"'s certificate")
+	flags.StringVar(&e.ca, flag+"-ca", "", "PEM `FILE` with the CAs of "+name+"'s certificate")
 	flags.StringVar(&e.cert, flag+"-cert", "", "PEM `FILE` with a client certificate for "+name)
 	flags.StringVar(&e.key, flag+"-key", "", "PEM `FILE` with its key, if that is in another file")
 	flags.StringVar(&e.login, flag+"-login", "", "`USER[:PASSWORD]` for "+name+", or @FILE with them")

@@ -19,7 +19,7 @@ func Command(env *cli.Env) *cobra.Command {
 	return cli.Parent(&cobra.Command{
 		Use:   "key",
 		Short: "Create and rotate the keys that encrypt data directories and backups",
-		Long:  "Make and replace the keys that encrypt data folders and backups. 'grove manual encryption' explains them.",
+		Long:  "Make and replace the keys that encrypt data directories and backups. 'grove manual encryption' explains them.",
 	}, newCommand(env.Out), listCommand(env), changeCommand(env, datakey.Rotate, &cobra.Command{
 		Use:   "rotate FILE",
 		Short: "Add a new encryption key, and keep the old keys for decryption",
@@ -91,7 +91,7 @@ func listCommand(env *cli.Env) *cobra.Command {
 
 // changeCommand completes cmd, so that it applies change to a key file.
 func changeCommand(env *cli.Env, change func(string, []byte) ([]byte, error), cmd *cobra.Command) *cobra.Command {
-	cmd.Long = cmd.Short + ". A server rewrites its data folder when it next starts.\n\n" +
+	cmd.Long = cmd.Short + ". A server rewrites its data directory when it next starts.\n\n" +
 		"With the FILE -, the command reads standard input and writes standard output."
 	cmd.Args = cli.RangeArgs(1, 1)
 	cmd.RunE = func(_ *cobra.Command, args []string) error {

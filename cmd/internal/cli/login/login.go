@@ -55,7 +55,7 @@ func loginCommand(env *cli.Env) *cobra.Command {
 		PreRunE: func(*cobra.Command, []string) error { return l.checkFlags() },
 		RunE:    func(cmd *cobra.Command, args []string) error { return cli.Fail(l.run(cmd.Context(), args)) },
 	}
-	cmd.Flags().StringVar(&l.fingerprint, "fingerprint", "", "trust the authority whose certificate has this `SHA256` hash")
+	cmd.Flags().StringVar(&l.fingerprint, "fingerprint", "", "trust the CA whose certificate has this `SHA256` hash")
 	cmd.Flags().BoolVar(&l.noTLS, "no-tls", false, "send the password to another machine without TLS")
 	cli.DurationFlag(cmd, &l.ttl, "ttl", "let the token expire after this `TIME`, such as 8h or 90d (default 30d)")
 	return cmd

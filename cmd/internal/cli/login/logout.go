@@ -18,7 +18,7 @@ func logoutCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "logout", Short: "Revoke the token of your profile, and remove it from the profile", Args: cli.RangeArgs(0, 0),
 		Long: "End the token with which commands log in, and remove it from the profile that 'grove login' has saved. The addresses\n" +
-			"and the authority stay. The status is 0 only if the token has ended; otherwise the profile keeps it.",
+			"and the CA stay. The status is 0 only if the token has ended; otherwise the profile keeps it.",
 		RunE: func(cmd *cobra.Command, _ []string) error { return cli.Fail(logOut(cmd.Context(), env)) },
 	}
 }

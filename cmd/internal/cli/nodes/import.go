@@ -65,7 +65,7 @@ func importCommand(env *cli.Env) *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&overwrite, "overwrite", false, "replace the data of nodes that exist")
 	cmd.Flags().StringVar(&aclText, "acl", "", "give this `ACL` to new nodes that have none in the file; default: that of their parent")
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "print what would change, let the server judge it, and change nothing")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "print what would change, let the server validate it, and change nothing")
 	return cmd
 }
 

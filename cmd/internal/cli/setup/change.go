@@ -41,7 +41,7 @@ func (in *initializer) change(edit func(f *clusterdir.Folder, args []string) (ad
 func (in *initializer) addMemberCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "add-member [ID=]HOST[:PORT]", Short: "Write the directory of a member that joins the cluster when it starts",
-		Long: "Write the folder of a member that joins the cluster when it starts. The other members need no change.\n\n" + memberHelp,
+		Long: "Write the directory of a member that joins the cluster when it starts. The other members need no change.\n\n" + memberHelp,
 		Args: cli.RangeArgs(1, 1),
 		RunE: in.change(func(f *clusterdir.Folder, args []string) (string, error) {
 			before := f.Members()
@@ -78,7 +78,7 @@ func (in *initializer) addUserCommand() *cobra.Command {
 	var login clusterdir.Login
 	cmd := &cobra.Command{
 		Use: "add-user NAME", Short: "Give a user a random password for ZooKeeper's protocol and HTTP, or for NATS", Args: cli.RangeArgs(1, 1),
-		Long: "Give a user a random password, and write it with a profile to the folder users/NAME. ZooKeeper clients log in with it by\n" +
+		Long: "Give a user a random password, and write it with a profile to the directory users/NAME. ZooKeeper clients log in with it by\n" +
 			"SASL DIGEST-MD5, and HTTP clients by Basic authentication. ACLs name the user as sasl:NAME.\n\n" +
 			"An account of 'grove user add' needs no files on the members.",
 		RunE: in.change(func(f *clusterdir.Folder, args []string) (string, error) {
@@ -107,7 +107,7 @@ func (in *initializer) addClientCommand() *cobra.Command {
 	var etcd bool
 	cmd := &cobra.Command{
 		Use: "add-client NAME", Short: "Issue a client certificate", Args: cli.RangeArgs(1, 1),
-		Long: "Issue a client certificate, and write it with a profile to the folder users/NAME. The file client.pem has certificate and\n" +
+		Long: "Issue a client certificate, and write it with a profile to the directory users/NAME. The file client.pem has certificate and\n" +
 			"key, in a form that Java clients, kazoo and curl read. ACLs name the client as x509:CN=NAME. 'grove manual security' has\n" +
 			"the settings for Java clients and Kafka.",
 		RunE: in.change(func(f *clusterdir.Folder, args []string) (string, error) {
@@ -126,10 +126,10 @@ func (in *initializer) renewCommand() *cobra.Command {
 	var authority string
 	cmd := &cobra.Command{
 		Use: "renew", Short: "Issue new certificates for all members and clients", Args: cli.RangeArgs(0, 0),
-		Long: "Issue new certificates and keys for all members, and for the clients in the folder users. The old ones stay valid until\n" +
+		Long: "Issue new certificates and keys for all members, and for the clients in the directory users. The old ones stay valid until\n" +
 			"they end, so you can copy the files one by one.\n\n" +
 			"After a theft, --new-authority makes all earlier certificates of the members or of the clients invalid, as soon as the\n" +
-			"servers have the new files. With a new authority for members, every client needs the new ca.pem.",
+			"servers have the new files. With a new CA for members, every client needs the new ca.pem.",
 		RunE: in.change(func(f *clusterdir.Folder, _ []string) (advice string, err error) {
 			switch authority {
 			case "":
@@ -150,7 +150,7 @@ func (in *initializer) renewCommand() *cobra.Command {
 			return advice, f.Renew()
 		}),
 	}
-	cmd.Flags().StringVar(&authority, "new-authority", "", "first replace the authority of this `GROUP`: members or clients")
+	cmd.Flags().StringVar(&authority, "new-authority", "", "first replace the CA of this `GROUP`: members or clients")
 	in.addDaysFlag(cmd)
 	return cmd
 }

@@ -39,9 +39,9 @@ func Command(out *cli.Output) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init --members HOST,HOST,HOST",
 		Short: "Write the configuration, certificates and users of a secured cluster",
-		Long: "Write a folder with all files of a secured cluster. Every port has TLS, every client must log in, and only the account\n" +
+		Long: "Write a directory with all files of a secured cluster. Every port has TLS, every client must log in, and only the account\n" +
 			"admin can create nodes below the root.\n\n" +
-			"  members/ID   copy it to the member's machine, and run 'grove serve --config FOLDER/koanf.yaml'\n" +
+			"  members/ID   copy it to the member's machine, and run 'grove serve --config DIR/koanf.yaml'\n" +
 			"  users/NAME   a user's passwords, certificate, and profile for --profile\n" +
 			"  authority    the keys that sign certificates: keep it away from the members\n\n" +
 			memberHelp + "\n\n'grove manual security' has an example.",
@@ -51,7 +51,7 @@ func Command(out *cli.Output) *cobra.Command {
 	}
 	cmd.Flags().StringSliceVar(&members, "members", nil, "the `HOSTS` of the members, separated by commas")
 	cmd.Flags().BoolVar(&etcd, "etcd", false, "also serve etcd's clients: accounts, and the certificates of 'grove init add-client --etcd'")
-	cmd.PersistentFlags().StringVar(&in.dir, "dir", "grove-cluster", "the cluster's `FOLDER`")
+	cmd.PersistentFlags().StringVar(&in.dir, "dir", "grove-cluster", "the cluster's `DIR`")
 	in.addDaysFlag(cmd)
 	cmd.AddCommand(in.addMemberCommand(), in.removeMemberCommand(), in.addUserCommand(), in.removeUserCommand(),
 		in.addClientCommand(), in.renewCommand(), secretsCommand(out))

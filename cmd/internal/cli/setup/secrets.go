@@ -31,10 +31,10 @@ type secretsFlags struct {
 func secretsCommand(out *cli.Output) *cobra.Command {
 	var f secretsFlags
 	cmd := &cobra.Command{
-		Use: "secrets --api URL --account FOLDER", Short: "Make the certificates and passwords of a cluster on Kubernetes", Args: cobra.NoArgs,
+		Use: "secrets --api URL --account DIR", Short: "Make the certificates and passwords of a cluster on Kubernetes", Args: cobra.NoArgs,
 		Long: "Create secrets in the namespace of a service account, and leave those that exist as they are. A job of the Helm chart\n" +
 			"runs this command.\n\n" +
-			"The secret of --certificate has ca.crt, tls.crt and tls.key, which last ten years. The authority's key is not kept. A\n" +
+			"The secret of --certificate has ca.crt, tls.crt and tls.key, which last ten years. The CA's key is not kept. A\n" +
 			"secret of --login has the key login, with USER:PASSWORD.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			secrets, err := f.generate(time.Now())
@@ -47,8 +47,8 @@ func secretsCommand(out *cli.Output) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&f.server.API, "api", "", "the `URL` of the API server")
-	cmd.Flags().StringVar(&f.server.Account, "account", "", "the `FOLDER` with the files token, namespace and ca.crt of the service account")
-	cmd.Flags().StringVar(&f.certificate, "certificate", "", "make the `SECRET` with a new authority and a certificate for --hosts")
+	cmd.Flags().StringVar(&f.server.Account, "account", "", "the `DIR` with the files token, namespace and ca.crt of the service account")
+	cmd.Flags().StringVar(&f.certificate, "certificate", "", "make the `SECRET` with a new CA and a certificate for --hosts")
 	cmd.Flags().StringSliceVar(&f.hosts, "hosts", nil, "the `NAMES` in the certificate, separated by commas")
 	cmd.Flags().StringArrayVar(&f.logins, "login", nil, "make a secret with a random password for a user: `SECRET=USER`; can be repeated")
 	return cmd

@@ -99,14 +99,14 @@ func soakCommand(out *cli.Output) *cobra.Command {
 	})
 	flags.IntVar(&config.Crowd, "crowd", 0, "with --whole, further sessions with TLS and passwords, at most 20000")
 	flags.IntVar(&config.WriteRate, "write-rate", 0, "writes a second that the sessions of --crowd make together")
-	flags.Float64Var(&config.Processors, "processors", 0, "limit each server with its frontends to this `NUMBER` of processors, such as 0.5; this needs root, and creates cgroups")
+	flags.Float64Var(&config.Processors, "processors", 0, "limit each server with its frontends to this `NUMBER` of CPUs, such as 0.5; this needs root, and creates cgroups")
 	flags.IntVar(&config.GoMaxProcs, "gomaxprocs", 0, "GOMAXPROCS of the servers, without their frontends")
 	flags.BoolVar(&config.Load, "load", false, "with --nats, write as fast as possible too, and check that consumers which come late get every write")
 	flags.BoolVar(&config.Part, "partitions", false, "also cut the network between servers; this needs root, and creates network namespaces")
 	flags.StringVar(&config.Previous, "previous", "", "`PROGRAM` of an earlier release, to test a rolling upgrade too")
 	flags.IntVar(&config.PreviousNodes, "previous-nodes", 0, "servers that run the program of --previous all the time, while the others run this one")
 	flags.StringSliceVar(&config.Faults, "faults", nil, "`NAMES` of the faults to make, with commas between them, or all")
-	flags.StringVar(&config.Dir, "dir", "", "`FOLDER` for data and logs (default: a temporary one, which is deleted if the test succeeds)")
+	flags.StringVar(&config.Dir, "dir", "", "`DIR` for data and logs (default: a temporary one, which is deleted if the test succeeds)")
 	return cmd
 }
 

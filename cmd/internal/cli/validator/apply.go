@@ -36,10 +36,10 @@ const exitDiffers = 3
 func applyCommand(env *cli.Env) *cobra.Command {
 	var a application
 	cmd := &cobra.Command{
-		Use:   "apply -f FOLDER",
+		Use:   "apply -f DIR",
 		Short: "Make the installed rules match the files in a directory",
-		Long: "Run the test cases in a folder. Then add, change and remove rules in one transaction, so that they equal the\n" +
-			"folder's files NAME.rule.yaml. 'grove manual rules' explains the folder.",
+		Long: "Run the test cases in a directory. Then add, change and remove rules in one transaction, so that they equal the\n" +
+			"directory's files NAME.rule.yaml. 'grove manual rules' explains the directory.",
 		Args: cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if a.exitCode && !a.dryRun {
@@ -54,11 +54,11 @@ func applyCommand(env *cli.Env) *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVarP(&a.folder, "folder", "f", "", "`FOLDER` with the rules")
+	flags.StringVarP(&a.folder, "folder", "f", "", "`DIR` with the rules")
 	flags.StringVar(&a.space, "space", "", spaceUsage)
 	flags.BoolVar(&a.dryRun, "dry-run", false, "change nothing: print the difference, and the existing nodes that the new rules would refuse")
-	flags.BoolVar(&a.exitCode, "exit-code", false, "for --dry-run: exit with status 3 if the installed rules differ from the folder")
-	flags.BoolVar(&a.force, "force", false, "accept a folder that has none of the installed rules")
+	flags.BoolVar(&a.exitCode, "exit-code", false, "for --dry-run: exit with status 3 if the installed rules differ from the directory")
+	flags.BoolVar(&a.force, "force", false, "accept a directory that has none of the installed rules")
 	flags.BoolVar(&a.split, "split", false, "use several transactions if the change is too large for one")
 	flags.BoolVar(&a.allowWeak, "allow-weak", false, allowWeakUsage)
 	if err := cmd.MarkFlagRequired("folder"); err != nil {

@@ -20,7 +20,7 @@ import (
 func exportCommand(env *cli.Env) *cobra.Command {
 	var space string
 	cmd := &cobra.Command{
-		Use:   "export FOLDER",
+		Use:   "export DIR",
 		Short: "Write the installed rules into a new directory, for apply",
 		Args:  cli.RangeArgs(1, 1),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {

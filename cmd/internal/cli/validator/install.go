@@ -59,7 +59,7 @@ func installCommand(env *cli.Env) *cobra.Command {
 	flags.StringVar((*string)(&in.Mode), "mode", "enforce", "enforce; warn: accept the writes, tell the clients; audit: record refusals, accept the writes; off: do not check")
 	flags.StringVar(&in.OnError, "on-error", "deny", "deny or allow the write when the module fails")
 	flags.StringVar((*string)(&in.Reads), "reads", "none", "what the module sees besides the write: none; old: the nodes that it changes; tree: all nodes")
-	flags.StringVar((*string)(&in.Super), "super", "judge", "judge the writes of superusers, or bypass: accept and record them")
+	flags.StringVar((*string)(&in.Super), "super", "judge", "judge: validate the writes of superusers, or bypass: accept and record them")
 	flags.Uint64Var(&in.Fuel, "fuel", 0, "limit of the work for one write; 0: the server's default")
 	flags.Uint64Var(&in.Memory, "memory", 0, "bytes of memory for an instance of the module; 0: the server's default")
 	flags.IntVar(&in.Order, "order", 0, "rules run in ascending order, then by name")

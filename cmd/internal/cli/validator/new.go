@@ -15,7 +15,7 @@ func newCommand(out *cli.Output) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "new NAME",
 		Short: "Create a validator project, with test cases, settings and a README",
-		Long: "Create a folder with a small validator that works, its test cases, settings and a README. The folder also has the\n" +
+		Long: "Create a directory with a small validator that works, its test cases, settings and a README. The directory also has the\n" +
 			"library for the language; for Go, 'go get' downloads it.",
 		Args: cli.RangeArgs(1, 1),
 		RunE: func(_ *cobra.Command, args []string) error {

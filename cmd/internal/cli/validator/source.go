@@ -44,7 +44,7 @@ func (s *source) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.schemaFile, "schema", "", "`FILE` with a JSON Schema, in JSON or YAML, that the data must fit; also a CRD, or FILE#/POINTER")
 	s.expressions.addFlags(flags)
 	s.format.addFlags(flags)
-	flags.BoolVar(&s.defaults, "defaults", false, "for --schema and --module: fill in missing fields before the validators judge a write")
+	flags.BoolVar(&s.defaults, "defaults", false, "for --schema and --module: fill in missing fields before the validators run")
 	flags.IntVar(&s.edition, "edition", 0, "meaning of the rule: 2, or 1 for that of release 0.5.0 (default: 2, but 1 for a new module)")
 	flags.BoolVar(&s.ratchet, "ratchet", false, "for --schema and --cel: spare the faults in what a set does not change")
 	flags.StringVar(&s.builtin, "builtin", "", "`NAME` of a finished validator: typed, naming, size, immutable, monotonic, references, owner, json-schema")

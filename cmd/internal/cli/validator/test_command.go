@@ -19,9 +19,9 @@ import (
 func testCommand(out *cli.Output) *cobra.Command {
 	var vet vetting
 	cmd := casesCommand(out, &vet, compareCases, &cobra.Command{
-		Use:   "test [MODULE] CASES | -f FOLDER",
+		Use:   "test [MODULE] CASES | -f DIR",
 		Short: "Test a validator with the writes in a file, or a directory of rules, without a server",
-		Long: "Let a validator judge the writes in a YAML file like a server, and compare the verdicts with those that the file\n" +
+		Long: "Run a validator on the writes in a YAML file like a server, and compare the verdicts with those that the file\n" +
 			"expects. The validator is a module in a file, or one of --schema, --cel and --builtin. 'grove manual validators'\n" +
 			"has an example of the file, whose keys are:\n\n" +
 			"  rule   paths, kinds, mode, params, reads, fuel, memory, super, space (its path), format, defaults, ratchet and settings\n" +
@@ -32,7 +32,7 @@ func testCommand(out *cli.Output) *cobra.Command {
 			"grant (ACL entries such as \"rw digest:joe:HASH\") and stored (its data after the defaults).\n" +
 			"Data and settings that are written as a mapping or a list become JSON.",
 	})
-	folder := cmd.Flags().StringP("folder", "f", "", "check all rules in `FOLDER` and run their cases, as apply does")
+	folder := cmd.Flags().StringP("folder", "f", "", "check all rules in `DIR` and run their cases, as apply does")
 	cmd.Flags().BoolVar(&vet.AllowWeak, "allow-weak", false, allowWeakUsage)
 	args, run := cmd.Args, cmd.RunE
 	cmd.Args = func(cmd *cobra.Command, given []string) (err error) {
