@@ -27,7 +27,7 @@ const (
 	startGrace    = 15 * time.Second // just after the start of a member, when NATS may have to elect its leaders
 )
 
-// checkCluster checks all members of the cluster, and returns what it has collected. It fails if no server sends a cluster report.
+// checkCluster checks all members, and returns what it has collected. It fails if no server sends a cluster report.
 func checkCluster(ctx context.Context, env *cli.Env, found *doctor.Findings) (*zookeeper.ClusterReport, []doctor.Probe, error) {
 	if err := checkOwnCertificate(env.Conn, found); err != nil {
 		return nil, nil, err
