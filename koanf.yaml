@@ -6,19 +6,19 @@
 # around it. A variable or a flag gives oidc.providers and frontends as YAML in one line.
 
 node:
-  # Name of this server in its cluster: letters, digits, dots, dashes, underscores. A data folder belongs to one server.
+  # Name of this server in its cluster: letters, digits, dots, dashes, underscores. A data directory belongs to one server.
   id: n1
 
 data:
-  # Folder for everything that this server keeps: log, snapshots, the streams of the embedded NATS server.
+  # Directory for everything that this server keeps: log, snapshots, the streams of the embedded NATS server.
   dir: ./grove-data
-  # Least free space on the disk of data.dir. A server that has less pauses. While no majority of the voters has that
-  # much, the cluster accepts only deletes. A node warns below twice this size. At least 80MiB; the server
+  # Minimum free space on the disk of data.dir. A server that has less pauses. While no majority of the voters has that
+  # much, the cluster accepts only deletes. A server warns below twice this size. At least 80MiB; the server
   # raises it to three times zookeeper.max_frame.
   min_free: 512MiB
   # How often the server reads its log and snapshots from the disk, to find and repair damage before they are needed. 0s: never.
   scrub: 1h
-  # File with the keys that encrypt the data folder; 'grove key new FILE' makes one. Empty: no encryption.
+  # File with the keys that encrypt the data directory; 'grove key new FILE' makes one. Empty: no encryption.
   key_file: ""
   # In place of key_file: a command that prints such a file. A text is a line for the shell, a list is a program and its arguments.
   key_command: ""
@@ -26,7 +26,7 @@ data:
 memory:
   # Memory for the server and its frontends, at least 64MiB. The limit of its cgroup, GOMEMLIMIT and the memory of the machine
   # count too, and the smallest wins; empty: only those. When the data fills its share of the limit, the server pauses. While no
-  # majority of the voters has room, the cluster accepts only deletes. off: this server has no limit.
+  # majority of the voters has free memory, the cluster accepts only deletes. off: this server has no limit.
   limit: ""
   # Memory for all that clients make the server hold: requests, replies that they have not read, watches. One client may take
   # half. Beyond that the server slows or disconnects the clients that hold most. Empty: a quarter of the limit, or 2GiB without.
@@ -51,10 +51,10 @@ listen:
 
 cluster:
   # All members of a new cluster, this one included, as id=host:port of their listen.peer. The same list on every member:
-  # [n1=10.0.0.1:2888, n2=10.0.0.2:2888, n3=10.0.0.3:2888]. Empty: a cluster of one node.
+  # [n1=10.0.0.1:2888, n2=10.0.0.2:2888, n3=10.0.0.3:2888]. Empty: a cluster of one member.
   members: []
-  # To join a cluster that exists: listen.peer, host:port, of some of its members. Keep this for as long as the node is a
-  # member: without it, a server that has lost its data folder starts a new cluster. Leave members empty, or put in this server
+  # To join a cluster that exists: listen.peer, host:port, of some of its members. Keep this for as long as the server is a
+  # member: without it, a server that has lost its data directory starts a new cluster. Leave members empty, or put in this server
   # alone, with the address at which the others reach it: [n4=10.0.0.4:2888].
   join: []
   # With join: become an observer, which serves clients and has no vote.
@@ -80,7 +80,7 @@ kubernetes:
   service: ""
   # URL of the API server, such as https://kubernetes.default.svc.
   api: ""
-  # Folder with the files token, namespace and ca.crt, such as /var/run/secrets/kubernetes.io/serviceaccount.
+  # Directory with the files token, namespace and ca.crt, such as /var/run/secrets/kubernetes.io/serviceaccount.
   account: ""
 
 auth:
@@ -102,7 +102,7 @@ auth:
   digest: SHA-1
 
 session:
-  # Shortest and longest session time-out. A client that asks for less or more gets these. min_timeout is the same on every member.
+  # Shortest and longest session timeout. A client that asks for less or more gets these. min_timeout is the same on every member.
   min_timeout: 4s
   max_timeout: 40s
   # Unanswered requests of one session. At this number the server reads no more from the connection until it has answered
@@ -111,9 +111,9 @@ session:
   # Sessions of one user in the whole cluster. Beyond that its logins fail. At a member that is short of memory, a user can
   # also connect only one for each 32 KiB of memory.clients. Superusers have no limit. 0: neither limit.
   max_per_user: 100000
-  # Writes a second of one session. Further writes wait; renewals of leases and deletes do not. 0: no limit.
+  # Writes per second of one session. Further writes wait; renewals of leases and deletes do not. 0: no limit.
   max_write_rate: 0
-  # Small writes a second that clients may pipeline at this server while other clients wait for single writes. A higher rate
+  # Small writes per second that clients may pipeline at this server while other clients wait for single writes. A higher rate
   # makes bulk loads faster, and single writes slower. Spaces that compete divide this rate by their weights.
   # Empty: as many as the cluster makes without a long delay. 0: no limit.
   shared_write_rate: ""
@@ -165,7 +165,7 @@ oidc:
   #     require: [hd=example.com]            # CLAIM=VALUE; a token needs one of the values of each claim
   #     admit_all: false                     # with roles: also admit users that no entry there and no ACL names
   #     console_scopes: [openid, email, groups]                 # if set, the console offers this provider
-  #     ca_file: ""                          # authorities of its certificate; empty: those of the system
+  #     ca_file: ""                          # CAs of its certificate; empty: those of the system
   #     token_file: ""                       # bearer token for fetching its keys, as Kubernetes wants one
   #     keys_file: ""                        # its public keys (JWKS or PEM); the server then fetches nothing
   providers: []
@@ -187,13 +187,13 @@ tls:
   certificate: ""
   key: ""
   # Client certificates: none, want (checked when the client sends one) or need. client_ca is a PEM file with the
-  # authorities that sign them. The subject of the certificate becomes an identity of the scheme x509.
+  # CAs that sign them. The subject of the certificate becomes an identity of the scheme x509.
   client_auth: none
   client_ca: ""
   # TLS at listen.admin, with the certificate above: off, on, need or login. With need its clients need a certificate of
   # client_ca. With login they need that, or a password or a token.
   admin: "off"
-  # PEM files with this server's certificate chain and key for connections between members, and the authorities that sign the
+  # PEM files with this server's certificate chain and key for connections between members, and the CAs that sign the
   # certificates of all members. Set all three or none. Without them these connections are not encrypted, and any program that
   # reaches listen.peer can act as a member.
   peer_certificate: ""
@@ -252,14 +252,14 @@ nats:
   ping_max: 2
   # JetStream domain under which the embedded server also answers, for clients that name one. The same on every member.
   domain: ""
-  # Folder of the embedded server, for one process at a time. Empty: nats in data.dir.
+  # Directory of the embedded server, for one process at a time. Empty: nats in data.dir.
   store_dir: ""
   # The embedded servers of all members form one NATS cluster with one stream, so that a durable consumer continues at another
   # member when its server fails. auto: unless too few members have such a server. true: on every member, always. false: never.
   replicated: auto
   # The shared stream stores nothing until a client uses it, and is then filled from the change log.
   rest: true
-  # Close new TLS connections beyond a rate that fits the processors, so that a crowd cannot starve the member. Clients must then
+  # Close new TLS connections beyond a rate that fits the CPUs, so that a crowd cannot starve the member. Clients must then
   # repeat even their first connect, as nats.go does with RetryOnFailedConnect.
   limit_handshakes: false
   # First part of every subject: <subject>.<created|changed|deleted|acl>.<path, with dots for slashes>
@@ -317,8 +317,8 @@ nats:
   users_file: ""
   # For nats.url: file with a user's JWT and seed.
   credentials: ""
-  # PEM files. For the embedded server: its certificate and key, which turn TLS on, and the authorities that sign the certificates
-  # of clients, which then need one. For nats.url: the authorities that sign the certificates of the NATS servers, and the
+  # PEM files. For the embedded server: its certificate and key, which turn TLS on, and the CAs that sign the certificates
+  # of clients, which then need one. For nats.url: the CAs that sign the certificates of the NATS servers, and the
   # publisher's certificate and key.
   tls_ca: ""
   tls_cert: ""

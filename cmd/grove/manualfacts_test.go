@@ -21,12 +21,14 @@ import (
 	"github.com/grove-coordination/grove/plugins"
 )
 
-// TestMonitoringNamesOnlyRealMetrics checks the metrics in the page's table, and all names of Grove's own in its text.
-// A name that ends with "…" means all that begin so.
+// TestMonitoringNamesOnlyRealMetrics checks the metrics in the page's table, and all names of Grove's own in its text,
+// in logs.md and in limits.md. A name that ends with "…" means all that begin so.
 func TestMonitoringNamesOnlyRealMetrics(t *testing.T) {
 	p, _ := readPage("monitoring")
+	logs, _ := readPage("logs")
+	limits, _ := readPage("limits")
 	var named []string
-	for line := range strings.Lines(section(p.Text, "## Metrics")) {
+	for line := range strings.Lines(section(p.Text, "## Which metrics to watch")) {
 		if strings.HasPrefix(line, "| ") {
 			named = append(named, quoted(strings.Split(line, "|")[2])...)
 		}
@@ -34,19 +36,19 @@ func TestMonitoringNamesOnlyRealMetrics(t *testing.T) {
 	if len(named) < 20 {
 		t.Errorf("only %d metrics in the table", len(named))
 	}
-	for _, found := range regexp.MustCompile("`(grove_\\w+[a-z])`").FindAllStringSubmatch(p.Text, -1) {
+	for _, found := range regexp.MustCompile("`(grove_\\w+[a-z])`").FindAllStringSubmatch(p.Text+logs.Text+limits.Text, -1) {
 		named = append(named, found[1])
 	}
 	exported := metricNames(t)
 	for _, name := range named {
 		start, family := strings.CutSuffix(name, "…")
 		if !slices.ContainsFunc(exported, func(m string) bool { return m == name || family && strings.HasPrefix(m, start) }) {
-			t.Errorf("monitoring.md names %s, which no server exports", name)
+			t.Errorf("the manual names %s, which no server exports", name)
 		}
 	}
 }
 
-// TestMonitoringHasHelpForEveryMetric checks the HELP lines, to which the page sends its reader.
+// TestMonitoringHasHelpForEveryMetric checks the HELP lines, from which metrics.md is generated.
 func TestMonitoringHasHelpForEveryMetric(t *testing.T) {
 	for name, help := range metricHelp(t) {
 		if len(strings.Fields(help)) < 2 || !strings.HasSuffix(help, ".") {
@@ -87,12 +89,8 @@ func TestQueriesNameMetrics(t *testing.T) {
 func metricNames(t *testing.T) []string {
 	t.Helper()
 	names := slices.Collect(maps.Keys(metricHelp(t)))
-	source, err := os.ReadFile("../../adapters/nats/internal/consumers/metrics.go") // a frontend describes no metric in advance
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, found := range regexp.MustCompile(`Name: "(\w+)"`).FindAllStringSubmatch(string(source), -1) {
-		names = append(names, "grove_frontend_"+found[1])
+	for name := range frontendMetrics {
+		names = append(names, "grove_frontend_"+name)
 	}
 	return names
 }
@@ -132,10 +130,10 @@ func TestManualQuotesMessages(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it only reads text, which has no race")
 	}
-	monitoring, _ := readPage("monitoring")
+	logs, _ := readPage("logs")
 	troubleshooting, _ := readPage("troubleshooting")
 	messages := literals(t)
-	for _, cell := range firstCells(section(monitoring.Text, "## Log") + troubleshooting.Text) {
+	for _, cell := range firstCells(section(logs.Text, "## Log") + troubleshooting.Text) {
 		for _, text := range quoted(cell) {
 			for part := range strings.SplitSeq(text, "…") {
 				if part = strings.Trim(part, " :"); !strings.Contains(messages, part) && !slices.Contains(notOurs, part) {

@@ -1,0 +1,107 @@
+package main
+
+import (
+	"fmt"
+	"log/slog"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/grove-coordination/grove/cmd/internal/system/memlimit"
+	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/sdk/access"
+	"github.com/grove-coordination/grove/sdk/budget"
+	"github.com/grove-coordination/grove/sdk/wire"
+)
+
+// TestLimitsByMemory generates the numbers in the tables of limits.md that have a column for each size of member.
+func TestLimitsByMemory(t *testing.T) {
+	small, medium, large := limitsByMemory(t, 512<<20), limitsByMemory(t, 2<<30), limitsByMemory(t, 8<<30)
+	page := sourceText(t, "cmd/grove/manual/limits.md")
+	for name := range small {
+		row := regexp.MustCompile(`(?m)^(\| ` + regexp.QuoteMeta(name) + ` \|)([^|\n]*\|){3}`)
+		if !row.MatchString(page) {
+			t.Errorf("limits.md has no row %q", name)
+		}
+		page = row.ReplaceAllString(page, fmt.Sprintf("$1 %s | %s | %s |", small[name], medium[name], large[name]))
+	}
+	expectPageText(t, "limits", page)
+}
+
+// idleRuntime is a memlimit.Runtime with an empty heap.
+type idleRuntime struct{}
+
+func (idleRuntime) GivenLimit() int64     { return 0 }
+func (idleRuntime) SetLimit(int64)        {}
+func (idleRuntime) Heap() (int64, uint64) { return 0, 0 }
+func (idleRuntime) Collect()              {}
+
+// limitsByMemory returns the limits of a member with a memory limit, by the first cell of their rows. It calls the server's
+// code where that is exported. It repeats each other formula, and fails if the source no longer has that formula.
+func limitsByMemory(t *testing.T, limit int64) map[string]string {
+	watch := func(nats bool) *memlimit.Watcher {
+		return memlimit.New(memlimit.Config{
+			Limit: limit, NATS: nats, Root: fstest.MapFS{}, Runtime: idleRuntime{}, Logger: slog.New(slog.DiscardHandler),
+		})
+	}
+	as := func(value int64, file string, formulas ...string) int64 {
+		source := strings.Join(strings.Fields(sourceText(t, file)), " ") + " "
+		for _, formula := range formulas {
+			if !regexp.MustCompile(regexp.QuoteMeta(formula) + `\W`).MatchString(source) {
+				t.Errorf("%s no longer has %q: correct the formula in this test", file, formula)
+			}
+		}
+		return value
+	}
+	count := func(n int64) string { return readable(fmt.Sprint(n)) }
+	size := func(bytes int64) string { return count((bytes+1<<19)>>20) + " MiB" }
+
+	member := watch(true)
+	capacity, nats := member.Budget(0).Steady, member.NATSLimit()
+	clients := as(limit/4, "core/gate.go", "budget.New(cmp.Or(cfg.ClientMemory, n.memory.own.Load().Limit/4")
+	client := budget.New(clients).ClientLimit()
+	read := as(capacity/2*5-capacity, "core/keymemory.go", "capacity/2*5-min(g.gate.Data(), capacity)")
+	past := as(capacity/4, "core/internal/revisions/past.go", "min(k.cfg.Capacity/4")
+	const connected, holdings = "core/internal/gate/connected.go", "core/internal/holdings/limits.go"
+	sessions := as(clients/(32<<10), connected, "connectedBytes = 32 << 10", "max(clientMemory/connectedBytes, minConnected)")
+	return map[string]string{
+		"All data (the capacity)":     size(capacity),
+		"Capacity with NATS disabled": size(watch(false).Budget(0).Steady),
+		"Reserve":                     size(as(capacity/10, "core/internal/storage/reserve.go", "reserveShare = 10")),
+		"Leases of a user":            size(as(capacity/10, holdings, "UserShare = 10")),
+		"Leases of a group of users":  size(as(capacity/2, holdings, "GroupShare = 2")),
+		"Change log in memory":        size(member.FitFeed(feed.Default().Bytes)),
+		"Instances of all modules":    size(int64(member.InstanceBytes())),
+		"Largest possible write":      size(as(min(limit/16, wire.HighestFrameLimit), "core/internal/gate/large.go", "copies = 16")),
+
+		"Memory for all clients":              size(clients),
+		"Memory for one client":               size(client),
+		"Memory for all watches":              size(as(clients/4*3, "sdk/budget/budget.go", "return b.limit / 4 * 3")),
+		"Large requests and replies together": size(as(read/3, "core/memory.go", "math.MaxInt64)) / 3")),
+		"New sessions of a user":              count(as(limit/64/(32<<10), connected, "smallShare = 64")),
+		"Reconnecting sessions of a user":     count(as(sessions+sessions/2, connected, "share+share/2")),
+
+		"Calls and watchers of a connection":            size(as(client/2, "adapters/etcd/internal/client/call.go", "limit := c.all.budget.ClientLimit() / 2")),
+		"Watchers and streams of all users":             size(as(clients/4*3, "adapters/etcd/internal/client/lasting.go", "memory.Limit()/4*3")),
+		"One reply":                                     size(as(min(2*clients, read), "adapters/etcd/internal/client/call.go", "min(2*c.all.budget.Limit()")),
+		"Changed keys in a read at an earlier revision": size(as(past/2*5, "core/internal/revisions/reading.go", "pastRoom() / 2 * 5")),
+		"Revision index in memory": size(as(min(capacity/16, 64<<20), "core/internal/revisions/index.go",
+			"indexPerCapacity = 16", "maxIndexMemory = 64 << 20")),
+
+		"Memory set aside for NATS": size(as(min(limit/4, 512<<20), "cmd/internal/system/memlimit/bound.go",
+			"min(b.limit/4, mostNATS)", "mostNATS = 512 * mib")),
+		"Account streams in the cluster": count(as(min(limit/(8<<20), access.MaxStreams), "core/streams.go", "limitPerStream = 8 << 20")),
+		"Account streams of a user": count(as(min(limit/(128<<20)-1, access.MaxAccountStreams), "core/streams.go",
+			"limitPerBusyStream = 128 << 20", "limit/limitPerBusyStream-1")),
+		"Subjects of the shared stream":   size(as(nats/2, "adapters/nats/settings.go", "sharedSubjectShare = 2")),
+		"Subjects of an account stream":   size(as(nats/8, "adapters/nats/settings.go", "accountSubjectShare = 8")),
+		"Subjects of all account streams": size(as(nats/4, "adapters/nats/settings.go", "allAccountsSubjectShare = 4")),
+		"Unread messages of all clients":  size(as(nats/2, "adapters/nats/internal/embedded/unread.go", "debug.SetMemoryLimit(-1)/2")),
+		"Replies to accounts":             size(as(nats/8, "adapters/nats/internal/replies/replies.go", "debug.SetMemoryLimit(-1)/8")),
+
+		"One delete in the change log":         size(feed.Room(feed.Limits{Capacity: capacity}, capacity)),
+		"One delete that a rule validates":     size(feed.Room(feed.Limits{Capacity: capacity}, capacity)),
+		"One transaction for NATS or a plugin": size(limit / memlimit.FeedShare),
+	}
+}
