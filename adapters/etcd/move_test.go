@@ -415,7 +415,7 @@ func TestACopyToAnEarlierReleaseRenewsItsLeases(t *testing.T) {
 			return nil
 		}}
 		_, err := etcd.CopyWithOptions(t.Context(), from.conn, old, etcd.CopyOptions{Fence: true})
-		expect(t, "a fence", fmt.Sprint(err), "the fence needs feature level 5: upgrade Grove, and run 'grove member upgrade'")
+		expect(t, "a fence", fmt.Sprint(err), "the fence needs feature level 5: once all of Grove's members support it, run 'grove member upgrade'")
 		stop := make(chan struct{})
 		go func() {
 			defer close(stop)

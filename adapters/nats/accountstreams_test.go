@@ -458,6 +458,13 @@ func TestStatusNamesTheConsumersThatGetNothing(t *testing.T) {
 		check(token)
 		want = nil
 		check(o.connect(o.tokenFor("ben", "/blue")))
+
+		o.do(access.Request{Do: access.SetStream, Name: "ann", Paths: []string{"/"}})
+		o.do(access.Request{Do: access.ChangeAccount, Name: "ann", Roles: []string{access.AdminRole}}) // so she still sees the shared stream
+		unlimited, _ := o.addToken("ann", nil)
+		if got := findings(t, o.connect(unlimited))["space"]; !strings.Contains(got, "has its own stream now") {
+			t.Errorf("after she has followed the advice: %q", got)
+		}
 	})
 }
 

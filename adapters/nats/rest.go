@@ -57,7 +57,7 @@ func (f *Frontend) wake(ctx context.Context, member *cluster.Member, b *broker) 
 	}
 	if b.server.IsResting() && f.activator.isResting() {
 		if !f.resting.Swap(true) {
-			f.log.Info("NATS rests until its first client")
+			f.log.Info("NATS is idle until its first client")
 		}
 		f.setReady(b.address(), nil) // also while the stream is filled
 		if member == nil {
@@ -81,7 +81,7 @@ func (f *Frontend) wake(ctx context.Context, member *cluster.Member, b *broker) 
 func (f *Frontend) restStream(ctx context.Context, host sdk.Host, member *cluster.Member, b *broker) {
 	f.resting.Store(true)
 	b.server.StreamAccounts().Moved.Store(true)
-	f.log.Info("the shared NATS stream rests until a client uses it")
+	f.log.Info("the shared NATS stream is idle until a client uses it; the streams of accounts do not need it")
 	stop := directPublisher{f, host, b}.start(ctx)
 	defer stop()
 	select {

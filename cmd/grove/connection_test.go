@@ -124,9 +124,9 @@ func TestCommandsSpeakTLS(t *testing.T) {
 		t.Setenv("GROVE_TLS_CERT", "")
 		fails("--tls-key needs --tls-cert", "get", "/a")
 		t.Setenv("GROVE_TLS_KEY", "")
-		fails("add --tls-cert and --tls-key", "get", "/a")
+		fails("set --tls-cert and --tls-key", "get", "/a")
 		t.Setenv("GROVE_TLS_CA", "")
-		fails("add --tls-ca FILE", "get", "/a", "--tls")
+		fails("set --tls-ca to", "get", "/a", "--tls")
 		fails("the server speaks TLS at this port; add --tls", "get", "/a")
 	})
 }

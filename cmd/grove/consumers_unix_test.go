@@ -52,7 +52,8 @@ func TestConsumersAndRulesOfEachAccount(t *testing.T) {
 		s.expect(s.grove(append(strings.Fields(line), "--sasl=super:secret")...), `\A(?:[^g].*\n)*\z`) // no line begins with "grove:"
 	}
 	s.grove("validator", "install", "own", "--path", "/shop/*", "--cel", "size(path)<100", "--user=ann:secret")
-	for user, filter := range map[string]string{"ann": "grove.created.shop.*", "bob": "grove.created.public.*"} {
+	for _, consumer := range [][2]string{{"ann", "grove.created.shop.*"}, {"bob", "grove.created.public.*"}} {
+		user, filter := consumer[0], consumer[1]
 		conn, err := nats.Connect(s.await(0, natsStarted), nats.UserInfo(user, "secret"))
 		s.must(err)
 		defer conn.Close()
@@ -62,6 +63,11 @@ func TestConsumersAndRulesOfEachAccount(t *testing.T) {
 			_, err := js.CreateOrUpdateConsumer(t.Context(), "GROVE", jetstream.ConsumerConfig{Durable: "of-" + user, FilterSubject: filter})
 			return err == nil
 		})
+		if user == "ann" { // her own stream works, although the shared stream is idle
+			s.metric(`grove_frontend_nats_resting\{plugin="nats"\} 1`)
+			doctor, _ := s.command("doctor", "--server", s.address("ZooKeeper clients")).Output() // other checks may warn
+			s.expect(string(doctor), "ok +nats +NATS is ready, and publishes changes")
+		}
 	}
 	ann, bob := entry{"of-ann", 2}, entry{"of-bob", 1}
 	s.until("each sees its own", func() bool {

@@ -107,10 +107,10 @@ func TestDoctorOfSecuredCluster(t *testing.T) {
 			return text
 		}
 
-		const soon = "warning certificates n2: tls.certificate: the certificate of CN=private-name ends in 10 days"
+		const soon = "warning certificates n2: tls.certificate: the certificate of CN=private-name expires in 10 days"
 		awaitFindings(t, command, soon, "ok members all members run", "ok backup no backup is known yet", "ok access .*")
 		awaitFindings(t, super, soon, "ok members all members run", "ok backup no backup is known yet", "ok access .*")
-		awaitFindings(t, stranger, "warning certificates n2: tls.certificate: the certificate ends in 10 days")
+		awaitFindings(t, stranger, "warning certificates n2: tls.certificate: the certificate expires in 10 days")
 		for _, setting := range []string{"tls.peer_certificate", "tls.peer_ca"} {
 			if got := n1.metric(`grove_certificate_expiry_timestamp_seconds{setting="` + setting + `"}`); got != peersEnd.Unix() {
 				t.Errorf("%s ends at %d, and not at %d", setting, got, peersEnd.Unix())
@@ -120,15 +120,15 @@ func TestDoctorOfSecuredCluster(t *testing.T) {
 			t.Errorf("the free space or the version is missing:\n%s", text)
 		}
 		end := writeSelfSigned(t, clients, 100*day)
-		awaitFindings(t, command, "ok certificates the next certificate ends on "+end.UTC().Format(time.DateOnly))
+		awaitFindings(t, command, "ok certificates the next certificate expires on "+end.UTC().Format(time.DateOnly))
 
 		members := func() string { _, text := api.page("/v1/members"); return text }
 		well := regexp.MustCompile(`"up_to_date":true,"version":"[^"]+","disk_free_bytes":[1-9]`)
 		eventually(t, "all members are up to date", func() bool { return len(well.FindAllString(members(), -1)) == 3 })
 		e.kill(e.servers[1])
-		awaitFindings(t, stranger, "warning members n2 is down: .*", "warning quorum only 2 of 3 voters run.*")
+		awaitFindings(t, stranger, "warning members n2 is down: .*", "warning quorum only 2 of 3 voters are available.*")
 		e.kill(e.servers[2])
-		awaitFindings(t, stranger, "problem server n1 does not serve clients: .*", "problem quorum only 1 of 3 voters run.*")
+		awaitFindings(t, stranger, "problem server n1 does not serve clients: .*", "problem quorum only 1 of 3 voters are available.*")
 	})
 }
 
@@ -188,8 +188,8 @@ func TestDoctorChecksItsOwnCertificate(t *testing.T) {
 		t.Cleanup(e.stop)
 		e.leader()
 		for file, want := range map[string]string{
-			ending: `(?s)warning +certificates +--tls-cert: the certificate of CN=private-name ends in 10 days.*n1 serves clients`,
-			ended:  `(?s)problem +certificates +--tls-cert: the certificate of CN=private-name has ended on .*grove: connect to`,
+			ending: `(?s)warning +certificates +--tls-cert: the certificate of CN=private-name expires in 10 days.*n1 serves clients`,
+			ended:  `(?s)problem +certificates +--tls-cert: the certificate of CN=private-name expired on .*grove: connect to`,
 		} {
 			out, errs, status := runGrove(t, "doctor", "--server", secure, "--tls-ca", server, "--tls-cert", file)
 			if status == 0 || !regexp.MustCompile(want).MatchString(out+errs) {

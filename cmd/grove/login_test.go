@@ -164,7 +164,7 @@ func TestLoginAtAPlainServer(t *testing.T) {
 		w.expect(2, "secret", "login 127.0.0.1", "name the user with --user")
 		w.expect(0, "secret", "login 127.0.0.1 --user ann --ttl 1m", "as ann")
 		time.Sleep(2 * time.Minute)
-		w.expect(1, "", "ls /", "has ended: run 'grove login --profile 127.0.0.1'")
+		w.expect(1, "", "ls /", "has expired or was revoked: run 'grove login --profile 127.0.0.1'")
 		w.works("logout", "logged out")
 		w.works("logout", "has no token")
 	})

@@ -38,7 +38,7 @@ func TestProtectionBetweenServers(t *testing.T) {
 
 		must(from.run("super", "backup", "save", dir+"/clear", "--clear-text"))
 		_, said, _ := runGrove(t, "backup", "restore", dir+"/clear", "--data", dir+"/data")
-		if !strings.Contains(said, "the new data folder is not encrypted") {
+		if !strings.Contains(said, "the new data directory is not encrypted") {
 			t.Errorf("the restore says: %s", said)
 		}
 	})

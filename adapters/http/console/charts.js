@@ -9,8 +9,8 @@ const box = { left: 46, right: 308, top: 8, bottom: 92 };
 const rate = (key) => (now, before) => (now[key] - before[key]) / ((now.uptime - before.uptime) / 1000);
 const latency = (key) => (now, before) => (now[key].micros - before[key].micros) / (now[key].count - before[key].count) / 1000;
 const figures = [
-  { title: "Writes a second", of: "whole cluster", value: rate("writes") },
-  { title: "Reads a second", of: "this server", value: rate("reads") },
+  { title: "Writes per second", of: "whole cluster", value: rate("writes") },
+  { title: "Reads per second", of: "this server", value: rate("reads") },
   { title: "Write latency, ms", of: "mean, ZooKeeper port", value: latency("write_latency") },
   { title: "Read latency, ms", of: "mean, ZooKeeper port", value: latency("read_latency") },
 ];

@@ -13,7 +13,7 @@ export const members = new Poll(async (signal) => (await api.get("members", {}, 
 export const lags = (member) => !member.problem && member.behind > normalLag;
 
 function state(member) {
-  if (member.problem) return [badge("error", "down"), " ", element("span", { class: "error" }, member.problem)];
+  if (member.problem) return [badge("error", "unavailable"), " ", element("span", { class: "error" }, member.problem)];
   if (member.waits) return badge("warning", "waits for its vote");
   return lags(member) ? badge("warning", "behind") : badge("good", member.behind > 0 ? "following" : "up to date");
 }

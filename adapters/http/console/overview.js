@@ -28,7 +28,7 @@ function verdict() {
   if (!server) return ["error", status.error || status.stale ? "Unknown" : "…", status.error?.message ?? ""];
   if (!server.serving) return ["error", "Not serving", server.why];
   const down = (all ?? []).filter((member) => member.problem), problem = findings.find((finding) => finding.state === "problem");
-  if (down.length > 0) return ["error", "Degraded", `${down.map((member) => member.id).join(", ")} ${down.length === 1 ? "is" : "are"} down`];
+  if (down.length > 0) return ["error", "Degraded", `${down.map((member) => member.id).join(", ")} ${down.length === 1 ? "is" : "are"} unavailable`];
   if (problem) return ["error", "Problem", problem.text];
   const warnings = [...server.warnings, ...(all ?? []).filter(lags).map((member) => `${member.id} is behind`),
     ...(fresh(frontends) ?? []).filter((one) => !isWell(one)).map((one) => `the frontend ${one.name} needs attention`),
@@ -47,9 +47,9 @@ function tolerance(all) {
 function tiles(server) {
   const tile = (label, value) => element("div", { class: "tile" }, element("strong", {}, value), label);
   const all = server.serving && fresh(members);
-  return element("div", { class: "tiles" }, tile("members that may fail", all ? String(tolerance(all)) : "–"), tile("nodes", number(server.nodes)),
+  return element("div", { class: "tiles" }, tile("fault tolerance", all ? count(tolerance(all), "member") : "–"), tile("nodes", number(server.nodes)),
     tile("paths and data", bytes(server.data_size)), tile("sessions", number(server.sessions)), tile("ephemeral nodes", number(server.ephemerals)),
-    tile("watches here", number(server.watches)));
+    tile("watches on this member", number(server.watches)));
 }
 
 function findingList(findings) {

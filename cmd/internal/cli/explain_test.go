@@ -51,7 +51,7 @@ func TestSilenceHasAReason(t *testing.T) {
 		for _, c := range []struct{ admin, want string }{
 			{statusServer(t, leaderless), ": no session: EOF; n1 says: server is not serving: the cluster has no leader\n"},
 			{statusServer(t, lowOnDisk), ": no session: EOF\n"},
-			{muteServer(t), ": no session: EOF; the server's admin port tells why: name it with --admin HOST:PORT\n"},
+			{muteServer(t), " gave no reason: read the server's log\n"},
 		} {
 			env := loadEnv(t, "--server", muteServer(t), "--admin", c.admin, "--timeout", "2s")
 			cmd := new(cobra.Command)

@@ -16,7 +16,7 @@ import (
 func WarnIfOpen(ctx context.Context, out *Output, c *client.Client, paths ...string) error {
 	open, err := own.Open(ctx, c, paths...)
 	if open != "" && !isInSpace(ctx, c, open) {
-		fmt.Fprintf(out.Stderr, "warning: every client can change %s; 'grove manual security' says how to protect it\n", open)
+		fmt.Fprintf(out.Stderr, "warning: every client can change %s; 'grove manual access' says how to protect it\n", open)
 	}
 	return err
 }

@@ -37,7 +37,7 @@ func TestServersGetTheUsualPort(t *testing.T) {
 
 // The admin port and NATS do not say why they refuse a login. With a profile, the error names the command that renews it.
 func TestRefusedLoginAdvisesTheProfile(t *testing.T) {
-	for token, want := range map[string]string{"": "; run 'grove login --profile p'", "old": "has ended, run 'grove login --profile p'"} {
+	for token, want := range map[string]string{"": "; run 'grove login --profile p'", "old": "has expired or was revoked, run 'grove login --profile p'"} {
 		conn := &Connection{profile: profile.Profile{Name: "p"}, token: token, sources: map[string]source{"token": fromProfile}}
 		if err := conn.AdviseLogin(Fail(ErrLoginRefused)); !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("with the token %q: %v", token, err)

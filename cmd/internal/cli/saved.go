@@ -38,9 +38,9 @@ func (c *Connection) AdviseLogin(err error) error {
 	refused := errors.Is(err, ErrLoginRefused)
 	switch {
 	case c.UsesSavedToken() && errors.Is(err, sdk.ErrWrongLogin):
-		return fmt.Errorf("%w; the token of the profile %s has ended: run 'grove login --profile %[2]s'", err, name)
+		return fmt.Errorf("%w; the token of the profile %s has expired or was revoked: run 'grove login --profile %[2]s'", err, name)
 	case c.UsesSavedToken() && refused:
-		return fmt.Errorf("%w; if the token of the profile %s has ended, run 'grove login --profile %[2]s'", err, name)
+		return fmt.Errorf("%w; if the token of the profile %s has expired or was revoked, run 'grove login --profile %[2]s'", err, name)
 	case name != "" && c.user+c.token+c.sasl+c.auth == "" && (refused || errors.Is(err, sdk.CodeAuthRequired)):
 		return fmt.Errorf("%w; run 'grove login --profile %s'", err, name)
 	case name == "" && c.bareHost != "" && IsUnreachable(err) && strings.Contains(err.Error(), ":"+parse.PlainPort):

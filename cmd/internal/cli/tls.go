@@ -57,18 +57,18 @@ func AdviseTLS(err error) error {
 	name := new(x509.HostnameError)
 	switch {
 	case errors.Is(err, client.ErrNeedsTLS):
-		advice = "add --tls, or --tls-ca FILE with the authority that signed the server's certificate"
+		advice = "add --tls, or --tls-ca FILE with the CA that signed the server's certificate"
 	case errors.Is(err, client.ErrNoTLS):
 		advice = "leave out --tls and the flags that begin with it, or give the port of listen.zookeeper_tls"
 	case errors.As(err, unknown):
-		advice = "add --tls-ca FILE with the authority that signed the server's certificate"
+		advice = "set --tls-ca to the file of the CA that signed the server's certificate"
 	case errors.As(err, name):
-		advice = "add --tls-name with a name that is in the certificate"
+		advice = "set --tls-name to a name that is in the certificate"
 	case errors.As(err, &certificate):
 	case strings.Contains(err.Error(), "tls: expired certificate"):
-		advice = "your certificate in --tls-cert has ended or has not begun: get a new one, or check the clocks"
+		advice = "your certificate in --tls-cert has expired or is not valid yet: renew it, or check the clocks"
 	case strings.Contains(err.Error(), "tls: certificate required"), strings.Contains(err.Error(), "tls: bad certificate"):
-		advice = "the server needs a certificate that it trusts: add --tls-cert and --tls-key"
+		advice = "set --tls-cert and --tls-key to a client certificate that the server trusts"
 	}
 	if advice == "" {
 		return err

@@ -44,7 +44,7 @@ func (c *Config) Reloaded(next *Config) (merged Config, needRestart []string, er
 		}
 	}
 	if c.Etcd.listsClients() && !merged.Etcd.listsClients() {
-		err = errors.New("without a name, every certificate of the authority may connect; if you want that, restart the server")
+		err = errors.New("without a name, every certificate of the CA may connect; if you want that, restart the server")
 		return Config{}, nil, &keyError{key: "etcd.clients", origin: "running server", err: err}
 	}
 	if key, err := merged.conflict(); err != nil {

@@ -60,7 +60,7 @@ func renews(c, old *x509.Certificate) bool {
 // CheckServed checks the chain that a server has presented to a client.
 func CheckServed(found *Findings, server string, chain []*x509.Certificate) {
 	checkValidity(found, "", Chain(server, chain), time.Now())
-	found.okIfNone("certificates", "no certificate of %s ends soon", server)
+	found.okIfNone("certificates", "no certificate of %s expires soon", server)
 }
 
 // ownSetting names the certificate of the command that runs the checks.
@@ -89,7 +89,7 @@ func checkMemberCertificates(found *Findings, probes []Probe) {
 		}
 	}
 	if !first.IsZero() {
-		found.okIfNone("certificates", "the next certificate ends on %s", first.Format(time.DateOnly))
+		found.okIfNone("certificates", "the next certificate expires on %s", first.Format(time.DateOnly))
 	}
 }
 
@@ -98,9 +98,9 @@ func checkValidity(found *Findings, prefix string, c Certificate, now time.Time)
 	help := "renew it; the server reads the new files by itself"
 	switch {
 	case strings.HasSuffix(c.Setting, "_ca"):
-		help = "add a new authority, see 'grove manual security'"
+		help = "this lasts until a new CA has replaced the old CA in that file, see 'grove manual security'"
 	case c.Setting == ownSetting:
-		help = "get a new one, for example from 'grove init renew'"
+		help = "get a new certificate, for example from 'grove init renew'"
 	}
 	what := prefix + c.Setting + ": the certificate"
 	if c.Subject != "" {
@@ -108,11 +108,11 @@ func checkValidity(found *Findings, prefix string, c Certificate, now time.Time)
 	}
 	switch left := c.NotAfter.Sub(now); {
 	case left < 0:
-		found.fail("certificates", help, "%s has ended on %s", what, c.NotAfter.Format(time.DateOnly))
+		found.fail("certificates", help, "%s expired on %s", what, c.NotAfter.Format(time.DateOnly))
 	case now.Before(c.NotBefore):
-		found.fail("certificates", "check the clock", "%s begins on %s", what, c.NotBefore.Format(time.DateOnly))
+		found.fail("certificates", "check the clock", "%s is not valid before %s", what, c.NotBefore.Format(time.DateOnly))
 	case left < minValidity:
-		found.warn("certificates", help, "%s ends in %s", what, span(left))
+		found.warn("certificates", help, "%s expires in %s", what, span(left))
 	}
 }
 

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
@@ -27,7 +28,27 @@ func CheckCluster(found *Findings, report *zookeeper.ClusterReport, probes []Pro
 	if report.Problem == "" { // otherwise the server may not have applied the level
 		checkLevel(found, report)
 	}
+	first := len(*found)
 	checkProbes(found, probes)
+	nameUnchecked((*found)[first:], report, probes)
+}
+
+// checksOfEachMember lists the checks that say nothing about a member without vitals.
+var checksOfEachMember = []string{"clocks", "disk", "integrity", "memory", "files", "frontends", "oidc", "certificates", "encryption", "access"}
+
+// nameUnchecked adds to each passed check the members that it does not cover.
+func nameUnchecked(found Findings, report *zookeeper.ClusterReport, probes []Probe) {
+	var unchecked []string
+	for _, m := range report.Members {
+		if !slices.ContainsFunc(probes, func(p Probe) bool { return p.ID == m.ID && p.Error == "" }) {
+			unchecked = append(unchecked, m.ID)
+		}
+	}
+	for i, f := range found {
+		if len(unchecked) > 0 && f.State == OK && slices.Contains(checksOfEachMember, f.Check) {
+			found[i].Text += " (not checked: " + strings.Join(unchecked, ", ") + ")"
+		}
+	}
 }
 
 // checkMembers checks whether the cluster has a leader, and how close it is to losing its quorum.
@@ -64,11 +85,13 @@ func checkMembers(found *Findings, report *zookeeper.ClusterReport) {
 		found.fail("quorum", "bring their data back, or restore the cluster: grove manual troubleshooting",
 			"%d of %d voters have no data, so no leader can be elected", empty, voters)
 	case leader == "" && running < majority:
-		found.fail("quorum", "start or repair the members that are down", "only %d of %d voters run, and the cluster needs %d", running, voters, majority)
+		found.fail("quorum", "start or repair the other members", "only %d of %d voters are available, and the cluster needs %d", running, voters, majority)
 	case leader == "":
 		found.fail("quorum", "grove doctor --server with the address of another member", "this server knows no leader")
+	case running < majority:
+		found.warn("quorum", help, "this member reaches only %d of %d voters, and the leader %s needs %d", running, voters, leader, majority)
 	case voters > 2 && running == majority:
-		found.warn("quorum", help, "only %d of %d voters run, and the cluster needs all of these", running, voters)
+		found.warn("quorum", help, "only %d of %d voters are available, so the cluster cannot tolerate another failure", running, voters)
 	default:
 		found.ok("quorum", "%s leads, and %d of %d voters run", leader, running, voters)
 	}
@@ -76,6 +99,9 @@ func checkMembers(found *Findings, report *zookeeper.ClusterReport) {
 		return
 	}
 	found.okIfNone("members", "all members run")
+	if slices.ContainsFunc(report.Members, func(m zookeeper.MemberReport) bool { return m.Problem != "" }) {
+		found.okIfNone("lag", "no available member is far behind")
+	}
 	found.okIfNone("lag", "no member is far behind")
 }
 
@@ -85,7 +111,7 @@ func checkNumbers(found *Findings, report *zookeeper.ClusterReport) {
 	for _, m := range report.Members {
 		number := m.ID[len(strings.TrimRight(m.ID, "0123456789")):]
 		if other := named[number]; other != "" && number != "" {
-			found.warn("members", "replace one by a member with another number",
+			found.warn("members", "replace either member by a member with another number",
 				"the names %s and %s end with the same number, so Java clients cannot read /zookeeper/config", other, m.ID)
 		}
 		named[number] = m.ID
@@ -94,14 +120,17 @@ func checkNumbers(found *Findings, report *zookeeper.ClusterReport) {
 
 // checkLevel checks whether the operator has confirmed an upgrade.
 func checkLevel(found *Findings, report *zookeeper.ClusterReport) {
-	lowest := 0
+	lowest, who, help := 0, "all members", "grove member upgrade"
 	for _, m := range report.Members {
+		if m.Level == 0 {
+			who, help = "the members that have answered", "grove member upgrade, once all members answer"
+		}
 		if m.Level > 0 && (lowest == 0 || m.Level < lowest) {
 			lowest = m.Level
 		}
 	}
 	if lowest > report.Level && report.Level > 0 {
-		found.warn("level", "grove member upgrade", "the cluster has feature level %d, and all members support %d", report.Level, lowest)
+		found.warn("level", help, "the cluster has feature level %d, and %s support %d", report.Level, who, lowest)
 		return
 	}
 	found.ok("level", "feature level %d", report.Level)

@@ -35,8 +35,8 @@ func CheckConfig(found *Findings, file string) {
 			checkCertificate(found, f.Setting, f.File, f.Key, time.Now())
 		}
 	}
-	found.okIfNone("settings", "%s is right", file)
-	found.okIfNone("certificates", "no certificate ends soon")
+	found.okIfNone("settings", "%s is valid", file)
+	found.okIfNone("certificates", "no certificate expires soon")
 }
 
 // checkIneffective finds settings that have no effect because of another setting.
@@ -60,7 +60,7 @@ func checkIneffective(found *Findings, c *config.Config) {
 	}
 	for _, super := range c.Super {
 		if err := identity.Check(super); err != nil {
-			found.warn("settings", "grove manual security", "auth.super: %w", err)
+			found.warn("settings", "grove manual older", "auth.super: %w", err)
 		}
 	}
 	if _, err := c.KerberosKeys(); err != nil {

@@ -18,7 +18,7 @@ func TestDoctorReadsTheUsersOfNATS(t *testing.T) {
 			t.Fatal(err)
 		}
 		var found Findings
-		if CheckConfig(&found, file); strings.Contains(fmt.Sprint(found), "is right") != right {
+		if CheckConfig(&found, file); strings.Contains(fmt.Sprint(found), "is valid") != right {
 			t.Errorf("with the users %q: %v", text, found)
 		}
 	}

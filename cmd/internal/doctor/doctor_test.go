@@ -48,18 +48,18 @@ func TestDoctorMembers(t *testing.T) {
 	}{
 		{[]zookeeper.MemberReport{leader}, []string{"ok quorum n1 leads, and 1 of 1 voters run", "ok members all members run", "ok lag no member is far behind"}},
 		{[]zookeeper.MemberReport{leader, follower, down}, []string{
-			"warning members n3 is down: gone", "warning quorum only 2 of 3 voters run, and the cluster needs all of these", "ok lag no member is far behind",
+			"warning members n3 is down: gone", "warning quorum only 2 of 3 voters are available, so the cluster cannot tolerate another failure", "ok lag no available member is far behind",
 		}},
 		{[]zookeeper.MemberReport{follower, down, down}, []string{
 			"warning members n3 is down: gone", "warning members n3 is down: gone",
-			"problem quorum only 1 of 3 voters run, and the cluster needs 2", "ok lag no member is far behind",
+			"problem quorum only 1 of 3 voters are available, and the cluster needs 2", "ok lag no available member is far behind",
 		}},
 		{[]zookeeper.MemberReport{leader, {ID: "o", Observer: true, Behind: 5000}}, []string{
 			"warning lag o is 5000 log entries behind", "ok quorum n1 leads, and 1 of 1 voters run", "ok members all members run",
 		}},
 		{[]zookeeper.MemberReport{leader, {ID: "o", Observer: true, Problem: replica.LittleMemory.Error()}}, []string{
 			"warning members o has paused", "problem memory o: little memory: " + sdk.Paused,
-			"ok quorum n1 leads, and 1 of 1 voters run", "ok lag no member is far behind",
+			"ok quorum n1 leads, and 1 of 1 voters run", "ok lag no available member is far behind",
 		}},
 		{[]zookeeper.MemberReport{{ID: "n1"}, {ID: "n2", Problem: "it has no data"}, {ID: "n3", Problem: "it has no data"}}, []string{
 			"warning members n2 runs, but it has no data", "warning members n3 runs, but it has no data",
@@ -85,8 +85,8 @@ func TestDoctorReportsSettingsThatAreNotInForce(t *testing.T) {
 		{ID: "n1", Vitals: Vitals{Reload: Reload{Failed: true}}},
 		{ID: "n2", Vitals: Vitals{Reload: Reload{NeedRestart: []string{"listen.http"}}}},
 	})
-	expect(t, found[:2], "warning settings n1: the last reload has failed, and the old settings are in force",
-		"warning settings n2: changed keys are not in force: listen.http")
+	expect(t, found[:2], "warning settings n1: the last reload has failed, and the old settings still apply",
+		"warning settings n2: changed settings need a restart: listen.http")
 }
 
 func TestDoctorNamesARuleInTrouble(t *testing.T) {
@@ -107,9 +107,9 @@ func TestDoctorProbes(t *testing.T) {
 		}},
 		{ID: "n3", Error: "refused"},
 	})
-	expect(t, found, "warning files n1 has 90 % of its files open", "warning validators n1: a compiled validator was damaged, and is compiled again",
+	expect(t, found, "warning files n1 has 90 % of its file descriptors in use", "warning validators n1: a compiled validator was damaged, and is compiled again",
 		"warning disk n2: little space", "warning memory n2: little memory: much data",
-		"problem validators n2: the validator bad is quarantined: trap", "warning admin n3 does not tell more: refused",
+		"problem validators n2: the validator bad is quarantined: trap", "warning admin n3 could not be checked: refused",
 		"warning clocks the clock of n2 is 3s ahead of that of n1")
 	if found.Worst() != Problem || found[:2].Worst() != Warning || (Findings{}).Worst() != OK {
 		t.Error("the worst state is wrong")
@@ -133,7 +133,7 @@ func TestDoctorCertificates(t *testing.T) {
 	if err := os.WriteFile(file, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for days, want := range map[int]string{1: "", 20: "warning certificates k: the certificate of CN=n1 ends in 19 days", 50: "problem certificates k: the certificate of CN=n1 has ended on "} {
+	for days, want := range map[int]string{1: "", 20: "warning certificates k: the certificate of CN=n1 expires in 19 days", 50: "problem certificates k: the certificate of CN=n1 expired on "} {
 		var found Findings
 		checkCertificate(&found, "k", file, file, now.Add(time.Duration(days)*24*time.Hour+time.Minute))
 		got := ""
@@ -224,7 +224,7 @@ func TestDoctorAccess(t *testing.T) {
 		confirmAccess(&found, probes)
 		return found
 	}
-	const closed = "ok access strangers on other machines cannot change / or /grove"
+	const closed = "ok access anonymous clients on other machines cannot change / or /grove"
 	open, exposed := []string{"/", "/grove"}, []string{"listen.zookeeper"}
 	expect(t, check(Vitals{Serving: true, Open: open}), closed)
 	expect(t, check(Vitals{Serving: true, Exposed: exposed}), closed)
@@ -254,7 +254,7 @@ func TestAuthorityThatEndsNext(t *testing.T) {
 }
 
 func TestDoctorWarnsOfAnExposedEtcdPort(t *testing.T) {
-	const warning = "etcd.listen is beyond loopback, and clients without a certificate can read and write all keys"
+	const warning = "etcd.listen is beyond loopback, and clients without a certificate can read and write all keys that need no login"
 	var found Findings
 	checkAccess(&found, &Probe{ID: "n1", Vitals: Vitals{EtcdExposed: true}})
 	expect(t, found, "warning access n1: "+warning)

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 )
@@ -35,7 +36,8 @@ func (f *Findings) fail(check, help, format string, args ...any) {
 }
 
 func (f *Findings) add(check, state, help, format string, args []any) {
-	*f = append(*f, Finding{check, state, parse.OneLine(fmt.Errorf(format, args...)), help})
+	text := strings.TrimRight(parse.OneLine(fmt.Errorf(format, args...)), ": ") // the reason after a colon may be empty
+	*f = append(*f, Finding{check, state, text, help})
 }
 
 // okIfNone records a check as passed, unless it already has a finding.

@@ -44,9 +44,9 @@ func CheckFolder(found *Findings, dir, configFile string) {
 	case err != nil:
 		found.fail("disk", "check the path", "%w", err)
 	case space.Free() < least:
-		found.fail("disk", "free space", "only %d MiB are free, and a server needs %d", space.Free()>>20, least>>20)
+		found.fail("disk", "free up disk space", "only %d MiB are free, and by default a server needs %d MiB", space.Free()>>20, least>>20)
 	case space.Free() < 2*least:
-		found.warn("disk", "free space", "only %d MiB are free, and a server needs %d", space.Free()>>20, least>>20)
+		found.warn("disk", "free up disk space", "only %d MiB are free, and by default a server needs %d MiB", space.Free()>>20, least>>20)
 	default:
 		found.ok("disk", "%d MiB are free", space.Free()>>20)
 	}
@@ -56,7 +56,7 @@ func CheckFolder(found *Findings, dir, configFile string) {
 // checkFiles finds what a crash has left behind, and files that other users can read.
 func checkFiles(found *Findings, dir string) {
 	if info, err := os.Stat(dir); err == nil && info.Mode().Perm()&0o077 != 0 {
-		found.warn("access", "chmod 700 "+dir, "other users of this machine can read %s", dir)
+		found.warn("access", "chmod 700 "+dir, "other users of this machine have access to %s", dir)
 	}
 	_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil {

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
@@ -19,8 +20,11 @@ func CheckFounders(found *Findings, report *zookeeper.ClusterReport, probes []Pr
 			}
 		}
 		if p.FoundsAlone && len(others) > 0 {
-			found.warn("settings", fmt.Sprintf("set its cluster.join to %s, and restart it", strings.Join(others, ",")),
-				"%s would found a new, empty cluster if it lost its data folder", p.ID)
+			help := fmt.Sprintf("set its cluster.join to %s, and restart it", strings.Join(others, ","))
+			if slices.Contains(p.Reload.NeedRestart, "cluster.join") {
+				help = "restart it, so that its new cluster.join applies"
+			}
+			found.warn("settings", help, "%s would start a new, empty cluster if it lost its data directory", p.ID)
 		}
 	}
 }

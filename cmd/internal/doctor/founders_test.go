@@ -14,7 +14,7 @@ func TestDoctorWarnsOfAFounderOnlyAmongOthers(t *testing.T) {
 	CheckFounders(&found, &zookeeper.ClusterReport{Members: members[:1]}, probes[:1])
 	expect(t, found)
 	CheckFounders(&found, &zookeeper.ClusterReport{Members: members}, probes)
-	expect(t, found, "warning settings n1 would found a new, empty cluster if it lost its data folder")
+	expect(t, found, "warning settings n1 would start a new, empty cluster if it lost its data directory")
 }
 
 func TestDoctorNotesZxidsAheadOfTheClock(t *testing.T) {

@@ -58,7 +58,7 @@ func confirmFrontends(found *Findings, probes []Probe) {
 		for _, f := range probes[i].Frontends {
 			switch {
 			case f.Name == natsFrontend && f.Resting:
-				found.okIfNone("nats", "NATS rests until the first client of its shared stream")
+				found.okIfNone("nats", "NATS is ready, and publishes changes whenever it has subscribers")
 			case f.Name == natsFrontend:
 				found.okIfNone("nats", "changes are published")
 			default:

@@ -67,7 +67,7 @@ func checkLargestSpace(found *Findings, h core.Holders) {
 		if h.Space.Name != "" {
 			space = "the space " + h.Space.Name + " of " + cmp.Or(h.SpaceOwner, "no owner")
 		}
-		found.warn("users", "grove space list", "%s fills the store most: it has %d of %d KiB", space, h.Space.Amount>>10, h.Data>>10)
+		found.warn("users", "grove space list", "%s is the largest in the store: it has %d of %d KiB", space, h.Space.Amount>>10, h.Data>>10)
 	}
 }
 

@@ -16,9 +16,9 @@ func checkIntegrity(found *Findings, p *Probe) {
 	switch damage := p.Integrity; {
 	case damage == nil || damage.Found == 0 && len(damage.Unrepaired) == 0:
 	case len(damage.Unrepaired) > 0:
-		found.fail("integrity", help, "%s has not repaired its data folder yet: %s", p.ID, damage.Unrepaired[0])
+		found.fail("integrity", help, "%s has not repaired its data directory yet: %s", p.ID, damage.Unrepaired[0])
 	default:
-		found.warn("integrity", help, "%s has repaired damage in its data folder (%d since its start): %s", p.ID, damage.Found, damage.Last)
+		found.warn("integrity", help, "%s has repaired damage in its data directory (%d since its start): %s", p.ID, damage.Found, damage.Last)
 	}
 }
 
@@ -39,7 +39,7 @@ type ChangeLog struct {
 
 // checkChangeLog reports a change log that is not written as a problem, and warns of an earlier hole.
 func checkChangeLog(found *Findings, p *Probe) {
-	const help = "check the disk of this member, see 'grove manual history'"
+	const help = "check the disk of this member, see 'grove manual history-reference'"
 	switch log := p.ChangeLog; {
 	case log.Failure != "":
 		found.fail("disk", help, "%s cannot write its change log: %s", p.ID, log.Failure)

@@ -13,8 +13,8 @@ func TestDamageIsAProblemUntilItIsRepaired(t *testing.T) {
 	}{
 		{nil, "[]"}, // an earlier release
 		{&Integrity{}, "no member has found damage"},
-		{&Integrity{Found: 2, Last: "entry 7 is damaged"}, "n1 has repaired damage in its data folder (2 since its start): entry 7"},
-		{&Integrity{Found: 1, Unrepaired: []string{"entry 7 is damaged"}}, "n1 has not repaired its data folder yet: entry 7"},
+		{&Integrity{Found: 2, Last: "entry 7 is damaged"}, "n1 has repaired damage in its data directory (2 since its start): entry 7"},
+		{&Integrity{Found: 1, Unrepaired: []string{"entry 7 is damaged"}}, "n1 has not repaired its data directory yet: entry 7"},
 	} {
 		var found Findings
 		probes := []Probe{{ID: "n1", Vitals: Vitals{Integrity: test.damage}}}

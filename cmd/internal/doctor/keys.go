@@ -53,7 +53,7 @@ func (e Encryption) warn(found *Findings, prefix string) {
 		found.warn("encryption", "chmod o= on that file", "%sother users of the machine have access to data.key_file", prefix)
 	}
 	if e.InDataFolder {
-		found.warn("encryption", "move it to another disk", "%sdata.key_file is in the data folder, so every copy of the data has the key", prefix)
+		found.warn("encryption", "move it to another disk", "%sdata.key_file is in the data directory, so every copy of the data has the key", prefix)
 	}
 }
 

@@ -22,8 +22,8 @@ func TestDoctorChecksTheKeyFile(t *testing.T) {
 	}
 	for file, want := range map[string]string{
 		"data2/key": "encryption ok key ",
-		"data/key":  "encryption warning data.key_file is in the data folder",
-		"link":      "encryption warning data.key_file is in the data folder",
+		"data/key":  "encryption warning data.key_file is in the data directory",
+		"link":      "encryption warning data.key_file is in the data directory",
 		"public":    "encryption warning other users",
 		"missing":   "encryption problem data.key_file: open missing",
 	} {

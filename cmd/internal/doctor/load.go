@@ -18,10 +18,10 @@ type Load struct {
 func checkLoad(found *Findings, p *Probe) {
 	if p.Load.Starved > maxStarved {
 		found.warn("processor", "raise its CPU limit, or move other work off its machine",
-			"%s lacks processor time: it waited for a processor in %.0f %% of the last minute", p.ID, 100*p.Load.Starved)
+			"%s lacks CPU time: it waited for a CPU during %.0f %% of the last minute", p.ID, 100*p.Load.Starved)
 	}
 	if p.Load.Refused > 0 && p.Time.Sub(p.Load.LastRefused) < recentCrowd {
-		found.warn("admission", "give it more processor time, or find the clients that connect again and again",
-			"%s has turned new connections away within the last 10 minutes; since its start: %d", p.ID, p.Load.Refused)
+		found.warn("admission", "give it more CPU, or find the clients that keep reconnecting",
+			"%s has refused new connections within the last 10 minutes; since its start: %d", p.ID, p.Load.Refused)
 	}
 }

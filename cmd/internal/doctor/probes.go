@@ -21,7 +21,7 @@ func checkProbes(found *Findings, probes []Probe) {
 	for i := range probes {
 		p := &probes[i]
 		if p.Error != "" {
-			found.warn("admin", "grove doctor --server with the address of this member", "%s does not tell more: %s", p.ID, p.Error)
+			found.warn("admin", "if this lasts, read the member's log, and check that its admin port is reachable", "%s could not be checked: %s", p.ID, p.Error)
 			continue
 		}
 		if least == nil || p.ClockOffset < least.ClockOffset {
@@ -34,7 +34,7 @@ func checkProbes(found *Findings, probes []Probe) {
 		checkIntegrity(found, p)
 		checkChangeLog(found, p)
 		if p.FileUsage > maxFileUsage {
-			found.warn("files", "raise the limit of open files (ulimit -n, LimitNOFILE)", "%s has %.0f %% of its files open", p.ID, 100*p.FileUsage)
+			found.warn("files", "raise the limit of open files (ulimit -n, LimitNOFILE)", "%s has %.0f %% of its file descriptors in use", p.ID, 100*p.FileUsage)
 		}
 		checkRules(found, p)
 		checkFrontends(found, p, JustStarted(probes))
@@ -45,7 +45,7 @@ func checkProbes(found *Findings, probes []Probe) {
 		checkProviders(found, p)
 	}
 	if least != nil && most.ClockOffset-least.ClockOffset > maxClockDrift {
-		found.warn("clocks", "timedatectl, on both", "the clock of %s is %v ahead of that of %s", most.ID, (most.ClockOffset - least.ClockOffset).Round(time.Second), least.ID)
+		found.warn("clocks", "run timedatectl on both machines", "the clock of %s is %v ahead of that of %s", most.ID, (most.ClockOffset - least.ClockOffset).Round(time.Second), least.ID)
 	}
 	if least == nil {
 		return
@@ -54,7 +54,7 @@ func checkProbes(found *Findings, probes []Probe) {
 	confirmDisks(found, probes)
 	confirmIntegrity(found, probes)
 	found.okIfNone("memory", "there is memory for more data")
-	found.okIfNone("files", "there is room for more connections")
+	found.okIfNone("files", "there are file descriptors for more connections")
 	checkWeakRules(found, probes)
 	checkEditions(found, probes)
 	found.okIfNone("validators", "no validator fails")
@@ -81,9 +81,9 @@ func checkShortages(found *Findings, p *Probe) {
 		if text, ok := strings.CutPrefix(warning, "members: "); ok {
 			report("members", "grove manual cluster", "%s: %s", p.ID, text)
 		} else if strings.HasPrefix(warning, "little memory") {
-			report("memory", "delete nodes or raise the limit, see 'grove manual limits'", "%s: %s", p.ID, warning)
+			report("memory", "delete nodes or raise the limit, see 'grove manual troubleshooting'", "%s: %s", p.ID, warning)
 		} else {
-			report("disk", "free space, or see 'grove manual limits'", "%s: %s", p.ID, warning)
+			report("disk", "free up disk space, or see 'grove manual troubleshooting'", "%s: %s", p.ID, warning)
 		}
 	}
 }
@@ -97,10 +97,10 @@ func confirmDisks(found *Findings, probes []Probe) {
 		}
 	}
 	if fullest == nil {
-		found.okIfNone("disk", "there is room on the disks")
+		found.okIfNone("disk", "the disks have free space")
 		return
 	}
-	found.okIfNone("disk", "there is room on the disks: %s has the least, %d MiB", fullest.ID, *fullest.DiskFree>>20)
+	found.okIfNone("disk", "the disks have free space: %s has the least, %d MiB", fullest.ID, *fullest.DiskFree>>20)
 }
 
 func checkRules(found *Findings, p *Probe) {
@@ -156,7 +156,7 @@ func checkWeakRules(found *Findings, probes []Probe) {
 			case rule.lacksName():
 				help = "grove validator status"
 			case rule.WantStrict:
-				help = "grove validator upgrade " + rule.Name + " --strict; it needs feature level 4"
+				help = "grove validator upgrade " + rule.Name + " --strict"
 			default:
 				help = "grove validator show " + rule.Name + ", then correct the rule and install it again"
 			}
@@ -192,9 +192,9 @@ func checkBackup(found *Findings, probes []Probe) {
 func checkReload(found *Findings, p *Probe) {
 	switch {
 	case p.Reload.Failed:
-		found.warn("settings", "read the log of this member", "%s: the last reload has failed, and the old settings are in force", p.ID)
+		found.warn("settings", "read the log of this member", "%s: the last reload has failed, and the old settings still apply", p.ID)
 	case len(p.Reload.NeedRestart) > 0:
-		found.warn("settings", "restart this member", "%s: changed keys are not in force: %s", p.ID, strings.Join(p.Reload.NeedRestart, ", "))
+		found.warn("settings", "restart this member", "%s: changed settings need a restart: %s", p.ID, strings.Join(p.Reload.NeedRestart, ", "))
 	}
 }
 
@@ -226,13 +226,13 @@ func checkEtcdRoots(found *Findings, probes []Probe) {
 
 // warnOfExposedEtcd adds a warning whose text begins with prefix.
 func warnOfExposedEtcd(found *Findings, prefix string) {
-	found.warn("access", "set etcd.tls to want or need, see 'grove manual etcd'",
-		"%setcd.listen is beyond loopback, and clients without a certificate can read and write all keys", prefix)
+	found.warn("access", "set etcd.tls to want or need, see 'grove manual etcd-reference'",
+		"%setcd.listen is beyond loopback, and clients without a certificate can read and write all keys that need no login", prefix)
 }
 
 // confirmAccess records the check of the access as passed, if it has no finding and every probe has the facts for it.
 func confirmAccess(found *Findings, probes []Probe) {
 	if !slices.ContainsFunc(probes, func(p Probe) bool { return !p.complete() || !p.Serving }) {
-		found.okIfNone("access", "strangers on other machines cannot change / or /grove")
+		found.okIfNone("access", "anonymous clients on other machines cannot change / or /grove")
 	}
 }

@@ -13,7 +13,7 @@ func checkProviders(found *Findings, p *Probe) {
 		switch {
 		case state.Problem == "":
 		case state.HasKeys:
-			found.warn("oidc", help, "%s cannot renew the keys of the provider %s, and uses the last ones: %s", p.ID, state.Name, state.Problem)
+			found.warn("oidc", help, "%s cannot renew the keys of the provider %s, and uses the cached keys: %s", p.ID, state.Name, state.Problem)
 		default:
 			found.warn("oidc", help, "%s has no keys of the provider %s, whose users cannot log in: %s", p.ID, state.Name, state.Problem)
 		}

@@ -99,7 +99,7 @@ func (p Probe) Starting() bool {
 
 // These texts replace those that Redacted removes.
 const (
-	withheld       = "only a superuser sees the reason"
+	withheld       = "only an administrator sees the reason"
 	withheldFault  = "'grove validator denials' shows the reason to those who manage the rule"
 	withheldOfRule = "'grove validator status' shows the reason to those who manage the rule"
 )

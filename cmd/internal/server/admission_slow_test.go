@@ -34,7 +34,7 @@ func TestPortsShareOneAdmission(t *testing.T) {
 	go func() {
 		defer close(printed)
 		out := writerFunc(func(text string) {
-			if strings.Contains(text, "other nodes") {
+			if strings.Contains(text, "other members") {
 				printed <- text
 			}
 		})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/grove-coordination/grove/cmd/internal/access/own"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
@@ -20,21 +21,25 @@ import (
 // pluginStartTimeout is the longest time that the banner waits for plugins to start.
 const pluginStartTimeout = 5 * time.Second
 
+// exampleNode is the node that the suggested commands write and read.
+const exampleNode = "/path/to/node"
+
 // banner prints what a user needs after the start: the server's addresses, and first commands to try. It ignores write
 // errors, because the server works without standard output.
 type banner struct {
 	out          io.Writer
 	ports        *listeners
 	host         sdk.Host
+	acl          func(path string) []sdk.ACL // returns nil for a missing node
 	pluginStates func() []plugins.State
 	pluginCount  int // the length of pluginStates once the supervisor has begun to start all plugins
 }
 
 // print says at once that the server starts. It prints the rest when the server serves clients, unless ctx ends before.
 func (b *banner) print(ctx context.Context, cfg *config.Config) {
-	fmt.Fprintf(b.out, "Grove starts node %s with the data folder %s\n", cfg.NodeID, cfg.DataDir)
+	fmt.Fprintf(b.out, "Grove starts member %s with the data directory %s\n", cfg.NodeID, cfg.DataDir)
 	if len(cfg.Members) > 1 {
-		fmt.Fprintf(b.out, "It waits for the other members: for all if the cluster is new, otherwise for a majority of %s\n",
+		fmt.Fprintf(b.out, "It serves clients once the cluster has a leader. A new cluster first waits for all of %s\n",
 			formatMembers(cfg.Members))
 	}
 	if !poll(ctx, func() bool { status, _ := b.host.Status(ctx); return status.Serving }) {
@@ -42,11 +47,7 @@ func (b *banner) print(ctx context.Context, cfg *config.Config) {
 	}
 	states := b.awaitPlugins(ctx)
 	b.printAddresses(states)
-	if cfg.CloseRoot { // the commands below would be refused
-		fmt.Fprintln(b.out, "Try it, as a superuser:\n  grove --profile FILE create /app\nCtrl-C stops the server.")
-		return
-	}
-	b.printCommands(cfg.NATS.Subject, states)
+	b.printCommands(cfg, states)
 }
 
 // awaitPlugins returns the states of the plugins when none is starting any more, or after pluginStartTimeout.
@@ -80,7 +81,7 @@ func (b *banner) printAddresses(states []plugins.State) {
 	}
 	row(b.ports.http, "  console, HTTP API\thttp://%s\t/v1/openapi.json\n")
 	row(b.ports.httpTLS, "  console, HTTP API, TLS\thttps://%s\t/v1/openapi.json\n")
-	row(b.ports.peer, "  other nodes\t%s\n")
+	row(b.ports.peer, "  other members\t%s\n")
 	for _, p := range states {
 		fmt.Fprintf(table, "  %s (plugin)\t%s\n", p.Name, describePlugin(p))
 	}
@@ -89,7 +90,11 @@ func (b *banner) printAddresses(states []plugins.State) {
 }
 
 // printCommands prints commands that work with this server. They have no --server if it listens on the default address.
-func (b *banner) printCommands(subject string, states []plugins.State) {
+func (b *banner) printCommands(cfg *config.Config, states []plugins.State) {
+	if cfg.CloseRoot || cfg.LoginRequired() || !own.IsOpen(b.acl("/")) { // the commands below would be refused
+		fmt.Fprintln(b.out, "Check it, with the profile of your login:\n  grove --profile FILE doctor\nCtrl-C stops the server.")
+		return
+	}
 	flags := ""
 	if address := b.ports.clientAddress(); address != config.Default().Listen.ZooKeeper {
 		flags = " --server " + address
@@ -97,8 +102,12 @@ func (b *banner) printCommands(subject string, states []plugins.State) {
 	if b.ports.zookeeper == nil {
 		flags += " --tls"
 	}
-	fmt.Fprintf(b.out, "Try it:\n  grove%s create -p /path/to/node \"Hello, Zookeeper!\"\n  grove%s get /path/to/node\n", flags, flags)
-	if command := tailCommand(subject, states); command != "" {
+	write := "create -p"
+	if len(b.acl(exampleNode)) > 0 {
+		write = "set"
+	}
+	fmt.Fprintf(b.out, "Try it:\n  grove%s %s %s \"Hello, Zookeeper!\"\n  grove%[1]s get %[3]s\n", flags, write, exampleNode)
+	if command := tailCommand(cfg.NATS.Subject, states); command != "" {
 		fmt.Fprintf(b.out, "  %s\n", command)
 	}
 	fmt.Fprintln(b.out, "Ctrl-C stops the server.")
@@ -118,7 +127,7 @@ func describePlugin(p plugins.State) string {
 		return p.Where
 	}
 	reason, _, _ := strings.Cut(p.LastError, "\n")
-	return p.State + ": " + reason
+	return strings.TrimSuffix(p.State+": "+reason, ": ")
 }
 
 // tailCommand returns the command that prints the published changes, or "" if the NATS frontend is not running.

@@ -1,10 +1,37 @@
 package server
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/plugins"
+	"github.com/grove-coordination/grove/sdk"
 )
+
+func TestBannerSuggestsOnlyCommandsThatWork(t *testing.T) {
+	type tree = map[string][]sdk.ACL
+	open := []sdk.ACL{{Identity: sdk.Anyone, Perms: sdk.PermAll}}
+	for name, c := range map[string]struct {
+		nodes   tree
+		require []string
+		want    string
+	}{
+		"a new server":     {tree{"/": open}, nil, " create -p /path/to/node "},
+		"the node exists":  {tree{"/": open, exampleNode: open}, nil, " set /path/to/node "},
+		"a required login": {tree{"/": open}, []string{"sasl"}, "--profile FILE doctor"},
+		"a protected root": {tree{"/": {{Identity: sdk.Anyone, Perms: sdk.PermRead}}}, nil, "--profile FILE doctor"},
+	} {
+		var out strings.Builder
+		cfg := config.Default()
+		cfg.ZooKeeper.Require = c.require
+		b := banner{out: &out, ports: new(listeners), acl: func(path string) []sdk.ACL { return c.nodes[path] }}
+		b.printCommands(&cfg, nil)
+		if !strings.Contains(out.String(), c.want) {
+			t.Errorf("%s: %s", name, &out)
+		}
+	}
+}
 
 // The suggested command connects to the NATS server that has the messages.
 func TestTailCommand(t *testing.T) {

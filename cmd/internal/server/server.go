@@ -164,7 +164,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 		providers: providers,
 	}
 
-	banner := banner{out: out, ports: ports, host: backend.node, pluginStates: supervisor.Status, pluginCount: len(specs)}
+	banner := banner{out: out, ports: ports, host: backend.node, acl: backend.node.ACL, pluginStates: supervisor.Status, pluginCount: len(specs)}
 	return runAll(serving, append(builtin.tasks(backend.node),
 		func(ctx context.Context) error {
 			return supervisor.Run(ctx, pluginHost{backend.node, frontGuard}, specs)

@@ -155,7 +155,7 @@ func (c *Copy) open(ctx context.Context) error {
 		return err
 	}
 	if c.Fence {
-		return errors.New("the fence needs feature level 5: upgrade Grove, and run 'grove member upgrade'")
+		return errors.New("the fence needs feature level 5: once all of Grove's members support it, run 'grove member upgrade'")
 	}
 	return nil
 }

@@ -65,8 +65,9 @@ type Stream struct {
 
 // Asker is the login that asks about the shared stream.
 type Asker struct {
-	Account string
-	Rights  sdk.Rights
+	Account   string
+	Rights    sdk.Rights
+	HasStream bool // the account has left the shared stream
 }
 
 // Inspector looks at the consumers of streams. Many goroutines may use it at once.
@@ -177,6 +178,9 @@ func (in *Inspector) inspect(ctx context.Context, s Stream, stream jetstream.Str
 		problems := []string{in.checkFilters(c, rights, own, asker), in.checkPlace(stream.CachedInfo(), c, shared), checkDelivery(c, shared)}
 		if problems[0] == "" && asker != "" {
 			problems[0] = in.checkSpaces(c, rights, s.Asker)
+		}
+		if problems[0] != "" && asker != "" && s.Asker.HasStream {
+			problems[0] = leftBehind
 		}
 		if problems[0] == "" {
 			problems[0] = in.checkLacks(c, own)

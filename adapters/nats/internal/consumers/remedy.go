@@ -10,6 +10,9 @@ import (
 // maxCommand limits the bytes of a command in a finding.
 const maxCommand = 400
 
+// leftBehind describes a consumer of the shared stream whose account has got its own stream since.
+const leftBehind = "your account has its own stream now: remove this consumer with 'grove nats consumer remove NAME --stream shared'"
+
 // ownStream is the stream of an account, as its reader sees it. It is zero for the shared stream.
 type ownStream struct {
 	sdk.LoginStream
@@ -18,13 +21,16 @@ type ownStream struct {
 
 // remedyFor says how the stream gets the nodes below a path.
 func (s ownStream) remedyFor(path string) string {
+	hasRole := slices.ContainsFunc(s.Lacks, func(space string) bool { return sdk.Below(path, space) })
 	switch {
-	case slices.Contains(s.Paths, "/") && slices.ContainsFunc(s.Lacks, func(space string) bool { return sdk.Below(path, space) }):
+	case slices.Contains(s.Paths, "/") && hasRole:
 		return "to accept the account's guest roles, " + s.adding()
 	case slices.ContainsFunc(s.Paths, func(own string) bool { return sdk.Below(path, own) || sdk.Below(own, path) }):
 		return "give the account a role that reads them"
 	case s.OnDemand:
 		return "use a token that also allows them, after 'grove stream extend' to keep the consumers; a space needs a role too"
+	case hasRole:
+		return s.adding(path)
 	}
 	return "a space needs a role; " + s.adding(path)
 }

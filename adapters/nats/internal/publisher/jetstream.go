@@ -88,7 +88,7 @@ func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored i
 		}
 		if a.linkage == unlinked {
 			p.warnUnlinked.Do(func() {
-				c.Log.Warn("the replicated stream takes one message at a time, which is slow: allow fast batches, see 'grove manual nats'", "stream", name)
+				c.Log.Warn("the replicated stream takes one message at a time, which is slow: allow fast batches, see 'grove manual nats-reference'", "stream", name)
 			})
 		}
 		if isOwed(t.Stream.CachedInfo()) {

@@ -174,7 +174,7 @@ func (w *view) visibleStreams(ctx context.Context, server *embedded.Server) ([]c
 		return nil, err
 	}
 	own, err := w.streamOf(ctx, false)
-	streams[0].Asker = consumers.Asker{Account: w.account, Rights: rights}
+	streams[0].Asker = consumers.Asker{Account: w.account, Rights: rights, HasStream: own.ID != 0 && !own.OnDemand}
 	admin := rights.Admin && rights.At("/") == sdk.PermAll
 	if !w.shared && !admin {
 		streams = nil

@@ -46,7 +46,7 @@ func doctorCommand(env *cli.Env) *cobra.Command {
 				return cli.Fail(err)
 			}
 			if status := exitStatuses[found.Worst()]; status != cli.ExitOK {
-				return &cli.ExitError{Err: errors.New("the checks have found something"), Status: status}
+				return &cli.ExitError{Err: errors.New("not all checks have passed"), Status: status}
 			}
 			return nil
 		},

@@ -158,7 +158,7 @@ func (m *memberChange) advise(err error) error {
 	late := errors.Is(err, sdk.CodeNewConfigNoQuorum) || errors.Is(err, context.DeadlineExceeded)
 	switch {
 	case errors.Is(err, sdk.CodeNoAuth):
-		return fmt.Errorf("%w: only an administrator or a user with the right members can change the members: log in as one with --user or --token", err)
+		return fmt.Errorf("%w: only an administrator or a user with the permission 'members' can change the members: log in as one with --user or --token", err)
 	case errors.Is(err, sdk.CodeBadVersion):
 		return fmt.Errorf("%w: another client changed the members at the same time: check 'grove member list', and try again", err)
 	case late && m.id != "":

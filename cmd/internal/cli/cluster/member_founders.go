@@ -32,7 +32,7 @@ func warnOfFounders(ctx context.Context, env *cli.Env, members []sdk.Member, add
 	for _, m := range members {
 		answered := slices.ContainsFunc(probes, func(p doctor.Probe) bool { return p.ID == m.ID && p.Error == "" })
 		if len(members) == 2 && m.ID != added && !answered {
-			fmt.Fprintf(env.Out.Stderr, "warning: unless %s has cluster.join, it would found a new, empty cluster if it lost its data folder\n", m.ID)
+			fmt.Fprintf(env.Out.Stderr, "warning: unless %s has cluster.join, it would start a new, empty cluster if it lost its data directory\n", m.ID)
 		}
 	}
 }

@@ -26,12 +26,12 @@ func checkObserver(ctx context.Context, env *cli.Env, c *client.Client, id strin
 		switch {
 		case m.ID != id || m.Problem == "":
 		case !otherServer.MatchString(m.Problem):
-			fmt.Fprintf(env.Out.Stderr, "warning: %s does not take part yet (%s): start it with --cluster.join\n", id, m.Problem)
+			fmt.Fprintf(env.Out.Stderr, "warning: %s does not take part yet (%s): check that it runs with --cluster.join\n", id, m.Problem)
 		default:
 			if _, _, err := c.Reconfig(ctx, sdk.Reshape{Leaving: id, Version: -1}); err != nil {
 				return fmt.Errorf("%s cannot join (%s), and is still listed: run 'grove member remove %s': %w", id, m.Problem, id, err)
 			}
-			return fmt.Errorf("%s was not added: %s; start it on an empty data folder, with this ID and --cluster.join", id, m.Problem)
+			return fmt.Errorf("%s was not added: %s; start it on an empty data directory, with this ID and --cluster.join", id, m.Problem)
 		}
 	}
 	return nil

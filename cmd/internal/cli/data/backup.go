@@ -116,7 +116,7 @@ func backupError(err error, fallback int) error {
 	status := fallback
 	switch {
 	case errors.Is(err, sdk.CodeNoAuth):
-		return &cli.ExitError{Err: fmt.Errorf("only an administrator or a user with the right backup can read a backup: log in as one with --user or --token (%w)", sdk.CodeNoAuth), Status: exitRefused}
+		return &cli.ExitError{Err: fmt.Errorf("only an administrator or a user with the permission 'backup' can read a backup: log in as one with --user or --token (%w)", sdk.CodeNoAuth), Status: exitRefused}
 	case errors.Is(err, context.Canceled):
 		return &cli.ExitError{Err: errors.New("the backup was interrupted"), Status: cli.ExitFailed}
 	case offline.IsKeyError(err):

@@ -33,7 +33,7 @@ func backupFollowCommand(env *cli.Env, version string) *cobra.Command {
 			"It verifies each new base, and then deletes old ones of the same cluster. The files of other clusters stay.\n\n" + exitStatusHelp,
 		PreRunE: func(_ *cobra.Command, args []string) error {
 			if args[0] == "-" {
-				return errors.New("follow: name a folder; only 'grove backup save' writes to standard output")
+				return errors.New("follow: name a directory; only 'grove backup save' writes to standard output")
 			}
 			bytes, err := parse.Size(maxSize)
 			if err != nil || bytes <= 0 {

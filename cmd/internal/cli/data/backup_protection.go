@@ -9,7 +9,7 @@ func lostProtection(from offline.Source, reached *offline.Reached) (warnings []s
 		warnings = append(warnings, "the file has "+offline.DescribeKeys(root))
 	}
 	if from.Keys.FolderCipher() == nil && from.WasEncrypted(reached) {
-		warnings = append(warnings, "the data was encrypted at rest, and the new data folder is not encrypted; "+
+		warnings = append(warnings, "the data was encrypted at rest, and the new data directory is not encrypted; "+
 			"--key-file encrypts it, if that file has a key that encrypts")
 	}
 	if !from.KeepLeases {

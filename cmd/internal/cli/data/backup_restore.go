@@ -53,7 +53,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 				return err
 			}
 			if cmd.Flags().Changed("cluster") && clusterID == "" {
-				return errors.New("--cluster is empty: 'grove backup verify' prints the clusters of a folder")
+				return errors.New("--cluster is empty: 'grove backup verify' prints the clusters of a directory")
 			}
 			moment.Cluster = clusterID
 			members, err = restoredMembers(node, list)
@@ -99,7 +99,7 @@ func restoreFolder(ctx context.Context, env *cli.Env, name string, until offline
 		printWarnings(env.Out, []string{"the file lacks the locks of the HTTP API, and with --keep-leases their holders do not learn that"})
 	}
 	if len(from.Keys.Identities) > 0 && !from.Keys.Decided() {
-		return from, nil, backupkey.Error("the data folder would not be encrypted: add --key-file or --config, or else --clear-text")
+		return from, nil, backupkey.Error("the data directory would not be encrypted: add --key-file or --config, or else --clear-text")
 	}
 	from.Above = int64(above)
 	if !from.IsFolder() && until == (offline.Moment{}) && above == 0 {

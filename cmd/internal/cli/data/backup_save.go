@@ -35,7 +35,7 @@ func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
 		Example: "  grove backup save monday.grove --user @admin.login\n  grove backup save - --data /var/lib/grove | ssh vault 'cat >stopped.grove'",
 		PreRunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("data") && dir == "" {
-				return errors.New("save: --data is empty: name the data folder of a stopped server")
+				return errors.New("save: --data is empty: name the data directory of a stopped server")
 			}
 			if salvage && dir == "" {
 				return errors.New("save: --salvage needs --data")

@@ -115,7 +115,7 @@ func runMigrationStep(ctx context.Context, env *cli.Env, request core.MigrationR
 	})
 	switch {
 	case errors.Is(err, sdk.CodeNoAuth):
-		return cli.Fail(fmt.Errorf("%w: only an administrator or a user with the right members can migrate: log in as one with --user or --token", err))
+		return cli.Fail(fmt.Errorf("%w: only an administrator or a user with the permission 'members' can migrate: log in as one with --user or --token", err))
 	case err != nil:
 		return cli.Fail(err)
 	case reply.Error != "":

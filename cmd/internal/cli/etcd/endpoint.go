@@ -80,9 +80,9 @@ func (e endpoint) advise(err error, store string) error {
 	case strings.HasPrefix(said, "etcdserver: user name is empty"):
 		return fmt.Errorf("%w; give a login with %s-login", err, e.flag)
 	case strings.Contains(said, "certificate signed by unknown authority"):
-		return fmt.Errorf("%w; give the authority of that port with %s-ca", err, e.flag)
+		return fmt.Errorf("%w; give the CA of that port with %s-ca", err, e.flag)
 	case strings.Contains(said, "certificate required"):
-		return fmt.Errorf("%w; give one with %s-cert", err, e.flag)
+		return fmt.Errorf("%w; give a certificate that the port trusts with %s-cert", err, e.flag)
 	}
 	return err
 }

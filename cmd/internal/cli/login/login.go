@@ -80,7 +80,7 @@ func (l *login) checkFlags() (err error) {
 	}
 	if l.flags.Changed("fingerprint") {
 		if l.typed("tls-ca") {
-			return errors.New("--fingerprint and --tls-ca both name the authority: give only one")
+			return errors.New("--fingerprint and --tls-ca both name the CA: give only one")
 		}
 		l.fingerprint, err = parseFingerprint(l.fingerprint)
 	}

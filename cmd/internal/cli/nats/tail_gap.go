@@ -13,7 +13,7 @@ import (
 )
 
 // snapshotHint tells the reader how to learn what the missing changes have done.
-const snapshotHint = "a snapshot has the current nodes: see 'grove manual nats'"
+const snapshotHint = "a snapshot has the current nodes: see 'grove manual mirror'"
 
 // unmatchedGap returns the subject of the gaps in a stream with these subjects, or "" if the filter matches it.
 func unmatchedGap(streamSubjects []string, filter string) string {

@@ -50,7 +50,7 @@ func (in *initializer) addMemberCommand() *cobra.Command {
 				return "", err
 			}
 			in.warnIfEven(len(f.Members()))
-			advice := in.memberTable(m) + "Copy the folder to its host, and start it there:\n  grove serve --config " + quote(in.path(clusterdir.ConfigPath(m.ID)))
+			advice := in.memberTable(m) + "Copy the directory to its host, and start it there:\n  grove serve --config " + quote(in.path(clusterdir.ConfigPath(m.ID)))
 			if len(before) == 1 {
 				advice += fmt.Sprintf("\nThen set cluster.join of %s to %q, or it starts an empty cluster if it loses its data.", before[0].ID, m.Address(m.Ports.Peer))
 			}

@@ -97,11 +97,11 @@ func (in *initializer) create(hosts []string, etcd bool) error {
 	fingerprint := cli.Fingerprint(certificates[0])
 	profile := in.path(clusterdir.ProfilePath(clusterdir.Superuser))
 	text := in.memberTable(members...) + "\n" +
-		"Copy each member's folder to its host, and start it there:\n  grove serve --config " + quote(in.path(clusterdir.ConfigPath(members[0].ID))) + "\n" +
-		"Then work as the superuser:\n  export GROVE_PROFILE=" + quote(profile) + "\n" + in.etcdAdvice(members, clusterdir.Superuser) +
-		"Those who get an account need only its password:\n  grove login " + quote(members[0].Address(members[0].Ports.ZooKeeper)) +
+		"Copy each member's directory to its host, and start it there:\n  grove serve --config " + quote(in.path(clusterdir.ConfigPath(members[0].ID))) + "\n" +
+		"Then work as the administrator:\n  export GROVE_PROFILE=" + quote(profile) + "\n" + in.etcdAdvice(members, clusterdir.Superuser) +
+		"Other users need only the password of their account:\n  grove login " + quote(members[0].Address(members[0].Ports.ZooKeeper)) +
 		" --fingerprint " + fingerprint + "\n" +
-		"Keep " + in.path("authority") + " to yourself. The certificates end on " + opts.Until.Format(time.DateOnly) + "; 'grove init renew' makes new ones."
+		"Keep " + in.path("authority") + " to yourself. The certificates expire on " + opts.Until.Format(time.DateOnly) + "; 'grove init renew' makes new ones."
 	return cli.Fail(in.out.Print(text, struct {
 		Members     []clusterdir.Member `json:"members"`
 		Profile     string              `json:"profile"`

@@ -25,7 +25,7 @@ func RecoverCommand(env *cli.Env) *cobra.Command {
 		Example: "  sudo grove user recover admin --data.dir /var/lib/grove\n  grove user recover admin --config grove-cluster/members/n1/koanf.yaml",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if (dir == "") == (file == "") {
-				return errors.New("recover: name the member's data folder with either --data.dir or --config")
+				return errors.New("recover: name the member's data directory with either --data.dir or --config")
 			}
 			if file != "" {
 				cfg, err := config.Load(config.Sources{File: file, Environ: os.Environ()})

@@ -98,7 +98,7 @@ func askFrontends(ctx context.Context, c *client.Client, request core.FrontendRe
 	case errors.Is(err, sdk.CodeNoAuth) && request.Do == "list":
 		err = fmt.Errorf("%w: log in with --user, --token or --auth, or name a member newer than release 0.2.0 with --server", err)
 	case errors.Is(err, sdk.CodeNoAuth):
-		err = fmt.Errorf("%w: only an administrator or a user with the right members can do this: log in as one with --user or --token", err)
+		err = fmt.Errorf("%w: only an administrator or a user with the permission 'members' can do this: log in as one with --user or --token", err)
 	}
 	if err != nil {
 		return reply, fmt.Errorf("frontend %s: %w", request.Do, err)

@@ -141,7 +141,7 @@ func (a *application) plan(ctx context.Context, c *client.Client, folder []*file
 	}
 	p, err := rules.NewPlan(from, wanted)
 	if err == nil && p.RemovesAll() && !a.force {
-		return nil, fmt.Errorf("%s has none of the installed rules (%.200s): check the folder and --space, or add --force to remove them",
+		return nil, fmt.Errorf("%s has none of the installed rules (%.200s): check the directory and --space, or add --force to remove them",
 			a.folder, strings.Join(p.Removed, ", "))
 	}
 	return p, err
@@ -223,6 +223,6 @@ func chooseSpace(ctx context.Context, c *client.Client, flag string, patterns ..
 // noteOthers tells the user that the command leaves some rules out.
 func noteOthers(out *cli.Output, in *rules.Installed) {
 	if in.Space == "" && in.Others > 0 {
-		fmt.Fprintf(out.Stderr, "note: the %d rules of spaces are left out: each space has its own folder, with --space NAME\n", in.Others)
+		fmt.Fprintf(out.Stderr, "note: the %d rules of spaces are left out: each space has its own directory, with --space NAME\n", in.Others)
 	}
 }

@@ -68,7 +68,7 @@ func fetchChangeLog(ctx context.Context, env *cli.Env, from int64) ([]rehearse.T
 		}
 		return log, err
 	case http.StatusUnauthorized:
-		return nil, fmt.Errorf("%s: only a superuser, the owner of a space and a user with the right rules can read the change log: log in with --user", resp.Request.URL)
+		return nil, fmt.Errorf("%s: only an administrator, a space's owner or a user with the permission 'rules' can read the change log: log in as one with --user", resp.Request.URL)
 	case http.StatusGone:
 		advice := ""
 		if admin.GetJSON(ctx, address, "/status", &begins) == nil && begins.Disk != nil && *begins.Disk > from {

@@ -69,9 +69,9 @@ func hold(dir string, flags int) (io.Closer, error) {
 	case errors.Is(err, os.ErrNotExist):
 		backups, _ := fs.Glob(os.DirFS(dir), "*.grove") // the pattern is valid
 		if len(backups) > 0 {
-			return nil, fmt.Errorf("%s is no data folder of a server: name one of the backups in it", dir)
+			return nil, fmt.Errorf("%s is not the data directory of a server: name one of the backups in it", dir)
 		}
-		return nil, fmt.Errorf("%s is no data folder of a server: there is no LOCK in it", dir)
+		return nil, fmt.Errorf("%s is not the data directory of a server: there is no LOCK in it", dir)
 	case err != nil:
 		return nil, err
 	}

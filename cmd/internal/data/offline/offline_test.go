@@ -136,7 +136,7 @@ func TestSavedFileDamaged(t *testing.T) {
 // TestHeld: a folder that a server uses is refused, and so is one that is no data folder.
 func TestHeld(t *testing.T) {
 	dir := t.TempDir()
-	if _, err := Inspect(dir); err == nil || !strings.Contains(err.Error(), "no data folder") {
+	if _, err := Inspect(dir); err == nil || !strings.Contains(err.Error(), "not the data directory") {
 		t.Errorf("an empty folder: %v", err)
 	}
 	lock, err := hold(dir, os.O_CREATE)

@@ -38,7 +38,7 @@ func (p *Plan) Try(ctx context.Context) error {
 		return err
 	}
 	if t.number > 1 {
-		p.warn("the server has judged %d transactions, each without those before it; together they may exceed a quota", t.number)
+		p.warn("the server has validated %d transactions, each without those before it; together they may exceed a quota", t.number)
 	}
 	for i := range p.cycled {
 		if err := cmp.Or(t.add(ctx, &p.cycled[i]), t.flush(ctx)); refusesCycle(err) {

@@ -106,7 +106,7 @@ func TestRegistry(t *testing.T) {
 	host := server.Listener.Addr().String()
 	for _, login := range []string{"", "ops:no secret"} {
 		logIn(t, host, login)
-		expect(t, "oci://"+host+"/good@"+digestOf(plain), "run 'docker login "+host+"'")
+		expect(t, "oci://"+host+"/good@"+digestOf(plain), "from 'docker login "+host+"'")
 	}
 	logIn(t, host, "ops:secret")
 	expect(t, "oci://"+host+"/good@"+digestOf(plain), "")

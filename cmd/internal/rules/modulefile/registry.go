@@ -40,7 +40,7 @@ func pull(ctx context.Context, address *url.URL, digest string) ([]byte, error) 
 	switch {
 	case errors.Is(err, auth.ErrBasicCredentialNotFound),
 		answered && (answer.StatusCode == http.StatusUnauthorized || answer.StatusCode == http.StatusForbidden):
-		return nil, fmt.Errorf("the registry refuses access: run 'docker login %s', or set DOCKER_CONFIG", address.Host)
+		return nil, fmt.Errorf("the registry refuses access: it needs a login that may pull this module, from 'docker login %s' or DOCKER_CONFIG", address.Host)
 	case errors.Is(err, errdef.ErrNotFound):
 		return nil, errors.New("the registry has no such module: the digest must be that of a manifest in this repository")
 	}

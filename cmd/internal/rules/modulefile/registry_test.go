@@ -79,7 +79,7 @@ func TestRealRegistry(t *testing.T) {
 	address := "oci://" + host + "/team/rule:v1@"
 	for _, login := range []string{"", "ops:wrong"} {
 		logIn(t, host, login)
-		expect(t, address+digestOf(first), "run 'docker login")
+		expect(t, address+digestOf(first), "from 'docker login")
 	}
 	logIn(t, host, "ops:secret")
 	expect(t, address+digestOf(first), "")

@@ -78,7 +78,7 @@ func list(folder string, seen map[string]bool, files []string) ([]string, error)
 		switch info, err := os.Stat(file); {
 		case isHidden(entry):
 		case len(files) >= maxFiles:
-			return nil, fmt.Errorf("%s: there are more than %d files: name a folder that has only rules", folder, maxFiles)
+			return nil, fmt.Errorf("%s: there are more than %d files: name a directory that has only rules", folder, maxFiles)
 		case err != nil:
 			return nil, err
 		case info.IsDir():
@@ -116,7 +116,7 @@ func assign(rules []*Rule, file string) error {
 	switch {
 	case parts[3] != "":
 		if _, err := os.Stat(strings.TrimSuffix(file, parts[3])); err != nil { // otherwise it is an editor's copy
-			return fmt.Errorf("the name must end before %q: rename the file, or move it out of the folder", parts[3])
+			return fmt.Errorf("the name must end before %q: rename the file, or move it out of the directory", parts[3])
 		}
 	case r == nil:
 		return fmt.Errorf("there is no rule %s for these cases", parts[1]+Suffix)
@@ -143,7 +143,7 @@ func sniff(file string) error {
 	switch {
 	case strings.Contains(name, ".rule."), keys["paths"].Kind == yaml.SequenceNode,
 		(has("paths") || has("path")) && slices.ContainsFunc([]string{"schema", "cel", "checks", "builtin", "module"}, has):
-		return fmt.Errorf("the file looks like a rule: name it NAME%s, or move it out of the folder", Suffix)
+		return fmt.Errorf("the file looks like a rule: name it NAME%s, or move it out of the directory", Suffix)
 	case keys["cases"].Kind == yaml.SequenceNode && !has("rule"): // with that key it belongs to the source of a module
 		return fmt.Errorf("the file looks like test cases: name it NAME.cases.yaml, after its rule NAME%s", Suffix)
 	}

@@ -118,7 +118,7 @@ func Write(folder string, files map[string][]byte) error {
 		return err
 	}
 	if len(slices.DeleteFunc(entries, isHidden)) > 0 {
-		return errors.New("the folder is not empty: name a new one")
+		return errors.New("the directory is not empty: name a new one")
 	}
 	for name, content := range files {
 		if err := create(filepath.Join(folder, name), content); err != nil {

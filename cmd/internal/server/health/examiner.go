@@ -158,7 +158,7 @@ func (e *Examiner) survey(ctx context.Context) zookeeper.ClusterReport {
 	for _, s := range states {
 		report.Members = append(report.Members, zookeeper.MemberReport{
 			ID: s.ID, Observer: s.Observer, Leads: s.Leads, Behind: s.Behind, Level: levels.Members[s.ID], Problem: s.Problem, Waits: s.Waits,
-			LastIndex: s.LastIndex,
+			LastIndex: s.LastIndex, Peer: s.Addr,
 		})
 	}
 	return report

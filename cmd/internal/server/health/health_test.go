@@ -31,7 +31,7 @@ func (*fakeCluster) FeatureLevels(context.Context) sdk.FeatureLevels {
 func (c *fakeCluster) MemberStates(context.Context) (states []sdk.MemberState) {
 	c.surveys.Add(1)
 	for _, id := range []string{"n1", "n2", "n3", "n4"} {
-		states = append(states, sdk.MemberState{Member: sdk.Member{ID: id}, Leads: id == "n1"})
+		states = append(states, sdk.MemberState{Member: sdk.Member{ID: id, Addr: id + ":2888"}, Leads: id == "n1"})
 	}
 	return states
 }
@@ -68,11 +68,20 @@ func TestFindingsFitTheAudience(t *testing.T) {
 		}
 		for _, want := range []string{
 			"secret-a", "secret-b", "secret-c", "secret-d", "secret-e", "secret-f", "secret-g", "the clock of n2 is 1m0s ahead of that of n1",
-			"n3 does not tell more: it runs a release before 0.4.0", "n4 does not tell more: no answer within 2s",
+			"n3 could not be checked: it runs a release before 0.4.0", "n4 could not be checked: no answer within 2s",
 		} {
 			if text := fmt.Sprint(super); !strings.Contains(text, want) {
 				t.Errorf("%s lacks %q", text, want)
 			}
+		}
+	})
+}
+
+func TestAdviceToJoinHasTheAddresses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := NewExaminer(new(fakeCluster), func() doctor.Vitals { return doctor.Vitals{FoundsAlone: true} }, nil)
+		if text := fmt.Sprint(e.Findings(t.Context(), http.Superuser)); !strings.Contains(text, "cluster.join to n2:2888,n3:2888,n4:2888,") {
+			t.Error(text)
 		}
 	})
 }

@@ -74,7 +74,7 @@ func Create(opts Options, members []string) (_ []Member, err error) {
 		return nil, err
 	}
 	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != "lost+found" }) {
-		return nil, fmt.Errorf("%s is not empty, and stays as it is: choose another folder with --dir", opts.Dir)
+		return nil, fmt.Errorf("%s is not empty, and stays as it is: choose another directory with --dir", opts.Dir)
 	}
 	if err := f.found(members); err != nil {
 		return nil, err
@@ -113,9 +113,9 @@ func Change(opts Options, change func(*Folder) error) (written []string, err err
 	held, err := os.OpenFile(lock, os.O_CREATE|os.O_EXCL|os.O_WRONLY, secretMode)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, fmt.Errorf("%s has no folder %s: name the folder that 'grove init' wrote with --dir", opts.Dir, authorityDir)
+		return nil, fmt.Errorf("%s has no directory %s: name the directory that 'grove init' wrote with --dir", opts.Dir, authorityDir)
 	case errors.Is(err, fs.ErrExist):
-		return nil, fmt.Errorf("another command is changing the folder; if none runs, delete %s", lock)
+		return nil, fmt.Errorf("another command is changing the directory; if none runs, delete %s", lock)
 	case err != nil:
 		return nil, err
 	}

@@ -1,0 +1,33 @@
+package doctor
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/grove-coordination/grove/adapters/zookeeper"
+)
+
+func TestFindingsClaimOnlyWhatIsKnown(t *testing.T) {
+	type members = []zookeeper.MemberReport
+	healthy := members{{ID: "n1", Leads: true, Level: 7}, {ID: "n2", Level: 7}}
+	degraded := members{healthy[0], healthy[1], {ID: "n3", Problem: "gone"}}
+	for _, c := range []struct {
+		members members
+		second  Probe
+		want    string
+	}{
+		{healthy, Probe{ID: "n2"}, "{disk ok the disks have free space }"},
+		{degraded, Probe{ID: "n2", Error: "refused"}, "{disk ok the disks have free space (not checked: n2, n3) }"},
+		{degraded, Probe{ID: "n2"}, "the members that have answered support 7 grove member upgrade, once all members answer}"},
+		{members{healthy[0], healthy[1], degraded[2], {ID: "n4", Problem: "gone"}}, Probe{ID: "n2"}, "{quorum warning this member reaches only 2 of 4"},
+		{healthy, Probe{ID: "n2", Vitals: Vitals{FoundsAlone: true, Reload: Reload{NeedRestart: []string{"cluster.join"}}}}, "directory restart it"},
+		{healthy, Probe{ID: "n2", Vitals: Vitals{Frontends: []Frontend{{Name: "redis", State: "starting"}}}}, "(starting) read the log"},
+	} {
+		var found Findings
+		CheckCluster(&found, &zookeeper.ClusterReport{Node: "n1", Level: 6, Members: c.members}, []Probe{{ID: "n1"}, c.second})
+		if !strings.Contains(fmt.Sprint(found), c.want) {
+			t.Errorf("%v lacks %q", found, c.want)
+		}
+	}
+}
