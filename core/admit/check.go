@@ -186,11 +186,11 @@ func (d *Door) tryRule(ctx context.Context, set *ruleset, who []sdk.Identity, op
 	}
 	if level := feature.Level(d.nodes.FeatureLevel()); (rule.Mode == Warn || rule.Defaults) && !level.Has(feature.RuleRemarks) {
 		return nil, fmt.Errorf("%s %d for defaults or the mode warn, and the cluster has level %d: "+
-			"upgrade all members, then run 'grove member upgrade'", NeedsLevel, feature.RuleRemarks, level)
+			"once all members are upgraded, run 'grove member upgrade'", NeedsLevel, feature.RuleRemarks, level)
 	}
 	if level := feature.Level(d.nodes.FeatureLevel()); (rule.Module == "" || rule.Before != nil) && !level.Has(feature.RuleKinds) {
 		return nil, fmt.Errorf("%s %d, and the cluster has level %d, at which members of release 0.2.0 can run: "+
-			"upgrade all members, then run 'grove member upgrade'", NeedsLevel, feature.RuleKinds, level)
+			"once all members are upgraded, run 'grove member upgrade'", NeedsLevel, feature.RuleKinds, level)
 	}
 	if err := rule.checkFormatLevel(op.Data, feature.Level(d.nodes.FeatureLevel())); err != nil {
 		return nil, err

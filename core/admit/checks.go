@@ -94,7 +94,7 @@ func checkExpressionLevel(rule *Rule, level feature.Level) error {
 		return nil
 	}
 	return fmt.Errorf("%s %d for its expressions or parameters, and the cluster has level %d: "+
-		"upgrade all members, then run 'grove member upgrade'", NeedsLevel, feature.RuleChecks, level)
+		"once all members are upgraded, run 'grove member upgrade'", NeedsLevel, feature.RuleChecks, level)
 }
 
 // quotesPrivate reports whether the reason can quote a node that the writer may not read. The author of a module or of a

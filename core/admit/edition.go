@@ -36,7 +36,7 @@ func checkEditionLevel(rule []byte, level feature.Level) error {
 	if all["edition"] == nil || level.Has(feature.RuleEditions) {
 		return nil
 	}
-	return fmt.Errorf("%s %d for the key edition, and the cluster has level %d: upgrade all members, then run 'grove member upgrade'",
+	return fmt.Errorf("%s %d for the key edition, and the cluster has level %d: once all members are upgraded, run 'grove member upgrade'",
 		NeedsLevel, feature.RuleEditions, level)
 }
 

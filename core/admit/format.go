@@ -49,6 +49,6 @@ func (r *Rule) checkFormatLevel(text []byte, level feature.Level) error {
 	if max(level, feature.First).Has(needed) {
 		return nil
 	}
-	return fmt.Errorf("%s %d for %s, and the cluster has level %d: upgrade all members, then run 'grove member upgrade'",
+	return fmt.Errorf("%s %d for %s, and the cluster has level %d: once all members are upgraded, run 'grove member upgrade'",
 		NeedsLevel, needed, cause, level)
 }

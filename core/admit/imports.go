@@ -27,7 +27,7 @@ func checkImports(rule *Rule, v sdk.Validator, level feature.Level) error {
 	}
 	switch later := slices.IndexFunc(laterImports, module.Imports); {
 	case later >= 0 && !level.Has(feature.RuleRemarks):
-		return fmt.Errorf("%s %d, because its module calls %s, and the cluster has level %d: upgrade all members, then run 'grove member upgrade'",
+		return fmt.Errorf("%s %d, because its module calls %s, and the cluster has level %d: once all members are upgraded, run 'grove member upgrade'",
 			NeedsLevel, feature.RuleRemarks, laterImports[later], level)
 	case rule.Defaults && !module.Imports("fill"):
 		return errors.New("defaults: the module never calls fill")

@@ -13,5 +13,5 @@ func (r *Rule) checkSchemaLevel(level feature.Level) error {
 		return nil
 	}
 	return fmt.Errorf("%s %d for the references or the patterns of its schema, and the cluster has level %d: "+
-		"upgrade all members, then run 'grove member upgrade'", NeedsLevel, feature.MeteredSchemas, level)
+		"once all members are upgraded, run 'grove member upgrade'", NeedsLevel, feature.MeteredSchemas, level)
 }

@@ -35,7 +35,7 @@ func (r *Rule) checkStrictLevel(level feature.Level) error {
 	if level.Has(feature.StrictRules) || !r.Strict && !r.Ratchet {
 		return nil
 	}
-	return fmt.Errorf("%s %d for the key %s, and the cluster has level %d: upgrade all members, then run 'grove member upgrade'",
+	return fmt.Errorf("%s %d for the key %s, and the cluster has level %d: once all members are upgraded, run 'grove member upgrade'",
 		NeedsLevel, feature.StrictRules, key, level)
 }
 
