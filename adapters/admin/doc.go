@@ -16,7 +16,7 @@
 //	/debug/pprof/         Go's profiles of the server, and below nats/ those of its NATS process; only for a superuser
 //	/commands             the commands of the AdminServer of Apache ZooKeeper. /commands/NAME answers one of them as JSON
 //
-// cmd/grove/manual/monitoring.md describes the pages for operators.
+// cmd/grove/manual/logs.md describes the pages for operators.
 //
 // The server reads and never changes anything. /feed shows the data of nodes in spite of their ACLs, so it needs the
 // login of a superuser. So do the paths of /top. The other pages need no login unless Config.RequireLogin is set, and there

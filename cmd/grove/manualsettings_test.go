@@ -29,7 +29,7 @@ func expectPageText(t *testing.T, page, want string) {
 		return
 	}
 	if rewrite := flag.Lookup("rewrite"); rewrite == nil || rewrite.Value.String() != "true" {
-		t.Fatalf("%s is stale: run 'go test ./cmd/grove -run %s -rewrite'", file, t.Name())
+		t.Fatalf("%s is stale: run 'go test -tags slow ./cmd/grove -run %s -rewrite'", file, t.Name())
 	}
 	if err := os.WriteFile(file, []byte(want), 0o600); err != nil {
 		t.Fatal(err)

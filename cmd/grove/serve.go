@@ -33,7 +33,7 @@ func serveCommand(out *cli.Output) *cobra.Command {
 			"  2. the file of --config; without that flag ./koanf.yaml, if it exists\n" +
 			"  3. environment variables: GROVE_LISTEN__ZOOKEEPER is listen.zookeeper (those of the other commands are ignored)\n" +
 			"  4. flags: --listen.zookeeper\n\n" +
-			"'grove manual configuration' explains the settings.",
+			"'grove manual settings' explains the settings.",
 		Args: cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if runtime.GOOS == "windows" {

@@ -27,7 +27,7 @@ func reportEdition(found *Findings, rule Rule) {
 	text := name + " has edition 1, and so " + rule.Outdated
 	switch {
 	case rule.KeepsEdition:
-		found.ok("validators", "%s; only if its module is written for edition 2 ('grove manual modules'), run: %s", text, help)
+		found.ok("validators", "%s; only if its module is written for edition 2 ('grove manual validator-reference'), run: %s", text, help)
 	case rule.Updatable:
 		found.ok("validators", "%s; keep it if you rely on that, as an allow-list of directories does; otherwise run: %s", text, help)
 	default:

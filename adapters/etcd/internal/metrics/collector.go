@@ -92,7 +92,7 @@ func (s sink) keys(f *maintenance.Facts) {
 	s.gauge("etcd_mvcc_db_total_size_in_bytes", "Bytes of the keys and their earlier revisions.", f.Size, nil)
 	s.gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "The same, because nothing needs to be defragmented.", f.Size, nil)
 	if f.Quota > 0 {
-		s.gauge("etcd_server_quota_backend_bytes", "That size, plus the room until the cluster accepts only deletes.", f.Quota, nil)
+		s.gauge("etcd_server_quota_backend_bytes", "Database size at which the cluster accepts only deletes.", f.Quota, nil)
 	}
 	s.gauge("etcd_debugging_mvcc_keys_total", "Keys.", f.Keys.Keys, nil)
 	s.gauge("etcd_debugging_mvcc_current_revision", "The newest revision.", f.Keys.Revision, nil)

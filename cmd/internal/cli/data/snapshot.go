@@ -102,7 +102,7 @@ func snapshotRestoreCommand(env *cli.Env) *cobra.Command {
 		Long: "Restore a saved file into an empty data directory. The server that starts with the directory is a new cluster alone.\n\n" +
 			"To restore a cluster, restore the same file on each member, with the same --members, and start them with the\n" +
 			"same list in cluster.members.\n\n" +
-			"With --zookeeper, the data come from a stopped ZooKeeper server: nodes, sessions and quotas. 'grove manual migration'\n" +
+			"With --zookeeper, the data come from a stopped ZooKeeper server: nodes, sessions and quotas. 'grove manual migration-reference'\n" +
 			"shows how to move an ensemble. With --keeper, they come from a running ClickHouse Keeper whose clients have stopped.",
 		Args: func(cmd *cobra.Command, args []string) error {
 			files := 1

@@ -23,7 +23,7 @@ func snapshotExportCommand(out *cli.Output) *cobra.Command {
 		Long: "With --zookeeper, write a snapshot with which ZooKeeper 3.8 and later start: all nodes except those below /grove, and the\n" +
 			"sessions. With --etcd, write one that etcd 3.4 to 3.7 restore: the keys, revisions, leases, and etcd's users and roles.\n" +
 			"The data come from a stopped server, or from a file that 'grove backup save' wrote. The snapshot is never encrypted.\n" +
-			"'grove manual migration' and 'grove manual etcd-move' have the steps.",
+			"'grove manual migration-reference' has the steps.",
 		PreRunE: func(*cobra.Command, []string) error {
 			switch {
 			case (zookeeper == "") == (etcd.file == ""):

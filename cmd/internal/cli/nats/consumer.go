@@ -28,7 +28,7 @@ func consumerCommand(env *cli.Env) *cobra.Command {
 			Use: "list", Short: "Print your consumers, sorted by lag", Args: cli.RangeArgs(0, 0),
 			Long: "Print your consumers, those that are furthest behind first. PENDING counts the messages that a consumer has not\n" +
 				"got, and UNACKED those that it has not acknowledged. STATE is ok, lagging, near_limit or abandoned, as of the\n" +
-				"member's last check; see 'grove manual nats'. The command does not wake a server that rests.",
+				"member's last check; see 'grove manual nats-operations'. The command does not wake an idle NATS server.",
 		}),
 		withConsumers(env, removeConsumer, &cobra.Command{
 			Use: "remove NAME", Short: "Delete a consumer and its offset", Args: cli.RangeArgs(1, 1),

@@ -51,7 +51,7 @@ func statusCommand(env *cli.Env) *cobra.Command {
 			"has replaced, with the remedy. It covers those streams, and the shared one if your login reaches it.\n\n" +
 			"--json also has resting and filling, which say that the stream waits for its first client or is being filled,\n" +
 			"kv_unnamed for the nodes whose key would be too long for the bucket, and kv_why for why the bucket is behind.\n" +
-			"The command does not wake a server that rests. The request grove-service.status asks a single member.",
+			"The command does not wake an idle NATS server. The request grove-service.status asks a single member.",
 		Args: cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return cli.Fail(printStatus(cmd.Context(), env, server))

@@ -15,7 +15,7 @@ var (
 		"Requests that were refused (too_large, forbidden, no_room; refused: by a validator) or slowed (too_fast), and clients that "+
 			"were disconnected (stalled, unread, memory).", []string{"frontend", "reason"}, nil)
 	gateMemory = prometheus.NewDesc("grove_gate_memory_bytes", "Memory that clients make this server hold.", []string{"use"}, nil)
-	gateLimit  = prometheus.NewDesc("grove_gate_memory_limit_bytes", "Memory that all clients together may make it hold.", nil, nil)
+	gateLimit  = prometheus.NewDesc("grove_gate_memory_limit_bytes", "Limit of the memory that the member holds for all clients.", nil, nil)
 )
 
 // gateCollector reads what the gate has counted for each frontend.

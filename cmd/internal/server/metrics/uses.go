@@ -13,7 +13,7 @@ var (
 	ownerLabels = []string{"resource", "user", "space"}
 
 	ownerUse   = prometheus.NewDesc("grove_owner_use", "What a user or space has of a resource; only the 10 fullest.", ownerLabels, nil)
-	ownerLimit = prometheus.NewDesc("grove_owner_limit", "What it may have; missing without a limit.", ownerLabels, nil)
+	ownerLimit = prometheus.NewDesc("grove_owner_limit", "Limit of a resource for a user or space, if it has a limit.", ownerLabels, nil)
 )
 
 // ObserveUses exports the fullest uses of each resource.

@@ -9,7 +9,7 @@ import (
 
 // configTemplate has DIR/ in place of config.FolderPrefix, and ADMIN in place of the key for the superuser.
 // Names and hosts are checked, so %q quotes them as YAML does.
-const configTemplate = `# 'grove init' wrote this file, and never changes it. 'grove manual configuration' explains the keys.
+const configTemplate = `# 'grove init' wrote this file, and never changes it. 'grove manual settings' explains the keys.
 node:
   id: %q
 data:
