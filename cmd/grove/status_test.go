@@ -37,7 +37,7 @@ func TestStatusWhileMembersFail(t *testing.T) {
 
 		e.kill(e.servers[2])
 		time.Sleep(20 * time.Second)
-		expect(status, 0, `^health: +warning \(reported by n1\)`, `^voters: +2 of 3 up`, `^n3 +voter +unavailable`, `^warning +members +n3 `)
+		expect(status, 0, `^health: +warning \(reported by n1\)`, `^voters: +2 of 3 up`, `^n3 +voter +down `, `^warning +members +n3 is down`)
 
 		silent, err := network.Listen(networktest.Context(t), e.servers[2].zookeeper) // like a member that hangs
 		if err != nil {

@@ -14,6 +14,27 @@ const maxLag = 1000
 // noData begins the problem of a voter that has lost its data folder.
 const noData = "it has no data"
 
+// The states of a member.
+const (
+	stateUp     = "up"
+	statePaused = "paused"
+	stateEmpty  = "no data"
+	stateDown   = "down"
+)
+
+// MemberState names the state of a member that reports this problem, in the words of the findings.
+func MemberState(problem string) string {
+	switch {
+	case problem == "":
+		return stateUp
+	case strings.HasSuffix(problem, sdk.Paused):
+		return statePaused
+	case strings.HasPrefix(problem, noData):
+		return stateEmpty
+	}
+	return stateDown
+}
+
 // CheckCluster checks a running cluster, from the report of one server and the probes of the members that run. Without
 // probes it says only what every client can learn from the four-letter word memb.
 func CheckCluster(found *Findings, report *zookeeper.ClusterReport, probes []Probe) {
@@ -65,15 +86,16 @@ func checkMembers(found *Findings, report *zookeeper.ClusterReport) {
 				running++
 			}
 		}
-		switch {
-		case strings.HasSuffix(m.Problem, sdk.Paused):
+		switch state := MemberState(m.Problem); {
+		case state == statePaused:
 			found.warn("members", help, "%s has paused", m.ID)
 			checkShortages(found, &Probe{ID: m.ID, Vitals: Vitals{Warnings: []string{m.Problem}}})
-		case strings.HasPrefix(m.Problem, noData):
+		case state == stateEmpty:
 			empty++
 			found.warn("members", "read its log if this lasts", "%s runs, but %s", m.ID, m.Problem)
-		case m.Problem != "":
-			found.warn("members", help, "%s is down: %s", m.ID, m.Problem)
+		case state == stateDown:
+			found.warn("members", "start it, or read its log if it runs; if it is lost, replace it, see 'grove manual cluster'",
+				"%s is down: %s", m.ID, m.Problem)
 		case m.Behind > maxLag:
 			found.warn("lag", help, "%s is %d log entries behind", m.ID, m.Behind)
 		case m.Observer && m.LastIndex == 0 && m.Behind > 0:
@@ -91,7 +113,7 @@ func checkMembers(found *Findings, report *zookeeper.ClusterReport) {
 	case running < majority:
 		found.warn("quorum", help, "this member reaches only %d of %d voters, and the leader %s needs %d", running, voters, leader, majority)
 	case voters > 2 && running == majority:
-		found.warn("quorum", help, "only %d of %d voters are available, so the cluster cannot tolerate another failure", running, voters)
+		found.warn("quorum", "start or repair the other voters", "only %d of %d voters are available, so one more failure stops the cluster", running, voters)
 	default:
 		found.ok("quorum", "%s leads, and %d of %d voters run", leader, running, voters)
 	}

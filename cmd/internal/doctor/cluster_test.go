@@ -23,6 +23,8 @@ func TestFindingsClaimOnlyWhatIsKnown(t *testing.T) {
 		{members{healthy[0], healthy[1], degraded[2], {ID: "n4", Problem: "gone"}}, Probe{ID: "n2"}, "{quorum warning this member reaches only 2 of 4"},
 		{healthy, Probe{ID: "n2", Vitals: Vitals{FoundsAlone: true, Reload: Reload{NeedRestart: []string{"cluster.join"}}}}, "directory restart it"},
 		{healthy, Probe{ID: "n2", Vitals: Vitals{Frontends: []Frontend{{Name: "redis", State: "starting"}}}}, "(starting) read the log"},
+		{degraded, Probe{ID: "n2"}, "n3 is down: gone start it, or read its log"},
+		{healthy, Probe{ID: "n2", Vitals: Vitals{Warnings: []string{"members: they cannot follow the StatefulSet: 403"}}}, "403 grove manual kubernetes}"},
 	} {
 		var found Findings
 		CheckCluster(&found, &zookeeper.ClusterReport{Node: "n1", Level: 6, Members: c.members}, []Probe{{ID: "n1"}, c.second})

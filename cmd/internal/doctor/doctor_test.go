@@ -48,7 +48,7 @@ func TestDoctorMembers(t *testing.T) {
 	}{
 		{[]zookeeper.MemberReport{leader}, []string{"ok quorum n1 leads, and 1 of 1 voters run", "ok members all members run", "ok lag no member is far behind"}},
 		{[]zookeeper.MemberReport{leader, follower, down}, []string{
-			"warning members n3 is down: gone", "warning quorum only 2 of 3 voters are available, so the cluster cannot tolerate another failure", "ok lag no available member is far behind",
+			"warning members n3 is down: gone", "warning quorum only 2 of 3 voters are available, so one more failure stops the cluster", "ok lag no available member is far behind",
 		}},
 		{[]zookeeper.MemberReport{follower, down, down}, []string{
 			"warning members n3 is down: gone", "warning members n3 is down: gone",

@@ -79,7 +79,11 @@ func checkShortages(found *Findings, p *Probe) {
 			report = found.fail
 		}
 		if text, ok := strings.CutPrefix(warning, "members: "); ok {
-			report("members", "grove manual cluster", "%s: %s", p.ID, text)
+			help := "grove manual cluster"
+			if strings.Contains(text, "StatefulSet") {
+				help = "grove manual kubernetes"
+			}
+			report("members", help, "%s: %s", p.ID, text)
 		} else if strings.HasPrefix(warning, "little memory") {
 			report("memory", "delete nodes or raise the limit, see 'grove manual troubleshooting'", "%s: %s", p.ID, warning)
 		} else {

@@ -142,16 +142,14 @@ func (s *clusterStatus) writeFindings(table io.Writer) {
 
 // cells returns the row of a member. A dash stands for a value that is not known.
 func (m *memberStatus) cells(hasLeader bool) []string {
-	role, state, lag, uptime, disk := m.Role, "up", "-", "-", "-"
+	role, lag, uptime, disk := m.Role, "-", "-", "-"
 	switch {
 	case m.Leads:
 		role = "leader"
 	case m.Waits:
 		role = "joining"
 	}
-	if m.Problem != "" {
-		state = "unavailable" // the member may still run; a finding has the cause
-	} else if hasLeader {
+	if m.Problem == "" && hasLeader {
 		lag = fmt.Sprint(m.Behind)
 	}
 	if m.Uptime != nil {
@@ -160,7 +158,7 @@ func (m *memberStatus) cells(hasLeader bool) []string {
 	if m.DiskFree != nil {
 		disk = fmt.Sprintf("%.1f GiB", float64(*m.DiskFree)/(1<<30))
 	}
-	return []string{m.ID, role, state, cmp.Or(m.Clients, "-"), lag, uptime, disk, cmp.Or(m.Version, "-")}
+	return []string{m.ID, role, doctor.MemberState(m.Problem), cmp.Or(m.Clients, "-"), lag, uptime, disk, cmp.Or(m.Version, "-")}
 }
 
 func formatUptime(d time.Duration) string {

@@ -28,12 +28,12 @@ leader:       n1
 voters:       2 of 3 up, and a quorum needs 2
 last backup:  ` + now.UTC().Format(time.RFC3339) + `
 
-MEMBER  ROLE      STATE        ADDRESS  LAG  UPTIME  DISK FREE  VERSION
-n1      leader    up           a:2281   0    2d2h    1.5 GiB    1.0
-n2      voter     up           -        7    -       -          -
-n3      voter     unavailable  -        -    -       -          -
-n4      observer  up           -        0    1m0s    -          -
-n5      joining   up           -        0    -       -          -
+MEMBER  ROLE      STATE  ADDRESS  LAG  UPTIME  DISK FREE  VERSION
+n1      leader    up     a:2281   0    2d2h    1.5 GiB    1.0
+n2      voter     up     -        7    -       -          -
+n3      voter     down   -        -    -       -          -
+n4      observer  up     -        0    1m0s    -          -
+n5      joining   up     -        0    -       -          -
 
 problem  disk  full
 warning  lag   slow
