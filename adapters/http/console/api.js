@@ -53,7 +53,8 @@ async function send(method, path, query, body, signal, trial, keepalive = false)
     throw new Failure(0, "NoAnswer", method === "GET" ? "the server does not answer" : "the server does not answer; the change may have been made");
   }
   if (response.ok) return response;
-  const problem = await response.json().catch(() => ({ error: "NoAnswer", message: `a proxy answers with status ${response.status}` }));
+  const doubt = method !== "GET" && response.status >= 500 ? "; the change may have been made" : "";
+  const problem = await response.json().catch(() => ({ error: "NoAnswer", message: `the server or a proxy answers with status ${response.status}${doubt}` }));
   const failure = new Failure(response.status, problem.error, problem.message);
   const refusesLogin = failure.status === 401 || failure.name === "Busy" && failure.status === 429;
   if (refusesLogin && login && !trial && login === authorization) refused(failure);

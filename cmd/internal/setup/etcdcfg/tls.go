@@ -3,6 +3,7 @@ package etcdcfg
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/setup/authority"
@@ -110,7 +111,8 @@ func (t *translation) peerTLS(urls *entry) {
 		if t.isTrue("peer-auto-tls") {
 			auto = t.get("peer-auto-tls")
 		}
-		t.fail(cmp.Or(auto, urls).errorf("Grove's members need certificates of one authority: give peer-cert-file, peer-key-file and "+
-			"peer-trusted-ca-file with -D, or do without TLS with -D listen-peer-urls=http://0.0.0.0:%d", t.members[t.own].peer.port))
+		missing := slices.DeleteFunc([]string{"peer-cert-file", "peer-key-file", "peer-trusted-ca-file"}, func(flag string) bool { return t.get(flag) != nil })
+		t.fail(cmp.Or(auto, urls).errorf("Grove's members need certificates of one CA: give %s with -D, "+
+			"or do without TLS with -D listen-peer-urls=http://0.0.0.0:%d", strings.Join(missing, ", "), t.members[t.own].peer.port))
 	}
 }
