@@ -49,7 +49,7 @@ type changePage struct {
 
 // printAccount prints the changes that the account may read, from the change log. It continues after a lost connection.
 func (t *tail) printAccount(ctx context.Context, conn *nats.Conn, subject string) error {
-	if _, err := fmt.Fprintln(t.out.Stderr, "reading", t.selected.name, "from the change log, as far as the account may"); err != nil {
+	if _, err := fmt.Fprintln(t.out.Stderr, "reading", t.selected.name, "from the change log; only nodes that your account may read appear"); err != nil {
 		return err
 	}
 	for n, after := 0, strconv.FormatInt(max(t.from-1, 0), 10); ; {

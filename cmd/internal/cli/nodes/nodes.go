@@ -21,9 +21,10 @@ func getCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "get PATH",
 		Short: "Print the data of a node",
-		Long: "Print the data of a node, and a newline after it. Earlier versions exist only for nodes below a path for which\n" +
-			"'grove history on' was called.",
-		Args: cli.RangeArgs(1, 1),
+		Long: "Print the data of a node, followed by a newline.\n\n" +
+			"--version prints an earlier version. Grove keeps the versions of a subtree only after you run 'grove history on PATH'.",
+		Example: "  grove get /shop/price\n  grove get /shop/price --version 2\n  grove get /shop/config --raw >config.json",
+		Args:    cli.RangeArgs(1, 1),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			if version != sdk.AnyVersion {
 				return printOldVersion(ctx, env.Out, c, args[0], version, raw)
@@ -116,7 +117,7 @@ func deleteCommand(env *cli.Env) *cobra.Command {
 
 // statFlag defines the flag -s, as zkCli.sh has it.
 func statFlag(cmd *cobra.Command, withStat *bool) {
-	cmd.Flags().BoolVarP(withStat, "stat", "s", false, "print what 'grove stat' prints too")
+	cmd.Flags().BoolVarP(withStat, "stat", "s", false, "also print the node's metadata, as 'grove stat' does")
 }
 
 // printChanged prints the Stat of a node that a command has changed. It prints nothing without --stat or --json.

@@ -25,8 +25,8 @@ func frontendConformCommand(out *cli.Output) *cobra.Command {
 		Short: "Check whether a program works as a frontend",
 		Long: "Start a program together with a temporary Grove server, and check how it behaves: when clients come and go,\n" +
 			"when the server is slow, when the leader changes, when the program is killed, and more.\n\n" +
-			"The command prints one line for each check: ok, FAILED with the reason, or - if the program gives nothing to\n" +
-			"judge. The exit status is 1 if a check has failed. A panic always fails. The program must:\n\n" +
+			"The command prints one line for each check: ok, FAILED with the reason, or - if the check does not apply to the\n" +
+			"program. The exit status is 1 if a check has failed. A panic always fails. The program must:\n\n" +
 			"  by hand               say what it is and fail, when a person starts it\n" +
 			"  handshake, ready      start, take its settings, and serve\n" +
 			"  life cycle            close the sessions of clients that have gone, or keep them in a pool\n" +

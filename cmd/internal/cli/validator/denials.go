@@ -26,7 +26,7 @@ func denialsCommand(env *cli.Env) *cobra.Command {
 			"Four marks before a reason mean that the write was accepted. \"audit:\": the rule is in mode audit. \"allowed:\":\n" +
 			"the module failed, and on_error is allow. \"bypassed:\": the rule does not check writes of superusers.\n" +
 			"\"warning:\": the client got a warning. Of a multi, the list has only the operation that the validator named.\n\n" +
-			"Those who manage a rule also see the log lines and the panic of its module, if it has failed.",
+			"Users who manage a rule also see the log lines and the panic of its module, if it has failed.",
 		Args: cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if follow {

@@ -31,7 +31,7 @@ func installCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "install NAME --path GLOB --schema FILE | --cel EXPRESSION | --builtin NAME | --module FILE",
 		Short: "Install a rule, which applies a validator to paths",
-		Long: "Create a rule that checks writes with a JSON Schema, an expression, a finished validator or a WebAssembly module.\n" +
+		Long: "Create a rule that checks writes with a JSON Schema, an expression, a built-in validator or a WebAssembly module.\n" +
 			"All servers enforce the rule. A rule with the same name is replaced, and kept for a rollback.\n\n" +
 			"The rule sees only data that you may read, and refuses writes of other data.\n" +
 			"With a login, only that user and operators can change the rule. Without one, every client can, and the\n" +
@@ -59,7 +59,7 @@ func installCommand(env *cli.Env) *cobra.Command {
 	flags.StringVar((*string)(&in.Mode), "mode", "enforce", "enforce; warn: accept the writes, tell the clients; audit: record refusals, accept the writes; off: do not check")
 	flags.StringVar(&in.OnError, "on-error", "deny", "deny or allow the write when the module fails")
 	flags.StringVar((*string)(&in.Reads), "reads", "none", "what the module sees besides the write: none; old: the nodes that it changes; tree: all nodes")
-	flags.StringVar((*string)(&in.Super), "super", "judge", "judge: validate the writes of superusers, or bypass: accept and record them")
+	flags.StringVar((*string)(&in.Super), "super", "judge", "`MODE` for the writes of superusers: 'judge' validates them, 'bypass' accepts and records them")
 	flags.Uint64Var(&in.Fuel, "fuel", 0, "limit of the work for one write; 0: the server's default")
 	flags.Uint64Var(&in.Memory, "memory", 0, "bytes of memory for an instance of the module; 0: the server's default")
 	flags.IntVar(&in.Order, "order", 0, "rules run in ascending order, then by name")

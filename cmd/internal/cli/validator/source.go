@@ -47,7 +47,7 @@ func (s *source) addFlags(flags *pflag.FlagSet) {
 	flags.BoolVar(&s.defaults, "defaults", false, "for --schema and --module: fill in missing fields before the validators run")
 	flags.IntVar(&s.edition, "edition", 0, "meaning of the rule: 2, or 1 for that of release 0.5.0 (default: 2, but 1 for a new module)")
 	flags.BoolVar(&s.ratchet, "ratchet", false, "for --schema and --cel: spare the faults in what a set does not change")
-	flags.StringVar(&s.builtin, "builtin", "", "`NAME` of a finished validator: typed, naming, size, immutable, monotonic, references, owner, json-schema")
+	flags.StringVar(&s.builtin, "builtin", "", "`NAME` of a built-in validator: typed, naming, size, immutable, monotonic, references, owner, json-schema")
 	flags.StringVar(&s.moduleFile, "module", "", "`FILE` with a WebAssembly module, or its address: oci://… or https://…, and then @sha256:DIGEST")
 	flags.StringVar(&s.settingsFile, "settings", "", "for --builtin and --module: `FILE` with settings")
 }

@@ -175,7 +175,7 @@ func roundNanos(nanos int64) time.Duration { return time.Duration(nanos).Round(t
 func formatState(r admit.RuleStatus) string {
 	switch {
 	case r.Quarantined > 0:
-		return "quarantined until it judges a write: " + r.LastFault
+		return "quarantined until it validates a write: " + r.LastFault
 	case r.Ready && r.NearLimit != "" && !r.Failing:
 		return "ready, and near a limit: " + r.NearLimit
 	case r.Ready:

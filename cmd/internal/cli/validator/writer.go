@@ -44,5 +44,5 @@ func writerNote(writer writerFlag) string {
 	if len(writer) > 0 {
 		as = ", as " + writer.String() + ","
 	}
-	return "note: judged without a login" + as + " and as the writers in each node's ACL; --as names another writer"
+	return "note: validated without a login" + as + " and as the writers in each node's ACL; --as names another writer"
 }
