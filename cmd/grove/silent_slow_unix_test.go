@@ -5,6 +5,8 @@ package main
 import (
 	"context"
 	"net"
+	"os"
+	"os/exec"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -57,6 +59,16 @@ func (n *droppingNetwork) forward(to, from net.Conn) {
 // and the watch prints the change that it has missed. The jobs are processes, so the test needs real time.
 func TestCommandsOutliveASilentMember(t *testing.T) {
 	t.Parallel()
+	// These commands make their process adopt all orphans, including the orphans of other tests.
+	if os.Getenv("TEST_IN_OWN_PROCESS") == "" {
+		test := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.timeout=10m", "-test.run=^"+t.Name()+"$")
+		test.Env = append(os.Environ(), "TEST_IN_OWN_PROCESS=1")
+		output, err := test.CombinedOutput()
+		if err != nil || !strings.Contains(string(output), "--- PASS: "+t.Name()) {
+			t.Fatalf("%v:\n%s", err, output)
+		}
+		return
+	}
 	const sessionTimeout = 10 * time.Second // the default
 	e := newSteadyEnsemble(t)
 	leader, follower := e.leader(), e.servers[0]
