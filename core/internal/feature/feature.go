@@ -13,7 +13,7 @@ const (
 	First = 1
 	// Newest is the newest level that this release supports. A release that adds a kind of record, or changes the format of
 	// snapshots, needs a new one.
-	Newest = 6
+	Newest = 7
 )
 
 // Feature is a behaviour that all members of a cluster must share. Its value is the level that introduced it.
@@ -69,7 +69,7 @@ const (
 	Holdings             Feature = 5 // sessions and leases belong to a user, and end with its login or its account
 )
 
-// The features of level 6.
+// The features of level 6, which release 0.6.0 introduced.
 const (
 	LockClaims Feature = 6 // etcd's frontend, which has its own copy of this number, claims the key of a lock in the root
 
@@ -90,6 +90,11 @@ const (
 	SpaceBounds Feature = 6 // a space owns its root, and its roles and nodes take nothing from other accounts and their leases
 
 	LoginStreams Feature = 6 // every login can get a NATS stream on demand, and a stream can pass to tokens that may read more
+)
+
+// The features of level 7.
+const (
+	ServiceAccounts Feature = 7 // an account can belong to a space, whose owners manage it
 )
 
 // Has reports whether a cluster at this level uses a feature.
