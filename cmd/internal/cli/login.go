@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -21,16 +22,32 @@ func (c *Connection) AccountLogin() (user, secret string, err error) {
 	case c.user != "" && c.token != "":
 		return "", "", UsageError(errors.New("--user and --token are two logins: give only one"))
 	case c.token != "":
-		secret, err = readToken(c.token)
+		secret, err = readToken(c.renewed("token", c.token))
 		return "", secret, err
 	case c.usable("user", c.user) == "":
 		return "", "", nil
 	}
-	user, secret, err = ReadLogin("--user", c.user)
+	user, secret, err = ReadLogin("--user", c.renewed("user", c.user))
 	if err == nil && (user == "" || secret == "") {
 		err = UsageError(errors.New("--user takes USER:PASSWORD or @FILE, and --token takes a token"))
 	}
 	return user, secret, err
+}
+
+// renewed returns the value of a flag with a login. If the value is from the profile, it reads the profile again.
+func (c *Connection) renewed(flag, value string) string {
+	if first, _ := c.profile.Value(flag); c.sources[flag] != fromProfile || value != first {
+		return value
+	}
+	now, _ := c.profile.Reread().Value(flag)
+	return cmp.Or(now, value)
+}
+
+// hasRenewableLogin reports whether a login comes from a file, in which the user can replace it.
+func (c *Connection) hasRenewableLogin() bool {
+	isFile := func(value string) bool { return strings.HasPrefix(value, "@") }
+	return c.sources["token"] == fromProfile || c.sources["user"] == fromProfile ||
+		slices.ContainsFunc([]string{c.token, c.user, c.auth, c.sasl}, isFile)
 }
 
 // passwordLogin returns the login for a port that takes a password or a token: that of --user or --token, or else of --auth,

@@ -16,6 +16,7 @@ import (
 	"io"
 	"io/fs"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -111,6 +112,19 @@ func read(file string) (Profile, error) {
 		}
 	}
 	return p, nil
+}
+
+// Reread returns the values that the profile's file has now. It returns p if the file cannot be read again, or names other
+// servers, whose logins must not reach the servers of p.
+func (p Profile) Reread() Profile {
+	if file, err := os.Stat(p.File); err != nil || !file.Mode().IsRegular() {
+		return p
+	}
+	now, err := read(p.File)
+	if err != nil || now.Values["server"] != p.Values["server"] {
+		return p
+	}
+	return now
 }
 
 // Value returns the value of a key. It resolves a relative file name against the folder of the profile.

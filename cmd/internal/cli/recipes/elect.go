@@ -75,7 +75,7 @@ func runAsLeader(ctx context.Context, h *holder, election recipes.Election, comm
 	campaigning, finish := context.WithCancel(ctx)
 	defer finish()
 	var result error // of the last run of the command
-	err := runSessions(campaigning, h.env, h.sessionTimeout, func(session context.Context, c *client.Client) error {
+	err := runSessions(campaigning, cli.Sessions{Env: h.env, Timeout: h.sessionTimeout}, func(session context.Context, c *client.Client) error {
 		election.Client = c
 		for {
 			hold, err := election.Campaign(session)

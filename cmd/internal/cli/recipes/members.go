@@ -81,7 +81,8 @@ func listMembers(ctx context.Context, c *client.Client, path string) ([]recipes.
 
 func followMembers(ctx context.Context, env *cli.Env, path string) error {
 	known := map[string]recipes.Member{} // outlives each session
-	return runSessions(ctx, env, defaultSession, func(ctx context.Context, c *client.Client) error {
+	sessions := cli.Sessions{Env: env, AwaitLogin: true, ReportOutages: true}
+	return runSessions(ctx, sessions, func(ctx context.Context, c *client.Client) error {
 		for members, err := range (&recipes.Group{Client: c, Path: path}).Follow(ctx) {
 			if err != nil {
 				return err

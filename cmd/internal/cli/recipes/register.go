@@ -92,7 +92,7 @@ func register(ctx context.Context, env *cli.Env, r *registration, command []stri
 	registered, unregister := context.WithCancel(ctx)
 	defer unregister()
 	var ended chan error // receives the result of the command; nil until it has started
-	err := runSessions(registered, env, defaultSession, func(ctx context.Context, c *client.Client) error {
+	err := runSessions(registered, cli.Sessions{Env: env, AwaitLogin: true}, func(ctx context.Context, c *client.Client) error {
 		if ended == nil && len(command) > 0 {
 			ended = make(chan error, 1)
 			go func() {

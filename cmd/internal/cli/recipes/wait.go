@@ -38,7 +38,7 @@ func waitCommand(env *cli.Env) *cobra.Command {
 				ctx, cancel = context.WithTimeout(ctx, limit)
 				defer cancel()
 			}
-			err := runSessions(ctx, env, defaultSession, func(ctx context.Context, c *client.Client) error {
+			err := runSessions(ctx, cli.Sessions{Env: env}, func(ctx context.Context, c *client.Client) error {
 				return waitForNode(ctx, c, args[0], !deleted, wanted)
 			})
 			if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
