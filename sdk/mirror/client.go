@@ -16,6 +16,8 @@ func Client(config client.Config) Source {
 			return err
 		}
 		defer c.Close()
+		_, _, _ = c.Exists(ctx, "/") // for the zxid, which a refusal has too; the cache reports a session that has ended
+		first := Update{Fresh: true, session: c, zxid: c.LastZxid()}
 		cache, err := c.Cache(root)
 		if err != nil {
 			return err
@@ -23,7 +25,7 @@ func Client(config client.Config) Source {
 		defer cache.Close()
 		select {
 		case <-cache.Ready():
-			return sendCache(ctx, cache, send)
+			return sendCache(ctx, cache, first, send)
 		case <-cache.Done():
 			return cache.Err()
 		case <-ctx.Done():
@@ -32,13 +34,13 @@ func Client(config client.Config) Source {
 	}
 }
 
-// sendCache sends the nodes of a cache, and then its changes.
-func sendCache(ctx context.Context, cache *client.Cache, send func(Update) error) error {
+// sendCache sends the nodes of a cache in the given update, and then its changes.
+func sendCache(ctx context.Context, cache *client.Cache, update Update, send func(Update) error) error {
 	nodes, changes := cache.SnapshotAndChanges()
 	defer changes.Close()
-	update := Update{Fresh: true}
 	for _, node := range nodes {
 		update.Changes = append(update.Changes, changeOf(sdk.Created, &node))
+		update.zxid = max(update.zxid, node.Stat.Czxid)
 	}
 	for {
 		err := send(update)
@@ -49,13 +51,14 @@ func sendCache(ctx context.Context, cache *client.Cache, send func(Update) error
 		if err != nil {
 			return err
 		}
-		update = Update{Changes: make([]sdk.Change, len(batch))}
+		update.Fresh, update.Changes = false, make([]sdk.Change, len(batch))
 		for i, c := range batch {
 			switch {
 			case c.After == nil:
 				update.Changes[i] = sdk.Change{Kind: sdk.Deleted, Path: c.Path()}
 			case c.Before == nil:
 				update.Changes[i] = changeOf(sdk.Created, c.After)
+				update.zxid = max(update.zxid, c.After.Stat.Czxid)
 			default:
 				update.Changes[i] = changeOf(sdk.Changed, c.After)
 			}

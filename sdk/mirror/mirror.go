@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
 )
 
 // Update is one step of a copy.
@@ -29,6 +30,9 @@ type Update struct {
 	// Nodes has the data of the whole copy after the changes, by path. Do not change it. The next update changes it, so
 	// give other goroutines a clone.
 	Nodes map[string][]byte
+
+	session *client.Client // of the source Client; otherwise nil
+	zxid    int64          // the copy is at least as new as this zxid, and has had no node that was created later
 }
 
 // A Source sends a fresh update with the subtree at root, and then its changes. It returns when it cannot continue without

@@ -84,10 +84,13 @@ func (s *story) do(op sdk.Op) {
 func (s *story) put(path, text string) { s.do(sdk.Op{Kind: sdk.OpPut, Path: path, Data: []byte(text)}) }
 func (s *story) remove(path string)    { s.do(sdk.Op{Kind: sdk.OpDeleteTree, Path: path}) }
 
+// settle waits until all is quiet.
+func (s *story) settle() { time.Sleep(time.Minute) }
+
 // expect waits until all is quiet, and checks the copy and the number of its fresh starts.
 func (s *story) expect(starts int, want string) {
 	s.Helper()
-	time.Sleep(time.Minute)
+	s.settle()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var nodes []string
