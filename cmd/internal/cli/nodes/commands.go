@@ -10,7 +10,7 @@ import (
 func Commands(env *cli.Env) []*cobra.Command {
 	return append(checkPaths(
 		createCommand(env), getCommand(env), setCommand(env), deleteCommand(env), lsCommand(env), statCommand(env),
-		getACLCommand(env), setACLCommand(env), editCommand(env), exportCommand(env), importCommand(env), watchCommand(env),
+		getACLCommand(env), setACLCommand(env), editCommand(env), exportCommand(env), importCommand(env), withInto(env, watchCommand(env)),
 		historyCommand(env), diffCommand(env), rollbackCommand(env), deleteAllCommand(env), multiCommand(env),
 	), append(zkCliCommands(), syncCommand(env))...) // sync covers the whole tree, whatever its path
 }

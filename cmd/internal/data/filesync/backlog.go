@@ -1,0 +1,52 @@
+package filesync
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Update has the parts of a mirror.Update that this package uses.
+type Update struct {
+	Fresh   bool
+	Changes []sdk.Change
+	Hidden  func(ctx context.Context, path string) (bool, error) // must work in any goroutine
+}
+
+// backlog merges whole updates. It keeps only the last change of each node.
+type backlog struct {
+	added chan struct{} // has capacity 1, and receives a value after add
+
+	mu      sync.Mutex // guards the fields below
+	fresh   bool
+	hidden  func(context.Context, string) (bool, error)
+	changes map[string]sdk.Change
+}
+
+func (b *backlog) add(u Update) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if u.Fresh || b.changes == nil {
+		b.fresh, b.changes = u.Fresh, map[string]sdk.Change{}
+	}
+	b.hidden = u.Hidden
+	for _, c := range u.Changes {
+		b.changes[c.Path] = c
+	}
+	select {
+	case b.added <- struct{}{}:
+	default:
+	}
+}
+
+// take empties the backlog. The changes are in no particular order.
+func (b *backlog) take() Update {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	u := Update{b.fresh, slices.Collect(maps.Values(b.changes)), b.hidden}
+	b.changes, b.fresh = nil, false
+	return u
+}

@@ -1,0 +1,148 @@
+package filesync
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"text/template"
+	"time"
+)
+
+const (
+	firstPause, longestPause = time.Second, 30 * time.Second // the pause after a failure doubles between these
+	checkInterval            = time.Minute                   // how often Run compares all files, to undo local changes
+)
+
+// Sync copies a subtree to local files.
+type Sync struct {
+	Root     string                      // path of the subtree
+	Into     string                      // the directory, or the file if there is a template
+	Template *template.Template          // optional
+	Command  func(context.Context) error // optional; runs after the files have changed
+
+	// Follow calls use with each update of the subtree, like mirror.Keep, and returns the error of use.
+	Follow func(ctx context.Context, use func(Update) error) error
+
+	Warn    func(message string)
+	Written func(Report) // called after the first write, after each change, and after a recovery
+}
+
+// Report counts the files and directories that a write has changed.
+type Report struct {
+	Written int `json:"written"`
+	Removed int `json:"removed"`
+}
+
+// Once writes the files one time, and runs the command if it is due. It returns nil only if all of that succeeded.
+func (s *Sync) Once(ctx context.Context) error {
+	w, err := newWriter(s)
+	if err != nil {
+		return err
+	}
+	defer w.close()
+	var report Report
+	var failed error
+	received := false
+	err = s.Follow(ctx, func(u Update) error { // u.Hidden needs the session
+		received = true
+		w.apply(u)
+		report, failed = w.write(ctx)
+		return errors.New("one update is enough")
+	})
+	if !received || failed != nil {
+		return cmp.Or(failed, err)
+	}
+	s.Written(report)
+	if err := w.runCommand(ctx); err != nil {
+		return err
+	}
+	if w.skipped > 0 {
+		return fmt.Errorf("%s is incomplete: skipped %d of the nodes", s.Into, w.skipped)
+	}
+	return nil
+}
+
+// Run keeps the files up to date until Follow returns, which it must do when ctx ends. Run retries after failures.
+func (s *Sync) Run(ctx context.Context) error {
+	w, err := newWriter(s)
+	if err != nil {
+		return err
+	}
+	defer w.close()
+	var following sync.WaitGroup
+	defer following.Wait()
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	b := backlog{added: make(chan struct{}, 1)}
+	following.Go(func() { stop(s.Follow(ctx, func(u Update) error { b.add(u); return nil })) })
+
+	l := loop{writer: w}
+	for check := time.Tick(checkInterval); ; {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-b.added:
+		case <-check:
+			w.checkAll = true
+		case <-l.writeRetry.timer:
+		case <-l.commandRetry.timer:
+			l.commandRetry.timer = nil
+		}
+		w.apply(b.take())
+		if w.tree != nil && ctx.Err() == nil {
+			l.tryWrite(ctx)
+			l.tryCommand(ctx)
+		}
+	}
+}
+
+// loop reports the results of a writer, and schedules retries.
+type loop struct {
+	*writer
+	writeRetry, commandRetry backoff
+	current                  bool   // the last write succeeded
+	failure                  string // the error of the last write, which is reported only once
+}
+
+func (l *loop) tryWrite(ctx context.Context) {
+	report, err := l.write(ctx)
+	if err != nil {
+		if err.Error() != l.failure && ctx.Err() == nil {
+			l.Warn(fmt.Sprintf("%v; retrying", err))
+		}
+		l.current, l.failure = false, err.Error()
+		l.writeRetry.fail()
+		return
+	}
+	changed := report != Report{}
+	if changed || !l.current {
+		l.Written(report)
+	}
+	if changed {
+		l.commandRetry = backoff{} // the new files may be the fix
+	}
+	l.current, l.failure, l.writeRetry = true, "", backoff{}
+}
+
+func (l *loop) tryCommand(ctx context.Context) {
+	if l.commandRetry.timer != nil {
+		return
+	}
+	if err := l.runCommand(ctx); err != nil && ctx.Err() == nil {
+		l.commandRetry.fail()
+		l.Warn(fmt.Sprintf("%v; running the command again in %v", err, l.commandRetry.pause))
+	}
+}
+
+// backoff schedules the next attempt. The zero value schedules nothing.
+type backoff struct {
+	pause time.Duration
+	timer <-chan time.Time
+}
+
+func (b *backoff) fail() {
+	b.pause = min(max(2*b.pause, firstPause), longestPause)
+	b.timer = time.After(b.pause)
+}

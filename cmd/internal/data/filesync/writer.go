@@ -1,0 +1,157 @@
+package filesync
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+)
+
+// writer turns the changes of a tree into changes of a directory.
+type writer struct {
+	*Sync
+	dir      *directory
+	hidden   func(context.Context, string) (bool, error)
+	tree     *tree             // nil before the first update
+	touched  map[string]bool   // names to compare in the next write
+	checkAll bool              // the next write compares all names
+	warned   map[string]string // the last warning about each name
+	skipped  int               // nodes that the last write left out
+}
+
+func newWriter(s *Sync) (*writer, error) {
+	w := &writer{Sync: s, touched: map[string]bool{}, warned: map[string]string{}}
+	if err := w.open(); err != nil {
+		return nil, fmt.Errorf("cannot write %s: %w", s.Into, err)
+	}
+	return w, nil
+}
+
+// open opens the directory, unless it is open and still in its place.
+func (w *writer) open() error {
+	if w.dir != nil && !w.dir.replaced() {
+		return nil
+	}
+	name, state := w.Into, statePrefix
+	if w.Template != nil {
+		_, file := filepath.Split(name)
+		if info, err := os.Stat(name); file == "" || err == nil && !info.Mode().IsRegular() {
+			return errors.New("with --template, --into must name a regular file")
+		}
+		name, state = filepath.Dir(name), statePrefix+"-"+file+".state"
+	}
+	dir, err := openDirectory(name, state)
+	if err != nil {
+		return err
+	}
+	if w.dir != nil {
+		dir.journal.Due = dir.journal.Due || w.dir.journal.Due
+		w.close()
+	}
+	w.dir, w.checkAll = dir, true
+	return nil
+}
+
+func (w *writer) close() { w.dir.close() }
+
+func (w *writer) apply(u Update) {
+	w.hidden = u.Hidden
+	if u.Fresh {
+		w.tree, w.checkAll = newTree(w.Root), true
+	}
+	for _, c := range u.Changes {
+		w.tree.apply(c, w.touched)
+	}
+}
+
+// write brings the files up to date. After a failure, the next call compares all files.
+func (w *writer) write(ctx context.Context) (report Report, err error) {
+	defer func() {
+		w.touched, w.checkAll = map[string]bool{}, err != nil
+		if err != nil {
+			err = fmt.Errorf("cannot update %s: %w", w.Into, err)
+		}
+	}()
+	if err := w.checkRoot(ctx); err != nil {
+		return report, err
+	}
+	if err := w.open(); err != nil {
+		return report, err
+	}
+	if w.Template != nil {
+		return w.writeTemplate(ctx)
+	}
+	wanted := w.entries()
+	if err := w.keepHidden(ctx, wanted); err != nil {
+		return report, err
+	}
+	return w.dir.write(wanted, w.Command != nil)
+}
+
+func (w *writer) writeTemplate(ctx context.Context) (Report, error) {
+	name := filepath.Base(w.Into)
+	if err := w.trackSources(ctx, name); err != nil {
+		return Report{}, err
+	}
+	data, err := render(w.Template, w.tree)
+	if err != nil {
+		return Report{}, err
+	}
+	return w.dir.write(map[string]entry{name: {kindFile, data}}, w.Command != nil)
+}
+
+// entries returns the wanted entries for the names that may differ, and warns about data that reaches no file.
+func (w *writer) entries() map[string]entry {
+	if w.checkAll {
+		w.tree.addNames(".", w.touched)
+		for name := range w.dir.journal.Owned {
+			for ; name != "."; name = path.Dir(name) {
+				w.touched[name] = true
+			}
+		}
+	}
+	wanted := map[string]entry{}
+	w.skipped = 0
+	for _, name := range slices.Sorted(maps.Keys(w.touched)) {
+		e, err := w.tree.entry(name)
+		switch {
+		case err != nil:
+			w.skipped++
+			w.warnOnce(name, "is skipped: "+err.Error())
+		case e.kind == kindDirectory && len(w.tree.data[name]) > 0:
+			w.warnOnce(name, "has children, so it becomes a directory and its own data is not written")
+		case e.kind != kindAbsent:
+			delete(w.warned, name)
+		}
+		if name != "." {
+			wanted[name] = e
+		}
+	}
+	return wanted
+}
+
+func (w *writer) warnOnce(name, message string) {
+	if w.warned[name] != message {
+		w.warned[name] = message
+		w.Warn(path.Join(w.Root, name) + " " + message)
+	}
+}
+
+// runCommand runs the command if it is due and the files are complete.
+func (w *writer) runCommand(ctx context.Context) error {
+	if w.Command == nil || !w.dir.journal.Due || !w.dir.complete {
+		return nil
+	}
+	if err := w.Command(ctx); err != nil {
+		return err
+	}
+	if err := w.dir.journal.add(record{}); err != nil {
+		w.dir.journal.Due = false
+		w.Warn(fmt.Sprintf("the command may run again after a restart: %v", err))
+	}
+	return nil
+}
