@@ -83,7 +83,8 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 		} else {
 			caller = s.Accounts.Caller(by.Identities)
 			refusal = s.Accounts.Authorize(by.Identities, &caller, request)
-			refusal = cmp.Or(refusal, checkAddStream(e.cfg, s.Accounts, request),
+			refusal = cmp.Or(refusal, accounts.CheckServiceLevel(s.Level, request), e.checkServiceName(request),
+				checkAddStream(e.cfg, s.Accounts, by.Identities, request),
 				accounts.CheckGivingWay(s.Accounts, by.Identities, request, time.Now().UnixMilli(), givesStreamsToAll(e.cfg, s.Accounts)),
 				checkStreamMemory(accounts.StreamsAfter(s.Accounts, &caller, request), streamsOfUser(e.cfg, s.Accounts, memory), memory))
 		}
@@ -116,13 +117,22 @@ func (e *accountEditor) admit(ctx context.Context, caller *access.Caller, reques
 	}
 	account := string(request.Keys) // for its clients without a login
 	if len(caller.Accounts) > 0 {
-		account = caller.Accounts[0]
+		account = store.Get(e.store, func(s *fsm.State) string { return accounts.UserOfAccount(s.Accounts, caller.Accounts[0]) })
 	}
 	if caller.Token != nil { // the thief of a token must not keep its user from revoking it
 		account += "/tokens"
 	}
 	if err := e.pace.wait(ctx, account); err != nil {
 		return &access.Error{Code: sdk.CodeOperationTimeout, Message: "the user makes too many changes at once: " + err.Error()}
+	}
+	return nil
+}
+
+// checkServiceName refuses a service account the name of a user of the configuration, whom the account would hide.
+func (e *accountEditor) checkServiceName(request *access.Request) *access.Error {
+	name := request.Name
+	if request.Service && (e.cfg.hasFileUser(name) || e.cfg.isSuper(sdk.Identity{Scheme: sdk.SchemeSASL, ID: name})) {
+		return &access.Error{Code: sdk.CodeNodeExists, Message: "the server's configuration has a user " + name + ": choose another name"}
 	}
 	return nil
 }

@@ -87,9 +87,9 @@ func (c *claims) credentials(id int64, who []sdk.Identity) (earlier, next string
 
 func (c *claims) check(id int64, who []sdk.Identity) error {
 	earlier, next, takes := c.credentials(id, who)
-	user := accounts.AccountOf(next)
+	user := accounts.UserOfCredential(next)
 	held := c.connections.state.Holdings.Of(user).Sessions + c.arriving[user]
-	if c.limit == 0 || held < c.limit || !takes || user == accounts.AccountOf(earlier) || sdk.IsSuper(who) {
+	if c.limit == 0 || held < c.limit || !takes || user == accounts.UserOfCredential(earlier) || sdk.IsSuper(who) {
 		return nil
 	}
 	return c.overLimit(user)
@@ -106,8 +106,8 @@ func (c *claims) note(id int64, who []sdk.Identity, limit int64) {
 	}
 	_, credential, takes := c.credentials(id, who)
 	last, _ := state.Holdings.LoginOf(id)
-	user := accounts.AccountOf(credential)
-	next := claim{credential: credential, epoch: registration.Epoch, adds: user != "" && user != accounts.AccountOf(last.Credential)}
+	user := accounts.UserOfCredential(credential)
+	next := claim{credential: credential, epoch: registration.Epoch, adds: user != "" && user != accounts.UserOfCredential(last.Credential)}
 	if next.adds && !sdk.IsSuper(who) && state.Level.Has(feature.UserLimits) {
 		next.limit = limit
 	}
@@ -131,7 +131,7 @@ func (c *claims) uncount(id int64) {
 	}
 	pending.adds = false
 	c.pending[id] = pending
-	user := accounts.AccountOf(pending.credential)
+	user := accounts.UserOfCredential(pending.credential)
 	c.arriving[user]--
 	if c.arriving[user] == 0 {
 		delete(c.arriving, user)
@@ -148,7 +148,7 @@ func (c *claims) applied(id int64) {
 	state := c.connections.state
 	last, _ := state.Holdings.LoginOf(id)
 	if served := c.connections.served[id]; served != nil && accounts.IsSurplus(last.Credential) {
-		served.End(fmt.Errorf("%w: %w", sdk.ErrSessionClosed, c.overLimit(accounts.AccountOf(last.Credential))))
+		served.End(fmt.Errorf("%w: %w", sdk.ErrSessionClosed, c.overLimit(accounts.UserOfCredential(last.Credential))))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

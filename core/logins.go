@@ -166,9 +166,10 @@ func (l *logins) applied(state *fsm.State, outcome *accounts.Outcome, hidden []s
 	if outcome.Logins || len(hidden) > 0 {
 		l.disconnect(state, spared, hidden)
 	}
-	if outcome.Removed != "" { // its clients could otherwise return without a login, and keep their locks
+	if len(outcome.Removed) > 0 { // its clients could otherwise return without a login, and keep their locks
 		l.endSessions(l.connections.sessionsOf(func(id int64, who []sdk.Identity) bool {
-			return id != spared && state.Accounts.LostAccount(who, outcome.Removed)
+			lost := func(account string) bool { return state.Accounts.LostAccount(who, account) }
+			return id != spared && slices.ContainsFunc(outcome.Removed, lost)
 		}))
 	}
 }

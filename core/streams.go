@@ -45,7 +45,7 @@ func (n *Node) StreamOf(ctx context.Context, who []sdk.Identity, add bool) (foun
 			return
 		}
 		found = accounts.StreamOf(s.Accounts, reader.who)
-		if givesStreamsToAll(n.accounts.cfg, s.Accounts) && accounts.CanAddStream(s.Accounts, reader.who) {
+		if givesStreamTo(n.accounts.cfg, s.Accounts, reader.who) && accounts.CanAddStream(s.Accounts, reader.who) {
 			found.OnDemand, adding.Do = true, access.AddStream
 		}
 	})
@@ -63,10 +63,15 @@ func givesStreamsToAll(cfg *Config, t *accounts.Table) bool {
 	return cfg.AccountStreams == "true" || cfg.AccountStreams == "auto" && t.FirstLevel.Has(feature.LoginStreams)
 }
 
+// givesStreamTo reports whether a client gets a stream on demand. A service account never uses the shared stream.
+func givesStreamTo(cfg *Config, t *accounts.Table, who []sdk.Identity) bool {
+	return givesStreamsToAll(cfg, t) || accounts.IsService(who)
+}
+
 // checkAddStream refuses access.AddStream where accounts use the shared stream. A token that may only read could otherwise
 // take its account's other programs away from their consumers.
-func checkAddStream(cfg *Config, t *accounts.Table, request *access.Request) *access.Error {
-	if request.Do != access.AddStream || givesStreamsToAll(cfg, t) {
+func checkAddStream(cfg *Config, t *accounts.Table, who []sdk.Identity, request *access.Request) *access.Error {
+	if request.Do != access.AddStream || givesStreamTo(cfg, t, who) {
 		return nil
 	}
 	return &access.Error{Code: sdk.CodeBadArguments, Message: "add-stream needs nats.account_streams: use 'grove stream set'"}
@@ -117,10 +122,12 @@ func streamUses(n *Node) (uses []usage.Use) {
 	if limit > 0 {
 		free = min(free, limit/limitPerStream)
 	}
-	for _, s := range store.Get(n.store, func(s *fsm.State) sdk.Streams { return accounts.AllStreams(s.Accounts, s.Zxid) }).List {
-		held[s.Account]++
-		free = max(0, free-1)
-	}
+	n.store.View(func(s *fsm.State) {
+		for _, stream := range accounts.AllStreams(s.Accounts, s.Zxid).List {
+			held[accounts.UserOfAccount(s.Accounts, stream.Account)]++
+			free = max(0, free-1)
+		}
+	})
 	for user, own := range held {
 		uses = append(uses, usage.Use{Resource: usage.NATSStreams, User: user, Amount: own, Limit: min(int64(ofUser), own+free)})
 	}

@@ -56,6 +56,9 @@ func accountUses(n *Node) (uses []usage.Use) {
 	add(usage.TokenBytes, all.TokenBytes)
 	add(usage.Accounts, all.Accounts)
 	add(usage.Roles, all.Roles)
+	for _, s := range all.SpaceAccounts {
+		uses = append(uses, usage.Use{Resource: usage.Accounts, Space: s.Owner, Amount: int64(s.Count), Limit: int64(s.Limit)})
+	}
 	for _, s := range all.SpaceRoles {
 		uses = append(uses, usage.Use{Resource: usage.Roles, Space: s.Owner, Amount: int64(s.Count), Limit: int64(s.Limit)})
 	}

@@ -3,6 +3,7 @@ package http
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/grove-coordination/grove/adapters/http/internal/places"
 	"github.com/grove-coordination/grove/sdk"
@@ -39,7 +40,8 @@ type userKeys struct {
 
 // newUser is the body of a request that adds a user.
 type newUser struct {
-	Name string `json:"name"`
+	Name    string `json:"name"`
+	Service bool   `json:"service"`
 	userKeys
 }
 
@@ -54,7 +56,7 @@ type userChange struct {
 }
 
 func (h users) addUser(c *call, body *newUser) (any, error) {
-	return asCreated(h.write(c, access.Request{Do: access.AddAccount, Name: body.Name}, &body.userKeys))
+	return asCreated(h.write(c, access.Request{Do: access.AddAccount, Name: body.Name, Service: body.Service}, &body.userKeys))
 }
 
 // changeUser changes the account that the parameter name selects, or else the caller's.
@@ -101,7 +103,9 @@ func (h users) hash(c *call, request *access.Request, keys *userKeys) (*access.P
 	if request.Do == access.ChangeAccount && len(me.Accounts) == 1 {
 		name = cmp.Or(name, me.Accounts[0])
 	}
-	if own := request.Do == access.ChangeAccount && me.Token == nil && slices.Contains(me.Accounts, name); !own && !me.Admin {
+	own := request.Do == access.ChangeAccount && me.Token == nil && slices.Contains(me.Accounts, name)
+	inOwnSpace := slices.ContainsFunc(me.Owns, func(space string) bool { return strings.HasPrefix(name, space+".") })
+	if !own && !inOwnSpace && !me.Admin {
 		return &access.Password{}, nil
 	}
 	release, err := h.hashing.Take(c.ctx, c.login.owner(), c.login)

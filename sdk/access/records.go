@@ -16,6 +16,9 @@ type Account struct {
 	Identities []sdk.Identity `json:"identities,omitempty"` // subjects of certificates, Kerberos names and addresses that log in to it
 	Passwords  []PasswordInfo `json:"passwords,omitempty"`  // the current one comes first
 	Created    int64          `json:"created,omitempty"`
+
+	// Space is set for a service account. The owners of that space manage the account, which has only roles of the space.
+	Space string `json:"space,omitempty"`
 }
 
 // CheckName returns an error for a text that cannot be the name of an account.

@@ -16,7 +16,7 @@ type Action string
 
 // The actions. Each comment names the fields of Request that the action takes besides Name.
 const (
-	AddAccount    Action = "add-account"    // Password, Roles, Identities, First
+	AddAccount    Action = "add-account"    // Password, Roles, Identities, First, Service
 	ChangeAccount Action = "change-account" // Password, KeepOld, DropOld, NoPassword, Roles, Identities and their removal
 	RemoveAccount Action = "remove-account"
 
@@ -74,6 +74,8 @@ type Request struct {
 	Identities       []sdk.Identity `json:"identities,omitempty"` // to add, of the schemes x509, sasl and ip
 	RemoveIdentities []sdk.Identity `json:"remove_identities,omitempty"`
 	First            bool           `json:"first,omitempty"` // fail with CodeNodeExists if the cluster has ever had an account
+
+	Service bool `json:"service,omitempty"` // the new account SPACE.NAME is a service account; see Account.Space
 
 	Grants       []Grant `json:"grants,omitempty"` // each replaces the role's grant on its path; one without permissions removes it
 	Rights       []Right `json:"rights,omitempty"` // to add

@@ -11,9 +11,12 @@ import (
 // etcdClients is the SASL name that etcd's port may give to all of its clients, so it names no user.
 const etcdClients = "etcd-frontend"
 
+// serviceSuffix ends the credentials of a service account.
+const serviceSuffix = ".service"
+
 // UserOf returns the user against whose limits a client counts. That is the first of these that the client has:
 //
-//   - the account of its last login, or PROVIDER:USER
+//   - the account of its last login, or PROVIDER:USER; for all service accounts of a space, SPACE.*
 //   - sasl:NAME, for a user of Kerberos or of the server's configuration
 //   - x509:SUBJECT, for a certificate
 //
@@ -46,6 +49,10 @@ func accountOf(who []sdk.Identity) string {
 			continue
 		}
 		if slash := strings.LastIndexByte(id.ID, '/'); slash > 0 {
+			if strings.HasSuffix(id.ID, serviceSuffix) {
+				space, _, _ := strings.Cut(id.ID, ".")
+				return space + ".*"
+			}
 			return id.ID[:slash]
 		}
 	}

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/admin"
@@ -70,12 +71,21 @@ func isAdminsCertificate(who []sdk.Identity, node *core.Node) bool {
 	return slices.Equal(who, []sdk.Identity{{Scheme: "x509", ID: "CN=admin"}}) && node.IsAdministrator("admin")
 }
 
+// isMonitor reports whether auth.monitors names a client. The name of a service account does not count, because the owner
+// of a space has chosen it.
+func isMonitor(monitors, who []sdk.Identity) bool {
+	user := access.UserOf(who)
+	return slices.ContainsFunc(monitors, func(id sdk.Identity) bool {
+		ofService := id.Scheme == sdk.SchemeSASL && id.ID != user && strings.HasSuffix(user, ".*")
+		return id == sdk.Anyone || slices.Contains(who, id) && !ofService
+	})
+}
+
 // adminTeams shows the names of all teams to superusers and monitors, and to every client of a cluster without spaces.
 func adminTeams(monitors []sdk.Identity, examiner *health.Examiner, opts frontendOptions) *admin.Teams {
 	return &admin.Teams{
 		SeesNames: func(who []sdk.Identity) bool {
-			isMonitor := slices.ContainsFunc(monitors, func(id sdk.Identity) bool { return id == sdk.Anyone || slices.Contains(who, id) })
-			return isMonitor || sdk.IsSuper(who) || isAdminsCertificate(who, opts.node) || opts.node.AccountCounts().Spaces == 0
+			return isMonitor(monitors, who) || sdk.IsSuper(who) || isAdminsCertificate(who, opts.node) || opts.node.AccountCounts().Spaces == 0
 		},
 		Certificate: func(rawSubject []byte) []sdk.Identity {
 			return opts.node.Identities([]sdk.Identity{{Scheme: "x509", ID: zookeeper.Subject(rawSubject)}})

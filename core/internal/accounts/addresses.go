@@ -127,7 +127,7 @@ func (e *edit) endWiderLogins(a, old *account) {
 		}
 		owner := *e.accounts[AccountOf(wider.Credential)]
 		owner.Links = slices.Clone(owner.Links)
-		owner.Links[slices.Index(owner.Links, wider)].Credential = e.newCredential(owner.Name, addressKind, i)
+		owner.Links[slices.Index(owner.Links, wider)].Credential = e.newCredential(&owner, addressKind, i)
 		e.Table.putAccount(&owner)
 	}
 }

@@ -21,6 +21,10 @@ func (t *Table) Authorize(who []sdk.Identity, c *access.Caller, r *access.Reques
 		return nil
 	case slices.ContainsFunc(c.Accounts, IsOfKeys) && r.Do != access.RevokeToken && (r.Do != access.AddToken || !r.Bound):
 		return refused("a user of etcd's keys is managed with etcd's clients, or by the role admin")
+	case t.isOwnersRequest(c, r):
+		return authorizeService(who, c, r)
+	case r.Do == access.AddAccount && len(c.Owns) > 0:
+		return refused("%s; an owner adds a service account with 'grove user add %s.NAME --service'", needsAdmin(c, string(r.Do)), c.Owns[0])
 	}
 	switch r.Do {
 	case access.ChangeAccount:

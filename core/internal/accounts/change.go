@@ -49,10 +49,11 @@ type Place struct {
 type Outcome struct {
 	Reply access.Reply
 
-	Logins         bool   // the identities of open connections may be out of date
-	OtherRights    bool   // the roles of a client that stays logged in may allow something else
-	Added, Removed string // the name of an account
-	NewSpace       string // the path of a space, whose node the caller creates if it is missing
+	Logins      bool     // the identities of open connections may be out of date
+	OtherRights bool     // the roles of a client that stays logged in may allow something else
+	Added       string   // the name of an account
+	Removed     []string // the names of accounts
+	NewSpace    string   // the path of a space, whose node the caller creates if it is missing
 
 	RemovedSpace *access.Space // the caller deletes its rules
 }
@@ -102,7 +103,7 @@ func (t *Table) Apply(at Place, who []sdk.Identity, encoded []byte) Outcome {
 }
 
 func (e *edit) request(r *access.Request) *access.Error {
-	if err := cmp.Or(e.Authorize(e.who, &e.caller, r), e.keepRoot(r)); err != nil {
+	if err := cmp.Or(CheckServiceLevel(e.at.Level, r), e.Authorize(e.who, &e.caller, r), e.keepRoot(r)); err != nil {
 		return err
 	}
 	if r.Keys != "" {

@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"unicode"
@@ -14,7 +15,9 @@ import (
 func (e *edit) putAccount(r *access.Request) (err *access.Error) {
 	adds, a := r.Do == access.AddAccount, account{Name: r.Name, Created: e.at.Time}
 	if adds && r.Keys != "" {
-		a.Links = []link{{identityOf(a.Name), e.newCredential(a.Name, "identity", 0)}} // for a certificate with that name
+		a.Links = []link{{identityOf(a.Name), e.newCredential(&a, "identity", 0)}} // for a certificate with that name
+	} else if adds && r.Service {
+		a.Space, err = spaceOfRole(r.Name), cmp.Or(e.checkNewAccount(r), e.checkNewService(r.Name))
 	} else if adds {
 		err = e.checkNewAccount(r)
 	} else {
@@ -27,7 +30,9 @@ func (e *edit) putAccount(r *access.Request) (err *access.Error) {
 	if old != nil {
 		a = *old
 	}
-	steps := []func(*account, *access.Request) *access.Error{checkConfined, e.setPasswords, e.setRoles, e.setLinks, checkNoAdminByAddress}
+	steps := []func(*account, *access.Request) *access.Error{
+		checkConfined, checkServiceRoles, e.setPasswords, e.setRoles, e.setLinks, checkNoAdminByAddress,
+	}
 	for _, step := range steps {
 		if err == nil {
 			err = step(&a, r)
@@ -91,7 +96,7 @@ func (e *edit) setPasswords(a *account, r *access.Request) *access.Error {
 	case r.NoPassword:
 		a.Passwords = nil
 	case r.Password != nil:
-		passwords := []Password{{Password: *r.Password, Credential: e.newCredential(a.Name, "password", 0), Created: e.at.Time}}
+		passwords := []Password{{Password: *r.Password, Credential: e.newCredential(a, "password", 0), Created: e.at.Time}}
 		if r.KeepOld > 0 {
 			passwords = append(passwords, a.Passwords[0])
 			passwords[1].Expires, passwords[1].lifetime = e.at.Time+r.KeepOld, e.at.lasting(r.KeepOld)
@@ -160,7 +165,7 @@ func (e *edit) setLinks(a *account, r *access.Request) *access.Error {
 		case len(a.Links) >= access.MaxAccountLinks:
 			return invalid("an account can have %d identities", access.MaxAccountLinks)
 		default:
-			a.Links = append(slices.Clip(a.Links), link{id, e.newCredential(a.Name, kind, i)})
+			a.Links = append(slices.Clip(a.Links), link{id, e.newCredential(a, kind, i)})
 		}
 	}
 	return nil
@@ -187,6 +192,12 @@ func (e *edit) removeAccount(name string) *access.Error {
 	if err := e.keepAnAdmin(e.accounts[name]); err != nil {
 		return err
 	}
+	e.deleteAccount(name)
+	return nil
+}
+
+// deleteAccount removes an account without any check.
+func (e *edit) deleteAccount(name string) {
 	if len(e.accounts[name].Streams) > 0 {
 		e.StreamsChanged = e.at.Zxid
 	}
@@ -194,18 +205,18 @@ func (e *edit) removeAccount(name string) *access.Error {
 	e.dropAccount(name)
 	e.noteUnlinked(links)
 	e.warnOfACLs(name, false)
-	e.Logins, e.Removed = true, name
-	return nil
+	e.Logins, e.Removed = true, append(e.Removed, name)
 }
 
 // shownTo returns what a client may see of an account. Of another user, the owner of a space sees the roles of that space.
+// The owner sees all of a service account.
 func (a *account) shownTo(c *access.Caller) access.Account {
-	if !c.Admin && !slices.Contains(c.Accounts, a.Name) {
+	if !c.Admin && !slices.Contains(c.Accounts, a.Name) && !slices.Contains(c.Owns, a.Space) {
 		return access.Account{Name: a.Name, Roles: slices.DeleteFunc(slices.Clone(a.Roles), func(role string) bool {
 			return !slices.Contains(c.Owns, spaceOfRole(role))
 		})}
 	}
-	shown := access.Account{Name: a.Name, Roles: slices.Clone(a.Roles), Created: a.Created}
+	shown := access.Account{Name: a.Name, Roles: slices.Clone(a.Roles), Created: a.Created, Space: a.Space}
 	for _, l := range a.Links {
 		shown.Identities = append(shown.Identities, l.Identity)
 	}

@@ -251,7 +251,7 @@ func (e *edit) isBuiltOn(s *access.Space) bool {
 		}
 	}
 	for _, a := range e.accounts {
-		if slices.Contains(a.Roles, owner) {
+		if slices.Contains(a.Roles, owner) || a.Space == s.Name {
 			return true
 		}
 	}

@@ -110,8 +110,8 @@ func (t *Table) spaceBelow(path string) (first *access.Space) {
 	return first
 }
 
-// removeSpace removes a space, its roles, and the grants that other roles have in it. Its nodes stay. With
-// opensKeys, all who may read its keys afterwards may also read their earlier revisions, as in etcd.
+// removeSpace removes a space, its roles and service accounts, and the grants that other roles have in it. Its nodes stay.
+// With opensKeys, all who may read its keys afterwards may also read their earlier revisions, as in etcd.
 func (e *edit) removeSpace(r *access.Request, opensKeys bool) *access.Error {
 	s := e.spaces.byName[r.Name]
 	if s == nil {
@@ -126,6 +126,7 @@ func (e *edit) removeSpace(r *access.Request, opensKeys bool) *access.Error {
 	if len(childrenWith(e.at.Nodes, rulesRoot, s.Name+SpaceMark)) > 0 && !r.Force {
 		return failed(sdk.CodeNotEmpty, "the space has rules: remove them, or force the removal, which deletes them")
 	}
+	e.removeServices(s.Name)
 	for _, name := range e.rolesOfSpace(s.Name) {
 		e.dropRole(name)
 	}

@@ -37,8 +37,9 @@ func (e *edit) storeNewStream(s stream) *access.Error {
 	switch err := e.checkLeftBehind(&s); {
 	case err != nil:
 		return err
-	case len(streamsOf(e.Table, s.Account)) >= access.MaxAccountStreams:
-		return invalid("%s has %d streams, which is the limit: remove one with 'grove stream remove'", s.Account, access.MaxAccountStreams)
+	case e.streamCount(s.Account) >= access.MaxAccountStreams:
+		return invalid("%s has %d streams, which is the limit: remove one with 'grove stream remove'",
+			UserOfAccount(e.Table, s.Account), access.MaxAccountStreams)
 	case len(e.streams) >= access.MaxStreams:
 		return invalid("the cluster has %d streams of accounts, which is the limit: remove one with 'grove stream remove'", access.MaxStreams)
 	}
@@ -49,8 +50,11 @@ func (e *edit) storeNewStream(s stream) *access.Error {
 	return e.storeStream(s)
 }
 
-// storeStream puts a stream into the table and into the reply, unless its paths are too long.
+// storeStream puts a stream into the table and into the reply, unless its paths are too long or not allowed.
 func (e *edit) storeStream(s stream) *access.Error {
+	if err := e.checkServiceStream(&s); err != nil {
+		return err
+	}
 	if pathBytes(streamsWith(e.Table, s)) > access.MaxStreamBytes {
 		return invalid("the streams of an account can have %d bytes of paths together: remove one with 'grove stream remove'", access.MaxStreamBytes)
 	}
@@ -95,7 +99,7 @@ func (e *edit) requestedStream(r *access.Request) (s stream, err *access.Error) 
 	switch {
 	case err != nil:
 		return s, err
-	case !managesStreams(&e.caller, s.Account):
+	case !e.managesStreams(&e.caller, s.Account):
 		return s, refused("setting the stream of %.300q needs its login, or the role admin", s.Account)
 	case own.External && own.Account == s.Account && e.at.Level.Has(feature.LoginStreams):
 		s = own
@@ -153,7 +157,7 @@ func (e *edit) managedStream(name, verb string) (*stream, *access.Error) {
 	switch {
 	case e.caller.Token != nil && e.caller.Token.Limit != nil:
 		return nil, refused("a token with a limit cannot %s a stream", verb)
-	case s == nil || !managesStreams(&e.caller, s.Account):
+	case s == nil || !e.managesStreams(&e.caller, s.Account):
 		return nil, missing("stream", name)
 	}
 	return s, nil
@@ -189,5 +193,5 @@ func StreamsAfter(t *Table, c *access.Caller, r *access.Request) StreamCount {
 	if !adds || exists || t.accounts[want.Account] == nil && !want.External {
 		return StreamCount{}
 	}
-	return StreamCount{All: len(t.streams) + 1, Own: len(streamsOf(t, want.Account)) + 1, User: want.Account}
+	return StreamCount{All: len(t.streams) + 1, Own: t.streamCount(want.Account) + 1, User: UserOfAccount(t, want.Account)}
 }

@@ -46,6 +46,7 @@ func (e *edit) addToken(r *access.Request) *access.Error {
 	if err != nil {
 		return err
 	}
+	k.Service = e.spaceOfAccount(name) != nil
 	k.Own = e.at.Level.Has(feature.UserLimits) && slices.Contains(e.caller.Accounts, name)
 	return e.store(k)
 }
@@ -140,10 +141,15 @@ func (e *edit) addExternal(x *External) *access.Error {
 	return nil
 }
 
+// managesTokens reports whether a client may list and revoke the tokens of an account.
+func (t *Table) managesTokens(c *access.Caller, account string) bool {
+	return c.Admin || slices.Contains(c.Accounts, account) || t.ownsAccount(c, account)
+}
+
 // revokeToken ends a token. A limited token can revoke only itself.
 func (e *edit) revokeToken(id string) *access.Error {
 	k, own := e.tokens[id], e.caller.Token
-	if k == nil || !e.caller.Admin && !slices.Contains(e.caller.Accounts, k.Account) || own != nil && own.Limit != nil && own.ID != id {
+	if k == nil || !e.managesTokens(&e.caller, k.Account) || own != nil && own.Limit != nil && own.ID != id {
 		return missing("token", id)
 	}
 	if k.External { // its client could show it again

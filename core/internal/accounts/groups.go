@@ -59,7 +59,7 @@ type Share struct {
 }
 
 // Shares lists who has the entries of a table.
-type Shares struct{ Accounts, Roles, SpaceRoles, Tokens, TokenBytes []Share }
+type Shares struct{ Accounts, Roles, SpaceAccounts, SpaceRoles, Tokens, TokenBytes []Share }
 
 // SharesOf returns the shares of all users, groups and spaces. It looks at every account and role.
 func SharesOf(t *Table) Shares {
@@ -74,8 +74,15 @@ func SharesOf(t *Table) Shares {
 		Roles:    ofGroups(countGroups(maps.Keys(t.roles)), len(t.roles), access.MaxRoles),
 		Tokens:   ofGroups(t.groupTokens, len(t.tokens), access.MaxTokens),
 	}
-	for user, ids := range t.tokensOf {
-		all.Tokens = append(all.Tokens, Share{user, len(ids), access.MaxAccountTokens})
+	tokens := map[string]int{}
+	for name, ids := range t.tokensOf {
+		tokens[UserOfAccount(t, name)] += len(ids)
+	}
+	for user, count := range tokens {
+		all.Tokens = append(all.Tokens, Share{user, count, access.MaxAccountTokens})
+	}
+	for space, names := range t.services {
+		all.SpaceAccounts = append(all.SpaceAccounts, Share{space, len(names), t.serviceLimit(len(names))})
 	}
 	for owner, bytes := range t.tokenBytes {
 		all.TokenBytes = append(all.TokenBytes, Share{owner, bytes, maxTokenBytes})

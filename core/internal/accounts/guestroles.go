@@ -16,7 +16,7 @@ func (e *edit) guestRolesAfter(a *account, r *access.Request) []string {
 	guest := slices.Clone(a.GuestRoles)
 	for _, role := range r.Roles {
 		switch {
-		case e.caller.Admin:
+		case e.caller.Admin, a.Space != "":
 			guest = without(guest, []string{role})
 		case slices.Contains(a.Roles, role), slices.Contains(guest, role), spaceOfRole(role) == "":
 		case e.at.Level.Has(feature.SpaceBounds):
@@ -34,9 +34,9 @@ func guestRolesOf(t *Table, c credential) []string {
 	return nil
 }
 
-// InTeam reports whether an administrator or a provider has given a client a role in a space. The client then has no share
-// in the rules outside spaces.
-func InTeam(t *Table, who []sdk.Identity) bool { return hasGrants(t, who, false) }
+// InTeam reports whether an administrator or a provider has given a client a role in a space, or the client is a service
+// account. The client then has no share in the rules outside spaces.
+func InTeam(t *Table, who []sdk.Identity) bool { return IsService(who) || hasGrants(t, who, false) }
 
 // isGuest reports whether a guest role grants a client something.
 func isGuest(t *Table, who []sdk.Identity) bool { return hasGrants(t, who, true) }

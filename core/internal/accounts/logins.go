@@ -56,7 +56,7 @@ func (t *Table) Complete(who []sdk.Identity, isSuper func(sdk.Identity) bool) []
 	if t.Changes > 0 {
 		who = t.withAccounts(slices.Clip(withoutReplaced(t, withoutOthersCertificates(t, who, isSuper))))
 		who = slices.Clip(t.addresses.withAddress(who, isSuper))
-		isSuper = notByAddress(who, isSuper)
+		isSuper = notByService(who, notByAddress(who, isSuper))
 		if s := t.standing(who); s.limited {
 			return slices.DeleteFunc(slices.Clone(who), func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeSuper })
 		} else if s.admin && !sdk.IsSuper(who) && !slices.ContainsFunc(who, isSuper) {

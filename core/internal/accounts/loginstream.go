@@ -33,7 +33,9 @@ func (e *edit) addStream() *access.Error {
 		return e.beginExtension(narrower, wider)
 	}
 	want.Paths = []string{"/"}
-	if a := e.accounts[want.Account]; a != nil {
+	if space := e.spaceOfAccount(want.Account); space != nil {
+		want.Paths = []string{space.Path}
+	} else if a := e.accounts[want.Account]; a != nil {
 		want.Automatic, want.Spaces = true, spacesOfRoles(a.Roles)
 	}
 	return e.storeNewStream(want)

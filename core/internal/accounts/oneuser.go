@@ -49,10 +49,14 @@ func BareName(user string) string { return user + "/name" }
 func IsBareName(credential string) bool { return strings.HasSuffix(credential, "/name") }
 
 // Surplus returns a placeholder for the credential in a session beyond its user's limit. It never holds.
-func Surplus(user string) string { return user + "/surplus" }
+func Surplus(credential string) string {
+	return AccountOf(credential) + "/surplus" + suffixFor(isServiceCredential(credential))
+}
 
 // IsSurplus reports whether a credential is one of Surplus.
-func IsSurplus(credential string) bool { return strings.HasSuffix(credential, "/surplus") }
+func IsSurplus(credential string) bool {
+	return strings.HasSuffix(strings.TrimSuffix(credential, serviceSuffix), "/surplus")
+}
 
 // TakesOver reports whether a login with a credential gives a session to its user, after one with another. The link of a
 // certificate or an address comes before a client has shown its secret, so it takes no session from another user's secret.

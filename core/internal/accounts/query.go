@@ -99,7 +99,7 @@ func page[Entry, Shown any](q *query, kind string, all map[string]*Entry, show f
 	return list, nil
 }
 
-// visibleAccounts returns the caller's own accounts, and those with a role of a space that it owns.
+// visibleAccounts returns the caller's own accounts, and those that belong to a space that it owns or have its roles.
 func (q *query) visibleAccounts() map[string]*account {
 	if q.caller.Admin {
 		return q.accounts
@@ -112,7 +112,8 @@ func (q *query) visibleAccounts() map[string]*account {
 	}
 	if len(q.caller.Owns) > 0 {
 		for name, a := range q.accounts {
-			if slices.ContainsFunc(a.Roles, func(role string) bool { return slices.Contains(q.caller.Owns, spaceOfRole(role)) }) {
+			if q.ownsAccount(&q.caller, name) ||
+				slices.ContainsFunc(a.Roles, func(role string) bool { return slices.Contains(q.caller.Owns, spaceOfRole(role)) }) {
 				visible[name] = a
 			}
 		}
@@ -138,9 +139,12 @@ func (q *query) space(s *access.Space) (access.Space, bool) {
 }
 
 func (q *query) listTokens() (err *access.Error) {
-	accounts, tokens, own := q.caller.Accounts, q.tokens, q.caller.Token
+	accounts, tokens, own := slices.Clone(q.caller.Accounts), q.tokens, q.caller.Token
+	for _, space := range q.caller.Owns {
+		accounts = slices.AppendSeq(accounts, maps.Keys(q.services[space]))
+	}
 	if q.Name != "" {
-		if !q.caller.Admin && !slices.Contains(accounts, q.Name) {
+		if !q.managesTokens(&q.caller, q.Name) {
 			return refused("only the role admin can list the tokens of others")
 		}
 		if accounts = []string{q.Name}; q.accounts[q.Name] == nil && q.tokensOf[q.Name] == nil {
@@ -211,8 +215,8 @@ func (q *query) can(server Server) *access.Error {
 // identitiesOf returns the identities of an account, of a provider's user with a token, or of SCHEME:ID. It returns nil for
 // any other name.
 func (q *query) identitiesOf(name string) []sdk.Identity {
-	if q.accounts[name] != nil {
-		return Proves(name + "/")
+	if a := q.accounts[name]; a != nil {
+		return Proves(name + "/" + suffixFor(a.Space != ""))
 	}
 	var newest *token
 	for id := range q.tokensOf[name] {

@@ -126,8 +126,12 @@ func (t *Table) grantedPaths(who []sdk.Identity) (paths []string) {
 }
 
 // HomeOf returns the only space in which a client may write, or nil. Of the spaces where it is a guest, only the first
-// counts, and only if it writes in no other. So no owner can take an account's home from it.
+// counts, and only if it writes in no other. So no owner can take an account's home from it. The home of a
+// service account is always its space.
 func (t *Table) HomeOf(who []sdk.Identity) (home *access.Space) {
+	if space := t.spaceOfAccount(ServiceOf(who)); space != nil {
+		return space
+	}
 	var last *access.Space
 	var homeRank int
 	for _, c := range t.credentialsOf(who) {

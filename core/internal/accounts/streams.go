@@ -69,10 +69,10 @@ func wantedStream(c *access.Caller) (s stream) {
 	return s
 }
 
-// managesStreams reports whether a client may set and remove the streams of an account. The owner of a space may not for
-// others, because it can give any account a role.
-func managesStreams(c *access.Caller, account string) bool {
-	return (c.Token == nil || c.Token.Limit == nil) && (c.Admin || slices.Contains(c.Accounts, account))
+// managesStreams reports whether a client may set and remove the streams of an account. The owner of a space may only for
+// its service accounts, because it can give any account a role.
+func (t *Table) managesStreams(c *access.Caller, account string) bool {
+	return (c.Token == nil || c.Token.Limit == nil) && (c.Admin || slices.Contains(c.Accounts, account) || t.ownsAccount(c, account))
 }
 
 // StreamOf returns the streams that concern a client.
@@ -86,7 +86,7 @@ func StreamOf(t *Table, who []sdk.Identity) (found sdk.LoginStream) {
 	own, _ := streamLike(t, &want)
 	found.ID, found.OnDemand = own.ID, t.accounts[want.Account] != nil && len(want.Paths) > 0
 	for _, s := range t.streams {
-		if s.ID == found.ID || managesStreams(&caller, s.Account) {
+		if s.ID == found.ID || t.managesStreams(&caller, s.Account) {
 			found.Visible = append(found.Visible, s.ID)
 		}
 	}

@@ -26,6 +26,7 @@ type Table struct {
 	groupTokens  map[string]int                 // their number, by GroupOf
 	tokenBytes   map[string]int                 // of the grants in the tokens of each owner
 	streams      map[string]*stream             // by streamName
+	services     map[string]map[string]struct{} // the names of the service accounts, by space
 	keyAccounts  int                            // those with an access.KeyName
 	admins       int                            // accounts for which account.isLastingAdmin holds
 	rolesVersion uint64                         // grows when roles, spaces or the roles of an account change
@@ -63,6 +64,8 @@ type account struct {
 	Passwords []Password `json:"passwords,omitempty"` // the current one comes first
 	Created   int64      `json:"created"`
 
+	Space string `json:"space,omitempty"` // of a service account
+
 	GuestRoles []string `json:"guest_roles,omitempty"` // those of Roles that owners have given, the oldest first
 
 	Streams []stream `json:"streams,omitempty"`
@@ -89,10 +92,12 @@ type token struct {
 	Parent string `json:"parent,omitempty"` // the credential with which a bound token ends
 	Own    bool   `json:"own,omitempty"`    // its account has made it, at feature level 6 or later
 	Used   int64  `json:"used,omitempty"`   // the last use that a member has reported; see tokenroom.go
+
+	Service bool `json:"service,omitempty"` // its account is a service account
 	lifetime
 }
 
-// credential is one way to log in to an account. Its ID is ACCOUNT/KIND-NUMBER.
+// credential is one way to log in to an account. Its ID is ACCOUNT/KIND-NUMBER, which serviceSuffix may follow.
 type credential struct {
 	account string
 	token   *token  // nil for a password or a link
@@ -107,6 +112,7 @@ func New() *Table {
 		accounts: map[string]*account{}, roles: map[string]*access.Role{}, tokens: map[string]*token{}, spaces: newSpaceTable(),
 		credentials: map[string]credential{}, links: map[sdk.Identity]link{}, tokensOf: map[string]map[string]struct{}{},
 		schedule: emptySchedule, streams: map[string]*stream{}, tokenBytes: map[string]int{}, groupTokens: map[string]int{},
+		services: map[string]map[string]struct{}{},
 	}
 }
 
@@ -126,12 +132,12 @@ func (t *Table) Counts() Counts {
 func (t *Table) Schedule() Schedule { return t.schedule }
 
 // newCredential returns the ID for a password or a link that the current change adds. Index tells several apart.
-func (t *Table) newCredential(account, kind string, index int) string {
-	id := account + "/" + kind + "-" + strconv.FormatUint(t.Changes+1, 10)
+func (t *Table) newCredential(a *account, kind string, index int) string {
+	id := a.Name + "/" + kind + "-" + strconv.FormatUint(t.Changes+1, 10)
 	if index > 0 {
 		id += "." + strconv.Itoa(index)
 	}
-	return id
+	return id + suffixFor(a.Space != "")
 }
 
 // AccountOf returns the name in the ID of a credential, also of one that has ended.
@@ -139,7 +145,7 @@ func AccountOf(credential string) string {
 	return credential[:max(strings.LastIndexByte(credential, '/'), 0)]
 }
 
-func (k *token) credential() string { return k.Account + "/token-" + k.ID }
+func (k *token) credential() string { return k.Account + "/token-" + k.ID + suffixFor(k.Service) }
 
 func (a *account) isLastingAdmin() bool {
 	return a != nil && slices.Contains(a.Roles, access.AdminRole) && len(a.Links)+len(a.Passwords) > 0
@@ -149,6 +155,12 @@ func (a *account) isLastingAdmin() bool {
 func (t *Table) putAccount(a *account) {
 	t.unindex(a.Name)
 	t.accounts[a.Name] = a
+	if a.Space != "" {
+		if t.services[a.Space] == nil {
+			t.services[a.Space] = map[string]struct{}{}
+		}
+		t.services[a.Space][a.Name] = struct{}{}
+	}
 	if a.isLastingAdmin() {
 		t.admins++
 	}
@@ -198,6 +210,10 @@ func (t *Table) unindex(name string) {
 	}
 	if IsOfKeys(name) {
 		t.keyAccounts--
+	}
+	delete(t.services[a.Space], name)
+	if len(t.services[a.Space]) == 0 {
+		delete(t.services, a.Space)
 	}
 	for _, p := range a.Passwords {
 		delete(t.credentials, p.Credential)

@@ -13,8 +13,9 @@ const (
 	grantOverhead = 32      // bytes of a grant without its path
 )
 
-// ownerOfTokens returns a user's group, or the user if it has none.
-func ownerOfTokens(user string) string {
+// owner returns the group of the token's user, or the user if it has none.
+func (k *token) owner() string {
+	user := UserOfCredential(k.credential())
 	group := GroupOf(user)
 	if group == "" {
 		return user
@@ -36,7 +37,7 @@ func countGrants(t *Table, k *token, sign int) {
 	if k == nil || k.Limit == nil {
 		return
 	}
-	owner := ownerOfTokens(k.Account)
+	owner := k.owner()
 	t.tokenBytes[owner] += sign * k.grantBytes()
 	if t.tokenBytes[owner] == 0 {
 		delete(t.tokenBytes, owner)
@@ -46,7 +47,7 @@ func countGrants(t *Table, k *token, sign int) {
 // displacedByGrants returns the leftovers that must make room for the grants of a new token. An owner that an earlier
 // release has left above the limit need only make room for that token.
 func displacedByGrants(e *edit, k *token) (displaced []*token, err *access.Error) {
-	owner, bytes := ownerOfTokens(k.Account), k.grantBytes()
+	owner, bytes := k.owner(), k.grantBytes()
 	lacking := min(e.tokenBytes[owner]+bytes-maxTokenBytes, bytes)
 	if lacking <= 0 || !e.at.Level.Has(feature.UserLimits) {
 		return nil, nil

@@ -53,7 +53,7 @@ func WantsUse(t *Table, credential string, at int64) (wanted, works bool) {
 	if k == nil {
 		return false, false
 	}
-	many := len(t.tokensOf[k.Account]) >= ManyTokens || len(t.tokens) >= access.MaxTokens/4
+	many := t.tokenCount(k.Account) >= ManyTokens || len(t.tokens) >= access.MaxTokens/4
 	return many && at-k.lastUse() > min(k.lastUse()-k.Created, idleAfter)/2, true
 }
 
@@ -73,19 +73,19 @@ func (e *edit) noteUses(used map[string]int64) {
 
 // dropIdle makes room for a token among those of its user, and in its owner's share of all tokens.
 func (e *edit) dropIdle(k *token) *access.Error {
-	own := len(e.tokensOf[k.Account])
+	own := e.tokenCount(k.Account)
 	if own < access.MaxAccountTokens {
 		return e.dropIdleOfOwner(k.Account)
 	}
 	spare := e.spareTokens(k.Account)
 	few := len(spare) < loginTokens // then they are no leftovers, and logins would only displace each other
 	switch {
-	case few && e.dropSuspended(maps.Keys(e.tokensOf[k.Account])):
+	case few && e.dropSuspended(e.countedTokens(k.Account)):
 		return nil
 	case few && k.isOfLogin() && own < access.MaxAccountTokens+loginTokens:
 		return e.dropIdleOfOwner(k.Account)
 	case len(spare) == 0, !k.isOfLogin() && (few || own-len(spare) >= access.MaxAccountTokens):
-		return invalid("%s has %d tokens, which is the limit: revoke one", k.Account, own)
+		return invalid("%s has %d tokens, which is the limit: revoke one", UserOfAccount(e.Table, k.Account), own)
 	}
 	e.dropToken(slices.MinFunc(spare, e.compareNeed).ID)
 	e.Logins = true
@@ -94,7 +94,7 @@ func (e *edit) dropIdle(k *token) *access.Error {
 
 // dropIdleOfOwner makes room if a user's group, or a user without one, has its share of the cluster's tokens.
 func (e *edit) dropIdleOfOwner(user string) *access.Error {
-	owner, group, own := user, GroupOf(user), len(e.tokensOf[user])
+	owner, group, own := UserOfAccount(e.Table, user), GroupOf(user), e.tokenCount(user)
 	if group != "" {
 		owner, own = group+"*", e.groupTokens[group]
 	}
@@ -128,12 +128,12 @@ func (e *edit) dropIdleOfOwner(user string) *access.Error {
 // the revoked token of a provider, which would work again.
 func (e *edit) spareTokens(user string) (spare []*token) {
 	alike := map[string]int{}
-	for id := range e.tokensOf[user] {
+	for id := range e.countedTokens(user) {
 		if k := e.tokens[id]; k.Own && !k.isOfLogin() {
 			alike[k.Comment]++
 		}
 	}
-	for id := range e.tokensOf[user] {
+	for id := range e.countedTokens(user) {
 		k := e.tokens[id]
 		ofJob := k.isOfLogin() || k.Own && alike[k.Comment] >= ManyTokens
 		if !k.Revoked && (k.Bound || k.External || ofJob && !k.isInUse(e.at.Time)) {

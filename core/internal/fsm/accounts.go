@@ -44,8 +44,8 @@ func (m *Machine) applyAccess(t *txn.Txn) {
 		m.newRules(nil)
 	}
 	_ = m.server.Notify(Notice{Kind: AccessApplied, Record: t, Access: &outcome})
-	if outcome.Removed != "" {
-		m.endLeasesOf(outcome.Removed)
+	for _, account := range outcome.Removed {
+		m.endLeasesOf(account)
 	}
 }
 

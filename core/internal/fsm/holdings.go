@@ -29,9 +29,9 @@ func (m *Machine) applyClaim(t *txn.Txn) {
 		m.Holdings.DropSession(t.Session)
 		return
 	}
-	switch user := accounts.AccountOf(login.Credential); {
-	case t.Kind == txn.Admit && user != accounts.AccountOf(last.Credential) && m.Holdings.Of(user).Sessions >= t.Ceiling:
-		login.Credential, login.Deadline = accounts.Surplus(user), longAgo
+	switch user := accounts.UserOfCredential(login.Credential); {
+	case t.Kind == txn.Admit && user != accounts.UserOfCredential(last.Credential) && m.Holdings.Of(user).Sessions >= t.Ceiling:
+		login.Credential, login.Deadline = accounts.Surplus(login.Credential), longAgo
 	case !m.credentialHolds(login.Credential):
 		login.Deadline = last.Deadline
 	}
@@ -97,6 +97,11 @@ func (s *State) LeaseUser(who []sdk.Identity) string {
 	}
 }
 
+// leaseHolder is LeaseUser, except that it tells the service accounts of a space apart.
+func (s *State) leaseHolder(who []sdk.Identity) string {
+	return cmp.Or(accounts.ServiceOf(who), s.LeaseUser(who))
+}
+
 // WhyNoLease returns the limit of a user or a group that keeps a client from getting one more lease, or "".
 func (s *State) WhyNoLease(who []sdk.Identity, capacity int64) string {
 	reason := s.Holdings.WhyNoLease(s.LeaseUser(who), capacity)
@@ -126,6 +131,9 @@ func (m *Machine) noteLease(who []sdk.Identity, id int64) {
 	if user == "" {
 		return
 	}
+	if account := accounts.ServiceOf(who); account != "" {
+		user = holdings.Service(account)
+	}
 	_, acl, _, _ := m.Tree.Get(leasePath(id))
 	m.Holdings.AddLease(id, user, leaseBytes+2*tree.ACLBytes(acl)) // the tree has the text twice
 }
@@ -134,7 +142,7 @@ func (m *Machine) noteLease(who []sdk.Identity, id int64) {
 func (m *Machine) noteAttached(who []sdk.Identity, op *sdk.Op) {
 	attach := func(lease int64) {
 		if lease != 0 {
-			m.Holdings.Attach(lease, m.LeaseUser(who))
+			m.Holdings.Attach(lease, m.leaseHolder(who))
 		}
 	}
 	switch op.Kind {

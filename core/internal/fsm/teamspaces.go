@@ -20,7 +20,7 @@ func (t teamSpaces) CreatesInSpaceBelow(who []sdk.Identity, path string) bool {
 // teams are then guests: they take no right from the client.
 func (t teamSpaces) hosts(who []sdk.Identity, lease int64) bool {
 	s := t.state
-	return s.Holdings.IsShared(lease) && s.Holdings.UserOfLease(lease) == s.LeaseUser(who)
+	return s.Holdings.IsShared(lease) && s.Holdings.UserOfLease(lease) == s.leaseHolder(who)
 }
 
 // isGuest reports whether a node on such a lease is a guest, at which the limit of the client's token has a permission.

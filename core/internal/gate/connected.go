@@ -79,7 +79,7 @@ func (c *Connected) limitOf(user string, returns bool) int64 {
 func (c *Connected) hasRoom(state *fsm.State, resumed int64, user string) bool {
 	last, owned := state.Holdings.LoginOf(resumed)
 	unknown := resumed != 0 && !owned && !state.Level.Has(feature.UserLimits)
-	limit := c.limitOf(user, unknown || accounts.AccountOf(last.Credential) == user)
+	limit := c.limitOf(user, unknown || accounts.UserOfCredential(last.Credential) == user)
 	return limit == 0 || c.sessions[user] < limit
 }
 

@@ -29,24 +29,34 @@ const maxName = 8 << 10
 type Image struct {
 	logins map[int64]Login
 	leases map[int64]lease // only the names of their users may be read
+
+	services map[int64]string
 }
 
 // Capture returns an image of the table.
-func (t *Table) Capture() *Image { return &Image{maps.Clone(t.logins), maps.Clone(t.leases)} }
+func (t *Table) Capture() *Image {
+	return &Image{maps.Clone(t.logins), maps.Clone(t.leases), maps.Clone(t.services)}
+}
 
 // Save writes the image.
 func (i *Image) Save(w io.Writer) error {
 	out := bufio.NewWriter(w)
-	saveList(out, i.logins, func(l Login) (head, string) { return head{Amount: l.Deadline, Epoch: l.Epoch}, l.Credential })
-	saveList(out, i.leases, func(l lease) (head, string) { return head{Amount: l.bytes, Shared: l.shared}, l.user.User })
+	saveList(out, i.logins, func(_ int64, l Login) (head, string) { return head{Amount: l.Deadline, Epoch: l.Epoch}, l.Credential })
+	saveList(out, i.leases, func(id int64, l lease) (head, string) {
+		user := l.user.User
+		if account := i.services[id]; account != "" {
+			user = Service(account)
+		}
+		return head{Amount: l.bytes, Shared: l.shared}, user
+	})
 	return out.Flush()
 }
 
 // saveList writes a list. The writer keeps the first error.
-func saveList[T any](out *bufio.Writer, entries map[int64]T, parts func(T) (head, string)) {
+func saveList[T any](out *bufio.Writer, entries map[int64]T, parts func(int64, T) (head, string)) {
 	_ = binary.Write(out, binary.BigEndian, uint64(len(entries)))
 	for _, id := range slices.Sorted(maps.Keys(entries)) {
-		h, name := parts(entries[id])
+		h, name := parts(id, entries[id])
 		h.ID, h.Name = id, uint32(len(name))
 		_ = binary.Write(out, binary.BigEndian, &h)
 		_, _ = out.WriteString(name)

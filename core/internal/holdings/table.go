@@ -6,6 +6,7 @@
 package holdings
 
 import (
+	"cmp"
 	"iter"
 	"maps"
 	"slices"
@@ -20,6 +21,8 @@ type Table struct {
 	leases map[int64]lease
 	users  map[string]*Use  // follows from the other two
 	groups map[string]int64 // the bytes of leases, by accounts.GroupOf; likewise
+
+	services map[int64]string // by lease: the service account that has asked for it
 }
 
 // Login is the last login of a session's client.
@@ -47,7 +50,10 @@ type Use struct {
 
 // New returns an empty table.
 func New() *Table {
-	return &Table{logins: map[int64]Login{}, leases: map[int64]lease{}, users: map[string]*Use{}, groups: map[string]int64{}}
+	return &Table{
+		logins: map[int64]Login{}, leases: map[int64]lease{}, users: map[string]*Use{}, groups: map[string]int64{},
+		services: map[int64]string{},
+	}
 }
 
 // Empty reports whether no session or lease has a user.
@@ -91,7 +97,7 @@ func (t *Table) SetLogin(session int64, login Login) {
 	t.DropSession(session)
 	login.Credential = strings.Clone(login.Credential) // it would keep an entry of the log in memory
 	t.logins[session] = login
-	t.entry(accounts.AccountOf(login.Credential)).Sessions++
+	t.entry(accounts.UserOfCredential(login.Credential)).Sessions++
 }
 
 // DropSession takes a session from its user, if it has one.
@@ -101,23 +107,33 @@ func (t *Table) DropSession(session int64) {
 		return
 	}
 	delete(t.logins, session)
-	use := t.users[accounts.AccountOf(login.Credential)]
+	use := t.users[accounts.UserOfCredential(login.Credential)]
 	use.Sessions--
 	t.dropIfIdle(use)
 }
 
+// servicePrefix begins the name of no user.
+const servicePrefix = ","
+
+// Service returns the name by which AddLease and snapshots know a service account. Its leases belong to the account, and
+// count against accounts.UserOfService.
+func Service(account string) string { return servicePrefix + account }
+
 // AddLease gives a new lease to a user.
 func (t *Table) AddLease(id int64, user string, bytes int64) {
+	if account, ok := strings.CutPrefix(user, servicePrefix); ok {
+		t.services[id], user = account, accounts.UserOfService(account)
+	}
 	use := t.entry(user)
 	t.leases[id] = lease{user: use, bytes: bytes}
 	use.Leases++
 	t.addLeaseBytes(use, bytes)
 }
 
-// UserOfLease returns the user of a lease, or "".
+// UserOfLease returns the user or the service account of a lease, or "".
 func (t *Table) UserOfLease(id int64) string {
 	if l, owned := t.leases[id]; owned {
-		return l.user.User
+		return cmp.Or(t.services[id], l.user.User)
 	}
 	return ""
 }
@@ -127,7 +143,7 @@ func (t *Table) IsShared(id int64) bool { return t.leases[id].shared }
 
 // Attach records that a user, or with "" a client without one, has attached a node to a lease.
 func (t *Table) Attach(id int64, user string) {
-	if l, owned := t.leases[id]; owned && l.user.User != user {
+	if l, owned := t.leases[id]; owned && t.UserOfLease(id) != user {
 		l.shared = true
 		t.leases[id] = l
 	}
@@ -140,6 +156,7 @@ func (t *Table) DropLease(id int64) {
 		return
 	}
 	delete(t.leases, id)
+	delete(t.services, id)
 	l.user.Leases--
 	t.addLeaseBytes(l.user, -l.bytes)
 	t.dropIfIdle(l.user)
@@ -147,13 +164,16 @@ func (t *Table) DropLease(id int64) {
 
 // OwnLeases returns the leases of a user in ascending order, without those to which others have attached nodes.
 func (t *Table) OwnLeases(user string) (ids []int64) {
-	use := t.users[user]
-	if use == nil || use.Leases == 0 {
-		return nil
-	}
-	for id, l := range t.leases {
-		if l.user == use && !l.shared {
+	for id, account := range t.services {
+		if account == user && !t.leases[id].shared {
 			ids = append(ids, id)
+		}
+	}
+	if use := t.users[user]; use != nil && use.Leases > 0 {
+		for id, l := range t.leases {
+			if l.user == use && !l.shared && t.services[id] == "" {
+				ids = append(ids, id)
+			}
 		}
 	}
 	slices.Sort(ids)

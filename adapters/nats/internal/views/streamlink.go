@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -105,7 +106,7 @@ func (l *streamLink) update(add bool) (deadline time.Time, err error) {
 		return l.deadline, context.Cause(l.life)
 	}
 	s, err := l.streamOf(l.life, add)
-	if consumers.IsStreamLimit(err) && l.idleStreams.MakeRoom(l.life, l.owner.User, err) {
+	if consumers.IsStreamLimit(err) && l.idleStreams.MakeRoom(l.life, l.streamUser(), err) {
 		s, err = l.streamOf(l.life, add)
 	}
 	switch {
@@ -163,6 +164,14 @@ func (l *streamLink) forward(request embedded.WaitingRequest) {
 		_ = request.Refuse(l.conn, http.StatusServiceUnavailable, "the stream of this account is not filled yet: see 'grove nats status'")
 	case <-l.life.Done():
 	}
+}
+
+// streamUser returns the name under which the login's streams are listed. Service accounts share only their limits.
+func (w *view) streamUser() string {
+	if strings.HasSuffix(w.owner.User, ".*") {
+		return w.account
+	}
+	return w.owner.User
 }
 
 // visibleStreams returns the shared stream if the login reaches it or is an administrator's, and those of accounts whose

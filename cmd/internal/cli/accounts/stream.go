@@ -34,7 +34,8 @@ func setStreamCommand(env *cli.Env) *cobra.Command {
 			"account has roles now, and no public nodes. The list replaces the former one: the stream loses the values below a\n" +
 			"path that you leave out, even unread ones.\n\n" +
 			"With a new stream, the account's NATS clients reconnect, and no longer reach the shared stream and their consumers\n" +
-			"there, nor the bucket without nats.account_streams. It needs that account's login, or the role admin.",
+			"there, nor the bucket without nats.account_streams. It needs that account's login, or the role admin.\n" +
+			"The owners of a space can set the streams of its service accounts.",
 		Example:           "  grove stream set web\n  grove stream set web /shop /config",
 		ValidArgsFunction: complete(env, access.ListAccounts, ""),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {

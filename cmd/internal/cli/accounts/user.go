@@ -18,7 +18,8 @@ func userCommand(env *cli.Env) *cobra.Command {
 	return cli.Parent(&cobra.Command{
 		Use: "user", Short: "Manage the accounts with which users log in",
 		Long: "Manage the accounts with which users log in. An account holds on all members and at all frontends, and is sasl:NAME\n" +
-			"in ACLs. The role admin manages accounts; users can change their own passwords.",
+			"in ACLs. The role admin manages accounts, and the owners of a space manage its service accounts.\n" +
+			"Users can change their own passwords.",
 	},
 		addUserCommand(env), listUsersCommand(env), showUserCommand(env), passwordCommand(env), importCommand(env),
 		removeCommand(env, access.RemoveAccount, &cobra.Command{
@@ -38,15 +39,18 @@ func addUserCommand(env *cli.Env) *cobra.Command {
 	request, password := access.Request{Do: access.AddAccount}, newPassword{env: env}
 	cmd := &cobra.Command{
 		Use: "add NAME", Short: "Add an account", Args: names(1, 1), ValidArgsFunction: cobra.NoFileCompletions,
-		Long: "Add an account. Without --password and --no-password, it gets a random password, which the command prints once.",
+		Long: "Add an account. Without --password and --no-password, it gets a random password, which the command prints once.\n\n" +
+			"With --service, the account SPACE.NAME belongs to that space. Every owner of the space can add and manage it.\n" +
+			"Its roles and its NATS stream are confined to the space.",
 		Example: "  grove user add alice --role admin --password -\n  echo \"shop:$(grove user add shop --role team.app)\" >shop.login\n" +
-			"  grove user add robot --no-password --identity x509:CN=robot",
+			"  grove user add robot --no-password --identity x509:CN=robot\n  grove user add shop.web --service --role shop.reader",
 		PreRunE: password.read,
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			request.Name = args[0]
 			return password.send(ctx, c, request)
 		}),
 	}
+	cmd.Flags().BoolVar(&request.Service, "service", false, "add a service account of a space; its name is SPACE.NAME")
 	cmd.Flags().StringSliceVar(&request.Roles, "role", nil, "give it this `ROLE`; can be repeated")
 	cmd.Flags().Func("identity", "let x509:SUBJECT, sasl:KERBEROS-NAME or ip:ADDRESS log in; this `IDENTITY` can be repeated", func(text string) error {
 		id, err := parseIdentity(text)
@@ -145,6 +149,9 @@ func showUserCommand(env *cli.Env) *cobra.Command {
 				return err
 			}
 			lines := []string{"name: " + a.Name, "roles: " + cell(a.Roles)}
+			if a.Space != "" {
+				lines = append(lines, "service account of: "+a.Space)
+			}
 			if a.Created != 0 { // the owner of a space does not see it
 				lines = append(lines, "created: "+formatTime(a.Created))
 			}

@@ -5,6 +5,7 @@ package ledger
 import (
 	"context"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -72,7 +73,7 @@ func (l *Ledger) NearLimit() []usage.Use {
 }
 
 // For returns the uses of a client's own user, and of the spaces whose use it may see. An administrator gets all.
-// The identities must be complete.
+// An owner also gets the uses of its service accounts. The identities must be complete.
 func (l *Ledger) For(ctx context.Context, who []sdk.Identity) ([]usage.Use, error) {
 	by := sdk.Operator{Identities: who}
 	me, err := l.accounts.Access(ctx, by, access.Request{Do: access.Self})
@@ -90,7 +91,10 @@ func (l *Ledger) For(ctx context.Context, who []sdk.Identity) ([]usage.Use, erro
 		return nil, err
 	}
 	user := access.UserOf(who)
-	return l.filter(func(use usage.Use) bool { return spaces[use.Space] || user != "" && use.User == user }), nil
+	return l.filter(func(use usage.Use) bool {
+		space, ofServices := strings.CutSuffix(use.User, ".*")
+		return spaces[use.Space] || user != "" && use.User == user || ofServices && slices.Contains(me.Caller.Owns, space)
+	}), nil
 }
 
 // spacesOf returns the names of the spaces whose use a client may see.
