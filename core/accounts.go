@@ -57,6 +57,7 @@ type accountEditor struct {
 	use        *gate.SpaceUse
 	shortage   func() string
 	memory     func() int64 // returns the smallest memory limit of the members, or 0
+	describe   func(context.Context, accounts.Dependents) string
 	pace       changePace
 
 	mu      sync.Mutex // guards the fields below; taken after the state
@@ -75,6 +76,7 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 	e.catchUp(true)
 	var refusal *access.Error
 	var caller access.Caller
+	var dependents accounts.Dependents
 	memory := e.memory()
 	e.store.View(func(s *fsm.State) {
 		if request.Do.Reads() {
@@ -82,6 +84,7 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 			e.use.AddRates(result.Reply.Spaces)
 		} else {
 			caller = s.Accounts.Caller(by.Identities)
+			dependents = accounts.DependentsOf(s.Accounts, by.Identities, request)
 			refusal = s.Accounts.Authorize(by.Identities, &caller, request)
 			refusal = cmp.Or(refusal, accounts.CheckServiceLevel(s.Level, request), e.checkServiceName(request),
 				checkAddStream(e.cfg, s.Accounts, by.Identities, request),
@@ -96,7 +99,11 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 	case refusal != nil:
 		result.Reply = accounts.Failure(refusal)
 	case !request.Do.Reads():
+		warning := e.describe(ctx, dependents)
 		result = e.propose(ctx, by, &accounts.Change{Request: request})
+		if warning != "" && result.Reply.Error == "" {
+			result.Reply.Warning = strings.TrimPrefix(result.Reply.Warning+"; "+warning, "; ")
+		}
 		e.warnOfFileUser(request, &result.Reply)
 	}
 	return result

@@ -71,6 +71,10 @@ type Config struct {
 	// also before Open has returned. Nil: the answer is empty.
 	Vitals func() []byte
 
+	// Consumers describes the NATS consumers of some streams of accounts, for the warning of a removal that deletes them.
+	// It returns when ctx ends. Many goroutines may call it at once. Nil: the warning names only the streams.
+	Consumers func(ctx context.Context, streams []int64) (names []string, complete bool)
+
 	// LastCrowded returns when this server last turned a client away, or let it wait long, for lack of processor time. While
 	// any member does so after an event that makes clients reconnect, sessions and leases last up to a minute longer.
 	// Many goroutines may call it at once. Nil: never.

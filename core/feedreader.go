@@ -3,6 +3,7 @@ package core
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
@@ -31,13 +32,14 @@ func (f *feedReaders) wake() { f.grown.signal() }
 
 // feedReader reads the change feed for one caller of Node.Follow. It has nothing to do with raft's followers.
 type feedReader struct {
-	all    *feedReaders
-	filter feed.Filter
-	kinds  []sdk.ChangeKind // of the filter
-	plain  bool             // the reader has not asked for details
-	last   int64            // zxid of the last transaction it has passed
-	atEnd  bool             // that was the newest one; a block of the files can end earlier
-	login  *readerLogin     // it shows only what this may read; nil: everything
+	all     *feedReaders
+	filter  feed.Filter
+	kinds   []sdk.ChangeKind // of the filter
+	plain   bool             // the reader has not asked for details
+	last    int64            // zxid of the last transaction it has passed
+	atEnd   bool             // that was the newest one; a block of the files can end earlier
+	login   *readerLogin     // it shows only what this may read; nil: everything
+	release func()           // ends the use of the login's tokens; nil without a login
 
 	patient  bool // see sdk.Following
 	linger   linger
@@ -68,6 +70,9 @@ func (n *Node) follow(login *readerLogin, want sdk.Following) (sdk.Feed, error) 
 	if err != nil {
 		_ = r.Close() // never fails
 		return nil, err
+	}
+	if login != nil {
+		r.release = sync.OnceFunc(n.chores.tokens.use.hold(login.given))
 	}
 	return r, nil
 }
@@ -270,6 +275,9 @@ func (r *feedReader) keepReadable(s *fsm.State, got []sdk.Transaction, aclOf acl
 
 // Close implements sdk.Feed.
 func (r *feedReader) Close() error {
+	if r.release != nil {
+		r.release()
+	}
 	if r.pressure != nil {
 		r.pressure.Close()
 	}

@@ -24,6 +24,7 @@ func questions(n *Node) question.Handlers {
 		question.RulesReady:     newRuleReadiness(n).answer,
 		question.SingleWrites:   n.scheduler.AnswerSingleWrites,
 		question.StorePositions: n.resume.AnswerStore,
+		question.UsedTokens:     n.chores.tokens.answer,
 		question.Vitals:         n.cfg.answerVitals,
 	}
 }

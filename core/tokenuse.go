@@ -20,13 +20,13 @@ const (
 type tokenUse struct {
 	now func() time.Time
 
-	mu   sync.Mutex       // guards the fields below; taken after the state
-	last map[string]int64 // by credential: the time of its last use, in milliseconds
-	held map[string]int   // by credential: the clients that follow its rights, as those without a session do
+	mu   sync.Mutex                   // guards the fields below; taken after the state
+	last map[string]accounts.TokenUse // by credential
+	held map[string]int               // by credential: the clients that follow its rights, as those without a session do
 }
 
 func newTokenUse(now func() time.Time) *tokenUse {
-	return &tokenUse{now: now, last: map[string]int64{}, held: map[string]int{}}
+	return &tokenUse{now: now, last: map[string]accounts.TokenUse{}, held: map[string]int{}}
 }
 
 // note records that a client uses its tokens now.
@@ -45,7 +45,7 @@ func (u *tokenUse) change(who []sdk.Identity, holders int) {
 		}
 		now := u.now().UnixMilli()
 		u.mu.Lock()
-		u.last[id.ID] = now
+		u.last[id.ID] = u.last[id.ID].Extended(now)
 		u.held[id.ID] += holders
 		if u.held[id.ID] == 0 {
 			delete(u.held, id.ID)
@@ -54,18 +54,23 @@ func (u *tokenUse) change(who []sdk.Identity, holders int) {
 	}
 }
 
+// noteHeld records that the held tokens are in use now. The caller holds mu.
+func (u *tokenUse) noteHeld() {
+	now := u.now().UnixMilli()
+	for credential := range u.held {
+		u.last[credential] = u.last[credential].Extended(now)
+	}
+}
+
 // news returns the uses that the accounts want, as the changes that report them. It forgets the tokens that have ended. The
 // caller holds the state.
 func (u *tokenUse) news(table *accounts.Table) (changes []accounts.Change) {
 	const perChange = 100 // with the longest names, about maxChange
-	now := u.now().UnixMilli()
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	for credential := range u.held {
-		u.last[credential] = now
-	}
-	for credential, at := range u.last {
-		wanted, works := accounts.WantsUse(table, credential, at)
+	u.noteHeld()
+	for credential, use := range u.last {
+		wanted, works := accounts.WantsUse(table, credential, use.Last)
 		if !works {
 			delete(u.last, credential)
 		}
@@ -75,7 +80,7 @@ func (u *tokenUse) news(table *accounts.Table) (changes []accounts.Change) {
 		if len(changes) == 0 || len(changes[len(changes)-1].Used) == perChange {
 			changes = append(changes, accounts.Change{Used: map[string]int64{}})
 		}
-		changes[len(changes)-1].Used[credential] = at
+		changes[len(changes)-1].Used[credential] = use.Last
 	}
 	return changes
 }
@@ -90,22 +95,28 @@ type tokenReporter struct {
 	version  uint64 // of the accounts at that time
 }
 
+// noteConnected records that the connected sessions use their tokens now.
+func (r *tokenReporter) noteConnected() {
+	for _, served := range r.connections.list() {
+		r.use.note(served.Identities())
+	}
+}
+
 // report proposes the uses that the state lacks, if a report is due.
 func (r *tokenReporter) report() {
 	var version uint64
-	var wanted bool
+	var exist, wanted bool
 	r.store.View(func(s *fsm.State) {
 		version = s.Accounts.Version()
+		exist = s.Accounts.Counts().Tokens > 0
 		wanted = s.Level.Has(feature.UserLimits) && s.Accounts.Counts().Tokens >= accounts.ManyTokens
 	})
 	if time.Since(r.reported) < tokenReportEvery && version < r.version+tokenReportAfter {
 		return
 	}
 	r.reported, r.version = time.Now(), version
-	if wanted {
-		for _, served := range r.connections.list() {
-			r.use.note(served.Identities())
-		}
+	if exist {
+		r.noteConnected()
 	}
 	var changes []accounts.Change
 	r.store.View(func(s *fsm.State) { changes = r.use.news(s.Accounts) })

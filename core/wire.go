@@ -7,6 +7,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/auditonce"
 	"github.com/grove-coordination/grove/core/internal/backpressure"
 	"github.com/grove-coordination/grove/core/internal/backup"
@@ -130,7 +131,8 @@ func (n *Node) wireAccounts(ctx context.Context) {
 	n.accounts = &accountEditor{
 		cfg: cfg, store: n.store, proposer: n.proposer, leadership: n.leadership, catchUp: func(wait bool) { n.log.CatchUp(wait) },
 		use: n.spaceUse, shortage: n.shortage.reason, memory: n.memory.gate.SmallestLimit, levels: n.levels,
-		waiting: make(map[uint64]changeWaiter), request: uint64(time.Now().UnixNano()),
+		describe: func(ctx context.Context, d accounts.Dependents) string { return describeDependents(ctx, n, d) },
+		waiting:  make(map[uint64]changeWaiter), request: uint64(time.Now().UnixNano()),
 	}
 	revocations := login.NewRevocations()
 	n.logins = &logins{

@@ -17,7 +17,7 @@ import (
 var metricSections = []struct{ heading, pattern string }{
 	{"Health and consensus", "grove_(serving|trouble|leading|learners|term|zxid|build|config|log_|processor)"},
 	{"Memory, disk and backups", "grove_(memory|disk|data|feed|revisions|last)"},
-	{"Accounts and logins", "grove_(accounts|administrators|roles|tokens|login|oidc|certificate)"},
+	{"Accounts and logins", "grove_(accounts|administrators|roles|token|login|oidc|certificate)"},
 	{"Spaces and quotas", "grove_(space|owner|soft)"},
 	{"Validators and modules", "grove_(validator|modules|damaged_modules)"},
 	{"NATS", "grove_frontend_nats"},

@@ -122,6 +122,18 @@ groups:
         annotations:
           summary: "A certificate in {{ $labels.setting }} of {{ $labels.instance }} ends within 7 days, or has ended"
           action: "Renew the certificate that 'grove doctor' names"
+      - alert: GroveTokenExpires
+        expr: min by (job) (grove_token_expiry_timestamp_seconds > 0) - time() >= 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "A long-lived token in use is about to expire"
+          action: "Replace the token that 'grove doctor' names"
+      - alert: GroveTokenExpiresSoon
+        expr: min by (job) (grove_token_expiry_timestamp_seconds > 0) - time() < 86400
+        labels: {severity: critical}
+        annotations:
+          summary: "A long-lived token in use expires within a day"
+          action: "Replace the token that 'grove doctor' names"
       - alert: GroveBackupOld
         expr: time() - (max by (job) (grove_last_backup_timestamp_seconds) > 0) > 48 * 3600
         for: 5m

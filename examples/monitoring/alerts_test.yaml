@@ -198,6 +198,30 @@ tests:
               action: "Renew the certificate that 'grove doctor' names"
       - {eval_time: 13m, alertname: GroveCertificateEnds}
       - {eval_time: 13m, alertname: GroveCertificateEndsSoon}
+  - name: a token in use at b has 5 days left, then 10 hours, and is replaced
+    interval: 1m
+    input_series:
+      - {series: 'grove_token_expiry_timestamp_seconds{job="grove", instance="a:9180"}', values: 0x14}
+      - {series: 'grove_token_expiry_timestamp_seconds{job="grove", instance="b:9180"}', values: 432000x4 36000x4 0x4}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: GroveTokenExpires
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove}
+            exp_annotations:
+              summary: "A long-lived token in use is about to expire"
+              action: "Replace the token that 'grove doctor' names"
+      - {eval_time: 3m, alertname: GroveTokenExpiresSoon}
+      - {eval_time: 8m, alertname: GroveTokenExpires}
+      - eval_time: 8m
+        alertname: GroveTokenExpiresSoon
+        exp_alerts:
+          - exp_labels: {severity: critical, job: grove}
+            exp_annotations:
+              summary: "A long-lived token in use expires within a day"
+              action: "Replace the token that 'grove doctor' names"
+      - {eval_time: 13m, alertname: GroveTokenExpires}
+      - {eval_time: 13m, alertname: GroveTokenExpiresSoon}
   - name: one cluster had a backup in its first hour, which b does not know; another never had one
     interval: 4m
     input_series:

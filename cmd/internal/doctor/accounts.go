@@ -18,6 +18,8 @@ type Accounts struct {
 
 	Holders   core.Holders `json:"holders,omitzero"`
 	NearLimit []usage.Use  `json:"near_limit,omitzero"` // nil for release 0.5.0 and before
+
+	Expiring []Token `json:"expiring_tokens,omitempty"` // that the clients of this member use
 }
 
 // Users holds the number of some users, and the first of their names.
@@ -69,6 +71,7 @@ func checkAccounts(found *Findings, probes []Probe) {
 		}
 		cluster.Count, cluster.Admins, cluster.Super = max(cluster.Count, a.Count), max(cluster.Admins, a.Admins), cluster.Super || a.Super
 	}
+	checkTokens(found, probes)
 	checkUses(found, uses)
 	checkLargestSpace(found, cluster.Holders)
 	if cluster.Hashed.Count > 0 {

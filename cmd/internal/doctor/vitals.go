@@ -118,7 +118,7 @@ func (p Probe) Redacted() Probe {
 	hide := func(text string) string { return replaced(text, withheld) }
 	p.Partial = true
 	p.Rules, p.Frontends, p.Certificates = slices.Clone(p.Rules), slices.Clone(p.Frontends), slices.Clone(p.Certificates)
-	p.Accounts.Hidden.First, p.Accounts.Hashed.First = nil, nil
+	p.Accounts.Hidden.First, p.Accounts.Hashed.First, p.Accounts.Expiring = nil, nil, nil
 	p.Accounts.hideOwners()
 	for i, r := range p.Rules {
 		p.Rules[i] = Rule{

@@ -231,6 +231,9 @@ func (b *backend) openRelay(ctx context.Context, conf *core.Config, settings con
 	if mayJoinNATS(&settings) {
 		conf.Link = b.relay.Serve
 	}
+	if consumers := b.natsConsumers(&settings); consumers != nil {
+		conf.Consumers = consumers.Names
+	}
 	return nil
 }
 

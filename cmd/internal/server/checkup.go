@@ -56,6 +56,6 @@ func examineAccounts(node *core.Node, known *credentials.Store, uses *ledger.Led
 	return doctor.Accounts{
 		Count: counts.Accounts, Admins: counts.Admins, Super: known.HasSuper(),
 		Hidden: doctor.SomeUsers(hidden), Hashed: doctor.SomeUsers(node.HashedUsers()), Holders: core.FindHolders(node),
-		NearLimit: append([]usage.Use{}, uses.NearLimit()...),
+		NearLimit: append([]usage.Use{}, uses.NearLimit()...), Expiring: doctor.FirstTokens(core.ExpiringTokens(node)),
 	}
 }

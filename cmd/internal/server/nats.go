@@ -84,7 +84,7 @@ func newRelay(ctx context.Context, c config.NATS) (*nats.Relay, error) {
 	return nats.NewRelayOn(listener), nil
 }
 
-// natsConsumers returns the client with which the console gets the consumers, or nil without a stream.
+// natsConsumers returns the client with which the server lists the consumers, or nil without a stream.
 func (b *backend) natsConsumers(c *config.NATS) *natsconsumers.Client {
 	if b.relay == nil || !c.JetStream {
 		return nil

@@ -16,6 +16,8 @@ var (
 	diskMinMetric  = prometheus.NewDesc("grove_disk_min_free_bytes", "Free space below which this server pauses, or the cluster accepts only deletes.", nil, nil)
 	backupMetric   = prometheus.NewDesc("grove_last_backup_timestamp_seconds",
 		"Unix time of the last backup from any member; 0: none is known.", nil, nil)
+	tokenMetric = prometheus.NewDesc("grove_token_expiry_timestamp_seconds",
+		"Unix time at which the next long-lived token in use at this member expires; 0: no token expires soon.", nil, nil)
 )
 
 // vitalsCollector reads the version, and the values that announce a foreseeable failure, at each scrape.
@@ -25,15 +27,15 @@ type vitalsCollector struct {
 	certificates func() []doctor.Certificate
 }
 
-// ObserveVitals registers the metrics of the version, the certificates, the disk and the last backup. It must be called
-// only once.
+// ObserveVitals registers the metrics of the version, the certificates, the tokens, the disk and the last backup. It must
+// be called only once.
 func (m *Metrics) ObserveVitals(node *core.Node, version string, certificates func() []doctor.Certificate) {
 	m.Registry.MustRegister(vitalsCollector{node, version, certificates})
 }
 
 // Describe implements prometheus.Collector.
 func (vitalsCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, desc := range []*prometheus.Desc{buildMetric, certificateMetric, diskFreeMetric, diskMinMetric, backupMetric} {
+	for _, desc := range []*prometheus.Desc{buildMetric, certificateMetric, diskFreeMetric, diskMinMetric, backupMetric, tokenMetric} {
 		out <- desc
 	}
 }
@@ -53,6 +55,11 @@ func (c vitalsCollector) Collect(out chan<- prometheus.Metric) {
 	}
 	set(diskMinMetric, float64(v.DiskMinFree))
 	set(backupMetric, float64(max(v.LastBackup.Unix(), 0)))
+	var expiry int64
+	if tokens := core.ExpiringTokens(c.node); len(tokens) > 0 {
+		expiry = tokens[0].Expires / 1000
+	}
+	set(tokenMetric, float64(expiry))
 }
 
 // FileUsage returns the open files of the process as a fraction of their limit, or 0 if the system does not tell.
