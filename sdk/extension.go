@@ -42,6 +42,9 @@ const (
 
 	// OpCheckBelow, only in a multi, fails with CodeBadVersion if a node below Path was created, set or deleted after Zxid,
 	// or if the node at Path was created after it. Above MaxTransactionNodes it fails with CodeTooLarge.
+	//
+	// With the Zxid math.MaxInt64, directly after a write of empty data to Path, it makes rules judge that data as a value,
+	// like that of an etcd key. Otherwise rules take a new empty node for a parent.
 	OpCheckBelow OpKind = 1008
 
 	// OpGrantLease creates a lease, which belongs to no session. It ends when it was not renewed for TTL milliseconds, from

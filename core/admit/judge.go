@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -307,8 +308,16 @@ func (r *active) collect(op *sdk.Op, write *sdk.Write, at []int) []int {
 	write.Ops = make([]sdk.WriteOp, len(at))
 	for i, place := range at {
 		write.Ops[i] = writeOp(&op.Ops[place])
+		write.Ops[i].Key = writesEmptyValue(op.Ops[place:])
 	}
 	return at
+}
+
+// writesEmptyValue reports whether the first operation writes empty data, and the second asks the rules to judge that data
+// as a value. See sdk.OpCheckBelow.
+func writesEmptyValue(ops []sdk.Op) bool {
+	return len(ops) > 1 && ops[1].Kind == sdk.OpCheckBelow && ops[1].Zxid == math.MaxInt64 && ops[1].Path == ops[0].Path &&
+		storesData(&ops[0]) && len(ops[0].Data) == 0
 }
 
 // exempt reports whether an operation is below the paths that no rule judges. The name of a sequential create is not

@@ -4,12 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/access/acltext"
 	"github.com/grove-coordination/grove/cmd/internal/access/identity"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/data/dirimport"
 	"github.com/grove-coordination/grove/cmd/internal/data/protection"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
@@ -19,21 +21,23 @@ import (
 const maxImportFile = 1 << 30
 
 func importCommand(env *cli.Env) *cobra.Command {
-	var overwrite, dryRun bool
+	var overwrite, dryRun, prune, split bool
 	var aclText string
 	var acl []sdk.ACL
 	cmd := &cobra.Command{
-		Use:   "import FILE",
-		Short: "Create the nodes that 'grove export' has printed",
-		Long: "Create the nodes that 'grove export' has printed as YAML or JSON. FILE - is standard input. Missing parents are created too,\n" +
-			"with the ACL of the first node below them that is not open. Other new nodes without an ACL get that of their parent,\n" +
-			"or that of --acl.\n\n" +
+		Use:   "import {DIR PATH | FILE}",
+		Short: "Copy a directory to a subtree, or create the nodes of an export",
+		Long: importDirHelp + "\n\n" +
+			"With FILE, create the nodes that 'grove export' has printed as YAML or JSON. FILE - is standard input. Missing parents are\n" +
+			"created too, with the ACL of the first node below them that is not open. Other new nodes without an ACL get that of their\n" +
+			"parent, or that of --acl.\n\n" +
 			"If one of the nodes exists, nothing is written, unless --overwrite is given. It replaces the data of the nodes that exist, and\n" +
 			"their ACLs and kinds if the file has them. Nodes that are not in the file stay as they are.\n\n" +
 			"Up to 512 KiB are written in one transaction. A larger file takes several, parents first. The error of a later one says how\n" +
 			"many changes are made, and --overwrite makes the rest. A file has at most 1 GiB.",
-		Example: "  grove export /config >config.yaml\n  grove --server 10.0.0.2:2181 import config.yaml",
-		Args:    cli.RangeArgs(1, 1),
+		Example: "  grove import config/ /shop/config --delete --dry-run\n  grove import config/ /shop/config --delete\n" +
+			"  grove export /config >config.yaml\n  grove --server 10.0.0.2:2181 import config.yaml",
+		Args: cobra.MatchAll(cli.RangeArgs(1, 2), checkImportForm),
 		PreRunE: func(*cobra.Command, []string) (err error) {
 			if aclText != "" {
 				acl, err = acltext.ParseNew(aclText)
@@ -41,7 +45,13 @@ func importCommand(env *cli.Env) *cobra.Command {
 			return err
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 2 {
+				return importDir(cmd, env, args[0], dirimport.Import{Root: args[1], Delete: prune, Split: split, DryRun: dryRun})
+			}
 			text, err := readInput(cmd.Context(), env, args[0], maxImportFile, "the file is longer than 1 GiB; export and import its subtrees one by one")
+			if errors.Is(err, syscall.EISDIR) {
+				err = fmt.Errorf("%w; 'grove import DIR PATH' imports a directory", err)
+			}
 			if err != nil {
 				return cli.Fail(fmt.Errorf("import: %w", err))
 			}
@@ -63,9 +73,11 @@ func importCommand(env *cli.Env) *cobra.Command {
 			return nil
 		},
 	}
-	cmd.Flags().BoolVar(&overwrite, "overwrite", false, "replace the data of nodes that exist")
-	cmd.Flags().StringVar(&aclText, "acl", "", "give this `ACL` to new nodes that have none in the file; default: that of their parent")
+	cmd.Flags().BoolVar(&overwrite, "overwrite", false, "for FILE: replace the data of nodes that exist")
+	cmd.Flags().StringVar(&aclText, "acl", "", "for FILE: give this `ACL` to new nodes that have none in the file; default: that of their parent")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "print what would change, let the server validate it, and change nothing")
+	cmd.Flags().BoolVar(&prune, "delete", false, "for DIR: delete the nodes that have no file, except ephemeral nodes and their parents")
+	cmd.Flags().BoolVar(&split, "split", false, "for DIR: allow several transactions if the change is too large for one")
 	return cmd
 }
 

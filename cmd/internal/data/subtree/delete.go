@@ -48,7 +48,7 @@ func DeleteAtOnce(ctx context.Context, c Session, root string) error {
 	switch {
 	case errors.Is(err, sdk.CodeNoNode) && attempts > 1: // the attempt without a reply has deleted it
 		return nil
-	case cluster.exceedsLimit(err):
+	case cluster.ExceedsLimit(err):
 		return ErrNotAtOnce
 	case errors.Is(err, sdk.CodeUnimplemented): // the feature level is too low
 		return cluster.deleteByMulti(ctx, root)
@@ -73,7 +73,7 @@ func (c *Cluster) deleteByMulti(ctx context.Context, root string) error {
 			break
 		}
 		_, err = c.send(ctx, ops, false)
-		if c.exceedsLimit(err) {
+		if c.ExceedsLimit(err) {
 			break
 		}
 		if !errors.Is(err, sdk.CodeNoNode) && !errors.Is(err, sdk.CodeNotEmpty) && !errors.Is(err, sdk.CodeConnectionLoss) {

@@ -12,8 +12,8 @@ import (
 // historyLimit begins the reason of a server whose history has no room for a write.
 const historyLimit = "the history of so many deletes does not fit the memory"
 
-// exceedsLimit reports whether the server has surely not applied a transaction, for a cause that smaller ones may avoid.
-func (c *Cluster) exceedsLimit(err error) bool {
+// ExceedsLimit reports whether the server has surely not applied a transaction, for a cause that smaller ones may avoid.
+func (c *Cluster) ExceedsLimit(err error) bool {
 	if refusal, ok := errors.AsType[*sdk.Refusal](err); ok && (admit.ExceedsLimit(refusal.Reason) || strings.HasPrefix(refusal.Reason, historyLimit)) {
 		return true
 	}

@@ -11,9 +11,11 @@ import (
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
-// stop ends every transaction of a trial. Its path is invalid, so the server applies nothing, but only after it has judged
-// the operations before it. The audit log shows the path.
-var stop = Step{Do: "stop", ops: []sdk.Op{{Kind: sdk.OpCheck, Path: "dry-run", Version: sdk.AnyVersion}}}
+// EndOfTrial returns the last operation of a trial. Its path is invalid, so the server applies nothing, but only after it
+// has judged the operations before it. The audit log shows the path.
+func EndOfTrial() sdk.Op { return sdk.Op{Kind: sdk.OpCheck, Path: "dry-run", Version: sdk.AnyVersion} }
+
+var stop = Step{Do: "stop", ops: []sdk.Op{EndOfTrial()}}
 
 // wrongVersion turns the version of an ACL into one that the node does not have. A server checks the version last.
 const wrongVersion = 1 << 30

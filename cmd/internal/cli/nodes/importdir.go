@@ -1,0 +1,115 @@
+package nodes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/data/dirimport"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/wire"
+)
+
+const importDirHelp = `With DIR and PATH, store each file of the directory in a node below PATH, byte for byte, in one transaction. The command
+skips unchanged files and .git, and follows symbolic links that stay inside DIR. If a rule refuses a file, nothing is
+written. --dry-run prints a diff, and exits with status 1 if the import would fail.`
+
+// checkImportForm refuses the flags and arguments that belong to the other form of 'grove import'.
+func checkImportForm(cmd *cobra.Command, args []string) error {
+	form, flags := "DIR PATH", []string{"delete", "split"}
+	if len(args) == 2 {
+		form, flags = "FILE", []string{"overwrite", "acl"}
+	}
+	if i := slices.IndexFunc(flags, cmd.Flags().Changed); i >= 0 {
+		return fmt.Errorf("import: --%s is only for 'grove import %s'", flags[i], form)
+	}
+	return nil
+}
+
+// importDir runs 'grove import DIR PATH'. It reads the files before it connects.
+func importDir(cmd *cobra.Command, env *cli.Env, dir string, im dirimport.Import) (err error) {
+	if im.Source, err = readSource(cmd.Context(), dir, &im); err != nil {
+		return cli.Fail(fmt.Errorf("import: %w", err))
+	}
+	env.Conn.RequestLimit = wire.HighestFrameLimit // the server knows its own limit
+	return env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
+		im.Client = c
+		plan, err := im.Run(ctx)
+		if plan == nil {
+			return fmt.Errorf("import: %w; nothing is written", err)
+		}
+		printErr := printImport(env.Out, plan, im.DryRun, err == nil)
+		return cmp.Or(explainImport(plan, im.DryRun, err), printErr)
+	})(cmd, nil)
+}
+
+func readSource(ctx context.Context, dir string, im *dirimport.Import) (*dirimport.Source, error) {
+	if err := sdk.ValidatePath(im.Root); err != nil {
+		return nil, err
+	}
+	if im.Root == "/" || sdk.Below(im.Root, sdk.GroveRoot) || sdk.Below(im.Root, sdk.ZooKeeperRoot) {
+		return nil, fmt.Errorf("%s holds the server's own nodes; choose a path such as /config", im.Root)
+	}
+	source, err := cli.UntilInterrupt(ctx, func() (*dirimport.Source, error) { return dirimport.Read(dir) })
+	if err == nil && im.Delete && !source.HasFiles() {
+		err = fmt.Errorf("%s has no files, and --delete refuses an empty source; 'grove delete --recursive' deletes a subtree", dir)
+	}
+	return source, err
+}
+
+// explainImport adds to an error what the import has written.
+func explainImport(plan *dirimport.Plan, dryRun bool, err error) error {
+	outcome, status := "nothing is written", cli.ExitFailed // an unanswered trial has written nothing
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, client.ErrUnknownOutcome):
+		outcome, status = "a transaction got no answer, and may have been applied; run the command again", cli.ExitUnknown
+	case plan.Applied > 0:
+		outcome = fmt.Sprintf("%d of %d changes are applied; run the command again for the rest", plan.Applied, len(plan.Changes))
+	case dryRun && errors.Is(err, sdk.CodeNoAuth):
+		outcome = "the server validates a change only for a login that may make it"
+	}
+	return &cli.ExitError{Err: fmt.Errorf("import: %w; %s", err, outcome), Status: status}
+}
+
+// printImport prints the changes that are applied, or those of a dry run with their diffs.
+func printImport(out *cli.Output, plan *dirimport.Plan, dryRun, succeeded bool) error {
+	var lines, refusals []string
+	for i, c := range plan.Changes {
+		if dryRun || i < plan.Applied {
+			lines = append(lines, strings.TrimSuffix(fmt.Sprintf("%-6s %s\n%s", c.Do, c.Path, c.Diff), "\n"))
+		}
+		if c.Rule != "" {
+			refusals = append(refusals, c.Refusal())
+		}
+		if c.Filled {
+			fmt.Fprintf(out.Stderr, "warning: %s: a rule has added defaults, so the node differs and each import writes it again\n", c.File)
+		}
+	}
+	summary := plan.Summary()
+	if len(plan.Spared) > 0 {
+		summary += fmt.Sprintf(", %d ephemeral kept", len(plan.Spared))
+	}
+	if plan.Transactions > 1 {
+		summary += fmt.Sprintf(", in %d transactions", plan.Transactions)
+	}
+	if dryRun {
+		summary = "dry run: " + summary + "; no rule refuses the change"
+	}
+	if succeeded {
+		lines = append(lines, summary)
+	}
+	err := out.PrintList(lines, plan)
+	if len(refusals) > 1 { // the error has the reason of a single refusal
+		fmt.Fprintln(out.Stderr, strings.Join(refusals, "\n"))
+	}
+	return err
+}

@@ -1,0 +1,88 @@
+package dirimport
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"math"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/rogpeppe/go-internal/diff"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// The values of Change.Do.
+const (
+	create  = "create"
+	set     = "set"
+	remove  = "delete"
+	replace = "replace" // a file becomes a directory; a schema would refuse a set that empties the node
+)
+
+// Change describes what an import does to one node.
+type Change struct {
+	Do   string `json:"do"`
+	Path string `json:"path"`
+	File string `json:"file,omitempty"`
+	Diff string `json:"diff,omitempty"` // only in a dry run
+
+	Rule   string `json:"refusedBy,omitempty"`
+	Reason string `json:"reason,omitempty"`
+	Filled bool   `json:"filled,omitempty"` // a rule has added defaults to the data
+
+	node   *pair
+	data   []byte
+	parent *Change // that creates the parent, or nil
+}
+
+// Name returns the file of the change, or the node if there is no file.
+func (c *Change) Name() string { return cmp.Or(c.File, c.Path) }
+
+// EmptyIsValue returns the operation that follows a write of empty data, so that rules judge the data. See sdk.OpCheckBelow.
+func EmptyIsValue(path string) sdk.Op {
+	return sdk.Op{Kind: sdk.OpCheckBelow, Path: path, Zxid: math.MaxInt64}
+}
+
+// ops returns the operations of the change. It creates with a put, which copies even the hidden entries of the parent's ACL.
+func (c *Change) ops() (ops []sdk.Op) {
+	switch live := c.node.live; c.Do {
+	case create:
+		if c.parent == nil {
+			ops = append(ops, sdk.Op{Kind: sdk.OpCheckAbsent, Path: c.Path})
+		}
+		ops = append(ops, sdk.Op{Kind: sdk.OpPut, Path: c.Path, Data: c.data})
+	case set:
+		ops = append(ops, sdk.Op{Kind: sdk.OpSetData, Path: c.Path, Data: c.data, Version: live.Stat.Version})
+	case remove, replace:
+		ops = append(ops, sdk.Op{Kind: sdk.OpDelete, Path: c.Path, Version: live.Stat.Version})
+		if c.Do == replace {
+			ops = append(ops, sdk.Op{Kind: sdk.OpPut, Path: c.Path, Data: c.data, ACL: live.ACL})
+		}
+	}
+	if c.data != nil && len(c.data) == 0 {
+		ops = append(ops, EmptyIsValue(c.Path))
+	}
+	return ops
+}
+
+// diff returns a unified diff of the data, or the sizes if the data is not text.
+func (c *Change) diff() string {
+	var old []byte
+	from := "/dev/null"
+	if c.node.live != nil {
+		old, from = c.node.live.Data, c.Path
+	}
+	if !isText(old) || !isText(c.data) {
+		return fmt.Sprintf("binary data: %d bytes before, %d bytes after\n", len(old), len(c.data))
+	}
+	_, lines, _ := strings.Cut(string(diff.Diff(from, old, cmp.Or(c.File, "/dev/null"), c.data)), "\n")
+	return lines
+}
+
+func isText(data []byte) bool {
+	isControl := func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune("\t\r\n", r) }
+	return utf8.Valid(data) && !bytes.ContainsFunc(data, isControl)
+}

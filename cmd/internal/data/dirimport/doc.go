@@ -1,0 +1,6 @@
+// Package dirimport makes a subtree equal to a directory. [Read] loads the directory, and [Import.Run] compares the files
+// with the nodes and writes the differences. A directory becomes a node with null data, and an empty file a node with empty
+// data.
+//
+// The package prints nothing. The goroutines that read nodes end before Run returns.
+package dirimport

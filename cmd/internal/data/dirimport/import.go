@@ -1,0 +1,88 @@
+package dirimport
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+const (
+	maxAttempts = 8
+	// In its first attempts, an import with Delete checks that nothing in the subtree has changed. Later attempts tolerate
+	// new siblings of ephemeral nodes, because a busy lock would otherwise block the import.
+	strictAttempts = 3
+)
+
+// Import describes the import of a directory.
+type Import struct {
+	Client *client.Client
+	Source *Source
+	Root   string
+
+	Delete bool // delete the nodes that have no file
+	Split  bool // use several transactions if one is not enough
+	DryRun bool
+
+	cluster *subtree.Cluster
+	refused []*Change
+}
+
+// Run compares and writes, and starts again if another client has written in between. It returns the plan even with an
+// error, unless the comparison has failed. Each request gets the full timeout.
+func (im *Import) Run(ctx context.Context) (plan *Plan, err error) {
+	defer timeout.Pause(ctx)()
+	if im.cluster, err = subtree.Open(ctx, im.Client, nil); err != nil {
+		return nil, err
+	}
+	if !im.cluster.TellsKinds() {
+		return nil, fmt.Errorf("the import of a directory needs a Grove cluster at feature level 3 or higher: %w", sdk.CodeUnimplemented)
+	}
+	for attempt := 1; ; attempt++ {
+		plan, err = im.attempt(ctx, im.Delete && attempt <= strictAttempts)
+		if !errors.Is(err, errConflict) || plan.Applied > 0 || attempt == maxAttempts {
+			return plan, err
+		}
+	}
+}
+
+func (im *Import) attempt(ctx context.Context, strict bool) (*Plan, error) {
+	if err := timeout.Step(ctx, func(ctx context.Context) error { return im.Client.Sync(ctx, im.Root) }); err != nil {
+		return nil, err
+	}
+	zxid := im.Client.LastZxid()
+	top, err := im.read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := newPlan(top)
+	if err != nil || len(plan.Changes) == 0 {
+		return plan, err
+	}
+	guards, _ := top.guards(zxid)
+	if strict && top.live != nil {
+		guards = []sdk.Op{{Kind: sdk.OpCheckBelow, Path: im.Root, Zxid: zxid}}
+	}
+	transactions, err := im.divide(ctx, transaction{guards: guards, changes: plan.Changes})
+	plan.Transactions, err = len(transactions), cmp.Or(im.refusal(), err)
+	if im.DryRun {
+		for _, c := range plan.Changes {
+			c.Diff = c.diff()
+		}
+	}
+	if err != nil || im.DryRun {
+		return plan, err
+	}
+	for _, t := range transactions {
+		if _, err := im.send(ctx, t, false); err != nil {
+			return plan, err
+		}
+		plan.Applied += len(t.changes)
+	}
+	return plan, nil
+}

@@ -1,0 +1,107 @@
+package dirimport
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
+)
+
+// Plan lists the changes of an import in their order, and says how many are applied.
+type Plan struct {
+	Changes      []*Change `json:"changes"`
+	Unchanged    int       `json:"unchanged"`        // files
+	Spared       []string  `json:"spared,omitempty"` // ephemeral nodes that Delete leaves
+	Applied      int       `json:"applied"`
+	Transactions int       `json:"transactions"` // that all changes need
+
+	deletes []*Change // come last, so that a split import adds a renamed file before it deletes the old name
+}
+
+// newPlan compares the source with the nodes.
+func newPlan(top *pair) (*Plan, error) {
+	p := &Plan{Changes: []*Change{}}
+	if err := p.compare(top, nil, true); err != nil {
+		return nil, err
+	}
+	p.Changes = append(p.Changes, p.deletes...)
+	return p, nil
+}
+
+func (p *Plan) compare(n *pair, parent *Change, isTop bool) error {
+	var created *Change
+	switch {
+	case n.source == nil:
+		p.prune(n, &p.deletes)
+		return nil
+	case n.live == nil:
+		created = p.add(create, n, parent)
+	case n.live.IsTransient():
+		return fmt.Errorf("%s: the node %s is ephemeral, and would disappear with its session or lease", n.source.file, n.path)
+	case !n.source.isDir():
+		return p.compareFile(n)
+	case isTop || n.live.Data == nil || n.live.Stat.NumChildren > 0: // the node is a directory already
+	case subtree.HidesHashes(n.live.ACL): // a new node could not get the same ACL
+		p.add(set, n, nil)
+	default:
+		created = p.add(replace, n, nil)
+	}
+	for _, child := range n.children {
+		if err := p.compare(child, created, false); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *Plan) compareFile(n *pair) error {
+	if n.unread {
+		return fmt.Errorf("%s is a file, but the node %s has children, which only --delete deletes", n.source.file, n.path)
+	}
+	for _, child := range n.children {
+		if !p.prune(child, &p.Changes) {
+			return fmt.Errorf("%s is a file, but the ephemeral node %s is below its node", n.source.file, p.Spared[len(p.Spared)-1])
+		}
+	}
+	if n.live.Data != nil && bytes.Equal(n.live.Data, n.source.data) {
+		p.Unchanged++
+	} else {
+		p.add(set, n, nil)
+	}
+	return nil
+}
+
+func (p *Plan) add(do string, n *pair, parent *Change) *Change {
+	c := &Change{Do: do, Path: n.path, File: n.source.file, node: n, data: n.source.data, parent: parent}
+	p.Changes = append(p.Changes, c)
+	return c
+}
+
+// prune appends the deletes of a subtree, except for ephemeral nodes and their parents. It reports whether nothing remains.
+func (p *Plan) prune(n *pair, deletes *[]*Change) bool {
+	if n.live == nil {
+		return true
+	}
+	if n.live.IsTransient() {
+		p.Spared = append(p.Spared, n.path)
+		return false
+	}
+	gone := true
+	for _, child := range n.children {
+		gone = p.prune(child, deletes) && gone
+	}
+	if gone {
+		*deletes = append(*deletes, &Change{Do: remove, Path: n.path, node: n})
+	}
+	return gone
+}
+
+// Summary counts the changes of each kind.
+func (p *Plan) Summary() string {
+	count := make(map[string]int)
+	for _, c := range p.Changes {
+		count[c.Do]++
+	}
+	return fmt.Sprintf("%d created, %d changed, %d deleted, %d unchanged",
+		count[create], count[set]+count[replace], count[remove], p.Unchanged)
+}

@@ -1,0 +1,92 @@
+package dirimport
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// pair holds what the source and the cluster have at a path. Either may be nil.
+type pair struct {
+	path     string
+	source   *entry
+	live     *subtree.Live
+	children []*pair
+
+	absent bool // the parent does not list the node
+	unread bool // the node has children that the import does not read
+}
+
+// read reads the nodes of the source's entries, and with Delete all other nodes of the subtree.
+func (im *Import) read(ctx context.Context) (*pair, error) {
+	top := &pair{path: im.Root, source: im.Source.top}
+	for level := []*pair{top}; len(level) > 0; {
+		below, err := subtree.Parallel(ctx, level, func(ctx context.Context, p *pair) ([]*pair, error) {
+			err := im.readPair(ctx, p)
+			return p.children, err
+		})
+		if err != nil {
+			return nil, err
+		}
+		level = slices.Concat(below...)
+	}
+	return top, nil
+}
+
+func (im *Import) readPair(ctx context.Context, p *pair) (err error) {
+	if !p.absent {
+		if p.live, err = im.cluster.Get(ctx, p.path); err != nil {
+			return err
+		}
+	}
+	var names []string
+	if p.live != nil && p.live.Stat.NumChildren > 0 {
+		if names, _, err = im.Client.Children(ctx, p.path); err != nil && !errors.Is(err, sdk.CodeNoNode) {
+			return err
+		}
+	}
+	children := make(map[string]*pair)
+	if p.source != nil {
+		for name, child := range p.source.children {
+			children[name] = &pair{path: sdk.JoinPath(p.path, name), source: child, absent: true}
+		}
+	}
+	for _, name := range names {
+		switch {
+		case children[name] != nil:
+			children[name].absent = false
+		case im.Delete:
+			children[name] = &pair{path: sdk.JoinPath(p.path, name)}
+		default:
+			p.unread = true
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(children)) {
+		p.children = append(p.children, children[name])
+	}
+	return nil
+}
+
+// guards returns checks that fail if another client has changed the imported nodes since zxid. They leave out ephemeral and
+// unread nodes, which may change all the time. If the subtree has none of those, whole is true, and one check covers it.
+func (p *pair) guards(zxid int64) (checks []sdk.Op, whole bool) {
+	switch {
+	case p.live == nil:
+		return nil, true // its create has a check
+	case p.live.IsTransient():
+		return nil, false
+	}
+	whole = !p.unread
+	for _, child := range p.children {
+		below, all := child.guards(zxid)
+		checks, whole = append(checks, below...), whole && all
+	}
+	if whole && len(p.children) > 0 {
+		checks = []sdk.Op{{Kind: sdk.OpCheckBelow, Path: p.path, Zxid: zxid}}
+	}
+	return append(checks, sdk.Op{Kind: sdk.OpCheckZxid, Path: p.path, Zxid: p.live.Stat.Mzxid}), whole
+}

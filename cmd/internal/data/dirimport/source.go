@@ -1,0 +1,145 @@
+package dirimport
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/wire"
+)
+
+// These limits apply to a source after its symbolic links are followed.
+const (
+	maxEntries = 65_000 // a transaction can check so many nodes
+	maxBytes   = 1 << 30
+)
+
+// Source holds the content of a directory.
+type Source struct {
+	top      *entry
+	resolved string // the absolute path of the directory, without symbolic links
+
+	entries, files int
+	bytes          int64
+}
+
+// entry is a file or a directory.
+type entry struct {
+	file     string            // its path, beginning with the directory as the user has typed it
+	data     []byte            // nil for a directory
+	children map[string]*entry // nil for a file
+}
+
+func (e *entry) isDir() bool { return e.children != nil }
+
+// Read loads a directory. It skips .git, and follows the symbolic links that stay inside the directory.
+func Read(dir string) (*Source, error) {
+	info, err := os.Stat(dir)
+	if err != nil {
+		return nil, err
+	}
+	if !info.IsDir() {
+		return nil, fmt.Errorf("%s is not a directory; 'grove put PATH --file FILE' stores one file", dir)
+	}
+	s := &Source{}
+	if s.resolved, err = resolve(dir); err != nil {
+		return nil, err
+	}
+	s.top, err = s.readDir(dir, s.resolved, nil)
+	return s, err
+}
+
+// resolve returns an absolute path without symbolic links. Unlike filepath.Abs, it follows a link before it applies "..".
+func resolve(dir string) (string, error) {
+	if !filepath.IsAbs(dir) {
+		current, err := os.Getwd()
+		if err != nil {
+			return "", err
+		}
+		dir = current + string(filepath.Separator) + dir
+	}
+	return filepath.EvalSymlinks(dir)
+}
+
+// HasFiles reports whether the source contains more than directories.
+func (s *Source) HasFiles() bool { return s.files > 0 }
+
+// readDir reads the directory at a resolved path. The parents are the resolved paths that have led to it.
+func (s *Source) readDir(file, resolved string, parents []string) (*entry, error) {
+	if slices.Contains(parents, resolved) {
+		return nil, fmt.Errorf("%s: symbolic links form a loop", file)
+	}
+	list, err := os.ReadDir(resolved)
+	if err != nil {
+		return nil, err
+	}
+	// Kubernetes keeps the versions of a volume in directories whose names begin with two dots, and links the files to them.
+	volume := slices.ContainsFunc(list, func(e fs.DirEntry) bool { return e.Name() == "..data" && e.Type() == fs.ModeSymlink })
+	dir := &entry{file: file, children: make(map[string]*entry)}
+	for _, item := range list {
+		name := item.Name()
+		if name == ".git" || volume && strings.HasPrefix(name, "..") {
+			continue
+		}
+		child, target := filepath.Join(file, name), filepath.Join(resolved, name)
+		if err := sdk.ValidatePath("/" + name); err != nil {
+			return nil, fmt.Errorf("%q: a node cannot have this name: %w", child, err)
+		}
+		if item.Type() == fs.ModeSymlink {
+			if target, err = s.follow(target); err != nil {
+				return nil, fmt.Errorf("%s: %w", child, err)
+			}
+		}
+		if dir.children[name], err = s.readEntry(child, target, append(parents, resolved)); err != nil {
+			return nil, err
+		}
+	}
+	return dir, nil
+}
+
+// follow returns the target of a link. A link in a pull request must not make the diff print the secrets of the machine.
+func (s *Source) follow(link string) (string, error) {
+	target, err := filepath.EvalSymlinks(link)
+	if err != nil {
+		return "", fmt.Errorf("the symbolic link is broken: %w", err)
+	}
+	relative, err := filepath.Rel(s.resolved, target)
+	if err != nil || !filepath.IsLocal(relative) {
+		return "", fmt.Errorf("the symbolic link leads out of the directory, to %q; import a copy from 'cp -RL' to include it", target)
+	}
+	if slices.Contains(strings.Split(filepath.ToSlash(relative), "/"), ".git") {
+		return "", errors.New("the symbolic link leads into .git")
+	}
+	return target, nil
+}
+
+func (s *Source) readEntry(file, resolved string, parents []string) (*entry, error) {
+	s.entries++
+	info, err := os.Lstat(resolved)
+	switch {
+	case err != nil:
+		return nil, err
+	case s.entries > maxEntries:
+		return nil, fmt.Errorf("there are more than %d files and directories; import each subdirectory separately", maxEntries)
+	case info.IsDir():
+		return s.readDir(file, resolved, parents)
+	case !info.Mode().IsRegular():
+		return nil, fmt.Errorf("%s is neither a regular file nor a directory", file)
+	case info.Size() > wire.HighestFrameLimit:
+		return nil, fmt.Errorf("%s is longer than 64 MiB, the most that a server can accept", file)
+	case s.bytes+info.Size() > maxBytes:
+		return nil, errors.New("the files have more than 1 GiB; import each subdirectory separately")
+	}
+	data, err := os.ReadFile(resolved)
+	if len(data) == 0 {
+		data = []byte{}
+	}
+	s.files++
+	s.bytes += int64(len(data))
+	return &entry{file: file, data: data}, err
+}

@@ -1,0 +1,98 @@
+package dirimport
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/wire"
+)
+
+var (
+	errConflict = errors.New("another client has changed the subtree during the import")
+	errTooLarge = errors.New("too large for one transaction")
+)
+
+// transaction holds changes that the server applies together.
+type transaction struct {
+	guards  []sdk.Op
+	changes []*Change
+}
+
+// ops returns the operations, and the change to which each belongs: nil for a guard.
+func (t transaction) ops() (ops []sdk.Op, owners []*Change) {
+	ops, owners = slices.Clone(t.guards), make([]*Change, len(t.guards))
+	for _, c := range t.changes {
+		for _, op := range c.ops() {
+			ops, owners = append(ops, op), append(owners, c)
+		}
+	}
+	return ops, owners
+}
+
+// sizeOf estimates the bytes of a request.
+func sizeOf(ops []sdk.Op) int {
+	const header = 40
+	return (&sdk.Op{Ops: ops}).Size() + header*len(ops)
+}
+
+// send applies a transaction, or lets the server judge it in a trial that changes nothing. With an error, it returns the
+// change that has caused it, if there is one.
+func (im *Import) send(ctx context.Context, t transaction, trial bool) (*Change, error) {
+	ops, owners := t.ops()
+	if trial {
+		ops = append(ops, subtree.EndOfTrial())
+	}
+	size := sizeOf(ops)
+	if size > wire.HighestFrameLimit {
+		return nil, fmt.Errorf("%w: no server accepts more than 64 MiB", errTooLarge)
+	}
+	var result sdk.Result
+	err := timeout.Step(ctx, func(ctx context.Context) (err error) {
+		result, err = im.Client.Do(ctx, sdk.Op{Kind: sdk.OpMulti, Ops: ops})
+		return err
+	})
+	at := slices.IndexFunc(result.Multi, func(r sdk.OpResult) bool { return r.Code != sdk.OK })
+	switch {
+	case result.Refusal != nil:
+		at, err = result.Refusal.Op, result.Refusal
+	case at >= 0:
+		err = result.Multi[at].Code
+	case err == nil:
+		noteDefaults(ops, owners, result.Multi)
+		return nil, nil
+	}
+	switch {
+	case at == len(owners): // the trial has reached its end
+		return nil, nil
+	case im.cluster.ExceedsLimit(err), result.Refusal != nil && strings.HasPrefix(result.Refusal.Reason, sdk.ReasonTooLarge):
+		return nil, fmt.Errorf("%w: %w", errTooLarge, err)
+	case trial && size > wire.DefaultFrameLimit && errors.Is(err, sdk.CodeConnectionLoss):
+		return nil, fmt.Errorf("%w: the server closed the connection at a request of %d bytes (zookeeper.max_frame)", errTooLarge, size)
+	case trial && errors.Is(err, client.ErrUnknownOutcome):
+		return nil, cmp.Or(ctx.Err(), errors.New("the server did not answer the validation of the change"))
+	case at < 0:
+		return nil, err
+	case slices.Contains([]error{sdk.CodeBadVersion, sdk.CodeNoNode, sdk.CodeNodeExists, sdk.CodeNotEmpty}, err):
+		return owners[at], fmt.Errorf("%w, at %s", errConflict, ops[at].Path)
+	case owners[at] == nil:
+		return nil, fmt.Errorf("%s: %w", ops[at].Path, err)
+	}
+	return owners[at], fmt.Errorf("%s: %w", owners[at].Name(), err)
+}
+
+// noteDefaults marks the changes whose nodes have not got the length of their files.
+func noteDefaults(ops []sdk.Op, owners []*Change, results []sdk.OpResult) {
+	for i, r := range results {
+		if ops[i].Data != nil {
+			owners[i].Filled = int(r.Stat.DataLength) != len(ops[i].Data)
+		}
+	}
+}
