@@ -22,7 +22,11 @@ const (
 
 // Follow calls [Sessions.Run] for a command that follows nodes until it is interrupted.
 func (e *Env) Follow(ctx context.Context, serve func(context.Context, *client.Client) error) error {
-	return Sessions{Env: e, AwaitLogin: true, ReportOutages: true}.Run(ctx, serve)
+	config, err := e.Conn.ClientConfig()
+	if err != nil {
+		return err
+	}
+	return Sessions{Env: e, AwaitLogin: true, ReportOutages: true}.Run(ctx, config, serve)
 }
 
 // Sessions opens one session after another for a long-running command.
@@ -31,6 +35,8 @@ type Sessions struct {
 	Timeout       time.Duration // the session timeout to ask for; 0 means the client's default
 	AwaitLogin    bool          // when a secret from a file is refused, wait for a new secret
 	ReportOutages bool          // also report each lost connection on standard error
+
+	config client.Config
 }
 
 // Run calls serve in a session, and again in a new session whenever the session has ended. The context of serve ends with
@@ -38,7 +44,9 @@ type Sessions struct {
 //
 // Run returns when ctx ends, when serve returns while its session lives, when the first session cannot be opened within
 // --timeout, or when the servers refuse a login that Run does not wait for.
-func (s Sessions) Run(ctx context.Context, serve func(context.Context, *client.Client) error) error {
+func (s Sessions) Run(ctx context.Context, config client.Config, serve func(context.Context, *client.Client) error) error {
+	s.config = config
+	s.config.Timeout = s.Timeout
 	c, err := s.openFirst(ctx)
 	if err != nil {
 		return s.Env.Admin.ExplainFailure(ctx, AdviseTLS(err))
@@ -67,16 +75,11 @@ func isLoginRefused(err error) bool {
 	return errors.Is(err, sdk.CodeAuthFailed) || errors.Is(err, sdk.CodeAuthRequired)
 }
 
-// dial opens a session within --timeout. It reads the files with certificates and secrets again.
+// dial opens a session within --timeout. The client reads the files with secrets again.
 func (s Sessions) dial(ctx context.Context) (*client.Client, error) {
-	config, err := s.Env.Conn.ClientConfig()
-	if err != nil {
-		return nil, err
-	}
-	config.Timeout = s.Timeout
 	ctx, cancel := context.WithTimeout(ctx, s.Env.Conn.Timeout)
 	defer cancel()
-	return network.DialSession(ctx, config)
+	return network.DialSession(ctx, s.config)
 }
 
 func (s Sessions) openFirst(ctx context.Context) (c *client.Client, err error) {
@@ -92,7 +95,7 @@ func (s Sessions) openFirst(ctx context.Context) (c *client.Client, err error) {
 // reopen tries until it has a new session. It reports the first of a series of like failures.
 func (s Sessions) reopen(ctx context.Context) (*client.Client, error) {
 	for reported := ""; ; {
-		sent, _ := s.Env.Conn.credentials() // dial returns the error
+		sent, _ := s.Env.Conn.credentials() // the client reports an unreadable file
 		c, err := s.dial(ctx)
 		if err == nil || ctx.Err() != nil || isLoginRefused(err) && !s.awaitsLogin() {
 			return c, err

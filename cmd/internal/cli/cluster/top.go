@@ -66,6 +66,7 @@ func topCommand(env *cli.Env) *cobra.Command {
 }
 
 func runTop(ctx context.Context, env *cli.Env, o *topOptions) error {
+	polling := cli.Polling{Stderr: env.Out.Stderr}
 	for {
 		var top *zookeeper.Top
 		err := env.Admin.Await(ctx, func(address string) (err error) {
@@ -75,8 +76,15 @@ func runTop(ctx context.Context, env *cli.Env, o *topOptions) error {
 		switch {
 		case errors.Is(ctx.Err(), context.Canceled):
 			return nil
-		case err != nil:
+		case polling.Check(err) != nil:
 			return err
+		case err != nil:
+			select {
+			case <-ctx.Done():
+				return nil
+			case <-time.After(o.interval):
+				continue
+			}
 		}
 		if err := printTop(env.Out, top, o); err != nil || o.once {
 			return err

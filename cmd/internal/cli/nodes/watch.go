@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,32 +14,42 @@ import (
 )
 
 func watchCommand(env *cli.Env) *cobra.Command {
-	return &cobra.Command{
+	var recursive bool
+	cmd := &cobra.Command{
 		Use:   "watch PATH",
 		Short: "Print an event for each change of a node or of its list of children",
 		Long: "Print an event for each change of a node or of its list of children, until interrupted. The node does not have to\n" +
 			"exist.\n\n" +
-			"Several quick changes can appear as one event. A node that exists only for a moment may not appear at all.",
+			"Several quick changes can appear as one event. A node that exists only for a moment may not appear at all.\n\n" +
+			"The command continues through outages, expired sessions, restores and a lost permission, and warns on standard error\n" +
+			"when it may have missed events. With --recursive it then also prints the event EventsMissed.",
 		Args: cli.RangeArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
-			return cli.Fail(env.WithClient(ctx, func(c *client.Client) error {
-				err := (&watcher{out: env.Out, client: c, path: args[0]}).run(ctx)
-				if ctx.Err() != nil {
-					return nil // an interrupt is the normal end
-				}
-				return err
-			}))
+			status := &watchStatus{out: env.Out, path: args[0], recursive: recursive}
+			serve := (&watcher{watchStatus: status}).run
+			if recursive {
+				serve = subtreeWatcher{status}.run
+			}
+			err := env.Follow(ctx, serve)
+			if ctx.Err() != nil {
+				return nil // an interrupt is the normal end
+			}
+			if errors.Is(err, sdk.ErrRevoked) {
+				err = fmt.Errorf("watch %s: %w", args[0], err)
+			}
+			return cli.Fail(err)
 		},
 	}
+	cmd.Flags().BoolVarP(&recursive, "recursive", "r", false, "print each creation, change and deletion of the node and of all nodes below it")
+	return cmd
 }
 
 // watcher prints the changes of a node. It reads the node, prints what differs from the last read, and waits until a watch
 // fires. Comparing states ensures that it misses no change between an event and the next watch.
 type watcher struct {
-	out    *cli.Output
+	*watchStatus
 	client *client.Client
-	path   string
 
 	node     *client.Watch // nil if the watch must be set again
 	children *client.Watch // nil likewise, and while the node does not exist
@@ -48,26 +57,19 @@ type watcher struct {
 	deleted  int64         // zxid of the latest deletion, if its event had one
 }
 
-func (w *watcher) run(ctx context.Context) error {
-	var err error
-	if w.last, err = w.read(ctx); err != nil {
-		return err
-	}
-	if _, err := fmt.Fprintln(w.out.Stderr, "watching", w.path); err != nil {
-		return err
-	}
-	var reporting sync.WaitGroup
-	defer reporting.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	reporting.Go(func() { w.reportOutages(ctx) })
+// run serves one session. It compares the node with the last read of the session before.
+func (w *watcher) run(ctx context.Context, c *client.Client) error {
+	w.client, w.node, w.children, w.deleted, w.gap = c, nil, nil, 0, gapSession
 	for {
-		if err := w.wait(ctx); err != nil {
+		now, err := w.read(ctx)
+		if !w.started {
+			w.last = now
+		}
+		if err := w.noteRead(err); err != nil {
 			return err
 		}
-		now, err := w.read(ctx)
-		if err != nil {
-			return err
+		if w.denied { // the server drops a watch whose event the client may not see
+			now, w.node, w.children, w.deleted = w.last, nil, nil, 0
 		}
 		for _, e := range w.eventsSince(now) {
 			if err := printEvent(w.out, e); err != nil {
@@ -75,20 +77,9 @@ func (w *watcher) run(ctx context.Context) error {
 			}
 		}
 		w.last = now
-	}
-}
-
-// reportOutages says when the client has lost its connection and when it has one again, until ctx or the session ends.
-func (w *watcher) reportOutages(ctx context.Context) {
-	for {
-		if _, err := w.client.Await(ctx, client.StateDisconnected); err != nil {
-			return
+		if err := w.wait(ctx); err != nil {
+			return err
 		}
-		fmt.Fprintln(w.out.Stderr, "warning: connection lost: no change is printed until a server accepts this client again")
-		if _, err := w.client.Await(ctx, client.StateConnected); err != nil {
-			return
-		}
-		fmt.Fprintln(w.out.Stderr, "connected again")
 	}
 }
 
@@ -114,9 +105,12 @@ func (w *watcher) read(ctx context.Context) (stat sdk.Stat, err error) {
 	}
 }
 
-// wait returns when a watch has fired, or after a while: the server sends no event to a client that has lost its role.
+// wait returns when a watch has fired, or when the permission must be checked again.
 func (w *watcher) wait(ctx context.Context) error {
-	var children <-chan sdk.Event // never ready without a watch
+	var node, children <-chan sdk.Event // never ready without a watch
+	if w.node != nil {
+		node = w.node.Event()
+	}
 	if w.children != nil {
 		children = w.children.Event()
 	}
@@ -125,9 +119,9 @@ func (w *watcher) wait(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-time.After(w.client.SessionTimeout() / 3):
+	case <-time.After(checkInterval(w.client)):
 		return nil
-	case e, fired = <-w.node.Event():
+	case e, fired = <-node:
 		w.node = nil
 	case e, fired = <-children:
 		w.children = nil
@@ -141,13 +135,14 @@ func (w *watcher) wait(ctx context.Context) error {
 	return nil
 }
 
-// eventsSince returns the events that lead from the last Stat that the watcher saw to now.
+// eventsSince returns the events that lead from the last Stat that the watcher saw to now. It compares more than
+// the zxids, which a restored cluster may reuse.
 func (w *watcher) eventsSince(now sdk.Stat) (events []sdk.Event) {
 	add := func(kind sdk.EventKind, zxid int64) {
 		events = append(events, sdk.Event{Kind: kind, Path: w.path, Zxid: zxid})
 	}
 	was := w.last
-	if was.Czxid != now.Czxid {
+	if was.Czxid != now.Czxid || was.Ctime != now.Ctime {
 		if was.Czxid != 0 {
 			add(sdk.EventDeleted, w.deleted)
 		}
@@ -155,12 +150,13 @@ func (w *watcher) eventsSince(now sdk.Stat) (events []sdk.Event) {
 			return events
 		}
 		add(sdk.EventCreated, now.Czxid)
-		was = sdk.Stat{Mzxid: now.Czxid, Pzxid: now.Czxid}
+		was = now
+		was.Mzxid, was.Pzxid = now.Czxid, now.Czxid
 	}
-	if was.Mzxid != now.Mzxid {
+	if was.Mzxid != now.Mzxid || was.Mtime != now.Mtime {
 		add(sdk.EventDataChanged, now.Mzxid)
 	}
-	if was.Pzxid != now.Pzxid {
+	if was.Pzxid != now.Pzxid || was.Cversion != now.Cversion {
 		add(sdk.EventChildrenChanged, now.Pzxid)
 	}
 	return events

@@ -9,11 +9,12 @@ import (
 
 // runSessions calls [cli.Sessions.Run]. If the first session cannot be opened, the error has the status exitUnavailable.
 func runSessions(ctx context.Context, sessions cli.Sessions, serve func(context.Context, *client.Client) error) error {
-	if _, err := sessions.Env.Conn.ClientConfig(); err != nil { // a wrong flag or file has another status
+	config, err := sessions.Env.Conn.ClientConfig()
+	if err != nil {
 		return cli.Fail(err)
 	}
 	served := false
-	err := sessions.Run(ctx, func(ctx context.Context, c *client.Client) error {
+	err = sessions.Run(ctx, config, func(ctx context.Context, c *client.Client) error {
 		served = true
 		return serve(ctx, c)
 	})

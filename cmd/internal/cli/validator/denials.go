@@ -86,18 +86,19 @@ func incomplete(missing map[string]string) error {
 // command misses some if more happen in one interval.
 const pollInterval = 500 * time.Millisecond
 
-// followDenials prints the denials that the server remembers and then new ones, until ctx ends or a request fails.
+// followDenials prints the denials that the server remembers and then new ones, until ctx ends or a request is refused.
 func followDenials(ctx context.Context, env *cli.Env) error {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	seen := make(map[string][]sdk.Denial) // by member
 	var missing map[string]string
+	polling := cli.Polling{Stderr: env.Out.Stderr}
 	for {
 		all, err := latestDenials(ctx, env)
 		switch {
 		case errors.Is(ctx.Err(), context.Canceled):
 			return nil
-		case err != nil:
+		case polling.Check(err) != nil:
 			return err
 		}
 		if err := printDenials(env.Out, advance(seen, all.Denials)); err != nil {
