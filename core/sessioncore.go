@@ -107,7 +107,7 @@ func (c *sessionCore) Read(s *session.Served, who []sdk.Identity, op *sdk.Op) (s
 		})}, sdk.OK
 	}
 	if op.Kind == sdk.OpMultiRead {
-		result, ok := extendedWatches{c.connections}.readChanged(s, who, op)
+		result, ok := extendedWatches{c.connections}.readMarker(s, who, op)
 		if ok {
 			return result, sdk.OK
 		}

@@ -66,17 +66,25 @@ func (c extendedWatches) rightsChanged(silenced []*session.Served, spared int64)
 	}
 }
 
-// readChanged answers the multiRead of a marker. It reports false if the request is to be answered as any other. The caller
+// readMarker answers the multiRead of a marker. It reports false if the request is to be answered as any other. The caller
 // holds the state as a reader.
-func (c extendedWatches) readChanged(s *session.Served, who []sdk.Identity, op *sdk.Op) (sdk.Result, bool) {
-	if len(op.Ops) != 1 {
+func (c extendedWatches) readMarker(s *session.Served, who []sdk.Identity, op *sdk.Op) (sdk.Result, bool) {
+	if len(op.Ops) != 1 && len(op.Ops) != 3 {
 		return sdk.Result{}, false
 	}
 	root, after, ok := watchext.ParseMarker(op.Ops[0].Path)
 	if !ok || !c.follows(watch.ID(s.Watch()), root) {
 		return sdk.Result{}, false
 	}
-	return resume.ReadChanged(c.state, who, root, after)
+	if len(op.Ops) == 1 {
+		return resume.ReadChanged(c.state, who, root, after)
+	}
+	parent := op.Ops[1].Path
+	if sdk.ValidatePath(parent) != nil || !sdk.Below(parent, root) || sdk.ValidatePath(op.Ops[2].Path) != nil {
+		return sdk.Result{}, false
+	}
+	_, cursor := sdk.SplitPath(op.Ops[2].Path)
+	return resume.ListReadable(c.state, who, parent, cursor), true
 }
 
 // follows reports whether a connection has a recursive watch. For a plugin, that proves its grant for the whole subtree.

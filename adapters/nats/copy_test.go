@@ -29,13 +29,19 @@ type keptCopy struct {
 	nodes     atomic.Value // PATH=DATA for each node, with the first bytes of the data
 	snapshots atomic.Int64
 	ended     context.Context // its cause is the error of Keep
+	stop      context.CancelFunc
 }
 
 func keepCopy(t *testing.T, conn *client.Conn, root string) *keptCopy {
+	return keepSource(t, natsmirror.Source(conn, ""), root)
+}
+
+func keepSource(t *testing.T, source mirror.Source, root string) *keptCopy {
+	ctx, stop := context.WithCancel(t.Context())
 	ended, end := context.WithCancelCause(context.Background())
-	c := &keptCopy{t: t, ended: ended}
+	c := &keptCopy{t: t, ended: ended, stop: stop}
 	go func() {
-		end(mirror.Keep(t.Context(), natsmirror.Source(conn, ""), root, func(u mirror.Update) error {
+		end(mirror.Keep(ctx, source, root, func(u mirror.Update) error {
 			if u.Fresh {
 				c.snapshots.Add(1)
 			}

@@ -26,14 +26,19 @@ type Node struct {
 // Against Grove, a cache shows all changes of a multi at once. Use Snapshot to read several nodes at one moment. With
 // ZooKeeper, with Grove up to 0.5.0, and below /grove and /zookeeper, it can show half of a multi while writes never pause.
 //
+// A cache has the nodes that the client may read, so it can have a node without its parent. With ZooKeeper, and with Grove
+// up to 0.6.0, it can lack readable nodes below a node that the client may not read.
+//
 // A cache has one goroutine. It reads what the events of a recursive watch name, also after a reconnect, and a whole subtree
-// only after [EventLost].
+// only after [EventLost]. Even then it transfers only the data that has changed.
 type Cache struct {
 	client *Client
 	root   string
 	stop   context.CancelFunc
 	done   chan struct{} // closed when the goroutine has ended
 	ready  chan struct{}
+
+	inherited map[string]Node // from Reopen, until the cache is ready; only the goroutine uses it
 
 	mu       sync.RWMutex // guards what follows
 	nodes    map[string]Node
@@ -53,13 +58,25 @@ func (c *Client) Cache(root string) (*Cache, error) {
 	if err := sdk.ValidatePath(root); err != nil {
 		return nil, err
 	}
+	return c.startCache(root, nil), nil
+}
+
+// Reopen begins a new cache of the same subtree with another client, usually after the session of k has expired. The new
+// cache checks every node, but transfers only the data that k lacks. Reopen does not change or close k.
+func (k *Cache) Reopen(c *Client) *Cache {
+	k.mu.RLock()
+	defer k.mu.RUnlock()
+	return c.startCache(k.root, maps.Clone(k.nodes))
+}
+
+func (c *Client) startCache(root string, inherited map[string]Node) *Cache {
 	ctx, stop := context.WithCancel(context.Background())
 	k := &Cache{
-		client: c, root: root, stop: stop, done: make(chan struct{}), ready: make(chan struct{}),
+		client: c, root: root, stop: stop, done: make(chan struct{}), ready: make(chan struct{}), inherited: inherited,
 		nodes: map[string]Node{}, names: map[string]map[string]bool{}, working: true, moved: make(chan struct{}),
 	}
 	go k.run(ctx)
-	return k, nil
+	return k
 }
 
 // Ready is closed when the cache has a complete copy for the first time.
@@ -220,6 +237,7 @@ func (k *Cache) show(step *cacheStep, upTo time.Time) {
 	changes := k.removeGone(step.read)
 	k.tell(append(changes, k.putFound(step.read)...))
 	if k.steps == 0 {
+		k.inherited = nil
 		close(k.ready)
 	}
 	k.steps++

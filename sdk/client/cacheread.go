@@ -71,35 +71,11 @@ func (s *cacheStep) dropTrees(roots map[string]bool) {
 	}
 }
 
-// readTrees reads nodes and all below them.
-func (s *cacheStep) readTrees(ctx context.Context, level []string) error {
-	for len(level) > 0 {
-		err := s.readNodes(ctx, level)
-		if err != nil {
-			return err
-		}
-		parents := slices.DeleteFunc(level, func(path string) bool {
-			node := s.read[path].node
-			return node == nil || node.Stat.NumChildren == 0
-		})
-		level = nil
-		err = s.askEach(ctx, sdk.OpGetChildren2, parents, func(path string, reply *sdk.Message) {
-			for _, name := range reply.Result.Children {
-				level = append(level, sdk.JoinPath(path, name))
-			}
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func (s *cacheStep) readNodes(ctx context.Context, paths []string) error {
 	return s.askEach(ctx, sdk.OpGetData, paths, func(path string, reply *sdk.Message) {
-		s.read[path] = reading{}
+		s.read[path] = reading{refused: reply.Code == sdk.CodeNoAuth}
 		if r := &reply.Result; reply.Code == sdk.OK {
-			s.read[path] = reading{&Node{Path: path, Data: r.Data, Stat: r.Stat}, r.Stat.Mzxid}
+			s.read[path] = reading{node: &Node{Path: path, Data: r.Data, Stat: r.Stat}, upTo: r.Stat.Mzxid}
 		}
 	})
 }

@@ -23,19 +23,26 @@ type cacheStep struct {
 	events  *queue[sdk.Event]
 	pending []sdk.Event // taken from events; read may not show them yet
 	read    map[string]reading
-	horizon int64         // the zxid of the latest reply
-	sizes   map[int64]int // the number of events of each transaction
+	known   map[string]Node // nodes whose data the step need not read if they are unchanged
+	horizon int64           // the zxid of the latest reply
+	sizes   map[int64]int   // the number of events of each transaction
 }
 
 // reading is what a step has read of one node.
 type reading struct {
 	node *Node // nil if it is gone, or the client may not read it
 	upTo int64 // it shows at least the changes up to this zxid
+
+	refused bool // the client may not read it, but perhaps nodes below it
 }
 
 // newCacheStep returns a step that begins with the events that the step before has left pending.
 func newCacheStep(k *Cache, events *queue[sdk.Event], left []sdk.Event) *cacheStep {
 	s := &cacheStep{cache: k, events: events, read: map[string]reading{}, sizes: map[int64]int{}}
+	s.known = k.nodes // without the lock, because only this goroutine changes them
+	if k.inherited != nil {
+		s.known = k.inherited
+	}
 	s.add(left)
 	return s
 }

@@ -87,7 +87,7 @@ func TestWatcherIsToldOfOtherRights(t *testing.T) {
 		o.write(putOp("/a/b/c", ""), putOp("/a/d", ""))
 		w, k := o.watch("/a"), o.cache("/a")
 		o.readableBy("/a/b", annDigest)
-		o.expect(w, "/a/b", k, "/a /a/d")
+		o.expect(w, "/a/b", k, "/a /a/b/c /a/d")
 		o.readableBy("/a/b/c", annDigest) // its name is hidden too
 		o.expect(w, "/a/b", k, "/a /a/d")
 		o.away(func() { o.readableBy("/a/b", sdk.Anyone) })

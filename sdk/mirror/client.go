@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	"sync"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -9,8 +10,22 @@ import (
 
 // Client returns a source that opens sessions of its own. The copy starts again with each new session. It has the limits of
 // a [client.Cache]: it skips the states between quick changes of a node. Against Grove, an update has no half of a multi.
+//
+// The source remembers its last copy of a root until the context ends, so a new session transfers only changed data.
 func Client(config client.Config) Source {
+	var caches sync.Map // by root, the last *client.Cache that was ready
+	open := func(c *client.Client, root string) (*client.Cache, error) {
+		if last, ok := caches.Load(root); ok {
+			return last.(*client.Cache).Reopen(c), nil
+		}
+		return c.Cache(root)
+	}
 	return func(ctx context.Context, root string, send func(Update) error) error {
+		defer func() {
+			if ctx.Err() != nil {
+				caches.Delete(root)
+			}
+		}()
 		c, err := client.Dial(ctx, config)
 		if err != nil {
 			return err
@@ -18,13 +33,14 @@ func Client(config client.Config) Source {
 		defer c.Close()
 		_, _, _ = c.Exists(ctx, "/") // for the zxid, which a refusal has too; the cache reports a session that has ended
 		first := Update{Fresh: true, session: c, zxid: c.LastZxid()}
-		cache, err := c.Cache(root)
+		cache, err := open(c, root)
 		if err != nil {
 			return err
 		}
 		defer cache.Close()
 		select {
 		case <-cache.Ready():
+			caches.Store(root, cache)
 			return sendCache(ctx, cache, first, send)
 		case <-cache.Done():
 			return cache.Err()

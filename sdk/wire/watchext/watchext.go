@@ -12,6 +12,11 @@
 // recursive watch at the marker's parent. The first result lists their paths as its children, and one result of a getData
 // follows for each. They all show the same moment. If the server cannot answer so, the only result is an error.
 //
+// A multiRead of a marker and two more paths asks for the topmost readable nodes below the second path, which lies under the
+// same watch. The last name of the third path is a cursor; any name that the server has not issued asks for the first page.
+// The first result lists paths as its children. The data of the second result is the next cursor, or empty after the last
+// page. A server that does not know this request returns three results.
+//
 // Programs use package client instead. This package is importable only so that the client and the core can share it.
 package watchext
 
