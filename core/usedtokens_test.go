@@ -101,6 +101,15 @@ func TestRemovalNamesUsedTokensAndConsumers(t *testing.T) {
 		if got = mustAccess(t, n, access.Request{Do: access.RemoveAccount, Name: "ann"}).Warning; got != "" {
 			t.Errorf("the removal of an unused account warns %q", got)
 		}
+
+		mustAccess(t, n, access.Request{Do: access.AddAccount, Name: "team.web", Service: true, Roles: []string{"team.reader"}})
+		token, id = newTokenOf(t, n, "team.web", access.Request{})
+		useToken(t, c.nodes[1], token)
+		stream = mustAccess(t, n, access.Request{Do: access.SetStream, Name: "team.web"}).Streams[0].ID
+		got = mustAccess(t, n, access.Request{Do: access.RemoveSpace, Name: "team"}).Warning
+		if !strings.HasSuffix(got, fmt.Sprintf("in use: %s of team.web; "+consumers, id, stream)) {
+			t.Errorf("the removal of a space warns %q", got)
+		}
 	})
 }
 

@@ -86,7 +86,6 @@ func (a *Accounts) hideOwners() {
 // It adds such uses that are near their limits, because a member reports only its fullest.
 func (p Probe) RedactedFor(user string, own []usage.Use) Probe {
 	shown := p.Redacted()
-	shown.Accounts.Expiring = tokensFor(user, p.Accounts.Expiring)
 	if p.Accounts.NearLimit == nil {
 		return shown
 	}

@@ -29,14 +29,9 @@ func FirstTokens(all []access.Token) (first []Token) {
 	return first
 }
 
-// tokensFor returns the tokens that a user may see.
-func tokensFor(user string, all []Token) []Token {
-	return slices.DeleteFunc(slices.Clone(all), func(k Token) bool { return k.Account != user })
-}
-
 // checkTokens warns once of each expiring token, however many members have seen it in use.
 func checkTokens(found *Findings, probes []Probe) {
-	const help = "give its clients a new token from 'grove token create', then run 'grove token revoke ID'"
+	const help = "give its clients a new token from 'grove token create ACCOUNT', then run 'grove token revoke ID'"
 	var tokens []Token
 	left := map[string]time.Duration{} // by ID
 	for i := range probes {

@@ -28,7 +28,6 @@ func TestExpiringTokensAreNamedOnceToThoseWhoMaySeeThem(t *testing.T) {
 	}
 	const ofAnn = `the token a1 of ann ("labels") is in use, and expires in 3 days`
 	both := member(bens, anns)
-	expect([]Probe{both.RedactedFor("ann", nil)}, ofAnn)
 	expect([]Probe{both.Redacted()})
 	expect([]Probe{member(), member(anns), both}, "the token b1 of ben is in use, and expires in 5 hours", ofAnn)
 }

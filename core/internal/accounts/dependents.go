@@ -20,6 +20,10 @@ func DependentsOf(t *Table, who []sdk.Identity, r *access.Request) (d Dependents
 	case r.Keys != "": // etcd's replies have no place for a warning
 	case r.Do == access.RemoveAccount:
 		d.addAccount(t, r.Name)
+	case r.Do == access.RemoveSpace:
+		for name := range t.services[r.Name] {
+			d.addAccount(t, name)
+		}
 	case r.Do == access.RemoveStream:
 		if s := t.streams[r.Name]; s != nil && slices.Contains(StreamOf(t, who).Visible, s.ID) {
 			d.Streams = []int64{s.ID}

@@ -27,6 +27,7 @@ type Cluster interface {
 	sdk.Surveyor
 	sdk.Leveler
 	Status(ctx context.Context) (sdk.Status, error)
+	Access(ctx context.Context, by sdk.Operator, request access.Request) (access.Reply, error)
 	VitalsOf(ctx context.Context, member string) ([]byte, error)
 }
 
@@ -86,9 +87,12 @@ func (e *Examiner) Redact(ctx context.Context, probes []doctor.Probe, who []sdk.
 		defer cancel()
 		own, _ = e.uses(ctx, who) // after an error the spaces stay hidden
 	}
+	visible := e.visibleTokens(ctx, probes, who)
+	hidden := func(k doctor.Token) bool { return !visible[k.ID] }
 	redacted := make([]doctor.Probe, len(probes))
 	for i, p := range probes {
 		redacted[i] = p.RedactedFor(user, own)
+		redacted[i].Accounts.Expiring = slices.DeleteFunc(slices.Clone(p.Accounts.Expiring), hidden)
 	}
 	return redacted
 }
