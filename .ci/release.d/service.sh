@@ -66,10 +66,25 @@ said /var/backups/grove/keep.grove find /var/backups/grove -type f -mtime +1
 grove backup verify /var/backups/grove/2*.grove
 systemctl enable --now grove-backup.timer
 
+# A watcher writes a subtree into /etc and runs its command, also after a restart of the server.
+cat >/etc/grove/watch-shop.env <<'ENV'
+GROVE_SERVER=10.0.0.1:2281
+GROVE_TLS_CA=/etc/grove/ca.pem
+ARGS=/shop --into /etc/shop -- cp /etc/shop/banner /run/reloaded
+ENV
+systemctl enable --now grove-watch@shop
+for banner in first second; do
+  systemctl restart grove
+  ready
+  grove --server 10.0.0.1:2281 --tls-ca ca.pem put /shop/banner $banner
+  said $banner timeout 30 sh -c "until grep -s $banner /run/reloaded; do sleep 0.2; done"
+done
+
 cp /etc/grove/koanf.yaml /run/koanf.yaml
 dpkg -P grove
 said not-found systemctl show --value -p LoadState grove
 said inactive systemctl show --value -p ActiveState grove-backup.timer
+said inactive systemctl show --value -p ActiveState grove-watch@shop
 ls /var/log/grove/audit.log /var/backups/grove/2*.grove
 [ -d /var/lib/grove/wal ] || { echo 'FAILED: the data went with the package'; exit 1; }
 

@@ -27,8 +27,8 @@ var parts = []struct {
 		"install", "tutorial", "concepts", "guarantees", "glossary", "compare",
 	}},
 	{"Guides", []string{
-		"connect", "nodes", "locks", "history", "validators", "rules", "modules", "nats", "mirror", "frontends", "etcd",
-		"console", "embedding",
+		"connect", "nodes", "config-from-git", "locks", "history", "validators", "rules", "modules", "nats", "mirror",
+		"frontends", "etcd", "console", "embedding",
 	}},
 	{"Operations", []string{
 		"production", "kubernetes", "cluster", "configuration", "security", "team", "sso", "encryption", "monitoring",
