@@ -176,6 +176,22 @@ def manages_users(page: Page, api: Api) -> None:
     page.sees("tbody", "root")
 
 
+def manages_service_account(page: Page) -> None:
+    """An owner adds a service account, gives it secrets without typing the owner's password, and removes it."""
+    page.click("New service account")
+    enter(page, name="shop.jobs")
+    page.finish("Add")
+    page.click("Password", row("shop.jobs"))
+    enter(page, password="first", again="first")
+    page.finish("Change")
+    page.click("New token", row("shop.jobs"))
+    page.click("Create", "dialog")
+    page.sees("dialog", "The new token of shop.jobs")
+    page.finish("Done")
+    page.click("Remove", row("shop.jobs"))
+    page.finish("Remove")
+
+
 def lets_owner_manage(page: Page, api: Api) -> None:
     """An owner gets the buttons for the roles of its space, and no others. A refusal names what is missing."""
     log_in(page, "ann", "ann's")
@@ -203,6 +219,7 @@ def lets_owner_manage(page: Page, api: Api) -> None:
     page.finish("Give")
     page.sees(row("bob"), "shop.web")
     assert buttons(page, row("bob")) == ["Edit"] and "root" not in page.text("tbody")
+    manages_service_account(page)
 
     page.click("Can", ".pages")
     page.type("main [name=user]", "bob")

@@ -7,12 +7,14 @@ import { ago, ahead, badge, button, element, field, say, table } from "./dom.js"
 
 const tokens = new Listing("tokens", true);
 
-async function addToken(caller) {
-  const own = caller.account?.token?.external ? "" : caller.account?.accounts[0] ?? "";
+/** Creates a token for a service account, or without that name for the caller. */
+export async function addToken(caller, service) {
+  const own = service ?? (caller.account?.token?.external ? "" : caller.account?.accounts[0] ?? "");
   let made = null;
   await new Dialog("New token", "Create", [caller.super && field("User", "user", { required: true, value: own }),
     field("Comment", "comment", { autofocus: true }), field("Expires after", "ttl", { required: true, value: "30d" }),
-    field("Allows only; empty for all that the user may do", "limit", { rows: 3 }), allowanceHelp(true), passwordAgain(caller)]).run(async (dialog) => {
+    field("Allows only; empty for all that the user may do", "limit", { rows: 3 }), allowanceHelp(true),
+    !service && passwordAgain(caller)]).run(async (dialog) => {
     const [user = own, comment, ttl, limit] = ["user", "comment", "ttl", "limit"].map((key) => dialog.field(key)?.value);
     made = await api.post("tokens", { user, comment, ttl: parseDuration(ttl), limit: limit.trim() ? parseAllowance(limit) : undefined }, loginAgain(dialog, caller));
   });

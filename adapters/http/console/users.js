@@ -4,6 +4,7 @@ import { lines, Listing, loginAgain, manages, ownsSecrets, parseDuration, passwo
 import * as api from "./api.js";
 import { ask, Dialog } from "./dialog.js";
 import { ago, ahead, badge, checkbox, element, field, say, table } from "./dom.js";
+import { addToken } from "./tokens.js";
 
 const users = new Listing("users");
 
@@ -25,6 +26,14 @@ function addUser() {
     const [name, password, roles, identities] = ["name", "password", "roles", "identities"].map((key) => dialog.field(key).value);
     report(`Added ${name}.`, await api.post("users",
       { name, password: password || undefined, sasl: dialog.field("sasl").checked, roles: words(roles), identities: lines(identities).map(parseIdentity) }));
+  });
+}
+
+function addService() {
+  return new Dialog("New service account", "Add", [field("Name", "name", { required: true, autofocus: true, placeholder: "SPACE.NAME" }),
+    newPassword("Password; empty for none"), rolesField("")]).run(async (dialog) => {
+    const [name, password, roles] = ["name", "password", "roles"].map((key) => dialog.field(key).value);
+    report(`Added ${name}.`, await api.post("users", { name, service: true, password: password || undefined, roles: words(roles) }));
   });
 }
 
@@ -52,7 +61,7 @@ function giveRoles() {
 
 async function changePassword(name, account) {
   const { caller } = account, user = await api.get("users", { name });
-  return new Dialog(`Password of ${name}`, "Change", [passwordAgain(caller), newPassword("New password", { required: true }),
+  return new Dialog(`Password of ${name}`, "Change", [!user.space && passwordAgain(caller), newPassword("New password", { required: true }),
     field("The new one again", "again", { type: "password", autocomplete: "new-password", required: true }), saslBox(user.passwords?.[0].sasl),
     user.passwords && [field("Keep the old one for", "keep", { placeholder: "such as 1h" }),
       say("quiet", "Without a time the old password ends now, and with it the connections that have used it.")]]).run(async (dialog) => {
@@ -64,8 +73,9 @@ async function changePassword(name, account) {
   });
 }
 
-function endOldPassword(name, caller) {
-  return new Dialog(`End the old password of ${name}?`, "End it", [say("", "The connections that have used it end too."), passwordAgain(caller)], { danger: true })
+function endOldPassword(name, space, caller) {
+  return new Dialog(`End the old password of ${name}?`, "End it", [say("", "The connections that have used it end too."),
+    !space && passwordAgain(caller)], { danger: true })
     .run(async (dialog) => report("Ended the old password.", await api.change("users", name, { drop_old: true }, loginAgain(dialog, caller))));
 }
 
@@ -78,18 +88,20 @@ function passwords({ created, passwords: all }) {
     one.expires ? [badge("warning", "old"), " ends ", ahead(one.expires)] : ["set ", ago(one.created)], one.sasl && [" ", badge("quiet", "SASL")])));
 }
 
-function actions({ name, passwords: all = [] }, account) {
-  const { caller } = account, secrets = ownsSecrets(caller, name);
+function actions({ name, space, passwords: all = [] }, account) {
+  const { caller } = account, service = Boolean(space) && manages(caller, name), secrets = space ? service : ownsSecrets(caller, name);
   return element("span", { class: "buttons" }, manages(caller) && users.action("Edit", name, () => editUser(name, account.caller)),
     secrets && users.action("Password", name, () => changePassword(name, account)),
-    secrets && all.some((one) => one.expires) && users.action("End the old password", name, () => endOldPassword(name, account.caller)),
-    caller.super && users.action("Remove", name, () => removeUser(name), "small danger"));
+    secrets && all.some((one) => one.expires) && users.action("End the old password", name, () => endOldPassword(name, space, account.caller)),
+    service && users.action("New token", name, () => addToken(account.caller, name)),
+    (caller.super || service) && users.action("Remove", name, () => removeUser(name), "small danger"));
 }
 
 export const usersView = {
   polls: [users.poll],
   draw: (caller, account) => users.show(caller, "An account logs in at every frontend, and is sasl:NAME in ACLs. The owner of a space sees who has its roles.",
-    caller.super ? users.action("New user", "", addUser, "primary") : manages(caller) && users.action("Give roles", "", giveRoles, "primary"),
+    manages(caller) && element("span", { class: "buttons" }, users.action("New service account", "", addService),
+      caller.super ? users.action("New user", "", addUser, "primary") : users.action("Give roles", "", giveRoles, "primary")),
     (all) => table(["name", "roles", "linked identities", "password", ""], all.map((user) => [
       user.name, (user.roles ?? []).map((role) => [badge(role === "admin" ? "warning" : "good", role), " "]),
       element("ul", {}, identitiesOf(user).map((one) => element("li", {}, element("code", {}, one)))), passwords(user), actions(user, account)]))),
