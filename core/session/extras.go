@@ -40,12 +40,23 @@ func (e *extras) takeBack(p *pending) {
 	}
 }
 
+// dryRunPath is the invalid path of the check that ends the transaction of a dry run. A transaction that fails only there
+// would have succeeded, so it gets its warnings.
+const dryRunPath = "dry-run"
+
 // deliver adds the warnings to the reply of a write that has succeeded. A transaction on keys that has lost a race succeeds
 // without the writes that the rules have judged, and gets none.
 func (e *extras) deliver(p *pending, reply *sdk.Message) {
-	if e == nil || len(e.warnings) == 0 || reply.Code != sdk.OK ||
-		slices.ContainsFunc(reply.Result.Multi, func(r sdk.OpResult) bool { return r.Code != sdk.OK }) ||
-		reply.Result.Keys != nil && !keys.Wrote(decode(p.record).Op.Keys, reply.Result.Keys) {
+	if e == nil || len(e.warnings) == 0 || reply.Code != sdk.OK {
+		return
+	}
+	if failed := slices.IndexFunc(reply.Result.Multi, func(r sdk.OpResult) bool { return r.Code != sdk.OK }); failed >= 0 {
+		if ops := decode(p.record).Op.Ops; failed == len(ops)-1 && ops[failed].Kind == sdk.OpCheck && ops[failed].Path == dryRunPath {
+			reply.Result.Warnings = e.warnings // the rules do not count them, because nothing is written
+		}
+		return
+	}
+	if reply.Result.Keys != nil && !keys.Wrote(decode(p.record).Op.Keys, reply.Result.Keys) {
 		return
 	}
 	if reply.Result.Warnings = e.warnings; e.warned != nil {

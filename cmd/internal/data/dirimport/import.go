@@ -13,6 +13,9 @@ import (
 )
 
 const (
+	// A larger transaction gets a trial first, because a server closes the connection on a request far beyond its limit.
+	smallBytes = 64 << 10
+
 	maxAttempts = 8
 	// In its first attempts, an import with Delete checks that nothing in the subtree has changed. Later attempts tolerate
 	// new siblings of ephemeral nodes, because a busy lock would otherwise block the import.
@@ -68,7 +71,21 @@ func (im *Import) attempt(ctx context.Context, strict bool) (*Plan, error) {
 	if strict && top.live != nil {
 		guards = []sdk.Op{{Kind: sdk.OpCheckBelow, Path: im.Root, Zxid: zxid}}
 	}
-	transactions, err := im.divide(ctx, transaction{guards: guards, changes: plan.Changes})
+	return plan, im.apply(ctx, plan, transaction{guards: guards, changes: plan.Changes})
+}
+
+// apply writes a plan, or only validates it in a dry run.
+func (im *Import) apply(ctx context.Context, plan *Plan, whole transaction) error {
+	if ops, _ := whole.ops(); !im.DryRun && sizeOf(ops) <= smallBytes {
+		_, err := im.send(ctx, whole, false)
+		if plan.Transactions = 1; err == nil {
+			plan.Applied = len(plan.Changes)
+		}
+		if _, refused := errors.AsType[*sdk.Refusal](err); !refused && !errors.Is(err, errTooLarge) {
+			return err
+		}
+	}
+	transactions, err := im.divide(ctx, whole)
 	plan.Transactions, err = len(transactions), cmp.Or(im.refusal(), err)
 	if im.DryRun {
 		for _, c := range plan.Changes {
@@ -76,13 +93,13 @@ func (im *Import) attempt(ctx context.Context, strict bool) (*Plan, error) {
 		}
 	}
 	if err != nil || im.DryRun {
-		return plan, err
+		return err
 	}
 	for _, t := range transactions {
 		if _, err := im.send(ctx, t, false); err != nil {
-			return plan, err
+			return err
 		}
 		plan.Applied += len(t.changes)
 	}
-	return plan, nil
+	return nil
 }

@@ -48,7 +48,7 @@ func sizeOf(ops []sdk.Op) int {
 func (im *Import) send(ctx context.Context, t transaction, trial bool) (*Change, error) {
 	ops, owners := t.ops()
 	if trial {
-		ops = append(ops, subtree.EndOfTrial())
+		ops = append(ops, subtree.EndOfTrial(im.DryRun))
 	}
 	size := sizeOf(ops)
 	if size > wire.HighestFrameLimit {
@@ -74,6 +74,8 @@ func (im *Import) send(ctx context.Context, t transaction, trial bool) (*Change,
 		return nil, nil
 	case im.cluster.ExceedsLimit(err), result.Refusal != nil && strings.HasPrefix(result.Refusal.Reason, sdk.ReasonTooLarge):
 		return nil, fmt.Errorf("%w: %w", errTooLarge, err)
+	case at < 0 && result.Refusal == nil && errors.Is(err, sdk.CodeBadArguments): // the server has not read the operations
+		return nil, fmt.Errorf("%w: the server refused a request of %d bytes (zookeeper.max_frame)", errTooLarge, size)
 	case trial && size > wire.DefaultFrameLimit && errors.Is(err, sdk.CodeConnectionLoss):
 		return nil, fmt.Errorf("%w: the server closed the connection at a request of %d bytes (zookeeper.max_frame)", errTooLarge, size)
 	case trial && errors.Is(err, client.ErrUnknownOutcome):

@@ -12,10 +12,16 @@ import (
 )
 
 // EndOfTrial returns the last operation of a trial. Its path is invalid, so the server applies nothing, but only after it
-// has judged the operations before it. The audit log shows the path.
-func EndOfTrial() sdk.Op { return sdk.Op{Kind: sdk.OpCheck, Path: "dry-run", Version: sdk.AnyVersion} }
+// has judged the operations before it. The audit log shows the path. Only a dry run gets the warnings of rules.
+func EndOfTrial(dryRun bool) sdk.Op {
+	op := sdk.Op{Kind: sdk.OpCheck, Path: "trial", Version: sdk.AnyVersion}
+	if dryRun {
+		op.Path = "dry-run"
+	}
+	return op
+}
 
-var stop = Step{Do: "stop", ops: []sdk.Op{EndOfTrial()}}
+var stop = Step{Do: "stop", ops: []sdk.Op{EndOfTrial(true)}}
 
 // wrongVersion turns the version of an ACL into one that the node does not have. A server checks the version last.
 const wrongVersion = 1 << 30

@@ -163,7 +163,7 @@ const maxResends = 4
 func (c *Cluster) chooseFallbacks(ctx context.Context, steps []Step) {
 	parents := slices.DeleteFunc(slices.Clone(steps), func(s Step) bool { return !s.hasFallback() })
 	_, _ = Parallel(ctx, parents, func(ctx context.Context, s Step) (none struct{}, _ error) {
-		results, err := c.client.Multi(ctx, slices.Concat(s.ops, stop.ops)...)
+		results, err := c.client.Multi(ctx, append(slices.Clip(s.ops), EndOfTrial(false))...)
 		if errors.Is(err, sdk.CodeBadArguments) && failedOp(results) < len(s.ops) {
 			s.useFallback() // the copy of the step shares its operations
 		}
