@@ -19,7 +19,7 @@ import (
 
 const importDirHelp = `With DIR and PATH, store each file of the directory in a node below PATH, byte for byte, in one transaction. The command
 skips unchanged files and .git, and follows symbolic links that stay inside DIR. If a rule refuses a file, nothing is
-written. --dry-run prints a diff, and exits with status 1 if the import would fail.`
+written. --dry-run prints a diff, and exits with status 1 if a rule would refuse a file.`
 
 // checkImportForm refuses the flags and arguments that belong to the other form of 'grove import'.
 func checkImportForm(cmd *cobra.Command, args []string) error {
@@ -75,7 +75,7 @@ func explainImport(plan *dirimport.Plan, dryRun bool, err error) error {
 	case plan.Applied > 0:
 		outcome = fmt.Sprintf("%d of %d changes are applied; run the command again for the rest", plan.Applied, len(plan.Changes))
 	case dryRun && errors.Is(err, sdk.CodeNoAuth):
-		outcome = "the server validates a change only for a login that may make it"
+		outcome = "a dry run needs a login that may either make the change or read its rules"
 	}
 	return &cli.ExitError{Err: fmt.Errorf("import: %w; %s", err, outcome), Status: status}
 }
@@ -103,6 +103,13 @@ func printImport(out *cli.Output, plan *dirimport.Plan, dryRun, succeeded bool) 
 	}
 	if dryRun {
 		summary = "dry run: " + summary + "; no rule refuses the change"
+	}
+	if len(plan.LocalRules) > 0 {
+		fmt.Fprintf(out.Stderr, "warning: this login may not make the change, so the dry run checked only the rules that it can read: %s\n",
+			strings.Join(plan.LocalRules, ", "))
+	}
+	for _, warning := range plan.Warnings {
+		fmt.Fprintln(out.Stderr, warning)
 	}
 	if succeeded {
 		lines = append(lines, summary)

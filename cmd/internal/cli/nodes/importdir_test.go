@@ -229,6 +229,17 @@ func TestImportDirSplitsOnlyOnRequest(t *testing.T) {
 	})
 }
 
+func TestImportDirDryRunOfAReader(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		c.run("create /c x world:anyone:r", 0, "/c")
+		c.files("a", "9")
+		c.run("import DIR /c --dry-run", 1, "+9", "or read its rules")
+		c.rule("small", `"paths": ["/c/*"], "checks": [{"cel": "new < 5", "message": "high", "warn": true}]`)
+		c.run("import DIR /c --dry-run", 0, "that it can read: small", "DIR/a: warning of small")
+		c.run("import DIR /c", 1, "nothing is written")
+	})
+}
+
 func TestPutCreatesOrReplaces(t *testing.T) {
 	withCheckout(t, func(c checkout) {
 		c.run("put /a/b 1 --json", 0, `"version":0`)

@@ -78,7 +78,8 @@ func (im *Import) attempt(ctx context.Context, strict bool) (*Plan, error) {
 func (im *Import) apply(ctx context.Context, plan *Plan, whole transaction) error {
 	if ops, _ := whole.ops(); !im.DryRun && sizeOf(ops) <= smallBytes {
 		_, err := im.send(ctx, whole, false)
-		if plan.Transactions = 1; err == nil {
+		plan.Transactions = 1
+		if err == nil {
 			plan.Applied = len(plan.Changes)
 		}
 		if _, refused := errors.AsType[*sdk.Refusal](err); !refused && !errors.Is(err, errTooLarge) {
@@ -86,6 +87,9 @@ func (im *Import) apply(ctx context.Context, plan *Plan, whole transaction) erro
 		}
 	}
 	transactions, err := im.divide(ctx, whole)
+	if im.DryRun && errors.Is(err, sdk.CodeNoAuth) {
+		err = im.judgeLocally(ctx, plan, err)
+	}
 	plan.Transactions, err = len(transactions), cmp.Or(im.refusal(), err)
 	if im.DryRun {
 		for _, c := range plan.Changes {

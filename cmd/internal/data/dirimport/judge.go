@@ -14,14 +14,18 @@ const (
 	batchBytes  = 512 << 10 // of a transaction of a split import
 )
 
-// judge lets the server validate a transaction, and notes the refusals of rules. The server names only the first refusal,
-// so judge asks again without that change.
+// judge lets the server validate a transaction, and notes the refusals of rules.
 func (im *Import) judge(ctx context.Context, t transaction) error {
+	return im.findRefusals(t, func(t transaction) (*Change, error) { return im.send(ctx, t, true) })
+}
+
+// findRefusals notes the refusals of rules. A trial names only the first, so findRefusals tries again without that change.
+func (im *Import) findRefusals(t transaction, try func(transaction) (*Change, error)) error {
 	for len(im.refused) < maxRefusals {
 		if t.changes = slices.DeleteFunc(slices.Clone(t.changes), isRefused); len(t.changes) == 0 {
 			break
 		}
-		c, err := im.send(ctx, t, true)
+		c, err := try(t)
 		refusal, ok := errors.AsType[*sdk.Refusal](err)
 		if !ok || c == nil || refusal.Validator == "" {
 			return err

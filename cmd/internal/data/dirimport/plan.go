@@ -15,6 +15,10 @@ type Plan struct {
 	Applied      int       `json:"applied"`
 	Transactions int       `json:"transactions"` // that all changes need
 
+	// A dry run whose login may not write has run these rules itself, and got these warnings.
+	LocalRules []string `json:"localRules,omitempty"`
+	Warnings   []string `json:"-"`
+
 	deletes []*Change // come last, so that a split import adds a renamed file before it deletes the old name
 }
 
