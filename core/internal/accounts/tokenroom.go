@@ -101,9 +101,9 @@ func (e *edit) dropIdleOfOwner(user string) *access.Error {
 	if own < share(own, len(e.tokens), access.MaxTokens) {
 		return nil
 	}
-	var spare []*token
+	spare := e.spareTokens(user)
 	for other := range e.tokensOf {
-		if other == user || group != "" && GroupOf(other) == group {
+		if other != user && group != "" && GroupOf(other) == group {
 			spare = append(spare, e.spareTokens(other)...)
 		}
 	}
@@ -127,15 +127,16 @@ func (e *edit) dropIdleOfOwner(user string) *access.Error {
 // itself has made many alike. Of tokens in use it returns only those whose clients log in again by themselves. It leaves out
 // the revoked token of a provider, which would work again.
 func (e *edit) spareTokens(user string) (spare []*token) {
-	alike := map[string]int{}
+	type job struct{ account, comment string }
+	alike := map[job]int{}
 	for id := range e.countedTokens(user) {
 		if k := e.tokens[id]; k.Own && !k.isOfLogin() {
-			alike[k.Comment]++
+			alike[job{k.Account, k.Comment}]++
 		}
 	}
 	for id := range e.countedTokens(user) {
 		k := e.tokens[id]
-		ofJob := k.isOfLogin() || k.Own && alike[k.Comment] >= ManyTokens
+		ofJob := k.isOfLogin() || k.Own && alike[job{k.Account, k.Comment}] >= ManyTokens
 		if !k.Revoked && (k.Bound || k.External || ofJob && !k.isInUse(e.at.Time)) {
 			spare = append(spare, k)
 		}

@@ -104,3 +104,29 @@ func TestOneRootLeavesRolesForAnother(t *testing.T) {
 	s.must(add("/other", 1))
 	s.must(s.as("ann"), access.Request{Do: access.AddRole, Name: "a.reader"})
 }
+
+func TestJobsOfOneServiceEvictNoTokenOfAnother(t *testing.T) {
+	s := newServiceStory(t)
+	s.must(s.as("ann"), addService("a.ci"))
+	nightly, firstJob := s.token(s.as("a.web"), access.Request{}), s.token(s.as("a.ci"), access.Request{})
+	for range access.MaxAccountTokens {
+		s.token(s.as("a.ci"), access.Request{})
+	}
+	if !s.table.Valid(nightly) || s.table.Valid(firstJob) {
+		t.Errorf("the only token of a.web works: %v; the token of the first job works: %v", s.table.Valid(nightly), s.table.Valid(firstJob))
+	}
+}
+
+func TestFirstTokenOfAServiceEvictsALeftoverOfItsSpace(t *testing.T) {
+	s := newServiceStory(t)
+	s.must(s.as("ann"), addService("a.ci"))
+	leftover := s.token(s.as("a.ci"), access.Request{Bound: true})
+	filler := &token{Token: access.Token{Account: "carl"}}
+	for i := 0; len(s.table.tokens) < access.MaxTokens-1; i++ { // the share of the space is one token
+		s.table.tokens[fmt.Sprint(i)] = filler
+	}
+	s.token(s.as("ann"), access.Request{Name: "a.web"})
+	if s.table.Valid(leftover) {
+		t.Error("the space has more than its share of tokens")
+	}
+}
