@@ -66,10 +66,10 @@ func (k *token) expiresSoon(now int64) bool {
 func isReplaced(t *Table, old *token, use TokenUse, now int64) bool {
 	for id := range t.tokensOf[old.Account] {
 		k := t.tokens[id]
-		if k.Created < use.Last-rolloutTime || k.expiresSoon(now) || !k.isLongLived() || k.isOfLogin() && !old.isOfLogin() {
+		if k.Created < use.Last-rolloutTime || k.expiresSoon(now) || !k.isLongLived() {
 			continue
 		}
-		if k.Comment != "" && k.Comment == old.Comment || reflect.DeepEqual(k.Limit, old.Limit) {
+		if k.Comment == old.Comment && (k.Comment != "" || reflect.DeepEqual(k.Limit, old.Limit)) {
 			return true
 		}
 	}
