@@ -3,12 +3,17 @@ package main
 import (
 	"context"
 	"io"
+	"net"
 	"os"
 	"path/filepath"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // A host starts while its server is down. It keeps its files, and catches up when the server is back.
@@ -49,5 +54,91 @@ func TestWatchIntoWaitsForItsServer(t *testing.T) {
 		expectFile("")
 		interrupt()
 		<-done
+	})
+}
+
+// The login can read one of two nodes. An import of the host's directory then stores that file, and no state.
+func TestWatchIntoWarnsAboutUnreadableNodes(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := newWorkstation(t)
+		w.serve("--data.dir data")
+		w.works("put /w/dir/a one --retry", "")
+		w.keepRunning("watch /w --into first").printed("2 written", "^$")
+		w.works("create /w/dir/secret two --acl world:anyone:w", "")
+		w.keepRunning("watch /w --into second").printed("2 written", `^warning: this login may not read /w/dir/secret .*: 1\)\n$`)
+		w.works("import second /copy", "3 created")
+	})
+}
+
+// meteredNetwork counts the connections that a command opens, and the bytes that it receives.
+type meteredNetwork struct {
+	network.Network
+	dials, received atomic.Int64
+}
+
+func (n *meteredNetwork) DialContext(ctx context.Context, kind, address string) (net.Conn, error) {
+	conn, err := n.Network.DialContext(ctx, kind, address)
+	n.dials.Add(1)
+	return meteredConn{conn, &n.received}, err
+}
+
+type meteredConn struct {
+	net.Conn
+	received *atomic.Int64
+}
+
+func (c meteredConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	c.received.Add(int64(n))
+	return n, err
+}
+
+// The watcher's only session ends with a restore. The next session transfers only the file that differs.
+func TestWatchIntoTransfersOnlyChangesAfterRestore(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		const size = 100 << 10
+		w := newWorkstation(t)
+		w.serve("--data.dir first" + superuserFlag)
+		w.works("put /w/a one --retry", "")
+		w.works("put /w/large "+strings.Repeat("x", size), "")
+		w.works("backup save saved --auth super:admin", "")
+		w.works("put /w/a two", "")
+		meter, done := &meteredNetwork{Network: simtest.NetworkOf(t)}, make(chan int)
+		t.Cleanup(func() { <-done })
+		go func() {
+			done <- run(network.With(t.Context(), meter), strings.Fields("watch /w --into out"), nil, io.Discard, io.Discard)
+		}()
+		time.Sleep(time.Second)
+		if dials, received := meter.dials.Load(), meter.received.Swap(0); dials != 1 || received < size {
+			t.Errorf("the watcher has received %d bytes on %d connections", received, dials)
+		}
+		w.kill[0]()
+		w.works("backup restore saved --data second", "")
+		w.serve("--data.dir second")
+		time.Sleep(15 * time.Second)
+		if got, err := os.ReadFile("out/a"); string(got) != "one" || meter.received.Load() >= size {
+			t.Errorf("the file has %q after %d bytes: %v", got, meter.received.Load(), err)
+		}
+	})
+}
+
+// The certificates are replaced while the server restarts.
+func TestWatchIntoReadsRenewedCertificates(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		const flags = "--data.dir data --listen.zookeeper_tls 127.0.0.1:2281 --tls.certificate a.pem --tls.key a.pem " +
+			"--tls.client_ca a.pem --tls.client_auth need"
+		const login = " --server 127.0.0.1:2281 --tls-ca a.pem --tls-cert a.pem"
+		w := newWorkstation(t)
+		writeSelfSigned(t, "a.pem", time.Hour)
+		w.serve(flags)
+		w.works("put /w/a one --retry"+login, "")
+		watcher := w.keepRunning("watch /w --into out" + login)
+		watcher.printed("1 written", "^$")
+		w.kill[0]()
+		writeSelfSigned(t, "a.pem", time.Hour)
+		w.serve(flags)
+		w.works("put /w/a two --retry"+login, "")
+		time.Sleep(time.Minute)
+		watcher.printed("1 written", "connected again")
 	})
 }

@@ -13,17 +13,11 @@ import (
 //
 // The source remembers its last copy of a root until the context ends, so a new session transfers only changed data.
 func Client(config client.Config) Source {
-	var caches sync.Map // by root, the last *client.Cache that was ready
-	open := func(c *client.Client, root string) (*client.Cache, error) {
-		if last, ok := caches.Load(root); ok {
-			return last.(*client.Cache).Reopen(c), nil
-		}
-		return c.Cache(root)
-	}
+	var sessions Sessions
 	return func(ctx context.Context, root string, send func(Update) error) error {
 		defer func() {
 			if ctx.Err() != nil {
-				caches.Delete(root)
+				sessions.caches.Delete(root)
 			}
 		}()
 		c, err := client.Dial(ctx, config)
@@ -31,16 +25,29 @@ func Client(config client.Config) Source {
 			return err
 		}
 		defer c.Close()
+		return sessions.Source(c)(ctx, root, send)
+	}
+}
+
+// Sessions makes sources for a program that opens its sessions itself. It remembers the last copy of each root, so a new
+// session transfers only changed data. The zero value is ready for use.
+type Sessions struct {
+	caches sync.Map // by root, the last *client.Cache that was ready
+}
+
+// Source returns a source like [Client] that uses the session of c. The source fails once that session has ended.
+func (s *Sessions) Source(c *client.Client) Source {
+	return func(ctx context.Context, root string, send func(Update) error) error {
 		_, _, _ = c.Exists(ctx, "/") // for the zxid, which a refusal has too; the cache reports a session that has ended
 		first := Update{Fresh: true, session: c, zxid: c.LastZxid()}
-		cache, err := open(c, root)
+		cache, err := s.openCache(c, root)
 		if err != nil {
 			return err
 		}
 		defer cache.Close()
 		select {
 		case <-cache.Ready():
-			caches.Store(root, cache)
+			s.caches.Store(root, cache)
 			return sendCache(ctx, cache, first, send)
 		case <-cache.Done():
 			return cache.Err()
@@ -48,6 +55,13 @@ func Client(config client.Config) Source {
 			return ctx.Err()
 		}
 	}
+}
+
+func (s *Sessions) openCache(c *client.Client, root string) (*client.Cache, error) {
+	if last, ok := s.caches.Load(root); ok {
+		return last.(*client.Cache).Reopen(c), nil
+	}
+	return c.Cache(root)
 }
 
 // sendCache sends the nodes of a cache in the given update, and then its changes.

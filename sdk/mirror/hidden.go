@@ -12,7 +12,7 @@ import (
 // be deleted. A copy reports both cases as a change of the kind Deleted. The deletion of a hidden node causes no update.
 //
 // Hidden sends at most two requests, and waits while there is no connection. It fails when the update's session has ended.
-// With another source than [Client], the error wraps [errors.ErrUnsupported].
+// With another source than [Client] or [Sessions.Source], the error wraps [errors.ErrUnsupported].
 func (u Update) Hidden(ctx context.Context, path string) (bool, error) {
 	if u.session == nil {
 		return false, fmt.Errorf("only the source mirror.Client can tell hidden nodes from deleted nodes: %w", errors.ErrUnsupported)

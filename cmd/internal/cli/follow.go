@@ -75,10 +75,13 @@ func isLoginRefused(err error) bool {
 	return errors.Is(err, sdk.CodeAuthFailed) || errors.Is(err, sdk.CodeAuthRequired)
 }
 
-// dial opens a session within --timeout. The client reads the files with secrets again.
+// dial opens a session within --timeout. It reads the files with secrets and certificates again.
 func (s Sessions) dial(ctx context.Context) (*client.Client, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.Env.Conn.Timeout)
 	defer cancel()
+	if renewed, err := s.Env.Conn.tlsFor(s.config.Servers); err == nil { // a pipe can be read only once
+		s.config.TLS = renewed
+	}
 	return network.DialSession(ctx, s.config)
 }
 

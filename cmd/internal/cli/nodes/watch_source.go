@@ -2,40 +2,39 @@ package nodes
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
+	"maps"
+	"path"
 	"slices"
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/data/filesync"
-	"github.com/grove-coordination/grove/cmd/internal/system/network"
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/mirror"
 )
 
-// The pauses before a subtreeSource tries again. Servers throttle an address with many failed logins.
-const sourcePause, sourceLoginPause = 2 * time.Second, 30 * time.Second
+// sourcePause is the time before a subtreeSource tries again.
+const sourcePause = 2 * time.Second
 
-// subtreeSource supplies the updates for 'grove watch --into'. A mirror opens its own session. A second session detects
-// and reports outages, restores and refused logins.
+// subtreeSource supplies the updates for 'grove watch --into'.
 type subtreeSource struct {
 	env  *cli.Env
 	root string
 	warn func(string)
 
-	source  mirror.Source // reused, because it remembers the data that it has read
-	tls     *tls.Config   // of source
-	failing bool          // a failure has been reported since the last update
+	sessions mirror.Sessions
+	failing  bool // a failure has been reported since the last update
 }
 
 // once supplies updates until the first failure. The first update must arrive within --timeout.
 func (s *subtreeSource) once(ctx context.Context, use func(filesync.Update) error) error {
 	ctx, cancel := context.WithTimeout(ctx, s.env.Conn.Timeout)
 	defer cancel()
-	return s.env.WithClient(ctx, func(*client.Client) error { return s.read(ctx, use) })
+	return s.env.WithClient(ctx, func(c *client.Client) error { return s.read(ctx, c, use) })
 }
 
 // follow supplies updates until ctx ends or the servers refuse the login for good. It waits for a cluster that is down.
@@ -44,9 +43,9 @@ func (s *subtreeSource) follow(ctx context.Context, use func(filesync.Update) er
 		return err
 	}
 	for ctx.Err() == nil {
-		err := s.env.Follow(ctx, func(ctx context.Context, _ *client.Client) error {
+		err := s.env.Follow(ctx, func(ctx context.Context, c *client.Client) error {
 			for s.failing = false; ctx.Err() == nil; {
-				s.pause(ctx, s.read(ctx, use))
+				s.pause(ctx, s.read(ctx, c, use))
 			}
 			return ctx.Err()
 		})
@@ -63,16 +62,13 @@ func refusesLogin(err error) bool {
 }
 
 // read supplies the updates of one session.
-func (s *subtreeSource) read(ctx context.Context, use func(filesync.Update) error) error {
-	files, _ := s.env.Conn.TLSConfig() // ClientConfig returns the error
-	config, err := s.env.Conn.ClientConfig()
-	if err != nil {
-		return err
-	}
-	if s.source == nil || !sameTLSFiles(s.tls, files) {
-		s.source, s.tls = mirror.Client(network.WithDialer(ctx, config)), files
-	}
-	return s.source(ctx, s.root, func(u mirror.Update) error {
+func (s *subtreeSource) read(ctx context.Context, c *client.Client, use func(filesync.Update) error) error {
+	return s.sessions.Source(c)(ctx, s.root, func(u mirror.Update) error {
+		if u.Fresh {
+			if err := s.warnUnreadable(ctx, c, u); err != nil {
+				return err
+			}
+		}
 		s.failing = false
 		return use(filesync.Update{Fresh: u.Fresh, Changes: u.Changes, Hidden: func(ctx context.Context, path string) (bool, error) {
 			ctx, cancel := context.WithTimeout(ctx, s.env.Conn.Timeout)
@@ -82,10 +78,41 @@ func (s *subtreeSource) read(ctx context.Context, use func(filesync.Update) erro
 	})
 }
 
-// sameTLSFiles reports whether two configurations have the same certificates.
-func sameTLSFiles(a, b *tls.Config) bool {
-	return a == b || a != nil && b != nil && a.RootCAs.Equal(b.RootCAs) &&
-		slices.EqualFunc(a.Certificates, b.Certificates, func(x, y tls.Certificate) bool { return x.Leaf.Equal(y.Leaf) })
+// warnUnreadable lists the directories of a fresh update, and warns about the children that the login may not read.
+func (s *subtreeSource) warnUnreadable(ctx context.Context, c *client.Client, u mirror.Update) error {
+	copied, directories := map[string]bool{}, map[string]bool{}
+	for _, node := range u.Changes {
+		copied[node.Path] = true
+		if node.Path != s.root {
+			directories[path.Dir(node.Path)] = true
+		}
+		if node.Path == s.root || node.Data == nil {
+			directories[node.Path] = true
+		}
+	}
+	found, err := subtree.Parallel(ctx, slices.Collect(maps.Keys(directories)), func(ctx context.Context, dir string) ([]string, error) {
+		return unreadableChildren(ctx, c, dir, copied)
+	})
+	if paths := slices.Concat(found...); len(paths) > 0 {
+		s.warn(fmt.Sprintf("this login may not read %s (unreadable nodes: %d)", slices.Min(paths), len(paths)))
+	}
+	return err
+}
+
+// unreadableChildren returns the children of a node that are not copied, and that the server refuses to list.
+func unreadableChildren(ctx context.Context, c *client.Client, parent string, copied map[string]bool) (paths []string, err error) {
+	names, _, err := c.Children(ctx, parent)
+	if err != nil && !errors.Is(err, sdk.CodeNoAuth) && !errors.Is(err, sdk.CodeNoNode) {
+		return nil, err
+	}
+	for _, name := range names {
+		if child := sdk.JoinPath(parent, name); !copied[child] {
+			if _, _, err := c.Children(ctx, child); errors.Is(err, sdk.CodeNoAuth) {
+				paths = append(paths, child)
+			}
+		}
+	}
+	return paths, ctx.Err()
 }
 
 // pause reports the first of a series of failures, and waits before the next attempt.
@@ -94,12 +121,8 @@ func (s *subtreeSource) pause(ctx context.Context, err error) {
 		s.failing = true
 		s.warn(fmt.Sprintf("cannot read %s: %v; keeping the files and retrying", s.root, cli.Fail(err)))
 	}
-	pause := sourcePause
-	if refusesLogin(err) {
-		pause = sourceLoginPause
-	}
 	select {
 	case <-ctx.Done():
-	case <-time.After(pause):
+	case <-time.After(sourcePause):
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/grove-coordination/grove/cmd/internal/data/filesync"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
@@ -37,7 +38,7 @@ type entry struct {
 
 func (e *entry) isDir() bool { return e.children != nil }
 
-// Read loads a directory. It skips .git, and follows the symbolic links that stay inside the directory.
+// Read loads a directory. It skips .git and the state of 'grove watch', and follows the symbolic links that stay inside.
 func Read(dir string) (*Source, error) {
 	info, err := os.Stat(dir)
 	if err != nil {
@@ -83,7 +84,7 @@ func (s *Source) readDir(file, resolved string, parents []string) (*entry, error
 	dir := &entry{file: file, children: make(map[string]*entry)}
 	for _, item := range list {
 		name := item.Name()
-		if name == ".git" || volume && strings.HasPrefix(name, "..") {
+		if name == ".git" || filesync.IsReserved(name) || volume && strings.HasPrefix(name, "..") {
 			continue
 		}
 		child, target := filepath.Join(file, name), filepath.Join(resolved, name)

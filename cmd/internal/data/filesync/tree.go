@@ -93,9 +93,12 @@ func checkName(name string) error {
 		if len(part) > maxName {
 			return fmt.Errorf("a file name can have at most %d bytes", maxName)
 		}
-		if strings.HasPrefix(strings.ToLower(part), statePrefix) {
+		if IsReserved(part) {
 			return fmt.Errorf("names that start with %s are reserved", statePrefix)
 		}
 	}
 	return nil
 }
+
+// IsReserved reports whether a file name is reserved for state directories.
+func IsReserved(name string) bool { return strings.HasPrefix(strings.ToLower(name), statePrefix) }
