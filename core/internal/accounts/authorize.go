@@ -85,7 +85,7 @@ func authorizeOwn(c *access.Caller, account, what string) *access.Error {
 	case len(c.Accounts) == 0:
 		return refused("log in to an account to %s", what)
 	case account != "" && !slices.Contains(c.Accounts, account):
-		return refused("only the role admin can %s for others", what)
+		return refused("only the role admin can %s for others, and the owners of a space for its service accounts", what)
 	case c.Token != nil:
 		return refused("a token cannot %s: log in with a password or a certificate", what)
 	}

@@ -95,6 +95,8 @@ const (
 // The features of level 7.
 const (
 	ServiceAccounts Feature = 7 // an account can belong to a space, whose owners manage it
+
+	RuleExclusions Feature = 7 // a rule can exclude paths
 )
 
 // Has reports whether a cluster at this level uses a feature.
