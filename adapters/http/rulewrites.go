@@ -26,6 +26,8 @@ type Rule struct {
 	CEL     string   `json:"cel"`
 	Message string   `json:"message"`
 
+	Exclude []string `json:"exclude"` // patterns that the rule skips; nil keeps those of an installed rule
+
 	Checks []RuleCheck `json:"checks"` // instead of CEL, or beside Schema
 	Params string      `json:"params"` // the path of the node with their parameters
 

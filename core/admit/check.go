@@ -207,6 +207,9 @@ func (d *Door) tryRule(ctx context.Context, set *ruleset, who []sdk.Identity, op
 	if err := checkLaterKeys(op.Data, feature.Level(d.nodes.FeatureLevel())); err != nil {
 		return nil, err
 	}
+	if err := checkExcludeLevel(op.Data, feature.Level(d.nodes.FeatureLevel())); err != nil {
+		return nil, err
+	}
 	if err := checkEditionLevel(op.Data, feature.Level(d.nodes.FeatureLevel())); err != nil {
 		return nil, err
 	}

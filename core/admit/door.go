@@ -128,7 +128,7 @@ func (d *Door) JudgesBelow(path string) bool {
 
 // reaches reports whether the rule may match a node at or below a path.
 func (r *active) reaches(path string) bool {
-	return r.Mode != Off && slices.ContainsFunc(r.Paths, func(pattern string) bool {
+	return r.Mode != Off && !r.excludesSubtree(path) && slices.ContainsFunc(r.Paths, func(pattern string) bool {
 		fixed, _, _ := strings.Cut(pattern, "*")
 		return (strings.HasPrefix(fixed, path) || strings.HasPrefix(path, fixed)) && !branchesOff(pattern, path)
 	})

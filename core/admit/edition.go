@@ -120,7 +120,8 @@ func (r *Rule) reaches(root string) bool {
 
 // judgesKeys reports whether the rule judges nodes below a root.
 func (r *Rule) judgesKeys(root string) bool {
-	return r.reaches(root) && slices.ContainsFunc(r.Paths, func(pattern string) bool { return matchesBelow(pattern, root) })
+	return r.reaches(root) && !r.excludesSubtree(root) &&
+		slices.ContainsFunc(r.Paths, func(pattern string) bool { return matchesBelow(pattern, root) })
 }
 
 // namesKeys reports whether the rule names a root, so that it may read there.

@@ -31,7 +31,7 @@ func (r *Rule) formatKey() string {
 	if r.format().IsJSONOrYAML() {
 		return r.Format
 	}
-	return fmt.Sprintf("%s %q %q %s", r.Format, r.Paths, r.MessageType, r.Descriptors)
+	return fmt.Sprintf("%s %q %q %q %s", r.Format, r.Paths, r.Exclude, r.MessageType, r.Descriptors)
 }
 
 // checkFormatLevel refuses a format or its keys, even empty keys, while members that cannot read them can run.

@@ -93,7 +93,7 @@ func (d *Door) candidate(rule *Rule) *loading {
 func (r *Rule) native() native.Rule {
 	return native.Rule{
 		Name: r.Name, Builtin: r.Builtin, Settings: r.settings(), Schema: r.Schema, Format: r.Format,
-		Descriptors: r.Descriptors, MessageType: r.MessageType, Globs: r.globs,
+		Descriptors: r.Descriptors, MessageType: r.MessageType, Globs: r.globs, Excluded: r.excluded,
 		CEL: r.CEL, Message: r.Message, Checks: r.checks(), Params: r.Params != "", Fuel: r.Fuel,
 		Ratchet: r.Ratchet, Strict: r.Strict, Objects: r.isEdition2(), Count: r.isEdition2(),
 	}

@@ -83,7 +83,10 @@ type Rule struct {
 
 	Edition int `json:"edition,omitempty"` // see [NewestEdition]; 0 means 1. From feature level 6 on
 
-	globs []sdk.Glob
+	Exclude []string `json:"exclude,omitempty"` // globs of the nodes that the rule skips; from feature level 7 on
+
+	globs    []sdk.Glob
+	excluded exclusions
 
 	space, within string     // the name and the path of the space to which the rule belongs, or ""
 	skips         spacePaths // in which it judges nothing
@@ -116,7 +119,8 @@ func ParseRule(name string, data []byte) (*Rule, error) {
 func salvage(name string, data []byte) *Rule {
 	r := &Rule{Name: name, Mode: Enforce, OnError: "deny"}
 	var known struct {
-		Paths []string `json:"paths"`
+		Paths   []string `json:"paths"`
+		Exclude []string `json:"exclude"`
 	}
 	_ = json.Unmarshal(data, &known) // what could be read is what counts
 	for _, text := range known.Paths {
@@ -126,6 +130,9 @@ func salvage(name string, data []byte) *Rule {
 	}
 	if len(r.globs) == 0 {
 		return nil
+	}
+	if excluded, err := parseExclusions(known.Exclude); err == nil {
+		r.Exclude, r.excluded = known.Exclude, excluded
 	}
 	return r
 }
@@ -144,6 +151,11 @@ func (r *Rule) check() error {
 		}
 		r.globs = append(r.globs, glob)
 	}
+	excluded, err := parseExclusions(r.Exclude)
+	if err != nil {
+		return err
+	}
+	r.excluded = excluded
 	for _, kind := range r.Kinds {
 		if err := oneOf("kinds", kind, "create", "set", "delete", "acl"); err != nil {
 			return err
@@ -234,7 +246,7 @@ func (r *Rule) covers(op *sdk.Op) bool {
 	sequential := op.Mode.Sequential()
 	for i := range r.globs {
 		if sequential && r.globs[i].MatchNumbered(op.Path) || !sequential && r.globs[i].Match(op.Path) {
-			return true
+			return !r.excluded.hasTarget(op)
 		}
 	}
 	return false

@@ -13,6 +13,7 @@ type RuleStatus struct {
 	Kind    string   `json:"kind"` // see Rule.Kind
 	Module  string   `json:"module"`
 	Paths   []string `json:"paths"`
+	Exclude []string `json:"exclude,omitempty"`
 	Mode    Mode     `json:"mode"`
 	Reads   Reads    `json:"reads"`
 	Version int64    `json:"rules_version"` // of the rules in force
@@ -101,7 +102,7 @@ func (d *Door) RulesFor(who []sdk.Identity) []RuleStatus {
 func (r *active) status(now time.Time) RuleStatus {
 	c := &r.counts
 	status := RuleStatus{
-		Name: r.Name, Module: r.Module, Paths: r.Paths, Kind: r.Kind(), Mode: r.Mode, Reads: r.reads(),
+		Name: r.Name, Module: r.Module, Paths: r.Paths, Exclude: r.Exclude, Kind: r.Kind(), Mode: r.Mode, Reads: r.reads(),
 		Calls: c.calls.Load(), Audited: c.audited.Load(), Warned: c.warned.Load(), Failed: c.failed.Load(), Bypassed: c.bypassed.Load(),
 		Nanos: c.nanos.Load(), MaxNanos: c.slowest.Load(), Times: histogramOf(&c.times),
 		Fuel: uint64(c.fuel.Load()), MaxFuel: uint64(c.thirst.Load()), Fuels: histogramOf(&c.fuels),

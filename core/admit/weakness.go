@@ -21,7 +21,7 @@ func (r *Rule) Weaknesses() (always, unlessStrict []string) {
 		}
 	}
 	parts := weakness.Rule{Paths: r.Paths, Kinds: r.Kinds, Builtin: r.Builtin, Settings: r.settings(), Schema: r.Schema}
-	parts.Expressions = r.expressions()
+	parts.Expressions, parts.Exclude = r.expressions(), r.Exclude
 	report := weakness.Find(parts)
 	return report.Always, report.UnlessStrict
 }

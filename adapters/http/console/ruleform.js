@@ -34,7 +34,7 @@ async function readRule(name) {
   return { mode: "enforce", ...JSON.parse(data), name, schema: indent(schema) ?? schema, mzxid: stat.mzxid };
 }
 
-const ownKeys = ["name", "paths", "schema", "cel", "message", "checks", "params", "format", "descriptors", "message_type", "mode", "mzxid", "before", "previous"];
+const ownKeys = ["name", "paths", "exclude", "schema", "cel", "message", "checks", "params", "format", "descriptors", "message_type", "mode", "mzxid", "before", "previous"];
 
 /** Shows the keys of a rule that the dialog has no field for, including those of later releases. */
 function keptKeys(rule) {
@@ -71,6 +71,7 @@ export async function editRule(name, anonymous = false, space = undefined) {
   const dialog = new Dialog(old ? `Rule ${name}` : "New rule", action, [
     element("div", { class: "pair" }, field("Name", "name", { required: true, value: space ? `${space.name}:` : name, readonly: !!old, autofocus: !old }),
       field("Paths, one pattern on a line", "paths", { rows: 2, required: true, value: old?.paths.join("\n"), placeholder: `${space?.path ?? "/config"}/**` })),
+    field("Excluded paths, such as locks and markers (optional)", "exclude", { rows: 2, value: old?.exclude?.join("\n") }),
     !old?.defaults && element("div", { class: "buttons tabs" }, tabs.schema, tabs.cel), parts.schema, parts.cel, checks?.view, format.view,
     field("Node with parameters for expressions (optional)", "params", { value: old?.params, placeholder: "/limits/{2}" }), old && keptKeys(old),
     say("quiet", old?.mode === "enforce" ? "This rule is enforced, so a change applies to writes at once."
@@ -78,8 +79,9 @@ export async function editRule(name, anonymous = false, space = undefined) {
         : "In audit mode the server accepts every write, and lists those that the rule would refuse."),
     anonymous && say("warning", "You are not logged in, so every client can change this rule."),
   ], { wide: true });
+  const patterns = (key) => dialog.field(key).value.split("\n").map((line) => line.trim()).filter(Boolean);
   const rule = async () => ({
-    name: dialog.field("name").value, paths: dialog.field("paths").value.split("\n").map((line) => line.trim()).filter(Boolean),
+    name: dialog.field("name").value, paths: patterns("paths"), exclude: patterns("exclude"),
     [kind]: codes[kind].value, message: kind === "cel" && !checks ? dialog.field("message").value : "",
     params: dialog.field("params").value, checks: JSON.parse(checks?.value.trim() || "[]"), ...await format.keys(),
   });

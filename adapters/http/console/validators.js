@@ -6,6 +6,7 @@ import { ago, badge, button, element, nodeLink, number, say, table } from "./dom
 import { fail } from "./notice.js";
 import { Poll } from "./poll.js";
 import { editRule, rulePath } from "./ruleform.js";
+import { pathsOf } from "./rulepaths.js";
 
 const rules = new Poll(async (signal) => (await api.get("validators", {}, signal)).validators, 2);
 const denials = new Poll((signal) => api.get("denials", {}, signal), 3);
@@ -40,7 +41,7 @@ function state(rule) {
 function ruleTable(all) {
   if (all.length === 0) return say("quiet", "There are none. A rule refuses the writes that break a JSON Schema, an expression or a module.");
   return [table(["name", "kind", "mode", "paths", "checked", "refused", "would refuse", "failures", ""], all.map((rule) => [
-    nodeLink(rulePath(rule.name), rule.name), rule.kind, state(rule), element("code", {}, (rule.paths ?? []).join(" ")),
+    nodeLink(rulePath(rule.name), rule.name), rule.kind, state(rule), element("code", {}, pathsOf(rule)),
     number(rule.calls), number(rule.denied), number(rule.audited), number(rule.failed), actions(rule)]), { class: "rules" }),
   say("quiet", "The numbers count the writes of this server's clients.")];
 }

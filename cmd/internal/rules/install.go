@@ -68,7 +68,7 @@ func SetMode(ctx context.Context, c Session, name, mode string) error {
 // Rewrite gives a rule the paths, the schema, the expressions and the parameters of another one. The rule keeps its other
 // settings, and a record of itself for a rollback. Without a list of checks, even an empty one, it also keeps its checks,
 // and its parameters unless it gets others: a client of release 0.3.0 knows neither. It keeps its format, unless
-// withFormat is true.
+// withFormat is true, and its exclusions, unless it gets a list of them.
 func Rewrite(ctx context.Context, c Session, name string, next *admit.Rule, withFormat bool, v *Vetting) error {
 	paths, err := json.Marshal(next.Paths)
 	if err != nil {
@@ -88,6 +88,12 @@ func Rewrite(ctx context.Context, c Session, name string, next *admit.Rule, with
 	}
 	if len(next.Checks) > 0 {
 		wanted["checks"], _ = json.Marshal(next.Checks) // texts cannot fail
+	}
+	if next.Exclude != nil {
+		wanted["exclude"] = nil
+	}
+	if len(next.Exclude) > 0 {
+		wanted["exclude"], _ = json.Marshal(next.Exclude) // texts cannot fail
 	}
 	if withFormat {
 		wanted["format"], wanted["message_type"] = Quote(next.Format), Quote(next.MessageType)

@@ -13,5 +13,6 @@ func (r *Rule) format() document.Format {
 
 // hasFormat reports whether a node that an expression reads has the format of the rule.
 func (r *Rule) hasFormat(path string) bool {
-	return !r.format().IsJSONOrYAML() && slices.ContainsFunc(r.Globs, func(glob sdk.Glob) bool { return glob.Match(path) })
+	matches := func(glob sdk.Glob) bool { return glob.Match(path) }
+	return !r.format().IsJSONOrYAML() && slices.ContainsFunc(r.Globs, matches) && !slices.ContainsFunc(r.Excluded, matches)
 }

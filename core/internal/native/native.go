@@ -57,6 +57,7 @@ type Rule struct {
 	Descriptors []byte // of the format protobuf
 	MessageType string
 	Globs       []sdk.Glob // the nodes that have the format
+	Excluded    []sdk.Glob // the exceptions to Globs
 
 	parse func(data []byte) (any, error) // Load sets it
 }

@@ -66,6 +66,9 @@ func importable(path, name string) bool {
 // addedNames has the reason for each name that a package for Grove's own use has exported since release 0.6.0. A key has the
 // form "core/tree.Tree.Get". The reason says why the name cannot be unexported or in an internal package.
 var addedNames = map[string]string{
+	"adapters/http.Rule.Exclude":        "it is a key in the JSON of a request",
+	"core/admit.Rule.Exclude":           "it is a key in the JSON of a rule",
+	"core/admit.RuleStatus.Exclude":     "it is a key in the JSON of a rule's status",
 	"core/replica.Status.LeaderContact": "package core needs it to refuse lease renewals in time",
 	"core/replica.Status.LiveFollowers": "package core needs it to notice that a member's clients must reconnect",
 	"core/session.Served.RenewsLeases":  "package core closes these connections early during a partition",

@@ -30,6 +30,7 @@ type caseFile struct {
 // caseRule describes the rule under which the module runs. Without paths, it matches every write.
 type caseRule struct {
 	Paths    []string  `yaml:"paths"`
+	Exclude  []string  `yaml:"exclude"`
 	Kinds    []string  `yaml:"kinds"`
 	Mode     string    `yaml:"mode"`
 	Params   string    `yaml:"params"`
@@ -117,7 +118,7 @@ func (c *caseFile) rule() (admit.Rule, error) {
 	given := cmp.Or(c.Rule, new(caseRule))
 	r := admit.Rule{
 		Paths: given.Paths, Kinds: given.Kinds, Mode: admit.Mode(given.Mode), Params: given.Params, Reads: admit.Reads(given.Reads), Fuel: given.Fuel,
-		Format: given.Format, Defaults: given.Defaults, Ratchet: given.Ratchet,
+		Format: given.Format, Defaults: given.Defaults, Ratchet: given.Ratchet, Exclude: given.Exclude,
 	}
 	r.Memory, r.Super = given.Memory, admit.Super(given.Super)
 	if given.Space != "" && (given.Space == "/" || sdk.ValidatePath(given.Space) != nil) {

@@ -159,7 +159,7 @@ func ruleFields(r rules.Named) []field {
 	}
 	return append(lines, []field{
 		{"previous", cmp.Or(r.Previous, "none")},
-		{"paths", strings.Join(r.Paths, " ")}, {"kinds", formatKinds(r.Kinds)}, {"mode", r.Mode},
+		{"paths", formatPaths(r)}, {"kinds", formatKinds(r.Kinds)}, {"mode", r.Mode},
 		{"on error", r.OnError}, {"reads", r.Reads}, {"super", r.Super}, {"order", r.Order}, {"edition", max(r.Edition, 1)},
 		{"limits", fmt.Sprintf("fuel %s, memory %s", formatLimit(r.Fuel), formatLimit(r.Memory))}, {"settings", formatSettings(r.Settings)},
 	}...)

@@ -42,7 +42,7 @@ func listCommand(env *cli.Env) *cobra.Command {
 			return env.Out.PrintTable("NAME\tMODE\tON ERROR\tPATHS\tKINDS\tMODULE", func(row func(...any)) {
 				for _, r := range all {
 					r = withDefaults(r)
-					row(r.Name, r.Mode, r.OnError, strings.Join(r.Paths, " "), formatKinds(r.Kinds), validatorOf(r))
+					row(r.Name, r.Mode, r.OnError, formatPaths(r), formatKinds(r.Kinds), validatorOf(r))
 				}
 			})
 		}),

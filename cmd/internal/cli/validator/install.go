@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -55,6 +56,7 @@ func installCommand(env *cli.Env) *cobra.Command {
 	flags := cmd.Flags()
 	in.source.addFlags(flags)
 	flags.StringArrayVar(&in.Paths, "path", nil, "check writes to paths that match `GLOB`, such as '/config/**'; can be repeated")
+	addExcludeFlag(flags, &in.Exclude)
 	flags.StringSliceVar(&in.Kinds, "kind", nil, "check these kinds of writes: create, set, delete, acl (default all)")
 	flags.StringVar((*string)(&in.Mode), "mode", "enforce", "enforce; warn: accept the writes, tell the clients; audit: record refusals, accept the writes; off: do not check")
 	flags.StringVar(&in.OnError, "on-error", "deny", "deny or allow the write when the module fails")
@@ -81,7 +83,7 @@ func (in *installation) check() error {
 	if in.source.isEmpty("params") {
 		errs = append(errs, errors.New("--params is empty"))
 	}
-	for _, path := range in.Paths {
+	for _, path := range slices.Concat(in.Paths, in.Exclude) {
 		_, err := sdk.ParseGlob(path)
 		errs = append(errs, err)
 	}

@@ -32,6 +32,7 @@ func (tr *dryRun) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	tr.source.addFlags(flags)
 	flags.StringArrayVar(&tr.Paths, "path", nil, "check writes to paths that match `GLOB`; can be repeated (default /**)")
+	addExcludeFlag(flags, &tr.Exclude)
 	flags.StringSliceVar(&tr.Kinds, "kind", nil, "check these kinds of writes: create, set, delete, acl (default all)")
 	flags.StringVar((*string)(&tr.Reads), "reads", "none", "what the module sees besides the write: none, old or tree")
 	flags.Uint64Var(&tr.Fuel, "fuel", 0, "limit of the work for one write; 0: the default")

@@ -25,13 +25,13 @@ type settings struct {
 	related map[string]bool // the paths and their ancestors
 
 	spaces    []access.Space
-	quotas    map[string]string     // the limits by their paths
-	rules     map[string][]sdk.Glob // of the rules that refuse writes, by their names
+	quotas    map[string]string   // the limits by their paths
+	rules     map[string]patterns // of the rules that refuse writes, by their names
 	encrypted bool
 }
 
 func newSettings(paths []string) *settings {
-	s := &settings{paths: paths, related: map[string]bool{}, quotas: map[string]string{}, rules: map[string][]sdk.Glob{}}
+	s := &settings{paths: paths, related: map[string]bool{}, quotas: map[string]string{}, rules: map[string]patterns{}}
 	for _, path := range paths {
 		for ; path != "" && !s.related[path]; path, _ = sdk.SplitPath(path) {
 			s.related[path] = true
@@ -72,13 +72,23 @@ func limitsOf(data []byte) string {
 	return strings.Join(limits, " ")
 }
 
+// patterns holds the keys paths and exclude of a rule.
+type patterns struct{ paths, exclude []sdk.Glob }
+
 // enforcedPaths returns the patterns of a rule, unless it refuses no writes.
-func enforcedPaths(data []byte) (globs []sdk.Glob) {
+func enforcedPaths(data []byte) patterns {
 	rule := admit.Rule{Mode: admit.Enforce}
 	_ = json.Unmarshal(data, &rule) // a broken rule refuses the writes to the paths that can be read
-	for _, text := range rule.Paths {
+	if rule.Mode != admit.Enforce {
+		return patterns{}
+	}
+	return patterns{validGlobs(rule.Paths), validGlobs(rule.Exclude)}
+}
+
+func validGlobs(texts []string) (globs []sdk.Glob) {
+	for _, text := range texts {
 		glob, err := sdk.ParseGlob(text)
-		if err == nil && rule.Mode == admit.Enforce {
+		if err == nil {
 			globs = append(globs, glob)
 		}
 	}
@@ -86,7 +96,8 @@ func enforcedPaths(data []byte) (globs []sdk.Glob) {
 }
 
 func (s *settings) enforces(rule, path string) bool {
-	return slices.ContainsFunc(s.rules[rule], func(glob sdk.Glob) bool { return glob.Match(path) })
+	matches := func(glob sdk.Glob) bool { return glob.Match(path) }
+	return slices.ContainsFunc(s.rules[rule].paths, matches) && !slices.ContainsFunc(s.rules[rule].exclude, matches)
 }
 
 // spaceLimits returns the flags that set the quota of a space, or "" if it has none.

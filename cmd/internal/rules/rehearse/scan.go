@@ -53,11 +53,11 @@ func (r *Rehearsal) ScanPast(ctx context.Context, source Source, private Private
 	report func(Finding) error,
 ) (count Count, err error) {
 	source = r.withKeys(ctx, source)
-	reach, created := newReach(r.rule.Paths), make(creations)
+	reach, excluded, created := newReach(r.rule.Paths), newExclusions(r.rule.Exclude), make(creations)
 	for paths := []string{root}; len(paths) > 0; {
 		path := paths[len(paths)-1]
 		paths = paths[:len(paths)-1]
-		matches, names, all := reach.at(path)
+		matches, names, all := excluded.narrow(reach, path)
 		var err error
 		if all || path == root && root != "/" { // a missing root is an error
 			names, _, err = source.Children(ctx, path)

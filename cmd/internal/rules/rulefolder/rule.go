@@ -29,10 +29,10 @@ type Rule struct {
 
 // knownKeys lists the keys of a rule's file, in the order in which [Render] writes them.
 var knownKeys = func() []string {
-	keys := []string{"paths"}
+	keys := []string{"paths", "exclude"}
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[admit.Rule]()) {
 		key, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-		if !slices.Contains([]string{"", "-", "paths", "before", "previous"}, key) {
+		if !slices.Contains([]string{"", "-", "paths", "exclude", "before", "previous"}, key) {
 			keys = append(keys, key)
 		}
 	}

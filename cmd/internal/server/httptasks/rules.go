@@ -26,7 +26,7 @@ type Rules struct{}
 
 // ruleOf converts the rule of a request. The server checks the rest when it gets the rule.
 func ruleOf(r *http.Rule) (admit.Rule, error) {
-	rule := admit.Rule{Paths: r.Paths, CEL: r.CEL, Message: r.Message, Params: r.Params, Mode: admit.Audit}
+	rule := admit.Rule{Paths: r.Paths, Exclude: r.Exclude, CEL: r.CEL, Message: r.Message, Params: r.Params, Mode: admit.Audit}
 	if r.Format != nil {
 		rule.Format, rule.Descriptors, rule.MessageType = *r.Format, r.Descriptors, r.MessageType
 	} else if len(r.Descriptors) > 0 || r.MessageType != "" {

@@ -13,6 +13,7 @@ import (
 // Rule holds the keys of a rule that say what it checks. A rule with a module has only Paths and Kinds.
 type Rule struct {
 	Paths, Kinds []string
+	Exclude      []string
 	Builtin      string
 	Settings     []byte // of Builtin; nil for none
 	Schema       []byte
@@ -35,6 +36,7 @@ func Find(r Rule) Report {
 			report.add("paths: the pattern %q %s", pattern, why)
 		}
 	}
+	report.exclusions(r)
 	var judged []string // the kinds of writes that the validator can refuse
 	switch {
 	case r.Builtin != "":
