@@ -1,0 +1,61 @@
+#!/usr/bin/env bash
+# Tests the module that build.sh has built: test.sh GROVE MODULE
+set -euo pipefail
+grove=$(realpath "$(command -v "$1")")
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cp -r "$(dirname "$0")"/{rules,testdata/*} "$work"
+cp "$2" "$work/rules/javascript.wasm"
+cd "$work"
+
+# passes CASES [FLAG...]
+passes() { "$grove" validator test rules/javascript.wasm "$@"; }
+
+# does_not_load SCRIPT MESSAGE
+does_not_load() {
+  printf '%b' "$1" >bad.js
+  if passes results.yaml --settings bad.js >out 2>&1 || ! grep -qF "$2" out; then
+    echo "FAILED: $1: expected '$2', got: $(cat out)" >&2
+    exit 1
+  fi
+}
+
+# repeat COUNT TEXT
+repeat() { awk -v count="$1" -v text="$2" 'BEGIN { while (count--) printf "%s", text }'; }
+
+"$grove" validator test -f rules
+passes results.yaml --settings probe.js
+passes reads.yaml --settings probe.js
+
+# A byte order mark and CRLF change no line number, whether the command line or the module reads them.
+sed '1s/^/\xef\xbb\xbf/; s/$/\r/' probe.js >windows.js
+passes results.yaml --settings windows.js
+cat >inline.yaml <<'END'
+rule: {settings: "\uFEFFexport function validate() {\r\n\r\n  throw new Error('no');\r\n}"}
+cases: [{create: /a, expect: deny, reason: "line 3: Error: no"}]
+END
+passes inline.yaml
+
+# Each write to /s/state keeps 4 MiB. Large writes between them make the module replace its buffer.
+cat >large.yaml <<END
+rule: {space: /s}
+cases:
+$(repeat 50 '- {create: /s/state, expect: admit}\n')
+- {create: /s/json, data: '$(repeat 100000 '[')', expect: deny, reason: RangeError}
+- {create: /s/json, data: '[$(repeat 25000 '{"name":"host.example.com","weight":100},')0]', expect: deny, reason: 25001 items}
+- {create: /s/json, data: '[$(repeat 500000 '0,')0]', expect: deny, reason: 500001 items}
+$(repeat 50 '- {create: /s/state, expect: admit}\n')
+END
+passes large.yaml --settings probe.js >out || { cat out && exit 1; }
+tail -n 1 out
+
+echo 'cases: [{create: /a, expect: deny, reason: the rule has no script}]' >none.yaml
+passes none.yaml
+
+does_not_load 'export function validate() {\n  return 1 +;\n}' 'settings refused: line 2: SyntaxError'
+does_not_load 'export const validate = () => true;\nawait 1;\nmissing();' 'settings refused: line 3: ReferenceError'
+does_not_load 'function validate() { return true }' 'must export a function named validate'
+does_not_load 'import * as z from "zod";' "cannot import 'zod'"
+does_not_load 'grove.get("/a");' 'work only during validate'
+does_not_load 'for (;;);' 'settings: fuel exhausted'
+echo 'ok javascript'
