@@ -1,0 +1,5 @@
+cases:
+- {create: /shop/legacy/a, data: {hosts: [localhost, db.shop.example], version: 2.1.0}, expect: admit}
+- {create: /shop/legacy/a, data: {hosts: [localhost, db.example]}, expect: deny, reason: '"db.example" is not our host'}
+- {create: /shop/legacy/a, data: {address: 192.0.2.1}, expect: deny, reason: the address is public}
+- {create: /shop/legacy/a, data: {version: 1.9.0}, expect: warn, reason: 1.9.0 is old}

@@ -1,0 +1,3 @@
+paths: [/shop/legacy/*]
+module: rego.wasm
+settings: legacy.rego

@@ -1,0 +1,23 @@
+tree: {/shop/pods/web: {name: web}}
+cases:
+- {name: JSON, create: /shop/pods/a, data: {name: web, containers: [{image: "web:V1.2"}]}, expect: admit}
+- {name: YAML, set: /shop/pods/web, data: "name: web\ncontainers: [{image: web}]", expect: deny, reason: pin the version of web}
+- {name: all messages, set: /shop/pods/web, data: {privileged: true}, expect: deny, reason: letters; must not be privileged}
+- {name: classes are ASCII, set: /shop/pods/web, data: {name: café}, expect: deny, reason: letters}
+- {name: an exception, set: /shop/pods/web, data: {name: agent, privileged: true}, expect: admit}
+- {name: an exception for another rule, set: /shop/pods/web, data: {name: agent, mode: 2}, expect: deny, reason: writable}
+- {name: a warning, set: /shop/pods/web, data: {name: web, memory: 2Gi}, expect: warn, reason: needs much memory}
+- {name: an error in a warning, set: /shop/pods/web, data: {name: web, memory: []}, expect: warn, reason: "line 25:"}
+- {name: an error in the library, set: /shop/pods/web, data: {name: web, containers: [{image: 1}]}, expect: deny, reason: "line 29:"}
+- {name: after an error, set: /shop/pods/web, data: {name: web}, expect: admit}
+- {name: a YAML 1.1 boolean, set: /shop/pods/web, data: "name: web\nprivileged: yes", expect: deny, reason: privileged}
+- {name: a quoted boolean, set: /shop/pods/web, data: "name: 'yes'", expect: admit}
+- {name: an octal number, set: /shop/pods/web, data: "name: web\nmode: 0750", expect: admit}
+- {name: a merge key, set: /shop/pods/web, data: "a: &a {privileged: true}\nname: web\n<<: *a", expect: deny, reason: privileged}
+- {name: a second document, set: /shop/pods/web, data: "name: web\n---\nname: x", expect: deny, reason: letters}
+- {name: a final separator, set: /shop/pods/web, data: "name: web\n---\n", expect: admit}
+- {name: no data, create: /shop/pods/a, expect: deny, reason: letters}
+- {name: truncated, set: /shop/pods/web, data: '{"name": "web"', expect: deny, reason: neither JSON nor YAML}
+- {name: binary, set: /shop/pods/web, data: !!binary /w==, expect: deny, reason: not UTF-8}
+- {name: a delete, delete: /shop/pods/web, expect: admit}
+- {name: a multi, multi: [{delete: /shop/pods/web}, {create: /shop/pods/b, data: {}}], expect: deny, reason: "/shop/pods/b:"}

@@ -1,0 +1,3 @@
+paths: [/shop/pods/*]
+module: rego.wasm
+settings: pods.rego

@@ -1,0 +1,14 @@
+tree:
+  /shop/limits: {step: 2}
+  /shop/pools/small: "size: 3"
+  /shop/services/web: {replicas: 2}
+cases:
+- {create: /shop/services/mail, data: {replicas: 9}, expect: admit}
+- {create: /shop/services/mail, data: {}, ephemeral: true, expect: deny, reason: ephemeral}
+- {set: /shop/services/web, data: {replicas: 3, pool: small}, expect: admit}
+- {set: /shop/services/web, data: {replicas: 5}, expect: deny, reason: grows too fast}
+- {set: /shop/services/web, data: {replicas: 4, pool: small}, expect: deny, reason: too small}
+- {set: /shop/services/web, data: {pool: big}, expect: deny, reason: 'choose a pool from ["small"]'}
+- {multi: [{create: /shop/pools/big}, {set: /shop/services/web, data: {pool: big}}], expect: admit}
+- {delete: /shop/services/web, expect: deny, reason: only the deployer may delete /shop/services/web}
+- {delete: /shop/services/web, as: ["ip:10.0.0.1"], expect: admit}

@@ -1,0 +1,5 @@
+paths: [/shop/services/*]
+module: rego.wasm
+settings: services.rego
+reads: tree
+params: /shop/limits

@@ -1,0 +1,65 @@
+//! Built-in functions of OPA that the engine lacks, or in which it differs.
+
+use anyhow::{anyhow, Result};
+use ipnet::IpNet;
+use regorus::unstable::{Expr, Ref, Source, Span, BUILTINS};
+use regorus::Value;
+
+/// A function's name, number of arguments and implementation.
+pub type Function = (&'static str, u8, fn(Vec<Value>) -> Result<Value>);
+
+pub const FUNCTIONS: &[Function] = &[
+    ("all", 1, |args| Ok(items(&args[0])?.iter().all(|item| **item == Value::Bool(true)).into())),
+    ("any", 1, |args| Ok(items(&args[0])?.contains(&&Value::Bool(true)).into())),
+    ("net.cidr_contains", 2, |args| Ok(network(&args[0])?.contains(&network(&args[1])?).into())),
+    ("net.cidr_is_valid", 1, |args| Ok(args[0].as_string().is_ok_and(|text| text.parse::<IpNet>().is_ok()).into())),
+    ("re_match", 2, |args| regex("regex.match", 0, args)),
+    ("regex.find_all_string_submatch_n", 3, |args| regex("regex.find_all_string_submatch_n", 0, args)),
+    ("regex.find_n", 3, |args| regex("regex.find_n", 0, args)),
+    ("regex.match", 2, |args| regex("regex.match", 0, args)),
+    ("regex.replace", 3, |args| regex("regex.replace", 1, args)),
+    ("regex.split", 2, |args| regex("regex.split", 0, args)),
+];
+
+fn items(collection: &Value) -> Result<Vec<&Value>> {
+    match collection {
+        Value::Set(items) => Ok(items.iter().collect()),
+        _ => Ok(collection.as_array()?.iter().collect()),
+    }
+}
+
+/// Calls a function of the engine whose argument at the index `pattern` is a regular expression.
+fn regex(name: &str, pattern: usize, mut args: Vec<Value>) -> Result<Value> {
+    args[pattern] = ascii_classes(args[pattern].as_string()?).into();
+    // The function needs a position for its errors. The engine adds the real position afterwards.
+    let span = Span { source: Source::from_contents(String::new(), " ".into())?, line: 1, col: 1, start: 0, end: 0 };
+    let params = vec![Ref::new(Expr::Null { span: span.clone(), value: Value::Null, eidx: 0 }); args.len()];
+    BUILTINS[name].0(&span, &params, &args, true).map_err(|error| anyhow!(crate::policy::cause(&error)))
+}
+
+/// Limits \d, \s, \w and \b to ASCII, as in OPA. With Unicode they match more, and `\w{8}` is too large to compile.
+fn ascii_classes(pattern: &str) -> String {
+    let mut result = String::new();
+    let mut chars = pattern.chars();
+    while let Some(c) = chars.next() {
+        match if c == '\\' { chars.next() } else { None } {
+            Some('d') => result += "[0-9]",
+            Some('D') => result += "[^0-9]",
+            Some('s') => result += r"[\t\n\f\r ]",
+            Some('S') => result += r"[^\t\n\f\r ]",
+            Some('w') => result += "[0-9A-Za-z_]",
+            Some('W') => result += "[^0-9A-Za-z_]",
+            Some('b') => result += r"(?-u:\b)",
+            Some(literal @ ('<' | '>')) => result.push(literal),
+            Some(escaped) => result.extend([c, escaped]),
+            None => result.push(c),
+        }
+    }
+    result
+}
+
+fn network(value: &Value) -> Result<IpNet> {
+    let text = value.as_string()?;
+    let address = text.parse::<std::net::IpAddr>().map(IpNet::from);
+    address.or_else(|_| text.parse()).map_err(|_| anyhow!("{value} is neither an IP address nor a CIDR range"))
+}

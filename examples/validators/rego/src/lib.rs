@@ -1,0 +1,49 @@
+//! A validator that checks writes with the Rego policy in its rule's settings.
+
+mod builtins;
+mod document;
+mod names;
+mod policy;
+mod request;
+
+use std::cell::RefCell;
+
+use grove_guest::{Kind, Refusal, Settings, Validator, Write};
+use regorus::Value;
+
+use policy::Policy;
+
+#[derive(Default)]
+struct Rego(Option<RefCell<Policy>>);
+
+impl Validator for Rego {
+    fn configure(&mut self, settings: Settings) -> Result<(), Refusal> {
+        let text = settings.text().as_str().ok_or("the policy is not UTF-8")?;
+        let policy = Policy::load(text.trim_start_matches('\u{feff}')).map_err(policy::one_line)?;
+        self.0 = Some(RefCell::new(policy));
+        Ok(())
+    }
+
+    fn judge(&self, write: &Write) -> Result<(), Refusal> {
+        let mut policy = self.0.as_ref().ok_or("the rule has no policy: pass a Rego file with --settings")?.borrow_mut();
+        for (index, op) in write.ops.iter().enumerate() {
+            let refuse = |reason| Refusal::new(format!("{}: {reason}", op.path)).of(index);
+            let inputs = if op.kind.creates() || op.kind == Kind::SET_DATA {
+                document::parse(op.data()).map_err(|error| refuse(error.to_string()))?
+            } else if policy.sees_all_operations && op.kind != Kind::CHECK {
+                vec![Value::Null]
+            } else {
+                continue;
+            };
+            request::begin(write, index);
+            for input in inputs {
+                for warning in policy.check(&input).map_err(refuse)? {
+                    grove_guest::warn(index, format!("{}: {warning}", op.path));
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+grove_guest::validator!(Rego);

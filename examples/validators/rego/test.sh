@@ -1,0 +1,32 @@
+#!/usr/bin/env bash
+# Tests the module with the rules directory and with faulty policies: test.sh GROVE MODULE
+set -euo pipefail
+[ "$#" = 2 ] || { echo 'usage: test.sh GROVE MODULE' >&2; exit 2; }
+grove=$1 module=$2 status=0
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cp "$(dirname "$0")"/rules/* "$work/"
+cp "$module" "$work/rego.wasm"
+"$grove" validator test -f "$work" || status=1
+
+echo 'cases: [{create: /a, data: {}, expect: admit}]' >"$work/write.yaml"
+# fails MESSAGE LINE...: the policy with these lines after its package must not admit the write, and must say why.
+fails() {
+  local output
+  printf '%s\n' 'package main' "${@:2}" >"$work/policy.rego"
+  if output=$("$grove" validator test "$module" --settings "$work/policy.rego" "$work/write.yaml" 2>&1) ||
+    [[ $output != *"$1"* ]]; then
+    echo "FAILED: expected '$1', got: $output"
+    status=1
+  fi
+}
+fails 'line 4: ' 'deny contains "a" if {' 'input.a' 'input.b == )' '}'
+fails 'line 3: ' 'deny["a"] { input.a }' 'deny["b"] { input.b == ) }'
+fails 'line 3: ' 'deny contains msg if { input.a; msg := "a" }' 'warn["b"] { input.b }'
+fails 'line 2: ' 'deny contains "a" if { input.a; misspelled > 1 }'
+fails 'no rule named deny' 'default allow := false'
+fails 'line 2: the function http.send' 'deny contains "a" if { input.a; http.send({}) }'
+fails 'line 3: the policy does not define data.ports' 'import data.ports' 'deny contains "a" if input.port in ports'
+fails 'line 2: the rule needs --reads old' 'deny contains "a" if grove.old().locked'
+fails 'line 2: the rule needs --reads tree' 'deny contains "a" if grove.exists("/freeze")'
+exit $status
