@@ -35,7 +35,7 @@ type Rule struct {
 	Descriptors []byte  `json:"descriptors"`  // for protobuf: a FileDescriptorSet
 	MessageType string  `json:"message_type"` // for protobuf: the full name of a message in it
 
-	Warnings []string `json:"-"` // Install and Rewrite can set them for the answer, such as the weaknesses of the rule
+	Warnings []string `json:"-"` // Try, Install and Rewrite can set them for the answer, such as the weaknesses of the rule
 }
 
 // RuleCheck is one of several expressions of a [Rule].
@@ -74,9 +74,21 @@ func ruleAnswer(rule *Rule) ruleWritten {
 	return answer
 }
 
+// trialAnswer is the answer to a trial.
+type trialAnswer struct {
+	*Trial
+	Advice []string `json:"advice,omitempty"`
+}
+
+// impactReporter is a [Rules] that can warn of the stored nodes that an installed rule refuses.
+type impactReporter interface {
+	Impact(ctx context.Context, c Caller, name string) []string
+}
+
 func (h rules) tryRule(c *call, rule *Rule) (any, error) {
 	return h.ruleTask(c, true, func(ctx context.Context, caller Caller) (any, error) {
-		return h.work.Try(ctx, caller, rule)
+		trial, err := h.work.Try(ctx, caller, rule)
+		return trialAnswer{trial, rule.Warnings}, err
 	})
 }
 
@@ -107,7 +119,11 @@ func (h rules) changeRule(c *call, wanted *ruleChange) (any, error) {
 		return nil, bad("a request with mode has only the name beside it")
 	}
 	return h.ruleTask(c, false, func(ctx context.Context, caller Caller) (any, error) {
-		return ruleAnswer(&wanted.Rule), h.work.SetMode(ctx, caller, wanted.Name, wanted.Mode)
+		err := h.work.SetMode(ctx, caller, wanted.Name, wanted.Mode)
+		if reporter, ok := h.work.(impactReporter); ok && err == nil {
+			wanted.Warnings = reporter.Impact(ctx, caller, wanted.Name)
+		}
+		return ruleAnswer(&wanted.Rule), err
 	})
 }
 

@@ -40,6 +40,12 @@ var ignoredFlags = []struct {
 	advice          string
 }{
 	{[]string{"diff", "config import"}, []string{"json"}, "", "it prints only text"},
+	{[]string{"validator test", "validator bench"}, []string{"json"}, "folder", "it prints only text"},
+	{
+		[]string{"validator test", "validator bench", "validator new"},
+		[]string{"server", "admin", "user", "token", "auth", "sasl", "tls", "tls-ca", "tls-cert", "tls-key", "tls-name", "timeout"}, "",
+		"it connects to no server",
+	},
 	{[]string{"bench"}, []string{"sasl"}, "", "log in with --user, --token or --auth"},
 	{[]string{"trace"}, []string{"user", "token", "auth", "sasl"}, "", "each client logs in by itself"},
 	{[]string{"snapshot save", "log dump"}, []string{"server"}, "data", "it reads the folder of --data"},

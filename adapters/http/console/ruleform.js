@@ -24,6 +24,7 @@ function trialResult(trial, { cel, checks = [] }) {
       "It leaves out the refusals that depend on them. Audit mode shows what the rule says of real writes."),
     !trial.complete && say("warning", "The trial has stopped at its limit. “grove validator scan” judges all nodes."),
     trial.private > 0 && say("warning", `You may not read ${count(trial.private, "node")}, which the trial leaves out. Below those, it judges only what your roles name.`),
+    ...(trial.advice ?? []).map((text) => say("warning", text)),
     trial.findings.length > 0 && element("div", { class: "scrolls" }, table(["node", "reason"], trial.findings.map((finding) => [element("code", {}, finding.path), finding.reason]))),
     trial.refused > trial.findings.length && say("quiet", `These are the first ${trial.findings.length}.`)];
 }
@@ -32,6 +33,14 @@ function trialResult(trial, { cel, checks = [] }) {
 async function readRule(name) {
   const { data, stat } = await api.get("node", { path: rulePath(name), sync: true }), schema = member(data, "schema");
   return { mode: "enforce", ...JSON.parse(data), name, schema: indent(schema) ?? schema, mzxid: stat.mzxid };
+}
+
+/** Opens the dialog that switches the mode of a rule. The user can try the rule first. */
+export function switchMode(name, mode, action, text) {
+  const dialog = new Dialog(`Switch ${name} to ${mode}?`, action, element("p", {}, text));
+  const attempt = async () => fill(dialog.result, trialResult(await api.post("validators/try", { name }), await readRule(name)));
+  dialog.primary.before(button("Try on present nodes", () => dialog.attempt(attempt)));
+  return dialog.run(() => api.put("validators", { name, mode }));
 }
 
 const ownKeys = ["name", "paths", "exclude", "schema", "cel", "message", "checks", "params", "format", "descriptors", "message_type", "mode", "mzxid", "before", "previous"];

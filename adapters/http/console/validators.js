@@ -5,7 +5,7 @@ import { ask } from "./dialog.js";
 import { ago, badge, button, element, nodeLink, number, say, table } from "./dom.js";
 import { fail } from "./notice.js";
 import { Poll } from "./poll.js";
-import { editRule, rulePath } from "./ruleform.js";
+import { editRule, rulePath, switchMode } from "./ruleform.js";
 import { pathsOf } from "./rulepaths.js";
 
 const rules = new Poll(async (signal) => (await api.get("validators", {}, signal)).validators, 2);
@@ -18,7 +18,7 @@ function action(label, name, run, kind = "small") {
 
 function actions({ name, kind, mode }) {
   const setMode = (label, next, text) => mode !== next &&
-    action(label, name, () => ask(`Switch ${name} to ${next}?`, label, text, () => api.put("validators", { name, mode: next }), false));
+    action(label, name, () => switchMode(name, next, label, text));
   return element("span", { class: "buttons" }, (kind === "schema" || kind === "cel") && action("Edit", name, () => editRule(name)),
     setMode("Enforce", "enforce", "All members then refuse the writes that break the rule."),
     setMode("Warn", "warn", "The members then accept every write, and warn the client of one that breaks the rule."),

@@ -62,18 +62,15 @@ func Edit(ctx context.Context, c Session, name string, change Change) error {
 
 // SetMode switches a rule to enforce, warn, audit or off.
 func SetMode(ctx context.Context, c Session, name, mode string) error {
-	return Edit(ctx, c, name, func(_ Succession, current []byte) ([]byte, error) { return withMode(current, mode) })
+	return Edit(ctx, c, name, ToMode(mode))
 }
 
-// Rewrite gives a rule the paths, the schema, the expressions and the parameters of another one. The rule keeps its other
-// settings, and a record of itself for a rollback. Without a list of checks, even an empty one, it also keeps its checks,
-// and its parameters unless it gets others: a client of release 0.3.0 knows neither. It keeps its format, unless
-// withFormat is true, and its exclusions, unless it gets a list of them.
-func Rewrite(ctx context.Context, c Session, name string, next *admit.Rule, withFormat bool, v *Vetting) error {
-	paths, err := json.Marshal(next.Paths)
-	if err != nil {
-		return err
-	}
+// Rewrite returns the change that gives a rule the paths, the schema, the expressions and the parameters of next. The rule
+// keeps its other settings, and a record of itself for a rollback. Without a list of checks, even an empty list, it also
+// keeps its checks, and its parameters unless it gets others: a client of release 0.3.0 knows neither. It keeps its format,
+// unless withFormat is true, and its exclusions, unless it gets a list of them.
+func Rewrite(next *admit.Rule, withFormat bool, v *Vetting) Change {
+	paths, _ := json.Marshal(next.Paths) // texts cannot fail
 	wanted := Edits{"paths": paths, "schema": next.Schema, "cel": Quote(next.CEL), "message": Quote(next.Message)}
 	for _, key := range ForeignKeys[next.Kind()] {
 		wanted[key] = nil
@@ -99,7 +96,7 @@ func Rewrite(ctx context.Context, c Session, name string, next *admit.Rule, with
 		wanted["format"], wanted["message_type"] = Quote(next.Format), Quote(next.MessageType)
 		wanted["descriptors"] = Quote(base64.StdEncoding.EncodeToString(next.Descriptors))
 	}
-	return Edit(ctx, c, name, v.Edit(wanted))
+	return v.Edit(wanted)
 }
 
 // Remove deletes a rule, and its modules unless another rule uses them.

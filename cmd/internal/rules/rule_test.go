@@ -124,7 +124,7 @@ func TestRewriteKeepsChecksThatTheClientDoesNotName(t *testing.T) {
 		params, want string
 	}{{nil, "", "new < params"}, {[]admit.Check{{CEL: "new > params"}}, "/p", "new > params"}} {
 		var got Named
-		err := Rewrite(t.Context(), node, "r", &admit.Rule{Paths: []string{"/b"}, Schema: []byte(`{"type":"integer"}`), Checks: step.checks, Params: step.params}, false, new(Vetting))
+		err := Edit(t.Context(), node, "r", Rewrite(&admit.Rule{Paths: []string{"/b"}, Schema: []byte(`{"type":"integer"}`), Checks: step.checks, Params: step.params}, false, new(Vetting)))
 		if err != nil || json.Unmarshal(node.data, &got) != nil || len(got.Checks) != 1 || got.Checks[0].CEL != step.want || got.Params != "/p" {
 			t.Errorf("%v, %s", err, node.data)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/cmd/internal/rules"
+	"github.com/grove-coordination/grove/cmd/internal/rules/rehearse"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -20,9 +21,10 @@ import (
 
 // application holds the flags of 'grove validator apply'.
 type application struct {
-	folder, space                   string
-	dryRun, force, split, allowWeak bool
-	exitCode                        bool
+	impactFlags
+	folder, space           string
+	force, split, allowWeak bool
+	exitCode                bool
 }
 
 const (
@@ -56,7 +58,7 @@ func applyCommand(env *cli.Env) *cobra.Command {
 	flags := cmd.Flags()
 	flags.StringVarP(&a.folder, "folder", "f", "", "`DIR` with the rules")
 	flags.StringVar(&a.space, "space", "", spaceUsage)
-	flags.BoolVar(&a.dryRun, "dry-run", false, "change nothing: print the difference, and the existing nodes that the new rules would refuse")
+	a.addFlags(flags)
 	flags.BoolVar(&a.exitCode, "exit-code", false, "for --dry-run: exit with status 3 if the installed rules differ from the directory")
 	flags.BoolVar(&a.force, "force", false, "accept a directory that has none of the installed rules")
 	flags.BoolVar(&a.split, "split", false, "use several transactions if the change is too large for one")
@@ -82,7 +84,7 @@ func (a *application) run(ctx context.Context, env *cli.Env) error {
 		if err != nil {
 			return err
 		}
-		around, err := surroundings(ctx, c, p.From.Space)
+		around, err := rehearse.Surroundings(ctx, c, p.From.Space)
 		if err != nil {
 			return err
 		}
@@ -95,7 +97,7 @@ func (a *application) run(ctx context.Context, env *cli.Env) error {
 		a.warn(env.Out, p)
 		switch {
 		case a.dryRun:
-			result.Preview = newPreview(ctx, cli.NodeReader{Client: c, Timeout: env.Conn.Timeout}, around, p, folder)
+			result.Preview = &preview{planDifference(p), a.surveyAll(ctx, env, c, around, p, folder)}
 		case !p.IsEmpty():
 			err = a.commit(ctx, env, c, p)
 			if rules.LacksEditions(err) {
@@ -110,12 +112,13 @@ func (a *application) run(ctx context.Context, env *cli.Env) error {
 			return err
 		}
 		if !a.dryRun {
+			warnOfImpact(env.Out, a.surveyAll(ctx, env, c, around, p, folder)...)
 			return awaitModules(ctx, env.Out, c, moduleRules(p.From.Space, folder)...)
 		}
-		if result.Preview.err == nil && a.exitCode && !p.IsEmpty() {
+		if result.Preview.err() == nil && a.exitCode && !p.IsEmpty() {
 			return &cli.ExitError{Err: fmt.Errorf("the installed rules differ from %s", a.folder), Status: exitDiffers}
 		}
-		return result.Preview.err
+		return result.Preview.err()
 	})
 }
 

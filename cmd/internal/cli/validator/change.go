@@ -23,11 +23,12 @@ import (
 func upgradeCommand(env *cli.Env) *cobra.Command {
 	from := source{expressions: checkFlags{removable: true}}
 	var v vetting
+	var impact impactFlags
 	cmd := &cobra.Command{
 		Use:   "upgrade NAME --schema FILE | --cel EXPRESSION | --settings FILE | --module FILE ...",
 		Short: "Change what a rule validates, and keep the previous version for rollback",
 		Args:  cli.RangeArgs(1, 1),
-		RunE: changeAction(env, func(ctx context.Context, c *client.Client, name string) error {
+		RunE: ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
 			v.Edition = from.edition
 			wanted, m, err := from.read(ctx)
 			switch {
@@ -36,6 +37,9 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 			case len(wanted) == 0 && !v.Strict && v.Edition == 0:
 				return errors.New("name what changes: --schema, --cel, --message, --format, --builtin, --module or --settings")
 			}
+			if from.flags.Changed("strict") && !v.Strict {
+				v.ignored = []string{"--strict=false has no effect: every upgrade makes the rule strict"}
+			}
 			change := func(s rules.Succession, current []byte) ([]byte, error) {
 				fitted, err := from.expressions.fit(wanted, from.flags, current)
 				if err != nil {
@@ -43,14 +47,22 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 				}
 				return v.Edit(fitted)(s, current)
 			}
-			defer noteSlowWrite(env.Out)()
-			return v.run(ctx, env.Out, c, func() error {
-				return retry.IfLost(ctx, func() error { return rules.Upgrade(ctx, c, name, m, change) })
+			r := candidate{name: name, build: rules.Changed(ctx, c, name, change), module: m, vetting: &v}
+			return impact.change(ctx, env, c, r, func() error {
+				err := v.run(ctx, env.Out, c, func() error {
+					defer noteSlowWrite(env.Out)()
+					return retry.IfLost(ctx, func() error { return rules.Upgrade(ctx, c, name, m, change) })
+				})
+				if err != nil {
+					return err
+				}
+				return awaitModules(ctx, env.Out, c, name)
 			})
 		}),
 	}
 	from.addFlags(cmd.Flags())
 	v.addFlag(cmd.Flags())
+	impact.addFlags(cmd.Flags())
 	cmd.Flags().BoolVar(&v.Strict, "strict", false, "enforce what release 0.3.0 has ignored in the rule; every other change does so too")
 	cmd.SetFlagErrorFunc(explainUpgradeFlag)
 	return cmd
@@ -73,19 +85,30 @@ func explainUpgradeFlag(cmd *cobra.Command, err error) error {
 }
 
 func rollbackCommand(env *cli.Env) *cobra.Command {
-	return &cobra.Command{
+	var impact impactFlags
+	cmd := &cobra.Command{
 		Use:   "rollback NAME",
 		Short: "Return to the rule as it was before the last install, upgrade or rollback",
 		Args:  cli.RangeArgs(1, 1),
-		RunE: changeAction(env, func(ctx context.Context, c *client.Client, name string) error {
-			defer noteSlowWrite(env.Out)()
-			return rules.Edit(ctx, c, name, rules.Rollback)
+		RunE: ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
+			return impact.change(ctx, env, c, changed(ctx, c, name, rules.Rollback), func() error {
+				stop := noteSlowWrite(env.Out)
+				err := rules.Edit(ctx, c, name, rules.Rollback)
+				stop()
+				if err != nil {
+					return err
+				}
+				return awaitModules(ctx, env.Out, c, name)
+			})
 		}),
 	}
+	impact.addFlags(cmd.Flags())
+	return cmd
 }
 
 func modeCommand(env *cli.Env) *cobra.Command {
-	return &cobra.Command{
+	var impact impactFlags
+	cmd := &cobra.Command{
 		Use:   "mode NAME enforce|warn|audit|off",
 		Short: "Set the mode of a rule: enforce, warn, audit or off",
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -97,10 +120,14 @@ func modeCommand(env *cli.Env) *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
-				return retry.IfLost(ctx, func() error { return rules.SetMode(ctx, c, name, args[1]) })
+				return impact.change(ctx, env, c, changed(ctx, c, name, rules.ToMode(args[1])), func() error {
+					return retry.IfLost(ctx, func() error { return rules.SetMode(ctx, c, name, args[1]) })
+				})
 			})(cmd, args)
 		},
 	}
+	impact.addFlags(cmd.Flags())
+	return cmd
 }
 
 func showCommand(env *cli.Env) *cobra.Command {

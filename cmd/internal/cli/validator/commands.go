@@ -9,6 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/rules"
+	"github.com/grove-coordination/grove/cmd/internal/rules/rehearse"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
@@ -57,13 +58,16 @@ func formatKinds(kinds []string) string {
 }
 
 func removeCommand(env *cli.Env) *cobra.Command {
-	return &cobra.Command{
+	var dryRun bool
+	cmd := &cobra.Command{
 		Use:   "remove NAME",
 		Short: "Remove a rule, and its modules if no other rule uses them",
 		Args:  cli.RangeArgs(1, 1),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			name, err := rules.FullName(ctx, c, args[0])
-			if err == nil {
+			if err == nil && dryRun {
+				err = previewRemoval(ctx, env.Out, c, name)
+			} else if err == nil {
 				err = rules.Remove(ctx, c, name)
 			}
 			if err != nil {
@@ -72,4 +76,15 @@ func removeCommand(env *cli.Env) *cobra.Command {
 			return nil
 		}),
 	}
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "change nothing: print the rule that would be removed")
+	return cmd
+}
+
+func previewRemoval(ctx context.Context, out *cli.Output, c *client.Client, name string) error {
+	before, _, err := c.Get(ctx, rules.Named{Name: name}.Path())
+	if err != nil {
+		return err
+	}
+	v := preview{Diff: difference(name, "new", before, nil), Scans: []*rehearse.Impact{}}
+	return v.print(out)
 }

@@ -107,8 +107,9 @@ func (r *fileRule) load(ctx context.Context, f *rulefolder.Rule, modules map[str
 		return errors.New(oneLine(strings.TrimPrefix(err.Error(), "rule "+f.Name+": ")))
 	}
 	r.Named = rules.Named{Name: f.Name, Rule: *parsed}
-	r.weaknesses = rules.Vet(&r.Rule) // they matter only in a rule that changes
-	rules.SetEdition(&r.Rule, parsed.Edition)
+	v := rules.Vetting{Edition: parsed.Edition}
+	v.Check(&r.Rule)
+	r.weaknesses = v.Warnings // they matter only in a rule that changes
 	r.hasEdition = parsed.Edition != 0
 	if _, given := keys["strict"]; given {
 		if r.Strict = parsed.Strict; !r.Strict {
@@ -153,7 +154,7 @@ func testFolder(ctx context.Context, out *cli.Output, around rehearse.Config, al
 		if list == nil {
 			list = new(caseFile)
 		}
-		h, err := newHarness(ctx, anywhere(withRule(around, r.Rule, r.Code)), list)
+		h, err := newHarness(ctx, rehearse.Anywhere(withRule(around, r.Rule, r.Code)), list)
 		if err != nil {
 			return 0, fmt.Errorf("%s: %w", r.file, err)
 		}

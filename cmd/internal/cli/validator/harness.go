@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/cmd/internal/rules/rehearse"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
@@ -47,20 +46,24 @@ func (l layer) add(path string, node sdk.Node) {
 var _ admit.Nodes = (*harness)(nil)
 
 // openHarness installs a validator under the rule of the cases. It fails if install would.
-func openHarness(ctx context.Context, from *source, c *caseFile, v *rules.Vetting) (*harness, error) {
+func openHarness(ctx context.Context, from *source, c *caseFile, v *vetting) (*harness, error) {
 	r, err := c.rule()
 	if err != nil {
 		return nil, err
 	}
-	m, err := from.addTo(ctx, &r)
+	tried, err := from.candidate(ctx, r, v)
 	if err != nil {
 		return nil, err
 	}
-	cfg := rehearse.Config{Vetting: v}
+	var cfg rehearse.Config
 	if c.Rule != nil && c.Rule.Space != "" {
 		cfg.Space = access.Space{Name: "test", Path: c.Rule.Space}
 	}
-	return newHarness(ctx, withRule(cfg, r, m), c)
+	cfg, err = rehearse.Prepare(ctx, withRule(cfg, r, tried.module), &v.Vetting, tried.build)
+	if err != nil {
+		return nil, err
+	}
+	return newHarness(ctx, cfg, c)
 }
 
 // newHarness installs a rule beside a tree. The rule judges even if its mode is audit or off.

@@ -25,6 +25,7 @@ type installation struct {
 	rules.Named
 	source  source
 	vetting vetting
+	impact  impactFlags
 }
 
 func installCommand(env *cli.Env) *cobra.Command {
@@ -40,7 +41,7 @@ func installCommand(env *cli.Env) *cobra.Command {
 			"leave out SPACE. 'grove manual validators' explains rules.",
 		Args: cli.RangeArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			in.Name, in.vetting.Edition = args[0], in.source.edition
+			in.Name = args[0]
 			if err := in.check(); err != nil {
 				return fmt.Errorf("validator install %s: %w", in.Name, err)
 			}
@@ -66,6 +67,7 @@ func installCommand(env *cli.Env) *cobra.Command {
 	flags.Uint64Var(&in.Memory, "memory", 0, "bytes of memory for an instance of the module; 0: the server's default")
 	flags.IntVar(&in.Order, "order", 0, "rules run in ascending order, then by name")
 	in.vetting.addFlag(flags)
+	in.impact.addFlags(flags)
 	if err := cmd.MarkFlagRequired("path"); err != nil {
 		panic(err)
 	}
@@ -111,7 +113,7 @@ func checkFlagOneOf(flag, value string, words ...string) error {
 }
 
 func install(ctx context.Context, env *cli.Env, in installation) error {
-	m, err := in.source.addTo(ctx, &in.Rule)
+	r, err := in.source.candidate(ctx, in.Rule, &in.vetting)
 	if err != nil {
 		return err
 	}
@@ -119,25 +121,35 @@ func install(ctx context.Context, env *cli.Env, in installation) error {
 		if in.Name, err = rules.FullName(ctx, c, in.Name, in.Paths...); err != nil {
 			return err
 		}
-		// A new cluster raises its feature level a moment after it opens the first sessions.
-		if err := env.Conn.AwaitStart(ctx, rules.NeedsLevel, func() error {
-			defer noteSlowWrite(env.Out)()
-			return in.vetting.run(ctx, env.Out, c, func() error {
-				return retry.IfLost(ctx, func() error { return in.install(ctx, c, m) })
-			})
-		}); err != nil {
-			return explainRule(ctx, env.Admin, c, err)
-		}
-		if m != nil {
-			if err := awaitModules(ctx, env.Out, c, in.Name); err != nil {
+		r.name = in.Name
+		return in.impact.change(ctx, env, c, r, func() error { return in.commit(ctx, env, c, r) })
+	})
+}
+
+// commit stores the rule, and waits until the members are ready.
+func (in *installation) commit(ctx context.Context, env *cli.Env, c *client.Client, r candidate) error {
+	// A new cluster raises its feature level a moment after it opens the first sessions.
+	if err := env.Conn.AwaitStart(ctx, rules.NeedsLevel, func() error {
+		defer noteSlowWrite(env.Out)()
+		return in.vetting.run(ctx, env.Out, c, func() error {
+			rule, err := r.build()
+			if err != nil {
 				return err
 			}
+			return retry.IfLost(ctx, func() error { return rules.Install(ctx, c, rules.Named{Name: r.name, Rule: rule}, r.module) })
+		})
+	}); err != nil {
+		return explainRule(ctx, env.Admin, c, err)
+	}
+	if r.module != nil {
+		if err := awaitModules(ctx, env.Out, c, in.Name); err != nil {
+			return err
 		}
-		if rules.SpacePrefix(in.Name) != "" { // roles protect it, and no ACL
-			return nil
-		}
-		return cli.WarnIfOpen(ctx, env.Out, c, in.Path(), admit.RulesRoot)
-	})
+	}
+	if rules.SpacePrefix(in.Name) != "" { // roles protect it, and no ACL
+		return nil
+	}
+	return cli.WarnIfOpen(ctx, env.Out, c, in.Path(), admit.RulesRoot)
 }
 
 // explainRule adds the reason to the error of a refused rule. If it cannot find the reason, it says why.
@@ -154,14 +166,4 @@ func explainRule(ctx context.Context, admin *cli.AdminClient, c *client.Client, 
 		return fmt.Errorf("refused: %w; --admin %s does not have the reason: check that it is the admin port of this server", err, admin.Address)
 	}
 	return err
-}
-
-func (in *installation) install(ctx context.Context, c *client.Client, m *rules.Module) error {
-	in.vetting.Check(&in.Rule)
-	for _, name := range []string{"settings", "format"} { // release 0.3.0 took these, so they only warn
-		if in.source.isEmpty(name) && !in.vetting.AllowWeak {
-			in.vetting.Warnings = append(in.vetting.Warnings, fmt.Sprintf("--%s is empty, so the rule has the default", name))
-		}
-	}
-	return rules.Install(ctx, c, in.Named, m)
 }

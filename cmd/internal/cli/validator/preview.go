@@ -8,57 +8,50 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/rogpeppe/go-internal/diff"
 
+	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/cmd/internal/rules/rehearse"
 	"github.com/grove-coordination/grove/cmd/internal/rules/rulefolder"
-	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// maxFindings limits the nodes that a preview lists for one rule.
-const maxFindings = 100
-
-// preview holds what apply --dry-run shows besides the plan.
+// preview holds what a dry run shows.
 type preview struct {
-	Diff  string     `json:"diff"`
-	Scans []ruleScan `json:"scans"`
-
-	err error // of the first scan that has not ended
+	Diff  string             `json:"diff"`
+	Scans []*rehearse.Impact `json:"scans"`
 }
 
-// ruleScan holds what a new or changed rule says of the existing nodes.
-type ruleScan struct {
-	Rule string     `json:"rule"`
-	Mode admit.Mode `json:"mode"`
-	rehearse.Count
-	Findings []rehearse.Finding `json:"findings"`
-}
-
-func newPreview(ctx context.Context, nodes rehearse.Source, around rehearse.Config, p *rules.Plan, folder []*fileRule) *preview {
-	defer timeout.Pause(ctx)()
-	v := &preview{Scans: []ruleScan{}}
+// planDifference returns the lines in which a plan changes the files of the rules.
+func planDifference(p *rules.Plan) string {
+	var all strings.Builder
 	for _, name := range slices.Concat(p.Added, p.Changed, p.Removed) {
-		v.Diff += difference(name, p.From.Data(name), p.Written(name))
+		all.WriteString(difference(name, "folder", p.From.Data(name), p.Written(name)))
 	}
+	return all.String()
+}
+
+// surveyAll scans the stored nodes with the rules that a plan writes. The scans share the time limit.
+func (f *impactFlags) surveyAll(ctx context.Context, env *cli.Env, c *client.Client, around rehearse.Config, p *rules.Plan,
+	folder []*fileRule,
+) []*rehearse.Impact {
+	impacts, end := []*rehearse.Impact{}, time.Now().Add(f.timeLimit())
 	for _, r := range folder {
-		if p.Written(r.Name) == nil || r.Mode == admit.Off {
-			continue
+		if p.Written(r.Name) != nil && r.Mode != admit.Off {
+			left := max(time.Until(end), 0).Round(time.Millisecond)
+			impacts = append(impacts, impactOf(ctx, env, c, p.From.Space+r.Name, withRule(around, r.Rule, r.Code), left))
 		}
-		s := ruleScan{Rule: p.From.Space + r.Name, Mode: r.Mode, Findings: []rehearse.Finding{}}
-		if err := s.run(ctx, nodes, withRule(around, r.Rule, r.Code)); err != nil {
-			v.err = cmp.Or(v.err, fmt.Errorf("%s: cannot check all existing nodes: %w", r.file, err))
-		}
-		v.Scans = append(v.Scans, s)
 	}
-	return v
+	return impacts
 }
 
 // difference returns the lines in which the files of two rules differ. If one of them is nil, it leaves out the schema and
 // the settings of the other.
-func difference(name string, before, after []byte) string {
+func difference(name, label string, before, after []byte) string {
 	was, _ := rulefolder.Render(name, rules.Meaning(before), nil) // what is no JSON has no files
 	is, _ := rulefolder.Render(name, rules.Meaning(after), nil)
 	files := []string{name + rulefolder.Suffix}
@@ -72,24 +65,25 @@ func difference(name string, before, after []byte) string {
 		if file == name+rulefolder.DescriptorsSuffix {
 			old, next = []byte(summarizeDescriptors(old)+"\n"), []byte(summarizeDescriptors(next)+"\n")
 		}
-		_, lines, _ := strings.Cut(string(diff.Diff("installed/"+file, old, "folder/"+file, next)), "\n")
+		_, lines, _ := strings.Cut(string(diff.Diff("installed/"+file, old, label+"/"+file, next)), "\n")
 		all.WriteString(lines)
 	}
 	return all.String()
 }
 
-func (s *ruleScan) run(ctx context.Context, nodes rehearse.Source, cfg rehearse.Config) error {
-	rule, err := openLocal(ctx, cfg)
-	if err != nil {
-		return err
-	}
-	s.Count, err = rule.Scan(ctx, nodes, "/", func(f rehearse.Finding) error {
-		if len(s.Findings) < maxFindings {
-			s.Findings = append(s.Findings, f)
+// err returns the first failure of a scan. The time limit is no failure: the report states it.
+func (v *preview) err() error {
+	for _, s := range v.Scans {
+		if s.Err != nil && !errors.Is(s.Err, rehearse.ErrTimeLimit) {
+			return fmt.Errorf("%s: cannot check all existing nodes: %w", s.Rule, s.Err)
 		}
-		return nil
-	})
-	return errors.Join(err, rule.close())
+	}
+	return nil
+}
+
+// print prints the dry run of a change of one rule.
+func (v *preview) print(out *cli.Output) error {
+	return cmp.Or(out.PrintList(append(v.lines(), "dry run: nothing is changed"), v), v.err())
 }
 
 func (v *preview) lines() (lines []string) {
@@ -97,19 +91,7 @@ func (v *preview) lines() (lines []string) {
 		lines = append(lines, strings.TrimSuffix(line, "\n"))
 	}
 	for _, s := range v.Scans {
-		for _, f := range s.Findings {
-			verb := "refuse"
-			if f.Warning || s.Mode == admit.Warn {
-				verb = "warn of"
-			} else if s.Mode == admit.Audit {
-				verb = "record"
-			}
-			lines = append(lines, fmt.Sprintf("%s would %s %s: %s", s.Rule, verb, f.Path, oneLine(strings.TrimPrefix(f.Reason, f.Path+": "))))
-		}
-		lines = append(lines, fmt.Sprintf("%s: %d of %d existing nodes break the rule", s.Rule, s.Refused, s.Judged))
-		if s.Undecided > 0 {
-			lines = append(lines, fmt.Sprintf("%s: %d are undecided, because their writers or earlier data are not known", s.Rule, s.Undecided))
-		}
+		lines = append(lines, s.Lines()...)
 	}
 	return lines
 }

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
@@ -49,16 +48,6 @@ func noteSlowWrite(out *cli.Output) (stop func()) {
 	}
 	timer := time.AfterFunc(firstProgress, func() { fmt.Fprintln(file, "note: waiting for the server to compile and store the change") })
 	return func() { timer.Stop() }
-}
-
-// changeAction returns a ruleAction whose body changes the rule, and which then waits until the members are ready.
-func changeAction(env *cli.Env, body func(ctx context.Context, c *client.Client, name string) error) func(*cobra.Command, []string) error {
-	return ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
-		if err := body(ctx, c, name); err != nil {
-			return err
-		}
-		return awaitModules(ctx, env.Out, c, name)
-	})
 }
 
 // awaitModules waits until every running member has compiled the modules of the named rules, which the command has

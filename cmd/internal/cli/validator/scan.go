@@ -24,11 +24,13 @@ type dryRun struct {
 	rules.Named
 	source  source
 	vetting vetting
+	cmd     *cobra.Command
 	writer  writerFlag // of a scan; nil for the user
 }
 
 // addFlags defines the flags that describe a rule that is not installed.
 func (tr *dryRun) addFlags(cmd *cobra.Command) {
+	tr.cmd = cmd
 	flags := cmd.Flags()
 	tr.source.addFlags(flags)
 	flags.StringArrayVar(&tr.Paths, "path", nil, "check writes to paths that match `GLOB`; can be repeated (default /**)")
@@ -68,7 +70,7 @@ func (tr *dryRun) args(others int) cobra.PositionalArgs {
 // run loads a validator and calls body with it. It uses the file with this name if there is one, and otherwise the installed
 // rule. The time that the module takes does not count towards --timeout.
 func (tr *dryRun) run(ctx context.Context, out *cli.Output, c *client.Client, fileOrRule string, body func(*rehearse.Rehearsal) error) error {
-	cfg, err := tr.load(ctx, c, fileOrRule)
+	cfg, err := tr.load(ctx, out, c, fileOrRule)
 	if err != nil {
 		return err
 	}
@@ -87,10 +89,13 @@ func (tr *dryRun) run(ctx context.Context, out *cli.Output, c *client.Client, fi
 	return errors.Join(body(rule.Rehearsal), rule.close())
 }
 
-func (tr *dryRun) load(ctx context.Context, c *client.Client, fileOrRule string) (cfg rehearse.Config, err error) {
+func (tr *dryRun) load(ctx context.Context, out *cli.Output, c *client.Client, fileOrRule string) (cfg rehearse.Config, err error) {
 	if fileOrRule != "" {
 		if _, err := os.Stat(fileOrRule); errors.Is(err, os.ErrNotExist) && !modulefile.IsAddress(fileOrRule) {
 			installed, err := loadInstalled(ctx, c, fileOrRule)
+			if err == nil {
+				warnOfRuleFlags(out, tr.cmd.LocalFlags(), fileOrRule)
+			}
 			installed.Rule.Edition = cmp.Or(tr.source.edition, installed.Rule.Edition)
 			return installed, err
 		}
@@ -98,20 +103,22 @@ func (tr *dryRun) load(ctx context.Context, c *client.Client, fileOrRule string)
 			return cfg, err
 		}
 	}
+	prefix, err := rules.FullName(ctx, c, "", tr.Paths...) // of the space into which install would put the rule
+	if err != nil {
+		return cfg, err
+	}
 	if len(tr.Paths) == 0 {
 		tr.Paths = []string{"/**"}
 	}
-	m, err := tr.source.addTo(ctx, &tr.Rule)
+	r, err := tr.source.candidate(ctx, tr.Rule, &tr.vetting)
 	if err != nil {
 		return cfg, err
 	}
-	prefix, err := rules.FullName(ctx, c, "") // of the space into which install would put the rule
+	cfg, err = rehearse.Surroundings(ctx, c, prefix)
 	if err != nil {
 		return cfg, err
 	}
-	cfg, err = surroundings(ctx, c, prefix)
-	cfg.Vetting = &tr.vetting.Vetting
-	return anywhere(withRule(cfg, tr.Rule, m)), err
+	return rehearse.Prepare(ctx, rehearse.Anywhere(withRule(cfg, tr.Rule, r.module)), &tr.vetting.Vetting, r.build)
 }
 
 func loadInstalled(ctx context.Context, c *client.Client, name string) (cfg rehearse.Config, err error) {
@@ -119,18 +126,10 @@ func loadInstalled(ctx context.Context, c *client.Client, name string) (cfg rehe
 	if err != nil {
 		return cfg, err
 	}
-	r, err := rules.Read(ctx, c, name)
-	if errors.Is(err, sdk.CodeNoNode) {
+	cfg, err = changed(ctx, c, name, rules.Keep).prepare(ctx, c)
+	if errors.Is(err, sdk.CodeNoNode) && cfg.Rule.Module == "" {
 		return cfg, errors.New("there is neither a file nor a rule with this name")
 	}
-	if err != nil {
-		return cfg, err
-	}
-	cfg, err = surroundings(ctx, c, rules.SpacePrefix(name))
-	if err == nil && r.Module != "" {
-		cfg.Code, err = rules.Download(ctx, c, rules.SpacePrefix(name), r.Module)
-	}
-	cfg.Rule = r.Rule
 	return cfg, err
 }
 

@@ -132,24 +132,21 @@ func (s *source) read(ctx context.Context) (e rules.Edits, m *rules.Module, err 
 	return e, m, err
 }
 
-// addTo sets the keys of a rule that the flags describe, and returns the module if there is one.
-func (s *source) addTo(ctx context.Context, r *admit.Rule) (*rules.Module, error) {
+// candidate returns a new rule, which has the keys of base and those that the flags set.
+func (s *source) candidate(ctx context.Context, base admit.Rule, v *vetting) (candidate, error) {
 	e, m, err := s.read(ctx)
 	if err != nil {
-		return nil, err
+		return candidate{}, err
 	}
 	data, err := e.Apply([]byte("{}"))
 	if err != nil {
-		return nil, err
+		return candidate{}, err
 	}
-	if err := json.Unmarshal(data, r); err != nil {
-		return nil, err
+	if err := json.Unmarshal(data, &base); err != nil {
+		return candidate{}, err
 	}
-	rules.Vet(r)
-	if s.edition != 0 {
-		r.Edition = s.edition
-	}
-	return m, nil
+	v.Edition, v.ignored = s.edition, s.withoutEffect(&base)
+	return candidate{build: v.New(base), module: m, vetting: v}, nil
 }
 
 // readSchema returns the schema in a file as JSON, with the parts of other files that it refers to.

@@ -109,7 +109,7 @@ func withCases(ctx context.Context, out *cli.Output, vet *vetting, from *source,
 	if err != nil {
 		return err
 	}
-	h, err := openHarness(ctx, from, list, &vet.Vetting)
+	h, err := openHarness(ctx, from, list, vet)
 	if err != nil && from.moduleFile != "" && !modulefile.IsAddress(from.moduleFile) {
 		err = fmt.Errorf("%s: %w", from.moduleFile, err)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/pflag"
 
@@ -13,7 +14,10 @@ import (
 )
 
 // vetting holds the flags that say how a command vets the rule that it writes.
-type vetting struct{ rules.Vetting }
+type vetting struct {
+	rules.Vetting
+	ignored []string // warnings about flags that have no effect
+}
 
 func (v *vetting) addFlag(flags *pflag.FlagSet) {
 	flags.BoolVar(&v.AllowWeak, "allow-weak", false, "do not warn of a rule that checks less than it seems to")
@@ -24,14 +28,23 @@ func (v *vetting) run(ctx context.Context, out *cli.Output, server rules.Request
 	if err := v.Run(write); err != nil {
 		return err
 	}
+	v.conclude(ctx, out, server)
+	return nil
+}
+
+// conclude prints the warnings about the last rule, including those that depend on the cluster.
+func (v *vetting) conclude(ctx context.Context, out *cli.Output, server rules.Requester) {
 	v.WarnOfEdition(ctx, server)
 	v.warn(out)
-	return nil
 }
 
 // warn prints the warnings about the last rule.
 func (v *vetting) warn(out *cli.Output) {
-	for _, warning := range v.Warnings {
+	warnings := v.Warnings
+	if !v.AllowWeak {
+		warnings = slices.Concat(warnings, v.ignored)
+	}
+	for _, warning := range warnings {
 		fmt.Fprintln(out.Stderr, "warning:", warning)
 	}
 }

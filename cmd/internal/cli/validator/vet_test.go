@@ -22,7 +22,7 @@ func TestAClusterWithoutTheKeyStrict(t *testing.T) {
 			allowWeak, strict, warned bool
 		}{{typed, false, false, true}, {typed, false, true, false}, {schema, false, false, true}, {schema, true, false, false}} {
 			var stderr strings.Builder
-			v := vetting{rules.Vetting{AllowWeak: test.allowWeak, Strict: test.strict}}
+			v := vetting{Vetting: rules.Vetting{AllowWeak: test.allowWeak, Strict: test.strict}}
 			err := v.run(t.Context(), &cli.Output{Stderr: &stderr}, nil, func() error {
 				if v.Check(&test.rule); !test.rule.Strict {
 					return nil

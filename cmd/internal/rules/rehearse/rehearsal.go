@@ -17,8 +17,6 @@ type Config struct {
 	Code  []byte       // its module, if it has one
 	Space access.Space // to which it belongs; zero for none
 
-	// Vetting vets the rule as install does, and gets the warnings. With nil, the rule stays as it is.
-	Vetting *rules.Vetting
 	// KeepWarn keeps the mode warn. A rule in any other mode is always enforced.
 	KeepWarn bool
 	// Writer holds the identities of a client that may have written the nodes of a scan.
@@ -54,22 +52,11 @@ func Open(ctx context.Context, engine sdk.Engine, cfg Config) (*Rehearsal, error
 		Engine: engine, Nodes: r.stage, Logger: slog.New(slog.DiscardHandler), Unknown: &r.unknown,
 	})
 	r.door.UpdateWithSpaces(0, nil, r.spaces)
-	if err := r.vetAndInstall(ctx, cfg.Vetting); err != nil {
+	if err := r.install(ctx); err != nil {
 		r.Close()
 		return nil, err
 	}
 	return r, nil
-}
-
-func (r *Rehearsal) vetAndInstall(ctx context.Context, v *rules.Vetting) error {
-	if v == nil {
-		return r.install(ctx)
-	}
-	v.Edition = r.rule.Edition
-	return v.Run(func() error {
-		v.Check(&r.rule)
-		return r.install(ctx)
-	})
 }
 
 func (r *Rehearsal) install(ctx context.Context) error {

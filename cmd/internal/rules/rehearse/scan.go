@@ -55,6 +55,9 @@ func (r *Rehearsal) ScanPast(ctx context.Context, source Source, private Private
 	source = r.withKeys(ctx, source)
 	reach, excluded, created := newReach(r.rule.Paths), newExclusions(r.rule.Exclude), make(creations)
 	for paths := []string{root}; len(paths) > 0; {
+		if ctx.Err() != nil {
+			return count, ctx.Err()
+		}
 		path := paths[len(paths)-1]
 		paths = paths[:len(paths)-1]
 		matches, names, all := excluded.narrow(reach, path)
@@ -115,7 +118,7 @@ func (r *Rehearsal) scanNode(ctx context.Context, source Source, created creatio
 	tree := &earlier{live: live{ctx: ctx, source: source, hidden: path}, zxid: stat.Mzxid, created: created}
 	node := existing{Rehearsal: r, tree: tree, create: *op, stat: stat}
 	verdict, undecided := node.verdict(ctx)
-	if err := cmp.Or(node.tree.err, r.stage.keys.err); err != nil || r.stage.keys.deleted == path {
+	if err := cmp.Or(ctx.Err(), node.tree.err, r.stage.keys.err); err != nil || r.stage.keys.deleted == path {
 		return err
 	}
 	if r.calls() > before {

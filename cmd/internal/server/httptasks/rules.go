@@ -1,13 +1,15 @@
 package httptasks
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
-	"strings"
 	"sync"
+	"time"
 
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/cmd/internal/rules"
@@ -18,8 +20,8 @@ import (
 	"github.com/grove-coordination/grove/sdk/access/granted"
 )
 
-// maxFindings limits the refused nodes that a trial lists.
-const maxFindings = 100
+// trialLimit ends the scan of a trial before the front end ends the request.
+const trialLimit = 25 * time.Second
 
 // Rules implements http.Rules.
 type Rules struct{}
@@ -77,6 +79,7 @@ func vetted(ctx context.Context, c http.Caller, r *http.Rule, write func(*rules.
 	err := v.Run(func() error { return write(&v) })
 	if err == nil {
 		v.WarnOfEdition(ctx, &session{caller: c})
+		v.Warnings = append(v.Warnings, Rules{}.Impact(ctx, c, r.Name)...)
 	}
 	r.Warnings = v.Warnings
 	return err
@@ -92,7 +95,7 @@ func (Rules) Rewrite(ctx context.Context, c http.Caller, r *http.Rule) error {
 		return err
 	}
 	return vetted(ctx, c, r, func(v *rules.Vetting) error {
-		return rules.Rewrite(ctx, &session{caller: c}, r.Name, &rule, r.Format != nil, v)
+		return rules.Edit(ctx, &session{caller: c}, r.Name, rules.Rewrite(&rule, r.Format != nil, v))
 	})
 }
 
@@ -104,54 +107,74 @@ func (Rules) SetMode(ctx context.Context, c http.Caller, name, mode string) erro
 	return rules.SetMode(ctx, &session{caller: c}, name, mode)
 }
 
-// Try implements http.Rules. It judges the nodes as 'grove validator scan' does.
-func (Rules) Try(ctx context.Context, c http.Caller, r *http.Rule) (*http.Trial, error) {
+// Impact returns warnings about the stored nodes that an installed rule refuses. The front end calls it after SetMode.
+func (Rules) Impact(ctx context.Context, c http.Caller, name string) []string {
+	source := newReadable(ctx, c)
+	cfg, err := source.prepare(ctx, name, new(rules.Vetting), rules.Changed(ctx, &source.session, name, rules.Keep))
+	if err != nil {
+		return rehearse.Unscanned(name, err).Warnings()
+	}
+	impact := rehearse.Survey{Source: source, Limit: rehearse.ChangeLimit}.Run(ctx, name, cfg)
+	if len(source.private) > 0 {
+		impact.Fail(fmt.Errorf("you may not read %d nodes", len(source.private)))
+	}
+	return impact.Warnings()
+}
+
+// candidateOf returns the rule that Rewrite would store if the name is in use, and otherwise the rule that Install would
+// store. For a request that has only a name, it returns the installed rule.
+func candidateOf(ctx context.Context, s *session, r *http.Rule, v *rules.Vetting) (rules.Candidate, error) {
+	named := checkName(r.Name) == nil
+	if named && reflect.DeepEqual(*r, http.Rule{Name: r.Name}) {
+		return rules.Changed(ctx, s, r.Name, rules.Keep), nil
+	}
 	rule, err := ruleOf(r)
+	if err != nil || !named {
+		return v.New(rule), err
+	}
+	_, _, err = s.Get(ctx, rules.Named{Name: r.Name}.Path())
+	if errors.Is(err, sdk.CodeNoNode) || errors.Is(err, sdk.CodeNoAuth) {
+		return v.New(rule), nil
+	}
+	return rules.Changed(ctx, s, r.Name, rules.Rewrite(&rule, r.Format != nil, v)), err
+}
+
+// Try implements http.Rules. It judges the nodes as --dry-run does, even with a rule in the mode off.
+func (Rules) Try(ctx context.Context, c http.Caller, r *http.Rule) (*http.Trial, error) {
+	source, v := newReadable(ctx, c), new(rules.Vetting)
+	candidate, err := candidateOf(ctx, &source.session, r, v)
 	if err != nil {
 		return nil, err
 	}
-	rehearsal, err := rehearse.Open(ctx, nil, rehearse.Config{Rule: rule, Vetting: new(rules.Vetting)})
+	cfg, err := source.prepare(ctx, r.Name, v, candidate, r.Paths...)
 	if err != nil {
 		return nil, err
 	}
-	defer rehearsal.Close()
-	trial, source := &http.Trial{Findings: []http.RefusedNode{}}, newReadable(ctx, c)
-	for _, root := range rootsOf(rule.Paths) {
-		var count rehearse.Count
-		count, err = rehearsal.Scan(ctx, source, root, func(f rehearse.Finding) error {
-			if len(trial.Findings) < maxFindings {
-				trial.Findings = append(trial.Findings, http.RefusedNode{Path: f.Path, Reason: f.Reason})
-			}
-			return nil
-		})
-		trial.Judged, trial.Refused = trial.Judged+count.Judged, trial.Refused+count.Refused
-		if err != nil && !errors.Is(err, sdk.CodeNoNode) {
-			break
-		}
+	v.WarnOfEdition(ctx, &source.session)
+	cfg.Rule.Mode = admit.Enforce
+	impact := rehearse.Survey{Source: source, Limit: trialLimit}.Run(ctx, cmp.Or(r.Name, "the rule"), cfg)
+	if impact.Err != nil && !errors.Is(impact.Err, errLimit) && !errors.Is(impact.Err, rehearse.ErrTimeLimit) {
+		return nil, impact.Err
 	}
-	trial.Private, trial.Complete = len(source.private), !errors.Is(err, errLimit)
-	if err != nil && trial.Complete && !errors.Is(err, sdk.CodeNoNode) {
-		return nil, err
+	trial := &http.Trial{
+		Judged: impact.Judged, Refused: impact.Refused, Private: len(source.private), Complete: impact.Err == nil,
+		Findings: []http.RefusedNode{},
 	}
+	for _, f := range impact.Findings {
+		trial.Findings = append(trial.Findings, http.RefusedNode{Path: f.Path, Reason: f.Reason})
+	}
+	r.Warnings = slices.Concat(v.Warnings, impact.Advice())
 	return trial, nil
 }
 
-// rootsOf returns the subtrees in which patterns can match. None is below another.
-func rootsOf(patterns []string) (roots []string) {
-	var all []string
-	for _, pattern := range patterns {
-		if before, _, wild := strings.Cut(pattern, "*"); wild {
-			pattern = before[:max(strings.LastIndex(before, "/"), 1)]
-		}
-		all = append(all, pattern)
+// prepare returns a candidate with the caller's identities, and with the space in its name unless a pattern is outside it.
+func (s *session) prepare(ctx context.Context, name string, v *rules.Vetting, candidate rules.Candidate, patterns ...string) (rehearse.Config, error) {
+	cfg, err := rehearse.Surroundings(ctx, s, rules.SpacePrefix(name))
+	if err != nil {
+		return cfg, err
 	}
-	slices.Sort(all)
-	for _, path := range all {
-		if !slices.ContainsFunc(roots, func(root string) bool { return root == "/" || strings.HasPrefix(path+"/", root+"/") }) {
-			roots = append(roots, path)
-		}
-	}
-	return roots
+	cfg.Rule.Paths = patterns
+	return rehearse.Prepare(ctx, rehearse.Anywhere(cfg), v, candidate)
 }
 
 // readable is a session for a scan. It hides the nodes that the caller may not read, and visits at most maxNodes.
