@@ -23,6 +23,7 @@ import (
 func upgradeCommand(env *cli.Env) *cobra.Command {
 	from := source{expressions: checkFlags{removable: true}}
 	var v vetting
+	var exclude []string
 	var impact impactFlags
 	cmd := &cobra.Command{
 		Use:   "upgrade NAME --schema FILE | --cel EXPRESSION | --settings FILE | --module FILE ...",
@@ -34,7 +35,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 			switch {
 			case err != nil:
 				return err
-			case len(wanted) == 0 && !v.Strict && v.Edition == 0:
+			case len(wanted)+len(exclude) == 0 && !v.Strict && v.Edition == 0:
 				return errors.New("name what changes: --schema, --cel, --message, --format, --builtin, --module or --settings")
 			}
 			if from.flags.Changed("strict") && !v.Strict {
@@ -43,6 +44,9 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 			change := func(s rules.Succession, current []byte) ([]byte, error) {
 				fitted, err := from.expressions.fit(wanted, from.flags, current)
 				if err != nil {
+					return nil, err
+				}
+				if err := addExclusions(fitted, current, exclude); err != nil {
 					return nil, err
 				}
 				return v.Edit(fitted)(s, current)
@@ -61,6 +65,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 		}),
 	}
 	from.addFlags(cmd.Flags())
+	addExcludeFlag(cmd.Flags(), &exclude)
 	v.addFlag(cmd.Flags())
 	impact.addFlags(cmd.Flags())
 	cmd.Flags().BoolVar(&v.Strict, "strict", false, "enforce what release 0.3.0 has ignored in the rule; every other change does so too")

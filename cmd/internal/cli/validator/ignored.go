@@ -33,7 +33,7 @@ func (s *source) withoutEffect(r *admit.Rule) (warnings []string) {
 }
 
 // forInstalled lists the flags of scan and replay that apply to an installed rule.
-var forInstalled = []string{"edition", "as", "from"}
+var forInstalled = []string{"edition", "exclude", "as", "from"}
 
 // warnOfRuleFlags warns of the flags that describe a new rule, for a command that runs an installed rule.
 func warnOfRuleFlags(out *cli.Output, flags *pflag.FlagSet, name string) {

@@ -96,6 +96,7 @@ func (tr *dryRun) load(ctx context.Context, out *cli.Output, c *client.Client, f
 			if err == nil {
 				warnOfRuleFlags(out, tr.cmd.LocalFlags(), fileOrRule)
 			}
+			installed.Rule.Exclude = append(installed.Rule.Exclude, tr.Exclude...)
 			installed.Rule.Edition = cmp.Or(tr.source.edition, installed.Rule.Edition)
 			return installed, err
 		}
