@@ -3,6 +3,7 @@ package core
 import (
 	"testing"
 
+	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -42,4 +43,18 @@ func TestARuleSkipsThePathsThatItExcludes(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestExclusionsNeedLevel7(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		awaitLevel(t, n)
+		n.store.Update(func(m *fsm.Machine) { m.Level = 6 }) // as after an upgrade
+		c := openClient(t, n, sdk.Login{})
+		c.putRule("r", `{"paths": ["/a/*"], "cel": "new > 0"}`)
+		for _, value := range []string{`["/a/lock"]`, "[]", "null"} {
+			rule := `{"paths": ["/a/*"], "cel": "new > 0", "exclude": ` + value + "}"
+			c.expectReason(set(fsm.RulesRoot+"/r", rule), "needs feature level 7 for the key exclude")
+		}
+	})
 }

@@ -30,7 +30,7 @@ func ruleTasks(s sizes) (tasks []task) {
 		{"an expression", plainExpression},
 		{"an expression that reads the old data", "--cel=new.replicas <= old.replicas + 2"},
 	} {
-		tasks = append(tasks, task{table: ruleCost, name: rule[0], part: "rules", only: "grove", measure: underRule(l, rule[1])})
+		tasks = append(tasks, task{table: ruleCost, name: rule[0], part: "rules", only: "grove", measure: underRule(l, "--format=json", rule[1])})
 	}
 	return append(tasks, formatTasks(l)...)
 }

@@ -1,4 +1,5 @@
 paths: [/services/*/*]
+format: json
 schema: services.schema.yaml
 defaults: true
 params: /limits/{2}

@@ -13,7 +13,7 @@ async function base64(file) {
 
 /** Returns the fields for a new or an installed rule, and a function that reads them as keys of a request. */
 export function formatFields(old) {
-  const present = old?.format ?? "", labels = { ...formats, [present]: formats[present] ?? present };
+  const present = old ? old.format ?? "" : "json", labels = { ...formats, [present]: formats[present] ?? present };
   const type = field("Full name of the message", "message_type", { value: old?.message_type, placeholder: "shop.Service" });
   const set = field(old?.descriptors ? "Another descriptor set (optional)" : "Descriptor set, from protoc --include_imports -o", "descriptors", { type: "file" });
   const protobuf = element("div", { hidden: present !== "protobuf" }, element("div", { class: "pair" }, type, set));

@@ -63,6 +63,7 @@ type Vetting struct {
 	noEditions bool   // the cluster has refused the key edition
 
 	defaulted *admit.Rule // the last rule, unless its author has named the edition or the rule had it before
+	last      *admit.Rule // the last rule that was vetted
 }
 
 // WarnOfEdition adds a warning if the default edition changes verdicts of the last rule.
@@ -126,6 +127,7 @@ func reasonOf(err error) string {
 // Check vets a rule, and remembers its weaknesses.
 func (v *Vetting) Check(r *admit.Rule) {
 	v.Warnings = Vet(r)
+	v.last = r
 	SetEdition(r, v.Edition)
 	if v.Edition == 0 {
 		v.defaulted = r

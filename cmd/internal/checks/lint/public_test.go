@@ -68,6 +68,7 @@ func importable(path, name string) bool {
 var addedNames = map[string]string{
 	"adapters/http.Rule.Exclude":        "it is a key in the JSON of a request",
 	"core/admit.Rule.Exclude":           "it is a key in the JSON of a rule",
+	"core/admit.Rule.FormatWarning":     "the commands need it, and the parsers are internal to core",
 	"core/admit.RuleStatus.Exclude":     "it is a key in the JSON of a rule's status",
 	"core/replica.Status.LeaderContact": "package core needs it to refuse lease renewals in time",
 	"core/replica.Status.LiveFollowers": "package core needs it to notice that a member's clients must reconnect",

@@ -108,6 +108,7 @@ func (a *application) run(ctx context.Context, env *cli.Env) error {
 			return err
 		}
 		warnOfEditions(ctx, env.Out, c, p, folder)
+		a.warnOfFormats(ctx, env.Out, c, p, folder)
 		if err := env.Out.PrintList(result.lines(), result); err != nil {
 			return err
 		}

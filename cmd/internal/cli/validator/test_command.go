@@ -24,7 +24,7 @@ func testCommand(out *cli.Output) *cobra.Command {
 		Long: "Run a validator on the writes in a YAML file like a server, and compare the verdicts with those that the file\n" +
 			"expects. The validator is a module in a file, or one of --schema, --cel and --builtin. 'grove manual validators'\n" +
 			"has an example of the file, whose keys are:\n\n" +
-			"  rule   paths, kinds, mode, params, reads, fuel, memory, super, space (its path), format, defaults, ratchet and settings\n" +
+			"  rule   paths, exclude, kinds, mode, params, reads, fuel, memory, super, space (its path), format, defaults, ratchet and settings\n" +
 			"  tree   the data of the nodes that exist before each case, by path\n" +
 			"  cases  a list, each with one operation or a list of them in multi, and expect: admit, warn, deny or fail\n\n" +
 			"A case can also have a name, as (identities), tree (more nodes) and reason (a part of the reason or the warning).\n" +

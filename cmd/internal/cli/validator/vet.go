@@ -35,6 +35,7 @@ func (v *vetting) run(ctx context.Context, out *cli.Output, server rules.Request
 // conclude prints the warnings about the last rule, including those that depend on the cluster.
 func (v *vetting) conclude(ctx context.Context, out *cli.Output, server rules.Requester) {
 	v.WarnOfEdition(ctx, server)
+	v.WarnOfFormat(ctx, server)
 	v.warn(out)
 }
 

@@ -79,6 +79,7 @@ func vetted(ctx context.Context, c http.Caller, r *http.Rule, write func(*rules.
 	err := v.Run(func() error { return write(&v) })
 	if err == nil {
 		v.WarnOfEdition(ctx, &session{caller: c})
+		v.WarnOfFormat(ctx, &session{caller: c})
 		v.Warnings = append(v.Warnings, Rules{}.Impact(ctx, c, r.Name)...)
 	}
 	r.Warnings = v.Warnings
@@ -151,6 +152,7 @@ func (Rules) Try(ctx context.Context, c http.Caller, r *http.Rule) (*http.Trial,
 		return nil, err
 	}
 	v.WarnOfEdition(ctx, &source.session)
+	v.WarnOfFormat(ctx, &session{caller: c})
 	cfg.Rule.Mode = admit.Enforce
 	impact := rehearse.Survey{Source: source, Limit: trialLimit}.Run(ctx, cmp.Or(r.Name, "the rule"), cfg)
 	if impact.Err != nil && !errors.Is(impact.Err, errLimit) && !errors.Is(impact.Err, rehearse.ErrTimeLimit) {

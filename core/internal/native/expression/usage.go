@@ -13,6 +13,7 @@ import (
 type Usage struct {
 	NonObjects bool // [Config.Objects] changes their meaning
 	New, Old   bool // the data of the operation
+	Parsed     bool // that data as a value, which depends on its format
 	Tree       bool // other nodes
 	Metadata   bool // they may refuse an operation without data, for example for its path or its caller
 }
@@ -30,6 +31,7 @@ func UsageOf(texts []string) (u Usage) {
 		u.NonObjects = u.NonObjects || len(findObjects(s.checked.NativeRep())) > 0
 		u.New = u.New || s.usesAny("new", "newText", "newBytes")
 		u.Old = u.Old || s.usesAny(oldVariables...)
+		u.Parsed = u.Parsed || s.usesAny("new", "old")
 		u.Tree = u.Tree || s.usesAny(treeVariables...)
 		u.Metadata = u.Metadata || s.mayRefuseWithoutData()
 	}

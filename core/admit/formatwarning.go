@@ -1,0 +1,23 @@
+package admit
+
+import (
+	"fmt"
+
+	"github.com/grove-coordination/grove/core/internal/native/document"
+)
+
+// FormatWarning returns a warning if the rule parses data and names no format, and otherwise "". Only for a warning does it
+// call sample, which returns some stored values.
+func (r *Rule) FormatWarning(sample func() [][]byte) string {
+	if r.Format != "" || r.Schema == nil && !r.usage().Parsed {
+		return ""
+	}
+	const warning = `the rule names no format, so it also accepts YAML, in which a line such as "404: Not Found" is an object. `
+	values := sample()
+	format, count := document.Guess(values)
+	if format == "" {
+		return warning + "Name the format that your programs read, such as --format json ('format: json' in a rule file)"
+	}
+	return warning + fmt.Sprintf("%d of %d sampled values look like %s: add --format %[3]s ('format: %[3]s' in a rule file)",
+		count, len(values), format)
+}
