@@ -211,7 +211,7 @@ func (c *call) conclude(ctx context.Context, err error, acls [][]sdk.ACL) *sdk.R
 	} else if c.rule.Mode == Audit {
 		mark = markAudit
 	} else if c.rule.warnsOnly() {
-		c.keepWarning(remark{rejection.Op, rejection.Reason}, acls)
+		c.keepWarning(remark{op: rejection.Op, reason: rejection.Reason}, acls)
 		c.results = append(c.results, done)
 		return nil
 	}

@@ -15,6 +15,8 @@ const maxWarning = 512
 type remark struct {
 	op     int // of call.write
 	reason string
+
+	ambiguity bool // it is about ambiguous YAML, and quotes only the written data
 }
 
 // warning is what the client gets, and what the rule lists, if the write succeeds.
@@ -22,12 +24,14 @@ type warning struct {
 	sdk.Warning
 	rule   *active
 	record *Record // nil unless this is the rule's first warning about the write
+
+	ambiguity bool // see remark
 }
 
 // Warn implements sdk.WriteListener. A rule in mode audit tells the client nothing.
 func (c *call) Warn(op int, reason string) {
 	if len(c.remarks) < sdk.MaxWarnings && c.rule.Mode != Audit {
-		c.remarks = append(c.remarks, remark{c.first + op, reason})
+		c.remarks = append(c.remarks, remark{op: c.first + op, reason: reason})
 	}
 }
 
@@ -78,6 +82,9 @@ func (c *call) keepWarnings(acls [][]sdk.ACL) {
 func (c *call) keepWarning(r remark, acls [][]sdk.ACL) {
 	place, reason := c.at[min(max(r.op, 0), len(c.at)-1)], shortLine(r.reason)
 	w := warning{rule: c.rule, Warning: sdk.Warning{Validator: c.rule.Name, Reason: c.forWriter(reason), Op: place, Path: excerpt(part(c.op, place).Path)}}
+	if r.ambiguity {
+		w.Reason, w.ambiguity = reason, true
+	}
 	if !slices.ContainsFunc(c.warnings, func(other warning) bool { return other.rule == c.rule }) {
 		w.record = c.record(place, markWarning, reason, acls)
 	}
@@ -92,6 +99,7 @@ func (j *judgement) tell(verdict *Verdict) {
 		return
 	}
 	door, version, all := j.door, j.set.version, j.warnings
+	slices.SortStableFunc(all, ambiguitiesLast)
 	for _, w := range all[:min(len(all), sdk.MaxWarnings-len(verdict.Warnings))] {
 		verdict.Warnings = append(verdict.Warnings, w.Warning)
 	}

@@ -22,7 +22,20 @@ func Vet(r *admit.Rule) (weaknesses []string) {
 	always, unlessStrict := r.Weaknesses()
 	r.Strict = len(unlessStrict) > 0
 	SetEdition(r, 0)
-	return append(always, untyped(r.Schema)...)
+	if r.Format == "" || r.Format == "json" || r.Format == "yaml" { // the other formats fix the type of the data
+		always = append(always, untyped(r.Schema)...)
+	}
+	return append(always, mismatches(r)...)
+}
+
+// mismatches returns the warnings about names and types that do not fit a rule's format, followed by their consequence.
+func mismatches(r *admit.Rule) []string {
+	found := r.Mismatches()
+	if len(found) == 0 {
+		return nil
+	}
+	return append(found, "as written, the rule can accept bad data or refuse good data: "+
+		"'grove manual validator-reference' says what a rule sees in each format")
 }
 
 // RefuseWeak returns an error if a rule checks less than it seems to, even with the key strict.

@@ -36,6 +36,7 @@ func withExpressions(v *validator, r Rule) (sdk.Validator, error) {
 		v.oldToWarn = v.oldToWarn && v.reads == "none" // the schema may need them too
 		v.then(checks.Reads(), checks.Judge)
 	}
+	v.warnOfAmbiguities(&r)
 	return v, nil
 }
 

@@ -110,6 +110,7 @@ func Load(r Rule) (sdk.Validator, error) {
 		}
 		v := &validator{name: r.Name, reads: e.Reads(), judge: e.Judge}
 		v.oldToWarn, v.paramsToWarn = e.ReadsOnlyToWarn()
+		v.warnOfAmbiguities(&r)
 		return v, nil
 	}
 	build := builtins[r.Builtin]

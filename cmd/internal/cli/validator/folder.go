@@ -162,6 +162,9 @@ func testFolder(ctx context.Context, out *cli.Output, around rehearse.Config, al
 		if err = errors.Join(err, h.close()); err != nil {
 			return 0, fmt.Errorf("%s: %w", r.casesFile, err)
 		}
+		for _, warning := range h.ambiguities {
+			fmt.Fprintf(out.Stderr, "warning: %s: %s\n", r.casesFile, warning)
+		}
 		for _, line := range lines {
 			fmt.Fprintf(out.Stderr, "%s: %s\n", r.casesFile, line)
 		}

@@ -127,6 +127,9 @@ func compareCases(ctx context.Context, out *cli.Output, h *harness, list *caseFi
 	if err != nil {
 		return err
 	}
+	for _, warning := range h.ambiguities {
+		fmt.Fprintln(out.Stderr, "warning:", warning)
+	}
 	for _, line := range lines {
 		fmt.Fprintln(out.Stdout, line)
 	}
@@ -142,7 +145,7 @@ func (h *harness) compare(ctx context.Context, list *caseFile) (lines []string, 
 	for i := range list.Cases {
 		w := &list.Cases[i]
 		h.own = newLayer(w.Tree)
-		got, err := h.mismatch(ctx, w)
+		got, err := h.mismatch(ctx, i, w)
 		if err != nil {
 			return nil, err
 		}
@@ -159,12 +162,15 @@ func caseTitle(i int, w *testCase) string {
 }
 
 // mismatch judges a case and describes how the verdict differs from the expected one. It returns "" if they agree.
-func (h *harness) mismatch(ctx context.Context, w *testCase) (string, error) {
+func (h *harness) mismatch(ctx context.Context, index int, w *testCase) (string, error) {
 	op, err := w.op()
 	if err != nil {
 		return "", err
 	}
 	verdict, fault := h.judge(ctx, w.identities(), op)
+	for _, warning := range rehearse.TakeAmbiguities(&verdict) {
+		h.ambiguities = append(h.ambiguities, caseTitle(index, w)+": "+warning.Path+": "+warning.Reason)
+	}
 	got, reason, trace := "admit", "", ""
 	switch {
 	case fault != nil:

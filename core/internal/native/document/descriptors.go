@@ -99,3 +99,12 @@ func messageNames(set *descriptorpb.FileDescriptorSet) string {
 func protobufError(err error) error {
 	return errors.New(strings.TrimSpace(strings.TrimPrefix(err.Error(), "proto:")))
 }
+
+// Message returns the descriptor of the message type of the format protobuf.
+func (f Format) Message() (protoreflect.MessageDescriptor, error) {
+	found, err := findMessage(f.Descriptors, f.MessageType)
+	if err != nil {
+		return nil, err
+	}
+	return found.message.Descriptor(), nil
+}

@@ -37,7 +37,9 @@ func parseJSONOrYAML(data []byte) (any, error) {
 // maxSize limits a document, whose values can take fifty times its bytes.
 const maxSize = 16 << 20
 
-func meantAsJSON(data []byte) bool {
+func meantAsJSON(data []byte) bool { return beginsAsJSON(data) || json.Valid(data) }
+
+func beginsAsJSON(data []byte) bool {
 	text := bytes.TrimLeft(data, "\uFEFF \t\r\n")
-	return len(text) == 0 || strings.IndexByte(`{["`, text[0]) >= 0 || json.Valid(data)
+	return len(text) == 0 || strings.IndexByte(`{["`, text[0]) >= 0
 }
