@@ -31,12 +31,13 @@ type breaker struct {
 }
 
 // turn says how long a write waits until the module may run for it. The error says that this would take too long.
-func (b *breaker) turn(session int64, now time.Time) (wait time.Duration, err error) {
+func (b *breaker) turn(session int64) (wait time.Duration, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.faults < maxFaults || !b.suspects[session] && len(b.suspects) < maxSuspects {
 		return 0, nil
 	}
+	now := time.Now()
 	if wait = max(b.next.Sub(now), 0); wait > turnWait {
 		return 0, fmt.Errorf("the module is quarantined, because it failed on the last %d writes; its last error: %s", b.faults, b.last)
 	}

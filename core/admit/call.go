@@ -21,6 +21,10 @@ type call struct {
 	view  view
 	sight sight
 
+	// These arrays back write.Ops and at, unless the write is a multi.
+	singleOp [1]sdk.WriteOp
+	singleAt [1]int
+
 	failedOp int    // the first operation of write on which the validator has failed
 	trace    string // of that failure
 
@@ -46,7 +50,7 @@ func (c *call) run(ctx context.Context) error {
 		return err
 	}
 	// A write that on_error would accept unchecked does not wait for its turn: a client could flood the queue on purpose.
-	wait, err := c.rule.breaker.turn(c.session, time.Now())
+	wait, err := c.rule.breaker.turn(c.session)
 	if err == nil && wait > 0 {
 		sleep.For(ctx, wait)
 		err = ctx.Err()

@@ -138,7 +138,7 @@ func (j *judgement) ask(ctx context.Context, rule *active, filling bool) (reject
 		return nil, false
 	}
 	c := &call{judgement: j, rule: rule, write: sdk.Write{Session: j.session, Identities: stable(j.who), Multi: j.op.Kind == sdk.OpMulti}}
-	c.at = rule.collect(j.op, &c.write, nil)
+	c.collect()
 	c.write.Time, c.write.Filling, c.write.Listener = time.Now().UnixMilli(), filling, c
 	c.sight = sight{roles: j.door.roles, set: j.set, write: j.op, within: rule.within, author: &rule.author}
 	c.view = view{nodes: j.nodes, sight: &c.sight, pending: j.pending, guards: &j.guards}
@@ -291,26 +291,24 @@ func part(op *sdk.Op, at int) *sdk.Op {
 	return op
 }
 
-// collect puts the operations that the rule matches into write and appends their places in the multi to at.
-func (r *active) collect(op *sdk.Op, write *sdk.Write, at []int) []int {
+// collect puts the operations that the rule matches into c.write, and their places into c.at. The rule must touch the write.
+func (c *call) collect() {
+	op, write := c.op, &c.write
 	if op.Kind != sdk.OpMulti {
-		if !r.judges(op) {
-			return at
-		}
-		write.Ops = []sdk.WriteOp{writeOp(op)}
-		return append(at, 0)
+		c.singleOp[0] = writeOp(op)
+		write.Ops, c.at = c.singleOp[:], c.singleAt[:]
+		return
 	}
 	for i := range op.Ops {
-		if r.judges(&op.Ops[i]) {
-			at = append(at, i)
+		if c.rule.judges(&op.Ops[i]) {
+			c.at = append(c.at, i)
 		}
 	}
-	write.Ops = make([]sdk.WriteOp, len(at))
-	for i, place := range at {
+	write.Ops = make([]sdk.WriteOp, len(c.at))
+	for i, place := range c.at {
 		write.Ops[i] = writeOp(&op.Ops[place])
 		write.Ops[i].Key = writesEmptyValue(op.Ops[place:])
 	}
-	return at
 }
 
 // writesEmptyValue reports whether the first operation writes empty data, and the second asks the rules to judge that data

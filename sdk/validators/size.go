@@ -34,7 +34,7 @@ func Size(settings []byte) (Validator, error) {
 	if slices.ContainsFunc(list, func(l limit) bool { return l.children != none }) {
 		return Validator{Reads: "tree", Judge: list.judge}, err
 	}
-	return Validator{Reads: "none", Judge: list.judge}, err
+	return Validator{Reads: "none", Judge: Each(list.data)}, err
 }
 
 func parseLimits(settings string) (list limits, err error) {
