@@ -16,3 +16,8 @@ warn[msg] {
 	semver.compare(input.version, "2.0.0") < 0
 	msg := sprintf("%v is old", [input.version])
 }
+
+deny_role["unknown role"] {
+	role := input.role
+	not glob.match("{shop,mail}:[!0-9]*", [":"], role)
+}

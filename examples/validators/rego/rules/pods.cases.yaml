@@ -21,3 +21,6 @@ cases:
 - {name: binary, set: /shop/pods/web, data: !!binary /w==, expect: deny, reason: not UTF-8}
 - {name: a delete, delete: /shop/pods/web, expect: admit}
 - {name: a multi, multi: [{delete: /shop/pods/web}, {create: /shop/pods/b, data: {}}], expect: deny, reason: "/shop/pods/b:"}
+- {name: a list, set: /shop/pods/web, data: [{name: web}, {name: web, privileged: true}], expect: deny, reason: privileged}
+- {name: an empty list, set: /shop/pods/web, data: [], expect: deny, reason: letters}
+- {name: a custom tag, set: /shop/pods/web, data: "name: !Ref web", expect: admit}

@@ -12,3 +12,4 @@ cases:
 - {multi: [{create: /shop/pools/big}, {set: /shop/services/web, data: {pool: big}}], expect: admit}
 - {delete: /shop/services/web, expect: deny, reason: only the deployer may delete /shop/services/web}
 - {delete: /shop/services/web, as: ["ip:10.0.0.1"], expect: admit}
+- {name: a repair, tree: {/shop/services/bad: "{"}, set: /shop/services/bad, data: {replicas: 1}, expect: admit}

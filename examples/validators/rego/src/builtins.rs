@@ -11,6 +11,7 @@ pub type Function = (&'static str, u8, fn(Vec<Value>) -> Result<Value>);
 pub const FUNCTIONS: &[Function] = &[
     ("all", 1, |args| Ok(items(&args[0])?.iter().all(|item| **item == Value::Bool(true)).into())),
     ("any", 1, |args| Ok(items(&args[0])?.contains(&&Value::Bool(true)).into())),
+    ("glob.match", 3, |args| regex("regex.match", 0, vec![glob(&args[0], &args[1])?.into(), args[2].clone()])),
     ("net.cidr_contains", 2, |args| Ok(network(&args[0])?.contains(&network(&args[1])?).into())),
     ("net.cidr_is_valid", 1, |args| Ok(args[0].as_string().is_ok_and(|text| text.parse::<IpNet>().is_ok()).into())),
     ("re_match", 2, |args| regex("regex.match", 0, args)),
@@ -56,6 +57,45 @@ fn ascii_classes(pattern: &str) -> String {
         }
     }
     result
+}
+
+/// Translates a glob to a regular expression. The engine's own `*` matches the delimiter `:`.
+fn glob(pattern: &Value, delimiters: &Value) -> Result<String> {
+    let mut any = String::from(".");
+    if *delimiters != Value::Null {
+        let escaped = items(delimiters)?.into_iter().map(|item| Ok(regex::escape(item.as_string()?)));
+        let excluded = escaped.collect::<Result<String>>()?;
+        any = format!("[^{}]", if excluded.is_empty() { "." } else { &excluded });
+    }
+    let (mut result, mut braces, mut in_class) = (String::new(), 0, false);
+    let mut chars = pattern.as_string()?.chars().peekable();
+    while let Some(c) = chars.next() {
+        match (c, in_class) {
+            ('\\', _) => result += &regex::escape(&chars.next().unwrap_or(c).to_string()),
+            ('[', false) => {
+                in_class = true;
+                result += if chars.next_if_eq(&'!').is_some() { "[^" } else { "[" };
+            }
+            (']' | '-', true) => {
+                in_class = c != ']';
+                result.push(c);
+            }
+            ('*', false) if chars.next_if_eq(&'*').is_some() => result += ".*",
+            ('*', false) => result += &format!("{any}*"),
+            ('?', false) => result += &any,
+            ('{', false) => {
+                braces += 1;
+                result += "(?:";
+            }
+            (',', false) if braces > 0 => result.push('|'),
+            ('}', false) if braces > 0 => {
+                braces -= 1;
+                result.push(')');
+            }
+            _ => result += &regex::escape(&c.to_string()),
+        }
+    }
+    Ok(format!("(?s)^{result}$"))
 }
 
 fn network(value: &Value) -> Result<IpNet> {

@@ -5,19 +5,28 @@ use std::fmt;
 
 use anyhow::{anyhow, Result};
 use regorus::Value;
-use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
+use serde::de::{
+    DeserializeSeed, Deserializer, EnumAccess, Error, IgnoredAny, MapAccess, SeqAccess, VariantAccess, Visitor,
+};
 
-/// Returns the documents in a node's data, and at least one: empty data is null.
-pub fn parse(data: &[u8]) -> Result<Vec<Value>> {
+/// Returns the values to check, and at least one: each document of a stream, or each item of a list.
+pub fn inputs(data: &[u8]) -> Result<Vec<Value>> {
+    let value = parse(data)?;
+    let items: Vec<_> = value.as_array().map(|items| items.iter().cloned().collect()).unwrap_or_default();
+    Ok(if items.is_empty() { vec![value] } else { items })
+}
+
+/// Returns the document in a node's data, or a list if it has several. Empty data is null.
+pub fn parse(data: &[u8]) -> Result<Value> {
     let text = std::str::from_utf8(data).map_err(|_| anyhow!("the data is not UTF-8"))?.trim_start_matches('\u{feff}');
     if let Ok(value) = Value::from_json_str(text) {
-        return Ok(vec![value]);
+        return Ok(value);
     }
     let documents: Result<Vec<_>, _> =
         yaml_serde::Deserializer::from_str(text).map(|doc| Yaml(text).deserialize(doc)).collect();
     let mut documents = documents.map_err(|error| anyhow!("the data is neither JSON nor YAML: {error}"))?;
     documents.retain(|document| *document != Value::Null);
-    Ok(if documents.is_empty() { vec![Value::Null] } else { documents })
+    Ok(if documents.len() > 1 { documents.into() } else { documents.pop().unwrap_or(Value::Null) })
 }
 
 /// Builds values from the YAML text that it holds.
@@ -42,7 +51,7 @@ impl<'de> Visitor<'de> for Yaml<'de> {
     type Value = Value;
 
     fn expecting(&self, formatter: &mut fmt::Formatter) -> fmt::Result {
-        formatter.write_str("a value without a custom tag")
+        formatter.write_str("a YAML value")
     }
 
     scalars!(visit_bool: bool, visit_i64: i64, visit_u64: u64, visit_i128: i128, visit_u128: u128, visit_str: &str);
@@ -75,6 +84,11 @@ impl<'de> Visitor<'de> for Yaml<'de> {
             }
             _ => scalar.into(),
         })
+    }
+
+    // A custom tag, such as !Ref, is ignored.
+    fn visit_enum<A: EnumAccess<'de>>(self, tagged: A) -> Result<Value, A::Error> {
+        tagged.variant::<IgnoredAny>()?.1.newtype_variant_seed(self)
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut sequence: A) -> Result<Value, A::Error> {

@@ -29,7 +29,7 @@ impl Validator for Rego {
         for (index, op) in write.ops.iter().enumerate() {
             let refuse = |reason| Refusal::new(format!("{}: {reason}", op.path)).of(index);
             let inputs = if op.kind.creates() || op.kind == Kind::SET_DATA {
-                document::parse(op.data()).map_err(|error| refuse(error.to_string()))?
+                document::inputs(op.data()).map_err(|error| refuse(error.to_string()))?
             } else if policy.sees_all_operations && op.kind != Kind::CHECK {
                 vec![Value::Null]
             } else {

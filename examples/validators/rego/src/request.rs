@@ -12,7 +12,7 @@ use crate::{builtins::Function, document};
 pub const FUNCTIONS: &[Function] = &[
     ("grove.operation", 0, |_| CURRENT.with_borrow(|op| Ok(op.kind.into()))),
     ("grove.write", 0, |_| CURRENT.with_borrow(|op| Ok(op.write.clone().into()))),
-    ("grove.old", 0, |_| CURRENT.with_borrow(|op| value(op.old.as_ref().ok_or(anyhow!("the rule needs --reads old"))?))),
+    ("grove.old", 0, |_| CURRENT.with_borrow(old)),
     ("grove.params", 0, |_| params()),
     ("grove.get", 1, |args| value(&tree()?.get(path(&args[0])?))),
     ("grove.exists", 1, |args| Ok(tree()?.get(path(&args[0])?).present.into())),
@@ -83,11 +83,15 @@ fn params() -> Result<Value> {
     value(&node)
 }
 
-/// Returns the document in a node, or a list if it has several.
+/// Data that does not parse is a string, since an error would refuse the write that repairs the node.
+fn old(op: &Operation) -> Result<Value> {
+    let node = op.old.as_ref().ok_or(anyhow!("the rule needs --reads old"))?;
+    Ok(value(node).unwrap_or_else(|_| Text(node.data()).to_string().into()))
+}
+
 fn value(node: &Node) -> Result<Value> {
     if !node.present {
         return Ok(Value::Undefined);
     }
-    let mut documents = document::parse(node.data()).map_err(|error| anyhow!("in the stored node, {error}"))?;
-    Ok(if documents.len() == 1 { documents.remove(0) } else { documents.into() })
+    document::parse(node.data()).map_err(|error| anyhow!("in the stored node, {error}"))
 }
