@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/core/admit"
-	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/sdk"
@@ -47,25 +48,28 @@ func (l denialLister) answer(context.Context, []byte) ([]byte, error) {
 	return json.Marshal(l.door.Records())
 }
 
+// DenialCounts says whose writes the rules in audit mode would have refused on all members. A client sees the same writers
+// and reasons as in ClusterDenials.
+func (n *Node) DenialCounts(ctx context.Context, who []sdk.Identity) sdk.DenialCounts {
+	members, missing := askMembers(ctx, denialLister{n.cfg.ID, n.door, n.store, n.log}, question.DenialCounts, n.door.Counts().Snapshot())
+	all := n.door.ShowCounts(members, n.logins.complete(who))
+	maps.Copy(all.Missing, missing)
+	if err := n.leadership.NotServing(); err != nil { // this member may not know all rules and members
+		all.Missing[n.cfg.ID] = err.Error()
+	}
+	return all
+}
+
+// answerCounts answers question.DenialCounts.
+func (l denialLister) answerCounts(context.Context, []byte) ([]byte, error) {
+	return json.Marshal(l.door.Counts().Snapshot())
+}
+
 func (l denialLister) list(ctx context.Context, who []sdk.Identity) sdk.ClusterDenials {
-	ids := []string{l.id}
-	for _, member := range store.Get(l.store, func(s *fsm.State) []sdk.Member { return s.Roster.Members() }) {
-		if member.ID != l.id {
-			ids = append(ids, member.ID)
-		}
-	}
-	records, errs := make([][]admit.Record, len(ids)), make([]error, len(ids))
-	var asking sync.WaitGroup
-	for i, id := range ids {
-		asking.Go(func() { records[i], errs[i] = l.ask(ctx, id) })
-	}
-	asking.Wait()
-	all := sdk.ClusterDenials{Denials: []sdk.Denial{}, Missing: map[string]string{}}
-	for i, id := range ids {
-		if errs[i] != nil {
-			all.Missing[id] = errs[i].Error()
-		}
-		for _, denial := range l.door.Show(records[i], who) {
+	records, missing := askMembers(ctx, l, question.Denials, l.door.Records())
+	all := sdk.ClusterDenials{Denials: []sdk.Denial{}, Missing: missing}
+	for _, id := range slices.Sorted(maps.Keys(records)) {
+		for _, denial := range l.door.Show(records[id], who) {
 			denial.Member = id
 			all.Denials = append(all.Denials, denial)
 		}
@@ -74,16 +78,28 @@ func (l denialLister) list(ctx context.Context, who []sdk.Identity) sdk.ClusterD
 	return all
 }
 
-func (l denialLister) ask(ctx context.Context, id string) (records []admit.Record, err error) {
-	if id == l.id {
-		return l.door.Records(), nil
-	}
+// askMembers returns this member's own answer and those of the others, and the cause for each answer that is missing.
+func askMembers[T any](ctx context.Context, l denialLister, name question.Name, own T) (answers map[string]T, missing map[string]string) {
 	ctx, cancel := context.WithTimeout(ctx, question.Scale(l.log, denialsTimeout))
 	defer cancel()
-	answer, err := l.log.Call(ctx, id, question.Denials, nil)
-	if err != nil {
-		return nil, err
+	ids := l.store.OtherMembers(l.id)
+	bodies, errs := make([][]byte, len(ids)), make([]error, len(ids))
+	var asking sync.WaitGroup
+	for i, id := range ids {
+		asking.Go(func() { bodies[i], errs[i] = l.log.Call(ctx, id, name, nil) })
 	}
-	err = json.Unmarshal(answer, &records)
-	return records, err
+	asking.Wait()
+	answers, missing = map[string]T{l.id: own}, map[string]string{}
+	for i, id := range ids {
+		var answer T
+		switch err := cmp.Or(errs[i], json.Unmarshal(bodies[i], &answer)); {
+		case errors.Is(err, question.ErrUnknown):
+			missing[id] = "the member runs an earlier release"
+		case err != nil:
+			missing[id] = err.Error()
+		default:
+			answers[id] = answer
+		}
+	}
+	return answers, missing
 }

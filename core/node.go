@@ -15,6 +15,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/backup"
 	"github.com/grove-coordination/grove/core/internal/changelog"
 	"github.com/grove-coordination/grove/core/internal/control"
+	"github.com/grove-coordination/grove/core/internal/denialcount"
 	"github.com/grove-coordination/grove/core/internal/failover"
 	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
@@ -92,6 +93,7 @@ type Node struct {
 	shortage   shortage
 	outages    outages
 	door       *admit.Door
+	denials    *denialcount.File[admit.Record]
 	counts     counts
 
 	// for clients
@@ -166,11 +168,12 @@ func Open(cfg Config) (*Node, error) {
 	return n, nil
 }
 
-// openChanges opens the change log on disk and the earlier revisions. Their writers start at once, because the log applies
-// entries while it opens.
+// openChanges opens the change log on disk, the earlier revisions and the counts of audit mode. The writers of the first two
+// start at once, because the log applies entries while it opens.
 func (n *Node) openChanges(ctx context.Context, accepts func(key string) bool) error {
 	err := errors.Join(n.changes.Load(accepts), n.revisions.Load(accepts))
 	if err == nil {
+		n.denials.Load(accepts)
 		n.background.Go(func() { n.changes.Run(ctx) })
 		n.background.Go(func() { n.revisions.Run(ctx) })
 	}
@@ -182,6 +185,7 @@ func (n *Node) start(ctx context.Context) {
 	for _, run := range []func(context.Context){
 		n.opener.leases.Run, n.chores.run, n.levels.raiseNewCluster, n.migration.Run, n.reconfig.GiveVotes, n.room.run, n.logins.exchange.Run,
 		n.gate.Run, n.backpressure.Run, n.lastBackup.Run, n.ends.chooser.Run, n.revisions.Fetch, n.outages.run, n.proposer.sender.Run,
+		n.denials.Run,
 	} {
 		n.background.Go(func() { run(ctx) })
 	}
@@ -203,6 +207,7 @@ func (n *Node) Close() error {
 	}
 	n.store.Update(func(*fsm.Machine) { n.connections.endReaders(sdk.ErrSessionClosed) })
 	n.sessions.judging.Wait()
+	n.denials.Flush()
 	n.backups.Close()
 	n.door.Close()
 	return errors.Join(err, n.dir.close())

@@ -11,6 +11,7 @@ func questions(n *Node) question.Handlers {
 		question.Clients:        n.connections.answer,
 		question.Crowded:        n.chores.expirer.grace.Answer,
 		question.Demands:        n.scheduler.Answer,
+		question.DenialCounts:   denialLister{door: n.door}.answerCounts,
 		question.Denials:        denialLister{door: n.door}.answer,
 		question.EnsembleLink:   n.migration.AnswerLink,
 		question.Frontends:      n.frontends.Answer,

@@ -15,6 +15,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/changelog"
 	"github.com/grove-coordination/grove/core/internal/contention"
 	"github.com/grove-coordination/grove/core/internal/control"
+	"github.com/grove-coordination/grove/core/internal/denialcount"
 	"github.com/grove-coordination/grove/core/internal/failover"
 	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
@@ -47,6 +48,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.proposer = &proposer{id: cfg.ID, log: n.log, window: &n.memory.window}
 	n.wireFailover()
 	n.door = admit.New(admit.Config{Engine: cfg.Engine, Nodes: nodes{n.store}, Frontends: plugins, Logger: cfg.Logger.With("room", "admit")})
+	n.denials = &denialcount.File[admit.Record]{Table: n.door.Counts(), Dir: cfg.Dir, Cipher: cfg.Cipher, Logger: n.logger}
 	n.connections = newConnections(n.store, cfg.MaxWatches)
 	n.resume = resume.New(ctx, resume.Config{ID: cfg.ID, Peers: n.log, Store: n.store, WithConnection: n.connections.with})
 	n.connections.resume, n.connections.plugins = n.resume, plugins

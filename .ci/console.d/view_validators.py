@@ -37,6 +37,7 @@ def writes_rules(page: Page, api: Api) -> None:
     page.finish("Install in audit mode")
     assert SCHEMA in api.data(RULE) and write() == 200
     page.sees(".denials", "accepted (audit)")
+    page.sees(".audited", "/deploy/")
 
     page.click("Enforce", ".rules")
     page.finish("Enforce")

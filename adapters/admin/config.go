@@ -46,6 +46,10 @@ type Config struct {
 	// ClusterDenials answers /validators/denials/cluster for a login, which may be empty; nil: there is no such page.
 	ClusterDenials func(ctx context.Context, user, password string) sdk.ClusterDenials
 
+	// DenialCounts answers /validators/denials/counts for proved identities, or for a login that is no account; nil: there is
+	// no such page.
+	DenialCounts func(ctx context.Context, who []sdk.Identity, user, password string) sdk.DenialCounts
+
 	// Vitals returns what the members say about their health, shown as JSON in /vitals; nil: there is no such page.
 	Vitals func(ctx context.Context) any
 

@@ -73,7 +73,9 @@ func (s *Server) logIn(r *http.Request) (login accountLogin) {
 }
 
 func usesLogin(r *http.Request) bool {
-	return isProfile(r) || slices.Contains([]string{"/feed", "/top", "/uses", "/vitals", "/validators", "/validators/denials/cluster"}, r.URL.Path)
+	return isProfile(r) || slices.Contains([]string{
+		"/feed", "/top", "/uses", "/vitals", "/validators", "/validators/denials/cluster", "/validators/denials/counts",
+	}, r.URL.Path)
 }
 
 // superuser reports whether a request has a login, and whether that is one of a superuser.
@@ -98,6 +100,19 @@ func (s *Server) clusterDenials(w http.ResponseWriter, r *http.Request) {
 		s.show(w, s.cfg.AccountDenials(r.Context(), s.proved(r)))
 	default:
 		s.show(w, s.cfg.ClusterDenials(r.Context(), user, password))
+	}
+}
+
+// denialCounts shows the counts of audit mode that the login may see.
+func (s *Server) denialCounts(w http.ResponseWriter, r *http.Request) {
+	login, isAccount := r.Context().Value(accountKey{}).(accountLogin)
+	switch user, password, given := r.BasicAuth(); {
+	case login.err != nil:
+		askForLogin(w, r, login.err.Error())
+	case isAccount, !given && s.cfg.Teams != nil:
+		s.show(w, s.cfg.DenialCounts(r.Context(), s.proved(r), "", ""))
+	default:
+		s.show(w, s.cfg.DenialCounts(r.Context(), nil, user, password))
 	}
 }
 

@@ -28,6 +28,9 @@ func (s *Server) pages(host sdk.Host) http.Handler {
 	if s.cfg.Uses != nil {
 		mux.HandleFunc("GET /uses", s.uses)
 	}
+	if s.cfg.DenialCounts != nil {
+		mux.HandleFunc("GET /validators/denials/counts", s.denialCounts)
+	}
 	if s.cfg.ClusterDenials != nil {
 		mux.HandleFunc("GET /validators/denials/cluster", s.clusterDenials)
 	}

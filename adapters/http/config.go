@@ -73,6 +73,8 @@ type Config struct {
 	// ClusterDenials is used instead of Denials: it lists those of all members, with the reasons that a caller may see. The
 	// caller has these identities, and that of the scheme digest for the user and the password, which may be empty.
 	ClusterDenials func(ctx context.Context, who []sdk.Identity, user, password string) sdk.ClusterDenials
+	// DenialCounts returns the counts of audit mode, for a caller as in ClusterDenials; nil: the server has none.
+	DenialCounts func(ctx context.Context, who []sdk.Identity, user, password string) sdk.DenialCounts
 
 	Subtrees  Subtrees             // nil: no export, import and copy
 	Rules     Rules                // nil: rules can only be listed

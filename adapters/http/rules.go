@@ -17,6 +17,7 @@ type rules struct {
 	list    func(who []sdk.Identity, trusted bool) any
 	listAt  func(who []sdk.Identity, trusted bool, path string) any
 	denials func(ctx context.Context, who []sdk.Identity, user, password string) sdk.ClusterDenials
+	counts  func(ctx context.Context, who []sdk.Identity, user, password string) sdk.DenialCounts
 	work    Rules
 }
 
@@ -27,6 +28,7 @@ func (h rules) routes() []route {
 		{"PUT /v1/validators", "", working, withBody(h.changeRule)},
 		{"POST /v1/validators/try", "", working, withBody(h.tryRule)},
 		{"GET /v1/denials", "", plain, h.getDenials},
+		{"GET /v1/denials/counts", "", plain, h.getDenialCounts},
 	}
 }
 
@@ -89,9 +91,11 @@ type denial struct {
 	Who       []string `json:"who,omitempty"`
 }
 
-// getDenials answers with the last refused writes, the newest first. The reason can quote data, so a caller sees those to
-// nodes that it can read. An owner sees all in its space, with the reasons that the host shows it.
-func (h rules) getDenials(c *call) (any, error) {
+// denialFilter decides what a caller sees of denials. The reason can quote data, so a caller sees the denials at nodes that
+// it can read. An owner sees all in its space, with the reasons that the host shows it.
+type denialFilter func(path string) (listed, withWriter bool, err error)
+
+func newDenialFilter(c *call) (denialFilter, error) {
 	me, err := standingOf(c)
 	if err != nil {
 		return nil, err
@@ -103,31 +107,74 @@ func (h rules) getDenials(c *call) (any, error) {
 			return nil, err
 		}
 	}
-	list := []denial{}
 	may := make(map[string]bool)
-	all := h.denials(c.ctx, c.proof.who, c.proof.user, c.proof.password)
-	denials := all.Denials
-	for i := len(denials) - 1; i >= 0; i-- {
-		d := &denials[i]
-		owns := slices.Contains(me.Owns, spaceAt(visible.Spaces, d.Path))
-		allowed, known := may[d.Path]
-		if !known && !owns {
-			if allowed, err = c.mayLearn(d.Path); err != nil {
-				return nil, err
-			}
-			may[d.Path] = allowed
+	return func(path string) (listed, withWriter bool, err error) {
+		owns := slices.Contains(me.Owns, spaceAt(visible.Spaces, path))
+		if _, known := may[path]; !known && !owns {
+			may[path], err = c.mayLearn(path)
 		}
-		if !allowed && !owns && !me.Admin {
+		return may[path] || owns || me.Admin, owns || slices.Contains(me.Rights, access.RightRules), err
+	}, nil
+}
+
+// getDenials answers with the last refused writes, the newest first.
+func (h rules) getDenials(c *call) (any, error) {
+	filter, err := newDenialFilter(c)
+	if err != nil {
+		return nil, err
+	}
+	list := []denial{}
+	all := h.denials(c.ctx, c.proof.who, c.proof.user, c.proof.password)
+	for _, d := range slices.Backward(all.Denials) {
+		listed, withWriter, err := filter(d.Path)
+		if err != nil {
+			return nil, err
+		}
+		if !listed {
 			continue
 		}
 		shown := denial{Time: d.Time, Validator: d.Validator, Path: d.Path, Op: d.Op, Reason: d.Reason, Member: d.Member, Frontend: d.Frontend}
 		shown.Trace = d.Trace
-		if owns || slices.Contains(me.Rights, access.RightRules) {
+		if withWriter {
 			shown.Session, shown.Who = sessionID(d.Session), names(d.Who)
 		}
 		list = append(list, shown)
 	}
 	return map[string]any{"denials": list, "missing": append([]string{}, slices.Sorted(maps.Keys(all.Missing))...)}, nil
+}
+
+// denialCount is a count whose writer has the same form as in a denial.
+type denialCount struct {
+	sdk.DenialCount
+	Who []string `json:"who,omitempty"`
+}
+
+// getDenialCounts answers with the writers that rules in audit mode would have refused.
+func (h rules) getDenialCounts(c *call) (any, error) {
+	filter, err := newDenialFilter(c)
+	if err != nil {
+		return nil, err
+	}
+	var all sdk.DenialCounts
+	if h.counts != nil {
+		all = h.counts(c.ctx, c.proof.who, c.proof.user, c.proof.password)
+	}
+	list := []denialCount{}
+	for _, count := range all.Counts {
+		switch listed, withWriter, err := filter(count.Path); {
+		case err != nil:
+			return nil, err
+		case listed && withWriter:
+			list = append(list, denialCount{count, names(count.Who)})
+		case listed:
+			list = append(list, denialCount{DenialCount: count})
+		}
+	}
+	return map[string]any{
+		"counts":   list,
+		"missing":  append([]string{}, slices.Sorted(maps.Keys(all.Missing))...),
+		"overflow": append([]string{}, slices.Sorted(maps.Keys(all.Overflow))...),
+	}, nil
 }
 
 // names are identities as scheme:id, without what would help to guess a password.

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/denialcount"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -44,6 +45,8 @@ type Door struct {
 
 	shared, ofSpaces slots
 
+	counted *denialcount.Table[Record]
+
 	mu         sync.Mutex          // guards all below
 	loaded     map[string]*loading // by Rule.key: those of the rules in force, and the candidates
 	candidates map[string][]string // by space: keys of loaded rules that are not in force, oldest first
@@ -76,6 +79,8 @@ type active struct {
 	trouble  *trouble
 	weakness func() (text string, strict bool) // see Rule.firstWeakness
 	traits   traits
+
+	definition string // see definitionOf
 }
 
 // reader is a validator that says itself what it must see besides the write: none, old or tree.
@@ -94,7 +99,7 @@ func (r *active) reads() Reads {
 // New makes a door without rules, version 0.
 func New(cfg Config) *Door {
 	d := &Door{
-		cfg: cfg, loaded: make(map[string]*loading),
+		cfg: cfg, loaded: make(map[string]*loading), counted: denialcount.New[Record](),
 		candidates: make(map[string][]string), shared: newSlots(), ofSpaces: newSlots(), roles: noRoles{},
 	}
 	d.nodes = openCluster{cfg.Nodes}

@@ -263,7 +263,7 @@ func (j *judgement) commit() {
 				logger.Warn("validator failed", "validator", r.rule.Name, "times", times, "on_error", r.rule.OnError, "error", r.failure)
 			}
 		}
-		if r.record == nil {
+		if r.record == nil || r.record.Mark == markAudit && cannotSucceed(j.sent) {
 			continue
 		}
 		r.record.Version = j.set.version
@@ -272,6 +272,7 @@ func (j *judgement) commit() {
 		switch denial := &r.record.Denial; r.record.Mark {
 		case markAudit:
 			counts.audited.Add(1)
+			j.countAudited(r.rule, *r.record)
 		case markAllowed:
 			logger.Warn("on_error let a write pass", "validator", r.rule.Name, "path", denial.Path, "op", denial.Op, "session", j.session)
 		case markBypassed:

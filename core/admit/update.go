@@ -13,6 +13,8 @@ import (
 type ruleNode struct {
 	data []byte
 	zxid int64 // of its last change, or that of its author
+
+	created int64 // the zxid
 }
 
 // Update puts the rules of a version into force: rules maps names to the contents of their nodes. Validators that are
@@ -41,7 +43,7 @@ func (d *Door) UpdateFrom(s *fsm.State) {
 	for _, name := range s.Tree.Children(RulesRoot) {
 		data, _, stat, _ := s.Tree.Get(sdk.JoinPath(RulesRoot, name))
 		author, _ := s.Tree.Stat(sdk.JoinPath(fsm.AuthorsRoot, name))
-		nodes[name] = ruleNode{data, max(stat.Mzxid, author.Mzxid)}
+		nodes[name] = ruleNode{data, max(stat.Mzxid, author.Mzxid), stat.Czxid}
 	}
 	for _, space := range s.Accounts.Spaces() {
 		spaces[space.Path] = space.Name
@@ -84,6 +86,7 @@ func (d *Door) update(next *ruleset, nodes map[string]ruleNode, author func(rule
 		}
 	}
 	d.rules.Store(next)
+	d.counted.Prune(next.version, next.definitions())
 	d.discard(keep)
 }
 
@@ -99,7 +102,7 @@ func (d *Door) activate(set *ruleset, name string, node ruleNode, author fsm.Aut
 	set.place(rule, author.Operator)
 	r := &active{
 		Rule: rule, zxid: node.zxid, author: author, breaker: new(breaker), trouble: new(trouble),
-		weakness: rule.firstWeakness(), traits: traitsOf(rule),
+		weakness: rule.firstWeakness(), traits: traitsOf(rule), definition: definitionOf(*rule, node.created),
 	}
 	if err != nil {
 		r.loading = broken(err)

@@ -10,6 +10,7 @@ import { pathsOf } from "./rulepaths.js";
 
 const rules = new Poll(async (signal) => (await api.get("validators", {}, signal)).validators, 2);
 const denials = new Poll((signal) => api.get("denials", {}, signal), 3);
+const counts = new Poll((signal) => api.get("denials/counts", {}, signal), 5);
 
 /** Makes a button that runs a dialog, and then reads the rules again. */
 function action(label, name, run, kind = "small") {
@@ -46,6 +47,16 @@ function ruleTable(all) {
   say("quiet", "The numbers count the writes of this server's clients.")];
 }
 
+function countTable({ counts: all, missing, overflow }) {
+  const row = (count) => [count.validator, [...count.who ?? [], ...count.frontend ? ["via", count.frontend] : []].join(" ") || "–",
+    number(count.count), ago(count.first), ago(count.last), nodeLink(count.path),
+    count.reason + (count.others ? " (and other paths or reasons)" : "")];
+  return [missing.length > 0 && say("warning", `The table is incomplete: counts of ${missing.join(", ")} are missing.`),
+    overflow.length > 0 && say("warning", `The table is incomplete: a member had no room for some writers under ${overflow.join(", ")}.`),
+    all.length === 0 ? say("quiet", "No rule in audit mode has counted a write to a node that you may read.")
+      : table(["rule", "who", "writes", "first", "last", "path", "reason"], all.map(row), { class: "audited" })];
+}
+
 function denialTable({ denials: all, missing }) {
   const row = (denial) => {
     const [, mark, reason] = /^(?:(audit|warning|allowed|bypassed): ?)?(.*)$/s.exec(denial.reason);
@@ -63,8 +74,10 @@ function newRule({ caller, spaces }) {
 }
 
 export const validatorsView = {
-  polls: [rules, denials],
+  polls: [rules, counts, denials],
   draw: (caller, account) => [element("div", { class: "title" }, element("h1", {}, "Validators"),
     action("New rule", caller.who.join(" "), () => newRule(account), "primary")),
-    element("section", {}, rules.show(ruleTable)), element("h2", {}, "Denials of all members"), element("section", {}, denials.show(denialTable))],
+    element("section", {}, rules.show(ruleTable)),
+    element("h2", {}, "Writers that audit mode would refuse"), element("section", {}, counts.show(countTable)),
+    element("h2", {}, "Denials of all members"), element("section", {}, denials.show(denialTable))],
 };

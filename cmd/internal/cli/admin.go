@@ -154,6 +154,27 @@ func (a *AdminClient) GetJSONWithLogin(ctx context.Context, address, path string
 	return decodePage(resp, into)
 }
 
+// ErrNoDenialCounts says that the server has no counts of audit mode.
+var ErrNoDenialCounts = errors.New("the server runs an earlier release, which does not count denials")
+
+// DenialCounts returns the counts of audit mode that the login may see.
+func (a *AdminClient) DenialCounts(ctx context.Context) (all sdk.DenialCounts, err error) {
+	var resp *http.Response
+	err = a.Await(ctx, func(address string) (err error) {
+		resp, err = a.GetWithLogin(ctx, address, "/validators/denials/counts")
+		return err
+	})
+	if err != nil {
+		return all, err
+	}
+	if resp.StatusCode == http.StatusNotFound {
+		resp.Body.Close()
+		return all, ErrNoDenialCounts
+	}
+	err = decodePage(resp, &all)
+	return all, err
+}
+
 // ClusterDenials returns the latest writes that the validators of all members refused. It has the reasons that the
 // login may see. A server of release 0.2.0 or before lists only its own.
 func (a *AdminClient) ClusterDenials(ctx context.Context) (all sdk.ClusterDenials, err error) {

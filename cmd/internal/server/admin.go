@@ -31,6 +31,12 @@ func (f *frontends) addAdmin(cfg *config.Config, opts frontendOptions) {
 		Frontends:  func() any { return opts.pluginStates() },
 		Validators: func() any { return opts.node.RulesFor(nil) },
 		Denials:    func() []sdk.Denial { return opts.node.DenialsFor(nil) },
+		DenialCounts: func(ctx context.Context, who []sdk.Identity, user, password string) sdk.DenialCounts {
+			if who == nil {
+				who = opts.credentials.WithLogin(opts.credentials.SASLIdentity(user, password), user, password)
+			}
+			return opts.node.DenialCounts(ctx, who)
+		},
 		ClusterDenials: func(ctx context.Context, user, password string) sdk.ClusterDenials {
 			return opts.node.ClusterDenials(ctx, opts.credentials.WithLogin(opts.credentials.SASLIdentity(user, password), user, password))
 		},

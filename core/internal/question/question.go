@@ -22,6 +22,7 @@ const (
 	Clients        Name = "clients"         // who the member's clients are
 	Crowded        Name = "crowded"         // the asker turns clients away; see package grace
 	Demands        Name = "demands"         // how much the spaces want to write through the asker; see package scheduler
+	DenialCounts   Name = "denial-counts"   // what rules in audit mode would have refused; see package denialcount
 	Denials        Name = "denials"         // which writes the member has refused
 	EnsembleLink   Name = "ensemble-link"   // how the leader is connected to a ZooKeeper ensemble; see package migrate
 	Frontends      Name = "frontends"       // an operator's request about plugins; see package frontends

@@ -72,6 +72,12 @@ var addedNames = map[string]string{
 	"core/admit.Rule.Exclude":           "it is a key in the JSON of a rule",
 	"core/admit.Rule.FormatWarning":     "the commands need it, and the parsers are internal to core",
 	"core/admit.RuleStatus.Exclude":     "it is a key in the JSON of a rule's status",
+	"adapters/admin.Config.DenialCounts": "the server passes the counts of audit mode to the adapter",
+	"adapters/http.Config.DenialCounts":  "the server passes the counts of audit mode to the adapter",
+	"core.Node.DenialCounts":             "the server passes the counts of audit mode to the adapters",
+	"core/admit.Door.Counts":             "package core stores the counts of audit mode, and sends them to other members",
+	"core/admit.Door.ShowCounts":         "package core collects the counts, and only the door knows who may see them",
+
 	"core/replica.Status.LeaderContact": "package core needs it to refuse lease renewals in time",
 	"core/replica.Status.LiveFollowers": "package core needs it to notice that a member's clients must reconnect",
 	"core/session.Served.RenewsLeases":  "package core closes these connections early during a partition",

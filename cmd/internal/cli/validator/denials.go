@@ -17,7 +17,7 @@ import (
 )
 
 func denialsCommand(env *cli.Env) *cobra.Command {
-	var follow bool
+	var follow, counts bool
 	cmd := &cobra.Command{
 		Use:   "denials",
 		Short: "Print the last writes that validators refused in the cluster",
@@ -26,10 +26,17 @@ func denialsCommand(env *cli.Env) *cobra.Command {
 			"Four marks before a reason mean that the write was accepted. \"audit:\": the rule is in mode audit. \"allowed:\":\n" +
 			"the module failed, and on_error is allow. \"bypassed:\": the rule does not check writes of superusers.\n" +
 			"\"warning:\": the client got a warning. Of a multi, the list has only the operation that the validator named.\n\n" +
-			"Users who manage a rule also see the log lines and the panic of its module, if it has failed.",
+			"Users who manage a rule also see the log lines and the panic of its module, if it has failed.\n\n" +
+			"--counts shows who would break if you enforced a rule that is in audit mode. The counts survive floods and restarts,\n" +
+			"and start again when the rule changes in more than its mode. The exit status is 1 if they are incomplete.",
 		Args: cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if follow {
+			switch {
+			case counts && follow:
+				return errors.New("validator denials: give either --counts or --follow")
+			case counts:
+				return cli.Fail(showCounts(cmd.Context(), env))
+			case follow:
 				return cli.Fail(followDenials(cmd.Context(), env))
 			}
 			all, err := latestDenials(cmd.Context(), env)
@@ -38,12 +45,13 @@ func denialsCommand(env *cli.Env) *cobra.Command {
 			case env.Out.JSON:
 				err = env.Out.PrintJSON(all.Denials)
 			default:
-				err = printDenialTable(env.Out, all.Denials)
+				err = cmp.Or(printDenialTable(env.Out, all.Denials), appendCounts(cmd.Context(), env, all.Denials))
 			}
 			return cli.Fail(cmp.Or(err, incomplete(all.Missing)))
 		},
 	}
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "then print later refusals as they happen, until interrupted")
+	cmd.Flags().BoolVar(&counts, "counts", false, "count what audit mode would have refused, by rule, writer, path and reason")
 	return cmd
 }
 
