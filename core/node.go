@@ -168,8 +168,8 @@ func Open(cfg Config) (*Node, error) {
 	return n, nil
 }
 
-// openChanges opens the change log on disk, the earlier revisions and the counts of audit mode. The writers of the first two
-// start at once, because the log applies entries while it opens.
+// openChanges opens the change log on disk, the earlier revisions and the counts of audit mode. The writers of the first
+// two start at once, because the log applies entries while it opens.
 func (n *Node) openChanges(ctx context.Context, accepts func(key string) bool) error {
 	err := errors.Join(n.changes.Load(accepts), n.revisions.Load(accepts))
 	if err == nil {

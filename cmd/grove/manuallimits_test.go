@@ -146,6 +146,8 @@ var fixedLimits = []struct{ text, number, file, source string }{
 	{"## Validators", "16 failures", "core/admit/breaker.go", "maxFaults = 16"},
 	{"## Validators", "up to 2 s", "core/admit/breaker.go", "turnWait = 2 * time.Second"},
 	{"repeated checks", "100", "core/session/rejudge.go", "maxStale = 100"},
+	{"counts of audit mode", "8 MiB", "core/internal/denialcount/table.go", "maxBytes = 8 << 20"},
+	{"rows of one writer", "32 per rule", "core/internal/denialcount/group.go", "maxRows = 32"},
 	{"denials that a member", "last 256", "core/admit/deniallog.go", "keepDenials = 256"},
 	{"denials that a member", "2 MiB", "core/admit/deniallog.go", "maxDenialBytes = 2 << 20"},
 	{"JSON body", "64 KiB", "adapters/http/handler.go", "2*cfg.MaxData + 64<<10"},

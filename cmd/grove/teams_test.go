@@ -128,10 +128,12 @@ func TestOwnerNeedsOnlyAPasswordForRulesAndHistory(t *testing.T) {
 			{"validator status", `shop:short +audit +1 +0 +1 `, 0},
 			{"validator status short", "/shop/price", 0},
 			{"validator denials", "/shop/price +.*sasl:ann", 0},
+			{"validator denials --counts", "shop:short .*sasl:ann.* 1 .*/shop/price", 0},
 			{"validator scan short", "/shop/price", 1},
 			{"validator replay short", "/shop/price", 1},
 			{"validator replay --path /** --cel false", "/shop/price", 1},
 			{"validator mode short enforce", "", 0},
+			{"validator denials --counts --json", `"path":"/shop/price".*"count":1,`, 0},
 			{"set /shop/price 1234568", "refused by shop:short", 1},
 			{"validator upgrade short --cel size(newText)<9", "", 0},
 			{"set /shop/price 1234568", "", 0},
@@ -192,7 +194,7 @@ func TestAdminPortShowsATeamsNamesToNoOtherTeam(t *testing.T) {
 		names := regexp.MustCompile(`.*(zebra|stripes|foal|bob).*`)
 		named := []string{"/metrics", "/vitals", "/commands/monitor", "/commands/dump", "/commands/watches", "/commands/watches_by_path"}
 		for _, path := range append(slices.Clone(named), "/healthz", "/readyz", "/status", "/validators", "/validators/denials",
-			"/validators/denials/cluster", "/commands/stats", "/commands/watch_summary") {
+			"/validators/denials/cluster", "/validators/denials/counts", "/commands/stats", "/commands/watch_summary") {
 			for _, who := range [][2]string{{"app", ""}, {"", "ann:ann-secret"}, {"admin", "ann:ann-secret"}} {
 				if status, text := c.page(who[0], who[1], path); status != http.StatusOK || names.MatchString(text) {
 					t.Errorf("%s for %q: status %d with %q", path, who, status, names.FindString(text))

@@ -119,7 +119,8 @@ func openShop(t *testing.T) shop {
 	lease := owner.get("lease", `POST /lease {"ttl":3600000,"acl":[{"perms":"w","scheme":"world","id":"anyone"}]}`)
 	owner.do(`POST /node {"path":"/shop/item","data":"secret 0"}`, `PUT /node {"path":"/shop/item","data":"secret 1"}`,
 		`POST /node {"path":"/shop/item/secret"}`, `POST /lock {"path":"/shop/secret-lock","lease":"`+lease+`"}`,
-		`POST /validators {"name":"shop:secret","paths":["/shop/item/*"],"cel":"false"}`, `PUT /validators {"name":"shop:secret","mode":"enforce"}`)
+		`POST /validators {"name":"shop:secret","paths":["/shop/item/*"],"cel":"false"}`, `PUT /node {"path":"/shop/item/secret"}`,
+		`PUT /validators {"name":"shop:secret","mode":"enforce"}`)
 	if status, text := owner.send(`PUT /node {"path":"/shop/item/secret"}`); status != http.StatusBadRequest {
 		t.Fatalf("the rule does not refuse: %s", text)
 	}
@@ -179,6 +180,8 @@ var routesOfShop = []struct {
 	{"GET /sessions?limit=1000", 200, "secret"},
 	{"GET /watches", 200, "SESSION"},
 	{"GET /validators", 0, "secret"},
+	{"GET /denials/counts", 200, "secret"},
+	{"GET /denials/counts", 200, "sasl:ann"},
 	{"GET /denials", 200, "secret"},
 	{"GET /denials", 200, "sasl:ann"},
 	{`POST /validators/try {"paths":["/shop/**"],"cel":"false"}`, 200, "secret"},
