@@ -67,7 +67,8 @@ func (g *group[E]) largestWriter() *group[E] {
 // resize changes the size of a group and of its ancestors, and removes those that become empty.
 func (g *group[E]) resize(bytes int) {
 	for ; g != nil; g = g.parent {
-		if g.bytes += bytes; g.bytes == 0 && g.parent != nil {
+		g.bytes += bytes
+		if g.bytes == 0 && g.parent != nil {
 			delete(g.parent.children, g.name)
 		}
 	}

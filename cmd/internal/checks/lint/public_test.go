@@ -66,15 +66,14 @@ func importable(path, name string) bool {
 // addedNames has the reason for each name that a package for Grove's own use has exported since release 0.6.0. A key has the
 // form "core/tree.Tree.Get". The reason says why the name cannot be unexported or in an internal package.
 var addedNames = map[string]string{
-	"core/admit.AmbiguousYAML":          "test and scan keep these warnings apart from verdicts",
-	"core/admit.Rule.Mismatches":        "the commands warn of them, and cannot import the decoders",
-	"adapters/http.Rule.Exclude":        "it is a key in the JSON of a request",
-	"core/admit.Rule.Exclude":           "it is a key in the JSON of a rule",
-	"core/admit.Rule.FormatWarning":     "the commands need it, and the parsers are internal to core",
-	"core/admit.RuleStatus.Exclude":     "it is a key in the JSON of a rule's status",
+	"core/admit.AmbiguousYAML":           "test and scan keep these warnings apart from verdicts",
+	"core/admit.Rule.Mismatches":         "the commands warn of them, and cannot import the decoders",
+	"adapters/http.Rule.Exclude":         "it is a key in the JSON of a request",
+	"core/admit.Rule.Exclude":            "it is a key in the JSON of a rule",
+	"core/admit.Rule.FormatWarning":      "the commands need it, and the parsers are internal to core",
+	"core/admit.RuleStatus.Exclude":      "it is a key in the JSON of a rule's status",
 	"adapters/admin.Config.DenialCounts": "the server passes the counts of audit mode to the adapter",
 	"adapters/http.Config.DenialCounts":  "the server passes the counts of audit mode to the adapter",
-	"core.Node.DenialCounts":             "the server passes the counts of audit mode to the adapters",
 	"core/admit.Door.Counts":             "package core stores the counts of audit mode, and sends them to other members",
 	"core/admit.Door.ShowCounts":         "package core collects the counts, and only the door knows who may see them",
 
