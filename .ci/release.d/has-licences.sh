@@ -44,3 +44,10 @@ check archive "$work/archive/grove" "$work/archive"
 for kind in deb rpm image; do
   check "$kind" "$work/$kind/usr/bin/grove" "$work/$kind/usr/share/licenses/grove"
 done
+
+for pair in javascript:Bellard javascript:wasi-libc rego:regorus rego:Microsoft "rego:Rust's library"; do
+  grep -qF "${pair#*:}" "$work/archive/validators/THIRD-PARTY-${pair%:*}.txt" ||
+    { echo "FAILED: the licences of ${pair%:*}.wasm do not name ${pair#*:}"; exit 1; }
+done
+for kind in deb rpm; do diff -r "$work/archive/validators" "$work/$kind/usr/share/grove/validators"; done
+echo 'ok: the archive and the packages have the same validator modules, with their licences'

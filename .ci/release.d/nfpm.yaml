@@ -28,6 +28,7 @@ contents:
   - {src: "${STAGE}/completion.fish", dst: /usr/share/fish/vendor_completions.d/grove.fish, expand: true, file_info: {mode: 0644}}
   - {src: "${STAGE}/completion.zsh", dst: /usr/share/zsh/vendor-completions/_grove, packager: deb, expand: true, file_info: {mode: 0644}}
   - {src: "${STAGE}/completion.zsh", dst: /usr/share/zsh/site-functions/_grove, packager: rpm, expand: true, file_info: {mode: 0644}}
+  - {src: "${STAGE}/validators/*", dst: /usr/share/grove/validators/, expand: true, file_info: {mode: 0644}}
   - {src: koanf.yaml, dst: /usr/share/doc/grove/koanf.yaml, file_info: {mode: 0644}}
   - {src: .ci/release.d/package/README.md, dst: /usr/share/doc/grove/README.md, file_info: {mode: 0644}}
   - {src: LICENSE, dst: /usr/share/doc/grove/copyright, file_info: {mode: 0644}}
