@@ -91,12 +91,16 @@ const (
 func matchParts(parts []string, path string) bool {
 	at, star, starPath := 0, -1, ""
 	for path != "" {
-		name, rest, _ := strings.Cut(path, "/")
-		switch {
-		case at < len(parts) && parts[at] == "**":
+		if at < len(parts) && parts[at] == "**" {
+			if at == len(parts)-1 {
+				return true
+			}
 			star, starPath = at, path
 			at++
 			continue
+		}
+		name, rest, _ := strings.Cut(path, "/")
+		switch {
 		case at < len(parts) && matchName(parts[at], name):
 			at, path = at+1, rest
 			continue
@@ -121,6 +125,9 @@ func matchName(pattern, name string) bool {
 	for i < len(name) {
 		switch {
 		case at < len(pattern) && pattern[at] == '*':
+			if at == len(pattern)-1 {
+				return true
+			}
 			star, mark = at, i
 			at++
 		case at < len(pattern) && pattern[at] == name[i]:
