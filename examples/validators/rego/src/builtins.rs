@@ -1,7 +1,11 @@
 //! Built-in functions of OPA that the engine lacks, or in which it differs.
 
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+
 use anyhow::{anyhow, Result};
 use ipnet::IpNet;
+use regex::{Regex, RegexBuilder};
 use regorus::unstable::{Expr, Ref, Source, Span, BUILTINS};
 use regorus::Value;
 
@@ -11,13 +15,13 @@ pub type Function = (&'static str, u8, fn(Vec<Value>) -> Result<Value>);
 pub const FUNCTIONS: &[Function] = &[
     ("all", 1, |args| Ok(items(&args[0])?.iter().all(|item| **item == Value::Bool(true)).into())),
     ("any", 1, |args| Ok(items(&args[0])?.contains(&&Value::Bool(true)).into())),
-    ("glob.match", 3, |args| regex("regex.match", 0, vec![glob(&args[0], &args[1])?.into(), args[2].clone()])),
+    ("glob.match", 3, |args| is_match(&glob(&args[0], &args[1])?, &args[2])),
     ("net.cidr_contains", 2, |args| Ok(network(&args[0])?.contains(&network(&args[1])?).into())),
     ("net.cidr_is_valid", 1, |args| Ok(args[0].as_string().is_ok_and(|text| text.parse::<IpNet>().is_ok()).into())),
-    ("re_match", 2, |args| regex("regex.match", 0, args)),
+    ("re_match", 2, |args| is_match(args[0].as_string()?, &args[1])),
     ("regex.find_all_string_submatch_n", 3, |args| regex("regex.find_all_string_submatch_n", 0, args)),
     ("regex.find_n", 3, |args| regex("regex.find_n", 0, args)),
-    ("regex.match", 2, |args| regex("regex.match", 0, args)),
+    ("regex.match", 2, |args| is_match(args[0].as_string()?, &args[1])),
     ("regex.replace", 3, |args| regex("regex.replace", 1, args)),
     ("regex.split", 2, |args| regex("regex.split", 0, args)),
 ];
@@ -27,6 +31,22 @@ fn items(collection: &Value) -> Result<Vec<&Value>> {
         Value::Set(items) => Ok(items.iter().collect()),
         _ => Ok(collection.as_array()?.iter().collect()),
     }
+}
+
+/// Matches with a cached pattern. The engine's cache returns a clone, which allocates its search state again for each match.
+fn is_match(pattern: &str, text: &Value) -> Result<Value> {
+    const MAX_PATTERNS: usize = 64;
+    thread_local!(static PATTERNS: RefCell<BTreeMap<String, Regex>> = RefCell::default());
+    PATTERNS.with_borrow_mut(|patterns| {
+        if !patterns.contains_key(pattern) {
+            if patterns.len() == MAX_PATTERNS {
+                patterns.pop_last();
+            }
+            let compiled = RegexBuilder::new(&ascii_classes(pattern)).size_limit(100 << 10).build();
+            patterns.insert(pattern.into(), compiled.map_err(|_| anyhow!("the pattern {pattern} is invalid or too large"))?);
+        }
+        Ok(patterns[pattern].is_match(text.as_string()?).into())
+    })
 }
 
 /// Calls a function of the engine whose argument at the index `pattern` is a regular expression.
