@@ -21,7 +21,7 @@ const (
 )
 
 // FormatWarnings returns a warning for each rule that should name a format, and "" for every other rule.
-// The time for reading stored values does not count towards --timeout.
+// The time for reading stored values does not count towards --timeout. With a nil server, it reads none.
 func FormatWarnings(ctx context.Context, server Requester, all ...*admit.Rule) (warnings []string) {
 	defer timeout.Pause(ctx)()
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
@@ -53,6 +53,9 @@ type sample struct {
 }
 
 func readSample(ctx context.Context, server Requester, r *admit.Rule) [][]byte {
+	if server == nil {
+		return nil
+	}
 	s := sample{server: server, seen: map[string]bool{}}
 	s.excluded = append([]string{sdk.GroveRoot + "/**", sdk.ZooKeeperRoot + "/**"}, r.Exclude...)
 	for _, pattern := range r.Paths {

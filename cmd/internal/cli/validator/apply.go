@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -35,6 +36,9 @@ const (
 // exitDiffers is the exit status of --exit-code for a difference. A script can tell it from a failure.
 const exitDiffers = 3
 
+// noScanLimit is the default time limit of apply --dry-run: scripts rely on a scan of all nodes, however long it takes.
+const noScanLimit = 100 * 365 * 24 * time.Hour
+
 func applyCommand(env *cli.Env) *cobra.Command {
 	var a application
 	cmd := &cobra.Command{
@@ -46,6 +50,9 @@ func applyCommand(env *cli.Env) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if a.exitCode && !a.dryRun {
 				return errors.New("validator apply: --exit-code needs --dry-run")
+			}
+			if a.dryRun && a.limit == 0 {
+				a.limit = noScanLimit
 			}
 			env.Conn.RequestLimit = wire.HighestFrameLimit // the server knows its own limit
 			err := a.run(cmd.Context(), env)
@@ -59,6 +66,7 @@ func applyCommand(env *cli.Env) *cobra.Command {
 	flags.StringVarP(&a.folder, "folder", "f", "", "`DIR` with the rules")
 	flags.StringVar(&a.space, "space", "", spaceUsage)
 	a.addFlags(flags)
+	flags.Lookup("scan-timeout").Usage = "check the existing nodes for at most this `DURATION` (default 5s, or no limit with --dry-run)"
 	flags.BoolVar(&a.exitCode, "exit-code", false, "for --dry-run: exit with status 3 if the installed rules differ from the directory")
 	flags.BoolVar(&a.force, "force", false, "accept a directory that has none of the installed rules")
 	flags.BoolVar(&a.split, "split", false, "use several transactions if the change is too large for one")
@@ -108,7 +116,9 @@ func (a *application) run(ctx context.Context, env *cli.Env) error {
 			return err
 		}
 		warnOfEditions(ctx, env.Out, c, p, folder)
-		a.warnOfFormats(ctx, env.Out, c, p, folder)
+		if !a.allowWeak {
+			warnOfFormats(ctx, env.Out, c, folder, isNew)
+		}
 		if err := env.Out.PrintList(result.lines(), result); err != nil {
 			return err
 		}

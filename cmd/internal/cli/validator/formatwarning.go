@@ -9,15 +9,12 @@ import (
 	"github.com/grove-coordination/grove/core/admit"
 )
 
-// warnOfFormats names the rules that a plan adds or changes, and that should name a format.
-func (a *application) warnOfFormats(ctx context.Context, out *cli.Output, server rules.Requester, p *rules.Plan, folder []*fileRule) {
-	if a.allowWeak {
-		return
-	}
+// warnOfFormats names the new or changed rules that lack a format, or do not check it. The server may be nil.
+func warnOfFormats(ctx context.Context, out *cli.Output, server rules.Requester, folder []*fileRule, isNew func(*fileRule) bool) {
 	var written []*admit.Rule
 	var files []string
 	for _, r := range folder {
-		if p.Written(r.Name) != nil {
+		if isNew(r) {
 			written, files = append(written, &r.Rule), append(files, r.file)
 		}
 	}

@@ -3,7 +3,6 @@ package validator
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -71,10 +70,10 @@ func difference(name, label string, before, after []byte) string {
 	return all.String()
 }
 
-// err returns the first failure of a scan. The time limit is no failure: the report states it.
+// err returns the first reason for which a scan has left nodes out.
 func (v *preview) err() error {
 	for _, s := range v.Scans {
-		if s.Err != nil && !errors.Is(s.Err, rehearse.ErrTimeLimit) {
+		if s.Err != nil {
 			return fmt.Errorf("%s: cannot check all existing nodes: %w", s.Rule, s.Err)
 		}
 	}

@@ -80,6 +80,7 @@ func (tr *dryRun) run(ctx context.Context, out *cli.Output, c *client.Client, fi
 		}
 		cfg.Writer = tr.writer
 	}
+	tr.vetting.WarnOfFormat(ctx, c)
 	defer timeout.Pause(ctx)()
 	rule, err := openLocal(ctx, cfg)
 	if err != nil {

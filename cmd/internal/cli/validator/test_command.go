@@ -64,9 +64,13 @@ func compareFolder(ctx context.Context, out *cli.Output, folder string, allowWea
 	if len(rules) == 0 {
 		return fmt.Errorf("%s: %w", folder, errNoRules)
 	}
-	cases, err := testFolder(ctx, out, rehearse.Config{}, rules, func(*fileRule) bool { return true }, allowWeak)
+	isNew := func(*fileRule) bool { return true }
+	cases, err := testFolder(ctx, out, rehearse.Config{}, rules, isNew, allowWeak)
 	if err != nil {
 		return err
+	}
+	if !allowWeak {
+		warnOfFormats(ctx, out, nil, rules, isNew)
 	}
 	return out.Print(fmt.Sprintf("%d rules, %d cases as expected", len(rules), cases), map[string]int{"rules": len(rules), "cases": cases})
 }
@@ -117,6 +121,7 @@ func withCases(ctx context.Context, out *cli.Output, vet *vetting, from *source,
 		return err
 	}
 	defer func() { _ = h.close() }() // only frees memory
+	vet.WarnOfFormat(ctx, nil)
 	vet.warn(out)
 	return do(ctx, out, h, list)
 }
