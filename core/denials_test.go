@@ -9,6 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 func ruleInMode(mode, pattern, message string) string {
@@ -83,5 +84,21 @@ func TestAuditCountsBelongToOneDefinitionAndOneTeam(t *testing.T) {
 		ruby.must(deleteOf(admit.RulesRoot + "/red:r"))
 		install("audit", "no")
 		expectCounts(t, w.node, who, "")
+	})
+}
+
+func TestAuditCountsStartAgainInANewSpace(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openTeams(t)
+		w.root.mustPutRule("r", ruleInMode("audit", "/apps/*/*", "no"))
+		w.root.must(create("/apps/red/a", "bad"))
+		w.root.must(deleteOf("/apps/red/a"))
+		w.do(access.Request{Do: access.RemoveSpace, Name: "red", Force: true})
+		w.do(access.Request{Do: access.AddSpace, Name: "red", Path: "/apps/red"})
+		w.do(access.Request{Do: access.ChangeAccount, Name: "nora", Roles: []string{"red.owner"}})
+		expectCounts(t, w.node, w.login("nora"), "")
+		w.root.must(create("/apps/red/a", "bad"))
+		expectCounts(t, w.node, w.login("nora"), "1 /apps/red/a no")
+		expectCounts(t, w.node, []sdk.Identity{sdk.Super}, "2 /apps/red/a no")
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/denialcount"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -65,6 +66,7 @@ func (j *judgement) countAudited(rule *active, record Record) {
 		User: userOrAddress(j.who), Writer: writerOf(denial), Path: denial.Path, Reason: denial.Reason,
 		Count: 1, First: denial.Time, Last: denial.Time, Example: record, Version: record.Version, Bytes: record.size(),
 	}
+	j.door.roles.ViewAccounts(func(t *accounts.Table) { row.Since = min(t.LastRemoval(denial.Path), record.Version) })
 	if j.door.counted.Add(row) { // the log gets no reason, which may quote data
 		cfg.Logger.Info("a rule in audit mode would refuse a write",
 			"validator", rule.Name, "writer", row.Writer, "path", denial.Path, "op", denial.Op)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -29,4 +30,18 @@ func TestDoctorLeavesFolderOfRunningServer(t *testing.T) {
 			t.Error(got)
 		}
 	})
+}
+
+func TestUnfinishedDenialCountsAreLeftovers(t *testing.T) {
+	for name, want := range map[string]string{"denial-counts": OK, "denial-counts.123": Warning} {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var found Findings
+		checkFiles(&found, dir)
+		if !slices.ContainsFunc(found, func(f Finding) bool { return f.Check == "leftovers" && f.State == want }) {
+			t.Errorf("%s: %+v", name, found)
+		}
+	}
 }

@@ -86,6 +86,16 @@ func (t *Table) WasInSpace(path string, zxid int64) bool {
 	return false
 }
 
+// LastRemoval returns the zxid that has removed the latest space with a path in it, or 0.
+func (t *Table) LastRemoval(path string) int64 {
+	for _, f := range slices.Backward(t.spaces.former) {
+		if sdk.Below(path, f.Path) {
+			return f.Until
+		}
+	}
+	return 0
+}
+
 // FormerFloor returns the zxid after which WasInSpace is sure to know all removed spaces.
 func (t *Table) FormerFloor() int64 {
 	if len(t.spaces.former) < access.MaxSpaces {

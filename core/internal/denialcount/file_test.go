@@ -50,3 +50,20 @@ func TestFailedSaveIsRepeated(t *testing.T) {
 		}
 	})
 }
+
+func TestEncryptedDirectoryKeepsNoClearText(t *testing.T) {
+	f := load(t.TempDir(), nil)
+	f.Table.Add(denial("", "web", "", "/a", "secret"))
+	f.Flush()
+	if err := os.Link(f.path(), f.path()+".123"); err != nil {
+		t.Fatal(err)
+	}
+	f.Cipher = ciphertest.Keys{"new"}
+	f.Load(func(key string) bool { return key != "" })
+	if s := f.Table.Snapshot(); len(s.Rows) > 0 || s.LostAt == 0 {
+		t.Errorf("the member trusts the clear text: %+v", s)
+	}
+	if files, _ := os.ReadDir(f.Dir); len(files) != 1 {
+		t.Errorf("the directory has %v", files)
+	}
+}

@@ -2,10 +2,12 @@ package denialcount
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 )
 
-// The limits of one writer. One more row counts all other denials of the writer.
+// The limits of one writer. One more row counts all other denials of the writer. For a new reason, only the first
+// row of each reason counts towards the limits, so that a flood of paths hides no reason.
 const (
 	maxRows          = 32
 	maxRowsPerReason = 16
@@ -26,7 +28,8 @@ type group[E any] struct {
 
 // writerOf returns the group of a row, which it creates if necessary.
 func (g *group[E]) writerOf(row *Row[E]) *group[E] {
-	for _, name := range [...]string{row.Owner, row.Rule + "/" + row.Definition, row.Space, row.User, row.Writer} {
+	space := row.Space + "/" + strconv.FormatInt(row.Since, 10)
+	for _, name := range [...]string{row.Owner, row.Rule + "/" + row.Definition, space, row.User, row.Writer} {
 		if g.children == nil {
 			g.children = map[string]*group[E]{}
 		}
@@ -77,13 +80,16 @@ func (g *group[E]) resize(bytes int) {
 // count adds a row to those of a writer.
 func (g *group[E]) count(row *Row[E]) {
 	const digits = "0123456789"
-	var exact, samePath, sameReason int
 	for _, kept := range g.rows {
 		if kept.Path == row.Path && kept.Reason == row.Reason {
 			kept.merge(row)
 			return
 		}
-		if kept.Others {
+	}
+	known := slices.ContainsFunc(g.rows, func(kept *Row[E]) bool { return !kept.Others && kept.Reason == row.Reason })
+	var exact, samePath, sameReason int
+	for _, kept := range g.rows {
+		if kept.Others || kept.Repeats && !known {
 			continue
 		}
 		exact++
@@ -95,7 +101,8 @@ func (g *group[E]) count(row *Row[E]) {
 		}
 	}
 	row.Others = exact >= maxRows || samePath >= maxRowsPerPath || sameReason >= maxRowsPerReason
-	if row.Others && exact < len(g.rows) {
+	row.Repeats = known
+	if row.Others && slices.ContainsFunc(g.rows, func(kept *Row[E]) bool { return kept.Others }) {
 		g.others().merge(row)
 		return
 	}

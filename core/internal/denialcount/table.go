@@ -20,6 +20,7 @@ type Scope struct {
 	Rule       string
 	Definition string // differs when the rule checks something else, or was removed and installed again
 	Space      string // the path of the space that has the written node, or ""
+	Since      int64  // the zxid that has removed an earlier space there, whose counts only superusers see; 0: none
 }
 
 // Row counts equal denials of one writer.
@@ -28,6 +29,7 @@ type Row[E any] struct {
 	User, Writer string // a user can be many writers, for example at different addresses
 	Path, Reason string
 	Others       bool // the count includes other paths and reasons
+	Repeats      bool // an earlier row of the writer has the same reason
 
 	Count, First, Last int64
 

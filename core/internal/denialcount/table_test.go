@@ -59,3 +59,47 @@ func TestFullTableGivesUpPathsBeforeWriters(t *testing.T) {
 		t.Errorf("%d rows like %+v, overflows %v", len(s.Rows), s.Rows[0], s.Overflows)
 	}
 }
+
+func TestFloodOfPathsHidesNoReason(t *testing.T) {
+	for _, path := range []string{"/jobs/%d", "/jobs/%d/spec"} {
+		table := New[int]()
+		for i := range 300 {
+			table.Add(denial("", "web", "", fmt.Sprintf(path, i), fmt.Sprint(i%2)))
+		}
+		if !table.Add(denial("", "web", "", fmt.Sprintf(path, 300), "rare")) {
+			t.Errorf("%s: the rare reason has no row", path)
+		}
+	}
+}
+
+func TestRowSpansItsDenialsInOneSpace(t *testing.T) {
+	table, row := New[int](), denial("", "web", "", "/a", "r")
+	for _, at := range []int64{20, 10, 40, 30} {
+		row.First, row.Last = at, at
+		table.Add(row)
+	}
+	row.Since = 3
+	table.Add(row)
+	if rows := table.Snapshot().Rows; len(rows) != 2 || rows[0].First != 10 || rows[0].Last != 40 {
+		t.Errorf("%+v", rows)
+	}
+}
+
+func TestRestartKeepsCountsUntilTheRuleChanges(t *testing.T) {
+	f := load(t.TempDir(), nil)
+	for i := range 65 {
+		f.Table.Add(denial("", fmt.Sprint(i), "", "/a", "r"))
+	}
+	for _, step := range []struct {
+		version         int64
+		definition      string
+		rows, overflows int
+	}{{4, "earlier", 64, 1}, {6, "a", 64, 1}, {7, "later", 0, 0}} {
+		f.Table.Prune(step.version, map[string]string{"few": step.definition})
+		f.Flush()
+		f = load(f.Dir, nil)
+		if s := f.Table.Snapshot(); len(s.Rows) != step.rows || len(s.Overflows) != step.overflows {
+			t.Errorf("%+v: %d rows, overflows %v", step, len(s.Rows), s.Overflows)
+		}
+	}
+}
