@@ -102,3 +102,15 @@ func TestAuditCountsStartAgainInANewSpace(t *testing.T) {
 		expectCounts(t, w.node, []sdk.Identity{sdk.Super}, "2 /apps/red/a no")
 	})
 }
+
+func TestAuditCountsSurviveANewExclusion(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := openTeams(t)
+		rule := ruleInMode("audit", "/apps/*/*", "no")
+		w.root.mustPutRule("r", rule)
+		w.root.must(create("/apps/red/a", "bad"))
+		w.root.mustPutRule("r", `{"exclude":["/apps/red/lock"],`+rule[1:])
+		w.root.must(create("/apps/red/lock", "bad"))
+		expectCounts(t, w.node, []sdk.Identity{sdk.Super}, "1 /apps/red/a no")
+	})
+}

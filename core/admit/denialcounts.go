@@ -16,9 +16,10 @@ import (
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
-// definitionOf identifies what a rule checks, in any mode. Created is the zxid that has created the rule's node.
+// definitionOf identifies what a rule checks, in any mode and with any exclusions: an author who excludes a lock still
+// needs the counts of the other paths. Created is the zxid that has created the rule's node.
 func definitionOf(rule Rule, created int64) string {
-	rule.Mode, rule.Previous, rule.Before = "", "", nil
+	rule.Mode, rule.Previous, rule.Before, rule.Exclude = "", "", nil, nil
 	text, _ := json.Marshal(rule) // the rule was parsed from JSON
 	return fmt.Sprintf("%x-%.12x", created, sha256.Sum256(text))
 }

@@ -69,7 +69,8 @@ func (r *Rehearsal) install(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		return rules.Invalid(strings.TrimPrefix(verdict.Refusal.Reason, "rule "+r.name+": "))
+		reason := strings.TrimPrefix(verdict.Refusal.Reason, "rule "+r.name+": ")
+		return rules.Invalid(strings.Replace(reason, `module of validator "`+r.name+`"`, "the module", 1))
 	}
 	r.update(data)
 	return nil

@@ -125,7 +125,9 @@ fn add_file(engine: &mut Engine, name: String, text: String) -> Result<()> {
         let misread = engine.get_modules().last().is_some_and(|module| module.policy.iter().any(|rule| keyword(rule)));
         return if misread { Err(v1) } else { Ok(()) };
     };
-    Err(if position(&v0) > position(&v1) { v0 } else { v1 })
+    let line = |error| position(error).map(|(line, _)| line);
+    let written_in_v0 = line(&v0) == line(&v1) && cause(&v1).contains("keyword is required");
+    Err(if written_in_v0 || position(&v0) > position(&v1) { v0 } else { v1 })
 }
 
 /// Returns the line and the column that an error of the engine names.
