@@ -149,7 +149,7 @@ func (f *Frontend) openStream(ctx context.Context, b *broker) (publisher.Target,
 		before := stream.CachedInfo().State
 		stream = s.disk().FitStream(ctx, b.js, stream, f.log)
 		if now := stream.CachedInfo(); before.Consumers > 0 && now.State.FirstSeq > before.FirstSeq { // a lower limit has dropped messages
-			stream, err = s.debts(server.DEFAULT_GLOBAL_ACCOUNT).AddOrDefer(ctx, b.js, now.Config)
+			stream, err = s.debts(server.DEFAULT_GLOBAL_ACCOUNT).AddOrDefer(ctx, b.js, now.Config.Name)
 		}
 	}
 	return publisher.Target{Conn: b.conn, Sender: publisher.ConnSender{Conn: b.conn}, Stream: stream, Signer: b.signer, Shared: !b.embedded}, err

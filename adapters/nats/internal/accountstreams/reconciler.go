@@ -194,20 +194,15 @@ func (s *reconciler) provide(ctx context.Context, account *embedded.StreamAccoun
 	} else if config.Replicas > g.replicas && s.Cluster != nil {
 		s.Cluster.WarnOfFixedReplicas(ctx, stream, g.replicas, "home", account.ID)
 	}
-	if config.Replicas != g.replicas {
-		info, err = stream.Info(ctx) // the feeder may have changed the metadata meanwhile
-		if err != nil {
-			return err
-		}
-		config = info.Config
+	resize := func(info *jetstream.StreamInfo) error {
+		info.Config.Replicas, info.Config.MaxBytes, info.Config.MaxConsumers = g.replicas, limit, maxConsumers
+		return nil
 	}
 	nearlyFull := int64(info.State.Bytes) > limit/4*3
-	drops := limit < config.MaxBytes && nearlyFull // perhaps before the feeder has seen the consumers
-	config.Replicas, config.MaxBytes, config.MaxConsumers = g.replicas, limit, maxConsumers
-	if drops {
-		_, err = publisher.Debts{Dir: s.Disk.Dir, Account: account.Name}.Add(ctx, account.JetStream, config)
+	if limit < config.MaxBytes && nearlyFull { // NATS may drop messages before the feeder has seen the consumers
+		_, err = publisher.Debts{Dir: s.Disk.Dir, Account: account.Name}.Add(ctx, account.JetStream, config.Name, resize)
 	} else {
-		_, err = account.JetStream.UpdateStream(ctx, config)
+		_, err = jsapi.ChangeStream(ctx, account.JetStream.Conn(), config.Name, resize)
 	}
 	if err != nil {
 		return fmt.Errorf("give it %d copies: %w", g.replicas, err)

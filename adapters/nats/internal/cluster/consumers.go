@@ -99,10 +99,7 @@ func addConsumers(ctx context.Context, js jetstream.JetStream, target jetstream.
 	if !owed {
 		return nil
 	}
-	info, err := jsapi.StreamInfo(ctx, target)
-	if err == nil {
-		_, err = debts.Add(ctx, js, info.Config)
-	}
+	_, err := debts.Add(ctx, js, name, nil)
 	return err
 }
 

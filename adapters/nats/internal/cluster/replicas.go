@@ -95,14 +95,12 @@ func (c *Cluster) adjustReplicas(ctx context.Context, js jetstream.JetStream) er
 		if config := stream.CachedInfo().Config; config.Replicas != want && restore.Complete(stream.CachedInfo()) {
 			if want < config.Replicas {
 				c.WarnOfFixedReplicas(ctx, stream, want)
-				info, err := stream.Info(ctx) // another member may have changed the metadata meanwhile
-				if err != nil {
-					return fmt.Errorf("stream %s: %w", config.Name, err)
-				}
-				config = info.Config
 			}
-			config.Replicas = want
-			if _, err := js.UpdateStream(ctx, config); err != nil {
+			_, err := jsapi.ChangeStream(ctx, js.Conn(), config.Name, func(info *jetstream.StreamInfo) error {
+				info.Config.Replicas = want
+				return nil
+			})
+			if err != nil {
 				return fmt.Errorf("stream %s: %d copies: %w", config.Name, want, err)
 			}
 			c.log.Info("the members keep copies of the stream", "stream", config.Name, "copies", want)

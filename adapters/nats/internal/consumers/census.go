@@ -73,14 +73,16 @@ func (c *census) list(ctx context.Context, js jetstream.JetStream, name string) 
 	if err != nil {
 		return err
 	}
-	lister, all := stream.ListConsumers(ctx), map[string]declaration{}
-	for info := range lister.Info() {
+	listed, err := listConsumers(ctx, stream)
+	if err != nil {
+		return err
+	}
+	all := map[string]declaration{}
+	for _, info := range listed {
 		if info.Config.Durable != "" {
 			all[info.Name] = declaration{Filters: filtersOf(info.Config), Created: info.Created}
 		}
 	}
-	if lister.Err() == nil {
-		c.consumers.Store(&all)
-	}
-	return lister.Err()
+	c.consumers.Store(&all)
+	return nil
 }

@@ -146,12 +146,9 @@ func (in *Inspector) answer(ctx context.Context, list func(context.Context) ([]S
 
 // inspect calls add for each problem of a stream's consumers.
 func (in *Inspector) inspect(ctx context.Context, s Stream, stream jetstream.Stream, add func(consumer, problem string)) (err error) {
-	lister, all := stream.ListConsumers(ctx), []*jetstream.ConsumerInfo(nil)
-	for c := range lister.Info() {
-		all = append(all, c)
-	}
-	if lister.Err() != nil || len(all) == 0 {
-		return lister.Err()
+	all, err := listConsumers(ctx, stream)
+	if err != nil || len(all) == 0 {
+		return err
 	}
 	var rights sdk.Rights // the zero value allows all
 	var ended error

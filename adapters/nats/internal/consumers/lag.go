@@ -147,22 +147,12 @@ func (in *Inspector) read(ctx context.Context, s Stream) (reading, error) {
 	if err != nil || stream.CachedInfo().State.Consumers == 0 {
 		return reading{}, err
 	}
-	r, lister := reading{stream: stream.CachedInfo()}, stream.ListConsumers(ctx)
-	for c := range lister.Info() {
-		r.consumers = append(r.consumers, c)
+	r := reading{stream: stream.CachedInfo()}
+	r.consumers, err = listConsumers(ctx, stream)
+	if err != nil || len(r.consumers) >= r.stream.State.Consumers {
+		return r, err
 	}
-	err = lister.Err()
-	if err == nil && len(r.consumers) < r.stream.State.Consumers {
-		r.silent, err = countMissing(ctx, stream, len(r.consumers))
-	}
+	names, err := listNames(ctx, stream)
+	r.silent = max(0, len(names)-len(r.consumers))
 	return r, err
-}
-
-// countMissing returns how many consumers a stream has beyond those that were listed.
-func countMissing(ctx context.Context, stream jetstream.Stream, listed int) (int, error) {
-	names, all := stream.ConsumerNames(ctx), 0
-	for range names.Name() {
-		all++
-	}
-	return max(0, all-listed), names.Err()
 }

@@ -230,12 +230,13 @@ func (n *Names) dropUnused(ctx context.Context, session *treeclient.Session, js 
 	if err != nil {
 		return err
 	}
-	names, used := stream.ConsumerNames(ctx), map[string]bool{}
-	for name := range names.Name() {
-		used[digest(name)] = true
+	names, err := listNames(ctx, stream)
+	if err != nil {
+		return err
 	}
-	if names.Err() != nil {
-		return names.Err()
+	used := map[string]bool{}
+	for name := range names {
+		used[digest(name)] = true
 	}
 	var deletes []sdk.Op
 	for _, node := range nodes {

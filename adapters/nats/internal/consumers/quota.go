@@ -201,12 +201,6 @@ func (q *Quota) list(ctx context.Context, js jetstream.JetStream) map[string]boo
 	if err != nil {
 		return nil
 	}
-	names, existing := stream.ConsumerNames(ctx), map[string]bool{}
-	for name := range names.Name() {
-		existing[name] = true
-	}
-	if names.Err() != nil {
-		return nil
-	}
-	return existing
+	names, _ := listNames(ctx, stream) // nil after an error
+	return names
 }

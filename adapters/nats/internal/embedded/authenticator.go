@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nkeys"
 	"golang.org/x/crypto/bcrypt"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -110,7 +111,7 @@ func (a authenticator) ownUser(c server.ClientAuthentication) (user *server.User
 		return nil
 	}
 	switch name := c.GetOpts().Name; {
-	case strings.HasPrefix(name, streamAccountPrefix): // LookupAccount would refuse it while it counts as expired; see StreamAccounts.Open
+	case strings.HasPrefix(name, jsapi.StreamAccountPrefix): // LookupAccount would refuse it while it counts as expired; see StreamAccounts.Open
 		user.Account, _ = a.LookupOrRegisterAccount(name)
 	case strings.HasPrefix(name, LoginAccountPrefix):
 		loginAccount, err := a.LookupAccount(name)

@@ -88,16 +88,18 @@ func (d Disk) FitStream(ctx context.Context, js jetstream.JetStream, stream jets
 		log.Warn("the free space of store_dir is unknown, and the stream keeps its size limit", "error", err)
 		return stream
 	}
-	config := info.Config
-	config.MaxBytes = d.streamLimit(free, int64(info.State.Bytes))
-	if config.MaxBytes == info.Config.MaxBytes {
+	limit := d.streamLimit(free, int64(info.State.Bytes))
+	if limit == info.Config.MaxBytes {
 		return stream
 	}
-	updated, err := js.UpdateStream(ctx, config)
+	updated, err := jsapi.ChangeStream(ctx, js.Conn(), info.Config.Name, func(info *jetstream.StreamInfo) error {
+		info.Config.MaxBytes = limit
+		return nil
+	})
 	if err != nil {
 		log.Warn("the stream keeps its size limit", "bytes", info.Config.MaxBytes, "error", err)
 		return stream
 	}
-	log.Info("the size limit of the stream fits the disk and the settings", "bytes", config.MaxBytes)
+	log.Info("the size limit of the stream fits the disk and the settings", "bytes", limit)
 	return updated
 }

@@ -17,10 +17,9 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-)
 
-// streamAccountPrefix starts the name of each NATS account that is a [StreamAccount]. The ID follows.
-const streamAccountPrefix = "grove-home-"
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+)
 
 // maxAccounts is the number of login accounts, or of stream accounts, after which a server restarts. Nats-server cannot
 // remove an account. It differs between members, so that they do not restart together.
@@ -40,11 +39,11 @@ type StreamAccount struct {
 }
 
 // StreamAccountName returns the name of the NATS account that holds a stream.
-func StreamAccountName(id int64) string { return streamAccountPrefix + strconv.FormatInt(id, 10) }
+func StreamAccountName(id int64) string { return jsapi.StreamAccountPrefix + strconv.FormatInt(id, 10) }
 
 // StreamID is the reverse of StreamAccountName. It reports false for another account.
 func StreamID(account string) (id int64, ok bool) {
-	id, _ = strconv.ParseInt(strings.TrimPrefix(account, streamAccountPrefix), 10, 64) // the comparison finds an error
+	id, _ = strconv.ParseInt(strings.TrimPrefix(account, jsapi.StreamAccountPrefix), 10, 64) // the comparison finds an error
 	return id, account == StreamAccountName(id)
 }
 

@@ -67,10 +67,10 @@ func (b *bookmark) save(ctx context.Context, js jetstream.JetStream, name string
 func writeBookmark(ctx context.Context, js jetstream.JetStream, name string, zxid int64) error {
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
-	stream, err := js.Stream(ctx, name)
-	if err == nil {
-		_, err = js.UpdateStream(ctx, Erased(stream.CachedInfo().Config, zxid))
-	}
+	_, err := jsapi.ChangeStream(ctx, js.Conn(), name, func(info *jetstream.StreamInfo) error {
+		info.Config = Erased(info.Config, zxid)
+		return nil
+	})
 	if err != nil {
 		return fmt.Errorf("stream %s: %w", name, err)
 	}

@@ -1,5 +1,5 @@
 // Package jsapi holds what the adapter's users of the JetStream API share: timeouts, retry delays, the meaning of some
-// errors, and the size limit of a message.
+// errors, the size limit of a message, and [ChangeStream], which is the only way to update a stream.
 //
-// It keeps no state and opens no connection. Packages publisher, kv, embedded and cluster call it, and so does package nats.
+// It opens no connection. Its only state is the locks of the streams that are being changed.
 package jsapi

@@ -6,3 +6,7 @@ const LoginInboxes = "_GROVE_INBOX.login."
 
 // PushPrefix starts the subjects on which push consumers reach all login accounts.
 const PushPrefix = "_GROVE_PUSH"
+
+// StreamAccountPrefix starts the name of the NATS account that has an account stream. The stream's ID follows. The adapter's
+// connections to that account have the same name.
+const StreamAccountPrefix = "grove-home-"

@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -100,22 +101,18 @@ func (f *follower) tellLaggards(ctx context.Context) error {
 func noteBehind(ctx context.Context, t Target, consumers []string) {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout(t))
 	defer cancel()
-	info, err := t.Stream.Info(ctx)
-	if err != nil {
-		return // the log has the names
-	}
-	config := info.Config
-	config.Metadata = maps.Collect(maps.All(config.Metadata))
-	maps.DeleteFunc(config.Metadata, func(key, _ string) bool {
-		name, isNote := strings.CutPrefix(key, metadataBehind)
-		return isNote && FellBehind(info, name).IsZero()
-	})
-	for _, name := range consumers {
-		if len(config.Metadata) < maxBehind && time.Since(FellBehind(info, name)) > time.Hour {
-			config.Metadata[metadataBehind+name] = time.Now().UTC().Format(time.RFC3339Nano)
+	// After a failure, the log still has the names.
+	_, _ = jsapi.ChangeStream(ctx, t.Conn, t.Stream.CachedInfo().Config.Name, func(info *jetstream.StreamInfo) error {
+		metadata := info.Config.Metadata
+		maps.DeleteFunc(metadata, func(key, _ string) bool {
+			name, isNote := strings.CutPrefix(key, metadataBehind)
+			return isNote && FellBehind(info, name).IsZero()
+		})
+		for _, name := range consumers {
+			if len(metadata) < maxBehind && time.Since(FellBehind(info, name)) > time.Hour {
+				metadata[metadataBehind+name] = time.Now().UTC().Format(time.RFC3339Nano)
+			}
 		}
-	}
-	if js, err := jetstream.New(t.Conn); err == nil && !maps.Equal(config.Metadata, info.Config.Metadata) {
-		_, _ = js.UpdateStream(ctx, config) // the log has the names
-	}
+		return nil
+	})
 }

@@ -43,10 +43,11 @@ func (d Debts) file() string {
 	return filepath.Join(d.Dir, debtFile+"-"+d.Account)
 }
 
-// Add updates a stream to a configuration, and makes its publisher add a gap and a snapshot after the changes that exist.
-func (d Debts) Add(ctx context.Context, js jetstream.JetStream, config jetstream.StreamConfig) (jetstream.Stream, error) {
+// Add makes the publisher of a stream add a gap and a snapshot after the changes that exist. The same update applies change,
+// which may be nil.
+func (d Debts) Add(ctx context.Context, js jetstream.JetStream, name string, change jsapi.Change) (jetstream.Stream, error) {
 	id := rand.Text()
-	stream, err := markDebt(ctx, js, config, id)
+	stream, err := markDebt(ctx, js, name, id, change)
 	if err != nil {
 		return nil, err
 	}
@@ -54,8 +55,8 @@ func (d Debts) Add(ctx context.Context, js jetstream.JetStream, config jetstream
 }
 
 // AddOrDefer works like Add, and defers the debt if that fails. Use it for a loss that the next attempt would not notice.
-func (d Debts) AddOrDefer(ctx context.Context, js jetstream.JetStream, config jetstream.StreamConfig) (jetstream.Stream, error) {
-	stream, err := d.Add(ctx, js, config)
+func (d Debts) AddOrDefer(ctx context.Context, js jetstream.JetStream, name string) (jetstream.Stream, error) {
+	stream, err := d.Add(ctx, js, name, nil)
 	if err != nil {
 		return nil, errors.Join(err, d.Defer())
 	}
@@ -70,10 +71,7 @@ func (d Debts) AddDeferred(ctx context.Context, js jetstream.JetStream, stream s
 	if _, err := os.Stat(d.file()); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	config, err := readConfig(ctx, js, stream)
-	if err == nil {
-		_, err = d.Add(ctx, js, config)
-	}
+	_, err := d.Add(ctx, js, stream, nil)
 	if err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) { // the consumers of a lost stream have gone with it
 		return err
 	}
@@ -113,23 +111,28 @@ func (d Debt) Check(ctx context.Context, js jetstream.JetStream, stream string) 
 	case slices.Contains(strings.Fields(config.Metadata[metadataDebts]), d.id):
 		return d.Forget()
 	}
-	_, err = markDebt(ctx, js, config, d.id)
+	_, err = markDebt(ctx, js, stream, d.id, nil)
 	return err
 }
 
 // Forget removes the debt.
 func (d Debt) Forget() error { return os.Remove(d.file() + "." + d.id) }
 
-// markDebt updates a stream to a configuration with a new mark and the id of a debt.
-func markDebt(ctx context.Context, js jetstream.JetStream, config jetstream.StreamConfig, id string) (jetstream.Stream, error) {
-	config = OweSnapshot(config)
-	ids := append(strings.Fields(config.Metadata[metadataDebts]), id)
-	config.Metadata[metadataDebts] = strings.Join(ids[max(0, len(ids)-maxDebts):], " ")
+// markDebt gives a stream a new mark and the id of a debt. The same update applies change, which may be nil.
+func markDebt(ctx context.Context, js jetstream.JetStream, name, id string, change jsapi.Change) (jetstream.Stream, error) {
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
-	stream, err := js.UpdateStream(ctx, config)
+	stream, err := jsapi.ChangeStream(ctx, js.Conn(), name, func(info *jetstream.StreamInfo) error {
+		info.Config = OweSnapshot(info.Config)
+		ids := append(strings.Fields(info.Config.Metadata[metadataDebts]), id)
+		info.Config.Metadata[metadataDebts] = strings.Join(ids[max(0, len(ids)-maxDebts):], " ")
+		if change == nil {
+			return nil
+		}
+		return change(info)
+	})
 	if err != nil {
-		return nil, fmt.Errorf("stream %s: %w", config.Name, err)
+		return nil, fmt.Errorf("stream %s: %w", name, err)
 	}
 	return stream, nil
 }

@@ -6,6 +6,8 @@ import (
 	"maps"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 )
 
 // Releases up to 0.5.0 do not limit the subjects, and an upgrade must not drop their messages. So the subjects that a
@@ -82,8 +84,9 @@ func (f *follower) recordSubjects(ctx context.Context, info *jetstream.StreamInf
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout(f.laggards.target))
 	defer cancel()
-	js, err := jetstream.New(f.laggards.target.Conn)
-	if err == nil {
-		_, _ = js.UpdateStream(ctx, subjectRecord{f.exemption, subjects + 2*margin}.storeIn(info.Config)) // the next count tries again
-	}
+	// After a failure, the next count tries again.
+	_, _ = jsapi.ChangeStream(ctx, f.laggards.target.Conn, info.Config.Name, func(info *jetstream.StreamInfo) error {
+		info.Config = subjectRecord{f.exemption, subjects + 2*margin}.storeIn(info.Config)
+		return nil
+	})
 }

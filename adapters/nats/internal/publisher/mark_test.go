@@ -1,6 +1,7 @@
 package publisher
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"testing"
@@ -91,9 +92,10 @@ func TestMarkIsRepeatedOnlyIfItWasOverwritten(t *testing.T) {
 func TestGapStaysOwedIfItsMarkFails(t *testing.T) {
 	natstest.Run(t, func(t *testing.T) {
 		js, stream := openStream(t)
-		debts, refused := Debts{t.TempDir(), "team"}, stream.CachedInfo().Config
-		refused.Replicas = 3 // the server is alone
-		_, err := debts.AddOrDefer(t.Context(), js, refused)
+		debts := Debts{t.TempDir(), "team"}
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		_, err := debts.AddOrDefer(ended, js, "GROVE")
 		if err == nil {
 			t.Fatal("NATS has taken the update")
 		}

@@ -37,21 +37,19 @@ func renumberIfEmpty(ctx context.Context, t Target, ofAccount bool) error {
 	if err != nil || info.State.Msgs > 0 {
 		return err
 	}
-	js, err := jetstream.New(t.Conn)
-	if err != nil {
-		return err
-	}
-	config := info.Config
-	config.FirstSeq = max(UnusedSequence(), info.State.LastSeq+1)
+	first := max(UnusedSequence(), info.State.LastSeq+1)
 	if ofAccount {
-		config.FirstSeq = max(config.FirstSeq, UnusedAccountSequence())
+		first = max(first, UnusedAccountSequence())
 	}
-	if info.State.Consumers > 0 && !isOwed(info) { // a new mark ends the attempt
-		config = OweSnapshot(config)
-	}
-	err = t.Stream.Purge(ctx, jetstream.WithPurgeSequence(config.FirstSeq))
+	err = t.Stream.Purge(ctx, jetstream.WithPurgeSequence(first))
 	if err == nil {
-		_, err = js.UpdateStream(ctx, config)
+		_, err = jsapi.ChangeStream(ctx, t.Conn, info.Config.Name, func(info *jetstream.StreamInfo) error {
+			info.Config.FirstSeq = first
+			if info.State.Consumers > 0 && !isOwed(info) { // a new mark ends the attempt
+				info.Config = OweSnapshot(info.Config)
+			}
+			return nil
+		})
 	}
 	if err != nil {
 		return fmt.Errorf("renumber the repaired stream: %w", err)

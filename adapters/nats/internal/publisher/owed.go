@@ -54,15 +54,13 @@ func readConfig(ctx context.Context, js jetstream.JetStream, name string) (jetst
 func clearMark(ctx context.Context, js jetstream.JetStream, name, published string) error {
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
-	config, err := readConfig(ctx, js, name)
-	if mark := config.Metadata[metadataOwed]; mark != "" {
-		if mark != published {
+	_, err := jsapi.ChangeStream(ctx, js.Conn(), name, func(info *jetstream.StreamInfo) error {
+		if isOwed(info) && info.Config.Metadata[metadataOwed] != published {
 			return errOwed
 		}
-		config.Metadata = maps.Clone(config.Metadata)
-		delete(config.Metadata, metadataOwed)
-		_, err = js.UpdateStream(ctx, config)
-	}
+		delete(info.Config.Metadata, metadataOwed)
+		return nil
+	})
 	if err != nil {
 		return fmt.Errorf("stream %s: %w", name, err)
 	}

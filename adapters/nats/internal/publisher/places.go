@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 )
 
 const (
@@ -61,10 +63,15 @@ func (l *laggards) savePlaces(ctx context.Context, state jetstream.StreamState) 
 	l.savedAt = state.LastSeq
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout(l.target))
 	defer cancel()
-	info, err := l.target.Stream.Info(ctx)
-	if err != nil {
-		return
-	}
+	_, _ = jsapi.ChangeStream(ctx, l.target.Conn, l.target.Stream.CachedInfo().Config.Name, func(info *jetstream.StreamInfo) error {
+		text, err := json.Marshal(l.placesIn(info))
+		info.Config.Metadata[metadataPlaces] = string(text)
+		return err
+	})
+}
+
+// placesIn returns the places of the consumers at their last readings.
+func (l *laggards) placesIn(info *jetstream.StreamInfo) places {
 	p, names := places{info.Created, info.TimeStamp, map[string]uint64{}}, slices.Sorted(maps.Keys(l.consumers))
 	for _, name := range names[:min(len(names), maxPlaces)] {
 		switch c := l.consumers[name]; {
@@ -76,12 +83,5 @@ func (l *laggards) savePlaces(ctx context.Context, state jetstream.StreamState) 
 			p.Needs[placeKey(name)] = cmp.Or(l.inherited.Needs[placeKey(name)], c.since)
 		}
 	}
-	text, _ := json.Marshal(p) // its times have come as JSON
-	config := info.Config
-	config.Metadata = maps.Collect(maps.All(config.Metadata))
-	config.Metadata[metadataPlaces] = string(text)
-	js, err := jetstream.New(l.target.Conn)
-	if err == nil {
-		_, _ = js.UpdateStream(ctx, config)
-	}
+	return p
 }

@@ -61,11 +61,13 @@ func EnsureStream(ctx context.Context, js jetstream.JetStream, s StreamSpec) (je
 			err = create(s.Replicas)
 		}
 	}
-	if err == nil && s.Owned {
-		if config := s.tuned(stream.CachedInfo().Config); !reflect.DeepEqual(config, stream.CachedInfo().Config) {
-			if updated, err := js.UpdateStream(ctx, config); err == nil { // otherwise the stream works as before
-				stream = updated
-			}
+	if err == nil && s.Owned && !reflect.DeepEqual(s.tuned(stream.CachedInfo().Config), stream.CachedInfo().Config) {
+		updated, err := jsapi.ChangeStream(ctx, js.Conn(), s.Name, func(info *jetstream.StreamInfo) error {
+			info.Config = s.tuned(info.Config)
+			return nil
+		})
+		if err == nil { // otherwise the stream works as before
+			stream = updated
 		}
 	}
 	if err != nil {

@@ -55,16 +55,19 @@ func Transfer(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfi
 }
 
 // Finish is the second half of [Send]. It gives the stream its configuration, which makes it [Complete].
+// It keeps the metadata that the stream has got meanwhile.
 func Finish(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig) error {
-	js, err := jetstream.New(conn)
-	if err != nil {
-		return err
-	}
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	config.Metadata = maps.Clone(config.Metadata)
-	delete(config.Metadata, metadataUnfinished)
-	if _, err := js.UpdateStream(ctx, config); err != nil {
+	_, err := jsapi.ChangeStream(ctx, conn, config.Name, func(info *jetstream.StreamInfo) error {
+		metadata := info.Config.Metadata
+		maps.Copy(metadata, config.Metadata)
+		delete(metadata, metadataUnfinished)
+		info.Config = config
+		info.Config.Metadata = metadata
+		return nil
+	})
+	if err != nil {
 		return fmt.Errorf("finish the restore of stream %s: %w", config.Name, err)
 	}
 	return nil

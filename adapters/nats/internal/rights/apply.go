@@ -38,18 +38,18 @@ func Apply(ctx context.Context, s Stream, last *Record, now Record) (none jetstr
 		if err := p.run(ctx, func() error { return publisher.Anchor(ctx, s.Target, s.Format) }); err != nil {
 			return none, err
 		}
-		info, err = jsapi.StreamInfo(ctx, s.Stream) // another member may have changed the replicas meanwhile
-		if err != nil {
-			return none, err
-		}
-	}
-	config := now.Version.storeIn(info.Config)
-	if used && d.Gap {
-		config = publisher.OweSnapshot(config)
 	}
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
-	updated, err := s.JetStream.UpdateStream(ctx, config)
+	config := info.Config
+	updated, err := jsapi.ChangeStream(ctx, s.JetStream.Conn(), config.Name, func(info *jetstream.StreamInfo) error {
+		config = now.Version.storeIn(info.Config)
+		if used && d.Gap {
+			config = publisher.OweSnapshot(config)
+		}
+		info.Config = config
+		return nil
+	})
 	switch {
 	case err != nil:
 		return none, fmt.Errorf("stream %s: note its rights in its metadata: %w", config.Name, err)
