@@ -54,7 +54,7 @@ func (n *numbering) first(floor int64) uint64 {
 }
 
 // firstAt returns a function that calls first with the floor of a host. It waits a moment for the host to serve, because
-// a restore shows only then.
+// a restore shows only then. A host that still does not serve may have been restored.
 func (n *numbering) firstAt(host sdk.Host) func(context.Context) (uint64, error) {
 	return func(ctx context.Context) (uint64, error) {
 		waiting, cancel := context.WithTimeout(ctx, catchUpTimeout)
@@ -64,8 +64,11 @@ func (n *numbering) firstAt(host sdk.Host) func(context.Context) (uint64, error)
 			if err != nil {
 				return 0, err
 			}
-			if first := n.first(status.Floor); first > 0 || status.Serving || !sleep.For(waiting, jsapi.MinRetryDelay) {
+			if first := n.first(status.Floor); first > 0 || status.Serving {
 				return first, nil
+			}
+			if !sleep.For(waiting, jsapi.MinRetryDelay) {
+				return publisher.UnusedSequence(), nil
 			}
 		}
 	}

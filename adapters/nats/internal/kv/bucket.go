@@ -71,10 +71,7 @@ func openBucket(ctx context.Context, c Config, skipped *atomic.Int64) (*bucket, 
 	defer cancel()
 	_, err := b.js.KeyValue(request, b.name)
 	if errors.Is(err, jetstream.ErrBucketNotFound) {
-		_, err = b.js.CreateKeyValue(request, jetstream.KeyValueConfig{
-			Bucket: b.name, Description: "the Grove tree at " + c.Root, History: 1, Storage: jetstream.FileStorage,
-			Replicas: c.Replicas,
-		})
+		_, err = b.js.CreateStream(request, b.streamConfig(c))
 	}
 	if err != nil {
 		return nil, err
@@ -87,10 +84,25 @@ func openBucket(ctx context.Context, c Config, skipped *atomic.Int64) (*bucket, 
 			jsapi.ErrUnusable, b.limit, minMessageLimit)
 	}
 	if b.owned { // clients could delete a consumer, take its messages, or use up the stream's limit of consumers
+		b.checked = max(b.stream.CachedInfo().Config.FirstSeq, 1) - 1
 		_, err = b.readNew(ctx, math.MaxInt)
 		return b, err
 	}
 	return b, b.load(ctx)
+}
+
+// streamConfig returns the stream of a new bucket. CreateKeyValue would create the same stream, but cannot set its first
+// revision. A watcher of a lost bucket resumes after its last revision, and would skip every entry up to that number.
+func (b *bucket) streamConfig(c Config) jetstream.StreamConfig {
+	config := jetstream.StreamConfig{
+		Name: streamPrefix + b.name, Description: "the Grove tree at " + c.Root, Subjects: []string{b.subject(">")},
+		Storage: jetstream.FileStorage, Replicas: max(c.Replicas, 1), MaxMsgsPerSubject: 1, Discard: jetstream.DiscardNew,
+		AllowRollup: true, AllowDirect: true, DenyDelete: true,
+	}
+	if c.FirstRevision != nil {
+		config.FirstSeq = c.FirstRevision()
+	}
+	return config
 }
 
 // load reads the last message of every key.

@@ -31,6 +31,8 @@ type Config struct {
 	Replicas  int  // of a bucket that the mirror creates
 	Owned     bool // the bucket is on the embedded server, so an entry of another program is nobody's data
 
+	FirstRevision func() uint64 // of a bucket that the mirror creates; nil means 1
+
 	Log *slog.Logger
 }
 
