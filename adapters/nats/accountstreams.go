@@ -72,7 +72,7 @@ func (f *Frontend) startAccountStreams(ctx context.Context, b *broker) (watched 
 	s := f.settings
 	c := accountstreams.Config{
 		Host: f.whole, Server: b.server, Cluster: b.cluster, Outages: f.outages, Stream: s.streamSpec(true), Disk: s.disk(),
-		FaultTimeout: 2 * f.healthTimeout, Hub: f.hub, Fence: f.fence, Shared: b.js, Log: f.log,
+		FaultTimeout: 2 * f.healthTimeout, Hub: f.hub, Fence: f.fence, Shared: b.js, Durables: f.durables(b), Log: f.log,
 		// Only the changes of ACLs and the snapshots tell the publisher which values it must erase.
 		Publisher: publisher.Config{
 			Filter: f.filter.With(sdk.ACLChanged), Snapshots: true, Format: s.format(message.ShowAll), ProgressInterval: f.progressInterval / 5,

@@ -60,7 +60,8 @@
 //   - Package cluster joins the members' servers into one NATS cluster, and package relay carries their connections.
 //   - Package failover shortens the consumers' pause when a member goes. Package outage says when clients must leave one.
 //   - Package health checks that changes reach the stream and its copies. Package consumers monitors and removes consumers.
-//   - Package missing ends the readers whose consumers have gone with a replaced stream.
+//   - Package consumers also saves durable consumers in the tree, and declares them again in a replaced stream.
+//     Package missing ends the pulls for the consumers that were not saved.
 //
 // Packages jsapi, queue and wire hold code that several parts share. Package asyncapi describes the messages.
 //

@@ -168,7 +168,7 @@ func (f *Frontend) startMirror(ctx context.Context, host sdk.Host, b *broker) (w
 	}
 	c := kv.Config{
 		Host: host, Root: s.KVPath, Visibility: f.visibility, Conn: b.conn, JetStream: b.js, Bucket: s.KV, Replicas: s.Replicas, Log: f.log,
-		Owned: b.embedded, FirstRevision: publisher.UnusedSequence,
+		Owned: b.embedded, FirstRevision: publisher.UnusedSequence, KeepConsumers: f.keepBucketConsumers(b),
 	}
 	// At each start the mirror compares the bucket with the tree, so the keys of a new space go.
 	stopMirror := spaces.Whenever(ctx, f.whole, func(sdk.Rights) func() { return f.mirror.Start(ctx, c) })

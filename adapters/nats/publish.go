@@ -87,7 +87,11 @@ func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.M
 		defer func() { err = cmp.Or(term.End(), err) }()
 	}
 	if leaders != nil {
-		var stopWaiting func()
+		var stopSaving, stopWaiting func()
+		if stopSaving, err = f.keepSharedConsumers(ctx, b); err != nil {
+			return 0, err
+		}
+		defer stopSaving()
 		if ctx, stopWaiting, err = publisher.UntilOwed(ctx, b.js, f.settings.Stream); err != nil {
 			return 0, err
 		}

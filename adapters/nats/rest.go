@@ -84,6 +84,7 @@ func (f *Frontend) restStream(ctx context.Context, host sdk.Host, member *cluste
 	f.log.Info("the shared NATS stream is idle until a client uses it; the streams of accounts do not need it")
 	stop := directPublisher{f, host, b}.start(ctx)
 	defer stop()
+	defer f.wakeForSavedConsumers(ctx, b)()
 	select {
 	case <-f.activator.needed:
 		f.log.Info("the shared NATS stream is in use, and is filled from the change log")

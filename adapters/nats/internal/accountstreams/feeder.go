@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/internal/sleep"
+	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/eraser"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
@@ -96,6 +97,13 @@ func (f *feeder) attempt(ctx context.Context) (stored int, err error) {
 	if err != nil {
 		return 0, err
 	}
+	recorded := consumers.Recorded{ID: f.account.ID, Name: f.Stream.Name, JetStream: f.account.JetStream}
+	recorded.Debts = &publisher.Debts{Dir: f.Disk.Dir, Account: f.account.Name}
+	stopSaving, err := f.Durables.Keep(ctx, recorded, target.Stream.CachedInfo())
+	if err != nil {
+		return 0, err
+	}
+	defer stopSaving()
 	differs := func(c jetstream.StreamConfig) bool { // a late update can overwrite the version, and its owed gap
 		return c.MaxBytes != fitted.MaxBytes || rights.Stored(c) != rights.Stored(fitted)
 	}

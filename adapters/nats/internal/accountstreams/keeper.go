@@ -14,6 +14,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
+	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/fanout"
 	"github.com/grove-coordination/grove/adapters/nats/internal/fence"
@@ -39,6 +40,8 @@ type Config struct {
 	Cluster *cluster.Cluster    // nil if the server is standalone
 	Shared  jetstream.JetStream // of the global account
 	Outages *sdk.OutageSignal
+
+	Durables *consumers.Durables
 
 	Stream    publisher.StreamSpec
 	Disk      embedded.Disk    // its MaxBytes is for one stream

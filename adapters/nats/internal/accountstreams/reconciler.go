@@ -159,6 +159,7 @@ func (s *reconciler) remove(ctx context.Context, account *embedded.StreamAccount
 		} else if !errors.Is(err, jetstream.ErrStreamNotFound) {
 			return fmt.Errorf("delete it: %w", err)
 		}
+		s.Durables.DeleteRemoved(ctx, now)
 	}
 	copies, err := embedded.LocalStreams(s.Server.Server, account.Name, server.JSzOptions{})
 	switch {

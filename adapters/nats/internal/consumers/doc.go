@@ -7,6 +7,8 @@
 // one replace it without a trace. A [Quota] keeps one account from taking all consumers of that stream. At a limit,
 // [IdleStreams] removes an unused stream, and the monitor unused consumers.
 //
+// [Durables] saves the settings of durable consumers in the tree, and declares them again when their stream is replaced.
+//
 // Package nats answers the clients without an account, and package views the others. The goroutines end with [Names.Run]
 // and [Monitor.Run].
 package consumers

@@ -2,8 +2,6 @@ package hold
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -82,15 +80,15 @@ func (s *standIn) settle(ctx context.Context) error {
 // A stream lacks a replica at first if a member was slow to join. A consumer that asks for all of them then gets as many as
 // the stream has, now and later, because its client counts on it already.
 func (s *standIn) move(ctx context.Context, conn *nats.Conn, c *consumer, request server.CreateConsumerRequest) error {
-	name, err := request.Config.Name, create(ctx, conn, request)
-	if wanted := request.Config.Replicas; isRefusal(err) && wanted > 1 {
+	name, err := request.Config.Name, jsapi.CreateConsumer(ctx, conn, request)
+	if wanted := request.Config.Replicas; jsapi.IsRefusal(err) && wanted > 1 {
 		request.Config.Replicas = 0
-		if err = create(ctx, conn, request); err == nil {
+		if err = jsapi.CreateConsumer(ctx, conn, request); err == nil {
 			s.config.Log.Warn("a consumer asks for more replicas than the new stream has: it gets those of the stream, and its program must leave num_replicas out",
 				"consumer", name, "replicas", wanted)
 		}
 	}
-	if isRefusal(err) {
+	if jsapi.IsRefusal(err) {
 		s.config.Log.Warn("NATS refuses a consumer that was accepted while the stream was filled; its client must create it again",
 			"consumer", name, "error", err)
 		err = nil
@@ -107,34 +105,4 @@ func (s *standIn) move(ctx context.Context, conn *nats.Conn, c *consumer, reques
 		pass(r)
 	}
 	return nil
-}
-
-// create asks for a consumer. An error of JetStream is a [*server.ApiError].
-func create(ctx context.Context, conn *nats.Conn, request server.CreateConsumerRequest) error {
-	if request.Action == server.ActionUpdate {
-		request.Action = server.ActionCreateOrUpdate
-	}
-	data, err := json.Marshal(request)
-	if err != nil {
-		return err
-	}
-	reply, err := conn.RequestWithContext(ctx, fmt.Sprintf("%s.CONSUMER.CREATE.%s.%s", server.JSApiPrefix, request.Stream, request.Config.Name), data)
-	if err != nil {
-		return err
-	}
-	var response server.ApiResponse
-	if err := json.Unmarshal(reply.Data, &response); err != nil {
-		return err
-	}
-	return response.ToError()
-}
-
-// isRefusal reports whether another attempt to create a consumer would fail too.
-func isRefusal(err error) bool {
-	var refusal *server.ApiError
-	if !errors.As(err, &refusal) {
-		return errors.Is(err, nats.ErrMaxPayload)
-	}
-	return !server.IsNatsErr(refusal, server.JSClusterNotAvailErr, server.JSClusterNotActiveErr, server.JSClusterNotLeaderErr,
-		server.JSNotEnabledErr, server.JSNotEnabledForAccountErr, server.JSStreamNotFoundErr, server.JSStreamOfflineErr)
 }

@@ -33,6 +33,9 @@ type Config struct {
 
 	FirstRevision func() uint64 // of a bucket that the mirror creates; nil means 1
 
+	// KeepConsumers is called before the mirror writes to the bucket, and stop when that attempt ends. It may be nil.
+	KeepConsumers func(context.Context, *jetstream.StreamInfo) (stop func(), err error)
+
 	Log *slog.Logger
 }
 
@@ -95,6 +98,13 @@ func (m *Mirror) run(ctx context.Context, c Config) error {
 	b, err := openBucket(ctx, c, &m.skipped)
 	if err != nil {
 		return err
+	}
+	if c.KeepConsumers != nil {
+		stop, err := c.KeepConsumers(ctx, b.stream.CachedInfo())
+		if err != nil {
+			return err
+		}
+		defer stop()
 	}
 	u := &updater{host: c.Host, root: c.Root, visibility: c.Visibility, bucket: b, unnamed: &m.unnamed, log: c.Log}
 	if err := u.reconcile(ctx); err != nil {

@@ -1,4 +1,5 @@
-// Package missing tells the readers of a replaced stream that their consumers are gone.
+// Package missing tells the readers of a replaced stream that their consumers are gone. That concerns the consumers that
+// are newer than a restored backup, and the readers that move to another stream.
 //
 // NATS answers a pull request for a missing consumer with "no responders", as during an election, so a library repeats it
 // forever. A [Responder] answers with the status for a deleted consumer instead. While it listens, NATS sends no client of

@@ -91,7 +91,7 @@ func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored i
 				c.Log.Warn("the replicated stream takes one message at a time, which is slow: allow fast batches, see 'grove manual nats-reference'", "stream", name)
 			})
 		}
-		if isOwed(t.Stream.CachedInfo()) {
+		if OwesSnapshot(t.Stream.CachedInfo()) {
 			f.owed = &original
 		}
 		n, failure := runPipeline(ctx, f, a, removalAt(end, original, c.Filter))

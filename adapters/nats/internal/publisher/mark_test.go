@@ -44,7 +44,7 @@ func TestOnlyANewMarkEndsTheAttempt(t *testing.T) {
 			t.Fatalf("the first snapshot clears the second mark: %v", err)
 		}
 		check(t, clearMark(t.Context(), js, "GROVE", second.Metadata[metadataOwed]))
-		if info, err := stream.Info(t.Context()); err != nil || isOwed(info) {
+		if info, err := stream.Info(t.Context()); err != nil || OwesSnapshot(info) {
 			t.Errorf("the mark stays: %v", err)
 		}
 	})
@@ -101,7 +101,7 @@ func TestGapStaysOwedIfItsMarkFails(t *testing.T) {
 		}
 		check(t, debts.AddDeferred(t.Context(), js, "GROVE"))
 		info, err := stream.Info(t.Context())
-		if err != nil || !isOwed(info) {
+		if err != nil || !OwesSnapshot(info) {
 			t.Errorf("the next attempt asks for no gap: %v", err)
 		}
 	})

@@ -45,7 +45,7 @@ func renumberIfEmpty(ctx context.Context, t Target, ofAccount bool) error {
 	if err == nil {
 		_, err = jsapi.ChangeStream(ctx, t.Conn, info.Config.Name, func(info *jetstream.StreamInfo) error {
 			info.Config.FirstSeq = first
-			if info.State.Consumers > 0 && !isOwed(info) { // a new mark ends the attempt
+			if info.State.Consumers > 0 && !OwesSnapshot(info) { // a new mark ends the attempt
 				info.Config = OweSnapshot(info.Config)
 			}
 			return nil

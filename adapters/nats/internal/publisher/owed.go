@@ -55,7 +55,7 @@ func clearMark(ctx context.Context, js jetstream.JetStream, name, published stri
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
 	_, err := jsapi.ChangeStream(ctx, js.Conn(), name, func(info *jetstream.StreamInfo) error {
-		if isOwed(info) && info.Config.Metadata[metadataOwed] != published {
+		if OwesSnapshot(info) && info.Config.Metadata[metadataOwed] != published {
 			return errOwed
 		}
 		delete(info.Config.Metadata, metadataOwed)
@@ -67,7 +67,8 @@ func clearMark(ctx context.Context, js jetstream.JetStream, name, published stri
 	return nil
 }
 
-func isOwed(info *jetstream.StreamInfo) bool { return info.Config.Metadata[metadataOwed] != "" }
+// OwesSnapshot reports whether a stream is marked for a gap and a snapshot.
+func OwesSnapshot(info *jetstream.StreamInfo) bool { return info.Config.Metadata[metadataOwed] != "" }
 
 // UntilOwed returns a context that ends when another member marks the stream. The next attempt then publishes the gap. The
 // caller opens the stream afterwards.
