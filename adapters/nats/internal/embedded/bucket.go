@@ -1,6 +1,8 @@
 package embedded
 
 import (
+	"strings"
+
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats-server/v2/server"
 )
@@ -24,11 +26,19 @@ func bucketRequests(bucket string) (requests []string) {
 	return requests
 }
 
+// bucketTarget returns the subject to which a request for the bucket is mapped.
+func bucketTarget(request string) string {
+	if strings.HasPrefix(request, createRequest) {
+		return screenedPrefix + request // see LoginAccount.ScreenBucket
+	}
+	return toBucketPrefix + request
+}
+
 // mapBucket maps the requests for a bucket. NATS applies the first mapping that matches, so call it before any other.
 func mapBucket(account *server.Account, domain Domain, bucket string) error {
 	for _, request := range bucketRequests(bucket) {
 		for _, prefix := range domain.apiPrefixes() {
-			if err := account.AddMapping(prefix+request, toBucketPrefix+request); err != nil {
+			if err := account.AddMapping(prefix+request, bucketTarget(request)); err != nil {
 				return err
 			}
 		}
@@ -41,7 +51,7 @@ func mapBucket(account *server.Account, domain Domain, bucket string) error {
 func claimBucket(claims *jwt.AccountClaims, domain Domain, bucket, api string) {
 	for _, request := range bucketRequests(bucket) {
 		for _, prefix := range domain.apiPrefixes() {
-			claims.AddMapping(jwt.Subject(prefix+request), jwt.WeightedMapping{Subject: jwt.Subject(toBucketPrefix + request)})
+			claims.AddMapping(jwt.Subject(prefix+request), jwt.WeightedMapping{Subject: jwt.Subject(bucketTarget(request))})
 		}
 		claims.Imports.Add(&jwt.Import{
 			Account: server.DEFAULT_GLOBAL_ACCOUNT, Type: jwt.Service,

@@ -88,6 +88,28 @@ func (d *Diversion) add(account *server.Account) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.accounts = append(d.accounts, account)
+	return d.mapAccount(account)
+}
+
+// mapFirst gives some requests in an added account without clients another prefix, whether the diversion is on or off. NATS
+// applies the first mapping that matches, so the mappings of the diversion move behind the new ones.
+func (d *Diversion) mapFirst(account *server.Account, requests []string, to string) (err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, request := range divertible {
+		account.RemoveMapping(apiPrefix + request)
+	}
+	account.RemoveMapping(d.server.domain.prefix() + ">")
+	for _, prefix := range d.server.domain.apiPrefixes() {
+		for _, request := range requests {
+			err = errors.Join(err, account.AddMapping(prefix+request, to+request))
+		}
+	}
+	return errors.Join(err, d.mapAccount(account))
+}
+
+// mapAccount gives an account the mappings for the present state. The caller holds mu.
+func (d *Diversion) mapAccount(account *server.Account) error {
 	if d.on.Load() {
 		return d.divert(account)
 	}

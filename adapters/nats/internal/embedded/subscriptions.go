@@ -132,9 +132,13 @@ func (s *Server) subscriptionsVersion(account string) (version uint64, count int
 	return stats.NumInserts + stats.NumRemoves, int(stats.NumSubs), nil
 }
 
+func (all *Subscriptions) details() (*server.Subsz, error) {
+	return all.server.Subsz(&server.SubszOptions{Account: all.exporterName(), Subscriptions: true, Limit: math.MaxInt32})
+}
+
 // List returns the subjects of the subscriptions, by the name of their account.
 func (all *Subscriptions) List() (map[string][]string, error) {
-	list, err := all.server.Subsz(&server.SubszOptions{Account: all.exporterName(), Subscriptions: true, Limit: math.MaxInt32})
+	list, err := all.details()
 	if err != nil {
 		return nil, err
 	}

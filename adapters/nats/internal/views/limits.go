@@ -70,7 +70,7 @@ func (v *Views) Uses() []usage.Use {
 // countConsumers notes which consumers the login creates on the shared stream, and lets the quota decide.
 func (w *view) countConsumers(publishing, answering *nats.Conn) error {
 	quota, user := w.Consumers.Quota, w.owner.User
-	screen, err := w.loginAccount.NewScreen(publishing, answering, w.Consumers.Name, func(body []byte) error {
+	screen, err := w.loginAccount.NewScreen(publishing, answering, w.Consumers.Name, w.Bucket, func(body []byte) error {
 		streams := w.SharedStream()
 		if len(streams) == 0 {
 			return nil

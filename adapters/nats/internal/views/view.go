@@ -118,7 +118,7 @@ func (w *view) start(server *embedded.Server) error {
 	link := &streamLink{view: w, server: server, running: &running}
 	switch {
 	case own:
-		err = link.start(publishing)
+		err = errors.Join(link.start(publishing), w.loginAccount.ScreenBucket(publishing, answering))
 	case refusal != "":
 		err = w.refuseJetStream(publishing, refusal)
 	case w.shared:

@@ -68,6 +68,7 @@ type Views struct {
 	life    context.Context // ends with Close
 	end     context.CancelCauseFunc
 	running sync.WaitGroup
+	groups  queueGroups
 
 	mu       sync.Mutex       // guards the fields below, and the clients of each view
 	byLogin  map[string]*view // by their identities
@@ -156,7 +157,7 @@ func (v *Views) remove(login string, w *view) {
 	}
 }
 
-// check ends the views without clients. It returns when none is left.
+// check ends the views without clients, and checks the queue groups. It returns when no view is left.
 func (v *Views) check() {
 	for {
 		select {
@@ -164,6 +165,7 @@ func (v *Views) check() {
 		case <-v.life.Done():
 			return
 		}
+		v.checkQueueGroups()
 		if !v.endUnused() {
 			return
 		}
@@ -188,6 +190,9 @@ func (v *Views) endUnused() bool {
 	close(v.checked)
 	v.checked = make(chan struct{})
 	v.checking = len(v.byLogin) > 0
+	if !v.checking {
+		v.groups.warning.Store(nil)
+	}
 	return v.checking
 }
 

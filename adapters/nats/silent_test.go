@@ -1,0 +1,115 @@
+package nats_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	client "github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
+)
+
+func namesPushPrefix(t *testing.T, call string, err error) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), "connect with the inbox prefix _GROVE_PUSH") {
+		t.Errorf("%s: got %v, want an error that names the prefix", call, err)
+	}
+}
+
+func TestWatchWithTheDefaultInboxGetsAnErrorWhoseAdviceWorks(t *testing.T) {
+	for name, open := range map[string]func(*testing.T, map[string]any) *teams{"shared": openTeams, "own stream": openTeamsWithStreams} {
+		natstest.Subtest(t, name, func(t *testing.T) {
+			o := open(t, map[string]any{"kv": "tree", "domain": "hub"})
+			o.write("/open", "shown")
+			watch := func(api, inbox string) (jetstream.KeyWatcher, error) {
+				js, err := jetstream.NewWithAPIPrefix(o.connect("ann", client.CustomInboxPrefix(inbox)), api)
+				if err != nil {
+					t.Fatal(err)
+				}
+				var bucket jetstream.KeyValue
+				await(t, "the bucket has the node", func() bool {
+					bucket, err = js.KeyValue(untilHang(t), "tree")
+					if err == nil {
+						_, err = bucket.Get(untilHang(t), "open")
+					}
+					return err == nil
+				})
+				return bucket.Watch(untilHang(t), "open")
+			}
+			subscribe(t, o.connect(""), ">") // a wildcard does not start a push consumer
+			for _, api := range []string{"$JS.API", "$JS.hub.API"} {
+				for _, inbox := range []string{"_INBOX", "mine"} {
+					_, err := watch(api, inbox)
+					namesPushPrefix(t, api+" with "+inbox, err)
+				}
+				watcher, err := watch(api, "_GROVE_PUSH")
+				if err != nil {
+					t.Fatal(err)
+				}
+				if entry := <-watcher.Updates(); entry == nil || string(entry.Value()) != "shown" {
+					t.Errorf("%s: the watcher gets %v", api, entry)
+				}
+			}
+		})
+	}
+}
+
+func TestPushConsumerOfTheSharedStreamIsRefusedUnlessAClientCanReceiveIt(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, nil)
+		ann := o.connect("ann")
+		create := func(durable, subject string) error {
+			config := jetstream.ConsumerConfig{Durable: durable, DeliverSubject: subject, FilterSubject: "grove.created.open"}
+			_, err := jetStream(t, ann).CreatePushConsumer(untilHang(t), "GROVE", config)
+			return err
+		}
+		namesPushPrefix(t, "the first request, before its subscription", create("", ann.NewInbox()))
+		subscribe(t, ann, "mine")
+		namesPushPrefix(t, "a durable consumer", create("own", "mine"))
+
+		guest := o.connect("")
+		early := subscribe(t, guest, "_INBOX.early")
+		if err := errors.Join(create("", "_INBOX.early"), create("late", "_INBOX.late")); err != nil {
+			t.Fatalf("consumers for a client without an account: %v", err)
+		}
+		late := subscribe(t, guest, "_INBOX.late")
+		o.write("/open", "shown")
+		hears(t, "the early subscriber", early, "grove.created.open=shown")
+		hears(t, "the late subscriber", late, "grove.created.open=shown")
+	})
+}
+
+func TestQueueGroupOfTwoLoginsIsNamedWhileItExists(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openTeams(t, nil)
+		join := func(login, name, subject string) *client.Conn {
+			conn := o.connect(login, client.Name(name))
+			_, err := conn.QueueSubscribeSync(subject, "workers")
+			if err = errors.Join(err, conn.FlushTimeout(patience)); err != nil {
+				t.Fatal(err)
+			}
+			return conn
+		}
+		token, _ := o.addToken("ann", nil)
+		for _, login := range []string{"ann", "ann", "ben", ""} {
+			join(login, "right", "grove.created.>")
+		}
+		join(token, "right", "no.change")
+		time.Sleep(5 * time.Second)
+		if warning := o.adapter.Warning(); warning != "" {
+			t.Fatalf("groups that get each change once: %s", warning)
+		}
+		second := join(token, "packer", "grove.created.>")
+		await(t, "a warning", func() bool { return o.adapter.Warning() != "" })
+		for _, want := range []string{`"workers"`, "account ann", `"packer"`, "durable pull consumer"} {
+			if warning := o.adapter.Warning(); !strings.Contains(warning, want) {
+				t.Errorf("%q lacks %s", warning, want)
+			}
+		}
+		second.Close()
+		await(t, "the warning ends", func() bool { return o.adapter.Warning() == "" })
+	})
+}
