@@ -1,6 +1,7 @@
 package nats_test
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -10,6 +11,9 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 func namesPushPrefix(t *testing.T, call string, err error) {
@@ -110,6 +114,30 @@ func TestQueueGroupOfTwoLoginsIsNamedWhileItExists(t *testing.T) {
 			}
 		}
 		second.Close()
+		await(t, "the warning ends", func() bool { return o.adapter.Warning() == "" })
+	})
+}
+
+// memberOfThree is a single server that reports two other members.
+type memberOfThree struct{ *core.Node }
+
+func (m memberOfThree) Status(ctx context.Context) (sdk.Status, error) {
+	status, err := m.Node.Status(ctx)
+	status.Members = []sdk.Member{{ID: "n1"}, {ID: "n2"}, {ID: "n3"}}
+	return status, err
+}
+
+func TestQueueGroupOfOneLoginIsNamedInACluster(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openWithoutTeams(t, feed.Limits{})
+		o.addTeam("ann", "red")
+		o.adapter, o.url = embeddedAdapter(t, memberOfThree{o.node}, map[string]any{"jetstream": false})
+		worker := o.connect("ann", client.Name("packer"))
+		if _, err := worker.QueueSubscribeSync("grove.created.>", "workers"); err != nil {
+			t.Fatal(err)
+		}
+		await(t, "a warning", func() bool { return strings.Contains(o.adapter.Warning(), `"packer"`) })
+		worker.Close()
 		await(t, "the warning ends", func() bool { return o.adapter.Warning() == "" })
 	})
 }

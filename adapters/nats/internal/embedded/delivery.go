@@ -1,17 +1,19 @@
 package embedded
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 )
 
 // checkDelivery returns an error if a request creates a push consumer in the global account that would stay silent,
-// because its deliver subject does not enter the login account. It accepts a consumer that may be meant for a client
+// because its deliver subject does not enter the login account. It only logs a consumer that may be meant for a client
 // without an account.
 func (r *LoginAccount) checkDelivery(body []byte) error {
 	var request server.CreateConsumerRequest
@@ -27,7 +29,11 @@ func (r *LoginAccount) checkDelivery(body []byte) error {
 	// nats-py and nats.js subscribe only after they have created the consumer.
 	forItself := subscribesTo(r.account, subject) ||
 		config.Durable == "" && (config.FlowControl || strings.HasPrefix(subject, nats.InboxPrefix))
-	if !forItself && r.server.admitsWithoutAccount() {
+	if !forItself {
+		if log := r.server.log; log.mayWarn(time.Now()) {
+			log.log.Warn("only a NATS client without an account can receive this push consumer: an account needs the inbox prefix "+PushPrefix,
+				"consumer", fmt.Sprintf("%.100s", cmp.Or(config.Durable, config.Name)), "subject", fmt.Sprintf("%.100s", subject))
+		}
 		return nil
 	}
 	return fmt.Errorf("an account cannot receive a watch or a push consumer of %.100s on %.100s: connect with the inbox prefix %s",
@@ -37,10 +43,4 @@ func (r *LoginAccount) checkDelivery(body []byte) error {
 // subscribesTo reports whether an account has a subscription to a subject whose last token is no wildcard.
 func subscribesTo(account *server.Account, subject string) bool {
 	return account.Interest(subject) > account.Interest(subject+"-other")
-}
-
-// admitsWithoutAccount reports whether any client can log in to the global account.
-func (s *Server) admitsWithoutAccount() bool {
-	logins := s.access.current()
-	return logins.anonymous != nil || len(logins.users) > 0 || len(logins.nkeys) > 0
 }
