@@ -29,7 +29,7 @@ func (n nodes) putData(c *call, path string) (any, error) {
 		ch.Lease = new(c.query.Get("lease"))
 	}
 	ch.Base64 = c.body
-	op, err := opOf(sdk.OpSetData, ch)
+	op, err := ch.As(sdk.OpSetData)
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"unicode/utf8"
 
+	"github.com/grove-coordination/grove/adapters/internal/jsonop"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -79,8 +80,11 @@ func check(d *checker, t reflect.Type, at string) error {
 		t = t.Elem()
 	}
 	kind := t.Kind()
-	if t == reflect.TypeFor[[]byte]() { // base64
+	switch t {
+	case reflect.TypeFor[[]byte](): // base64
 		kind = reflect.String
+	case reflect.TypeFor[jsonop.Zxid]():
+		kind = reflect.Int64
 	}
 	token, err := d.Token()
 	switch {
@@ -98,7 +102,7 @@ func check(d *checker, t reflect.Type, at string) error {
 			}
 		}
 		return closes(d)
-	case token == nil && at != "" && t != reflect.TypeFor[expected]():
+	case token == nil && at != "" && t != reflect.TypeFor[jsonop.Zxid]():
 		return nil
 	}
 	if _, opens := token.(json.Delim); opens || kindOf(token) != words[kind] {

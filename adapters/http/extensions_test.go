@@ -164,6 +164,7 @@ func TestBadRequestsForLeasesAndLocksNameTheCause(t *testing.T) {
 			{"PUT", "/v1/node", `{"path":"/a","create":true,"version":1}`, "a version cannot be used"},
 			{"PUT", "/v1/node", `{"path":"/a","create":true,"mode":"ttl"}`, "persistent or sequential"},
 			{"PUT", "/v1/node", `{"path":"/a","mzxid":1}`, "for a check"},
+			{"POST", "/v1/multi", `{"ops":[{"op":"set","path":"/a","recursive":true}]}`, "recursive is for delete"},
 			{"DELETE", "/v1/node?path=/a&recursive=true&version=1", "", "a version cannot be used"},
 			{"POST", "/v1/multi", `{"ops":[{"op":"check","path":"/","mzxid":1,"absent":true}]}`, "only one of"},
 			{"POST", "/v1/multi", `{"ops":[{"op":"check","path":"/","token":null}]}`, "token must be a number"},

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/grove-coordination/grove/adapters/internal/jsonop"
 	"github.com/grove-coordination/grove/adapters/internal/share"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -140,6 +141,9 @@ func sentAway(lasting context.Context) *failure {
 
 // explained is any error as a failure. Faults of the server, which the caller cannot help, are said to be such.
 func explained(err error) *failure {
+	if invalid, ok := errors.AsType[*jsonop.Error](err); ok {
+		return explained(invalid.Code).saying("%v", invalid)
+	}
 	var code sdk.Code
 	switch f, ok := errors.AsType[*failure](err); {
 	case ok:

@@ -3,6 +3,7 @@ package http
 import (
 	"strconv"
 
+	"github.com/grove-coordination/grove/adapters/internal/jsonop"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -22,37 +23,17 @@ func leaseID(id int64) string {
 	return strconv.FormatInt(id, 10)
 }
 
-// parseLease reads the id of a lease.
-func parseLease(text string) (int64, error) {
-	id, err := strconv.ParseInt(text, 10, 64)
-	if err != nil || id <= 0 {
-		return 0, bad("lease: %q is not the id of a lease; POST /v1/lease grants one", text)
-	}
-	return id, nil
-}
-
-// parseAttachment reads the lease of a put. Without one, the node stays attached as it is.
-func parseAttachment(text *string) (int64, error) {
-	switch {
-	case text == nil:
-		return sdk.KeepLease, nil
-	case *text == "none":
-		return 0, nil
-	}
-	return parseLease(*text)
-}
-
 // grant is the body of a request for a lease.
 type grant struct {
-	TTL int64   `json:"ttl"`
-	ACL []entry `json:"acl"`
+	TTL int64          `json:"ttl"`
+	ACL []jsonop.Entry `json:"acl"`
 }
 
 func (l locks) grantLease(c *call, wanted *grant) (any, error) {
 	if wanted.TTL < sdk.MinLeaseTTL || wanted.TTL > sdk.MaxLeaseTTLAtLevel4 {
 		return nil, bad("ttl: %d is not a number of milliseconds from %d to %d", wanted.TTL, sdk.MinLeaseTTL, int64(sdk.MaxLeaseTTLAtLevel4))
 	}
-	acl, err := aclOf(wanted.ACL)
+	acl, err := jsonop.ParseACL(wanted.ACL)
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +46,7 @@ func (l locks) grantLease(c *call, wanted *grant) (any, error) {
 
 // useLease carries out an operation on the lease that the parameter names.
 func useLease(c *call, kind sdk.OpKind) (sdk.Message, error) {
-	id, err := parseLease(c.query.Get("lease"))
+	id, err := jsonop.ParseLease(c.query.Get("lease"))
 	if err != nil {
 		return sdk.Message{}, err
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/http/internal/lock"
+	"github.com/grove-coordination/grove/adapters/internal/jsonop"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -109,7 +110,7 @@ type proclamation struct {
 type candidate struct {
 	Path  string `json:"path"`
 	Lease string `json:"lease"`
-	content
+	jsonop.Content
 }
 
 // parse returns the contender and its data.
@@ -117,10 +118,10 @@ func (b *candidate) parse() (who lock.Contender, data []byte, err error) {
 	if err := validPath(b.Path); err != nil {
 		return who, nil, err
 	}
-	if data, err = b.bytes(); err != nil {
+	if data, err = b.Bytes(); err != nil {
 		return who, nil, err
 	}
-	id, err := parseLease(b.Lease)
+	id, err := jsonop.ParseLease(b.Lease)
 	return lock.Contender{Path: b.Path, Lease: id}, data, err
 }
 
@@ -195,7 +196,7 @@ func withdraw(c *call, request *lock.Request, cause error) error {
 
 // release ends a hold, or takes a lease out of the queue. It succeeds also if there is nothing to release.
 func (l locks) release(c *call, path string) (any, error) {
-	id, err := parseLease(c.query.Get("lease"))
+	id, err := jsonop.ParseLease(c.query.Get("lease"))
 	if err != nil {
 		return nil, err
 	}

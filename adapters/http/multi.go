@@ -4,18 +4,13 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/grove-coordination/grove/adapters/internal/jsonop"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // transaction is the body of /v1/multi: changes that are all made, or none.
 type transaction struct {
-	Ops []change `json:"ops"`
-}
-
-// kinds are the operations of a transaction by name.
-var kinds = map[string]sdk.OpKind{
-	"create": sdk.OpCreate2, "set": sdk.OpSetData, "delete": sdk.OpDelete, "check": sdk.OpCheck,
-	"put": sdk.OpPut, "delete_tree": sdk.OpDeleteTree,
+	Ops []jsonop.Change `json:"ops"`
 }
 
 func (n nodes) multi(c *call, t *transaction) (any, error) {
@@ -36,7 +31,7 @@ func (n nodes) multi(c *call, t *transaction) (any, error) {
 
 // Multi is a valid body of /v1/multi. The command 'grove multi' takes the same.
 type Multi struct {
-	changes []change
+	changes []jsonop.Change
 	ops     []sdk.Op // one for each change
 }
 
@@ -54,11 +49,11 @@ func ParseMulti(body []byte) (*Multi, error) {
 func (t *transaction) compile() (*Multi, error) {
 	multi := &Multi{changes: t.Ops}
 	for i := range t.Ops {
-		kind, known := kinds[t.Ops[i].Op]
-		if !known {
-			return nil, bad("ops[%d].op: %q is none of create, set, delete, check, put, delete_tree", i, t.Ops[i].Op)
+		kind, err := t.Ops[i].Kind()
+		if err != nil {
+			return nil, bad("ops[%d].%v", i, err)
 		}
-		op, err := opOf(kind, &t.Ops[i])
+		op, err := t.Ops[i].As(kind)
 		if err != nil {
 			return nil, explained(err).saying("ops[%d]: %v", i, err)
 		}
@@ -83,7 +78,7 @@ func (m *Multi) Results(result *sdk.Result) (paths []string, results any, err er
 	for i := range result.Multi {
 		r := &result.Multi[i]
 		if r.Code != sdk.OK && r.Code != sdk.CodeRuntimeInconsistency {
-			f := m.changes[i].failure(r.Code, &m.ops[i])
+			f := failureOfChange(&m.changes[i], r.Code, &m.ops[i])
 			return nil, nil, f.saying("ops[%d]: %v; nothing was changed", i, f)
 		}
 		outcomes[i].Path = cmp.Or(r.Path, m.ops[i].Path)

@@ -1,6 +1,10 @@
 package http
 
-import "net/http"
+import (
+	"net/http"
+
+	"github.com/grove-coordination/grove/adapters/internal/jsonop"
+)
 
 // conditionHeaders are the headers with which a client may expect to make a request depend on a version.
 var conditionHeaders = []string{"If-Match", "If-None-Match", "If-Unmodified-Since", "If", "Grove-Version"}
@@ -19,7 +23,7 @@ func refuseConditionHeaders(r *http.Request) error {
 }
 
 // versionInBody adds the version in the body of a DELETE to a change. The body may repeat the path and the version.
-func versionInBody(c *call, ch *change) error {
+func versionInBody(c *call, ch *jsonop.Change) error {
 	var body struct {
 		Path    *string `json:"path"`
 		Version *int32  `json:"version"`

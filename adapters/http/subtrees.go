@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/grove-coordination/grove/adapters/internal/jsonop"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -92,13 +93,13 @@ func (s subtrees) exportTree(c *call, path string) (any, error) {
 
 func (s subtrees) importTree(c *call) (any, error) {
 	var wanted struct {
-		content
+		jsonop.Content
 		WriteOptions
 	}
 	if err := c.decode(&wanted); err != nil {
 		return nil, err
 	}
-	file, err := wanted.bytes()
+	file, err := wanted.Bytes()
 	if err != nil {
 		return nil, err
 	}

@@ -3,7 +3,6 @@ package http
 import (
 	"encoding/json"
 	"fmt"
-	"strings"
 	"unicode/utf8"
 
 	"github.com/grove-coordination/grove/adapters/internal/jsonsize"
@@ -35,12 +34,6 @@ func statOf(s *sdk.Stat) stat {
 // sessionID writes the id of a session as ZooKeeper's tools do.
 func sessionID(id int64) string { return fmt.Sprintf("%#x", uint64(id)) }
 
-// content is the data of a node in a request: text as data, anything else as data_base64.
-type content struct {
-	Data   *string `json:"data"`
-	Base64 []byte  `json:"data_base64"`
-}
-
 // shown is the data of a node in an answer, which has exactly one of these two keys.
 type shown struct {
 	Data   any `json:"data,omitempty"`
@@ -59,63 +52,4 @@ func show(data []byte, base64 bool) shown {
 		return shown{Base64: data}
 	}
 	return shown{Data: jsonsize.Text(data)}
-}
-
-// bytes is the data in a request. Without data, and with null, the node has no data.
-func (c *content) bytes() ([]byte, error) {
-	switch {
-	case c.Data != nil && c.Base64 != nil:
-		return nil, bad("data and data_base64 cannot be used together")
-	case c.Data != nil:
-		return []byte(*c.Data), nil
-	}
-	return c.Base64, nil
-}
-
-// entry is one entry of an ACL. Perms has the letters of zkCli: c, d, r, w, a.
-type entry struct {
-	Perms  string `json:"perms"`
-	Scheme string `json:"scheme"`
-	ID     string `json:"id"`
-}
-
-// letters are the permissions in the order in which zkCli writes them.
-var letters = []struct {
-	letter rune
-	perm   sdk.Perm
-}{{'c', sdk.PermCreate}, {'d', sdk.PermDelete}, {'r', sdk.PermRead}, {'w', sdk.PermWrite}, {'a', sdk.PermAdmin}}
-
-func entriesOf(acl []sdk.ACL) []entry {
-	list := make([]entry, len(acl))
-	for i, a := range acl {
-		var perms strings.Builder
-		for _, l := range letters {
-			if a.Perms&l.perm != 0 {
-				perms.WriteRune(l.letter)
-			}
-		}
-		list[i] = entry{perms.String(), a.Scheme, a.ID}
-	}
-	return list
-}
-
-// aclOf reads the entries of a request.
-func aclOf(list []entry) ([]sdk.ACL, error) {
-	acl := make([]sdk.ACL, len(list))
-	for i, e := range list {
-		acl[i].Identity = sdk.Identity{Scheme: e.Scheme, ID: e.ID}
-		for _, letter := range e.Perms {
-			perm := sdk.Perm(0)
-			for _, l := range letters {
-				if l.letter == letter {
-					perm = l.perm
-				}
-			}
-			if perm == 0 {
-				return nil, bad("acl[%d].perms: %q has other letters than c, d, r, w and a", i, e.Perms)
-			}
-			acl[i].Perms |= perm
-		}
-	}
-	return acl, nil
 }

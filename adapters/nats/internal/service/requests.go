@@ -9,6 +9,7 @@ import (
 	"io"
 	"unicode/utf8"
 
+	"github.com/grove-coordination/grove/adapters/internal/jsonop"
 	"github.com/grove-coordination/grove/adapters/internal/jsonsize"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/sdk"
@@ -25,16 +26,12 @@ type handler struct {
 
 // request is the body of a request.
 type request struct {
-	Path    string `json:"path"`
-	content        // for set
-	Version *int32 `json:"version"` // for set: the version that the node must have
-	Create  bool   `json:"create"`  // for set: create the node if it is missing
-}
+	Path           string `json:"path"`
+	jsonop.Content        // for set
+	Version        *int32 `json:"version"` // for set: the version that the node must have
+	Create         bool   `json:"create"`  // for set: create the node if it is missing
 
-// content is the data in a request, as text or as bytes.
-type content struct {
-	Data   *string `json:"data"`
-	Base64 []byte  `json:"data_base64"`
+	data []byte // of Content
 }
 
 // hiddenData is the reason for which the service refuses to read.
@@ -63,8 +60,8 @@ func parseRequest(body []byte) (q request, err error) {
 	if err := Decode(body, &q); err != nil {
 		return q, err
 	}
-	if err := q.check(); err != nil {
-		return q, fmt.Errorf("request: %w", err)
+	if q.data, err = q.Bytes(); err != nil {
+		return q, errors.New("request: set data or data_base64, and not both")
 	}
 	return q, sdk.ValidatePath(q.Path)
 }
@@ -83,20 +80,6 @@ func Decode(body []byte, into any) error {
 		return errors.New("request: there is text behind the JSON object")
 	}
 	return nil
-}
-
-func (c *content) check() error {
-	if c.Data != nil && c.Base64 != nil {
-		return errors.New("set data or data_base64, and not both")
-	}
-	return nil
-}
-
-func (c *content) data() []byte {
-	if c.Data != nil {
-		return []byte(*c.Data)
-	}
-	return c.Base64
 }
 
 func (h *handler) get(body []byte) (any, *failure) {
@@ -131,7 +114,7 @@ func (h *handler) serve(body []byte, kind sdk.OpKind) (a response, result sdk.Re
 	if kind != sdk.OpSetData && h.visibility == message.ShowNone {
 		return a, result, &failure{sdk.CodeAuthRequired, hiddenData}
 	}
-	op := sdk.Op{Kind: kind, Path: q.Path, Data: q.data(), Version: sdk.AnyVersion}
+	op := sdk.Op{Kind: kind, Path: q.Path, Data: q.data, Version: sdk.AnyVersion}
 	if q.Version != nil {
 		op.Version = *q.Version
 	}

@@ -23,7 +23,10 @@ func TestTheScopeOfAWriteCoversItsPaths(t *testing.T) {
 	for body, want := range map[string]string{
 		`{"data":"x","path":"/a/b"}`: "/a/b", `{"path":"a"}`: "", `{`: "",
 		`{"ops":[{"path":"/a/b/c"},{"path":"/a/b"}]}`: "/a/b", `{"ops":[{"path":"/a/b"},{"path":"/a/bc"}]}`: "/a",
-		`{"ops":[{"path":"/a"},{"path":"/b"}]}`: "/",
+		`{"ops":[{"path":"/a"},{"path":"/b"}]}`:          "/",
+		`{"ops":[{"path":"/a/q/","mode":"sequential"}]}`: "/a/q", `{"ops":[{"path":"/a/q/n-","mode":"ttl_sequential"}]}`: "/a/q",
+		`{"ops":[{"op":"put","path":"/a/b/c"}]}`: "/a", `{"ops":[{"op":"set","path":"/a/b/c","create":true}]}`: "/a",
+		`{"path":"/a/b/c","create":true}`: "/a/b/c",
 	} {
 		if got := scopeOf([]byte(body)); got != want {
 			t.Errorf("%s: %q, want %q", body, got, want)

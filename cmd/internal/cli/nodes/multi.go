@@ -22,7 +22,7 @@ Each operation has the keys op and path, and may have these:
   create       data or data_base64, acl, mode (sequential, container, ttl or ttl_sequential), ttl in milliseconds
   set          data or data_base64, version
   put          data or data_base64, acl, mode (sequential), lease; it sets the node, or creates it with its parents
-  delete       version
+  delete       version, or recursive, which makes it a delete_tree
   delete_tree  none
   check        one of version, mzxid, absent, unchanged_since and token
 
