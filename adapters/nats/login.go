@@ -66,16 +66,18 @@ func (s Settings) checkLogin() error {
 		return errors.New("tls_ca: without url, it must be set together with tls_cert and tls_key")
 	case s.URL != "" && len(s.Users) > 0:
 		return errors.New("users: cannot be set together with url")
+	case s.URL != "" && s.UsersFile != "":
+		return errors.New("users_file: cannot be set together with url: remove it, and the embedded server's tls_cert and tls_key")
 	}
-	const always, withURL, embedded = "", "only be set together with url", "not be set together with url"
+	const always, withURL = "", "only be set together with url"
 	for _, file := range []struct{ key, path, when string }{
-		{"credentials", s.Credentials, withURL}, {"secret", s.Secret, withURL}, {"token", s.Token, withURL}, {"users_file", s.UsersFile, embedded},
+		{"credentials", s.Credentials, withURL}, {"secret", s.Secret, withURL}, {"token", s.Token, withURL}, {"users_file", s.UsersFile, always},
 		{"tls_ca", s.TLSCA, always}, {"tls_cert", s.TLSCert, always}, {"tls_key", s.TLSKey, always},
 	} {
 		if file.path == "" {
 			continue
 		}
-		if file.when == withURL && s.URL == "" || file.when == embedded && s.URL != "" {
+		if file.when == withURL && s.URL == "" {
 			return fmt.Errorf("%s: can %s", file.key, file.when)
 		}
 		if _, err := os.ReadFile(file.path); err != nil {

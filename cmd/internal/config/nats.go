@@ -28,6 +28,22 @@ func parseNATSURL(value any) (string, error) {
 	return strings.Join(items, ","), nil
 }
 
+// PublicURLs returns nats.url without logins. If the TLS settings make the publisher require TLS, the URLs require it too.
+func (n *NATS) PublicURLs() string {
+	var urls []string
+	for item := range strings.SplitSeq(n.URL, ",") {
+		u, err := url.Parse(item)
+		if err != nil { // parseNATSURL has refused it
+			continue
+		}
+		if u.Scheme == "nats" && n.TLSCA+n.TLSCert != "" {
+			u.Scheme = "tls"
+		}
+		urls = append(urls, u.Scheme+"://"+u.Host)
+	}
+	return strings.Join(urls, ",")
+}
+
 // parseNATSUsers parses a list of NAME:PASSWORD. Its errors never quote an item.
 func parseNATSUsers(value any) ([]string, error) {
 	items, err := parse.List(value)

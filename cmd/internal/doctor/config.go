@@ -28,6 +28,7 @@ func CheckConfig(found *Findings, file string) {
 	checkProviderFiles(found, cfg.Providers)
 	checkEtcd(found, &cfg.Etcd)
 	checkNATSUsers(found, &cfg.NATS)
+	checkExternalNATS(found, &cfg.NATS)
 	for _, f := range CertificateFiles(&cfg) {
 		if f.Key == "" {
 			checkAuthorities(found, f.Setting, f.File, time.Now())
@@ -92,6 +93,20 @@ func checkEtcd(found *Findings, c *config.Etcd) {
 	}
 	if _, err := c.AllClients(); err != nil && c.Listen != "" {
 		found.fail("settings", "correct the file", "%w", err)
+	}
+}
+
+// checkExternalNATS checks the settings for an external NATS server as the publisher would.
+func checkExternalNATS(found *Findings, c *config.NATS) {
+	if !c.Enabled || c.URL == "" {
+		return
+	}
+	settings, _ := json.Marshal(map[string]any{ // never fails
+		"url": c.URL, "users": c.Users, "users_file": c.UsersFile, "advertise": c.Advertise, "replicas": c.Replicas,
+		"credentials": c.Credentials, "secret": c.Secret, "token": c.Token, "tls_ca": c.TLSCA, "tls_cert": c.TLSCert, "tls_key": c.TLSKey,
+	})
+	if err := nats.New().Configure(settings); err != nil {
+		found.fail("settings", "grove manual nats-external", "nats.%w", err)
 	}
 }
 

@@ -23,3 +23,18 @@ func TestDoctorReadsTheUsersOfNATS(t *testing.T) {
 		}
 	}
 }
+
+func TestDoctorChecksTheSettingsForAnExternalNATS(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "koanf.yaml")
+	for key, want := range map[string]string{
+		"replicas: 3": "is valid", "users_file: $CONFIG_DIR/koanf.yaml": "nats.users_file", "secret: $CONFIG_DIR/missing": "nats.secret",
+	} {
+		if err := os.WriteFile(file, []byte("nats:\n  url: nats://127.0.0.1:1\n  "+key), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var found Findings
+		if CheckConfig(&found, file); !strings.Contains(fmt.Sprint(found), want) {
+			t.Errorf("with %s: %v", key, found)
+		}
+	}
+}

@@ -30,6 +30,8 @@ func (d directory) list() zookeeper.Directory {
 		if d.cfg.NATS.TLSCert != "" {
 			urls[natsName] = strings.Replace(urls[natsName], "nats://", "tls://", 1)
 		}
+	} else if d.cfg.NATS.Enabled {
+		urls["external_nats"] = d.cfg.NATS.PublicURLs()
 	}
 	if d.cfg.Etcd.Listen != "" {
 		urls[config.EtcdName] = d.pluginURL(config.EtcdName)

@@ -24,6 +24,7 @@ type clusterReport struct {
 // Directory describes the other ports of a server in the answer to memb.
 type Directory struct {
 	// URLs says where the ports http, nats and etcd listen, if the server has them. The URL of one that is not ready is "".
+	// With ExternalNATS, the key external_nats has the URLs of those servers, without logins and separated by commas.
 	URLs map[string]string `json:"urls"`
 	// Authority is the certificate, in DER, that has signed the server's own. A client must not trust it unchecked.
 	Authority []byte `json:"authority,omitempty"`

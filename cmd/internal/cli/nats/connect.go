@@ -25,33 +25,48 @@ func (s *target) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.login, "login", "", "log in to the NATS server as `USER[:PASSWORD]`, in place of --user; @FILE reads both from a file; in a profile: nats-login")
 }
 
-// connect connects to a NATS server. If the server requires TLS, it uses the files of --tls-ca, --tls-cert and --tls-key.
-// These flags have no effect on a server without TLS.
+// connect connects to a NATS server. With --tls-ca or --tls-cert it requires TLS, except as dialExternal says.
 func connect(ctx context.Context, conn *cli.Connection, s target, options ...nats.Option) (nc *nats.Conn, err error) {
+	options = append(options, nats.Timeout(conn.Timeout))
+	external := false
 	starting := func(err error) bool { return isDown(err) || errors.Is(err, cli.ErrStarting) }
 	err = conn.AwaitStart(ctx, starting, func() error {
-		endpoint, err := s.endpoint(ctx, conn)
-		if err != nil {
-			return err
+		if nc, err = s.dialEndpoint(ctx, conn, options); err == nil {
+			return nil
 		}
-		if endpoint.External { // it gets only the logins that --url gets
-			s.url = endpoint.URLs[0]
-			s.chooseLogin(conn, &endpoint)
-		}
-		nc, err = dial(endpoint, append(options, nats.Timeout(conn.Timeout)))
-		if err == nil && endpoint.Assumed {
-			conn.Note("using NATS at " + redactURLs(endpoint.URLs[0]) + ", which the server has not named; --url chooses another")
+		urls := s.externalURLs(ctx, conn, err)
+		if external = urls != ""; external {
+			nc, err = s.dialExternal(conn, urls, options)
 		}
 		return err
 	})
 	switch {
 	case !errors.Is(err, nats.ErrAuthorization):
+	case external:
+		return nil, fmt.Errorf("%w; the cluster publishes to external NATS servers: pass one of their users with --login", err)
 	case s.withholds(conn):
 		err = fmt.Errorf("%w; the account of the profile or the environment is not sent to --url: add --login, --user or --token", err)
 	case s == (target{}) && !conn.UsesSavedToken():
 		err = fmt.Errorf("%w: %w", err, cli.ErrLoginRefused)
 	}
 	return nc, s.explainRefusal(conn, err)
+}
+
+// dialEndpoint connects to the result of endpoint.
+func (s *target) dialEndpoint(ctx context.Context, conn *cli.Connection, options []nats.Option) (*nats.Conn, error) {
+	endpoint, err := s.endpoint(ctx, conn)
+	if err != nil {
+		return nil, err
+	}
+	if endpoint.External { // it gets only the logins that --url gets
+		s.url = endpoint.URLs[0]
+		s.chooseLogin(conn, &endpoint)
+	}
+	nc, err := dial(endpoint, options)
+	if err == nil && endpoint.Assumed {
+		conn.Note("using NATS at " + redactURLs(endpoint.URLs[0]) + ", which the server has not named; --url chooses another")
+	}
+	return nc, err
 }
 
 // explainRefusal marks the refusal of a saved token, so that the program advises a new login.
@@ -112,8 +127,12 @@ func clusterEndpoint(ctx context.Context, conn *cli.Connection) (cli.Endpoint, e
 // withholds reports whether the user may not have meant its account for this server: the URL is on the command line, and
 // the login is not. The profile's login for NATS goes to every server.
 func (s target) withholds(conn *cli.Connection) bool {
-	ownLogin := conn.Profile().Values[profile.NATSLogin] != "" && !conn.LoginOverrides(profile.NATSLogin)
-	return s.url != "" && s.login == "" && !ownLogin && (conn.Inherited("user") || conn.Inherited("token") || conn.Inherited("sasl"))
+	return s.url != "" && s.login == "" && !usesNATSLogin(conn) && (conn.Inherited("user") || conn.Inherited("token") || conn.Inherited("sasl"))
+}
+
+// usesNATSLogin reports whether the command logs in with the profile's login for NATS.
+func usesNATSLogin(conn *cli.Connection) bool {
+	return conn.Profile().Values[profile.NATSLogin] != "" && !conn.LoginOverrides(profile.NATSLogin)
 }
 
 // dial connects to an endpoint. The client reads the login again at each reconnection, and keeps the last one if that fails.
