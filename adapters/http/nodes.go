@@ -101,7 +101,8 @@ func changeInQuery(q query, path, flag string) (ch *jsonop.Change, on bool, err 
 	if err != nil {
 		return nil, false, err
 	}
-	if ch = (&jsonop.Change{Path: path}); version != sdk.AnyVersion {
+	ch = &jsonop.Change{Path: path}
+	if version != sdk.AnyVersion {
 		ch.Version = &version
 	}
 	on, err = q.flag(flag)

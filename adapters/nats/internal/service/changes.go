@@ -99,7 +99,8 @@ func (h *handler) multi(body []byte) (any, *failure) {
 	}
 	done := changed{h.session.last.Zxid, make([]outcome, len(results)), result.Warnings}
 	for i := range results {
-		if done.Results[i].Path = cmp.Or(results[i].Path, multi.Ops[i].Path); results[i].Stat.Mzxid != 0 {
+		done.Results[i].Path = cmp.Or(results[i].Path, multi.Ops[i].Path)
+		if results[i].Stat.Mzxid != 0 {
 			done.Results[i].Version = &results[i].Stat.Version
 		}
 	}

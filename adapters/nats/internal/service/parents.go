@@ -42,7 +42,8 @@ func (h *handler) missingParents(ops []sdk.Op) (missing []string, err error) {
 			if !errors.Is(err, sdk.CodeNoNode) {
 				return nil, err
 			}
-			if size += len(path); size > maxNewParents {
+			size += len(path)
+			if size > maxNewParents {
 				return nil, sdk.CodeTooLarge
 			}
 			missing = append(missing, path)
