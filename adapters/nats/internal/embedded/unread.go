@@ -28,7 +28,7 @@ type backlog struct {
 // A look at thousands of connections takes milliseconds. So a server with many, of which none has a backlog, skips looks
 // while it sends little.
 const (
-	manyConnections = 256
+	manyConnections = 32
 	maxSentUnseen   = minUnread / 8
 	maxSkippedLooks = 8 // because answers of the protocol do not count as sent
 )

@@ -176,3 +176,16 @@ func TestScrub(t *testing.T) {
 		})
 	}
 }
+
+func TestScrubKeepsItsRateWithFewWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pace, began, wakeups := new(Store).pacer(t.Context()), time.Now(), map[time.Duration]bool{}
+		for range 1024 {
+			check(t, pace(scrubRate/1024))
+			wakeups[time.Since(began)] = true
+		}
+		if took := time.Since(began); took < time.Second-minScrubWait || took > time.Second || len(wakeups) > 20 {
+			t.Errorf("the blocks of one second took %v, with %d wakeups", took, len(wakeups))
+		}
+	})
+}

@@ -15,7 +15,8 @@ import (
 const ScrubPause = 10 * time.Second
 
 const (
-	scrubRate = 1 << 20 // bytes a second
+	scrubRate    = 1 << 20 // bytes a second
+	minScrubWait = 50 * time.Millisecond
 
 	// The server may be replacing a file while the scrub reads it. So a fault counts only if these checks all find it again.
 	rechecks     = 3
@@ -49,6 +50,7 @@ func (s *Store) Scrub(ctx context.Context) (err error) {
 		defer s.mu.Unlock()
 		s.ranDamaged = s.ranDamaged || errors.Is(err, ErrDamaged)
 	}()
+	pace := s.pacer(ctx)
 	for {
 		if err := s.wait(ctx, s.config.ScrubPause); err != nil {
 			return err
@@ -56,7 +58,7 @@ func (s *Store) Scrub(ctx context.Context) (err error) {
 		for _, root := range s.config.Roots {
 			assets, _ := listAssets(root) // the server reports a folder that cannot be read
 			for _, a := range assets {
-				if err := s.scrubAsset(ctx, a); err != nil {
+				if err := s.scrubAsset(ctx, a, pace); err != nil {
 					return err
 				}
 			}
@@ -64,11 +66,24 @@ func (s *Store) Scrub(ctx context.Context) (err error) {
 	}
 }
 
-func (s *Store) scrubAsset(ctx context.Context, a asset) error {
+// pacer returns a function that keeps the reads at scrubRate. It waits once for many small blocks.
+func (s *Store) pacer(ctx context.Context) func(bytes int) error {
+	var owed time.Duration
+	return func(bytes int) error {
+		owed += time.Duration(bytes) * time.Second / scrubRate
+		if owed < minScrubWait {
+			return context.Cause(ctx)
+		}
+		defer func() { owed = 0 }()
+		return s.wait(ctx, owed)
+	}
+}
+
+func (s *Store) scrubAsset(ctx context.Context, a asset, pace func(bytes int) error) error {
 	c := s.checker()
 	var stop error
 	c.pace = func(bytes int) error {
-		stop = s.wait(ctx, time.Duration(bytes)*time.Second/scrubRate)
+		stop = pace(bytes)
 		return stop
 	}
 	faults, _ := c.check(a) // after an error, the next pass tries again
