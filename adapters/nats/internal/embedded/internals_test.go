@@ -121,3 +121,55 @@ func TestServerRefusesADivertedSubjectForAReply(t *testing.T) {
 		}
 	})
 }
+
+func TestFirstMatchingMappingWins(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		s, err := Start(Config{Listen: "127.0.0.1:0", Subject: "grove"}, slog.New(slog.DiscardHandler), nil)
+		noError(t, err)
+		defer s.Stop()
+		noError(t, s.GlobalAccount().AddMapping("from.bucket.>", "to.first.>"))
+		noError(t, s.GlobalAccount().AddMapping("from.>", "to.second.>"))
+		conn, err := natstest.Connect(s.ClientURL(), nats.Timeout(time.Minute))
+		noError(t, err)
+		defer conn.Close()
+		heard := make(chan *nats.Msg, 1)
+		_, err = conn.ChanSubscribe("to.>", heard)
+		noError(t, err)
+		for range 20 { // a random choice would show
+			noError(t, conn.Publish("from.bucket.key", nil))
+			if got := receive(t, "the message", heard).Subject; got != "to.first.key" {
+				t.Fatalf("the message arrives on %s", got)
+			}
+		}
+	})
+}
+
+func TestStreamedExportKeepsAReplyMappingForTwoToFourMinutes(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		config := Config{Listen: "127.0.0.1:0", Subject: "grove", JetStream: true, StoreDir: t.TempDir()}
+		s, err := Start(config, slog.New(slog.DiscardHandler), nil)
+		noError(t, err)
+		defer s.Stop()
+		stream, err := s.StreamAccounts().Open(1)
+		noError(t, err)
+		exporter := stream.account
+		noError(t, exporter.AddServiceExportWithResponse("pull", server.Streamed, nil))
+		noError(t, s.GlobalAccount().AddServiceImport(exporter, "pull", "pull"))
+		service, _, err := s.ConnectPipeTo(exporter.Name)
+		noError(t, err)
+		defer service.Close()
+		_, err = service.Subscribe("pull", func(m *nats.Msg) { _ = m.Respond([]byte("job")) }) // an empty reply would be the last
+		noError(t, errors.Join(err, service.Flush()))
+		conn, err := natstest.Connect(s.ClientURL(), nats.Timeout(time.Minute))
+		noError(t, err)
+		defer conn.Close()
+		_, err = conn.Request("pull", nil, time.Minute)
+		noError(t, err)
+		if time.Sleep(2*time.Minute - time.Second); exporter.NumPendingAllResponses() != 1 {
+			t.Error("the mapping is gone before 2 minutes")
+		}
+		if time.Sleep(2*time.Minute + 2*time.Second); exporter.NumPendingAllResponses() != 0 {
+			t.Error("the mapping is still there after 4 minutes")
+		}
+	})
+}
