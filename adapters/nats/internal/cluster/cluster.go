@@ -70,6 +70,7 @@ func (c *Cluster) start(config embedded.Config, member Config) (err error) {
 		c.Close()
 		return err
 	}
+	c.routes.awake.Store(!config.Rest)
 	c.routes.start(c.server.ClusterAddr().String())
 	return nil
 }

@@ -101,7 +101,7 @@ func (f *founding) run(ctx context.Context) error {
 		return err
 	}
 	// JetStream subscribes to the requests of all servers before it is clustered, and would answer them as a standalone one.
-	if err := f.cluster.routes.whilePaused(f.cluster.server.Wake); err != nil {
+	if err := f.cluster.routes.wakePaused(f.cluster.server.Wake); err != nil {
 		return err
 	}
 	began, voters := time.Now(), f.cluster.connected(f.cluster.others)

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -45,7 +46,8 @@ type routes struct {
 	ctx     context.Context // ends with close
 	cancel  context.CancelFunc
 	running sync.WaitGroup
-	paused  sync.RWMutex // whilePaused holds it, and what the server sends waits for it
+	paused  sync.RWMutex // wakePaused holds it, and what the server sends waits for it
+	awake   atomic.Bool  // JetStream has started, so the routes need no pause
 
 	mu        sync.Mutex        // guards the fields below
 	expected  map[string]string // the password of each incoming route, by the address that the server sees
@@ -250,17 +252,19 @@ func (r *routes) logRefusal(from net.Addr, given string) {
 	}
 }
 
-// splice copies between the two connections of a route to a member, until one ends or the routes are closed.
+// splice joins the server's connection a and the connection b to a member, until one ends or the routes are closed.
+// The relay takes the route over when the logins are checked and no pause can follow.
 func (r *routes) splice(a, b net.Conn, member string) {
-	defer context.AfterFunc(r.ctx, func() { _ = a.Close(); _ = b.Close() })()
 	r.mu.Lock()
 	r.open[a] = member
 	r.mu.Unlock()
-	remote := b
+	var checked atomic.Bool
+	route := relay.Route{Socket: a, Relay: b, FromSocket: pausable{a, &r.paused}, FromRelay: b}
+	route.MayHandOver = func() bool { return checked.Load() && r.awake.Load() }
 	if member != r.self {
-		remote = fenced{b, sync.OnceFunc(r.checkLogins)}
+		route.FromRelay = fenced{b, sync.OnceFunc(func() { r.checkLogins(); checked.Store(true) })}
 	}
-	relay.Splice(pausable{a, &r.paused}, remote)
+	route.Run(r.ctx)
 	r.mu.Lock()
 	delete(r.open, a)
 	r.mu.Unlock()
@@ -284,11 +288,13 @@ func (m pausable) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// whilePaused calls do while the other servers hear nothing from this one.
-func (r *routes) whilePaused(do func() error) error {
+// wakePaused calls wake while the other servers hear nothing from this one. After its success no route can pause again.
+func (r *routes) wakePaused(wake func() error) error {
 	r.paused.Lock()
 	defer r.paused.Unlock()
-	return do()
+	err := wake()
+	r.awake.Store(err == nil)
+	return err
 }
 
 // drop closes the routes to the members for which gone returns true.
@@ -297,7 +303,7 @@ func (r *routes) drop(gone func(member string) bool) {
 	defer r.mu.Unlock()
 	for conn, member := range r.open {
 		if gone(member) {
-			_ = conn.Close()
+			relay.Disconnect(conn)
 		}
 	}
 }

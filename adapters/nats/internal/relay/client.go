@@ -22,6 +22,19 @@ func DialTCP(ctx context.Context, address string) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", address)
 }
 
+// routeDialer prefers the relay's Unix socket, which allows a handover.
+func routeDialer(setting string) Dialer {
+	_, secret, _ := strings.Cut(setting, " ")
+	return func(ctx context.Context, address string) (net.Conn, error) {
+		if local, ok := localAddress(secret); ok {
+			if conn, err := new(net.Dialer).DialContext(ctx, "unix", local); err == nil {
+				return conn, nil
+			}
+		}
+		return DialTCP(ctx, address)
+	}
+}
+
 // Await waits until the server connects to a service, and returns that connection. It fails only when ctx ends.
 func Await(ctx context.Context, dial Dialer, setting, service string) (net.Conn, error) {
 	for ctx.Err() == nil {
@@ -36,12 +49,12 @@ func Await(ctx context.Context, dial Dialer, setting, service string) (net.Conn,
 
 // Dial connects to the adapter of another member. Setting is the result of [Relay.Setting].
 func Dial(ctx context.Context, setting, member string) (net.Conn, error) {
-	return request(ctx, DialTCP, setting, requestDial+member)
+	return request(ctx, routeDialer(setting), setting, requestDial+member)
 }
 
 // Accept waits until the adapter of another member connects, and returns that connection.
 func Accept(ctx context.Context, setting string) (net.Conn, error) {
-	return request(ctx, DialTCP, setting, requestWait)
+	return request(ctx, routeDialer(setting), setting, requestWait)
 }
 
 // MayForm returns nil if the members may form a NATS cluster, and otherwise the reason why not.

@@ -13,5 +13,8 @@
 //
 // The relay answers with the line "ready" or with the reason for a failure. It knows nothing of the bytes after "ready".
 //
-// One goroutine accepts connections, and one serves each of them. [Relay.Close] ends them.
+// On Linux, Dial and Accept use an abstract Unix socket with the same protocol. Through that socket a [Route] hands its
+// connection to nats-server over to the relay, so that a message between two members crosses three sockets instead of five.
+//
+// One goroutine for each listener accepts connections, and one serves each of them. [Relay.Close] ends them.
 package relay

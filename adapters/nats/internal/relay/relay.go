@@ -69,22 +69,34 @@ func (r *Relay) Setting() string { return r.listener.Addr().String() + " " + r.s
 // Start accepts the adapter's connections until Close. The function link connects to another member, which passes its end of
 // the connection to Serve. The function mayForm returns why the members cannot form a NATS cluster yet, or nil.
 func (r *Relay) Start(link func(ctx context.Context, member string) (net.Conn, error), mayForm func() error) {
-	r.running.Go(func() {
-		defer r.greetings.closeAll()
-		for {
-			conn, err := r.listener.Accept()
-			if err == nil {
-				r.greetings.add(conn)
-				r.running.Go(func() { r.handle(conn, link, mayForm) })
-				continue
-			}
-			select { // perhaps the process has too many open files
-			case <-time.After(50 * time.Millisecond):
-			case <-r.ctx.Done():
-				return
-			}
+	handle := func(conn net.Conn) { r.handle(conn, link, mayForm) }
+	r.running.Go(func() { r.accept(r.listener, handle) })
+	address, supported := localAddress(r.secret)
+	if _, isTCP := r.listener.(*net.TCPListener); !isTCP || !supported {
+		return
+	}
+	if local, err := net.Listen("unix", address); err == nil { // otherwise the routes use the port
+		context.AfterFunc(r.ctx, func() { _ = local.Close() })
+		r.running.Go(func() { r.accept(local, handle) })
+	}
+}
+
+// accept handles each connection of a listener in a goroutine, until Close.
+func (r *Relay) accept(listener net.Listener, handle func(net.Conn)) {
+	defer r.greetings.closeAll()
+	for {
+		conn, err := listener.Accept()
+		if err == nil {
+			r.greetings.add(conn)
+			r.running.Go(func() { handle(conn) })
+			continue
 		}
-	})
+		select { // perhaps the process has too many open files
+		case <-time.After(50 * time.Millisecond):
+		case <-r.ctx.Done():
+			return
+		}
+	}
 }
 
 // Close ends all connections of the adapter. It may be called again.
@@ -180,7 +192,8 @@ func closeWaiting(waiting <-chan net.Conn) {
 }
 
 // connect tells the adapter that the connection is ready, and copies until one side ends it.
-func (r *Relay) connect(conn, other net.Conn) {
+func (r *Relay) connect(adapter, other net.Conn) {
+	conn := acceptHandover(adapter)
 	defer context.AfterFunc(r.ctx, func() { _ = conn.Close(); _ = other.Close() })()
 	if _, err := fmt.Fprintln(conn, answerReady); err != nil {
 		_ = conn.Close()
@@ -190,7 +203,7 @@ func (r *Relay) connect(conn, other net.Conn) {
 }
 
 // Splice copies between two connections in both directions until one of them ends, and closes both.
-func Splice(a, b net.Conn) {
+func Splice(a, b io.ReadWriteCloser) {
 	var copying sync.WaitGroup
 	copying.Go(func() {
 		_, _ = io.Copy(a, b) // an error ends the connection too
