@@ -77,6 +77,7 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 	var refusal *access.Error
 	var caller access.Caller
 	var dependents accounts.Dependents
+	var followRoles bool
 	memory := e.memory()
 	e.store.View(func(s *fsm.State) {
 		if request.Do.Reads() {
@@ -84,6 +85,7 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 			e.use.AddRates(result.Reply.Spaces)
 		} else {
 			caller = s.Accounts.Caller(by.Identities)
+			followRoles = request.Do == access.AddStream && narrowsStreams(e.cfg, s.Level)
 			dependents = accounts.DependentsOf(s.Accounts, by.Identities, request)
 			refusal = s.Accounts.Authorize(by.Identities, &caller, request)
 			refusal = cmp.Or(refusal, accounts.CheckServiceLevel(s.Level, request), e.checkServiceName(request),
@@ -100,7 +102,7 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 		result.Reply = accounts.Failure(refusal)
 	case !request.Do.Reads():
 		warning := e.describe(ctx, dependents)
-		result = e.propose(ctx, by, &accounts.Change{Request: request})
+		result = e.propose(ctx, by, &accounts.Change{Request: request, FollowRoles: followRoles})
 		if warning != "" && result.Reply.Error == "" {
 			result.Reply.Warning = strings.TrimPrefix(result.Reply.Warning+"; "+warning, "; ")
 		}

@@ -120,6 +120,7 @@ type Config struct {
 
 	// AccountStreams says whether every account and every user of a provider gets a stream on demand (sdk.StreamKeeper), as a
 	// token with a limit does. It is "false" (the default), "true", or "auto": if the cluster had no account below level 6.
+	// "spaces" is like "true", but the new stream of a user with a role in a space has only the paths of that user's roles.
 	AccountStreams string
 
 	// PlanStreams regularly gets the number of those streams, or 0 while AccountStreams is not in effect. It may be nil.

@@ -60,7 +60,12 @@ func (n *Node) StreamOf(ctx context.Context, who []sdk.Identity, add bool) (foun
 
 // givesStreamsToAll reports whether Config.AccountStreams is in effect.
 func givesStreamsToAll(cfg *Config, t *accounts.Table) bool {
-	return cfg.AccountStreams == "true" || cfg.AccountStreams == "auto" && t.FirstLevel.Has(feature.LoginStreams)
+	return cfg.AccountStreams == "true" || cfg.AccountStreams == "spaces" || cfg.AccountStreams == "auto" && t.FirstLevel.Has(feature.LoginStreams)
+}
+
+// narrowsStreams reports whether a new stream gets the paths of its user's roles instead of the root.
+func narrowsStreams(cfg *Config, level feature.Level) bool {
+	return cfg.AccountStreams == "spaces" && level.Has(feature.SpaceStreams)
 }
 
 // givesStreamTo reports whether a client gets a stream on demand. A service account never uses the shared stream.

@@ -21,9 +21,14 @@ import (
 // openTeamsWithStreams is openTeams with nats.account_streams as 'grove init' sets it, and with a provider.
 func openTeamsWithStreams(t *testing.T, settings map[string]any) *teams {
 	t.Helper()
+	return openTeamsWithSetting(t, "auto", settings)
+}
+
+func openTeamsWithSetting(t *testing.T, accountStreams string, settings map[string]any) *teams {
+	t.Helper()
 	o := teamsOf(t, openConfigured(t, core.Config{
 		ID: "n1", Dir: t.TempDir(), PeerListener: simtest.Listen(t), MaxTimeout: time.Hour, Disk: disktest.New(), SegmentSize: 1 << 20,
-		AccountStreams: "auto",
+		AccountStreams: accountStreams,
 		VerifyToken: func(_ context.Context, token string) (core.ProviderUser, error) {
 			user := core.ProviderUser{Name: "idp:pat", Expires: time.Now().Add(time.Hour)}
 			for space := range strings.SplitSeq(strings.Split(token, ".")[1], "-") {

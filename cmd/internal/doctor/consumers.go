@@ -9,13 +9,16 @@ import (
 const (
 	tooMany          = "too_many" // the state of a stream that can take few more consumers
 	maxConsumerUsage = 0.8        // fraction of a stream's limit of consumers
+
+	unwanted    = "unwanted" // the state of a stream that mostly stores what no consumer asks for
+	maxUnwanted = 0.75       // fraction of a stream's messages
 )
 
 // ConsumerFault counts the NATS consumers of one owner that need the same attention.
 type ConsumerFault struct {
 	Account string `json:"account,omitempty"` // the label of the metrics; empty for a caller that may not see it
 	State   string `json:"state"`
-	Amount  int    `json:"amount"` // of consumers; for too_many, in percent of their limit
+	Amount  int    `json:"amount"` // of consumers; for too_many, in percent of their limit; for unwanted, of the messages
 }
 
 // ConsumerFaults returns what the metrics of a NATS frontend say against its consumers.
@@ -26,6 +29,8 @@ func ConsumerFaults(metrics []sdk.Metric) (faults []ConsumerFault) {
 			faults = append(faults, ConsumerFault{m.Labels["account"], m.Labels["state"], int(m.Value)})
 		case m.Name == "nats_consumers_limit_ratio" && m.Value >= maxConsumerUsage:
 			faults = append(faults, ConsumerFault{m.Labels["account"], tooMany, int(100 * m.Value)})
+		case m.Name == "nats_consumers_unwanted_ratio" && m.Value >= maxUnwanted:
+			faults = append(faults, ConsumerFault{m.Labels["account"], unwanted, int(100 * m.Value)})
 		}
 	}
 	return faults
@@ -38,7 +43,7 @@ func withoutOwners(faults []ConsumerFault) (merged []ConsumerFault) {
 		switch {
 		case i < 0:
 			merged = append(merged, ConsumerFault{State: f.State, Amount: f.Amount})
-		case f.State == tooMany:
+		case f.State == tooMany, f.State == unwanted:
 			merged[i].Amount = max(merged[i].Amount, f.Amount)
 		default:
 			merged[i].Amount += f.Amount
@@ -81,6 +86,9 @@ func (f ConsumerFault) report(found *Findings, frontend string) {
 	switch f.State {
 	case tooMany:
 		add(remove, "the number of NATS consumers of %s is at %d %% of a stream's limit", owner, f.Amount)
+	case unwanted:
+		add("grove stream set USER PATH..., or a token with fewer paths; for new streams, set nats.account_streams to spaces",
+			"no consumer asks for about %d %% of the messages in a NATS stream of %s, and storing them costs CPU and disk", f.Amount, owner)
 	case "abandoned":
 		add(remove, "%d %s abandoned", f.Amount, consumers)
 	case "near_limit":

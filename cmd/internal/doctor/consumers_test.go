@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -30,4 +31,17 @@ func TestDoctorNamesTheOwnersOfConsumersOnlyToSuperusers(t *testing.T) {
 	check(probe.Redacted(), "3 NATS consumers of this cluster are abandoned", "the number of NATS consumers of this cluster is at 80 % of a stream's limit")
 	check(probe, "1 NATS consumer of ann is abandoned", "2 NATS consumers of the shared stream are abandoned",
 		"the number of NATS consumers of ben is at 80 % of a stream's limit")
+}
+
+func TestDoctorNamesStreamsThatStoreWhatNoConsumerAsksFor(t *testing.T) {
+	var metrics []sdk.Metric
+	for account, ratio := range map[string]float64{"ann": 0.95, "ben": 0.5} {
+		metrics = append(metrics, sdk.Metric{Name: "nats_consumers_unwanted_ratio", Labels: map[string]string{"account": account}, Value: ratio})
+	}
+	var found Findings
+	checkConsumers(&found, []Probe{{Vitals: Vitals{Frontends: []Frontend{{Name: natsFrontend, Consumers: ConsumerFaults(metrics)}}}}})
+	const want = "no consumer asks for about 95 % of the messages in a NATS stream of ann, and storing them costs CPU and disk"
+	if len(found) != 1 || found[0].Text != want || !strings.HasPrefix(found[0].Help, "grove stream set") {
+		t.Errorf("got %+v", found)
+	}
 }

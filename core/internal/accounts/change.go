@@ -17,6 +17,8 @@ type Change struct {
 	External *External       `json:"external,omitempty"`
 	Expire   bool            `json:"expire,omitempty"` // see expiry.go
 
+	FollowRoles bool `json:"follow_roles,omitempty"` // for access.AddStream; see spacestreams.go
+
 	Used map[string]int64 `json:"used,omitempty"` // when a member has last seen tokens in use, by their credentials
 }
 
@@ -65,6 +67,8 @@ type edit struct {
 	who    []sdk.Identity
 	caller access.Caller
 	Outcome
+
+	narrowStream bool // Change.FollowRoles is in effect
 }
 
 // Apply carries out an encoded change for a client, completely or not at all.
@@ -79,6 +83,7 @@ func (t *Table) Apply(at Place, who []sdk.Identity, encoded []byte) Outcome {
 	case !t.Valid(who):
 		err = refused("%v", sdk.ErrRevoked)
 	case change.Request != nil:
+		e.narrowStream = change.FollowRoles && at.Level.Has(feature.SpaceStreams)
 		streams = e.streamsBefore(change.Request)
 		err = e.request(change.Request)
 	case change.External != nil:

@@ -23,7 +23,7 @@ func (e *edit) setStream(r *access.Request) *access.Error {
 	existing, exists := streamLike(e.Table, &s)
 	former := existing.Paths
 	if exists {
-		existing.Paths, existing.Automatic, existing.Spaces = s.Paths, false, nil
+		existing.Paths, existing.Automatic, existing.FollowsRoles, existing.Spaces = s.Paths, false, false, nil
 		err = e.storeStream(existing)
 	} else {
 		err = e.storeNewStream(s)
@@ -124,10 +124,14 @@ func streamPaths(paths []string) ([]string, *access.Error) {
 		return nil, err
 	}
 	roots := readRoots(grants)
-	if slices.ContainsFunc(roots, func(path string) bool { return sdk.Below(path, sdk.GroveRoot) || sdk.Below(path, sdk.ZooKeeperRoot) }) {
+	if slices.ContainsFunc(roots, isUnpublished) {
 		return nil, invalid("the nodes below %s and %s are not published to an account's stream", sdk.GroveRoot, sdk.ZooKeeperRoot)
 	}
 	return roots, nil
+}
+
+func isUnpublished(path string) bool {
+	return sdk.Below(path, sdk.GroveRoot) || sdk.Below(path, sdk.ZooKeeperRoot)
 }
 
 // spacesOf returns the sorted paths of the spaces in which the roles of a stream's user grant something.

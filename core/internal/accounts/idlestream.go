@@ -29,7 +29,7 @@ func CheckGivingWay(t *Table, who []sdk.Identity, r *access.Request, now int64, 
 	s := givingWay(t, who, r)
 	switch {
 	case s == nil:
-	case !s.OfTokens && (!forAll || !slices.Equal(s.Paths, []string{"/"})):
+	case !s.OfTokens && (!forAll || !s.FollowsRoles && !slices.Equal(s.Paths, []string{"/"})):
 		return invalid("stream %d would not come back on demand", s.ID)
 	case !r.Force && hasLogin(t, s, now):
 		return invalid("a login can still read stream %d", s.ID)

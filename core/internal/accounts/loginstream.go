@@ -32,11 +32,17 @@ func (e *edit) addStream() *access.Error {
 		wider.Roles, wider.Ends = want.Roles, e.endOfExternalStream(&want)
 		return e.beginExtension(narrower, wider)
 	}
-	want.Paths = []string{"/"}
 	if space := e.spaceOfAccount(want.Account); space != nil {
 		want.Paths = []string{space.Path}
-	} else if a := e.accounts[want.Account]; a != nil {
+		return e.storeNewStream(want)
+	}
+	if a := e.accounts[want.Account]; a != nil {
 		want.Automatic, want.Spaces = true, spacesOfRoles(a.Roles)
+	}
+	if e.narrowStream && len(spacesOf(e.Table, &want)) > 0 {
+		want.FollowsRoles, want.Paths = true, pathsWithRoles(e.Table, want)
+	} else {
+		want.Paths = []string{"/"}
 	}
 	return e.storeNewStream(want)
 }

@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -41,7 +42,9 @@ func (e *edit) streamsBefore(r *access.Request) map[string]streamRights {
 
 // noteStreamRights compares the rights of some streams with those before the change.
 func (e *edit) noteStreamRights(before map[string]streamRights) {
-	for name, was := range before { // the order changes nothing
+	for _, name := range slices.Sorted(maps.Keys(before)) { // the streams of a user share the limit of paths
+		e.followRoles(*e.streams[name])
+		was := before[name]
 		s := *e.streams[name]
 		switch now := rightsOfStream(e.Table, &s); {
 		case was.Admin && !now.Admin:

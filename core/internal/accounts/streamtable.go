@@ -15,6 +15,8 @@ type stream struct {
 
 	Automatic bool     `json:"automatic,omitempty"` // an account has got it on demand, and nobody has set its paths
 	Spaces    []string `json:"spaces,omitempty"`    // with Automatic: the names of those whose guest roles count for it
+
+	FollowsRoles bool `json:"follows_roles,omitempty"` // new roles add to its paths; see spacestreams.go
 }
 
 // servesSameLogins reports whether two streams of one user are for the same logins.

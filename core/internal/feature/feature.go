@@ -97,6 +97,8 @@ const (
 	ServiceAccounts Feature = 7 // an account can belong to a space, whose owners manage it
 
 	RuleExclusions Feature = 7 // a rule can exclude paths
+
+	SpaceStreams Feature = 7 // the paths of a NATS stream can follow the roles of its user
 )
 
 // Has reports whether a cluster at this level uses a feature.

@@ -27,6 +27,7 @@ type total struct {
 	unwell     [len(states)]int
 	unfinished uint64  // the most messages that one of them has not finished
 	limitUsed  float64 // the consumers of the fullest stream, as a fraction of their limit
+	unwanted   float64 // the highest sample.unwanted of their streams
 }
 
 // totalOf returns the total of one consumer.
@@ -40,7 +41,9 @@ func totalOf(state string, unfinished uint64) total {
 }
 
 // urgency returns a number that is higher for an account that needs more attention.
-func (t total) urgency() float64 { return float64(slices.Max(t.unwell[:])) + t.limitUsed }
+func (t total) urgency() float64 {
+	return float64(slices.Max(t.unwell[:])) + max(t.limitUsed, t.unwanted/2)
+}
 
 // totals holds a total for each value of the label account.
 type totals map[string]total
@@ -54,6 +57,7 @@ func (all totals) add(account string, t total) {
 		sum.unwell[i] += n
 	}
 	sum.unfinished, sum.limitUsed = max(sum.unfinished, t.unfinished), max(sum.limitUsed, t.limitUsed)
+	sum.unwanted = max(sum.unwanted, t.unwanted)
 	all[label] = sum
 }
 
@@ -75,6 +79,7 @@ func (all totals) metrics() (list []sdk.Metric) {
 		list = append(list,
 			sdk.Metric{Name: "nats_consumers", Labels: labels, Value: float64(t.consumers)},
 			sdk.Metric{Name: "nats_consumers_max_pending", Labels: labels, Value: float64(t.unfinished)},
+			sdk.Metric{Name: "nats_consumers_unwanted_ratio", Labels: labels, Value: t.unwanted},
 			sdk.Metric{Name: "nats_consumers_limit_ratio", Labels: labels, Value: t.limitUsed})
 		for i, n := range t.unwell {
 			labels := map[string]string{"account": account, "state": states[i]}

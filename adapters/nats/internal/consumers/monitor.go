@@ -35,6 +35,7 @@ type Monitor struct {
 // checked holds the result of the last check of a stream.
 type checked struct {
 	history
+	sample     sample
 	totals     totals
 	uses       share.Report
 	full       bool      // it is the stream of an account, and takes no more consumers
@@ -140,6 +141,8 @@ func (m *Monitor) check(ctx context.Context, in *Inspector, s Stream) checked {
 		next.full = held.warnIfFull(in.Log, s, last.full)
 		in.removeIdle(ctx, s, held.idle(next.history))
 	}
+	next.sample = in.sampleStream(ctx, s, now, last.sample)
+	next.totals.add(s.Account, total{unwanted: next.sample.unwanted})
 	return next
 }
 
