@@ -94,7 +94,7 @@ func TestWorkerKeepsItsPlaceWhenItsTokenMayReadMore(t *testing.T) {
 			natstest.Run(t, func(t *testing.T) {
 				o := openTeamsWithStreams(t, nil)
 				o.do(access.Request{Do: access.ChangeAccount, Name: "ann", Roles: []string{"blue.owner"}})
-				filters := []string{"grove.created.*.*", "grove.snapshot.blue.*", "grove.gap"}
+				filters := []string{"grove.created.*.*", "grove.snapshot.*.*", "grove.gap"}
 				token := o.tokenFor("ann", "/red")
 				connectNarrow := func() *client.Conn { return o.connect(token) }
 				wide := o.connect(o.tokenFor("ann", "/red", "/blue"))

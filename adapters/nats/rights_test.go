@@ -87,7 +87,7 @@ func TestPublisherWithATokenGivesAGapWhenItMayReadMore(t *testing.T) {
 		passes("after a restart")
 
 		c.renew(readsOf("/red", "/open", "/blue"))
-		startsAnew("snapshot.blue.a=other", "snapshot.red.a=2")
+		startsAnew("snapshot.blue.a=other")
 
 		c.take("ann", "red.owner")
 		c.write("/red/a", "3")
@@ -95,7 +95,7 @@ func TestPublisherWithATokenGivesAGapWhenItMayReadMore(t *testing.T) {
 		c.adapter.stop()
 		c.give("ann", "red.owner")
 		c.start(c.file, true)
-		startsAnew("snapshot.blue.a=other", "snapshot.red.a=3")
+		startsAnew("snapshot.red.a=3")
 
 		c.allowOnly("/blue/a", "ben")
 		passes("without the private node")

@@ -46,7 +46,9 @@ func (f *Frontend) runStream(ctx context.Context, host sdk.Host, b *broker, t pu
 		if err := turn.Begin(ctx, stream); err != nil {
 			return 0, err
 		}
-		return f.publisher.RunStream(ctx, f.publisherConfig(turn.Host, b), t)
+		c := f.publisherConfig(turn.Host, b)
+		c.GainOf = rights.GainOf
+		return f.publisher.RunStream(ctx, c, t)
 	})
 }
 

@@ -93,6 +93,10 @@ func (f *feeder) attempt(ctx context.Context) (stored int, err error) {
 		return 0, err
 	}
 	now := rights.OfAccount(record, f.account.ID, paths)
+	err = f.checkHistory(ctx, now) // the paths can be newer than the record
+	if err != nil {
+		return 0, err
+	}
 	fitted, err := rights.Apply(ctx, rights.Stream{Target: target, JetStream: f.account.JetStream, Format: f.Publisher.Format}, nil, now)
 	if err != nil {
 		return 0, err
@@ -118,7 +122,7 @@ func (f *feeder) attempt(ctx context.Context) (stored int, err error) {
 	}
 	within, stopWatching := f.untilOtherScope(ctx, now)
 	defer stopWatching()
-	return f.publish(within, target, paths, status.Last)
+	return f.publish(within, target, now, status.Last)
 }
 
 // open returns the stream, unless it is ahead of this member, whose rights would then be out of date.
@@ -164,7 +168,8 @@ func (f *feeder) untilOtherScope(ctx context.Context, applied rights.Record) (_ 
 }
 
 // publish runs the publisher. The stream is ready when it has the changes up to the zxid last.
-func (f *feeder) publish(ctx context.Context, t publisher.Target, paths sdk.Rights, last int64) (stored int, err error) {
+func (f *feeder) publish(ctx context.Context, t publisher.Target, applied rights.Record, last int64) (stored int, err error) {
+	paths := applied.Paths
 	var passed atomic.Bool
 	stopAnswering, err := answerReady(f.account, func() bool {
 		stats := f.publisher.Stats()
@@ -177,7 +182,8 @@ func (f *feeder) publish(ctx context.Context, t publisher.Target, paths sdk.Righ
 
 	c, top := f.Publisher, spaces.Top(spaces.Readable(paths))
 	c.Log, c.Ready, t.Term = f.log, f.endSnapshot, term{ctx, f}
-	c.Host = streamHost{spaces.As(f.Host, func(context.Context) ([]sdk.Identity, error) { return f.reader, nil }), top, paths.Version, f}
+	asReader := spaces.As(f.Host, func(context.Context) ([]sdk.Identity, error) { return f.reader, nil })
+	c.Host, c.GainOf = streamHost{asReader, top, applied, new(atomic.Uint64), f}, rights.GainOf
 	c.WasCut = func() bool { return f.WasCut(f.account.Name) }
 	c.Login = &publisher.Login{
 		Erase: func(ctx context.Context, path string) error {

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 
 	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/rights"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -18,9 +20,10 @@ const maxSnapshots = 2
 
 // streamHost is the host of one stream's publisher.
 type streamHost struct {
-	sdk.Host        // from spaces.As
-	top      string // all readable nodes lie below it
-	rights   uint64 // the version of those with which the attempt has begun
+	sdk.Host                // from spaces.As
+	top      string         // all readable nodes lie below it
+	applied  rights.Record  // with which the attempt has begun
+	changes  *atomic.Uint64 // sdk.Rights.Changes at the last successful check
 	feeder   *feeder
 }
 

@@ -32,7 +32,25 @@ func (f *feeder) fenceIfWidened(ctx context.Context, stored rights.Version) erro
 // rights, so a read can return a new node before the feeder has heard of them.
 func (h streamHost) checkRights(ctx context.Context) error {
 	now, err := sdk.Complete(h.feeder.Host).AwaitRights(ctx, h.feeder.reader, 0)
-	if err == nil && now.Version != h.rights {
+	switch {
+	case err != nil:
+		return err
+	case now.Version != h.applied.Paths.Version:
+		return errScopeChanged
+	case now.Changes == h.changes.Load():
+		return nil
+	}
+	err = h.feeder.checkHistory(ctx, h.applied) // a right may have been missing only during the read
+	if err == nil {
+		h.changes.Store(now.Changes)
+	}
+	return err
+}
+
+// checkHistory returns errScopeChanged if an event after a record calls for a gap.
+func (f *feeder) checkHistory(ctx context.Context, r rights.Record) error {
+	all, err := sdk.Complete(f.Host).AwaitStreams(ctx, 0)
+	if err == nil && rights.Decide(r.Version, nil, rights.OfAccount(all, f.account.ID, r.Paths)).Gap {
 		return errScopeChanged
 	}
 	return err
@@ -56,7 +74,7 @@ type checkedFeed struct {
 // Next implements sdk.Feed.
 func (f checkedFeed) Next(ctx context.Context, dst []sdk.Transaction) (int, error) {
 	n, err := f.Feed.Next(ctx, dst)
-	if !slices.ContainsFunc(dst[:n], func(txn sdk.Transaction) bool { return len(txn.Changes) > 0 }) {
+	if n == 0 { // a batch without changes needs the check too, because a lost right may have hidden them
 		return n, err
 	}
 	outdated := f.check()

@@ -68,7 +68,15 @@ func (f Format) SkippedSubject() string { return f.Prefix + "." + kindSkipped }
 
 // SnapshotNode returns the message for a node of a consistent snapshot that the core took at zxid.
 func (f Format) SnapshotNode(zxid int64, c *sdk.Change) *Message {
-	msg := f.newNodeMessage(zxid, c.Path, c.Version)
+	return f.withNode(f.newNodeMessage(zxid, c.Path, c.Version, snapshotNode), zxid, c)
+}
+
+// AddedNode returns the message for a node that has become readable, as it is at zxid.
+func (f Format) AddedNode(zxid int64, c *sdk.Change) *Message {
+	return f.withNode(f.newNodeMessage(zxid, c.Path, c.Version, snapshotAdded), zxid, c)
+}
+
+func (f Format) withNode(msg *Message, zxid int64, c *sdk.Change) *Message {
 	event, data := event{
 		Zxid: zxid, Size: 1, Kind: kindSnapshot, Path: c.Path, Version: c.Version, Owner: SessionID(c.Owner),
 	}, c.Data
@@ -81,7 +89,7 @@ func (f Format) SnapshotNode(zxid int64, c *sdk.Change) *Message {
 
 // ReadNode returns the message for a node that a session has read for the snapshot after the gap that ends at zxid.
 func (f Format) ReadNode(zxid int64, path string, r *sdk.Result) *Message {
-	msg := f.newNodeMessage(zxid, path, r.Stat.Version)
+	msg := f.newNodeMessage(zxid, path, r.Stat.Version, snapshotNode)
 	msg.setNumber(headerMzxid, r.Stat.Mzxid)
 	event, data := event{
 		Zxid: r.Stat.Mzxid, Size: 1, Time: r.Stat.Mtime, Kind: kindSnapshot, Path: path, Version: r.Stat.Version,
@@ -105,7 +113,7 @@ func (f Format) SkippedNode(zxid int64, size int) *Message {
 
 // SnapshotEnd returns the marker that ends a snapshot. Skipped is the number of nodes that could not be read.
 func (f Format) SnapshotEnd(zxid int64, skipped int) *Message {
-	msg := f.newMessage(f.Prefix+"."+kindSnapshot, After(zxid), kindSnapshot)
+	msg := f.newMessage(SnapshotEndSubject(f.Prefix), After(zxid), kindSnapshot)
 	msg.id = nil
 	msg.setSnapshot(snapshotEnd)
 	msg.setNumber(headerSkipped, int64(skipped))
@@ -177,10 +185,10 @@ func (f Format) newMessage(subject string, at Position, kind string) *Message {
 
 // newNodeMessage returns a message for a node of a snapshot, without a body. It has no id, because JetStream must not drop
 // it as a duplicate when the snapshot starts again.
-func (f Format) newNodeMessage(zxid int64, path string, version int32) *Message {
+func (f Format) newNodeMessage(zxid int64, path string, version int32, snapshot string) *Message {
 	msg := f.newMessage(Subject(f.Prefix, kindSnapshot, path), After(zxid), kindSnapshot)
 	msg.id = nil
-	msg.setSnapshot(snapshotNode)
+	msg.setSnapshot(snapshot)
 	msg.setNumber(headerVersion, int64(version))
 	msg.setPath(path)
 	return msg

@@ -32,6 +32,18 @@ func GapSubject(prefix, filter string) (subject string, ok bool) {
 	return subject, len(subject) <= MaxSubject
 }
 
+// GapRoot returns the root of a subtree that has all nodes of the filter behind a subject from [GapSubject].
+func GapRoot(prefix, subject string) string {
+	literal, _, _ := strings.Cut(subject, "."+wildcardToken)
+	if path, spelled := PathIn(prefix, literal); spelled && path != "" {
+		return path
+	}
+	return "/"
+}
+
+// SnapshotEndSubject returns the subject of the marker that ends a snapshot.
+func SnapshotEndSubject(prefix string) string { return prefix + "." + kindSnapshot }
+
 // FilteredGap returns a copy of the gap marker with a subject from [GapSubject]. It has no id, because JetStream must not
 // drop it as a duplicate of the marker.
 func (f Format) FilteredGap(subject string, from, to int64, withSnapshot bool) *Message {

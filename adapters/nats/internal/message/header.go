@@ -44,7 +44,8 @@ const (
 const (
 	snapshotFollows = "follows"
 	snapshotNode    = "true"
-	snapshotGone    = "gone" // on the deletion of a node that the snapshot does not name
+	snapshotGone    = "gone"  // on the deletion of a node that the snapshot does not name
+	snapshotAdded   = "added" // on a node that has become readable; no end marker follows
 	snapshotEnd     = "end"
 )
 

@@ -52,7 +52,7 @@ func (m *Message) setNumber(name string, n int64) {
 
 func (m *Message) setSnapshot(value string) {
 	m.set(HeaderSnapshot, value)
-	m.snapshot, m.At.InSnapshot = value, value != snapshotEnd
+	m.snapshot, m.At.InSnapshot = value, value != snapshotEnd && value != snapshotAdded
 }
 
 func (m *Message) setPath(path string) {

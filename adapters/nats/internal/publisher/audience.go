@@ -29,6 +29,8 @@ type audience struct {
 	subjects []string            // on which the filters of the stream's consumers match a gap
 	told     int64               // the end of the last gap that was published on these subjects
 	nodes    map[string]struct{} // the paths that exist according to the stream, and that no snapshot has named since
+
+	acceptsGain bool // the consumers are listed, and no filter names the end marker of a whole snapshot
 }
 
 // forgetBelow removes a subtree from the nodes, because the publisher cannot tell which of its nodes exist.
@@ -54,7 +56,8 @@ type audienceReader struct {
 
 // read returns the audience, with its nodes only if withNodes is true. After an error it returns the part that it has.
 func (r audienceReader) read(ctx context.Context, withNodes bool) (a audience, err error) {
-	if a.subjects, err = r.gapSubjects(ctx); withNodes {
+	a, err = r.readFilters(ctx)
+	if withNodes {
 		var failure error
 		a.nodes, failure = r.existingNodes(ctx)
 		err = errors.Join(err, failure)
@@ -62,12 +65,16 @@ func (r audienceReader) read(ctx context.Context, withNodes bool) (a audience, e
 	return a, err
 }
 
-// gapSubjects returns a subject for each filter of the consumers that do not get the gap marker.
-func (r audienceReader) gapSubjects(ctx context.Context) (subjects []string, err error) {
+// readFilters returns an audience with a subject for each filter of the consumers that do not get the gap marker.
+func (r audienceReader) readFilters(ctx context.Context) (a audience, err error) {
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
 	consumers, seen := r.stream.ListConsumers(ctx), map[string]bool{}
+	a.acceptsGain = true
 	for consumer := range consumers.Info() {
+		if slices.Contains(jsapi.Filters(consumer.Config), message.SnapshotEndSubject(r.prefix)) {
+			a.acceptsGain = false
+		}
 		if message.PassesGapMarker(r.prefix, jsapi.Filters(consumer.Config)) {
 			continue
 		}
@@ -75,18 +82,18 @@ func (r audienceReader) gapSubjects(ctx context.Context) (subjects []string, err
 			subject, ok := message.GapSubject(r.prefix, filter)
 			switch {
 			case !ok || seen[subject]:
-			case len(subjects) == maxGapSubjects:
+			case len(a.subjects) == maxGapSubjects:
 				err = fmt.Errorf("the consumers have more than %d filters", maxGapSubjects)
 			default:
-				seen[subject], subjects = true, append(subjects, subject)
+				seen[subject], a.subjects = true, append(a.subjects, subject)
 			}
 		}
 	}
-	slices.Sort(subjects)
+	slices.Sort(a.subjects)
 	if consumers.Err() != nil {
-		err = fmt.Errorf("list the consumers: %w", consumers.Err())
+		a.acceptsGain, err = false, fmt.Errorf("list the consumers: %w", consumers.Err())
 	}
-	return subjects, err
+	return a, err
 }
 
 // existingNodes reads the headers in the stream, and returns the paths whose last message is no deletion.

@@ -26,12 +26,13 @@ type sink interface {
 // follower turns the change log into messages for a sink, for the length of one attempt.
 type follower struct {
 	Config
-	sink     sink
-	counters *counters
-	position message.Position // of the last published message
-	lastSent time.Time
-	doubt    doubt
-	owed     *Target // the stream, if its subscribers are owed a gap (owed.go)
+	sink       sink
+	counters   *counters
+	position   message.Position // of the last published message
+	lastSent   time.Time
+	doubt      doubt
+	owed       *Target // the stream, if its subscribers are owed a gap (owed.go)
+	hasSkipped bool    // the last gap of this attempt had no snapshot
 
 	laggards  *laggards // nil without a stream
 	subjects  subjectMeter

@@ -94,7 +94,7 @@ func (f *follower) sendGap(ctx context.Context, zxid int64, withSnapshot bool) e
 		return err
 	}
 	f.position = message.After(zxid)
-	f.position.InSnapshot = withSnapshot
+	f.position.InSnapshot, f.hasSkipped = withSnapshot, !withSnapshot
 	return f.sink.checkpoint(ctx, f.position)
 }
 
@@ -188,13 +188,22 @@ func (f *follower) publishSnapshot(ctx context.Context, snapshot sdk.Snapshot) e
 	if err := f.completeAudience(ctx); err != nil {
 		return err
 	}
+	err := readSnapshot(ctx, snapshot, func(node *sdk.Change) error {
+		return f.publishNode(ctx, node.Path, func(format message.Format) *message.Message { return format.SnapshotNode(snapshot.Zxid(), node) })
+	})
+	if err != nil {
+		return err
+	}
+	return f.endSnapshot(ctx, 0)
+}
+
+// readSnapshot visits each node of a snapshot.
+func readSnapshot(ctx context.Context, snapshot sdk.Snapshot, visit func(*sdk.Change) error) error {
 	nodes := make([]sdk.Change, nodeBatch)
 	for {
 		n, err := snapshot.Next(ctx, nodes)
 		for i := range n {
-			node := &nodes[i]
-			newMessage := func(format message.Format) *message.Message { return format.SnapshotNode(snapshot.Zxid(), node) }
-			if err := f.publishNode(ctx, node.Path, newMessage); err != nil {
+			if err := visit(&nodes[i]); err != nil {
 				return err
 			}
 		}
@@ -202,7 +211,7 @@ func (f *follower) publishSnapshot(ctx context.Context, snapshot sdk.Snapshot) e
 		switch {
 		case errors.Is(err, io.EOF):
 			_ = snapshot.Close() // the deletions can take long, and others wait for its place; the caller's Close has the error
-			return f.endSnapshot(ctx, 0)
+			return nil
 		case err != nil:
 			return fmt.Errorf("snapshot: %w", err)
 		}

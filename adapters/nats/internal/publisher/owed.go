@@ -70,6 +70,9 @@ func clearMark(ctx context.Context, js jetstream.JetStream, name, published stri
 // OwesSnapshot reports whether a stream is marked for a gap and a snapshot.
 func OwesSnapshot(info *jetstream.StreamInfo) bool { return info.Config.Metadata[metadataOwed] != "" }
 
+// Mark returns the mark of the gap that a stream is owed, or "".
+func Mark(config jetstream.StreamConfig) string { return config.Metadata[metadataOwed] }
+
 // UntilOwed returns a context that ends when another member marks the stream. The next attempt then publishes the gap. The
 // caller opens the stream afterwards.
 func UntilOwed(ctx context.Context, js jetstream.JetStream, name string) (_ context.Context, stop func(), err error) {
@@ -107,7 +110,7 @@ func (f *follower) publishOwedGap(ctx context.Context, t Target) error {
 	}
 	f.audience = nil
 	if err = f.catchUp(ctx, math.MaxInt64); err == nil {
-		err = f.repeatAll(ctx)
+		err = f.repeatNodes(ctx, config)
 	}
 	if compacted, ok := errors.AsType[*sdk.CompactedError](err); ok {
 		err = f.bridgeGap(ctx, compacted.Floor)
@@ -144,9 +147,9 @@ func (f *follower) catchUp(ctx context.Context, until int64) error {
 	return errors.Join(err, failure)
 }
 
-// repeatAll publishes a gap from 0, and a snapshot. It first publishes the changes up to the snapshot, or the gap would
-// hide them.
-func (f *follower) repeatAll(ctx context.Context) (err error) {
+// repeatNodes publishes a gap from 0, and a snapshot or the part of it that the stream's mark asks for. It first publishes
+// the changes up to the snapshot, or the gap would hide them.
+func (f *follower) repeatNodes(ctx context.Context, config jetstream.StreamConfig) (err error) {
 	snapshot, err := f.openSnapshot(ctx)
 	if snapshot == nil {
 		if err != nil {
@@ -157,6 +160,12 @@ func (f *follower) repeatAll(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, snapshot.Close()) }()
 	if err := f.catchUp(ctx, snapshot.Zxid()); err != nil {
 		return err
+	}
+	f.findAudience(ctx)
+	if f.GainOf != nil && f.audience.acceptsGain && !f.hasSkipped {
+		if gain := f.GainOf(config); gain != nil {
+			return f.publishGain(ctx, snapshot, gain)
+		}
 	}
 	if err := f.gapFromStart(ctx, snapshot.Zxid()); err != nil {
 		return err

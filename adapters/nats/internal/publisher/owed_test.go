@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/nats-io/nats.go/jetstream"
+
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
 	"github.com/grove-coordination/grove/sdk"
@@ -57,7 +59,7 @@ func TestOwedGapHidesNoChangeBeforeItsSnapshot(t *testing.T) {
 			Config: Config{Host: &lateWriter{last: 5}, Format: format, Snapshots: true, Log: slog.New(slog.DiscardHandler)},
 			sink:   &sent, counters: new(counters), position: message.After(5),
 		}
-		if err := f.repeatAll(t.Context()); err != nil {
+		if err := f.repeatNodes(t.Context(), jetstream.StreamConfig{}); err != nil {
 			t.Fatal(err)
 		}
 		if err := f.finishSnapshot(t.Context()); err != nil {

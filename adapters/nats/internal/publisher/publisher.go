@@ -5,6 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/nats-io/nats.go/jetstream"
+
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -30,6 +32,9 @@ type Config struct {
 
 	Ready func() // is called whenever the publisher starts to follow the change log
 	Log   *slog.Logger
+
+	// GainOf returns the only nodes that the mark of a stream asks for, or nil for all nodes. It may be nil.
+	GainOf func(jetstream.StreamConfig) Gain
 }
 
 func (c Config) wasCut() bool { return c.WasCut != nil && c.WasCut() }

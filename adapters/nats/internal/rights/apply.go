@@ -29,13 +29,17 @@ func Apply(ctx context.Context, s Stream, last *Record, now Record) (none jetstr
 	}
 	stored := Stored(info.Config)
 	d := Decide(stored, last, now)
-	if !d.Gap && stored.digest == now.Version.digest {
+	covered, same := storedCoverage(info.Config), stored.digest == now.Version.digest
+	if !d.Gap && same && (covered != nil || now.coverage().encode() == "") {
 		return info.Config, nil
+	}
+	if same || len(d.forfeited) > 0 || last != nil && stored != last.Version { // the paths do not explain the gap
+		covered = nil
 	}
 	used := publisher.IsUsed(info) // an empty stream starts at the beginning of the change log
 	if used && d.purge {
 		p := purge{stream: s.Stream, prefix: s.Format.Prefix, record: now, forfeited: d.forfeited}
-		if err := p.run(ctx, func() error { return publisher.Anchor(ctx, s.Target, s.Format) }); err != nil {
+		if err := p.run(ctx, func() error { return s.preparePurge(ctx) }); err != nil {
 			return none, err
 		}
 	}
@@ -43,10 +47,7 @@ func Apply(ctx context.Context, s Stream, last *Record, now Record) (none jetstr
 	defer cancel()
 	config := info.Config
 	updated, err := jsapi.ChangeStream(ctx, s.JetStream.Conn(), config.Name, func(info *jetstream.StreamInfo) error {
-		config = now.Version.storeIn(info.Config)
-		if used && d.Gap {
-			config = publisher.OweSnapshot(config)
-		}
+		config = now.storeIn(info.Config, covered, used && d.Gap)
 		info.Config = config
 		return nil
 	})
@@ -57,4 +58,17 @@ func Apply(ctx context.Context, s Stream, last *Record, now Record) (none jetstr
 		return none, fmt.Errorf("%w: %s keeps no metadata, so a token needs NATS 2.10", jsapi.ErrUnusable, config.Name)
 	}
 	return config, nil
+}
+
+// preparePurge keeps the stream's position, and removes its coverage. If the publisher failed after the purge and the right
+// returned, that coverage would still include the purged nodes.
+func (s Stream) preparePurge(ctx context.Context) error {
+	_, err := jsapi.ChangeStream(ctx, s.JetStream.Conn(), s.Stream.CachedInfo().Config.Name, func(info *jetstream.StreamInfo) error {
+		delete(info.Config.Metadata, metadataCoverage)
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("prepare the purge: %w", err)
+	}
+	return publisher.Anchor(ctx, s.Target, s.Format)
 }

@@ -1,0 +1,144 @@
+package nats_test
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/grove-coordination/grove/adapters/internal/sleep"
+	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+)
+
+// openShop returns a cluster without NATS. Ann reads /shop/jobs, and the roles more and rest read the two other subtrees.
+func openShop(t *testing.T) *teams {
+	o := openWithoutTeams(t, feed.Limits{})
+	o.addTeam("ann", "shop")
+	for _, name := range []string{"jobs", "more", "rest"} {
+		o.write("/shop/"+name+"/a", "old")
+		o.do(access.Request{Do: access.AddRole, Name: name, Grants: readsOf("/shop/" + name)})
+	}
+	o.give("ann", "jobs")
+	o.take("ann", "shop.owner")
+	o.setStream("ann", "/shop")
+	return o
+}
+
+func (o *teams) serveAs(host sdk.Host, dir string) {
+	o.adapter = start(o.t, host, []string{"feed", "read", "as:ip", "streams"}, map[string]any{"store_dir": dir, "listen": "127.0.0.1:0"})
+	await(o.t, "adapter publishes", o.adapter.publishes)
+	o.url, _ = o.adapter.Ready()
+}
+
+func TestNewRoleSendsOnlyTheNodesThatItAdds(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openShop(t)
+		o.serve(nil)
+		ann := o.connect("ann")
+		jobs, more := declare(t, ann, "jobs", "grove.*.shop.jobs.>"), declare(t, ann, "more", "grove.*.shop.more.>")
+		all := declare(t, ann, "all", "grove.*", "grove.*.shop.*.a")
+		takes(t, all, "created.shop.jobs.a=old")
+		o.write("/shop/jobs/b", "1")
+		takes(t, jobs, "created.shop.jobs.a=old", "created.shop.jobs.b=1")
+		o.give("ann", "more")
+		takes(t, more, "gap.shop.more.%gap=", "snapshot.shop.more.a=old")
+		if header := takes(t, all, "gap=").Headers(); header.Get("Grove-Snapshot") != "" {
+			t.Errorf("the gap makes a reader discard its copy: %v", header)
+		}
+		o.write("/shop/jobs/a", "new")
+		takes(t, jobs, "changed.shop.jobs.a=new")
+		takes(t, all, "snapshot.shop.more.a=old", "progress=", "changed.shop.jobs.a=new")
+
+		whole := declare(t, ann, "whole", "grove.snapshot", "grove.snapshot.shop.jobs.a")
+		o.give("ann", "rest")
+		takes(t, whole, "snapshot.shop.jobs.a=new", "snapshot=")
+	})
+}
+
+// interruptedMember stops a snapshot after the node /shop/more.
+type interruptedMember struct {
+	*core.Node
+	hangs atomic.Bool
+}
+
+func (m *interruptedMember) SnapshotAs(ctx context.Context, who []sdk.Identity, path string) (sdk.Snapshot, error) {
+	snapshot, err := m.Node.SnapshotAs(ctx, who, path)
+	return &interruptedSnapshot{Snapshot: snapshot, member: m}, err
+}
+
+type interruptedSnapshot struct {
+	sdk.Snapshot
+	member *interruptedMember
+}
+
+func (s *interruptedSnapshot) Next(ctx context.Context, dst []sdk.Change) (int, error) {
+	if s.member.hangs.Load() {
+		<-ctx.Done()
+		return 0, ctx.Err()
+	}
+	n, err := s.Snapshot.Next(ctx, dst[:1])
+	s.member.hangs.Store(n == 1 && dst[0].Path == "/shop/more")
+	return n, err
+}
+
+func TestNextPublisherFinishesTheAddedNodes(t *testing.T) {
+	for _, anotherRole := range []bool{false, true} {
+		natstest.Run(t, func(t *testing.T) {
+			o, dir := openShop(t), t.TempDir()
+			member := &interruptedMember{Node: o.node}
+			o.serveAs(member, dir)
+			o.write("/shop/jobs/a", "1")
+			takes(t, declare(t, o.connect("ann"), "jobs", "grove.*.shop.jobs.>"), "created.shop.jobs.a=old", "changed.shop.jobs.a=1")
+			o.give("ann", "more")
+			await(t, "the publisher hangs", member.hangs.Load)
+			sleep.For(t.Context(), time.Second)
+			o.adapter.stop()
+			if anotherRole {
+				o.give("ann", "rest")
+			}
+			o.serveAs(o.node, dir)
+			ann := o.connect("ann")
+			takes(t, declare(t, ann, "more", "grove.snapshot.shop.more.>"), "snapshot.shop.more.a=old")
+			if anotherRole {
+				takes(t, declare(t, ann, "rest", "grove.snapshot.shop.rest.>"), "snapshot.shop.rest.a=old")
+			}
+			o.write("/shop/jobs/a", "2")
+			takes(t, declare(t, ann, "jobs", "grove.*.shop.jobs.>"), "changed.shop.jobs.a=2")
+		})
+	}
+}
+
+// unawareMember also wakes no caller that waits for a change of the streams.
+type unawareMember struct{ *slowMember }
+
+func (m unawareMember) AwaitStreams(ctx context.Context, known uint64) (sdk.Streams, error) {
+	if known != 0 {
+		<-ctx.Done()
+		return sdk.Streams{}, ctx.Err()
+	}
+	return m.Node.AwaitStreams(ctx, known)
+}
+
+func TestAccountStreamSkipsNoChangeOfABrieflyLostRole(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openShop(t)
+		member := unawareMember{&slowMember{Node: o.node, resume: make(chan struct{})}}
+		o.serveAs(member, t.TempDir())
+		worker := declare(t, o.connect("ann"), "worker", "grove.changed.>")
+		o.write("/shop/jobs/a", "1")
+		takes(t, worker, "changed.shop.jobs.a=1")
+		natstest.Settle()
+		member.pauses.Store(true)
+		o.take("ann", "jobs")
+		o.write("/shop/jobs/a", "2")
+		sleep.For(t.Context(), time.Second) // the feed has left this change out
+		o.give("ann", "jobs")
+		close(member.resume)
+		o.write("/shop/jobs/a", "3")
+		takes(t, worker, "changed.shop.jobs.a=2", "changed.shop.jobs.a=3")
+	})
+}
