@@ -44,7 +44,7 @@ func (s target) externalURLs(ctx context.Context, conn *cli.Connection, cause er
 }
 
 // dialExternal connects to --url, or else to the URLs to which the cluster publishes. Those never get a Grove account.
-// It accepts a server without TLS if the publisher does.
+// A CA on the command line requires TLS. With a CA from the profile or the environment, mayLackTLS decides.
 func (s target) dialExternal(conn *cli.Connection, urls string, options []nats.Option) (*nats.Conn, error) {
 	endpoint, err := conn.EndpointAt(cli.PortNATS, strings.Split(withPorts(cmp.Or(s.url, urls)), ","))
 	if err != nil {
@@ -54,7 +54,7 @@ func (s target) dialExternal(conn *cli.Connection, urls string, options []nats.O
 		endpoint.Login = func() (string, string, error) { return "", "", nil }
 	}
 	s.chooseLogin(conn, &endpoint)
-	if endpoint.TLS == nil || strings.Contains(urls, "tls://") || strings.Contains(urls, "wss://") {
+	if endpoint.TLS == nil || !conn.Inherited("tls-ca") || !mayLackTLS(endpoint.URLs, urls) {
 		return dial(endpoint, options)
 	}
 	// The client returns only the error of its last server, which may be down. So each server gets its own attempt.
@@ -71,4 +71,29 @@ func (s target) dialExternal(conn *cli.Connection, urls string, options []nats.O
 		}
 	}
 	return dial(endpoint, options)
+}
+
+// mayLackTLS reports whether no URL requires TLS, and each server is on this machine or among the publisher's URLs.
+func mayLackTLS(servers []string, publisherURLs string) bool {
+	var published []string
+	for text := range strings.SplitSeq(publisherURLs, ",") {
+		published = append(published, plainAddress(text))
+	}
+	return !slices.Contains(published, "") && !slices.ContainsFunc(servers, func(server string) bool {
+		address := plainAddress(server)
+		host, _, err := net.SplitHostPort(address)
+		return err != nil || !cli.IsLoopback(host) && !slices.Contains(published, address)
+	})
+}
+
+// plainAddress returns the host and port of a server, or "" if its URL has a scheme other than nats.
+func plainAddress(server string) string {
+	if !strings.Contains(server, "://") {
+		server = "nats://" + server
+	}
+	u, err := url.Parse(server)
+	if err != nil || u.Scheme != "nats" {
+		return ""
+	}
+	return net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "4222"))
 }
