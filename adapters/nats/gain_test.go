@@ -40,7 +40,7 @@ func TestNewRoleSendsOnlyTheNodesThatItAdds(t *testing.T) {
 		o.serve(nil)
 		ann := o.connect("ann")
 		jobs, more := declare(t, ann, "jobs", "grove.*.shop.jobs.>"), declare(t, ann, "more", "grove.*.shop.more.>")
-		all := declare(t, ann, "all", "grove.*", "grove.*.shop.*.a")
+		all := declare(t, ann, "all", "grove.gap", "grove.progress", "grove.*.shop.*.a")
 		takes(t, all, "created.shop.jobs.a=old")
 		o.write("/shop/jobs/b", "1")
 		takes(t, jobs, "created.shop.jobs.a=old", "created.shop.jobs.b=1")
@@ -52,11 +52,23 @@ func TestNewRoleSendsOnlyTheNodesThatItAdds(t *testing.T) {
 		o.write("/shop/jobs/a", "new")
 		takes(t, jobs, "changed.shop.jobs.a=new")
 		takes(t, all, "snapshot.shop.more.a=old", "progress=", "changed.shop.jobs.a=new")
-
-		whole := declare(t, ann, "whole", "grove.snapshot", "grove.snapshot.shop.jobs.a")
-		o.give("ann", "rest")
-		takes(t, whole, "snapshot.shop.jobs.a=new", "snapshot=")
 	})
+}
+
+// A program for release 0.6.0 may drop its copy at the gap, and wait for the end marker.
+func TestNewRoleSendsAWholeSnapshotToAReaderOfTheEndMarker(t *testing.T) {
+	for _, filters := range [][]string{{"grove.snapshot"}, {"grove.>"}, nil} {
+		natstest.Run(t, func(t *testing.T) {
+			o := openShop(t)
+			o.serve(nil)
+			ann := o.connect("ann")
+			jobs := declare(t, ann, "jobs", "grove.*.shop.jobs.a", "grove.gap")
+			takes(t, jobs, "created.shop.jobs.a=old")
+			declare(t, ann, "copy", filters...)
+			o.give("ann", "more")
+			takes(t, jobs, "gap=", "snapshot.shop.jobs.a=old")
+		})
+	}
 }
 
 // interruptedMember stops a snapshot after the node /shop/more.

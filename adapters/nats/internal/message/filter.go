@@ -70,3 +70,8 @@ func GapSubjectOf(prefix string, filters []string) (subject string, ok bool) {
 func PassesGapMarker(prefix string, filters []string) bool {
 	return slices.ContainsFunc(filters, func(filter string) bool { return server.SubjectMatchesFilter(prefix+"."+kindGap, filter) })
 }
+
+// PassesSnapshotEnd reports whether a consumer with these filters gets the end marker of a snapshot.
+func PassesSnapshotEnd(prefix string, filters []string) bool {
+	return slices.ContainsFunc(filters, func(filter string) bool { return server.SubjectMatchesFilter(SnapshotEndSubject(prefix), filter) })
+}

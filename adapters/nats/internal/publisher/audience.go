@@ -30,7 +30,7 @@ type audience struct {
 	told     int64               // the end of the last gap that was published on these subjects
 	nodes    map[string]struct{} // the paths that exist according to the stream, and that no snapshot has named since
 
-	acceptsGain bool // the consumers are listed, and no filter names the end marker of a whole snapshot
+	acceptsGain bool // the consumers are listed, and no filter matches the end marker of a whole snapshot
 }
 
 // forgetBelow removes a subtree from the nodes, because the publisher cannot tell which of its nodes exist.
@@ -72,7 +72,7 @@ func (r audienceReader) readFilters(ctx context.Context) (a audience, err error)
 	consumers, seen := r.stream.ListConsumers(ctx), map[string]bool{}
 	a.acceptsGain = true
 	for consumer := range consumers.Info() {
-		if slices.Contains(jsapi.Filters(consumer.Config), message.SnapshotEndSubject(r.prefix)) {
+		if message.PassesSnapshotEnd(r.prefix, jsapi.Filters(consumer.Config)) {
 			a.acceptsGain = false
 		}
 		if message.PassesGapMarker(r.prefix, jsapi.Filters(consumer.Config)) {
