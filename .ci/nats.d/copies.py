@@ -15,7 +15,7 @@ import shlex
 import subprocess
 import sys
 import time
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Sequence
 
 from consume import Node, joined, start_cluster
 
@@ -26,9 +26,9 @@ ROOT = "/app"
 class SecuredNode(Node):
     """One member of a cluster from grove init."""
 
-    def __init__(self, grove: str, member: pathlib.Path) -> None:
+    def __init__(self, grove: str, member: pathlib.Path, flags: Sequence[str]) -> None:
         self.log = member / "server.log"
-        self.command = [grove, "serve", "--config", str(member / "koanf.yaml")]
+        self.command = [grove, "serve", "--config", str(member / "koanf.yaml"), *flags]
         self.start()
 
 
@@ -37,13 +37,15 @@ def run(*command: str) -> str:
     return subprocess.check_output(command, text=True).strip()
 
 
-def start_secured(grove: str, folder: pathlib.Path, ports: list[str], host: str = "localhost") -> list[Node]:
+def start_secured(
+    grove: str, folder: pathlib.Path, ports: list[str], host: str = "localhost", flags: Sequence[str] = ()
+) -> list[Node]:
     """Start three members from grove init on 15 ports. The last three are those of NATS."""
     run(grove, "init", "--dir", str(folder), "--members", ",".join([host] * 3))
     usual = [str(first + i) for first in (2281, 2888, 4768, 9180, 4222) for i in range(3)]
     for file in folder.rglob("*.yaml"):  # grove init can only take ports in a row
         file.write_text(re.sub(rf"(?<={host}:)\d+", lambda port: ports[usual.index(port[0])], file.read_text()))
-    return [SecuredNode(grove, member) for member in sorted((folder / "members").iterdir())]
+    return [SecuredNode(grove, member, flags) for member in sorted((folder / "members").iterdir())]
 
 
 class Tree:

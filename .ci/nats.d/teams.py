@@ -4,8 +4,10 @@ One team has set a stream and logs in with its password. The other has only a to
 
 teams.py GROVE FOLDER PORTS COMMAND...: the arguments of consume.py with 15 ports, and a command line for each library
 
-Each command gets the arguments LOGIN URL,URL KIND... It connects to the first URL, asks for the new nodes of all spaces
-with a consumer of each kind, and prints "KIND VALUE" for each message.
+Each command gets the arguments LOGIN URL,URL SUBJECT SETTINGS KIND... It connects to the first URL, and reads the subject
+with a call of each kind. SETTINGS is "default", or "tuned" for short timeouts and one message at a time. The command prints
+"KIND SUBJECT DELIVERIES VALUE" for each message. It logs "error:" for each error other than a lost connection, and exits if
+the library ends a call.
 """
 
 import asyncio
@@ -15,11 +17,18 @@ import shlex
 import subprocess
 import sys
 import time
+from typing import NamedTuple
 
 from copies import TIMEOUT, Tree, run, start_secured
 
 ALONE = ("pull", "push", "ordered")
 SHARED = ("shared", "queue")  # two workers pull from the first, and form a queue group for the second
+
+
+class Message(NamedTuple):
+    subject: str  # or the key in a bucket
+    redelivered: bool
+    value: str
 
 
 class Worker:
@@ -30,12 +39,15 @@ class Worker:
         with output.open("w") as out, self.log.open("w") as log:
             self.process = subprocess.Popen([*command, *kinds], stdout=out, stderr=log)
 
+    def messages(self, kind: str) -> list[Message]:
+        lines = [line.split(" ", 3) for line in self.output.read_text().split("\n")[:-1]]
+        return [Message(words[1], words[2] != "1", words[3]) for words in lines if words[0] == kind]
+
     def values(self, kind: str) -> list[str]:
         """Return what a consumer has got. Only an ordered one may not repeat its last message."""
         if self.process.poll() is not None:
             raise RuntimeError(f"{self.output.name} has ended")
-        lines = [line.partition(" ") for line in self.output.read_text().split("\n")[:-1]]
-        got = [value for name, _, value in lines if name == kind]
+        got = [message.value for message in self.messages(kind)]
         return [value for i, value in enumerate(got) if kind == "ordered" or i == 0 or value != got[i - 1]]
 
 
@@ -65,7 +77,7 @@ class Team:
         for command in commands:
             words, workers = shlex.split(command), self.workers.setdefault(command, [])
             output = folder / f"{self.name}-{pathlib.Path(words[-1]).name}-{len(workers)}"
-            workers.append(Worker([*words, self.login, urls], kinds, output))
+            workers.append(Worker([*words, self.login, urls, "grove.created.*.*", "tuned"], kinds, output))
 
     def everyone(self) -> list[Worker]:
         return [worker for workers in self.workers.values() for worker in workers]
