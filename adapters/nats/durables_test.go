@@ -1,11 +1,14 @@
 package nats_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,17 +17,20 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
+	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // serveSaving starts an adapter that may save the consumers. It has a new store unless the settings name one.
-func (o *teams) serveSaving(settings map[string]any) {
+func (o *teams) serveSaving(settings map[string]any) { o.serveSavingAs(o.node, settings) }
+
+func (o *teams) serveSavingAs(host sdk.Host, settings map[string]any) {
 	o.t.Helper()
 	all := map[string]any{"store_dir": o.t.TempDir(), "listen": "127.0.0.1:0", "rest": true}
 	maps.Copy(all, settings)
-	o.adapter = start(o.t, o.node, []string{"feed", "read", "write", "as:ip", "streams", "as:frontend:nats"}, all)
+	o.adapter = start(o.t, host, []string{"feed", "read", "write", "as:ip", "streams", "as:frontend:nats"}, all)
 	await(o.t, "adapter publishes", o.adapter.publishes)
 	o.url, _ = o.adapter.Ready()
 }
@@ -159,6 +165,46 @@ func TestSavedConsumersReturnAsTheyLastWere(t *testing.T) {
 		if pending := createExactly(t, conn, "KV_tree", keys).CachedInfo().NumPending; pending != 1 {
 			t.Errorf("the consumer of the bucket gets %d keys", pending)
 		}
+	})
+}
+
+// stallingMember opens no session for the adapter once a store has the consumer "new".
+type stallingMember struct {
+	*core.Node
+	store  string
+	stalls atomic.Bool
+}
+
+func (m *stallingMember) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
+	if found, _ := filepath.Glob(m.store + "/jetstream/*/streams/GROVE/obs/new"); len(found) > 0 && len(login.Identities) > 0 {
+		m.stalls.Store(true)
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	return m.Node.Open(ctx, login)
+}
+
+func TestSavedConsumerGetsItsGapFromTheNextPublisher(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openSaving(t, nil)
+		config := jetstream.ConsumerConfig{Durable: "new", DeliverPolicy: jetstream.DeliverNewPolicy, FilterSubject: "grove.*.open.a"}
+		createExactly(t, o.connect(""), "GROVE", config)
+		o.letSave()
+		o.adapter.stop()
+		o.write("/open/a", "unread")
+
+		member := &stallingMember{Node: o.node, store: t.TempDir()}
+		store := map[string]any{"store_dir": member.store}
+		o.serveSavingAs(member, store)
+		o.connect("")
+		await(t, "the consumer is declared again", member.stalls.Load)
+		o.adapter.stop()
+
+		o.serveSaving(store)
+		conn := o.connect("")
+		o.letSave()
+		o.write("/open/a", "later")
+		takes(t, createExactly(t, conn, "GROVE", config), "gap.open.a=", "snapshot.open.a=unread", "changed.open.a=later")
 	})
 }
 

@@ -47,8 +47,7 @@ type recorder struct {
 	path    string // of node; "" if the node must be read again
 	node    treeclient.Record
 	saved   savedStream
-	dropped int  // the consumers that did not fit at the last listing
-	owesGap bool // a consumer may have been declared again, and the stream is not marked yet
+	dropped int // the consumers that did not fit at the last listing
 }
 
 // Keep saves the consumers of a stream in a goroutine until stop is called. The member that leads the stream calls Keep

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -16,7 +17,13 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-const parallelDeclarations = 16
+const (
+	parallelDeclarations = 16
+
+	// metadataRedeclaring is in a stream's metadata from before the first declaration until the stream is marked for the gap.
+	// If the publisher stops in between, its successor finds no missing consumer, and must still ask for that gap.
+	metadataRedeclaring = "grove.redeclaring"
+)
 
 // isRecent reports whether a stream may still get the consumers of its predecessor. An older stream has run under a release
 // that saves no consumers, or has outlived a restore. Its clients may have deleted those consumers.
@@ -25,16 +32,27 @@ func isRecent(info *jetstream.StreamInfo) bool { return time.Since(info.Created)
 // redeclare creates the saved consumers that the stream lacks, and then asks for a gap and a snapshot. Those follow the
 // start of a consumer under every deliver policy, so its settings need no change.
 func (r *recorder) redeclare(ctx context.Context, now inventory) error {
-	var declaring errgroup.Group
-	declaring.SetLimit(parallelDeclarations)
-	for name, c := range r.saved.Consumers {
-		if !now.names[name] {
-			r.owesGap = true // also after an error, because only the reply may be lost
-			declaring.Go(func() error { return r.declare(ctx, name, c, now.info.Config.Replicas) })
+	missing := maps.Clone(r.saved.Consumers)
+	maps.DeleteFunc(missing, func(name string, _ savedConsumer) bool { return now.names[name] })
+	if len(missing) == 0 && now.info.Config.Metadata[metadataRedeclaring] == "" {
+		return nil
+	}
+	if r.Debts != nil {
+		_, err := jsapi.ChangeStream(ctx, r.JetStream.Conn(), r.Name, func(info *jetstream.StreamInfo) error {
+			info.Config.Metadata[metadataRedeclaring] = "true"
+			return nil
+		})
+		if err != nil {
+			return err
 		}
 	}
+	var declaring errgroup.Group
+	declaring.SetLimit(parallelDeclarations)
+	for name, c := range missing {
+		declaring.Go(func() error { return r.declare(ctx, name, c, now.info.Config.Replicas) })
+	}
 	err := declaring.Wait()
-	if err != nil || !r.owesGap {
+	if err != nil {
 		return err
 	}
 	if r.ID == 0 && r.Name == r.Names.stream {
@@ -44,12 +62,14 @@ func (r *recorder) redeclare(ctx context.Context, now inventory) error {
 		}
 	}
 	if r.Debts != nil {
-		_, err = r.Debts.Add(ctx, r.JetStream, r.Name, nil)
+		_, err = r.Debts.Add(ctx, r.JetStream, r.Name, func(info *jetstream.StreamInfo) error {
+			delete(info.Config.Metadata, metadataRedeclaring)
+			return nil
+		})
 		if err != nil {
 			return err
 		}
 	}
-	r.owesGap = false
 	r.log.Info("the durable NATS consumers of a replaced stream are declared again", "consumers", len(r.saved.Consumers))
 	return nil
 }
