@@ -15,8 +15,8 @@ import (
 
 var _ sdk.Warner = (*Frontend)(nil)
 
-// Warning implements sdk.Warner. It says which copies of the stream are behind, why the bucket is, which file
-// was damaged, or which queue group can get duplicates.
+// Warning implements sdk.Warner. It says which copies of the stream are behind, why the bucket is, or which file
+// was damaged.
 func (f *Frontend) Warning() string {
 	bucket := ""
 	if err := f.mirror.Err(); err != nil && !f.standby.Load() {
@@ -26,11 +26,7 @@ func (f *Frontend) Warning() string {
 	if f.store != nil {
 		damage = f.store.Warning()
 	}
-	groups := ""
-	if all := f.views.Load(); all != nil {
-		groups = all.Warning()
-	}
-	return cmp.Or(f.monitor.Report().Copies, f.accountStreams.Warning(), bucket, damage, groups)
+	return cmp.Or(f.monitor.Report().Copies, f.accountStreams.Warning(), bucket, damage)
 }
 
 // startMonitor starts to check the stream of a broker.

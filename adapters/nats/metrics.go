@@ -82,8 +82,13 @@ func (f *Frontend) metrics(ctx context.Context, host sdk.Host) Metrics {
 // clientMetrics returns the metrics of the consumers, and what each user has.
 func (f *Frontend) clientMetrics() []sdk.Metric {
 	uses := f.consumerMonitor.Uses()
+	var groups []sdk.Metric
 	if all := f.views.Load(); all != nil {
 		uses = append(all.Uses(), uses...)
+		if split := all.SplitGroups(); split.Count > 0 {
+			labels := map[string]string{"account": split.Account, "group": split.Group, "client": split.Client}
+			groups = []sdk.Metric{{Name: "nats_split_queue_groups", Labels: labels, Value: float64(split.Count)}}
+		}
 	}
-	return slices.Concat(f.consumerMonitor.Metrics(), usage.Metrics(uses))
+	return slices.Concat(groups, f.consumerMonitor.Metrics(), usage.Metrics(uses))
 }

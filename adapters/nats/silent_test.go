@@ -3,6 +3,7 @@ package nats_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -103,18 +104,18 @@ func TestQueueGroupOfTwoLoginsIsNamedWhileItExists(t *testing.T) {
 		}
 		join(token, "right", "no.change")
 		time.Sleep(5 * time.Second)
-		if warning := o.adapter.Warning(); warning != "" {
+		if warning := splitGroups(o.adapter.Metrics()); warning != "" {
 			t.Fatalf("groups that get each change once: %s", warning)
 		}
 		second := join(token, "packer", "grove.created.>")
-		await(t, "a warning", func() bool { return o.adapter.Warning() != "" })
-		for _, want := range []string{`"workers"`, "account ann", `"packer"`, "durable pull consumer"} {
-			if warning := o.adapter.Warning(); !strings.Contains(warning, want) {
+		await(t, "a warning", func() bool { return splitGroups(o.adapter.Metrics()) != "" })
+		for _, want := range []string{"group:workers", "account:ann", `"packer"`} {
+			if warning := splitGroups(o.adapter.Metrics()); !strings.Contains(warning, want) {
 				t.Errorf("%q lacks %s", warning, want)
 			}
 		}
 		second.Close()
-		await(t, "the warning ends", func() bool { return o.adapter.Warning() == "" })
+		await(t, "the warning ends", func() bool { return splitGroups(o.adapter.Metrics()) == "" })
 	})
 }
 
@@ -136,8 +137,21 @@ func TestQueueGroupOfOneLoginIsNamedInACluster(t *testing.T) {
 		if _, err := worker.QueueSubscribeSync("grove.created.>", "workers"); err != nil {
 			t.Fatal(err)
 		}
-		await(t, "a warning", func() bool { return strings.Contains(o.adapter.Warning(), `"packer"`) })
+		await(t, "a warning", func() bool { return strings.Contains(splitGroups(o.adapter.Metrics()), `"packer"`) })
+		if warning := o.adapter.Warning(); warning != "" {
+			t.Errorf("a team's queue group makes the member unwell: %s", warning)
+		}
 		worker.Close()
-		await(t, "the warning ends", func() bool { return o.adapter.Warning() == "" })
+		await(t, "the warning ends", func() bool { return splitGroups(o.adapter.Metrics()) == "" })
 	})
+}
+
+// splitGroups returns the labels that name a client of a queue group, or "".
+func splitGroups(metrics []sdk.Metric) string {
+	for _, m := range metrics {
+		if m.Name == "nats_split_queue_groups" {
+			return fmt.Sprint(m.Labels)
+		}
+	}
+	return ""
 }

@@ -28,5 +28,6 @@ var frontendMetrics = map[string]documentedMetric{
 	"nats_consumers_unwanted_ratio": {"gauge", "account", "Estimated fraction of an account stream's messages whose paths no consumer asks for."},
 	"nats_consumers_unwell":         {"gauge", "account state", "Consumers in the state `lagging`, `near_limit` or `abandoned`."},
 	"nats_damaged_files_total":      {"counter", "", "Damaged files that were found in the store of the embedded NATS server."},
+	"nats_split_queue_groups":       {"gauge", "account client group", "Queue groups that can get duplicates. The labels name a client of the first group."},
 	"nats_resting":                  {"gauge", "", "1 while the shared stream stores nothing, because no client has used it."},
 }

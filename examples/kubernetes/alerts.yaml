@@ -230,8 +230,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} finds a NATS stream copy or bucket that is behind or was damaged, or a queue group that can get duplicates"
-          action: "Find it with 'grove doctor', and read the log of that server"
+          summary: "{{ $labels.instance }} finds that a copy of the NATS stream, or the bucket, is behind or was damaged"
+          action: "Find it with 'grove nats status', and read the log of that server"
       - alert: GroveNATSConsumerLags
         expr: max by (job, account) (grove_frontend_nats_consumers_unwell{state="lagging"}) > 0
         for: 10m

@@ -132,8 +132,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: grove, instance: "b:9180", plugin: nats}
             exp_annotations:
-              summary: "b:9180 finds a NATS stream copy or bucket that is behind or was damaged, or a queue group that can get duplicates"
-              action: "Find it with 'grove doctor', and read the log of that server"
+              summary: "b:9180 finds that a copy of the NATS stream, or the bucket, is behind or was damaged"
+              action: "Find it with 'grove nats status', and read the log of that server"
       - eval_time: 12m
         alertname: GroveNATSNotPublishing
         exp_alerts:

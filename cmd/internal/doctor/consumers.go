@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -12,6 +13,8 @@ const (
 
 	unwanted    = "unwanted" // the state of a stream that mostly stores what no consumer asks for
 	maxUnwanted = 0.75       // fraction of a stream's messages
+
+	splitGroup = "split_group" // the state of a plain queue group that can get duplicates
 )
 
 // ConsumerFault counts the NATS consumers of one owner that need the same attention.
@@ -19,6 +22,10 @@ type ConsumerFault struct {
 	Account string `json:"account,omitempty"` // the label of the metrics; empty for a caller that may not see it
 	State   string `json:"state"`
 	Amount  int    `json:"amount"` // of consumers; for too_many, in percent of their limit; for unwanted, of the messages
+
+	// Group and Client name a subscriber, for split_group.
+	Group  string `json:"group,omitempty"`
+	Client string `json:"client,omitempty"`
 }
 
 // ConsumerFaults returns what the metrics of a NATS frontend say against its consumers.
@@ -26,11 +33,15 @@ func ConsumerFaults(metrics []sdk.Metric) (faults []ConsumerFault) {
 	for _, m := range metrics {
 		switch {
 		case m.Name == "nats_consumers_unwell" && m.Value > 0:
-			faults = append(faults, ConsumerFault{m.Labels["account"], m.Labels["state"], int(m.Value)})
+			faults = append(faults, ConsumerFault{Account: m.Labels["account"], State: m.Labels["state"], Amount: int(m.Value)})
 		case m.Name == "nats_consumers_limit_ratio" && m.Value >= maxConsumerUsage:
-			faults = append(faults, ConsumerFault{m.Labels["account"], tooMany, int(100 * m.Value)})
+			faults = append(faults, ConsumerFault{Account: m.Labels["account"], State: tooMany, Amount: int(100 * m.Value)})
+		case m.Name == "nats_split_queue_groups":
+			faults = append(faults, ConsumerFault{
+				Account: m.Labels["account"], State: splitGroup, Amount: int(m.Value), Group: m.Labels["group"], Client: m.Labels["client"],
+			})
 		case m.Name == "nats_consumers_unwanted_ratio" && m.Value >= maxUnwanted:
-			faults = append(faults, ConsumerFault{m.Labels["account"], unwanted, int(100 * m.Value)})
+			faults = append(faults, ConsumerFault{Account: m.Labels["account"], State: unwanted, Amount: int(100 * m.Value)})
 		}
 	}
 	return faults
@@ -82,6 +93,9 @@ func (f ConsumerFault) report(found *Findings, frontend string) {
 	if f.Account == "" { // they may be another team's, which must not change the caller's status
 		state, remove = OK, list
 	}
+	if f.State == unwanted || f.State == splitGroup { // advice: the programs may work as their authors want
+		state = OK
+	}
 	add := func(help, format string, args ...any) { found.add("consumers", state, help, format, args) }
 	switch f.State {
 	case tooMany:
@@ -89,6 +103,12 @@ func (f ConsumerFault) report(found *Findings, frontend string) {
 	case unwanted:
 		add("grove stream set USER PATH..., or a token with fewer paths; for new streams, set nats.account_streams to spaces",
 			"no consumer asks for about %d %% of the messages in a NATS stream of %s, and storing them costs CPU and disk", f.Amount, owner)
+	case splitGroup:
+		group := "a NATS queue group of " + owner
+		if f.Client != "" {
+			group = fmt.Sprintf("the NATS queue group %q of %s, with the client %s,", f.Group, owner, f.Client)
+		}
+		add("let the workers share a durable pull consumer", "%s gets each change once for each member and login that it uses", group)
 	case "abandoned":
 		add(remove, "%d %s abandoned", f.Amount, consumers)
 	case "near_limit":

@@ -41,7 +41,22 @@ func TestDoctorNamesStreamsThatStoreWhatNoConsumerAsksFor(t *testing.T) {
 	var found Findings
 	checkConsumers(&found, []Probe{{Vitals: Vitals{Frontends: []Frontend{{Name: natsFrontend, Consumers: ConsumerFaults(metrics)}}}}})
 	const want = "no consumer asks for about 95 % of the messages in a NATS stream of ann, and storing them costs CPU and disk"
-	if len(found) != 1 || found[0].Text != want || !strings.HasPrefix(found[0].Help, "grove stream set") {
+	if len(found) != 1 || found[0].State != OK || found[0].Text != want || !strings.HasPrefix(found[0].Help, "grove stream set") {
 		t.Errorf("got %+v", found)
+	}
+}
+
+func TestDoctorNamesAQueueGroupWithoutFailing(t *testing.T) {
+	labels := map[string]string{"account": "ann", "group": "workers", "client": "at 10.0.0.1:5000"}
+	faults := ConsumerFaults([]sdk.Metric{{Name: "nats_split_queue_groups", Labels: labels, Value: 1}})
+	for want, visible := range map[string][]ConsumerFault{
+		`the NATS queue group "workers" of ann, with the client at 10.0.0.1:5000, gets`: faults,
+		"a NATS queue group of this cluster gets":                                       withoutOwners(faults),
+	} {
+		var found Findings
+		checkConsumers(&found, []Probe{{Vitals: Vitals{Frontends: []Frontend{{Name: natsFrontend, Consumers: visible}}}}})
+		if len(found) != 1 || found[0].State != OK || !strings.HasPrefix(found[0].Text, want) || !strings.Contains(found[0].Help, "durable pull") {
+			t.Errorf("got %+v, want %s", found, want)
+		}
 	}
 }

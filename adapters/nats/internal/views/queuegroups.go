@@ -2,7 +2,7 @@ package views
 
 import (
 	"context"
-	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -12,6 +12,7 @@ import (
 const (
 	maxCheckedSubscriptions = 20_000      // with more, the queue groups are not checked
 	groupLogInterval        = time.Minute // between two lines of the log about queue groups
+	maxLabelBytes           = 128         // see sdk.Metric
 )
 
 // queueGroups holds what is known about the queue groups that can get a change more than once. Each view has its own relay
@@ -19,61 +20,64 @@ const (
 type queueGroups struct {
 	version uint64 // of the subscriptions that were checked
 	routed  bool   // whether the server then had a route
-	warning atomic.Pointer[string]
+	split   atomic.Pointer[SplitGroups]
 
-	logged   string
+	logged   SplitGroups
 	loggedAt time.Time
 }
 
-// Warning names a client whose queue group can get a change more than once, or returns "".
-func (v *Views) Warning() string {
-	if warning := v.groups.warning.Load(); warning != nil {
-		return *warning
-	}
-	return ""
+// SplitGroups counts the queue groups that can get a change more than once, and names a client of the first group.
+type SplitGroups struct {
+	Count                  int
+	Account, Group, Client string
 }
 
-// checkQueueGroups updates the warning if a subscription has begun or ended, and logs a new warning.
+// SplitGroups returns the result of the last check.
+func (v *Views) SplitGroups() SplitGroups {
+	if split := v.groups.split.Load(); split != nil {
+		return *split
+	}
+	return SplitGroups{}
+}
+
+// checkQueueGroups checks the groups again if a subscription has begun or ended, and logs a new result.
 func (v *Views) checkQueueGroups() {
 	g, routed := &v.groups, v.server.NumRoutes() > 0
 	version, count, err := v.server.Subscriptions().Version()
 	if err == nil && count <= maxCheckedSubscriptions && (version != g.version || routed != g.routed) {
-		warning, err := v.describeQueueGroups()
+		split, err := v.describeQueueGroups()
 		if err != nil {
 			return // the next round tries again
 		}
 		g.version, g.routed = version, routed
-		g.warning.Store(&warning)
+		g.split.Store(&split)
 	}
-	if warning := v.Warning(); warning != "" && warning != g.logged && time.Since(g.loggedAt) >= groupLogInterval {
-		g.logged, g.loggedAt = warning, time.Now()
-		v.config.Log.Warn("a NATS queue group can get duplicates", "problem", warning)
+	if split := v.SplitGroups(); split.Count > 0 && split != g.logged && time.Since(g.loggedAt) >= groupLogInterval {
+		g.logged, g.loggedAt = split, time.Now()
+		v.config.Log.Warn("a NATS queue group gets each change once for each member and login: share a durable pull consumer instead",
+			"account", split.Account, "group", split.Group, "client", split.Client, "groups", split.Count)
 	}
 }
 
-// describeQueueGroups returns the warning for the present subscriptions. A member does not know the logins of the other
-// members, so in a cluster every group counts.
-func (v *Views) describeQueueGroups() (string, error) {
+// describeQueueGroups checks the present subscriptions. A member does not know the logins of the other members, so in a
+// cluster every group counts.
+func (v *Views) describeQueueGroups() (SplitGroups, error) {
 	subscribers, err := v.server.Subscriptions().QueueSubscribers()
 	if err != nil || len(subscribers) == 0 {
-		return "", err
+		return SplitGroups{}, err
 	}
 	ctx, cancel := context.WithTimeout(v.life, checkInterval)
 	defer cancel()
 	status, err := v.config.Host.Status(ctx)
 	if err != nil {
-		return "", err
+		return SplitGroups{}, err
 	}
 	first, account, count := v.findSplitGroups(subscribers, len(status.Members) > 1)
 	if count == 0 {
-		return "", nil
+		return SplitGroups{}, nil
 	}
-	warning := fmt.Sprintf("the queue group %.60q of the account %s gets each change once for each member and login that its clients use: "+
-		"let the client %s share a durable pull consumer instead", first.Group, account, v.server.DescribeClient(first.Client))
-	if count > 1 {
-		warning += fmt.Sprintf(" (%d queue groups are affected)", count)
-	}
-	return warning, nil
+	label := func(text string) string { return strings.ToValidUTF8(text[:min(len(text), maxLabelBytes)], "") }
+	return SplitGroups{count, label(account), label(first.Group), label(v.server.DescribeClient(first.Client))}, nil
 }
 
 // findSplitGroups counts the groups that several views can serve, and returns a subscriber of the first with its account.

@@ -191,7 +191,7 @@ func (v *Views) endUnused() bool {
 	v.checked = make(chan struct{})
 	v.checking = len(v.byLogin) > 0
 	if !v.checking {
-		v.groups.warning.Store(nil)
+		v.groups.split.Store(nil)
 	}
 	return v.checking
 }
