@@ -72,7 +72,7 @@ func (r audienceReader) readFilters(ctx context.Context) (a audience, err error)
 	consumers, seen := r.stream.ListConsumers(ctx), map[string]bool{}
 	a.acceptsGain = true
 	for consumer := range consumers.Info() {
-		if message.PassesSnapshotEnd(r.prefix, jsapi.Filters(consumer.Config)) {
+		if consumer.Config.Description != scanDescription && message.PassesSnapshotEnd(r.prefix, jsapi.Filters(consumer.Config)) {
 			a.acceptsGain = false
 		}
 		if message.PassesGapMarker(r.prefix, jsapi.Filters(consumer.Config)) {

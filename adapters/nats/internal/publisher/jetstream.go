@@ -142,6 +142,7 @@ func (p *Publisher) countForeign(ctx context.Context, c Config, stream string, n
 	if p.lastWarning.IsZero() || time.Since(p.lastWarning) >= foreignWarningInterval {
 		level, p.lastWarning = slog.LevelWarn, time.Now()
 	}
-	c.Log.Log(ctx, level, "other programs publish to the stream, and their messages are ignored: do not let them publish there",
+	c.Log.Log(ctx, level, "other programs publish to the stream, and their messages are ignored: do not let them publish there, "+
+		"and give all members the same nats.secret",
 		"stream", stream, "subjects", c.Format.Prefix+".>", "messages", added, "last", last)
 }
