@@ -18,7 +18,7 @@ import { WhoCan } from "./whocan.js";
 
 /** Returns the rules of a node that the caller may see, or the reason why there is no list. */
 const rulesOf = (path) => api.get("validators", { path }).then(
-  (answer) => answer.validators.map(({ name, kind, mode, paths, exclude }) => ({ name, kind, mode, paths })),
+  (answer) => answer.validators.map(({ name, kind, mode, paths, exclude }) => ({ name, kind, mode, paths, exclude })),
   (error) => (error.name === "NoAuth" ? "You may not list the rules." : error.message));
 
 export class NodeView {
@@ -130,7 +130,7 @@ export class NodeView {
   ruleTable() {
     if (typeof this.rules === "string") return say("quiet", this.rules);
     if (this.rules.length === 0) return say("quiet", "No rule that you may see covers this node.");
-    return table(["rule", "kind", "mode", "paths"], this.rules.map(({ name, kind, mode, paths }) => [nodeLink(rulePath(name), name), kind,
+    return table(["rule", "kind", "mode", "paths"], this.rules.map(({ name, kind, mode, paths, exclude }) => [nodeLink(rulePath(name), name), kind,
       badge({ enforce: "good", off: "quiet" }[mode] ?? "warning", mode), element("code", {}, pathsOf({ paths, exclude }))]), { class: "node-rules" });
   }
 
