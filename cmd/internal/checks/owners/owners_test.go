@@ -112,6 +112,9 @@ func (s story) tell(m *member) {
 			return "the list of uses lacks " + string(resource), found
 		})
 	}
+	if s.resource == usage.ConnectedSessions { // the limit rises when the member frees memory, so the team keeps connecting
+		defer repeat(time.Second, func() bool { _, err := s.takeAll(greedy); return err != nil })()
+	}
 	if s.end != passes {
 		m.expectWarning(s.resource, owner)
 	}
