@@ -9,8 +9,8 @@
 //	/validators           the rules and their counters on this node, as JSON
 //	/validators/denials   the last writes that this node refused, the newest last, as JSON
 //	/uses                 what the login and its spaces have of their limits, as JSON
-//	/validators/denials/cluster   those of all members, with the reasons that the login may see
 //	/validators/denials/counts    what rules in audit mode would have refused on all members, by writer
+//	/validators/denials/cluster   the last refusals of all members, with the reasons that the login may see
 //	/feed?from=ZXID       the change log after a zxid, up to the present: one transaction on each line, as JSON. path=GLOB,
 //	                      which may be repeated, selects changes. 410 if the log no longer reaches back so far
 //	/top?seconds=N        what clients do during this time, as JSON: their requests, and for super the paths
