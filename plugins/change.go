@@ -30,11 +30,12 @@ type checker interface {
 // programHolder is a frontend that can start its program again after another file has replaced it.
 type programHolder interface {
 	KeepProgram()
+	RejectProgram()
 	ReleaseProgram()
 }
 
-// Restart stops a plugin and starts it again with the same spec. It returns nil when the plugin serves. It leaves the plugin
-// running if its file is gone or has another checksum.
+// Restart stops a plugin and starts it again with the same spec. It returns nil when the plugin serves. Like Reload, it
+// tries the program before it stops the plugin, and starts the old program again if the new program fails later.
 func (s *Supervisor) Restart(name string) error {
 	if err := s.beginChange(); err != nil {
 		return err
@@ -44,15 +45,12 @@ func (s *Supervisor) Restart(name string) error {
 	if p == nil {
 		return ErrUnknown
 	}
-	if program, ok := p.frontend.(checker); ok {
-		if err := program.CheckFile(); err != nil {
-			return fmt.Errorf("%s was not stopped, because it could not start again: %w", name, err)
-		}
-	}
 	p.log.Info("an operator restarts a plugin", "plugin", name)
-	p.halt()
-	p.start(s.life, s.host)
-	return awaitAll(s.life, []*supervised{p})
+	only := []*supervised{p}
+	if p.spec.Builtin != nil { // it has no other program to try or to return to
+		return s.replace(s.plugins, only, only)
+	}
+	return s.change(s.plugins, only, only)
 }
 
 // Reconfigure gives a plugin new settings without restarting it; see plugin.Client.Reconfigure for the plugins that can take
@@ -99,24 +97,35 @@ func (s *Supervisor) reload(next []*supervised) (Changes, error) {
 			next[i] = same
 		}
 	}
-	for _, p := range without(next, old) {
+	coming := without(next, old)
+	if err := s.change(next, without(old, next), coming); err != nil {
+		return Changes{}, err
+	}
+	changes := compare(old, next)
+	s.log.Info("the plugins were reloaded", "room", "plugins", "added", changes.Added, "changed", changes.Changed, "removed", changes.Removed)
+	return changes, checkUnchanged(without(next, coming))
+}
+
+// change is replace with a trial before it, and a rollback after a failure. The caller holds s.changing.
+func (s *Supervisor) change(next, leaving, coming []*supervised) error {
+	for _, p := range coming {
 		if err := check(s.life, p); err != nil {
-			return Changes{}, fmt.Errorf("%s: %w; nothing was changed", p.spec.Name, p.secrets.hideError(err))
+			return fmt.Errorf("%s: %w; nothing was changed", p.spec.Name, p.secrets.hideError(err))
 		}
 	}
-	forProgramHolders(without(old, next), programHolder.KeepProgram)
-	err := s.replace(next)
+	old := s.plugins
+	forProgramHolders(leaving, programHolder.KeepProgram)
+	err := s.replace(next, leaving, coming)
 	if err == nil {
-		forProgramHolders(without(old, next), programHolder.ReleaseProgram)
-		changes := compare(old, next)
-		s.log.Info("the plugins were reloaded", "room", "plugins", "added", changes.Added, "changed", changes.Changed, "removed", changes.Removed)
-		return changes, checkUnchanged(without(next, without(next, old)))
+		forProgramHolders(leaving, programHolder.ReleaseProgram)
+		return nil
 	}
-	s.log.Warn("a reload has failed, and the old plugins start again", "room", "plugins", "error", err)
-	if again := s.replace(old); again != nil {
-		return Changes{}, fmt.Errorf("%w; the old configuration is in force, but fails too: %w", err, again)
+	s.log.Warn("a restart or a reload has failed, and the old plugins start again", "room", "plugins", "error", err)
+	forProgramHolders(leaving, programHolder.RejectProgram)
+	if again := s.replace(old, coming, leaving); again != nil {
+		return fmt.Errorf("%w; the old configuration is in force, but fails too: %w", err, again)
 	}
-	return Changes{}, fmt.Errorf("%w; the old frontends run again", err)
+	return fmt.Errorf("%w; the old frontends run again", err)
 }
 
 // checkUnchanged returns an error if a plugin that a reload has not touched is in a crash loop, or could not start again.
@@ -146,7 +155,7 @@ func (s *Supervisor) beginChange() error {
 	return nil
 }
 
-// check tries the program and the settings of a plugin that does not run yet.
+// check tries the program and the settings of a plugin in a separate process, which does not serve.
 func check(ctx context.Context, p *supervised) error {
 	program, ok := p.frontend.(checker)
 	if !ok {
@@ -162,9 +171,8 @@ func check(ctx context.Context, p *supervised) error {
 	return err
 }
 
-// replace stops the plugins that next lacks, starts those that are new in it, and waits until they serve.
-func (s *Supervisor) replace(next []*supervised) error {
-	leaving, coming := without(s.plugins, next), without(next, s.plugins)
+// replace makes next the list. It stops the leaving plugins, starts the coming plugins, and waits until they serve.
+func (s *Supervisor) replace(next, leaving, coming []*supervised) error {
 	haltAll(leaving)
 	for _, p := range coming {
 		if old := find(leaving, p.spec.Name); old != nil {

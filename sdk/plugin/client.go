@@ -44,6 +44,9 @@ type Client struct {
 	monitor monitor
 	kept    atomic.Pointer[os.File] // see KeepProgram
 
+	started  atomic.Pointer[programFile] // at the last start
+	rejected atomic.Pointer[programFile] // see RejectProgram
+
 	settings liveSettings
 
 	mu      sync.Mutex // guards what follows
@@ -125,7 +128,9 @@ func (c *Client) Serve(ctx context.Context, host sdk.Host) error {
 }
 
 func (c *Client) serve(ctx context.Context, host sdk.Host) (err error) {
-	running, err := launch(ctx, c.nextCommand(), c.log)
+	command := c.nextCommand()
+	c.started.Store(identifyProgram(command.Path))
+	running, err := launch(ctx, command, c.log)
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package plugin
 
 import (
 	"context"
-	"crypto/sha256"
 	"crypto/subtle"
 	"errors"
 	"fmt"
@@ -143,16 +142,11 @@ func checkPin(path string, pin []byte) error {
 	if pin == nil {
 		return nil
 	}
-	file, err := os.Open(path)
+	got, err := fileSum(path)
 	if err != nil {
 		return err
 	}
-	defer file.Close()
-	sum := sha256.New()
-	if _, err := io.Copy(sum, file); err != nil {
-		return err
-	}
-	if got := sum.Sum(nil); subtle.ConstantTimeCompare(got, pin) != 1 {
+	if subtle.ConstantTimeCompare(got, pin) != 1 {
 		return fmt.Errorf("%s: SHA-256 is %x, not %x as configured", path, got, pin)
 	}
 	return nil

@@ -25,6 +25,10 @@ type Usage struct {
 	// Lag is how long ago the oldest transaction was written that was sent to the plugin and that it has not used yet:
 	// zero for a plugin that keeps up.
 	Lag time.Duration `json:"lag_ns"`
+
+	// Build is the SHA-256 of the file that the process was started from, in hexadecimal. It is empty without a process, and
+	// for the host's own executable.
+	Build string `json:"build,omitempty"`
 }
 
 // traffic counts what crosses. All of it may be touched by many goroutines.
@@ -49,6 +53,9 @@ func (c *Client) Usage() Usage {
 	}
 	if c.border != nil {
 		u.Lag = c.border.lag(time.Now())
+	}
+	if started := c.started.Load(); started != nil && u.PID != 0 {
+		u.Build = started.build
 	}
 	return u
 }

@@ -60,6 +60,7 @@ func checkProbes(found *Findings, probes []Probe) {
 	found.okIfNone("validators", "no validator fails")
 	checkEtcdRoots(found, probes)
 	confirmFrontends(found, probes)
+	noteMixedBuilds(found, probes)
 	checkConsumers(found, probes)
 	confirmProviders(found, probes)
 	checkMemberCertificates(found, probes)

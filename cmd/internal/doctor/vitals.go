@@ -77,6 +77,7 @@ type Frontend struct {
 	CrashLoop bool   `json:"crash_loop,omitempty"`
 	Resting   bool   `json:"resting,omitempty"` // no client has used its shared NATS stream
 
+	Build     string          `json:"build,omitempty"`     // the SHA-256 of its program; only in /vitals
 	Consumers []ConsumerFault `json:"consumers,omitempty"` // only in /vitals
 }
 
@@ -129,7 +130,7 @@ func (p Probe) Redacted() Probe {
 	}
 	for i, f := range p.Frontends {
 		p.Frontends[i] = Frontend{
-			Name: f.Name, State: f.State, CrashLoop: f.CrashLoop, Resting: f.Resting,
+			Name: f.Name, State: f.State, CrashLoop: f.CrashLoop, Resting: f.Resting, Build: f.Build,
 			Warning: hide(f.Warning), LastError: hide(f.LastError), Consumers: withoutOwners(f.Consumers),
 		}
 	}

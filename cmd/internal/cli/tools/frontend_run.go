@@ -34,7 +34,8 @@ func frontendRestartCommand(env *cli.Env) *cobra.Command {
 	return frontendRequestCommand(env, printEach(describeRestart), &cobra.Command{
 		Use: "restart NAME", Short: "Restart a frontend on all members that have it", Args: cli.RangeArgs(1, 1),
 		ValidArgsFunction: cli.CompleteEach(env.CompleteNames(frontendNames)),
-		Long:              "Restart a frontend with the settings that it has. Its clients lose their connections.\n\n" + changeHelp,
+		Long: "Restart a frontend with the settings that it has. Its clients lose their connections.\n" +
+			"Each member tries the program first, and keeps the old frontend if that fails. The command stops at the first failure.\n\n" + changeHelp,
 	})
 }
 
@@ -56,7 +57,7 @@ func frontendRequestCommand(env *cli.Env, show memberPrinter, cmd *cobra.Command
 	cmd.Flags().StringVar(&request.Member, "member", "", "ask only the member with this `ID`")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("member", env.CompleteMembers()))
 	action := env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
-		reply, err := askFrontends(ctx, c, request)
+		reply, err := sendInTurn(request, func(r core.FrontendRequest) (core.FrontendReply, error) { return askFrontends(ctx, c, r) })
 		switch {
 		case err != nil:
 			return err
@@ -64,6 +65,9 @@ func frontendRequestCommand(env *cli.Env, show memberPrinter, cmd *cobra.Command
 			err = env.Out.PrintJSON(reply)
 		case len(reply.Members) > 0:
 			err = show(env.Out, reply.Members)
+		}
+		if request.Do == "list" && len(reply.Members) > 1 {
+			noteMixedBuilds(ctx, env)
 		}
 		if reply.Error != "" {
 			return fmt.Errorf("frontend %s: %s", request.Do, reply.Error)

@@ -117,8 +117,12 @@ func (r *Reporter) Vitals() doctor.Vitals {
 		reported = s.Reported()
 	}
 	for _, p := range s.Plugins() {
+		var build string
+		if p.Usage != nil {
+			build = p.Usage.Build
+		}
 		v.Frontends = append(v.Frontends, doctor.Frontend{
-			Name: p.Name, State: p.State, Warning: p.Warning, LastError: p.LastError, CrashLoop: p.CrashLoop,
+			Name: p.Name, State: p.State, Warning: p.Warning, LastError: p.LastError, CrashLoop: p.CrashLoop, Build: build,
 			Resting: slices.ContainsFunc(reported[p.Name], isResting), Consumers: doctor.ConsumerFaults(reported[p.Name]),
 		})
 	}
