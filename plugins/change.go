@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
-	"strings"
 	"sync"
 )
 
@@ -155,6 +155,10 @@ func (s *Supervisor) beginChange() error {
 	return nil
 }
 
+// heldElsewhere matches the usual errors of a program that needs a port or a file for itself before it serves.
+var heldElsewhere = regexp.MustCompile(
+	`(?i)already (in use|running)|is locked|(acquire|obtain|get) (\w+ ){0,2}lock|resource (temporarily unavailable|busy)`)
+
 // check tries the program and the settings of a plugin in a separate process, which does not serve.
 func check(ctx context.Context, p *supervised) error {
 	program, ok := p.frontend.(checker)
@@ -165,8 +169,8 @@ func check(ctx context.Context, p *supervised) error {
 		return err
 	}
 	err := program.CheckSettings(ctx)
-	if err != nil && strings.Contains(strings.ToLower(err.Error()), "address already in use") {
-		return nil // it listens as soon as it has its settings, and the old process may have the port
+	if err != nil && heldElsewhere.MatchString(err.Error()) {
+		return nil // the old process may hold the port or the lock, so only a real start can tell
 	}
 	return err
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/grove-coordination/grove/plugins"
 )
 
-// An operator replaces a program without a checksum three times. The first build serves until a new build works.
+// An operator replaces a program without a checksum several times. The first build serves until a new build works.
 func TestRestartKeepsTheWorkingBuild(t *testing.T) {
 	own, _ := os.Executable()
 	program, err := os.ReadFile(own)
@@ -63,4 +63,10 @@ func TestRestartKeepsTheWorkingBuild(t *testing.T) {
 
 	second := install(append(program, '2'))
 	expect(s.Restart("idle"), "<nil>", second)
+
+	// This program cannot run twice, so its second restart has no trial that could pass.
+	exclusive := install(fmt.Appendf(nil,
+		"#!/bin/sh\nexec 9>%q\nflock -n 9 || { echo database is locked >&2; exit 1; }\nexec %q plugin\n", path+".lock", own))
+	expect(s.Restart("idle"), "<nil>", exclusive)
+	expect(s.Restart("idle"), "<nil>", exclusive)
 }
