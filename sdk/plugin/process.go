@@ -88,6 +88,9 @@ func (p *process) start() error {
 	}
 	group, err := children.Start(p.cmd)
 	if err != nil {
+		if why := whyNotExecutable(p.cmd.Path); why != "" {
+			return fmt.Errorf("%w; the file exists, but %s", err, why)
+		}
 		return withFileRemedy(p.cmd.Path, err)
 	}
 	p.dir.noteGroup(group)

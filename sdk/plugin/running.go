@@ -91,6 +91,9 @@ func (r *running) explain(err error) error {
 	case strings.HasPrefix(err.Error(), "timeout"):
 		return fmt.Errorf("%s: no handshake within %v: %s before any slow work%s", r.process.Name(), startTimeout, mustServe, said)
 	case handshaken == noHandshake && said != "" && !r.process.succeeded(): // it has failed on its way to plugin.Serve
+		if why := whyNotExecutable(r.process.Name()); why != "" { // /usr/bin/env or an emulator has started in its place
+			said = "; the file " + why + said
+		}
 		return fmt.Errorf("%s ended before the handshake%s%s", r.process.Name(), r.process.ended(), said)
 	case handshaken == "":
 		return errors.New(strings.ReplaceAll(err.Error(), "\n", ": ") + r.process.ended() + said)
