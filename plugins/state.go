@@ -54,6 +54,7 @@ func (p *supervised) state() State {
 	if warner, ok := p.frontend.(sdk.Warner); ok {
 		state.Warning = p.secrets.hide(warner.Warning())
 	}
+	state.Warning = p.killed.addTo(state.Warning)
 	where, notReady := ready(p.frontend)
 	switch {
 	case p.stopped:

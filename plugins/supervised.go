@@ -27,6 +27,7 @@ type supervised struct {
 	failures int // since the last call of start
 	crashes  int // runs in a row that ended before they had settled
 	last     error
+	killed   kill   // since the last call of start
 	slots    *slots // of the last start; nil for a built-in frontend
 }
 
@@ -34,6 +35,7 @@ type supervised struct {
 func (p *supervised) start(ctx context.Context, host sdk.Host) {
 	p.mu.Lock()
 	p.stopped, p.failures, p.crashes = false, 0, 0
+	p.killed = kill{}
 	if p.spec.Builtin == nil {
 		p.slots = newSlots(maxSlots)
 	}
@@ -103,7 +105,7 @@ func (p *supervised) noteEnd(err error) error {
 	if err == nil {
 		err = errors.New("it ended without an error")
 	}
-	p.running, p.last = false, p.secrets.hideError(err)
+	p.running, p.last = false, p.killed.cause(p.starts, p.secrets.hideError(err))
 	p.failures++
 	if p.crashes++; time.Since(p.since) >= settled {
 		p.crashes = 0

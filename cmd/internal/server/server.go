@@ -170,6 +170,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 			return supervisor.Run(ctx, pluginHost{backend.node, frontGuard}, specs)
 		},
 		func(ctx context.Context) error { return reloader.run(ctx, opts.Hangups, socket) },
+		memory.restartLeaking(supervisor, cfg.NATS.Enabled),
 		stopAfter(ctx, backend.node, builtin, stop),
 		func(ctx context.Context) error {
 			if consumers != nil {

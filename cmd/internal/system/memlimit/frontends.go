@@ -50,12 +50,19 @@ func (w *Watcher) usable(b bound, frontends int64) int64 {
 	return b.heap(w.cfg.NATS)
 }
 
-// frontends returns the resident bytes of the server's child processes, without mapped files.
-func (s system) frontends() (bytes int64) {
-	threads, _ := fs.ReadDir(s.root, "proc/self/task") // other systems than Linux have none
+// frontends returns the resident bytes of the server's descendants.
+func (s system) frontends() int64 { return s.descendants("self") }
+
+// resident returns the resident bytes of a process and its descendants, without mapped files.
+func (s system) resident(pid string) int64 {
+	return field(s.read("proc/"+pid+"/status"), "RssAnon:")<<10 + s.descendants(pid)
+}
+
+func (s system) descendants(pid string) (bytes int64) {
+	threads, _ := fs.ReadDir(s.root, "proc/"+pid+"/task") // other systems than Linux have none
 	for _, thread := range threads {
-		for child := range strings.FieldsSeq(s.read("proc/self/task/" + thread.Name() + "/children")) {
-			bytes += field(s.read("proc/"+child+"/status"), "RssAnon:") << 10
+		for child := range strings.FieldsSeq(s.read("proc/" + pid + "/task/" + thread.Name() + "/children")) {
+			bytes += s.resident(child)
 		}
 	}
 	return bytes
