@@ -303,7 +303,7 @@ func (s *story) pauseMajority(leader int) {
 // It must neither answer reads with its old state, nor renew a lease that the next leader ends.
 func (s *story) deposeUnawares() {
 	old := s.leaderOr(0)
-	l := s.lease(s.arrive(old, 4*timeout), leaseTTL)
+	l := s.lease(s.arrive(old, 3*timeout), leaseTTL) // outlasts the story, but not the wait in TestStories
 	defer l.hangUp()
 	renew(s.ctx, l.visitor, l)
 	conn := s.open(old)
