@@ -7,6 +7,7 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -23,6 +24,9 @@ const (
 	askIndex    = 1 // the answer is the read index, 8 bytes, big endian
 	askDecision = 2 // the rest is for Config.Decide; the answer is the leader's commit index, likewise, and that of Decide
 )
+
+// longestReadPause bounds how late a waiting read notices a new leader or an outage.
+const longestReadPause = 25 * time.Millisecond
 
 var errBadAnswer = errors.New("the leader's answer cannot be read")
 
@@ -161,7 +165,7 @@ func (r *reads) run(ctx context.Context) {
 
 // catchUp makes one round, with as many leaders as that takes.
 func (r *reads) catchUp(ctx context.Context) error {
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+	for pause := firstPause; ; pause = min(2*pause, longestReadPause) {
 		if route := r.route.Load(); route != nil && r.catchUpWith(route) == nil {
 			return nil
 		}
