@@ -49,13 +49,17 @@ type Audited struct {
 // auditor reports to Config.Audit, which may be nil.
 type auditor func(*Audited)
 
-// naming returns an auditor that adds the name of each session's plugin, and what is only claimed.
+// naming returns an auditor that adds the name of each session's plugin, its client's address, and what is only claimed.
 func (audit auditor) naming(plugins *frontends.Names, isSuper func(sdk.Identity) bool) auditor {
 	if audit == nil {
 		return nil
 	}
 	return func(a *Audited) {
-		a.Frontend = cmp.Or(a.Frontend, plugins.Of(a.Session))
+		plugin, address := plugins.Origin(a.Session)
+		a.Frontend = cmp.Or(a.Frontend, plugin)
+		if ip := (sdk.Identity{Scheme: "ip", ID: address}); address != "" && !slices.Contains(a.Who, ip) {
+			a.Who = append([]sdk.Identity{ip}, a.Who...) // first, because a line has room for only a few claims
+		}
 		a.Claimed = claimed(a.Who, a.Frontend, isSuper)
 		audit(a)
 	}

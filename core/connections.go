@@ -149,7 +149,7 @@ func (c *connections) leave(s *session.Served) {
 	c.resume.Disconnected(s)
 	delete(c.readers, s)
 	if info.ReadOnly && c.state.Sessions.Get(info.ID) == nil { // no record will end this session
-		c.plugins.Set(info.ID, "")
+		c.plugins.Set(info.ID, "", "")
 	}
 	if c.served[info.ID] == s {
 		delete(c.served, info.ID)

@@ -174,7 +174,7 @@ func (o *opener) propose(ctx context.Context, t txn.Txn, login *sdk.Login) (sdk.
 		if got.err != nil {
 			return nil, got.err
 		}
-		o.plugins.Set(got.session.Info().ID, login.Frontend)
+		o.plugins.Set(got.session.Info().ID, login.Frontend, login.Address)
 		return got.session, nil
 	case <-ctx.Done():
 		o.pending.dropRequest(t.Request, outcome)

@@ -19,7 +19,7 @@ func (o *opener) openReader(login sdk.Login, why error) (s sdk.Session, err erro
 		var info sdk.SessionInfo
 		if info, err = o.readerInfo(&m.State, login, why); err == nil {
 			if login.Frontend != "" {
-				o.plugins.Set(info.ID, login.Frontend)
+				o.plugins.Set(info.ID, login.Frontend, login.Address)
 			}
 			s = o.serve(&login, info, 0)
 		}

@@ -85,6 +85,6 @@ func (n replies) Ending(id int64, expired bool) {
 		n.counts.expired.Add(1)
 		n.chores.expirer.noteExpiry(id, state.Sessions.Get(id), who)
 	}
-	n.opener.plugins.Set(id, "")
+	n.opener.plugins.Set(id, "", "")
 	n.chores.expirer.tracker.Forget(id)
 }

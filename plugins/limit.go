@@ -50,7 +50,10 @@ type feedPace struct {
 }
 
 // Open implements sdk.Host.
-func (l *limited) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
+func (l *limited) Open(ctx context.Context, login sdk.Login) (_ sdk.Session, err error) {
+	if login.Address, err = clientIP(login.Address); err != nil {
+		return nil, err
+	}
 	return openAs(l.logins, login.Identities, func(c claim) (sdk.Session, error) {
 		if err := l.grant.login(c.who, c.proved); err != nil {
 			return nil, err

@@ -101,6 +101,8 @@ type Status struct {
 	Members  []Member // of the cluster, by id
 	Learners []string // ids of the members that follow this node, in order, while it leads
 
+	Frontend string // the name of the asking frontend in the configuration; "" from releases up to 0.6.0
+
 	LoginRequired bool // clients without a login can read nothing from this server, whatever ACLs say
 	HasAccounts   bool // the cluster has or had accounts, roles or spaces
 

@@ -38,6 +38,10 @@ type Login struct {
 	// Frontend names the plugin that asks, for the audit log and the list of denials. The server sets it; a plugin cannot.
 	Frontend string
 
+	// Address is the IP address of a plugin's client, with or without a port. The audit log lists it as claimed. Unlike an
+	// identity, it needs no grant and gives no permission. Releases up to 0.6.0 ignore it.
+	Address string
+
 	// Client, from [Admit], is charged with the memory of the session. The session ends when the gate gives the client up. Nil:
 	// the session is a client of its own. It does not cross the border of a plugin.
 	Client Client

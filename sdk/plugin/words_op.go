@@ -57,6 +57,7 @@ func login(l sdk.Login) *pluginpb.Open {
 		Identities:   each(l.Identities, identity),
 		Window:       messageWindow,
 		ReadOnly:     l.ReadOnly,
+		Address:      []byte(l.Address),
 	}
 }
 
@@ -68,6 +69,7 @@ func loginOf(l *pluginpb.Open) sdk.Login {
 		LastZxid:   l.GetLastZxid(),
 		Identities: each(l.GetIdentities(), identityOf),
 		ReadOnly:   l.GetReadOnly(),
+		Address:    string(l.GetAddress()),
 	}
 }
 

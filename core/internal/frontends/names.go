@@ -7,18 +7,26 @@ import "sync"
 // empty.
 type Names struct{ bySession sync.Map }
 
-// Set records the plugin of a session. An empty name forgets the session.
-func (n *Names) Set(session int64, name string) {
+type origin struct{ name, address string }
+
+// Set records the plugin of a session, and the address that it reports for its client. An empty name forgets the session.
+func (n *Names) Set(session int64, name, address string) {
 	if name == "" {
 		n.bySession.Delete(session)
 	} else {
-		n.bySession.Store(session, name)
+		n.bySession.Store(session, origin{name, address})
 	}
 }
 
 // Of returns the plugin of a session, or "".
 func (n *Names) Of(session int64) string {
-	value, _ := n.bySession.Load(session)
-	name, _ := value.(string)
+	name, _ := n.Origin(session)
 	return name
+}
+
+// Origin returns the plugin of a session and the address of its client. Each is "" if unknown.
+func (n *Names) Origin(session int64) (name, address string) {
+	value, _ := n.bySession.Load(session)
+	o, _ := value.(origin)
+	return o.name, o.address
 }

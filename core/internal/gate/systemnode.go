@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/grove-coordination/grove/core/internal/fsm"
@@ -30,7 +31,7 @@ func checkSystemNode(state *store.Store, who []sdk.Identity, op *sdk.Op, index i
 		return &sdk.Rejection{Op: index, Code: sdk.CodeBadArguments, Reason: op.Kind.String() + " takes no version and no time to live"}
 	}
 	info := op.Kind.Info()
-	if info.Compound && isServersOwn(op.Path) {
+	if info.Compound && isServersOwn(op.Path) && !isFrontendsOwn(who, op.Path) {
 		return &sdk.Rejection{Op: index, Code: sdk.CodeBadArguments, Reason: op.Kind.String() + " cannot change the nodes of the server itself"}
 	}
 	if !strings.HasPrefix(op.Path, sdk.ZooKeeperRoot) {
@@ -40,6 +41,13 @@ func checkSystemNode(state *store.Store, who []sdk.Identity, op *sdk.Op, index i
 		return &sdk.Rejection{Op: index, Code: sdk.CodeNoAuth}
 	}
 	return nil
+}
+
+// isFrontendsOwn reports whether a frontend writes to its own nodes, which the server does not interpret.
+func isFrontendsOwn(who []sdk.Identity, path string) bool {
+	return slices.ContainsFunc(who, func(id sdk.Identity) bool {
+		return id.Scheme == sdk.SchemeFrontend && sdk.Below(path, sdk.FrontendsRoot+"/"+id.ID)
+	})
 }
 
 // isServersAlone reports whether a write would change the authors of the rules or the nodes of the leases.

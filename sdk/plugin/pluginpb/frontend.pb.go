@@ -2710,6 +2710,7 @@ type Open struct {
 	Identities    []*Identity            `protobuf:"bytes,5,rep,name=identities,proto3" json:"identities,omitempty"`
 	Window        uint32                 `protobuf:"varint,6,opt,name=window,proto3" json:"window,omitempty"` // of messages towards the plugin, bytes
 	ReadOnly      bool                   `protobuf:"varint,7,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
+	Address       []byte                 `protobuf:"bytes,8,opt,name=address,proto3" json:"address,omitempty"` // the IP address of the client, only for the audit log; it needs no grant
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2791,6 +2792,13 @@ func (x *Open) GetReadOnly() bool {
 		return x.ReadOnly
 	}
 	return false
+}
+
+func (x *Open) GetAddress() []byte {
+	if x != nil {
+		return x.Address
+	}
+	return nil
 }
 
 type Opened struct {
@@ -6730,6 +6738,7 @@ type Status struct {
 	// The only field in the answer to known_outage. Unless it is empty, the frontend must send its clients to other members:
 	// "starting", "cut off", "paused", "repairing", "removed", "stopping", or a value of a later release.
 	Outage        *string `protobuf:"bytes,24,opt,name=outage,proto3,oneof" json:"outage,omitempty"`
+	Frontend      string  `protobuf:"bytes,30,opt,name=frontend,proto3" json:"frontend,omitempty"` // the name of this frontend in the configuration; empty from releases up to 0.6.0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6928,6 +6937,13 @@ func (x *Status) GetHasKeys() bool {
 func (x *Status) GetOutage() string {
 	if x != nil && x.Outage != nil {
 		return *x.Outage
+	}
+	return ""
+}
+
+func (x *Status) GetFrontend() string {
+	if x != nil {
+		return x.Frontend
 	}
 	return ""
 }
@@ -7143,7 +7159,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\tHistogram\x12!\n" +
 	"\fbounds_nanos\x18\x01 \x03(\x03R\vboundsNanos\x12\x16\n" +
 	"\x06counts\x18\x02 \x03(\x04R\x06counts\x12\x1b\n" +
-	"\tsum_nanos\x18\x03 \x01(\x03R\bsumNanos\"\xf5\x01\n" +
+	"\tsum_nanos\x18\x03 \x01(\x03R\bsumNanos\"\x8f\x02\n" +
 	"\x04Open\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\x01 \x01(\x03R\tsessionId\x12\x1a\n" +
@@ -7154,7 +7170,8 @@ const file_frontend_proto_rawDesc = "" +
 	"identities\x18\x05 \x03(\v2\x1b.grove.frontend.v1.IdentityR\n" +
 	"identities\x12\x16\n" +
 	"\x06window\x18\x06 \x01(\rR\x06window\x12\x1b\n" +
-	"\tread_only\x18\a \x01(\bR\breadOnly\"\x9d\x01\n" +
+	"\tread_only\x18\a \x01(\bR\breadOnly\x12\x18\n" +
+	"\aaddress\x18\b \x01(\fR\aaddress\"\x9d\x01\n" +
 	"\x06Opened\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\x01 \x01(\x03R\tsessionId\x12\x1a\n" +
@@ -7516,7 +7533,7 @@ const file_frontend_proto_rawDesc = "" +
 	"leaseAfter\",\n" +
 	"\bPrevious\x12\x17\n" +
 	"\x04data\x18\x01 \x01(\fH\x00R\x04data\x88\x01\x01B\a\n" +
-	"\x05_data\"\xaf\x05\n" +
+	"\x05_data\"\xcb\x05\n" +
 	"\x06Status\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x16\n" +
@@ -7545,7 +7562,8 @@ const file_frontend_proto_rawDesc = "" +
 	"\fhas_accounts\x18\x15 \x01(\bR\vhasAccounts\x12\x1b\n" +
 	"\tin_memory\x18\x16 \x01(\x03R\binMemory\x12\x19\n" +
 	"\bhas_keys\x18\x17 \x01(\bR\ahasKeys\x12\x1b\n" +
-	"\x06outage\x18\x18 \x01(\tH\x00R\x06outage\x88\x01\x01B\t\n" +
+	"\x06outage\x18\x18 \x01(\tH\x00R\x06outage\x88\x01\x01\x12\x1a\n" +
+	"\bfrontend\x18\x1e \x01(\tR\bfrontendB\t\n" +
 	"\a_outage\"b\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +

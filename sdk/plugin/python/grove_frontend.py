@@ -185,10 +185,12 @@ class Frontend:
             del _deadlines[key]
 
     def listen_and_serve(self, address, handle, stop):
-        """Calls handle(reader, writer) in a new thread for each TCP connection to host:port, until stop is set."""
+        """Calls handle(reader, writer) in a new thread for each TCP connection to host:port, until stop is set.
+        writer.address is the IP address of the client."""
 
         class Handler(socketserver.StreamRequestHandler):
             def handle(self):
+                self.wfile.address = self.client_address[0]
                 with contextlib.suppress(ConnectionError):  # the client has disconnected
                     handle(self.rfile, self.wfile)
 
@@ -383,8 +385,8 @@ class ReopeningSession(_Operations):
 
     _READS = (EXISTS, GET, CHILDREN, LIST_CHILDREN)
 
-    def __init__(self, host, timeout=10.0, identities=()):
-        self._open = lambda: host.open(timeout, identities)
+    def __init__(self, host, timeout=10.0, identities=(), address: str = ""):
+        self._open = lambda: host.open(timeout, identities, address=address)
         self._timeout = timeout
         self._lock = threading.Lock()  # guards _session
         self._session = None
@@ -528,12 +530,13 @@ class Host:
         self._lock = threading.Lock()  # guards what follows
         self._calls, self._last, self._gone = {}, 0, None
 
-    def open(self, timeout=10.0, identities=(), on_event=None, session_id=0, password=b"", last_zxid=0):
-        """Makes a session, or takes one up again. on_event is called with each event of a watch, by one thread."""
+    def open(self, timeout=10.0, identities=(), on_event=None, session_id=0, password=b"", last_zxid=0, address: str = ""):
+        """Makes a session, or takes one up again. on_event is called with each event of a watch, by one thread.
+        address is the IP address of the client, for the audit log."""
         who = _identities(identities)
         call, frame = self._ask(open=pb.Open(
             timeout_nanos=int(timeout * 1e9), identities=who, session_id=session_id, password=password,
-            last_zxid=last_zxid, window=WINDOW))
+            last_zxid=last_zxid, window=WINDOW, address=address.encode()))
         return Session(self, call, frame.opened, on_event)
 
     def follow(self, after=0, paths=(), kinds=(), details=False, reader=None):
@@ -565,6 +568,7 @@ class Host:
             session.end()
 
     def status(self):
+        """Returns the status of the member. Its field frontend is the name of this frontend in the configuration."""
         call, frame = self._ask(status_request=pb.StatusRequest())
         call.close()
         return frame.status
