@@ -40,6 +40,7 @@ type feedReader struct {
 	atEnd   bool             // that was the newest one; a block of the files can end earlier
 	login   *readerLogin     // it shows only what this may read; nil: everything
 	release func()           // ends the use of the login's tokens; nil without a login
+	rights  *feedRights      // nil without a login or without sdk.Following.RightsAfter
 
 	patient  bool // see sdk.Following
 	linger   linger
@@ -66,7 +67,12 @@ func (n *Node) follow(login *readerLogin, want sdk.Following) (sdk.Feed, error) 
 	if want.Backpressure {
 		r.pressure = n.backpressure.Add(want)
 	}
-	n.store.View(func(s *fsm.State) { _, err = r.locate(s) })
+	n.store.View(func(s *fsm.State) {
+		_, err = r.locate(s)
+		if err == nil && login != nil && want.RightsAfter != nil {
+			r.rights = newFeedRights(s, login, want)
+		}
+	})
 	if err != nil {
 		_ = r.Close() // never fails
 		return nil, err
@@ -129,6 +135,11 @@ func (r *feedReader) await(ctx context.Context, grown <-chan struct{}) error {
 func (r *feedReader) locate(s *fsm.State) (place changelog.Place, err error) {
 	if r.login != nil {
 		if err := r.login.refresh(s); err != nil {
+			return place, err
+		}
+	}
+	if r.rights != nil {
+		if err := r.rights.check(s); err != nil {
 			return place, err
 		}
 	}

@@ -118,6 +118,7 @@ type logins struct {
 	changed     change            // the accounts have changed, or an identity was revoked
 
 	rightsVersion uint64 // grows when the rights of a client may have changed; the lock of the state guards it
+	rightsLog     rightsLog
 }
 
 // complete returns the identities of a client with all that follows from them. It returns none if this member has
@@ -161,6 +162,7 @@ func (l *logins) applied(state *fsm.State, outcome *accounts.Outcome, hidden []s
 	}
 	if outcome.OtherRights {
 		l.rightsVersion++
+		l.rightsLog.add(state.Zxid, outcome.Audience)
 	}
 	l.revoke(hidden)
 	if outcome.Logins || len(hidden) > 0 {

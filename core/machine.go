@@ -123,6 +123,7 @@ func (n machine) stateReplaced(why error) {
 	n.opener.pending.failAll(why)
 	n.accounts.failAll()
 	n.logins.rightsVersion++
+	n.logins.rightsLog.reset(state)
 	n.logins.changed.signal()
 	n.spaceUse.Prune(state)
 	n.resume.Reset()

@@ -48,6 +48,12 @@ type Following struct {
 	// Patient makes Feed.Next wait through an [Outage]. It suits a feed that serves no client, and a frontend that follows an
 	// [OutageSignal].
 	Patient bool
+
+	// RightsAfter makes a feed of [IdentityReader.FollowAs] end with [ErrRightsChanged] when a change of accounts, roles or
+	// spaces after this zxid hides or reveals nodes within Paths. Pass the zxid of the reader's snapshot. For the time before
+	// the feed starts, the server also reports a change that it cannot rule out. With nil, the feed continues with the new
+	// rights. Servers up to 0.6.0 cannot do this, and a plugin gets CodeUnimplemented.
+	RightsAfter *int64
 }
 
 // Feed is one follower's place in the change log. It is used by one goroutine at a time.
@@ -62,6 +68,10 @@ type Feed interface {
 
 // ErrCompacted is what a *CompactedError is, for errors.Is.
 var ErrCompacted = errors.New("changes are no longer kept")
+
+// ErrRightsChanged is the gap that Following.RightsAfter asks for. Only Feed.Next returns it, in an error that also wraps a
+// *CompactedError with the server's current zxid. Read the nodes again, as after any gap.
+var ErrRightsChanged = errors.New("the reader's rights have changed")
 
 // CompactedError says that the feed begins after Floor: transactions up to and including it are no longer kept.
 type CompactedError struct{ Floor int64 }

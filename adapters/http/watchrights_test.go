@@ -36,3 +36,15 @@ func TestAWatchGetsAGapWhenItsNodesAreHiddenOrRevealed(t *testing.T) {
 		beside.want("change", "created /public")
 	})
 }
+
+func TestAWatchResumesFromBeforeAChangeOfRights(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		admin := serve(t, open(t, core.Config{}), http.Config{}).admin()
+		bob := admin.addUser("bob")
+		admin.ask("POST", "/v1/node", `{"path":"/shelf"}`, nil)
+		admin.ask("POST", "/v1/spaces", `{"name":"shop","path":"/shop"}`, nil)
+		watch := bob.watch("pattern=/sh*/**&since=0", "")
+		watch.want("ready", "")
+		watch.want("change", "created /shelf")
+	})
+}

@@ -1,6 +1,7 @@
 package main_test
 
 import (
+	"context"
 	"io"
 	"testing"
 
@@ -76,5 +77,47 @@ func TestSubscriberIsDisconnectedWhenKeysAreHiddenOrRevealed(t *testing.T) {
 		if err != nil {
 			t.Fatalf("change %d: %v", i, err)
 		}
+	}
+}
+
+// closingHost reports the end of each feed of a client.
+type closingHost struct {
+	sdk.CompleteHost
+	closed chan struct{}
+}
+
+type closingFeed struct {
+	sdk.Feed
+	closed chan struct{}
+}
+
+func (h closingHost) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
+	feed, err := h.CompleteHost.FollowAs(ctx, who, want)
+	return closingFeed{feed, h.closed}, err
+}
+
+func (f closingFeed) Close() error {
+	f.closed <- struct{}{}
+	return f.Feed.Close()
+}
+
+func TestFormerSubscriberOutlastsAChangeOfRights(t *testing.T) {
+	node := openCore(t)
+	addSpace := func(name string) {
+		request := access.Request{Do: access.AddSpace, Name: name, Path: "/" + name}
+		if _, err := node.Access(t.Context(), sdk.Operator{Identities: []sdk.Identity{sdk.Super}}, request); err != nil {
+			t.Fatal(err)
+		}
+	}
+	host := closingHost{sdk.Complete(node), make(chan struct{}, 2)}
+	ann := dial(t, start(t, host))
+	subscribe := [2]string{"PSUBSCRIBE *", `["psubscribe" "*" 1]`}
+	ann.conversation([][2]string{subscribe, {"PUNSUBSCRIBE *", `["punsubscribe" "*" 0]`}})
+	addSpace("red")
+	<-host.closed
+	ann.conversation([][2]string{{"GET a", "nil"}, subscribe})
+	addSpace("blue")
+	if _, err := io.ReadAll(ann.in); err != nil {
+		t.Fatalf("the second subscription has no feed: %v", err)
 	}
 }

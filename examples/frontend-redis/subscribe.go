@@ -20,6 +20,7 @@ const (
 type subscriptions struct {
 	channels, patterns []string
 	stop               func() // ends the follower; nil before the first
+	following          bool   // the follower runs
 }
 
 func (s *subscriptions) any() bool { return len(s.channels)+len(s.patterns) > 0 }
@@ -76,7 +77,7 @@ func (c *client) admit(ctx context.Context, names []string) error {
 	if len(c.subs.channels)+len(c.subs.patterns)+len(names) > maxSubs {
 		return refusal(fmt.Sprintf("ERR more than %d subscriptions", maxSubs))
 	}
-	if c.subs.stop != nil {
+	if c.subs.following {
 		return nil
 	}
 	return c.follow(ctx)
@@ -85,34 +86,42 @@ func (c *client) admit(ctx context.Context, names []string) error {
 // follow begins the feed with what is committed from now on, as far as the client may read it. Redis has no message for a
 // gap, so a subscriber is disconnected when it may read other keys.
 func (c *client) follow(ctx context.Context) error {
-	rights, err := sdk.Complete(c.host).AwaitRights(ctx, c.who, 0) // before the feed, so that no later change is missed
-	if err != nil && !errors.Is(err, sdk.CodeUnimplemented) {
-		return refusal("ERR " + err.Error())
-	}
 	status, err := c.host.Status(ctx)
 	if err != nil {
 		return refusal("ERR " + err.Error())
 	}
-	feed, err := sdk.Complete(c.host).FollowAs(ctx, c.who, sdk.Following{From: status.Zxid})
+	want := sdk.Following{From: status.Zxid, RightsAfter: &status.Zxid}
+	pattern := sdk.JoinPath(c.keys.root, "**")
+	if _, err := sdk.ParseGlob(pattern); err == nil { // not every path is valid in a pattern
+		want.Paths = []string{pattern}
+	}
+	feed, err := sdk.Complete(c.host).FollowAs(ctx, c.who, want)
 	if err != nil {
 		return refusal("ERR " + err.Error())
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	var running sync.WaitGroup // stop ends its goroutines
+	var running sync.WaitGroup // stop ends its goroutine
 	c.subs.stop = func() { cancel(); running.Wait() }
-	end := func(why error) {
-		if ctx.Err() == nil {
-			c.hangUp(why)
-		}
-	}
+	c.subs.following = true
 	running.Go(func() {
+		defer cancel()
 		defer feed.Close()
-		end(c.pump(ctx, feed))
+		err := c.pump(ctx, feed)
+		if ctx.Err() == nil && c.feedEnded(err) {
+			c.hangUp(err)
+		}
 	})
-	if rights.Version != 0 { // the host has roles
-		running.Go(func() { end(c.awaitOtherKeys(ctx, rights)) })
-	}
 	return nil
+}
+
+// feedEnded reports whether the connection must end with its feed. The feed outlasts the last subscription, and a client
+// without subscriptions misses nothing in a gap.
+func (c *client) feedEnded(why error) (hangUp bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	hangUp = c.subs.any() || !errors.Is(why, sdk.ErrRightsChanged)
+	c.subs.following = hangUp // otherwise the next subscription starts a new feed
+	return hangUp
 }
 
 // pump hands on what the feed gives, until it fails or ctx ends. While the client does not read, the feed waits; a

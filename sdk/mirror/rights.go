@@ -11,7 +11,8 @@ import (
 
 var errRights = errors.New("the client's rights have changed, which may hide or reveal nodes")
 
-// untilRightsChange returns a source that ends when roles allow a client something else. A feed does not report that.
+// untilRightsChange returns a source that ends when roles allow a client something else. Unlike
+// sdk.Following.RightsAfter, it also works in a plugin of a server up to release 0.6.0.
 func untilRightsChange(accounts sdk.Authenticator, who []sdk.Identity, source Source) Source {
 	return func(ctx context.Context, root string, send func(Update) error) error {
 		rights, err := accounts.AwaitRights(ctx, who, 0) // before the snapshot, so that no later change is missed

@@ -18,7 +18,8 @@ func (b *border) feed(ctx context.Context, s *served, want sdk.Following, reader
 	}
 	b.traffic.feeds.Add(1)
 	defer b.traffic.feeds.Add(-1)
-	err = b.tell(ctx, s, &pluginpb.Frame{Body: &pluginpb.Frame_Followed{Followed: &pluginpb.Followed{ForReader: reader != nil}}})
+	followed := &pluginpb.Followed{ForReader: reader != nil, ChecksRights: want.RightsAfter != nil}
+	err = b.tell(ctx, s, &pluginpb.Frame{Body: &pluginpb.Frame_Followed{Followed: followed}})
 	if err == nil {
 		err = forwardAll(ctx, b, s, feed.Next, cargo[sdk.Transaction]{transactionSize, encodeOrGap, func(cost int, list []sdk.Transaction) {
 			b.traffic.transactions.Add(int64(len(list)))
@@ -37,6 +38,7 @@ func (b *border) openFeed(ctx context.Context, want sdk.Following, reader *plugi
 
 func following(f *pluginpb.Follow) sdk.Following {
 	want := sdk.Following{From: f.GetFrom(), Details: f.GetDetails(), Backpressure: f.GetBackpressure(), Patient: f.GetPatient()}
+	want.RightsAfter = f.RightsAfter
 	for _, path := range f.GetPaths() {
 		want.Paths = append(want.Paths, string(path))
 	}

@@ -26,7 +26,10 @@ func TestFollowingReachesTheCore(t *testing.T) {
 	core := askedCore{asked: make(chan sdk.Following, 1)}
 	host, cut := connect(t, core)
 	defer func() { _ = cut() }()
-	for _, want := range []sdk.Following{{}, {Backpressure: true}, {From: 7, Paths: []string{"/a/**"}, Kinds: []sdk.ChangeKind{sdk.Deleted}, Details: true}} {
+	for _, want := range []sdk.Following{
+		{}, {Backpressure: true}, {RightsAfter: new(int64)},
+		{From: 7, Paths: []string{"/a/**"}, Kinds: []sdk.ChangeKind{sdk.Deleted}, Details: true},
+	} {
 		if _, err := host.Follow(t.Context(), want); err == nil {
 			t.Fatal("the refusal got lost")
 		}

@@ -21,6 +21,7 @@ var sentinels = map[pluginpb.Fault_Kind]error{
 	pluginpb.Fault_TOO_MANY_LOGINS: sdk.ErrTooManyLogins,
 	pluginpb.Fault_NO_ACCOUNT:      sdk.ErrNoAccount,
 	pluginpb.Fault_REVOKED:         sdk.ErrRevoked,
+	pluginpb.Fault_RIGHTS_CHANGED:  sdk.ErrRightsChanged,
 }
 
 // crossed is an error that came over the border: the text it had there, and what it is.

@@ -67,9 +67,12 @@ func (r *remote) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Foll
 // errIgnoresReader is the error for a server of release 0.2.0, which would show everything.
 var errIgnoresReader = fmt.Errorf("the server cannot limit a feed or a snapshot to an identity: %w", sdk.CodeUnimplemented)
 
+// errIgnoresRights is the error for a server up to release 0.6.0, whose feed would continue without a gap.
+var errIgnoresRights = fmt.Errorf("the server is too old to end a feed when its reader's rights change: %w", sdk.CodeUnimplemented)
+
 func (r *remote) follow(ctx context.Context, reader *pluginpb.Reader, want sdk.Following) (sdk.Feed, error) {
 	follow := &pluginpb.Follow{Reader: reader, From: want.From, Window: feedWindow, Details: want.Details, Backpressure: want.Backpressure}
-	follow.Patient = want.Patient
+	follow.Patient, follow.RightsAfter = want.Patient, want.RightsAfter
 	for _, path := range want.Paths {
 		follow.Paths = append(follow.Paths, []byte(path))
 	}
@@ -86,6 +89,9 @@ func (r *remote) follow(ctx context.Context, reader *pluginpb.Reader, want sdk.F
 	feed := newFeed(r, c)
 	if reader != nil && !frame.GetFollowed().GetForReader() {
 		return nil, errors.Join(errIgnoresReader, feed.Close())
+	}
+	if want.RightsAfter != nil && !frame.GetFollowed().GetChecksRights() {
+		return nil, errors.Join(errIgnoresRights, feed.Close())
 	}
 	return feed, nil
 }

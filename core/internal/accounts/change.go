@@ -53,6 +53,7 @@ type Outcome struct {
 
 	Logins      bool     // the identities of open connections may be out of date
 	OtherRights bool     // the roles of a client that stays logged in may allow something else
+	Audience    Audience // of OtherRights
 	Added       string   // the name of an account
 	Removed     []string // the names of accounts
 	NewSpace    string   // the path of a space, whose node the caller creates if it is missing
@@ -102,6 +103,7 @@ func (t *Table) Apply(at Place, who []sdk.Identity, encoded []byte) Outcome {
 	}
 	if t.Changes++; e.OtherRights {
 		t.rolesVersion++
+		e.Audience = audienceOf(&change, &e.Outcome)
 	}
 	e.noteStreamRights(streams)
 	return e.Outcome

@@ -889,22 +889,24 @@ const (
 	Fault_WRONG_LOGIN     Fault_Kind = 6
 	Fault_TOO_MANY_LOGINS Fault_Kind = 7
 	Fault_NO_ACCOUNT      Fault_Kind = 8
-	Fault_REVOKED         Fault_Kind = 9 // the client must log in again
+	Fault_REVOKED         Fault_Kind = 9  // the client must log in again
+	Fault_RIGHTS_CHANGED  Fault_Kind = 10 // see Follow.rights_after
 )
 
 // Enum value maps for Fault_Kind.
 var (
 	Fault_Kind_name = map[int32]string{
-		0: "OTHER",
-		1: "NO_SESSION",
-		2: "AHEAD",
-		3: "NOT_SERVING",
-		4: "SESSION_CLOSED",
-		5: "DONE",
-		6: "WRONG_LOGIN",
-		7: "TOO_MANY_LOGINS",
-		8: "NO_ACCOUNT",
-		9: "REVOKED",
+		0:  "OTHER",
+		1:  "NO_SESSION",
+		2:  "AHEAD",
+		3:  "NOT_SERVING",
+		4:  "SESSION_CLOSED",
+		5:  "DONE",
+		6:  "WRONG_LOGIN",
+		7:  "TOO_MANY_LOGINS",
+		8:  "NO_ACCOUNT",
+		9:  "REVOKED",
+		10: "RIGHTS_CHANGED",
 	}
 	Fault_Kind_value = map[string]int32{
 		"OTHER":           0,
@@ -917,6 +919,7 @@ var (
 		"TOO_MANY_LOGINS": 7,
 		"NO_ACCOUNT":      8,
 		"REVOKED":         9,
+		"RIGHTS_CHANGED":  10,
 	}
 )
 
@@ -2974,15 +2977,18 @@ func (x *Messages) GetMessages() []*Message {
 }
 
 type Follow struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	From          int64                  `protobuf:"varint,1,opt,name=from,proto3" json:"from,omitempty"`
-	Window        uint32                 `protobuf:"varint,2,opt,name=window,proto3" json:"window,omitempty"`             // bytes
-	Paths         [][]byte               `protobuf:"bytes,3,rep,name=paths,proto3" json:"paths,omitempty"`                // patterns, of which one must fit; none: every path
-	Kinds         []uint32               `protobuf:"varint,4,rep,packed,name=kinds,proto3" json:"kinds,omitempty"`        // of changes, as in Change.kind; none: every kind
-	Details       bool                   `protobuf:"varint,5,opt,name=details,proto3" json:"details,omitempty"`           // asks for Transaction.writer and Change.previous, which need the key feed.details
-	Backpressure  bool                   `protobuf:"varint,6,opt,name=backpressure,proto3" json:"backpressure,omitempty"` // asks the core to slow down writes rather than let this feed miss any; the operator must allow it
-	Reader        *Reader                `protobuf:"bytes,7,opt,name=reader,proto3" json:"reader,omitempty"`              // absent: the feed ignores ACLs
-	Patient       bool                   `protobuf:"varint,8,opt,name=patient,proto3" json:"patient,omitempty"`           // the feed waits through an outage; otherwise it ends with NOT_SERVING
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	From         int64                  `protobuf:"varint,1,opt,name=from,proto3" json:"from,omitempty"`
+	Window       uint32                 `protobuf:"varint,2,opt,name=window,proto3" json:"window,omitempty"`             // bytes
+	Paths        [][]byte               `protobuf:"bytes,3,rep,name=paths,proto3" json:"paths,omitempty"`                // patterns, of which one must fit; none: every path
+	Kinds        []uint32               `protobuf:"varint,4,rep,packed,name=kinds,proto3" json:"kinds,omitempty"`        // of changes, as in Change.kind; none: every kind
+	Details      bool                   `protobuf:"varint,5,opt,name=details,proto3" json:"details,omitempty"`           // asks for Transaction.writer and Change.previous, which need the key feed.details
+	Backpressure bool                   `protobuf:"varint,6,opt,name=backpressure,proto3" json:"backpressure,omitempty"` // asks the core to slow down writes rather than let this feed miss any; the operator must allow it
+	Reader       *Reader                `protobuf:"bytes,7,opt,name=reader,proto3" json:"reader,omitempty"`              // absent: the feed ignores ACLs
+	Patient      bool                   `protobuf:"varint,8,opt,name=patient,proto3" json:"patient,omitempty"`           // the feed waits through an outage; otherwise it ends with NOT_SERVING
+	// A zxid, usually that of the reader's snapshot. The feed ends with RIGHTS_CHANGED and a compacted_floor when a later
+	// change of accounts, roles or spaces hides or reveals nodes within the paths. It has no effect without a reader.
+	RightsAfter   *int64 `protobuf:"varint,9,opt,name=rights_after,json=rightsAfter,proto3,oneof" json:"rights_after,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3073,6 +3079,13 @@ func (x *Follow) GetPatient() bool {
 	return false
 }
 
+func (x *Follow) GetRightsAfter() int64 {
+	if x != nil && x.RightsAfter != nil {
+		return *x.RightsAfter
+	}
+	return 0
+}
+
 // Reader asks for only what the ACLs let these identities read. None stand for a client without a login.
 type Reader struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3120,7 +3133,8 @@ func (x *Reader) GetIdentities() []*Identity {
 
 type Followed struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	ForReader     bool                   `protobuf:"varint,1,opt,name=for_reader,json=forReader,proto3" json:"for_reader,omitempty"` // confirms Follow.reader. Release 0.2.0 ignores that field, and shows everything: close the feed then
+	ForReader     bool                   `protobuf:"varint,1,opt,name=for_reader,json=forReader,proto3" json:"for_reader,omitempty"`          // confirms Follow.reader. Release 0.2.0 ignores that field, and shows everything: close the feed then
+	ChecksRights  bool                   `protobuf:"varint,2,opt,name=checks_rights,json=checksRights,proto3" json:"checks_rights,omitempty"` // confirms Follow.rights_after. Releases up to 0.6.0 ignore that field: close the feed then
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3158,6 +3172,13 @@ func (*Followed) Descriptor() ([]byte, []int) {
 func (x *Followed) GetForReader() bool {
 	if x != nil {
 		return x.ForReader
+	}
+	return false
+}
+
+func (x *Followed) GetChecksRights() bool {
+	if x != nil {
+		return x.ChecksRights
 	}
 	return false
 }
@@ -7183,7 +7204,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\x06cookie\x18\x01 \x01(\x04R\x06cookie\x12%\n" +
 	"\x02op\x18\x02 \x01(\v2\x15.grove.frontend.v1.OpR\x02op\"B\n" +
 	"\bMessages\x126\n" +
-	"\bmessages\x18\x01 \x03(\v2\x1a.grove.frontend.v1.MessageR\bmessages\"\xeb\x01\n" +
+	"\bmessages\x18\x01 \x03(\v2\x1a.grove.frontend.v1.MessageR\bmessages\"\xa4\x02\n" +
 	"\x06Follow\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x03R\x04from\x12\x16\n" +
 	"\x06window\x18\x02 \x01(\rR\x06window\x12\x14\n" +
@@ -7192,14 +7213,17 @@ const file_frontend_proto_rawDesc = "" +
 	"\adetails\x18\x05 \x01(\bR\adetails\x12\"\n" +
 	"\fbackpressure\x18\x06 \x01(\bR\fbackpressure\x121\n" +
 	"\x06reader\x18\a \x01(\v2\x19.grove.frontend.v1.ReaderR\x06reader\x12\x18\n" +
-	"\apatient\x18\b \x01(\bR\apatient\"E\n" +
+	"\apatient\x18\b \x01(\bR\apatient\x12&\n" +
+	"\frights_after\x18\t \x01(\x03H\x00R\vrightsAfter\x88\x01\x01B\x0f\n" +
+	"\r_rights_after\"E\n" +
 	"\x06Reader\x12;\n" +
 	"\n" +
 	"identities\x18\x01 \x03(\v2\x1b.grove.frontend.v1.IdentityR\n" +
-	"identities\")\n" +
+	"identities\"N\n" +
 	"\bFollowed\x12\x1d\n" +
 	"\n" +
-	"for_reader\x18\x01 \x01(\bR\tforReader\"R\n" +
+	"for_reader\x18\x01 \x01(\bR\tforReader\x12#\n" +
+	"\rchecks_rights\x18\x02 \x01(\bR\fchecksRights\"R\n" +
 	"\fTransactions\x12B\n" +
 	"\ftransactions\x18\x01 \x03(\v2\x1e.grove.frontend.v1.TransactionR\ftransactions\"i\n" +
 	"\bSnapshot\x12\x12\n" +
@@ -7363,14 +7387,14 @@ const file_frontend_proto_rawDesc = "" +
 	"\rfeature_level\x18\f \x01(\x05R\ffeatureLevelB\a\n" +
 	"\x05_data\"7\n" +
 	"\x05Ended\x12.\n" +
-	"\x05fault\x18\x01 \x01(\v2\x18.grove.frontend.v1.FaultR\x05fault\"\xfa\x02\n" +
+	"\x05fault\x18\x01 \x01(\v2\x18.grove.frontend.v1.FaultR\x05fault\"\x8e\x03\n" +
 	"\x05Fault\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x123\n" +
 	"\x05kinds\x18\x02 \x03(\x0e2\x1d.grove.frontend.v1.Fault.KindR\x05kinds\x12,\n" +
 	"\x0fcompacted_floor\x18\x03 \x01(\x03H\x00R\x0ecompactedFloor\x88\x01\x01\x12\x12\n" +
 	"\x04code\x18\x04 \x01(\x11R\x04code\x12\"\n" +
 	"\n" +
-	"keys_floor\x18\x05 \x01(\x03H\x01R\tkeysFloor\x88\x01\x01\"\x9e\x01\n" +
+	"keys_floor\x18\x05 \x01(\x03H\x01R\tkeysFloor\x88\x01\x01\"\xb2\x01\n" +
 	"\x04Kind\x12\t\n" +
 	"\x05OTHER\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -7383,7 +7407,9 @@ const file_frontend_proto_rawDesc = "" +
 	"\x0fTOO_MANY_LOGINS\x10\a\x12\x0e\n" +
 	"\n" +
 	"NO_ACCOUNT\x10\b\x12\v\n" +
-	"\aREVOKED\x10\tB\x12\n" +
+	"\aREVOKED\x10\t\x12\x12\n" +
+	"\x0eRIGHTS_CHANGED\x10\n" +
+	"B\x12\n" +
 	"\x10_compacted_floorB\r\n" +
 	"\v_keys_floor\"2\n" +
 	"\bIdentity\x12\x16\n" +
@@ -7984,6 +8010,7 @@ func file_frontend_proto_init() {
 		(*Frame_Maintain)(nil),
 		(*Frame_Maintained)(nil),
 	}
+	file_frontend_proto_msgTypes[25].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[32].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[48].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[49].OneofWrappers = []any{}

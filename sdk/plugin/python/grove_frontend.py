@@ -491,7 +491,7 @@ class _Mirror:
             self.rights = self.host._begin(await_rights=pb.AwaitRights(identities=who, known=frame.rights.version))
 
     def is_set(self):
-        """Tells a feed to end. A role may hide or reveal nodes, and the feed does not report that."""
+        """Tells a feed to end, also when the reader's rights change. Unlike rights_after, this works on older servers."""
         if self.rights and not self.rights.inbox.empty():
             self.zxid = None
         return self.zxid is None or self.stop.is_set()
@@ -539,13 +539,20 @@ class Host:
             last_zxid=last_zxid, window=WINDOW, address=address.encode()))
         return Session(self, call, frame.opened, on_event)
 
-    def follow(self, after=0, paths=(), kinds=(), details=False, reader=None):
+    def follow(self, after=0, paths=(), kinds=(), details=False, reader=None, rights_after: "int | None" = None):
         """Gives the committed transactions after a zxid, of those that change one of the paths (patterns) if there are
         any. One without changes is a progress mark. With details, and the key feed.details, a transaction has the field
         writer and a change the field previous, unless they are unknown. With a reader, which is a list of identities and
-        may be empty, it gives only what those may read. Otherwise it ignores ACLs and spaces."""
+        may be empty, it gives only what those may read. Otherwise it ignores ACLs and spaces. With rights_after,
+        the zxid of the reader's snapshot, the feed raises Compacted when a later change of accounts, roles or spaces hides
+        or reveals nodes within the paths."""
         request = pb.Follow(**{"from": after}, window=FEED_WINDOW, paths=[p.encode() for p in paths], kinds=kinds, details=details)
-        call, _ = self._ask_for(reader, "followed", follow=request)
+        if rights_after is not None:
+            request.rights_after = rights_after
+        call, frame = self._ask_for(reader, "followed", follow=request)
+        if rights_after is not None and not frame.followed.checks_rights:
+            call.close()
+            raise Failed("the server is too old to end a feed when its reader's rights change", UNIMPLEMENTED)
         return Stream(call, "transactions")
 
     def snapshot(self, path, reader=None):

@@ -12,8 +12,8 @@ import (
 
 const adminTimeout = time.Second // to learn whether a login is an administrator
 
-// readable describes what roles let a login read of a subtree at one moment. A feed does not report that a role has hidden
-// or revealed nodes, so a copy is right only while all that it reads has the same digest.
+// readable describes what roles let a login read of a subtree at one moment. A client builds its copy from separate
+// requests, so the copy is right only while all that it reads has the same digest.
 type readable struct {
 	path   string
 	digest string // is the same at every member, and ignores the rights outside the subtree
