@@ -51,19 +51,37 @@ func (w *Watcher) usable(b bound, frontends int64) int64 {
 }
 
 // frontends returns the resident bytes of the server's descendants.
-func (s system) frontends() int64 { return s.descendants("self") }
-
-// resident returns the resident bytes of a process and its descendants, without mapped files.
-func (s system) resident(pid string) int64 {
-	return field(s.read("proc/"+pid+"/status"), "RssAnon:")<<10 + s.descendants(pid)
-}
-
-func (s system) descendants(pid string) (bytes int64) {
-	threads, _ := fs.ReadDir(s.root, "proc/"+pid+"/task") // other systems than Linux have none
-	for _, thread := range threads {
-		for child := range strings.FieldsSeq(s.read("proc/" + pid + "/task/" + thread.Name() + "/children")) {
-			bytes += s.resident(child)
-		}
+func (s system) frontends() (bytes int64) {
+	for _, child := range s.children("self") {
+		bytes += s.resident(child)
 	}
 	return bytes
+}
+
+// resident returns the resident bytes of a process and its descendants, without mapped files. A page that forked processes
+// share counts once.
+func (s system) resident(pid string) (bytes int64) {
+	tree := []string{pid}
+	for i := 0; i < len(tree); i++ {
+		tree = append(tree, s.children(tree[i])...)
+	}
+	for _, process := range tree {
+		var kib int64
+		if len(tree) > 1 { // the kernel visits every page for this file, and a single process shares nothing
+			kib = field(s.read("proc/"+process+"/smaps_rollup"), "Pss_Anon:")
+		}
+		if kib == 0 { // also before Linux 5.3, and for the process of another user
+			kib = field(s.read("proc/"+process+"/status"), "RssAnon:")
+		}
+		bytes += kib << 10
+	}
+	return bytes
+}
+
+func (s system) children(pid string) (pids []string) {
+	threads, _ := fs.ReadDir(s.root, "proc/"+pid+"/task") // other systems than Linux have none
+	for _, thread := range threads {
+		pids = append(pids, strings.Fields(s.read("proc/"+pid+"/task/"+thread.Name()+"/children"))...)
+	}
+	return pids
 }

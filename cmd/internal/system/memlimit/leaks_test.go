@@ -51,3 +51,15 @@ func TestFrontendLeaksOnlyIfItCausesTheShortage(t *testing.T) {
 		}
 	}
 }
+
+// A frontend loads 90 MiB, and forks two workers.
+func TestPagesOfForkedWorkersCountOnce(t *testing.T) {
+	root := fstest.MapFS{"proc/self/task/1/children": {Data: []byte("7")}, "proc/7/task/7/children": {Data: []byte("8 9")}}
+	for _, pid := range []string{"7", "8", "9"} {
+		root["proc/"+pid+"/status"] = &fstest.MapFile{Data: []byte("RssAnon: 92160 kB")}
+		root["proc/"+pid+"/smaps_rollup"] = &fstest.MapFile{Data: []byte("Pss_Anon: 30720 kB")}
+	}
+	if got := (system{root: root}).frontends(); got != 90*mib {
+		t.Errorf("%d MiB, want 90", got/mib)
+	}
+}
