@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
+	"strings"
 	"sync"
 )
 
@@ -15,6 +15,9 @@ var ErrUnknown = errors.New("no frontend has this name")
 // ErrInForce is in the error of a Reload that has made all its changes, but has found a fault of a plugin that it did not
 // touch.
 var ErrInForce = errors.New("the configuration is in force")
+
+// ErrNotStarted is in the error of a Restart or a Reload that has failed after the trial, when the old plugins had stopped.
+var ErrNotStarted = errors.New("has not started")
 
 var (
 	errBusy     = errors.New("another restart or reload is under way")
@@ -155,10 +158,6 @@ func (s *Supervisor) beginChange() error {
 	return nil
 }
 
-// heldElsewhere matches the usual errors of a program that needs a port or a file for itself before it serves.
-var heldElsewhere = regexp.MustCompile(
-	`(?i)already (in use|running)|is locked|(acquire|obtain|get) (\w+ ){0,2}lock|resource (temporarily unavailable|busy)`)
-
 // check tries the program and the settings of a plugin in a separate process, which does not serve.
 func check(ctx context.Context, p *supervised) error {
 	program, ok := p.frontend.(checker)
@@ -169,10 +168,18 @@ func check(ctx context.Context, p *supervised) error {
 		return err
 	}
 	err := program.CheckSettings(ctx)
-	if err != nil && heldElsewhere.MatchString(err.Error()) {
+	if err != nil && isInconclusive(err) {
 		return nil // the old process may hold the port or the lock, so only a real start can tell
 	}
 	return err
+}
+
+// isInconclusive reports whether an old process may have caused the failure of a trial. The plugin's client knows the locks
+// and ports of its own process. Only the text can tell of a PID file, or of the port of another entry in a reload.
+func isInconclusive(err error) bool {
+	var marked interface{ Inconclusive() }
+	text := strings.ToLower(err.Error())
+	return errors.As(err, &marked) || strings.Contains(text, "address already in use") || strings.Contains(text, "already running")
 }
 
 // replace makes next the list. It stops the leaving plugins, starts the coming plugins, and waits until they serve.
@@ -214,7 +221,7 @@ func awaitAll(ctx context.Context, plugins []*supervised) error {
 	waiting.Wait()
 	for i, err := range errs {
 		if err != nil {
-			return fmt.Errorf("%s has not started: %w", plugins[i].spec.Name, err)
+			return fmt.Errorf("%s %w: %w", plugins[i].spec.Name, ErrNotStarted, err)
 		}
 	}
 	return nil

@@ -43,6 +43,9 @@ func TestReloadChangesAllOrNothing(t *testing.T) {
 		reload := func(want, states string, next ...*supervised) {
 			t.Helper()
 			changes, err := s.reload(next)
+			if errors.Is(err, ErrNotStarted) != strings.Contains(want, "has not started") {
+				t.Errorf("%v: only a failure after the trial must wrap ErrNotStarted", err)
+			}
 			var got []string
 			for _, state := range s.Status() {
 				got = append(got, fmt.Sprint(state.Name, " ", state.State, " ", state.Restarts))

@@ -29,6 +29,9 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "plugin" {
 		plugin.Serve(&idle{})
 	}
+	if len(os.Args) == 4 && os.Args[1] == "exclusive" {
+		plugin.Serve(&exclusive{resource: os.Args[2], path: os.Args[3]})
+	}
 	os.Exit(m.Run())
 }
 

@@ -66,7 +66,7 @@ func TestRestartKeepsTheWorkingBuild(t *testing.T) {
 
 	// This program cannot run twice, so its second restart has no trial that could pass.
 	exclusive := install(fmt.Appendf(nil,
-		"#!/bin/sh\nexec 9>%q\nflock -n 9 || { echo database is locked >&2; exit 1; }\nexec %q plugin\n", path+".lock", own))
+		"#!/bin/sh\nexec 9>%q\nflock -n 9 || exit 1\nexec %q plugin\n", path+".lock", own))
 	expect(s.Restart("idle"), "<nil>", exclusive)
 	expect(s.Restart("idle"), "<nil>", exclusive)
 }

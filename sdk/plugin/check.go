@@ -38,7 +38,23 @@ func withFileRemedy(path string, err error) error {
 func (c *Client) CheckSettings(ctx context.Context) error {
 	running, err := launch(ctx, c.command, c.log)
 	if err != nil {
-		return err
+		return markConflict(err, c.atHandshake.Load())
 	}
-	return running.stopAfter(c.configure(ctx, running.rpc, c.settings.get()))
+	return markConflict(running.stopAfter(c.configure(ctx, running.rpc, c.settings.get())), c.atConfigure.Load())
+}
+
+// conflictError is a failure of CheckSettings that the client's running process may have caused.
+type conflictError struct{ error }
+
+func (e conflictError) Unwrap() error { return e.error }
+
+// Inconclusive tells the supervisor that the program may work after the running process has stopped.
+func (conflictError) Inconclusive() {}
+
+// markConflict marks the error of a step, given the resources that the running process held after the same step.
+func markConflict(err error, held *resources) error {
+	if err != nil && !errors.Is(err, errNoStart) && held.mayConflict() {
+		return conflictError{err}
+	}
+	return err
 }

@@ -47,6 +47,8 @@ type Client struct {
 	started  atomic.Pointer[programFile] // at the last start
 	rejected atomic.Pointer[programFile] // see RejectProgram
 
+	atHandshake, atConfigure atomic.Pointer[resources] // of the last process, after these steps
+
 	settings liveSettings
 
 	mu      sync.Mutex // guards what follows
@@ -138,9 +140,11 @@ func (c *Client) serve(ctx context.Context, host sdk.Host) (err error) {
 	defer c.began(nil)
 	defer func() { err = running.stopAfter(err) }()
 	defer c.settings.disconnect()
+	c.atHandshake.Store(running.resources())
 	if err := c.configureRunning(ctx, running.rpc); err != nil {
 		return err
 	}
+	c.atConfigure.Store(running.resources())
 	return c.attach(ctx, running, host)
 }
 
