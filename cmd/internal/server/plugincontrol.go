@@ -43,6 +43,7 @@ func (c *pluginControl) handle(request core.FrontendRequest) (m core.MemberFront
 		}
 	case request.Do == "reload":
 		m, err = c.reload(*readSpecs)
+		m.RolledBack = errors.Is(err, plugins.ErrNotStarted)
 	}
 	if err != nil {
 		m.Error = shortLine(parse.OneLine(err))
@@ -57,7 +58,7 @@ func (c *pluginControl) list() (list []core.FrontendState) {
 			Where: shortLine(s.Where), Warning: shortLine(s.Warning), LastError: shortLine(s.LastError),
 		}
 		if s.Usage != nil {
-			state.PID, state.Since = s.Usage.PID, s.Usage.Since
+			state.PID, state.Since, state.Build = s.Usage.PID, s.Usage.Since, s.Usage.Build
 		}
 		list = append(list, state)
 	}

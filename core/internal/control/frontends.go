@@ -70,6 +70,9 @@ type MemberFrontends struct {
 	Added   []string `json:"added,omitempty"`
 	Changed []string `json:"changed,omitempty"`
 	Removed []string `json:"removed,omitempty"`
+
+	// RolledBack says that a reload has failed after its trial, so that the member has returned to its old entries.
+	RolledBack bool `json:"rolled_back,omitempty"`
 }
 
 // FrontendState describes one plugin of a member.
@@ -78,6 +81,7 @@ type FrontendState struct {
 	State     string `json:"state"`
 	CrashLoop bool   `json:"crash_loop,omitempty"`
 	Restarts  int    `json:"restarts"`
+	Build     string `json:"build,omitempty"` // the SHA-256 of the running program; "" for the server's own program
 
 	// Only an operator who may restart the frontend gets these fields. The texts come from the frontend, and may quote data.
 	Where     string    `json:"where,omitempty"`
@@ -91,7 +95,7 @@ type FrontendState struct {
 func (r *FrontendReply) hideDetails() {
 	for _, member := range r.Members {
 		for i, f := range member.Frontends {
-			member.Frontends[i] = FrontendState{Name: f.Name, State: f.State, CrashLoop: f.CrashLoop, Restarts: f.Restarts}
+			member.Frontends[i] = FrontendState{Name: f.Name, State: f.State, CrashLoop: f.CrashLoop, Restarts: f.Restarts, Build: f.Build}
 		}
 	}
 }

@@ -32,8 +32,7 @@ type Service struct {
 	Local   func(control.FrontendRequest) control.MemberFrontends // nil: this member has no plugins
 }
 
-// Handle carries out a valid request. It restarts and reloads on one member after the other, so that the others serve
-// meanwhile, and continues after a failure.
+// Handle carries out a valid request.
 func (s *Service) Handle(ctx context.Context, request control.FrontendRequest) control.FrontendReply {
 	ids := s.Members()
 	if !slices.Contains(ids, s.ID) {
@@ -45,19 +44,49 @@ func (s *Service) Handle(ctx context.Context, request control.FrontendRequest) c
 		}
 		ids = []string{request.Member}
 	}
+	askAll := s.changeInTurn
+	if request.Do == control.FrontendList {
+		askAll = s.askAtOnce
+	}
+	members := askAll(ctx, ids, request)
+	for i, id := range ids {
+		members[i].Member = id
+	}
+	return control.FrontendReply{Members: members, Error: failures(request, members)}
+}
+
+func (s *Service) askAtOnce(ctx context.Context, ids []string, request control.FrontendRequest) []control.MemberFrontends {
 	members := make([]control.MemberFrontends, len(ids))
 	var asking sync.WaitGroup
 	for i, id := range ids {
-		asking.Go(func() {
-			members[i] = s.ask(ctx, id, request)
-			members[i].Member = id
-		})
-		if request.Do != control.FrontendList {
-			asking.Wait()
-		}
+		asking.Go(func() { members[i] = s.ask(ctx, id, request) })
 	}
 	asking.Wait()
-	return control.FrontendReply{Members: members, Error: failures(request, members)}
+	return members
+}
+
+// changeInTurn restarts or reloads on one member after the other, so that the others serve meanwhile. A restart stops at the
+// first failure. A reload stops only at a rollback, because each member has its own configuration, and a member that rejects
+// its configuration disconnects no client. Both skip a member that is down, which says nothing about the new program.
+func (s *Service) changeInTurn(ctx context.Context, ids []string, request control.FrontendRequest) []control.MemberFrontends {
+	members := make([]control.MemberFrontends, len(ids))
+	failed := ""
+	for i, id := range ids {
+		m := &members[i]
+		if failed != "" {
+			m.Error = "skipped after the failure on " + failed
+			continue
+		}
+		m.Error = s.ask(ctx, id, control.FrontendRequest{Do: control.FrontendList}).Error
+		if m.Error != "" {
+			continue // so a member that hangs costs seconds, and does not restart a frontend when it wakes up
+		}
+		*m = s.ask(ctx, id, request)
+		if m.RolledBack || m.Error != "" && request.Do == control.FrontendRestart {
+			failed = id
+		}
+	}
+	return members
 }
 
 // failures returns one line about all that was not done, or "".
@@ -83,14 +112,11 @@ func (s *Service) ask(ctx context.Context, id string, request control.FrontendRe
 	timeout := changeTimeout
 	if request.Do == control.FrontendList {
 		timeout = listTimeout
-	} else if m = s.ask(ctx, id, control.FrontendRequest{Do: control.FrontendList}); m.Error != "" {
-		return m // so a member that hangs costs seconds, and does not restart a frontend when it wakes up
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("it does not answer within %v", timeout))
 	defer cancel()
 	body, _ := json.Marshal(request) // texts cannot fail
 	answer, err := s.Peers.Call(ctx, id, question.Frontends, body)
-	m = control.MemberFrontends{}
 	switch {
 	case err != nil && ctx.Err() != nil:
 		err = context.Cause(ctx)

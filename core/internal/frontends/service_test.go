@@ -44,3 +44,36 @@ func TestMembersThatCannotBeAskedAreNamed(t *testing.T) {
 		}
 	})
 }
+
+// The name of each member says how a change ends there.
+func TestChangeStopsBeforeItHarmsASecondMember(t *testing.T) {
+	for _, c := range []struct{ do, members, changed, failure string }{
+		{"restart", "n1 lacks n3", "lacks n3", ""},
+		{"restart", "n1 rejects n3", "rejects", "rejects: no; n3: skipped after the failure on rejects"},
+		{"restart", "n1 starts n3", "n3", "starts: wait"},
+		{"reload", "n1 rejects n3", "rejects n3", "rejects: no"},
+		{"reload", "n1 crashes n3", "crashes", "crashes: gone; n3: skipped after the failure on crashes"},
+	} {
+		answers := map[string]string{
+			"lacks": `{"lacks":true}`, "rejects": `{"error":"no"}`, "crashes": `{"error":"gone","rolled_back":true}`, "n3": "{}",
+		}
+		var changed []string
+		s := &Service{
+			ID: "n1", Members: func() []string { return strings.Fields(c.members) },
+			Local: func(control.FrontendRequest) control.MemberFrontends { return control.MemberFrontends{} },
+			Peers: callFunc(func(_ context.Context, member string, request []byte) ([]byte, error) {
+				switch {
+				case !strings.Contains(string(request), control.FrontendList):
+					changed = append(changed, member)
+					return []byte(answers[member]), nil
+				case member == "starts":
+					return []byte(`{"error":"wait"}`), nil
+				}
+				return []byte("{}"), nil
+			}),
+		}
+		if reply := s.Handle(t.Context(), control.FrontendRequest{Do: c.do}); reply.Error != c.failure || strings.Join(changed, " ") != c.changed {
+			t.Errorf("%+v: changed %q, and got %q", c, changed, reply.Error)
+		}
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/doctor"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
@@ -57,7 +58,7 @@ func frontendRequestCommand(env *cli.Env, show memberPrinter, cmd *cobra.Command
 	cmd.Flags().StringVar(&request.Member, "member", "", "ask only the member with this `ID`")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("member", env.CompleteMembers()))
 	action := env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
-		reply, err := sendInTurn(request, func(r core.FrontendRequest) (core.FrontendReply, error) { return askFrontends(ctx, c, r) })
+		reply, err := askFrontends(ctx, c, request)
 		switch {
 		case err != nil:
 			return err
@@ -66,9 +67,7 @@ func frontendRequestCommand(env *cli.Env, show memberPrinter, cmd *cobra.Command
 		case len(reply.Members) > 0:
 			err = show(env.Out, reply.Members)
 		}
-		if request.Do == "list" && len(reply.Members) > 1 {
-			noteMixedBuilds(ctx, env)
-		}
+		noteMixedBuilds(env.Out, reply.Members)
 		if reply.Error != "" {
 			return fmt.Errorf("frontend %s: %s", request.Do, reply.Error)
 		}
@@ -140,6 +139,20 @@ func printFrontends(out *cli.Output, members []core.MemberFrontends) error {
 			}
 		}
 	})
+}
+
+// noteMixedBuilds names, on standard error, the frontends of which the members run different builds.
+func noteMixedBuilds(out *cli.Output, members []core.MemberFrontends) {
+	probes := make([]doctor.Probe, len(members))
+	for i, m := range members {
+		probes[i].ID = m.Member
+		for _, f := range m.Frontends {
+			probes[i].Frontends = append(probes[i].Frontends, doctor.Frontend{Name: f.Name, Build: f.Build})
+		}
+	}
+	for _, line := range doctor.MixedBuilds(probes) {
+		fmt.Fprintln(out.Stderr, "note:", line)
+	}
 }
 
 // printEach returns a printer of one line for each member.
