@@ -17,6 +17,8 @@ type Grant struct {
 	write []sdk.Glob
 	as    []sdk.Identity // an empty ID stands for any
 	plain []string       // of plainGrants
+
+	keyRoots []string
 }
 
 // plainGrants are the grants that are one word. ParseGrant explains them.
@@ -27,6 +29,7 @@ var plainGrants = []string{"leases", "tokens", "streams", "backup", "leader", "r
 //	feed:/glob     follow changes of nodes whose paths match, and take snapshots; feed alone is feed:/**
 //	read:/glob     read and watch nodes below paths that match; read alone is read:/**
 //	write:/glob    create, change and delete them; write alone is write:/**
+//	keys:/path     feed, read and write for a subtree, which the server creates and whose revisions it counts
 //	as:scheme:id   say of a client that it is this; as:scheme alone is any of that scheme
 //	as:frontend:NAME  open sessions for its own nodes, below /grove/frontends/NAME
 //	as:world:anyone  act without a login, although the server requires one
@@ -58,6 +61,8 @@ func (g *Grant) add(word string) (err error) {
 		g.read, err = addGlob(g.read, word, rest)
 	case name == "write":
 		g.write, err = addGlob(g.write, word, rest)
+	case name == "keys":
+		err = g.addKeyRoot(rest)
 	case name == "as" && rest != "":
 		scheme, id, _ := strings.Cut(rest, ":")
 		if as := (sdk.Identity{Scheme: scheme, ID: id}); needsLogin(as) {
@@ -68,7 +73,8 @@ func (g *Grant) add(word string) (err error) {
 		g.plain = append(g.plain, word)
 	default:
 		last := len(plainGrants) - 1
-		err = fmt.Errorf("must be feed:/glob, read:/glob, write:/glob, as:scheme:id, %s or %s", strings.Join(plainGrants[:last], ", "), plainGrants[last])
+		err = fmt.Errorf("must be feed:/glob, read:/glob, write:/glob, as:scheme:id, keys:/path, %s or %s",
+			strings.Join(plainGrants[:last], ", "), plainGrants[last])
 	}
 	return err
 }

@@ -1,6 +1,7 @@
 package plugins
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
@@ -11,7 +12,7 @@ import (
 // Status implements sdk.Host. It tells the plugin its name.
 func (l *limited) Status(ctx context.Context) (sdk.Status, error) {
 	status, err := l.Host.Status(ctx)
-	status.Frontend = l.name
+	status.Frontend = cmp.Or(l.name, status.Frontend)
 	return status, err
 }
 

@@ -7,11 +7,11 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// ownKinds are the operations on a single node that a frontend's own session may send.
+// ownKinds are the operations on nodes that a frontend's own session may send.
 var ownKinds = []sdk.OpKind{
 	sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL, sdk.OpSetData, sdk.OpDelete, sdk.OpSetACL, sdk.OpCheck,
 	sdk.OpExists, sdk.OpGetData, sdk.OpGetACL, sdk.OpGetChildren, sdk.OpGetChildren2, sdk.OpSync,
-	sdk.OpGetNode, sdk.OpListChildren, sdk.OpCheckZxid, sdk.OpCheckAbsent, sdk.OpCheckBelow,
+	sdk.OpGetNode, sdk.OpListChildren, sdk.OpCheckZxid, sdk.OpCheckAbsent, sdk.OpCheckBelow, sdk.OpPut, sdk.OpDeleteTree,
 }
 
 // openOwn opens a session for the frontend itself, which has the identity frontend:NAME. The session passes every ACL, so
@@ -22,7 +22,12 @@ func (l *limited) openOwn(ctx context.Context, login sdk.Login, id sdk.Identity)
 	if err != nil {
 		return nil, err
 	}
-	return l.limit(session, func(op *sdk.Op) sdk.Code { return granted(op.Who == sdk.Identity{} && ownOp(id.ID, op)) }, nil), nil
+	own := l.limit(session, func(op *sdk.Op) sdk.Code { return granted(op.Who == sdk.Identity{} && ownOp(id.ID, op)) }, nil)
+	if id.ID == "nats" { // Grove's adapter creates its nodes, and lets clients read them
+		return own, nil
+	}
+	login = sdk.Login{Identities: []sdk.Identity{id, sdk.Super}, Frontend: l.name}
+	return &ownSession{limitedSession: own, host: l.Host, login: login, name: id.ID}, nil
 }
 
 // ownOp reports whether a frontend's own session may send an operation. It may use its subtree, and prepare the way to it.
@@ -32,7 +37,7 @@ func ownOp(name string, op *sdk.Op) bool {
 		return true
 	case op.Kind == sdk.OpMulti, op.Kind == sdk.OpMultiRead:
 		return !slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return !ownOp(name, &part) })
-	case !slices.Contains(ownKinds, op.Kind):
+	case !slices.Contains(ownKinds, op.Kind), op.Kind == sdk.OpPut && op.Lease > 0:
 		return false
 	case op.Path == "/":
 		return op.Kind == sdk.OpGetACL

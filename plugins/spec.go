@@ -1,6 +1,7 @@
 package plugins
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -40,6 +41,22 @@ type Spec struct {
 	Builtin func(*slog.Logger) sdk.Frontend
 	// Explain gives a built-in frontend the refusals that a plugin gets, which name a missing grant and the remedy.
 	Explain bool
+}
+
+// Host returns the host that a [Supervisor] would give the plugin, for tests. Unlike [Limit], it knows the plugin's name,
+// and first creates the key roots of the grant.
+func (s Spec) Host(ctx context.Context, server sdk.Host) (sdk.Host, error) {
+	host := s.limit(server)
+	if err := host.prepareKeyRoots(ctx); err != nil {
+		return nil, err
+	}
+	return host, nil
+}
+
+func (s Spec) limit(server sdk.Host) *limited {
+	host := newLimited(server, s.Name, s.Grant, feedPace{s.Linger, s.Backpressure})
+	host.feedMemory, host.explains, host.strangers.digest = newFeedMemory(s.FeedMemory), s.explains(), s.DigestLogin
+	return host
 }
 
 // same reports whether two specs describe the same plugin. It cannot tell two functions apart.

@@ -44,10 +44,8 @@ func (p *supervised) start(ctx context.Context, host sdk.Host) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	p.halt = func() { cancel(); running.Wait() }
-	limited := newLimited(host, p.spec.Name, p.spec.Grant, feedPace{p.spec.Linger, p.spec.Backpressure})
-	limited.feedMemory, limited.explains = newFeedMemory(p.spec.FeedMemory), p.spec.explains()
-	limited.slots = slots
-	limited.strangers.digest, limited.strangers.log = p.spec.DigestLogin, p.log.With("plugin", p.spec.Name)
+	limited := p.spec.limit(host)
+	limited.slots, limited.strangers.log = slots, p.log.With("plugin", p.spec.Name)
 	if b, ok := p.frontend.(*builtin); ok {
 		limited.traffic = &b.traffic
 	}
@@ -60,7 +58,10 @@ func (p *supervised) keep(ctx context.Context, host *limited) {
 	var pause backoff
 	for {
 		began := p.noteStart()
-		err := p.frontend.Serve(ctx, host)
+		err := host.prepareKeyRoots(ctx)
+		if err == nil {
+			err = p.frontend.Serve(ctx, host)
+		}
 		if ctx.Err() != nil {
 			return
 		}

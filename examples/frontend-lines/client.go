@@ -31,7 +31,8 @@ type client struct {
 // serve talks with one client until it hangs up, its session ends, or ctx does.
 func serve(ctx context.Context, conn net.Conn, host sdk.Host) {
 	defer conn.Close()
-	session, err := host.Open(ctx, sdk.Login{Timeout: sessionTimeout})
+	address, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
+	session, err := host.Open(ctx, sdk.Login{Timeout: sessionTimeout, Address: address})
 	if err != nil {
 		fmt.Fprintln(conn, "ERR", err)
 		return

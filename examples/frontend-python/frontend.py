@@ -157,7 +157,7 @@ class Request(http.server.BaseHTTPRequestHandler):
         if not kind:
             return
         user, _, secret = base64.b64decode(value).decode().partition(":") if kind.lower() == "basic" else ("", "", value)
-        self.own = self.server.frontend.host.open()
+        self.own = self.server.frontend.host.open(address=self.client_address[0])
         self.own.log_in(user, secret)
 
     def tree(self):

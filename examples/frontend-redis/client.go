@@ -63,7 +63,8 @@ func serve(ctx context.Context, conn net.Conn, host sdk.Host, k keys) {
 // open gives the client a session with these identities, and ends the one that it had. The connection ends with the session,
 // as when the login is revoked.
 func (c *client) open(ctx context.Context, who []sdk.Identity) error {
-	session, err := c.host.Open(ctx, sdk.Login{Timeout: sessionTimeout, Identities: who})
+	address, _, _ := net.SplitHostPort(c.conn.RemoteAddr().String())
+	session, err := c.host.Open(ctx, sdk.Login{Timeout: sessionTimeout, Identities: who, Address: address})
 	if err != nil {
 		return err
 	}

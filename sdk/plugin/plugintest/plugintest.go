@@ -18,6 +18,10 @@ import (
 type Config struct {
 	Users        map[string]string // passwords by name; a login proves sasl:NAME
 	RequireLogin bool              // the server refuses clients that have not logged in
+
+	// Name and Grant are as in the frontend's entry, and need a server later than 0.6.0. Without Grant, all nodes are granted.
+	Name  string
+	Grant []string
 }
 
 // Start starts an empty server that serves until the test ends. It runs the program that the environment variable GROVE
@@ -30,6 +34,12 @@ func Start(t testing.TB, config Config) sdk.Host {
 	}
 	if config.RequireLogin {
 		cmd.Args = append(cmd.Args, "--require-login")
+	}
+	if config.Name != "" {
+		cmd.Args = append(cmd.Args, "--name="+config.Name)
+	}
+	for _, grant := range config.Grant {
+		cmd.Args = append(cmd.Args, "--grant="+grant)
 	}
 	var log bytes.Buffer
 	cmd.Stderr = &log

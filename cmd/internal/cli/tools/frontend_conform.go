@@ -20,6 +20,7 @@ import (
 func frontendConformCommand(out *cli.Output) *cobra.Command {
 	var settings, client string
 	var variables []string
+	var entry conform.Entry
 	cmd := &cobra.Command{
 		Use:   "conform COMMAND [ARGS...]",
 		Short: "Check whether a program works as a frontend",
@@ -48,6 +49,7 @@ func frontendConformCommand(out *cli.Output) *cobra.Command {
 				return fmt.Errorf("frontend conform: --env: %w", err)
 			}
 			subject := conform.Subject{Path: args[0], Args: args[1:], Env: env, Settings: []byte(settings), Client: shellCommand(client)}
+			subject.Entry = entry
 			if settings != "" && !json.Valid(subject.Settings) {
 				return errors.New("frontend conform: --settings is not JSON")
 			}
@@ -58,13 +60,20 @@ func frontendConformCommand(out *cli.Output) *cobra.Command {
 	cmd.Flags().StringVar(&settings, "settings", "", "settings of the program, as a `JSON` object")
 	cmd.Flags().StringArrayVar(&variables, "env", nil, "environment variable of the program, as `NAME=VALUE`; may be repeated")
 	cmd.Flags().StringVar(&client, "client", "", "shell `COMMAND` that plays a client of the program")
+	addEntryFlags(cmd, &entry)
 	return cmd
+}
+
+func addEntryFlags(cmd *cobra.Command, entry *conform.Entry) {
+	cmd.Flags().StringVar(&entry.Name, "name", "conform", "`NAME` of the frontend, as in its entry")
+	cmd.Flags().StringArrayVar(&entry.Grant, "grant", nil, "`GRANT` of the frontend, as in its entry; may be repeated (default: all nodes)")
 }
 
 // frontendHostCommand is the other end of plugintest. Tests built with any release call it, so its flags stay.
 func frontendHostCommand(out *cli.Output) *cobra.Command {
 	var logins []string
 	var loginRequired bool
+	var entry conform.Entry
 	cmd := &cobra.Command{
 		Use:    "host",
 		Short:  "Run a temporary server for the test of a frontend, which talks to it on standard input and output",
@@ -76,11 +85,12 @@ func frontendHostCommand(out *cli.Output) *cobra.Command {
 				user, password, _ := strings.Cut(login, ":")
 				users[user] = password
 			}
-			return cli.Fail(conform.Host(cmd.Context(), cmd.InOrStdin(), out.Stdout, users, loginRequired))
+			return cli.Fail(conform.Host(cmd.Context(), cmd.InOrStdin(), out.Stdout, entry, users, loginRequired))
 		},
 	}
 	cmd.Flags().StringArrayVar(&logins, "login", nil, "`USER:PASSWORD` that the server accepts; may be repeated")
 	cmd.Flags().BoolVar(&loginRequired, "require-login", false, "refuse clients that have not logged in")
+	addEntryFlags(cmd, &entry)
 	return cmd
 }
 

@@ -1,6 +1,7 @@
 package conform
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,8 @@ import (
 	"os/exec"
 	"strings"
 	"time"
+
+	"github.com/grove-coordination/grove/sdk/plugin"
 )
 
 // byHand: without a host the program says that it is a plugin, and ends with a failure.
@@ -27,6 +30,8 @@ func byHand(ctx context.Context, t *trial) error {
 	switch {
 	case ctx.Err() != nil:
 		return fmt.Errorf("the program still runs %v after it was started by hand; it must say what it is and fail", t.timeout)
+	case cmd.Process == nil: // the server's way of starting a program explains the cause
+		return cmp.Or(plugin.New(plugin.Command{Path: t.subject.Path, Log: slog.New(t.said)}).CheckSettings(ctx), err)
 	case err != nil && !failed:
 		return err
 	case !failed || !exit.Exited():

@@ -14,6 +14,7 @@ import (
 
 // Subject is the program to check.
 type Subject struct {
+	Entry
 	Path     string // of the executable, looked up in PATH if it has no slash
 	Args     []string
 	Env      []string // more environment variables, each as NAME=VALUE
@@ -84,7 +85,15 @@ func runChecks(ctx context.Context, subject Subject, checks []step, tell func(Re
 	}
 	defer os.RemoveAll(dir)
 	defer node.Close()
+	if err := subject.addAccounts(ctx, node, map[string]string{testUser: testPassword}); err != nil {
+		return false, err
+	}
+	host, err := subject.host(ctx, node, false)
+	if err != nil {
+		return false, err
+	}
 	t := newTrial(subject, node)
+	t.witness = newWitness(host)
 	defer t.stop()
 	good, missing := true, ""
 	for _, check := range checks {

@@ -7,34 +7,18 @@ import (
 	"io"
 	"os"
 
-	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/plugins"
-	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/plugin"
 )
 
 // The user that the server of the checks knows.
 const testUser, testPassword = "conform", "open-sesame"
 
-// guarded is a server that requires a login.
-type guarded struct{ *core.Node }
-
-// Status implements sdk.Host.
-func (g guarded) Status(ctx context.Context) (sdk.Status, error) {
-	status, err := g.Node.Status(ctx)
-	status.LoginRequired = true
-	return status, err
-}
-
-// requireLogin returns the server as a plugin sees it that may use all nodes, and whose clients must log in.
-func requireLogin(node *core.Node) (sdk.Host, error) {
-	grant, err := plugins.ParseGrant([]string{"feed", "read", "write", "as:frontend", "as:ip"})
-	return plugins.Limit(guarded{node}, grant), err
-}
-
 // login: where the server requires a login, the program survives a stranger, gives it nothing, and serves a user.
 func login(ctx context.Context, t *trial) error {
-	host, err := requireLogin(t.node)
+	if t.subject.grantsAny("as:world:anyone", "as:world") {
+		return none("the grant as:world:anyone lets clients in without a login")
+	}
+	host, err := t.subject.host(ctx, t.node, true)
 	if err != nil {
 		return err
 	}
@@ -81,18 +65,19 @@ func login(ctx context.Context, t *trial) error {
 }
 
 // Host runs a temporary server for the test of a frontend, until in ends. Users maps names to passwords.
-func Host(ctx context.Context, in io.Reader, out io.Writer, users map[string]string, loginRequired bool) error {
+func Host(ctx context.Context, in io.Reader, out io.Writer, entry Entry, users map[string]string, loginRequired bool) error {
 	node, dir, err := openCoreWith(ctx, users)
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
 	defer node.Close()
-	var host sdk.Host = node
-	if loginRequired {
-		if host, err = requireLogin(node); err != nil {
-			return err
-		}
+	if err := entry.addAccounts(ctx, node, users); err != nil {
+		return err
+	}
+	host, err := entry.host(ctx, node, loginRequired)
+	if err != nil {
+		return err
 	}
 	return plugin.ServeHost(ctx, in, out, host)
 }
