@@ -3,6 +3,7 @@ package conform
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -22,7 +23,10 @@ func TestProgramGetsTheNameAndGrantsOfItsEntry(t *testing.T) {
 			t.Errorf("a write outside the grants: %v", err)
 		}
 		_, root := host.KeyStatus(ctx, "/kv")
-		_, admin := session.Do(ctx, sdk.Op{Kind: sdk.OpReconfig, Members: new(access.Request{Do: access.AddRole, Name: "ops"}.Reshape())})
+		reply, admin := session.Do(ctx, sdk.Op{Kind: sdk.OpReconfig, Members: new(access.Request{Do: access.AddRole, Name: "ops"}.Reshape())})
+		if strings.Contains(string(reply.Data), `"error"`) {
+			t.Errorf("an administrator gets %s", reply.Data)
+		}
 		return errors.Join(login, root, admin)
 	}
 	subject := Subject{Entry: Entry{Name: "door", Grant: []string{"keys:/kv", "reconfig"}}}
