@@ -231,8 +231,10 @@ feed:
 #     command: ./frontend-lines            # gets PATH, TMPDIR and the variables of env
 #     args: []
 #     env: {MODE: fast, TOKEN: null}       # null passes on the server's own variable
-#     config: {listen: 127.0.0.1:7000}     # settings of the program
+#     config: {}                           # settings of the program
 #     grant: ["read:/app/**", "write:/app/**"]   # what it may do; also feed, feed:/app/**, as:scheme:id, reconfig
+#     listen: 127.0.0.1:7000               # the server holds this port open across restarts of the program
+#     tls: false                           # true: that port uses tls.certificate
 #     sha256: ""                           # checksum of the program; the server does not start a file with another one
 # Their sockets lie in TMPDIR. If that is unset or has over 45 bytes (macOS: 41), they lie in /tmp, or without one in data.dir.
 frontends: []

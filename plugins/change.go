@@ -1,6 +1,7 @@
 package plugins
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -112,7 +113,7 @@ func (s *Supervisor) reload(next []*supervised) (Changes, error) {
 // change is replace with a trial before it, and a rollback after a failure. The caller holds s.changing.
 func (s *Supervisor) change(next, leaving, coming []*supervised) error {
 	for _, p := range coming {
-		if err := check(s.life, p); err != nil {
+		if err := cmp.Or(check(s.life, p), checkAddress(p.spec.Listen, leaving)); err != nil {
 			return fmt.Errorf("%s: %w; nothing was changed", p.spec.Name, p.secrets.hideError(err))
 		}
 	}
@@ -185,6 +186,7 @@ func isInconclusive(err error) bool {
 // replace makes next the list. It stops the leaving plugins, starts the coming plugins, and waits until they serve.
 func (s *Supervisor) replace(next, leaving, coming []*supervised) error {
 	haltAll(leaving)
+	passPorts(leaving, coming)
 	for _, p := range coming {
 		if old := find(leaving, p.spec.Name); old != nil {
 			p.continueCount(old)

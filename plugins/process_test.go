@@ -32,6 +32,9 @@ func TestMain(m *testing.M) {
 	if len(os.Args) == 4 && os.Args[1] == "exclusive" {
 		plugin.Serve(&exclusive{resource: os.Args[2], path: os.Args[3]})
 	}
+	if len(os.Args) > 1 && os.Args[1] == "web" {
+		plugin.Serve(&web{})
+	}
 	os.Exit(m.Run())
 }
 

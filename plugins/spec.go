@@ -7,10 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"reflect"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/pemfile"
 	"github.com/grove-coordination/grove/sdk/plugin"
 )
 
@@ -24,6 +26,11 @@ type Spec struct {
 	Grant    Grant    // what it may do; the zero value grants sessions that can do nothing
 	SHA256   string   // of the executable, in hexadecimal; "" for any
 	Folder   string   // for its socket, if the system has no folder for temporary files; "" for none
+
+	// Listen is the address of a socket that stays open across restarts of Command; "" for none. See [plugin.Listener].
+	Listen string
+	// CertificateFile and KeyFile, in PEM, add TLS to that socket. The supervisor reads them again when they change.
+	CertificateFile, KeyFile string
 
 	// Linger applies to all feeds of the plugin, and Backpressure to those that ask for it; see [sdk.Following].
 	Linger       time.Duration
@@ -85,7 +92,10 @@ func (s Spec) pin() ([]byte, error) {
 }
 
 // frontend returns a frontend that starts the plugin each time it is served.
-func (s Spec) frontend(log *slog.Logger) (sdk.Frontend, error) {
+func (s Spec) frontend(log *slog.Logger, port *port) (sdk.Frontend, error) {
+	if s.Listen != "" && s.Builtin != nil || s.Listen == "" && s.CertificateFile != "" {
+		return nil, errors.New("listen needs a command, and a certificate needs listen")
+	}
 	if s.Builtin != nil {
 		return &builtin{name: s.Name, log: log.With("plugin", s.Name), create: s.Builtin, settings: s.Settings}, nil
 	}
@@ -96,7 +106,18 @@ func (s Spec) frontend(log *slog.Logger) (sdk.Frontend, error) {
 	if err != nil {
 		return nil, err
 	}
-	return plugin.New(plugin.Command{
+	command := plugin.Command{
 		Name: s.Name, Path: s.Command, Args: s.Args, Env: s.Env, Settings: s.Settings, SHA256: pin, Log: log, Folder: s.Folder,
-	}), nil
+	}
+	if s.Listen != "" {
+		command.Socket = func() (*os.File, error) { return port.open(s.Listen) }
+	}
+	if s.CertificateFile != "" {
+		pair, err := pemfile.NewReloader(s.CertificateFile, s.KeyFile, log)
+		if err != nil {
+			return nil, fmt.Errorf("tls: %w", err)
+		}
+		command.Certificate = pair.Certificate
+	}
+	return plugin.New(command), nil
 }

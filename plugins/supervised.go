@@ -17,6 +17,7 @@ type supervised struct {
 	frontend sdk.Frontend
 	secrets  secrets
 	log      *slog.Logger
+	port     port
 	halt     func() // ends the goroutine of the last start, and waits for it
 
 	mu       sync.Mutex // guards what follows
@@ -58,9 +59,10 @@ func (p *supervised) keep(ctx context.Context, host *limited) {
 	var pause backoff
 	for {
 		began := p.noteStart()
-		err := host.prepareKeyRoots(ctx)
+		var err error
+		p.holdPort(func() { err = host.prepareKeyRoots(ctx) })
 		if err == nil {
-			err = p.frontend.Serve(ctx, host)
+			err = p.serve(ctx, host)
 		}
 		if ctx.Err() != nil {
 			return
@@ -68,7 +70,7 @@ func (p *supervised) keep(ctx context.Context, host *limited) {
 		wait := pause.next(time.Since(began))
 		err = p.noteEnd(err)
 		p.log.Warn("plugin ended", "plugin", p.spec.Name, "error", err, "restart_in", wait)
-		awaitRestart(ctx, host.Host, wait)
+		p.holdPort(func() { awaitRestart(ctx, host.Host, wait) })
 		if ctx.Err() != nil {
 			return
 		}

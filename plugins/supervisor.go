@@ -61,8 +61,8 @@ func (s *Supervisor) Specs() (specs []Spec) {
 func (s *Supervisor) prepare(specs []Spec) ([]*supervised, error) {
 	var plugins []*supervised
 	for _, spec := range specs {
-		secrets := newSecrets(spec.Env)
-		frontend, err := spec.frontend(secrets.logger(s.log))
+		p := &supervised{spec: spec, secrets: newSecrets(spec.Env), log: s.log.With("room", "plugins")}
+		frontend, err := spec.frontend(p.secrets.logger(s.log), &p.port)
 		switch {
 		case spec.Name == "":
 			err = errors.New("name: must be set")
@@ -72,7 +72,8 @@ func (s *Supervisor) prepare(specs []Spec) ([]*supervised, error) {
 		if err != nil {
 			return nil, fmt.Errorf("frontend %q: %w", spec.Name, err)
 		}
-		plugins = append(plugins, &supervised{spec: spec, frontend: frontend, secrets: secrets, log: s.log.With("room", "plugins")})
+		p.frontend = frontend
+		plugins = append(plugins, p)
 	}
 	return plugins, nil
 }
@@ -91,6 +92,7 @@ func (s *Supervisor) run(ctx context.Context, host sdk.Host, plugins []*supervis
 	s.changing.Lock()
 	defer s.changing.Unlock()
 	haltAll(s.plugins)
+	passPorts(s.plugins, nil)
 	forProgramHolders(s.plugins, programHolder.ReleaseProgram)
 }
 

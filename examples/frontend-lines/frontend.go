@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net"
 	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/plugin"
 )
 
 const (
@@ -21,9 +21,7 @@ const (
 // lines is the frontend. Each connection is a client with a session of its own.
 type lines struct {
 	settings settings
-
-	mu    sync.Mutex // guards where
-	where string     // it listens, "" while it does not
+	plugin.Listener
 }
 
 type settings struct {
@@ -41,6 +39,7 @@ func (l *lines) Name() string { return "lines" }
 
 // Configure implements sdk.Configurer.
 func (l *lines) Configure(raw []byte) error {
+	l.settings.Listen = "127.0.0.1:7000"
 	decoder := json.NewDecoder(bytes.NewReader(raw))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(&l.settings); err != nil {
@@ -52,33 +51,14 @@ func (l *lines) Configure(raw []byte) error {
 	return nil
 }
 
-// Ready implements sdk.Readier.
-func (l *lines) Ready() (where string, err error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.where == "" {
-		return "", errors.New("not listening")
-	}
-	return l.where, nil
-}
-
-func (l *lines) tell(where string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.where = where
-}
-
 // Serve implements sdk.Frontend: it accepts until ctx ends, and returns when the last connection is closed.
 func (l *lines) Serve(ctx context.Context, host sdk.Host) error {
-	listener, err := net.Listen("tcp", l.settings.Listen)
+	listener, err := l.OpenPort("lines", l.settings.Listen)
 	if err != nil {
 		return err
 	}
-	l.tell("lines://" + listener.Addr().String())
-	defer l.tell("")
-	closePort := sync.OnceFunc(func() { _ = listener.Close() }) // a second call waits until the port is closed
-	defer closePort()
-	defer context.AfterFunc(ctx, closePort)()
+	defer listener.Close()
+	defer context.AfterFunc(ctx, func() { _ = listener.Close() })()
 
 	var clients sync.WaitGroup
 	defer clients.Wait()

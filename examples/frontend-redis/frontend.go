@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net"
 	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/plugin"
 )
 
 const (
@@ -21,9 +21,7 @@ const (
 // Redis is the frontend. Each connection is a client with a session of its own.
 type Redis struct {
 	settings settings
-
-	mu    sync.Mutex // guards where
-	where string     // it listens, "" while it does not
+	plugin.Listener
 }
 
 type settings struct {
@@ -59,33 +57,14 @@ func (r *Redis) Configure(raw []byte) error {
 	return nil
 }
 
-// Ready implements sdk.Readier.
-func (r *Redis) Ready() (where string, err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.where == "" {
-		return "", errors.New("not listening")
-	}
-	return r.where, nil
-}
-
-func (r *Redis) tell(where string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.where = where
-}
-
 // Serve implements sdk.Frontend: it accepts until ctx ends, and returns when the last connection is closed.
 func (r *Redis) Serve(ctx context.Context, host sdk.Host) error {
-	listener, err := net.Listen("tcp", r.settings.Listen)
+	listener, err := r.OpenPort("redis", r.settings.Listen)
 	if err != nil {
 		return err
 	}
-	r.tell("redis://" + listener.Addr().String())
-	defer r.tell("")
-	closePort := sync.OnceFunc(func() { _ = listener.Close() }) // a second call waits until the port is closed
-	defer closePort()
-	defer context.AfterFunc(ctx, closePort)()
+	defer listener.Close()
+	defer context.AfterFunc(ctx, func() { _ = listener.Close() })()
 
 	var clients sync.WaitGroup
 	defer clients.Wait()

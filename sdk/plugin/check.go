@@ -36,7 +36,9 @@ func withFileRemedy(path string, err error) error {
 // CheckSettings starts the program, gives it its settings and stops it again. The frontend does not serve, so another
 // process of it may run meanwhile. The error says why the program did not start, or why it refused the settings.
 func (c *Client) CheckSettings(ctx context.Context) error {
-	running, err := launch(ctx, c.command, c.log)
+	command := c.command
+	command.Socket = nil // this process must not accept connections
+	running, err := launch(ctx, command, c.log)
 	if err != nil {
 		return markConflict(err, c.atHandshake.Load())
 	}

@@ -3,6 +3,7 @@ package plugin
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -32,6 +33,12 @@ type Command struct {
 
 	// HealthTimeout is how long the process may take to answer a health check; 0 means 2 s. Three failures in a row end it.
 	HealthTimeout time.Duration
+
+	// Socket returns the listening socket that a process inherits for its [Listener]; nil for none. Serve calls it before each
+	// start, and does not close the file. It needs a Unix system.
+	Socket func() (*os.File, error)
+	// Certificate returns the certificate for a TLS handshake on that socket; nil for no TLS. The key stays in this process.
+	Certificate func() *tls.Certificate
 }
 
 // Client is the host's end of a plugin: a frontend whose Serve runs a process. Serve may be called again after it

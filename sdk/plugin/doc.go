@@ -24,6 +24,12 @@
 // that the host has started and its children can hold it, and it needs no TLS. A plugin that sends no such header uses the
 // stream.
 //
+// # The frontend's port
+//
+// If the host holds a listening socket for the plugin, GROVE_PLUGIN_LISTENER names it in the same way. With TLS the
+// variable is GROVE_PLUGIN_TLS_LISTENER, and GROVE_PLUGIN_SIGNER names a socket on which the host signs the handshakes of
+// a TLS server. [Listener] uses these sockets.
+//
 // # Back-pressure
 //
 // Each session has one window for operations and one for replies and events. Each feed, snapshot and read of keys has one. A

@@ -29,6 +29,8 @@ type running struct {
 	client  *goplugin.Client
 	dir     *folder
 	socket  *net.UnixConn // the host's end of the socket that the process inherits; nil for none
+
+	releasePort func() // see offerPort; may be nil
 }
 
 // launch starts a process and waits for its handshake. When ctx ends before, the process is killed.
@@ -47,11 +49,15 @@ func launch(ctx context.Context, command Command, log *slog.Logger) (*running, e
 	}
 	p.cmd.Env = append(p.cmd.Env, "PLUGIN_CLIENT_CERT="+string(certificate))
 	r := &running{process: p, dir: dir, client: goplugin.NewClient(clientConfig(p, secure, dir.path, log))}
-	if ours, theirs, err := offerSocket(p.cmd); err == nil {
+	if ours, theirs, err := offerSocket(p.cmd, socketVariable); err == nil {
 		r.socket = ours
 		defer theirs.Close()
 	} else {
 		log.Debug("no socket for the plugin: its packets take the gRPC stream", "error", err)
+	}
+	if r.releasePort, err = offerPort(p.cmd, command); err != nil {
+		r.stop()
+		return nil, err
 	}
 	if err := r.start(ctx); err != nil {
 		return nil, fmt.Errorf("start: %w", r.explain(err))
@@ -130,6 +136,9 @@ func (r *running) stop() {
 	r.client.Kill()
 	_ = r.process.Kill(context.Background())
 	_ = r.dir.remove()
+	if r.releasePort != nil {
+		r.releasePort()
+	}
 }
 
 // stopAfter stops the process and returns err. If the process has died, it adds the exit status and the reason.

@@ -27,6 +27,7 @@ func Serve(frontend sdk.Frontend) {
 	slog.SetDefault(slog.New(newHostHandler(os.Stderr)))
 	s := newServer(frontend)
 	s.socket = inheritedSocket(os.Getenv(socketVariable))
+	hostPort = inheritPort()
 	// go-plugin replaces os.Stderr with a pipe to a gRPC stream, which loses the last words of a process that exits.
 	stderr := os.Stderr
 	s.greeted = sync.OnceFunc(func() { os.Stderr = stderr })

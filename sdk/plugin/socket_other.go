@@ -10,9 +10,17 @@ import (
 )
 
 // offerSocket fails, because this system has no socket pairs. The packets take the stream.
-func offerSocket(*exec.Cmd) (ours *net.UnixConn, theirs *os.File, err error) {
+func offerSocket(*exec.Cmd, string) (ours *net.UnixConn, theirs *os.File, err error) {
 	return nil, nil, errors.ErrUnsupported
 }
+
+// passSocket fails, because a process cannot inherit a socket on this system.
+func passSocket(*exec.Cmd, string, *os.File) error {
+	return errors.New("listen needs a Unix system: remove it, and let the frontend open its own port")
+}
+
+// inheritedFile returns nil, because no host offers a socket on this system.
+func inheritedFile(string) *os.File { return nil }
 
 // inheritedSocket returns nil, because no host offers a socket on this system.
 func inheritedSocket(string) *net.UnixConn { return nil }

@@ -62,7 +62,7 @@ func TestSocketRefusesWhatIsNoPacket(t *testing.T) {
 func offered(t *testing.T) (ours *net.UnixConn, theirs *os.File, inode string) {
 	t.Helper()
 	cmd := new(exec.Cmd)
-	ours, theirs, err := offerSocket(cmd)
+	ours, theirs, err := offerSocket(cmd, socketVariable)
 	if err != nil {
 		t.Fatal(err)
 	}

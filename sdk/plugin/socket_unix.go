@@ -13,7 +13,7 @@ import (
 
 // offerSocket makes a pair of connected sockets, and lets the command inherit one. The pair has no address, so no other
 // process can connect to it. The caller closes both ends: theirs as soon as the command has started.
-func offerSocket(cmd *exec.Cmd) (ours *net.UnixConn, theirs *os.File, err error) {
+func offerSocket(cmd *exec.Cmd, variable string) (ours *net.UnixConn, theirs *os.File, err error) {
 	syscall.ForkLock.RLock() // no other child may inherit them
 	pair, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
 	if err == nil {
@@ -25,24 +25,36 @@ func offerSocket(cmd *exec.Cmd) (ours *net.UnixConn, theirs *os.File, err error)
 		return nil, nil, os.NewSyscallError("socketpair", err)
 	}
 	theirs = os.NewFile(uintptr(pair[1]), "socket of the plugin")
-	if ours, err = unixConn(pair[0]); err != nil {
+	if ours, err = unixConn(os.NewFile(uintptr(pair[0]), "socket")); err != nil {
 		return nil, nil, errors.Join(err, theirs.Close())
 	}
-	const firstExtraFile = 3
-	cmd.Env = append(cmd.Env, fmt.Sprintf("%s=%d:%s", socketVariable, firstExtraFile+len(cmd.ExtraFiles), socketInode(pair[1])))
-	cmd.ExtraFiles = append(cmd.ExtraFiles, theirs)
-	return ours, theirs, nil
+	return ours, theirs, passSocket(cmd, variable, theirs)
 }
 
-// inheritedSocket returns the socket that the host has offered, or nil. A program between the host and the plugin may have
+// passSocket lets the command inherit a socket, and names the socket in an environment variable.
+func passSocket(cmd *exec.Cmd, variable string, socket *os.File) error {
+	const firstExtraFile = 3
+	cmd.Env = append(cmd.Env, fmt.Sprintf("%s=%d:%s", variable, firstExtraFile+len(cmd.ExtraFiles), socketInode(int(socket.Fd()))))
+	cmd.ExtraFiles = append(cmd.ExtraFiles, socket)
+	return nil
+}
+
+// inheritedFile returns the socket that the host has offered, or nil. A program between the host and the plugin may have
 // closed it, and its number may be that of another file by now, so the inode must be the one that the host names.
-func inheritedSocket(offer string) *net.UnixConn {
+func inheritedFile(offer string) *os.File {
 	var fd int
 	var inode string
 	if _, err := fmt.Sscanf(offer, "%d:%s", &fd, &inode); err != nil || socketInode(fd) != inode {
 		return nil
 	}
-	conn, _ := unixConn(fd) // without it the packets take the stream
+	return os.NewFile(uintptr(fd), "socket")
+}
+
+// inheritedSocket is inheritedFile for a socket from offerSocket.
+func inheritedSocket(offer string) (conn *net.UnixConn) {
+	if file := inheritedFile(offer); file != nil {
+		conn, _ = unixConn(file) // nil after an error
+	}
 	return conn
 }
 
@@ -56,8 +68,7 @@ func socketInode(fd int) string {
 }
 
 // unixConn replaces a descriptor with a connection that child processes do not inherit.
-func unixConn(fd int) (*net.UnixConn, error) {
-	file := os.NewFile(uintptr(fd), "socket")
+func unixConn(file *os.File) (*net.UnixConn, error) {
 	defer file.Close()
 	conn, err := net.FileConn(file)
 	if err != nil {

@@ -28,6 +28,9 @@ func (c *Config) conflict() (key string, err error) {
 	if c.Listen.ZooKeeperTLS+c.Listen.HTTPTLS != "" && c.TLS.ClientAuth != "none" && c.TLS.ClientCA == "" {
 		return "tls.client_auth", errors.New("needs tls.client_ca, the file with the authorities that sign the clients' certificates")
 	}
+	if c.FrontendsUseTLS() && c.TLS.Certificate == "" {
+		return "frontends", errors.New("tls needs tls.certificate and tls.key")
+	}
 	if c.TLS.Admin != "off" && c.TLS.Certificate == "" {
 		return "tls.admin", errors.New("needs tls.certificate and tls.key")
 	}

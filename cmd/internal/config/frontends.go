@@ -46,6 +46,14 @@ var frontendKeys = map[string]func(f *Frontend, value any) error{
 		}
 		return err
 	},
+	"listen": func(f *Frontend, value any) (err error) {
+		f.Listen, err = parse.Address(value)
+		return err
+	},
+	"tls": func(f *Frontend, value any) (err error) {
+		f.TLS, err = parse.Bool(value)
+		return err
+	},
 	"sha256": func(f *Frontend, value any) (err error) {
 		f.SHA256, err = parse.Text(value)
 		if err == nil && f.SHA256 != "" && !sha256Form.MatchString(f.SHA256) {
@@ -74,6 +82,11 @@ func parseEnv(value any) (env []string, err error) {
 		}
 	}
 	return env, nil
+}
+
+// FrontendsUseTLS reports whether the port of any frontend uses tls.certificate.
+func (c *Config) FrontendsUseTLS() bool {
+	return slices.ContainsFunc(c.Frontends, func(f Frontend) bool { return f.TLS })
 }
 
 // reservedNames lists the built-in frontends, whose names a plugin must not use.
@@ -139,6 +152,8 @@ func parseFrontend(item any) (Frontend, error) {
 		return f, fmt.Errorf("name: %q is the name of a built-in frontend", f.Name)
 	case f.Command == "":
 		return f, errors.New("command is missing")
+	case f.TLS && f.Listen == "":
+		return f, errors.New("tls needs listen in the entry itself, not below config")
 	}
 	return f, nil
 }

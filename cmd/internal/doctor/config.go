@@ -79,10 +79,10 @@ func checkIneffective(found *Findings, c *config.Config) {
 	}
 }
 
-// otherPortsUse reports whether the admin port or the port for etcd's clients uses tls.certificate, and tls.client_ca.
+// otherPortsUse reports whether the admin port, etcd's port or a frontend's port uses tls.certificate, and tls.client_ca.
 func otherPortsUse(c *config.Config) (certificate, authorities bool) {
 	etcd := c.Etcd.Listen != ""
-	return c.TLS.Admin != "off" || etcd && c.Etcd.TLS != "off" && c.Etcd.Certificate == "",
+	return c.TLS.Admin != "off" || c.FrontendsUseTLS() || etcd && c.Etcd.TLS != "off" && c.Etcd.Certificate == "",
 		c.TLS.AdminUsesClientCA() || etcd && c.Etcd.ChecksClients() && c.Etcd.ClientCA == ""
 }
 

@@ -34,10 +34,12 @@ func pluginSpecs(cfg *config.Config, relay *nats.Relay, keys *datakey.Keyring, n
 	return appendSpecs(specs, cfg.Frontends, cfg, memory)
 }
 
-// reloadSpecs is pluginSpecs with the frontends of now. All other keys keep the values of cfg, and the built-in frontends
-// keep their specs, which are the first of initial.
+// reloadSpecs is pluginSpecs with the frontends and the certificate of now. All other keys keep the values of cfg, and the
+// built-in frontends keep their specs, which are the first of initial.
 func reloadSpecs(cfg *config.Config, initial []plugins.Spec, now *config.Config, memory memoryBudget) ([]plugins.Spec, error) {
-	return appendSpecs(slices.Clone(initial[:len(initial)-len(cfg.Frontends)]), now.Frontends, cfg, memory)
+	next := *cfg
+	next.TLS = now.TLS
+	return appendSpecs(slices.Clone(initial[:len(initial)-len(cfg.Frontends)]), now.Frontends, &next, memory)
 }
 
 // settingsOf returns the settings of the plugin with a name, or nil.
@@ -54,7 +56,10 @@ func appendSpecs(specs []plugins.Spec, frontends []config.Frontend, cfg *config.
 		if err != nil {
 			return nil, fmt.Errorf("frontends: %s: %w", f.Name, err)
 		}
-		spec.FeedMemory = memory.ofFeeds()
+		if f.TLS {
+			spec.CertificateFile, spec.KeyFile = cfg.TLS.Certificate, cfg.TLS.Key
+		}
+		spec.Listen, spec.FeedMemory = f.Listen, memory.ofFeeds()
 		spec.Folder, spec.DigestLogin = cfg.DataDir, slices.Contains(cfg.ZooKeeper.Require, sdk.SchemeDigest)
 		specs = append(specs, spec)
 	}

@@ -28,6 +28,7 @@ import os
 import pathlib
 import queue
 import signal
+import socket
 import socketserver
 import sys
 import sysconfig
@@ -186,7 +187,10 @@ class Frontend:
 
     def listen_and_serve(self, address, handle, stop):
         """Calls handle(reader, writer) in a new thread for each TCP connection to host:port, until stop is set.
-        writer.address is the IP address of the client."""
+        writer.address is the IP address of the client.
+
+        If the frontend's entry has the key listen, the member's socket replaces the address.
+        """
 
         class Handler(socketserver.StreamRequestHandler):
             def handle(self):
@@ -200,11 +204,32 @@ class Frontend:
         host, _, port = str(address).rpartition(":")
         if ":" not in str(address) or not port.isdigit():
             raise ValueError(f"cannot listen on {address}: write HOST:PORT, such as 127.0.0.1:7700")
-        with Server((host, int(port)), Handler) as server:
+        inherited = inherited_listener()
+        with Server((host, int(port)), Handler, bind_and_activate=not inherited) as server:
+            if inherited:
+                server.socket.close()
+                ip, number = inherited.getsockname()[:2]
+                server.socket, server.server_address = inherited, (f"[{ip}]" if ":" in ip else ip, number)
             threading.Thread(target=server.serve_forever, args=(0.1,), daemon=True).start()
             self.where = "%s://%s:%d" % (self.name, *server.server_address)
             stop.wait()
             server.shutdown()
+
+
+def inherited_listener() -> "socket.socket | None":
+    """Returns the listening socket that the member holds for this frontend to the first caller, if there is any."""
+    if "GROVE_PLUGIN_TLS_LISTENER" in os.environ:
+        raise ValueError("tls in a frontend's entry needs the Go SDK: remove it, and put a TLS proxy before this frontend")
+    descriptor, _, inode = os.environ.pop("GROVE_PLUGIN_LISTENER", "").partition(":")
+    if not descriptor:
+        return None
+    with contextlib.suppress(OSError):
+        if os.fstat(int(descriptor)).st_ino == int(inode):
+            listener = socket.socket(fileno=int(descriptor))
+            listener.set_inheritable(False)
+            listener.settimeout(1)  # the previous process may have left the socket in either blocking mode
+            return listener
+    raise ValueError("the member's socket is closed: a wrapper script must leave file descriptors 3 to 5 open")
 
 
 _deadlines = {}  # of the blocks that run in Frontend.watchdog

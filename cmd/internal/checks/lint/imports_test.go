@@ -71,7 +71,7 @@ var rules = []rule{
 
 	{rooms: []string{"wasm/wasmtest"}, ours: []string{"sdk/...", "wasm/..."}, others: everything},
 	{rooms: []string{"wasm/..."}, ours: []string{"sdk", "sdk/abi", "wasm/..."}, others: []string{"github.com/tetratelabs/wazero/..."}},
-	{rooms: []string{"plugins/..."}, ours: []string{"sdk", "sdk/access", "sdk/plugin/...", "sdk/usage", "plugins/..."}, others: everything},
+	{rooms: []string{"plugins/..."}, ours: []string{"sdk", "sdk/access", "sdk/pemfile", "sdk/plugin/...", "sdk/usage", "plugins/..."}, others: everything},
 	{rooms: []string{"examples/..."}, ours: []string{"sdk/...", "examples/..."}, others: everything},
 	{rooms: []string{"cmd/..."}, ours: everything, others: everything},
 }

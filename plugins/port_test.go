@@ -1,0 +1,69 @@
+//go:build unix
+
+package plugins
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// neverReady is a frontend that gets its socket, and crashes after a time without having served.
+type neverReady struct {
+	port  *port
+	lasts time.Duration
+}
+
+func (neverReady) Name() string           { return "a" }
+func (neverReady) Ready() (string, error) { return "", errors.New("not up") }
+
+func (f neverReady) Serve(ctx context.Context, _ sdk.Host) error {
+	_, err := f.port.open("127.0.0.1:0")
+	select {
+	case <-time.After(f.lasts):
+	case <-ctx.Done():
+	}
+	return errors.Join(errors.New("crashed"), err)
+}
+
+func TestPortOfAFailingPluginCloses(t *testing.T) {
+	for name, c := range map[string]struct {
+		lasts, after time.Duration
+		open         bool
+		why          string
+	}{
+		"four crashes": {0, time.Second, true, "crashed"},
+		"crash loop":   {0, 2 * time.Second, false, "crashed"},
+		"never ready":  {time.Hour, readyTimeout + firstPause/2, false, "within 30s: not up"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := &supervised{spec: Spec{Name: "a", Listen: "127.0.0.1:0"}, log: quiet}
+			p.frontend = neverReady{&p.port, c.lasts}
+			defer p.port.close()
+			p.start(t.Context(), nil)
+			<-time.After(c.after)
+			p.halt()
+			if open := p.port.socket != nil; open != c.open || !strings.Contains(p.state().LastError, c.why) {
+				t.Errorf("%s: open is %v, %+v", name, open, p.state())
+			}
+		})
+	}
+}
+
+func TestPortClosesDuringALongPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := new(supervised)
+		if _, err := p.port.open("127.0.0.1:0"); err != nil {
+			t.Fatal(err)
+		}
+		p.holdPort(func() { <-time.After(portHoldTime + time.Second) })
+		if p.port.socket != nil {
+			t.Error("the port is open")
+		}
+	})
+}

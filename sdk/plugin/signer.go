@@ -1,0 +1,113 @@
+package plugin
+
+import (
+	"bufio"
+	"bytes"
+	"crypto"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/sha256"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+)
+
+// A signerRequest asks for a signature or, without Leaf, for the current certificate chain. Each request and each reply is
+// a line of JSON. Released plugins depend on this format.
+type signerRequest struct {
+	Leaf    []byte      `json:"leaf,omitempty"` // SHA-256 of the certificate that the handshake uses
+	Message []byte      `json:"message,omitempty"`
+	Hash    crypto.Hash `json:"hash,omitempty"` // 0 for Ed25519
+	PSS     bool        `json:"pss,omitempty"`
+}
+
+type signerReply struct {
+	Chain     [][]byte `json:"chain,omitempty"`
+	Signature []byte   `json:"signature,omitempty"`
+	Error     string   `json:"error,omitempty"`
+}
+
+// A signer signs the TLS handshakes of a plugin in the host, so that the plugin needs no private key.
+type signer struct {
+	load              func() *tls.Certificate
+	current, previous *tls.Certificate // a handshake may have begun before a renewal
+}
+
+// serveSigner answers one request at a time, until conn ends or a request is malformed. Then it closes conn.
+func serveSigner(conn io.ReadWriteCloser, load func() *tls.Certificate) {
+	defer conn.Close()
+	s, replies := signer{load: load}, json.NewEncoder(conn)
+	for lines := bufio.NewScanner(conn); lines.Scan(); {
+		var request signerRequest
+		if json.Unmarshal(lines.Bytes(), &request) != nil || replies.Encode(s.answer(request)) != nil {
+			return
+		}
+	}
+}
+
+func (s *signer) answer(request signerRequest) signerReply {
+	if request.Leaf == nil {
+		if next := s.load(); !hasLeaf(s.current, leafSum(next.Certificate)) {
+			s.current, s.previous = next, s.current
+		} else {
+			s.current = next // the rest of the chain may have changed
+		}
+		return signerReply{Chain: s.current.Certificate}
+	}
+	signature, err := s.sign(request)
+	if err != nil {
+		return signerReply{Error: err.Error()}
+	}
+	return signerReply{Signature: signature}
+}
+
+func (s *signer) sign(request signerRequest) ([]byte, error) {
+	certificate := s.current
+	if hasLeaf(s.previous, request.Leaf) {
+		certificate = s.previous
+	}
+	if !hasLeaf(certificate, request.Leaf) {
+		return nil, errors.New("the certificate was replaced during the handshake")
+	}
+	key, ok := certificate.PrivateKey.(crypto.Signer)
+	if !ok || !isServerHandshake(request.Message) || !hashFits(key, request.Hash) {
+		return nil, errors.New("the member signs only the handshake of a TLS server")
+	}
+	var options crypto.SignerOpts = request.Hash
+	if request.PSS {
+		options = &rsa.PSSOptions{Hash: request.Hash, SaltLength: rsa.PSSSaltLengthEqualsHash}
+	}
+	return crypto.SignMessage(key, rand.Reader, request.Message, options)
+}
+
+// hashFits reports whether TLS uses the hash with the key. Without a hash, RSA and ECDSA would sign a digest of anything.
+func hashFits(key crypto.Signer, hash crypto.Hash) bool {
+	if _, ok := key.Public().(ed25519.PublicKey); ok {
+		return hash == 0
+	}
+	return slices.Contains([]crypto.Hash{crypto.SHA256, crypto.SHA384, crypto.SHA512}, hash)
+}
+
+// isServerHandshake reports whether a message is what a server signs in TLS 1.3 (RFC 8446, 4.4.3) or TLS 1.2 (RFC 8422,
+// 5.4). A client's signature would let the plugin log in to other members, which often trust the same certificate.
+func isServerHandshake(message []byte) bool {
+	if bytes.HasPrefix(message, []byte(strings.Repeat(" ", 64)+"TLS 1.3, server CertificateVerify\x00")) {
+		return true
+	}
+	const randoms, header, namedCurve, maxPoint = 64, 68, 3, 133
+	point := len(message) - header
+	return point > 0 && point <= maxPoint && message[randoms] == namedCurve && int(message[header-1]) == point
+}
+
+func hasLeaf(certificate *tls.Certificate, sum []byte) bool {
+	return certificate != nil && bytes.Equal(leafSum(certificate.Certificate), sum)
+}
+
+func leafSum(chain [][]byte) []byte {
+	sum := sha256.Sum256(chain[0])
+	return sum[:]
+}
