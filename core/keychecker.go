@@ -34,7 +34,10 @@ func (c keyCheck) run(reads []sdk.KeyRead) error {
 	if sdk.IsSuper(c.who) {
 		return nil
 	}
-	if err := c.checkRevisions(reads); err != nil || !accounts.HasOwnAccount(c.who) {
+	if err := c.checkRevisions(reads); err != nil {
+		return err
+	}
+	if err := c.checkRoles(reads); err != nil || !accounts.HasOwnAccount(c.who) {
 		return err
 	}
 	for part := range slices.Chunk(reads, smallRead) {
@@ -74,6 +77,24 @@ func (c keyCheck) checkRevisions(reads []sdk.KeyRead) error {
 		return &sdk.KeysCompactedError{Floor: floor}
 	}
 	return nil
+}
+
+// checkRoles refuses unless the client's roles let it read every key that the spans can have. The etcd frontend checks the
+// roles of its clients itself, and chooses the errors after which they log in again.
+func (c keyCheck) checkRoles(reads []sdk.KeyRead) (err error) {
+	if slices.Contains(c.who, tree.KeyClients) {
+		return nil
+	}
+	for i := 0; i < len(reads) && err == nil; i++ {
+		c.store.View(func(s *fsm.State) {
+			if !s.Accounts.Valid(c.who) {
+				err = sdk.ErrRevoked
+			} else if _, all := accounts.AllowedKeys(s.Accounts, c.who, c.root, reads[i].Span, sdk.PermRead); !all {
+				err = sdk.CodeNoAuth
+			}
+		})
+	}
+	return err
 }
 
 // showsNodes reports whether the client may read the node of each single key, and the node above each other span.

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"fmt"
 	"math"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -14,13 +15,25 @@ const keyBytes = 240
 type resultMemory struct {
 	meter *budget.Meter
 	bytes int
+	limit int64 // sdk.KeyRequest.MaxBytes
 }
 
 // Reserve implements keys.Options.Memory.
 func (m *resultMemory) Reserve(keys, nameBytes int) error {
 	bytes := keys*keyBytes + nameBytes
+	if err := m.checkLimit(bytes); err != nil {
+		return err
+	}
 	m.bytes += bytes
 	return m.meter.Add(bytes)
+}
+
+// checkLimit returns an error if the result would exceed the limit of the request with some more bytes.
+func (m *resultMemory) checkLimit(more int) error {
+	if m.limit > 0 && int64(m.bytes+more) > m.limit {
+		return fmt.Errorf("%w: the keys take more than the limit of %d bytes", sdk.CodeTooLarge, m.limit)
+	}
+	return nil
 }
 
 // discard gives the memory of a failed attempt back. It returns an error if the read must be given up.

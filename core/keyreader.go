@@ -7,6 +7,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/keys"
+	"github.com/grove-coordination/grove/core/internal/keywait"
 	"github.com/grove-coordination/grove/core/internal/revisions"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/tree"
@@ -18,7 +19,7 @@ var _ sdk.KeyReader = (*Node)(nil)
 
 // ReadKeys implements sdk.KeyReader.
 func (n *Node) ReadKeys(ctx context.Context, root sdk.KeyRoot, revision int64, txn *sdk.KeyTxn) (*sdk.KeyResult, error) {
-	return n.keys.read(ctx, root, revision, txn)
+	return n.keys.read(ctx, keyRead{root: root, revision: revision, txn: txn})
 }
 
 // KeyEvents implements sdk.KeyReader.
@@ -41,6 +42,7 @@ type keyReader struct {
 	store     *store.Store
 	revisions *revisions.Archive
 	memory    *memoryGuard
+	waits     keywait.Table
 	turn      chan struct{} // held by the one large read that has an image: the tree frees no deleted node while images overlap
 }
 
@@ -66,25 +68,26 @@ func (r *keyReader) status(root sdk.KeyRoot) (sdk.KeyStatus, error) {
 	return status, nil
 }
 
-// keyRead is one call of ReadKeys.
+// keyRead is one call of ReadKeys or GetKeys.
 type keyRead struct {
 	root     sdk.KeyRoot
 	revision int64
 	txn      *sdk.KeyTxn
 	earlier  *revisions.Reading // nil if the call names no revision
 	memory   resultMemory
+	client   *keyGet // nil if the call ignores roles and ACLs
 }
 
-func (r *keyReader) read(ctx context.Context, root sdk.KeyRoot, revision int64, txn *sdk.KeyTxn) (result *sdk.KeyResult, err error) {
-	if !txn.Valid() {
+func (r *keyReader) read(ctx context.Context, call keyRead) (result *sdk.KeyResult, err error) {
+	if !call.txn.Valid() {
 		return nil, sdk.CodeBadArguments
 	}
 	meter := budget.MeterOf(ctx)
 	meter.Limit(r.memory.maxRead())
-	call := keyRead{root: root, revision: revision, txn: txn, memory: resultMemory{meter: meter}}
-	if revision > 0 || namesRevision(txn) {
-		call.earlier = r.revisions.Read(root, txn)
-		call.earlier.Meter = meter
+	call.memory.meter = meter
+	if call.revision > 0 || namesRevision(call.txn) {
+		call.earlier = r.revisions.Read(call.root, call.txn)
+		call.earlier.Meter, call.earlier.CheckData = meter, call.memory.checkLimit
 		defer call.earlier.Close()
 	}
 	for attempt := 0; ; attempt++ {
@@ -98,7 +101,7 @@ func (r *keyReader) read(ctx context.Context, root sdk.KeyRoot, revision int64, 
 			err = call.earlier.Finish(ctx, result, err)
 		}
 		if err == nil {
-			err = meter.Add(valueBytes(result)) // the reply copies them
+			err = call.memory.Reserve(0, valueBytes(result)) // the reply copies them
 		}
 		if err == nil {
 			return result, nil
@@ -125,17 +128,20 @@ func (r *keyReader) readSmall(call *keyRead) (*sdk.KeyResult, error) {
 	state, lock := r.store.Shared()
 	lock.RLock()
 	defer lock.RUnlock()
+	if err := call.authorize(state); err != nil {
+		return nil, err
+	}
 	view := tree.Keys(state.Tree, call.root)
 	if view == nil {
 		return nil, sdk.CodeNoNode
 	}
-	if keys.Visits(view, call.txn) > smallRead {
+	if call.visits(view) > smallRead {
 		return nil, nil
 	}
 	if call.earlier != nil {
 		call.earlier.BeginLocked(view.Revision())
 	}
-	return call.evaluate(view, state.Zxid)
+	return call.evaluate(view, state.Zxid, state)
 }
 
 // readLarge evaluates a transaction in an image, while the writes continue.
@@ -160,14 +166,37 @@ func (r *keyReader) readLarge(ctx context.Context, call *keyRead) (*sdk.KeyResul
 		return nil, sdk.CodeNoNode
 	}
 	defer r.store.Update(func(*fsm.Machine) { image.Release() })
-	return call.evaluate(image, zxid)
+	if err := store.Get(r.store, call.authorize); err != nil {
+		return nil, err
+	}
+	return call.evaluate(image, zxid, nil)
 }
 
-// evaluate evaluates the transaction at its revision, or with 0 at that of the newest view.
-func (c *keyRead) evaluate(newest keys.View, zxid int64) (result *sdk.KeyResult, err error) {
-	view, options := newest, keys.Options{Memory: &c.memory}
+// authorize checks the rights of the client, if the call has a client. The caller holds the state.
+func (c *keyRead) authorize(s *fsm.State) error {
+	if c.client == nil {
+		return nil
+	}
+	return c.client.authorize(s)
+}
+
+// visits returns about how many keys the call visits at most. ACLs may hide any number of keys before a limit is reached.
+func (c *keyRead) visits(view keys.View) int64 {
+	if c.client == nil {
+		return keys.Visits(view, c.txn)
+	}
+	return keys.Visits(view, &sdk.KeyTxn{Then: []sdk.KeyStep{{Span: c.client.Span}}})
+}
+
+// evaluate evaluates the transaction at its revision, or with 0 at that of the newest view. Held is the state if the
+// caller holds it.
+func (c *keyRead) evaluate(newest keys.View, zxid int64, held *fsm.State) (result *sdk.KeyResult, err error) {
+	view, options := c.client.filter(newest, held), keys.Options{Memory: &c.memory}
 	if earlier := c.earlier; earlier != nil {
-		options.Older = func(revision int64) (keys.View, error) { return earlier.At(newest, revision) }
+		options.Older = func(revision int64) (keys.View, error) {
+			older, err := earlier.At(newest, revision)
+			return c.client.filter(older, held), err
+		}
 	}
 	if c.revision > newest.Revision() {
 		err = sdk.CodeFuture

@@ -58,6 +58,7 @@ func (n machine) Apply(batch []replica.Entry) error {
 		n.memory.applied(batch, m.Tree)
 		n.chores.expirer.batchApplied()
 		n.revisions.AfterBatch(&m.State)
+		n.keys.waits.AfterBatch(m.Tree)
 		n.changes.AfterBatch(m.Feed)
 		n.backpressure.AfterBatch(m.Feed)
 		n.feeds.wake()
@@ -135,6 +136,7 @@ func (n machine) stateReplaced(why error) {
 	n.proposer.ForgetPending()
 	n.proposer.adoptLevel(state.Level)
 	n.revisions.AfterBatch(state)
+	n.keys.waits.AfterBatch(state.Tree)
 	n.changes.Adopt(state.Feed)
 	n.feeds.wake()
 }
@@ -152,6 +154,7 @@ func (n machine) Notify(notice fsm.Notice) error {
 		}
 	case fsm.ValuesChanged:
 		n.revisions.Record(state, notice.Effects)
+		n.keys.waits.Record(notice.Effects)
 	case fsm.FeedRestarted:
 		n.logger.Warn("a transaction has deleted more nodes than the change log has memory for: its readers get a gap",
 			"zxid", state.Zxid, "nodes", tree.Count(notice.Effects))

@@ -16,7 +16,7 @@ func (l *limited) keysOf(ctx context.Context, root sdk.KeyRoot) (none sdk.Comple
 		return none, fmt.Errorf("the keys of %s: %w", root, notGranted(below("feed", string(root))))
 	case !l.grant.mayBe(access.KeysFrontend(root)):
 		if _, err := l.strangers.admit(ctx, l.grant, claim{}); err != nil {
-			return none, fmt.Errorf("the keys of %s need the grant as:keys: %w", root, err)
+			return none, fmt.Errorf("the keys of %s need the grant as:keys, or a call of GetKeys with a login: %w", root, err)
 		}
 	}
 	return sdk.Complete(l.Host), nil
@@ -29,6 +29,39 @@ func (l *limited) ReadKeys(ctx context.Context, root sdk.KeyRoot, revision int64
 		return nil, err
 	}
 	return host.ReadKeys(ctx, root, revision, txn)
+}
+
+// GetKeys implements sdk.KeyGetter. The identities need what those of a session need. A call that waits counts like a feed.
+func (l *limited) GetKeys(ctx context.Context, who []sdk.Identity, root sdk.KeyRoot, request sdk.KeyRequest) (none sdk.KeyStepResult, _ error) {
+	if allowBelow(l.grant.read, string(root)) != sdk.OK {
+		return none, fmt.Errorf("the keys of %s: %w", root, notGranted(below("read", string(root))))
+	}
+	c, err := l.logins.resolve(who)
+	if err != nil {
+		return none, err
+	}
+	if err := l.grant.login(c.who, c.proved); err != nil {
+		return none, err
+	}
+	client, err := l.strangers.admit(ctx, l.grant, c)
+	if err != nil {
+		return none, err
+	}
+	if request.After > 0 && request.Wait > 0 {
+		slot, err := l.slots.take(ctx, l.Host, client)
+		if err != nil {
+			return none, err
+		}
+		defer slot.release()
+	}
+	result, err := sdk.Complete(l.Host).GetKeys(ctx, client, root, request)
+	if err == nil && len(c.who) != len(who) { // see openAs
+		_, err = l.logins.resolve(who)
+	}
+	if err != nil {
+		return none, err
+	}
+	return result, nil
 }
 
 // KeyEvents implements sdk.KeyReader.

@@ -45,3 +45,38 @@ func TestReadingKeysNeedsTheFeedOfTheWholeSubtree(t *testing.T) {
 }
 
 func (noKeys) Status(context.Context) (sdk.Status, error) { return sdk.Status{}, nil }
+
+// keysBehindLogin is a host that requires a login, and has no counted subtree.
+type keysBehindLogin struct{ sdk.Host }
+
+func (keysBehindLogin) Status(context.Context) (sdk.Status, error) {
+	return sdk.Status{LoginRequired: true}, nil
+}
+
+func (keysBehindLogin) GetKeys(context.Context, []sdk.Identity, sdk.KeyRoot, sdk.KeyRequest) (sdk.KeyStepResult, error) {
+	return sdk.KeyStepResult{}, sdk.CodeNoNode
+}
+
+func TestGetKeysNeedsTheGrantToReadAndALogin(t *testing.T) {
+	ann := []sdk.Identity{{Scheme: sdk.SchemeSASL, ID: "ann"}}
+	for _, c := range []struct {
+		word  string
+		who   []sdk.Identity
+		slots int64
+		want  error
+	}{
+		{"read:/kv/**", ann, 1, sdk.CodeNoNode},
+		{"read:/kv/**", ann, 0, sdk.CodeQuotaExceeded},
+		{"read:/kv/shop/**", ann, 1, sdk.CodeNoAuth},
+		{"read:/kv/**", []sdk.Identity{ann[0], sdk.Super}, 1, sdk.CodeNoAuth},
+		{"read:/kv/**", nil, 1, sdk.CodeAuthRequired},
+	} {
+		host := newLimited(keysBehindLogin{}, "kv", grant(t, c.word, "as:sasl:ann"), feedPace{})
+		host.slots = newSlots(c.slots)
+		for range 2 { // the first call gives its slot back
+			if _, err := host.GetKeys(t.Context(), c.who, "/kv", sdk.KeyRequest{After: 1, Wait: 1}); !errors.Is(err, c.want) {
+				t.Errorf("%+v: got %v", c, err)
+			}
+		}
+	}
+}

@@ -153,6 +153,14 @@ func (h CompleteHost) KeyEventPage(ctx context.Context, root KeyRoot, span KeySp
 	return KeyEventPage{KeyEvents: events}, err
 }
 
+// GetKeys implements [KeyGetter].
+func (h CompleteHost) GetKeys(ctx context.Context, who []Identity, root KeyRoot, request KeyRequest) (KeyStepResult, error) {
+	if host, ok := Capability[KeyGetter](h.Host); ok {
+		return host.GetKeys(ctx, who, root, request)
+	}
+	return KeyStepResult{}, cannot("read keys for a client")
+}
+
 // CheckKeys implements [KeyChecker].
 func (h CompleteHost) CheckKeys(ctx context.Context, root KeyRoot, who []Identity, reads []KeyRead) error {
 	if host, ok := Capability[KeyChecker](h.Host); ok {

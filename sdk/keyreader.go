@@ -7,7 +7,8 @@ import (
 )
 
 // KeyReader is a Host that reads the keys of counted subtrees at this member, at any feature level and also without a
-// leader. Like a feed, it ignores ACLs. After [Syncer.Sync] its answers are linearizable.
+// leader. Like a feed, it ignores roles and ACLs: to answer a client, use [KeyGetter]. After [Syncer.Sync] its answers are
+// linearizable.
 //
 // Its errors are CodeNoNode if root is not the root of a counted subtree, CodeFuture, and a *KeysCompactedError.
 type KeyReader interface {
@@ -39,7 +40,9 @@ type KeyEventPage struct {
 type KeyChecker interface {
 	// CheckKeys returns CodeNoAuth if the client has logged in to an account of Grove, and an ACL keeps it from reading a
 	// key, or from listing the keys of a span. For a key that does not exist, the nearest node above decides. It returns a
-	// *KeysCompactedError for revisions from before the removal of a key's space. A superuser passes both checks.
+	// *KeysCompactedError for revisions from before the removal of a key's space. A superuser passes all checks.
+	//
+	// Servers after 0.6.0 also return CodeNoAuth unless the client's roles let it read the whole of each span.
 	CheckKeys(ctx context.Context, root KeyRoot, who []Identity, reads []KeyRead) error
 }
 

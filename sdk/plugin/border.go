@@ -105,6 +105,8 @@ func (b *border) handle(ctx context.Context, d delivery) error {
 		return b.answer(ctx, d, func(ctx context.Context) (*pluginpb.Frame, error) { return answerMaintain(ctx, b.host, body.Maintain) })
 	case *pluginpb.Frame_ReadKeys:
 		return b.readKeys(ctx, id, body.ReadKeys)
+	case *pluginpb.Frame_KeyRequest:
+		return b.getKeys(ctx, id, body.KeyRequest)
 	case *pluginpb.Frame_ReadKeyEvents:
 		return b.readKeyEvents(ctx, id, body.ReadKeyEvents)
 	case *pluginpb.Frame_KeyStatusRequest:
@@ -227,6 +229,7 @@ func (b *border) status(ctx context.Context, s *served) error {
 		return err
 	}
 	answer := status(now)
+	answer.HasKeyRequests = true
 	answer.HasLogins, answer.HasKeys = true, true
 	return b.tell(ctx, s, &pluginpb.Frame{Body: &pluginpb.Frame_Status{Status: answer}})
 }

@@ -3,6 +3,7 @@ package plugin
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/budget"
@@ -25,14 +26,34 @@ func (b *border) answerKeys(ctx context.Context, id uint64, window uint32, ask f
 }
 
 func (b *border) readKeys(ctx context.Context, id uint64, request *pluginpb.ReadKeys) error {
-	return b.answerKeys(ctx, id, request.GetWindow(), func(ctx context.Context, s *served) (*pluginpb.Frame, error) {
+	return b.answerResult(ctx, id, request.GetWindow(), func(ctx context.Context) (*sdk.KeyResult, error) {
 		txn := keyTxnOf(request.GetTxn())
 		if txn == nil {
 			txn = new(sdk.KeyTxn)
 		}
+		return b.host.ReadKeys(ctx, sdk.KeyRoot(request.GetRoot()), request.GetRevision(), txn)
+	})
+}
+
+func (b *border) getKeys(ctx context.Context, id uint64, request *pluginpb.KeyRequest) error {
+	get := keyStepOf(request.GetGet())
+	want := sdk.KeyRequest{
+		Span: get.Span, Query: get.Query, After: request.GetAfter(), Wait: time.Duration(request.GetWaitNanos()),
+		MaxBytes: request.GetMaxBytes(), Stale: request.GetStale(),
+	}
+	return b.answerResult(ctx, id, request.GetWindow(), func(ctx context.Context) (*sdk.KeyResult, error) {
+		got, err := b.host.GetKeys(ctx, each(request.GetIdentities(), identityOf), sdk.KeyRoot(request.GetRoot()), want)
+		want.Wait = 0 // a read that is repeated for lack of memory has waited already
+		return &sdk.KeyResult{Revision: got.Revision, Steps: []sdk.KeyStepResult{got}}, err
+	})
+}
+
+// answerResult begins a call whose answer is a KeyResult. It calls read again if the result had to wait for memory.
+func (b *border) answerResult(ctx context.Context, id uint64, window uint32, read func(context.Context) (*sdk.KeyResult, error)) error {
+	return b.answerKeys(ctx, id, window, func(ctx context.Context, s *served) (*pluginpb.Frame, error) {
 		var result *sdk.KeyResult
 		err := budget.Do(ctx, s.result, func(ctx context.Context) (err error) {
-			result, err = b.host.ReadKeys(ctx, sdk.KeyRoot(request.GetRoot()), request.GetRevision(), txn)
+			result, err = read(ctx)
 			return err
 		})
 		if err != nil {

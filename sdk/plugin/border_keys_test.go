@@ -32,6 +32,11 @@ func (c *keysCore) ReadKeys(_ context.Context, root sdk.KeyRoot, revision int64,
 	return c.result, c.refusal
 }
 
+func (c *keysCore) GetKeys(_ context.Context, who []sdk.Identity, root sdk.KeyRoot, request sdk.KeyRequest) (sdk.KeyStepResult, error) {
+	c.asked = []any{who, root, request}
+	return full[sdk.KeyStepResult](), c.refusal
+}
+
 func (c *keysCore) KeyEvents(_ context.Context, root sdk.KeyRoot, span sdk.KeySpan, from int64) (sdk.KeyEvents, error) {
 	c.asked = []any{root, span, from}
 	return c.events, c.refusal
@@ -66,6 +71,10 @@ func TestEveryFieldOfKeysCrosses(t *testing.T) {
 	events, err := host.KeyEvents(t.Context(), root, span, 8)
 	expectCrossed(t, events, err, full[sdk.KeyEvents]())
 	expectCrossed(t, core.asked, nil, []any{root, span, int64(8)})
+	who, request := full[[]sdk.Identity](), full[sdk.KeyRequest]()
+	got, err := host.GetKeys(t.Context(), who, root, request)
+	expectCrossed(t, got, err, full[sdk.KeyStepResult]())
+	expectCrossed(t, core.asked, nil, []any{who, root, request})
 	now, err := host.KeyStatus(t.Context(), root)
 	expectCrossed(t, now, err, full[sdk.KeyStatus]())
 }
@@ -84,12 +93,16 @@ func TestKeysBeyondAFrameComeInPieces(t *testing.T) {
 }
 
 func TestErrorsOfKeysCross(t *testing.T) {
-	for _, refusal := range []error{sdk.CodeNoNode, sdk.CodeFuture, sdk.CodeNoAuth, sdk.ErrNotServing, &sdk.KeysCompactedError{Floor: 9}} {
+	for _, refusal := range []error{
+		sdk.CodeNoNode, sdk.CodeFuture, sdk.CodeNoAuth, sdk.CodeTooLarge, sdk.ErrNotServing, sdk.ErrRevoked,
+		&sdk.KeysCompactedError{Floor: 9},
+	} {
 		host, _ := connect(t, &keysCore{refusal: refusal})
 		_, read := host.ReadKeys(t.Context(), "/r", 1, nil)
 		_, events := host.KeyEvents(t.Context(), "/r", sdk.KeySpan{}, 1)
 		_, status := host.KeyStatus(t.Context(), "/r")
-		for _, err := range []error{read, events, status, host.Sync(t.Context())} {
+		_, get := host.GetKeys(t.Context(), nil, "/r", sdk.KeyRequest{})
+		for _, err := range []error{get, read, events, status, host.Sync(t.Context())} {
 			compacted, _ := errors.AsType[*sdk.KeysCompactedError](err)
 			if !errors.Is(err, refusal) && !reflect.DeepEqual(error(compacted), refusal) {
 				t.Errorf("%v came as %v", refusal, err)
@@ -124,6 +137,19 @@ func TestOlderServerCannotReadKeys(t *testing.T) {
 		synctest.Wait()
 		_ = host.handle(delivery{id: 1, frame: &pluginpb.Frame{Body: &pluginpb.Frame_Status{Status: &pluginpb.Status{Serving: true}}}})
 		if synctest.Wait(); !errors.Is(err, errNoKeys) || !errors.Is(err, sdk.CodeUnimplemented) {
+			t.Error(err)
+		}
+	})
+}
+
+func TestServerWithoutGetKeysIsNotAsked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		host := newRemote(t.Context(), newLink(nil))
+		var err error
+		go func() { _, err = host.GetKeys(t.Context(), nil, "/r", sdk.KeyRequest{}) }()
+		synctest.Wait()
+		_ = host.handle(delivery{id: 1, frame: &pluginpb.Frame{Body: &pluginpb.Frame_Status{Status: &pluginpb.Status{HasKeys: true}}}})
+		if synctest.Wait(); !errors.Is(err, errNoGetKeys) || !errors.Is(err, sdk.CodeUnimplemented) {
 			t.Error(err)
 		}
 	})

@@ -29,6 +29,7 @@ const (
 const (
 	maxKeyReads = 256
 	maxSyncs    = 1024
+	maxKeyWaits = 24 << 10 // calls of GetKeys that wait; the server divides as many among the users
 )
 
 // A session gives back its windows in portions of these sizes, so that an operation and its reply need no frames of credit.

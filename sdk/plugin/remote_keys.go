@@ -11,16 +11,21 @@ import (
 
 var errNoKeys = fmt.Errorf("the server cannot read keys or sync for a plugin; it needs a release after 0.3.0: %w", sdk.CodeUnimplemented)
 
-// remoteKeys is the plugin's end of sdk.KeyReader and sdk.Syncer.
+var errNoGetKeys = fmt.Errorf("the server cannot read keys for a client; it needs a release after 0.6.0: %w", sdk.CodeUnimplemented)
+
+// remoteKeys is the plugin's end of sdk.KeyReader, sdk.KeyGetter and sdk.Syncer.
 type remoteKeys struct {
 	remote    *remote
 	supported atomic.Bool // the server has said that it answers
+	gets      atomic.Bool // and that it answers GetKeys
 	// Each open call has a token in one of these. A sync may wait for a leader, and must not hold up the reads.
-	reads, syncs chan struct{}
+	reads, syncs, waits chan struct{}
 }
 
 func newRemoteKeys(r *remote) *remoteKeys {
-	return &remoteKeys{remote: r, reads: make(chan struct{}, maxKeyReads), syncs: make(chan struct{}, maxSyncs)}
+	return &remoteKeys{
+		remote: r, reads: make(chan struct{}, maxKeyReads), syncs: make(chan struct{}, maxSyncs), waits: make(chan struct{}, maxKeyWaits),
+	}
 }
 
 // ReadKeys implements sdk.KeyReader.
@@ -30,6 +35,30 @@ func (k *remoteKeys) ReadKeys(ctx context.Context, root sdk.KeyRoot, revision in
 	result, err := askKeys(ctx, k, k.reads, &pluginpb.Frame{Body: &pluginpb.Frame_ReadKeys{ReadKeys: request}},
 		func(key *pluginpb.Key) { keys = append(keys, keyOf(key)) }, (*pluginpb.Frame).GetKeyResult)
 	return keyResultOf(result, &keys), err
+}
+
+// GetKeys implements sdk.KeyGetter.
+func (k *remoteKeys) GetKeys(ctx context.Context, who []sdk.Identity, root sdk.KeyRoot, want sdk.KeyRequest) (none sdk.KeyStepResult, _ error) {
+	open := k.syncs
+	if want.After > 0 && want.Wait > 0 {
+		open = k.waits
+	} else if want.Stale {
+		open = k.reads
+	}
+	request := &pluginpb.KeyRequest{
+		Root: []byte(root), Identities: each(who, identity), Get: keyStep(sdk.KeyStep{Span: want.Span, Query: want.Query}),
+		After: want.After, WaitNanos: int64(want.Wait), MaxBytes: want.MaxBytes, Stale: want.Stale, Window: feedWindow,
+	}
+	var keys []sdk.Key
+	result, err := askKeys(ctx, k, open, &pluginpb.Frame{Body: &pluginpb.Frame_KeyRequest{KeyRequest: request}},
+		func(key *pluginpb.Key) { keys = append(keys, keyOf(key)) }, (*pluginpb.Frame).GetKeyResult)
+	if err != nil {
+		return none, err
+	}
+	if len(result.GetSteps()) != 1 {
+		return none, fmt.Errorf("the server has answered GetKeys with %d results", len(result.GetSteps()))
+	}
+	return keyResultOf(result, &keys).Steps[0], nil
 }
 
 // KeyEvents implements sdk.KeyReader.
@@ -70,6 +99,9 @@ func askKeys[T any](ctx context.Context, k *remoteKeys, open chan struct{}, requ
 	if err := k.checkServer(ctx); err != nil {
 		return nil, err
 	}
+	if request.GetKeyRequest() != nil && !k.gets.Load() {
+		return nil, errNoGetKeys
+	}
 	r := k.remote
 	c, err := r.begin(ctx, request)
 	if err != nil {
@@ -105,6 +137,9 @@ func (k *remoteKeys) checkServer(ctx context.Context) error {
 	if err == nil && !now.GetHasKeys() {
 		return errNoKeys
 	}
-	k.supported.Store(err == nil)
+	if err == nil {
+		k.gets.Store(now.GetHasKeyRequests())
+		k.supported.Store(true)
+	}
 	return err
 }

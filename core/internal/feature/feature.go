@@ -96,6 +96,8 @@ const (
 const (
 	ServiceAccounts Feature = 7 // an account can belong to a space, whose owners manage it
 
+	KeyReadRights Feature = 7 // Apply checks what a transaction on keys reads; below this level only the receiving member does
+
 	RuleExclusions Feature = 7 // a rule can exclude paths
 
 	SpaceStreams Feature = 7 // the paths of a NATS stream can follow the roles of its user

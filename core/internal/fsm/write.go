@@ -90,6 +90,12 @@ func (m *Machine) perform(t *txn.Txn) sdk.Message {
 			return sdk.Message{Zxid: m.Zxid, Code: refusal.Code, Result: sdk.Result{Refusal: refusal}}
 		}
 	}
+	if m.Level.Has(feature.KeyReadRights) {
+		if why := RefuseKeyReads(&m.State, t.Identities, &t.Op); why != nil {
+			refusal := &sdk.Refusal{Code: why.Code, Path: why.Path, Reason: why.Reason}
+			return sdk.Message{Zxid: m.Zxid, Code: refusal.Code, Result: sdk.Result{Path: why.Path, Refusal: refusal}}
+		}
+	}
 	by := tree.Actor{Session: t.Session, Identities: t.Identities, Absent: t.Op.Kind == sdk.OpKeys && !m.clients.Awaits(t)}
 	effects := m.effects[:0]
 	if m.Accounts.Version() > 0 {

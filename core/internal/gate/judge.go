@@ -22,6 +22,7 @@ import (
 var checks = [...]func(*Session, []sdk.Identity, *sdk.Op) *sdk.Rejection{
 	(*Session).checkReadOnly,
 	(*Session).checkSize,
+	(*Session).checkKeyReads,
 	(*Session).checkLarge,
 	(*Session).checkRoom,
 	(*Session).checkLevel,

@@ -36,3 +36,12 @@ func (s *Session) checkRoles(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 		return nil
 	})
 }
+
+// checkKeyReads refuses a transaction on keys that reads what the client may not read. The later checks and the validators
+// evaluate the comparisons, so their answers would tell about the keys.
+func (s *Session) checkKeyReads(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
+	if op.Kind != sdk.OpKeys {
+		return nil
+	}
+	return store.Get(s.cfg.Store, func(state *fsm.State) *sdk.Rejection { return fsm.RefuseKeyReads(state, who, op) })
+}

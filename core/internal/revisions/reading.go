@@ -29,6 +29,8 @@ const (
 // attempt. An attempt calls Begin, evaluates with the views of At, and calls Finish. One goroutine uses a Reading.
 type Reading struct {
 	Meter *budget.Meter // reserves the pasts and the data that it loads; may be nil
+	// CheckData is asked before the values that Finish loads grow to some bytes. Its error ends the reading. It may be nil.
+	CheckData func(bytes int) error
 
 	archive *Archive
 	root    sdk.KeyRoot
@@ -198,15 +200,21 @@ func (r *Reading) fill(ctx context.Context, result *sdk.KeyResult) error {
 		}
 	})
 	slices.SortFunc(holes, func(a, b hole) int { return a.at.compare(b.at) })
+	loaded := 0
 	for _, h := range holes {
+		var refused error
 		s := scan{archive: r.archive, history: r.history, at: h.at}
 		err := s.run(ctx, h.at.revision+1, func(e *event) bool {
-			if r.Meter.Add(len(e.before.Data)) == nil {
+			loaded += len(e.before.Data)
+			if r.CheckData != nil {
+				refused = r.CheckData(loaded)
+			}
+			if refused == nil && r.Meter.Add(len(e.before.Data)) == nil {
 				h.key.Data = bytes.Clone(e.before.Data)
 			}
 			return false
 		})
-		err = cmp.Or(err, r.Meter.Err())
+		err = cmp.Or(err, refused, r.Meter.Err())
 		if err != nil {
 			return err
 		}

@@ -822,7 +822,7 @@ func (x KeyComparison_Relation) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use KeyComparison_Relation.Descriptor instead.
 func (KeyComparison_Relation) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{48, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{49, 0}
 }
 
 type KeyStep_Kind int32
@@ -874,7 +874,7 @@ func (x KeyStep_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use KeyStep_Kind.Descriptor instead.
 func (KeyStep_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{49, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{50, 0}
 }
 
 type Fault_Kind int32
@@ -947,7 +947,7 @@ func (x Fault_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Fault_Kind.Descriptor instead.
 func (Fault_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{57, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{58, 0}
 }
 
 type DescribeRequest struct {
@@ -1423,6 +1423,7 @@ type Frame struct {
 	//	*Frame_Keys
 	//	*Frame_KeyResult
 	//	*Frame_KeyStatus
+	//	*Frame_KeyRequest
 	//	*Frame_Maintain
 	//	*Frame_Maintained
 	Body          isFrame_Body `protobuf_oneof:"body"`
@@ -1726,6 +1727,15 @@ func (x *Frame) GetKeyStatus() *KeyStatus {
 	return nil
 }
 
+func (x *Frame) GetKeyRequest() *KeyRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Frame_KeyRequest); ok {
+			return x.KeyRequest
+		}
+	}
+	return nil
+}
+
 func (x *Frame) GetMaintain() *Maintain {
 	if x != nil {
 		if x, ok := x.Body.(*Frame_Maintain); ok {
@@ -1868,6 +1878,11 @@ type Frame_KeyStatus struct {
 	KeyStatus *KeyStatus `protobuf:"bytes,29,opt,name=key_status,json=keyStatus,proto3,oneof"`
 }
 
+type Frame_KeyRequest struct {
+	// From the plugin: is answered like ReadKeys. Send it only if Status.has_key_requests is set.
+	KeyRequest *KeyRequest `protobuf:"bytes,30,opt,name=key_request,json=keyRequest,proto3,oneof"`
+}
+
 type Frame_Maintain struct {
 	// From the plugin: begins an id, which its one answer ends. Send it only if Status.has_keys is set.
 	Maintain *Maintain `protobuf:"bytes,40,opt,name=maintain,proto3,oneof"`
@@ -1932,6 +1947,8 @@ func (*Frame_Keys) isFrame_Body() {}
 func (*Frame_KeyResult) isFrame_Body() {}
 
 func (*Frame_KeyStatus) isFrame_Body() {}
+
+func (*Frame_KeyRequest) isFrame_Body() {}
 
 func (*Frame_Maintain) isFrame_Body() {}
 
@@ -4124,6 +4141,108 @@ func (x *ReadKeys) GetWindow() uint32 {
 	return 0
 }
 
+// KeyRequest reads the keys that a client may read; see sdk.KeyGetter. It needs the grant read for the whole subtree. Its
+// KeyResult has one step.
+type KeyRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Root          []byte                 `protobuf:"bytes,1,opt,name=root,proto3" json:"root,omitempty"`
+	Identities    []*Identity            `protobuf:"bytes,2,rep,name=identities,proto3" json:"identities,omitempty"`
+	Get           *KeyStep               `protobuf:"bytes,3,opt,name=get,proto3" json:"get,omitempty"`                               // the span and the query
+	After         int64                  `protobuf:"varint,4,opt,name=after,proto3" json:"after,omitempty"`                          // wait for a change after this revision
+	WaitNanos     int64                  `protobuf:"varint,5,opt,name=wait_nanos,json=waitNanos,proto3" json:"wait_nanos,omitempty"` // and read anyway after this time
+	MaxBytes      int64                  `protobuf:"varint,6,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`    // of the result; 0 for the member's limit
+	Stale         bool                   `protobuf:"varint,7,opt,name=stale,proto3" json:"stale,omitempty"`                          // the read needs no leader, and is not linearizable
+	Window        uint32                 `protobuf:"varint,8,opt,name=window,proto3" json:"window,omitempty"`                        // bytes
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyRequest) Reset() {
+	*x = KeyRequest{}
+	mi := &file_frontend_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyRequest) ProtoMessage() {}
+
+func (x *KeyRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyRequest.ProtoReflect.Descriptor instead.
+func (*KeyRequest) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *KeyRequest) GetRoot() []byte {
+	if x != nil {
+		return x.Root
+	}
+	return nil
+}
+
+func (x *KeyRequest) GetIdentities() []*Identity {
+	if x != nil {
+		return x.Identities
+	}
+	return nil
+}
+
+func (x *KeyRequest) GetGet() *KeyStep {
+	if x != nil {
+		return x.Get
+	}
+	return nil
+}
+
+func (x *KeyRequest) GetAfter() int64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *KeyRequest) GetWaitNanos() int64 {
+	if x != nil {
+		return x.WaitNanos
+	}
+	return 0
+}
+
+func (x *KeyRequest) GetMaxBytes() int64 {
+	if x != nil {
+		return x.MaxBytes
+	}
+	return 0
+}
+
+func (x *KeyRequest) GetStale() bool {
+	if x != nil {
+		return x.Stale
+	}
+	return false
+}
+
+func (x *KeyRequest) GetWindow() uint32 {
+	if x != nil {
+		return x.Window
+	}
+	return 0
+}
+
 // ReadKeyEvents asks for the next changes of keys, from a revision on. Its KeyResult has the revision up to which they reach.
 type ReadKeyEvents struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4137,7 +4256,7 @@ type ReadKeyEvents struct {
 
 func (x *ReadKeyEvents) Reset() {
 	*x = ReadKeyEvents{}
-	mi := &file_frontend_proto_msgTypes[45]
+	mi := &file_frontend_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4149,7 +4268,7 @@ func (x *ReadKeyEvents) String() string {
 func (*ReadKeyEvents) ProtoMessage() {}
 
 func (x *ReadKeyEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[45]
+	mi := &file_frontend_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4162,7 +4281,7 @@ func (x *ReadKeyEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadKeyEvents.ProtoReflect.Descriptor instead.
 func (*ReadKeyEvents) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{45}
+	return file_frontend_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ReadKeyEvents) GetRoot() []byte {
@@ -4203,7 +4322,7 @@ type KeySpan struct {
 
 func (x *KeySpan) Reset() {
 	*x = KeySpan{}
-	mi := &file_frontend_proto_msgTypes[46]
+	mi := &file_frontend_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4215,7 +4334,7 @@ func (x *KeySpan) String() string {
 func (*KeySpan) ProtoMessage() {}
 
 func (x *KeySpan) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[46]
+	mi := &file_frontend_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4228,7 +4347,7 @@ func (x *KeySpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySpan.ProtoReflect.Descriptor instead.
 func (*KeySpan) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{46}
+	return file_frontend_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *KeySpan) GetStart() []byte {
@@ -4257,7 +4376,7 @@ type KeyTxn struct {
 
 func (x *KeyTxn) Reset() {
 	*x = KeyTxn{}
-	mi := &file_frontend_proto_msgTypes[47]
+	mi := &file_frontend_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4269,7 +4388,7 @@ func (x *KeyTxn) String() string {
 func (*KeyTxn) ProtoMessage() {}
 
 func (x *KeyTxn) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[47]
+	mi := &file_frontend_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4282,7 +4401,7 @@ func (x *KeyTxn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyTxn.ProtoReflect.Descriptor instead.
 func (*KeyTxn) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{47}
+	return file_frontend_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *KeyTxn) GetComparisons() []*KeyComparison {
@@ -4320,7 +4439,7 @@ type KeyComparison struct {
 
 func (x *KeyComparison) Reset() {
 	*x = KeyComparison{}
-	mi := &file_frontend_proto_msgTypes[48]
+	mi := &file_frontend_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4332,7 +4451,7 @@ func (x *KeyComparison) String() string {
 func (*KeyComparison) ProtoMessage() {}
 
 func (x *KeyComparison) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[48]
+	mi := &file_frontend_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4345,7 +4464,7 @@ func (x *KeyComparison) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyComparison.ProtoReflect.Descriptor instead.
 func (*KeyComparison) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{48}
+	return file_frontend_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *KeyComparison) GetSpan() *KeySpan {
@@ -4410,7 +4529,7 @@ type KeyStep struct {
 
 func (x *KeyStep) Reset() {
 	*x = KeyStep{}
-	mi := &file_frontend_proto_msgTypes[49]
+	mi := &file_frontend_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4422,7 +4541,7 @@ func (x *KeyStep) String() string {
 func (*KeyStep) ProtoMessage() {}
 
 func (x *KeyStep) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[49]
+	mi := &file_frontend_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4435,7 +4554,7 @@ func (x *KeyStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStep.ProtoReflect.Descriptor instead.
 func (*KeyStep) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{49}
+	return file_frontend_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *KeyStep) GetKind() KeyStep_Kind {
@@ -4577,7 +4696,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_frontend_proto_msgTypes[50]
+	mi := &file_frontend_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4589,7 +4708,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[50]
+	mi := &file_frontend_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4602,7 +4721,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{50}
+	return file_frontend_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Key) GetKey() []byte {
@@ -4649,7 +4768,7 @@ type Keys struct {
 
 func (x *Keys) Reset() {
 	*x = Keys{}
-	mi := &file_frontend_proto_msgTypes[51]
+	mi := &file_frontend_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4661,7 +4780,7 @@ func (x *Keys) String() string {
 func (*Keys) ProtoMessage() {}
 
 func (x *Keys) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[51]
+	mi := &file_frontend_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4674,7 +4793,7 @@ func (x *Keys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Keys.ProtoReflect.Descriptor instead.
 func (*Keys) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{51}
+	return file_frontend_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Keys) GetKeys() []*Key {
@@ -4696,7 +4815,7 @@ type KeyResult struct {
 
 func (x *KeyResult) Reset() {
 	*x = KeyResult{}
-	mi := &file_frontend_proto_msgTypes[52]
+	mi := &file_frontend_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4708,7 +4827,7 @@ func (x *KeyResult) String() string {
 func (*KeyResult) ProtoMessage() {}
 
 func (x *KeyResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[52]
+	mi := &file_frontend_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4721,7 +4840,7 @@ func (x *KeyResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyResult.ProtoReflect.Descriptor instead.
 func (*KeyResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{52}
+	return file_frontend_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *KeyResult) GetRevision() int64 {
@@ -4766,7 +4885,7 @@ type KeyStepResult struct {
 
 func (x *KeyStepResult) Reset() {
 	*x = KeyStepResult{}
-	mi := &file_frontend_proto_msgTypes[53]
+	mi := &file_frontend_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4778,7 +4897,7 @@ func (x *KeyStepResult) String() string {
 func (*KeyStepResult) ProtoMessage() {}
 
 func (x *KeyStepResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[53]
+	mi := &file_frontend_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4791,7 +4910,7 @@ func (x *KeyStepResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStepResult.ProtoReflect.Descriptor instead.
 func (*KeyStepResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{53}
+	return file_frontend_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *KeyStepResult) GetRevision() int64 {
@@ -4845,7 +4964,7 @@ type KeyStatusRequest struct {
 
 func (x *KeyStatusRequest) Reset() {
 	*x = KeyStatusRequest{}
-	mi := &file_frontend_proto_msgTypes[54]
+	mi := &file_frontend_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4857,7 +4976,7 @@ func (x *KeyStatusRequest) String() string {
 func (*KeyStatusRequest) ProtoMessage() {}
 
 func (x *KeyStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[54]
+	mi := &file_frontend_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4870,7 +4989,7 @@ func (x *KeyStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStatusRequest.ProtoReflect.Descriptor instead.
 func (*KeyStatusRequest) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{54}
+	return file_frontend_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *KeyStatusRequest) GetRoot() []byte {
@@ -4900,7 +5019,7 @@ type KeyStatus struct {
 
 func (x *KeyStatus) Reset() {
 	*x = KeyStatus{}
-	mi := &file_frontend_proto_msgTypes[55]
+	mi := &file_frontend_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4912,7 +5031,7 @@ func (x *KeyStatus) String() string {
 func (*KeyStatus) ProtoMessage() {}
 
 func (x *KeyStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[55]
+	mi := &file_frontend_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4925,7 +5044,7 @@ func (x *KeyStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStatus.ProtoReflect.Descriptor instead.
 func (*KeyStatus) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{55}
+	return file_frontend_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *KeyStatus) GetRevision() int64 {
@@ -5021,7 +5140,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_frontend_proto_msgTypes[56]
+	mi := &file_frontend_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5033,7 +5152,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[56]
+	mi := &file_frontend_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5046,7 +5165,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{56}
+	return file_frontend_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Ended) GetFault() *Fault {
@@ -5070,7 +5189,7 @@ type Fault struct {
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_frontend_proto_msgTypes[57]
+	mi := &file_frontend_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5082,7 +5201,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[57]
+	mi := &file_frontend_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5095,7 +5214,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{57}
+	return file_frontend_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Fault) GetText() string {
@@ -5143,7 +5262,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_frontend_proto_msgTypes[58]
+	mi := &file_frontend_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5155,7 +5274,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[58]
+	mi := &file_frontend_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5168,7 +5287,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{58}
+	return file_frontend_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Identity) GetScheme() []byte {
@@ -5195,7 +5314,7 @@ type ACL struct {
 
 func (x *ACL) Reset() {
 	*x = ACL{}
-	mi := &file_frontend_proto_msgTypes[59]
+	mi := &file_frontend_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5207,7 +5326,7 @@ func (x *ACL) String() string {
 func (*ACL) ProtoMessage() {}
 
 func (x *ACL) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[59]
+	mi := &file_frontend_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5220,7 +5339,7 @@ func (x *ACL) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ACL.ProtoReflect.Descriptor instead.
 func (*ACL) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{59}
+	return file_frontend_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ACL) GetPerms() int32 {
@@ -5251,7 +5370,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_frontend_proto_msgTypes[60]
+	mi := &file_frontend_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5263,7 +5382,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[60]
+	mi := &file_frontend_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5276,7 +5395,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{60}
+	return file_frontend_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Watches) GetRelativeZxid() int64 {
@@ -5351,7 +5470,7 @@ type Op struct {
 
 func (x *Op) Reset() {
 	*x = Op{}
-	mi := &file_frontend_proto_msgTypes[61]
+	mi := &file_frontend_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5363,7 +5482,7 @@ func (x *Op) String() string {
 func (*Op) ProtoMessage() {}
 
 func (x *Op) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[61]
+	mi := &file_frontend_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5376,7 +5495,7 @@ func (x *Op) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Op.ProtoReflect.Descriptor instead.
 func (*Op) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{61}
+	return file_frontend_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Op) GetKind() int32 {
@@ -5545,7 +5664,7 @@ type Revisions struct {
 
 func (x *Revisions) Reset() {
 	*x = Revisions{}
-	mi := &file_frontend_proto_msgTypes[62]
+	mi := &file_frontend_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5557,7 +5676,7 @@ func (x *Revisions) String() string {
 func (*Revisions) ProtoMessage() {}
 
 func (x *Revisions) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[62]
+	mi := &file_frontend_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5570,7 +5689,7 @@ func (x *Revisions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Revisions.ProtoReflect.Descriptor instead.
 func (*Revisions) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{62}
+	return file_frontend_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Revisions) GetCreated() int64 {
@@ -5606,7 +5725,7 @@ type Reshape struct {
 
 func (x *Reshape) Reset() {
 	*x = Reshape{}
-	mi := &file_frontend_proto_msgTypes[63]
+	mi := &file_frontend_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5618,7 +5737,7 @@ func (x *Reshape) String() string {
 func (*Reshape) ProtoMessage() {}
 
 func (x *Reshape) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[63]
+	mi := &file_frontend_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5631,7 +5750,7 @@ func (x *Reshape) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reshape.ProtoReflect.Descriptor instead.
 func (*Reshape) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{63}
+	return file_frontend_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Reshape) GetJoining() []byte {
@@ -5676,7 +5795,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_frontend_proto_msgTypes[64]
+	mi := &file_frontend_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5688,7 +5807,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[64]
+	mi := &file_frontend_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5701,7 +5820,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{64}
+	return file_frontend_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Message) GetCookie() uint64 {
@@ -5766,7 +5885,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_frontend_proto_msgTypes[65]
+	mi := &file_frontend_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5778,7 +5897,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[65]
+	mi := &file_frontend_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5791,7 +5910,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{65}
+	return file_frontend_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Result) GetPath() []byte {
@@ -5890,7 +6009,7 @@ type Warning struct {
 
 func (x *Warning) Reset() {
 	*x = Warning{}
-	mi := &file_frontend_proto_msgTypes[66]
+	mi := &file_frontend_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5902,7 +6021,7 @@ func (x *Warning) String() string {
 func (*Warning) ProtoMessage() {}
 
 func (x *Warning) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[66]
+	mi := &file_frontend_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5915,7 +6034,7 @@ func (x *Warning) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Warning.ProtoReflect.Descriptor instead.
 func (*Warning) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{66}
+	return file_frontend_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Warning) GetValidator() []byte {
@@ -5959,7 +6078,7 @@ type Attributes struct {
 
 func (x *Attributes) Reset() {
 	*x = Attributes{}
-	mi := &file_frontend_proto_msgTypes[67]
+	mi := &file_frontend_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5971,7 +6090,7 @@ func (x *Attributes) String() string {
 func (*Attributes) ProtoMessage() {}
 
 func (x *Attributes) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[67]
+	mi := &file_frontend_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5984,7 +6103,7 @@ func (x *Attributes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attributes.ProtoReflect.Descriptor instead.
 func (*Attributes) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{67}
+	return file_frontend_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Attributes) GetSequence() int64 {
@@ -6036,7 +6155,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_frontend_proto_msgTypes[68]
+	mi := &file_frontend_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6048,7 +6167,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[68]
+	mi := &file_frontend_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6061,7 +6180,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{68}
+	return file_frontend_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Refusal) GetValidator() []byte {
@@ -6120,7 +6239,7 @@ type OpResult struct {
 
 func (x *OpResult) Reset() {
 	*x = OpResult{}
-	mi := &file_frontend_proto_msgTypes[69]
+	mi := &file_frontend_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6132,7 +6251,7 @@ func (x *OpResult) String() string {
 func (*OpResult) ProtoMessage() {}
 
 func (x *OpResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[69]
+	mi := &file_frontend_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6145,7 +6264,7 @@ func (x *OpResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpResult.ProtoReflect.Descriptor instead.
 func (*OpResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{69}
+	return file_frontend_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *OpResult) GetKind() int32 {
@@ -6201,7 +6320,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_frontend_proto_msgTypes[70]
+	mi := &file_frontend_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6213,7 +6332,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[70]
+	mi := &file_frontend_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6226,7 +6345,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{70}
+	return file_frontend_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Event) GetKind() int32 {
@@ -6269,7 +6388,7 @@ type Stat struct {
 
 func (x *Stat) Reset() {
 	*x = Stat{}
-	mi := &file_frontend_proto_msgTypes[71]
+	mi := &file_frontend_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6281,7 +6400,7 @@ func (x *Stat) String() string {
 func (*Stat) ProtoMessage() {}
 
 func (x *Stat) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[71]
+	mi := &file_frontend_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6294,7 +6413,7 @@ func (x *Stat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stat.ProtoReflect.Descriptor instead.
 func (*Stat) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{71}
+	return file_frontend_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Stat) GetCzxid() int64 {
@@ -6387,7 +6506,7 @@ type Transaction struct {
 
 func (x *Transaction) Reset() {
 	*x = Transaction{}
-	mi := &file_frontend_proto_msgTypes[72]
+	mi := &file_frontend_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6399,7 +6518,7 @@ func (x *Transaction) String() string {
 func (*Transaction) ProtoMessage() {}
 
 func (x *Transaction) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[72]
+	mi := &file_frontend_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6412,7 +6531,7 @@ func (x *Transaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transaction.ProtoReflect.Descriptor instead.
 func (*Transaction) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{72}
+	return file_frontend_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Transaction) GetZxid() int64 {
@@ -6461,7 +6580,7 @@ type Writer struct {
 
 func (x *Writer) Reset() {
 	*x = Writer{}
-	mi := &file_frontend_proto_msgTypes[73]
+	mi := &file_frontend_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6473,7 +6592,7 @@ func (x *Writer) String() string {
 func (*Writer) ProtoMessage() {}
 
 func (x *Writer) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[73]
+	mi := &file_frontend_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6486,7 +6605,7 @@ func (x *Writer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Writer.ProtoReflect.Descriptor instead.
 func (*Writer) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{73}
+	return file_frontend_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Writer) GetUsers() [][]byte {
@@ -6520,7 +6639,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_frontend_proto_msgTypes[74]
+	mi := &file_frontend_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6532,7 +6651,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[74]
+	mi := &file_frontend_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6545,7 +6664,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{74}
+	return file_frontend_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Change) GetKind() int32 {
@@ -6624,7 +6743,7 @@ type Counted struct {
 
 func (x *Counted) Reset() {
 	*x = Counted{}
-	mi := &file_frontend_proto_msgTypes[75]
+	mi := &file_frontend_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6636,7 +6755,7 @@ func (x *Counted) String() string {
 func (*Counted) ProtoMessage() {}
 
 func (x *Counted) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[75]
+	mi := &file_frontend_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6649,7 +6768,7 @@ func (x *Counted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counted.ProtoReflect.Descriptor instead.
 func (*Counted) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{75}
+	return file_frontend_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Counted) GetRevision() int64 {
@@ -6696,7 +6815,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_frontend_proto_msgTypes[76]
+	mi := &file_frontend_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6708,7 +6827,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[76]
+	mi := &file_frontend_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6721,7 +6840,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{76}
+	return file_frontend_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Previous) GetData() []byte {
@@ -6758,15 +6877,16 @@ type Status struct {
 	HasKeys       bool                   `protobuf:"varint,23,opt,name=has_keys,json=hasKeys,proto3" json:"has_keys,omitempty"`                   // the server answers ReadKeys, ReadKeyEvents, KeyStatusRequest and Sync; releases up to 0.3.0 ignore them
 	// The only field in the answer to known_outage. Unless it is empty, the frontend must send its clients to other members:
 	// "starting", "cut off", "paused", "repairing", "removed", "stopping", or a value of a later release.
-	Outage        *string `protobuf:"bytes,24,opt,name=outage,proto3,oneof" json:"outage,omitempty"`
-	Frontend      string  `protobuf:"bytes,30,opt,name=frontend,proto3" json:"frontend,omitempty"` // the name of this frontend in the configuration; empty from releases up to 0.6.0
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Outage         *string `protobuf:"bytes,24,opt,name=outage,proto3,oneof" json:"outage,omitempty"`
+	Frontend       string  `protobuf:"bytes,30,opt,name=frontend,proto3" json:"frontend,omitempty"`                                      // the name of this frontend in the configuration; empty from releases up to 0.6.0
+	HasKeyRequests bool    `protobuf:"varint,33,opt,name=has_key_requests,json=hasKeyRequests,proto3" json:"has_key_requests,omitempty"` // the server answers KeyRequest; releases up to 0.6.0 ignore it
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Status) Reset() {
 	*x = Status{}
-	mi := &file_frontend_proto_msgTypes[77]
+	mi := &file_frontend_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6778,7 +6898,7 @@ func (x *Status) String() string {
 func (*Status) ProtoMessage() {}
 
 func (x *Status) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[77]
+	mi := &file_frontend_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6791,7 +6911,7 @@ func (x *Status) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Status.ProtoReflect.Descriptor instead.
 func (*Status) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{77}
+	return file_frontend_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Status) GetNodeId() string {
@@ -6969,6 +7089,13 @@ func (x *Status) GetFrontend() string {
 	return ""
 }
 
+func (x *Status) GetHasKeyRequests() bool {
+	if x != nil {
+		return x.HasKeyRequests
+	}
+	return false
+}
+
 type Member struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -6981,7 +7108,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_frontend_proto_msgTypes[78]
+	mi := &file_frontend_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6993,7 +7120,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[78]
+	mi := &file_frontend_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7006,7 +7133,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{78}
+	return file_frontend_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Member) GetId() string {
@@ -7064,7 +7191,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"4\n" +
 	"\x06Packet\x12\x16\n" +
 	"\x06frames\x18\x01 \x03(\fR\x06frames\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\x86\x0e\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xc8\x0e\n" +
 	"\x05Frame\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12-\n" +
 	"\x04open\x18\x02 \x01(\v2\x17.grove.frontend.v1.OpenH\x00R\x04open\x123\n" +
@@ -7097,7 +7224,9 @@ const file_frontend_proto_rawDesc = "" +
 	"\n" +
 	"key_result\x18\x1c \x01(\v2\x1c.grove.frontend.v1.KeyResultH\x00R\tkeyResult\x12=\n" +
 	"\n" +
-	"key_status\x18\x1d \x01(\v2\x1c.grove.frontend.v1.KeyStatusH\x00R\tkeyStatus\x129\n" +
+	"key_status\x18\x1d \x01(\v2\x1c.grove.frontend.v1.KeyStatusH\x00R\tkeyStatus\x12@\n" +
+	"\vkey_request\x18\x1e \x01(\v2\x1d.grove.frontend.v1.KeyRequestH\x00R\n" +
+	"keyRequest\x129\n" +
 	"\bmaintain\x18( \x01(\v2\x1b.grove.frontend.v1.MaintainH\x00R\bmaintain\x12?\n" +
 	"\n" +
 	"maintained\x18) \x01(\v2\x1d.grove.frontend.v1.MaintainedH\x00R\n" +
@@ -7288,7 +7417,20 @@ const file_frontend_proto_rawDesc = "" +
 	"\x04root\x18\x01 \x01(\fR\x04root\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x03R\brevision\x12+\n" +
 	"\x03txn\x18\x03 \x01(\v2\x19.grove.frontend.v1.KeyTxnR\x03txn\x12\x16\n" +
-	"\x06window\x18\x04 \x01(\rR\x06window\"\x7f\n" +
+	"\x06window\x18\x04 \x01(\rR\x06window\"\x8b\x02\n" +
+	"\n" +
+	"KeyRequest\x12\x12\n" +
+	"\x04root\x18\x01 \x01(\fR\x04root\x12;\n" +
+	"\n" +
+	"identities\x18\x02 \x03(\v2\x1b.grove.frontend.v1.IdentityR\n" +
+	"identities\x12,\n" +
+	"\x03get\x18\x03 \x01(\v2\x1a.grove.frontend.v1.KeyStepR\x03get\x12\x14\n" +
+	"\x05after\x18\x04 \x01(\x03R\x05after\x12\x1d\n" +
+	"\n" +
+	"wait_nanos\x18\x05 \x01(\x03R\twaitNanos\x12\x1b\n" +
+	"\tmax_bytes\x18\x06 \x01(\x03R\bmaxBytes\x12\x14\n" +
+	"\x05stale\x18\a \x01(\bR\x05stale\x12\x16\n" +
+	"\x06window\x18\b \x01(\rR\x06window\"\x7f\n" +
 	"\rReadKeyEvents\x12\x12\n" +
 	"\x04root\x18\x01 \x01(\fR\x04root\x12.\n" +
 	"\x04span\x18\x02 \x01(\v2\x1a.grove.frontend.v1.KeySpanR\x04span\x12\x12\n" +
@@ -7559,7 +7701,7 @@ const file_frontend_proto_rawDesc = "" +
 	"leaseAfter\",\n" +
 	"\bPrevious\x12\x17\n" +
 	"\x04data\x18\x01 \x01(\fH\x00R\x04data\x88\x01\x01B\a\n" +
-	"\x05_data\"\xcb\x05\n" +
+	"\x05_data\"\xf5\x05\n" +
 	"\x06Status\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x16\n" +
@@ -7589,7 +7731,8 @@ const file_frontend_proto_rawDesc = "" +
 	"\tin_memory\x18\x16 \x01(\x03R\binMemory\x12\x19\n" +
 	"\bhas_keys\x18\x17 \x01(\bR\ahasKeys\x12\x1b\n" +
 	"\x06outage\x18\x18 \x01(\tH\x00R\x06outage\x88\x01\x01\x12\x1a\n" +
-	"\bfrontend\x18\x1e \x01(\tR\bfrontendB\t\n" +
+	"\bfrontend\x18\x1e \x01(\tR\bfrontend\x12(\n" +
+	"\x10has_key_requests\x18! \x01(\bR\x0ehasKeyRequestsB\t\n" +
 	"\a_outage\"b\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
@@ -7750,7 +7893,7 @@ func file_frontend_proto_rawDescGZIP() []byte {
 }
 
 var file_frontend_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
-var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 81)
+var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 82)
 var file_frontend_proto_goTypes = []any{
 	(OpKind)(0),                 // 0: grove.frontend.v1.OpKind
 	(CreateMode)(0),             // 1: grove.frontend.v1.CreateMode
@@ -7809,46 +7952,47 @@ var file_frontend_proto_goTypes = []any{
 	(*SubtreePerm)(nil),         // 54: grove.frontend.v1.SubtreePerm
 	(*Sync)(nil),                // 55: grove.frontend.v1.Sync
 	(*ReadKeys)(nil),            // 56: grove.frontend.v1.ReadKeys
-	(*ReadKeyEvents)(nil),       // 57: grove.frontend.v1.ReadKeyEvents
-	(*KeySpan)(nil),             // 58: grove.frontend.v1.KeySpan
-	(*KeyTxn)(nil),              // 59: grove.frontend.v1.KeyTxn
-	(*KeyComparison)(nil),       // 60: grove.frontend.v1.KeyComparison
-	(*KeyStep)(nil),             // 61: grove.frontend.v1.KeyStep
-	(*Key)(nil),                 // 62: grove.frontend.v1.Key
-	(*Keys)(nil),                // 63: grove.frontend.v1.Keys
-	(*KeyResult)(nil),           // 64: grove.frontend.v1.KeyResult
-	(*KeyStepResult)(nil),       // 65: grove.frontend.v1.KeyStepResult
-	(*KeyStatusRequest)(nil),    // 66: grove.frontend.v1.KeyStatusRequest
-	(*KeyStatus)(nil),           // 67: grove.frontend.v1.KeyStatus
-	(*Ended)(nil),               // 68: grove.frontend.v1.Ended
-	(*Fault)(nil),               // 69: grove.frontend.v1.Fault
-	(*Identity)(nil),            // 70: grove.frontend.v1.Identity
-	(*ACL)(nil),                 // 71: grove.frontend.v1.ACL
-	(*Watches)(nil),             // 72: grove.frontend.v1.Watches
-	(*Op)(nil),                  // 73: grove.frontend.v1.Op
-	(*Revisions)(nil),           // 74: grove.frontend.v1.Revisions
-	(*Reshape)(nil),             // 75: grove.frontend.v1.Reshape
-	(*Message)(nil),             // 76: grove.frontend.v1.Message
-	(*Result)(nil),              // 77: grove.frontend.v1.Result
-	(*Warning)(nil),             // 78: grove.frontend.v1.Warning
-	(*Attributes)(nil),          // 79: grove.frontend.v1.Attributes
-	(*Refusal)(nil),             // 80: grove.frontend.v1.Refusal
-	(*OpResult)(nil),            // 81: grove.frontend.v1.OpResult
-	(*Event)(nil),               // 82: grove.frontend.v1.Event
-	(*Stat)(nil),                // 83: grove.frontend.v1.Stat
-	(*Transaction)(nil),         // 84: grove.frontend.v1.Transaction
-	(*Writer)(nil),              // 85: grove.frontend.v1.Writer
-	(*Change)(nil),              // 86: grove.frontend.v1.Change
-	(*Counted)(nil),             // 87: grove.frontend.v1.Counted
-	(*Previous)(nil),            // 88: grove.frontend.v1.Previous
-	(*Status)(nil),              // 89: grove.frontend.v1.Status
-	(*Member)(nil),              // 90: grove.frontend.v1.Member
-	nil,                         // 91: grove.frontend.v1.Metric.LabelsEntry
-	nil,                         // 92: grove.frontend.v1.Maintained.LeaseTtlsEntry
+	(*KeyRequest)(nil),          // 57: grove.frontend.v1.KeyRequest
+	(*ReadKeyEvents)(nil),       // 58: grove.frontend.v1.ReadKeyEvents
+	(*KeySpan)(nil),             // 59: grove.frontend.v1.KeySpan
+	(*KeyTxn)(nil),              // 60: grove.frontend.v1.KeyTxn
+	(*KeyComparison)(nil),       // 61: grove.frontend.v1.KeyComparison
+	(*KeyStep)(nil),             // 62: grove.frontend.v1.KeyStep
+	(*Key)(nil),                 // 63: grove.frontend.v1.Key
+	(*Keys)(nil),                // 64: grove.frontend.v1.Keys
+	(*KeyResult)(nil),           // 65: grove.frontend.v1.KeyResult
+	(*KeyStepResult)(nil),       // 66: grove.frontend.v1.KeyStepResult
+	(*KeyStatusRequest)(nil),    // 67: grove.frontend.v1.KeyStatusRequest
+	(*KeyStatus)(nil),           // 68: grove.frontend.v1.KeyStatus
+	(*Ended)(nil),               // 69: grove.frontend.v1.Ended
+	(*Fault)(nil),               // 70: grove.frontend.v1.Fault
+	(*Identity)(nil),            // 71: grove.frontend.v1.Identity
+	(*ACL)(nil),                 // 72: grove.frontend.v1.ACL
+	(*Watches)(nil),             // 73: grove.frontend.v1.Watches
+	(*Op)(nil),                  // 74: grove.frontend.v1.Op
+	(*Revisions)(nil),           // 75: grove.frontend.v1.Revisions
+	(*Reshape)(nil),             // 76: grove.frontend.v1.Reshape
+	(*Message)(nil),             // 77: grove.frontend.v1.Message
+	(*Result)(nil),              // 78: grove.frontend.v1.Result
+	(*Warning)(nil),             // 79: grove.frontend.v1.Warning
+	(*Attributes)(nil),          // 80: grove.frontend.v1.Attributes
+	(*Refusal)(nil),             // 81: grove.frontend.v1.Refusal
+	(*OpResult)(nil),            // 82: grove.frontend.v1.OpResult
+	(*Event)(nil),               // 83: grove.frontend.v1.Event
+	(*Stat)(nil),                // 84: grove.frontend.v1.Stat
+	(*Transaction)(nil),         // 85: grove.frontend.v1.Transaction
+	(*Writer)(nil),              // 86: grove.frontend.v1.Writer
+	(*Change)(nil),              // 87: grove.frontend.v1.Change
+	(*Counted)(nil),             // 88: grove.frontend.v1.Counted
+	(*Previous)(nil),            // 89: grove.frontend.v1.Previous
+	(*Status)(nil),              // 90: grove.frontend.v1.Status
+	(*Member)(nil),              // 91: grove.frontend.v1.Member
+	nil,                         // 92: grove.frontend.v1.Metric.LabelsEntry
+	nil,                         // 93: grove.frontend.v1.Maintained.LeaseTtlsEntry
 }
 var file_frontend_proto_depIdxs = []int32{
 	20,  // 0: grove.frontend.v1.ReportReply.metrics:type_name -> grove.frontend.v1.Metric
-	91,  // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
+	92,  // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
 	33,  // 2: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
 	35,  // 3: grove.frontend.v1.Frame.submit:type_name -> grove.frontend.v1.Submit
 	37,  // 4: grove.frontend.v1.Frame.follow:type_name -> grove.frontend.v1.Follow
@@ -7860,8 +8004,8 @@ var file_frontend_proto_depIdxs = []int32{
 	36,  // 10: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
 	39,  // 11: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
 	40,  // 12: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
-	89,  // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
-	68,  // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
+	90,  // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
+	69,  // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
 	41,  // 15: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
 	42,  // 16: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
 	43,  // 17: grove.frontend.v1.Frame.changes:type_name -> grove.frontend.v1.Changes
@@ -7871,106 +8015,109 @@ var file_frontend_proto_depIdxs = []int32{
 	51,  // 21: grove.frontend.v1.Frame.await_rights:type_name -> grove.frontend.v1.AwaitRights
 	52,  // 22: grove.frontend.v1.Frame.rights:type_name -> grove.frontend.v1.Rights
 	56,  // 23: grove.frontend.v1.Frame.read_keys:type_name -> grove.frontend.v1.ReadKeys
-	57,  // 24: grove.frontend.v1.Frame.read_key_events:type_name -> grove.frontend.v1.ReadKeyEvents
-	66,  // 25: grove.frontend.v1.Frame.key_status_request:type_name -> grove.frontend.v1.KeyStatusRequest
+	58,  // 24: grove.frontend.v1.Frame.read_key_events:type_name -> grove.frontend.v1.ReadKeyEvents
+	67,  // 25: grove.frontend.v1.Frame.key_status_request:type_name -> grove.frontend.v1.KeyStatusRequest
 	55,  // 26: grove.frontend.v1.Frame.sync:type_name -> grove.frontend.v1.Sync
-	63,  // 27: grove.frontend.v1.Frame.keys:type_name -> grove.frontend.v1.Keys
-	64,  // 28: grove.frontend.v1.Frame.key_result:type_name -> grove.frontend.v1.KeyResult
-	67,  // 29: grove.frontend.v1.Frame.key_status:type_name -> grove.frontend.v1.KeyStatus
-	23,  // 30: grove.frontend.v1.Frame.maintain:type_name -> grove.frontend.v1.Maintain
-	25,  // 31: grove.frontend.v1.Frame.maintained:type_name -> grove.frontend.v1.Maintained
-	8,   // 32: grove.frontend.v1.Maintain.do:type_name -> grove.frontend.v1.Maintain.Do
-	70,  // 33: grove.frontend.v1.Maintain.operator:type_name -> grove.frontend.v1.Identity
-	24,  // 34: grove.frontend.v1.Maintain.reads:type_name -> grove.frontend.v1.KeyRead
-	58,  // 35: grove.frontend.v1.KeyRead.span:type_name -> grove.frontend.v1.KeySpan
-	30,  // 36: grove.frontend.v1.Maintained.measures:type_name -> grove.frontend.v1.Measures
-	92,  // 37: grove.frontend.v1.Maintained.lease_ttls:type_name -> grove.frontend.v1.Maintained.LeaseTtlsEntry
-	26,  // 38: grove.frontend.v1.Maintained.streams:type_name -> grove.frontend.v1.AccountStreams
-	29,  // 39: grove.frontend.v1.Maintained.login_stream:type_name -> grove.frontend.v1.LoginStream
-	27,  // 40: grove.frontend.v1.AccountStreams.list:type_name -> grove.frontend.v1.AccountStream
-	28,  // 41: grove.frontend.v1.AccountStreams.former:type_name -> grove.frontend.v1.FormerSpace
-	70,  // 42: grove.frontend.v1.AccountStream.reader:type_name -> grove.frontend.v1.Identity
-	32,  // 43: grove.frontend.v1.Measures.syncs:type_name -> grove.frontend.v1.Histogram
-	32,  // 44: grove.frontend.v1.Measures.snapshots:type_name -> grove.frontend.v1.Histogram
-	31,  // 45: grove.frontend.v1.Measures.peers:type_name -> grove.frontend.v1.PeerMeasures
-	32,  // 46: grove.frontend.v1.PeerMeasures.round_trips:type_name -> grove.frontend.v1.Histogram
-	70,  // 47: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
-	73,  // 48: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
-	76,  // 49: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
-	38,  // 50: grove.frontend.v1.Follow.reader:type_name -> grove.frontend.v1.Reader
-	70,  // 51: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
-	84,  // 52: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
-	38,  // 53: grove.frontend.v1.Snapshot.reader:type_name -> grove.frontend.v1.Reader
-	86,  // 54: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
-	70,  // 55: grove.frontend.v1.TooLarge.identities:type_name -> grove.frontend.v1.Identity
-	70,  // 56: grove.frontend.v1.LogIn.link:type_name -> grove.frontend.v1.Identity
-	70,  // 57: grove.frontend.v1.LoggedIn.identities:type_name -> grove.frontend.v1.Identity
-	70,  // 58: grove.frontend.v1.AwaitRights.identities:type_name -> grove.frontend.v1.Identity
-	54,  // 59: grove.frontend.v1.Rights.subtrees:type_name -> grove.frontend.v1.SubtreePerm
-	53,  // 60: grove.frontend.v1.Rights.keys:type_name -> grove.frontend.v1.KeyPerm
-	59,  // 61: grove.frontend.v1.ReadKeys.txn:type_name -> grove.frontend.v1.KeyTxn
-	58,  // 62: grove.frontend.v1.ReadKeyEvents.span:type_name -> grove.frontend.v1.KeySpan
-	60,  // 63: grove.frontend.v1.KeyTxn.comparisons:type_name -> grove.frontend.v1.KeyComparison
-	61,  // 64: grove.frontend.v1.KeyTxn.then:type_name -> grove.frontend.v1.KeyStep
-	61,  // 65: grove.frontend.v1.KeyTxn.otherwise:type_name -> grove.frontend.v1.KeyStep
-	58,  // 66: grove.frontend.v1.KeyComparison.span:type_name -> grove.frontend.v1.KeySpan
-	7,   // 67: grove.frontend.v1.KeyComparison.field:type_name -> grove.frontend.v1.KeyField
-	9,   // 68: grove.frontend.v1.KeyComparison.relation:type_name -> grove.frontend.v1.KeyComparison.Relation
-	10,  // 69: grove.frontend.v1.KeyStep.kind:type_name -> grove.frontend.v1.KeyStep.Kind
-	58,  // 70: grove.frontend.v1.KeyStep.span:type_name -> grove.frontend.v1.KeySpan
-	59,  // 71: grove.frontend.v1.KeyStep.txn:type_name -> grove.frontend.v1.KeyTxn
-	7,   // 72: grove.frontend.v1.KeyStep.sort_by:type_name -> grove.frontend.v1.KeyField
-	74,  // 73: grove.frontend.v1.Key.revisions:type_name -> grove.frontend.v1.Revisions
-	62,  // 74: grove.frontend.v1.Key.previous:type_name -> grove.frontend.v1.Key
-	62,  // 75: grove.frontend.v1.Keys.keys:type_name -> grove.frontend.v1.Key
-	65,  // 76: grove.frontend.v1.KeyResult.steps:type_name -> grove.frontend.v1.KeyStepResult
-	62,  // 77: grove.frontend.v1.KeyStepResult.keys:type_name -> grove.frontend.v1.Key
-	64,  // 78: grove.frontend.v1.KeyStepResult.txn:type_name -> grove.frontend.v1.KeyResult
-	83,  // 79: grove.frontend.v1.KeyStatus.stat:type_name -> grove.frontend.v1.Stat
-	71,  // 80: grove.frontend.v1.KeyStatus.acl:type_name -> grove.frontend.v1.ACL
-	69,  // 81: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
-	11,  // 82: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
-	70,  // 83: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
-	71,  // 84: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
-	72,  // 85: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
-	73,  // 86: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
-	70,  // 87: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
-	75,  // 88: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
-	74,  // 89: grove.frontend.v1.Op.revisions:type_name -> grove.frontend.v1.Revisions
-	59,  // 90: grove.frontend.v1.Op.keys:type_name -> grove.frontend.v1.KeyTxn
-	77,  // 91: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
-	82,  // 92: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
-	83,  // 93: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
-	71,  // 94: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
-	81,  // 95: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
-	70,  // 96: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
-	80,  // 97: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
-	79,  // 98: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
-	64,  // 99: grove.frontend.v1.Result.keys:type_name -> grove.frontend.v1.KeyResult
-	78,  // 100: grove.frontend.v1.Result.warnings:type_name -> grove.frontend.v1.Warning
-	83,  // 101: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
-	86,  // 102: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
-	85,  // 103: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
-	88,  // 104: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
-	87,  // 105: grove.frontend.v1.Change.counted:type_name -> grove.frontend.v1.Counted
-	74,  // 106: grove.frontend.v1.Counted.before:type_name -> grove.frontend.v1.Revisions
-	74,  // 107: grove.frontend.v1.Counted.after:type_name -> grove.frontend.v1.Revisions
-	90,  // 108: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
-	12,  // 109: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
-	14,  // 110: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
-	21,  // 111: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
-	16,  // 112: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
-	18,  // 113: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
-	13,  // 114: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
-	15,  // 115: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
-	21,  // 116: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
-	17,  // 117: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
-	19,  // 118: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
-	114, // [114:119] is the sub-list for method output_type
-	109, // [109:114] is the sub-list for method input_type
-	109, // [109:109] is the sub-list for extension type_name
-	109, // [109:109] is the sub-list for extension extendee
-	0,   // [0:109] is the sub-list for field type_name
+	64,  // 27: grove.frontend.v1.Frame.keys:type_name -> grove.frontend.v1.Keys
+	65,  // 28: grove.frontend.v1.Frame.key_result:type_name -> grove.frontend.v1.KeyResult
+	68,  // 29: grove.frontend.v1.Frame.key_status:type_name -> grove.frontend.v1.KeyStatus
+	57,  // 30: grove.frontend.v1.Frame.key_request:type_name -> grove.frontend.v1.KeyRequest
+	23,  // 31: grove.frontend.v1.Frame.maintain:type_name -> grove.frontend.v1.Maintain
+	25,  // 32: grove.frontend.v1.Frame.maintained:type_name -> grove.frontend.v1.Maintained
+	8,   // 33: grove.frontend.v1.Maintain.do:type_name -> grove.frontend.v1.Maintain.Do
+	71,  // 34: grove.frontend.v1.Maintain.operator:type_name -> grove.frontend.v1.Identity
+	24,  // 35: grove.frontend.v1.Maintain.reads:type_name -> grove.frontend.v1.KeyRead
+	59,  // 36: grove.frontend.v1.KeyRead.span:type_name -> grove.frontend.v1.KeySpan
+	30,  // 37: grove.frontend.v1.Maintained.measures:type_name -> grove.frontend.v1.Measures
+	93,  // 38: grove.frontend.v1.Maintained.lease_ttls:type_name -> grove.frontend.v1.Maintained.LeaseTtlsEntry
+	26,  // 39: grove.frontend.v1.Maintained.streams:type_name -> grove.frontend.v1.AccountStreams
+	29,  // 40: grove.frontend.v1.Maintained.login_stream:type_name -> grove.frontend.v1.LoginStream
+	27,  // 41: grove.frontend.v1.AccountStreams.list:type_name -> grove.frontend.v1.AccountStream
+	28,  // 42: grove.frontend.v1.AccountStreams.former:type_name -> grove.frontend.v1.FormerSpace
+	71,  // 43: grove.frontend.v1.AccountStream.reader:type_name -> grove.frontend.v1.Identity
+	32,  // 44: grove.frontend.v1.Measures.syncs:type_name -> grove.frontend.v1.Histogram
+	32,  // 45: grove.frontend.v1.Measures.snapshots:type_name -> grove.frontend.v1.Histogram
+	31,  // 46: grove.frontend.v1.Measures.peers:type_name -> grove.frontend.v1.PeerMeasures
+	32,  // 47: grove.frontend.v1.PeerMeasures.round_trips:type_name -> grove.frontend.v1.Histogram
+	71,  // 48: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
+	74,  // 49: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
+	77,  // 50: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
+	38,  // 51: grove.frontend.v1.Follow.reader:type_name -> grove.frontend.v1.Reader
+	71,  // 52: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
+	85,  // 53: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
+	38,  // 54: grove.frontend.v1.Snapshot.reader:type_name -> grove.frontend.v1.Reader
+	87,  // 55: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
+	71,  // 56: grove.frontend.v1.TooLarge.identities:type_name -> grove.frontend.v1.Identity
+	71,  // 57: grove.frontend.v1.LogIn.link:type_name -> grove.frontend.v1.Identity
+	71,  // 58: grove.frontend.v1.LoggedIn.identities:type_name -> grove.frontend.v1.Identity
+	71,  // 59: grove.frontend.v1.AwaitRights.identities:type_name -> grove.frontend.v1.Identity
+	54,  // 60: grove.frontend.v1.Rights.subtrees:type_name -> grove.frontend.v1.SubtreePerm
+	53,  // 61: grove.frontend.v1.Rights.keys:type_name -> grove.frontend.v1.KeyPerm
+	60,  // 62: grove.frontend.v1.ReadKeys.txn:type_name -> grove.frontend.v1.KeyTxn
+	71,  // 63: grove.frontend.v1.KeyRequest.identities:type_name -> grove.frontend.v1.Identity
+	62,  // 64: grove.frontend.v1.KeyRequest.get:type_name -> grove.frontend.v1.KeyStep
+	59,  // 65: grove.frontend.v1.ReadKeyEvents.span:type_name -> grove.frontend.v1.KeySpan
+	61,  // 66: grove.frontend.v1.KeyTxn.comparisons:type_name -> grove.frontend.v1.KeyComparison
+	62,  // 67: grove.frontend.v1.KeyTxn.then:type_name -> grove.frontend.v1.KeyStep
+	62,  // 68: grove.frontend.v1.KeyTxn.otherwise:type_name -> grove.frontend.v1.KeyStep
+	59,  // 69: grove.frontend.v1.KeyComparison.span:type_name -> grove.frontend.v1.KeySpan
+	7,   // 70: grove.frontend.v1.KeyComparison.field:type_name -> grove.frontend.v1.KeyField
+	9,   // 71: grove.frontend.v1.KeyComparison.relation:type_name -> grove.frontend.v1.KeyComparison.Relation
+	10,  // 72: grove.frontend.v1.KeyStep.kind:type_name -> grove.frontend.v1.KeyStep.Kind
+	59,  // 73: grove.frontend.v1.KeyStep.span:type_name -> grove.frontend.v1.KeySpan
+	60,  // 74: grove.frontend.v1.KeyStep.txn:type_name -> grove.frontend.v1.KeyTxn
+	7,   // 75: grove.frontend.v1.KeyStep.sort_by:type_name -> grove.frontend.v1.KeyField
+	75,  // 76: grove.frontend.v1.Key.revisions:type_name -> grove.frontend.v1.Revisions
+	63,  // 77: grove.frontend.v1.Key.previous:type_name -> grove.frontend.v1.Key
+	63,  // 78: grove.frontend.v1.Keys.keys:type_name -> grove.frontend.v1.Key
+	66,  // 79: grove.frontend.v1.KeyResult.steps:type_name -> grove.frontend.v1.KeyStepResult
+	63,  // 80: grove.frontend.v1.KeyStepResult.keys:type_name -> grove.frontend.v1.Key
+	65,  // 81: grove.frontend.v1.KeyStepResult.txn:type_name -> grove.frontend.v1.KeyResult
+	84,  // 82: grove.frontend.v1.KeyStatus.stat:type_name -> grove.frontend.v1.Stat
+	72,  // 83: grove.frontend.v1.KeyStatus.acl:type_name -> grove.frontend.v1.ACL
+	70,  // 84: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
+	11,  // 85: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
+	71,  // 86: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
+	72,  // 87: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
+	73,  // 88: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
+	74,  // 89: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
+	71,  // 90: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
+	76,  // 91: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
+	75,  // 92: grove.frontend.v1.Op.revisions:type_name -> grove.frontend.v1.Revisions
+	60,  // 93: grove.frontend.v1.Op.keys:type_name -> grove.frontend.v1.KeyTxn
+	78,  // 94: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
+	83,  // 95: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
+	84,  // 96: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
+	72,  // 97: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
+	82,  // 98: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
+	71,  // 99: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
+	81,  // 100: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
+	80,  // 101: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
+	65,  // 102: grove.frontend.v1.Result.keys:type_name -> grove.frontend.v1.KeyResult
+	79,  // 103: grove.frontend.v1.Result.warnings:type_name -> grove.frontend.v1.Warning
+	84,  // 104: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
+	87,  // 105: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
+	86,  // 106: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
+	89,  // 107: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
+	88,  // 108: grove.frontend.v1.Change.counted:type_name -> grove.frontend.v1.Counted
+	75,  // 109: grove.frontend.v1.Counted.before:type_name -> grove.frontend.v1.Revisions
+	75,  // 110: grove.frontend.v1.Counted.after:type_name -> grove.frontend.v1.Revisions
+	91,  // 111: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
+	12,  // 112: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
+	14,  // 113: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
+	21,  // 114: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
+	16,  // 115: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
+	18,  // 116: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
+	13,  // 117: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
+	15,  // 118: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
+	21,  // 119: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
+	17,  // 120: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
+	19,  // 121: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
+	117, // [117:122] is the sub-list for method output_type
+	112, // [112:117] is the sub-list for method input_type
+	112, // [112:112] is the sub-list for extension type_name
+	112, // [112:112] is the sub-list for extension extendee
+	0,   // [0:112] is the sub-list for field type_name
 }
 
 func init() { file_frontend_proto_init() }
@@ -8007,29 +8154,30 @@ func file_frontend_proto_init() {
 		(*Frame_Keys)(nil),
 		(*Frame_KeyResult)(nil),
 		(*Frame_KeyStatus)(nil),
+		(*Frame_KeyRequest)(nil),
 		(*Frame_Maintain)(nil),
 		(*Frame_Maintained)(nil),
 	}
 	file_frontend_proto_msgTypes[25].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[32].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[48].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[49].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[50].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[55].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[57].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[61].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[65].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[69].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[74].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[76].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[51].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[56].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[58].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[62].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[66].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[70].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[75].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[77].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[78].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_frontend_proto_rawDesc), len(file_frontend_proto_rawDesc)),
 			NumEnums:      12,
-			NumMessages:   81,
+			NumMessages:   82,
 			NumExtensions: 0,
 			NumServices:   2,
 		},
