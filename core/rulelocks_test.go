@@ -8,7 +8,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-func TestARuleAboutValuesAcceptsLocksAndNoOtherEmptyKey(t *testing.T) {
+func TestARuleAboutValuesAcceptsLocksAndLabelsAndNoOtherEmptyKey(t *testing.T) {
 	for _, rule := range []string{
 		`"schema": {"type": "object"}`,
 		`"schema": {"type": "object", "properties": {"n": {"default": 1}}}, "defaults": true`,
@@ -43,6 +43,10 @@ func TestARuleAboutValuesAcceptsLocksAndNoOtherEmptyKey(t *testing.T) {
 				{"a bad proclamation", put(key, "bad", sdk.KeepLease), false},
 				{"the key leaves its lease", put(key, "", 0), false},
 				{"unlock", deleteKeys(oneKey(key)), true},
+				{"a label", put("/shop/config\x00label-flags-7", "", 0), true},
+				{"a label with a bad value", put("/shop/config\x00label-flags-7", "bad", 0), false},
+				{"a key below a label", put("/shop/config\x00label-flags-7/a", "", 0), false},
+				{"no zero byte", put("/shop/config%00label-flags-7", "", 0), false},
 				{"a lock of release 0.5.0", put(key+"-hold-0123456789abcdef", "", own), true},
 			} {
 				m := c.pipeline(onKeys(test.step))[0]

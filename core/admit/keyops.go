@@ -84,7 +84,7 @@ func (k *keyOps) translate(op *sdk.Op, shown *sdk.WriteOp) bool {
 		created.Kind, created.Mode = sdk.OpCreateTTL, sdk.ModeTTL
 		return false
 	case change == sdk.Deleted || op.Data == nil:
-		shown.Kind, shown.Key = sdk.OpDelete, !k.view.isLockKey(op)
+		shown.Kind, shown.Key = sdk.OpDelete, k.view.emptyIsValue(op)
 		return k.rule.judgesOnlyData() || !k.meet(op.Path, false).isParent
 	case change == sdk.Changed && k.rule.traits.tellsCreates:
 		met := k.meet(op.Path, true)
@@ -92,7 +92,7 @@ func (k *keyOps) translate(op *sdk.Op, shown *sdk.WriteOp) bool {
 			shown.Kind, shown.ACL = sdk.OpCreate, met.acl
 		}
 	}
-	shown.Key = !k.view.isLockKey(op)
+	shown.Key = k.view.emptyIsValue(op)
 	return true
 }
 

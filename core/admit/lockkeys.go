@@ -3,6 +3,7 @@ package admit
 import (
 	"regexp"
 	"strconv"
+	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -14,6 +15,15 @@ var lockName = regexp.MustCompile(`^([1-9a-f][0-9a-f]{0,15})(?:-hold-[0-9a-f]{16
 type leasedNodes interface {
 	// LeaseOf returns the lease to which a node is attached, or 0.
 	LeaseOf(path string) int64
+}
+
+// labelMark is in the node name of a label: an empty key whose name says something about another key, such as its flags.
+const labelMark = "%00label-"
+
+// emptyIsValue reports whether rules take empty data of the operation's key for a value.
+func (v *view) emptyIsValue(op *sdk.Op) bool {
+	name := op.Path[strings.LastIndexByte(op.Path, '/')+1:]
+	return !strings.Contains(name, labelMark) && !v.isLockKey(op)
 }
 
 // isLockKey reports whether an operation writes a key that is named after its own lease. The Lock and Election services and
