@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/grove-coordination/grove/sdk/access"
 )
@@ -74,6 +75,11 @@ func TestBlockingQueries(t *testing.T) {
 			index := c.expect(read, "*")
 			s.bank.expect("PUT kv/bank/unrelated", yes)
 			c.expectAfter(read+"&index="+index, func() { c.expect(step[1], "200 *") }, step[2])
+			began := time.Now()
+			c.expect(read+"&index="+index, step[2])
+			if time.Since(began) > time.Minute {
+				s.t.Errorf("a query that arrives after %s misses the change", step[1])
+			}
 		}
 		remove := func() { s.manage(access.Request{Do: access.RemoveAccount, Name: "shop"}) }
 		c.expectAfter("GET kv/shop/a?index="+c.expect("GET kv/shop/a", "404"), remove, "403 *")
