@@ -38,6 +38,9 @@ func (n *Node) MemberStates(ctx context.Context) []sdk.MemberState {
 	states := make([]sdk.MemberState, len(answers))
 	for i, a := range answers {
 		s := sdk.MemberState{LastIndex: a.LastIndex, Behind: a.Behind, Leads: a.ID == leader && a.Err == nil}
+		if s.Leads {
+			s.Behind = 0 // the leader sends entries to the followers before its own disk has them
+		}
 		s.Member = sdk.Member{ID: a.ID, Addr: a.Addr, Observer: a.Observer, Clients: a.Serves}
 		if i := slices.IndexFunc(known, func(m sdk.Member) bool { return m.ID == a.ID && m.Clients != "" }); i >= 0 {
 			s.Clients = known[i].Clients
