@@ -139,7 +139,6 @@ func (w *watching) open() (sdk.Feed, error) {
 
 // run sends where the events begin, and then the events.
 func (w *watching) run(newest int64) error {
-	w.want.RightsAfter = &newest
 	if w.want.From < 0 {
 		w.want.From = newest
 	}
@@ -167,7 +166,7 @@ type place struct {
 // afterGap tells the client that changes are missing, and goes on after the newest transaction. The client reads the nodes
 // again.
 func (w *watching) afterGap(newest int64) error {
-	w.want.From, w.want.RightsAfter = newest, &newest
+	w.want.From = newest
 	feed, err := w.open()
 	if err != nil {
 		return err
@@ -178,21 +177,11 @@ func (w *watching) afterGap(newest int64) error {
 	return w.follow(feed)
 }
 
-// withNewRights replaces a feed that a change of rights has ended, and tells the client to read the nodes again. The events
-// continue from the same zxid. It returns the feed that the caller must close.
-func (w *watching) withNewRights(ended sdk.Feed, zxid int64) (sdk.Feed, error) {
-	w.want.RightsAfter = &zxid
-	feed, err := w.open()
-	if err != nil {
-		return ended, err
-	}
-	_ = ended.Close() // it has already failed
-	return feed, w.send("gap", w.want.From, place{w.want.From})
-}
-
 // follow sends what the feed has, and its own place when it has nothing for a while.
 func (w *watching) follow(feed sdk.Feed) error {
-	defer func() { _ = feed.Close() }() // the last feed; the answer is over
+	defer feed.Close()
+	period, stop := w.untilRightsChange()
+	defer func() { stop() }()
 	if err := w.flush(); err != nil {
 		return err
 	}
@@ -202,18 +191,16 @@ func (w *watching) follow(feed sdk.Feed) error {
 		if w.owesPlace {
 			wait = time.Until(w.nextPlace)
 		}
-		ctx, cancel := context.WithTimeout(w.ctx, wait)
+		ctx, cancel := context.WithTimeout(period, wait)
 		n, err := feed.Next(ctx, batch)
 		cancel()
-		if gap, ok := errors.AsType[*sdk.CompactedError](err); ok && errors.Is(err, sdk.ErrRightsChanged) {
-			feed, err = w.withNewRights(feed, gap.Floor)
-		}
 		switch {
 		case errors.Is(err, sdk.ErrCompacted): // the client is too slow
 			status, err := w.host.Status(w.ctx)
 			if err != nil {
 				return err
 			}
+			stop()
 			return w.afterGap(status.Zxid)
 		case w.ctx.Err() != nil:
 			return w.ctx.Err()
@@ -222,7 +209,14 @@ func (w *watching) follow(feed sdk.Feed) error {
 			if err != nil {
 				return err
 			}
+			stop()
 			return w.follow(next)
+		case period.Err() != nil && (err == nil || errors.Is(err, context.Canceled)):
+			stop()
+			period, stop = w.untilRightsChange() // before the gap, after which the client reads again
+			if err := w.send("gap", w.want.From, place{w.want.From}); err != nil {
+				return err
+			}
 		case err != nil && !errors.Is(err, context.DeadlineExceeded):
 			return err
 		}

@@ -1,5 +1,5 @@
 // Package readrights tells whether a change of roles or spaces has hidden or revealed nodes that a client watches.
-// It serves clients that share a feed. A client with its own feed needs only sdk.Following.RightsAfter.
+// It serves clients that share a feed, and hosts that do not support sdk.Following.RightsAfter.
 package readrights
 
 import (
