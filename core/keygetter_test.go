@@ -81,6 +81,9 @@ func TestTransactionReadsOnlyTheKeysOfItsSession(t *testing.T) {
 					t.Errorf("the reason is %q", reason)
 				}
 			}
+			created := ifModified(price.Start, 1, public, public)
+			created.Keys.If[0].Field = sdk.KeyCreated
+			openClient(t, w.node, sdk.Login{}).gets(sdk.CodeNoAuth, created)
 			writer.gets(sdk.OK, onKeys(putKey(price.Start, "2")))
 			bill.gets(sdk.OK, onKeys(getKeys(sdk.KeyPrefix("/shop-"))))
 			bill.gets(sdk.CodeNoAuth, onKeys(sdk.KeyStep{Kind: sdk.KeyPut, Span: oneKey("/shop/missing"), KeepData: true}))

@@ -191,3 +191,36 @@ func TestWinnerOutlastsMoreRepetitionsThanTheRootLists(t *testing.T) {
 		expect(s, "ben's place", s.place(s.ben), 3)
 	})
 }
+
+// The frontend withdraws the key for a client that may not write, and compares the key ahead, which is in a space.
+func TestWaiterOutsideASpaceLeavesBehindAKeyInTheSpace(t *testing.T) {
+	withShared(t, func(t *testing.T, s shared) {
+		s.manage(access.Request{Do: access.AddSpace, Name: "team", Path: "/etcd/l/team"})
+		s.putAs(s.user("worker", "/etcd/l/team", sdk.PermAll), "/l/team/1")
+		worker := s.token("worker", &access.Limit{Grants: grantsOn("/etcd", sdk.PermCreate|sdk.PermRead|sdk.PermDelete)})
+		must(s.LeaseGrant(worker, &pb.LeaseGrantRequest{ID: 2, TTL: 600}))
+		waiters := func() int64 {
+			time.Sleep(3 * time.Second)
+			return must(s.Range(worker, &pb.RangeRequest{Key: []byte("/l/2")})).Count
+		}
+		wait := func() (hangUp func()) {
+			ctx, cancel := context.WithCancel(worker)
+			go func() {
+				_, _ = v3lockpb.NewLockClient(s.conn).Lock(ctx, &v3lockpb.LockRequest{Name: []byte("/l"), Lease: 2})
+			}()
+			time.Sleep(time.Second)
+			return cancel
+		}
+		endFirst, endSecond := wait(), wait()
+		endFirst()
+		expect(t, "the waiters during the repetition", waiters(), 1)
+		endSecond()
+		expect(t, "the waiters after both requests", waiters(), 0)
+
+		put := &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte("/public")}}}
+		probe := &pb.TxnRequest{Success: []*pb.RequestOp{put}}
+		must(s.Txn(t.Context(), probe))
+		probe.Compare = []*pb.Compare{{Key: []byte("/l/team/1"), Target: pb.Compare_CREATE}}
+		expect(t, "a client without a login may compare that key", errOf(s.Txn(t.Context(), probe)) == nil, false)
+	})
+}

@@ -61,7 +61,9 @@ type keyAccess struct {
 
 func (a keyAccess) refuseTxn(txn *sdk.KeyTxn) (refusal *sdk.Rejection) {
 	for i := 0; i < len(txn.If) && refusal == nil; i++ {
-		refusal = a.refuseRead(txn.If[i].Span, false)
+		if !a.isQueueCheck(&txn.If[i]) {
+			refusal = a.refuseRead(txn.If[i].Span, false)
+		}
 	}
 	for _, branch := range [...][]sdk.KeyStep{txn.Then, txn.Else} {
 		for i := 0; i < len(branch) && refusal == nil; i++ {
@@ -69,6 +71,13 @@ func (a keyAccess) refuseTxn(txn *sdk.KeyTxn) (refusal *sdk.Rejection) {
 		}
 	}
 	return refusal
+}
+
+// isQueueCheck reports whether the etcd frontend, without a login, compares the create revision of a key. The frontend does
+// that to withdraw a waiter from a lock, and the key ahead may be in a space. It checks its clients' comparisons itself.
+func (a keyAccess) isQueueCheck(c *sdk.KeyComparison) bool {
+	return c.Field == sdk.KeyCreated && c.Span.Single() && slices.Contains(a.who, tree.KeyClients) &&
+		!slices.ContainsFunc(a.who, func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeCredential })
 }
 
 // refuseStep also checks the writes whose outcome would tell whether a key exists. The tree checks the other writes.
