@@ -29,6 +29,7 @@ type entry struct {
 	ModifyIndex int64 // 0 if the key does not exist
 
 	lease, delayLease int64
+	acquired          bool                 // by this request, so the member must check the lease: a restore makes leases stale
 	stored            map[string]sdk.Value // the key and its labels, as they were read
 }
 
@@ -88,7 +89,7 @@ func (e *entry) steps() (steps []sdk.KeyStep) {
 	put := func(suffix string, data []byte, lease int64) {
 		key := "/" + e.Key + suffix
 		step := sdk.KeyStep{Kind: sdk.KeyPut, Span: sdk.KeySpan{Start: key}, Data: data, Lease: lease}
-		if lease != 0 && lease == e.stored[key].Lease { // the lease may belong to another account
+		if lease != 0 && lease == e.stored[key].Lease && !e.acquired { // the lease may belong to another account
 			step.Lease, step.KeepLease = 0, true
 		}
 		steps, kept[key] = append(steps, step), true

@@ -178,6 +178,7 @@ func (c *call) apply(d *draft, op operation) (held bool, err error) {
 		held = op.Verb == "set" || current
 	case "lock":
 		held, err = c.acquire(e, op.Session)
+		e.acquired = held
 	case "unlock":
 		held, e.Session, e.lease, e.delayLease = holder, "", 0, 0
 	default:
