@@ -51,16 +51,24 @@ func (l *limited) prepareKeyRoot(ctx context.Context, root string) error {
 	if err := host.Sync(ctx); err != nil {
 		return err
 	}
-	if _, err := host.KeyStatus(ctx, sdk.KeyRoot(root)); err == nil {
-		return nil
+	super := sdk.NewReopeningCaller(l.Host, sdk.Login{Identities: []sdk.Identity{sdk.Super}, Frontend: l.name})
+	defer super.Close()
+	keys, err := host.KeyStatus(ctx, sdk.KeyRoot(root))
+	if err != nil {
+		err = createKeyRoot(ctx, host, super, root)
 	}
+	if err != nil || keys.Revision > 1 {
+		return err
+	}
+	return skipRevisions(ctx, host, super, root)
+}
+
+func createKeyRoot(ctx context.Context, host sdk.CompleteHost, super sdk.Doer, root string) error {
 	for above := path.Dir(root); above != "/"; above = path.Dir(above) {
 		if _, err := host.KeyStatus(ctx, sdk.KeyRoot(above)); err == nil {
 			return fmt.Errorf("the path is below another key root, %s", above)
 		}
 	}
-	super := sdk.NewReopeningCaller(l.Host, sdk.Login{Identities: []sdk.Identity{sdk.Super}, Frontend: l.name})
-	defer super.Close()
 	if err := putIfAbsent(ctx, super, root); err != nil {
 		return err
 	}
@@ -79,13 +87,18 @@ func putIfAbsent(ctx context.Context, session sdk.Doer, path string) error {
 	if _, err := session.Do(ctx, sdk.Op{Kind: sdk.OpExists, Path: path}); !errors.Is(err, sdk.CodeNoNode) {
 		return err
 	}
-	result, err := session.Do(ctx, sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{{Kind: sdk.OpCheckAbsent, Path: path}, {Kind: sdk.OpPut, Path: path}}})
+	return writeOnce(ctx, session, sdk.CodeNodeExists, sdk.Op{Kind: sdk.OpCheckAbsent, Path: path}, sdk.Op{Kind: sdk.OpPut, Path: path})
+}
+
+// writeOnce sends a multi. The code done means that another member was quicker, which is no error.
+func writeOnce(ctx context.Context, session sdk.Doer, done sdk.Code, ops ...sdk.Op) error {
+	result, err := session.Do(ctx, sdk.Op{Kind: sdk.OpMulti, Ops: ops})
 	if err != nil {
 		return err
 	}
 	for _, part := range result.Multi {
 		switch {
-		case part.Code == sdk.CodeNodeExists:
+		case part.Code == done:
 			return nil
 		case part.Code != sdk.OK && result.Refusal != nil:
 			return result.Refusal
