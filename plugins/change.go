@@ -176,7 +176,7 @@ func check(ctx context.Context, p *supervised) error {
 }
 
 // isInconclusive reports whether an old process may have caused the failure of a trial. The plugin's client knows the locks
-// and ports of its own process. Only the text can tell of a PID file, or of the port of another entry in a reload.
+// and ports of its own process. Only the text can tell of a script's PID file, or of a conflict in a reload.
 func isInconclusive(err error) bool {
 	var marked interface{ Inconclusive() }
 	text := strings.ToLower(err.Error())

@@ -38,6 +38,12 @@ func (f *exclusive) take() (err error) {
 	switch f.resource {
 	case "broken":
 		return errors.ErrUnsupported
+	case "pid":
+		pid, _ := os.ReadFile(f.path)
+		if _, err := os.Stat("/proc/" + string(pid) + "/exe"); err == nil {
+			return os.ErrExist
+		}
+		return os.WriteFile(f.path, fmt.Append(nil, os.Getpid()), 0o600)
 	case "unix":
 		f.held, err = net.Listen("unix", "@"+f.path[max(len(f.path)-90, 0):])
 	case "lock":
@@ -99,5 +105,41 @@ func TestRestartTellsAConflictFromABrokenProgram(t *testing.T) {
 				t.Errorf("a broken script: %v", err)
 			}
 		})
+	}
+}
+
+// The member cannot see the purpose of a PID file. The frontend restarts and upgrades, but a broken build changes nothing.
+func TestRestartOfABinaryWithAPIDFile(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux shows the executable of a process")
+	}
+	program, err := os.ReadFile("/proc/self/exe")
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "idle")
+	install := func(content []byte) {
+		if err := errors.Join(os.WriteFile(path+".new", content, 0o755), os.Rename(path+".new", path)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	install(program)
+	s := plugins.New(slog.New(slog.DiscardHandler), nil)
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() {
+		_ = s.Run(t.Context(), noCore{}, []plugins.Spec{{Name: "idle", Command: path, Args: []string{"exclusive", "pid", path + ".pid"}}})
+	})
+	untilRuns(t, s, 0)
+	if err := s.Restart("idle"); err != nil {
+		t.Errorf("the same build: %v", err)
+	}
+	install(append(program, '2'))
+	if err := s.Restart("idle"); err != nil {
+		t.Errorf("a new build: %v", err)
+	}
+	install([]byte("#!/bin/sh\nexit 1\n"))
+	if err := s.Restart("idle"); !strings.HasSuffix(fmt.Sprint(err), "nothing was changed") {
+		t.Errorf("a broken build: %v", err)
 	}
 }

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"os/exec"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 )
@@ -36,13 +39,45 @@ func withFileRemedy(path string, err error) error {
 // CheckSettings starts the program, gives it its settings and stops it again. The frontend does not serve, so another
 // process of it may run meanwhile. The error says why the program did not start, or why it refused the settings.
 func (c *Client) CheckSettings(ctx context.Context) error {
-	command := c.command
+	launched, err := c.try(ctx, c.command)
+	held := c.atHandshake.Load()
+	if launched {
+		held = c.atConfigure.Load()
+	}
+	if err != nil && !errors.Is(err, errNoStart) && (held.mayConflict() || c.runningBuildFails(ctx, launched)) {
+		return conflictError{err}
+	}
+	return err
+}
+
+// try starts, configures and stops a process. launched reports whether the process has completed the handshake.
+func (c *Client) try(ctx context.Context, command Command) (launched bool, err error) {
 	command.Socket = nil // this process must not accept connections
 	running, err := launch(ctx, command, c.log)
 	if err != nil {
-		return markConflict(err, c.atHandshake.Load())
+		return false, err
 	}
-	return markConflict(running.stopAfter(c.configure(ctx, running.rpc, c.settings.get())), c.atConfigure.Load())
+	return true, running.stopAfter(c.configure(ctx, running.rpc, c.settings.get()))
+}
+
+// interpreter matches the names of common executables that run another program, which may have changed.
+var interpreter = regexp.MustCompile(
+	`^((ba|da|a|k|z)?sh|busybox|python|pypy|uvx?|node(js)?|deno|bun|ruby|perl|php|lua|java|dotnet|go|timeout|docker|podman)[0-9.]*$`)
+
+// runningBuildFails reports, after a failed trial, whether a second process of the running executable fails at the same
+// step. The cause is then outside the program, such as a PID file. It reports false for a script, whose old text is gone.
+func (c *Client) runningBuildFails(ctx context.Context, launched bool) bool {
+	command, started := c.command, c.started.Load()
+	command.Path = fmt.Sprintf("/proc/%d/exe", c.Usage().PID)
+	info, err := os.Stat(command.Path)
+	if err != nil || started == nil || !os.SameFile(started.info, info) || interpreter.MatchString(filepath.Base(c.command.Path)) {
+		return false
+	}
+	if started.isAt(c.command.Path) { // the trial has run this executable
+		return true
+	}
+	launchedToo, err := c.try(ctx, command)
+	return err != nil && launchedToo == launched
 }
 
 // conflictError is a failure of CheckSettings that the client's running process may have caused.
@@ -52,11 +87,3 @@ func (e conflictError) Unwrap() error { return e.error }
 
 // Inconclusive tells the supervisor that the program may work after the running process has stopped.
 func (conflictError) Inconclusive() {}
-
-// markConflict marks the error of a step, given the resources that the running process held after the same step.
-func markConflict(err error, held *resources) error {
-	if err != nil && !errors.Is(err, errNoStart) && held.mayConflict() {
-		return conflictError{err}
-	}
-	return err
-}
