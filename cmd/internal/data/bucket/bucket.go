@@ -1,0 +1,166 @@
+package bucket
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+)
+
+const scheme = "s3://"
+
+// A Bucket is a prefix in a bucket, used like a directory. The empty name stands for the object whose key is the prefix.
+// The error for a missing object matches fs.ErrNotExist.
+type Bucket struct {
+	client       *minio.Core
+	name, prefix string
+}
+
+// An Object describes a stored object. Name is relative to the prefix.
+type Object struct {
+	Name     string
+	Size     int64
+	Modified time.Time
+}
+
+// IsURL reports whether a location names a bucket.
+func IsURL(location string) bool { return strings.HasPrefix(location, scheme) }
+
+// Open prepares access to s3://BUCKET/PREFIX. It sends no request to the store.
+func Open(location string) (*Bucket, error) {
+	return open(location, (&net.Dialer{Timeout: stallTimeout}).DialContext)
+}
+
+func open(location string, dial dialFunc) (*Bucket, error) {
+	name, prefix, _ := strings.Cut(strings.TrimPrefix(location, scheme), "/")
+	prefix = strings.Trim(prefix, "/")
+	if strings.Contains(name, ":") {
+		return nil, errors.New("an s3:// URL has no port or password: set AWS_ENDPOINT_URL and AWS_SECRET_ACCESS_KEY")
+	}
+	if !IsURL(location) || s3utils.CheckValidBucketName(name) != nil {
+		return nil, fmt.Errorf("%q has no valid bucket name: write s3://BUCKET/PREFIX", location)
+	}
+	if prefix == "." || prefix != "" && !fs.ValidPath(prefix) {
+		return nil, fmt.Errorf(`%q: the prefix must be UTF-8, and no element may be empty, "." or ".."`, location)
+	}
+	client, err := newClient(dial)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %s", location, oneLine(err))
+	}
+	return &Bucket{client: client, name: name, prefix: prefix}, nil
+}
+
+// URL returns the location of an object.
+func (b *Bucket) URL(name string) string {
+	return strings.TrimSuffix(scheme+b.name+"/"+b.key(name), "/")
+}
+
+func (b *Bucket) key(name string) string { return strings.Trim(b.prefix+"/"+name, "/") }
+
+// Stat describes an object. S3 gives the same answer here for a missing bucket as for a missing object.
+func (b *Bucket) Stat(ctx context.Context, name string) (Object, error) {
+	if b.key(name) == "" {
+		return Object{}, b.failure("stat", name, fs.ErrNotExist)
+	}
+	info, err := b.client.StatObject(ctx, b.name, b.key(name), minio.StatObjectOptions{})
+	return Object{name, info.Size, info.LastModified}, b.failure("stat", name, err)
+}
+
+// List returns the objects directly under the prefix, sorted by name.
+func (b *Bucket) List(ctx context.Context) ([]Object, error) {
+	prefix := strings.TrimPrefix(b.prefix+"/", "/")
+	var objects []Object
+	for info := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: prefix}) {
+		if info.Err != nil {
+			return nil, b.failure("list", "", info.Err)
+		}
+		if name := strings.TrimPrefix(info.Key, prefix); name != "" && !strings.Contains(name, "/") {
+			objects = append(objects, Object{name, info.Size, info.LastModified})
+		}
+	}
+	if ctx.Err() != nil { // Between two pages, the library ends a canceled list without an error.
+		return nil, b.failure("list", "", ctx.Err())
+	}
+	slices.SortFunc(objects, func(x, y Object) int { return cmp.Compare(x.Name, y.Name) })
+	return objects, nil
+}
+
+// Delete removes an object, if it exists.
+func (b *Bucket) Delete(ctx context.Context, name string) error {
+	err := b.failure("delete", name, b.client.RemoveObject(ctx, b.name, b.key(name), minio.RemoveObjectOptions{}))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// Get reads an object from an offset to its end.
+func (b *Bucket) Get(ctx context.Context, name string, offset int64) (io.ReadCloser, error) {
+	var options minio.GetObjectOptions
+	if offset != 0 {
+		options.Set("Range", fmt.Sprintf("bytes=%d-", offset))
+	}
+	body, _, header, err := b.client.GetObject(ctx, b.name, b.key(name), options)
+	switch {
+	case minio.ToErrorResponse(err).Code == "InvalidRange": // The offset is at or after the end.
+		return io.NopCloser(strings.NewReader("")), nil
+	case err != nil:
+		return nil, b.failure("read", name, err)
+	case offset != 0 && header.Get("Content-Range") == "":
+		_ = body.Close()
+		return nil, b.failure("read", name, errors.New("the store ignores the Range header"))
+	}
+	return download{body, b, name}, nil
+}
+
+// A download names its object in errors.
+type download struct {
+	io.ReadCloser
+	bucket *Bucket
+	name   string
+}
+
+func (d download) Read(p []byte) (int, error) {
+	n, err := d.ReadCloser.Read(p)
+	if errors.Is(err, io.EOF) {
+		return n, err
+	}
+	return n, d.bucket.failure("read", d.name, err)
+}
+
+// failure turns an error of the library into one line. The result never matches io.EOF or io.ErrUnexpectedEOF,
+// which a caller could take for the end of an object.
+func (b *Bucket) failure(operation, name string, err error) error {
+	if request, ok := errors.AsType[*url.Error](err); ok {
+		err = request.Err
+	}
+	host := b.client.EndpointURL().Host
+	switch code := minio.ToErrorResponse(err).Code; {
+	case err == nil:
+		return nil
+	case code == "NoSuchKey":
+		err = fs.ErrNotExist
+	case code != "":
+		err = fmt.Errorf("%s (%s)", strings.TrimSuffix(oneLine(err), "."), code)
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		err = fmt.Errorf("the store at %s did not respond for %v", host, stallTimeout)
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+		err = fmt.Errorf("the store at %s sent an incomplete response", host)
+	}
+	return fmt.Errorf("%s %s: %w", operation, b.URL(name), err)
+}
+
+func oneLine(err error) string {
+	return fmt.Sprintf("%.300s", strings.Join(strings.Fields(err.Error()), " "))
+}

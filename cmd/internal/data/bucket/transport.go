@@ -1,0 +1,60 @@
+package bucket
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"time"
+)
+
+const (
+	stallTimeout = 15 * time.Second // ends an attempt during which no byte moves
+	attempts     = 4                // for each request
+)
+
+type dialFunc func(ctx context.Context, network, address string) (net.Conn, error)
+
+// newTransport replaces the library's transport, which waits forever if the store stalls in the middle of a body.
+func newTransport(dial dialFunc, caFile string) (*http.Transport, error) {
+	config := &tls.Config{MinVersion: tls.VersionTLS12}
+	if caFile != "" {
+		pem, err := os.ReadFile(caFile)
+		if err != nil {
+			return nil, fmt.Errorf("the CA bundle: %w", err)
+		}
+		config.RootCAs = x509.NewCertPool()
+		if !config.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("the CA bundle %s has no PEM certificate", caFile)
+		}
+	}
+	return &http.Transport{
+		Proxy:              http.ProxyFromEnvironment,
+		TLSClientConfig:    config,
+		DisableCompression: true,
+		IdleConnTimeout:    stallTimeout * 2 / 3,
+		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+			conn, err := dial(ctx, network, address)
+			if err != nil {
+				return nil, err
+			}
+			return deadlineConn{conn}, nil
+		},
+	}, nil
+}
+
+// A deadlineConn extends both deadlines at each call, because net/http waits for the response while it writes the request.
+type deadlineConn struct{ net.Conn }
+
+func (c deadlineConn) Read(p []byte) (int, error) {
+	_ = c.SetDeadline(time.Now().Add(stallTimeout)) // Read reports a closed connection.
+	return c.Conn.Read(p)
+}
+
+func (c deadlineConn) Write(p []byte) (int, error) {
+	_ = c.SetDeadline(time.Now().Add(stallTimeout)) // Write reports a closed connection.
+	return c.Conn.Write(p)
+}
