@@ -1,9 +1,6 @@
 package config
 
 import (
-	"slices"
-	"strings"
-
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
 	"github.com/grove-coordination/grove/cmd/internal/system/shell"
@@ -31,26 +28,9 @@ func parseKeyCommand(value any) ([]string, error) {
 
 // LoadKeySource reads only data.key_file and data.key_command: from the environment, and from a file unless its name is "".
 func LoadKeySource(file string, environ []string) (datakey.Source, error) {
-	l, err := newLoader()
-	if err == nil && file != "" {
-		err = l.readFile(file)
-	}
-	if err == nil {
-		err = l.readEnviron(slices.DeleteFunc(slices.Clone(environ), func(variable string) bool {
-			return !strings.HasPrefix(variable, envPrefix+"DATA__KEY_")
-		}))
-	}
+	l, c, err := loadOnly(file, environ, "data.key_")
 	if err != nil {
 		return datakey.Source{}, err
-	}
-	c := Default()
-	for _, s := range settings {
-		if !strings.HasPrefix(s.key, "data.key_") {
-			continue
-		}
-		if err := s.set(&c, l.values.Get(s.key)); err != nil {
-			return datakey.Source{}, &keyError{key: s.key, origin: l.origin[s.key], err: err}
-		}
 	}
 	if key, err := c.conflict(); err != nil {
 		return datakey.Source{}, &keyError{key: key, origin: l.origin[key], err: err}

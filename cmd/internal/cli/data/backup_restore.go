@@ -84,6 +84,11 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 	cmd.Flags().BoolVar(&subtree.remove, "delete", false, "with --path: delete the nodes below it that the backup does not have")
 	cmd.Flags().BoolVar(&subtree.dryRun, "dry-run", false, "with --path: print what would change, let the server validate it, and change nothing")
 	keys = addKeyFlags(cmd).toRestore()
+	cmd.PostRun = func(*cobra.Command, []string) {
+		if subtree.path == "" {
+			printWarnings(env.Out, configMismatches(keys.config, dir, node))
+		}
+	}
 	return cmd
 }
 
