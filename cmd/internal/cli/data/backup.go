@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,6 +12,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/data/backup"
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -40,6 +40,9 @@ func backupCommand(env *cli.Env, version string) *cobra.Command {
 	}, backupSaveCommand(env, version), backupFollowCommand(env, version), backupVerifyCommand(env), backupRestoreCommand(env))
 }
 
+// bucketHelp explains how a command names object storage.
+const bucketHelp = "A backup or a directory of backups can be s3://BUCKET/PREFIX. The AWS_* variables and ~/.aws configure the access.\n\n"
+
 // pipeHelp explains how a command reads a backup from a pipe.
 const pipeHelp = "FILE can be a pipe, or - for standard input; the command then keeps the backup in memory."
 
@@ -49,10 +52,19 @@ func openSource(ctx context.Context, env *cli.Env, name string, flags *keyFlags)
 	if err != nil {
 		return offline.Source{}, err
 	}
-	from, err := cli.UntilInterrupt(ctx, func() (offline.Source, error) { return offline.OpenSource(name, env.Stdin) })
+	store, err := storage.For(ctx, name)
+	if err != nil {
+		return offline.Source{}, err
+	}
+	from, err := cli.UntilInterrupt(ctx, func() (offline.Source, error) {
+		if store.IsBucket() {
+			return offline.OpenInBucket(store, name)
+		}
+		return offline.OpenSource(name, env.Stdin)
+	})
 	from.Keys = keys
 	if errors.Is(err, os.ErrNotExist) { // a container has no other way to list its backups
-		list := listBackups(backup.DatedFolder(filepath.Dir(name)), keys)
+		list := listBackups(backup.DatedFolder{Store: store, Dir: storage.Dir(name)}, keys)
 		if list != "" {
 			err = fmt.Errorf("%w; %s", err, list)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/backup"
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 )
 
 // maxListed limits the backups that an error names.
@@ -43,12 +44,12 @@ func openToRestore(ctx context.Context, env *cli.Env, name string, flags *keyFla
 // them. For one of them it warns if the folder holds several clusters.
 func checkDated(out *cli.Output, from offline.Source) error {
 	if from.IsFolder() && !from.IsSeries() {
-		list := listBackups(backup.DatedFolder(from.Name), from.Keys)
+		list := listBackups(backup.DatedFolder{Store: from.Store, Dir: from.Name}, from.Keys)
 		if list != "" {
 			return fmt.Errorf("name a file in the folder %s: %s", from.Name, list)
 		}
 	}
-	folder := backup.DatedFolder(filepath.Dir(from.Name))
+	folder := backup.DatedFolder{Store: from.Store, Dir: storage.Dir(from.Name)}
 	names, _ := folder.List() // a restore needs no right to list the folder
 	if !slices.Contains(names, filepath.Base(from.Name)) {
 		return nil

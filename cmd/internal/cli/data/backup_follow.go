@@ -12,10 +12,14 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/cmd/internal/data/backup"
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 )
 
 // followPause sets how long 'grove backup follow' waits before it asks again, when there were no changes.
 const followPause = 500 * time.Millisecond
+
+// bucketPause replaces followPause for a bucket, where each write is a request that costs money.
+const bucketPause = time.Second
 
 func backupFollowCommand(env *cli.Env, version string) *cobra.Command {
 	connect := func(ctx context.Context, body func(backup.Server) error) error {
@@ -30,7 +34,7 @@ func backupFollowCommand(env *cli.Env, version string) *cobra.Command {
 			"--until' brings back any moment from there.\n\n" +
 			"The command continues what an earlier one has begun in the directory. It waits for servers that do not answer. When changes\n" +
 			"are missing, because it did not run for long, and when the changes take more than --max-size, it saves a new base.\n\n" +
-			"It verifies each new base, and then deletes old ones of the same cluster. The files of other clusters stay.\n\n" + exitStatusHelp,
+			"It verifies each new base, and then deletes old ones of the same cluster. The files of other clusters stay.\n\n" + bucketHelp + exitStatusHelp,
 		PreRunE: func(_ *cobra.Command, args []string) error {
 			if args[0] == "-" {
 				return errors.New("follow: name a directory; only 'grove backup save' writes to standard output")
@@ -47,6 +51,12 @@ func backupFollowCommand(env *cli.Env, version string) *cobra.Command {
 				return backupError(err, exitKey)
 			}
 			cfg.Dir = args[0]
+			if cfg.Store, err = storage.For(cmd.Context(), cfg.Dir); err != nil {
+				return backupError(err, exitFile)
+			}
+			if cfg.Store.IsBucket() {
+				cfg.Pause = bucketPause
+			}
 			cfg.Note = func(format string, values ...any) {
 				fmt.Fprintln(env.Out.Stderr, strings.ReplaceAll(fmt.Sprintf(format, values...), "\n", "; "))
 			}

@@ -38,7 +38,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 			"The new cluster does not renew the leases of the backup, so their holders learn that they have lost their locks. The\n" +
 			"nodes of a lease stay for its time to live.\n\n" +
 			"With --path, bring one subtree into the running cluster at --server instead, with ordinary writes: create the nodes that are\n" +
-			"missing, and give the others the data and ACLs that they had. Warn of spaces, quotas and rules that they lack now.\n\n" + exitStatusHelp,
+			"missing, and give the others the data and ACLs that they had. Warn of spaces, quotas and rules that they lack now.\n\n" + bucketHelp + exitStatusHelp,
 		PreRunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if err := subtree.check(cmd.Flags()); err != nil {
 				return err

@@ -15,6 +15,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/backup"
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 )
 
 func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
@@ -31,7 +32,7 @@ func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
 			"--key-file, --key-command, --config or --recipient encrypt the backup. Encrypted data need one of them, or --clear-text.\n\n" +
 			"With --keep or --keep-for, FILE is a directory. The command names the backup after the time, verifies it, and then deletes\n" +
 			"the oldest backups of the same cluster. Those of other clusters stay.\n\n" +
-			"FILE can be a pipe, or - for standard output; messages then go to standard error.\n\n" + exitStatusHelp,
+			"FILE can be a pipe, or - for standard output; messages then go to standard error.\n\n" + bucketHelp + exitStatusHelp,
 		Example: "  grove backup save monday.grove --user @admin.login\n  grove backup save - --data /var/lib/grove | ssh vault 'cat >stopped.grove'",
 		PreRunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("data") && dir == "" {
@@ -57,7 +58,7 @@ func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
 				return backupError(err, exitFile)
 			}
 			if retention != (backup.Retention{}) {
-				return backupError(saveAndPrune(cmd.Context(), env, backup.DatedFolder(args[0]), retention, version, keys), exitFile)
+				return backupError(saveAndPrune(cmd.Context(), env, args[0], retention, version, keys), exitFile)
 			}
 			return backupError(saveServer(cmd.Context(), env, args[0], version, keys, false), exitFile)
 		},
@@ -87,8 +88,17 @@ func saveServer(ctx context.Context, env *cli.Env, name, version string, flags *
 }
 
 // saveAndPrune saves the data of the server at --server into a folder, and then deletes the oldest backups there.
-func saveAndPrune(ctx context.Context, env *cli.Env, folder backup.DatedFolder, retention backup.Retention, version string, flags *keyFlags) error {
-	if _, err := folder.List(); err != nil {
+func saveAndPrune(ctx context.Context, env *cli.Env, dir string, retention backup.Retention, version string, flags *keyFlags) error {
+	store, err := storage.For(ctx, dir)
+	if err != nil {
+		return err
+	}
+	folder := backup.DatedFolder{Store: store, Dir: dir}
+	_, err = folder.List()
+	if errors.Is(err, storage.ErrStore) {
+		return err
+	}
+	if err != nil {
 		return fmt.Errorf("--keep-for or --keep needs a folder: %w", err)
 	}
 	name := folder.File(time.Now())
@@ -119,11 +129,15 @@ func saveFolder(ctx context.Context, env *cli.Env, dir, name string, flags *keyF
 
 // saveTo opens the file or pipe that an argument names, calls save, and prints what the backup has.
 func saveTo(ctx context.Context, out *cli.Output, name string, keys backupkey.Keys, save func(offline.Target) (offline.Saved, error)) error {
+	store, err := storage.For(ctx, name)
+	if err != nil {
+		return err
+	}
 	to, err := cli.UntilInterrupt(ctx, func() (offline.Target, error) { return offline.OpenTarget(name, out.Stdout) })
 	if err != nil {
 		return err
 	}
-	to.Keys = keys
+	to.Keys, to.Store = keys, store
 	var saved offline.Saved
 	if to.IsPipe() {
 		signal.Ignore(syscall.SIGPIPE) // it would end the process without a message

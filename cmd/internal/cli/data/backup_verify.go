@@ -12,7 +12,7 @@ func backupVerifyCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "verify FILE|DIR", Short: "Read a whole backup, and print what is in it or where it is damaged", Args: cli.RangeArgs(1, 1),
 		Long: "Read a whole backup, a directory of 'grove backup follow' or the data directory of a stopped server, and print what is in it\n" +
-			"or where it is damaged.\n\n" + pipeHelp + "\n\n" + exitStatusHelp,
+			"or where it is damaged.\n\n" + pipeHelp + "\n\n" + bucketHelp + exitStatusHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			from, err := openSource(cmd.Context(), env, args[0], keys)
 			if err != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/sdk"
@@ -35,9 +36,9 @@ func TestFollowKeepsEarlierClusters(t *testing.T) {
 		}
 
 		followBases(openSource(t, core.Config{Dir: t.TempDir()}), 3)
-		clusters := must(offline.SeriesClusters(from.Name))
+		clusters := must(offline.SeriesClusters(storage.Store{}, from.Name))
 		if len(clusters) != 2 || len(clusters[1].Files()) > 2 { // the command may end before it prunes
-			t.Fatal(offline.Series(from.Name))
+			t.Fatal(offline.Series(storage.Store{}, from.Name))
 		}
 		listed := fmt.Sprintf("cluster %s has %d nodes", clusters[0].Name, want.Nodes)
 		for name, refusal := range map[string]string{"": "began empty", "wrong": "has no cluster"} {

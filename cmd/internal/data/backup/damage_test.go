@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
@@ -148,7 +149,7 @@ func TestFollowKeepsWhatDamageMakesNecessary(t *testing.T) {
 			damage(dir)
 			followOnce(t, s, Following{Dir: dir, MaxSize: 1 << 30, Keep: 2})
 			want := map[string]string{"the changes are lost": "[2 3]", "the base is damaged": "[1 2 3]"}[name]
-			if bases, _, err := offline.Series(dir); err != nil || fmt.Sprint(bases) != want {
+			if bases, _, err := offline.Series(storage.Store{}, dir); err != nil || fmt.Sprint(bases) != want {
 				t.Errorf("%s: the bases are %v, want %s, %v", name, bases, want, err)
 			}
 		}

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 )
 
 // The names of the files in a DatedFolder have these layouts.
@@ -19,12 +19,15 @@ const (
 )
 
 // DatedFolder is a folder of 'grove backup save --keep', in which each backup is named after its time.
-type DatedFolder string
+type DatedFolder struct {
+	Store storage.Store
+	Dir   string
+}
 
 // File returns the path for a backup that begins now.
 func (f DatedFolder) File(now time.Time) string { return f.path(now.UTC().Format(datedLayout)) }
 
-func (f DatedFolder) path(name string) string { return filepath.Join(string(f), name) }
+func (f DatedFolder) path(name string) string { return storage.Join(f.Dir, name) }
 
 // List returns the names of the backups, the oldest first.
 func (f DatedFolder) List() ([]string, error) {
@@ -37,7 +40,7 @@ func (f DatedFolder) List() ([]string, error) {
 func (f DatedFolder) clusters(names []string) (clusters []*offline.Cluster, unknown []string) {
 	var backups []offline.Stored
 	for _, name := range names {
-		head, err := offline.ReadHead(f.path(name))
+		head, err := offline.ReadHead(f.Store, f.path(name))
 		if err != nil {
 			unknown = append(unknown, f.path(name))
 			continue
@@ -58,7 +61,7 @@ func (f DatedFolder) DescribeClusters(keys backupkey.Keys) string {
 	var texts []string
 	for _, c := range clusters {
 		text, newest := describeFiles(c), c.Backups[len(c.Backups)-1].File
-		report, err := offline.Source{Name: newest, Keys: keys}.Inspect()
+		report, err := offline.Source{Name: newest, Keys: keys, Store: f.Store}.Inspect()
 		switch {
 		case err != nil:
 			text += fmt.Sprintf(" (%v)", err)
@@ -67,7 +70,7 @@ func (f DatedFolder) DescribeClusters(keys backupkey.Keys) string {
 		}
 		texts = append(texts, text)
 	}
-	return fmt.Sprintf("the folder %s holds %d clusters: %s", f, len(clusters), strings.Join(texts, "; "))
+	return fmt.Sprintf("the folder %s holds %d clusters: %s", f.Dir, len(clusters), strings.Join(texts, "; "))
 }
 
 // describeFiles names the first and the last file of a cluster.
@@ -82,10 +85,10 @@ func describeFiles(c *offline.Cluster) string {
 
 // find returns the sorted names of the files that match.
 func (f DatedFolder) find(matches func(name string) bool) (names []string, err error) {
-	entries, err := os.ReadDir(string(f))
+	entries, err := f.Store.List(f.Dir)
 	for _, entry := range entries {
-		if entry.Type().IsRegular() && matches(entry.Name()) {
-			names = append(names, entry.Name())
+		if matches(entry.Name) {
+			names = append(names, entry.Name)
 		}
 	}
 	return names, err

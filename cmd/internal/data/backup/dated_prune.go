@@ -2,12 +2,12 @@ package backup
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 )
 
 // Retention says which backups of a cluster stay in a DatedFolder, besides the new one.
@@ -23,9 +23,9 @@ func (r Retention) covers(name string) bool {
 }
 
 // isYoung reports whether a file stays because of its age.
-func (r Retention) isYoung(file string) bool {
-	info, err := os.Stat(file)
-	return r.KeepFor > 0 && (err != nil || time.Since(info.ModTime()) < r.KeepFor)
+func (r Retention) isYoung(store storage.Store, file string) bool {
+	info, err := store.Stat(file)
+	return r.KeepFor > 0 && (err != nil || time.Since(info.Modified) < r.KeepFor)
 }
 
 // Prune deletes the backups that saved replaces, and the empty and incomplete files of earlier runs. The caller has
@@ -47,8 +47,8 @@ func (f DatedFolder) Prune(saved string, r Retention) (warnings []string, err er
 	}
 	var old []string
 	for _, file := range unknown {
-		info, err := os.Stat(file)
-		if err == nil && info.Size() == 0 {
+		info, err := f.Store.Stat(file)
+		if err == nil && info.Size == 0 {
 			old = append(old, file)
 		} else {
 			warnings = append(warnings, file+" cannot be read, and stays until you delete it")
@@ -56,15 +56,16 @@ func (f DatedFolder) Prune(saved string, r Retention) (warnings []string, err er
 	}
 	keep := max(r.Keep-1, 0)
 	old = old[:max(len(old)-keep, 0)] // empty files count separately too
-	for _, b := range slices.Concat(surplus(own[:at], keep), surplus(own[at+1:], keep)) {
+	for _, b := range slices.Concat(surplus(f.Store, own[:at], keep), surplus(f.Store, own[at+1:], keep)) {
 		old = append(old, b.File)
 	}
 	incomplete, err := f.incomplete(dateOf(saved), r)
 	if err != nil {
 		return warnings, err
 	}
-	for _, file := range slices.Concat(slices.DeleteFunc(old, r.isYoung), incomplete) {
-		if err := os.Remove(file); err != nil {
+	old = slices.DeleteFunc(old, func(file string) bool { return r.isYoung(f.Store, file) })
+	for _, file := range slices.Concat(old, incomplete) {
+		if err := f.Store.Remove(file); err != nil {
 			return warnings, err
 		}
 	}

@@ -45,7 +45,7 @@ func TestPruneDeletesOnlyTheOldestBackups(t *testing.T) {
 		{1, 2, []string{first, third}},         // the clock was set back
 		{2, 2, []string{first, second, third}}, // the third is from a clock that was ahead, and must not displace the first
 	} {
-		folder := DatedFolder(t.TempDir())
+		folder := DatedFolder{Dir: t.TempDir()}
 		for _, name := range append([]string{first, second, third, "2025-12-31T030000Z.grove.5.partial"}, foreign...) {
 			store(folder.path(name), "a", 1)
 		}
@@ -66,7 +66,7 @@ func TestPruneCountsEachClusterOnItsOwn(t *testing.T) {
 		{"the first cluster returns", "a1 a2 b3 b4 a5", "2 3 4 5"},
 		{"the empty cluster has the same id, and overtakes the first", "a4 a5 a1 a6 a7 a8 a9", "1 2 3 6 7"},
 	} {
-		folder := DatedFolder(t.TempDir())
+		folder := DatedFolder{Dir: t.TempDir()}
 		var warnings []string
 		for i, n := range strings.Fields(test.nights) {
 			warnings = must(folder.Prune(store(folder.File(night(i+1)), n[:1], uint64(n[1]-'0')), Retention{Keep: 2}))
@@ -78,7 +78,7 @@ func TestPruneCountsEachClusterOnItsOwn(t *testing.T) {
 }
 
 func TestPruneDoesNotCountDamagedBackups(t *testing.T) {
-	folder := DatedFolder(t.TempDir())
+	folder := DatedFolder{Dir: t.TempDir()}
 	for day := 1; day <= 5; day++ {
 		store(folder.File(night(day)), "a", 1)
 	}
@@ -91,7 +91,7 @@ func TestPruneDoesNotCountDamagedBackups(t *testing.T) {
 }
 
 func TestPruneByAgeTakesOverTheFilesOfTheOldScript(t *testing.T) {
-	folder := DatedFolder(t.TempDir())
+	folder := DatedFolder{Dir: t.TempDir()}
 	for i, cluster := range []string{"a", "b", "b"} {
 		file := store(folder.path(night(i+1).Format(scriptLayout)), cluster, 1)
 		must(0, os.Chtimes(file, time.Time{}, time.Now().AddDate(0, 0, i-3)))
@@ -105,7 +105,7 @@ func TestPruneByAgeTakesOverTheFilesOfTheOldScript(t *testing.T) {
 // The checksum of such a file is right, and the job has no private key.
 func TestUnreadableStateIsNoBackup(t *testing.T) {
 	public, _ := newIdentity(t)
-	to := offline.Target{Name: DatedFolder(t.TempDir()).File(night(1)), Keys: public, Verify: true}
+	to := offline.Target{Name: DatedFolder{Dir: t.TempDir()}.File(night(1)), Keys: public, Verify: true}
 	_, err := Save(t.Context(), serving(t, []byte("no snapshot of any release"), func(int) error { return nil }), to, "", nil)
 	_, missing := os.Stat(to.Name)
 	if err == nil || offline.IsKeyError(err) || !errors.Is(missing, os.ErrNotExist) {

@@ -12,6 +12,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk/simtest"
@@ -88,7 +89,7 @@ func TestFollowThroughChangesOfTheKey(t *testing.T) {
 			}
 			secret, zxid := followWithKeys(t, s, dir, run.keys, run.bases)
 			written[zxid] = secret
-			_, changes, _ := offline.Series(dir)
+			_, changes, _ := offline.Series(storage.Store{}, dir)
 			newest := offline.ChangesName(dir, changes[len(changes)-1])
 			encrypted := run.keys.Name() != ""
 			if _, err := decryptedAt(dir, zxid, run.blind); offline.IsKeyError(err) != encrypted || offline.IsDamage(err) {

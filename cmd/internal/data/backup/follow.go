@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/disk"
@@ -17,6 +17,7 @@ import (
 
 // Following says how a cluster is backed up continuously.
 type Following struct {
+	Store   storage.Store
 	Dir     string
 	Release string
 	Keys    backupkey.Keys
@@ -39,25 +40,59 @@ const reportInterval = time.Minute
 // finishTimeout limits the time in which Follow fetches the last changes, after its context has ended.
 const finishTimeout = 2 * time.Second
 
+// maxBackoff limits the pause while an object store refuses only writes. Each attempt downloads the newest files again.
+const maxBackoff = 30 * time.Second
+
+// storeTimeout limits the time for the last requests to an object store, after the context of Follow has ended.
+const storeTimeout = 5 * time.Second
+
+// smallReply is the size of changes below which Follow pauses, because object stores charge for each request.
+const smallReply = 64 << 10
+
 // Follow keeps a base and all changes since in a folder, until ctx ends. It continues what an earlier call has begun. An
-// error of the server or the connection does not end it. It fails if it ends before the changes have a base.
+// error of the server or the connection does not end it, nor does an error of an object store after the start.
+// It fails if it ends before the changes have a base.
 func Follow(ctx context.Context, cfg Following) (err error) {
-	if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
+	storeCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() {
+		sleep.For(storeCtx, storeTimeout)
+		cancel()
+	})()
+	store, lock, err := cfg.Store.WithContext(storeCtx).Lock(cfg.Dir)
+	if err != nil {
 		return err
 	}
-	lock, err := disk.Lock(cfg.Dir, os.O_CREATE)
-	if err != nil {
-		return fmt.Errorf("%s: %w", cfg.Dir, err)
-	}
+	cfg.Store = store
 	defer func() { err = errors.Join(err, lock.Close()) }()
 	f := &follower{Following: cfg, started: time.Now()}
-	defer func() { err = errors.Join(err, f.closeChanges()) }()
-	if err := f.resume(); err != nil {
-		return err
-	}
-	for told := ""; ; {
-		err := cfg.Connect(ctx, func(s Server) error { return f.run(ctx, s, func() { told = "" }) })
+	defer func() {
+		err = errors.Join(err, f.closeChanges())
+		if f.pruned != nil {
+			<-f.pruned
+		}
+	}()
+	for told, resumed := "", false; ; {
+		var err error
+		var backoff time.Duration
+		if !resumed {
+			begun := time.Now()
+			if err = f.resume(); err == nil {
+				backoff = min(10*time.Since(begun), maxBackoff)
+			}
+		}
+		if err == nil {
+			err = cfg.Connect(ctx, func(s Server) error { return f.run(ctx, s, func() { told = "" }) })
+		}
+		resumed = !errors.Is(err, storage.ErrStore) // only the store knows what a failed request has left
 		switch {
+		case !resumed && ctx.Err() != nil:
+			return fmt.Errorf("the last changes are not saved: %w", err)
+		case !resumed && told == storage.ErrStore.Error():
+			sleep.For(ctx, backoff)
+		case !resumed:
+			told = storage.ErrStore.Error()
+			cfg.Note("changes are not saved, trying again: %v", err)
 		case ctx.Err() != nil && (errors.Is(err, ErrServer) || errors.Is(err, ctx.Err())):
 			return f.finish(ctx)
 		case errors.Is(err, errGap):
@@ -82,6 +117,9 @@ type follower struct {
 	rooted  bool             // the changes follow on a base without a gap
 	next    *core.BackupReply
 	fetched chan error // the outcome of fetching next; nil while no base is fetched
+
+	small  bool          // the last changes took less than smallReply
+	pruned chan struct{} // closed when the goroutines of startPrune have ended; nil if there were none
 
 	wantsSaved bool      // see core.BackupReply
 	reported   time.Time // of the last call of reportSaved
@@ -117,12 +155,16 @@ func (f *follower) closeChanges() error {
 }
 
 // run asks a server for bases and changes. It calls well when the server has answered.
-func (f *follower) run(ctx context.Context, server Server, well func()) error {
+func (f *follower) run(ctx context.Context, server Server, well func()) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
-	defer f.abandon()
+	defer func() {
+		if failed := f.abandon(); errors.Is(failed, storage.ErrStore) {
+			err = failed
+		}
+	}()
 	defer cancel()
 	for {
-		if f.fetched == nil && (f.changes == nil || !f.based || f.changes.Size > f.MaxSize) {
+		if f.fetched == nil && (f.changes == nil || !f.based || f.changes.IsFull(f.MaxSize)) {
 			if err := f.beginBase(ctx, server); err != nil {
 				return err
 			}
@@ -147,7 +189,7 @@ func (f *follower) run(ctx context.Context, server Server, well func()) error {
 			f.reported = time.Now()
 			reportSaved(ctx, server)
 		}
-		if !more {
+		if !more || f.small && f.Store.IsBucket() {
 			sleep.For(ctx, f.Pause)
 			_, _ = server(ctx, core.BackupRequest{Do: Sync}) // a fault shows in the next request too
 		}
@@ -159,6 +201,9 @@ func (f *follower) run(ctx context.Context, server Server, well func()) error {
 
 // beginBase has the server capture its data, and fetches them while the changes are followed.
 func (f *follower) beginBase(ctx context.Context, server Server) error {
+	if err := f.Store.CheckLock(); err != nil {
+		return err
+	}
 	reply, err := begin(ctx, server, f.Keys)
 	if err != nil {
 		return err
@@ -176,7 +221,7 @@ func (f *follower) beginBase(ctx context.Context, server Server) error {
 	done, name := make(chan error, 1), offline.BaseName(f.Dir, f.numberOfNext())
 	f.fetched = done
 	go func() {
-		_, err := fetch(ctx, server, &reply, offline.Target{Name: name, Keys: f.Keys, Verify: true}, f.Release, nil)
+		_, err := fetch(ctx, server, &reply, offline.Target{Store: f.Store, Name: name, Keys: f.Keys, Verify: true}, f.Release, nil)
 		done <- err
 	}()
 	return nil
@@ -201,7 +246,7 @@ func (f *follower) turnAt(head offline.ChangesHead) error {
 	if err != nil {
 		return err
 	}
-	f.changes, err = offline.CreateChanges(offline.ChangesName(f.Dir, f.number+1), head, f.Keys)
+	f.changes, err = offline.CreateChanges(f.Store, offline.ChangesName(f.Dir, f.number+1), head, f.Keys)
 	if err == nil {
 		f.number, f.next, f.based = f.number+1, nil, false
 	}
@@ -217,18 +262,22 @@ func (f *follower) endBase() error {
 	}
 	f.based, f.rooted = true, true
 	f.Note("base %s is complete", offline.BaseName(f.Dir, f.number))
-	return f.prune()
+	return f.startPrune()
 }
 
 // abandon waits for the base that is fetched, after the connection has ended.
-func (f *follower) abandon() {
-	if f.fetched != nil && <-f.fetched == nil {
+func (f *follower) abandon() (err error) {
+	if f.fetched != nil {
+		err = <-f.fetched
+	}
+	if f.fetched != nil && err == nil {
 		if f.based = f.next == nil; !f.based {
-			_ = os.Remove(offline.BaseName(f.Dir, f.numberOfNext())) // otherwise resume does it
+			err = f.Store.Remove(offline.BaseName(f.Dir, f.numberOfNext())) // otherwise resume does it
 		}
 		f.rooted = f.rooted || f.based
 	}
 	f.fetched, f.next = nil, nil
+	return err
 }
 
 // fetchChanges writes the next changes to disk. It reports whether there were any.
@@ -243,6 +292,7 @@ func (f *follower) fetchChanges(ctx context.Context, server Server) (more bool, 
 		return false, err
 	}
 	f.wantsSaved = reply.WantsSaved
+	f.small = len(reply.Data) < smallReply
 	var entries []disk.Stored
 	for rest := reply.Data; len(rest) > 0; {
 		var e disk.Stored

@@ -9,11 +9,16 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 )
 
 // resume continues the newest changes in the folder. If they or their base are damaged, a new base follows.
 func (f *follower) resume() error {
-	bases, changes, err := offline.Series(f.Dir)
+	f.based, f.rooted = false, false
+	if err := errors.Join(f.closeChanges(), f.Store.CheckLock()); err != nil {
+		return err
+	}
+	bases, changes, err := offline.Series(f.Store, f.Dir)
 	if err != nil {
 		return err
 	}
@@ -25,8 +30,8 @@ func (f *follower) resume() error {
 		return nil
 	}
 	newest := slices.Max(changes)
-	f.changes, err = offline.ContinueChanges(offline.ChangesName(f.Dir, newest), f.Keys)
-	if offline.IsDamage(err) {
+	f.changes, err = offline.ContinueChanges(f.Store, offline.ChangesName(f.Dir, newest), f.Keys)
+	if offline.IsDamage(err) || errors.Is(err, storage.ErrCannotContinue) {
 		f.Note("%v: a new base follows", err)
 		return nil
 	}
@@ -37,17 +42,34 @@ func (f *follower) resume() error {
 		return backupkey.Refusal(offline.ChangesName(f.Dir, newest))
 	}
 	if f.number > newest { // the newest base has no changes
-		base, err := offline.CheckFile(offline.BaseName(f.Dir, f.number))
+		base, err := offline.CheckFile(f.Store, offline.BaseName(f.Dir, f.number))
+		if errors.Is(err, storage.ErrStore) {
+			return err
+		}
 		if err == nil && (f.number > newest+1 || base.Index <= f.changes.Index || base.Cluster != f.changes.Cluster) {
 			f.Note("%s is missing: a new base follows", offline.ChangesName(f.Dir, f.number))
 			return f.closeChanges()
 		}
-		if err := os.Remove(offline.BaseName(f.Dir, f.number)); err != nil { // the changes had not come as far
-			return err
+		switch failed := f.Store.Remove(offline.BaseName(f.Dir, f.number)); { // the changes had not come as far
+		case errors.Is(failed, storage.ErrStore) && err == nil:
+			f.Note("%v: the changes continue after that base", failed)
+			f.number = newest
+			if err := f.turnAt(base.Position()); err != nil {
+				return err
+			}
+			newest = f.number
+		case errors.Is(failed, storage.ErrStore):
+			f.Note("%v: a new base follows", failed)
+			return f.closeChanges()
+		case failed != nil:
+			return failed
 		}
 		f.number = newest
 	}
-	base, err := offline.CheckFile(offline.BaseName(f.Dir, newest))
+	base, err := offline.CheckFile(f.Store, offline.BaseName(f.Dir, newest))
+	if errors.Is(err, storage.ErrStore) {
+		return err
+	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		f.Note("%v: a new base follows", err)
 	}
@@ -68,7 +90,11 @@ func (f *follower) refuseClearText(bases []int) error {
 		return nil
 	}
 	name := offline.BaseName(f.Dir, slices.Max(bases))
-	if head, err := offline.ReadHead(name); err == nil && head.Encrypted != "" {
+	head, err := offline.ReadHead(f.Store, name)
+	if errors.Is(err, storage.ErrStore) {
+		return err
+	}
+	if err == nil && head.Encrypted != "" {
 		return backupkey.Refusal(name)
 	}
 	return nil
@@ -80,31 +106,53 @@ func (f *follower) age(base, newest *offline.Head) time.Duration {
 	return min(newest.Time.Sub(base.Time), time.Since(base.Saved), f.started.Sub(base.Saved)+time.Since(f.started))
 }
 
+// startPrune prunes after a new base. In a bucket, the changes do not wait for that, and a failure is only a warning.
+func (f *follower) startPrune() error {
+	number := f.number
+	if !f.Store.IsBucket() {
+		return f.prune(number)
+	}
+	previous, done := f.pruned, make(chan struct{})
+	f.pruned = done
+	go func() { // Follow waits for it
+		defer close(done)
+		if previous != nil {
+			<-previous
+		}
+		if err := f.prune(number); err != nil {
+			f.Note("warning: older backups are not deleted: %v", err)
+		}
+	}()
+	return nil
+}
+
 // prune deletes the bases that the new one replaces, and the changes behind them. It leaves other clusters alone.
-func (f *follower) prune() error {
-	clusters, err := offline.SeriesClusters(f.Dir)
+func (f *follower) prune(number int) error {
+	clusters, err := offline.SeriesClusters(f.Store, f.Dir)
 	if err != nil {
 		return err
 	}
-	own, others := replaceable(clusters, offline.BaseName(f.Dir, f.number))
+	own, others := replaceable(clusters, offline.BaseName(f.Dir, number))
+	own = slices.DeleteFunc(own, func(b offline.Stored) bool { return b.Number > number })
 	if len(own) == 0 {
 		return fmt.Errorf("the bases in %s were deleted", f.Dir)
 	}
 	for _, c := range others {
 		f.Note("%s", otherClusterStays(c))
 	}
-	first, newest := len(surplus(own, max(f.Keep, 1))), &own[len(own)-1].Head
+	first, newest := len(surplus(f.Store, own, max(f.Keep, 1))), &own[len(own)-1].Head
 	for ; first > 0 && f.KeepFor > 0; first-- {
-		if f.age(&own[first].Head, newest) > f.KeepFor && isWhole(&own[first]) {
+		if f.age(&own[first].Head, newest) > f.KeepFor && isWhole(f.Store, &own[first]) {
 			break
 		}
 	}
 	for _, b := range own[:first] {
-		for _, name := range []string{offline.BaseName(f.Dir, b.Number), offline.ChangesName(f.Dir, b.Number)} {
-			failed := os.Remove(name)
-			if !errors.Is(failed, os.ErrNotExist) {
-				err = errors.Join(err, failed)
-			}
+		failed := f.Store.Remove(offline.BaseName(f.Dir, b.Number))
+		if failed == nil || errors.Is(failed, os.ErrNotExist) {
+			failed = f.Store.RemoveGrowing(offline.ChangesName(f.Dir, b.Number))
+		}
+		if err == nil && !errors.Is(failed, os.ErrNotExist) {
+			err = failed
 		}
 	}
 	return err

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -208,7 +209,7 @@ func TestFollowAfterGap(t *testing.T) {
 		f := follow(t, s, cfg)
 		await(t, "there is a base", func() bool { return f.noted("is complete") > 0 })
 		f.end()
-		head, err := offline.ReadHead(offline.BaseName(dir, 1))
+		head, err := offline.ReadHead(storage.Store{}, offline.BaseName(dir, 1))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -276,7 +277,7 @@ func TestFollowDeletesOldBases(t *testing.T) {
 			s.write("more")
 		}
 		f.end()
-		bases, changes, err := offline.Series(dir)
+		bases, changes, err := offline.Series(storage.Store{}, dir)
 		if err != nil || len(bases) < 2 || len(bases) > 3 || len(changes) > 0 && changes[0] < bases[0] {
 			t.Errorf("there are the bases %v and the changes %v, %v", bases, changes, err)
 		}

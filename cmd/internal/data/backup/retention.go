@@ -4,16 +4,17 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 )
 
 // surplus returns the backups that come before the last keep whole ones. A damaged backup does not count.
-func surplus(backups []offline.Stored, keep int) []offline.Stored {
+func surplus(store storage.Store, backups []offline.Stored, keep int) []offline.Stored {
 	if len(backups) <= keep {
 		return nil
 	}
 	end := len(backups)
 	for ; end > 0 && keep > 0; end-- {
-		if isWhole(&backups[end-1]) {
+		if isWhole(store, &backups[end-1]) {
 			keep--
 		}
 	}
@@ -21,8 +22,11 @@ func surplus(backups []offline.Stored, keep int) []offline.Stored {
 }
 
 // isWhole reports whether the checksum of a backup is right. It needs no key.
-func isWhole(b *offline.Stored) bool {
-	_, err := offline.CheckFile(b.File)
+func isWhole(store storage.Store, b *offline.Stored) bool {
+	if b.File == "" {
+		return false
+	}
+	_, err := offline.CheckFile(store, b.File)
 	return err == nil
 }
 

@@ -61,6 +61,13 @@ func open(location string, dial dialFunc) (*Bucket, error) {
 	return &Bucket{client: client, name: name, prefix: prefix}, nil
 }
 
+// WithPrefix returns another prefix of the same bucket, which shares the connections.
+func (b *Bucket) WithPrefix(prefix string) *Bucket {
+	other := *b
+	other.prefix = strings.Trim(prefix, "/")
+	return &other
+}
+
 // URL returns the location of an object.
 func (b *Bucket) URL(name string) string {
 	return strings.TrimSuffix(scheme+b.name+"/"+b.key(name), "/")

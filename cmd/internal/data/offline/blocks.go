@@ -13,6 +13,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
@@ -39,10 +40,10 @@ type block struct {
 }
 
 // readBlocks reads a file of changes up to the first error. Without keys, the blocks of an encrypted file have no content.
-func readBlocks(name string, keys *backupkey.Keys) iter.Seq2[block, error] {
+func readBlocks(store storage.Store, name string, keys *backupkey.Keys) iter.Seq2[block, error] {
 	return func(yield func(block, error) bool) {
 		var b block
-		f, closer, err := Source{Name: name}.content()
+		f, closer, err := store.OpenGrowing(name)
 		if err != nil {
 			yield(b, err)
 			return
@@ -63,7 +64,7 @@ func readBlocks(name string, keys *backupkey.Keys) iter.Seq2[block, error] {
 			err := b.next(f, z, decrypter)
 			if isTorn(err) && b.number == 0 {
 				err = fmt.Errorf("%s: %w: it has no head", name, errFile)
-			} else if isTorn(err) || IsKeyError(err) {
+			} else if isTorn(err) || isUnreadable(err) {
 				err = fmt.Errorf("%s: from byte %d on: %w", name, b.end, err)
 			} else if err != nil {
 				err = fmt.Errorf("%s: %w: from byte %d on: %w", name, errFile, b.end, err)
@@ -78,7 +79,11 @@ func readBlocks(name string, keys *backupkey.Keys) iter.Seq2[block, error] {
 // checkBegin reads what a file begins with, and reports whether the file is encrypted.
 func checkBegin(r io.Reader, magic string) (encrypted bool, err error) {
 	begin := make([]byte, len(magic)+4)
-	if n, err := io.ReadFull(r, begin); err != nil || string(begin[:len(magic)]) != magic {
+	n, err := io.ReadFull(r, begin)
+	if errors.Is(err, storage.ErrStore) {
+		return false, err
+	}
+	if err != nil || string(begin[:len(magic)]) != magic {
 		return false, fmt.Errorf("%w: it begins with %.8q", errFile, begin[:n])
 	}
 	version := binary.BigEndian.Uint32(begin[len(magic):])

@@ -3,17 +3,13 @@ package offline
 import (
 	"encoding/binary"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"hash/crc32"
-	"io"
-	"os"
-	"path/filepath"
 
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
-	"github.com/grove-coordination/grove/cmd/internal/system/newfile"
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
@@ -45,37 +41,27 @@ type Changes struct {
 	Size        int64
 	Encrypted   bool
 
-	f      *os.File
+	f      storage.Appender
 	z      *zstd.Encoder
 	keys   backupkey.Keys
 	cipher disk.Cipher // of the last label that Append has written; nil before that
 }
 
 // CreateChanges begins a file of changes.
-func CreateChanges(name string, head ChangesHead, keys backupkey.Keys) (*Changes, error) {
+func CreateChanges(store storage.Store, name string, head ChangesHead, keys backupkey.Keys) (*Changes, error) {
 	text, err := json.Marshal(head)
 	if err != nil {
 		return nil, err
 	}
-	f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	c := &Changes{ChangesHead: head, Encrypted: keys.Name() != "", f: f, z: blockEncoder(), keys: keys}
+	c := &Changes{ChangesHead: head, Encrypted: keys.Name() != "", z: blockEncoder(), keys: keys}
 	version := uint32(clearVersion)
 	if c.Encrypted {
 		version = encryptedVersion
 	}
-	_, err = f.Write(binary.BigEndian.AppendUint32([]byte(changesMagic), version))
-	c.Size = changesBegin
-	if err == nil {
-		err = c.write(c.z.EncodeAll(text, nil))
-	}
-	if err == nil {
-		err = newfile.SyncDir(filepath.Dir(name))
-	}
-	if err != nil {
-		return nil, errors.Join(err, f.Close(), os.Remove(name))
+	begin := appendBlock(binary.BigEndian.AppendUint32([]byte(changesMagic), version), c.z.EncodeAll(text, nil))
+	c.Size = int64(len(begin))
+	if c.f, err = store.Create(name, begin); err != nil {
+		return nil, err
 	}
 	return c, nil
 }
@@ -90,9 +76,9 @@ func blockEncoder() *zstd.Encoder {
 
 // ContinueChanges opens a file of changes to append to it. An incomplete block at its end is cut off. It decrypts
 // nothing, and keeps the keys for Append.
-func ContinueChanges(name string, keys backupkey.Keys) (*Changes, error) {
+func ContinueChanges(store storage.Store, name string, keys backupkey.Keys) (*Changes, error) {
 	c := &Changes{z: blockEncoder(), Size: changesBegin, keys: keys}
-	for b, err := range readBlocks(name, nil) {
+	for b, err := range readBlocks(store, name, nil) {
 		if isTorn(err) {
 			break
 		}
@@ -111,20 +97,13 @@ func ContinueChanges(name string, keys backupkey.Keys) (*Changes, error) {
 		}
 	}
 	var err error
-	if c.f, err = os.OpenFile(name, os.O_WRONLY, 0o600); err != nil {
+	if c.f, err = store.Continue(name, c.Size); err != nil {
 		return nil, err
-	}
-	err = c.f.Truncate(c.Size)
-	if err == nil {
-		_, err = c.f.Seek(c.Size, io.SeekStart)
-	}
-	if err != nil {
-		return nil, errors.Join(err, c.f.Close())
 	}
 	return c, nil
 }
 
-// Append adds entries, which must follow on the last one. They are on disk when it returns. The keys must encrypt if the
+// Append adds entries, which must follow on the last one. They are durable when it returns. The keys must encrypt if the
 // file is encrypted, and only then.
 func (c *Changes) Append(entries []disk.Stored) error {
 	var block []byte
@@ -171,17 +150,18 @@ func (c *Changes) writeLabel() error {
 
 // write appends a block with these bytes.
 func (c *Changes) write(content []byte) error {
-	block := binary.BigEndian.AppendUint32(make([]byte, 0, blockHead+len(content)), uint32(len(content)))
-	block = append(binary.BigEndian.AppendUint32(block, crc32.Checksum(content, castagnoli)), content...)
-	if _, err := c.f.Write(block); err != nil {
-		return err
-	}
+	block := appendBlock(make([]byte, 0, blockHead+len(content)), content)
 	c.Size += int64(len(block))
-	if _, err := os.Stat(c.f.Name()); err != nil { // writes to a deleted file succeed
-		return err
-	}
-	return c.f.Sync()
+	return c.f.Append(block)
 }
+
+func appendBlock(b, content []byte) []byte {
+	b = binary.BigEndian.AppendUint32(b, uint32(len(content)))
+	return append(binary.BigEndian.AppendUint32(b, crc32.Checksum(content, castagnoli)), content...)
+}
+
+// IsFull reports whether the file is larger than maxSize, or has too many objects.
+func (c *Changes) IsFull(maxSize int64) bool { return c.Size > maxSize || c.f.IsFull() }
 
 // Close closes the file.
 func (c *Changes) Close() error { return c.f.Close() }

@@ -95,7 +95,7 @@ func (s Source) only(c *Cluster, clusters []*Cluster) Source {
 // reachInFolder does the work of reach for a folder of 'grove backup follow', which may hold several clusters. Unless the
 // operator has chosen one, it then lists them all, in a warning or in its error.
 func reachInFolder(from Source, until Moment) (Reached, error) {
-	clusters, err := SeriesClusters(from.Name)
+	clusters, err := SeriesClusters(from.Store, from.Name)
 	if err != nil {
 		return Reached{}, err
 	}

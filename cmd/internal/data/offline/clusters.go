@@ -3,6 +3,8 @@ package offline
 import (
 	"fmt"
 	"slices"
+
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 )
 
 // Stored is a backup in a folder of 'grove backup follow' or of 'grove backup save --keep'.
@@ -64,16 +66,19 @@ func ByCluster(backups []Stored) (clusters []*Cluster) {
 
 // SeriesClusters returns the clusters that have a base in a folder of 'grove backup follow'. It needs no key. It omits a
 // number if damage hides its cluster.
-func SeriesClusters(dir string) ([]*Cluster, error) {
-	bases, changes, err := Series(dir)
+func SeriesClusters(store storage.Store, dir string) ([]*Cluster, error) {
+	bases, changes, err := Series(store, dir)
 	if err != nil {
 		return nil, err
 	}
 	var backups []Stored
 	for _, number := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(bases, changes)))) {
-		head, err := ReadHead(BaseName(dir, number))
-		if err != nil {
-			head, err = readChangesHead(ChangesName(dir, number))
+		head, err := ReadHead(store, BaseName(dir, number))
+		if err != nil && !isUnreadable(err) {
+			head, err = readChangesHead(store, ChangesName(dir, number))
+		}
+		if isUnreadable(err) {
+			return nil, err
 		}
 		if err != nil {
 			continue
@@ -88,8 +93,8 @@ func SeriesClusters(dir string) ([]*Cluster, error) {
 }
 
 // readChangesHead returns what a file of changes says about its base.
-func readChangesHead(name string) (Head, error) {
-	for b, err := range readBlocks(name, nil) {
+func readChangesHead(store storage.Store, name string) (Head, error) {
+	for b, err := range readBlocks(store, name, nil) {
 		if err != nil || b.number == 0 {
 			return Head{Cluster: b.head.Cluster, Index: b.head.Index, Term: b.head.Term}, err
 		}

@@ -11,13 +11,20 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
 // IsDamage reports whether an error means that a backup or a log is damaged, or that a file is no backup.
 func IsDamage(err error) bool {
+	if errors.Is(err, storage.ErrStore) {
+		return false
+	}
 	return errors.Is(err, errFile) || errors.Is(err, errLost) || errors.Is(err, disk.ErrDamaged)
 }
+
+// isUnreadable reports whether a key or the object store has kept a reader from a file, which may be intact.
+func isUnreadable(err error) bool { return IsKeyError(err) || errors.Is(err, storage.ErrStore) }
 
 // Diagnose says in a few words where a damaged file is damaged; "" if that is not known.
 func (s Source) Diagnose() string {

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
@@ -77,7 +78,11 @@ func writeEncrypted(w io.Writer, p point, keys backupkey.Keys) error {
 // readCover reads what follows on the version of an encrypted file.
 func readCover(r io.Reader) (c cover, err error) {
 	var length uint32
-	if err := binary.Read(r, binary.BigEndian, &length); err != nil || length > maxCover {
+	err = binary.Read(r, binary.BigEndian, &length)
+	if errors.Is(err, storage.ErrStore) {
+		return c, err
+	}
+	if err != nil || length > maxCover {
 		return c, fmt.Errorf("%w: it has no head", errFile)
 	}
 	c.raw = make([]byte, length)

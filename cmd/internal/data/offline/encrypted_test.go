@@ -14,6 +14,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
@@ -91,7 +92,7 @@ func TestDiagnoseEncryptedFile(t *testing.T) {
 // Blocks with right checksums cannot be swapped, left out or replaced by clear text, and a wrong length is no torn write.
 func TestEncryptedChangesKeepTheirOrder(t *testing.T) {
 	keys, name, head := newKeys(), filepath.Join(t.TempDir(), "changes"), ChangesHead{Cluster: "c", Index: 7, Term: 1}
-	c := must(CreateChanges(name, head, keys))
+	c := must(CreateChanges(storage.Store{}, name, head, keys))
 	var ends []int64
 	for index := range uint64(3) {
 		must(0, c.Append([]disk.Stored{{Index: 8 + index, Term: 1, Kind: disk.KindNoop}}))
@@ -111,7 +112,7 @@ func TestEncryptedChangesKeepTheirOrder(t *testing.T) {
 	} {
 		must(0, os.WriteFile(name, content, 0o600))
 		var last error
-		for _, last = range follow(name, head, keys) {
+		for _, last = range follow(storage.Store{}, name, head, keys) {
 		}
 		if IsDamage(last) == (what == "whole") || what == "whole" && last != nil {
 			t.Errorf("%s: %v", what, last)

@@ -72,7 +72,7 @@ func (s Source) openUntil(end *Reached) (p point, sum string, err error) {
 	case end == nil:
 		return f, f.sum, nil
 	case end.base > 0:
-		return ending{&series{file: f, dir: s.Name, keys: s.Keys, number: end.base}, end}, f.sum, nil
+		return ending{&series{file: f, store: s.Store, dir: s.Name, keys: s.Keys, number: end.base}, end}, f.sum, nil
 	}
 	return ending{f, end}, f.sum, nil
 }

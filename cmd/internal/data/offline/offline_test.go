@@ -19,6 +19,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -265,7 +266,7 @@ func TestDiagnose(t *testing.T) {
 		if err := os.WriteFile(name, data, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := CheckFile(name); !IsDamage(err) {
+		if _, err := CheckFile(storage.Store{}, name); !IsDamage(err) {
 			t.Errorf("%v is no damage", err)
 		}
 		return Source{Name: name}.Diagnose()

@@ -3,9 +3,8 @@ package offline
 import (
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/core/replica/batch"
 )
 
@@ -19,14 +18,16 @@ func (t Target) saveVerified(p point) (Saved, error) {
 	if err != nil {
 		return saved, err
 	}
-	_, err = Source{Name: t.Name, Keys: t.Keys}.Inspect()
+	_, err = Source{Name: t.Name, Keys: t.Keys, Store: t.Store}.Inspect()
 	switch {
 	case errors.Is(err, batch.ErrNewerVersion):
 		saved.Warnings = append(saved.Warnings, "the server is newer than this program, which has verified only the checksum of "+t.Name)
+	case errors.Is(err, storage.ErrStore):
+		return saved, fmt.Errorf("the new backup is not verified, and all older ones stay: %w", err)
 	case err != nil:
-		aside := filepath.Join(filepath.Dir(t.Name), unverifiedName)
+		aside := storage.Join(storage.Dir(t.Name), unverifiedName)
 		err = fmt.Errorf("the new backup cannot be read, so it becomes %s, and all older ones stay: %w", aside, err)
-		return saved, errors.Join(err, os.Rename(t.Name, aside))
+		return saved, errors.Join(err, t.Store.Rename(t.Name, aside))
 	}
 	return saved, nil
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
@@ -17,23 +18,23 @@ import (
 
 // BaseName and ChangesName are the files of a number.
 func BaseName(dir string, number int) string {
-	return filepath.Join(dir, fmt.Sprintf("base-%06d.grove", number))
+	return storage.Join(dir, fmt.Sprintf("base-%06d.grove", number))
 }
 
 // ChangesName is the file with the changes behind the base of a number.
 func ChangesName(dir string, number int) string {
-	return filepath.Join(dir, fmt.Sprintf("changes-%06d", number))
+	return storage.Join(dir, fmt.Sprintf("changes-%06d", number))
 }
 
 // Series lists the numbers of the bases and of the changes in a folder, ascending.
-func Series(dir string) (bases, changes []int, err error) {
-	found, err := os.ReadDir(dir)
-	for _, entry := range found {
+func Series(store storage.Store, dir string) (bases, changes []int, err error) {
+	found, err := store.Names(dir)
+	for _, name := range found {
 		var number int
-		if n, _ := fmt.Sscanf(entry.Name(), "base-%d.grove", &number); n == 1 && filepath.Base(BaseName(dir, number)) == entry.Name() {
+		if n, _ := fmt.Sscanf(name, "base-%d.grove", &number); n == 1 && filepath.Base(BaseName(dir, number)) == name {
 			bases = append(bases, number)
 		}
-		if n, _ := fmt.Sscanf(entry.Name(), "changes-%d", &number); n == 1 && filepath.Base(ChangesName(dir, number)) == entry.Name() {
+		if n, _ := fmt.Sscanf(name, "changes-%d", &number); n == 1 && filepath.Base(ChangesName(dir, number)) == name {
 			changes = append(changes, number)
 		}
 	}
@@ -45,6 +46,7 @@ func Series(dir string) (bases, changes []int, err error) {
 // series reads a base and the changes that follow on it.
 type series struct {
 	*file
+	store  storage.Store
 	dir    string
 	keys   backupkey.Keys
 	number int // of the base
@@ -61,7 +63,7 @@ type series struct {
 // openSeries opens a folder at the newest base that is whole and not newer than a moment.
 func openSeries(from Source, until Moment) (*series, error) {
 	dir := from.Name
-	bases, changes, err := Series(dir)
+	bases, changes, err := Series(from.Store, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -71,10 +73,10 @@ func openSeries(from Source, until Moment) (*series, error) {
 	if len(bases) == 0 {
 		return nil, errNoBase(dir)
 	}
-	s := &series{dir: dir, keys: from.Keys, newestBase: slices.Max(bases), newestChanges: slices.Max(append(changes, 0))}
+	s := &series{store: from.Store, dir: dir, keys: from.Keys, newestBase: slices.Max(bases), newestChanges: slices.Max(append(changes, 0))}
 	var damage error
 	for _, s.number = range slices.Backward(bases) {
-		head, err := ReadHead(BaseName(dir, s.number))
+		head, err := ReadHead(from.Store, BaseName(dir, s.number))
 		if err == nil && !until.has(head.Zxid, head.Time) {
 			s.later, damage = head, nil
 			continue
@@ -85,7 +87,7 @@ func openSeries(from Source, until Moment) (*series, error) {
 		if err == nil {
 			return s, nil
 		}
-		if IsKeyError(err) {
+		if isUnreadable(err) {
 			return nil, err
 		}
 		damage = errors.Join(damage, err)
@@ -100,8 +102,8 @@ func openSeries(from Source, until Moment) (*series, error) {
 func errNoBase(dir string) error { return fmt.Errorf("%s has no complete backup yet", dir) }
 
 // CheckFile compares the checksum of a saved file, and returns its head. It needs no key.
-func CheckFile(name string) (head Head, err error) {
-	f, closer, err := Source{Name: name}.content()
+func CheckFile(store storage.Store, name string) (head Head, err error) {
+	f, closer, err := store.Open(name)
 	if err != nil {
 		return head, err
 	}
@@ -117,12 +119,12 @@ func CheckFile(name string) (head Head, err error) {
 }
 
 // ReadHead reads the head of a saved file, and not the rest. It needs no key.
-func ReadHead(name string) (Head, error) {
-	f, err := os.Open(name)
+func ReadHead(store storage.Store, name string) (Head, error) {
+	f, closer, err := store.Open(name)
 	if err != nil {
 		return Head{}, err
 	}
-	defer f.Close()
+	defer closer.Close()
 	head, err := readHead(f)
 	if err != nil {
 		return Head{}, fmt.Errorf("%s: %w", name, err)
@@ -142,7 +144,7 @@ func (s *series) entries() iter.Seq2[disk.Stored, error] {
 		last := s.head.Position()
 		for s.ended = s.number - 1; ; s.ended++ {
 			var torn error
-			for e, err := range follow(ChangesName(s.dir, s.ended+1), last, s.keys) {
+			for e, err := range follow(s.store, ChangesName(s.dir, s.ended+1), last, s.keys) {
 				if errors.Is(err, errMissing) || errors.Is(err, os.ErrNotExist) {
 					s.stop = err
 					return
@@ -199,9 +201,9 @@ func (s *series) errSkipped() error {
 func (h Head) Position() ChangesHead { return ChangesHead{h.Cluster, h.Index, h.Term} }
 
 // follow reads the entries of a file that continue after the last one.
-func follow(name string, last ChangesHead, keys backupkey.Keys) iter.Seq2[disk.Stored, error] {
+func follow(store storage.Store, name string, last ChangesHead, keys backupkey.Keys) iter.Seq2[disk.Stored, error] {
 	return func(yield func(disk.Stored, error) bool) {
-		for b, err := range readBlocks(name, &keys) {
+		for b, err := range readBlocks(store, name, &keys) {
 			if err == nil && b.number == 0 {
 				if !b.encrypted {
 					noteClearText(keys, name)

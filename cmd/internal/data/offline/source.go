@@ -10,6 +10,7 @@ import (
 	"github.com/mattn/go-isatty"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 )
 
 // standardStream means standard input or standard output in place of a file name.
@@ -17,13 +18,16 @@ const standardStream = "-"
 
 // Source names what a command reads: a saved file, a folder, or a backup that came through a pipe.
 type Source struct {
-	Name string
-	Keys backupkey.Keys
+	Name  string
+	Keys  backupkey.Keys
+	Store storage.Store
 
 	KeepLeases bool  // a restore leaves the leases valid; see core.MarkRestoredWithLeases
 	Above      int64 // a zxid above which a cluster from RestoreAt continues; 0: none
 
 	piped []byte // the whole backup, because readers go through it several times; nil for a file or a folder
+
+	prefix bool // the name is a directory of a bucket
 
 	hides func(number int) bool // reports the files of a folder that belong to other clusters; may be nil
 }
@@ -46,6 +50,24 @@ func OpenSource(name string, stdin io.Reader) (Source, error) {
 	}
 	defer pipe.Close()
 	return readPipe(name, pipe)
+}
+
+// OpenInBucket returns the source of a URL, which names an object or a prefix.
+func OpenInBucket(store storage.Store, url string) (s Source, err error) {
+	s = Source{Name: url, Store: store}
+	if s.prefix, err = store.IsPrefix(url); err != nil || s.prefix {
+		return s, err
+	}
+	content, closer, err := s.content()
+	if err != nil {
+		return s, err
+	}
+	defer closer.Close()
+	begin := make([]byte, min(boltBegin, content.Size()))
+	if _, err = content.ReadAt(begin, 0); err == nil && isFromEtcdctl(begin) {
+		s.piped, err = io.ReadAll(content) // so that OnlyKeys cannot fail
+	}
+	return s, err
 }
 
 // readPipe reads a backup into memory. It stops after the first bytes if they are not those of a backup.
@@ -81,8 +103,8 @@ func isSameFile(stream any, info os.FileInfo) bool {
 
 // IsFolder reports whether the source is a folder.
 func (s Source) IsFolder() bool {
-	if s.piped != nil {
-		return false
+	if s.piped != nil || s.Store.IsBucket() {
+		return s.prefix
 	}
 	info, err := os.Stat(s.Name)
 	return err == nil && info.IsDir()
@@ -93,15 +115,7 @@ func (s Source) content() (*io.SectionReader, io.Closer, error) {
 	if s.piped != nil {
 		return io.NewSectionReader(bytes.NewReader(s.piped), 0, int64(len(s.piped))), io.NopCloser(nil), nil
 	}
-	f, err := os.Open(s.Name)
-	if err != nil {
-		return nil, nil, err
-	}
-	info, err := f.Stat()
-	if err != nil {
-		return nil, nil, errors.Join(err, f.Close())
-	}
-	return io.NewSectionReader(f, 0, info.Size()), f, nil
+	return s.Store.Open(s.Name)
 }
 
 // openFile opens a saved file, and compares its checksum.
@@ -128,10 +142,15 @@ func noteClearText(keys backupkey.Keys, file string) {
 }
 
 // base returns the base of a number in a folder of 'grove backup follow'.
-func (s Source) base(number int) Source { return Source{Name: BaseName(s.Name, number), Keys: s.Keys} }
+func (s Source) base(number int) Source {
+	return Source{Name: BaseName(s.Name, number), Keys: s.Keys, Store: s.Store}
+}
 
 // open opens a data folder, or a saved file.
 func (s Source) open() (point, error) {
+	if s.prefix {
+		return nil, fmt.Errorf("%s is a prefix: name one of the backups in it", s.Name)
+	}
 	if s.IsFolder() {
 		return openFolder(s.Name, s.Keys)
 	}

@@ -8,12 +8,14 @@ import (
 	"path/filepath"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 )
 
 // Target names where a backup goes: a new file, or a pipe.
 type Target struct {
-	Name string
-	Keys backupkey.Keys
+	Name  string
+	Keys  backupkey.Keys
+	Store storage.Store
 
 	Verify bool // SaveState reads the new file again, because it will replace older ones
 
@@ -66,7 +68,20 @@ func (t Target) check() error {
 	if t.IsPipe() {
 		return nil
 	}
-	return absent(t.Name)
+	if !t.Store.IsBucket() {
+		return absent(t.Name)
+	}
+	if !storage.CanBeObject(t.Name) {
+		return fmt.Errorf("%s is a prefix: add a name for the backup, or --keep", t.Name)
+	}
+	_, err := t.Store.Stat(t.Name)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err == nil {
+		err = fmt.Errorf("%s exists already", t.Name)
+	}
+	return err
 }
 
 // save writes a point. A new file gets its name when it is complete. After a failure a pipe has no checksum, so
@@ -75,9 +90,15 @@ func (t Target) save(p point) (saved Saved, err error) {
 	counted := &tallied{point: p, last: p.about().Index}
 	content := func(w io.Writer) error { return write(w, counted, t.Keys) }
 	var size int64
-	if t.IsPipe() {
+	switch {
+	case t.IsPipe():
 		size, err = writePipe(t.pipe, content)
-	} else {
+	case t.Store.IsBucket():
+		err = t.Store.Upload(t.Name, func(w io.Writer) (err error) {
+			size, err = writePipe(w, content)
+			return err
+		})
+	default:
 		size, err = WriteNew(t.Name, func(f *os.File) error { return content(f) })
 	}
 	saved = Saved{Head: p.about(), Entries: counted.count, Last: counted.last, Bytes: size}

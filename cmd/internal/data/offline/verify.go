@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 )
 
 // SeriesReport is what a folder of 'grove backup follow' holds.
@@ -40,15 +40,15 @@ func (s Source) IsSeries() bool {
 	if !s.IsFolder() {
 		return false
 	}
-	bases, changes, err := Series(s.Name)
-	return err == nil && len(bases)+len(changes) > 0
+	bases, changes, err := Series(s.Store, s.Name)
+	return isUnreadable(err) || err == nil && len(bases)+len(changes) > 0 // the next reader reports the failure
 }
 
 // InspectSeries reads all of such a folder, and finds all damage in it. [SeriesReport.Whole] returns the damage. A missing
 // key is an error.
 func (s Source) InspectSeries() (report SeriesReport, err error) {
 	dir := s.Name
-	bases, changes, err := Series(dir)
+	bases, changes, err := Series(s.Store, dir)
 	if err != nil {
 		return report, err
 	}
@@ -56,7 +56,7 @@ func (s Source) InspectSeries() (report SeriesReport, err error) {
 		return report, errNoBase(dir)
 	}
 	report.Bases = len(bases)
-	report.clusters, err = SeriesClusters(dir)
+	report.clusters, err = SeriesClusters(s.Store, dir)
 	if err != nil {
 		return report, err
 	}
@@ -65,14 +65,14 @@ func (s Source) InspectSeries() (report SeriesReport, err error) {
 		spans := len(report.Spans)
 		if slices.Contains(bases, number) {
 			err := report.addBase(s.base(number))
-			if IsKeyError(err) {
+			if isUnreadable(err) {
 				return report, err
 			}
 			report.damage = errors.Join(report.damage, err)
 		}
 		name, newest := ChangesName(dir, number), i == len(numbers)-1
-		switch err := report.addChanges(name, s.Keys); {
-		case IsKeyError(err):
+		switch err := report.addChanges(s.Store, name, s.Keys); {
+		case isUnreadable(err):
 			return report, err
 		case newest && errors.Is(err, errIncomplete):
 			report.Warnings = append(report.Warnings, err.Error())
@@ -92,16 +92,17 @@ func (s Source) InspectSeries() (report SeriesReport, err error) {
 // Whole returns an error that names all damaged and missing files. The spans can be restored in spite of them.
 func (r SeriesReport) Whole() error { return r.damage }
 
-// addSize adds the size of a file.
-func (r *SeriesReport) addSize(name string) {
-	if info, err := os.Stat(name); err == nil {
-		r.Bytes += info.Size()
+// addSize adds the size of a file that has just been opened, and closes the file.
+func (r *SeriesReport) addSize(content *io.SectionReader, closer io.Closer, err error) {
+	if err == nil { // otherwise the next reader reports the failure
+		r.Bytes += content.Size()
+		_ = closer.Close()
 	}
 }
 
 // addBase begins a span, unless the last one continues to this base.
 func (r *SeriesReport) addBase(from Source) error {
-	r.addSize(from.Name)
+	r.addSize(from.content())
 	base, err := from.Inspect()
 	if err != nil {
 		return err
@@ -122,13 +123,13 @@ func (r *SeriesReport) clusterOf(base string) string {
 }
 
 // addChanges adds the changes in a file to the last span, if they continue it. Otherwise they are of no use.
-func (r *SeriesReport) addChanges(name string, keys backupkey.Keys) error {
-	r.addSize(name)
+func (r *SeriesReport) addChanges(store storage.Store, name string, keys backupkey.Keys) error {
+	r.addSize(store.OpenGrowing(name))
 	span := new(Span)
 	if len(r.Spans) > 0 {
 		span = &r.Spans[len(r.Spans)-1]
 	}
-	for s, err := range follow(name, span.last, keys) {
+	for s, err := range follow(store, name, span.last, keys) {
 		if err != nil {
 			return err
 		}
@@ -151,7 +152,7 @@ func (r SeriesReport) Print(w io.Writer, dir string) error {
 	if r.damage != nil {
 		state = "is damaged"
 	}
-	_, err := fmt.Fprintf(w, "%s %s: %d bases, %d bytes\n", filepath.Clean(dir), state, r.Bases, r.Bytes)
+	_, err := fmt.Fprintf(w, "%s %s: %d bases, %d bytes\n", storage.Clean(dir), state, r.Bases, r.Bytes)
 	for _, s := range r.Spans {
 		if err == nil && s.Cluster != "" {
 			_, err = fmt.Fprintf(w, "cluster %s:\n", s.Cluster)
