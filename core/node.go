@@ -121,6 +121,7 @@ type Node struct {
 	migration  *migrate.Service
 	backups    *backup.Service
 	lastBackup *backup.Last
+	follows    *backup.Follows
 
 	chores *chores
 	ends   *endAuditor
@@ -143,6 +144,7 @@ func Open(cfg Config) (*Node, error) {
 	n := wire(ctx, cfg)
 	n.dir, n.stop = dir, stop
 	n.lastBackup.Load()
+	n.follows.Load()
 	silence := cfg.raftTimeout()
 	opened, err := replica.Open(replica.Config{
 		HeartbeatTimeout: silence, ElectionTimeout: silence, LeaseTimeout: silence / 10 * 9, Scale: cfg.scale(),
@@ -185,6 +187,7 @@ func (n *Node) start(ctx context.Context) {
 	for _, run := range []func(context.Context){
 		n.opener.leases.Run, n.chores.run, n.levels.raiseNewCluster, n.migration.Run, n.reconfig.GiveVotes, n.room.run, n.logins.exchange.Run,
 		n.gate.Run, n.backpressure.Run, n.lastBackup.Run, n.ends.chooser.Run, n.revisions.Fetch, n.outages.run, n.proposer.sender.Run,
+		n.follows.Run,
 		n.denials.Run,
 	} {
 		n.background.Go(func() { run(ctx) })

@@ -14,6 +14,7 @@ func questions(n *Node) question.Handlers {
 		question.DenialCounts:   denialLister{door: n.door}.answerCounts,
 		question.Denials:        denialLister{door: n.door}.answer,
 		question.EnsembleLink:   n.migration.AnswerLink,
+		question.Follows:        n.follows.Answer,
 		question.Frontends:      n.frontends.Answer,
 		question.GetPositions:   n.resume.AnswerGet,
 		question.HandOver:       n.handover.Answer,

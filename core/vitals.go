@@ -41,6 +41,12 @@ func (n *Node) Vitals() Vitals {
 	}
 }
 
+// ContinuousBackups calls visit for each continuous backup of the cluster, in the order of their names. The backup's store
+// has confirmed all changes up to the time at. If the store has confirmed nothing yet, at is when the backup began.
+func (n *Node) ContinuousBackups(visit func(name string, at time.Time, confirmed bool)) {
+	n.follows.Each(visit)
+}
+
 // Integrity says which damage this node has found in its log, its snapshots, its change log and the earlier revisions
 // of keys since it was opened.
 func (n *Node) Integrity() disk.Integrity {

@@ -169,9 +169,10 @@ func (n *Node) wireOperators(ctx context.Context) {
 		}
 		return ids
 	}
-	n.lastBackup = backup.NewLast(backup.LastConfig{ID: cfg.ID, Dir: cfg.Dir, Peers: n.log, Members: memberIDs, Logger: n.logger})
+	member := backup.LastConfig{ID: cfg.ID, Dir: cfg.Dir, Peers: n.log, Members: memberIDs, Logger: n.logger}
+	n.lastBackup, n.follows = backup.NewLast(member), backup.NewFollows(member)
 	n.backups = backup.New(backup.Config{
-		ID: cfg.ID, Log: n.log, Store: n.store, Serves: n.connections.serves, Last: n.lastBackup,
+		ID: cfg.ID, Log: n.log, Store: n.store, Serves: n.connections.serves, Last: n.lastBackup, Follows: n.follows,
 		Encrypted: cfg.Cipher != nil && cfg.Cipher.KeyID() != "",
 	})
 	n.frontends = &frontends.Service{ID: cfg.ID, Local: cfg.Frontends, Peers: n.log, Members: memberIDs}

@@ -3,20 +3,23 @@
 package main
 
 import (
+	"context"
 	"fmt"
+	"io"
 	"maps"
 	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
 // metricSections are the sections of metrics.md. A metric goes to the first section that matches the start of its name.
 var metricSections = []struct{ heading, pattern string }{
 	{"Health and consensus", "grove_(serving|trouble|leading|learners|term|zxid|build|config|log_|processor)"},
-	{"Memory, disk and backups", "grove_(memory|disk|data|feed|revisions|last)"},
+	{"Memory, disk and backups", "grove_(memory|disk|data|feed|revisions|last|backup)"},
 	{"Accounts and logins", "grove_(accounts|administrators|roles|token|login|oidc|certificate)"},
 	{"Spaces and quotas", "grove_(space|owner|soft)"},
 	{"Validators and modules", "grove_(validator|modules|damaged_modules)"},
@@ -72,6 +75,14 @@ func scrapeExampleCluster(t *testing.T) (text string) {
 	as := func(login, command string) []string {
 		return append([]string{"--server", leader.zookeeper, "--admin", leader.admin, "--timeout=2m", "--sasl", login}, strings.Fields(command)...)
 	}
+	ctx, stop := context.WithCancel(t.Context())
+	var following sync.WaitGroup
+	defer following.Wait()
+	defer stop()
+	following.Go(func() {
+		run(ctx, append(as("super:secret", "backup follow --name=a"), dir+".backup"), nil, io.Discard, io.Discard)
+	})
+	eventually(t, "the backup has begun", func() bool { return leader.metric(`grove_backup_follow_timestamp_seconds{name="a"}`) > 0 })
 	c.must(as("super:secret", "user add ann --password ann-secret"))
 	c.must(as("super:secret", "space add shop /shop --owner ann"))
 	c.must(as("super:secret", "validator install never --path /shop/* --cel false"))

@@ -140,7 +140,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The last backup is more than two days old"
-          action: "Read why it fails with 'systemctl status grove-backup'"
+          action: "Read why it fails with 'systemctl status grove-backup'. A backup through a pipe needs 'grove backup confirm'"
+      - alert: GroveBackupLags
+        expr: abs(time() - max by (job, name) (grove_backup_follow_timestamp_seconds)) > 300
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The continuous backup {{ $labels.name }} has stopped or lags by more than five minutes"
+          action: "Read the log of 'grove backup follow'. If it has ended on purpose, run 'grove backup forget {{ $labels.name }}'"
       - alert: GroveNoBackup
         expr: max by (job) (grove_last_backup_timestamp_seconds) == 0
         for: 48h

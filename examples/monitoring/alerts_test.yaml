@@ -237,7 +237,7 @@ tests:
           - exp_labels: {severity: warning, job: grove}
             exp_annotations:
               summary: "The last backup is more than two days old"
-              action: "Read why it fails with 'systemctl status grove-backup'"
+              action: "Read why it fails with 'systemctl status grove-backup'. A backup through a pipe needs 'grove backup confirm'"
       - eval_time: 50h
         alertname: GroveNoBackup
         exp_alerts:
@@ -245,6 +245,22 @@ tests:
             exp_annotations:
               summary: "The cluster has run for two days without any backup"
               action: "Set up a nightly one, as in 'grove manual backup'"
+  - name: one continuous backup stops after two minutes and is forgotten later; another runs, which b does not know
+    interval: 1m
+    input_series:
+      - {series: 'grove_backup_follow_timestamp_seconds{job="grove", instance="a:9180", name="far"}', values: 0 60 120x8 stale}
+      - {series: 'grove_backup_follow_timestamp_seconds{job="grove", instance="a:9180", name="near"}', values: 0+60x15}
+      - {series: 'grove_backup_follow_timestamp_seconds{job="grove", instance="b:9180", name="near"}', values: 0x15}
+    alert_rule_test:
+      - {eval_time: 7m, alertname: GroveBackupLags}
+      - eval_time: 9m
+        alertname: GroveBackupLags
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove, name: far}
+            exp_annotations:
+              summary: "The continuous backup far has stopped or lags by more than five minutes"
+              action: "Read the log of 'grove backup follow'. If it has ended on purpose, run 'grove backup forget far'"
+      - {eval_time: 12m, alertname: GroveBackupLags}
   - name: a reload fails and is corrected after ten minutes; on b after two
     interval: 1m
     input_series:

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Saves the cluster into the current folder. Only after a good backup, it deletes those of the same cluster that are older than
-# KEEP_DAYS whole days. grove-backup.service runs it, and passes flags for "grove backup save".
+# KEEP_DAYS whole days, but keeps at least three.
+# grove-backup.service runs it, and passes flags for "grove backup save".
 set -eu
 days=${KEEP_DAYS:-14}
 case $days in *[!0-9]*)

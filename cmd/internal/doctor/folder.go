@@ -69,7 +69,7 @@ func checkFiles(found *Findings, dir string) {
 		name := entry.Name()
 		if strings.HasSuffix(name, ".tmp") || strings.HasPrefix(name, "node.id.") || strings.HasPrefix(name, "cluster.id.") ||
 			strings.HasPrefix(name, "last-backup.") || strings.HasPrefix(name, "member-hosts.") || strings.HasPrefix(name, "audit.key.") ||
-			strings.HasPrefix(name, "denial-counts.") {
+			strings.HasPrefix(name, "denial-counts.") || strings.HasPrefix(name, "continuous-backups.") {
 			found.warn("leftovers", "rm -r "+path, "a crash has left %s behind", path)
 		}
 		return nil

@@ -65,6 +65,7 @@ func checkProbes(found *Findings, probes []Probe) {
 	confirmProviders(found, probes)
 	checkMemberCertificates(found, probes)
 	checkBackup(found, probes)
+	checkContinuousBackups(found, probes)
 	noteZxidLead(found, most)
 	checkEncryption(found, probes)
 	confirmAccess(found, probes)

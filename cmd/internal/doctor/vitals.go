@@ -20,6 +20,8 @@ type Vitals struct {
 	FileUsage  float64   `json:"file_usage"`                // open files as a fraction of the limit
 	LastBackup time.Time `json:"last_backup,omitzero"`
 
+	ContinuousBackups []ContinuousBackup `json:"continuous_backups,omitempty"`
+
 	Integrity     *Integrity `json:"integrity,omitempty"`      // nil for release 0.3.0 and before
 	DamagedModule bool       `json:"damaged_module,omitempty"` // a compiled validator was damaged in the last hour
 

@@ -23,7 +23,7 @@ const (
 	maxAhead      = 5 * time.Minute  // a time further in the future comes from a wrong clock, and would hide missing backups
 )
 
-// LastConfig connects a Last to its server.
+// LastConfig connects a Last or a Follows to its server.
 type LastConfig struct {
 	ID      string // of the server
 	Dir     string // its data folder
@@ -75,55 +75,28 @@ func (l *Last) Time() time.Time {
 func (l *Last) Record() {
 	l.advance(time.Now().UTC().Truncate(time.Second))
 	l.write()
-	select {
-	case l.changed <- struct{}{}:
-	default:
-	}
+	wake(l.changed)
 }
 
 // Answer takes the time that another member knows, and returns the newest one.
 func (l *Last) Answer(_ context.Context, body []byte) ([]byte, error) {
-	l.learn(string(body))
+	l.learn(body)
 	return []byte(l.Time().Format(time.RFC3339)), nil
 }
 
 // Run exchanges the time with the other members until ctx ends: at the start, after a backup, and at intervals for members
 // that were away. While it knows no backup it sends nothing.
 func (l *Last) Run(ctx context.Context) {
-	tick := time.NewTicker(shareInterval)
-	defer tick.Stop()
-	for {
+	repeat(ctx, l.changed, func() {
 		if at := l.Time(); !at.IsZero() {
-			l.share(ctx, at)
+			l.cfg.exchange(ctx, question.LastBackup, []byte(at.Format(time.RFC3339)), l.learn)
 		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		case <-l.changed:
-		}
-	}
-}
-
-func (l *Last) share(ctx context.Context, at time.Time) {
-	var asking sync.WaitGroup
-	defer asking.Wait()
-	for _, id := range l.cfg.Members() {
-		if id == l.cfg.ID {
-			continue
-		}
-		asking.Go(func() {
-			answer, err := question.Ask(ctx, l.cfg.Peers, id, question.LastBackup, []byte(at.Format(time.RFC3339)))
-			if err == nil {
-				l.learn(string(answer))
-			}
-		})
-	}
+	})
 }
 
 // learn takes a time from another member. It ignores other text.
-func (l *Last) learn(text string) {
-	if at, err := time.Parse(time.RFC3339, text); err == nil && l.advance(at) {
+func (l *Last) learn(text []byte) {
+	if at, err := time.Parse(time.RFC3339, string(text)); err == nil && l.advance(at) {
 		l.write()
 	}
 }

@@ -1,5 +1,5 @@
 // Package backup is the server's side of a backup: it streams a compressed snapshot of the running server, and afterwards
-// the entries of the log. It also remembers when the last backup was stored.
+// the entries of the log. It also remembers when the last backup was stored, and how far each continuous backup is.
 //
 // Package control passes it the requests of operators, after it has checked their permission. The snapshot comes from
 // package store, and the entries from core/replica. On the other end, cmd/internal/data/backup sends the requests, and
@@ -40,11 +40,12 @@ type Log interface {
 
 // Config connects a Service to its server.
 type Config struct {
-	ID     string // of the server
-	Log    Log    // whose snapshots are those of Store
-	Store  *store.Store
-	Serves func(session int64) bool // reports whether a session is connected to the server
-	Last   *Last
+	ID      string // of the server
+	Log     Log    // whose snapshots are those of Store
+	Store   *store.Store
+	Serves  func(session int64) bool // reports whether a session is connected to the server
+	Last    *Last
+	Follows *Follows
 
 	Encrypted bool // the server encrypts its data folder
 }
@@ -76,9 +77,15 @@ func (s *Service) Handle(ctx context.Context, session int64, r control.BackupReq
 	case control.BackupEnd:
 		s.end(r.ID)
 	case control.BackupChanges:
+		s.cfg.Follows.Begin(r.Follow)
 		reply, err = s.changes(r)
 	case control.BackupSaved:
 		s.cfg.Last.Record()
+		if r.Follow != "" {
+			err = s.cfg.Follows.Confirm(r.Follow, time.Duration(r.Lag)*time.Millisecond)
+		}
+	case control.BackupForget:
+		err = s.cfg.Follows.Forget(ctx, r.Follow)
 	default:
 		err = fmt.Errorf("a backup has no step %q", r.Do)
 	}
@@ -141,6 +148,7 @@ func (s *Service) changes(r control.BackupRequest) (reply control.BackupReply, e
 	for _, e := range entries {
 		reply.Data = disk.AppendFramed(reply.Data, e)
 	}
+	reply.More = len(reply.Data) >= PartSize
 	return reply, err
 }
 

@@ -16,17 +16,21 @@ const (
 	BackupEnd     = "end"     // drops the rest
 	BackupChanges = "changes" // returns the log entries after a given one
 	BackupSaved   = "saved"   // reports that the client has stored a complete backup
+	BackupForget  = "forget"  // says that a continuous backup has ended on purpose
 )
 
 // BackupRequest asks a server for its data, or for the changes since a backup. Only a super user may ask, because the
 // replies contain the data of all nodes and the passwords of all sessions.
 type BackupRequest struct {
-	Do string `json:"do"`           // begin, read, end, changes or saved
+	Do string `json:"do"`           // begin, read, end, changes, saved or forget
 	ID uint64 `json:"id,omitempty"` // for read and end: the id that begin returned
 
 	Cluster string `json:"cluster,omitempty"` // for changes: the cluster of the backup
 	Index   uint64 `json:"index,omitempty"`   // for changes: the last log entry that the caller has
 	Term    uint64 `json:"term,omitempty"`    // for changes: the term of that entry
+
+	Follow string `json:"follow,omitempty"` // for changes, saved and forget: the name of a continuous backup
+	Lag    int64  `json:"lag,omitempty"`    // for saved with Follow: all changes older than so many milliseconds are stored
 
 	// Decided says, for begin and changes, that the caller encrypts the data, or that the operator has asked for clear text.
 	// A server that encrypts its data folder refuses other callers.
@@ -42,7 +46,12 @@ func (r BackupRequest) Reshape() sdk.Reshape {
 	return sdk.Reshape{Members: backupPrefix + string(encodeJSON(r)), Version: -1}
 }
 
-func (r BackupRequest) describe() (operation, details string) { return opBackup, r.Do }
+func (r BackupRequest) describe() (operation, details string) {
+	if r.Do == BackupForget {
+		return opBackup, r.Do + " " + r.Follow
+	}
+	return opBackup, r.Do
+}
 
 // BackupReply answers a BackupRequest. On the wire it is one line of JSON, followed by the data.
 type BackupReply struct {
@@ -66,7 +75,8 @@ type BackupReply struct {
 
 	Encrypted bool `json:"encrypted,omitempty"` // the server encrypts its data folder; releases up to 0.5.0 do not say so
 
-	End bool `json:"end,omitempty"` // for read: this is the last part
+	End  bool `json:"end,omitempty"`  // for read: this is the last part
+	More bool `json:"more,omitempty"` // for changes: the reply is full, so the server may have further changes
 
 	// Data has the next bytes of the backup, as disk.CompressSnapshot writes them, or changes, as disk.AppendFramed writes
 	// them.

@@ -80,7 +80,7 @@ func (j *journal) continues(session int64, step string) bool {
 		j.transfers = make(map[transfer]struct{})
 	}
 	j.transfers[t] = struct{}{}
-	return known && step != BackupBegin
+	return known && step != BackupBegin && step != BackupForget
 }
 
 func (j *journal) count(o *Outcome) {

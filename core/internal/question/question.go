@@ -25,6 +25,7 @@ const (
 	DenialCounts   Name = "denial-counts"   // what rules in audit mode would have refused; see package denialcount
 	Denials        Name = "denials"         // which writes the member has refused
 	EnsembleLink   Name = "ensemble-link"   // how the leader is connected to a ZooKeeper ensemble; see package migrate
+	Follows        Name = "follows"         // exchanges the progress of continuous backups; see package backup
 	Frontends      Name = "frontends"       // an operator's request about plugins; see package frontends
 	GetPositions   Name = "get-positions"   // which events the clients of some sessions have read; see package resume
 	HandOver       Name = "hand-over"       // a step in a planned change of the leader; see package failover

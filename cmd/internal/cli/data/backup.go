@@ -37,7 +37,8 @@ func backupCommand(env *cli.Env, version string) *cobra.Command {
 		Long: "Save the data of a running cluster or of a stopped server, check such a backup, and make a new cluster of it.\n\n" +
 			"Only an administrator, or an account with the right backup, can read a backup. The file has all nodes with their\n" +
 			"ACLs and history, the accounts, the validators and the sessions. 'grove manual encryption' shows how to encrypt it.\n\n" + exitStatusHelp,
-	}, backupSaveCommand(env, version), backupFollowCommand(env, version), backupVerifyCommand(env), backupRestoreCommand(env))
+	}, backupSaveCommand(env, version), backupFollowCommand(env, version), backupVerifyCommand(env), backupRestoreCommand(env),
+		backupConfirmCommand(env), backupForgetCommand(env))
 }
 
 // bucketHelp explains how a command names object storage.

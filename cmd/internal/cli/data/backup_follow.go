@@ -34,7 +34,8 @@ func backupFollowCommand(env *cli.Env, version string) *cobra.Command {
 			"--until' brings back any moment from there.\n\n" +
 			"The command continues what an earlier one has begun in the directory. It waits for servers that do not answer. When changes\n" +
 			"are missing, because it did not run for long, and when the changes take more than --max-size, it saves a new base.\n\n" +
-			"It verifies each new base, and then deletes old ones of the same cluster. The files of other clusters stay.\n\n" + bucketHelp + exitStatusHelp,
+			"It verifies each new base, and then deletes old ones of the same cluster. The files of other clusters stay.\n\n" +
+			"When the command stops or lags for 5 minutes, 'grove doctor' warns until you run 'grove backup forget'.\n\n" + bucketHelp + exitStatusHelp,
 		PreRunE: func(_ *cobra.Command, args []string) error {
 			if args[0] == "-" {
 				return errors.New("follow: name a directory; only 'grove backup save' writes to standard output")
@@ -44,7 +45,8 @@ func backupFollowCommand(env *cli.Env, version string) *cobra.Command {
 				return fmt.Errorf("--max-size: %q is not a size such as 256MiB", maxSize)
 			}
 			cfg.MaxSize = bytes
-			return nil
+			cfg.Name, err = followName(cfg.Name, args[0])
+			return err
 		},
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if cfg.Keys, err = keys.loadForServer(cmd.Context()); err != nil {
@@ -66,6 +68,7 @@ func backupFollowCommand(env *cli.Env, version string) *cobra.Command {
 	cmd.Flags().StringVar(&maxSize, "max-size", "256MiB", "save a new base when the changes take more than `SIZE` on disk")
 	cmd.Flags().IntVar(&cfg.Keep, "keep", 3, "keep at least this `NUMBER` of bases, with the changes behind them")
 	cmd.Flags().DurationVar(&cfg.KeepFor, "keep-for", 0, "keep also what is needed to restore any moment of this last `TIME`, such as 168h")
+	cmd.Flags().StringVar(&cfg.Name, "name", "", "`NAME` of this backup in metrics and alerts; default: the last part of DIR, and a hash of its path")
 	keys = addKeyFlags(cmd).toSave()
 	return cmd
 }

@@ -18,6 +18,9 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 )
 
+// defaultKeep is the number of backups that stay whatever their age, unless --keep is given.
+const defaultKeep = 3
+
 func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
 	var dir string
 	var salvage bool
@@ -31,8 +34,9 @@ func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
 			"is given: the backup then ends before the damage.\n\n" +
 			"--key-file, --key-command, --config or --recipient encrypt the backup. Encrypted data need one of them, or --clear-text.\n\n" +
 			"With --keep or --keep-for, FILE is a directory. The command names the backup after the time, verifies it, and then deletes\n" +
-			"the oldest backups of the same cluster. Those of other clusters stay.\n\n" +
-			"FILE can be a pipe, or - for standard output; messages then go to standard error.\n\n" + bucketHelp + exitStatusHelp,
+			"the oldest backups of the same cluster. Those of other clusters stay. --keep-for alone implies --keep 3.\n\n" +
+			"FILE can be a pipe, or - for standard output; messages then go to standard error. The cluster counts such a backup\n" +
+			"only after 'grove backup confirm'.\n\n" + bucketHelp + exitStatusHelp,
 		Example: "  grove backup save monday.grove --user @admin.login\n  grove backup save - --data /var/lib/grove | ssh vault 'cat >stopped.grove'",
 		PreRunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("data") && dir == "" {
@@ -46,6 +50,9 @@ func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
 			}
 			if cmd.Flags().Changed("keep-for") && (retention.KeepFor <= 0 || dir != "") {
 				return errors.New("save: --keep-for must be more than 0, and is for a running server")
+			}
+			if retention.KeepFor > 0 && retention.Keep == 0 {
+				retention.Keep = defaultKeep
 			}
 			return nil
 		},
@@ -83,6 +90,9 @@ func saveServer(ctx context.Context, env *cli.Env, name, version string, flags *
 			saved, err = backup.Save(ctx, server, to, version, progressPrinter(env.Out))
 			return err
 		})
+		if err == nil && !to.Confirms() && !env.Out.JSON {
+			saved.Warnings = append(saved.Warnings, "a backup through a pipe does not count as saved yet: run 'grove backup confirm' when it is stored")
+		}
 		return saved, err
 	})
 }

@@ -55,8 +55,10 @@ func (f DatedFolder) Prune(saved string, r Retention) (warnings []string, err er
 		}
 	}
 	keep := max(r.Keep-1, 0)
-	old = old[:max(len(old)-keep, 0)] // empty files count separately too
-	for _, b := range slices.Concat(surplus(f.Store, own[:at], keep), surplus(f.Store, own[at+1:], keep)) {
+	if r.KeepFor == 0 {
+		old = old[:max(len(old)-keep, 0)] // empty files count separately too
+	}
+	for _, b := range slices.Concat(r.expendable(f.Store, own[:at+1], keep), surplus(f.Store, own[at+1:], keep)) {
 		old = append(old, b.File)
 	}
 	incomplete, err := f.incomplete(dateOf(saved), r)

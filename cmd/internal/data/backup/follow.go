@@ -19,6 +19,7 @@ import (
 type Following struct {
 	Store   storage.Store
 	Dir     string
+	Name    string // under which the cluster monitors this backup
 	Release string
 	Keys    backupkey.Keys
 	Connect func(ctx context.Context, body func(Server) error) error // its error is that of body, or has ErrServer
@@ -33,9 +34,6 @@ type Following struct {
 
 // retry is the pause after a lost connection.
 const retry = time.Second
-
-// reportInterval is the time between two reports to the server that the folder is up to date.
-const reportInterval = time.Minute
 
 // finishTimeout limits the time in which Follow fetches the last changes, after its context has ended.
 const finishTimeout = 2 * time.Second
@@ -121,8 +119,7 @@ type follower struct {
 	small  bool          // the last changes took less than smallReply
 	pruned chan struct{} // closed when the goroutines of startPrune have ended; nil if there were none
 
-	wantsSaved bool      // see core.BackupReply
-	reported   time.Time // of the last call of reportSaved
+	confirmation
 }
 
 // finish fetches the changes up to now, so that the folder covers the whole time in which Follow ran.
@@ -163,6 +160,7 @@ func (f *follower) run(ctx context.Context, server Server, well func()) (err err
 		}
 	}()
 	defer cancel()
+	f.synced = time.Time{} // this server may be behind the previous server
 	for {
 		if f.fetched == nil && (f.changes == nil || !f.based || f.changes.IsFull(f.MaxSize)) {
 			if err := f.beginBase(ctx, server); err != nil {
@@ -185,9 +183,8 @@ func (f *follower) run(ctx context.Context, server Server, well func()) (err err
 			}
 		default:
 		}
-		if f.rooted && f.wantsSaved && time.Since(f.reported) >= reportInterval {
-			f.reported = time.Now()
-			reportSaved(ctx, server)
+		if err := f.confirm(ctx, server); err != nil {
+			return err
 		}
 		if !more || f.small && f.Store.IsBucket() {
 			sleep.For(ctx, f.Pause)
@@ -283,7 +280,7 @@ func (f *follower) abandon() (err error) {
 // fetchChanges writes the next changes to disk. It reports whether there were any.
 func (f *follower) fetchChanges(ctx context.Context, server Server) (more bool, err error) {
 	last := f.changes.ChangesHead
-	reply, err := server(ctx, core.BackupRequest{Do: "changes", Cluster: last.Cluster, Index: last.Index, Term: last.Term, Decided: f.Keys.Decided()})
+	reply, err := server(ctx, core.BackupRequest{Do: "changes", Follow: f.Name, Cluster: last.Cluster, Index: last.Index, Term: last.Term, Decided: f.Keys.Decided()})
 	if err == nil && reply.Gap {
 		f.Note("changes are missing: %s: a new base follows", reply.Error)
 		return true, errors.Join(f.closeChanges(), fmt.Errorf("%w: %s", errGap, reply.Error))
@@ -291,8 +288,8 @@ func (f *follower) fetchChanges(ctx context.Context, server Server) (more bool, 
 	if err := failure(err, &reply); err != nil {
 		return false, err
 	}
-	f.wantsSaved = reply.WantsSaved
 	f.small = len(reply.Data) < smallReply
+	f.wantsSaved, f.behind = reply.WantsSaved, reply.More
 	var entries []disk.Stored
 	for rest := reply.Data; len(rest) > 0; {
 		var e disk.Stored

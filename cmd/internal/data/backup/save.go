@@ -33,7 +33,7 @@ func Save(ctx context.Context, server Server, to offline.Target, release string,
 		return offline.Saved{}, err
 	}
 	saved, err := fetch(ctx, server, &reply, to, release, progress)
-	if err == nil && reply.WantsSaved {
+	if err == nil && reply.WantsSaved && to.Confirms() {
 		reportSaved(ctx, server)
 	}
 	return saved, err

@@ -78,6 +78,9 @@ func (r *Reporter) Vitals() doctor.Vitals {
 		EtcdExposed: s.EtcdExposed, EtcdRoot: s.EtcdRoot, DamagedModule: s.Modules.isRecent(),
 		FoundsAlone: s.FoundsAlone, Zxid: status.Zxid,
 	}
+	s.Node.ContinuousBackups(func(name string, at time.Time, confirmed bool) {
+		v.ContinuousBackups = append(v.ContinuousBackups, doctor.ContinuousBackup{Name: name, At: at, Confirmed: confirmed})
+	})
 	if s.Encryption != nil {
 		v.Encryption = s.Encryption()
 	}

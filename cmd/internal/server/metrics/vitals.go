@@ -1,6 +1,8 @@
 package metrics
 
 import (
+	"time"
+
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
@@ -16,6 +18,8 @@ var (
 	diskMinMetric  = prometheus.NewDesc("grove_disk_min_free_bytes", "Free space below which this server pauses, or the cluster accepts only deletes.", nil, nil)
 	backupMetric   = prometheus.NewDesc("grove_last_backup_timestamp_seconds",
 		"Unix time of the last backup from any member; 0: none is known.", nil, nil)
+	followMetric = prometheus.NewDesc("grove_backup_follow_timestamp_seconds",
+		"Unix time up to which a continuous backup has stored all changes; at first, the time at which it began.", []string{"name"}, nil)
 	tokenMetric = prometheus.NewDesc("grove_token_expiry_timestamp_seconds",
 		"Unix time at which the next long-lived token in use at this member expires; 0: no token expires soon.", nil, nil)
 )
@@ -35,7 +39,7 @@ func (m *Metrics) ObserveVitals(node *core.Node, version string, certificates fu
 
 // Describe implements prometheus.Collector.
 func (vitalsCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, desc := range []*prometheus.Desc{buildMetric, certificateMetric, diskFreeMetric, diskMinMetric, backupMetric, tokenMetric} {
+	for _, desc := range []*prometheus.Desc{buildMetric, certificateMetric, diskFreeMetric, diskMinMetric, backupMetric, followMetric, tokenMetric} {
 		out <- desc
 	}
 }
@@ -55,6 +59,7 @@ func (c vitalsCollector) Collect(out chan<- prometheus.Metric) {
 	}
 	set(diskMinMetric, float64(v.DiskMinFree))
 	set(backupMetric, float64(max(v.LastBackup.Unix(), 0)))
+	c.node.ContinuousBackups(func(name string, at time.Time, _ bool) { set(followMetric, float64(at.Unix()), name) })
 	var expiry int64
 	if tokens := core.ExpiringTokens(c.node); len(tokens) > 0 {
 		expiry = tokens[0].Expires / 1000

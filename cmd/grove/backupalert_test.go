@@ -1,0 +1,83 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// backupAt runs 'grove backup' at a server until the command succeeds.
+func backupAt(t *testing.T, s *serverProcess, args ...string) {
+	t.Helper()
+	eventually(t, "grove backup "+args[0]+" succeeds", func() bool {
+		_, _, status := runGrove(t, append([]string{"backup", "--server", s.zookeeper, "--auth", "super:secret"}, args...)...)
+		return status == 0
+	})
+}
+
+func TestBackupJobsThatFail(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		const name = "grove_last_backup_timestamp_seconds"
+		s := newEnsembleWith(t, func(string) []string { return []string{superFlag, "--listen.http=off"} }).leader()
+		if backupAt(t, s, "save", "-"); s.metric(name) != 0 {
+			t.Error("a backup through a pipe counts before its upload is confirmed")
+		}
+		if backupAt(t, s, "confirm"); s.metric(name) <= 0 {
+			t.Error("a confirmed backup does not count")
+		}
+
+		dir := t.TempDir()
+		for day := -35; day < -30; day++ { // then the job failed for a month
+			at := time.Now().UTC().AddDate(0, 0, day)
+			file := filepath.Join(dir, at.Format("2006-01-02T150405Z.grove"))
+			backupAt(t, s, "save", file)
+			if err := os.Chtimes(file, at, at); err != nil {
+				t.Fatal(err)
+			}
+		}
+		backupAt(t, s, "save", dir, "--keep-for", "360h")
+		if left, err := os.ReadDir(dir); len(left) != 3 {
+			t.Errorf("the directory has %v (%v), want three backups", left, err)
+		}
+	})
+}
+
+// A stopped follow stays known through restarts and the loss of its member, until the operator forgets it.
+func TestStoppedFollowStaysKnown(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		const name = `grove_backup_follow_timestamp_seconds{name="vault"}`
+		e := newEnsembleWith(t, func(string) []string { return []string{superFlag, "--listen.http=off"} })
+		e.leader()
+		serving, other, third := e.servers[0], e.servers[1], e.servers[2]
+		kill := startSimulated(t, []string{
+			"backup", "follow", t.TempDir(), "--name=vault", "--server", serving.zookeeper, "--auth", "super:secret",
+		}, &logBuffer{})
+		defer kill()
+		awaitFindings(t, func() string {
+			out, _, _ := runGrove(t, "doctor", "--json", "--admin", other.admin, "--server", other.zookeeper)
+			return `{"findings":` + out + "}"
+		}, "ok backup the continuous backup vault is 0 min behind")
+		kill()
+		stored := serving.metric(name)
+		eventually(t, "another member knows the backup", func() bool { return stored > 0 && other.metric(name) == stored })
+		for _, s := range e.servers {
+			e.kill(s)
+		}
+		e.start(other)
+		eventually(t, "the restarted member knows the backup", func() bool { return other.metric(name) == stored })
+		e.start(third)
+		eventually(t, "a wrong name gets the right names", func() bool {
+			_, said, status := runGrove(t, "backup", "forget", "valut", "--server", third.zookeeper, "--auth", "super:secret")
+			return status == 1 && strings.Contains(said, `knows ["vault"]`)
+		})
+		backupAt(t, third, "forget", "vault")
+		e.start(serving)
+		for _, s := range e.servers {
+			eventually(t, s.id+" has forgotten the backup", func() bool { return s.metric("grove_serving") == 1 && s.metric(name) == -1 })
+		}
+	})
+}
