@@ -216,3 +216,15 @@ func TestBucketKeepsDatedBackups(t *testing.T) {
 		}
 	})
 }
+
+func TestBucketStaysReadableWhileAReplacedWriterContinues(t *testing.T) {
+	_, store := newBucket()
+	name := prefix + "/changes"
+	earlier := must(store.Create(name, []byte("head")))
+	must(0, earlier.Append([]byte("1")))
+	later := must(store.Continue(name, 5))
+	must(0, errors.Join(later.Append([]byte("2")), earlier.Append([]byte("23"))))
+	if got := string(readGrowing(store, name)); got != "head123" {
+		t.Errorf("the file is %q", got)
+	}
+}

@@ -65,7 +65,7 @@ type partAppender struct {
 	tail   []part // with their data, less than finalSize in total
 	unused int
 
-	inherited bool // an earlier process wrote the tail, and may still delete those parts
+	inherited bool // an earlier process wrote the tail, and may still continue or delete those parts
 }
 
 // inheritedLevel keeps the part that replaces an inherited tail out of all merges but the final merge.
@@ -120,11 +120,11 @@ func (a *partAppender) check() error {
 	return err
 }
 
-// discard deletes merged parts, if the store allows that. Otherwise they stay until the file is deleted.
+// discard deletes merged parts. Inherited parts, and parts that the store does not delete, stay until the file is deleted.
 func (a *partAppender) discard(merged []part) {
 	ctx, cancel := context.WithTimeout(a.store.ctx, deleteTimeout)
 	defer cancel()
-	if inParallel(len(merged), func(i int) error { return a.store.objects.Delete(ctx, merged[i].name) }) != nil {
+	if a.inherited || inParallel(len(merged), func(i int) error { return a.store.objects.Delete(ctx, merged[i].name) }) != nil {
 		a.unused += len(merged)
 	}
 }
