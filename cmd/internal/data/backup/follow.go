@@ -186,7 +186,7 @@ func (f *follower) run(ctx context.Context, server Server, well func()) (err err
 		if err := f.confirm(ctx, server); err != nil {
 			return err
 		}
-		if !more || f.small && f.Store.IsBucket() {
+		if !more || f.small && !f.behind && f.Store.IsBucket() {
 			sleep.For(ctx, f.Pause)
 			_, _ = server(ctx, core.BackupRequest{Do: Sync}) // a fault shows in the next request too
 		}
