@@ -4,10 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/fsm"
@@ -104,37 +102,4 @@ func (n *Node) MoveLeader(ctx context.Context, by sdk.Operator, member string) e
 	by.Identities = n.logins.complete(by.Identities)
 	_, err := n.control.Handle(ctx, by, control.MoveLeader{To: member})
 	return err
-}
-
-// moveTime limits how long moveLeader waits for the next leader.
-const moveTime = 10 * time.Second
-
-// moveLeader hands the leadership to a member, and waits until this server serves under it.
-func (n *Node) moveLeader(ctx context.Context, to string) error {
-	ctx, cancel := context.WithTimeout(ctx, n.cfg.scale().Of(moveTime))
-	defer cancel()
-	term := n.leadership.OwnTerm()
-	if term == 0 {
-		return fmt.Errorf("%w: this member does not lead", sdk.ErrNotServing)
-	}
-	if to == n.cfg.ID {
-		return nil
-	}
-	transfer := func(ctx context.Context) error { return n.log.HandOverTo(ctx, to) }
-	if err := n.handover.Run(ctx, term, transfer); errors.Is(err, replica.ErrNoVoter) {
-		return fmt.Errorf("%w: %w", sdk.CodeBadArguments, err)
-	} else if err != nil {
-		return err
-	}
-	for changed := n.leadership.leaderChanged.wait(); n.leadership.LeaderTerm() <= term; changed = n.leadership.leaderChanged.wait() {
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return fmt.Errorf("%s has not taken the leadership: %w", to, ctx.Err())
-		}
-	}
-	if leader := n.log.Status().Leader; leader != to {
-		return fmt.Errorf("%s has lost the election to %q", to, leader)
-	}
-	return nil
 }

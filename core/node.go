@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/grove-coordination/grove/core/admit"
@@ -88,6 +89,7 @@ type Node struct {
 	leadership *leadership
 	proposer   *proposer
 	handover   *failover.Handover
+	moving     atomic.Bool // moveLeader is running
 	memory     *memoryGuard
 	room       *roomWatcher
 	shortage   shortage

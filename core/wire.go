@@ -178,7 +178,7 @@ func (n *Node) wireOperators(ctx context.Context) {
 	n.frontends = &frontends.Service{ID: cfg.ID, Local: cfg.Frontends, Peers: n.log, Members: memberIDs}
 	n.control = control.New(n.store, control.Services{
 		Members: n.reconfig, RaiseLevel: n.levels.raise, Migrate: n.migration.Handle, Backup: n.backups.Handle, Frontends: n.frontends.Handle,
-		Access: n.accounts.handle, MoveLeader: n.moveLeader, Readiness: newRuleReadiness(n).handle,
+		Access: n.accounts.handle, MoveLeader: n.moveLeader, RequestLeader: n.requestLeader, Readiness: newRuleReadiness(n).handle,
 		EndSession: func(ctx context.Context, id int64) error { return n.opener.endSession(ctx, id) },
 	}, auditor(cfg.Audit).operator, n.logger)
 }

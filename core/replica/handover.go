@@ -19,7 +19,10 @@ func (l *Log) HandOverTo(ctx context.Context, id string) error {
 	if !slices.ContainsFunc(l.members.Members(), isVoter) {
 		return fmt.Errorf("%q: %w", id, ErrNoVoter)
 	}
-	successors := l.members.Successors(ctx, hangTimeout)
+	successors := l.members.Successors(ctx, l.raft.scale.Of(answerTime)) // writes wait this long if another voter is silent
+	if !slices.ContainsFunc(successors, isVoter) {
+		successors = l.members.Successors(ctx, hangTimeout)
+	}
 	i := slices.IndexFunc(successors, isVoter)
 	if i < 0 {
 		return fmt.Errorf("%s does not answer, or applies no entries", id)

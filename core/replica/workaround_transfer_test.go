@@ -65,3 +65,23 @@ func TestRemovedLeaderHasASuccessor(t *testing.T) {
 		}
 	})
 }
+
+// A leader that is stopped prefers a near voter to a distant voter that comes first in the member list.
+func TestSuccessorIsNear(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
+		c.makeLeader(c.nodes[2])
+		c.nodes[2].propose(t, "a")
+		c.same()
+		c.endElections()
+		c.net.Limit("n1", 4000) // unlike Delay, this adds no random time
+		if list := c.nodes[2].log.members.Successors(t.Context(), answerTime); len(list) != 2 {
+			t.Fatalf("the successors are %v, want both voters", list)
+		}
+		c.stop(c.nodes[2])
+		pass(time.Second)
+		if s := c.nodes[1].log.Status(); s.Role != "leader" {
+			t.Errorf("n2 is a %s, and the leader is %q", s.Role, s.Leader)
+		}
+	})
+}

@@ -34,6 +34,8 @@ type Services struct {
 	MoveLeader func(ctx context.Context, to string) error
 	Access     func(ctx context.Context, by sdk.Operator, request *access.Request) AccessResult
 	Readiness  func(ctx context.Context, by sdk.Operator, request ReadinessRequest) []MemberReadiness
+
+	RequestLeader func(ctx context.Context, to string) error // MoveLeader on any member
 }
 
 // Controller handles the operators' requests to one server. Many goroutines may use it at once.
@@ -192,6 +194,11 @@ func (c *Controller) dispatch(ctx context.Context, by sdk.Operator, request Requ
 		err = c.services.RaiseLevel(ctx, request.Level)
 	case MoveLeader:
 		err = c.services.MoveLeader(ctx, request.To)
+	case LeaderRequest:
+		if err := c.services.RequestLeader(ctx, request.To); err != nil {
+			r.failure = shorten(err.Error())
+		}
+		r.verdict.Answer = c.message([]byte(r.failure))
 	case EndSession:
 		err = c.services.EndSession(ctx, request.ID)
 	case MigrationRequest:

@@ -13,7 +13,7 @@ import (
 )
 
 // Request is one of ChangeMembers, RaiseLevel, MigrationRequest, BackupRequest, FrontendRequest, AccessRequest, MoveLeader,
-// ReadinessRequest and EndSession.
+// LeaderRequest, ReadinessRequest and EndSession.
 type Request interface {
 	// describe returns the operation and the details under which the audit log lists the request.
 	describe() (operation, details string)
@@ -23,6 +23,7 @@ type Request interface {
 // that it cannot read.
 const (
 	levelPrefix     = "level="    // a number follows
+	leaderPrefix    = "leader="   // the ID of a member follows
 	migrationPrefix = "migrate="  // a MigrationRequest follows, in JSON
 	backupPrefix    = "backup="   // a BackupRequest follows, in JSON
 	frontendPrefix  = "frontend=" // a FrontendRequest follows, in JSON
@@ -36,6 +37,9 @@ func Decode(change *sdk.Reshape) Request {
 		if level, err := strconv.ParseUint(text, 10, 64); err == nil {
 			return RaiseLevel{feature.Level(level)}
 		}
+	}
+	if to, ok := strings.CutPrefix(change.Members, leaderPrefix); ok {
+		return LeaderRequest{to}
 	}
 	if request, ok := decodeJSON[MigrationRequest](change.Members, migrationPrefix); ok {
 		return request
@@ -114,6 +118,12 @@ func (r EndSession) describe() (operation, details string) {
 type MoveLeader struct{ To string }
 
 func (r MoveLeader) describe() (operation, details string) { return opMoveLeader, r.To }
+
+// LeaderRequest is a client's MoveLeader. Any member accepts it from an operator who may change the members. The reply is
+// empty after a success, and otherwise has the reason.
+type LeaderRequest struct{ To string }
+
+func (r LeaderRequest) describe() (operation, details string) { return opMoveLeader, r.To }
 
 // join stands in the audit log for a server that has asked the leader to add it.
 type join cluster.Member

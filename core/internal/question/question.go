@@ -29,7 +29,9 @@ const (
 	Frontends      Name = "frontends"       // an operator's request about plugins; see package frontends
 	GetPositions   Name = "get-positions"   // which events the clients of some sessions have read; see package resume
 	HandOver       Name = "hand-over"       // a step in a planned change of the leader; see package failover
+	Lag            Name = "lag"             // whether the member is too far behind to become the leader
 	LastBackup     Name = "last-backup"     // exchanges the time of the last backup; see package backup
+	MoveLeader     Name = "move-leader"     // an operator's request to the leader to hand over to a member
 	Passwords      Name = "passwords"       // which passwords the member has found right; see package login
 	Permit         Name = "permit"          // how much the member may write while a reader is slow; see package backpressure
 	Revisions      Name = "revisions"       // earlier revisions of keys; see package revisions
@@ -43,7 +45,7 @@ const (
 
 // Repeatable reports whether a member may get the question twice, which happens when a kept connection breaks. Any other
 // question travels on a new connection.
-func (n Name) Repeatable() bool { return n != Frontends }
+func (n Name) Repeatable() bool { return n != Frontends && n != MoveLeader }
 
 // MaxBody limits the bytes of a body and of an answer.
 const MaxBody = 256 << 20

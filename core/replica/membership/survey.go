@@ -21,6 +21,8 @@ type State struct {
 	Behind    uint64 // entries that another member had before this one was asked, and that this one lacks
 	Serves    string // address where it listens for clients; "": not known
 	Err       error  // why it does not answer, or takes no part
+
+	took time.Duration // until its answer
 }
 
 // Survey asks every member for its state, and waits for each answer as long as within. A cluster that has not begun has the
@@ -74,8 +76,9 @@ func (a *asker) askStates(ctx context.Context, within time.Duration, states []St
 func (a *asker) stateOf(ctx context.Context, m cluster.Member, within time.Duration) State {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	s := State{Member: m}
+	asked := time.Now()
 	reply, err := a.askMember(ctx, m, peer.RequestState)
+	s := State{Member: m, took: time.Since(asked)}
 	if err == nil {
 		err = errOfMember(reply)
 	}

@@ -25,7 +25,8 @@ func memberCommand(env *cli.Env) *cobra.Command {
 			"The server copies the data and then becomes a voting member by itself, or with --cluster.observer an observer.\n\n" +
 			"To move a member to another address, stop it, and start it there with its data directory, its ID and\n" +
 			"--cluster.join. 'grove manual cluster' shows all steps.",
-	}, memberListCommand(env), memberAddCommand(env), memberPromoteCommand(env), memberRemoveCommand(env), memberUpgradeCommand(env))
+	}, memberListCommand(env), memberAddCommand(env), memberPromoteCommand(env), memberRemoveCommand(env), memberUpgradeCommand(env),
+		memberMoveLeaderCommand(env))
 }
 
 func memberAddCommand(env *cli.Env) *cobra.Command {

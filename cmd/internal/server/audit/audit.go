@@ -19,7 +19,7 @@
 //	frontend     grove frontend list, restart and reload, at the member that the command connects to
 //	access       changes of accounts, roles, tokens and spaces, and refused lists; grove user recover is the user
 //	             server:recover, and auth.first_admin is server:auth.first_admin
-//	moveLeader   etcdctl move-leader
+//	moveLeader   grove member move-leader, etcdctl move-leader
 //	endSession   the console and the HTTP API
 package audit
 
