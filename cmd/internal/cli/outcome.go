@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -34,7 +35,7 @@ func (c *Connection) MarkUnknownOutcome(err error) error {
 
 // onUnknownOutcome implements the function of that name in client.Config.
 func (c *Connection) onUnknownOutcome(op sdk.Op) {
-	if op.Kind != sdk.OpReconfig || !onlyAsks(op.Members) {
+	if !subtree.IsTrial(&op) && (op.Kind != sdk.OpReconfig || !onlyAsks(op.Members)) {
 		c.NoteUnanswered()
 	}
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os/signal"
 	"syscall"
@@ -14,6 +15,9 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
+
+// SkipRefusedHint follows a list of refused nodes.
+const SkipRefusedHint = "--skip-refused writes the nodes that the rules accept"
 
 // SubtreeWriter writes the copy of a subtree for a command, and prints the outcome.
 type SubtreeWriter struct {
@@ -69,6 +73,9 @@ func (c *SubtreeWriter) Run(ctx context.Context, env *Env) error {
 		if c.DryRun {
 			predicted = plan.Try(ctx)
 		} else if err := plan.Write(ctx); err != nil {
+			if len(plan.Refused) > 0 {
+				err = errors.Join(err, c.print(env.Out, plan))
+			}
 			return env.Admin.ExplainDenial(ctx, session, err)
 		}
 		return cmp.Or(c.print(env.Out, plan), env.Admin.ExplainDenial(ctx, session, predicted), plan.Incomplete())
@@ -96,6 +103,12 @@ func (c *SubtreeWriter) print(out *Output, plan *subtree.Plan) error {
 	for _, note := range plan.Notes() {
 		fmt.Fprintln(out.Stderr, note)
 	}
+	for _, refused := range plan.Refused {
+		fmt.Fprintln(out.Stderr, refused)
+	}
+	if len(plan.Refused) > 0 && !c.SkipRefused && !plan.Skipped() {
+		fmt.Fprintln(out.Stderr, SkipRefusedHint)
+	}
 	switch {
 	case c.DryRun:
 		lines := make([]string, len(plan.Steps))
@@ -103,7 +116,7 @@ func (c *SubtreeWriter) print(out *Output, plan *subtree.Plan) error {
 			lines[i] = fmt.Sprintf("%-6s %s", step.Do, step.Path)
 		}
 		return out.PrintList(append(lines, plan.Changes()+" to make"), nil)
-	case c.Quiet:
+	case c.Quiet, len(plan.Refused) > 0:
 		return nil
 	}
 	return out.Print(plan.Changes()+" made", nil)

@@ -82,6 +82,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 	cmd.Flags().Var(&above, "above", "continue above this `ZXID` of the old cluster, if its zxids were ahead of the clock; the same on each member")
 	cmd.Flags().StringVar(&subtree.path, "path", "", "restore only the node `PATH` and those below it, into the running cluster at --server")
 	cmd.Flags().BoolVar(&subtree.remove, "delete", false, "with --path: delete the nodes below it that the backup does not have")
+	cmd.Flags().BoolVar(&subtree.skipRefused, "skip-refused", false, "with --path: restore the nodes that the rules accept, and list the others")
 	cmd.Flags().BoolVar(&subtree.dryRun, "dry-run", false, "with --path: print what would change, let the server validate it, and change nothing")
 	keys = addKeyFlags(cmd).toRestore()
 	cmd.PostRun = func(*cobra.Command, []string) {
@@ -137,12 +138,16 @@ func parseMoment(text string) (m offline.Moment, err error) {
 type subtreeFlags struct {
 	path           string
 	remove, dryRun bool
+	skipRefused    bool
 }
 
 // check refuses flags that would have no effect.
 func (s *subtreeFlags) check(flags *pflag.FlagSet) error {
 	if s.path == "" && (s.remove || s.dryRun) {
 		return errors.New("restore: --delete and --dry-run need --path")
+	}
+	if s.path == "" && s.skipRefused {
+		return errors.New("restore: --skip-refused needs --path")
 	}
 	for _, name := range []string{"data", "node", "members", "above", "clear-text", "keep-leases"} {
 		if s.path != "" && flags.Changed(name) {
@@ -171,7 +176,7 @@ func restoreSubtree(ctx context.Context, env *cli.Env, name string, until offlin
 	if err != nil {
 		return cli.Fail(err)
 	}
-	copied.Delete = flags.remove
+	copied.Delete, copied.SkipRefused = flags.remove, flags.skipRefused
 	write := cli.SubtreeWriter{Copy: *copied, DryRun: flags.dryRun}
 	write.Guards, write.Spaces, err = protection.OfBackup(state, copied.Nodes, from.WasEncrypted(&reached))
 	if err != nil {

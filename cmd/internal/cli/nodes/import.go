@@ -21,7 +21,7 @@ import (
 const maxImportFile = 1 << 30
 
 func importCommand(env *cli.Env) *cobra.Command {
-	var overwrite, dryRun, prune, split bool
+	var overwrite, dryRun, prune, split, skipRefused bool
 	var aclText string
 	var acl []sdk.ACL
 	cmd := &cobra.Command{
@@ -33,8 +33,8 @@ func importCommand(env *cli.Env) *cobra.Command {
 			"parent, or that of --acl.\n\n" +
 			"If one of the nodes exists, nothing is written, unless --overwrite is given. It replaces the data of the nodes that exist, and\n" +
 			"their ACLs and kinds if the file has them. Nodes that are not in the file stay as they are.\n\n" +
-			"Up to 512 KiB are written in one transaction. A larger file takes several, parents first. The error of a later one says how\n" +
-			"many changes are made, and --overwrite makes the rest. A file has at most 1 GiB.",
+			"Up to 512 KiB are written in one transaction. A larger file takes several, in an order that the rules accept. An error\n" +
+			"says how many changes are made, and --overwrite makes the rest. A file has at most 1 GiB.",
 		Example: "  grove import config/ /shop/config --delete --dry-run\n  grove import config/ /shop/config --delete\n" +
 			"  grove export /config >config.yaml\n  grove --server 10.0.0.2:2181 import config.yaml",
 		Args: cobra.MatchAll(cli.RangeArgs(1, 2), checkImportForm),
@@ -46,7 +46,7 @@ func importCommand(env *cli.Env) *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 2 {
-				return importDir(cmd, env, args[0], dirimport.Import{Root: args[1], Delete: prune, Split: split, DryRun: dryRun})
+				return importDir(cmd, env, args[0], dirimport.Import{Root: args[1], Delete: prune, Split: split, SkipRefused: skipRefused, DryRun: dryRun})
 			}
 			text, err := readInput(cmd.Context(), env, args[0], maxImportFile, "the file is longer than 1 GiB; export and import its subtrees one by one")
 			if errors.Is(err, syscall.EISDIR) {
@@ -60,7 +60,7 @@ func importCommand(env *cli.Env) *cobra.Command {
 				return cli.Fail(fmt.Errorf("import: %w", err))
 			}
 			warnOfUselessEntries(env.Out.Stderr, nodes)
-			options := subtree.Options{OnlyNew: !overwrite, FromFile: true, ACL: acl}
+			options := subtree.Options{OnlyNew: !overwrite, FromFile: true, ACL: acl, SkipRefused: skipRefused}
 			write := cli.SubtreeWriter{Copy: subtree.Copy{Options: options, Nodes: nodes}, DryRun: dryRun, Quiet: true}
 			write.Guards = protection.ParseComments(text)
 			err = write.Run(cmd.Context(), env)
@@ -78,6 +78,7 @@ func importCommand(env *cli.Env) *cobra.Command {
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "print what would change, let the server validate it, and change nothing")
 	cmd.Flags().BoolVar(&prune, "delete", false, "for DIR: delete the nodes that have no file, except ephemeral nodes and their parents")
 	cmd.Flags().BoolVar(&split, "split", false, "for DIR: allow several transactions if the change is too large for one")
+	cmd.Flags().BoolVar(&skipRefused, "skip-refused", false, "write the nodes that the rules accept, in several transactions, and list the others")
 	return cmd
 }
 

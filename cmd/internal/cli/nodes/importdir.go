@@ -46,9 +46,14 @@ func importDir(cmd *cobra.Command, env *cli.Env, dir string, im dirimport.Import
 			return fmt.Errorf("import: %w; nothing is written", err)
 		}
 		printErr := printImport(env.Out, plan, im.DryRun, err == nil)
+		if plan.Applied == 0 && !im.SkipRefused && slices.ContainsFunc(plan.Changes, isRefused) {
+			fmt.Fprintln(env.Out.Stderr, cli.SkipRefusedHint)
+		}
 		return cmp.Or(explainImport(plan, im.DryRun, err), printErr)
 	})(cmd, nil)
 }
+
+func isRefused(c *dirimport.Change) bool { return c.Rule != "" }
 
 func readSource(ctx context.Context, dir string, im *dirimport.Import) (*dirimport.Source, error) {
 	if err := sdk.ValidatePath(im.Root); err != nil {
@@ -72,6 +77,8 @@ func explainImport(plan *dirimport.Plan, dryRun bool, err error) error {
 		return nil
 	case errors.Is(err, client.ErrUnknownOutcome):
 		outcome, status = "a transaction got no answer, and may have been applied; run the command again", cli.ExitUnknown
+	case plan.Applied > 0 && slices.ContainsFunc(plan.Changes, isRefused):
+		outcome = fmt.Sprintf("the other %d of %d changes are applied", plan.Applied, len(plan.Changes))
 	case plan.Applied > 0:
 		outcome = fmt.Sprintf("%d of %d changes are applied; run the command again for the rest", plan.Applied, len(plan.Changes))
 	case dryRun && errors.Is(err, sdk.CodeNoAuth):
@@ -87,7 +94,7 @@ func printImport(out *cli.Output, plan *dirimport.Plan, dryRun, succeeded bool) 
 		if dryRun || i < plan.Applied {
 			lines = append(lines, strings.TrimSuffix(fmt.Sprintf("%-6s %s\n%s", c.Do, c.Path, c.Diff), "\n"))
 		}
-		if c.Rule != "" {
+		if isRefused(c) {
 			refusals = append(refusals, c.Refusal())
 		}
 		if c.Filled {
@@ -103,6 +110,9 @@ func printImport(out *cli.Output, plan *dirimport.Plan, dryRun, succeeded bool) 
 	}
 	if dryRun {
 		summary = "dry run: " + summary + "; no rule refuses the change"
+	}
+	if dryRun && plan.Untried > 0 {
+		fmt.Fprintf(out.Stderr, "warning: changes that the server cannot judge before it has made others: %d\n", plan.Untried)
 	}
 	if len(plan.LocalRules) > 0 {
 		fmt.Fprintf(out.Stderr, "warning: this login may not make the change, so the dry run checked only the rules that it can read: %s\n",

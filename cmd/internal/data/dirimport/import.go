@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
+	"github.com/grove-coordination/grove/cmd/internal/data/batching"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
@@ -31,6 +33,8 @@ type Import struct {
 	Delete bool // delete the nodes that have no file
 	Split  bool // use several transactions if one is not enough
 	DryRun bool
+
+	SkipRefused bool // write the changes that the rules accept, in several transactions if necessary
 
 	cluster *subtree.Cluster
 	refused []*Change
@@ -82,15 +86,22 @@ func (im *Import) apply(ctx context.Context, plan *Plan, whole transaction) erro
 		if err == nil {
 			plan.Applied = len(plan.Changes)
 		}
-		if _, refused := errors.AsType[*sdk.Refusal](err); !refused && !errors.Is(err, errTooLarge) {
+		if _, refused := errors.AsType[*sdk.Refusal](err); !refused && !errors.Is(err, batching.ErrTooLarge) {
 			return err
 		}
 	}
-	transactions, err := im.divide(ctx, whole)
+	if im.SkipRefused && !im.DryRun {
+		return im.writeParts(ctx, plan)
+	}
+	split, err := im.judge(ctx, plan, whole)
 	if im.DryRun && errors.Is(err, sdk.CodeNoAuth) {
 		err = im.judgeLocally(ctx, plan, err)
 	}
-	plan.Transactions, err = len(transactions), cmp.Or(im.refusal(), err)
+	plan.Transactions, err = 1, cmp.Or(im.refusal(), err)
+	if split {
+		ops, _ := whole.ops()
+		plan.Transactions = max(sizeOf(ops)/batching.Bytes+1, 2)
+	}
 	if im.DryRun {
 		for _, c := range plan.Changes {
 			c.Diff = c.diff()
@@ -99,11 +110,41 @@ func (im *Import) apply(ctx context.Context, plan *Plan, whole transaction) erro
 	if err != nil || im.DryRun {
 		return err
 	}
-	for _, t := range transactions {
-		if _, err := im.send(ctx, t, false); err != nil {
-			return err
-		}
-		plan.Applied += len(t.changes)
+	if split {
+		return im.writeParts(ctx, plan)
 	}
-	return nil
+	if _, err = im.send(ctx, whole, false); err == nil {
+		plan.Applied = len(plan.Changes)
+	}
+	return err
+}
+
+// writeParts writes the changes that the rules accept, and moves them to the front of the plan.
+func (im *Import) writeParts(ctx context.Context, plan *Plan) error {
+	var applied []*Change
+	isApplied := make(map[*Change]bool)
+	plan.Transactions, plan.Untried = 0, 0
+	job := newJob(transaction{changes: plan.Changes}, func(t transaction) (*Change, error) {
+		if ops, _ := t.ops(); sizeOf(ops) > smallBytes {
+			if c, err := im.send(ctx, t, true); err != nil {
+				return c, err
+			}
+		}
+		if c, err := im.send(ctx, t, false); err != nil {
+			return c, err
+		}
+		plan.Transactions++
+		for _, c := range t.changes {
+			applied, isApplied[c] = append(applied, c), true
+		}
+		return nil, nil
+	})
+	err := job.Write()
+	if err == nil {
+		im.noteRefusals(plan.Changes, job)
+		err = im.refusal()
+	}
+	plan.Applied = len(applied)
+	plan.Changes = slices.Concat(applied, slices.DeleteFunc(plan.Changes, func(c *Change) bool { return isApplied[c] }))
+	return err
 }

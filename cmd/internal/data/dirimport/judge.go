@@ -6,41 +6,70 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/cmd/internal/data/batching"
 )
 
-const (
-	maxRefusals = 100       // each takes a request
-	batchBytes  = 512 << 10 // of a transaction of a split import
-)
+// sender writes or validates a transaction. With an error, it returns the change that has caused it, or nil.
+type sender func(transaction) (*Change, error)
 
-// judge lets the server validate a transaction, and notes the refusals of rules.
-func (im *Import) judge(ctx context.Context, t transaction) error {
-	return im.findRefusals(t, func(t transaction) (*Change, error) { return im.send(ctx, t, true) })
+// newJob returns a job that sends parts of a transaction, each with all guards.
+func newJob(whole transaction, send sender) *batching.Job {
+	changes := make([]batching.Change, len(whole.changes))
+	for i, c := range whole.changes {
+		changes[i] = batching.Change{
+			Path: c.Path, New: c.data, Size: sizeOf(c.ops()),
+			Creates: c.Do == create || c.Do == replace, Deletes: c.Do == remove || c.Do == replace,
+		}
+		if c.node.live != nil {
+			changes[i].Old = c.node.live.Data
+		}
+	}
+	return batching.New(changes, func(batch []int) (int, error) {
+		t := transaction{guards: whole.guards}
+		for _, i := range batch {
+			t.changes = append(t.changes, whole.changes[i])
+		}
+		c, err := sendWithFallbacks(t, send)
+		if len(batch) == 1 && errors.Is(err, batching.ErrTooLarge) {
+			err = fmt.Errorf("%s, with %d bytes, is %w", t.changes[0].Name(), len(t.changes[0].data), err)
+		}
+		return slices.Index(t.changes, c), err
+	})
 }
 
-// findRefusals notes the refusals of rules. A trial names only the first, so findRefusals tries again without that change.
-func (im *Import) findRefusals(t transaction, try func(transaction) (*Change, error)) error {
-	for len(im.refused) < maxRefusals {
-		if t.changes = slices.DeleteFunc(slices.Clone(t.changes), isRefused); len(t.changes) == 0 {
-			break
+// sendWithFallbacks gives {} to the directories of which a module demands JSON, as 'grove create --parents' does.
+func sendWithFallbacks(t transaction, send sender) (*Change, error) {
+	for {
+		c, err := send(t)
+		if !batching.IsRefusal(err) || c == nil || c.Do == remove || !c.node.source.isDir() || len(c.node.children) == 0 {
+			return c, err
 		}
-		c, err := try(t)
-		refusal, ok := errors.AsType[*sdk.Refusal](err)
-		if !ok || c == nil || refusal.Validator == "" {
-			return err
+		if c.data != nil { // the rule has another reason
+			c.data = nil
+			return c, err
 		}
-		if c.Do != remove && c.data == nil && len(c.node.children) > 0 {
-			c.data = []byte("{}") // for a module that demands JSON even of a parent, as in 'grove create --parents'
-			continue
-		}
-		c.Rule, c.Reason = refusal.Validator, refusal.Reason
+		c.data = []byte("{}")
+	}
+}
+
+// findRefusals notes the changes of one transaction that rules refuse.
+func (im *Import) findRefusals(t transaction, try sender) error {
+	job := newJob(t, try)
+	err := job.CheckAtOnce()
+	if !errors.Is(err, batching.ErrTooLarge) {
+		im.noteRefusals(t.changes, job)
+	}
+	return err
+}
+
+func (im *Import) noteRefusals(changes []*Change, job *batching.Job) {
+	im.refused = nil
+	for _, r := range job.Refusals() {
+		c := changes[r.Change]
+		c.Rule, c.Reason = r.Rule, r.Reason
 		im.refused = append(im.refused, c)
 	}
-	return nil
 }
-
-func isRefused(c *Change) bool { return c != nil && (c.Rule != "" || isRefused(c.parent)) }
 
 // refusal returns the error for the changes that rules have refused, or nil.
 func (im *Import) refusal() error {
@@ -49,8 +78,6 @@ func (im *Import) refusal() error {
 		return nil
 	case 1:
 		return errors.New(im.refused[0].Refusal())
-	case maxRefusals:
-		return fmt.Errorf("rules refuse %s and at least %d more", im.refused[0].Name(), count-1)
 	default:
 		return fmt.Errorf("rules refuse %s and %d more", im.refused[0].Name(), count-1)
 	}
@@ -61,44 +88,29 @@ func (c *Change) Refusal() string {
 	return fmt.Sprintf("%s: refused by %s: %s", c.Name(), c.Rule, c.Reason)
 }
 
-// split halves the changes until each part fits in a transaction, and judges each part.
-func (im *Import) split(ctx context.Context, changes []*Change) ([]transaction, error) {
-	t := transaction{changes: changes}
-	if ops, _ := t.ops(); len(changes) == 1 || sizeOf(ops) <= batchBytes {
-		trial := transaction{changes: slices.Clone(changes)}
-		for parent := changes[0].parent; parent != nil; parent = parent.parent {
-			trial.changes = slices.Insert(trial.changes, 0, parent)
-		}
-		switch err := im.judge(ctx, trial); {
-		case err == nil, errors.Is(err, errConflict): // a delete may need the deletes of an earlier part
-			return []transaction{t}, nil
-		case !errors.Is(err, errTooLarge):
-			return nil, err
-		case len(changes) == 1:
-			return nil, fmt.Errorf("%s, with %d bytes, is %w", changes[0].Name(), len(changes[0].data), err)
-		}
+// judge lets the server validate the changes, and reports whether they need several transactions.
+func (im *Import) judge(ctx context.Context, plan *Plan, whole transaction) (split bool, err error) {
+	err = im.findRefusals(whole, func(t transaction) (*Change, error) { return im.send(ctx, t, true) })
+	if !errors.Is(err, batching.ErrTooLarge) {
+		return false, err
 	}
-	first, err := im.split(ctx, changes[:len(changes)/2])
-	if err != nil {
-		return nil, err
+	tryPart := func(t transaction) (*Change, error) {
+		c, err := im.send(ctx, t, true)
+		if errors.Is(err, errConflict) { // the part may need an earlier part
+			return nil, nil
+		}
+		return c, err
 	}
-	second, err := im.split(ctx, changes[len(changes)/2:])
-	return append(first, second...), err
-}
-
-// divide returns the transactions that apply a change, after the server has validated all of them.
-func (im *Import) divide(ctx context.Context, whole transaction) ([]transaction, error) {
-	err := im.judge(ctx, whole)
-	switch {
-	case !errors.Is(err, errTooLarge):
-		return []transaction{whole}, err
-	case im.Split:
-		return im.split(ctx, whole.changes)
+	if im.Split || im.SkipRefused {
+		job := newJob(transaction{changes: whole.changes}, tryPart)
+		if plan.Untried, err = job.Check(); err == nil {
+			im.noteRefusals(whole.changes, job)
+		}
+		return true, err
 	}
 	largest := slices.MaxFunc(whole.changes, func(a, b *Change) int { return len(a.data) - len(b.data) })
-	if _, alone := im.split(ctx, []*Change{largest}); errors.Is(alone, errTooLarge) {
-		return nil, alone
+	if alone := newJob(transaction{changes: []*Change{largest}}, tryPart).CheckAtOnce(); errors.Is(alone, batching.ErrTooLarge) {
+		return false, alone
 	}
-	largest.Rule, largest.Reason, im.refused = "", "", nil // a rule may have missed the other files
-	return nil, fmt.Errorf("the change is %w; --split allows several transactions", err)
+	return false, fmt.Errorf("the change is %w; --split allows several transactions", err)
 }

@@ -13,7 +13,8 @@ type Plan struct {
 	Unchanged    int       `json:"unchanged"`        // files
 	Spared       []string  `json:"spared,omitempty"` // ephemeral nodes that Delete leaves
 	Applied      int       `json:"applied"`
-	Transactions int       `json:"transactions"` // that all changes need
+	Transactions int       `json:"transactions"`      // that all changes need; an estimate until they are applied
+	Untried      int       `json:"untried,omitempty"` // changes that rules can judge only after others are applied
 
 	// A dry run whose login may not write has run these rules itself, and got these warnings.
 	LocalRules []string `json:"localRules,omitempty"`

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/grove-coordination/grove/cmd/internal/data/batching"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
@@ -15,10 +16,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
-var (
-	errConflict = errors.New("another client has changed the subtree during the import")
-	errTooLarge = errors.New("too large for one transaction")
-)
+var errConflict = errors.New("another client has changed the subtree during the import")
 
 // transaction holds changes that the server applies together.
 type transaction struct {
@@ -52,7 +50,7 @@ func (im *Import) send(ctx context.Context, t transaction, trial bool) (*Change,
 	}
 	size := sizeOf(ops)
 	if size > wire.HighestFrameLimit {
-		return nil, fmt.Errorf("%w: no server accepts more than 64 MiB", errTooLarge)
+		return nil, fmt.Errorf("%w: no server accepts more than 64 MiB", batching.ErrTooLarge)
 	}
 	var result sdk.Result
 	err := timeout.Step(ctx, func(ctx context.Context) (err error) {
@@ -73,11 +71,11 @@ func (im *Import) send(ctx context.Context, t transaction, trial bool) (*Change,
 	case at == len(owners): // the trial has reached its end
 		return nil, nil
 	case im.cluster.ExceedsLimit(err), result.Refusal != nil && strings.HasPrefix(result.Refusal.Reason, sdk.ReasonTooLarge):
-		return nil, fmt.Errorf("%w: %w", errTooLarge, err)
+		return nil, fmt.Errorf("%w: %w", batching.ErrTooLarge, err)
 	case at < 0 && result.Refusal == nil && errors.Is(err, sdk.CodeBadArguments): // the server has not read the operations
-		return nil, fmt.Errorf("%w: the server refused a request of %d bytes (zookeeper.max_frame)", errTooLarge, size)
+		return nil, fmt.Errorf("%w: the server refused a request of %d bytes (zookeeper.max_frame)", batching.ErrTooLarge, size)
 	case trial && size > wire.DefaultFrameLimit && errors.Is(err, sdk.CodeConnectionLoss):
-		return nil, fmt.Errorf("%w: the server closed the connection at a request of %d bytes (zookeeper.max_frame)", errTooLarge, size)
+		return nil, fmt.Errorf("%w: the server closed the connection at a request of %d bytes (zookeeper.max_frame)", batching.ErrTooLarge, size)
 	case trial && errors.Is(err, client.ErrUnknownOutcome):
 		return nil, cmp.Or(ctx.Err(), errors.New("the server did not answer the validation of the change"))
 	case at < 0:

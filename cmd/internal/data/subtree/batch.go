@@ -1,15 +1,16 @@
 package subtree
 
 import (
+	"github.com/grove-coordination/grove/cmd/internal/data/batching"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
 const (
-	batchBytes = 512 << 10 // of one transaction; a server accepts 1 MiB by default
-	opBytes    = 100       // at most, of an operation or an ACL entry beside its texts
-	setBytes   = 20        // of a request that sets data, beside the path and the data
+	batchBytes = batching.Bytes
+	opBytes    = 100 // at most, of an operation or an ACL entry beside its texts
+	setBytes   = 20  // of a request that sets data, beside the path and the data
 )
 
 // weight returns at least the bytes that the step takes in a request.
@@ -60,6 +61,8 @@ func firstBatch(steps []Step) []Step {
 	}
 	return steps
 }
+
+func isOneBatch(steps []Step) bool { return len(firstBatch(steps)) == len(steps) }
 
 // opsOf returns the operations of steps, and for each of them its step.
 func opsOf(steps []Step) (ops []sdk.Op, owners []*Step) {

@@ -29,6 +29,11 @@ type Plan struct {
 
 	Unprotected []string `json:"unprotected,omitempty"` // sentences of package protection, which the caller adds
 
+	Refused []Refused `json:"refused,omitempty"` // after Try or Write
+	Applied int       `json:"applied,omitempty"` // steps, after a Write that has failed
+
+	skipRefused, dryRun bool
+
 	cluster *Cluster
 	access  access
 	guards  guards
@@ -65,7 +70,7 @@ func (c *Cluster) Plan(ctx context.Context, nodes []Node, options Options) (*Pla
 	if err := all.read(ctx, c); err != nil {
 		return nil, err
 	}
-	plan := &Plan{cluster: c}
+	plan := &Plan{cluster: c, skipRefused: options.SkipRefused}
 	if err := all.readOthers(ctx, c); err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/grove-coordination/grove/cmd/internal/data/batching"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
@@ -21,6 +22,15 @@ func EndOfTrial(dryRun bool) sdk.Op {
 	return op
 }
 
+// IsTrial reports whether a request ends with [EndOfTrial], and therefore changes nothing.
+func IsTrial(op *sdk.Op) bool {
+	if len(op.Ops) == 0 {
+		return false
+	}
+	last := &op.Ops[len(op.Ops)-1]
+	return last.Kind == sdk.OpCheck && (last.Path == EndOfTrial(true).Path || last.Path == EndOfTrial(false).Path)
+}
+
 var stop = Step{Do: "stop", ops: []sdk.Op{EndOfTrial(true)}}
 
 // wrongVersion turns the version of an ACL into one that the node does not have. A server checks the version last.
@@ -30,6 +40,7 @@ const wrongVersion = 1 << 30
 // the error that Write would meet. A step that depends on an earlier transaction of Write cannot always be tried; Untried
 // counts those.
 func (p *Plan) Try(ctx context.Context) error {
+	p.dryRun = true
 	if err := p.tryACLs(ctx); err != nil {
 		return fmt.Errorf("the real run would fail: %w", err)
 	}
@@ -37,12 +48,18 @@ func (p *Plan) Try(ctx context.Context) error {
 	for _, s := range p.opening {
 		t.reopened[s.node] = !p.access.permits(s.node.live.ACL, s.node.needs)
 	}
-	for i := range p.batched {
-		if err := t.add(ctx, &p.batched[i]); err != nil {
-			return err
+	untried := p.Untried
+	if err := t.addAll(ctx, p.nodeSteps()); batching.IsRefusal(err) || p.cluster.ExceedsLimit(err) {
+		p.Untried = untried + len(p.batched) - len(p.nodeSteps()) + len(p.cycled)
+		if err := p.findRefusals(ctx); err != nil {
+			return fmt.Errorf("the real run would fail: %w", err)
 		}
+		p.warn("the server has validated several transactions, each without those before it; together they may exceed a quota")
+		return nil
+	} else if err != nil {
+		return err
 	}
-	if err := t.flush(ctx); err != nil {
+	if err := t.addAll(ctx, p.batched[len(p.nodeSteps()):]); err != nil {
 		return err
 	}
 	if t.number > 1 {
@@ -84,6 +101,16 @@ type trial struct {
 	steps  []Step
 	has    map[*pair]bool // nodes that it creates
 	size   int
+}
+
+// addAll tries steps.
+func (t *trial) addAll(ctx context.Context, steps []Step) error {
+	for i := range steps {
+		if err := t.add(ctx, &steps[i]); err != nil {
+			return err
+		}
+	}
+	return t.flush(ctx)
 }
 
 // add puts a step into the current transaction or into a new one, or counts it as untried.

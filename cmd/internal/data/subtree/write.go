@@ -1,12 +1,14 @@
 package subtree
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
 
+	"github.com/grove-coordination/grove/cmd/internal/data/batching"
 	"github.com/grove-coordination/grove/cmd/internal/system/retry"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -17,6 +19,7 @@ import (
 // has given to the client even then. The caller asks Incomplete afterwards.
 func (p *Plan) Write(ctx context.Context) error {
 	w := writer{Plan: p}
+	p.dryRun, p.Refused = false, nil
 	err := w.setACLs(ctx, p.opening)
 	if err == nil {
 		err = w.writeBatches(ctx)
@@ -24,7 +27,8 @@ func (p *Plan) Write(ctx context.Context) error {
 	if err == nil {
 		err = w.cycleCounters(ctx)
 	}
-	if err != nil {
+	if err = cmp.Or(err, w.refusal); err != nil {
+		p.Applied = int(w.done.Load())
 		err = fmt.Errorf("%s%d of %d changes are made: %w", atLeast(err), w.done.Load(), len(p.Steps), err)
 	}
 	closing := p.closing
@@ -50,7 +54,8 @@ func atLeast(err error) string {
 // writer counts the steps of a plan that are made.
 type writer struct {
 	*Plan
-	done atomic.Int64
+	done    atomic.Int64
+	refusal error // for the nodes that are skipped
 }
 
 // setACLs makes steps concurrently, because a transaction cannot change an ACL.
@@ -102,28 +107,94 @@ func (w *writer) closeACLs(ctx context.Context, steps []Step) error {
 }
 
 func (w *writer) writeBatches(ctx context.Context) error {
-	for rest := w.batched; len(rest) > 0; {
+	if err := w.writeNodes(ctx); err != nil {
+		return err
+	}
+	for rest := w.batched[len(w.nodeSteps()):]; len(rest) > 0; {
 		steps := firstBatch(rest)
-		_, err := w.cluster.sendSteps(ctx, steps)
-		for i := range steps {
-			if n := steps[i].node; err == nil {
-				n.written = applied
-			} else if errors.Is(err, client.ErrUnknownOutcome) {
-				n.written = max(n.written, unknown)
-			}
-		}
-		if err != nil {
+		if _, err := w.writeBatch(ctx, steps); err != nil {
 			return err
 		}
-		w.done.Add(int64(len(steps)))
 		rest = rest[len(steps):]
 	}
 	return nil
 }
 
+// writeNodes makes the node steps: all or none if they fit into one transaction, and otherwise those that the rules accept.
+func (w *writer) writeNodes(ctx context.Context) error {
+	if steps := w.nodeSteps(); len(steps) > 0 && isOneBatch(steps) && !w.skipRefused {
+		switch _, err := w.writeBatch(ctx, steps); {
+		case w.cluster.ExceedsLimit(err):
+		case batching.IsRefusal(err):
+			if all := w.findRefusals(ctx); len(w.Refused) > 0 {
+				return all
+			}
+			return err
+		default:
+			return err
+		}
+	}
+	job := w.job(ctx, w.writeBatch)
+	if err := job.Write(); err != nil {
+		return err
+	}
+	refusals := job.Refusals()
+	w.refusal = w.noteRefusals(refusals)
+	w.raiseCounters(ctx, refusals)
+	return nil
+}
+
+// raiseCounters makes up for refused creates, so that a parent does not give out the number of a restored child again.
+func (w *writer) raiseCounters(ctx context.Context, refusals []batching.Refusal) {
+	raised := make(map[*pair]bool)
+	for _, r := range refusals {
+		s := &w.batched[r.Change]
+		parent := s.node.parent
+		if s.Do != "create" || parent == nil || raised[parent] || parent.isMissing() {
+			continue
+		}
+		raised[parent] = true
+		if _, wants := parent.sequences(); wants > 0 {
+			raise := sdk.Op{Kind: sdk.OpRaiseSequence, Path: parent.path, Sequence: wants}
+			if _, err := w.cluster.send(ctx, []sdk.Op{raise}, false); err != nil {
+				w.warn("the counter of %s may be below %d: %v", parent.path, wants, err)
+			}
+		}
+	}
+}
+
+func (p *pair) isMissing() bool { return p.change == create && p.written == notApplied }
+
+// writeBatch makes steps in one transaction. If that fails, it returns the step that has failed.
+func (w *writer) writeBatch(ctx context.Context, steps []Step) (*Step, error) {
+	if !isOneBatch(steps) { // a server may close the connection, which would leave the outcome of a write unknown
+		if failed, err := w.validate(ctx, steps); err != nil {
+			return failed, err
+		}
+	}
+	failed, err := w.cluster.sendSteps(ctx, steps)
+	for i := range steps {
+		if steps[i].Do == "counter" { // the data of its node may be refused
+			continue
+		}
+		if n := steps[i].node; err == nil {
+			n.written = applied
+		} else if errors.Is(err, client.ErrUnknownOutcome) {
+			n.written = max(n.written, unknown)
+		}
+	}
+	if err == nil {
+		w.done.Add(int64(len(steps)))
+	}
+	return failed, err
+}
+
 // cycleCounters continues after a refusal, because the nodes are written by then.
 func (w *writer) cycleCounters(ctx context.Context) error {
 	for i := range w.cycled {
+		if w.cycled[i].node.isMissing() {
+			continue
+		}
 		switch err := w.cluster.cycle(ctx, &w.cycled[i]); {
 		case refusesCycle(err):
 			w.leaveCounter(w.cycled[i].node, err.Error())

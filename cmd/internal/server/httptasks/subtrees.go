@@ -186,6 +186,13 @@ func write(ctx context.Context, c http.Caller, nodes []subtree.Node, options htt
 	if errors.Is(err, sdk.CodeBadVersion) {
 		err = fmt.Errorf("another client has changed a node meanwhile, which keeps that change; %w", err)
 	}
+	if len(plan.Refused) > 1 {
+		var others []string
+		for _, refused := range plan.Refused[1:] {
+			others = append(others, refused.String())
+		}
+		err = fmt.Errorf("%w; %s", err, strings.Join(others, "; "))
+	}
 	if err == nil && len(plan.Unfinished) > 0 {
 		err = fmt.Errorf("incomplete: %s", strings.Join(plan.Unfinished[:min(len(plan.Unfinished), 10)], "; "))
 	}

@@ -1,0 +1,89 @@
+package nodes
+
+import (
+	"fmt"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// The import of a file handles SIGHUP. The runtime must start its goroutine for signals outside of virtual time.
+func init() {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGHUP)
+	signal.Stop(signals)
+}
+
+// link returns the data of a node that names another node.
+func link(to string, padding int) string {
+	return fmt.Sprintf(`{"to": %q, "pad": %q}`, to, strings.Repeat("x", padding))
+}
+
+// forEachImport gives a story the commands that import pairs of name and data to /c, where each link needs its target.
+func forEachImport(t *testing.T, pairs []string, story func(c checkout, command string)) {
+	var items []string
+	for i := 0; i < len(pairs); i += 2 {
+		items = append(items, fmt.Sprintf(`{"path": "/c/%s", "data": %q}`, pairs[i], pairs[i+1]))
+	}
+	export := []string{"all.json", "[" + strings.Join(items, ",") + "]"}
+	for command, files := range map[string][]string{"import DIR /c --split": pairs, "import DIR/all.json": export} {
+		withCheckout(t, func(c checkout) {
+			c.rule("link", `"paths": ["/c/*"], "cel": "after.has('/c/' + new.to)"`)
+			c.files(files...)
+			story(c, command)
+		})
+	}
+}
+
+// The names form a chain, which ends in two nodes that need each other.
+func TestImportOrdersLargeTreeForRules(t *testing.T) {
+	pairs := []string{"a", link("n30", 40_000), "n30", link("a", 40_000)}
+	for i := range 30 {
+		pairs = append(pairs, fmt.Sprint("n", i), link(fmt.Sprint("n", i+1), 40_000))
+	}
+	forEachImport(t, pairs, func(c checkout, command string) {
+		c.run(command+" --dry-run", 0, "create /c/n30\n")
+		c.nodes("/c", "absent")
+		c.run(command, 0, "<nil>")
+		for i := 0; i < len(pairs); i += 2 {
+			c.nodes("/c/"+pairs[i], pairs[i+1])
+		}
+	})
+}
+
+// The server closes the connection at the trial of the whole ring. The outcome of a trial is never unknown.
+func TestImportRefusesRingBeyondOneRequest(t *testing.T) {
+	var pairs []string
+	for i := range 6 {
+		pairs = append(pairs, fmt.Sprint(i), link(fmt.Sprint((i+1)%6), 400_000))
+	}
+	forEachImport(t, pairs, func(c checkout, command string) { c.run(command, 1, "/5: refused by link") })
+}
+
+func TestImportListsAllRefusalsAndSkipsThemOnRequest(t *testing.T) {
+	pairs := []string{"a", link("z", 0), "b", link("lost", 0), "d", link("b", 0), "z", link("a", 0)}
+	forEachImport(t, pairs, func(c checkout, command string) {
+		for _, flag := range []string{" --dry-run", ""} {
+			c.run(command+flag, 1, "/d: refused by link", "--skip-refused")
+			c.nodes("/c", "absent")
+		}
+		c.run(command+" --skip-refused", 1, "/d: refused by link", "3 of 5 changes")
+		c.nodes("/c/a", pairs[1], "/c/b", "absent", "/c/d", "absent", "/c/z", pairs[7])
+	})
+}
+
+func TestSkippedNodesKeepTheirNumberAndTheirSecret(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		c.run("--auth ann:x create /secret 5 auth::cdrwa", 0, "/secret")
+		c.rule("number", `"paths": ["/q/*", "/secret"], "schema": {"type": "number"}`)
+		c.files("f", `[{path: /q/j0000000000, data: x}, {path: /q/j0000000000/child}, {path: /q/j0000000001, data: "1"},
+  {path: /secret, data: x, sequence: 7, acl: ["world:anyone:cdrwa"]}]`)
+		c.run("--auth ann:x import DIR/f --overwrite --skip-refused", 1, "refuse 3 nodes", "it depends on /q/j0000000000")
+		c.create("/q/j", "2", sdk.ModePersistentSequential)
+		c.nodes("/q/j0000000002", "2", "/secret", "absent") // the other client may not read it
+	})
+}

@@ -1,0 +1,147 @@
+package batching
+
+import (
+	"errors"
+	"maps"
+	"slices"
+)
+
+// maxProbes limits the refusals of a rule that Check validates again with all other changes.
+const maxProbes = 3
+
+// CheckAtOnce validates all changes as one transaction, and again without each refused change. Send must change nothing.
+func (j *Job) CheckAtOnce() error {
+	for batch := j.pending(); len(batch) > 0; {
+		at, err := j.send(batch)
+		if at < 0 || !IsRefusal(err) {
+			return err
+		}
+		j.refused[batch[at]] = err
+		batch = j.possible(slices.Delete(batch, at, at+1))
+	}
+	return nil
+}
+
+// Check predicts the refusals of Write. Send must change nothing, so each transaction includes the changes that it seems to
+// need. Check returns the number of changes that only Write can decide.
+func (j *Job) Check() (undecided int, err error) {
+	c := checker{Job: j, needs: j.references(j.pending()).all()}
+	rest := singles(slices.Concat(j.components(j.pending(), c.needs)...))
+	for limit := len(rest); len(rest) > 0; {
+		n := j.fitting(rest, limit)
+		batch := slices.Concat(rest[:n]...)
+		failed, err := c.try(batch, nil)
+		own, tooLarge := slices.Contains(batch, failed), errors.Is(err, ErrTooLarge)
+		switch limit = 2 * n; {
+		case err == nil:
+		case !isAvoidable(err):
+			return 0, err
+		case n > 1 && (own || tooLarge):
+			limit = n / 2
+			continue
+		case tooLarge:
+			if _, err := j.send(batch); errors.Is(err, ErrTooLarge) {
+				return 0, err
+			}
+			undecided++
+		case own:
+			j.refused[failed], limit = err, 1
+		default:
+			undecided += n
+		}
+		rest = rest[n:]
+	}
+	suspects := len(j.refused)
+	err = c.confirm()
+	return undecided + suspects - len(j.refused), err
+}
+
+type checker struct {
+	*Job
+	needs graph
+}
+
+// try validates a batch, followed by the changes that it names and by others. It returns the refused change, or -1.
+func (c checker) try(batch, others []int) (failed int, err error) {
+	var all []int
+	has := make(map[int]bool)
+	var add func(list []int)
+	add = func(list []int) {
+		for _, i := range list {
+			if !has[i] {
+				has[i] = true
+				add(c.after[i])
+				all = append(all, i)
+			}
+		}
+	}
+	add(batch)
+	for _, i := range all {
+		add(c.needs[i])
+	}
+	if len(others) == 0 && len(all) > 1 && c.size(all) > 2*Bytes {
+		return -1, ErrTooLarge
+	}
+	add(others)
+	at, err := c.send(all)
+	if at < 0 {
+		return -1, err
+	}
+	return all[at], err
+}
+
+// confirm probes some refusals of each rule. If other changes lift a refusal, the rule needs nodes that the data does not
+// name, and only its probed refusals count.
+func (c checker) confirm() error {
+	byRule := make(map[string][]int)
+	for _, i := range slices.Sorted(maps.Keys(c.refused)) {
+		byRule[c.rule(i)] = append(byRule[c.rule(i)], i)
+	}
+	for _, rule := range slices.Sorted(maps.Keys(byRule)) {
+		list, confirmed := byRule[rule], make(map[int]error)
+		probes := min(len(list), maxProbes)
+		for n := range probes {
+			i := list[n*len(list)/probes]
+			if stays, err := c.probe(i); err != nil {
+				return err
+			} else if stays {
+				confirmed[i] = c.refused[i]
+			}
+		}
+		if len(confirmed) < probes {
+			maps.DeleteFunc(c.refused, func(i int, _ error) bool { return c.rule(i) == rule && confirmed[i] == nil })
+		}
+	}
+	return nil
+}
+
+// probe reports whether a change stays refused together with its related nodes, and with each part of the other changes.
+func (c checker) probe(i int) (stays bool, err error) {
+	others := slices.DeleteFunc(c.pending(), func(k int) bool { return c.refused[k] != nil && c.rule(k) != c.rule(i) })
+	var parts [][]int
+	for key := range c.groupings {
+		own := key(c.changes[i].Path)
+		related := slices.DeleteFunc(slices.Clone(others), func(k int) bool { return key(c.changes[k].Path) != own })
+		if c.size(related) <= 2*Bytes {
+			parts = append(parts, related)
+		}
+	}
+	for rest := singles(others); len(rest) > 0; {
+		n := c.fitting(rest, len(rest))
+		parts, rest = append(parts, slices.Concat(rest[:n]...)), rest[n:]
+	}
+	for ; len(parts) > 0; parts = parts[1:] {
+		part := parts[0]
+		switch failed, err := c.try([]int{i}, part); {
+		case errors.Is(err, ErrTooLarge):
+			if len(part) > 1 {
+				parts = append(parts, part[:len(part)/2], part[len(part)/2:])
+			}
+		case !IsRefusal(err):
+			return false, err
+		case failed != i:
+			return false, nil
+		}
+	}
+	return true, nil
+}
