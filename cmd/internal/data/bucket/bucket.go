@@ -162,7 +162,8 @@ func (b *Bucket) failure(operation, name string, err error) error {
 		err = fmt.Errorf("%s (%s)", strings.TrimSuffix(oneLine(err), "."), code)
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		err = fmt.Errorf("the store at %s did not respond for %v", host, stallTimeout)
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF),
+		strings.HasPrefix(err.Error(), "Connection closed by foreign host"): // The library replaces io.EOF with this text.
 		err = fmt.Errorf("the store at %s sent an incomplete response", host)
 	}
 	return fmt.Errorf("%s %s: %w", operation, b.URL(name), err)

@@ -55,6 +55,11 @@ func (c deadlineConn) Read(p []byte) (int, error) {
 }
 
 func (c deadlineConn) Write(p []byte) (int, error) {
-	_ = c.SetDeadline(time.Now().Add(stallTimeout)) // Write reports a closed connection.
-	return c.Conn.Write(p)
+	deadline := time.Now().Add(stallTimeout)
+	_ = c.SetDeadline(deadline) // Write reports a closed connection.
+	n, err := c.Conn.Write(p)
+	if err != nil && !time.Now().Before(deadline) {
+		err = os.ErrDeadlineExceeded // The reader may have seen the deadline first, and closed the connection.
+	}
+	return n, err
 }
