@@ -65,7 +65,7 @@ func refusesReaders(outage sdk.Outage) bool { return outage != sdk.NoOutage && !
 
 // find returns the present state.
 func (o outages) find() sdk.Outage {
-	if o.opener.isRemoved() {
+	if o.opener.isRemoved() || o.log.Trouble() == replica.Retired {
 		return sdk.OutageRemoved
 	}
 	if o.leadership.NotServing() == nil {

@@ -35,6 +35,7 @@
 //	space       space.go       measure the disk
 //	scrubber    scrub.go       find and repair damage
 //	donor       lost.go        give entries to a member that has lost its own
+//	retirement  retirement.go  find out whether a rescue has replaced the cluster
 //	notices     stopnotice.go  tell the other members of a stop and a start
 //
 // # How a record is written

@@ -43,6 +43,7 @@ type router struct {
 	reporter   *reporter
 	notices    *notices
 	reads      *reads
+	retirement *retirement
 
 	// The goroutine of run owns all below.
 	helpers    sync.WaitGroup // the goroutines of electSooner and hasLeader
@@ -96,6 +97,12 @@ func (r *router) updateRoute() {
 		r.leaveAfterDiskFailure(err)
 		return
 	}
+	mayLead := r.retirement.checked.Load() // first, because the check can end with the retirement
+	if r.retirement.isRetired() {
+		r.endRaft()
+		r.dropRoute(Retired)
+		return
+	}
 	if err := r.fsm.halt.err(); err != nil {
 		r.leaveLeadership(err)
 		return
@@ -121,7 +128,7 @@ func (r *router) updateRoute() {
 		}
 	}
 	switch {
-	case r.route == nil && now.isSelf && !v.stops:
+	case r.route == nil && now.isSelf && !v.stops && mayLead:
 		r.startLeading(now)
 	case r.route == nil && now.id != "":
 		r.info = now
@@ -150,13 +157,18 @@ func (r *router) stopServing(trouble Trouble) {
 	r.changed.send()
 }
 
-// leaveAfterDiskFailure ends raft on this node: its disk does not keep what is written. Raft has acknowledged nothing that
-// the disk refused. The other nodes continue.
-func (r *router) leaveAfterDiskFailure(cause error) {
+// endRaft ends raft on this node. The port still answers requests.
+func (r *router) endRaft() {
 	r.raft.end()
 	if err := r.transport.Close(); err != nil {
 		r.cfg.Logger.Debug("close the transport", "error", err)
 	}
+}
+
+// leaveAfterDiskFailure ends raft on this node: its disk does not keep what is written. Raft has acknowledged nothing that
+// the disk refused. The other nodes continue.
+func (r *router) leaveAfterDiskFailure(cause error) {
+	r.endRaft()
 	if !r.diskFailed {
 		r.diskFailed = true
 		switch {

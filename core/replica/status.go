@@ -65,7 +65,7 @@ func (l *Log) Status() Status {
 	if s.Role == "leader" && l.watchdog.verdict().stops {
 		s.Role, s.Leader = "follower", "" // raft steps down only when its disk answers
 	}
-	if s.DiskError != nil {
+	if s.DiskError != nil || l.retirement.isRetired() {
 		s.Role, s.Leader = "shutdown", "" // raft may still report its last state
 	}
 	return s

@@ -15,11 +15,12 @@ const (
 	NoQuorum          Trouble = "no_quorum"
 	LittleSpace       Trouble = "little_disk_space"
 	LittleMemory      Trouble = "little_memory"
+	Retired           Trouble = "retired"
 )
 
 // Troubles returns all troubles.
 func Troubles() []Trouble {
-	return []Trouble{DiskHangs, CannotCommit, NotReachable, CannotReachLeader, Behind, NoQuorum, LittleSpace, LittleMemory}
+	return []Trouble{DiskHangs, CannotCommit, NotReachable, CannotReachLeader, Behind, NoQuorum, LittleSpace, LittleMemory, Retired}
 }
 
 // pauses reports whether the trouble is a shortage, see pause.go.
@@ -55,9 +56,17 @@ func (t Trouble) Error() string {
 		return "little disk space: " + pauses
 	case LittleMemory:
 		return "little memory: " + pauses
+	case Retired:
+		return "the cluster is retired: a rescue has replaced it, so this server keeps its data and never serves it again. " +
+			"To join the new cluster, start the server with an empty data directory and cluster.join"
 	}
 	return string(t)
 }
 
 // Trouble returns the trouble of this node; "" if it has none.
-func (l *Log) Trouble() Trouble { return l.watchdog.verdict().trouble }
+func (l *Log) Trouble() Trouble {
+	if l.retirement.isRetired() {
+		return Retired
+	}
+	return l.watchdog.verdict().trouble
+}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -40,6 +41,9 @@ func MemberState(problem string) string {
 func CheckCluster(found *Findings, report *zookeeper.ClusterReport, probes []Probe) {
 	if report.Problem != "" {
 		found.fail("server", "grove manual troubleshooting", "%s does not serve clients: %s", report.Node, report.Problem)
+		if report.Problem == replica.Retired.Error() {
+			return // the other checks would advise the operator to repair this cluster
+		}
 	} else {
 		found.ok("server", "%s serves clients", report.Node)
 	}

@@ -26,6 +26,10 @@ type Backup struct {
 
 	// Name tells backups apart. Members that restore the same backup form one cluster, a new one.
 	Name string
+
+	// Only a rescue sets these.
+	Retires    Retired          // the clusters that the new cluster replaces
+	Configured []cluster.Member // the old value of cluster.members, with which the node may still start
 }
 
 const (
@@ -61,6 +65,7 @@ func createStore(dir string, members []cluster.Member, backup Backup, cipher Cip
 		s.write(cluster.Voters(members), backup),
 		s.SetCluster(cluster.RestoredID(members, backup.Name)),
 		s.setNumber(keyRestored, uint64(cluster.NewID(members))),
+		s.noteRescue(backup),
 		s.Close(),
 	)
 }

@@ -27,7 +27,8 @@ func TestCreateRestoresABackup(t *testing.T) {
 			f := mustOpenFolder(t, backup.Dir)
 			dir := t.TempDir()
 			content := strings.NewReader("state 20")
-			if err := errors.Join(Create(dir, members, Backup{content, 20, 1, f.Entries(21), "backup"}), f.Close()); err != nil {
+			backup := Backup{Snapshot: content, Index: 20, Term: 1, Entries: f.Entries(21), Name: "backup"}
+			if err := errors.Join(Create(dir, members, backup), f.Close()); err != nil {
 				t.Fatal(err)
 			}
 			checkRestored(t, dir, members)

@@ -28,8 +28,11 @@ func whileUnfinished(dir string, write func() error) error {
 	return SyncDir(dir)
 }
 
-// refuseUnfinished returns an error if a restore has begun to write a folder, and has not ended.
+// refuseUnfinished returns an error if a restore or a rescue has begun to write a folder, and has not ended.
 func refuseUnfinished(dir string) error {
+	if readReplacement(dir).phase != "" {
+		return fmt.Errorf("the rescue of %s has not finished: delete nothing, and run 'grove backup rescue' again", dir)
+	}
 	if _, err := os.Lstat(filepath.Join(dir, unfinishedName)); err == nil {
 		return fmt.Errorf("the restore into %s has not finished: empty the folder, and restore the backup again", dir)
 	}

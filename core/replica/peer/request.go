@@ -51,6 +51,7 @@ const (
 	RequestLogEnd   RequestKind = 31 // value: the index of the node's last entry; text: its term, and whether the node leads
 
 	RequestCharter RequestKind = 40 // a restored node asks for its founders; see membership/rollcall.go. Not up to 0.4.0
+	RequestRetired RequestKind = 45 // text: the clusters that rescues have retired; see ../retirement.go. Not up to 0.6.0
 )
 
 // Request is a question to another node.

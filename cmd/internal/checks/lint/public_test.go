@@ -77,6 +77,18 @@ var addedNames = map[string]string{
 	"core/admit.Door.Counts":             "package core stores the counts of audit mode, and sends them to other members",
 	"core/admit.Door.ShowCounts":         "package core collects the counts, and only the door knows who may see them",
 
+	"core/replica.Retired":                "package core and doctor recognize this trouble",
+	"core/replica/peer.RequestRetired":    "package replica sends and answers the request",
+	"core/replica/disk.Backup.Configured": "the rescue command is outside core",
+	"core/replica/disk.Backup.Retires":    "the rescue command is outside core",
+	"core/replica/disk.Folder.Retired":    "the rescue command is outside core",
+	"core/replica/disk.Replace":           "the rescue command is outside core",
+	"core/replica/disk.Retired":           "the rescue command is outside core",
+	"core/replica/disk.Retired.Has":       "the rescue command is outside core",
+	"core/replica/disk.Retired.With":      "the rescue command is outside core",
+	"core/replica/disk.Store.Retired":     "package replica keeps the list in the meta store",
+	"core/replica/disk.Store.SetRetired":  "package replica keeps the list in the meta store",
+
 	"core/replica.Status.LeaderContact": "package core needs it to refuse lease renewals in time",
 	"core/replica.Status.LiveFollowers": "package core needs it to notice that a member's clients must reconnect",
 	"core/session.Served.RenewsLeases":  "package core closes these connections early during a partition",

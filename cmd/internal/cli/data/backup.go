@@ -38,7 +38,7 @@ func backupCommand(env *cli.Env, version string) *cobra.Command {
 			"Only an administrator, or an account with the right backup, can read a backup. The file has all nodes with their\n" +
 			"ACLs and history, the accounts, the validators and the sessions. 'grove manual encryption' shows how to encrypt it.\n\n" + exitStatusHelp,
 	}, backupSaveCommand(env, version), backupFollowCommand(env, version), backupVerifyCommand(env), backupRestoreCommand(env),
-		backupConfirmCommand(env), backupForgetCommand(env))
+		backupConfirmCommand(env), backupForgetCommand(env), backupRescueCommand(env))
 }
 
 // bucketHelp explains how a command names object storage.

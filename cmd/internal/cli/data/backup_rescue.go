@@ -1,0 +1,73 @@
+package data
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
+	"github.com/grove-coordination/grove/cmd/internal/data/offline"
+	"github.com/grove-coordination/grove/core/replica/cluster"
+)
+
+func backupRescueCommand(env *cli.Env) *cobra.Command {
+	var file string
+	settings := config.Flags()
+	cmd := &cobra.Command{
+		Use: "rescue", Short: "Make a surviving member a new cluster, and retire the old cluster", Args: cli.RangeArgs(0, 0),
+		Long: "After a permanent loss of quorum, make a stopped member the only member of a new cluster. Writes that only the other\n" +
+			"members had are lost. The command reads the same file, variables and flags as 'grove serve', such as --data.dir.\n" +
+			"It keeps the old data in a subdirectory of the data directory. If it is interrupted, run it again.\n\n" +
+			"The old members stop serving permanently when they reach the rescued member at its old peer address. You must fence\n" +
+			"members that cannot reach it, or that run release 0.6.0 or earlier. To rehearse, use 'grove backup restore' instead.",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if cmd.Flags().Changed("config") && file == "" { // a variable of a script is not set
+				return cli.UsageError(errors.New("--config is empty"))
+			}
+			return rescue(cmd.Context(), env, config.Sources{File: cmp.Or(file, config.DefaultFile()), Environ: os.Environ(), Flags: settings})
+		},
+	}
+	cmd.Flags().StringVar(&file, "config", "", "read the settings of the member from this `FILE`; default: ./koanf.yaml, if it exists")
+	settings.VisitAll(func(f *pflag.Flag) { f.Hidden = true })
+	cmd.Flags().AddFlagSet(settings)
+	return cmd
+}
+
+// rescue rescues the member that a configuration describes.
+func rescue(ctx context.Context, env *cli.Env, from config.Sources) error {
+	cfg, err := config.Load(from)
+	if err != nil {
+		return cli.UsageError(err)
+	}
+	if cfg.Kubernetes.Service != "" {
+		return cli.UsageError(errors.New("kubernetes.service is set: rescue a pod with the rescue job, see 'grove manual troubleshooting'"))
+	}
+	r := offline.Rescue{Dir: cfg.DataDir, Self: cluster.Member{ID: cfg.NodeID, Addr: cfg.Listen.Peer}, Leave: []string{from.File, cfg.Keys.File}}
+	for _, m := range cfg.Members {
+		r.Configured = append(r.Configured, cluster.Member{ID: m.ID, Addr: m.Addr})
+		if m.ID == cfg.NodeID {
+			r.Self.Addr = m.Addr
+		}
+	}
+	if r.Keys.Ring, err = cli.UntilInterrupt(ctx, func() (*datakey.Keyring, error) { return cfg.Keys.Load(ctx) }); err != nil {
+		return backupError(keyError(cfg.Keys.Setting(), err), exitKey)
+	}
+	kept, err := r.Run()
+	switch {
+	case err != nil && offline.IsDamage(err):
+		return backupError(err, exitDamaged)
+	case err != nil:
+		return backupError(err, exitFile)
+	}
+	printWarnings(env.Out, []string{fmt.Sprintf("old members retire only when they reach %s at %s: fence by hand those that cannot, "+
+		"and those that run release 0.6.0 or earlier", r.Self.ID, r.Self.Addr)})
+	text := fmt.Sprintf("%s is the only member of a new cluster: start it with the same settings. The old data is in %s", r.Self.ID, kept)
+	return cli.Fail(env.Out.Print(text, map[string]string{"node": r.Self.ID, "data": r.Dir, "kept": kept}))
+}

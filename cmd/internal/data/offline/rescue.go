@@ -1,0 +1,78 @@
+package offline
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/disk"
+)
+
+// Rescue turns a stopped member into the only member of a new cluster, which retires the old cluster.
+type Rescue struct {
+	Dir        string
+	Self       cluster.Member
+	Configured []cluster.Member // cluster.members, with which the member can still start
+	Keys       backupkey.Keys
+	Leave      []string // files that stay in place if they are inside Dir
+}
+
+// Run does the rescue, or completes an interrupted rescue. It returns the directory that has the old data.
+func (r Rescue) Run() (kept string, err error) {
+	lock, err := hold(r.Dir, 0)
+	if err != nil {
+		return "", err
+	}
+	defer func() { err = errors.Join(err, lock.Close()) }()
+	var leave []string
+	for _, file := range r.Leave {
+		dir, dirErr := filepath.Abs(r.Dir)
+		path, pathErr := filepath.Abs(file)
+		if err := errors.Join(dirErr, pathErr); err != nil {
+			return "", err
+		}
+		if below, inside := strings.CutPrefix(path, dir+string(filepath.Separator)); inside && file != "" {
+			entry, _, _ := strings.Cut(below, string(filepath.Separator))
+			leave = append(leave, entry)
+		}
+	}
+	return disk.Replace(r.Dir, leave, r.create)
+}
+
+// create writes the data directory of the successor.
+func (r Rescue) create(dir string) (err error) {
+	old := new(folder)
+	if old.Folder, err = disk.OpenEncryptedFolder(r.Dir, r.Keys.Ring.Cipher()); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, old.Folder.Close()) }()
+	retired, err := old.Retired()
+	switch err = errors.Join(err, old.look(r.Dir)); {
+	case err != nil:
+		return err
+	case old.head.Node != r.Self.ID && !disk.HasLogOf(r.Dir, r.Self.ID):
+		return fmt.Errorf("%s belongs to member %q, and node.id is %q: give the configuration of that member", r.Dir, old.head.Node, r.Self.ID)
+	case old.Cluster == 0:
+		return fmt.Errorf("%s has no data of a cluster: rescue another member", r.Dir)
+	case retired.Has(old.Cluster):
+		return fmt.Errorf("%s belongs to a retired cluster, which has a successor already: 'grove backup save --data' saves its data", r.Dir)
+	}
+	backup := disk.Backup{Index: old.head.Index, Term: old.head.Term, Entries: old.entries()}
+	state, err := old.snapshot()
+	if err != nil {
+		return err
+	}
+	if state != nil {
+		defer func() { err = errors.Join(err, state.Close()) }()
+		backup.Snapshot = state
+	}
+	if backup, err = core.MarkRestored(backup); err != nil {
+		return err
+	}
+	backup.Retires, backup.Configured = retired.With(old.Cluster), r.Configured
+	return Create(dir, r.Self.ID, []cluster.Member{r.Self}, backup, r.Keys.FolderCipher())
+}
