@@ -17,7 +17,7 @@ import (
 )
 
 // SkipRefusedHint follows a list of refused nodes.
-const SkipRefusedHint = "--skip-refused writes the nodes that the rules accept"
+const SkipRefusedHint = "--skip-refused makes all changes that the rules accept, including deletes"
 
 // SubtreeWriter writes the copy of a subtree for a command, and prints the outcome.
 type SubtreeWriter struct {
@@ -106,7 +106,7 @@ func (c *SubtreeWriter) print(out *Output, plan *subtree.Plan) error {
 	for _, refused := range plan.Refused {
 		fmt.Fprintln(out.Stderr, refused)
 	}
-	if len(plan.Refused) > 0 && !c.SkipRefused && !plan.Skipped() {
+	if len(plan.Refused) > 0 && !c.SkipRefused {
 		fmt.Fprintln(out.Stderr, SkipRefusedHint)
 	}
 	switch {

@@ -87,3 +87,16 @@ func TestSkippedNodesKeepTheirNumberAndTheirSecret(t *testing.T) {
 		c.nodes("/q/j0000000002", "2", "/secret", "absent") // the other client may not read it
 	})
 }
+
+// The dry run cannot judge the ring, so the import meets the refusal while it writes.
+func TestImportDeletesAfterRefusalOnlyOnRequest(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		c.run("create -p /c/old 1", 0, "/c/old")
+		c.rule("link", `"paths": ["/c/n*"], "cel": "after.has('/c/' + new.to)"`)
+		c.files("n1", link("n2", 530_000), "n2", link("n1", 530_000))
+		c.run("import DIR /c --delete --split", 1, "/n2: refused by link", "--skip-refused")
+		c.nodes("/c/old", "1")
+		c.run("import DIR /c --delete --skip-refused", 1, "/n2: refused by link", "1 of 3 changes")
+		c.nodes("/c/old", "absent")
+	})
+}

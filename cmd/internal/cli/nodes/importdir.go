@@ -46,7 +46,7 @@ func importDir(cmd *cobra.Command, env *cli.Env, dir string, im dirimport.Import
 			return fmt.Errorf("import: %w; nothing is written", err)
 		}
 		printErr := printImport(env.Out, plan, im.DryRun, err == nil)
-		if plan.Applied == 0 && !im.SkipRefused && slices.ContainsFunc(plan.Changes, isRefused) {
+		if !im.SkipRefused && slices.ContainsFunc(plan.Changes, isRefused) {
 			fmt.Fprintln(env.Out.Stderr, cli.SkipRefusedHint)
 		}
 		return cmp.Or(explainImport(plan, im.DryRun, err), printErr)
@@ -78,7 +78,7 @@ func explainImport(plan *dirimport.Plan, dryRun bool, err error) error {
 	case errors.Is(err, client.ErrUnknownOutcome):
 		outcome, status = "a transaction got no answer, and may have been applied; run the command again", cli.ExitUnknown
 	case plan.Applied > 0 && slices.ContainsFunc(plan.Changes, isRefused):
-		outcome = fmt.Sprintf("the other %d of %d changes are applied", plan.Applied, len(plan.Changes))
+		outcome = fmt.Sprintf("%d of %d changes are applied", plan.Applied, len(plan.Changes))
 	case plan.Applied > 0:
 		outcome = fmt.Sprintf("%d of %d changes are applied; run the command again for the rest", plan.Applied, len(plan.Changes))
 	case dryRun && errors.Is(err, sdk.CodeNoAuth):

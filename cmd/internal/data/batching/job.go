@@ -27,6 +27,8 @@ type Change struct {
 	Last             bool // no other change needs it, and it follows all changes that can be made
 }
 
+func (c Change) removes() bool { return c.Deletes && !c.Creates }
+
 // Send writes or validates the changes with these indexes in one transaction. With an error, it returns the position in
 // batch of the change that has failed, or -1.
 type Send func(batch []int) (failed int, err error)
@@ -40,6 +42,9 @@ type Refusal struct {
 
 // Job holds the changes of one command. Call only one of Write, CheckAtOnce and Check, and then Refusals.
 type Job struct {
+	SkipRefused bool // Write deletes nodes even if rules refuse other changes
+	DeleteLast  bool // Write postpones the deletes from the start, because a refusal is likely
+
 	changes []Change
 	send    Send
 	after   [][]int // the earlier changes that the tree demands, such as the create of the parent

@@ -2,6 +2,7 @@ package batching
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 
@@ -106,6 +107,51 @@ func TestCheckAcceptsValidTree(t *testing.T) {
 		if _, err := job.Check(); err != nil || len(job.Refusals()) > 0 || s.received > 40*count {
 			t.Errorf("%s: %d refusals after %d changes were sent: %v", name, len(job.Refusals()), s.received, err)
 		}
+	}
+}
+
+// A rename deletes /old and /spare, and creates /new. A rule accepts /a only after /z, which forces another order.
+func TestDeletesWaitForRefusedNodes(t *testing.T) {
+	changes := []Change{
+		{Path: "/old", Deletes: true}, {Path: "/spare", Deletes: true},
+		{Path: "/a", Creates: true}, {Path: "/new", Creates: true}, {Path: "/z", Creates: true, Size: Bytes + 1},
+	}
+	for name, c := range map[string]struct {
+		path, needs    string
+		skip           bool
+		limit, refused int
+		want           string
+	}{
+		"valid":                    {limit: 5, want: "[/a /new /old /spare /z]"},
+		"valid in small requests":  {limit: 1, want: "[/a /new /old /spare /z]"},
+		"create needs the delete":  {path: "/new", needs: "/old", limit: 5, want: "[/a /new /old /spare /z]"},
+		"refused create":           {path: "/new", needs: "/lost", limit: 5, refused: 1, want: "[/a /z]"},
+		"refused in small request": {path: "/new", needs: "/lost", limit: 1, refused: 1, want: "[/a /z]"},
+		"refused delete":           {path: "/old", needs: "/lost", limit: 5, refused: 1, want: "[/a /new /z]"},
+		"skipped create":           {path: "/new", needs: "/lost", skip: true, limit: 5, refused: 1, want: "[/a /old /spare /z]"},
+	} {
+		s := &server{changes: changes, stored: map[string]bool{}, needs: map[string][]string{"/a": {"/z"}, c.path: {c.needs}}}
+		job := New(changes, func(batch []int) (int, error) {
+			if len(batch) > c.limit {
+				return -1, ErrTooLarge
+			}
+			return s.send(batch)
+		})
+		job.SkipRefused = c.skip
+		err := job.Write()
+		if got := fmt.Sprint(slices.Sorted(maps.Keys(s.stored))); err != nil || got != c.want || len(job.Refusals()) != c.refused {
+			t.Errorf("%s: changed %s, want %s; refused %v: %v", name, got, c.want, job.Refusals(), err)
+		}
+	}
+}
+
+func TestDeleteLastWaitsForRefusalInLaterBatch(t *testing.T) {
+	s := &server{stored: map[string]bool{}, bad: map[string]bool{"/new": true}}
+	s.changes = []Change{{Path: "/old", Deletes: true}, {Path: "/new", Creates: true, Size: Bytes + 1}}
+	job := New(s.changes, s.send)
+	job.DeleteLast = true
+	if err := job.Write(); err != nil || len(s.stored) > 0 || len(job.Refusals()) != 1 {
+		t.Errorf("changed %v, refused %v: %v", s.stored, job.Refusals(), err)
 	}
 }
 

@@ -11,12 +11,17 @@ const maxDrops = 8
 
 // Write makes every change that the rules accept. It keeps the given order until a rule refuses a transaction. Then it
 // tries other orders until none of them makes progress. A refusal is not an error.
+//
+// Without SkipRefused, a refusal postpones the remaining deletes, because a refused node may replace a deleted node.
 func (j *Job) Write() error {
 	w := writer{Job: j, failed: make(map[string]bool)}
+	if j.DeleteLast && w.hasDeletes() {
+		return w.writeRest()
+	}
 	for rest := singles(j.pending()); len(rest) > 0; {
 		n := j.fitting(rest, len(rest))
 		if _, err := w.apply(slices.Concat(rest[:n]...)); isAvoidable(err) {
-			return w.reorder()
+			return w.writeRest()
 		} else if err != nil {
 			return err
 		}
@@ -31,6 +36,41 @@ type writer struct {
 	*Job
 	applied int             // transactions
 	failed  map[string]bool // the groups that have failed since the last applied transaction
+
+	postponesDeletes bool
+}
+
+func (w *writer) removes(i int) bool { return w.changes[i].removes() }
+
+func (w *writer) hasDeletes() bool { return slices.ContainsFunc(w.pending(), w.removes) }
+
+// allowed returns the changes of a batch that may be sent now.
+func (w *writer) allowed(batch []int) []int {
+	if w.postponesDeletes {
+		batch = slices.DeleteFunc(slices.Clone(batch), w.removes)
+	}
+	return w.possible(batch)
+}
+
+// writeRest reorders the pending changes. Postponed deletes share one transaction with the refused changes, which may need
+// them. That transaction is divided only if it is too large and no change is refused.
+func (w *writer) writeRest() error {
+	w.postponesDeletes = !w.SkipRefused && w.hasDeletes()
+	if err := w.reorder(); err != nil || !w.postponesDeletes {
+		return err
+	}
+	rest := w.pending()
+	switch at, err := w.apply(rest); {
+	case IsRefusal(err) && at >= 0:
+		w.refused[rest[at]] = err
+		return nil
+	case isAvoidable(err) && len(w.refused) > 0:
+		return nil
+	case !errors.Is(err, ErrTooLarge):
+		return err
+	}
+	w.postponesDeletes = false
+	return w.reorder()
 }
 
 func (w *writer) apply(batch []int) (failed int, err error) {
@@ -69,7 +109,7 @@ func (w *writer) pass(groups [][]int) error {
 			if err := w.writeGroup(groups[0]); err != nil {
 				return err
 			}
-		} else if _, err := w.apply(w.possible(slices.Concat(groups[:n]...))); isAvoidable(err) {
+		} else if _, err := w.apply(w.allowed(slices.Concat(groups[:n]...))); isAvoidable(err) {
 			limit = n / 2
 			continue
 		} else if err != nil {
@@ -86,7 +126,7 @@ func (w *writer) pass(groups [][]int) error {
 // writeGroup writes changes that may need each other, if necessary without a few of them.
 func (w *writer) writeGroup(group []int) error {
 	for range maxDrops {
-		group = w.possible(group)
+		group = w.allowed(group)
 		key := fmt.Sprint(group)
 		if w.failed[key] {
 			break

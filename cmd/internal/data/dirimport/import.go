@@ -123,7 +123,6 @@ func (im *Import) apply(ctx context.Context, plan *Plan, whole transaction) erro
 func (im *Import) writeParts(ctx context.Context, plan *Plan) error {
 	var applied []*Change
 	isApplied := make(map[*Change]bool)
-	plan.Transactions, plan.Untried = 0, 0
 	job := newJob(transaction{changes: plan.Changes}, func(t transaction) (*Change, error) {
 		if ops, _ := t.ops(); sizeOf(ops) > smallBytes {
 			if c, err := im.send(ctx, t, true); err != nil {
@@ -139,6 +138,8 @@ func (im *Import) writeParts(ctx context.Context, plan *Plan) error {
 		}
 		return nil, nil
 	})
+	job.SkipRefused, job.DeleteLast = im.SkipRefused, plan.Untried > 0
+	plan.Transactions, plan.Untried = 0, 0
 	err := job.Write()
 	if err == nil {
 		im.noteRefusals(plan.Changes, job)

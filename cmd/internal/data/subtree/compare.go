@@ -19,7 +19,7 @@ type Options struct {
 	Skip    []string // subtrees in which it does not look for them
 	Delete  bool     // the plan deletes those nodes
 
-	SkipRefused bool // a copy that fits into one transaction is written in part too, if rules refuse some nodes
+	SkipRefused bool // Write makes all changes that the rules accept, including deletes
 
 	FromFile bool      // the plan warns if nodes without an ACL inherit one that is not open
 	ACL      []sdk.ACL // of new nodes for which the copy has none; nil: that of their parent

@@ -24,9 +24,6 @@ func (r Refused) String() string {
 	return fmt.Sprintf("%s: refused by %s: %s", r.Path, r.Rule, r.Reason)
 }
 
-// Skipped reports whether Write has written other nodes although it has failed.
-func (p *Plan) Skipped() bool { return p.Applied > len(p.opening) }
-
 // nodeSteps returns the batched steps that precede the writes of rules.
 func (p *Plan) nodeSteps() []Step {
 	if i := slices.IndexFunc(p.batched, func(s Step) bool { return s.rank() > 0 }); i >= 0 {

@@ -110,6 +110,9 @@ func (w *writer) writeBatches(ctx context.Context) error {
 	if err := w.writeNodes(ctx); err != nil {
 		return err
 	}
+	if w.refusal != nil && !w.skipRefused { // the remaining steps replace and delete rules and modules
+		return nil
+	}
 	for rest := w.batched[len(w.nodeSteps()):]; len(rest) > 0; {
 		steps := firstBatch(rest)
 		if _, err := w.writeBatch(ctx, steps); err != nil {
@@ -135,6 +138,7 @@ func (w *writer) writeNodes(ctx context.Context) error {
 		}
 	}
 	job := w.job(ctx, w.writeBatch)
+	job.SkipRefused = w.skipRefused
 	if err := job.Write(); err != nil {
 		return err
 	}
