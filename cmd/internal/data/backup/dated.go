@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -37,23 +38,30 @@ func (f DatedFolder) List() ([]string, error) {
 }
 
 // clusters groups backups by their cluster. It also returns the files that do not show their cluster. It needs no key.
-func (f DatedFolder) clusters(names []string) (clusters []*offline.Cluster, unknown []string) {
+// A failed request is an error, because that file may be the only proof that two clusters differ.
+func (f DatedFolder) clusters(names []string) (clusters []*offline.Cluster, unknown []string, err error) {
 	var backups []offline.Stored
 	for _, name := range names {
 		head, err := offline.ReadHead(f.Store, f.path(name))
+		if errors.Is(err, storage.ErrStore) {
+			return nil, nil, err
+		}
 		if err != nil {
 			unknown = append(unknown, f.path(name))
 			continue
 		}
 		backups = append(backups, offline.Stored{Head: head, File: f.path(name)})
 	}
-	return offline.ByCluster(backups), unknown
+	return offline.ByCluster(backups), unknown, nil
 }
 
-// DescribeClusters says what the folder has of each cluster. It returns "" unless there are several.
+// DescribeClusters says what the folder has of each cluster. It returns "" unless there may be several.
 func (f DatedFolder) DescribeClusters(keys backupkey.Keys) string {
 	names, _ := f.List() // a folder that cannot be listed shows no cluster
-	clusters, _ := f.clusters(names)
+	clusters, _, err := f.clusters(names)
+	if err != nil {
+		return fmt.Sprintf("cannot check whether %s holds several clusters: %v", f.Dir, err)
+	}
 	if len(clusters) < 2 {
 		return ""
 	}

@@ -36,7 +36,10 @@ func (f DatedFolder) Prune(saved string, r Retention) (warnings []string, err er
 	if err != nil {
 		return nil, err
 	}
-	clusters, unknown := f.clusters(slices.DeleteFunc(names, func(name string) bool { return !r.covers(name) }))
+	clusters, unknown, err := f.clusters(slices.DeleteFunc(names, func(name string) bool { return !r.covers(name) }))
+	if err != nil {
+		return nil, err
+	}
 	own, others := replaceable(clusters, saved)
 	at := slices.IndexFunc(own, func(b offline.Stored) bool { return b.File == saved })
 	if at < 0 {

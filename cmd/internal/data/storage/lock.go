@@ -34,7 +34,7 @@ func (s Store) Lock(dir string) (Store, io.Closer, error) {
 	if err := s.objects.Put(s.ctx, s.claim, strings.NewReader("grove backup follow\n")); err != nil {
 		return s, nil, s.failure(err)
 	}
-	_ = inParallel(len(earlier), func(i int) error { return s.Remove(earlier[i]) }) // they have no effect any more
+	_ = inParallel(len(earlier), func(i int) error { return s.remove(earlier[i]) }) // they have no effect any more
 	return s, io.NopCloser(nil), nil
 }
 

@@ -153,14 +153,17 @@ func (s Store) RemoveGrowing(name string) error {
 	if !s.IsBucket() {
 		return cmp.Or(os.RemoveAll(dir), os.Remove(name))
 	}
+	if err := s.CheckLock(); err != nil {
+		return err
+	}
 	objects, err := s.List(dir)
 	if err == nil {
-		err = inParallel(len(objects), func(i int) error { return s.Remove(Join(dir, objects[i].Name)) })
+		err = inParallel(len(objects), func(i int) error { return s.remove(Join(dir, objects[i].Name)) })
 	}
 	if err != nil {
 		return err
 	}
-	return s.Remove(name)
+	return s.remove(name)
 }
 
 // inParallel makes requests in batches, until a request fails.

@@ -134,6 +134,9 @@ func (s Store) Upload(name string, write func(io.Writer) error) error {
 		stored <- err
 	}()
 	err := write(w)
+	if err == nil {
+		err = s.CheckLock() // a later writer may have used the name meanwhile
+	}
 	if err != nil {
 		w.CloseWithError(errors.New("the backup is not complete")) // err itself could look like the end of the content
 		<-stored
@@ -142,8 +145,15 @@ func (s Store) Upload(name string, write func(io.Writer) error) error {
 	return errors.Join(w.Close(), <-stored)
 }
 
-// Remove deletes a file that has no parts.
+// Remove deletes a file that has no parts. It fails if another writer has replaced the caller of Lock.
 func (s Store) Remove(name string) error {
+	if err := s.CheckLock(); err != nil {
+		return err
+	}
+	return s.remove(name)
+}
+
+func (s Store) remove(name string) error {
 	if s.IsBucket() {
 		return s.failure(s.objects.Delete(s.ctx, name))
 	}
