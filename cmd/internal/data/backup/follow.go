@@ -41,6 +41,9 @@ const finishTimeout = 2 * time.Second
 // maxBackoff limits the pause while an object store refuses only writes. Each attempt downloads the newest files again.
 const maxBackoff = 30 * time.Second
 
+// maxBasePause limits the pause while an object store refuses only bases. Each attempt costs the server a snapshot.
+const maxBasePause = 2 * time.Minute
+
 // storeTimeout limits the time for the last requests to an object store, after the context of Follow has ended.
 const storeTimeout = 5 * time.Second
 
@@ -119,6 +122,9 @@ type follower struct {
 	small  bool          // the last changes took less than smallReply
 	pruned chan struct{} // closed when the goroutines of startPrune have ended; nil if there were none
 
+	baseFailed time.Time     // when the object store last refused a base
+	basePause  time.Duration // between that time and the next base; the changes continue meanwhile
+
 	confirmation
 }
 
@@ -162,7 +168,7 @@ func (f *follower) run(ctx context.Context, server Server, well func()) (err err
 	defer cancel()
 	f.synced = time.Time{} // this server may be behind the previous server
 	for {
-		if f.fetched == nil && (f.changes == nil || !f.based || f.changes.IsFull(f.MaxSize)) {
+		if f.fetched == nil && f.isBaseDue() {
 			if err := f.beginBase(ctx, server); err != nil {
 				return err
 			}
@@ -175,6 +181,7 @@ func (f *follower) run(ctx context.Context, server Server, well func()) (err err
 		select {
 		case err := <-f.fetched:
 			f.fetched = nil
+			f.scheduleBase(err)
 			if err == nil {
 				err = f.endBase()
 			}
@@ -193,6 +200,21 @@ func (f *follower) run(ctx context.Context, server Server, well func()) (err err
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
+	}
+}
+
+// isBaseDue reports whether a new base should begin now.
+func (f *follower) isBaseDue() bool {
+	return f.changes == nil || (!f.based || f.changes.IsFull(f.MaxSize)) && time.Since(f.baseFailed) >= f.basePause
+}
+
+// scheduleBase sets the pause before the next base from the outcome of the last base.
+func (f *follower) scheduleBase(outcome error) {
+	switch {
+	case outcome == nil:
+		f.basePause = 0
+	case errors.Is(outcome, storage.ErrStore):
+		f.baseFailed, f.basePause = time.Now(), min(max(2*f.basePause, retry), maxBasePause)
 	}
 }
 
@@ -266,6 +288,7 @@ func (f *follower) endBase() error {
 func (f *follower) abandon() (err error) {
 	if f.fetched != nil {
 		err = <-f.fetched
+		f.scheduleBase(err)
 	}
 	if f.fetched != nil && err == nil {
 		if f.based = f.next == nil; !f.based {

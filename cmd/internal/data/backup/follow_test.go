@@ -127,7 +127,7 @@ func followAny(t *testing.T, now func() *source, cfg Following) *following {
 	ctx, stop := context.WithCancel(context.Background())
 	f := &following{t: t, stop: stop, done: make(chan error, 1)}
 	cfg.Connect = func(ctx context.Context, body func(Server) error) error { return now().connect(ctx, body) }
-	cfg.Pause, cfg.Note = time.Millisecond, func(format string, args ...any) {
+	cfg.Pause, cfg.Note = max(cfg.Pause, time.Millisecond), func(format string, args ...any) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.notes = append(f.notes, fmt.Sprintf(format, args...))
