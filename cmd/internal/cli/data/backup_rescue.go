@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -14,11 +16,13 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
+	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
 func backupRescueCommand(env *cli.Env) *cobra.Command {
 	var file string
+	var force bool
 	settings := config.Flags()
 	cmd := &cobra.Command{
 		Use: "rescue", Short: "Make a surviving member a new cluster, and retire the old cluster", Args: cli.RangeArgs(0, 0),
@@ -31,17 +35,46 @@ func backupRescueCommand(env *cli.Env) *cobra.Command {
 			if cmd.Flags().Changed("config") && file == "" { // a variable of a script is not set
 				return cli.UsageError(errors.New("--config is empty"))
 			}
-			return rescue(cmd.Context(), env, config.Sources{File: cmp.Or(file, config.DefaultFile()), Environ: os.Environ(), Flags: settings})
+			from := config.Sources{File: cmp.Or(file, config.DefaultFile()), Environ: os.Environ(), Flags: settings}
+			return rescue(cmd.Context(), env, from, force)
 		},
 	}
 	cmd.Flags().StringVar(&file, "config", "", "read the settings of the member from this `FILE`; default: ./koanf.yaml, if it exists")
+	cmd.Flags().BoolVar(&force, "force", false, "rescue although the peer address of another member accepts connections")
 	settings.VisitAll(func(f *pflag.Flag) { f.Hidden = true })
 	cmd.Flags().AddFlagSet(settings)
 	return cmd
 }
 
+// peerDialTimeout is how long a rescue waits for the peer ports of the other members.
+const peerDialTimeout = 5 * time.Second
+
+var errMemberRuns = errors.New("another member is running")
+
+// requireStopped returns an error if a member accepts connections. That member may have a quorum and newer writes, or may
+// have been rescued already.
+func requireStopped(ctx context.Context, members []cluster.Member) error {
+	dialing, cancel := context.WithTimeout(ctx, peerDialTimeout)
+	defer cancel()
+	running := make([]error, len(members))
+	var dials sync.WaitGroup
+	for i, m := range members {
+		dials.Go(func() {
+			conn, err := network.Dial(dialing, m.Addr, nil)
+			if err != nil {
+				return
+			}
+			_ = conn.Close() // nothing was sent
+			running[i] = fmt.Errorf("%w: %s at %s may have newer writes. If the quorum is lost, stop all members first; "+
+				"if only a proxy answers there, add --force", errMemberRuns, m.ID, m.Addr)
+		})
+	}
+	dials.Wait()
+	return cmp.Or(ctx.Err(), cmp.Or(running...))
+}
+
 // rescue rescues the member that a configuration describes.
-func rescue(ctx context.Context, env *cli.Env, from config.Sources) error {
+func rescue(ctx context.Context, env *cli.Env, from config.Sources, force bool) error {
 	cfg, err := config.Load(from)
 	if err != nil {
 		return cli.UsageError(err)
@@ -59,8 +92,13 @@ func rescue(ctx context.Context, env *cli.Env, from config.Sources) error {
 	if r.Keys.Ring, err = cli.UntilInterrupt(ctx, func() (*datakey.Keyring, error) { return cfg.Keys.Load(ctx) }); err != nil {
 		return backupError(keyError(cfg.Keys.Setting(), err), exitKey)
 	}
+	if !force {
+		r.CheckOthers = func(others []cluster.Member) error { return requireStopped(ctx, others) }
+	}
 	kept, err := r.Run()
 	switch {
+	case errors.Is(err, errMemberRuns):
+		return cli.Fail(err)
 	case err != nil && offline.IsDamage(err):
 		return backupError(err, exitDamaged)
 	case err != nil:

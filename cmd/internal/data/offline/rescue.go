@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
@@ -19,6 +20,9 @@ type Rescue struct {
 	Configured []cluster.Member // cluster.members, with which the member can still start
 	Keys       backupkey.Keys
 	Leave      []string // files that stay in place if they are inside Dir
+
+	// CheckOthers gets the other members before anything changes, and can refuse the rescue. It may be nil.
+	CheckOthers func([]cluster.Member) error
 }
 
 // Run does the rescue, or completes an interrupted rescue. It returns the directory that has the old data.
@@ -43,6 +47,31 @@ func (r Rescue) Run() (kept string, err error) {
 	return disk.Replace(r.Dir, leave, r.create)
 }
 
+// checkOthers calls CheckOthers with the other members in the newest stored member list and in the configuration.
+func (r Rescue) checkOthers(old *folder) error {
+	if r.CheckOthers == nil {
+		return nil
+	}
+	snapshots, err := old.Snapshots()
+	if err != nil {
+		return err
+	}
+	var stored []cluster.Member
+	if i := slices.IndexFunc(snapshots, func(s disk.Snapshot) bool { return s.ID == old.id }); i >= 0 {
+		stored = snapshots[i].Members
+	}
+	for entry, err := range old.entries() {
+		if err == nil && entry.Kind == disk.KindMembers {
+			stored, err = entry.Members()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	isSelf := func(m cluster.Member) bool { return m.ID == r.Self.ID }
+	return r.CheckOthers(slices.DeleteFunc(slices.Concat(stored, r.Configured), isSelf))
+}
+
 // create writes the data directory of the successor.
 func (r Rescue) create(dir string) (err error) {
 	old := new(folder)
@@ -60,6 +89,9 @@ func (r Rescue) create(dir string) (err error) {
 		return fmt.Errorf("%s has no data of a cluster: rescue another member", r.Dir)
 	case retired.Has(old.Cluster):
 		return fmt.Errorf("%s belongs to a retired cluster, which has a successor already: 'grove backup save --data' saves its data", r.Dir)
+	}
+	if err := r.checkOthers(old); err != nil {
+		return err
 	}
 	backup := disk.Backup{Index: old.head.Index, Term: old.head.Term, Entries: old.entries()}
 	state, err := old.snapshot()
