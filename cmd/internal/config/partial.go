@@ -14,6 +14,15 @@ func LoadDirAndName(file string, environ []string) (dir, name string, err error)
 	return c.DataDir, storedName(c.NodeID, c.DataDir), nil
 }
 
+// LoadMembers reads only cluster.members. It returns nil if cluster.join is set, because the list then has no other member.
+func LoadMembers(file string, environ []string) ([]Member, error) {
+	_, c, err := loadOnly(file, environ, "cluster.members", "cluster.join")
+	if err != nil || len(c.Cluster.Join) > 0 {
+		return nil, err
+	}
+	return c.Members, nil
+}
+
 // loadOnly reads the settings whose keys have one of the prefixes: from the environment, and from a file unless its name is
 // "". The other settings keep their defaults, because they may be valid only with the server's flags.
 func loadOnly(file string, environ []string, prefixes ...string) (*loader, Config, error) {

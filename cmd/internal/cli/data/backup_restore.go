@@ -87,7 +87,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 	keys = addKeyFlags(cmd).toRestore()
 	cmd.PostRun = func(*cobra.Command, []string) {
 		if subtree.path == "" {
-			printWarnings(env.Out, configMismatches(keys.config, dir, node))
+			printWarnings(env.Out, configMismatches(keys.config, dir, node, members))
 		}
 	}
 	return cmd
@@ -178,7 +178,8 @@ func restoreSubtree(ctx context.Context, env *cli.Env, name string, until offlin
 	}
 	copied.Delete, copied.SkipRefused = flags.remove, flags.skipRefused
 	write := cli.SubtreeWriter{Copy: *copied, DryRun: flags.dryRun}
-	write.Guards, write.Spaces, err = protection.OfBackup(state, copied.Nodes, from.WasEncrypted(&reached))
+	atRest, _ := from.WasEncrypted(&reached)
+	write.Guards, write.Spaces, err = protection.OfBackup(state, copied.Nodes, atRest)
 	if err != nil {
 		return cli.Fail(err)
 	}

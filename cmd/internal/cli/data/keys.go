@@ -31,7 +31,6 @@ func addKeyFlags(cmd *cobra.Command) *keyFlags {
 	k.flags.StringVar(&k.file, "key-file", "", "`FILE` with the keys, as for data.key_file; default: GROVE_DATA__KEY_FILE")
 	k.flags.StringVar(&k.command, "key-command", "", "`COMMAND` that prints such a file; default: GROVE_DATA__KEY_COMMAND")
 	k.flags.StringVar(&k.config, "config", "", "use the keys that this `FILE` with the settings of a server names")
-	cmd.MarkFlagsMutuallyExclusive("key-file", "key-command", "config")
 	return k
 }
 
@@ -66,10 +65,8 @@ func (k *keyFlags) load(ctx context.Context, out *cli.Output) (keys backupkey.Ke
 // loadForServer reads the keys for a backup of a running server. It leaves the key file alone unless that encrypts the
 // backup.
 func (k *keyFlags) loadForServer(ctx context.Context) (keys backupkey.Keys, err error) {
-	for _, name := range []string{"key-file", "key-command", "config"} {
-		if flag := k.flags.Lookup(name); flag.Changed && flag.Value.String() == "" { // a variable of a script is not set
-			return keys, cli.UsageError(fmt.Errorf("--%s is empty", name))
-		}
+	if err := k.checkSource(); err != nil {
+		return keys, cli.UsageError(err)
 	}
 	if keys.ClearText = k.clearText; k.clearText && len(k.recipients) > 0 {
 		return keys, cli.UsageError(errors.New("give --recipient or --clear-text, not both"))
@@ -96,6 +93,23 @@ func (k *keyFlags) loadForServer(ctx context.Context) (keys backupkey.Keys, err 
 		keys.Ring, err = k.loadRing(ctx)
 	}
 	return keys, err
+}
+
+// checkSource returns an error if a flag that names the key file is empty, or if several flags name it.
+func (k *keyFlags) checkSource() error {
+	given := ""
+	for _, name := range []string{"key-file", "key-command", "config"} {
+		switch flag := k.flags.Lookup(name); {
+		case !flag.Changed:
+		case flag.Value.String() == "": // a variable of a script is not set
+			return fmt.Errorf("--%s is empty", name)
+		case given != "":
+			return fmt.Errorf("give --%s or --%s, not both: each flag says where the keys are", given, name)
+		default:
+			given = name
+		}
+	}
+	return nil
 }
 
 // loadRing reads the key file of the flags, or else of the environment. It returns nil if there is none.

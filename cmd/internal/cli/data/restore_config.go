@@ -3,12 +3,15 @@ package data
 import (
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
 // configMismatches returns warnings if a server with the settings in file would not use the directory that was restored.
-func configMismatches(file, dir, node string) (warnings []string) {
+func configMismatches(file, dir, node string, members []cluster.Member) (warnings []string) {
 	if file == "" {
 		return nil
 	}
@@ -24,7 +27,27 @@ func configMismatches(file, dir, node string) (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("the restored data belong to member %s, but a server with %s has another "+
 			"node.id, and would refuse them: restore with --node %s", node, file, serverNode))
 	}
-	return warnings
+	return append(warnings, memberMismatch(file, members)...)
+}
+
+// memberMismatch returns a warning if cluster.members in file has other names than the restored list. Addresses may differ,
+// because a server takes them from its configuration.
+func memberMismatch(file string, restored []cluster.Member) []string {
+	configured, err := config.LoadMembers(file, os.Environ())
+	if err != nil {
+		return []string{fmt.Sprintf("cannot compare --members with --config: %v", err)}
+	}
+	var list []string
+	same := len(configured) == len(restored)
+	for _, m := range configured {
+		list = append(list, m.ID+"="+m.Addr)
+		same = same && slices.ContainsFunc(restored, func(r cluster.Member) bool { return r.ID == m.ID })
+	}
+	if same || len(configured) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("the restored data have other members than cluster.members in %s, so the server would refuse them: "+
+		"change that setting, or restore with --members %s", file, strings.Join(list, ","))}
 }
 
 func isSameDirectory(a, b string) bool {

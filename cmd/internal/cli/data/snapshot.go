@@ -140,7 +140,7 @@ func snapshotRestoreCommand(env *cli.Env) *cobra.Command {
 	cmd.Flags().StringVar(&from.Logs, "zookeeper-logs", "", "`DIR` with its logs (dataLogDir), if that is another one")
 	restoreFlags(cmd, &dir, &node, &list)
 	keys = addKeyFlags(cmd).toRestore()
-	cmd.PostRun = func(*cobra.Command, []string) { printWarnings(out, configMismatches(keys.config, dir, node)) }
+	cmd.PostRun = func(*cobra.Command, []string) { printWarnings(out, configMismatches(keys.config, dir, node, members)) }
 	return cmd
 }
 

@@ -1,16 +1,16 @@
 package offline
 
-// WasEncrypted reports whether a backup is encrypted, or was saved from an encrypted data folder. For a folder of
+// WasEncrypted reports whether the saved data directory was encrypted, and whether the backup is. For a directory of
 // 'grove backup follow' it needs the state that was reached.
-func (s Source) WasEncrypted(reached *Reached) bool {
+func (s Source) WasEncrypted(reached *Reached) (atRest, backup bool) {
 	if reached != nil && reached.base > 0 {
 		s = s.base(reached.base)
 	}
 	content, closer, err := s.content()
 	if err != nil {
-		return false
+		return false, false
 	}
 	defer closer.Close()
 	head, err := readHead(content) // fails for a file of etcdctl
-	return err == nil && (head.Encrypted != "" || head.FromEncrypted)
+	return err == nil && head.FromEncrypted, err == nil && head.Encrypted != ""
 }
