@@ -16,19 +16,21 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/data/datakey"
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
+	"github.com/grove-coordination/grove/cmd/internal/setup/kubernetes"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
 func backupRescueCommand(env *cli.Env) *cobra.Command {
 	var file string
-	var force bool
+	var force, salvage bool
 	settings := config.Flags()
 	cmd := &cobra.Command{
 		Use: "rescue", Short: "Make a surviving member a new cluster, and retire the old cluster", Args: cli.RangeArgs(0, 0),
 		Long: "After a permanent loss of quorum, make a stopped member the only member of a new cluster. Writes that only the other\n" +
 			"members had are lost. The command reads the same file, variables and flags as 'grove serve', such as --data.dir.\n" +
 			"It keeps the old data in a subdirectory of the data directory. If it is interrupted, run it again.\n\n" +
+			"Rescue exactly one member: two rescued members are two clusters, and both serve clients.\n\n" +
 			"The old members stop serving permanently when they reach the rescued member at its old peer address. You must fence\n" +
 			"members that cannot reach it, or that run release 0.6.0 or earlier. To rehearse, use 'grove backup restore' instead.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -36,11 +38,12 @@ func backupRescueCommand(env *cli.Env) *cobra.Command {
 				return cli.UsageError(errors.New("--config is empty"))
 			}
 			from := config.Sources{File: cmp.Or(file, config.DefaultFile()), Environ: os.Environ(), Flags: settings}
-			return rescue(cmd.Context(), env, from, force)
+			return rescue(cmd.Context(), env, from, force, salvage)
 		},
 	}
 	cmd.Flags().StringVar(&file, "config", "", "read the settings of the member from this `FILE`; default: ./koanf.yaml, if it exists")
 	cmd.Flags().BoolVar(&force, "force", false, "rescue although the peer address of another member accepts connections")
+	cmd.Flags().BoolVar(&salvage, "salvage", false, "if the log is damaged, keep what lies before the damage, and drop the later writes")
 	settings.VisitAll(func(f *pflag.Flag) { f.Hidden = true })
 	cmd.Flags().AddFlagSet(settings)
 	return cmd
@@ -74,20 +77,22 @@ func requireStopped(ctx context.Context, members []cluster.Member) error {
 }
 
 // rescue rescues the member that a configuration describes.
-func rescue(ctx context.Context, env *cli.Env, from config.Sources, force bool) error {
+func rescue(ctx context.Context, env *cli.Env, from config.Sources, force, salvage bool) error {
 	cfg, err := config.Load(from)
 	if err != nil {
 		return cli.UsageError(err)
 	}
-	if cfg.Kubernetes.Service != "" {
-		return cli.UsageError(errors.New("kubernetes.service is set: rescue a pod with the rescue job, see 'grove manual troubleshooting'"))
-	}
-	r := offline.Rescue{Dir: cfg.DataDir, Self: cluster.Member{ID: cfg.NodeID, Addr: cfg.Listen.Peer}, Leave: []string{from.File, cfg.Keys.File}}
+	r := offline.Rescue{Dir: cfg.DataDir, Self: cluster.Member{ID: cfg.NodeID, Addr: cfg.Listen.Peer}, Leave: append(cfg.Files(), from.File)}
 	for _, m := range cfg.Members {
 		r.Configured = append(r.Configured, cluster.Member{ID: m.ID, Addr: m.Addr})
 		if m.ID == cfg.NodeID {
 			r.Self.Addr = m.Addr
 		}
+	}
+	pods := kubernetes.StatefulSet(ctx, &cfg)
+	if pods != nil {
+		_, ordinal, _ := cluster.SplitPodName(cfg.NodeID)
+		r.Self = pods.Pod(ordinal)
 	}
 	if r.Keys.Ring, err = cli.UntilInterrupt(ctx, func() (*datakey.Keyring, error) { return cfg.Keys.Load(ctx) }); err != nil {
 		return backupError(keyError(cfg.Keys.Setting(), err), exitKey)
@@ -95,17 +100,38 @@ func rescue(ctx context.Context, env *cli.Env, from config.Sources, force bool) 
 	if !force {
 		r.CheckOthers = func(others []cluster.Member) error { return requireStopped(ctx, others) }
 	}
+	if salvage {
+		r.Salvage = func(warning string) { printWarnings(env.Out, []string{warning}) }
+	}
 	kept, err := r.Run()
 	switch {
 	case errors.Is(err, errMemberRuns):
 		return cli.Fail(err)
 	case err != nil && offline.IsDamage(err):
-		return backupError(err, exitDamaged)
+		advice := "Rescue another member, or restore a backup"
+		if !salvage {
+			advice = "Rescue another member, or add --salvage to drop the writes after the damage"
+		}
+		return backupError(fmt.Errorf("%s. %s", offline.DamageCause(err), advice), exitDamaged)
 	case err != nil:
 		return backupError(err, exitFile)
 	}
-	printWarnings(env.Out, []string{fmt.Sprintf("old members retire only when they reach %s at %s: fence by hand those that cannot, "+
-		"and those that run release 0.6.0 or earlier", r.Self.ID, r.Self.Addr)})
+	printWarnings(env.Out, rescueWarnings(r.Self, pods))
 	text := fmt.Sprintf("%s is the only member of a new cluster: start it with the same settings. The old data is in %s", r.Self.ID, kept)
 	return cli.Fail(env.Out.Print(text, map[string]string{"node": r.Self.ID, "data": r.Dir, "kept": kept}))
+}
+
+// rescueWarnings returns what the operator must know after a rescue. pods is nil outside Kubernetes.
+func rescueWarnings(self cluster.Member, pods *cluster.StatefulSet) []string {
+	warnings := []string{
+		"rescue exactly one member: a second rescued member is a second cluster, which grants the same locks",
+		fmt.Sprintf("old members retire only when they reach %s at %s: fence by hand those that cannot, "+
+			"and those that run release 0.6.0 or earlier", self.ID, self.Addr),
+		leaseWarning,
+	}
+	if pods != nil {
+		warnings = append(warnings, fmt.Sprintf("before you start %s, delete the volumes of the other pods, and run: "+
+			`kubectl patch configmap %s -p '{"data":null}'`, self.ID, pods.ConfigMap()))
+	}
+	return warnings
 }

@@ -3,9 +3,8 @@ package offline
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
+	"iter"
 	"slices"
-	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
 	"github.com/grove-coordination/grove/core"
@@ -21,6 +20,9 @@ type Rescue struct {
 	Keys       backupkey.Keys
 	Leave      []string // files that stay in place if they are inside Dir
 
+	// Salvage, unless it is nil, lets the new log end before damage. It gets a warning about the lost writes.
+	Salvage func(warning string)
+
 	// CheckOthers gets the other members before anything changes, and can refuse the rescue. It may be nil.
 	CheckOthers func([]cluster.Member) error
 }
@@ -32,23 +34,15 @@ func (r Rescue) Run() (kept string, err error) {
 		return "", err
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
-	var leave []string
-	for _, file := range r.Leave {
-		dir, dirErr := filepath.Abs(r.Dir)
-		path, pathErr := filepath.Abs(file)
-		if err := errors.Join(dirErr, pathErr); err != nil {
-			return "", err
-		}
-		if below, inside := strings.CutPrefix(path, dir+string(filepath.Separator)); inside && file != "" {
-			entry, _, _ := strings.Cut(below, string(filepath.Separator))
-			leave = append(leave, entry)
-		}
+	leave, err := r.entriesToLeave()
+	if err != nil {
+		return "", err
 	}
 	return disk.Replace(r.Dir, leave, r.create)
 }
 
 // checkOthers calls CheckOthers with the other members in the newest stored member list and in the configuration.
-func (r Rescue) checkOthers(old *folder) error {
+func (r Rescue) checkOthers(old *folder, entries iter.Seq2[disk.Stored, error]) error {
 	if r.CheckOthers == nil {
 		return nil
 	}
@@ -60,7 +54,7 @@ func (r Rescue) checkOthers(old *folder) error {
 	if i := slices.IndexFunc(snapshots, func(s disk.Snapshot) bool { return s.ID == old.id }); i >= 0 {
 		stored = snapshots[i].Members
 	}
-	for entry, err := range old.entries() {
+	for entry, err := range entries {
 		if err == nil && entry.Kind == disk.KindMembers {
 			stored, err = entry.Members()
 		}
@@ -90,10 +84,15 @@ func (r Rescue) create(dir string) (err error) {
 	case retired.Has(old.Cluster):
 		return fmt.Errorf("%s belongs to a retired cluster, which has a successor already: 'grove backup save --data' saves its data", r.Dir)
 	}
-	if err := r.checkOthers(old); err != nil {
+	from, part := point(old), &salvaged{folder: old}
+	if r.Salvage != nil {
+		from = part
+	}
+	if err := r.checkOthers(old, from.entries()); err != nil {
 		return err
 	}
-	backup := disk.Backup{Index: old.head.Index, Term: old.head.Term, Entries: old.entries()}
+	counted := &tallied{point: from, last: old.head.Index}
+	backup := disk.Backup{Index: old.head.Index, Term: old.head.Term, Entries: counted.entries()}
 	state, err := old.snapshot()
 	if err != nil {
 		return err
@@ -106,5 +105,9 @@ func (r Rescue) create(dir string) (err error) {
 		return err
 	}
 	backup.Retires, backup.Configured = retired.With(old.Cluster), r.Configured
-	return Create(dir, r.Self.ID, []cluster.Member{r.Self}, backup, r.Keys.FolderCipher())
+	err = Create(dir, r.Self.ID, []cluster.Member{r.Self}, backup, r.Keys.FolderCipher())
+	if err == nil && part.damage != nil {
+		r.Salvage(part.warning("the new cluster", counted.last))
+	}
+	return err
 }

@@ -68,6 +68,14 @@ func (s *salvaged) entries() iter.Seq2[disk.Stored, error] {
 	}
 }
 
+// warning says which writes a copy lacks, given its last entry.
+func (s *salvaged) warning(subject string, last uint64) string {
+	return fmt.Sprintf("%s lacks all writes after log entry %d: %s", subject, last, DamageCause(s.damage))
+}
+
+// DamageCause returns the text of an error without the advice for a server that cannot start.
+func DamageCause(err error) string { return strings.TrimSuffix(err.Error(), ". "+disk.RecoveryAdvice) }
+
 func (t Target) saveFolder(dir string, salvage bool) (saved Saved, err error) {
 	if err := t.check(); err != nil {
 		return saved, err
@@ -85,8 +93,7 @@ func (t Target) saveFolder(dir string, salvage bool) (saved Saved, err error) {
 		return saved, fmt.Errorf("save %s: %w", dir, err)
 	}
 	if part.damage != nil {
-		cause := strings.TrimSuffix(part.damage.Error(), ". "+disk.RecoveryAdvice)
-		saved.Warnings = []string{fmt.Sprintf("the backup lacks all writes after log entry %d: %s", saved.Last, cause)}
+		saved.Warnings = []string{part.warning("the backup", saved.Last)}
 	} else if spare := p.whole(); spare != nil {
 		saved.Warnings = []string{spare.Error()}
 	}
