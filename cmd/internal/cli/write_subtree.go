@@ -103,6 +103,11 @@ func (c *SubtreeWriter) print(out *Output, plan *subtree.Plan) error {
 	for _, note := range plan.Notes() {
 		fmt.Fprintln(out.Stderr, note)
 	}
+	if !c.SkipRefused {
+		for _, step := range plan.Written {
+			fmt.Fprintf(out.Stderr, "written: %s %s\n", step.Do, step.Path)
+		}
+	}
 	for _, refused := range plan.Refused {
 		fmt.Fprintln(out.Stderr, refused)
 	}

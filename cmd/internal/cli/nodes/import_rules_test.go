@@ -100,3 +100,18 @@ func TestImportDeletesAfterRefusalOnlyOnRequest(t *testing.T) {
 		c.nodes("/c/old", "absent")
 	})
 }
+
+// Each node fills a batch.
+func TestImportOfFileStopsAtRealRefusal(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		c.run("create -p /c/d 1", 0, "/c/d")
+		c.rule("link", `"paths": ["/c/*"], "cel": "new.to == 'good'"`)
+		good, bad := link("good", 300_000), link("bad", 300_000)
+		c.files("f.json", fmt.Sprintf(`[{"path": "/c/a", "data": %[1]q}, {"path": "/c/b", "data": %[2]q},
+{"path": "/c/d", "data": %[1]q}, {"path": "/c/e", "data": %[2]q}]`, good, bad))
+		c.run("import DIR/f.json --overwrite", 1, "written: create /c/a\n/c/b: refused", "/c/e: refused", "1 of 4 changes")
+		c.nodes("/c/d", "1")
+		c.run("import DIR/f.json --overwrite --skip-refused", 1, "1 of 3 changes")
+		c.nodes("/c/d", good)
+	})
+}

@@ -23,7 +23,7 @@ func (j *Job) CheckAtOnce() error {
 }
 
 // Check predicts the refusals of Write. Send must change nothing, so each transaction includes the changes that it seems to
-// need. Check returns the number of changes that only Write can decide.
+// need. Check returns the number of changes whose result it cannot predict.
 func (j *Job) Check() (undecided int, err error) {
 	c := checker{Job: j, needs: j.references(j.pending()).all()}
 	rest := singles(slices.Concat(j.components(j.pending(), c.needs)...))
@@ -56,6 +56,26 @@ func (j *Job) Check() (undecided int, err error) {
 	return undecided + suspects - len(j.refused), err
 }
 
+// failsInAnyOrder checks the pending changes, and reports whether a rule refuses a change in any order. It then notes all
+// refusals. A change that names another pending change is no proof, because its rule may see only earlier transactions.
+func (j *Job) failsInAnyOrder() bool {
+	if j.Validate == nil || j.SkipRefused {
+		return false
+	}
+	dry := Job{changes: j.changes, send: j.Validate, after: j.after, done: j.done, refused: make(map[int]error)}
+	if undecided, err := dry.Check(); err != nil || undecided > 0 { // Write reports an error that persists
+		return false
+	}
+	needs := dry.references(dry.pending()).all()
+	for i := range dry.refused {
+		if len(needs[i]) == 0 {
+			j.refused = dry.refused
+			return true
+		}
+	}
+	return false
+}
+
 type checker struct {
 	*Job
 	needs graph
@@ -68,7 +88,7 @@ func (c checker) try(batch, others []int) (failed int, err error) {
 	var add func(list []int)
 	add = func(list []int) {
 		for _, i := range list {
-			if !has[i] {
+			if !has[i] && !c.done[i] {
 				has[i] = true
 				add(c.after[i])
 				all = append(all, i)
@@ -90,8 +110,8 @@ func (c checker) try(batch, others []int) (failed int, err error) {
 	return all[at], err
 }
 
-// confirm probes some refusals of each rule. If other changes lift a refusal, the rule needs nodes that the data does not
-// name, and only its probed refusals count.
+// confirm validates a sample of each rule's refusals again, together with other changes. If the rule then accepts a change,
+// the rule reads nodes that the data does not name. In that case confirm keeps only the refusals that it has seen again.
 func (c checker) confirm() error {
 	byRule := make(map[string][]int)
 	for _, i := range slices.Sorted(maps.Keys(c.refused)) {

@@ -1,7 +1,7 @@
 // Package batching divides the changes of a restore or an import into transactions that the cluster's rules accept.
 //
 // A client may be unable to read the rules, and a server names only one refused operation of a transaction. The package
-// therefore guesses from names and data which changes depend on each other, and lets the server judge each guess.
+// therefore guesses from names and data which changes depend on each other, and lets the server validate each guess.
 package batching
 
 import (
@@ -17,6 +17,9 @@ const Bytes = 512 << 10
 // ErrTooLarge reports that the server has not applied a transaction, for a cause that smaller transactions may avoid.
 var ErrTooLarge = errors.New("too large for one transaction")
 
+// ErrStopped reports that Write has stopped at the first refused transaction. Refusals lists the causes.
+var ErrStopped = errors.New("rules refuse changes in any order")
+
 // Change describes a write of one node.
 type Change struct {
 	Path     string
@@ -24,7 +27,7 @@ type Change struct {
 	Size     int // in a request
 
 	Creates, Deletes bool // both, if the change replaces the node
-	Last             bool // no other change needs it, and it follows all changes that can be made
+	Last             bool // no other change depends on this change, so Write sends it last
 }
 
 func (c Change) removes() bool { return c.Deletes && !c.Creates }
@@ -44,10 +47,11 @@ type Refusal struct {
 type Job struct {
 	SkipRefused bool // Write deletes nodes even if rules refuse other changes
 	DeleteLast  bool // Write postpones the deletes from the start, because a refusal is likely
+	Validate    Send // if set, Write uses it to check whether another order can help after a refusal; it changes nothing
 
 	changes []Change
 	send    Send
-	after   [][]int // the earlier changes that the tree demands, such as the create of the parent
+	after   [][]int // for each change, the changes that must precede it, such as the create of its parent
 	done    []bool
 	refused map[int]error
 }
@@ -75,7 +79,7 @@ func New(changes []Change, send Send) *Job {
 	return j
 }
 
-// Refusals lists the changes that rules have refused, and the changes that the tree does not allow without them.
+// Refusals lists the changes that rules have refused, and the changes that must follow a refused change.
 func (j *Job) Refusals() (list []Refusal) {
 	causes := make(map[int]int)
 	for i := range j.changes {
@@ -128,7 +132,7 @@ func (j *Job) size(batch []int) (size int) {
 	return size
 }
 
-// possible returns the changes of a batch that the tree allows now.
+// possible returns the changes of a batch whose predecessors are written, or come earlier in the batch.
 func (j *Job) possible(batch []int) (list []int) {
 	has := make(map[int]bool, len(batch))
 	for _, i := range batch {

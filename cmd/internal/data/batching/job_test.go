@@ -163,3 +163,18 @@ func TestBrokenChainIsWrittenUpToTheBreak(t *testing.T) {
 		t.Errorf("%d stored, %d refused, %d sent: %v", len(s.stored), len(job.Refusals()), s.received, err)
 	}
 }
+
+func TestValidationDoesNotStopValidTree(t *testing.T) {
+	for name, sh := range shapes {
+		s := newServer(sh)
+		job := New(s.changes, s.send)
+		job.Validate = func(batch []int) (int, error) {
+			dry := *s
+			dry.dry = true
+			return dry.send(batch)
+		}
+		if err := job.Write(); err != nil || len(s.stored) != count {
+			t.Errorf("%s: %d nodes are stored: %v", name, len(s.stored), err)
+		}
+	}
+}

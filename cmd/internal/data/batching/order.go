@@ -8,11 +8,11 @@ import (
 )
 
 const (
-	maxDepth   = 16 // of the subtrees that are tried as groups
-	neighbours = 64 // changes with adjacent names that are tried as a group
+	maxDepth   = 16 // the greatest depth at which a subtree is tried as one transaction
+	neighbours = 64 // the number of changes with adjacent names that are tried as one transaction
 )
 
-// orders yields guesses at an order of the pending changes, the most likely first. A group needs one transaction.
+// orders yields possible orders of the pending changes, the most likely first. Each group is sent as one transaction.
 func (j *Job) orders(yield func(groups [][]int) bool) {
 	rest := func() []int {
 		return slices.DeleteFunc(j.pending(), func(i int) bool { return j.changes[i].Last })
@@ -22,7 +22,7 @@ func (j *Job) orders(yield func(groups [][]int) bool) {
 	if !yield(j.components(rest(), all)) {
 		return
 	}
-	for _, field := range refs.commonFields() { // the other fields may form cycles that no rule demands
+	for _, field := range refs.commonFields() { // the other fields may form cycles that no rule checks
 		if !yield(j.components(rest(), refs[field])) {
 			return
 		}
@@ -70,7 +70,7 @@ func (j *Job) groupings(yield func(key func(path string) string) bool) {
 // graph lists for each change the changes that it may need.
 type graph map[int][]int
 
-// rings makes the changes with the same key need each other, unless the key is empty.
+// rings returns a graph in which changes with the same non-empty key depend on each other.
 func (j *Job) rings(list []int, key func(string) string) graph {
 	g, last := make(graph), make(map[string]int)
 	for _, i := range list {

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	maxFields   = 8  // whose references are tried separately
-	maxMatches  = 4  // of a name; among more nodes, only the nearest match
-	maxChildren = 16 // of a node, if a reference to the node also stands for its children
+	maxFields   = 8  // the number of fields whose references are tried separately
+	maxMatches  = 4  // if more nodes have the same name, a reference matches only the nearest nodes
+	maxChildren = 16 // a reference to a node includes its children, unless the node has more children
 )
 
 // references holds the guessed dependencies, by the field of the data that names the other node.
@@ -57,7 +57,7 @@ func (r references) commonFields() []string {
 	return fields[:min(len(fields), maxFields)]
 }
 
-// index finds changes by the texts that may stand for their nodes.
+// index finds changes by the path, the name or the number of their nodes.
 type index struct {
 	changes  []Change
 	named    map[string][]string // sorted paths
@@ -92,7 +92,7 @@ func number(p string) string {
 	return cmp.Or(strings.TrimLeft(digits, "0"), digits[:min(len(digits), 1)])
 }
 
-// separators divide a text into ever smaller parts, whatever its format.
+// separators divide a text into smaller parts at each level. They work for any format.
 var separators = []func(rune) bool{
 	func(r rune) bool { return unicode.IsControl(r) || strings.ContainsRune(`"',[]{}<>=`, r) },
 	func(r rune) bool { return r == ':' },
@@ -103,7 +103,7 @@ var separators = []func(rune) bool{
 	func(r rune) bool { return r == '.' },
 }
 
-// scan reports the other changes that a text of a change names. The field is the last word before that names no node.
+// scan calls found for each change whose node a text names. The field is the last preceding word that names no node.
 func (x index) scan(from int, text string, found func(field string, change int)) {
 	var field string
 	var visit func(text string, level int)
@@ -125,7 +125,7 @@ func (x index) scan(from int, text string, found func(field string, change int))
 	visit(text, 0)
 }
 
-// matches returns the changes that a node may mean with a name that these paths share.
+// matches returns the changes to which a node may refer. All paths have the name that the node uses.
 func (x index) matches(from string, paths []string) (list []int) {
 	scope := "/"
 	if len(paths) > maxMatches {

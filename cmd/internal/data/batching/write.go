@@ -10,7 +10,7 @@ import (
 const maxDrops = 8
 
 // Write makes every change that the rules accept. It keeps the given order until a rule refuses a transaction. Then it
-// tries other orders until none of them makes progress. A refusal is not an error.
+// tries other orders until none of them makes progress. A refusal is not an error, except for ErrStopped.
 //
 // Without SkipRefused, a refusal postpones the remaining deletes, because a refused node may replace a deleted node.
 func (j *Job) Write() error {
@@ -20,7 +20,9 @@ func (j *Job) Write() error {
 	}
 	for rest := singles(j.pending()); len(rest) > 0; {
 		n := j.fitting(rest, len(rest))
-		if _, err := w.apply(slices.Concat(rest[:n]...)); isAvoidable(err) {
+		if _, err := w.apply(slices.Concat(rest[:n]...)); IsRefusal(err) && j.failsInAnyOrder() {
+			return ErrStopped
+		} else if isAvoidable(err) {
 			return w.writeRest()
 		} else if err != nil {
 			return err

@@ -31,6 +31,7 @@ type Plan struct {
 
 	Refused []Refused `json:"refused,omitempty"` // after Try or Write
 	Applied int       `json:"applied,omitempty"` // steps, after a Write that has failed
+	Written []Step    `json:"written,omitempty"` // those steps
 
 	skipRefused, dryRun bool
 

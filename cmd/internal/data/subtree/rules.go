@@ -21,7 +21,7 @@ type Refused struct {
 
 // String names the node, the rule and the reason.
 func (r Refused) String() string {
-	return fmt.Sprintf("%s: refused by %s: %s", r.Path, r.Rule, r.Reason)
+	return fmt.Sprintf("%s: refused by %s: %s", r.Path, r.Rule, strings.TrimPrefix(r.Reason, r.Path+": "))
 }
 
 // nodeSteps returns the batched steps that precede the writes of rules.
@@ -43,7 +43,12 @@ func (p *Plan) job(ctx context.Context, send func(context.Context, []Step) (*Ste
 		}
 		changes = append(changes, c)
 	}
-	return batching.New(changes, func(batch []int) (int, error) {
+	return batching.New(changes, p.sender(ctx, send))
+}
+
+// sender adapts a function that sends steps to the indexes of a job.
+func (p *Plan) sender(ctx context.Context, send func(context.Context, []Step) (*Step, error)) batching.Send {
+	return func(batch []int) (int, error) {
 		steps := make([]Step, len(batch))
 		for at, i := range batch {
 			steps[at] = p.batched[i]
@@ -53,7 +58,7 @@ func (p *Plan) job(ctx context.Context, send func(context.Context, []Step) (*Ste
 			return -1, fmt.Errorf("%w: %w", batching.ErrTooLarge, err)
 		}
 		return slices.IndexFunc(steps, func(s Step) bool { return failed != nil && s.node == failed.node && s.Do == failed.Do }), err
-	})
+	}
 }
 
 // validate sends steps in a transaction that changes nothing.

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
+	"sync"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/batching"
 	"github.com/grove-coordination/grove/cmd/internal/system/retry"
@@ -28,11 +28,11 @@ func (p *Plan) Write(ctx context.Context) error {
 		err = w.cycleCounters(ctx)
 	}
 	if err = cmp.Or(err, w.refusal); err != nil {
-		p.Applied = int(w.done.Load())
-		err = fmt.Errorf("%s%d of %d changes are made: %w", atLeast(err), w.done.Load(), len(p.Steps), err)
+		p.Applied, p.Written = len(w.done), w.done
+		err = fmt.Errorf("%s%d of %d changes are made: %w", atLeast(err), len(w.done), len(p.Steps), err)
 	}
 	closing := p.closing
-	if err != nil && w.done.Load() == 0 && !errors.Is(err, client.ErrUnknownOutcome) {
+	if err != nil && len(w.done) == 0 && !errors.Is(err, client.ErrUnknownOutcome) {
 		closing = nil
 	}
 	switch closeErr := w.closeACLs(context.WithoutCancel(ctx), closing); {
@@ -51,11 +51,18 @@ func atLeast(err error) string {
 	return ""
 }
 
-// writer counts the steps of a plan that are made.
+// writer records the steps of a plan that are made.
 type writer struct {
 	*Plan
-	done    atomic.Int64
+	mu      sync.Mutex // guards done while setACLs runs
+	done    []Step
 	refusal error // for the nodes that are skipped
+}
+
+func (w *writer) record(steps ...Step) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.done = append(w.done, steps...)
 }
 
 // setACLs makes steps concurrently, because a transaction cannot change an ACL.
@@ -63,7 +70,7 @@ func (w *writer) setACLs(ctx context.Context, steps []Step) error {
 	_, err := Parallel(ctx, steps, func(ctx context.Context, s Step) (sdk.Result, error) {
 		result, err := w.cluster.client.Do(ctx, s.ops[0])
 		if err == nil {
-			w.done.Add(1)
+			w.record(s)
 		}
 		return result, err
 	})
@@ -138,8 +145,10 @@ func (w *writer) writeNodes(ctx context.Context) error {
 		}
 	}
 	job := w.job(ctx, w.writeBatch)
-	job.SkipRefused = w.skipRefused
-	if err := job.Write(); err != nil {
+	job.SkipRefused, job.Validate = w.skipRefused, w.sender(ctx, w.validate)
+	if err := job.Write(); errors.Is(err, batching.ErrStopped) {
+		return w.noteRefusals(job.Refusals())
+	} else if err != nil {
 		return err
 	}
 	refusals := job.Refusals()
@@ -188,7 +197,7 @@ func (w *writer) writeBatch(ctx context.Context, steps []Step) (*Step, error) {
 		}
 	}
 	if err == nil {
-		w.done.Add(int64(len(steps)))
+		w.record(steps...)
 	}
 	return failed, err
 }
@@ -205,7 +214,7 @@ func (w *writer) cycleCounters(ctx context.Context) error {
 		case err != nil:
 			return err
 		default:
-			w.done.Add(1)
+			w.record(w.cycled[i])
 		}
 	}
 	return nil
