@@ -129,7 +129,7 @@ func backupError(err error, fallback int) error {
 	status := fallback
 	switch {
 	case errors.Is(err, sdk.CodeNoAuth):
-		return &cli.ExitError{Err: fmt.Errorf("only an administrator or a user with the permission 'backup' can read a backup: log in as one with --user or --token (%w)", sdk.CodeNoAuth), Status: exitRefused}
+		return errBackupRefused("read a backup")
 	case errors.Is(err, context.Canceled):
 		return &cli.ExitError{Err: errors.New("the backup was interrupted"), Status: cli.ExitFailed}
 	case offline.IsKeyError(err):
@@ -144,4 +144,10 @@ func backupError(err error, fallback int) error {
 		return &cli.ExitError{Err: errors.New(strings.ReplaceAll(f.Error(), "\n", "; ")), Status: status}
 	}
 	return err
+}
+
+// errBackupRefused returns the error for a login that lacks the permission for an action.
+func errBackupRefused(action string) error {
+	const text = "only an administrator or a user with the permission 'backup' can %s: log in as one with --user or --token (%w)"
+	return &cli.ExitError{Err: fmt.Errorf(text, action, sdk.CodeNoAuth), Status: exitRefused}
 }

@@ -2,6 +2,7 @@ package data
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -31,32 +32,54 @@ func listBackups(folder backup.DatedFolder, keys backupkey.Keys) string {
 	return list + "; " + clusters
 }
 
-// openToRestore opens the backup that a command is about to restore.
-func openToRestore(ctx context.Context, env *cli.Env, name string, flags *keyFlags) (offline.Source, error) {
+// openToRestore opens the backup that a command is about to restore. In a directory of 'grove backup save --keep' that is
+// the newest backup of until.Cluster, which the function then clears.
+func openToRestore(ctx context.Context, env *cli.Env, name string, until *offline.Moment, flags *keyFlags) (offline.Source, error) {
 	from, err := openSource(ctx, env, name, flags)
 	if err != nil {
 		return from, err
 	}
-	return from, checkDated(env.Out, from)
+	if !from.IsFolder() {
+		warnOfClusters(env.Out, from)
+		return from, nil
+	}
+	folder := backup.DatedFolder{Store: from.Store, Dir: from.Name}
+	switch names, err := folder.List(); {
+	case len(names) == 0:
+		return from, err
+	case from.IsSeries():
+		printWarnings(env.Out, []string{"the restore uses the files of 'grove backup follow', and ignores " + names[len(names)-1]})
+		return from, nil
+	case until.Zxid != 0 || !until.Time.IsZero():
+		return from, fmt.Errorf("--until needs the files of 'grove backup follow'; %w", errNameBackup(from))
+	}
+	file, err := folder.Newest(until.Cluster, from.Keys)
+	if err != nil {
+		return from, fmt.Errorf("%w; %w", err, errNameBackup(from))
+	}
+	fmt.Fprintln(env.Out.Stderr, "using the newest backup,", file)
+	from = offline.Source{Name: file, Keys: from.Keys, Store: from.Store}
+	if until.Cluster == "" {
+		warnOfClusters(env.Out, from)
+	}
+	until.Cluster = ""
+	return from, nil
 }
 
-// checkDated helps to choose among the files of 'grove backup save --keep'. For their folder it returns an error that lists
-// them. For one of them it warns if the folder holds several clusters.
-func checkDated(out *cli.Output, from offline.Source) error {
-	if from.IsFolder() && !from.IsSeries() {
-		list := listBackups(backup.DatedFolder{Store: from.Store, Dir: from.Name}, from.Keys)
-		if list != "" {
-			return fmt.Errorf("name a file in the folder %s: %s", from.Name, list)
-		}
-	}
+// errNameBackup returns an error that lists the backups in a directory of 'grove backup save --keep'.
+func errNameBackup(dir offline.Source) error {
+	return errors.New("you can name a backup: " + listBackups(backup.DatedFolder{Store: dir.Store, Dir: dir.Name}, dir.Keys))
+}
+
+// warnOfClusters warns if a file of 'grove backup save --keep' shares its directory with backups of other clusters.
+func warnOfClusters(out *cli.Output, from offline.Source) {
 	folder := backup.DatedFolder{Store: from.Store, Dir: storage.Dir(from.Name)}
 	names, _ := folder.List() // a restore needs no right to list the folder
 	if !slices.Contains(names, filepath.Base(from.Name)) {
-		return nil
+		return
 	}
 	clusters := folder.DescribeClusters(from.Keys)
 	if clusters != "" {
 		printWarnings(out, []string{clusters})
 	}
-	return nil
 }

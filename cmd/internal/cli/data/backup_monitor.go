@@ -15,6 +15,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/data/backup"
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 func backupConfirmCommand(env *cli.Env) *cobra.Command {
@@ -42,7 +43,7 @@ func backupForgetCommand(env *cli.Env) *cobra.Command {
 
 // tellBackupServer sends a request whose reply has no data.
 func tellBackupServer(ctx context.Context, env *cli.Env, request core.BackupRequest) error {
-	return backupError(withBackupServer(ctx, env, func(server backup.Server) error {
+	err := withBackupServer(ctx, env, func(server backup.Server) error {
 		reply, err := server(ctx, request)
 		switch {
 		case err != nil:
@@ -53,7 +54,11 @@ func tellBackupServer(ctx context.Context, env *cli.Env, request core.BackupRequ
 			return errors.New(reply.Error)
 		}
 		return nil
-	}), cli.ExitFailed)
+	})
+	if errors.Is(err, sdk.CodeNoAuth) {
+		return errBackupRefused("run this command")
+	}
+	return backupError(err, cli.ExitFailed)
 }
 
 // followName checks the value of --name. Without a value it derives a name that does not show the whole path, because

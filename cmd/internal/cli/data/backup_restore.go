@@ -30,6 +30,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 		Use: "restore FILE|DIR", Short: "Restore a backup into a new data directory, or a subtree into a running cluster", Args: cli.RangeArgs(1, 1),
 		Long: "Make the data directory of a new cluster from a backup, or from a directory of 'grove backup follow'. The server that starts\n" +
 			"with the data directory is a cluster alone. The command fails if the backup does not cover the moment of --until.\n\n" +
+			"From a directory of 'grove backup save --keep', the command takes the newest backup, and prints its name.\n\n" +
 			"If a directory holds several clusters, the command lists them, and takes the one that ran at that moment. If the newest one\n" +
 			"began empty and has fewer nodes than another, you must choose with --cluster or --until.\n\n" +
 			"The key file decrypts the backup, and encrypts the data directory.\n\n" + pipeHelp + "\n\n" +
@@ -96,7 +97,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 // restoreFolder makes a data folder from the backup that an argument names. It returns the state that it has reached, or
 // nil if it has copied a whole file.
 func restoreFolder(ctx context.Context, env *cli.Env, name string, until offline.Moment, above zxidFlag, dir, node string, members []cluster.Member, keys *keyFlags, keepLeases bool) (offline.Source, *offline.Reached, error) {
-	from, err := openToRestore(ctx, env, name, keys)
+	from, err := openToRestore(ctx, env, name, &until, keys)
 	if err != nil {
 		return from, nil, err
 	}
@@ -159,7 +160,7 @@ func (s *subtreeFlags) check(flags *pflag.FlagSet) error {
 
 // restoreSubtree writes a subtree of a backup into a running cluster.
 func restoreSubtree(ctx context.Context, env *cli.Env, name string, until offline.Moment, flags *subtreeFlags, keys *keyFlags) error {
-	from, err := openToRestore(ctx, env, name, keys)
+	from, err := openToRestore(ctx, env, name, &until, keys)
 	if err != nil {
 		return backupError(err, exitFile)
 	}

@@ -1,9 +1,12 @@
 package data
 
 import (
+	"fmt"
+
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/data/backup"
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
 )
 
@@ -36,6 +39,11 @@ func inspect(out *cli.Output, from offline.Source) (damage, err error) {
 		return inspectSeries(out, from)
 	}
 	report, err := from.Inspect()
+	if err != nil && from.IsFolder() {
+		if list := listBackups(backup.DatedFolder{Store: from.Store, Dir: from.Name}, from.Keys); list != "" {
+			err = fmt.Errorf("%w; %s", err, list)
+		}
+	}
 	switch {
 	case err != nil:
 		return nil, err

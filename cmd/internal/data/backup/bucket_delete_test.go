@@ -3,8 +3,10 @@ package backup
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
+	"strings"
 	"testing"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
@@ -14,7 +16,7 @@ import (
 )
 
 // A backup whose head is unknown may be the only proof that the earlier backups belong to another cluster.
-func TestBucketIsNotPrunedWithoutAllHeads(t *testing.T) {
+func TestBucketIsPrunedOnlyAfterAnUnreadableBackup(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		s := openSource(t, core.Config{Dir: t.TempDir()})
 		b, store := newBucket()
@@ -26,12 +28,12 @@ func TestBucketIsNotPrunedWithoutAllHeads(t *testing.T) {
 			}))
 		}
 		all := b.objects
-		for failing := 1; failing <= 1+2*len(all); failing++ { // the list, and two requests for each head
-			requests := 0
-			b.objects, b.fails = maps.Clone(all), func(string) bool { requests++; return requests == failing }
-			_, err := folder.Prune(folder.File(night(3)), Retention{Keep: 1})
-			if !errors.Is(err, storage.ErrStore) || len(b.objects) != len(all) {
-				t.Errorf("request %d fails: %d backups stay: %v", failing, len(b.objects), err)
+		for day, want := range map[int]int{1: 2, 2: 3, 3: 3} {
+			b.objects, b.archived = maps.Clone(all), folder.File(night(day))
+			warnings, err := folder.Prune(folder.File(night(3)), Retention{Keep: 1})
+			named := strings.Count(fmt.Sprint(warnings, err), b.archived)
+			if errors.Is(err, storage.ErrStore) != (day == 3) || len(b.objects) != want || b.objects[b.archived] == nil || named != 1 {
+				t.Errorf("backup %d is archived: %v stay: %v, %v", day, must(folder.List()), warnings, err)
 			}
 		}
 	})
@@ -53,7 +55,7 @@ func TestBucketKeepsItsFilesFromAReplacedWriter(t *testing.T) {
 	check("complete an upload", earlier.Upload(base, func(w io.Writer) error {
 		later, _, err := store.Lock(prefix)
 		must(0, err)
-		must(0, must(later.Create(changes, []byte("head"))).Append([]byte("part")))
+		must(0, must(later.Create(changes, []byte("head"))).Append([]byte("part"), 0))
 		must(0, later.Upload(base, func(w io.Writer) error {
 			_, err := io.WriteString(w, "later")
 			return err
@@ -64,4 +66,22 @@ func TestBucketKeepsItsFilesFromAReplacedWriter(t *testing.T) {
 	}))
 	check("delete a base", earlier.Remove(base))
 	check("delete changes", earlier.RemoveGrowing(changes))
+}
+
+func TestBucketWithAnArchivedBaseIsPruned(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		s := openSource(t, core.Config{Dir: t.TempDir()})
+		b, store := newBucket()
+		cfg := Following{Store: store, Dir: prefix}
+		for number := 1; number <= 4; number++ {
+			saveTo(t, s, store, offline.BaseName(prefix, number))
+		}
+		var notes string
+		cfg.Note = func(format string, args ...any) { notes += fmt.Sprintf(format, args...) }
+		b.archived = offline.BaseName(prefix, 2)
+		must(0, (&follower{Following: cfg}).prune(4))
+		if bases, _, _ := offline.Series(store, prefix); fmt.Sprint(bases) != "[1 2 4]" || !strings.Contains(notes, b.archived) {
+			t.Errorf("the bases %v stay: %s", bases, notes)
+		}
+	})
 }

@@ -22,6 +22,7 @@ type fakeBucket struct {
 	objects  map[string][]byte
 	fails    func(step string) bool // the steps are read, put, confirm and delete
 	uploaded int
+	archived string // an object that cannot be downloaded
 }
 
 func newBucket() (*fakeBucket, storage.Store) {
@@ -55,6 +56,11 @@ func (b *fakeBucket) read(name string) (data []byte, err error) {
 
 func (b *fakeBucket) Get(_ context.Context, name string, offset int64) (io.ReadCloser, error) {
 	data, err := b.read(name)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if name == b.archived {
+		return nil, errors.New(name + " is archived")
+	}
 	return io.NopCloser(io.NewSectionReader(bytes.NewReader(data), offset, int64(len(data)))), err
 }
 

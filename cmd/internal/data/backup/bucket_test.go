@@ -168,7 +168,7 @@ func TestBucketNeedsFewObjectsAndUploadsForManyAppends(t *testing.T) {
 		}
 		data := bytes.Repeat([]byte(rand.Text()), 20)
 		want = append(want, data...)
-		must(0, file.Append(data))
+		must(0, file.Append(data, 0))
 	}
 	if len(b.objects) > 50 || b.uploaded > 5*len(want) {
 		t.Errorf("%d bytes take %d objects and %d uploaded bytes", len(want), len(b.objects), b.uploaded)
@@ -184,7 +184,7 @@ func TestBucketIgnoresALateUploadOfAnEarlierWriter(t *testing.T) {
 		name := prefix + "/changes"
 		earlier := must(store.Create(name, []byte("head")))
 		later := must(store.Continue(name, 4))
-		must(0, errors.Join(later.Append([]byte(texts[0])), later.Append([]byte("end")), earlier.Append([]byte(texts[1]))))
+		must(0, errors.Join(later.Append([]byte(texts[0]), 0), later.Append([]byte("end"), 0), earlier.Append([]byte(texts[1]), 0)))
 		if got := string(readGrowing(store, name)); got != "head"+texts[0]+"end" {
 			t.Errorf("the file is %q", got)
 		}
@@ -221,9 +221,9 @@ func TestBucketStaysReadableWhileAReplacedWriterContinues(t *testing.T) {
 	_, store := newBucket()
 	name := prefix + "/changes"
 	earlier := must(store.Create(name, []byte("head")))
-	must(0, earlier.Append([]byte("1")))
+	must(0, earlier.Append([]byte("1"), 0))
 	later := must(store.Continue(name, 5))
-	must(0, errors.Join(later.Append([]byte("2")), earlier.Append([]byte("23"))))
+	must(0, errors.Join(later.Append([]byte("2"), 0), earlier.Append([]byte("23"), 0)))
 	if got := string(readGrowing(store, name)); got != "head123" {
 		t.Errorf("the file is %q", got)
 	}

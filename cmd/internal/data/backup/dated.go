@@ -38,12 +38,15 @@ func (f DatedFolder) List() ([]string, error) {
 }
 
 // clusters groups backups by their cluster. It also returns the files that do not show their cluster. It needs no key.
-// A failed request is an error, because that file may be the only proof that two clusters differ.
-func (f DatedFolder) clusters(names []string) (clusters []*offline.Cluster, unknown []string, err error) {
+// A failed request is an error, unless skip is given and returns nil for it.
+func (f DatedFolder) clusters(names []string, skip func(file string, err error) error) (clusters []*offline.Cluster, unknown []string, err error) {
 	var backups []offline.Stored
 	for _, name := range names {
 		head, err := offline.ReadHead(f.Store, f.path(name))
 		if errors.Is(err, storage.ErrStore) {
+			if skip != nil && skip(f.path(name), err) == nil {
+				continue
+			}
 			return nil, nil, err
 		}
 		if err != nil {
@@ -58,7 +61,7 @@ func (f DatedFolder) clusters(names []string) (clusters []*offline.Cluster, unkn
 // DescribeClusters says what the folder has of each cluster. It returns "" unless there may be several.
 func (f DatedFolder) DescribeClusters(keys backupkey.Keys) string {
 	names, _ := f.List() // a folder that cannot be listed shows no cluster
-	clusters, _, err := f.clusters(names)
+	clusters, _, err := f.clusters(names, nil)
 	if err != nil {
 		return fmt.Sprintf("cannot check whether %s holds several clusters: %v", f.Dir, err)
 	}
@@ -78,7 +81,29 @@ func (f DatedFolder) DescribeClusters(keys backupkey.Keys) string {
 		}
 		texts = append(texts, text)
 	}
-	return fmt.Sprintf("the folder %s holds %d clusters: %s", f.Dir, len(clusters), strings.Join(texts, "; "))
+	return fmt.Sprintf("%s holds %d clusters: %s", f.Dir, len(clusters), strings.Join(texts, "; "))
+}
+
+// Newest returns the backup that a restore of the whole directory takes. The name of the cluster may be empty.
+func (f DatedFolder) Newest(cluster string, keys backupkey.Keys) (file string, err error) {
+	names, err := f.List()
+	if err != nil {
+		return "", err
+	}
+	clusters, unknown, err := f.clusters(names, nil)
+	if err != nil {
+		return "", err
+	}
+	file, err = offline.Source{Name: f.Dir, Keys: keys, Store: f.Store}.NewestSaved(clusters, cluster)
+	if err != nil {
+		return "", err
+	}
+	for _, other := range unknown {
+		if !dateOf(other).Before(dateOf(file)) {
+			return "", fmt.Errorf("%s may be the newest backup, and cannot be read", other)
+		}
+	}
+	return file, nil
 }
 
 // describeFiles names the first and the last file of a cluster.

@@ -36,11 +36,25 @@ func (f DatedFolder) Prune(saved string, r Retention) (warnings []string, err er
 	if err != nil {
 		return nil, err
 	}
-	clusters, unknown, err := f.clusters(slices.DeleteFunc(names, func(name string) bool { return !r.covers(name) }))
+	names = slices.DeleteFunc(names, func(name string) bool { return !r.covers(name) })
+	skipped := unreadable{store: f.Store, saved: saved}
+	var past, future time.Time // of the last unreadable backups before and after saved
+	clusters, unknown, err := f.clusters(names, func(file string, err error) error {
+		if at := dateOf(file); at.After(dateOf(saved)) {
+			future = at
+		} else {
+			past = at
+		}
+		return skipped.skip(file, err)
+	})
 	if err != nil {
 		return nil, err
 	}
 	own, others := replaceable(clusters, saved)
+	own = slices.DeleteFunc(own, func(b offline.Stored) bool {
+		return dateOf(b.File).Before(past) || !future.IsZero() && dateOf(b.File).After(dateOf(saved))
+	})
+	warnings = skipped.warnings()
 	at := slices.IndexFunc(own, func(b offline.Stored) bool { return b.File == saved })
 	if at < 0 {
 		return nil, fmt.Errorf("%s was deleted or changed meanwhile", saved)

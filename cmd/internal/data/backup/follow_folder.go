@@ -128,14 +128,23 @@ func (f *follower) startPrune() error {
 
 // prune deletes the bases that the new one replaces, and the changes behind them. It leaves other clusters alone.
 func (f *follower) prune(number int) error {
-	clusters, err := offline.SeriesClusters(f.Store, f.Dir)
+	skipped, lastSkipped := unreadable{store: f.Store, saved: offline.BaseName(f.Dir, number)}, 0
+	clusters, err := offline.ReadableClusters(f.Store, f.Dir, func(n int, err error) error {
+		if n < number {
+			lastSkipped = n
+		}
+		return skipped.skip(offline.BaseName(f.Dir, n), err)
+	})
 	if err != nil {
 		return err
 	}
 	own, others := replaceable(clusters, offline.BaseName(f.Dir, number))
-	own = slices.DeleteFunc(own, func(b offline.Stored) bool { return b.Number > number })
+	own = slices.DeleteFunc(own, func(b offline.Stored) bool { return b.Number > number || b.Number < lastSkipped })
 	if len(own) == 0 {
 		return fmt.Errorf("the bases in %s were deleted", f.Dir)
+	}
+	for _, warning := range skipped.warnings() {
+		f.Note("warning: %s", warning)
 	}
 	for _, c := range others {
 		f.Note("%s", otherClusterStays(c))

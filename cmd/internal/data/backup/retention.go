@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
@@ -51,5 +52,30 @@ func replaceable(clusters []*offline.Cluster, file string) (own []offline.Stored
 
 // otherClusterStays returns the warning about a cluster in the folder that the server does not belong to.
 func otherClusterStays(c *offline.Cluster) string {
-	return "the folder also holds another cluster than the server's, whose files stay until you delete them: " + describeFiles(c)
+	return "the backups of another cluster than the server's stay until you delete them: " + describeFiles(c)
+}
+
+// unreadable collects the backups that a store refuses to read, for example because it has archived them. The backups before
+// them stay too, because an unreadable backup may be the only proof that those belong to another cluster.
+type unreadable struct {
+	store storage.Store
+	saved string // the new backup
+	errs  []error
+}
+
+// skip notes the error for a backup. It returns the error if the new backup is unreadable too, as during an outage.
+func (u *unreadable) skip(file string, err error) error {
+	if _, failed := offline.ReadHead(u.store, u.saved); failed != nil || file == u.saved {
+		return err
+	}
+	u.errs = append(u.errs, err)
+	return nil
+}
+
+func (u *unreadable) warnings() []string {
+	if len(u.errs) == 0 {
+		return nil
+	}
+	const text = "unreadable backups (%d) and the backups before them stay until you delete them: %v"
+	return []string{fmt.Sprintf(text, len(u.errs), u.errs[len(u.errs)-1])}
 }

@@ -20,7 +20,7 @@ import (
 
 const scheme = "s3://"
 
-// A Bucket is a prefix in a bucket, used like a directory. The empty name stands for the object whose key is the prefix.
+// A Bucket is a prefix in a bucket, used like a directory. The empty name refers to the object whose key is the prefix.
 // The error for a missing object matches fs.ErrNotExist.
 type Bucket struct {
 	client       *minio.Core
@@ -131,7 +131,7 @@ func (b *Bucket) Get(ctx context.Context, name string, offset int64) (io.ReadClo
 	return download{body, b, name}, nil
 }
 
-// A download names its object in errors.
+// A download adds the object's URL to read errors.
 type download struct {
 	io.ReadCloser
 	bucket *Bucket
@@ -147,7 +147,7 @@ func (d download) Read(p []byte) (int, error) {
 }
 
 // failure turns an error of the library into one line. The result never matches io.EOF or io.ErrUnexpectedEOF,
-// which a caller could take for the end of an object.
+// which a caller could mistake for the end of an object.
 func (b *Bucket) failure(operation, name string, err error) error {
 	if request, ok := errors.AsType[*url.Error](err); ok {
 		err = request.Err

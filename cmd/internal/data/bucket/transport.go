@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	stallTimeout = 15 * time.Second // ends an attempt during which no byte moves
-	attempts     = 4                // for each request
+	stallTimeout = 15 * time.Second // an attempt fails if it transfers no data for this long
+	attempts     = 4                // the maximum number of attempts for a request
 )
 
 type dialFunc func(ctx context.Context, network, address string) (net.Conn, error)

@@ -21,10 +21,10 @@ const (
 	abortTimeout = 5 * time.Second
 )
 
-// Put stores what source yields, and returns nil only after the store has confirmed the object. It holds one part in memory.
+// Put uploads source, and returns nil only after the store has confirmed the object. It holds one part in memory.
 // An object appears whole or not at all. After an error it may exist, if only the confirmation was lost.
 //
-// The library's own streaming upload is unsuitable: it takes io.ErrUnexpectedEOF for the end of the source,
+// The library's own streaming upload is unsuitable: it treats io.ErrUnexpectedEOF as the end of the source,
 // and needs three requests for a small object.
 func (b *Bucket) Put(ctx context.Context, name string, source io.Reader) error {
 	var p part

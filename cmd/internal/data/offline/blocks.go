@@ -2,6 +2,7 @@ package offline
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -25,6 +26,8 @@ var (
 	errIncomplete = errors.New("the last block is not complete")
 	errLastBlock  = errors.New("the checksum of the last block does not match")
 )
+
+var errBlockSum = errors.New("the checksum does not match")
 
 // isTorn reports whether an error concerns only the last block of a file.
 func isTorn(err error) bool { return errors.Is(err, errIncomplete) || errors.Is(err, errLastBlock) }
@@ -50,7 +53,7 @@ func readBlocks(store storage.Store, name string, keys *backupkey.Keys) iter.Seq
 		}
 		defer closer.Close()
 		if b.encrypted, err = checkBegin(f, changesMagic); err != nil {
-			yield(b, fmt.Errorf("%s: %w", name, err))
+			yield(b, inFile(name, err))
 			return
 		}
 		z, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(2*maxFrame))
@@ -65,7 +68,7 @@ func readBlocks(store storage.Store, name string, keys *backupkey.Keys) iter.Seq
 			if isTorn(err) && b.number == 0 {
 				err = fmt.Errorf("%s: %w: it has no head", name, errFile)
 			} else if isTorn(err) || isUnreadable(err) {
-				err = fmt.Errorf("%s: from byte %d on: %w", name, b.end, err)
+				err = inFile(name, fmt.Errorf("from byte %d on: %w", b.end, err))
 			} else if err != nil {
 				err = fmt.Errorf("%s: %w: from byte %d on: %w", name, errFile, b.end, err)
 			}
@@ -96,8 +99,8 @@ func checkBegin(r io.Reader, magic string) (encrypted bool, err error) {
 // next reads the block that begins where b ends.
 func (b *block) next(f *io.SectionReader, z *zstd.Decoder, decrypter *blockDecrypter) error {
 	packed, err := readPacked(f, b.end)
-	if isTorn(err) && hasBlockAfter(f, b.end) {
-		return errors.New("the length of a block is wrong")
+	if isTorn(err) {
+		return cmp.Or(checkNoBlockAfter(f, b.end), err)
 	}
 	if err != nil {
 		return err
@@ -140,23 +143,28 @@ func readPacked(f *io.SectionReader, at int64) ([]byte, error) {
 	case end == f.Size():
 		return nil, errLastBlock
 	}
-	return nil, errors.New("the checksum does not match")
+	return nil, errBlockSum
 }
 
 // zstdMagic begins compressed bytes.
 const zstdMagic = "\x28\xb5\x2f\xfd"
 
-// hasBlockAfter reports whether a whole block begins anywhere after an offset. A crash leaves none behind a torn one.
-func hasBlockAfter(f *io.SectionReader, at int64) bool {
+// checkNoBlockAfter returns an error if a whole block may begin after an offset. A crash leaves no block after a torn block.
+func checkNoBlockAfter(f *io.SectionReader, at int64) error {
 	rest := bufio.NewReader(io.NewSectionReader(f, at, f.Size()-at))
 	for ; ; at++ {
 		head, err := rest.Peek(blockHead + len(zstdMagic))
+		if errors.Is(err, io.EOF) && !isUnreadable(err) {
+			return nil
+		}
 		if err != nil {
-			return false
+			return err
 		}
 		if mark := string(head[blockHead:]); mark == zstdMagic || mark == labelMark || mark == encryptedMark {
 			if _, err := readPacked(f, at); err == nil {
-				return true
+				return errors.New("the length of a block is wrong")
+			} else if !isTorn(err) && !errors.Is(err, errBlockSum) {
+				return err
 			}
 		}
 		_, _ = rest.Discard(1) // Peek has seen the byte

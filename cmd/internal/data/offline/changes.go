@@ -120,10 +120,10 @@ func (c *Changes) Append(entries []disk.Stored) error {
 	}
 	packed := c.z.EncodeAll(block, nil)
 	if !c.Encrypted {
-		return c.write(packed)
+		return c.write(packed, c.Index)
 	}
 	if c.cipher == nil {
-		if err := c.writeLabel(); err != nil {
+		if err := c.writeLabel(before.Index); err != nil {
 			return err
 		}
 	}
@@ -131,11 +131,11 @@ func (c *Changes) Append(entries []disk.Stored) error {
 	if err != nil {
 		return err
 	}
-	return c.write(encrypted)
+	return c.write(encrypted, c.Index)
 }
 
 // writeLabel chooses the cipher for the next blocks, and tells readers about it.
-func (c *Changes) writeLabel() error {
+func (c *Changes) writeLabel(index uint64) error {
 	cipher, label, err := c.keys.NewCipher()
 	if err != nil {
 		return err
@@ -145,14 +145,14 @@ func (c *Changes) writeLabel() error {
 		return err
 	}
 	c.cipher = cipher
-	return c.write(append([]byte(labelMark), text...))
+	return c.write(append([]byte(labelMark), text...), index)
 }
 
-// write appends a block with these bytes.
-func (c *Changes) write(content []byte) error {
+// write appends a block with these bytes, after which the file ends at a log index.
+func (c *Changes) write(content []byte, index uint64) error {
 	block := appendBlock(make([]byte, 0, blockHead+len(content)), content)
 	c.Size += int64(len(block))
-	return c.f.Append(block)
+	return c.f.Append(block, index)
 }
 
 func appendBlock(b, content []byte) []byte {

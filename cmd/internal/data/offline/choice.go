@@ -48,7 +48,7 @@ func (all candidates) String() string {
 }
 
 // beganEmpty reports whether a cluster has fewer nodes than another one, and none that it can have got from that one.
-func (all candidates) beganEmpty(from Source, c *candidate) (bool, error) {
+func (all candidates) beganEmpty(from Source, newest Moment, c *candidate) (bool, error) {
 	var ends []time.Time // of the clusters that may be larger
 	for _, other := range all {
 		switch {
@@ -63,7 +63,7 @@ func (all candidates) beganEmpty(from Source, c *candidate) (bool, error) {
 	if len(ends) == 0 {
 		return false, nil
 	}
-	state, _, err := from.StateAt(Moment{Cluster: c.Name})
+	state, _, err := from.StateAt(newest)
 	if err != nil {
 		return false, err
 	}
@@ -122,7 +122,7 @@ func reachInFolder(from Source, until Moment) (Reached, error) {
 		return reached, fmt.Errorf("%s has got a new base meanwhile: try again", from.Name)
 	}
 	if until == (Moment{}) {
-		empty, err := all.beganEmpty(from, &all[i])
+		empty, err := all.beganEmpty(from, Moment{Cluster: all[i].Name}, &all[i])
 		if err != nil {
 			return reached, err
 		}

@@ -67,6 +67,11 @@ func ByCluster(backups []Stored) (clusters []*Cluster) {
 // SeriesClusters returns the clusters that have a base in a folder of 'grove backup follow'. It needs no key. It omits a
 // number if damage hides its cluster.
 func SeriesClusters(store storage.Store, dir string) ([]*Cluster, error) {
+	return ReadableClusters(store, dir, func(_ int, err error) error { return err })
+}
+
+// ReadableClusters is like SeriesClusters, but omits a number that the store refuses to read, if skip returns nil for it.
+func ReadableClusters(store storage.Store, dir string, skip func(number int, err error) error) ([]*Cluster, error) {
 	bases, changes, err := Series(store, dir)
 	if err != nil {
 		return nil, err
@@ -78,7 +83,9 @@ func SeriesClusters(store storage.Store, dir string) ([]*Cluster, error) {
 			head, err = readChangesHead(store, ChangesName(dir, number))
 		}
 		if isUnreadable(err) {
-			return nil, err
+			if err := skip(number, err); err != nil {
+				return nil, err
+			}
 		}
 		if err != nil {
 			continue

@@ -26,6 +26,14 @@ func IsDamage(err error) bool {
 // isUnreadable reports whether a key or the object store has kept a reader from a file, which may be intact.
 func isUnreadable(err error) bool { return IsKeyError(err) || errors.Is(err, storage.ErrStore) }
 
+// inFile adds the name of a file to an error, unless the object store has named the file already.
+func inFile(name string, err error) error {
+	if strings.Contains(name, "://") && strings.Contains(err.Error(), name) {
+		return err
+	}
+	return fmt.Errorf("%s: %w", name, err)
+}
+
 // Diagnose says in a few words where a damaged file is damaged; "" if that is not known.
 func (s Source) Diagnose() string {
 	if s.IsFolder() {

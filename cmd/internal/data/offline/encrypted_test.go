@@ -98,7 +98,7 @@ func TestEncryptedChangesKeepTheirOrder(t *testing.T) {
 		must(0, c.Append([]disk.Stored{{Index: 8 + index, Term: 1, Kind: disk.KindNoop}}))
 		ends = append(ends, c.Size)
 	}
-	must(0, c.write(c.z.EncodeAll(disk.AppendFramed(nil, disk.Stored{Index: 11, Term: 1, Kind: disk.KindNoop}), nil)))
+	must(0, c.write(c.z.EncodeAll(disk.AppendFramed(nil, disk.Stored{Index: 11, Term: 1, Kind: disk.KindNoop}), nil), 11))
 	must(0, c.Close())
 	data := must(os.ReadFile(name))
 	begin, second, third, clearText := data[:ends[0]], data[ends[0]:ends[1]], data[ends[1]:ends[2]], data[ends[2]:]

@@ -18,7 +18,7 @@ func (s Source) reach(until Moment) (Reached, error) {
 		return reachInFolder(s, until)
 	}
 	if until.Cluster != "" {
-		return Reached{}, fmt.Errorf("--cluster is for a folder of 'grove backup follow', and %s is a single backup", s.Name)
+		return Reached{}, fmt.Errorf("--cluster is for a directory or a prefix, and %s is a single backup", s.Name)
 	}
 	f, err := s.openFile()
 	if err != nil {
@@ -82,7 +82,7 @@ type replay struct {
 func (r *replay) run(p point) error {
 	r.state = core.NewDetached()
 	if err := loadSnapshot(p, r.state); err != nil {
-		return fmt.Errorf("%s: %w", r.name, err)
+		return inFile(r.name, err)
 	}
 	r.note(p.about().Index, 0)
 	if !r.until.has(r.reached.Zxid, r.reached.Time) {
@@ -101,7 +101,7 @@ func (r *replay) run(p point) error {
 		}
 		switch more, err := r.apply(s); {
 		case err != nil:
-			return fmt.Errorf("%s: %w", r.name, err)
+			return inFile(r.name, err)
 		case !more && r.reached.Time.UnixMilli() == 0: // the log begins with the cluster
 			return fmt.Errorf("%s begins after that moment, at %s", r.name, time.UnixMilli(r.latest).UTC().Format(timeLayout))
 		case !more && !r.until.Time.IsZero() && time.UnixMilli(r.latest).Sub(r.until.Time) > suspectJump:

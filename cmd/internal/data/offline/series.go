@@ -113,7 +113,7 @@ func CheckFile(store storage.Store, name string) (head Head, err error) {
 		head, err = readHead(r)
 	}
 	if err != nil {
-		return head, fmt.Errorf("%s: %w", name, err)
+		return head, inFile(name, err)
 	}
 	return head, nil
 }
@@ -127,7 +127,7 @@ func ReadHead(store storage.Store, name string) (Head, error) {
 	defer closer.Close()
 	head, err := readHead(f)
 	if err != nil {
-		return Head{}, fmt.Errorf("%s: %w", name, err)
+		return Head{}, inFile(name, err)
 	}
 	return head, nil
 }

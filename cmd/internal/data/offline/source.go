@@ -81,7 +81,7 @@ func readPipe(name string, pipe io.Reader) (Source, error) {
 		_, err = content.ReadFrom(pipe)
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
-		return Source{Name: name}, fmt.Errorf("%s: %w", name, err)
+		return Source{Name: name}, inFile(name, err)
 	}
 	return Source{Name: name, piped: content.Bytes()}, nil
 }
@@ -126,7 +126,7 @@ func (s Source) openFile() (*file, error) {
 	}
 	p, err := readFile(content, content.Size(), s.Keys)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("%s: %w", s.Name, err), closer.Close())
+		return nil, errors.Join(inFile(s.Name, err), closer.Close())
 	}
 	if p.head.Encrypted == "" {
 		noteClearText(s.Keys, s.Name)

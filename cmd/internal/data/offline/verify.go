@@ -152,7 +152,11 @@ func (r SeriesReport) Print(w io.Writer, dir string) error {
 	if r.damage != nil {
 		state = "is damaged"
 	}
-	_, err := fmt.Fprintf(w, "%s %s: %d bases, %d bytes\n", storage.Clean(dir), state, r.Bases, r.Bytes)
+	noun := "bases"
+	if r.Bases == 1 {
+		noun = "base"
+	}
+	_, err := fmt.Fprintf(w, "%s %s: %d %s, %d bytes\n", storage.Clean(dir), state, r.Bases, noun, r.Bytes)
 	for _, s := range r.Spans {
 		if err == nil && s.Cluster != "" {
 			_, err = fmt.Fprintf(w, "cluster %s:\n", s.Cluster)

@@ -21,8 +21,8 @@ var ErrCannotContinue = errors.New("the file cannot be continued")
 
 // Appender writes a growing file.
 type Appender interface {
-	Append(data []byte) error // the data are durable when it returns
-	IsFull() bool             // the caller should begin another file
+	Append(data []byte, index uint64) error // durably; index is the last log entry that the file then has
+	IsFull() bool                           // the caller should begin another file
 	Close() error
 }
 
@@ -84,7 +84,7 @@ func (a *partAppender) plan(end int64) (keep, level int) {
 }
 
 // Append implements Appender.
-func (a *partAppender) Append(data []byte) error {
+func (a *partAppender) Append(data []byte, index uint64) error {
 	to := position{a.end.offset + int64(len(data)), crc32.Update(a.end.sum, crc32.IEEETable, data)}
 	keep, level := a.plan(to.offset)
 	p, merged := part{from: a.end, to: to, level: level}, a.tail[keep:]
@@ -99,7 +99,7 @@ func (a *partAppender) Append(data []byte) error {
 		p.data = append(p.data, old.data...)
 	}
 	p.data = append(p.data, data...)
-	p.name = Join(partsDir(a.name), fmt.Sprintf(partName, a.id, p.from.offset, p.from.sum, to.offset, to.sum))
+	p.name = Join(partsDir(a.name), fmt.Sprintf(partName, a.id, p.from.offset, p.from.sum, to.offset, to.sum, index))
 	if err := a.store.objects.Put(a.store.ctx, p.name, bytes.NewReader(p.data)); err != nil {
 		return a.store.failure(err)
 	}

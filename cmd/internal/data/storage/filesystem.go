@@ -75,7 +75,7 @@ func createFile(name string, head []byte) (Appender, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = fileAppender{f}.Append(head)
+	err = fileAppender{f}.Append(head, 0)
 	if err == nil {
 		err = newfile.SyncDir(filepath.Dir(name))
 	}
@@ -97,7 +97,7 @@ func continueFile(name string, size int64) (Appender, error) {
 }
 
 // Append implements Appender.
-func (f fileAppender) Append(data []byte) error {
+func (f fileAppender) Append(data []byte, _ uint64) error {
 	if _, err := f.Write(data); err != nil {
 		return err
 	}

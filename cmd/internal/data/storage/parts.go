@@ -13,11 +13,14 @@ import (
 )
 
 // An object cannot grow. So in a bucket, the object NAME has only the head of a growing file, and the objects in NAME.parts/
-// have the rest. The name of a part has the ID of the file, and the positions at which the part begins and ends.
+// have the rest. The name of a part has the ID of the file, the start and end positions of the part, and a log index.
 //
 // Parts overlap while a merged part replaces smaller parts. A part of an upload that has timed out can appear at any later
 // time. Because a position includes a checksum, a reader never joins parts that were not written after each other.
-const partName = "%08x-%012d-%08x-%012d-%08x"
+//
+// After a takeover, two writers continue the file from the same position. They need different numbers of bytes for the same
+// log entries, so only the log index shows which writer has stored more.
+const partName = "%08x-%012d-%08x-%012d-%08x-%d"
 
 const (
 	idBytes   = 256     // the ID of a file is the CRC-32 of so many bytes of its head
@@ -35,11 +38,16 @@ type position struct {
 type part struct {
 	name     string
 	from, to position
+	index    uint64 // of the last log entry; only arrange sets it
 	data     []byte // nil unless the part is in memory
 	level    int    // how often this process has merged the data
 }
 
 func (p part) size() int64 { return p.to.offset - p.from.offset }
+
+func (p part) isAfter(other part) bool {
+	return cmp.Or(cmp.Compare(p.index, other.index), cmp.Compare(p.to.offset, other.to.offset)) > 0
+}
 
 func partsDir(name string) string { return name + ".parts" }
 
@@ -66,17 +74,20 @@ func (l layout) tail() []part {
 	return l.parts[first:]
 }
 
-// arrange chooses the parts that lead furthest from the head, and prefers large parts.
+// arrange chooses the parts that lead from the head to the newest log entry, and prefers large parts.
 func arrange(head part, id uint32, objects []Info) layout {
-	l, end := layout{id: id, size: head.size()}, head.to
+	listed, reached := head, head // the newest of all parts, and of those that the head leads to
 	var parts []part
 	for _, o := range objects {
 		var of uint32
 		p := part{name: Join(partsDir(head.name), o.Name)}
-		if _, err := fmt.Sscanf(o.Name, partName, &of, &p.from.offset, &p.from.sum, &p.to.offset, &p.to.sum); err != nil || of != id {
+		_, err := fmt.Sscanf(o.Name, partName, &of, &p.from.offset, &p.from.sum, &p.to.offset, &p.to.sum, &p.index)
+		if err != nil || of != id {
 			continue
 		}
-		l.size = max(l.size, p.to.offset)
+		if p.isAfter(listed) {
+			listed = p
+		}
 		if p.size() == o.Size && o.Size > 0 {
 			parts = append(parts, p)
 		}
@@ -88,11 +99,15 @@ func arrange(head part, id uint32, objects []Info) layout {
 			continue
 		}
 		leadsTo[p.to] = &p
-		if p.to.offset > end.offset {
-			end = p.to
+		if p.isAfter(reached) {
+			reached = p
 		}
 	}
-	for ; end != head.to; end = leadsTo[end].from {
+	l := layout{id: id, size: reached.to.offset}
+	if listed.isAfter(reached) {
+		l.size = max(l.size+listed.size(), listed.to.offset)
+	}
+	for end := reached.to; end != head.to; end = leadsTo[end].from {
 		l.parts = append(l.parts, *leadsTo[end])
 	}
 	l.unused, l.parts = len(objects)-len(l.parts), append(l.parts, head)
