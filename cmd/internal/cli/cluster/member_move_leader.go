@@ -39,6 +39,9 @@ func memberMoveLeaderCommand(env *cli.Env) *cobra.Command {
 // moveLeader sends the request. An older release takes it for a change of the members, so its version never matches.
 func moveLeader(ctx context.Context, c reconfigurer, id string) error {
 	failure, _, err := c.Reconfig(ctx, sdk.Reshape{Members: "leader=" + id, Version: math.MaxInt64})
+	if cause := errors.Unwrap(err); cause != nil {
+		err = cause // without the name of the operation, "reconfig"
+	}
 	switch {
 	case errors.Is(err, sdk.CodeBadVersion), errors.Is(err, sdk.CodeBadArguments), errors.Is(err, sdk.CodeReconfigDisabled):
 		return errors.New("the server runs an older release, which does not support move-leader")
