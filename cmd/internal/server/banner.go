@@ -14,6 +14,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/access/own"
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -35,14 +36,26 @@ type banner struct {
 	pluginCount  int // the length of pluginStates once the supervisor has begun to start all plugins
 }
 
-// print says at once that the server starts. It prints the rest when the server serves clients, unless ctx ends before.
+// print says at once that the server starts. It prints the rest when the server serves or is retired, unless ctx ends.
 func (b *banner) print(ctx context.Context, cfg *config.Config) {
 	fmt.Fprintf(b.out, "Grove starts member %s with the data directory %s\n", cfg.NodeID, cfg.DataDir)
-	if len(cfg.Members) > 1 {
-		fmt.Fprintf(b.out, "It serves clients once the cluster has a leader. A new cluster first waits for all of %s\n",
-			formatMembers(cfg.Members))
+	var status sdk.Status
+	settled := func() bool {
+		status, _ = b.host.Status(ctx)
+		return status.Serving || status.Why == replica.Retired.Error()
 	}
-	if !poll(ctx, func() bool { status, _ := b.host.Status(ctx); return status.Serving }) {
+	if !settled() && len(cfg.Members) > 1 {
+		line := "It waits until the cluster has a leader"
+		if status.Term == 0 {
+			line += ". A new cluster first waits for all of " + formatMembers(cfg.Members)
+		}
+		fmt.Fprintln(b.out, line)
+	}
+	if !poll(ctx, settled) {
+		return
+	}
+	if !status.Serving {
+		fmt.Fprintf(b.out, "It serves no clients, because %s\n", status.Why)
 		return
 	}
 	states := b.awaitPlugins(ctx)

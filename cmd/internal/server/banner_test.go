@@ -1,10 +1,12 @@
 package server
 
 import (
+	"context"
 	"strings"
 	"testing"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -50,6 +52,31 @@ func TestTailCommand(t *testing.T) {
 	for _, states := range [][]plugins.State{nil, {{Name: "nats", State: plugins.Starting}}} {
 		if got := tailCommand("grove", states); got != "" {
 			t.Errorf("%v: %s", states, got)
+		}
+	}
+}
+
+type hostWithStatus struct {
+	sdk.Host
+	status sdk.Status
+}
+
+func (h hostWithStatus) Status(context.Context) (sdk.Status, error) { return h.status, nil }
+
+func TestBannerSaysWhatTheMemberWaitsFor(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for want, status := range map[string]sdk.Status{
+		"It waits until the cluster has a leader. A new cluster first waits for all of n1=a n2=b": {},
+
+		"It waits until the cluster has a leader":                  {Term: 7},
+		"It serves no clients, because " + replica.Retired.Error(): {Term: 7, Why: replica.Retired.Error()},
+	} {
+		var out strings.Builder
+		b := banner{out: &out, host: hostWithStatus{status: status}}
+		b.print(ctx, &config.Config{Members: []config.Member{{ID: "n1", Addr: "a"}, {ID: "n2", Addr: "b"}}})
+		if _, got, _ := strings.Cut(out.String(), "\n"); got != want+"\n" {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }
