@@ -38,6 +38,9 @@ func (n *Node) IsAdministrator(user string) bool {
 // Access carries out a request about accounts, roles, tokens or spaces in the name of an operator, and audits it. A list
 // has one page. The error is that of the reply.
 func (n *Node) Access(ctx context.Context, by sdk.Operator, request access.Request) (access.Reply, error) {
+	if n.isRetired() && request.Do != access.Self { // operators still log in to read the status
+		return access.Reply{}, sdk.OutageRetired
+	}
 	by.Identities = n.logins.complete(by.Identities)
 	reply := n.control.Access(ctx, by, control.AccessRequest{Request: request}).Reply
 	return reply, reply.Err()

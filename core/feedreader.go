@@ -58,6 +58,9 @@ func (n *Node) FollowAs(_ context.Context, who []sdk.Identity, want sdk.Followin
 }
 
 func (n *Node) follow(login *readerLogin, want sdk.Following) (sdk.Feed, error) {
+	if n.isRetired() {
+		return nil, sdk.OutageRetired
+	}
 	filter, err := feed.NewFilter(want)
 	if err != nil {
 		return nil, fmt.Errorf("follow: %w", err)

@@ -17,6 +17,9 @@ var _ sdk.KeyGetter = (*Node)(nil)
 
 // GetKeys implements sdk.KeyGetter.
 func (n *Node) GetKeys(ctx context.Context, who []sdk.Identity, root sdk.KeyRoot, request sdk.KeyRequest) (none sdk.KeyStepResult, err error) {
+	if n.isRetired() {
+		return none, sdk.OutageRetired
+	}
 	if request.After < 0 || request.MaxBytes < 0 {
 		return none, fmt.Errorf("%w: After and MaxBytes must not be negative", sdk.CodeBadArguments)
 	}

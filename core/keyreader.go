@@ -19,16 +19,25 @@ var _ sdk.KeyReader = (*Node)(nil)
 
 // ReadKeys implements sdk.KeyReader.
 func (n *Node) ReadKeys(ctx context.Context, root sdk.KeyRoot, revision int64, txn *sdk.KeyTxn) (*sdk.KeyResult, error) {
+	if n.isRetired() {
+		return nil, sdk.OutageRetired
+	}
 	return n.keys.read(ctx, keyRead{root: root, revision: revision, txn: txn})
 }
 
 // KeyEvents implements sdk.KeyReader.
 func (n *Node) KeyEvents(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from int64) (sdk.KeyEvents, error) {
+	if n.isRetired() {
+		return sdk.KeyEvents{}, sdk.OutageRetired
+	}
 	return n.revisions.Events(ctx, root, span, from)
 }
 
 // KeyEventPage implements sdk.KeyEventPager.
 func (n *Node) KeyEventPage(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from, offset int64) (sdk.KeyEventPage, error) {
+	if n.isRetired() {
+		return sdk.KeyEventPage{}, sdk.OutageRetired
+	}
 	return n.revisions.EventPage(ctx, root, span, from, offset)
 }
 

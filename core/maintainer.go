@@ -65,6 +65,9 @@ func (n *Node) roomLeft(log *replica.Status) int64 {
 
 // LeaseTTLs implements sdk.Maintainer.
 func (n *Node) LeaseTTLs(context.Context) (map[int64]int64, error) {
+	if n.isRetired() {
+		return nil, sdk.OutageRetired
+	}
 	read := func(kind sdk.OpKind, path string) (result sdk.Result) { // holds the state for one node at a time
 		n.store.View(func(s *fsm.State) {
 			result, _ = s.Tree.Read([]sdk.Identity{sdk.Super}, &sdk.Op{Kind: kind, Path: path})
@@ -83,6 +86,9 @@ func (n *Node) LeaseTTLs(context.Context) (map[int64]int64, error) {
 
 // KeyUsers implements sdk.Maintainer.
 func (n *Node) KeyUsers(_ context.Context, root sdk.KeyRoot, who []sdk.Identity) (list [][]byte, _ error) {
+	if n.isRetired() {
+		return nil, sdk.OutageRetired
+	}
 	if !n.logins.revocations.Holds(who) {
 		return nil, sdk.ErrRevoked
 	}

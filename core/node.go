@@ -168,6 +168,9 @@ func Open(cfg Config) (*Node, error) {
 	}
 	n.log.log = opened
 	n.room.look(ctx) // before the first write
+	if n.isRetired() {
+		n.leadership.outage.Set(sdk.OutageRetired) // before a frontend asks
+	}
 	n.start(ctx)
 	return n, nil
 }

@@ -46,6 +46,9 @@ type opener struct {
 
 // Open implements sdk.Host. During an election it waits for the next leader.
 func (n *Node) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
+	if n.isRetired() {
+		return nil, sdk.OutageRetired
+	}
 	return n.opener.open(ctx, login)
 }
 

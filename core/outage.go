@@ -30,6 +30,9 @@ func (n *Node) AwaitOutage(ctx context.Context, known sdk.Outage) (sdk.Outage, e
 	return n.leadership.outage.Await(ctx, func(now sdk.Outage) bool { return now != known })
 }
 
+// isRetired reports whether a rescue has replaced the cluster. The node then refuses every read, also while it stops.
+func (n *Node) isRetired() bool { return n.log.Trouble() == replica.Retired }
+
 // outages decides when the frontends of this member must send their clients away.
 type outages struct {
 	leadership *leadership // has the signal
@@ -65,7 +68,10 @@ func refusesReaders(outage sdk.Outage) bool { return outage != sdk.NoOutage && !
 
 // find returns the present state.
 func (o outages) find() sdk.Outage {
-	if o.opener.isRemoved() || o.log.Trouble() == replica.Retired {
+	if o.log.Trouble() == replica.Retired {
+		return sdk.OutageRetired
+	}
+	if o.opener.isRemoved() {
 		return sdk.OutageRemoved
 	}
 	if o.leadership.NotServing() == nil {

@@ -81,10 +81,25 @@ func (s shortage) spaceWarning(log replica.Status) []string {
 		return []string{fmt.Sprintf("only %d MiB of the disk are free: %s", free>>20, sdk.OnlyDeletes)}
 	case low != "":
 		return []string{low + " has little disk space, and no majority has enough: " + sdk.OnlyDeletes}
-	case free > 0 && free < 2*least && len(log.Members) > 2:
+	case free > 0 && free < 2*least && othersHaveMajority(log):
 		return []string{fmt.Sprintf("only %d MiB of the disk are free: below %d MiB this server pauses", free>>20, least>>20)}
 	case free > 0 && free < 2*least:
 		return []string{fmt.Sprintf("only %d MiB of the disk are free: below %d MiB the cluster accepts only deletes", free>>20, least>>20)}
 	}
 	return nil
+}
+
+// othersHaveMajority reports whether the cluster has a quorum without this node.
+func othersHaveMajority(log replica.Status) bool {
+	voters, others := 0, 0
+	for _, m := range log.Members {
+		if m.Observer {
+			continue
+		}
+		voters++
+		if m.ID != log.ID {
+			others++
+		}
+	}
+	return others > voters/2
 }

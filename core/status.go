@@ -50,6 +50,8 @@ func (n *Node) Status(context.Context) (sdk.Status, error) {
 	status := sdk.Status{NodeID: n.cfg.ID, Role: sdk.Role(log.Role), Leader: log.Leader, Term: log.Term, Learners: log.Followers}
 	status.LoginRequired = n.cfg.LoginRequired
 	switch err, trouble := n.leadership.NotServing(), n.log.Trouble(); {
+	case trouble == replica.Retired:
+		status.Why = trouble.Error()
 	case log.DiskError != nil:
 		status.Why = log.DiskError.Error()
 	case isPause(trouble):
@@ -71,7 +73,9 @@ func (n *Node) Status(context.Context) (sdk.Status, error) {
 	default:
 		status.Serving = true
 	}
-	status.Warnings = append(n.shortage.warnings(n.log.Trouble(), log), n.log.MemberWarnings()...)
+	if !n.isRetired() {
+		status.Warnings = append(n.shortage.warnings(n.log.Trouble(), log), n.log.MemberWarnings()...)
+	}
 	c, s := n.connections, n.connections.state
 	c.view(func() {
 		if why := s.Migration.Refusal(); why != nil && status.Serving {

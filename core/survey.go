@@ -31,6 +31,9 @@ func (n *Node) PrepareStop(ctx context.Context) (left bool) {
 
 // MemberStates implements sdk.Surveyor.
 func (n *Node) MemberStates(ctx context.Context) []sdk.MemberState {
+	if n.isRetired() {
+		return nil // the successor would appear as a member that needs repair
+	}
 	answers := n.log.Survey(ctx, n.cfg.scale().Of(surveyTime))
 	var known, waiting []sdk.Member
 	n.store.View(func(s *fsm.State) { known, waiting = s.Roster.Members(), s.Roster.Invited() })

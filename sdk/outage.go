@@ -20,6 +20,7 @@ const (
 	OutagePaused    Outage = "paused"    // it lacks disk space or memory, and its frontends should stop using both
 	OutageRepairing Outage = "repairing" // its data differs from that of the others, and it copies the leader's
 	OutageRemoved   Outage = "removed"   // it is no member any more; open sessions work for some seconds
+	OutageRetired   Outage = "retired"   // a rescue has replaced its cluster for good: frontends must not serve their copies either
 	OutageStopping  Outage = "stopping"  // sessions still work, so that frontends can answer the requests that they have read
 )
 

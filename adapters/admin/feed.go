@@ -55,6 +55,9 @@ func feedStatus(err error) int {
 	if errors.Is(err, sdk.ErrCompacted) {
 		return http.StatusGone
 	}
+	if errors.Is(err, sdk.ErrNotServing) {
+		return http.StatusServiceUnavailable
+	}
 	if errors.Is(err, sdk.CodeUnimplemented) {
 		return http.StatusNotImplemented
 	}

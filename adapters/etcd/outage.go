@@ -44,6 +44,12 @@ func isForOperators(method string) bool {
 		method == pb.Cluster_MemberList_FullMethodName || method == pb.Auth_Authenticate_FullMethodName
 }
 
+// isWithheld reports whether a method for operators would read the data of a retired member.
+func isWithheld(outage sdk.Outage, method string) bool {
+	return outage == sdk.OutageRetired && (method == pb.Maintenance_Snapshot_FullMethodName ||
+		method == pb.Maintenance_Hash_FullMethodName || method == pb.Maintenance_HashKV_FullMethodName)
+}
+
 // streamEnd returns the error that ends a stream. Clients open it again, except a watch after "no leader".
 func streamEnd(ctx context.Context, method string, outage sdk.Outage) error {
 	if outage.Leaderless() && (requiresLeader(ctx) || method == pb.Lease_LeaseKeepAlive_FullMethodName) {
@@ -69,6 +75,9 @@ func refusal(ctx context.Context, request any, outage sdk.Outage) error {
 
 // answers reports whether a member answers a request in a state.
 func answers(outage sdk.Outage, method string, request any) bool {
+	if isWithheld(outage, method) {
+		return false
+	}
 	read, _ := request.(*pb.RangeRequest)
 	return outage == sdk.NoOutage || outage == sdk.OutageStopping || isForOperators(method) || outage.Leaderless() && read.GetSerializable()
 }
@@ -113,7 +122,7 @@ func (r redirector) wait(ctx context.Context, request any, handle grpc.UnaryHand
 }
 
 func (r redirector) stream(service any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
-	if isForOperators(info.FullMethod) {
+	if outage, _ := r.outages.Current(); isForOperators(info.FullMethod) && !isWithheld(outage, info.FullMethod) {
 		return handle(service, stream)
 	}
 	serving, cancel := r.outages.WhileServing(stream.Context())

@@ -173,6 +173,11 @@ func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 		return nil // ctx has ended
 	}
 	defer f.followOutages(ctx)()
+	return f.unlessRetired(ctx, func(ctx context.Context) error { return f.keepServing(ctx, host) })
+}
+
+// keepServing starts the parts that outlast a connection to NATS, and calls serve again after each restart or pause.
+func (f *Frontend) keepServing(ctx context.Context, host sdk.Host) error {
 	f.own = treeclient.NewOwnHost(ctx, host, f.log)
 	defer f.own.Close()
 	if f.settings.Token != "" {

@@ -211,3 +211,19 @@ func TestMemberIsFoundAtAnyOfItsAddresses(t *testing.T) {
 		})
 	}
 }
+
+// A founder that does not know the id of its cluster yet is no stranger. A founder with another member list is one.
+func TestProvisionalClusterIDCausesNoWarning(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork(t)
+		n.startMember(t, "n2", Handlers{Answer: func(context.Context, Request) Reply { return Reply{Kind: Refused} }})
+		founder := NewPort(n.Listen("n1"), nil, Handlers{}, n.logger)
+		defer founder.Close()
+		for want, id := range []cluster.ID{1<<40 | thisCluster, thisCluster + 2} {
+			_, err := founder.AskAt(t.Context(), memberAt("n2", "n2"), Request{Kind: RequestState, Cluster: id}, QuickReply)
+			if got := n.logged("another cluster"); err != nil || got != want {
+				t.Errorf("cluster %v: %d warnings, want %d: %v", id, got, want, err)
+			}
+		}
+	})
+}

@@ -111,7 +111,9 @@ func (p *Port) serveRequest(conn net.Conn) {
 
 // answer has the handler answer a request, and sends the reply.
 func (p *Port) answer(conn net.Conn, r Request) {
-	if r.Cluster != 0 && !p.MayBelongTo(r.Cluster) {
+	// A founder asks for the state with a provisional id until it learns the real id. The greeting catches other clusters.
+	provisional := r.Kind == RequestState && r.Cluster.Fits(p.Cluster())
+	if r.Cluster != 0 && !p.MayBelongTo(r.Cluster) && !provisional {
 		p.warnOtherCluster(conn, r.Cluster)
 	}
 	reply := p.replyTo(r)

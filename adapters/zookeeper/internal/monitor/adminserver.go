@@ -74,7 +74,8 @@ func (a Admin) Answer(ctx context.Context, host sdk.Host, name string) (map[stri
 	r := a.newReport(first)
 	ctx, cancel := context.WithTimeout(ctx, first.cfg.Timeout)
 	defer cancel()
-	if r.status = hostStatus(ctx, host); !r.status.Serving && !command.always {
+	r.fetchStatus(ctx, host)
+	if !r.status.Serving && !command.always {
 		return nil, errNotServing
 	}
 	if command.lists {
@@ -177,7 +178,7 @@ func (r *adminReport) environment() map[string]any {
 }
 
 func (r *adminReport) isReadOnly() map[string]any {
-	return map[string]any{"read_only": !r.status.Serving}
+	return map[string]any{"read_only": !r.status.Serving && r.outage != sdk.OutageRetired}
 }
 
 func (r *adminReport) leader() map[string]any {

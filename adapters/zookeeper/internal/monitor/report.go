@@ -30,6 +30,7 @@ type report struct {
 	conns    []*stats.Conn // the open connections of those ports
 	asker    *stats.Conn   // the connection that sent the word; nil for a command of Admin
 	status   sdk.Status
+	outage   sdk.Outage
 
 	sessions []sdk.SessionState // only for the words that list
 	levels   sdk.FeatureLevels  // only for conf and memb
@@ -94,7 +95,7 @@ func (r *report) isro() {
 	switch {
 	case r.status.Serving:
 		r.WriteString("rw")
-	case r.cfg.ReadOnly:
+	case r.cfg.ReadOnly && (r.outage == sdk.NoOutage || r.outage.Leaderless()):
 		r.WriteString("ro")
 	default:
 		r.WriteString("null")

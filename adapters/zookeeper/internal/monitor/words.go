@@ -127,7 +127,8 @@ func (m *Monitor) Answer(ctx context.Context, host sdk.Host, text string, asker 
 	}
 	ctx, cancel := context.WithTimeout(ctx, m.cfg.Timeout)
 	defer cancel()
-	if r.status = hostStatus(ctx, host); !r.status.Serving && !word.always && !m.cfg.ReadOnly {
+	r.fetchStatus(ctx, host)
+	if !r.status.Serving && !word.always && (!m.cfg.ReadOnly || r.outage == sdk.OutageRetired) {
 		return notServing
 	}
 	r.conns = m.port.Connections()
@@ -151,4 +152,16 @@ func (m *Monitor) Answer(ctx context.Context, host sdk.Host, text string, asker 
 	}
 	word.write(&r)
 	return r.String()
+}
+
+// fetchStatus gets the status of a host, and the outage of a host that does not serve.
+func (r *report) fetchStatus(ctx context.Context, host sdk.Host) {
+	r.status = hostStatus(ctx, host)
+	if r.status.Serving {
+		return
+	}
+	// No member is in the state "unknown", so the call returns at once.
+	if outage, err := sdk.Complete(host).AwaitOutage(ctx, "unknown"); err == nil {
+		r.outage = outage
+	}
 }

@@ -34,6 +34,8 @@ func TestMain(m *testing.M) {
 type member struct {
 	*core.Node
 	id    string
+	addr  string
+	dir   string
 	disk  fillableDisk
 	close func() error
 	decay atomic.Pointer[byte] // changes after the next comparison of the data, when no goroutine reads it
@@ -68,7 +70,8 @@ type trio struct {
 	snapshots sync.RWMutex // no member finishes a snapshot while it is locked
 }
 
-func openTrio(t *testing.T) *trio {
+// openTrio starts a cluster. With realDisk, the first of the others keeps its log in files, which a rescue needs.
+func openTrio(t *testing.T, realDisk bool) *trio {
 	c := new(trio)
 	listeners := []net.Listener{listen(t), listen(t), listen(t)}
 	var list []cluster.Member
@@ -76,16 +79,20 @@ func openTrio(t *testing.T) *trio {
 		list = append(list, cluster.Member{ID: fmt.Sprint("n", i), Addr: l.Addr().String()})
 	}
 	for i, l := range listeners {
-		m := &member{id: list[i].ID, disk: fillableDisk{Disk: disktest.New()}}
-		node, err := core.Open(core.Config{
-			ID: m.id, Dir: t.TempDir(), Members: list, PeerListener: l, Disk: &m.disk, SegmentSize: 1 << 20,
+		m := &member{id: list[i].ID, addr: list[i].Addr, dir: t.TempDir(), disk: fillableDisk{Disk: disktest.New()}}
+		cfg := core.Config{
+			ID: m.id, Dir: m.dir, Members: list, PeerListener: l, Disk: &m.disk, SegmentSize: 1 << 20,
 			Compare: time.Second, LeaveTime: time.Second, MaxTimeout: 3 * patience,
 			Logger: slog.New(slog.NewTextHandler(m, &slog.HandlerOptions{Level: slog.LevelDebug})),
 			Timings: core.Timings{Snapshot: func(time.Duration) {
 				c.snapshots.RLock()
 				defer c.snapshots.RUnlock()
 			}},
-		})
+		}
+		if realDisk && i == 1 {
+			cfg.Disk, cfg.MinFree = nil, 80<<20
+		}
+		node, err := core.Open(cfg)
 		check(t, err)
 		m.Node, m.close = node, sync.OnceValue(node.Close)
 		t.Cleanup(func() { check(t, m.close()) })

@@ -34,6 +34,10 @@ var causes = map[sdk.Outage]func(*testing.T, *trio, *ports) (cure func()){
 		c.others[0].do(t, sdk.Op{Kind: sdk.OpReconfig, Members: &sdk.Reshape{Leaving: c.sick.id, Version: -1}})
 		return nil
 	},
+	sdk.OutageRetired: func(t *testing.T, c *trio, _ *ports) func() {
+		c.others[0].rescue(t)
+		return nil
+	},
 	sdk.OutageStopping: func(t *testing.T, c *trio, p *ports) func() {
 		c.sick.PrepareStop(t.Context())
 		p.stopNATS() // it alone keeps its clients until the server ends it
@@ -59,7 +63,7 @@ func TestEachOutageSendsTheClientsOfEachProtocolAway(t *testing.T) {
 }
 
 func play(t *testing.T, outage sdk.Outage) {
-	c := openTrio(t)
+	c := openTrio(t, outage == sdk.OutageRetired)
 	p := openPorts(t, c.sick.Node)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	var waiting sync.WaitGroup
@@ -98,6 +102,9 @@ func play(t *testing.T, outage sdk.Outage) {
 	waiting.Wait()
 	if outage != sdk.OutageStopping {
 		checkEtcd(ctx, t, p, outage)
+	}
+	if outage == sdk.OutageRetired {
+		checkRetired(ctx, t, p, c.sick.Node)
 	}
 
 	if cure != nil {

@@ -61,7 +61,7 @@ func openPorts(t *testing.T, host sdk.Host) *ports {
 	}
 	forNATS, stopNATS := context.WithCancel(t.Context())
 	p := &ports{
-		zookeeper: serve(t.Context(), zookeeper.New(zookeeper.Config{Listener: listen(t), Logger: quiet}), ""),
+		zookeeper: serve(t.Context(), zookeeper.New(zookeeper.Config{Listener: listen(t), ReadOnly: true, Logger: quiet}), ""),
 		http:      serve(t.Context(), grovehttp.New(grovehttp.Config{Listener: listen(t), Logger: quiet}), ""),
 		etcd:      serve(t.Context(), etcd.New(nil), `{"listen": "127.0.0.1:0"}`),
 		nats:      serve(forNATS, nats.New(), `{"listen": "127.0.0.1:0", "jetstream": false}`),
