@@ -55,7 +55,8 @@ func TestCommandsAndFlags(t *testing.T) {
 		}
 		now := today.help(t, long...) // refuses a flag that it does not know, or whose value has another form
 		after := flags(todayGlobal(now) + now)
-		if before["--timeout"] != "" && after["--timeout"] == "" {
+		// Only the help of 0.1.0 lists the flags of clients for serve, which has no use for them.
+		if before["--timeout"] != "" && after["--timeout"] == "" && !slices.Equal(command, []string{"serve"}) {
 			t.Errorf("grove %s: the test does not find the global flags", strings.Join(command, " "))
 		}
 		for name, value := range after {
