@@ -20,6 +20,8 @@ type kind struct {
 	extra   bool                                              // only the tasks that name this kind run on it
 	program string                                            // of Grove; "" for the other systems
 
+	snapshotFiles string // the pattern of a server's snapshots, below its directory
+
 	// secured replaces speaks in a real installation, and place gives a server its folder and addresses there.
 	secured securedProtocol
 	place   func(s *server)

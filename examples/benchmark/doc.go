@@ -6,6 +6,7 @@
 //	plan.go      the loads
 //	phase.go     runs one part of the plan on all systems, round by round
 //	table.go     turns the numbers of several rounds into tables
+//	sustained.go, chart.go   the loads of a minute, and their chart
 //	fairness.go  measures how much a client that pipelines writes delays another
 //	death.go     counts the connections and calls that the death of a leader costs
 //	publisher.go waits until Grove has published the changes of a load to NATS

@@ -116,7 +116,8 @@ func summary(times []time.Duration, start time.Time) measured {
 		return measured{}
 	}
 	slices.Sort(times)
-	return measured{float64(len(times)) / took.Seconds(), times[len(times)/2], times[len(times)*99/100], start, took}
+	return measured{rate: float64(len(times)) / took.Seconds(), start: start, took: took,
+		p50: times[len(times)/2], p99: times[len(times)*99/100], p999: times[len(times)*999/1000]}
 }
 
 // fanOut has as many watchers as sessions wait for one key, and writes it so many times.

@@ -23,8 +23,9 @@ const (
 // groves returns Grove as it is shipped, with the HTTP API and the embedded NATS server, and with these further flags.
 func groves(program string, flags ...string) kind {
 	return kind{name: "grove", program: program, speaks: jute{program}, rivals: []string{os.Args[0], rivalsCommand, "grove"},
-		version: func() string { return groveVersion(output(program, "version")) },
-		settle:  func(ctx context.Context, all []*server) error { return awaitPublisher(ctx, program, all) },
+		snapshotFiles: "data/snapshots/*",
+		version:       func() string { return groveVersion(output(program, "version")) },
+		settle:        func(ctx context.Context, all []*server) error { return awaitPublisher(ctx, program, all) },
 		command: func(s *server, all []*server) (*exec.Cmd, error) {
 			var members []string
 			for _, other := range all {
@@ -88,7 +89,7 @@ func zookeepers(grove, jars, classes string) kind {
 	if classes != "" {
 		rivals = []string{"java", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", classes, "Rivals"}
 	}
-	return kind{name: "zookeeper", speaks: jute{grove}, rivals: rivals,
+	return kind{name: "zookeeper", speaks: jute{grove}, rivals: rivals, snapshotFiles: "version-2/snapshot.*",
 		version: func() string {
 			return "ZooKeeper " + versionIn(output("java", "-cp", jars, "org.apache.zookeeper.version.VersionInfoMain")) +
 				" on Java " + versionIn(output("java", "--version"))
@@ -129,7 +130,8 @@ func zooCfg(s *server, all []*server) (name string, err error) {
 
 func etcds(program string) kind {
 	return kind{name: "etcd", speaks: newEtcd(), rivals: []string{os.Args[0], rivalsCommand, "etcd"},
-		version: func() string { return "etcd " + versionIn(output(program, "--version")) },
+		snapshotFiles: "data/member/snap/*.snap",
+		version:       func() string { return "etcd " + versionIn(output(program, "--version")) },
 		command: func(s *server, all []*server) (*exec.Cmd, error) {
 			var members []string
 			for _, other := range all {

@@ -44,7 +44,7 @@ const rivalsCommand = "rivals"
 // The names that --parts accepts. The parts "writes", "nats", "fairness", "events", "rules", "plugin", "etcd" and "death" are
 // rows of the default parts.
 const (
-	defaultParts = "one,three,locks,full"
+	defaultParts = sustainedPart + ",one,three,locks,full"
 	allParts     = defaultParts + ",writes,nats,fairness,events,rules,plugin,etcd,death,keys," + realPart
 )
 
@@ -65,12 +65,13 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	parts := flags.String("parts", defaultParts,
 		"what to do: one server, three, locks on three, and one that is full; or only the writes, fairness, events, rules, plugin or etcd "+
 			"of one and three; nats compares Grove without and with a subscriber or consumer; keys fills one server by etcd's client; "+
-			"death counts what clients lose when the leader is killed; "+
+			"sustained writes for a minute to one server and to three; death counts what clients lose when the leader is killed; "+
 			"real, which needs root and runs alone, has TLS, logins, distant members and slow disks")
 	roundTrip := flags.Duration("round-trip", time.Millisecond, "between the members of the part real")
 	sync := flags.Duration("sync", 2*time.Millisecond, "what a disk of the part real adds to each sync")
 	victim := flags.String("kill", "follower", "the member whose clients log in again in the part real: follower or leader")
 	rows := flags.String("rows", "", "only the rows whose names contain this text")
+	chartFile := flags.String("chart", "", "write a chart of the part sustained to this SVG file")
 	validator := flags.String("validator", "size.wasm", "the module built from examples/validators/size")
 	redis := flags.String("redis", "frontend-redis", "the program built from examples/frontend-redis")
 	curator := flags.String("curator", "", "the class path of Rivals.java, for locks with Curator")
@@ -82,7 +83,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 			return fmt.Errorf("--parts: %q is none of %s", part, allParts)
 		}
 	}
-	b := &bench{dir: *dir, sizes: whole, rows: *rows, start: time.Now()}
+	b := &bench{dir: *dir, sizes: whole, rows: *rows, chart: *chartFile, start: time.Now()}
 	if *short {
 		b.sizes = quick
 	}
@@ -141,6 +142,12 @@ func (b *bench) run(ctx context.Context, parts []string, out io.Writer) (err err
 	}
 	var outcomes []*outcome
 	for _, part := range []func() ([]*outcome, error){
+		func() ([]*outcome, error) {
+			return b.phase(ctx, 3, choose(sustainedTasks(b.sizes, 3), sustainedPart, parts))
+		},
+		func() ([]*outcome, error) {
+			return b.phase(ctx, 1, choose(sustainedTasks(b.sizes, 1), sustainedPart, parts))
+		},
 		func() ([]*outcome, error) { return b.phase(ctx, 1, choose(ofOne(b.sizes), "one", parts)) },
 		func() ([]*outcome, error) { return b.phase(ctx, 3, choose(ofThree(b.sizes), "three", parts)) },
 		func() ([]*outcome, error) {
@@ -157,6 +164,9 @@ func (b *bench) run(ctx context.Context, parts []string, out io.Writer) (err err
 	printDetails(os.Stderr, outcomes)
 	if failed := printTables(out, outcomes); err == nil {
 		err = failed
+	}
+	if err == nil && b.chart != "" {
+		err = writeChart(b.chart, outcomes)
 	}
 	return err
 }

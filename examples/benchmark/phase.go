@@ -37,6 +37,7 @@ type bench struct {
 	kinds []kind
 	sizes sizes
 	rows  string // that the name of each task must contain
+	chart string // the file for the chart; "" for no chart
 	start time.Time
 }
 

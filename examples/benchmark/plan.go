@@ -12,6 +12,7 @@ type sizes struct {
 	rounds    int
 	duration  time.Duration // of a steady load
 	sustained time.Duration // of the load that is long enough to overrun the change log
+	headline  time.Duration // of the loads of the part "sustained"
 	warmUp    time.Duration // of ZooKeeper
 	nodes     int           // that a server is filled with
 	sessions  int           // that connect
@@ -21,9 +22,9 @@ type sizes struct {
 
 var (
 	whole = sizes{rounds: 3, duration: 1500 * time.Millisecond, sustained: 15 * time.Second, warmUp: 15 * time.Second,
-		nodes: 1_000_000, sessions: 10_000, watchers: 10_000, crowd: 5_000}
+		nodes: 1_000_000, sessions: 10_000, watchers: 10_000, crowd: 5_000, headline: time.Minute}
 	quick = sizes{rounds: 1, duration: time.Second, sustained: 2 * time.Second, warmUp: 5 * time.Second,
-		nodes: 50_000, sessions: 1_000, watchers: 1_000, crowd: 500}
+		nodes: 50_000, sessions: 1_000, watchers: 1_000, crowd: 500, headline: 5 * time.Second}
 )
 
 // task is one load. It runs on every system, round by round, and each round returns a number for each metric.
@@ -34,7 +35,7 @@ type task struct {
 	extras  []string // the extra kinds on which the task runs too
 	only    string   // the one kind on which the task runs besides these; "" for all that are not extra
 	part    string   // the part, such as "writes", that selects the task; see choose
-	servers int      // the size of the cluster, for the table of events
+	servers int      // the size of the cluster, for the table of events and the chart
 	natsRow string   // the name of the task in the table "NATS"; "" if it is not there
 	measure measurement
 }
@@ -79,6 +80,8 @@ const (
 	perProcessor = "per processor second" // of all servers together, in user and kernel mode
 	p50          = "p50, ms"              // or the time of an event that happens once in a round
 	p99          = "p99, ms"
+	p999         = "p99.9, ms"
+	snapshots    = "snapshots" // of all servers together
 	bytes        = "memory, MB"
 	diskBytes    = "disk, MB"
 	busy         = "% of one processor"
@@ -115,7 +118,7 @@ func steady(in table, name string, l load, where string) task {
 			return err
 		})
 		numbers := u.rates(m)
-		numbers[p50], numbers[p99] = millis(m.p50), millis(m.p99)
+		numbers[p50], numbers[p99], numbers[p999] = millis(m.p50), millis(m.p99), millis(m.p999)
 		return numbers, err
 	}}
 }

@@ -21,6 +21,7 @@ type load struct {
 type measured struct {
 	rate     float64 // operations a second
 	p50, p99 time.Duration
+	p999     time.Duration
 	start    time.Time // of the load itself, without its preparation
 	took     time.Duration
 }

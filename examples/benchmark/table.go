@@ -34,6 +34,8 @@ var (
 	etcdMemory   = table{heading: "Keys of etcd's clients", unit: "memory, MB", main: bytes}
 	deathLosses  = table{heading: "A leader's death", main: failedAtSurvivors}
 
+	sustainedWrites = table{heading: "Sustained writes", main: rate}
+
 	// These three share the table "Events", which has a column for each size of cluster.
 	eventRate    = table{heading: eventsHeading, main: rate, second: gaps}
 	eventLatency = table{heading: eventsHeading, main: p50, second: p99}
@@ -149,7 +151,7 @@ func eventsTable(outcomes []*outcome) string {
 // printTables writes the tables of the page "benchmarks", and a line for each load in which a system failed.
 func printTables(w io.Writer, outcomes []*outcome) error {
 	var text strings.Builder
-	text.WriteString(natsTables(outcomes))
+	text.WriteString(sustainedTables(outcomes) + natsTables(outcomes))
 	for _, t := range []table{oneServer, threeServers, waits, memory} {
 		var rows strings.Builder
 		for _, o := range outcomes {

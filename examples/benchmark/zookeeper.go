@@ -49,11 +49,14 @@ func (j jute) put(ctx context.Context, servers []string, l load) (measured, erro
 // reported reads what grove bench says.
 func reported(out []byte) (measured, error) {
 	var report struct {
-		PerSecond float64                    `json:"per_second"`
-		Latency   struct{ P50, P99 float64 } `json:"latency_us"`
-		Started   time.Time
-		Seconds   float64
-		Errors    map[string]int64
+		PerSecond float64 `json:"per_second"`
+		Latency   struct {
+			P50, P99 float64
+			P999     float64 `json:"p99_9"`
+		} `json:"latency_us"`
+		Started time.Time
+		Seconds float64
+		Errors  map[string]int64
 	}
 	if err := json.Unmarshal(out, &report); err != nil {
 		return measured{}, err
@@ -63,7 +66,7 @@ func reported(out []byte) (measured, error) {
 	}
 	micros := func(v float64) time.Duration { return time.Duration(v * float64(time.Microsecond)) }
 	return measured{rate: report.PerSecond, p50: micros(report.Latency.P50), p99: micros(report.Latency.P99),
-		start: report.Started, took: micros(report.Seconds * 1e6)}, nil
+		p999: micros(report.Latency.P999), start: report.Started, took: micros(report.Seconds * 1e6)}, nil
 }
 
 // fill has eight sessions make nodes, a thousand below each parent, 256 on their way at a time.
