@@ -386,8 +386,8 @@ spec:
             app.kubernetes.io/component: backup
             app.kubernetes.io/instance: grove
         spec:
-          automountServiceAccountToken: false
           restartPolicy: Never
+          automountServiceAccountToken: false
           enableServiceLinks: false
           securityContext:
             fsGroup: 65532
@@ -418,10 +418,10 @@ spec:
                 - --retry
                 - --timeout=4m
               volumeMounts:
-                - {name: backups, mountPath: /backups}
+                - {"mountPath":"/backups","name":"backups"}
                 - {name: login, mountPath: /etc/grove-login, readOnly: true}
           volumes:
-            - {name: backups, persistentVolumeClaim: {claimName: "grove-backups"}}
+            - {"name":"backups","persistentVolumeClaim":{"claimName":"grove-backups"}}
             - name: login
               projected:
                 defaultMode: 0440

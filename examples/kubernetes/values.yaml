@@ -86,15 +86,39 @@ monitoring: {serviceMonitor: false, alerts: false, labels: {}}
 backup:
   enabled: true
   schedule: "0 3 * * *"
-  keep: 14
+  keep: 14        # nightly backups, or base backups of the continuous backup
+  keepFor: ""     # also keeps all backups of this period, in hours: 336h
+  recipients: []  # encrypts the backups for these public keys from 'grove key new --identity'
   storage: {size: 20Gi, class: ""}
   existingClaim: ""
+  # With nightly, continuous or both, the backups go to a bucket, and need no volume.
+  bucket:
+    nightly: ""            # s3://BUCKET/PREFIX for the CronJob
+    continuous: ""         # another prefix, to which a pod uploads the changes about once a second
+    endpoint: ""           # https://HOST[:PORT]; empty for Amazon S3
+    region: ""
+    credentialsSecret: ""  # a Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
+    serviceAccount: ""     # or your service account with an IAM role
+    caSecret: ""           # a Secret with ca.crt, if the store has a private CA
 
-# The name of a backup on that volume, to restore in place of starting the members. README.md has the steps.
+# A backup to restore in place of starting the members: the name of a file on that volume, or s3://… for an object, or for the
+# newest backup of a prefix. README.md has the steps.
 restore: ""
+# With restore from a continuous backup: an earlier moment, such as "2026-01-31T12:00:00Z" or "0x68a72033c9c06".
+restoreUntil: ""
+# With restore: the ID of a cluster, if the prefix has several. The log of the job lists the IDs.
+restoreCluster: ""
+# For restore: a Secret whose key identity has the private key for backup.recipients.
+restoreIdentitySecret: ""
 # With restore: clients may renew the leases of the backup. That is safe only if it has every write.
 restoreKeepLeases: false
 # With restore: a zxid of the old cluster to continue above, such as "0x68a72033c9c06", if its zxids were ahead of the clock.
 restoreAbove: ""
-# The name of a stopped member, whose volume a job saves as a backup. It is for 'helm template', as README.md shows.
+
+# The remaining values are for 'helm template', after a majority of the volumes is lost. README.md has the steps.
+survivor:
+  inspect: ""     # a stopped member, whose last log entry a job prints
+  rescue: ""      # a stopped member, which a job makes a new cluster that retires the old members
+  salvage: false  # lets the rescue drop the writes after damage in the log
+# A stopped member, whose data a job only saves on the volume of the backups.
 rescue: ""

@@ -1,4 +1,5 @@
-{{- if and (include "grove.isEnabled" .) .Values.backup.enabled }}
+{{- $target := empty (include "grove.savesToBucket" .) | ternary "/backups" (.Values.backup.bucket).nightly }}
+{{- if and (include "grove.isEnabled" .) .Values.backup.enabled $target }}
 {{- $name := include "grove.clusterName" . }}
 apiVersion: batch/v1
 kind: CronJob
@@ -21,30 +22,9 @@ spec:
           labels:
             {{- include "grove.labelsOfPod" (list . "backup") | nindent 12 }}
         spec:
-          automountServiceAccountToken: false
           restartPolicy: Never
-          {{- include "grove.pod" . | nindent 10 }}
-          containers:
-            - name: backup
-              {{- include "grove.jobContainer" . | nindent 14 }}
-              {{- with .Values.extraEnv }}
-              env: {{ toJson . }}
-              {{- end }}
-              args:
-                - backup
-                - save
-                - /backups
-                - --keep={{ .Values.backup.keep }}
-                {{- include "grove.loginArgs" . | nindent 16 }}
-              volumeMounts:
-                - {name: backups, mountPath: /backups}
-                - {name: login, mountPath: /etc/grove-login, readOnly: true}
-                {{- include "grove.items" (list .Values.extraVolumeMounts 16) }}
-          volumes:
-            - {name: backups, persistentVolumeClaim: {claimName: {{ include "grove.backupClaim" . }}}}
-            {{- include "grove.loginVolume" . | nindent 12 }}
-            {{- include "grove.items" (list .Values.extraVolumes 12) }}
-{{- if not .Values.backup.existingClaim }}
+          {{- include "grove.backupPod" (list . "save" $target) | nindent 10 }}
+{{- if include "grove.ownsBackupClaim" . }}
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim

@@ -1,6 +1,8 @@
 {{- if and (include "grove.isEnabled" .) .Values.restore }}
 {{- $name := include "grove.clusterName" . }}
 {{- $first := print $name "-0" }}
+{{- $source := hasPrefix "s3://" .Values.restore | ternary .Values.restore (print "/backups/" .Values.restore) }}
+{{- $access := include "grove.backupAccess" (list . $source) | fromJson }}
 # The volume of the first member. The others copy its data when they start.
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -23,18 +25,21 @@ spec:
         {{- include "grove.labelsOfPod" (list . "restore") | nindent 8 }}
     spec:
       automountServiceAccountToken: false
+      {{- with $access.serviceAccount }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       restartPolicy: Never
       {{- include "grove.pod" . | nindent 6 }}
       containers:
         - name: restore
           {{- include "grove.jobContainer" . | nindent 10 }}
-          {{- with .Values.extraEnv }}
+          {{- with $access.env }}
           env: {{ toJson . }}
           {{- end }}
           args:
             - backup
             - restore
-            - /backups/{{ .Values.restore }}
+            - {{ $source }}
             - --data=/var/lib/grove
             - --node={{ $first }}
             - --members={{ $first }}={{ $first }}.{{ $name }}-servers:2888
@@ -44,12 +49,30 @@ spec:
             {{- with .Values.restoreAbove }}
             - --above={{ . }}
             {{- end }}
+            {{- with .Values.restoreUntil }}
+            - --until={{ . }}
+            {{- end }}
+            {{- with .Values.restoreCluster }}
+            - --cluster={{ . }}
+            {{- end }}
+            {{- if .Values.restoreIdentitySecret }}
+            - --identity=/etc/grove-identity/identity
+            {{- include "grove.items" (list (include "grove.restoreKeyArgs" . | fromJsonArray) 12) }}
+            {{- end }}
           volumeMounts:
-            - {name: backups, mountPath: /backups, readOnly: true}
+            {{- range $access.mounts }}
+            - {{ set . "readOnly" true | toJson }}
+            {{- end }}
+            {{- if .Values.restoreIdentitySecret }}
+            - {name: identity, mountPath: /etc/grove-identity, readOnly: true}
+            {{- end }}
             - {name: data, mountPath: /var/lib/grove}
             {{- include "grove.items" (list .Values.extraVolumeMounts 12) }}
       volumes:
-        - {name: backups, persistentVolumeClaim: {claimName: {{ include "grove.backupClaim" . }}}}
+        {{- include "grove.items" (list $access.volumes 8) }}
+        {{- with .Values.restoreIdentitySecret }}
+        - {name: identity, secret: {secretName: {{ quote . }}, defaultMode: 0440}}
+        {{- end }}
         - {name: data, persistentVolumeClaim: {claimName: data-{{ $first }}}}
         {{- include "grove.items" (list .Values.extraVolumes 8) }}
 {{- end }}

@@ -1,6 +1,6 @@
 {{- define "grove.secretsPod" }}
 {{- $name := include "grove.clusterName" . }}
-{{- $ownsBackups := and .Values.backup.enabled (not .Values.backup.existingClaim) -}}
+{{- $ownsBackups := include "grove.ownsBackupClaim" . -}}
 metadata:
   labels:
     {{- include "grove.labelsOfPod" (list . "secrets") | nindent 4 }}
