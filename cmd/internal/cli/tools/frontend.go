@@ -25,7 +25,7 @@ func frontendCommand(env *cli.Env) *cobra.Command {
 		&cobra.Command{Use: "frontend", Short: "Run, write and check frontends for other protocols"},
 		frontendListCommand(env), frontendRestartCommand(env), frontendReloadCommand(env),
 		frontendNewCommand(env.Out), frontendConformCommand(env.Out), frontendProtoCommand(env.Out), frontendHostCommand(env.Out),
-		frontendNATSCommand(), frontendEtcdCommand(), frontendSoakCommand(),
+		frontendNATSCommand(), frontendEtcdCommand(), frontendSoakCommand(), frontendCopyCommand(),
 	)
 }
 
