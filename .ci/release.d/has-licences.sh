@@ -49,5 +49,5 @@ for pair in javascript:Bellard javascript:wasi-libc rego:regorus rego:Microsoft 
   grep -qF "${pair#*:}" "$work/archive/validators/THIRD-PARTY-${pair%:*}.txt" ||
     { echo "FAILED: the licences of ${pair%:*}.wasm do not name ${pair#*:}"; exit 1; }
 done
-for kind in deb rpm; do diff -r "$work/archive/validators" "$work/$kind/usr/share/grove/validators"; done
-echo 'ok: the archive and the packages have the same validator modules, with their licences'
+for kind in deb rpm image; do diff -r "$work/archive/validators" "$work/$kind/usr/share/grove/validators"; done
+echo 'ok: the archive, the packages and the image have the same validator modules, with their licences'

@@ -4,6 +4,8 @@ import (
 	"archive/tar"
 	"bytes"
 	"encoding/pem"
+	"errors"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -94,7 +96,7 @@ func systemFiles() ([]file, error) {
 	}, nil
 }
 
-// programFiles reads the program and its licences from a folder.
+// programFiles reads the program, its licences and the validator modules from a folder.
 func programFiles(folder string) (files []file, err error) {
 	files = []file{
 		{name: "usr/bin/grove", mode: 0o755},
@@ -105,6 +107,28 @@ func programFiles(folder string) (files []file, err error) {
 		if files[i].data, err = os.ReadFile(filepath.Join(folder, path.Base(f.name))); err != nil {
 			return nil, err
 		}
+	}
+	modules, err := moduleFiles(filepath.Join(folder, "validators"))
+	return append(files, modules...), err
+}
+
+// moduleFiles reads the validator modules and their licences, if the directory exists. The packages use the same paths.
+func moduleFiles(dir string) ([]file, error) {
+	entries, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	const target = "usr/share/grove/validators/"
+	files := []file{{name: "usr/share/grove/", mode: 0o755}, {name: target, mode: 0o755}}
+	for _, entry := range entries {
+		data, err := os.ReadFile(filepath.Join(dir, entry.Name()))
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, file{name: target + entry.Name(), mode: 0o644, data: data})
 	}
 	return files, nil
 }

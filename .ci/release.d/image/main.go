@@ -2,7 +2,7 @@
 //
 //	image -version VERSION -arch ARCH -created SECONDS FOLDER ARCHIVE
 //
-// FOLDER has the files grove, LICENSE and THIRD-PARTY.txt.
+// FOLDER has the files grove, LICENSE and THIRD-PARTY.txt, and optionally the directory validators.
 //
 // ARCHIVE is an OCI image layout as a tar file, with the manifest.json that `docker load` reads too. The same arguments
 // give the same bytes.
