@@ -262,20 +262,21 @@ spec:
           # the other probes begin afterwards.
           startupProbe:
             httpGet: {path: /healthz, port: admin}
+            failureThreshold: 900
             periodSeconds: 2
             timeoutSeconds: 2
-            failureThreshold: 900
           # Ready: the server serves clients, and counts for the majority, so that Kubernetes can stop the next one. Alive: its
           # process answers, also when it has no leader.
           readinessProbe:
             httpGet: {path: "/readyz?vote", port: admin}
+            failureThreshold: 3
             periodSeconds: 5
             timeoutSeconds: 3
           livenessProbe:
             httpGet: {path: /healthz, port: admin}
+            failureThreshold: 6
             periodSeconds: 10
             timeoutSeconds: 5
-            failureThreshold: 6
           resources:
             limits:
               memory: 2Gi

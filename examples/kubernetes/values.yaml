@@ -16,6 +16,7 @@ global: {}
 # The image in your registry: 'grove manual install' says how to build it.
 image: grove:VERSION
 imagePullSecrets: []  # as in a pod: [{name: registry}]
+imagePullPolicy: ""   # also for the images of frontends and rulesJob
 
 # Members: 1, 3 or 5. Three survive the failure of one, and five that of two.
 replicas: 3
@@ -33,11 +34,19 @@ nodeSelector: {}
 tolerations: []
 priorityClassName: ""
 podLabels: {}
+commonLabels: {}  # also for all other objects of the chart, but not for selectors or the members' volumes
 # On OpenShift, which chooses the ids itself, set this to null. Elsewhere the pods need fsGroup to read their secrets.
 podSecurityContext: {runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532}
 # For the members alone.
 affinity: {}
 podAnnotations: {}
+# More containers, as in a pod. They can mount extraVolumes. While a sidecar is not ready, its member is out of the service.
+initContainers: []
+sidecars: []
+# Each takes initialDelaySeconds, periodSeconds, timeoutSeconds, failureThreshold and successThreshold.
+startupProbe: {}
+readinessProbe: {}
+livenessProbe: {}
 
 # For the members, and for the jobs that save, restore and rescue. This example encrypts the data and the backups:
 #   extraEnv: [{name: GROVE_DATA__KEY_FILE, value: /etc/grove-key/data.key}]
@@ -48,7 +57,8 @@ extraVolumes: []
 extraVolumeMounts: []
 
 # The service NAME. NodePort and LoadBalancer open its ports outside Kubernetes: require a login first, as README.md says.
-service: {type: ClusterIP, annotations: {}, loadBalancerSourceRanges: []}
+# extraPorts are TCP ports of the pods, such as those of sidecars: [{name: proxy, port: 8080}]
+service: {type: ClusterIP, annotations: {}, loadBalancerSourceRanges: [], extraPorts: []}
 
 # The ports of that service. ZooKeeper's clients always have 2281 with TLS, and with plaintext also 2181.
 zookeeper: {plaintext: true}
@@ -78,6 +88,12 @@ config: {}
 # exactly these rules, besides those of spaces. So {} removes all, and null leaves them alone. Example:
 #   config.rule.yaml: {paths: [/config/*], builtin: typed}
 rules: null
+# The job that applies the rules. Modules and other binary files come from its image or its volumes, as README.md shows.
+rulesJob: {image: "", env: [], volumes: [], volumeMounts: []}
+
+# Frontends for other protocols. command is a static binary in the image, and the services get the port. Example:
+#   - {name: redis, image: registry.example.com/grove-redis:1, command: /redis, port: 6379, grant: ["read:/**", "write:/**"]}
+frontends: []
 
 # Both need the Prometheus Operator. labels are those by which your Prometheus selects such objects.
 monitoring: {serviceMonitor: false, alerts: false, labels: {}}

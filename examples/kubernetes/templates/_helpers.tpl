@@ -13,6 +13,9 @@
   {{- range $name, $port := dict "etcd" 2379 "nats" 4222 "http" 4768 }}
     {{- if (get $.Values $name).enabled }}{{ $ports = append $ports (dict "name" $name "port" $port) }}{{ end }}
   {{- end }}
+  {{- range concat (.Values.frontends | default list) ((.Values.service).extraPorts | default list) }}
+    {{- if .port }}{{ $ports = append $ports (pick . "name" "port") }}{{ end }}
+  {{- end }}
   {{- toJson $ports }}
 {{- end }}
 
@@ -65,6 +68,9 @@ imagePullSecrets: {{ uniq . | toJson }}
   {{- $image = print $registry (regexReplaceAll "^(localhost|[^/]*[.:][^/]*)/" (trimPrefix $registry $image) "") }}
 {{- end -}}
 image: {{ quote $image }}
+{{- with .Values.imagePullPolicy }}
+imagePullPolicy: {{ . }}
+{{- end }}
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
@@ -146,5 +152,7 @@ resources:
       "sasl" (dict "users_file" "/etc/grove-super/login")
       "tls" (dict "certificate" $certificate "key" $key "peer_certificate" $certificate "peer_key" $key "peer_ca" "/etc/grove-tls/ca.crt") }}
   {{- if $v.etcd.enabled }}{{ $_ = set $config "etcd" (dict "listen" "0.0.0.0:2379" "tls" (ternary "on" "off" $v.etcd.tls)) }}{{ end }}
-  {{- toYaml (mergeOverwrite $config ($v.config | default dict)) }}
+  {{- $config = mergeOverwrite $config ($v.config | default dict) }}
+  {{- include "grove.addFrontends" (list . $config) }}
+  {{- toYaml $config }}
 {{- end }}

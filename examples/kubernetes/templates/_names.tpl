@@ -59,7 +59,8 @@ That one has the cluster's name and not the chart's, or a release called grove w
 {{- define "grove.objectLabels" }}
   {{- $ := first . }}
   {{- $chart := print $.Chart.Name "-" $.Chart.Version | replace "+" "_" | trunc 63 | trimAll "-_." }}
-  {{- include "grove.componentLabels" . | fromJson | merge (dict "app.kubernetes.io/managed-by" $.Release.Service "helm.sh/chart" $chart) | toYaml }}
+  {{- $helm := dict "app.kubernetes.io/managed-by" $.Release.Service "helm.sh/chart" $chart }}
+  {{- merge $helm (include "grove.componentLabels" . | fromJson) ($.Values.commonLabels | default dict) | toYaml }}
 {{- end }}
 
 {{/* The name and the labels of an object. Takes the list: chart, component, end of the name. */}}
@@ -75,7 +76,7 @@ The pods of jobs also lack the name, which may be the whole selector of the memb
 Members with the name of the release lack the instance: with both labels, the service of an application of that name would select them.
 */}}
 {{- define "grove.labelsOfPod" }}
-  {{- $labels := merge (include "grove.componentLabels" . | fromJson) ((first .).Values.podLabels | default dict) }}
+  {{- $labels := merge (include "grove.componentLabels" . | fromJson) ((first .).Values.podLabels | default dict) ((first .).Values.commonLabels | default dict) }}
   {{- if ne (last .) "member" }}
     {{- $labels = omit $labels "app.kubernetes.io/name" }}
   {{- else if eq (include "grove.clusterName" (first .)) (first .).Release.Name }}

@@ -15,6 +15,19 @@
     {{- fail (print "podLabels cannot have " $label ", because the chart selects its pods by that label") }}
   {{- end }}
 {{- end }}
+{{- range $label, $_ := .Values.commonLabels }}
+  {{- if regexMatch "^(app[.]kubernetes[.]io/(name|instance|component|managed-by)|helm[.]sh/chart)$" $label }}
+    {{- fail (print "commonLabels cannot have " $label ", because the chart sets that label") }}
+  {{- end }}
+{{- end }}
+{{- /* Without plaintext, the members still listen on 2181, on loopback. */}}
+{{- $ports := dict "2181" "client" "2888" "peer" "9180" "admin" }}
+{{- range without (include "grove.clientPorts" . | fromJsonArray) (dict "name" "client" "port" 2181.0) }}
+  {{- if or (hasKey $ports (toString .port)) (has .name (values $ports)) }}
+    {{- fail (printf "the port %s (%v) has the name or the number of another port: change it in frontends or service.extraPorts" .name .port) }}
+  {{- end }}
+  {{- $_ := set $ports (toString .port) .name }}
+{{- end }}
 {{- if and (.Values.service).loadBalancerSourceRanges (ne (toString .Values.service.type) "LoadBalancer") }}
   {{- fail "service.loadBalancerSourceRanges needs the service.type LoadBalancer" }}
 {{- end }}

@@ -1,14 +1,11 @@
 {{- if and (include "grove.isEnabled" .) (kindIs "map" .Values.rules) (not .Values.restore) }}
 {{- $name := include "grove.clusterName" . }}
+{{- $job := .Values.rulesJob | default dict }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   {{- include "grove.metadata" (list . "rules" "-rules") | nindent 2 }}
-data:
-  {{- range $file, $content := .Values.rules }}
-  {{- if not (kindIs "string" $content) }}{{ $content = toPrettyJson $content }}{{ end }}
-  {{ toJson $file }}: {{ toJson $content }}
-  {{- end }}
+{{ include "grove.ruleFiles" . }}
 ---
 # Helm waits for this job, and fails if it does. A failed job stays, so that its log can name the cause.
 apiVersion: batch/v1
@@ -30,7 +27,10 @@ spec:
       {{- include "grove.pod" . | nindent 6 }}
       containers:
         - name: rules
-          {{- include "grove.jobContainer" . | nindent 10 }}
+          {{- include "grove.jobContainer" (dict "Values" (merge (dict "image" ($job.image | default .Values.image)) (omit .Values "image"))) | nindent 10 }}
+          {{- with $job.env }}
+          env: {{ toJson . }}
+          {{- end }}
           args:
             - validator
             - apply
@@ -40,7 +40,9 @@ spec:
           volumeMounts:
             - {name: rules, mountPath: /rules, readOnly: true}
             - {name: login, mountPath: /etc/grove-login, readOnly: true}
+            {{- include "grove.items" (list $job.volumeMounts 12) }}
       volumes:
         - {name: rules, configMap: {name: {{ $name }}-rules}}
         {{- include "grove.loginVolume" . | nindent 8 }}
+        {{- include "grove.items" (list $job.volumes 8) }}
 {{- end }}

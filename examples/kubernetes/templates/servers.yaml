@@ -61,6 +61,10 @@ spec:
           labelSelector:
             matchLabels: {{ include "grove.selector" $ }}
         {{- end }}
+      {{- with print (include "grove.frontendCopiers" .) (include "grove.extraContainers" .Values.initContainers) }}
+      initContainers:
+        {{- trim . | nindent 8 }}
+      {{- end }}
       containers:
         - name: grove
           {{- include "grove.container" . | nindent 10 }}
@@ -93,20 +97,15 @@ spec:
           # the other probes begin afterwards.
           startupProbe:
             httpGet: {path: /healthz, port: admin}
-            periodSeconds: 2
-            timeoutSeconds: 2
-            failureThreshold: 900
+            {{- include "grove.probeTiming" (list .Values.startupProbe 2 2 900) | nindent 12 }}
           # Ready: the server serves clients, and counts for the majority, so that Kubernetes can stop the next one. Alive: its
           # process answers, also when it has no leader.
           readinessProbe:
             httpGet: {path: "/readyz?vote", port: admin}
-            periodSeconds: 5
-            timeoutSeconds: 3
+            {{- include "grove.probeTiming" (list .Values.readinessProbe 5 3 3) | nindent 12 }}
           livenessProbe:
             httpGet: {path: /healthz, port: admin}
-            periodSeconds: 10
-            timeoutSeconds: 5
-            failureThreshold: 6
+            {{- include "grove.probeTiming" (list .Values.livenessProbe 10 5 6) | nindent 12 }}
           resources:
             {{- .Values.resources | default dict | toYaml | nindent 12 }}
           volumeMounts:
@@ -116,13 +115,22 @@ spec:
             - {name: admin, mountPath: /etc/grove-admin, readOnly: true}
             - {name: super, mountPath: /etc/grove-super, readOnly: true}
             - {name: tmp, mountPath: /tmp}
+            {{- if .Values.frontends }}
+            - {name: grove-frontends, mountPath: /grove-frontends, readOnly: true}
+            {{- end }}
             {{- include "grove.items" (list .Values.extraVolumeMounts 12) }}
+        {{- with .Values.sidecars }}
+        {{- include "grove.extraContainers" . | trim | nindent 8 }}
+        {{- end }}
       volumes:
         - {name: config, configMap: {name: {{ $name }}-config}}
         - {name: tls, secret: {secretName: {{ include "grove.tlsSecret" . }}, defaultMode: 0440}}
         - {name: admin, secret: {secretName: {{ include "grove.adminSecret" . }}, defaultMode: 0440}}
         - {name: super, secret: {secretName: {{ $name }}-super, defaultMode: 0440}}
         - {name: tmp, emptyDir: {}}
+        {{- if .Values.frontends }}
+        - {name: grove-frontends, emptyDir: {}}
+        {{- end }}
         {{- include "grove.items" (list .Values.extraVolumes 8) }}
   volumeClaimTemplates:
     - metadata:
