@@ -261,19 +261,19 @@ spec:
           # A server answers only when it has loaded its data, which takes minutes for a large tree. It has up to 30 minutes, and
           # the other probes begin afterwards.
           startupProbe:
-            httpGet: {path: /healthz, port: admin}
+            httpGet: {path: /healthz, port: admin, scheme: HTTP}
             failureThreshold: 900
             periodSeconds: 2
             timeoutSeconds: 2
           # Ready: the server serves clients, and counts for the majority, so that Kubernetes can stop the next one. Alive: its
           # process answers, also when it has no leader.
           readinessProbe:
-            httpGet: {path: "/readyz?vote", port: admin}
+            httpGet: {path: "/readyz?vote", port: admin, scheme: HTTP}
             failureThreshold: 3
             periodSeconds: 5
             timeoutSeconds: 3
           livenessProbe:
-            httpGet: {path: /healthz, port: admin}
+            httpGet: {path: /healthz, port: admin, scheme: HTTP}
             failureThreshold: 6
             periodSeconds: 10
             timeoutSeconds: 5

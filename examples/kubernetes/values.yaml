@@ -18,6 +18,18 @@ image: grove:VERSION
 imagePullSecrets: []  # as in a pod: [{name: registry}]
 imagePullPolicy: ""   # also for the images of frontends and rulesJob
 
+# TLS and a login at every port, a root that only administrators can change, and private etcd keys. It closes port 2181.
+# Set it for every new cluster. For an existing cluster, follow the steps in README.md.
+secure: false
+
+# A NetworkPolicy admits to the members only each other, the chart's jobs, and the peers in these lists. Examples of peers:
+#   {podSelector: {}}                                                        all pods of this namespace
+#   {namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: shop}}}  all pods of the namespace shop
+networkPolicy:
+  enabled: false
+  clients: []     # for the ports of the service NAME
+  monitoring: []  # for the admin port, 9180
+
 # Members: 1, 3 or 5. Three survive the failure of one, and five that of two.
 replicas: 3
 
@@ -59,8 +71,10 @@ extraVolumeMounts: []
 # The service NAME. NodePort and LoadBalancer open its ports outside Kubernetes: require a login first, as README.md says.
 # extraPorts are TCP ports of the pods, such as those of sidecars: [{name: proxy, port: 8080}]
 service: {type: ClusterIP, annotations: {}, loadBalancerSourceRanges: [], extraPorts: []}
+# The service NAME. NodePort and LoadBalancer open its ports outside Kubernetes: set secure first.
+service: {type: ClusterIP, annotations: {}, loadBalancerSourceRanges: []}
 
-# The ports of that service. ZooKeeper's clients always have 2281 with TLS, and with plaintext also 2181.
+# The ports of that service. ZooKeeper's clients always have 2281 with TLS, and with plaintext also 2181, unless secure is set.
 zookeeper: {plaintext: true}
 etcd: {enabled: true, tls: true}  # 2379
 nats: {enabled: true, tls: true}  # 4222

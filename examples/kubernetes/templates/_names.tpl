@@ -79,6 +79,7 @@ Members with the name of the release lack the instance: with both labels, the se
   {{- $labels := merge (include "grove.componentLabels" . | fromJson) ((first .).Values.podLabels | default dict) ((first .).Values.commonLabels | default dict) }}
   {{- if ne (last .) "member" }}
     {{- $labels = omit $labels "app.kubernetes.io/name" }}
+    {{- if ((first .).Values.networkPolicy).enabled }}{{ $_ := set $labels "grove-job" (include "grove.clusterName" (first .)) }}{{ end }}
   {{- else if eq (include "grove.clusterName" (first .)) (first .).Release.Name }}
     {{- $labels = omit $labels "app.kubernetes.io/instance" }}
   {{- end }}

@@ -16,6 +16,12 @@ spec:
     # Only the service of the single servers has this port. It also lists those that are not ready.
     - port: admin
       path: /metrics
+      {{- if .Values.secure }}
+      scheme: https
+      tlsConfig:
+        serverName: {{ $name }}.{{ .Release.Namespace }}.svc
+        ca: {secret: {name: {{ include "grove.tlsSecret" . }}, key: ca.crt}}
+      {{- end }}
       relabelings:
         - {action: replace, targetLabel: job, replacement: {{ quote $job }}}
 {{- end }}

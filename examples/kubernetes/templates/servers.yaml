@@ -10,6 +10,9 @@ metadata:
   {{- include "grove.metadata" (list . "member" "-config") | nindent 2 }}
 data:
   {{- dict "koanf.yaml" (print $config "\n") | toYaml | nindent 2 }}
+  {{- if .Values.secure }}
+  profile.yaml: {{ include "grove.profile" . | quote }}
+  {{- end }}
 ---
 # Kubernetes moves the servers one after the other when it empties machines.
 apiVersion: policy/v1
@@ -42,6 +45,7 @@ spec:
         {{- $annotations := dict "checksum/config" (sha256sum $config) }}
         {{- if not .Values.monitoring.serviceMonitor }}
           {{- $_ := merge $annotations (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9180") }}
+          {{- if .Values.secure }}{{ $_ = set $annotations "prometheus.io/scheme" "https" }}{{ end }}
         {{- end }}
         {{- mergeOverwrite $annotations (.Values.podAnnotations | default dict) | toYaml | nindent 8 }}
     spec:
@@ -86,6 +90,7 @@ spec:
               value: {{ include "grove.names" (list . $name "$(POD_NAMESPACE)") }},{{ include "grove.names" (list . $host "$(POD_NAMESPACE)") }}
                 {{- range .Values.tls.extraNames }},{{ . }}{{ end }}
             {{- end }}
+            {{- include "grove.items" (list (include "grove.secureEnv" . | fromYamlArray) 12) }}
             {{- include "grove.items" (list .Values.extraEnv 12) }}
           ports:
             {{- range include "grove.clientPorts" . | fromJsonArray }}
@@ -96,15 +101,15 @@ spec:
           # A server answers only when it has loaded its data, which takes minutes for a large tree. It has up to 30 minutes, and
           # the other probes begin afterwards.
           startupProbe:
-            httpGet: {path: /healthz, port: admin}
+            httpGet: {path: /healthz, port: admin, scheme: {{ include "grove.adminScheme" . }}}
             {{- include "grove.probeTiming" (list .Values.startupProbe 2 2 900) | nindent 12 }}
           # Ready: the server serves clients, and counts for the majority, so that Kubernetes can stop the next one. Alive: its
           # process answers, also when it has no leader.
           readinessProbe:
-            httpGet: {path: "/readyz?vote", port: admin}
+            httpGet: {path: "/readyz?vote", port: admin, scheme: {{ include "grove.adminScheme" . }}}
             {{- include "grove.probeTiming" (list .Values.readinessProbe 5 3 3) | nindent 12 }}
           livenessProbe:
-            httpGet: {path: /healthz, port: admin}
+            httpGet: {path: /healthz, port: admin, scheme: {{ include "grove.adminScheme" . }}}
             {{- include "grove.probeTiming" (list .Values.livenessProbe 10 5 6) | nindent 12 }}
           resources:
             {{- .Values.resources | default dict | toYaml | nindent 12 }}
