@@ -68,11 +68,9 @@ extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
 
-# The service NAME. NodePort and LoadBalancer open its ports outside Kubernetes: require a login first, as README.md says.
+# The service NAME. NodePort and LoadBalancer open its ports outside Kubernetes: set secure first.
 # extraPorts are TCP ports of the pods, such as those of sidecars: [{name: proxy, port: 8080}]
 service: {type: ClusterIP, annotations: {}, loadBalancerSourceRanges: [], extraPorts: []}
-# The service NAME. NodePort and LoadBalancer open its ports outside Kubernetes: set secure first.
-service: {type: ClusterIP, annotations: {}, loadBalancerSourceRanges: []}
 
 # The ports of that service. ZooKeeper's clients always have 2281 with TLS, and with plaintext also 2181, unless secure is set.
 zookeeper: {plaintext: true}
