@@ -96,6 +96,10 @@ auth:
   # Before the server opens a session, it makes /, /grove and /zookeeper read-only for all but superusers, unless the ACL of /
   # was ever set. The same on every member.
   close_root: false
+  # Require a login at every client port: ZooKeeper, HTTP, etcd, the embedded NATS server and frontends. An empty
+  # zookeeper.require then means [sasl, x509], and the default of nats.data is open. With tls.admin: on, listen.admin needs a
+  # login too, except for /healthz, /readyz and /metrics. The same on every member.
+  require_login: false
   # Hash function of the passwords in ACLs of the scheme digest and in super, by its name in Java (ZooKeeper's digestAlg):
   # MD5, SHA-1, SHA-224, SHA-256, SHA-384, SHA-512, SHA-512/224, SHA-512/256, SHA3-224, SHA3-256, SHA3-384 or SHA3-512.
   # The same on every member, or users lose access to their data at some of them; and as the clients compute it.
@@ -315,7 +319,7 @@ nats:
   # For nats.url: file with a token of Grove. The publisher then carries what that token may read, also in spaces.
   token: ""
   # Users of the embedded server, each as name:password, and a file with more of them and their permissions, in the format of
-  # nats-server: authorization {users: [...]}. Without both, clients need no login.
+  # nats-server: authorization {users: [...]}. Without both, and without auth.require_login, clients need no login.
   users: []
   users_file: ""
   # For nats.url: file with a user's JWT and seed.

@@ -83,6 +83,8 @@ type Config struct {
 	Teams *Teams
 	// RequireLogin refuses a request that has neither a verified client certificate nor a right password or token.
 	RequireLogin bool
+	// OpenMonitoring exempts /healthz, /readyz and /metrics from RequireLogin.
+	OpenMonitoring bool
 
 	Super  func(user, password string) bool // the login may see /feed, the profiles and the paths of /top; nil: no login may
 	Logins sdk.LoginGuard                   // logs, counts and slows down failed logins; nil: nothing does

@@ -41,7 +41,8 @@ func (s *Server) guardLogins(pages http.Handler) http.Handler {
 
 // lacksCertificate reports whether only a password or a token can get a request in.
 func (s *Server) lacksCertificate(r *http.Request) bool {
-	return s.cfg.RequireLogin && !hasCertificate(r)
+	exempt := s.cfg.OpenMonitoring && slices.Contains([]string{"/healthz", "/readyz", "/metrics"}, r.URL.Path)
+	return s.cfg.RequireLogin && !exempt && !hasCertificate(r)
 }
 
 // accountLogin is the outcome of a login to an account. The context of its request has it under accountKey.

@@ -32,6 +32,7 @@ type Settings struct {
 	Clients []string `json:"clients"` // the common names of the certificates that may connect; empty for all
 
 	// Logins lets any client connect, also without a certificate. One that Clients does not list must log in to an account.
+	// Without TLSCA, every client must log in.
 	Logins bool `json:"logins,omitempty"`
 
 	progress time.Duration
@@ -115,8 +116,6 @@ func parseSettings(text []byte) (Settings, error) {
 		return s, errors.New("tls_cert: TLS needs both tls_cert and tls_key")
 	case len(s.Clients) > 0 && s.TLSCA == "":
 		return s, errors.New("clients: needs tls_ca")
-	case s.Logins && s.TLSCA == "":
-		return s, errors.New("logins: needs tls_ca")
 	}
 	return s, nil
 }

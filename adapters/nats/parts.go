@@ -28,7 +28,7 @@ func (s Settings) embeddedConfig() embedded.Config {
 		Listen: s.Listen, JetStream: s.JetStream, StoreDir: s.StoreDir, Subject: s.Subject, Service: s.Service,
 		Users: s.Users, UsersFile: s.UsersFile, TLSCert: s.TLSCert, TLSKey: s.TLSKey, TLSCA: s.TLSCA, Key: s.StoreKey,
 		LimitHandshakes: s.LimitHandshakes, Advertise: s.Advertise, Domain: embedded.Domain(s.Domain),
-		PingInterval: time.Duration(s.PingIntervalMillis) * time.Millisecond, PingMax: s.PingMax,
+		PingInterval: time.Duration(s.PingIntervalMillis) * time.Millisecond, PingMax: s.PingMax, RequireLogin: s.RequireLogin,
 	}
 }
 

@@ -58,6 +58,8 @@ type Settings struct {
 	Users     []string `json:"users"`      // embedded: each name:password; without any, clients need no login
 	UsersFile string   `json:"users_file"` // embedded: file with more of them and their permissions, as nats-server reads it
 
+	RequireLogin bool `json:"require_login,omitempty"` // embedded: clients must log in, even if there are no users
+
 	Secret      string `json:"secret"`      // with url: file with what the seals of messages are made of
 	Credentials string `json:"credentials"` // with url: file with a user's JWT and seed
 	TLSCA       string `json:"tls_ca"`      // file with the authorities that sign certificates: the server's with url, else the clients'

@@ -41,6 +41,8 @@ type Config struct {
 	FirstAdmin string // the file of auth.first_admin; see ReadFirstAdmin
 	CloseRoot  bool   // only superusers may change a root whose ACL was never set
 
+	RequireLogin bool // no client port serves a client without a login; Load then fills ZooKeeper.Require
+
 	Session  SessionLimits
 	Snapshot Snapshot
 	Feed     FeedLimits

@@ -128,7 +128,7 @@ func TestEveryKindOfValue(t *testing.T) {
 			MaxBytes: 2 << 30, Replicas: 3, Backpressure: "false", Users: []string{"ann:a:b", "ben:c"}, UsersFile: "nats.users",
 			JetStream: false, Body: "json", Details: true, Paths: []string{"/app/**", "/b"}, Kinds: []string{"created"}, KV: "tree", KVPath: "/app",
 			Service: "asks", Requests: true, Writes: []string{"/app/**"}, Credentials: "a.creds", Secret: "seal", Token: "t", AccountStreams: "auto", AccountMaxBytes: 1 << 20, LimitHandshakes: true, TLSCA: "ca.pem", TLSCert: "c.pem", TLSKey: "k.pem"},
-		ZooKeeper: ZooKeeper{Words: []string{"ruok", "crst"}, MaxConnections: 5000, MaxPerAddress: 0, MaxFrame: 4 << 20,
+		ZooKeeper: ZooKeeper{Words: []string{"ruok", "wchs"}, MaxConnections: 5000, MaxPerAddress: 0, MaxFrame: 4 << 20,
 			CutOversized: true, HandshakeTimeout: time.Second, WriteTimeout: 2 * time.Second, Require: []string{"sasl", "x509"}},
 		Etcd: Etcd{Listen: ":2379", Advertise: "https://h2:2379", Root: "/keys", TLS: "need", Clients: []string{"patroni", "kube"},
 			ClientsFile: "clients", Private: "false", MaxHistory: 1 << 30, Progress: time.Minute, MaxRequestBytes: 1 << 20, MaxTxnOps: 500,
@@ -175,7 +175,7 @@ func TestEveryKindOfValue(t *testing.T) {
 		"etcd.listen": ":2379", "etcd.advertise": "https://h2:2379", "etcd.root": "/keys", "etcd.tls": "need", "etcd.clients": "patroni,kube",
 		"etcd.clients_file": "clients", "etcd.private": "false", "etcd.max_history": "1GiB", "etcd.progress": "1m",
 		"etcd.certificate": "e.pem", "etcd.key": "ek.pem", "etcd.client_ca": "eca.pem", "etcd.max_request_bytes": "1MiB", "etcd.max_txn_ops": "500",
-		"listen.zookeeper_tls": ":2281", "listen.http": ":80", "listen.http_tls": ":443", "http.hosts": "grove,grove.example", "zookeeper.four_letter_words": "ruok,crst", "zookeeper.max_connections": "5000",
+		"listen.zookeeper_tls": ":2281", "listen.http": ":80", "listen.http_tls": ":443", "http.hosts": "grove,grove.example", "zookeeper.four_letter_words": "ruok,wchs", "zookeeper.max_connections": "5000",
 		"zookeeper.max_per_address": "0", "tls.certificate": "s.pem", "tls.key": "sk.pem", "tls.client_ca": "cca.pem",
 		"tls.client_auth": "need", "sweep.interval": "2m", "log.level": "debug", "log.format": "json", "log.audit": "audit.log", "log.slow": "2s",
 	}
@@ -184,6 +184,7 @@ func TestEveryKindOfValue(t *testing.T) {
 		Roles: []ClaimRoles{{"groups", "ops", []string{"admin"}}, {"kubernetes.io.namespace", "a:b=c", []string{"team.app", "b"}}}}}
 	values["oidc.providers"] = "[{name: corp, issuer: 'https://id.example', audience: grove, user_claim: email, ca_file: id.pem, token_file: token, " +
 		"console_scopes: [openid, email], roles: {groups=ops: admin, 'kubernetes.io.namespace=a:b=c': [team.app, b]}}]"
+	want.RequireLogin, values["auth.require_login"] = true, "true"
 	want.Keys.Command = shell.Command("cat a, b")
 	values["data.key_file"], values["data.key_command"] = "", "cat a, b"                              // they exclude each other: see TestKeySettings
 	values["kubernetes.service"], values["kubernetes.api"], values["kubernetes.account"] = "", "", "" // see TestKubernetesSettings
@@ -200,7 +201,7 @@ func TestEveryKindOfValue(t *testing.T) {
 		case "frontends", "oidc.providers", "snapshot.entries", "nats.enabled", "nats.jetstream", "zookeeper.max_connections":
 			lines = append(lines, key+": "+value)
 		case "zookeeper.four_letter_words":
-			lines = append(lines, key+": [ruok, crst]")
+			lines = append(lines, key+": [ruok, wchs]")
 		case "zookeeper.require":
 			lines = append(lines, key+": [sasl, x509]")
 		case "sasl.users":

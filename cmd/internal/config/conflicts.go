@@ -43,6 +43,9 @@ func (c *Config) conflict() (key string, err error) {
 	if err := checkHashes(c.Super, c.Digest); err != nil {
 		return "auth.super", err
 	}
+	if key, err := c.loginConflict(); err != nil {
+		return key, err
+	}
 	if key, err := c.etcdConflict(); err != nil {
 		return key, err
 	}

@@ -24,6 +24,8 @@ import (
 const (
 	defaultFile = "koanf.yaml"
 	envPrefix   = "GROVE_"
+
+	defaultOrigin = "default" // of a value that no source has set
 )
 
 // Sources tells Load where to read a configuration.
@@ -79,7 +81,7 @@ func newLoader() (*loader, error) {
 	for _, s := range settings {
 		initial[s.key] = s.initial
 	}
-	return l, l.merge(confmap.Provider(initial, "."), func(string) string { return "default" })
+	return l, l.merge(confmap.Provider(initial, "."), func(string) string { return defaultOrigin })
 }
 
 // DefaultFile returns the file that Load reads if none is named, or "" if that file does not exist.
@@ -180,6 +182,7 @@ func (l *loader) config() (Config, error) {
 	if c.Etcd.Listen != "" && c.ZooKeeper.MaxFrame == Default().ZooKeeper.MaxFrame {
 		c.ZooKeeper.MaxFrame = c.Etcd.maxFrame()
 	}
+	c.applyRequireLogin(l.origin)
 	if key, err := c.conflict(); err != nil {
 		return Config{}, &keyError{key: key, origin: l.origin[key], err: err}
 	}

@@ -96,6 +96,8 @@ var settings = []setting{
 		into(func(c *Config) *string { return &c.FirstAdmin }, parse.Text)},
 	{"auth.close_root", "false", "before the first session, make /, /grove and /zookeeper read-only for all but superusers",
 		into(func(c *Config) *bool { return &c.CloseRoot }, parse.Bool)},
+	{"auth.require_login", "false", "require a login at every client port: ZooKeeper, HTTP, etcd, NATS and frontends",
+		into(func(c *Config) *bool { return &c.RequireLogin }, parse.Bool)},
 	{"auth.digest", "SHA-1", "hash function for passwords in ACLs and in auth.super, as in Java; the same on every member",
 		into(func(c *Config) *digest.Algorithm { return &c.Digest }, parseAlgorithm)},
 

@@ -26,8 +26,8 @@ func CheckConfig(found *Findings, file string) {
 	checkIneffective(found, &cfg)
 	checkKeys(found, &cfg)
 	checkProviderFiles(found, cfg.Providers)
-	checkEtcd(found, &cfg.Etcd)
-	checkNATSUsers(found, &cfg.NATS)
+	checkEtcd(found, &cfg.Etcd, cfg.RequireLogin)
+	checkNATSUsers(found, &cfg.NATS, cfg.RequireLogin)
 	checkExternalNATS(found, &cfg.NATS)
 	for _, f := range CertificateFiles(&cfg) {
 		if f.Key == "" {
@@ -87,8 +87,8 @@ func otherPortsUse(c *config.Config) (certificate, authorities bool) {
 }
 
 // checkEtcd checks who may use the port for etcd's clients.
-func checkEtcd(found *Findings, c *config.Etcd) {
-	if c.Exposed() {
+func checkEtcd(found *Findings, c *config.Etcd, requireLogin bool) {
+	if c.Exposed() && !requireLogin {
 		warnOfExposedEtcd(found, "")
 	}
 	if _, err := c.AllClients(); err != nil && c.Listen != "" {
@@ -111,14 +111,21 @@ func checkExternalNATS(found *Findings, c *config.NATS) {
 }
 
 // checkNATSUsers reads the users of the embedded NATS server as the server would.
-func checkNATSUsers(found *Findings, c *config.NATS) {
+func checkNATSUsers(found *Findings, c *config.NATS, requireLogin bool) {
 	if !c.Embedded() {
 		return
 	}
-	settings, _ := json.Marshal(map[string]any{"jetstream": false, "users": c.Users, "users_file": c.UsersFile}) // never fails
-	if err := nats.New().Configure(settings); err != nil {
+	if err := readNATSUsers(c.Users, c.UsersFile, requireLogin); err != nil {
 		found.fail("settings", "correct the file", "nats: %w", err)
 	}
+}
+
+// readNATSUsers returns the error that the embedded NATS server would have with these users.
+func readNATSUsers(users []string, file string, requireLogin bool) error {
+	settings, _ := json.Marshal(map[string]any{ // never fails
+		"jetstream": false, "users": users, "users_file": file, "require_login": requireLogin,
+	})
+	return nats.New().Configure(settings)
 }
 
 // checkCertificate loads a certificate of the server and checks how long its chain remains valid.

@@ -266,7 +266,7 @@ func TestDoctorWarnsOfAnExposedEtcdPort(t *testing.T) {
 		{":2379", "off", true}, {"10.0.0.1:2379", "on", true}, {"grove1:2379", "off", true}, {":2379", "need", false},
 	} {
 		found = nil
-		if checkEtcd(&found, &config.Etcd{Listen: test.listen, TLS: test.tls}); (len(found) > 0) != test.exposed {
+		if checkEtcd(&found, &config.Etcd{Listen: test.listen, TLS: test.tls}, false); (len(found) > 0) != test.exposed {
 			t.Errorf("%+v: %v", test, found)
 		}
 	}

@@ -63,8 +63,9 @@ func (f *frontends) addAdmin(cfg *config.Config, opts frontendOptions) {
 			return err == nil && (len(me.Caller.Owns) > 0 || slices.Contains(me.Caller.Rights, access.RightRules))
 		},
 
-		Teams:        adminTeams(cfg.Monitors, f.examiner, opts),
-		RequireLogin: cfg.TLS.Admin == "login",
+		Teams:          adminTeams(cfg.Monitors, f.examiner, opts),
+		RequireLogin:   cfg.AdminRequiresLogin(),
+		OpenMonitoring: cfg.TLS.Admin == "on",
 
 		Super:  opts.credentials.ProvesSuper,
 		Logins: opts.logins,

@@ -30,7 +30,7 @@ func (c *checkup) start(cfg *config.Config, instance string, uses *ledger.Ledger
 	c.reporter.Start(health.Server{
 		Node: opts.node, Version: opts.version, Instance: instance, Exposed: health.Exposed(cfg, ports),
 		Certificates: &c.certificates, Plugins: opts.pluginStates, Reported: opts.pluginMetrics, FileUsage: metrics.FileUsage,
-		EtcdExposed: cfg.Etcd.Exposed(), EtcdRoot: cfg.Etcd.ServedRoot(), Logs: opts.logs, Modules: &c.modules,
+		EtcdExposed: cfg.Etcd.Exposed() && !cfg.RequireLogin, EtcdRoot: cfg.Etcd.ServedRoot(), Logs: opts.logs, Modules: &c.modules,
 		FoundsAlone: len(cfg.Cluster.Join) == 0 && len(founders(cfg)) == 1,
 		Providers:   opts.providers.States,
 		Accounts:    func() doctor.Accounts { return examineAccounts(opts.node, opts.credentials, uses) },

@@ -27,7 +27,7 @@ func etcdSpec(cfg *config.Config, memory memoryBudget) (spec plugins.Spec, err e
 	settings := map[string]any{
 		"listen": c.Listen, "advertise": c.Advertise, "root": c.Root, "progress": c.Progress.String(),
 		"private":           c.Private == "true" || c.Private == "auto" && c.ChecksClients(),
-		"max_request_bytes": c.MaxRequestBytes, "max_txn_ops": c.MaxTxnOps,
+		"max_request_bytes": c.MaxRequestBytes, "max_txn_ops": c.MaxTxnOps, "logins": cfg.RequireLogin,
 	}
 	certificate, key, authorities := cfg.EtcdFiles()
 	if c.TLS != "off" {

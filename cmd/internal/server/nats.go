@@ -46,7 +46,7 @@ const (
 // withNATSIdentity adds the identity to a configured NATS frontend that may write its own nodes. Without it, the frontend
 // could not write them any more after another NATS frontend has closed them.
 func withNATSIdentity(f config.Frontend) config.Frontend {
-	if len(f.Args) >= 2 && f.Args[0] == "frontend" && f.Args[1] == "nats" && slices.ContainsFunc(f.Grant, writesNATSNodes) {
+	if f.GroveProtocol() == natsName && slices.ContainsFunc(f.Grant, writesNATSNodes) {
 		f.Grant = append(slices.Clip(f.Grant), natsIdentity)
 	}
 	return f
@@ -122,6 +122,7 @@ func natsSpec(cfg *config.Config, relay *nats.Relay, keys *datakey.Keyring, memo
 	}
 	settings := natsSettings(&cfg.NATS, relay)
 	settings["store_dir"], settings["min_free"], settings["memory"] = storeDir, cfg.MinFree, memory
+	settings["require_login"] = cfg.RequireLogin
 	settings["rest"], settings["founders"] = mayRest(cfg), founders(cfg)
 	settings["store_key"], settings["old_store_keys"] = keys.Secret(natsKeyPurpose), keys.OlderSecrets(natsKeyPurpose)
 	spec, err := pluginSpec(config.Frontend{Name: natsName, Command: self, Args: args, Grant: grant, Config: settings})

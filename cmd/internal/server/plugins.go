@@ -52,6 +52,10 @@ func settingsOf(specs []plugins.Spec, name string) []byte {
 
 func appendSpecs(specs []plugins.Spec, frontends []config.Frontend, cfg *config.Config, memory memoryBudget) ([]plugins.Spec, error) {
 	for _, f := range frontends {
+		f, err := cfg.WithRequiredLogin(f)
+		if err != nil {
+			return nil, fmt.Errorf("frontends: %s: %w", f.Name, err)
+		}
 		spec, err := pluginSpec(withAnonymous(withNATSIdentity(f)))
 		if err != nil {
 			return nil, fmt.Errorf("frontends: %s: %w", f.Name, err)
@@ -71,15 +75,10 @@ const anonymousGrant = "as:world:anyone"
 
 // withAnonymous adds that grant to Grove's own frontends for NATS and etcd, whose settings say who must log in.
 func withAnonymous(f config.Frontend) config.Frontend {
-	if isGrovesOwn(f) {
+	if f.GroveProtocol() != "" {
 		f.Grant = append(slices.Clip(f.Grant), anonymousGrant)
 	}
 	return f
-}
-
-// isGrovesOwn reports whether an entry runs Grove's frontend for NATS or etcd.
-func isGrovesOwn(f config.Frontend) bool {
-	return len(f.Args) >= 2 && f.Args[0] == "frontend" && (f.Args[1] == natsName || f.Args[1] == config.EtcdName)
 }
 
 // pluginSpec describes the process of one frontend for the supervisor.

@@ -63,6 +63,8 @@ type Config struct {
 	Users     []string // each is name:password
 	UsersFile string   // more users and their permissions, in the format of nats-server
 
+	RequireLogin bool // clients must log in, even if there are no users
+
 	TLSCert, TLSKey string // the files of the server's certificate and key; empty for no TLS
 	TLSCA           string // the file of the authorities that sign the clients' certificates; empty if clients need none
 

@@ -28,13 +28,16 @@ func (l *logins) revokes(next *logins, name string) bool {
 		isAnonymous(l) && !isAnonymous(next)
 }
 
-// logins reads the users. If there are none, clients need no login.
+// logins reads the users. If there are none, clients need no login, unless RequireLogin is set.
 func (c Config) logins() (l logins, err error) {
 	var o server.Options
 	if c.UsersFile != "" {
 		if o, err = readUsers(c.UsersFile); err != nil {
 			return l, fmt.Errorf("users_file: %w", err)
 		}
+	}
+	if c.RequireLogin && o.NoAuthUser != "" {
+		return l, fmt.Errorf("users_file: %s: no_auth_user contradicts auth.require_login", c.UsersFile)
 	}
 	for _, item := range c.Users {
 		name, password, _ := strings.Cut(item, ":")
@@ -47,7 +50,10 @@ func (c Config) logins() (l logins, err error) {
 		if c.UsersFile != "" {
 			return l, fmt.Errorf("users_file: %s has no users", c.UsersFile)
 		}
-		return logins{anonymous: &server.User{Username: "anonymous"}}, nil
+		if !c.RequireLogin {
+			l.anonymous = &server.User{Username: "anonymous"}
+		}
+		return l, nil
 	}
 	l = logins{users: make(map[string]*server.User), nkeys: make(map[string]*server.User)}
 	for _, user := range o.Users {

@@ -89,6 +89,9 @@ var addedNames = map[string]string{
 	"core/replica/disk.Store.Retired":     "package replica keeps the list in the meta store",
 	"core/replica/disk.Store.SetRetired":  "package replica keeps the list in the meta store",
 
+	"adapters/admin.Config.OpenMonitoring": "the server keeps probes working under auth.require_login",
+	"adapters/nats.Settings.RequireLogin":  "the server passes auth.require_login to the NATS process",
+
 	"core/replica.Status.LeaderContact": "package core needs it to refuse lease renewals in time",
 	"core/replica.Status.LiveFollowers": "package core needs it to notice that a member's clients must reconnect",
 	"core/session.Served.RenewsLeases":  "package core closes these connections early during a partition",
