@@ -68,11 +68,25 @@ jobs:
         with:
           init-shell: none
 
+      # The runner has cgroups v2, so .ci/kubernetes cannot start its own node. The runner's image includes kind.
+      - name: Start a test cluster
+        if: matrix.part == 'kubernetes'
+        run: |
+          kind create cluster --name grove --kubeconfig "$RUNNER_TEMP/kubeconfig" --wait 5m
+          micromamba create --quiet --yes --prefix "$RUNNER_TEMP/helm" --channel conda-forge kubernetes-helm=4
+          echo "$RUNNER_TEMP/helm/bin" >>"$GITHUB_PATH"
+          {
+            echo "TEST_KUBECONFIG=$RUNNER_TEMP/kubeconfig"
+            echo 'TEST_CONTEXT=kind-grove'
+            echo 'TEST_LOAD=kind load image-archive --name grove'
+          } >>"$GITHUB_ENV"
+
       # The checks run as root, with the tools and caches of the runner's user.
       - name: Run the part
         run: |
           sudo git config --system --add safe.directory '*'
-          sudo env "PATH=$PATH" "HOME=$HOME" CI=true "CI_RESULTS=$RUNNER_TEMP/results" .ci/run "$PART"
+          sudo --preserve-env=TEST_KUBECONFIG,TEST_CONTEXT,TEST_LOAD \
+            env "PATH=$PATH" "HOME=$HOME" CI=true "CI_RESULTS=$RUNNER_TEMP/results" .ci/run "$PART"
 
       - uses: actions/upload-artifact@v4
         if: needs.plan.outputs.tier == 'long'
