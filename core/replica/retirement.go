@@ -54,6 +54,7 @@ func (r *retirement) load() error {
 	}
 	r.stored = list
 	r.known.Store(&list)
+	r.port.SetRetired(func(id cluster.ID) bool { return r.list().Has(id) })
 	return nil
 }
 

@@ -2,8 +2,11 @@ package replica
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
@@ -150,4 +153,25 @@ func TestNotRetiredByOthers(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRetiredMembersStopCallingTheSuccessor(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
+		n1, _, n3 := c.loseSite()
+		c.start(n1)
+		pass(time.Minute)
+		call := func() error {
+			return n1.log.transport.TimeoutNow("n3", raft.ServerAddress(simnet.Addr("n3")), new(raft.TimeoutNowRequest), new(raft.TimeoutNowResponse))
+		}
+		if err := call(); err == nil || n3.log.MemberWarnings() != nil {
+			t.Errorf("n1 gets %v, and n3 warns: %q", err, n3.log.MemberWarnings())
+		}
+
+		n1.log.port.SetRetired(func(cluster.ID) bool { return false }) // as in a release that never retires
+		err := call()
+		if got := n3.log.MemberWarnings(); len(got) != 1 || !strings.Contains(got[0], "a rescue has replaced it") {
+			t.Errorf("n1 gets %v, and n3 warns: %q", err, got)
+		}
+	})
 }

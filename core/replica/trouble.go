@@ -58,7 +58,8 @@ func (t Trouble) Error() string {
 		return "little memory: " + pauses
 	case Retired:
 		return "the cluster is retired: a rescue has replaced it, so this server keeps its data and never serves it again. " +
-			"To join the new cluster, start the server with an empty data directory and cluster.join"
+			"To join the new cluster, start the server with an empty data directory and cluster.join. " +
+			"For a pod, only delete its volume and the pod"
 	}
 	return string(t)
 }

@@ -107,6 +107,8 @@ metadata:
 rules:
   - {apiGroups: [apps], resources: [statefulsets], resourceNames: ["grove"], verbs: [get]}
   - {apiGroups: [""], resources: [configmaps], resourceNames: [grove-cluster], verbs: [get, patch]}
+  # The servers read the address of a new pod, which DNS caches hide for a while.
+  - {apiGroups: [""], resources: [pods], resourceNames: [grove-0, grove-1, grove-2, grove-3, grove-4], verbs: [get]}
 ---
 # The job can neither read nor change a secret.
 apiVersion: rbac.authorization.k8s.io/v1

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"net"
+	"net/netip"
 	"strconv"
 	"strings"
 )
@@ -17,6 +18,8 @@ type StatefulSet struct {
 	Read func(context.Context) (Wanted, error)
 	// Record stores the id of the cluster outside the pods' volumes. It fails if an id has been recorded since the given read.
 	Record func(ctx context.Context, id ID, since Wanted) error
+	// Locate asks the API server for the IP addresses of a pod. A pod that does not run has no address. Locate may be nil.
+	Locate func(ctx context.Context, pod string) ([]netip.Addr, error)
 }
 
 // Wanted is what the API server says about a StatefulSet.

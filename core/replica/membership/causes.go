@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -94,7 +95,7 @@ func (n *Node) Warnings() (texts []string) {
 	}
 	if caller, at := n.Port.LastStranger(); time.Since(at) < warningTime {
 		texts = append(texts, fmt.Sprintf("members: %s of another cluster counts this server as its member, or did in the last %v. %s",
-			caller, warningTime, strangerAdvice))
+			caller, warningTime, cmp.Or(n.Port.StrangerAdvice(), strangerAdvice)))
 	}
 	return texts
 }

@@ -88,6 +88,10 @@ func (p *Port) warnUnknown(conn net.Conn, err error) {
 
 // warnOtherCluster logs that a node of another cluster connected: an address, or a data folder, is wrong somewhere.
 func (p *Port) warnOtherCluster(conn net.Conn, id cluster.ID) {
+	hint := "an address or cluster.members is wrong, or a restore has left out a member"
+	if p.isRetired(id) {
+		hint = retiredAdvice
+	}
 	p.logger.WarnSometimes("other cluster", "a node of another cluster was refused", "from", conn.RemoteAddr(), "its_cluster", id,
-		"this_cluster", p.Cluster(), "hint", "an address or cluster.members is wrong, or a restore has left out a member")
+		"this_cluster", p.Cluster(), "hint", hint)
 }

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,13 +20,18 @@ import (
 // hostsInterval is the time between two looks at the members' host names.
 const hostsInterval = time.Second
 
-// unconfirmedTimeout limits a dial to an address that DNS has not confirmed. That of a deleted pod leads nowhere, and the
-// next dial may find the new pod.
+// unconfirmedTimeout limits a dial to an address that DNS has not confirmed, and every dial to a pod. The address of a
+// deleted pod leads nowhere, and the next dial may find the new pod.
 const unconfirmedTimeout = time.Second
+
+var errNoAddress = errors.New("the host has no address")
 
 // connect connects to the address of a member, and calls greet. If DNS does not answer for a host name, it tries where the
 // host was last. It gives up when ctx ends or the port is closed.
 func (p *Port) connect(ctx context.Context, to cluster.Member, greet func(net.Conn) error) (net.Conn, error) {
+	if p.RaftAllowed() && p.isRetired(p.Cluster()) {
+		return nil, errRetired
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(p.ctx, cancel)()
@@ -39,23 +45,16 @@ func (p *Port) connect(ctx context.Context, to cluster.Member, greet func(net.Co
 	}
 	found := p.hosts.Resolve(ctx, name)
 	_, port, _ := net.SplitHostPort(to.Addr) // it has a name, so it can be split
-	var targets []string
-	for _, ip := range found.Addrs {
-		targets = append(targets, net.JoinHostPort(ip.String(), port))
-	}
-	var attempts [][]string
-	if len(targets) > 0 {
-		attempts = append(attempts, targets)
-	}
-	if found.Caller.IsValid() && to.ID != "" { // only a greeting with an id proves that the guess is right
-		attempts = append(attempts, []string{net.JoinHostPort(found.Caller.String(), port)})
-	}
-	if len(attempts) == 0 {
-		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: found.Err}
-	}
-	return dialFirst(ctx, attempts, func(ctx context.Context, targets []string) (net.Conn, error) {
+	return dialFirst(ctx, p.sources(name, found, to.ID != ""), func(ctx context.Context, addresses source) (net.Conn, error) {
+		var targets []string
+		for _, ip := range addresses(ctx) {
+			targets = append(targets, net.JoinHostPort(ip.String(), port))
+		}
+		if len(targets) == 0 {
+			return nil, &net.OpError{Op: "dial", Net: "tcp", Err: cmp.Or(found.Err, errNoAddress)}
+		}
 		dialing := ctx
-		if found.Err != nil {
+		if found.Err != nil || p.pods != nil {
 			var stop context.CancelFunc
 			dialing, stop = context.WithTimeout(ctx, unconfirmedTimeout)
 			defer stop()
@@ -69,6 +68,48 @@ func (p *Port) connect(ctx context.Context, to cluster.Member, greet func(net.Co
 			return nil, notThere(found.Err, err)
 		}
 		return conn, err
+	})
+}
+
+// source returns IP addresses at which a host may be.
+type source func(context.Context) []netip.Addr
+
+// sources lists where to look for a host, in order. named says that the greeting has the id of the receiver.
+func (p *Port) sources(name string, found hosts.Answer, named bool) (list []source) {
+	guess := found.Caller.IsValid() && named // only a greeting with an id proves that the guess is right
+	if len(found.Addrs) > 0 || !guess {
+		list = append(list, func(context.Context) []netip.Addr { return found.Addrs })
+	}
+	if guess {
+		list = append(list, func(context.Context) []netip.Addr { return []netip.Addr{found.Caller} })
+	}
+	if p.pods != nil {
+		tried := func(ip netip.Addr) bool { return slices.Contains(found.Addrs, ip) || guess && ip == found.Caller }
+		list = append(list, func(ctx context.Context) []netip.Addr {
+			return slices.DeleteFunc(slices.Clone(p.pods.Recent(ctx, name)), tried)
+		})
+	}
+	return list
+}
+
+// LocatePods makes the port ask the API server for the address of a pod that does not answer where DNS says. DNS caches keep
+// the address of a deleted pod, and the absence of a new pod. It is called once, before the first connection.
+func (p *Port) LocatePods(set *cluster.StatefulSet) {
+	if set == nil || set.Locate == nil {
+		return
+	}
+	p.pods = hosts.New(p.ctx, func(ctx context.Context, name string) ([]netip.Addr, error) {
+		pod, isPod := strings.CutSuffix(name, "."+set.Service)
+		if !isPod {
+			return nil, nil
+		}
+		ctx, cancel := context.WithTimeout(ctx, QuickReply)
+		defer cancel()
+		addrs, err := set.Locate(ctx, pod)
+		if err != nil && p.ctx.Err() == nil {
+			p.logger.WarnSometimes("locate", "cannot read the address of a pod, so this member waits for DNS", "pod", pod, "error", err)
+		}
+		return addrs, err
 	})
 }
 

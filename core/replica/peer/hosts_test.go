@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/sleep"
+	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/internal/hosts"
 	"github.com/grove-coordination/grove/core/replica/simnet"
 )
@@ -151,6 +152,87 @@ func TestDamagedAddressesAreReplaced(t *testing.T) {
 		wait(3 * hostsInterval)
 		if last := LastAddresses(s.dir, "n2.test"); len(last) != 1 || last[0].String() != "192.0.2.2" || s.network.logged("is damaged") != 1 {
 			t.Errorf("the folder has %v, and the log %s", last, s.network.log.String())
+		}
+	})
+}
+
+// withAPI makes n1 a pod whose API server gives this answer for n2. It returns the number of calls.
+func (s *dnsStory) withAPI(answer dnsAnswer) *atomic.Int32 {
+	calls := new(atomic.Int32)
+	s.n1.LocatePods(&cluster.StatefulSet{Service: "test", Locate: func(ctx context.Context, pod string) ([]netip.Addr, error) {
+		calls.Add(1)
+		if !sleep.For(ctx, answer.delay) || answer.ip == "" || pod != "n2" {
+			return nil, errors.New("the API server is down")
+		}
+		return []netip.Addr{netip.MustParseAddr(answer.ip)}, nil
+	}})
+	return calls
+}
+
+func (s *dnsStory) failsWithin(limit time.Duration) {
+	s.Helper()
+	began := time.Now()
+	reply, err := s.n1.AskMember(s.Context(), namedMember, Request{Kind: RequestIsMember}, greetTimeout)
+	if took := time.Since(began); err == nil || took > limit {
+		s.Errorf("reached %q after %v, want an error within %v: %v", reply.Text, took, limit, err)
+	}
+}
+
+func TestReplacedPodIsFoundBeforeDNSKnowsIt(t *testing.T) {
+	for name, before := range map[string]func(*dnsStory){
+		"the old address refuses":       func(*dnsStory) {},
+		"the old address drops packets": func(s *dnsStory) { s.network.Cut("192.0.2.1", "192.0.2.2") },
+		"n3 has the old address":        func(s *dnsStory) { s.start("n3", "192.0.2.2", s.TempDir()) },
+		"the name has never resolved": func(s *dnsStory) {
+			s.answer.Store(&dnsAnswer{})
+			s.dir = s.TempDir()
+			s.restart()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := beginDNSStory(t)
+				_ = s.n2.Close()
+				before(s)
+				s.withAPI(dnsAnswer{ip: "192.0.2.3"})
+				moved := s.start("n2", "192.0.2.3", t.TempDir())
+				s.reaches("192.0.2.3")
+
+				_ = moved.Close()
+				s.start("n4", "192.0.2.3", t.TempDir()) // now the API server is wrong too
+				s.failsWithin(unconfirmedTimeout)
+			})
+		})
+	}
+}
+
+func TestSlowAPIServerHelpsTheNextConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := beginDNSStory(t)
+		s.withAPI(dnsAnswer{"192.0.2.3", 2 * time.Second})
+		_ = s.n2.Close()
+		s.start("n2", "192.0.2.3", t.TempDir())
+		for range 2 { // the second time, the answer is too old
+			s.failsWithin(200 * time.Millisecond)
+			wait(3 * time.Second)
+			s.reaches("192.0.2.3")
+			wait(time.Minute)
+		}
+	})
+}
+
+func TestAPIServerIsAskedOnlyAfterAFailureAndOnceASecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := beginDNSStory(t)
+		calls := s.withAPI(dnsAnswer{})
+		s.reaches("192.0.2.2")
+		wait(time.Minute)
+		_ = s.n2.Close()
+		for began := time.Now(); time.Since(began) < 2500*time.Millisecond; wait(50 * time.Millisecond) {
+			s.failsWithin(50 * time.Millisecond)
+		}
+		if calls.Load() != 3 || s.network.logged("the API server is down") != 1 {
+			t.Errorf("%d calls, want 3 and one warning: %s", calls.Load(), s.network.log.String())
 		}
 	})
 }

@@ -111,7 +111,7 @@ func (p *Port) checkNames(conn net.Conn, kind byte, names Request) (refusal stri
 	case !p.MayBelongTo(names.Cluster) && (kind != kindRequest || names.Cluster != 0):
 		p.warnOtherCluster(conn, names.Cluster)
 		if receiver == self && kind == kindRaft {
-			p.stranger.Store(&stranger{sender, time.Now()})
+			p.stranger.Store(&stranger{sender, names.Cluster, time.Now()})
 		}
 		return fmt.Sprintf(otherClusterText+"%v, and not %v", p.Cluster(), names.Cluster)
 	case self != "" && receiver != self && !planted.Is("unnamed-connections"):
@@ -131,8 +131,9 @@ func (p *Port) checkNames(conn net.Conn, kind byte, names Request) (refusal stri
 
 // stranger is a member of another cluster whose raft has connected to this node by its name.
 type stranger struct {
-	id string
-	at time.Time
+	id      string
+	cluster cluster.ID
+	at      time.Time
 }
 
 // LastStranger returns which member of another cluster has last taken this node for one of its own, and when.

@@ -52,19 +52,21 @@ type Port struct {
 	listener net.Listener
 	dialer   Dialer
 	hosts    *hosts.Cache // nil if the listener is the dialer, which has its own names
+	pods     *hosts.Cache // the answers of the API server; nil without LocatePods
 	tls      *tls.Config  // nil: plain
 	handlers Handlers
 	logger   *raftlog.Logger
 
-	cluster     atomic.Uint64             // set by SetCluster
-	transport   atomic.Pointer[Transport] // serves append streams; set by NewTransport
-	directory   atomic.Pointer[Directory] // set by SetDirectory
-	raftConns   chan net.Conn             // accepted connections of raft
-	raftAllowed chan struct{}             // closed by AllowRaft
-	accepting   sync.Once                 // starts accept
-	onlyEntries atomic.Bool               // see ServeOnlyEntries
-	stranger    atomic.Pointer[stranger]  // see LastStranger
-	traffic     sync.Map                  // from the id of a member to *Traffic
+	cluster     atomic.Uint64                         // set by SetCluster
+	transport   atomic.Pointer[Transport]             // serves append streams; set by NewTransport
+	directory   atomic.Pointer[Directory]             // set by SetDirectory
+	retired     atomic.Pointer[func(cluster.ID) bool] // set by SetRetired
+	raftConns   chan net.Conn                         // accepted connections of raft
+	raftAllowed chan struct{}                         // closed by AllowRaft
+	accepting   sync.Once                             // starts accept
+	onlyEntries atomic.Bool                           // see ServeOnlyEntries
+	stranger    atomic.Pointer[stranger]              // see LastStranger
+	traffic     sync.Map                              // from the id of a member to *Traffic
 	releases    releases
 	idleCalls   idleCalls
 
@@ -198,6 +200,9 @@ func (p *Port) Close() error {
 	p.running.Wait()
 	if p.hosts != nil {
 		p.hosts.Wait()
+	}
+	if p.pods != nil {
+		p.pods.Wait()
 	}
 	return err
 }

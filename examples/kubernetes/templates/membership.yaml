@@ -19,6 +19,8 @@ metadata:
 rules:
   - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ quote $name }}], verbs: [get]}
   - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ $name }}-cluster], verbs: [get, patch]}
+  # The servers read the address of a new pod, which DNS caches hide for a while.
+  - {apiGroups: [""], resources: [pods], resourceNames: [{{ range until 5 }}{{ if . }}, {{ end }}{{ $name }}-{{ . }}{{ end }}], verbs: [get]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

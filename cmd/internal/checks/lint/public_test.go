@@ -77,6 +77,11 @@ var addedNames = map[string]string{
 	"core/admit.Door.Counts":             "package core stores the counts of audit mode, and sends them to other members",
 	"core/admit.Door.ShowCounts":         "package core collects the counts, and only the door knows who may see them",
 
+	"core/replica/cluster.StatefulSet.Locate": "the client of the API server is outside core",
+	"core/replica/peer.Port.LocatePods":       "package replica has the StatefulSet",
+	"core/replica/peer.Port.SetRetired":       "package replica has the list of retired clusters",
+	"core/replica/peer.Port.StrangerAdvice":   "package membership writes the warning",
+
 	"core/replica.Retired":                "package core and doctor recognize this trouble",
 	"core/replica/peer.RequestRetired":    "package replica sends and answers the request",
 	"core/replica/disk.Backup.Configured": "the rescue command is outside core",

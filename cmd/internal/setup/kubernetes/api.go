@@ -1,5 +1,5 @@
 // Package kubernetes asks the API server about the StatefulSet to which a server belongs, and records the id of its cluster
-// in a ConfigMap. It also creates the secrets of a new cluster. These are four requests, so it uses no client library.
+// in a ConfigMap. It also creates the secrets of a new cluster. These are few requests, so it uses no client library.
 package kubernetes
 
 import (
@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -29,6 +30,9 @@ const maxReply = 4 << 20
 // errExists means that an object was not created, because another has its name.
 var errExists = errors.New("the object exists")
 
+// errMissing ends the error about an object that does not exist.
+var errMissing = errors.New("create it, as the chart does")
+
 // api calls the API server. It reads the files of the account for each call, because Kubernetes replaces them.
 type api struct {
 	config.Kubernetes
@@ -44,7 +48,7 @@ func StatefulSet(ctx context.Context, cfg *config.Config) *cluster.StatefulSet {
 	name, _, _ := cluster.SplitPodName(cfg.NodeID)
 	set := &cluster.StatefulSet{Name: name, Service: cfg.Kubernetes.Service, Port: cfg.Listen.Peer[strings.LastIndexByte(cfg.Listen.Peer, ':')+1:]}
 	a := &api{cfg.Kubernetes, set, func(secure *tls.Config) *http.Client { return network.HTTPClient(ctx, secure) }}
-	set.Read, set.Record = a.read, a.record
+	set.Read, set.Record, set.Locate = a.read, a.record, a.locate
 	return set
 }
 
@@ -89,6 +93,23 @@ func (a *api) record(ctx context.Context, id cluster.ID, since cluster.Wanted) e
 	return a.call(ctx, http.MethodPatch, "/api/v1", "configmaps/"+a.set.ConfigMap(), body, new(configMap))
 }
 
+func (a *api) locate(ctx context.Context, name string) ([]netip.Addr, error) {
+	var pod struct {
+		Status struct {
+			Phase string
+			PodIP netip.Addr
+		}
+	}
+	if err := a.call(ctx, http.MethodGet, "/api/v1", "pods/"+name, nil, &pod); err != nil && !errors.Is(err, errMissing) {
+		return nil, err
+	}
+	// A pod that has ended still shows its address, which another pod may have by now.
+	if s := pod.Status; !s.PodIP.IsValid() || s.Phase == "Succeeded" || s.Phase == "Failed" {
+		return nil, nil
+	}
+	return []netip.Addr{pod.Status.PodIP}, nil
+}
+
 // call sends a request about an object in the pod's namespace, and decodes the reply into the value that reply points to.
 func (a *api) call(ctx context.Context, method, group, object string, body []byte, reply any) error {
 	namespace, token, secure, err := a.readAccount()
@@ -112,6 +133,9 @@ func (a *api) call(ctx context.Context, method, group, object string, body []byt
 	if method == http.MethodPost && response.StatusCode == http.StatusConflict {
 		return errExists
 	}
+	if response.StatusCode == http.StatusNotFound {
+		return fmt.Errorf("the API server answers %s %s with %s: %w", method, object, response.Status, errMissing)
+	}
 	if response.StatusCode != http.StatusOK && response.StatusCode != http.StatusCreated {
 		return fmt.Errorf("the API server answers %s %s with %s%s", method, object, response.Status, nextSteps[response.StatusCode])
 	}
@@ -125,7 +149,6 @@ func (a *api) call(ctx context.Context, method, group, object string, body []byt
 var nextSteps = map[int]string{
 	http.StatusUnauthorized: ": check the token in kubernetes.account",
 	http.StatusForbidden:    ": allow this in the Role of the pod's service account",
-	http.StatusNotFound:     ": create it, as the chart does",
 }
 
 // readAccount reads the files of the service account. secure is nil for an API server without TLS.

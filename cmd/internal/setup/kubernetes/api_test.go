@@ -2,6 +2,7 @@ package kubernetes
 
 import (
 	"encoding/pem"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -27,6 +28,8 @@ func setAt(t *testing.T, replies map[string]string) *cluster.StatefulSet {
 		reply, ok := replies[strings.TrimSpace(r.Method+" "+r.URL.Path+" "+r.Header.Get("Content-Type")+" "+string(body))]
 		if !ok || r.Header.Get("Authorization") != "Bearer secret" {
 			w.WriteHeader(http.StatusForbidden)
+		} else if reply == "" {
+			w.WriteHeader(http.StatusNotFound)
 		}
 		_, _ = io.WriteString(w, reply)
 	}))
@@ -70,5 +73,23 @@ func TestUnusableRepliesNameTheNextStep(t *testing.T) {
 		if _, err := setAt(t, replies).Read(t.Context()); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
 		}
+	}
+}
+
+func TestOnlyAPodThatRunsHasAnAddress(t *testing.T) {
+	for reply, want := range map[string]string{
+		`{"status":{"phase":"Running","podIP":"192.0.2.7"}}`:   "[192.0.2.7]",
+		`{"status":{"phase":"Running","podIP":"2001:db8::7"}}`: "[2001:db8::7]",
+		`{"status":{"phase":"Failed","podIP":"192.0.2.7"}}`:    "[]",
+		`{"status":{"phase":"Pending"}}`:                       "[]",
+		"":                                                     "[]",
+	} {
+		set := setAt(t, map[string]string{"GET /api/v1/namespaces/shop/pods/my-grove-2": reply})
+		if got, err := set.Locate(t.Context(), "my-grove-2"); err != nil || fmt.Sprint(got) != want {
+			t.Errorf("%s gives %v, %v; want %s", reply, got, err, want)
+		}
+	}
+	if _, err := setAt(t, nil).Locate(t.Context(), "my-grove-2"); err == nil || !strings.Contains(err.Error(), "in the Role") {
+		t.Errorf("without the permission: %v", err)
 	}
 }

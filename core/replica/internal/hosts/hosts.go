@@ -20,6 +20,7 @@ const (
 	patience      = 100 * time.Millisecond // for an answer, if the name has had one before
 	lookupTimeout = 30 * time.Second       // longer than a dial, so that the next dial has the answer of a slow name server
 	refreshEvery  = 10 * time.Second
+	recentEvery   = time.Second // Recent looks up a name at most this often
 )
 
 // ErrPending is in the error of a lookup that still runs.
@@ -53,9 +54,10 @@ type Cache struct {
 }
 
 type entry struct {
-	addrs  []netip.Addr // of the last answer
-	caller netip.Addr   // from which the host has connected since
-	last   *lookup
+	addrs    []netip.Addr // of the last answer
+	answered time.Time
+	caller   netip.Addr // from which the host has connected since
+	last     *lookup
 }
 
 // lookup is one question to DNS.
@@ -137,6 +139,29 @@ func (c *Cache) Resolve(ctx context.Context, name string) Answer {
 	return answer
 }
 
+// Recent is Resolve for a source that is optional and costly to ask. It waits only briefly, and returns no old answer.
+// The caller must not change the result.
+func (c *Cache) Recent(ctx context.Context, name string) []netip.Addr {
+	c.mu.Lock()
+	e := c.entry(name)
+	l := e.last
+	if l == nil || time.Since(l.began) >= recentEvery {
+		l = c.start(name, e)
+	}
+	c.mu.Unlock()
+	select {
+	case <-l.done:
+	case <-time.After(patience - time.Since(l.began)):
+	case <-ctx.Done():
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(e.answered) > lookupTimeout {
+		return nil
+	}
+	return e.addrs
+}
+
 // start returns the running lookup of a name, or a new one. The caller holds the lock.
 func (c *Cache) start(name string, e *entry) *lookup {
 	if e.last != nil {
@@ -160,7 +185,7 @@ func (c *Cache) start(name string, e *entry) *lookup {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if err == nil {
-			e.addrs, e.caller = addrs, netip.Addr{}
+			e.addrs, e.answered, e.caller = addrs, time.Now(), netip.Addr{}
 		}
 		l.err = err
 		close(l.done)
