@@ -31,6 +31,8 @@ enclose() {
     own=/sys/fs/cgroup/$directory$path/$cgroup
     mkdir "$own"
     [ "$directory" != cpuset ] || for file in cpuset.{cpus,mems}; do cat "$own/../$file" >"$own/$file"; done
+    # With the default weight, the whole node would get as much CPU as one thread of a compiler that runs beside it.
+    [ ! -e "$own/cpu.shares" ] || echo 10240 >"$own/cpu.shares"
     echo $BASHPID >"$own/cgroup.procs"
   done <"$state/hierarchies"
   exec setsid unshare --net --mount --pid --uts --ipc --cgroup --fork --kill-child --mount-proc --propagation private "$@"
