@@ -145,7 +145,7 @@ part_fuzz() { once .ci/fuzz; }
 part_guests() { once .ci/guests; }
 part_install() { repeatable .ci/install; }
 part_keeper() { once .ci/keeper; }
-part_kubernetes() { once .ci/kubernetes; }
+part_kubernetes() { .ci/step 7200 .ci/kubernetes; } # as long as its node lives
 part_last-release() { once .ci/upgrade last; }
 part_long-simulation() { once .ci/simulation; }
 part_manual() { once .ci/manual; }
