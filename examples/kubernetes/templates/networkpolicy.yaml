@@ -16,6 +16,11 @@ spec:
         - podSelector:
             matchLabels: {grove-job: {{ include "grove.clusterName" . | quote }}}
       ports: {{ append $ports (dict "port" 9180) | toJson }}
+    # A rescue refuses to begin while the peer port of another member accepts connections.
+    - from:
+        - podSelector:
+            matchLabels: {grove-job: {{ include "grove.clusterName" . | quote }}, app.kubernetes.io/component: survivor}
+      ports: [{port: 2888}]
     {{- /* A rule with an empty list of peers would admit everyone. */}}
     {{- with .Values.networkPolicy.clients }}
     - from: {{ toJson . }}

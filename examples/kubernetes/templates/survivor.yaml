@@ -24,6 +24,8 @@ spec:
     metadata:
       labels:
         {{- include "grove.labelsOfPod" (list . "survivor") | nindent 8 }}
+      {{- /* The pod has its own copy of the settings, so that it needs no ConfigMap of the installed release. */}}
+      annotations: {grove/config: {{ include "grove.config" . | toJson }}}
     spec:
       automountServiceAccountToken: false
       restartPolicy: Never
@@ -35,6 +37,7 @@ spec:
             - {name: POD_NAME, value: {{ $member }}}
             - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
             - {name: GROVE_NODE__ID, value: {{ $member }}}
+            {{- include "grove.items" (list (include "grove.secureEnv" . | fromYamlArray) 12) }}
             {{- include "grove.items" (list .Values.extraEnv 12) }}
           {{- if $survivor.inspect }}
           args: [backup, verify, /var/lib/grove, --config=/etc/grove/koanf.yaml]
@@ -50,7 +53,8 @@ spec:
             {{- include "grove.items" (list .Values.extraVolumeMounts 12) }}
       volumes:
         - {name: data, persistentVolumeClaim: {claimName: data-{{ $member }}}}
-        - {name: config, configMap: {name: {{ $name }}-config}}
+        - name: config
+          downwardAPI: {items: [{path: koanf.yaml, fieldRef: {fieldPath: "metadata.annotations['grove/config']"}}]}
         - {name: tls, secret: {secretName: {{ include "grove.tlsSecret" . }}, defaultMode: 0440}}
         - {name: admin, secret: {secretName: {{ include "grove.adminSecret" . }}, defaultMode: 0440}}
         - {name: super, secret: {secretName: {{ $name }}-super, defaultMode: 0440}}
