@@ -250,6 +250,7 @@ spec:
             - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
             - {name: GROVE_NODE__ID, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: GROVE_NATS__ACCOUNT_STREAMS, value: auto}
+            - {name: GROVE_NATS__ADVERTISE, value: "$(POD_NAME).grove-servers.$(POD_NAMESPACE).svc:4222"}
             - name: GROVE_ETCD__ADVERTISE
               value: https://$(POD_NAME).grove-servers.$(POD_NAMESPACE).svc:2379
           ports:

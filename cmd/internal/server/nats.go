@@ -123,6 +123,7 @@ func natsSpec(cfg *config.Config, relay *nats.Relay, keys *datakey.Keyring, memo
 	settings := natsSettings(&cfg.NATS, relay)
 	settings["store_dir"], settings["min_free"], settings["memory"] = storeDir, cfg.MinFree, memory
 	settings["require_login"] = cfg.RequireLogin
+	settings["advertise"] = advertisedNATS(cfg)
 	settings["rest"], settings["founders"] = mayRest(cfg), founders(cfg)
 	settings["store_key"], settings["old_store_keys"] = keys.Secret(natsKeyPurpose), keys.OlderSecrets(natsKeyPurpose)
 	spec, err := pluginSpec(config.Frontend{Name: natsName, Command: self, Args: args, Grant: grant, Config: settings})
@@ -180,7 +181,7 @@ func natsSettings(c *config.NATS, relay *nats.Relay) map[string]any {
 		"subject": c.Subject, "body": c.Body, "cluster": c.Cluster, "data": c.Data, "details": c.Details,
 		"paths": c.Paths, "kinds": c.Kinds, "snapshot": c.Snapshot, "elect": c.Elect,
 		"account_max_bytes": c.AccountMaxBytes, "token": c.Token, "limit_handshakes": c.LimitHandshakes,
-		"advertise": c.Advertise, "ping_interval_ms": c.PingInterval.Milliseconds(), "ping_max": c.PingMax, "domain": c.Domain,
+		"ping_interval_ms": c.PingInterval.Milliseconds(), "ping_max": c.PingMax, "domain": c.Domain,
 		"kv": c.KV, "kv_path": c.KVPath,
 		"service": c.Service, "requests": c.Requests,
 		"users": c.Users, "users_file": c.UsersFile, "credentials": c.Credentials, "secret": c.Secret,

@@ -81,6 +81,9 @@ spec:
             {{- if not (hasKey ($keys.nats | default dict) "account_streams") }}
             - {name: GROVE_NATS__ACCOUNT_STREAMS, value: auto}
             {{- end }}
+            {{- with include "grove.advertisedNATS" . }}
+            - {name: GROVE_NATS__ADVERTISE, value: {{ quote . }}}
+            {{- end }}
             {{- if and .Values.etcd.enabled (not (dig "etcd" "advertise" "" $keys)) }}
             - name: GROVE_ETCD__ADVERTISE
               value: {{ ternary "https" "http" .Values.etcd.tls }}://{{ $host }}.$(POD_NAMESPACE).svc:2379
