@@ -111,6 +111,21 @@ func (c *Config) LoginRequired() bool {
 	return len(c.ZooKeeper.Require) > 0 || !open
 }
 
+// OpenListeners says which ports of the section listen accept a client without valid credentials, if they are on.
+type OpenListeners struct {
+	ZooKeeper, HTTP bool // without TLS
+	TLS             bool // both protocols with TLS
+}
+
+// OpenListeners returns the open ports. A required digest login stops no client, because every password gives an identity.
+func (c *Config) OpenListeners() OpenListeners {
+	require := c.ZooKeeper.Require
+	if len(require) > 0 && !slices.Contains(require, sdk.SchemeDigest) {
+		return OpenListeners{}
+	}
+	return OpenListeners{ZooKeeper: true, HTTP: len(require) > 0 || !c.LoginRequired(), TLS: c.TLS.ClientAuth != "need"}
+}
+
 // ReadFirstAdmin reads the file of auth.first_admin. Without that key it returns nil.
 func (c *Config) ReadFirstAdmin() (*core.FirstAdmin, error) {
 	if c.FirstAdmin == "" {

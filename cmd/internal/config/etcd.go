@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"time"
@@ -81,8 +80,7 @@ func (e *Etcd) ChecksClients() bool { return e.TLS == "want" || e.TLS == "need" 
 
 // Exposed reports whether programs on other machines can use the port without a certificate or a login.
 func (e *Etcd) Exposed() bool {
-	host, _, _ := net.SplitHostPort(e.Listen)
-	return e.Listen != "" && !e.ChecksClients() && host != "localhost" && !net.ParseIP(host).IsLoopback()
+	return !e.ChecksClients() && parse.BeyondLoopback(e.Listen)
 }
 
 // ServedRoot returns the root, or "" if the frontend is off.

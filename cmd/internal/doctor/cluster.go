@@ -59,7 +59,7 @@ func CheckCluster(found *Findings, report *zookeeper.ClusterReport, probes []Pro
 }
 
 // checksOfEachMember lists the checks that say nothing about a member without vitals.
-var checksOfEachMember = []string{"clocks", "disk", "integrity", "memory", "files", "frontends", "oidc", "certificates", "encryption", "access"}
+var checksOfEachMember = []string{"clocks", "disk", "integrity", "memory", "files", "frontends", "oidc", "certificates", "encryption", "access", "logins"}
 
 // nameUnchecked adds to each passed check the members that it does not cover.
 func nameUnchecked(found Findings, report *zookeeper.ClusterReport, probes []Probe) {

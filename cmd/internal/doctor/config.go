@@ -29,6 +29,7 @@ func CheckConfig(found *Findings, file string) {
 	checkEtcd(found, &cfg.Etcd, cfg.RequireLogin)
 	checkNATSUsers(found, &cfg.NATS, cfg.RequireLogin)
 	checkExternalNATS(found, &cfg.NATS)
+	checkLogins(found, []Probe{{ID: "the server", Vitals: Vitals{Logins: ExamineLogins(&cfg)}}})
 	for _, f := range CertificateFiles(&cfg) {
 		if f.Key == "" {
 			checkAuthorities(found, f.Setting, f.File, time.Now())

@@ -69,6 +69,7 @@ func checkProbes(found *Findings, probes []Probe) {
 	noteZxidLead(found, most)
 	checkEncryption(found, probes)
 	confirmAccess(found, probes)
+	checkLogins(found, probes)
 	checkAccounts(found, probes)
 }
 
@@ -232,7 +233,7 @@ func checkEtcdRoots(found *Findings, probes []Probe) {
 
 // warnOfExposedEtcd adds a warning whose text begins with prefix.
 func warnOfExposedEtcd(found *Findings, prefix string) {
-	found.warn("access", "set etcd.tls to want or need, see 'grove manual etcd-reference'",
+	found.warn("access", "set auth.require_login, or etcd.tls to want or need, see 'grove manual etcd-reference'",
 		"%setcd.listen is beyond loopback, and clients without a certificate can read and write all keys that need no login", prefix)
 }
 

@@ -31,6 +31,7 @@ type Vitals struct {
 	ChangeLog ChangeLog `json:"change_log,omitzero"`
 
 	Accounts Accounts `json:"accounts,omitzero"`
+	Logins   *Logins  `json:"logins,omitempty"` // nil for release 0.6.0 and before
 
 	Certificates []Certificate `json:"certificates,omitempty"`
 	Exposed      []string      `json:"exposed,omitempty"`      // the keys of the ports that accept strangers from other machines

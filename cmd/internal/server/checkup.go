@@ -2,6 +2,7 @@ package server
 
 import (
 	"slices"
+	"sync/atomic"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
@@ -19,11 +20,29 @@ type checkup struct {
 	certificates health.Certificates
 	modules      health.DamagedModules
 	keyID        string // of the key that encrypts the data folder; "" for none
+
+	config atomic.Pointer[config.Config] // the last argument of noteConfig
+}
+
+// noteConfig records the configuration that is in force.
+func (c *checkup) noteConfig(cfg config.Config) {
+	c.config.Store(&cfg)
+	c.reporter.NoteLogins(&cfg)
+}
+
+// noteFrontends records a reload of only the frontends.
+func (c *checkup) noteFrontends(frontends []config.Frontend) {
+	if last := c.config.Load(); last != nil {
+		cfg := *last
+		cfg.Frontends = frontends
+		c.noteConfig(cfg)
+	}
 }
 
 // start connects the parts to the running core and to the metrics. It returns the examiner for the frontends.
 func (c *checkup) start(cfg *config.Config, instance string, uses *ledger.Ledger, opts frontendOptions) *health.Examiner {
 	c.certificates.Load(cfg)
+	c.noteConfig(*cfg)
 	ports := health.Ports{
 		ZooKeeper: opts.ports.zookeeper, ZooKeeperTLS: opts.ports.zookeeperTLS, HTTP: opts.ports.http, HTTPTLS: opts.ports.httpTLS,
 	}

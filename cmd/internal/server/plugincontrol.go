@@ -15,12 +15,15 @@ import (
 // pluginControl carries out operators' requests about this server's plugins. The core has checked the permission.
 type pluginControl struct {
 	supervisor *plugins.Supervisor
-	readSpecs  atomic.Pointer[func() ([]plugins.Spec, error)] // reads the configuration again; nil while the server starts
+	readSpecs  atomic.Pointer[specReader] // nil while the server starts
 
 	// turn makes a reload of the whole configuration, which holds it for writing, and operators' changes wait for each other.
 	// The supervisor itself refuses a change while another one is under way.
 	turn sync.RWMutex
 }
+
+// specReader reads the configuration again. The caller calls inForce when the supervisor has taken over the specs.
+type specReader = func() (specs []plugins.Spec, inForce func(), err error)
 
 // maxPluginText limits each text of a plugin in a reply, in bytes.
 const maxPluginText = 1 << 10
@@ -65,12 +68,15 @@ func (c *pluginControl) list() (list []core.FrontendState) {
 	return list
 }
 
-func (c *pluginControl) reload(readSpecs func() ([]plugins.Spec, error)) (core.MemberFrontends, error) {
-	specs, err := readSpecs()
+func (c *pluginControl) reload(readSpecs specReader) (core.MemberFrontends, error) {
+	specs, inForce, err := readSpecs()
 	if err != nil {
 		return core.MemberFrontends{}, fmt.Errorf("%w; nothing was changed", err)
 	}
 	changes, err := c.supervisor.Reload(specs)
+	if err == nil || errors.Is(err, plugins.ErrInForce) {
+		inForce()
+	}
 	return core.MemberFrontends{Added: changes.Added, Changed: changes.Changed, Removed: changes.Removed}, err
 }
 

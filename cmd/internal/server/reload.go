@@ -178,6 +178,7 @@ func (r *reloader) apply(ctx context.Context, next *change) error {
 	}
 	r.replaceCredentials(next.credentials)
 	r.checkup.certificates.Load(&next.config)
+	r.checkup.noteConfig(next.config)
 	r.level.Set(levelOf(next.config.Log))
 	r.running, r.etcd = next.config, next.etcd
 	return nil

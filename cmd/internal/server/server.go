@@ -141,12 +141,13 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	consumers := backend.natsConsumers(&cfg.NATS)
 	meters.Registry.MustRegister(followEtcd(specs))
 	specsOf := func(now *config.Config) ([]plugins.Spec, error) { return reloadSpecs(&cfg, specs, now, memory) }
-	control.readSpecs.Store(new(func() ([]plugins.Spec, error) {
+	control.readSpecs.Store(new(func() ([]plugins.Spec, func(), error) {
 		now, err := opts.Reload()
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		return specsOf(&now)
+		next, err := specsOf(&now)
+		return next, func() { checkup.noteFrontends(now.Frontends) }, err
 	}))
 
 	frontGuard := frontendGuard{guard, backend.node}

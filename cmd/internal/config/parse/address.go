@@ -82,3 +82,9 @@ func isHost(text string) bool {
 	_, err := netip.ParseAddr(text)
 	return err == nil || strings.Trim(text, "0123456789") != "" && !strings.ContainsAny(text, ":/@[]= ")
 }
+
+// BeyondLoopback reports whether other machines may reach a port that listens at HOST:PORT. It returns false for "".
+func BeyondLoopback(address string) bool {
+	host, _, err := net.SplitHostPort(address)
+	return err == nil && host != "localhost" && !net.ParseIP(host).IsLoopback()
+}

@@ -47,10 +47,14 @@ type Server struct {
 type Reporter struct {
 	server atomic.Pointer[Server]
 	reload atomic.Pointer[doctor.Reload]
+	logins atomic.Pointer[doctor.Logins]
 }
 
 // NoteReload records the outcome of a reload of the configuration.
 func (r *Reporter) NoteReload(outcome doctor.Reload) { r.reload.Store(&outcome) }
+
+// NoteLogins records which ports are open under the configuration that is in force.
+func (r *Reporter) NoteLogins(cfg *config.Config) { r.logins.Store(doctor.ExamineLogins(cfg)) }
 
 // Start gives the reporter its server. Until then Encode returns nothing, and Vitals must not be called.
 func (r *Reporter) Start(s Server) {
@@ -76,7 +80,7 @@ func (r *Reporter) Vitals() doctor.Vitals {
 		Version: s.Version, Instance: s.Instance, Started: s.started, Serving: status.Serving, Warnings: status.Warnings,
 		FileUsage: s.FileUsage(), LastBackup: measured.LastBackup, Certificates: s.Certificates.List(), Exposed: s.Exposed,
 		EtcdExposed: s.EtcdExposed, EtcdRoot: s.EtcdRoot, DamagedModule: s.Modules.isRecent(),
-		FoundsAlone: s.FoundsAlone, Zxid: status.Zxid,
+		FoundsAlone: s.FoundsAlone, Zxid: status.Zxid, Logins: r.logins.Load(),
 	}
 	s.Node.ContinuousBackups(func(name string, at time.Time, confirmed bool) {
 		v.ContinuousBackups = append(v.ContinuousBackups, doctor.ContinuousBackup{Name: name, At: at, Confirmed: confirmed})
@@ -167,25 +171,20 @@ type Ports struct {
 	ZooKeeper, ZooKeeperTLS, HTTP, HTTPTLS net.Listener
 }
 
-// Exposed returns the keys of the ports that listen beyond loopback and accept a client without valid credentials. A
-// required digest login stops no client, because every password gives an identity.
+// Exposed returns the keys of the ports that listen beyond loopback and accept a client without valid credentials.
 func Exposed(cfg *config.Config, ports Ports) (keys []string) {
-	require := cfg.ZooKeeper.Require
-	if len(require) > 0 && !slices.Contains(require, "digest") {
-		return nil
-	}
-	needsCertificate := cfg.TLS.ClientAuth == "need"
+	open := cfg.OpenListeners()
 	for _, port := range []struct {
 		key      string
 		listener net.Listener
-		closed   bool
+		open     bool
 	}{
-		{"listen.zookeeper", ports.ZooKeeper, false},
-		{"listen.zookeeper_tls", ports.ZooKeeperTLS, needsCertificate},
-		{"listen.http", ports.HTTP, cfg.LoginRequired() && len(require) == 0},
-		{"listen.http_tls", ports.HTTPTLS, needsCertificate},
+		{"listen.zookeeper", ports.ZooKeeper, open.ZooKeeper},
+		{"listen.zookeeper_tls", ports.ZooKeeperTLS, open.TLS},
+		{"listen.http", ports.HTTP, open.HTTP},
+		{"listen.http_tls", ports.HTTPTLS, open.TLS},
 	} {
-		if port.listener == nil || port.closed {
+		if port.listener == nil || !port.open {
 			continue
 		}
 		if address, ok := port.listener.Addr().(*net.TCPAddr); ok && !address.IP.IsLoopback() {
