@@ -55,6 +55,9 @@ type Config struct {
 
 	// Remarks returns lines for /readyz about faults that do not keep the node from serving; nil: there are none.
 	Remarks func() []string
+	// CheckFrontends returns an error for /readyz?frontends while a frontend has never started; nil: all have started.
+	// withCause says that the client may see the frontend's own message.
+	CheckFrontends func(withCause bool) error
 
 	Commands Commands // /commands; nil: there are none
 
@@ -100,6 +103,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Frontends == nil {
 		c.Frontends = nothing
+	}
+	if c.CheckFrontends == nil {
+		c.CheckFrontends = func(bool) error { return nil }
 	}
 	if c.Validators == nil {
 		c.Validators = nothing

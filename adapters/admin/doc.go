@@ -2,7 +2,7 @@
 //
 //	/healthz              200 while the process runs
 //	/readyz               200 and ok while the node serves clients, else 503 and the reason; then the members that are down or behind;
-//	                      with ?vote also 503 while the node has no vote
+//	                      with ?vote also 503 while the node has no vote, and with ?frontends until each frontend has started once
 //	/metrics              metrics for Prometheus
 //	/status               state of the node, the members of its cluster, and its frontends, as JSON
 //	/vitals               what each running member says about its health, as JSON, for "grove doctor"

@@ -20,12 +20,23 @@ type readiness struct {
 	host     sdk.Host
 	remarks  func() []string // Config.Remarks
 	caughtUp atomic.Bool     // once since the start; the status tells of a member that falls behind later
+
+	checkFrontends func(*http.Request) error
+}
+
+// checkFrontends returns an error if a request asks for the frontends, and a frontend has never started.
+func (s *Server) checkFrontends(r *http.Request) error {
+	if !r.URL.Query().Has("frontends") {
+		return nil
+	}
+	admitted := !s.cfg.RequireLogin || len(s.proved(r)) > 0 // OpenMonitoring lets the others in too
+	return s.cfg.CheckFrontends(admitted && s.seesNames(r))
 }
 
 func (p *readiness) serve(w http.ResponseWriter, r *http.Request) {
 	status, err := p.status(r.Context())
 	said := sentences{}
-	switch {
+	switch unstarted := p.checkFrontends(r); {
 	case err != nil:
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
@@ -33,6 +44,8 @@ func (p *readiness) serve(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, said.shorten(status.Why), http.StatusServiceUnavailable)
 	case r.URL.Query().Has("vote") && status.Role == sdk.RoleObserver:
 		http.Error(w, "this member serves clients, and has no vote", http.StatusServiceUnavailable)
+	case unstarted != nil:
+		http.Error(w, unstarted.Error(), http.StatusServiceUnavailable)
 	default:
 		fmt.Fprintln(w, "ok")
 	}

@@ -55,6 +55,8 @@ func newRoot(env *cli.Env) *cobra.Command {
 	addGroup(root, "data", "Backups and migration:", append(data.Commands(env, version().Version), etcd.Commands(env)...)...)
 	addGroup(root, "tools", "Tools for testing and development:", append(tools.Commands(env), reloadCommand())...)
 	addGroup(root, "help", "Help:", flagsTopic(), manualCommand(env.Out), versionCommand(env.Out))
+	configGroup, _, _ := root.Find([]string{"config"}) // one of data.Commands
+	configGroup.AddCommand(configCheckCommand(env.Out))
 	shortenHelp(root)
 	root.SetHelpCommandGroupID("help")
 	root.SetCompletionCommandGroupID("help")

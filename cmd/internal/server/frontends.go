@@ -44,6 +44,7 @@ type frontendOptions struct {
 	version       string
 	built         time.Time
 	checkup       *checkup
+	startup       *startup
 	logs          func() doctor.Logs
 	providers     *openid.Verifier
 	consumers     *natsconsumers.Client // nil without a stream

@@ -66,16 +66,25 @@ const natsLinger = 8 * time.Millisecond
 // mayJoinNATS reports whether the settings let this member's embedded NATS server join those of the other members.
 func mayJoinNATS(c *config.NATS) bool { return c.Replicated != "false" && c.URL == "" && c.JetStream }
 
-// newRelay returns the relay through which this server and the other members reach the NATS frontend, or nil without NATS.
-func newRelay(ctx context.Context, c config.NATS) (*nats.Relay, error) {
+// checkReplicated returns an error if nats.replicated contradicts another key.
+func checkReplicated(c *config.NATS) error {
 	switch {
-	case !c.Enabled:
-		return nil, nil
 	case c.Replicated == "false", c.Replicated == "auto":
 	case c.URL != "":
-		return nil, errors.New("nats.replicated: cannot be set together with nats.url: the servers there have a cluster of their own")
+		return errors.New("nats.replicated: cannot be set together with nats.url: the servers there have a cluster of their own")
 	case !c.JetStream:
-		return nil, errors.New("nats.replicated: needs nats.jetstream")
+		return errors.New("nats.replicated: needs nats.jetstream")
+	}
+	return nil
+}
+
+// newRelay returns the relay through which this server and the other members reach the NATS frontend, or nil without NATS.
+func newRelay(ctx context.Context, c config.NATS) (*nats.Relay, error) {
+	if !c.Enabled {
+		return nil, nil
+	}
+	if err := checkReplicated(&c); err != nil {
+		return nil, err
 	}
 	listener, err := network.Listen(ctx, "127.0.0.1:0")
 	if err != nil {

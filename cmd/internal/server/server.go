@@ -150,9 +150,10 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 		return next, func() { checkup.noteFrontends(now.Frontends) }, err
 	}))
 
+	startup := newStartup(specs, log)
 	frontGuard := frontendGuard{guard, backend.node}
 	builtin := newFrontends(&cfg, frontendOptions{
-		node: backend.node, ports: ports, metrics: meters, log: log, credentials: known, logins: frontGuard,
+		node: backend.node, ports: ports, metrics: meters, log: log, credentials: known, logins: frontGuard, startup: startup,
 		pluginStates: supervisor.Status, pluginMetrics: supervisor.Reported, version: opts.Version, built: opts.Built,
 		checkup: checkup, logs: logStates(logOut, backend.audit), providers: providers, consumers: consumers, natsProfiles: natsProfiles,
 	})
@@ -171,6 +172,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 			return supervisor.Run(ctx, pluginHost{backend.node, frontGuard}, specs)
 		},
 		func(ctx context.Context) error { return reloader.run(ctx, opts.Hangups, socket) },
+		startup.watch(supervisor, backend.node),
 		memory.restartLeaking(supervisor, cfg.NATS.Enabled),
 		stopAfter(ctx, backend.node, builtin, stop),
 		func(ctx context.Context) error {

@@ -19,18 +19,23 @@ func readyCommand(env *cli.Env) *cobra.Command {
 		Long: `Prints what the server's admin port says at /readyz: ok, and a line for each member that is down or behind.
 
 The status is 0 while the server serves clients. Otherwise it is 1, and the message is the reason. With --retry the
-command waits until the server serves, at most for --timeout.`,
+command waits until the server serves, at most for --timeout.
+
+The command also warns of a frontend that has never started, which keeps a pod of the Helm chart unready.`,
 		Args: cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, cancel := context.WithTimeout(cmd.Context(), env.Conn.Timeout)
 			defer cancel()
-			var reply string
+			var reply, warning string
 			err := env.Admin.Await(ctx, func(address string) (err error) {
-				reply, err = fetchReadiness(ctx, env.Admin, address)
+				reply, warning, err = fetchReadiness(ctx, env.Admin, address)
 				return err
 			})
 			if err != nil {
 				return cli.Fail(err)
+			}
+			if warning != "" {
+				fmt.Fprintln(env.Out.Stderr, "warning:", warning)
 			}
 			if env.Out.JSON {
 				return cli.Fail(env.Out.PrintJSON(map[string]any{"ready": true, "server": reply}))
@@ -42,19 +47,26 @@ command waits until the server serves, at most for --timeout.`,
 }
 
 // fetchReadiness returns the text of /readyz if the server serves clients, and otherwise an error with the reason.
-func fetchReadiness(ctx context.Context, admin *cli.AdminClient, address string) (string, error) {
-	resp, err := admin.Get(ctx, address, "/readyz")
+// The warning names a frontend that has never started.
+func fetchReadiness(ctx context.Context, admin *cli.AdminClient, address string) (reply, warning string, err error) {
+	resp, err := admin.Get(ctx, address, "/readyz?frontends")
 	if err != nil {
-		return "", err
+		return "", "", err
 	}
 	defer func() { _ = resp.Body.Close() }()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, cli.MaxAdminReply))
 	if err != nil {
-		return "", err
+		return "", "", err
 	}
-	reply := strings.TrimSpace(string(body))
+	reply = strings.TrimSpace(string(body))
+	if first, _, _ := strings.Cut(reply, "\n"); strings.HasPrefix(first, "the frontend ") { // only a server that serves says so
+		if strings.Contains(first, " has never started") {
+			warning = first
+		}
+		return "ok" + reply[len(first):], warning, nil
+	}
 	if resp.StatusCode != http.StatusOK {
-		return "", fmt.Errorf("%w: %s", cli.ErrStarting, reply)
+		return "", "", fmt.Errorf("%w: %s", cli.ErrStarting, reply)
 	}
-	return reply, nil
+	return reply, "", nil
 }

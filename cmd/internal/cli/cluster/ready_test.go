@@ -16,7 +16,7 @@ func TestReadyTellsWhyAServerDoesNotServe(t *testing.T) {
 		mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
 			http.Error(w, "no leader", http.StatusServiceUnavailable)
 		})
-		reply, err := fetchReadiness(networktest.Context(t), new(cli.AdminClient), networktest.ServeHTTP(t, mux.ServeHTTP))
+		reply, _, err := fetchReadiness(networktest.Context(t), new(cli.AdminClient), networktest.ServeHTTP(t, mux.ServeHTTP))
 		if err == nil || err.Error() != "the server does not serve clients: no leader" {
 			t.Errorf("got %q, %v", reply, err)
 		}

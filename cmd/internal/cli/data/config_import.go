@@ -18,7 +18,7 @@ import (
 )
 
 func configCommand(out *cli.Output) *cobra.Command {
-	return cli.Parent(&cobra.Command{Use: "config", Short: "Translate a configuration of ZooKeeper or etcd"}, configImportCommand(out))
+	return cli.Parent(&cobra.Command{Use: "config", Short: "Check a configuration, or translate that of ZooKeeper or etcd"}, configImportCommand(out))
 }
 
 // importFlags holds the flags of 'grove config import'.
