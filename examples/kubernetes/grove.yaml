@@ -32,16 +32,6 @@ metadata:
     app.kubernetes.io/instance: grove
     app.kubernetes.io/name: grove
 ---
-# The servers record the id of their cluster here, so that they start no empty one when volumes are lost.
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: "grove-cluster"
-  labels:
-    app.kubernetes.io/component: member
-    app.kubernetes.io/instance: grove
-    app.kubernetes.io/name: grove
----
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -81,6 +71,16 @@ data:
       peer_ca: /etc/grove-tls/ca.crt
       peer_certificate: /etc/grove-tls/tls.crt
       peer_key: /etc/grove-tls/tls.key
+---
+# The servers record the id of their cluster here, so that they start no empty one when volumes are lost.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: "grove-cluster"
+  labels:
+    app.kubernetes.io/component: member
+    app.kubernetes.io/instance: grove
+    app.kubernetes.io/name: grove
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -268,10 +268,10 @@ spec:
             failureThreshold: 900
             periodSeconds: 2
             timeoutSeconds: 2
-          # Ready: the server serves clients, and counts for the majority, so that Kubernetes can stop the next one. Alive: its
-          # process answers, also when it has no leader.
+          # Ready: the server serves clients, counts for the majority, and has started each frontend once, so that Kubernetes
+          # can stop the next one. Alive: its process answers, also when it has no leader.
           readinessProbe:
-            httpGet: {path: "/readyz?vote", port: admin, scheme: HTTP}
+            httpGet: {path: "/readyz?vote&frontends", port: admin, scheme: HTTP}
             failureThreshold: 3
             periodSeconds: 5
             timeoutSeconds: 3

@@ -95,6 +95,9 @@ secretsJobTTL: 0
 # More keys of koanf.yaml, in nested form. They override those of the chart. Example: {zookeeper: {max_frame: 10MiB}}
 # Here and in rules, quote the words on, off, yes, no, y and n: Helm turns them into true and false, also as keys.
 config: {}
+# Before an upgrade, a job checks config and extraEnv with the new image: true, false, or auto: unless a pull secret is missing.
+# Argo CD cannot look for secrets. If you use it with imagePullSecrets, set this to true once they exist.
+configCheck: auto
 
 # The files of a folder for 'grove validator apply', each as text or as YAML. After every install and upgrade, the cluster has
 # exactly these rules, besides those of spaces. So {} removes all, and null leaves them alone. Example:

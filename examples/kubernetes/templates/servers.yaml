@@ -3,17 +3,6 @@
 {{- $config := include "grove.config" . }}
 {{- $keys := .Values.config | default dict }}
 {{- $host := print "$(POD_NAME)." $name "-servers" }}
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  {{- /* The pods of release 0.3.0 read the ConfigMap NAME until they are replaced, and would refuse these keys. */}}
-  {{- include "grove.metadata" (list . "member" "-config") | nindent 2 }}
-data:
-  {{- dict "koanf.yaml" (print $config "\n") | toYaml | nindent 2 }}
-  {{- if .Values.secure }}
-  profile.yaml: {{ include "grove.profile" . | quote }}
-  {{- end }}
----
 # Kubernetes moves the servers one after the other when it empties machines.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -106,10 +95,10 @@ spec:
           startupProbe:
             httpGet: {path: /healthz, port: admin, scheme: {{ include "grove.adminScheme" . }}}
             {{- include "grove.probeTiming" (list .Values.startupProbe 2 2 900) | nindent 12 }}
-          # Ready: the server serves clients, and counts for the majority, so that Kubernetes can stop the next one. Alive: its
-          # process answers, also when it has no leader.
+          # Ready: the server serves clients, counts for the majority, and has started each frontend once, so that Kubernetes
+          # can stop the next one. Alive: its process answers, also when it has no leader.
           readinessProbe:
-            httpGet: {path: "/readyz?vote", port: admin, scheme: {{ include "grove.adminScheme" . }}}
+            httpGet: {path: "/readyz?vote&frontends", port: admin, scheme: {{ include "grove.adminScheme" . }}}
             {{- include "grove.probeTiming" (list .Values.readinessProbe 5 3 3) | nindent 12 }}
           livenessProbe:
             httpGet: {path: /healthz, port: admin, scheme: {{ include "grove.adminScheme" . }}}
@@ -131,7 +120,7 @@ spec:
         {{- include "grove.extraContainers" . | trim | nindent 8 }}
         {{- end }}
       volumes:
-        - {name: config, configMap: {name: {{ $name }}-config}}
+        - {name: config, configMap: {name: {{ $name }}{{ include "grove.configSuffix" . }}}}
         - {name: tls, secret: {secretName: {{ include "grove.tlsSecret" . }}, defaultMode: 0440}}
         - {name: admin, secret: {secretName: {{ include "grove.adminSecret" . }}, defaultMode: 0440}}
         - {name: super, secret: {secretName: {{ $name }}-super, defaultMode: 0440}}

@@ -1,0 +1,32 @@
+{{- /* The files in /etc/grove, as a map in JSON. */}}
+{{- define "grove.configFiles" }}
+  {{- $files := dict "koanf.yaml" (print (include "grove.config" .) "\n") }}
+  {{- if .Values.secure }}{{ $_ := set $files "profile.yaml" (include "grove.profile" .) }}{{ end }}
+  {{- toJson $files }}
+{{- end }}
+{{- /* Each version of the settings has its own ConfigMap, so that a container that restarts during a rollout reads those of its pod. */}}
+{{- define "grove.configSuffix" }}-config-{{ include "grove.configFiles" . | sha256sum | trunc 10 }}{{ end }}
+{{- if include "grove.isEnabled" . }}
+{{- $name := include "grove.clusterName" . }}
+{{- $versions := dict }}
+{{- /* Helm would delete the ConfigMaps that the present pods still need. */}}
+{{- range until (.Release.IsUpgrade | ternary 5 0) }}
+  {{- range (lookup "v1" "Pod" $.Release.Namespace (print $name "-" .) | dig "spec" "volumes" list) }}
+    {{- $mounted := dig "configMap" "name" "" . }}
+    {{- if and (eq .name "config") (regexMatch (print "^" $name "-config(-[0-9a-f]{10})?$") $mounted) }}
+      {{- with (lookup "v1" "ConfigMap" $.Release.Namespace $mounted).data }}{{ $_ := set $versions (trimPrefix $name $mounted) . }}{{ end }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- $_ := set $versions (include "grove.configSuffix" .) (include "grove.configFiles" . | fromJson) }}
+{{- range $suffix, $data := $versions }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "grove.metadata" (list $ "member" $suffix) | nindent 2 }}
+  annotations: {argocd.argoproj.io/sync-options: PruneLast=true}
+data:
+  {{- toYaml $data | nindent 2 }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,92 @@
+{{- /*
+The members' environment, as a list in JSON. It refers to no Secret or ConfigMap, which the upgrade may create or correct.
+'grove config check' understands <unknown>.
+*/}}
+{{- define "grove.checkedEnv" }}
+  {{- $known := dict "metadata.name" (print (include "grove.clusterName" .) "-0") "metadata.namespace" .Release.Namespace }}
+  {{- $set := include (print .Template.BasePath "/servers.yaml") . | splitList "\n---\n" | last | fromYaml }}
+  {{- $env := list }}
+  {{- range (first $set.spec.template.spec.containers).env }}
+    {{- if .valueFrom }}
+      {{- $env = append $env (dict "name" .name "value" (dig "fieldRef" "fieldPath" "" .valueFrom | get $known | default "<unknown>")) }}
+    {{- else }}
+      {{- $env = append $env . }}
+    {{- end }}
+  {{- end }}
+  {{- toJson $env }}
+{{- end }}
+
+{{- /* Is not empty if the hook runs. With auto it does not if its pull secret may be a part of the upgrade. */}}
+{{- define "grove.checksConfig" }}
+  {{- $mode := toString .Values.configCheck }}
+  {{- $canPull := true }}
+  {{- if not (has $mode (list "true" "false")) }}
+    {{- range (include "grove.pod" . | fromYaml).imagePullSecrets }}
+      {{- if not (and $.Release.IsUpgrade (lookup "v1" "Secret" $.Release.Namespace .name)) }}{{ $canPull = false }}{{ end }}
+    {{- end }}
+  {{- end }}
+  {{- if and $canPull (ne $mode "false") }}true{{ end }}
+{{- end }}
+
+{{- define "grove.checkPod" }}
+{{- $env := include "grove.checkedEnv" . | fromJsonArray -}}
+metadata:
+  {{- /* The proxy of a service mesh would keep the job from ending. */}}
+  labels:
+    {{- include "grove.labelsOfPod" (list . "check") | fromYaml | merge (dict "sidecar.istio.io/inject" "false") | toYaml | nindent 4 }}
+  annotations: {linkerd.io/inject: disabled, checksum/config: {{ include "grove.config" . | sha256sum | quote }}}
+spec:
+  automountServiceAccountToken: false
+  restartPolicy: Never
+  {{- /* For an image that cannot be pulled. A deadline of the job would delete the pod, which shows the cause. */}}
+  activeDeadlineSeconds: 180
+  {{- omit (include "grove.pod" . | fromYaml) "priorityClassName" | toYaml | nindent 2 }}
+  containers:
+    - name: check
+      {{- include "grove.jobContainer" . | nindent 6 }}
+      {{- /*
+      CHECK_GROVE_CONFIG replaces the arguments by 'config check'. Images up to 0.6.0 lack that command, and run the arguments:
+      'nats asyncapi' loads the settings without their files, but would refuse <unknown>.
+      */}}
+      args: {{ toYaml $env | contains "<unknown>" | ternary "[version]" "[nats, asyncapi, --config, /etc/grove/koanf.yaml]" }}
+      env:
+        - {name: CHECK_GROVE_CONFIG, value: /etc/grove/koanf.yaml}
+        {{- include "grove.items" (list $env 8) }}
+      terminationMessagePolicy: FallbackToLogsOnError
+      volumeMounts:
+        - {name: config, mountPath: /etc/grove, readOnly: true}
+  volumes:
+    - {name: config, configMap: {name: {{ include "grove.clusterName" . }}-check-config}}
+{{- end }}
+
+{{- if and (include "grove.isEnabled" .) (include "grove.checksConfig" .) }}
+{{- $pod := include "grove.checkPod" . }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "grove.metadata" (list . "check" "-check-config") | nindent 2 }}
+  annotations:
+    helm.sh/hook: pre-upgrade
+    helm.sh/hook-weight: "99"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+data:
+  {{- include "grove.configFiles" . | fromJson | toYaml | nindent 2 }}
+---
+# Checks the new settings with the new image before any member gets them. A failed job stays for a day, and its log names the cause.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  {{- /* kubectl applies the output of 'helm template' without regard to hooks, and cannot change a job. */}}
+  {{- $version := .Release.IsUpgrade | ternary "" (print "-" (sha256sum $pod | trunc 8)) }}
+  {{- include "grove.metadata" (list . "check" (print "-check-config" $version)) | nindent 2 }}
+  annotations:
+    helm.sh/hook: pre-upgrade
+    helm.sh/hook-weight: "100"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
+spec:
+  backoffLimit: 0
+  ttlSecondsAfterFinished: 86400
+  template:
+    {{- $pod | nindent 4 }}
+{{- end }}
