@@ -94,6 +94,7 @@ var addedNames = map[string]string{
 	"core/replica/disk.Store.Retired":     "package replica keeps the list in the meta store",
 	"core/replica/disk.Store.SetRetired":  "package replica keeps the list in the meta store",
 
+	"adapters/admin.Config.CheckFrontends": "the server knows which frontends have started, and the adapter answers the probe",
 	"adapters/admin.Config.OpenMonitoring": "the server keeps probes working under auth.require_login",
 	"adapters/nats.Settings.RequireLogin":  "the server passes auth.require_login to the NATS process",
 
