@@ -26,9 +26,9 @@ func TestPublisherSettingsAreKeys(t *testing.T) {
 	if err := nats.New().Configure(spec.Settings); err != nil {
 		t.Errorf("the publisher refuses the defaults: %v", err)
 	}
-	elsewhere := []string{"min_free", "memory", "relay", "listings", "form", "founders", "store_key", "old_store_keys"} // from other keys
+	elsewhere := []string{"min_free", "memory", "relay", "listings", "form", "founders", "store_key", "old_store_keys", "require_login"} // from other keys
 	for field := range reflect.TypeFor[nats.Settings]().Fields() {
-		name := field.Tag.Get("json")
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
 		if _, ok := given[name]; !ok {
 			t.Errorf("the publisher does not get %s", name)
 		}
