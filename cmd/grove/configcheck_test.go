@@ -25,6 +25,10 @@ func TestSettingsAreCheckedWithoutTheirFiles(t *testing.T) {
 		{"nats: {kinds: craeted, " + tls + "}", "", "craeted"},
 		{"nats: {kv: a, jetstream: false, " + tls + "}", "", "nats.kv: needs jetstream"},
 		{"nats: {replicated: true, jetstream: false}", "", "nats.replicated"},
+		{"listen: {http: '0.0.0.0:2181'}", "", "listen.http: 0.0.0.0:2181 needs the same port as listen.zookeeper"},
+		{"frontends: [{name: a, command: a, listen: '127.0.0.1:4222'}]", "", "the same port as nats.listen"},
+		{"listen: {http: '127.0.0.2:2181', admin: ':4222'}\nnats: {enabled: false}", "", ""},
+		{"listen: {admin: ':4768'}", "", ""},
 		{"nats: {writes: app}", "", "nats.writes"},
 		{"frontends: [{name: a, command: a, env: {PLUGIN_A: b}}]", "", "PLUGIN_A"},
 	} {

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -36,7 +37,7 @@ func Verify(file string, environ []string, check func(Config) error) (unknown []
 	}
 	c, err := l.config()
 	if err == nil {
-		if err = check(c); err == nil {
+		if err = cmp.Or(check(c), c.portConflict()); err == nil {
 			return unknown, nil
 		}
 		err = fmt.Errorf("configuration: %s", parse.OneLine(err))

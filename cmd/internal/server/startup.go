@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -54,7 +55,7 @@ func newStartup(specs []plugins.Spec, log *slog.Logger) *startup {
 // maxWaitOf returns the time after which a frontend that runs and does not serve counts as started, or 0 for never. A NATS
 // frontend exits if it cannot start. Otherwise it waits for external servers, or for members that a rollout reaches later.
 func maxWaitOf(spec plugins.Spec) time.Duration {
-	if spec.Name != natsName && (len(spec.Args) < 2 || spec.Args[0] != "frontend" || spec.Args[1] != natsName) {
+	if entry := (config.Frontend{Args: spec.Args}); spec.Name != natsName && entry.GroveProtocol() != natsName {
 		return 0
 	}
 	var settings struct {

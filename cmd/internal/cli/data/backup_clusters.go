@@ -48,7 +48,8 @@ func openToRestore(ctx context.Context, env *cli.Env, name string, until *offlin
 	case len(names) == 0:
 		return from, err
 	case from.IsSeries():
-		printWarnings(env.Out, []string{"the restore uses the files of 'grove backup follow', and ignores " + names[len(names)-1]})
+		printWarnings(env.Out, []string{"the restore uses the files of 'grove backup follow', and ignores " + names[len(names)-1] +
+			", which may be newer. To restore that backup, pass its file"})
 		return from, nil
 	case until.Zxid != 0 || !until.Time.IsZero():
 		return from, fmt.Errorf("--until needs the files of 'grove backup follow'; %w", errNameBackup(from))
