@@ -59,11 +59,14 @@ sidecars: []
 startupProbe: {}
 readinessProbe: {}
 livenessProbe: {}
+# A member is ready only after each of its frontends has started. Set this to false if a frontend never starts on some members.
+waitForFrontends: true
 
 # For the members, and for the jobs that save, restore and rescue. This example encrypts the data and the backups:
 #   extraEnv: [{name: GROVE_DATA__KEY_FILE, value: /etc/grove-key/data.key}]
 #   extraVolumes: [{name: key, secret: {secretName: grove-key, defaultMode: 0440}}]
 #   extraVolumeMounts: [{name: key, mountPath: /etc/grove-key}]
+# Those jobs also get config.data.key_file and key_command. They run that command with a shell, which you must add to the image.
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []

@@ -6,6 +6,23 @@
   {{- if and .Values.backup.enabled (not .Values.backup.existingClaim) (not (include "grove.savesToBucket" .)) }}true{{ end }}
 {{- end }}
 
+{{/* The variables of a job that reads or writes data, as a list in JSON: the members' source of keys, and extraEnv. */}}
+{{- define "grove.dataEnv" }}
+  {{- $env := list }}
+  {{- range $key, $value := pick ((.Values.config).data | default dict) "key_file" "key_command" }}
+    {{- $variable := print "GROVE_DATA__" (upper $key) }}
+    {{- range $.Values.extraEnv }}{{ if eq .name $variable }}{{ $value = "" }}{{ end }}{{ end }}
+    {{- if kindIs "slice" $value }}
+      {{- $words := list }}
+      {{- range $value }}{{ $words = append $words (toString . | replace "'" `'\''` | squote) }}{{ end }}
+      {{- $value = join " " $words }}
+    {{- end }}
+    {{- /* Kubernetes expands $(NAME), and turns $$ into $. */}}
+    {{- with $value }}{{ $env = append $env (dict "name" $variable "value" (toString . | replace "$" "$$")) }}{{ end }}
+  {{- end }}
+  {{- concat $env (.Values.extraEnv | default list) | default list | toJson }}
+{{- end }}
+
 {{/* What a pod needs to reach a backup, as a map in JSON. Takes the list: chart, path or URL. */}}
 {{- define "grove.backupAccess" }}
   {{- $ := first . }}
@@ -36,7 +53,7 @@
     {{- $_ := set $access "mounts" (list (dict "name" "backups" "mountPath" "/backups")) }}
     {{- $_ = set $access "volumes" (list (dict "name" "backups" "persistentVolumeClaim" $claim)) }}
   {{- end }}
-  {{- set $access "env" (concat $env ($.Values.extraEnv | default list)) | toJson }}
+  {{- set $access "env" (concat $env (include "grove.dataEnv" $ | fromJsonArray)) | toJson }}
 {{- end }}
 
 {{/* The spec of a pod that writes backups. Takes the list: chart, "save" or "follow", path or URL. */}}
@@ -80,13 +97,10 @@ volumes:
   {{- include "grove.items" (list $.Values.extraVolumes 2) }}
 {{- end }}
 
-{{/* The flag with which a restore encrypts the data directory if the members do, as a list in JSON. */}}
+{{/* The flag that lets a restore write an unencrypted data directory if the members have no keys, as a list in JSON. */}}
 {{- define "grove.restoreKeyArgs" }}
-  {{- $data := (.Values.config).data | default dict }}
   {{- $args := list "--clear-text" }}
-  {{- if $data.key_command }}{{ $args = list }}{{ end }}
-  {{- with $data.key_file }}{{ $args = list (print "--key-file=" .) }}{{ end }}
-  {{- range .Values.extraEnv }}
+  {{- range include "grove.dataEnv" . | fromJsonArray }}
     {{- if has .name (list "GROVE_DATA__KEY_FILE" "GROVE_DATA__KEY_COMMAND") }}{{ $args = list }}{{ end }}
   {{- end }}
   {{- toJson $args }}

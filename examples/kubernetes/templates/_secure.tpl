@@ -3,10 +3,7 @@
 {{/* The scheme of the admin port, as a probe spells it. */}}
 {{- define "grove.adminScheme" }}{{ if .Values.secure }}HTTPS{{ else }}HTTP{{ end }}{{ end }}
 
-{{/*
-The members' variables. The settings are not in the ConfigMap, because a pod that restarts before it is replaced reads the new
-ConfigMap with its old probes and its old image. A key in the value config takes the place of its variable.
-*/}}
+{{/* The members' variables. A key in the value config takes the place of its variable. */}}
 {{- define "grove.secureEnv" }}
 {{- if .Values.secure }}
   {{- $settings := dict "auth.require_login" "true" "auth.close_root" "true" "listen.zookeeper" "off" "tls.admin" "on" "etcd.private" "true" }}
@@ -56,14 +53,40 @@ nats-url: tls://localhost:4222
       {{- end }}
     {{- end }}
   {{- end }}
-  {{- $config := include "grove.config" . | fromYaml }}
-  {{- if not ($config.tls).peer_certificate }}
-    {{- fail "config.tls.peer_certificate is empty, which contradicts secure: remove that key" }}
-  {{- end }}
-  {{- if and ($config.nats).enabled (not $config.nats.url) (not $config.nats.tls_cert) }}
-    {{- fail "config.nats.tls_cert is empty, which contradicts secure: remove that key" }}
-  {{- end }}
+  {{- include "grove.checkTLS" . }}
   {{- if eq (include "grove.configured" (list . "tls.client_auth")) "need" }}
     {{- fail "config.tls.client_auth is need, but the jobs and 'kubectl exec' log in with a password: set it to want" }}
+  {{- end }}
+{{- end }}
+
+{{/* Refuses a port without TLS in the settings that result from the chart, config and extraEnv. */}}
+{{- define "grove.checkTLS" }}
+  {{- $config := include "grove.config" . | fromYaml }}
+  {{- $isSet := dict }}
+  {{- $origin := dict }}
+  {{- $needed := list "tls.peer_certificate" "tls.peer_key" "tls.peer_ca" }}
+  {{- range $key := concat $needed (list "etcd.listen" "etcd.tls" "nats.enabled" "nats.url" "nats.tls_cert" "nats.tls_key") }}
+    {{- $path := splitList "." $key }}
+    {{- $value := get (get $config (first $path) | default dict) (last $path) }}
+    {{- $_ := set $origin $key (print "config." $key) }}
+    {{- range $.Values.extraEnv }}
+      {{- if eq .name (print "GROVE_" (join "__" $path | upper)) }}
+        {{- $value = or .value .valueFrom }}
+        {{- $_ := set $origin $key (print .name " in extraEnv") }}
+      {{- end }}
+    {{- end }}
+    {{- $_ = set $isSet $key (not (has ($value | default "" | toString | trim) (list "" "off" "false"))) }}
+  {{- end }}
+  {{- if and (get $isSet "etcd.listen") (not (get $isSet "etcd.tls")) }}
+    {{- fail (print (get $origin "etcd.listen") " opens a port without TLS, which contradicts secure: set config.etcd.tls to \"on\"") }}
+  {{- end }}
+  {{- if and (get $isSet "nats.enabled") (not (get $isSet "nats.url")) }}
+    {{- if not (or .Values.nats.tls (get $isSet "nats.tls_cert")) }}
+      {{- fail (print (get $origin "nats.enabled") " opens a port without TLS, which contradicts secure: set nats.tls to true") }}
+    {{- end }}
+    {{- $needed = concat $needed (list "nats.tls_cert" "nats.tls_key") }}
+  {{- end }}
+  {{- range $needed }}
+    {{- if not (get $isSet .) }}{{ fail (print (get $origin .) " is empty, which contradicts secure: remove that setting") }}{{ end }}
   {{- end }}
 {{- end }}

@@ -25,6 +25,16 @@
 {{- if and .Values.restoreUntil .Values.restoreKeepLeases }}
   {{- fail "restoreKeepLeases needs every write, and restoreUntil omits the later writes: set only one" }}
 {{- end }}
+{{- if and .Values.restore .Release.IsInstall }}
+  {{- range untilStep 1 5 1 }}
+    {{- with lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s-%d" $name .) }}
+      {{- fail (printf "the claim %s still exists, so the old cluster could serve beside the restored cluster: delete the claims data-%s-0 to data-%s-4 first" .metadata.name $name $name) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- if and .Values.rescue (include "grove.savesToBucket" .) (not $backup.existingClaim) }}
+  {{- fail "rescue needs a volume for backups, and with backup.bucket the chart creates none: use survivor.rescue, or set backup.existingClaim" }}
+{{- end }}
 {{- if and .Release.IsUpgrade (not (dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace $name))) }}
   {{- $job := lookup "batch/v1" "Job" .Release.Namespace (print $name "-restore") }}
   {{- if and $job (not (dig "status" "succeeded" 0 $job)) }}

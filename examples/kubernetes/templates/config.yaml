@@ -25,7 +25,9 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   {{- include "grove.metadata" (list $ "member" $suffix) | nindent 2 }}
-  annotations: {argocd.argoproj.io/sync-options: PruneLast=true}
+  {{- /* A rollback renders nothing, so only the policy keeps the present version. The next upgrade removes the policy again. */}}
+  annotations: {argocd.argoproj.io/sync-options: PruneLast=true
+    {{- if eq $suffix (include "grove.configSuffix" $) }}, helm.sh/resource-policy: keep{{ end }}}
 data:
   {{- toYaml $data | nindent 2 }}
 {{- end }}

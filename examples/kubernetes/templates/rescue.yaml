@@ -17,7 +17,7 @@ spec:
       containers:
         - name: rescue
           {{- include "grove.jobContainer" . | nindent 10 }}
-          {{- with .Values.extraEnv }}
+          {{- with include "grove.dataEnv" . | fromJsonArray }}
           env: {{ toJson . }}
           {{- end }}
           args:

@@ -66,7 +66,7 @@ spec:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
             - {name: GROVE_NODE__ID, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            {{- /* Not in the ConfigMap, which the pods of 0.5.0 read until they are replaced. */}}
+            {{- /* A variable, because with grove.yaml the pods of 0.5.0 read the new ConfigMap until they are replaced. */}}
             {{- if not (hasKey ($keys.nats | default dict) "account_streams") }}
             - {name: GROVE_NATS__ACCOUNT_STREAMS, value: auto}
             {{- end }}
@@ -98,7 +98,7 @@ spec:
           # Ready: the server serves clients, counts for the majority, and has started each frontend once, so that Kubernetes
           # can stop the next one. Alive: its process answers, also when it has no leader.
           readinessProbe:
-            httpGet: {path: "/readyz?vote&frontends", port: admin, scheme: {{ include "grove.adminScheme" . }}}
+            httpGet: {path: "/readyz?vote{{ if ne (toString .Values.waitForFrontends) "false" }}&frontends{{ end }}", port: admin, scheme: {{ include "grove.adminScheme" . }}}
             {{- include "grove.probeTiming" (list .Values.readinessProbe 5 3 3) | nindent 12 }}
           livenessProbe:
             httpGet: {path: /healthz, port: admin, scheme: {{ include "grove.adminScheme" . }}}
