@@ -210,6 +210,7 @@ spec:
         app.kubernetes.io/name: grove
       annotations:
         checksum/config: 8902e8961843cb9fefbe99f981d230f6fe81e655fb89537aa617bcc6c5debea6
+        kubectl.kubernetes.io/default-container: grove
         prometheus.io/port: "9180"
         prometheus.io/scrape: "true"
     spec:

@@ -41,6 +41,12 @@ spec:
   {{- /* For an image that cannot be pulled. A deadline of the job would delete the pod, which shows the cause. */}}
   activeDeadlineSeconds: 180
   {{- omit (include "grove.pod" . | fromYaml) "priorityClassName" | toYaml | nindent 2 }}
+  {{- if .Values.frontends }}
+  {{- /* A wrong image or command of a frontend would keep a member from starting. */}}
+  {{- $resources := (include "grove.jobContainer" . | fromYaml).resources }}
+  initContainers:
+    {{- include "grove.frontendCopiers" (dict "Values" (set (omit .Values "resources") "resources" $resources)) | trim | nindent 4 }}
+  {{- end }}
   containers:
     - name: check
       {{- include "grove.jobContainer" . | nindent 6 }}
@@ -57,6 +63,9 @@ spec:
         - {name: config, mountPath: /etc/grove, readOnly: true}
   volumes:
     - {name: config, configMap: {name: {{ include "grove.clusterName" . }}-check-config}}
+    {{- if .Values.frontends }}
+    - {name: grove-frontends, emptyDir: {}}
+    {{- end }}
 {{- end }}
 
 {{- if and (include "grove.isEnabled" .) (include "grove.checksConfig" .) }}

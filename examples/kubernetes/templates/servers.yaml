@@ -31,7 +31,7 @@ spec:
       labels:
         {{- include "grove.labelsOfPod" (list . "member") | nindent 8 }}
       annotations:
-        {{- $annotations := dict "checksum/config" (sha256sum $config) }}
+        {{- $annotations := dict "checksum/config" (sha256sum $config) "kubectl.kubernetes.io/default-container" "grove" }}
         {{- if not .Values.monitoring.serviceMonitor }}
           {{- $_ := merge $annotations (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9180") }}
           {{- if .Values.secure }}{{ $_ = set $annotations "prometheus.io/scheme" "https" }}{{ end }}
