@@ -8,7 +8,8 @@ client_flags=() # additional flags of the function client, such as a login
 # With claim=NAME in the environment, that volume is at /volume.
 run_pod() {
   jq -n --arg name "$1" --arg image "$2" --arg work "$work" --arg claim "${claim-}" \
-    --argjson command "$(printf '%s\0' "${@:3}" | jq -Rs '.[:-1] | split("\u0000")')" -f .ci/kubernetes.d/pod.jq | kubectl create -f -
+    --argjson command "$(for word in "${@:3}"; do jq -n --arg word "$word" '$word'; done | jq -s .)" \
+    -f .ci/kubernetes.d/pod.jq | kubectl create -f -
   kubectl wait "pod/$1" --for condition=ready --timeout "${patience}s"
 }
 
