@@ -11,6 +11,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -113,10 +114,15 @@ func TestOnlyFollowedWritesWait(t *testing.T) {
 	})
 }
 
+// healthyLog is a log that only reports that it has no trouble.
+type healthyLog struct{ log }
+
+func (healthyLog) Trouble() replica.Trouble { return "" }
+
 // A change after a pause comes at once. Those that follow it come together when the reader has lingered.
 func TestLingerCollectsChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := wired(t, Config{}, nil)
+		n := wired(t, Config{}, healthyLog{})
 		change := func() {
 			n.store.Update(func(m *fsm.Machine) {
 				m.Zxid++

@@ -13,7 +13,7 @@ import (
 
 // stalledLog counts the records that it takes, and commits none.
 type stalledLog struct {
-	log
+	healthyLog
 	taken atomic.Int64
 }
 
