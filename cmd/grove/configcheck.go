@@ -19,26 +19,36 @@ const checkVariable = "CHECK_GROVE_CONFIG"
 
 // arguments returns the command line, or the command that checkVariable asks for.
 func arguments() []string {
-	if file := os.Getenv(checkVariable); file != "" {
-		return []string{"config", "check", file}
+	if lines := strings.TrimSpace(os.Getenv(checkVariable)); lines != "" {
+		return append([]string{"config", "check"}, strings.Split(lines, "\n")...)
 	}
 	return os.Args[1:]
 }
 
 func configCheckCommand(out *cli.Output) *cobra.Command {
-	return &cobra.Command{
+	var local bool
+	var assumed []string
+	cmd := &cobra.Command{
 		Use:   "check FILE",
 		Short: "Check the settings of a server before you deploy them",
-		Long: "Check FILE and the GROVE_ variables for unknown keys, bad values and contradictions. The certificates, programs and\n" +
-			"other files that they name need not exist. To check certificates and users, run 'grove doctor --config' on the server's machine.\n\n" +
+		Long: "Check FILE and the GROVE_ variables for unknown keys, bad values and contradictions. Without --local, the files that\n" +
+			"they name need not exist. To check the contents of certificates and users, run 'grove doctor --config' on the server's machine.\n\n" +
 			"Give a variable the value " + config.UnknownValue + " if you lack its real value. The command then ignores contradictions in that section.\n" +
-			"With " + checkVariable + "=FILE in the environment, grove runs this command instead of its arguments. The Helm chart uses that.",
+			"If " + checkVariable + " is set, grove runs this command with the variable's lines as arguments. The Helm chart uses that.",
 		Args: cli.RangeArgs(1, 1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if args[0] == "" {
 				return errors.New("the name of the file is empty")
 			}
-			unknown, err := config.Verify(args[0], os.Environ(), server.CheckFrontends)
+			if len(assumed) > 0 && !local {
+				return errors.New("--assume needs --local")
+			}
+			unknown, err := config.Verify(args[0], os.Environ(), func(c config.Config) error {
+				if err := server.CheckFrontends(c); err != nil || !local {
+					return err
+				}
+				return c.CheckMachine(assumed)
+			})
 			if err != nil {
 				return cli.Fail(err)
 			}
@@ -53,4 +63,7 @@ func configCheckCommand(out *cli.Output) *cobra.Command {
 			return cli.Fail(err)
 		},
 	}
+	cmd.Flags().BoolVar(&local, "local", false, "also check that this machine has the files, programs and IP addresses of the settings")
+	cmd.Flags().StringArrayVar(&assumed, "assume", nil, "with --local, assume that this `PATH` and everything below it exists; repeatable")
+	return cmd
 }

@@ -101,6 +101,9 @@ config: {}
 # Before an upgrade, a job checks config and extraEnv with the new image: true, false, or auto: unless a pull secret is missing.
 # Argo CD cannot look for secrets. If you use it with imagePullSecrets, set this to true once they exist.
 configCheck: auto
+# Gives each version of the settings its own ConfigMap, NAME-config-HASH, so that a container that restarts during a rollout keeps its
+# settings. secure and frontends turn it on. Otherwise all pods read NAME-config.
+versionedConfig: false
 
 # The files of a folder for 'grove validator apply', each as text or as YAML. After every install and upgrade, the cluster has
 # exactly these rules, besides those of spaces. So {} removes all, and null leaves them alone. Example:

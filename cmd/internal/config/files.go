@@ -5,16 +5,40 @@ import (
 	"strings"
 )
 
-// Files returns the files that the settings name, and the words of their commands, which may name more files.
-func (c *Config) Files() []string {
-	files := []string{
-		c.Keys.File, c.FirstAdmin, c.SASL.UsersFile, c.SASL.EnsembleFile, c.Kerberos.Keytab, c.Log.Audit,
-		c.TLS.Certificate, c.TLS.Key, c.TLS.ClientCA, c.TLS.PeerCertificate, c.TLS.PeerKey, c.TLS.PeerCA,
-		c.Etcd.Certificate, c.Etcd.Key, c.Etcd.ClientCA, c.Etcd.ClientsFile,
-		c.NATS.UsersFile, c.NATS.Credentials, c.NATS.Secret, c.NATS.Token, c.NATS.TLSCA, c.NATS.TLSCert, c.NATS.TLSKey,
+// namedFile is a file that a setting names.
+type namedFile struct {
+	key, path string
+	required  bool // the server or its frontend cannot start without the file
+}
+
+// inputFiles returns the files that a server can read. A setting without a value has an empty path.
+func (c *Config) inputFiles() []namedFile {
+	nats, etcd := c.NATS.Enabled, c.Etcd.Listen != ""
+	files := []namedFile{
+		{"data.key_file", c.Keys.File, true}, {"auth.first_admin", c.FirstAdmin, true},
+		{"sasl.users_file", c.SASL.UsersFile, true}, {"sasl.ensemble_file", c.SASL.EnsembleFile, false},
+		{"kerberos.keytab", c.Kerberos.Keytab, true},
+		{"tls.certificate", c.TLS.Certificate, true}, {"tls.key", c.TLS.Key, true}, {"tls.client_ca", c.TLS.ClientCA, true},
+		{"tls.peer_certificate", c.TLS.PeerCertificate, true}, {"tls.peer_key", c.TLS.PeerKey, true},
+		{"tls.peer_ca", c.TLS.PeerCA, true},
+		{"etcd.certificate", c.Etcd.Certificate, etcd}, {"etcd.key", c.Etcd.Key, etcd},
+		{"etcd.client_ca", c.Etcd.ClientCA, etcd}, {"etcd.clients_file", c.Etcd.ClientsFile, etcd},
+		{"nats.users_file", c.NATS.UsersFile, nats}, {"nats.credentials", c.NATS.Credentials, nats},
+		{"nats.secret", c.NATS.Secret, nats}, {"nats.token", c.NATS.Token, nats},
+		{"nats.tls_ca", c.NATS.TLSCA, nats}, {"nats.tls_cert", c.NATS.TLSCert, nats}, {"nats.tls_key", c.NATS.TLSKey, nats},
 	}
 	for _, p := range c.Providers {
-		files = append(files, p.CAFile, p.TokenFile, p.KeysFile)
+		files = append(files, namedFile{"oidc.providers: ca_file", p.CAFile, true},
+			namedFile{"oidc.providers: token_file", p.TokenFile, true}, namedFile{"oidc.providers: keys_file", p.KeysFile, true})
+	}
+	return files
+}
+
+// Files returns the files that the settings name, and the words of their commands, which may name more files.
+func (c *Config) Files() []string {
+	files := []string{c.Log.Audit}
+	for _, f := range c.inputFiles() {
+		files = append(files, f.path)
 	}
 	args := c.Keys.Command
 	for _, f := range c.Frontends {

@@ -5,9 +5,10 @@ import (
 	"net"
 )
 
-// portConflict returns an error if two settings need the same port. A server that starts learns this from the kernel.
-func (c *Config) portConflict() error {
-	type listener struct{ key, address string }
+type listener struct{ key, address string }
+
+// listeners returns the settings whose address a server must be able to open, unless the setting is off.
+func (c *Config) listeners() []listener {
 	all := []listener{
 		{"listen.peer", c.Listen.Peer}, {"listen.admin", c.Listen.Admin}, {"listen.zookeeper", c.Listen.ZooKeeper},
 		{"listen.zookeeper_tls", c.Listen.ZooKeeperTLS}, {"listen.http_tls", c.Listen.HTTPTLS}, {"etcd.listen", c.Etcd.Listen},
@@ -21,6 +22,12 @@ func (c *Config) portConflict() error {
 	for _, f := range c.Frontends {
 		all = append(all, listener{"frontends: " + f.Name, f.Listen})
 	}
+	return all
+}
+
+// portConflict returns an error if two settings need the same port. A server that starts learns this from the kernel.
+func (c *Config) portConflict() error {
+	all := c.listeners()
 	for i, l := range all {
 		for _, earlier := range all[:i] {
 			if shareAPort(l.address, earlier.address) {

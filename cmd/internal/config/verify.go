@@ -10,7 +10,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 )
 
-// UnknownValue stands for the value of an environment variable, or a part of it, that the caller of Verify cannot know.
+// UnknownValue replaces the value of an environment variable, or a part of it, that the caller of Verify cannot know.
 const UnknownValue = "<unknown>"
 
 // Verify loads a configuration, and passes it to check. It returns the keys whose variables contain UnknownValue, and

@@ -4,8 +4,13 @@
   {{- if .Values.secure }}{{ $_ := set $files "profile.yaml" (include "grove.profile" .) }}{{ end }}
   {{- toJson $files }}
 {{- end }}
-{{- /* Each version of the settings has its own ConfigMap, so that a container that restarts during a rollout reads those of its pod. */}}
-{{- define "grove.configSuffix" }}-config-{{ include "grove.configFiles" . | sha256sum | trunc 10 }}{{ end }}
+{{- /*
+With a ConfigMap for each version, a container that restarts during a rollout reads the settings of its pod. An old pod cannot run with
+the settings of secure or frontends. Other installations keep the name that their patches may use.
+*/}}
+{{- define "grove.configSuffix" }}-config
+  {{- if or .Values.versionedConfig .Values.secure .Values.frontends }}-{{ include "grove.configFiles" . | sha256sum | trunc 10 }}{{ end }}
+{{- end }}
 {{- if include "grove.isEnabled" . }}
 {{- $name := include "grove.clusterName" . }}
 {{- $versions := dict }}
@@ -25,9 +30,11 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   {{- include "grove.metadata" (list $ "member" $suffix) | nindent 2 }}
+  {{- if ne $suffix "-config" }}
   {{- /* A rollback renders nothing, so only the policy keeps the present version. The next upgrade removes the policy again. */}}
   annotations: {argocd.argoproj.io/sync-options: PruneLast=true
     {{- if eq $suffix (include "grove.configSuffix" $) }}, helm.sh/resource-policy: keep{{ end }}}
+  {{- end }}
 data:
   {{- toYaml $data | nindent 2 }}
 {{- end }}

@@ -1,12 +1,16 @@
+{{- /* The spec of the members' pods after the upgrade, in JSON. */}}
+{{- define "grove.memberSpec" }}
+  {{- (include (print .Template.BasePath "/servers.yaml") . | splitList "\n---\n" | last | fromYaml).spec.template.spec | toJson }}
+{{- end }}
+
 {{- /*
 The members' environment, as a list in JSON. It refers to no Secret or ConfigMap, which the upgrade may create or correct.
 'grove config check' understands <unknown>.
 */}}
 {{- define "grove.checkedEnv" }}
   {{- $known := dict "metadata.name" (print (include "grove.clusterName" .) "-0") "metadata.namespace" .Release.Namespace }}
-  {{- $set := include (print .Template.BasePath "/servers.yaml") . | splitList "\n---\n" | last | fromYaml }}
   {{- $env := list }}
-  {{- range (first $set.spec.template.spec.containers).env }}
+  {{- range (first (include "grove.memberSpec" . | fromJson).containers).env }}
     {{- if .valueFrom }}
       {{- $env = append $env (dict "name" .name "value" (dig "fieldRef" "fieldPath" "" .valueFrom | get $known | default "<unknown>")) }}
     {{- else }}
@@ -14,6 +18,54 @@ The members' environment, as a list in JSON. It refers to no Secret or ConfigMap
     {{- end }}
   {{- end }}
   {{- toJson $env }}
+{{- end }}
+
+{{- /*
+The files of a volume, as a list in JSON, which is empty if they are unknown. Takes the list: chart, volume.
+A parent chart may add keys to its Secret or ConfigMap in the same upgrade.
+*/}}
+{{- define "grove.filesOfVolume" }}
+  {{- $ := first . }}
+  {{- $volume := last . }}
+  {{- $files := list }}
+  {{- with or $volume.secret $volume.configMap }}
+    {{- range .items }}{{ $files = append $files .path }}{{ end }}
+    {{- if and (not .items) $.Chart.IsRoot }}
+      {{- $object := lookup "v1" (empty $volume.secret | ternary "ConfigMap" "Secret") $.Release.Namespace (or .secretName .name) }}
+      {{- $files = keys ($object.data | default dict) ($object.binaryData | default dict) | sortAlpha }}
+    {{- end }}
+  {{- end }}
+  {{- toJson $files }}
+{{- end }}
+
+{{- /*
+The arguments of 'grove config check', one on each line. The job mounts none of the members' volumes, so --assume names their files.
+Only an existing pod shows the volumes that a webhook or a patch adds. Without that pod, the job checks no files.
+*/}}
+{{- define "grove.checkArguments" }}
+  {{- $arguments := list "/etc/grove/koanf.yaml" }}
+  {{- with and .Release.IsUpgrade (lookup "v1" "Pod" .Release.Namespace (print (include "grove.clusterName" .) "-0")) }}
+    {{- $mounts := dict }}
+    {{- range .spec.containers }}
+      {{- if eq .name "grove" }}{{ range .volumeMounts }}{{ $_ := set $mounts .mountPath list }}{{ end }}{{ end }}
+    {{- end }}
+    {{- $spec := include "grove.memberSpec" $ | fromJson }}
+    {{- range $mount := (first $spec.containers).volumeMounts }}
+      {{- $_ := set $mounts .mountPath list }}
+      {{- range $spec.volumes }}
+        {{- if and (eq .name $mount.name) (not (or $mount.subPath $mount.subPathExpr)) }}
+          {{- $_ := set $mounts $mount.mountPath (include "grove.filesOfVolume" (list $ .) | fromJsonArray) }}
+        {{- end }}
+      {{- end }}
+    {{- end }}
+    {{- /* A new ConfigMap has the files that the job mounts itself. */}}
+    {{- if not (get $mounts "/etc/grove") }}{{ $_ := unset $mounts "/etc/grove" }}{{ end }}
+    {{- $arguments = append $arguments "--local" }}
+    {{- range $directory, $files := $mounts }}
+      {{- range $files | default (list "") }}{{ $arguments = append $arguments (print "--assume=" $directory "/" .) }}{{ end }}
+    {{- end }}
+  {{- end }}
+  {{- join "\n" $arguments }}
 {{- end }}
 
 {{- /* Is not empty if the hook runs. With auto it does not if its pull secret may be a part of the upgrade. */}}
@@ -56,7 +108,7 @@ spec:
       */}}
       args: {{ toYaml $env | contains "<unknown>" | ternary "[version]" "[nats, asyncapi, --config, /etc/grove/koanf.yaml]" }}
       env:
-        - {name: CHECK_GROVE_CONFIG, value: /etc/grove/koanf.yaml}
+        - {name: CHECK_GROVE_CONFIG, value: {{ include "grove.checkArguments" . | toJson }}}
         {{- include "grove.items" (list $env 8) }}
       terminationMessagePolicy: FallbackToLogsOnError
       volumeMounts:

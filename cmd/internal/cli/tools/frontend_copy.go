@@ -14,7 +14,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 )
 
-// frontendCopyCommand stands in for cp in the init containers of the Helm chart, whose images may have no other program.
+// frontendCopyCommand replaces cp in the init containers of the Helm chart, whose images may have no other program.
 func frontendCopyCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "copy PROGRAM TARGET", Short: "Copy a static program out of its image; the Helm chart runs this command",

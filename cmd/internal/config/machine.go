@@ -1,0 +1,88 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// CheckMachine returns an error if this machine lacks a file, a program or an IP address that the settings name.
+// It assumes that the paths in assumed exist, with everything below them.
+func (c *Config) CheckMachine(assumed []string) error {
+	return cmp.Or(c.checkFiles(assumed), c.checkPrograms(assumed), c.checkHosts())
+}
+
+func (c *Config) checkFiles(assumed []string) error {
+	// The server creates the audit log, but not its directory.
+	audit := namedFile{"log.audit", filepath.Dir(c.Log.Audit), c.Log.Audit != "" && !isWithin(c.Log.Audit, assumed)}
+	for _, f := range append(c.inputFiles(), audit) {
+		if !f.required || f.path == "" || isWithin(f.path, assumed) {
+			continue
+		}
+		if _, err := os.Stat(f.path); err != nil {
+			return fmt.Errorf("%s: %w", f.key, err)
+		}
+	}
+	return nil
+}
+
+func (c *Config) checkPrograms(assumed []string) error {
+	if len(c.Keys.Command) > 0 {
+		if err := findProgram(c.Keys.Command[0], assumed); err != nil {
+			return fmt.Errorf("data.key_command: %w", err)
+		}
+	}
+	for _, f := range c.Frontends {
+		if err := findProgram(f.Command, assumed); err != nil {
+			return fmt.Errorf("frontends: %s: %w", f.Name, err)
+		}
+	}
+	return nil
+}
+
+func findProgram(command string, assumed []string) error {
+	candidates := []string{command}
+	if filepath.Base(command) == command {
+		candidates = filepath.SplitList(os.Getenv("PATH"))
+		for i, dir := range candidates {
+			candidates[i] = filepath.Join(dir, command)
+		}
+	}
+	if slices.ContainsFunc(candidates, func(path string) bool { return isWithin(path, assumed) }) {
+		return nil
+	}
+	_, err := exec.LookPath(command)
+	return err
+}
+
+// checkHosts opens a free port at each host, because a running server may have the port of the setting. It omits a host name
+// that begins with node.id: in Kubernetes, that is the member's pod, and the check runs in another pod.
+func (c *Config) checkHosts() error {
+	for _, l := range c.listeners() {
+		host, _, err := net.SplitHostPort(l.address)
+		if label, _, _ := strings.Cut(host, "."); err != nil || label == c.NodeID { // a listener that is off has no host
+			continue
+		}
+		port, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
+		if err != nil {
+			return fmt.Errorf("%s: %s is not an address of this machine: %w", l.key, host, err)
+		}
+		port.Close()
+	}
+	return nil
+}
+
+// isWithin reports whether a path is one of the roots, or below a root.
+func isWithin(path string, roots []string) bool {
+	path, _ = filepath.Abs(path) // without a working directory, a relative path matches no root
+	return slices.ContainsFunc(roots, func(root string) bool {
+		root, _ = filepath.Abs(root)
+		below, err := filepath.Rel(root, path)
+		return err == nil && filepath.IsLocal(below)
+	})
+}

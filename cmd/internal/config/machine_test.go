@@ -1,0 +1,41 @@
+package config
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// A wrong path or host is named, and a file in a volume that the caller cannot mount is accepted.
+func TestMachineLacksWhatTheSettingsName(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, "koanf.yaml")
+	assumed := []string{filepath.Join(dir, "volume"), filepath.Join(dir, "secret", "key")}
+	t.Setenv("PATH", filepath.Join(dir, "secret"))
+	for _, test := range []struct{ settings, want string }{
+		{"data: {key_file: $CONFIG_DIR/koanf.yaml}", ""},
+		{"data: {key_file: $CONFIG_DIR/volume/any/key}", ""},
+		{"data: {key_file: $CONFIG_DIR/secret/key}", ""},
+		{"data: {key_file: $CONFIG_DIR/secret/keys}", "data.key_file"},
+		{"data: {key_file: $CONFIG_DIR/volumes/key}", "data.key_file"},
+		{"data: {key_command: [missing]}", "data.key_command"},
+		{"data: {key_command: [key]}", ""},
+		{"nats: {users_file: $CONFIG_DIR/missing}", "nats.users_file"},
+		{"nats: {users_file: $CONFIG_DIR/missing, enabled: false}", ""},
+		{"log: {audit: $CONFIG_DIR/new.log}", ""},
+		{"log: {audit: $CONFIG_DIR/missing/new.log}", "log.audit"},
+		{"frontends: [{name: a, command: $CONFIG_DIR/volume/a}]", ""},
+		{"frontends: [{name: a, command: $CONFIG_DIR/a}]", "frontends: a"},
+		{"listen: {zookeeper: '203.0.113.7:2181'}", "listen.zookeeper: 203.0.113.7 is not an address"},
+		{"listen: {zookeeper: 'n1.invalid:2181'}", ""},
+	} {
+		if err := os.WriteFile(file, []byte(test.settings), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		_, err := Verify(file, nil, func(c Config) error { return c.CheckMachine(assumed) })
+		if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
+			t.Errorf("%s: got %v, want %q", test.settings, err, test.want)
+		}
+	}
+}
