@@ -14,15 +14,16 @@ type namedFile struct {
 // inputFiles returns the files that a server can read. A setting without a value has an empty path.
 func (c *Config) inputFiles() []namedFile {
 	nats, etcd := c.NATS.Enabled, c.Etcd.Listen != ""
+	clientCA := c.TLS.ClientAuth != "none" || c.TLS.AdminUsesClientCA() || etcd && c.Etcd.ChecksClients() && c.Etcd.ClientCA == ""
 	files := []namedFile{
 		{"data.key_file", c.Keys.File, true}, {"auth.first_admin", c.FirstAdmin, true},
 		{"sasl.users_file", c.SASL.UsersFile, true}, {"sasl.ensemble_file", c.SASL.EnsembleFile, false},
 		{"kerberos.keytab", c.Kerberos.Keytab, true},
-		{"tls.certificate", c.TLS.Certificate, true}, {"tls.key", c.TLS.Key, true}, {"tls.client_ca", c.TLS.ClientCA, true},
+		{"tls.certificate", c.TLS.Certificate, true}, {"tls.key", c.TLS.Key, true}, {"tls.client_ca", c.TLS.ClientCA, clientCA},
 		{"tls.peer_certificate", c.TLS.PeerCertificate, true}, {"tls.peer_key", c.TLS.PeerKey, true},
 		{"tls.peer_ca", c.TLS.PeerCA, true},
 		{"etcd.certificate", c.Etcd.Certificate, etcd}, {"etcd.key", c.Etcd.Key, etcd},
-		{"etcd.client_ca", c.Etcd.ClientCA, etcd}, {"etcd.clients_file", c.Etcd.ClientsFile, etcd},
+		{"etcd.client_ca", c.Etcd.ClientCA, etcd && c.Etcd.ChecksClients()}, {"etcd.clients_file", c.Etcd.ClientsFile, etcd},
 		{"nats.users_file", c.NATS.UsersFile, nats}, {"nats.credentials", c.NATS.Credentials, nats},
 		{"nats.secret", c.NATS.Secret, nats}, {"nats.token", c.NATS.Token, nats},
 		{"nats.tls_ca", c.NATS.TLSCA, nats}, {"nats.tls_cert", c.NATS.TLSCert, nats}, {"nats.tls_key", c.NATS.TLSKey, nats},

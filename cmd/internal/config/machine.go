@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -14,13 +15,11 @@ import (
 // CheckMachine returns an error if this machine lacks a file, a program or an IP address that the settings name.
 // It assumes that the paths in assumed exist, with everything below them.
 func (c *Config) CheckMachine(assumed []string) error {
-	return cmp.Or(c.checkFiles(assumed), c.checkPrograms(assumed), c.checkHosts())
+	return cmp.Or(c.checkFiles(assumed), c.checkAuditLog(assumed), c.checkPrograms(assumed), c.checkHosts())
 }
 
 func (c *Config) checkFiles(assumed []string) error {
-	// The server creates the audit log, but not its directory.
-	audit := namedFile{"log.audit", filepath.Dir(c.Log.Audit), c.Log.Audit != "" && !isWithin(c.Log.Audit, assumed)}
-	for _, f := range append(c.inputFiles(), audit) {
+	for _, f := range c.inputFiles() {
 		if !f.required || f.path == "" || isWithin(f.path, assumed) {
 			continue
 		}
@@ -29,6 +28,18 @@ func (c *Config) checkFiles(assumed []string) error {
 		}
 	}
 	return nil
+}
+
+// checkAuditLog returns an error if the audit log is missing and cannot be created. The server does not create its directory.
+func (c *Config) checkAuditLog(assumed []string) error {
+	if _, err := os.Stat(c.Log.Audit); err == nil || c.Log.Audit == "" || isWithin(c.Log.Audit, assumed) {
+		return nil
+	}
+	probe, err := os.CreateTemp(filepath.Dir(c.Log.Audit), ".check")
+	if err != nil {
+		return fmt.Errorf("log.audit: cannot create %s: %w", c.Log.Audit, errors.Unwrap(err))
+	}
+	return errors.Join(probe.Close(), os.Remove(probe.Name()))
 }
 
 func (c *Config) checkPrograms(assumed []string) error {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 
@@ -37,7 +38,7 @@ func Verify(file string, environ []string, check func(Config) error) (unknown []
 	}
 	c, err := l.config()
 	if err == nil {
-		if err = cmp.Or(check(c), c.portConflict()); err == nil {
+		if err = cmp.Or(check(c), c.portConflict(), c.checkKerberos()); err == nil {
 			return unknown, nil
 		}
 		err = fmt.Errorf("configuration: %s", parse.OneLine(err))
@@ -50,4 +51,12 @@ func Verify(file string, environ []string, check func(Config) error) (unknown []
 		return unknown, nil
 	}
 	return nil, err
+}
+
+// checkKerberos parses the principal and the rules for names. The keytab may be missing.
+func (c *Config) checkKerberos() error {
+	if _, err := c.KerberosKeys(); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
 }

@@ -49,6 +49,7 @@ Only an existing pod shows the volumes that a webhook or a patch adds. Without t
     {{- range .spec.containers }}
       {{- if eq .name "grove" }}{{ range .volumeMounts }}{{ $_ := set $mounts .mountPath list }}{{ end }}{{ end }}
     {{- end }}
+    {{- range dig "annotations" "grove/extra-volume-mounts" "[]" .metadata | fromJsonArray }}{{ $_ := unset $mounts .mountPath }}{{ end }}
     {{- $spec := include "grove.memberSpec" $ | fromJson }}
     {{- range $mount := (first $spec.containers).volumeMounts }}
       {{- $_ := set $mounts .mountPath list }}

@@ -36,6 +36,8 @@ spec:
           {{- $_ := merge $annotations (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9180") }}
           {{- if .Values.secure }}{{ $_ = set $annotations "prometheus.io/scheme" "https" }}{{ end }}
         {{- end }}
+        {{- /* The check before the next upgrade must tell these mounts from those that a webhook or a patch adds. */}}
+        {{- with .Values.extraVolumeMounts }}{{ $_ := set $annotations "grove/extra-volume-mounts" (toJson .) }}{{ end }}
         {{- mergeOverwrite $annotations (.Values.podAnnotations | default dict) | toYaml | nindent 8 }}
     spec:
       serviceAccountName: {{ quote $name }}
