@@ -50,6 +50,7 @@ type fleetReader struct {
 	account string // of NATS
 	late    bool   // it was added while a member was away
 	taken   int    // changes that the consumer has acknowledged
+	others  int    // messages of its stream beyond the written changes
 }
 
 // addTeam adds an account whose own stream has all changes.
@@ -247,8 +248,8 @@ func (f *fleet) write() {
 		f.written++
 		f.await(func(ctx context.Context, js jetstream.JetStream) error {
 			stream, err := js.Stream(ctx, "GROVE")
-			if err == nil && stream.CachedInfo().State.Msgs != uint64(f.written) {
-				err = fmt.Errorf("the stream has %d of %d changes", stream.CachedInfo().State.Msgs, f.written)
+			if err == nil && stream.CachedInfo().State.Msgs != uint64(f.written+f.others) {
+				err = fmt.Errorf("the stream has %d of %d messages", stream.CachedInfo().State.Msgs, f.written+f.others)
 			}
 			return err
 		})

@@ -3,15 +3,20 @@
 package nats
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -36,7 +41,7 @@ func stories() []story {
 		{"a killed copy loses its messages", "add 123, ok, stop 3, start 3, ok, sync 3, kill 3, revert 3, damage 3, start 3, ok", false},
 		{"a copy loses its messages while all are down", "add 123, ok, stop 123, damage 1, start 123, ok", false},
 		{"a raft log is damaged", "add 123, ok, stop 3, flip 3, start 3, ok", false},
-		{"the raft log of the last server is damaged", "add 123, ok, remove 23, kill 23, ok, stop 1, flip 1, forget, start 1, ok", false},
+		{"the raft log of the last server is damaged", "add 123, ok, saved, remove 23, kill 23, ok, stop 1, flip 1, start 1, replaced, ok", false},
 		{"one grows to five", "add 1, ok, add 23, ok, add 4, ok, add 5, ok", false},
 		{"five shrink one by one", "add 12345, ok, remove 1, kill 1, ok, remove 2, stop 2, ok, remove 3, kill 3, ok, remove 4, kill 4, ok", false},
 		{"five shrink to two", "add 12345, ok, remove 123, kill 123, ok", false},
@@ -96,8 +101,10 @@ func (f *fleet) play(step string) {
 			f.must(os.RemoveAll(filepath.Join(root, ".snap-staging")))
 			damageFile(f.t, filepath.Join(root, "$SYS/_js_/_meta_/meta.inf"), 20, 1)
 		})
-	case "forget": // the durable consumer is lost, and its client starts again
-		f.eachReader(func() { f.taken = 0 })
+	case "saved":
+		f.awaitSavedConsumers()
+	case "replaced":
+		f.eachReader(f.consumeSnapshot)
 	case "sync": // notes what a power cut will leave
 		each(func(id string) {
 			until(f.t, "a copy of the folder", func() bool { // fails if the server renames a file meanwhile
@@ -110,6 +117,53 @@ func (f *fleet) play(step string) {
 		})
 	default:
 		f.t.Fatalf("unknown step %q", step)
+	}
+}
+
+// awaitSavedConsumers waits until the tree has the settings of each reader's consumer.
+func (f *fleet) awaitSavedConsumers() {
+	login := sdk.Login{Timeout: time.Hour, Identities: []sdk.Identity{sdk.Super}}
+	opened, err := f.tree.Open(f.t.Context(), login)
+	f.must(err)
+	session := treeclient.Session{Caller: sdk.NewCaller(opened)}
+	defer session.Close(f.t.Context())
+	children := func(path string) []string {
+		reply, _ := session.Caller.Do(f.t.Context(), sdk.Op{Kind: sdk.OpGetChildren, Path: path}) // the node may not exist yet
+		return reply.Children
+	}
+	until(f.t, "the consumers are saved", func() bool {
+		return slices.ContainsFunc(children("/grove/frontends/nats"), func(name string) bool {
+			return len(children("/grove/frontends/nats/"+name+"/durables")) == len(f.readers)
+		})
+	})
+}
+
+// consumeSnapshot checks that the durable consumer of a replaced stream returns by itself, and gets a gap and then every node.
+func (f *fleet) consumeSnapshot() {
+	var subjects []string
+	f.await(func(ctx context.Context, js jetstream.JetStream) error {
+		consumer, err := js.Consumer(ctx, "GROVE", "mine")
+		for err == nil && !slices.Contains(subjects, "grove.snapshot") {
+			var msg jetstream.Msg
+			if msg, err = consumer.Next(jetstream.FetchMaxWait(time.Second)); err == nil {
+				subjects = append(subjects, msg.Subject())
+				err = msg.DoubleAck(ctx)
+			}
+		}
+		if err != nil {
+			return err
+		}
+		stream, err := js.Stream(ctx, "GROVE")
+		if err == nil {
+			f.others = int(stream.CachedInfo().State.Msgs) - f.written
+		}
+		return err
+	})
+	gap := slices.Index(subjects, "grove.gap")
+	for i := range f.written {
+		if gap < 0 || !slices.Contains(subjects[gap:], fmt.Sprintf("grove.snapshot.c%03d", i)) {
+			f.t.Fatalf("the consumer in %s got %v, want a gap and then node %d", f.account, subjects, i)
+		}
 	}
 }
 
