@@ -125,18 +125,24 @@ func (p *supervised) serve(ctx context.Context, host sdk.Host) error {
 	return err
 }
 
+// ready returns where the frontend serves. A frontend that ignores its port is not ready.
+func (p *supervised) ready() (where string, err error) {
+	where, err = ready(p.frontend)
+	if err == nil && p.spec.Listen != "" && !p.port.isIn(where) {
+		return "", fmt.Errorf("%w, but reports %q: build it with a current SDK and embed plugin.Listener, or remove listen",
+			errPortUnused, where)
+	}
+	return where, err
+}
+
 // awaitPort returns nil when the frontend reports that it serves on the port.
 func (p *supervised) awaitPort(ctx context.Context) error {
 	tick := time.NewTicker(awaitStep)
 	defer tick.Stop()
 	for late := time.After(readyTimeout); ; {
-		where, err := ready(p.frontend)
-		if err == nil && p.port.isIn(where) {
-			return nil
-		}
-		if err == nil {
-			return fmt.Errorf("%w, but reports %q: build it with a current SDK and embed plugin.Listener, or remove listen",
-				errPortUnused, where)
+		_, err := p.ready()
+		if err == nil || errors.Is(err, errPortUnused) {
+			return err
 		}
 		select {
 		case <-tick.C:

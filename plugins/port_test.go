@@ -67,3 +67,26 @@ func TestPortClosesDuringALongPause(t *testing.T) {
 		}
 	})
 }
+
+// elsewhere is a frontend that serves at its own address, and is slow to stop.
+type elsewhere struct{}
+
+func (elsewhere) Name() string           { return "a" }
+func (elsewhere) Ready() (string, error) { return "127.0.0.1:1", nil }
+
+func (elsewhere) Serve(ctx context.Context, _ sdk.Host) error {
+	<-ctx.Done()
+	<-time.After(2 * trialTime)
+	return nil
+}
+
+func TestPluginThatIgnoresItsPortFailsItsTrial(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &supervised{spec: Spec{Name: "a", Listen: "127.0.0.1:0"}, frontend: elsewhere{}, log: quiet}
+		p.start(t.Context(), nil)
+		defer p.halt()
+		if err := p.await(t.Context()); err == nil || !strings.Contains(err.Error(), "or remove listen") {
+			t.Errorf("got %v, want the advice about listen", err)
+		}
+	})
+}

@@ -55,7 +55,7 @@ func (p *supervised) state() State {
 		state.Warning = p.secrets.hide(warner.Warning())
 	}
 	state.Warning = p.killed.addTo(state.Warning)
-	where, notReady := ready(p.frontend)
+	where, notReady := p.ready()
 	switch {
 	case p.stopped:
 		state.State = Stopped
