@@ -4,18 +4,20 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 )
 
 // CheckMachine returns an error if this machine lacks a file, a program or an IP address that the settings name.
 // It assumes that the paths in assumed exist, with everything below them.
 func (c *Config) CheckMachine(assumed []string) error {
-	return cmp.Or(c.checkFiles(assumed), c.checkAuditLog(assumed), c.checkPrograms(assumed), c.checkHosts())
+	return cmp.Or(c.checkFiles(assumed), c.checkDataDir(assumed), c.checkAuditLog(assumed), c.checkPrograms(assumed), c.checkHosts())
 }
 
 func (c *Config) checkFiles(assumed []string) error {
@@ -35,9 +37,33 @@ func (c *Config) checkAuditLog(assumed []string) error {
 	if _, err := os.Stat(c.Log.Audit); err == nil || c.Log.Audit == "" || isWithin(c.Log.Audit, assumed) {
 		return nil
 	}
-	probe, err := os.CreateTemp(filepath.Dir(c.Log.Audit), ".check")
+	if err := checkWritable(filepath.Dir(c.Log.Audit)); err != nil {
+		return fmt.Errorf("log.audit: cannot create %s: %w", c.Log.Audit, err)
+	}
+	return nil
+}
+
+// checkDataDir returns an error if the data directory is missing and cannot be created with its parents.
+func (c *Config) checkDataDir(assumed []string) error {
+	if info, err := os.Stat(c.DataDir); err == nil && info.IsDir() || isWithin(c.DataDir, assumed) {
+		return nil
+	}
+	for dir := c.DataDir; ; dir = filepath.Dir(dir) {
+		err := checkWritable(dir)
+		if err == nil {
+			return nil
+		}
+		if !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir) {
+			return fmt.Errorf("data.dir: cannot create %s: %w", c.DataDir, err)
+		}
+	}
+}
+
+// checkWritable creates and removes a file in a directory. The error omits that file's name if the creation fails.
+func checkWritable(dir string) error {
+	probe, err := os.CreateTemp(dir, ".check")
 	if err != nil {
-		return fmt.Errorf("log.audit: cannot create %s: %w", c.Log.Audit, errors.Unwrap(err))
+		return errors.Unwrap(err)
 	}
 	return errors.Join(probe.Close(), os.Remove(probe.Name()))
 }
@@ -75,17 +101,26 @@ func findProgram(command string, assumed []string) error {
 // that begins with node.id: in Kubernetes, that is the member's pod, and the check runs in another pod.
 func (c *Config) checkHosts() error {
 	for _, l := range c.listeners() {
-		host, _, err := net.SplitHostPort(l.address)
+		host, port, err := net.SplitHostPort(l.address)
 		if label, _, _ := strings.Cut(host, "."); err != nil || label == c.NodeID { // a listener that is off has no host
 			continue
 		}
-		port, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
-		if err != nil {
+		if err := tryListen(net.JoinHostPort(host, "0")); err != nil {
 			return fmt.Errorf("%s: %s is not an address of this machine: %w", l.key, host, err)
 		}
-		port.Close()
+		if number, _ := strconv.Atoi(port); number < 1024 && errors.Is(tryListen(l.address), fs.ErrPermission) {
+			return fmt.Errorf("%s: this user may not open port %s: choose a port from 1024", l.key, port)
+		}
 	}
 	return nil
+}
+
+func tryListen(address string) error {
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		return err
+	}
+	return l.Close()
 }
 
 // isWithin reports whether a path is one of the roots, or below a root.

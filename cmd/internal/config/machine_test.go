@@ -12,6 +12,7 @@ func TestMachineLacksWhatTheSettingsName(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "koanf.yaml")
 	assumed := []string{filepath.Join(dir, "volume"), filepath.Join(dir, "secret", "key")}
+	t.Chdir(dir)
 	t.Setenv("PATH", filepath.Join(dir, "secret"))
 	for _, test := range []struct{ settings, want string }{
 		{"data: {key_file: $CONFIG_DIR/koanf.yaml}", ""},
@@ -19,6 +20,8 @@ func TestMachineLacksWhatTheSettingsName(t *testing.T) {
 		{"data: {key_file: $CONFIG_DIR/secret/key}", ""},
 		{"data: {key_file: $CONFIG_DIR/secret/keys}", "data.key_file"},
 		{"data: {key_file: $CONFIG_DIR/volumes/key}", "data.key_file"},
+		{"data: {dir: $CONFIG_DIR/new/data}", ""},
+		{"data: {dir: $CONFIG_DIR/koanf.yaml}", "data.dir"},
 		{"data: {key_command: [missing]}", "data.key_command"},
 		{"data: {key_command: [key]}", ""},
 		{"nats: {users_file: $CONFIG_DIR/missing}", "nats.users_file"},
