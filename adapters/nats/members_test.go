@@ -138,7 +138,7 @@ func (f *fleet) awaitSavedConsumers() {
 	})
 }
 
-// consumeSnapshot checks that the durable consumer of a replaced stream returns by itself, and gets a gap and then every node.
+// consumeSnapshot checks that the consumer of a replaced stream returns by itself, and gets a gap and every node.
 func (f *fleet) consumeSnapshot() {
 	var subjects []string
 	f.await(func(ctx context.Context, js jetstream.JetStream) error {

@@ -32,7 +32,7 @@ func (c *Config) checkFiles(assumed []string) error {
 	return nil
 }
 
-// checkAuditLog returns an error if the audit log is missing and cannot be created. The server does not create its directory.
+// checkAuditLog returns an error if the audit log is missing and cannot be created. Its directory must exist.
 func (c *Config) checkAuditLog(assumed []string) error {
 	if _, err := os.Stat(c.Log.Audit); err == nil || c.Log.Audit == "" || isWithin(c.Log.Audit, assumed) {
 		return nil
