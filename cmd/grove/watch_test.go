@@ -15,10 +15,10 @@ func TestWatchSaysWhenItHasNoServer(t *testing.T) {
 		e := newEnsemble(t)
 		server := e.leader()
 		ctx, interrupt := context.WithCancel(networktest.Context(t))
-		var out, said strings.Builder
+		var out, log logBuffer
 		status := make(chan int)
 		go func() {
-			status <- run(ctx, []string{"watch", "/w", "--server", server.zookeeper}, nil, &out, &said)
+			status <- run(ctx, []string{"watch", "/w", "--server", server.zookeeper}, nil, &out, &log)
 		}()
 		time.Sleep(time.Second)
 		e.kill(server)
@@ -26,8 +26,9 @@ func TestWatchSaysWhenItHasNoServer(t *testing.T) {
 		e.start(server)
 		time.Sleep(10 * time.Second)
 		interrupt()
-		if got := <-status; got != 0 || !strings.Contains(said.String(), "connection lost") || !strings.HasSuffix(said.String(), "connected again\n") {
-			t.Errorf("status %d, and it has said:\n%s", got, &said)
+		got := <-status
+		if said := log.text.String(); got != 0 || !strings.Contains(said, "connection lost") || !strings.HasSuffix(said, "connected again\n") {
+			t.Errorf("status %d, and it has said:\n%s", got, said)
 		}
 	})
 }
