@@ -54,7 +54,7 @@ func TestConsumersAndRulesOfEachAccount(t *testing.T) {
 	s.grove("validator", "install", "own", "--path", "/shop/*", "--cel", "size(path)<100", "--user=ann:secret")
 	for _, consumer := range [][2]string{{"ann", "grove.created.shop.*"}, {"bob", "grove.created.public.*"}} {
 		user, filter := consumer[0], consumer[1]
-		conn, err := nats.Connect(s.await(0, natsStarted), nats.UserInfo(user, "secret"))
+		conn, err := nats.Connect(s.await(0, natsStarted), nats.UserInfo(user, "secret"), nats.Timeout(hangLimit))
 		s.must(err)
 		defer conn.Close()
 		js, err := jetstream.New(conn)

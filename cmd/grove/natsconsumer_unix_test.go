@@ -26,7 +26,7 @@ func TestOperatorFindsTheOwnerWhoRemovesAConsumer(t *testing.T) {
 	token, err := s.command("token", "create", "--allow", "/shop:r", "--user=ann:secret", "--server", s.address("ZooKeeper clients")).Output()
 	s.must(err)
 	declare := func(login nats.Option, prefix string, count int) {
-		conn, err := nats.Connect(s.await(0, natsStarted), login)
+		conn, err := nats.Connect(s.await(0, natsStarted), login, nats.Timeout(hangLimit))
 		s.must(err)
 		t.Cleanup(conn.Close)
 		js, err := jetstream.NewWithDomain(conn, "hub")
