@@ -32,20 +32,37 @@ func (c *Config) checkFiles(assumed []string) error {
 	return nil
 }
 
-// checkAuditLog returns an error if the audit log is missing and cannot be created. Its directory must exist.
+// checkAuditLog returns an error if this user cannot append to the audit log, or create it. Its directory must exist.
 func (c *Config) checkAuditLog(assumed []string) error {
-	if _, err := os.Stat(c.Log.Audit); err == nil || c.Log.Audit == "" || isWithin(c.Log.Audit, assumed) {
+	if c.Log.Audit == "" || isWithin(c.Log.Audit, assumed) {
 		return nil
 	}
-	if err := checkWritable(filepath.Dir(c.Log.Audit)); err != nil {
-		return fmt.Errorf("log.audit: cannot create %s: %w", c.Log.Audit, err)
+	info, err := os.Stat(c.Log.Audit)
+	if err != nil {
+		if err := checkWritable(filepath.Dir(c.Log.Audit)); err != nil {
+			return fmt.Errorf("log.audit: cannot create %s: %w", c.Log.Audit, err)
+		}
+		return nil
 	}
-	return nil
+	if !info.Mode().IsRegular() && !info.IsDir() { // opening a pipe would wait for a reader
+		return nil
+	}
+	file, err := os.OpenFile(c.Log.Audit, os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil {
+		return fmt.Errorf("log.audit: %w", err)
+	}
+	return file.Close()
 }
 
-// checkDataDir returns an error if the data directory is missing and cannot be created with its parents.
+// checkDataDir returns an error if this user cannot write to the data directory, or create it with its parents.
 func (c *Config) checkDataDir(assumed []string) error {
-	if info, err := os.Stat(c.DataDir); err == nil && info.IsDir() || isWithin(c.DataDir, assumed) {
+	if isWithin(c.DataDir, assumed) {
+		return nil
+	}
+	if _, err := os.Stat(c.DataDir); err == nil {
+		if err := checkWritable(c.DataDir); err != nil {
+			return fmt.Errorf("data.dir: cannot write to %s: %w", c.DataDir, err)
+		}
 		return nil
 	}
 	for dir := c.DataDir; ; dir = filepath.Dir(dir) {

@@ -22,6 +22,8 @@ func TestMachineLacksWhatTheSettingsName(t *testing.T) {
 		{"data: {key_file: $CONFIG_DIR/volumes/key}", "data.key_file"},
 		{"data: {dir: $CONFIG_DIR/new/data}", ""},
 		{"data: {dir: $CONFIG_DIR/koanf.yaml}", "data.dir"},
+		{"data: {dir: $CONFIG_DIR/.}", ""},
+		{"data: {dir: /proc}", "data.dir"}, // even root cannot write there
 		{"data: {key_command: [missing]}", "data.key_command"},
 		{"data: {key_command: [key]}", ""},
 		{"nats: {users_file: $CONFIG_DIR/missing}", "nats.users_file"},
@@ -32,6 +34,9 @@ func TestMachineLacksWhatTheSettingsName(t *testing.T) {
 		{"kerberos: {keytab: $CONFIG_DIR/volume/keytab, auth_to_local: DEFUALT}", "kerberos.auth_to_local"},
 		{"log: {audit: $CONFIG_DIR/koanf.yaml/new.log}", "log.audit"},
 		{"log: {audit: $CONFIG_DIR/new.log}", ""},
+		{"log: {audit: $CONFIG_DIR/koanf.yaml}", ""},
+		{"log: {audit: /dev/null}", ""},
+		{"log: {audit: $CONFIG_DIR/.}", "log.audit"},
 		{"log: {audit: $CONFIG_DIR/missing/new.log}", "log.audit"},
 		{"frontends: [{name: a, command: $CONFIG_DIR/volume/a}]", ""},
 		{"frontends: [{name: a, command: $CONFIG_DIR/a}]", "frontends: a"},
