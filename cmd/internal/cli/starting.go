@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"strings"
 	"syscall"
 	"time"
 
@@ -65,6 +66,10 @@ func IsUnreachable(err error) bool {
 func IsDown(err error) bool {
 	if errors.Is(err, client.ErrNoSession) { // the client waits for a session by itself
 		return false
+	}
+	// net/http does not export its error for a connection that ends before the request is sent.
+	if err != nil && strings.HasSuffix(err.Error(), "http: server closed idle connection") {
+		return true
 	}
 	return IsUnreachable(err) || errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
