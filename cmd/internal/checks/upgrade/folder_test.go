@@ -5,6 +5,7 @@ package upgrade
 import (
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -39,21 +40,36 @@ func TestDataFolder(t *testing.T) {
 		if i == 0 {
 			restoreBackup(t, s, today, guestOf[today], before)
 		}
-		s.start(v)
+		s.start(v, "--nats.enabled=false") // NATS would save its consumers in the tree during the comparison
 		sameTree(t, v.name, tree(t, c.super), before)
 		if got := s.page("/feed?from=0"); got != changes {
 			t.Errorf("%s: the change log has %d bytes, want the same %d as before", v.name, len(got), len(changes))
 		}
+		s.restart(v)
 		s.awaitSnapshots()
 		c.goOn()
 		if v == today {
 			offered.missing(t, c.surface())
+			c.awaitSavedConsumers()
 		}
 	}
 	if before := tree(t, c.super); !firstRelease() {
 		s.stop()
 		restoreBackup(t, s, release, guestOf[release], before)
 	}
+}
+
+// awaitSavedConsumers waits until NATS has saved its durable consumers in the tree, so that the tree stays the same.
+func (c *clients) awaitSavedConsumers() {
+	c.t.Helper()
+	eventually(c.t, "NATS saves its consumers", func() bool {
+		for path := range tree(c.t, c.super) {
+			if strings.Contains(path, "/durables/") {
+				return true
+			}
+		}
+		return false
+	})
 }
 
 // awaitSnapshots writes until the server has replaced all snapshots that another program wrote.
