@@ -117,7 +117,10 @@ func (l *loader) readFile(name string) error {
 		return fmt.Errorf("configuration: file %s: %w", name, err)
 	}
 	resolveFolder(values, folder)
-	return l.merge(confmap.Provider(values, ""), origin)
+	if err := l.merge(confmap.Provider(values, ""), origin); err != nil {
+		return err
+	}
+	return l.useServiceDataDir(name, folder)
 }
 
 func (l *loader) readEnviron(environ []string) error {

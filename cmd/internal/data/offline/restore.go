@@ -85,6 +85,9 @@ func Create(dir, node string, members []cluster.Member, backup disk.Backup, ciph
 	if err == nil {
 		err = disk.WriteFile(filepath.Join(dir, "node.id"), node+"\n")
 	}
+	if err == nil {
+		err = GiveToOwner(dir)
+	}
 	if err != nil {
 		err = errors.Join(err, empty(dir, missing != nil))
 	}

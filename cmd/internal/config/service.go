@@ -1,0 +1,41 @@
+package config
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// A layout has the paths of an installation as a systemd service.
+type layout struct{ file, dataDir, unit string }
+
+// service is the layout of the packages and of examples/systemd. Tests replace it.
+var service = layout{file: "/etc/grove/koanf.yaml", dataDir: "/var/lib/grove", unit: "/etc/systemd/system/grove.service"}
+
+// ServiceDataDir returns the data directory of the systemd service, if the service is installed and reads the file.
+// Otherwise it returns "".
+func ServiceDataDir(file string) string {
+	given, errGiven := os.Stat(file)
+	read, errRead := os.Stat(service.file)
+	if errGiven != nil || errRead != nil || !os.SameFile(given, read) || isMissing(service.dataDir) && isMissing(service.unit) {
+		return ""
+	}
+	return service.dataDir
+}
+
+// useServiceDataDir makes a command that reads the service's file find the directory that the unit gives to the server. A
+// directory that the operator has chosen or already uses stays, because another unit may start the server.
+func (l *loader) useServiceDataDir(file, configDir string) error {
+	dir, named := ServiceDataDir(file), l.values.String("data.dir")
+	isDefault := filepath.Clean(named) == filepath.Clean(Default().DataDir) || named == filepath.Join(configDir, "data")
+	if dir == "" || !isDefault || !isMissing(named) {
+		return nil
+	}
+	return l.values.Set("data.dir", dir)
+}
+
+func isMissing(name string) bool {
+	_, err := os.Lstat(name)
+	return errors.Is(err, fs.ErrNotExist)
+}

@@ -1,0 +1,51 @@
+package config
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestServerAndCommandsFindTheServicesDataDirectory(t *testing.T) {
+	const fromInit = "data: {dir: $CONFIG_DIR/data}"
+	for name, c := range map[string]struct {
+		text, file string
+		exist      []string
+		environ    []string
+		want       string
+	}{
+		"a file of grove init":       {text: fromInit, exist: []string{"lib"}, want: "lib"},
+		"the package's file":         {exist: []string{"lib"}, want: "lib"},
+		"the unit has never run":     {text: fromInit, exist: []string{"unit"}, want: "lib"},
+		"no service is installed":    {text: fromInit, want: "etc/data"},
+		"the file of another server": {text: fromInit, file: "etc/other.yaml", exist: []string{"lib"}, want: "etc/data"},
+		"data beside the file":       {text: fromInit, exist: []string{"lib", "etc/data"}, want: "etc/data"},
+		"a chosen directory":         {text: "data: {dir: disk}", exist: []string{"lib"}, want: "disk"},
+		"a variable":                 {text: fromInit, exist: []string{"lib"}, environ: []string{"GROVE_DATA__DIR=disk"}, want: "disk"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			root := t.TempDir()
+			t.Chdir(root)
+			defer func(real layout) { service = real }(service)
+			service = layout{file: "etc/koanf.yaml", dataDir: "lib", unit: "unit"}
+			for _, dir := range append(c.exist, "etc") {
+				if err := os.MkdirAll(dir, 0o700); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if c.file == "" {
+				c.file = service.file
+			}
+			for _, file := range []string{service.file, c.file} {
+				if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			server, errServer := Load(Sources{File: c.file, Environ: c.environ})
+			command, _, errCommand := LoadDirAndName(c.file, c.environ)
+			if got, _ := filepath.Abs(command); errServer != nil || errCommand != nil || server.DataDir != command || got != filepath.Join(root, c.want) {
+				t.Errorf("the server uses %s (%v), and a command %s (%v); want %s", server.DataDir, errServer, command, errCommand, c.want)
+			}
+		})
+	}
+}
