@@ -5,7 +5,7 @@ short_tier=(tests lint simulation last-release race whole-soak)
 # Two of these run at a time. The longest come first, so that no row has to wait long for the other.
 mostly_waiting=(etcd kubernetes suites install oracle migration console nats-stories subscribers clients keeper nats frontends powercut registry)
 long_tier=(tests long-lint builds scripts slow long-simulation planted long-race-{adapters,cmd,core,sdk} long-tests whole-soak-long crowd-soak
-  soak upgrade manual released-manual etcd-suite etcd-robust applications fuzz measurements guests buckets arm64 model "${mostly_waiting[@]}")
+  soak upgrade manual released-manual etcd-suite etcd-robust applications fuzz measurements guests buckets production arm64 model "${mostly_waiting[@]}")
 export short_tier long_tier mostly_waiting
 
 # once COMMAND...: runs a command that gets no second attempt.
@@ -158,6 +158,7 @@ part_buckets() {
 part_nats() { once .ci/nats; }
 part_planted() { once .ci/gotest -count=1 -timeout 25m -tags slow,planted -run '^Test(Planted|Story|Patched)BugsAreFound$' -v ./core/coretest; }
 part_powercut() { once .ci/powercut; }
+part_production() { once .ci/production; }
 part_registry() {
   once .ci/packages docker-registry
   once .ci/gotest -tags registry -count=1 -run TestRealRegistry ./cmd/internal/rules/modulefile
