@@ -32,7 +32,8 @@ var parts = []struct {
 	}},
 	{"Operations", []string{
 		"production", "kubernetes", "cluster", "configuration", "security", "team", "sso", "encryption", "monitoring",
-		"nats-operations", "nats-external", "backup", "buckets", "upgrade", "troubleshooting", "migration", "etcd-move",
+		"nats-operations", "nats-external", "backup", "buckets", "upgrade", "troubleshooting", "rescue", "migration",
+		"etcd-move",
 	}},
 	{"Reference", []string{
 		"commands", "cli", "settings", "metrics", "limits", "known-limitations", "access", "logs", "zookeeper",

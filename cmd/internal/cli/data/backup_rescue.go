@@ -21,15 +21,20 @@ import (
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
+// rescueOptions holds the flags that relax the checks of a rescue.
+type rescueOptions struct{ force, salvage, retired bool }
+
 func backupRescueCommand(env *cli.Env) *cobra.Command {
 	var file string
-	var force, salvage bool
+	var options rescueOptions
 	settings := config.Flags()
 	cmd := &cobra.Command{
 		Use: "rescue", Short: "Make a surviving member a new cluster, and retire the old cluster", Args: cli.RangeArgs(0, 0),
 		Long: "After a permanent loss of quorum, make a stopped member the only member of a new cluster. Writes that only the other\n" +
 			"members had are lost. The command reads the same file, variables and flags as 'grove serve', such as --data.dir.\n" +
-			"It keeps the old data in a subdirectory of the data directory. If it is interrupted, run it again.\n\n" +
+			"It keeps the old data in a subdirectory of the data directory, and prints the time of the member's last write. If it\n" +
+			"is interrupted, run it again.\n\n" +
+			"First check with 'grove status', from where the clients are, that no member serves. 'grove manual rescue' has the steps.\n" +
 			"Rescue exactly one member: two rescued members are two clusters, and both serve clients.\n\n" +
 			"The old members stop serving permanently when they reach the rescued member at its old peer address. You must fence\n" +
 			"members that cannot reach it, or that run release 0.6.0 or earlier. To rehearse, use 'grove backup restore' instead.",
@@ -38,12 +43,13 @@ func backupRescueCommand(env *cli.Env) *cobra.Command {
 				return cli.UsageError(errors.New("--config is empty"))
 			}
 			from := config.Sources{File: cmp.Or(file, config.DefaultFile()), Environ: os.Environ(), Flags: settings}
-			return rescue(cmd.Context(), env, from, force, salvage)
+			return rescue(cmd.Context(), env, from, options)
 		},
 	}
 	cmd.Flags().StringVar(&file, "config", "", "read the settings of the member from this `FILE`; default: ./koanf.yaml, if it exists")
-	cmd.Flags().BoolVar(&force, "force", false, "rescue although the peer address of another member accepts connections")
-	cmd.Flags().BoolVar(&salvage, "salvage", false, "if the log is damaged, keep what lies before the damage, and drop the later writes")
+	cmd.Flags().BoolVar(&options.force, "force", false, "rescue although the peer address of another member accepts connections")
+	cmd.Flags().BoolVar(&options.salvage, "salvage", false, "if the log is damaged, keep what lies before the damage, and drop the later writes")
+	cmd.Flags().BoolVar(&options.retired, "retired", false, "accept a member of a retired cluster, to undo a mistaken rescue")
 	settings.VisitAll(func(f *pflag.Flag) { f.Hidden = true })
 	cmd.Flags().AddFlagSet(settings)
 	return cmd
@@ -68,8 +74,8 @@ func requireStopped(ctx context.Context, members []cluster.Member) error {
 				return
 			}
 			_ = conn.Close() // nothing was sent
-			running[i] = fmt.Errorf("%w: %s at %s may have newer writes. If the quorum is lost, stop all members first; "+
-				"if only a proxy answers there, add --force", errMemberRuns, m.ID, m.Addr)
+			running[i] = fmt.Errorf("%w: %s at %s may have newer writes. If 'grove status' finds no member that serves, "+
+				"stop all members first; if only a proxy answers there, add --force", errMemberRuns, m.ID, m.Addr)
 		})
 	}
 	dials.Wait()
@@ -77,12 +83,13 @@ func requireStopped(ctx context.Context, members []cluster.Member) error {
 }
 
 // rescue rescues the member that a configuration describes.
-func rescue(ctx context.Context, env *cli.Env, from config.Sources, force, salvage bool) error {
+func rescue(ctx context.Context, env *cli.Env, from config.Sources, options rescueOptions) error {
 	cfg, err := config.Load(from)
 	if err != nil {
 		return cli.UsageError(err)
 	}
 	r := offline.Rescue{Dir: cfg.DataDir, Self: cluster.Member{ID: cfg.NodeID, Addr: cfg.Listen.Peer}, Leave: append(cfg.Files(), from.File)}
+	r.Retired = options.retired
 	for _, m := range cfg.Members {
 		r.Configured = append(r.Configured, cluster.Member{ID: m.ID, Addr: m.Addr})
 		if m.ID == cfg.NodeID {
@@ -97,19 +104,19 @@ func rescue(ctx context.Context, env *cli.Env, from config.Sources, force, salva
 	if r.Keys.Ring, err = cli.UntilInterrupt(ctx, func() (*datakey.Keyring, error) { return cfg.Keys.Load(ctx) }); err != nil {
 		return backupError(keyError(cfg.Keys.Setting(), err), exitKey)
 	}
-	if !force {
+	if !options.force {
 		r.CheckOthers = func(others []cluster.Member) error { return requireStopped(ctx, others) }
 	}
-	if salvage {
+	if options.salvage {
 		r.Salvage = func(warning string) { printWarnings(env.Out, []string{warning}) }
 	}
-	kept, err := r.Run()
+	done, err := r.Run()
 	switch {
 	case errors.Is(err, errMemberRuns):
 		return cli.Fail(err)
 	case err != nil && offline.IsDamage(err):
 		advice := "Rescue another member, or restore a backup"
-		if !salvage {
+		if !options.salvage {
 			advice = "Rescue another member, or add --salvage to drop the writes after the damage"
 		}
 		return backupError(fmt.Errorf("%s. %s", offline.DamageCause(err), advice), exitDamaged)
@@ -117,8 +124,22 @@ func rescue(ctx context.Context, env *cli.Env, from config.Sources, force, salva
 		return backupError(err, exitFile)
 	}
 	printWarnings(env.Out, rescueWarnings(r.Self, pods))
-	text := fmt.Sprintf("%s is the only member of a new cluster: start it with the same settings. The old data is in %s", r.Self.ID, kept)
-	return cli.Fail(env.Out.Print(text, map[string]string{"node": r.Self.ID, "data": r.Dir, "kept": kept}))
+	text := fmt.Sprintf("%s is the only member of a new cluster: start it with the same settings. The old data is in %s\n%s",
+		r.Self.ID, done.Kept, describeLastWrite(r.Self.ID, done.LastWrite))
+	return cli.Fail(env.Out.Print(text, struct {
+		Node string `json:"node"`
+		Data string `json:"data"`
+		offline.Rescued
+	}{r.Self.ID, r.Dir, done}))
+}
+
+// describeLastWrite tells the operator from when on the new cluster lacks the writes of the old cluster.
+func describeLastWrite(id string, at time.Time) string {
+	if at.IsZero() {
+		return id + " has no write of a client"
+	}
+	return fmt.Sprintf("the last write of %s is from %s, %v ago: the new cluster lacks all later writes",
+		id, at.Format(time.RFC3339), max(0, time.Since(at)).Round(time.Second))
 }
 
 // rescueWarnings returns what the operator must know after a rescue. pods is nil outside Kubernetes.

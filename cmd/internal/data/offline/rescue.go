@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
 	"github.com/grove-coordination/grove/core"
@@ -19,6 +20,7 @@ type Rescue struct {
 	Configured []cluster.Member // cluster.members, with which the member can still start
 	Keys       backupkey.Keys
 	Leave      []string // files that stay in place if they are inside Dir
+	Retired    bool     // the member may belong to a retired cluster, because the operator gives up the successor
 
 	// Salvage, unless it is nil, lets the new log end before damage. It gets a warning about the lost writes.
 	Salvage func(warning string)
@@ -27,18 +29,30 @@ type Rescue struct {
 	CheckOthers func([]cluster.Member) error
 }
 
-// Run does the rescue, or completes an interrupted rescue. It returns the directory that has the old data.
-func (r Rescue) Run() (kept string, err error) {
+// Rescued is the result of a rescue.
+type Rescued struct {
+	Kept      string    `json:"kept"`                // the directory that has the old data
+	LastWrite time.Time `json:"last_write,omitzero"` // zero: the member has no write
+}
+
+// Run does the rescue, or completes an interrupted rescue.
+func (r Rescue) Run() (done Rescued, err error) {
 	lock, err := hold(r.Dir, 0)
 	if err != nil {
-		return "", err
+		return done, err
 	}
-	defer func() { err = errors.Join(err, lock.Close()) }()
+	defer func() { err = errors.Join(err, GiveToOwner(r.Dir), lock.Close()) }()
 	leave, err := r.entriesToLeave()
 	if err != nil {
-		return "", err
+		return done, err
 	}
-	return disk.Replace(r.Dir, leave, r.create)
+	if done.Kept, err = disk.Replace(r.Dir, leave, r.create); err != nil {
+		return done, err
+	}
+	if done.LastWrite, err = r.lastWrite(done.Kept); err != nil {
+		return done, fmt.Errorf("the rescue is complete, but the time of the last write is unknown: %w", err)
+	}
+	return done, nil
 }
 
 // checkOthers calls CheckOthers with the other members in the newest stored member list and in the configuration.
@@ -81,8 +95,10 @@ func (r Rescue) create(dir string) (err error) {
 		return fmt.Errorf("%s belongs to member %q, and node.id is %q: give the configuration of that member", r.Dir, old.head.Node, r.Self.ID)
 	case old.Cluster == 0:
 		return fmt.Errorf("%s has no data of a cluster: rescue another member", r.Dir)
-	case retired.Has(old.Cluster):
-		return fmt.Errorf("%s belongs to a retired cluster, which has a successor already: 'grove backup save --data' saves its data", r.Dir)
+	case retired.Has(old.Cluster) && !r.Retired:
+		return fmt.Errorf("%s belongs to a retired cluster, which has a successor already: to undo that rescue, see 'grove manual rescue'", r.Dir)
+	case !retired.Has(old.Cluster):
+		retired = retired.With(old.Cluster)
 	}
 	from, part := point(old), &salvaged{folder: old}
 	if r.Salvage != nil {
@@ -104,7 +120,7 @@ func (r Rescue) create(dir string) (err error) {
 	if backup, err = core.MarkRestored(backup); err != nil {
 		return err
 	}
-	backup.Retires, backup.Configured = retired.With(old.Cluster), r.Configured
+	backup.Retires, backup.Configured = retired, r.Configured
 	err = Create(dir, r.Self.ID, []cluster.Member{r.Self}, backup, r.Keys.FolderCipher())
 	if err == nil && part.damage != nil {
 		r.Salvage(part.warning("the new cluster", counted.last))
