@@ -137,6 +137,7 @@ backup:
     credentialsSecret: ""  # a Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
     serviceAccount: ""     # or your service account with an IAM role
     caSecret: ""           # a Secret with ca.crt, if the store has a private CA
+    # Other AWS_* variables go into extraEnv.
 
 # A backup to restore in place of starting the members: the name of a file on that volume, or s3://… for an object, or for the
 # newest backup of a prefix. README.md has the steps.

@@ -39,6 +39,10 @@ type Config struct {
 	// token or a password if the next one is there before the server ends the old one. [SecretFile] returns such a function.
 	// After an error the client sends the credentials that it had before, at first those of Auth; without any, Dial fails.
 	RenewAuth func() ([]Credential, error)
+	// RenewTLS, when set, returns the configuration for each new connection, in place of TLS, which must be set too. So the
+	// session outlives a certificate or a CA. After an error the client uses the configuration that it had before, at first
+	// TLS. Many goroutines may call it.
+	RenewTLS func() (*tls.Config, error)
 	// Dial, when set, makes the connections, as through a proxy. TLS is spoken on them if it is set too.
 	// After a call of [Client.AliveUntil] it also makes the connections for health checks, when a reply is late.
 	// A client makes one call at a time, unless the call for a health check continues after its context has ended.
@@ -68,6 +72,9 @@ type Credential struct {
 func (c Config) withDefaults() (Config, error) {
 	if len(c.Servers) == 0 {
 		return c, errors.New("no servers to connect to")
+	}
+	if c.RenewTLS != nil && c.TLS == nil {
+		return c, errors.New("RenewTLS needs TLS")
 	}
 	if c.Timeout <= 0 {
 		c.Timeout = defaultTimeout

@@ -13,6 +13,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -33,7 +34,8 @@ type dialer struct {
 	open    func(ctx context.Context, network, address string) (net.Conn, error)
 	calling chan struct{} // holds one during a call of Config.Dial
 
-	logins logins
+	logins     logins
+	renewedTLS atomic.Pointer[tls.Config] // the last result of Config.RenewTLS
 
 	mu      sync.Mutex // guards session for those who ask its number
 	session sdk.SessionInfo
@@ -214,7 +216,7 @@ func (d *dialer) handshake(ctx context.Context, nc net.Conn, server string) (net
 	if d.config.TLS == nil {
 		return nc, nil
 	}
-	config := d.config.TLS.Clone()
+	config := d.currentTLS().Clone()
 	if config.ServerName == "" {
 		config.ServerName, _, _ = net.SplitHostPort(server)
 	}
@@ -227,6 +229,16 @@ func (d *dialer) handshake(ctx context.Context, nc net.Conn, server string) (net
 		return nil, err
 	}
 	return secure, nil
+}
+
+// currentTLS returns the configuration for the next handshake of a client that uses TLS.
+func (d *dialer) currentTLS() *tls.Config {
+	if d.config.RenewTLS != nil {
+		if config, err := d.config.RenewTLS(); err == nil && config != nil {
+			d.renewedTLS.Store(config)
+		}
+	}
+	return cmp.Or(d.renewedTLS.Load(), d.config.TLS)
 }
 
 // login asks for the session on a fresh connection, a new one the first time.

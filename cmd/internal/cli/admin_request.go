@@ -77,11 +77,11 @@ func (a *AdminClient) GetJSON(ctx context.Context, address, path string, v any) 
 func (a *AdminClient) get(ctx context.Context, address, path, authorization string) (*http.Response, error) {
 	client, url := network.AdminClient(ctx), "http://"+address+path
 	if strings.HasPrefix(address, secureScheme) {
-		config, err := a.conn.tlsFor([]string{strings.TrimPrefix(address, secureScheme)})
+		current, err := a.conn.tlsFor([]string{strings.TrimPrefix(address, secureScheme)})
 		if err != nil {
 			return nil, err
 		}
-		client, url = network.HTTPClient(ctx, config), address+path
+		client, url = network.HTTPClient(ctx, current()), address+path
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {

@@ -11,13 +11,18 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
 )
 
-// tlsFor returns the TLS configuration for a port that takes a certificate for a login. If the user's login overrides the
+// tlsFor returns the TLS source for a port that takes a certificate for a login. If the user's login overrides the
 // certificate, the command shows that only to a port that refuses a handshake without one.
-func (c *Connection) tlsFor(addresses []string) (*tls.Config, error) {
-	config, err := c.TLSConfig()
-	if err != nil || config == nil || len(config.Certificates) == 0 || !c.LoginOverrides("tls-cert") {
-		return config, err
+func (c *Connection) tlsFor(addresses []string) (tlsSource, error) {
+	current, err := c.tlsSource()
+	if err != nil || c.tls.cert == "" || !c.LoginOverrides("tls-cert") {
+		return current, err
 	}
+	return func() *tls.Config { return c.withholdCertificate(current(), addresses) }, nil
+}
+
+// withholdCertificate changes a configuration so that it shows its certificate only if the port demands it.
+func (c *Connection) withholdCertificate(config *tls.Config, addresses []string) *tls.Config {
 	certificate := &config.Certificates[0]
 	config.Certificates = nil
 	without := config.Clone()
@@ -27,7 +32,7 @@ func (c *Connection) tlsFor(addresses []string) (*tls.Config, error) {
 		}
 		return new(tls.Certificate), nil
 	}
-	return config, nil
+	return config
 }
 
 // certificateDemands knows which ports refuse a client without a certificate. A handshake does not tell that, because a

@@ -41,12 +41,16 @@ type Connection struct {
 }
 
 // ClientConfig returns the configuration of a client. It reads the files with certificates and passwords. The client reads
-// those with passwords and tokens again at each connection.
+// them again at each connection.
 func (c *Connection) ClientConfig() (config client.Config, err error) {
 	config.OnWarning, config.ReadOnly, config.RequestLimit = c.onWarning, c.readOnly, c.RequestLimit
 	config.Servers = splitList(c.Servers)
-	if config.TLS, err = c.tlsFor(config.Servers); err != nil {
+	current, err := c.tlsFor(config.Servers)
+	if err != nil {
 		return config, err
+	}
+	if config.TLS = current(); config.TLS != nil {
+		config.RenewTLS = func() (*tls.Config, error) { return current(), nil }
 	}
 	config.Auth, err = c.credentials()
 	config.RenewAuth = c.credentials
@@ -80,10 +84,18 @@ func (c *Connection) credentials() (all []client.Credential, err error) {
 
 // TLSConfig returns the TLS configuration, or nil if the user gave no TLS flag.
 func (c *Connection) TLSConfig() (*tls.Config, error) {
+	current, err := c.tlsSource()
+	if err != nil {
+		return nil, err
+	}
+	return current(), nil
+}
+
+func (c *Connection) tlsSource() (tlsSource, error) {
 	if c.settingsErr != nil {
 		return nil, c.settingsErr
 	}
-	return c.tls.config()
+	return c.tls.source()
 }
 
 // withSession opens a session, calls body, and closes the session. It ignores an error of closing.

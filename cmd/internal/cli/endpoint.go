@@ -36,6 +36,8 @@ type Endpoint struct {
 	URLs []string    // SCHEME://HOST:PORT, of one or more members
 	TLS  *tls.Config // nil selects the system's authorities if the URLs ask for TLS
 
+	RenewTLS func() *tls.Config // returns TLS with the present content of its files
+
 	Assumed  bool // the port fits the cluster, but the cluster has not named this way to it
 	External bool // it is a NATS server that Grove does not run
 
@@ -80,15 +82,18 @@ func (c *Connection) EndpointAt(port Port, urls []string) (Endpoint, error) {
 	endpoint := Endpoint{URLs: urls, Login: func() (string, string, error) { return c.passwordLogin(port, secure) }}
 	var err error
 	if port == PortNATS { // it takes no certificate for a login
-		endpoint.TLS, err = c.TLSConfig()
-		return endpoint, err
+		endpoint.RenewTLS, err = c.tlsSource()
+	} else {
+		var addresses []string
+		for _, text := range urls {
+			_, address, _ := strings.Cut(text, "://")
+			addresses = append(addresses, address)
+		}
+		endpoint.RenewTLS, err = c.tlsFor(addresses)
 	}
-	var addresses []string
-	for _, text := range urls {
-		_, address, _ := strings.Cut(text, "://")
-		addresses = append(addresses, address)
+	if err == nil {
+		endpoint.TLS = endpoint.RenewTLS()
 	}
-	endpoint.TLS, err = c.tlsFor(addresses)
 	return endpoint, err
 }
 

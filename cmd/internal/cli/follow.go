@@ -79,9 +79,6 @@ func isLoginRefused(err error) bool {
 func (s Sessions) dial(ctx context.Context) (*client.Client, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.Env.Conn.Timeout)
 	defer cancel()
-	if renewed, err := s.Env.Conn.tlsFor(s.config.Servers); err == nil { // a pipe can be read only once
-		s.config.TLS = renewed
-	}
 	return network.DialSession(ctx, s.config)
 }
 

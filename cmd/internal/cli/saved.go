@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -41,6 +42,8 @@ func (c *Connection) AdviseLogin(err error) error {
 		return fmt.Errorf("%w; the token of the profile %s has expired or was revoked: run 'grove login --profile %[2]s'", err, name)
 	case c.UsesSavedToken() && refused:
 		return fmt.Errorf("%w; if the token of the profile %s has expired or was revoked, run 'grove login --profile %[2]s'", err, name)
+	case name != "" && c.sources["tls-ca"] == fromProfile && errors.As(err, new(x509.UnknownAuthorityError)):
+		return fmt.Errorf("%w; if the operator has rotated the CA, run 'grove login --profile %s --tls-ca FILE' with the new ca.pem", err, name)
 	case name != "" && c.user+c.token+c.sasl+c.auth == "" && (refused || errors.Is(err, sdk.CodeAuthRequired)):
 		return fmt.Errorf("%w; run 'grove login --profile %s'", err, name)
 	case name == "" && c.bareHost != "" && IsUnreachable(err) && strings.Contains(err.Error(), ":"+parse.PlainPort):

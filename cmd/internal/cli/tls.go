@@ -1,11 +1,13 @@
 package cli
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk/client"
@@ -20,34 +22,41 @@ type tlsFlags struct {
 	serverName string // expected in the server's certificate; "" selects the host of --server
 }
 
-// config returns the TLS configuration, or nil if no flag is set.
-func (t *tlsFlags) config() (*tls.Config, error) {
-	if *t == (tlsFlags{}) {
-		return nil, nil
+// tlsSource returns a new TLS configuration with the present content of the files, or nil for no TLS. While a file cannot
+// be read, it keeps the last good content.
+type tlsSource func() *tls.Config
+
+// source reads the files for the first time.
+func (t tlsFlags) source() (_ tlsSource, err error) {
+	if t == (tlsFlags{}) {
+		return func() *tls.Config { return nil }, nil
 	}
-	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: t.serverName}
+	quiet := slog.New(slog.DiscardHandler) // a handshake that fails is reported
+	var authorities *pemfile.AuthorityReloader
 	if t.ca != "" {
-		pool, err := pemfile.Authorities(t.ca)
-		if err != nil {
+		if authorities, err = pemfile.NewAuthorityReloader(t.ca, quiet); err != nil {
 			return nil, fmt.Errorf("--tls-ca: %w", err)
 		}
-		config.RootCAs = pool
 	}
+	var pair *pemfile.Reloader
 	switch {
 	case t.cert == "" && t.key != "":
 		return nil, errors.New("--tls-key needs --tls-cert, the file with your certificate")
 	case t.cert != "":
-		key := t.key
-		if key == "" {
-			key = t.cert
-		}
-		pair, err := pemfile.KeyPair(t.cert, key)
-		if err != nil {
+		if pair, err = pemfile.NewReloader(t.cert, cmp.Or(t.key, t.cert), quiet); err != nil {
 			return nil, fmt.Errorf("--tls-cert, --tls-key: %w", err)
 		}
-		config.Certificates = []tls.Certificate{pair}
 	}
-	return config, nil
+	return func() *tls.Config {
+		config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: t.serverName}
+		if authorities != nil {
+			config.RootCAs = authorities.Pool()
+		}
+		if pair != nil {
+			config.Certificates = []tls.Certificate{*pair.Certificate()}
+		}
+		return config
+	}, nil
 }
 
 // AdviseTLS extends a connection error that TLS caused with the flag that the user should add or remove.

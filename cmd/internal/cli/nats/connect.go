@@ -2,6 +2,8 @@ package nats
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/url"
@@ -149,7 +151,7 @@ func dial(endpoint cli.Endpoint, options []nats.Option) (*nats.Conn, error) {
 	}
 	servers := strings.Join(endpoint.URLs, ",")
 	conn, err := nats.Connect(servers, append(options, func(o *nats.Options) error {
-		o.TLSConfig = endpoint.TLS
+		useTLS(o, endpoint)
 		switch {
 		case strings.Contains(servers, "@"): // the login in a URL comes first
 		case user != "":
@@ -166,6 +168,17 @@ func dial(endpoint cli.Endpoint, options []nats.Option) (*nats.Conn, error) {
 		return nil, fmt.Errorf("connect to %s: %w", redactURLs(servers), err)
 	}
 	return conn, nil
+}
+
+// useTLS makes the client read the CAs and its certificate again at each reconnection.
+func useTLS(o *nats.Options, endpoint cli.Endpoint) {
+	if o.TLSConfig = endpoint.TLS; o.TLSConfig == nil {
+		return
+	}
+	o.RootCAsCB = func() (*x509.CertPool, error) { return endpoint.RenewTLS().RootCAs, nil }
+	if len(endpoint.TLS.Certificates) > 0 {
+		o.TLSCertCB = func() (tls.Certificate, error) { return endpoint.RenewTLS().Certificates[0], nil }
+	}
 }
 
 // isDown reports whether no NATS server runs, or one has stopped while the client connected.

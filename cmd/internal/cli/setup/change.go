@@ -129,7 +129,8 @@ func (in *initializer) renewCommand() *cobra.Command {
 		Long: "Issue new certificates and keys for all members, and for the clients in the directory users. The old ones stay valid until\n" +
 			"they end, so you can copy the files one by one.\n\n" +
 			"After a theft, --new-authority makes all earlier certificates of the members or of the clients invalid, as soon as the\n" +
-			"servers have the new files. With a new CA for members, every client needs the new ca.pem.",
+			"servers have the new files. With a new CA for members, every client needs the new ca.pem.\n" +
+			"To replace the CAs without an outage, use 'grove init rotate-ca'.",
 		RunE: in.change(func(f *clusterdir.Folder, _ []string) (advice string, err error) {
 			switch authority {
 			case "":

@@ -19,6 +19,8 @@ import (
 // maxDays limits --days to less than the lifetime of an authority.
 const maxDays = 3650
 
+const defaultDir = "grove-cluster"
+
 const memberHelp = "A member is [ID=]HOST[:PORT]. HOST is the name or IP address by which members and clients reach it. The IDs are n1, n2 and\n" +
 	"so on. The ports are 2281 for ZooKeeper clients, 2888 for members, 4768 for HTTP, 9180 for monitoring and 4222 for NATS,\n" +
 	"each one higher for every further member on the same host. With PORT they are five in a row, in this order. A cluster of\n" +
@@ -51,10 +53,10 @@ func Command(out *cli.Output) *cobra.Command {
 	}
 	cmd.Flags().StringSliceVar(&members, "members", nil, "the `HOSTS` of the members, separated by commas")
 	cmd.Flags().BoolVar(&etcd, "etcd", false, "also serve etcd's clients: accounts, and the certificates of 'grove init add-client --etcd'")
-	cmd.PersistentFlags().StringVar(&in.dir, "dir", "grove-cluster", "the cluster's `DIR`")
+	cmd.PersistentFlags().StringVar(&in.dir, "dir", defaultDir, "the cluster's `DIR`")
 	in.addDaysFlag(cmd)
 	cmd.AddCommand(in.addMemberCommand(), in.removeMemberCommand(), in.addUserCommand(), in.removeUserCommand(),
-		in.addClientCommand(), in.renewCommand(), secretsCommand(out))
+		in.addClientCommand(), in.renewCommand(), in.rotateCommand(), secretsCommand(out))
 	return cmd
 }
 

@@ -74,17 +74,25 @@ func (f *secretsFlags) generate(now time.Time) (secrets []kubernetes.Secret, err
 	if f.certificate == "" {
 		return secrets, nil
 	}
+	files, err := newCertificateFiles(f.hosts, now)
+	if err != nil {
+		return nil, fmt.Errorf("--hosts: %w", err)
+	}
+	return append(secrets, kubernetes.Secret{Name: f.certificate, Files: files}), nil
+}
+
+// newCertificateFiles returns the files of a secret with a new CA, and a certificate for some hosts.
+func newCertificateFiles(hosts []string, now time.Time) (map[string][]byte, error) {
 	signer, err := authority.New("Grove members", now)
 	if err != nil {
 		return nil, err
 	}
-	pair, err := signer.Issue(f.hosts[0], f.hosts, now, now.Add(authority.Lifetime))
+	pair, err := signer.Issue(hosts[0], hosts, now, now.Add(authority.Lifetime))
 	if err != nil {
-		return nil, fmt.Errorf("--hosts: %w", err)
+		return nil, err
 	}
 	certificate, key := pem.Decode(pair)
-	files := map[string][]byte{"ca.crt": signer.CertificatePEM(), "tls.crt": pem.EncodeToMemory(certificate), "tls.key": key}
-	return append(secrets, kubernetes.Secret{Name: f.certificate, Files: files}), nil
+	return map[string][]byte{"ca.crt": signer.CertificatePEM(), "tls.crt": pem.EncodeToMemory(certificate), "tls.key": key}, nil
 }
 
 // createSecrets creates the secrets that are missing, and prints what it has done with each.

@@ -75,6 +75,11 @@ func (a *Authority) signItself(template *x509.Certificate, now time.Time) error 
 // CertificatePEM returns the authority's certificate, which is public.
 func (a *Authority) CertificatePEM() []byte { return encodeCertificate(a.certificate.Raw) }
 
+// HasSigned reports whether the authority has issued a certificate.
+func (a *Authority) HasSigned(c *x509.Certificate) bool {
+	return c.CheckSignatureFrom(a.certificate) == nil
+}
+
 // PairPEM returns the authority's certificate and its secret key.
 func (a *Authority) PairPEM() ([]byte, error) { return encodePair(a.certificate.Raw, a.key) }
 

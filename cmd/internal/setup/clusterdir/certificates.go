@@ -6,15 +6,22 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/setup/authority"
 )
 
-// NewMemberAuthority replaces the authority of the members. The caller then renews the certificates.
-func (f *Folder) NewMemberAuthority() (err error) {
-	f.memberAuthority, err = authority.New("Grove members", f.opts.Now)
+const (
+	memberAuthorityName = "Grove members"
+	clientAuthorityName = "Grove clients"
+)
+
+// NewMemberAuthority replaces the CA of the members, or both during a rotation. The caller then renews the certificates.
+func (f *Folder) NewMemberAuthority() error {
+	a, err := authority.New(memberAuthorityName, f.opts.Now)
+	f.memberCAs = authorities{a, a}
 	return err
 }
 
-// NewClientAuthority replaces the authority of the clients. The caller then renews the certificates.
-func (f *Folder) NewClientAuthority() (err error) {
-	f.clientAuthority, err = authority.New("Grove clients", f.opts.Now)
+// NewClientAuthority replaces the CA of the clients, or both during a rotation. The caller then renews the certificates.
+func (f *Folder) NewClientAuthority() error {
+	a, err := authority.New(clientAuthorityName, f.opts.Now)
+	f.clientCAs = authorities{a, a}
 	return err
 }
 
@@ -46,11 +53,11 @@ func (f *Folder) Renew() error {
 }
 
 func (f *Folder) certifyMember(m Member) error {
-	return f.certify(f.memberAuthority, memberPath(m.ID, memberFile), m.ID, m.certifiedHosts())
+	return f.certify(f.memberCAs.signer(f.stage), memberPath(m.ID, memberFile), m.ID, m.certifiedHosts())
 }
 
 func (f *Folder) certifyClient(name string) error {
-	return f.certify(f.clientAuthority, userPath(name, clientFile), name, nil)
+	return f.certify(f.clientCAs.signer(f.stage), userPath(name, clientFile), name, nil)
 }
 
 // certify writes a certificate and its key to a file. It first extends an authority that would end before the certificate.

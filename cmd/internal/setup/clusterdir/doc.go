@@ -3,6 +3,8 @@
 //	authority/        stays with the operator
 //	  members.key       certificate and key of the authority for members
 //	  clients.key       the same for clients; it is another one, because each certificate of the first can act as a member
+//	  rotation          only during a rotation of the CAs: its last stage
+//	  members-new.key, clients-new.key   the new CAs of that rotation
 //	  members.yaml      the members with their hosts and ports
 //	  first-admin.json  the hashes of the first password of the account admin
 //	  users             the passwords for ZooKeeper and HTTP; the operator may edit it

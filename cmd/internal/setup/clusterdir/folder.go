@@ -33,12 +33,14 @@ const (
 	rosterFile          = authorityDir + "/members.yaml"
 	memberAuthorityFile = authorityDir + "/members.key"
 	clientAuthorityFile = authorityDir + "/clients.key"
+	rotationFile        = authorityDir + "/rotation"
 
 	firstAdminFile = "first-admin.json"
 	saslUsersFile  = "users"
 	natsUsersFile  = "nats-users.conf"
 	etcdFile       = "etcd-clients"
 	authorityFile  = "ca.pem"
+	clientsCAFile  = "clients-ca.pem"
 	configFile     = "koanf.yaml"
 	memberFile     = "member.pem"
 	clientFile     = "client.pem"
@@ -59,11 +61,12 @@ type Folder struct {
 	opts  Options
 	files files
 
-	members                          roster
-	memberAuthority, clientAuthority *authority.Authority
-	firstAdmin                       []byte // the content of firstAdminFile; nil for none
-	sasl, nats                       passwordFile
-	etcd                             etcdClients // counts only if the members have that port
+	members              roster
+	memberCAs, clientCAs authorities
+	stage                authority.Stage // the last one; Drop outside a rotation
+	firstAdmin           []byte          // the content of firstAdminFile; nil for none
+	sasl, nats           passwordFile
+	etcd                 etcdClients // counts only if the members have that port
 }
 
 // Create writes the folder of a new cluster, with members given as [ID=]HOST[:PORT]. The folder must be missing or empty.
@@ -96,6 +99,7 @@ func Create(opts Options, members []string) (_ []Member, err error) {
 
 // found fills an empty Folder with authorities, members and the first users.
 func (f *Folder) found(members []string) error {
+	f.stage = authority.Drop
 	if err := errors.Join(f.NewMemberAuthority(), f.NewClientAuthority(), f.addFirstAdmin()); err != nil {
 		return err
 	}
@@ -132,10 +136,7 @@ func Change(opts Options, change func(*Folder) error) (written []string, err err
 
 // read loads the folder authority.
 func (f *Folder) read() (err error) {
-	if f.memberAuthority, err = readAuthority(f.files.path(memberAuthorityFile)); err != nil {
-		return err
-	}
-	if f.clientAuthority, err = readAuthority(f.files.path(clientAuthorityFile)); err != nil {
+	if err := f.readAuthorities(); err != nil {
 		return err
 	}
 	if f.members, err = readRoster(f.files.path(rosterFile)); err != nil {
@@ -199,26 +200,27 @@ func readRoster(file string) (members roster, err error) {
 	return members, nil
 }
 
-// write writes the folder authority, then the new credentials, and then the files that are derived from both.
 func (f *Folder) write() ([]string, error) {
-	credentials := f.files.pending
-	f.files.pending = nil
-	if err := f.putOriginals(); err != nil {
-		return nil, err
-	}
-	f.files.pending = append(f.files.pending, credentials...)
-	if err := f.putDerived(); err != nil {
+	if err := f.plan(); err != nil {
 		return nil, err
 	}
 	return f.files.write()
 }
 
+// plan orders the changes: the directory authority, then the new credentials, and then the files that are derived from both.
+func (f *Folder) plan() error {
+	credentials := f.files.pending
+	f.files.pending = nil
+	if err := f.putOriginals(); err != nil {
+		return err
+	}
+	f.files.pending = append(f.files.pending, credentials...)
+	return f.putDerived()
+}
+
 func (f *Folder) putOriginals() error {
-	members, err1 := f.memberAuthority.PairPEM()
-	clients, err2 := f.clientAuthority.PairPEM()
-	list, err3 := yaml.Marshal(f.members)
-	f.files.put(memberAuthorityFile, members, secretMode)
-	f.files.put(clientAuthorityFile, clients, secretMode)
+	err1 := f.putAuthorities()
+	list, err2 := yaml.Marshal(f.members)
 	f.files.put(rosterFile, list, publicMode)
 	if f.firstAdmin != nil {
 		f.files.put(path.Join(authorityDir, firstAdminFile), f.firstAdmin, secretMode)
@@ -228,13 +230,13 @@ func (f *Folder) putOriginals() error {
 	if f.members.hasEtcd() {
 		f.files.put(path.Join(authorityDir, etcdFile), []byte(f.etcd), publicMode)
 	}
-	return errors.Join(err1, err2, err3)
+	return errors.Join(err1, err2)
 }
 
 func (f *Folder) putDerived() error {
 	for _, m := range f.members {
-		f.files.put(memberPath(m.ID, authorityFile), f.memberAuthority.CertificatePEM(), publicMode)
-		f.files.put(memberPath(m.ID, "clients-ca.pem"), f.clientAuthority.CertificatePEM(), publicMode)
+		f.files.put(memberPath(m.ID, authorityFile), f.memberCAs.trusted(), publicMode)
+		f.files.put(memberPath(m.ID, clientsCAFile), f.clientCAs.trusted(), publicMode)
 		f.files.put(memberPath(m.ID, saslUsersFile), f.sasl.bytes(), secretMode)
 		f.files.put(memberPath(m.ID, natsUsersFile), f.nats.bytes(), secretMode)
 		if f.firstAdmin != nil {
@@ -247,12 +249,17 @@ func (f *Folder) putDerived() error {
 	users, err := f.files.subfolders(usersDir)
 	for _, name := range users {
 		has := func(file string) bool { return f.files.exists(userPath(name, file)) }
-		if slices.ContainsFunc([]string{clientFile, loginFile, natsLoginFile}, has) {
-			f.files.put(userPath(name, authorityFile), f.memberAuthority.CertificatePEM(), publicMode)
+		if f.hasCredentials(name) {
+			f.files.put(userPath(name, authorityFile), f.memberCAs.trusted(), publicMode)
 			f.files.put(userPath(name, profileFile), profileText(f.members, f.isAccount(name), has), publicMode)
 		}
 	}
 	return err
+}
+
+func (f *Folder) hasCredentials(user string) bool {
+	has := func(file string) bool { return f.files.exists(userPath(user, file)) }
+	return has(clientFile) || has(loginFile) || has(natsLoginFile)
 }
 
 func memberPath(id, file string) string { return path.Join(membersDir, id, file) }
