@@ -13,8 +13,13 @@ import (
 	"github.com/grove-coordination/grove/core/internal/blockfiles"
 )
 
-// warnEvery is the time between two lines of the log about dropped revisions.
-const warnEvery = time.Hour
+const (
+	// warnEvery is the time between two lines of the log about dropped revisions.
+	warnEvery = time.Hour
+	// blocksPerTrim is the number of blocks after which flush calls trim. Until then, the change log takes those blocks for
+	// another program's files, and deletes its own files to make room.
+	blocksPerTrim = 4
+)
 
 // writer writes and deletes the files. It belongs to the goroutine that has taken it from Archive.writer.
 type writer struct {
@@ -84,7 +89,10 @@ func (k *Archive) flush(ctx context.Context, all bool) bool {
 		return false
 	}
 	due := k.blocks(func(b *block) bool { return b.page != nil && (!b.open || all && b.dirty) })
-	for _, b := range due {
+	for i, b := range due {
+		if i > 0 && i%blocksPerTrim == 0 && !k.withWriter((*writer).trim) {
+			return false
+		}
 		if ctx.Err() != nil || !k.withWriter(func(w *writer) error { return w.write(b) }) {
 			return false
 		}
