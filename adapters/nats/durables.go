@@ -10,12 +10,14 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 )
 
 // durables returns what saves the durable consumers of an embedded server with JetStream.
 func (f *Frontend) durables(b *broker) *consumers.Durables {
 	return &consumers.Durables{
-		Host: f.own, Dir: f.settings.treeDir() + "/durables", Standalone: b.cluster == nil, Names: f.consumers.Names, Log: f.log,
+		Host: f.own, Dir: f.settings.treeDir() + "/" + treeclient.RecordsName,
+		Standalone: b.cluster == nil, Names: f.consumers.Names, Log: f.log,
 		IsOpen: func() bool { return b.server.IsOpen() && f.settings.TLSCA == "" },
 	}
 }

@@ -237,6 +237,81 @@ func TestSavedConsumerStaysDeletedAfterARollback(t *testing.T) {
 	}
 }
 
+// walk reads every node from a path down, as a ZooKeeper client does, and returns their data.
+func walk(t *testing.T, reader *sdk.Caller, path string) string {
+	t.Helper()
+	node, errData := reader.Do(t.Context(), sdk.Op{Kind: sdk.OpGetData, Path: path})
+	list, errList := reader.Do(t.Context(), sdk.Op{Kind: sdk.OpGetChildren, Path: path})
+	if err := errors.Join(errData, errList); err != nil {
+		t.Fatalf("%s: %v", path, err)
+	}
+	text := string(node.Data)
+	for _, name := range list.Children {
+		text += walk(t, reader, sdk.JoinPath(path, name))
+	}
+	return text
+}
+
+// guest opens a session without a login.
+func (o *teams) guest() *sdk.Caller {
+	session, err := o.node.Open(o.t.Context(), sdk.Login{Timeout: time.Hour})
+	if err != nil {
+		o.t.Fatal(err)
+	}
+	o.t.Cleanup(func() { _ = session.Close() })
+	return sdk.NewCaller(session)
+}
+
+func TestSavedConsumersDoNotStopAWalkOfTheTree(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		o := openWithoutTeams(t, feed.Limits{})
+		o.serveSaving(map[string]any{"users": []string{"worker:" + password}})
+		declare(t, o.connect("worker"), "payroll", "grove.*.salaries")
+		o.letSave()
+		if saved := o.savedStreams(); len(saved) != 1 {
+			t.Fatalf("the superuser finds the records %q, want one", saved)
+		}
+		if text := walk(t, o.guest(), "/"); strings.Contains(text, "payroll") || strings.Contains(text, "salaries") {
+			t.Errorf("a guest reads the settings: %s", text)
+		}
+	})
+}
+
+// On an open server, any client can create the nodes of the adapter before the adapter first needs them.
+func TestRecordOfAClientDeclaresNoConsumer(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		other := openWithoutTeams(t, feed.Limits{})
+		other.serveSaving(nil)
+		declare(t, other.connect(""), "forged")
+		other.letSave()
+		other.adapter.stop()
+		path := other.savedStreams()[0]
+		record := other.super.do(sdk.Op{Kind: sdk.OpGetData, Path: path}).Result.Data
+
+		o := openWithoutTeams(t, feed.Limits{})
+		guest, parent := o.guest(), ""
+		for name := range strings.SplitSeq(path[1:], "/") {
+			parent += "/" + name
+			if _, err := guest.Do(t.Context(), sdk.Op{Kind: sdk.OpCreate, Path: parent, Data: record, ACL: sdk.OpenACL()}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		o.serveSaving(map[string]any{"stream": "OTHER"}) // it closes all nodes when it saves a consumer
+		createExactly(t, o.connect(""), "OTHER", jetstream.ConsumerConfig{Durable: "other"})
+		o.letSave()
+		o.adapter.stop()
+
+		o.serveSaving(nil)
+		conn := o.connect("")
+		declare(t, conn, "real")
+		o.letSave()
+		hasOnlyConsumers(t, conn, "real")
+		if saved := o.super.do(sdk.Op{Kind: sdk.OpGetData, Path: path}).Result.Data; !strings.Contains(string(saved), "real") {
+			t.Errorf("the adapter has saved %s", saved)
+		}
+	})
+}
+
 func TestSavedConsumersArePrivateAndBounded(t *testing.T) {
 	natstest.Run(t, func(t *testing.T) {
 		o := openSaving(t, nil)
@@ -248,12 +323,9 @@ func TestSavedConsumersArePrivateAndBounded(t *testing.T) {
 		}
 		declare(t, ann, "small")
 		o.letSave()
-		session, err := o.node.Open(t.Context(), sdk.Login{Timeout: time.Hour})
-		if err != nil {
-			t.Fatal(err)
-		}
-		guest := sdk.NewCaller(session)
-		_, err = guest.Do(t.Context(), sdk.Op{Kind: sdk.OpGetData, Path: o.savedStreams()[0]})
+		guest := o.guest()
+		walk(t, guest, sdk.FrontendsRoot)
+		_, err := guest.Do(t.Context(), sdk.Op{Kind: sdk.OpGetData, Path: o.savedStreams()[0]})
 		if closing := guest.Close(t.Context()); closing != nil || !errors.Is(err, sdk.CodeNoAuth) {
 			t.Errorf("a guest reads the settings: %v, %v", err, closing)
 		}

@@ -57,7 +57,7 @@ func (k *keeperRead) one(op *sdk.Op) (sdk.Result, sdk.Code) {
 		return k.descend(at, path, int(op.Limit))
 	}
 	each := op.Filter != sdk.AllChildren || op.WithStats || op.WithData
-	if op.Kind.Info().Lists && (each || t.roles.Filters(path)) && !k.spend(int(t.nodes.children(t.nodes.at(at))), 0) {
+	if op.Kind.Info().Lists && (each || k.filters(path)) && !k.spend(int(t.nodes.children(t.nodes.at(at))), 0) {
 		return sdk.Result{}, sdk.CodeMarshallingError
 	}
 	if each && op.Kind.Info().Request.Filter {

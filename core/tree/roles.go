@@ -95,15 +95,27 @@ func RolesRefuse(roles Roles, who []sdk.Identity, op *sdk.Op) bool {
 	return most&needs == 0 || reachesClosed(roles, who, op)
 }
 
-// visible returns the names of a node's children that the reader may know.
+// filters reports whether a list of a node's children depends on the reader.
+func (r reader) filters(path string) bool {
+	return r.tree.roles.Filters(path) || sdk.Below(path, sdk.FrontendsRoot) && !sdk.IsSuper(r.who)
+}
+
+// visible returns the names of a node's children that the reader may know. Among the nodes of frontends, those are the nodes
+// that it may read: frontends create private nodes by themselves, which would stop a program that walks the tree.
 func (r reader) visible(at number, path string) []string {
-	names := r.tree.nodes.names(r.tree.nodes.at(at))
-	if !r.tree.roles.Filters(path) {
+	t := r.tree
+	names := t.nodes.names(t.nodes.at(at))
+	if !r.filters(path) {
 		return names
 	}
+	ofFrontends := sdk.Below(path, sdk.FrontendsRoot)
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		most, _ := r.tree.roles.Rights(r.who, sdk.JoinPath(path, name))
-		return most == 0 && !r.tree.roles.LeadsTo(r.who, sdk.JoinPath(path, name))
+		child := sdk.JoinPath(path, name)
+		if ofFrontends {
+			return !Allows(t.roles, t.nodes.entries(t.nodes.at(t.nodes.child(at, name))), r.who, child, sdk.PermRead)
+		}
+		most, _ := t.roles.Rights(r.who, child)
+		return most == 0 && !t.roles.LeadsTo(r.who, child)
 	})
 }
 

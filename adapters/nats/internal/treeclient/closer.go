@@ -85,13 +85,18 @@ func (c *closer) closeSubtree(ctx context.Context, path string) error {
 }
 
 // closeNode gives a node the adapter's ACL, and returns its children. It deletes an ephemeral node that is a lock or stands
-// in the place of a parent, because a client may hold it. An adapter that loses its lock so takes it again.
+// in the place of a parent, because a client may hold it. An adapter that loses its lock so takes it again. closeNode also
+// deletes a record that lacks the adapter's ACL, because a client has written that record.
 func (c *closer) closeNode(ctx context.Context, path string) (children []string, err error) {
 	node, err := c.session.Do(ctx, sdk.Op{Kind: sdk.OpGetACL, Path: path})
 	if err != nil {
 		return nil, err
 	}
 	if !slices.ContainsFunc(node.ACL, func(e sdk.ACL) bool { return e.Identity == identity }) {
+		if isRecord(path) {
+			c.changed++
+			return nil, c.session.deleteSubtree(ctx, path)
+		}
 		op := sdk.Op{Kind: sdk.OpSetACL, Path: path, ACL: ownACL(), Version: sdk.AnyVersion}
 		const lockDepth = 2 // ownRoot/HASH/LOCK
 		if node.Stat.EphemeralOwner != 0 && strings.Count(path[len(ownRoot):], "/") <= lockDepth {

@@ -4,12 +4,22 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // The methods in this file need the adapter's identity, and return sdk.CodeNoAuth without it. Each call opens a session,
 // which is a write to the log.
+
+// RecordsName is the name of the parent of the records, among the nodes that the adapters of a stream share.
+const RecordsName = "durables"
+
+// isRecord reports whether a path has the form ownRoot/HASH/RecordsName/NAME.
+func isRecord(path string) bool {
+	names := strings.Split(strings.TrimPrefix(path, ownRoot+"/"), "/")
+	return len(names) == 3 && names[1] == RecordsName
+}
 
 // Record is the content of a node of the adapter.
 type Record struct {
