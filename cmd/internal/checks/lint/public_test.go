@@ -63,48 +63,13 @@ func importable(path, name string) bool {
 	return name != "" && name != "main" && !slices.Contains(strings.Split(path, "/"), "internal")
 }
 
-// addedNames has the reason for each name that a package for Grove's own use has exported since release 0.6.0. A key has the
+// addedNames has the reason for each name that a package for Grove's own use has exported since release 0.7.0. A key has the
 // form "core/tree.Tree.Get". The reason says why the name cannot be unexported or in an internal package.
-var addedNames = map[string]string{
-	"core/admit.AmbiguousYAML":           "test and scan keep these warnings apart from verdicts",
-	"core/admit.Rule.Mismatches":         "the commands warn of them, and cannot import the decoders",
-	"adapters/http.Rule.Exclude":         "it is a key in the JSON of a request",
-	"core/admit.Rule.Exclude":            "it is a key in the JSON of a rule",
-	"core/admit.Rule.FormatWarning":      "the commands need it, and the parsers are internal to core",
-	"core/admit.RuleStatus.Exclude":      "it is a key in the JSON of a rule's status",
-	"adapters/admin.Config.DenialCounts": "the server passes the counts of audit mode to the adapter",
-	"adapters/http.Config.DenialCounts":  "the server passes the counts of audit mode to the adapter",
-	"core/admit.Door.Counts":             "package core stores the counts of audit mode, and sends them to other members",
-	"core/admit.Door.ShowCounts":         "package core collects the counts, and only the door knows who may see them",
+var addedNames = map[string]string{}
 
-	"core/replica/cluster.StatefulSet.Locate": "the client of the API server is outside core",
-	"core/replica/peer.Port.LocatePods":       "package replica has the StatefulSet",
-	"core/replica/peer.Port.SetRetired":       "package replica has the list of retired clusters",
-	"core/replica/peer.Port.StrangerAdvice":   "package membership writes the warning",
-
-	"core/replica.Retired":                "package core and doctor recognize this trouble",
-	"core/replica/peer.RequestRetired":    "package replica sends and answers the request",
-	"core/replica/disk.Backup.Configured": "the rescue command is outside core",
-	"core/replica/disk.Backup.Retires":    "the rescue command is outside core",
-	"core/replica/disk.Folder.Retired":    "the rescue command is outside core",
-	"core/replica/disk.Replace":           "the rescue command is outside core",
-	"core/replica/disk.Retired":           "the rescue command is outside core",
-	"core/replica/disk.Retired.Has":       "the rescue command is outside core",
-	"core/replica/disk.Retired.With":      "the rescue command is outside core",
-	"core/replica/disk.Store.Retired":     "package replica keeps the list in the meta store",
-	"core/replica/disk.Store.SetRetired":  "package replica keeps the list in the meta store",
-
-	"adapters/admin.Config.CheckFrontends": "the server knows which frontends have started, and the adapter answers the probe",
-	"adapters/admin.Config.OpenMonitoring": "the server keeps probes working under auth.require_login",
-	"adapters/nats.Settings.RequireLogin":  "the server passes auth.require_login to the NATS process",
-
-	"core/replica.Status.LeaderContact": "package core needs it to refuse lease renewals in time",
-	"core/replica.Status.LiveFollowers": "package core needs it to notice that a member's clients must reconnect",
-	"core/session.Served.RenewsLeases":  "package core closes these connections early during a partition",
-}
-
-// releasedNames is the number of names in testdata/own-use-names.txt. That file describes release 0.6.0, and never grows.
-const releasedNames = 2078
+// releasedNames is the number of names in testdata/own-use-names.txt. That file describes release 0.7.0, and grows only
+// with a release.
+const releasedNames = 2109
 
 // Every later release must keep an importable name, even if only Grove is meant to use it.
 func TestNewNamesForOwnUseHaveAReason(t *testing.T) {

@@ -159,10 +159,16 @@ func (c *clients) want(what string, holds bool, got ...any) {
 }
 
 // tree describes every node of a server: its stat, its ACL and its data.
-func tree(t *testing.T, k *client.Client) (nodes map[string]string) {
+func tree(t *testing.T, k *client.Client) map[string]string {
+	t.Helper()
+	return subtree(t, k, "/")
+}
+
+// subtree is tree from a root down.
+func subtree(t *testing.T, k *client.Client, root string) (nodes map[string]string) {
 	t.Helper()
 	nodes = make(map[string]string)
-	for open := []string{"/"}; len(open) > 0; {
+	for open := []string{root}; len(open) > 0; {
 		path := open[0]
 		data, stat, err := k.Get(t.Context(), path)
 		children, _, failed := k.Children(t.Context(), path)

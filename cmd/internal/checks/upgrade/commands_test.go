@@ -41,6 +41,8 @@ func TestCommandsAndFlags(t *testing.T) {
 				value = "x509:CN=ann"
 			case name == "--as" && value == "yours": // the help describes this default in words
 				value = "sasl:ann"
+			case name == "--scan-timeout": // likewise: "5s, or 1m with --dry-run"
+				value, _, _ = strings.Cut(value, ",")
 			case value == unset && samples[name] != "":
 				value = samples[name]
 			}

@@ -178,8 +178,14 @@ func accessReply(t *testing.T, k *client.Client, action access.Action) (reply ac
 	return reply
 }
 
+// ownStreams returns the streams of a client's account. The list of an owner also has the streams of service accounts.
+func ownStreams(t *testing.T, k *client.Client) []access.Stream {
+	name := accessReply(t, k, access.Self).Caller.Accounts[0]
+	return slices.DeleteFunc(accessReply(t, k, access.ListStreams).Streams, func(s access.Stream) bool { return s.Account != name })
+}
+
 func describeStreams(t *testing.T, k *client.Client) (streams []string) {
-	for _, stream := range accessReply(t, k, access.ListStreams).Streams {
+	for _, stream := range ownStreams(t, k) {
 		streams = append(streams, fmt.Sprint(stream.ID, stream.Paths, stream.OfTokens, stream.Created))
 	}
 	return streams
