@@ -158,5 +158,6 @@ survivor:
   inspect: ""     # a stopped member, whose last log entry a job prints
   rescue: ""      # a stopped member, which a job makes a new cluster that retires the old members
   salvage: false  # lets the rescue drop the writes after damage in the log
+  retired: false  # lets the rescue accept a member of a retired cluster, to undo a mistaken rescue
 # A stopped member, whose data a job only saves on the volume of the backups.
 rescue: ""
