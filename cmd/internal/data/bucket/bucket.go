@@ -8,13 +8,12 @@ import (
 	"io"
 	"io/fs"
 	"net"
-	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/encrypt"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 )
 
@@ -25,6 +24,8 @@ const scheme = "s3://"
 type Bucket struct {
 	client       *minio.Core
 	name, prefix string
+	region       string             // of the settings; "" lets the library ask the store
+	encryption   encrypt.ServerSide // for uploads; may be nil
 }
 
 // An Object describes a stored object. Name is relative to the prefix.
@@ -32,6 +33,7 @@ type Object struct {
 	Name     string
 	Size     int64
 	Modified time.Time
+	Archived bool // its storage class cannot be read at once; only List sets it
 }
 
 // IsURL reports whether a location names a bucket.
@@ -54,11 +56,11 @@ func open(location string, dial dialFunc) (*Bucket, error) {
 	if prefix == "." || prefix != "" && !fs.ValidPath(prefix) {
 		return nil, fmt.Errorf(`%q: the prefix must be UTF-8, and no element may be empty, "." or ".."`, location)
 	}
-	client, err := newClient(dial)
-	if err != nil {
+	b := &Bucket{name: name, prefix: prefix}
+	if err := b.configure(dial); err != nil {
 		return nil, fmt.Errorf("%s: %s", location, oneLine(err))
 	}
-	return &Bucket{client: client, name: name, prefix: prefix}, nil
+	return b, nil
 }
 
 // WithPrefix returns another prefix of the same bucket, which shares the connections.
@@ -81,7 +83,7 @@ func (b *Bucket) Stat(ctx context.Context, name string) (Object, error) {
 		return Object{}, b.failure("stat", name, fs.ErrNotExist)
 	}
 	info, err := b.client.StatObject(ctx, b.name, b.key(name), minio.StatObjectOptions{})
-	return Object{name, info.Size, info.LastModified}, b.failure("stat", name, err)
+	return Object{Name: name, Size: info.Size, Modified: info.LastModified}, b.readFailure(ctx, "stat", name, err)
 }
 
 // List returns the objects directly under the prefix, sorted by name.
@@ -93,7 +95,8 @@ func (b *Bucket) List(ctx context.Context) ([]Object, error) {
 			return nil, b.failure("list", "", info.Err)
 		}
 		if name := strings.TrimPrefix(info.Key, prefix); name != "" && !strings.Contains(name, "/") {
-			objects = append(objects, Object{name, info.Size, info.LastModified})
+			archived := info.StorageClass == "GLACIER" || info.StorageClass == "DEEP_ARCHIVE"
+			objects = append(objects, Object{name, info.Size, info.LastModified, archived})
 		}
 	}
 	if ctx.Err() != nil { // Between two pages, the library ends a canceled list without an error.
@@ -123,7 +126,7 @@ func (b *Bucket) Get(ctx context.Context, name string, offset int64) (io.ReadClo
 	case minio.ToErrorResponse(err).Code == "InvalidRange": // The offset is at or after the end.
 		return io.NopCloser(strings.NewReader("")), nil
 	case err != nil:
-		return nil, b.failure("read", name, err)
+		return nil, b.readFailure(ctx, "read", name, err)
 	case offset != 0 && header.Get("Content-Range") == "":
 		_ = body.Close()
 		return nil, b.failure("read", name, errors.New("the store ignores the Range header"))
@@ -144,31 +147,4 @@ func (d download) Read(p []byte) (int, error) {
 		return n, err
 	}
 	return n, d.bucket.failure("read", d.name, err)
-}
-
-// failure turns an error of the library into one line. The result never matches io.EOF or io.ErrUnexpectedEOF,
-// which a caller could mistake for the end of an object.
-func (b *Bucket) failure(operation, name string, err error) error {
-	if request, ok := errors.AsType[*url.Error](err); ok {
-		err = request.Err
-	}
-	host := b.client.EndpointURL().Host
-	switch code := minio.ToErrorResponse(err).Code; {
-	case err == nil:
-		return nil
-	case code == "NoSuchKey":
-		err = fs.ErrNotExist
-	case code != "":
-		err = fmt.Errorf("%s (%s)", strings.TrimSuffix(oneLine(err), "."), code)
-	case errors.Is(err, os.ErrDeadlineExceeded):
-		err = fmt.Errorf("the store at %s did not respond for %v", host, stallTimeout)
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF),
-		strings.HasPrefix(err.Error(), "Connection closed by foreign host"): // The library replaces io.EOF with this text.
-		err = fmt.Errorf("the store at %s sent an incomplete response", host)
-	}
-	return fmt.Errorf("%s %s: %w", operation, b.URL(name), err)
-}
-
-func oneLine(err error) string {
-	return fmt.Sprintf("%.300s", strings.Join(strings.Fields(err.Error()), " "))
 }

@@ -147,6 +147,9 @@ func TestOpenNamesTheWrongSetting(t *testing.T) {
 		{"s3://backups/a/../b", "", "the prefix"},
 		{"s3://backups", "AWS_ENDPOINT_URL=localhost:9", "must be https://"},
 		{"s3://backups", "AWS_ACCESS_KEY_ID=", "set both"},
+		{"s3://backups", "AWS_S3_SSE=yes", "AES256 or aws:kms"},
+		{"s3://backups", "AWS_S3_SSE=AES256 AWS_S3_SSE_KMS_KEY_ID=key", "needs AWS_S3_SSE=aws:kms"},
+		{"s3://backups", "AWS_S3_ADDRESSING_STYLE=host", "auto, virtual or path"},
 		{"s3://backups", "AWS_PROFILE=typo", `"typo" is missing`},
 		{"s3://backups", "AWS_CA_BUNDLE=" + os.DevNull, "no PEM certificate"},
 	} {

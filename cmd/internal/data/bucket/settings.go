@@ -18,34 +18,45 @@ import (
 
 const noCredentials = "no credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE"
 
-func newClient(dial dialFunc) (*minio.Core, error) {
+// configure applies the settings.
+func (b *Bucket) configure(dial dialFunc) error {
 	profile, err := readProfile()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	address := firstVariable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")
 	if address == "" && profile["services"] != "" { // Ignoring the section could send the data to another store.
-		return nil, errors.New("the services section of an AWS profile is not supported: set AWS_ENDPOINT_URL")
+		return errors.New("the services section of an AWS profile is not supported: set AWS_ENDPOINT_URL")
 	}
 	endpoint, err := url.Parse(cmp.Or(address, profile["endpoint_url"], "https://s3.amazonaws.com"))
 	if err != nil || endpoint.Scheme != "http" && endpoint.Scheme != "https" || strings.Trim(endpoint.Path, "/") != "" {
-		return nil, errors.New("the endpoint (AWS_ENDPOINT_URL) must be https://HOST[:PORT] or http://HOST[:PORT]")
+		return errors.New("the endpoint (AWS_ENDPOINT_URL) must be https://HOST[:PORT] or http://HOST[:PORT]")
 	}
 	transport, err := newTransport(dial, cmp.Or(os.Getenv("AWS_CA_BUNDLE"), profile["ca_bundle"]))
 	if err != nil {
-		return nil, err
+		return err
 	}
 	provider, err := chooseProvider(profile, endpoint)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return minio.NewCore(endpoint.Host, &minio.Options{
-		Creds:      credentials.New(provider),
-		Secure:     endpoint.Scheme == "https",
-		Region:     cmp.Or(firstVariable("AWS_REGION", "AWS_DEFAULT_REGION"), profile["region"]),
-		Transport:  transport,
-		MaxRetries: attempts,
+	lookup, err := addressingStyle(profile)
+	if err != nil {
+		return err
+	}
+	if b.encryption, err = serverSideEncryption(); err != nil {
+		return err
+	}
+	b.region = cmp.Or(firstVariable("AWS_REGION", "AWS_DEFAULT_REGION"), profile["region"])
+	b.client, err = minio.NewCore(endpoint.Host, &minio.Options{
+		Creds:        credentials.New(provider),
+		Secure:       endpoint.Scheme == "https",
+		Region:       b.region,
+		BucketLookup: lookup,
+		Transport:    transport,
+		MaxRetries:   attempts,
 	})
+	return err
 }
 
 // chooseProvider picks the source of credentials. The library's chain would hide errors and send anonymous requests.

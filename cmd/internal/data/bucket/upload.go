@@ -33,13 +33,13 @@ func (b *Bucket) Put(ctx context.Context, name string, source io.Reader) error {
 	}
 	if p.Len() < partSize {
 		info, err := b.client.PutObject(ctx, b.name, b.key(name), bytes.NewReader(p.Bytes()), int64(p.Len()), p.md5, p.sha256,
-			minio.PutObjectOptions{DisableContentSha256: true})
+			minio.PutObjectOptions{DisableContentSha256: true, ServerSideEncryption: b.encryption})
 		if err == nil && info.ETag == "" {
 			err = errors.New("the response has no ETag: the endpoint is not an S3 store")
 		}
 		return b.failure("upload", name, err)
 	}
-	id, err := b.client.NewMultipartUpload(ctx, b.name, b.key(name), minio.PutObjectOptions{})
+	id, err := b.client.NewMultipartUpload(ctx, b.name, b.key(name), minio.PutObjectOptions{ServerSideEncryption: b.encryption})
 	if err != nil {
 		return b.failure("upload", name, err)
 	}
