@@ -50,6 +50,16 @@ func (d *Detached) Apply(e replica.Entry) error {
 // Members applies an entry of the log that says who the members are.
 func (d *Detached) Members(members []cluster.Member) { d.machine.ApplyMembers(sdkMembers(members)) }
 
+// Voters returns the members that have a vote.
+func (d *Detached) Voters() (voters []cluster.Member) {
+	for _, m := range d.machine.Roster.Members() {
+		if !m.Observer {
+			voters = append(voters, cluster.Member{ID: m.ID, Addr: m.Addr})
+		}
+	}
+	return voters
+}
+
 // Zxid is that of the last transaction.
 func (d *Detached) Zxid() int64 { return d.machine.Zxid }
 

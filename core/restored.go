@@ -3,7 +3,9 @@ package core
 import (
 	"bytes"
 	"io"
+	"time"
 
+	"github.com/grove-coordination/grove/core/internal/backup"
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/replica"
@@ -95,4 +97,10 @@ func (n machine) FirstRecords(term uint64, now int64) (records [][]byte) {
 		}
 	})
 	return records
+}
+
+// ExpectBackups makes the server of a restored data directory report backups that do not resume. last is the time of the
+// restored backup. continuous says that the old cluster had a continuous backup.
+func ExpectBackups(dir string, last time.Time, continuous bool) error {
+	return backup.Expect(dir, last, continuous)
 }

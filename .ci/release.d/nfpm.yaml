@@ -17,6 +17,7 @@ license: Apache-2.0
 contents:
   - {src: "${STAGE}/grove", dst: /usr/bin/grove, expand: true, file_info: {mode: 0755}}
   - {src: "${STAGE}/grove.service", dst: /usr/lib/systemd/system/grove.service, expand: true, file_info: {mode: 0644}}
+  - {src: "${STAGE}/grove-follow.service", dst: /usr/lib/systemd/system/grove-follow.service, expand: true, file_info: {mode: 0644}}
   - {src: "${STAGE}/grove-watch@.service", dst: /usr/lib/systemd/system/grove-watch@.service, expand: true, file_info: {mode: 0644}}
   - {src: "${STAGE}/koanf.yaml", dst: /etc/grove/koanf.yaml, type: "config|noreplace", expand: true, file_info: {mode: 0640, group: grove}}
   - {dst: /var/lib/grove, type: dir, file_info: {mode: 0700, owner: grove, group: grove}}

@@ -8,7 +8,7 @@ case ${1:-} in
 esac
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload || true
-  systemctl reset-failed grove.service grove-backup.service 2>/dev/null || true
+  systemctl reset-failed grove.service grove-backup.service grove-follow.service 2>/dev/null || true
 fi
 for folder in /var/lib/grove /var/log/grove /var/backups/grove; do
   [ -z "$(ls -A "$folder" 2>/dev/null)" ] || echo "grove: $folder stays; delete it yourself if you no longer need it"

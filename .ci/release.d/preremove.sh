@@ -6,6 +6,6 @@ case ${1:-} in
   [ -d /run/systemd/system ] || exit 0
   systemctl stop 'grove-watch@*'
   systemctl --quiet disable grove-watch@.service
-  systemctl --quiet disable --now grove-backup.timer grove
+  systemctl --quiet disable --now grove-backup.timer grove-follow grove
   ;;
 esac

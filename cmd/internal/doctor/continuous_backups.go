@@ -9,6 +9,9 @@ import (
 // maxBackupLag is the lag at which a continuous backup causes a warning. The alert GroveBackupLags has the same threshold.
 const maxBackupLag = 5 * time.Minute
 
+// beforeRestore is the name under which a restored cluster waits for its first continuous backup.
+const beforeRestore = "before-restore"
+
 // ContinuousBackup says how far one 'grove backup follow' is.
 type ContinuousBackup struct {
 	Name      string    `json:"name"`
@@ -29,6 +32,9 @@ func checkContinuousBackups(found *Findings, probes []Probe) {
 	for _, name := range slices.Sorted(maps.Keys(newest)) {
 		help := "read the log of 'grove backup follow'; if it has ended on purpose, run: grove backup forget " + name
 		switch lag := lags[name]; {
+		case name == beforeRestore && !newest[name].Confirmed:
+			found.warn("backup", "start 'grove backup follow'; if this cluster needs none, run: grove backup forget "+name,
+				"the continuous backup has not resumed since the restore")
 		case lag < -maxBackupLag:
 			found.warn("backup", help, "the continuous backup %s last reported to a member whose clock was ahead", name)
 		case lag > maxBackupLag && !newest[name].Confirmed:

@@ -91,6 +91,9 @@ func (f *Follows) Confirm(name string, lag time.Duration) error {
 		return err
 	}
 	f.records[name] = f.records[name].next(confirmed, time.Now().Add(-max(lag, 0)))
+	if old := f.records[beforeRestore]; old.State == begun {
+		f.records[beforeRestore] = old.next(forgotten, time.Now())
+	}
 	wake(f.changed)
 	return nil
 }

@@ -117,7 +117,7 @@ func (s *Service) begin(session int64) (reply control.BackupReply, err error) {
 	return control.BackupReply{
 		ID: id, Cluster: s.cfg.Log.Status().Cluster, Node: s.cfg.ID, Index: at.Index, Term: at.Term,
 		Zxid: snapshot.Zxid, Time: snapshot.Time, Nodes: snapshot.Nodes, Estimate: snapshot.DataSize + snapshot.Nodes*nodeSize,
-		WantsSaved: true,
+		WantsSaved: true, Followed: len(monitored(s.cfg.Follows.snapshot())) > 0,
 	}, nil
 }
 

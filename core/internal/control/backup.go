@@ -75,6 +75,8 @@ type BackupReply struct {
 
 	Encrypted bool `json:"encrypted,omitempty"` // the server encrypts its data folder; releases up to 0.5.0 do not say so
 
+	Followed bool `json:"followed,omitempty"` // for begin: the cluster monitors a continuous backup
+
 	End  bool `json:"end,omitempty"`  // for read: this is the last part
 	More bool `json:"more,omitempty"` // for changes: the reply is full, so the server may have further changes
 

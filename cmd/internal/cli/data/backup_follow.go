@@ -33,7 +33,7 @@ func backupFollowCommand(env *cli.Env, version string) *cobra.Command {
 		Long: "Keep a base, which is a backup, and all changes since in a directory, until the command is ended. 'grove backup restore\n" +
 			"--until' brings back any moment from there.\n\n" +
 			"The command continues what an earlier one has begun in the directory. It waits for servers that do not answer. When changes\n" +
-			"are missing, because it did not run for long, and when the changes take more than --max-size, it saves a new base.\n\n" +
+			"or files are missing, and when the changes take more than --max-size, it saves a new base.\n\n" +
 			"It verifies each new base, and then deletes old ones of the same cluster. The files of other clusters stay.\n\n" +
 			"When the command stops or lags for 5 minutes, 'grove doctor' warns until you run 'grove backup forget'.\n\n" + bucketHelp + exitStatusHelp,
 		PreRunE: func(_ *cobra.Command, args []string) error {
@@ -62,13 +62,18 @@ func backupFollowCommand(env *cli.Env, version string) *cobra.Command {
 			cfg.Note = func(format string, values ...any) {
 				fmt.Fprintln(env.Out.Stderr, strings.ReplaceAll(fmt.Sprintf(format, values...), "\n", "; "))
 			}
-			return backupError(backup.Follow(cmd.Context(), cfg), exitFile)
+			err = backup.Follow(cmd.Context(), cfg)
+			if errors.Is(err, backup.ErrOccupied) { // a service must not try again
+				return &cli.ExitError{Err: err, Status: cli.ExitUsage}
+			}
+			return backupError(err, exitFile)
 		},
 	}
 	cmd.Flags().StringVar(&maxSize, "max-size", "256MiB", "save a new base when the changes take more than `SIZE` on disk")
 	cmd.Flags().IntVar(&cfg.Keep, "keep", 3, "keep at least this `NUMBER` of bases, with the changes behind them")
 	cmd.Flags().DurationVar(&cfg.KeepFor, "keep-for", 0, "keep also what is needed to restore any moment of this last `TIME`, such as 168h")
 	cmd.Flags().StringVar(&cfg.Name, "name", "", "`NAME` of this backup in metrics and alerts; default: the last part of DIR, and a hash of its path")
+	cmd.Flags().BoolVar(&cfg.TakeOver, "take-over", false, "replace a running 'grove backup follow' of another cluster in this prefix of a bucket")
 	keys = addKeyFlags(cmd).toSave()
 	return cmd
 }

@@ -15,14 +15,13 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
 	"github.com/grove-coordination/grove/cmd/internal/data/protection"
-	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
 func backupRestoreCommand(env *cli.Env) *cobra.Command {
-	var dir, node, list, until, clusterID string
+	var until, clusterID string
+	var target restoreTarget
 	var subtree subtreeFlags
 	var keepLeases bool
-	var members []cluster.Member
 	var moment offline.Moment
 	var keys *keyFlags
 	var above zxidFlag
@@ -33,9 +32,10 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 			"From a directory of 'grove backup save --keep', the command takes the newest backup, and prints its name.\n\n" +
 			"If a directory holds several clusters, the command lists them, and takes the one that ran at that moment. If the newest one\n" +
 			"began empty and has fewer nodes than another, you must choose with --cluster or --until.\n\n" +
-			"The key file decrypts the backup, and encrypts the data directory.\n\n" + pipeHelp + "\n\n" +
-			"To restore a cluster, restore the same backup on each member, with the same --members and --until, and start them with\n" +
-			"the same list in cluster.members.\n\n" +
+			"--key-file decrypts the backup. It also encrypts the data directory, unless --for or --config names the member's settings.\n\n" +
+			pipeHelp + "\n\n" +
+			"To restore a cluster, restore the same backup on each member, with --for and the same --members and --until. Root gives\n" +
+			"the new files to the owner of the data directory.\n\n" +
 			"The new cluster does not renew the leases of the backup, so their holders learn that they have lost their locks. The\n" +
 			"nodes of a lease stay for its time to live.\n\n" +
 			"With --path, bring one subtree into the running cluster at --server instead, with ordinary writes: create the nodes that are\n" +
@@ -57,26 +57,28 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 				return errors.New("--cluster is empty: 'grove backup verify' prints the clusters of a directory")
 			}
 			moment.Cluster = clusterID
-			members, err = restoredMembers(node, list)
-			return err
+			return target.resolve(cmd.Flags())
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if subtree.path != "" {
 				return restoreSubtree(cmd.Context(), env, args[0], moment, &subtree, keys)
 			}
-			from, reached, err := restoreFolder(cmd.Context(), env, args[0], moment, above, dir, node, members, keys, keepLeases)
+			from, reached, err := restoreFolder(cmd.Context(), env, args[0], moment, above, &target, keys, keepLeases)
+			if errors.Is(err, errOtherMembers) {
+				return &cli.ExitError{Err: err, Status: cli.ExitUsage}
+			}
 			if err != nil {
 				return explainDamage(from, err)
 			}
-			printWarnings(env.Out, lostProtection(from, reached))
+			printWarnings(env.Out, lostProtection(from, reached, target.file != ""))
 			if reached == nil {
-				fmt.Fprintf(env.Out.Stderr, "%s is the data folder of node %s of a new cluster; no running server was changed\n", dir, node)
+				fmt.Fprintf(env.Out.Stderr, "%s is the data folder of node %s of a new cluster; no running server was changed\n", target.dir, target.node)
 				return nil
 			}
-			return cli.Fail(env.Out.Print(fmt.Sprintf("%s has %d nodes, as of %s, zxid %#x", dir, reached.Nodes, reached.Time.Format(time.RFC3339Nano), reached.Zxid), reached))
+			return cli.Fail(env.Out.Print(fmt.Sprintf("%s has %d nodes, as of %s, zxid %#x", target.dir, reached.Nodes, reached.Time.Format(time.RFC3339Nano), reached.Zxid), reached))
 		},
 	}
-	restoreFlags(cmd, &dir, &node, &list)
+	target.addFlags(cmd)
 	cmd.Flags().StringVar(&until, "until", "", "restore the state at `ZXID|TIME`, such as 0x68a72033c9c06 or 2026-01-31T12:00:00Z; default: the newest")
 	cmd.Flags().StringVar(&clusterID, "cluster", "", "restore the cluster with this `ID` from a directory that holds several")
 	cmd.Flags().BoolVar(&keepLeases, "keep-leases", false, "let clients renew the leases of the backup; safe only if it has every write; give it on all members or on none")
@@ -88,7 +90,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 	keys = addKeyFlags(cmd).toRestore()
 	cmd.PostRun = func(*cobra.Command, []string) {
 		if subtree.path == "" {
-			printWarnings(env.Out, configMismatches(keys.config, dir, node, members))
+			printWarnings(env.Out, configMismatches(keys.config, &target))
 		}
 	}
 	return cmd
@@ -96,23 +98,23 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 
 // restoreFolder makes a data folder from the backup that an argument names. It returns the state that it has reached, or
 // nil if it has copied a whole file.
-func restoreFolder(ctx context.Context, env *cli.Env, name string, until offline.Moment, above zxidFlag, dir, node string, members []cluster.Member, keys *keyFlags, keepLeases bool) (offline.Source, *offline.Reached, error) {
+func restoreFolder(ctx context.Context, env *cli.Env, name string, until offline.Moment, above zxidFlag, to *restoreTarget, keys *keyFlags, keepLeases bool) (offline.Source, *offline.Reached, error) {
 	from, err := openToRestore(ctx, env, name, &until, keys)
 	if err != nil {
 		return from, nil, err
 	}
-	from.KeepLeases = keepLeases
+	from.KeepLeases, from.Configured, from.CheckVoters = keepLeases, to.configured, to.checkVoters
 	if keepLeases && from.OnlyKeys() != "" {
 		printWarnings(env.Out, []string{"the file lacks the locks of the HTTP API, and with --keep-leases their holders do not learn that"})
 	}
-	if len(from.Keys.Identities) > 0 && !from.Keys.Decided() {
+	if len(from.Keys.Identities) > 0 && !from.Keys.Decided() && to.file == "" {
 		return from, nil, backupkey.Error("the data directory would not be encrypted: add --key-file or --config, or else --clear-text")
 	}
 	from.Above = int64(above)
-	if !from.IsFolder() && until == (offline.Moment{}) && above == 0 {
-		return from, nil, from.Restore(dir, node, members)
+	if !from.IsFolder() && until == (offline.Moment{}) && above == 0 && to.file == "" {
+		return from, nil, from.Restore(to.dir, to.node, to.members)
 	}
-	reached, err := from.RestoreAt(until, dir, node, members)
+	reached, err := from.RestoreAt(until, to.dir, to.node, to.members)
 	if err == nil {
 		printWarnings(env.Out, reached.Warnings)
 	}
@@ -150,7 +152,7 @@ func (s *subtreeFlags) check(flags *pflag.FlagSet) error {
 	if s.path == "" && s.skipRefused {
 		return errors.New("restore: --skip-refused needs --path")
 	}
-	for _, name := range []string{"data", "node", "members", "above", "clear-text", "keep-leases"} {
+	for _, name := range []string{"for", "data", "node", "members", "above", "clear-text", "keep-leases"} {
 		if s.path != "" && flags.Changed(name) {
 			return fmt.Errorf("restore: --%s is for a new cluster, and --path for one that runs", name)
 		}

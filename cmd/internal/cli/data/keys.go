@@ -30,7 +30,7 @@ func addKeyFlags(cmd *cobra.Command) *keyFlags {
 	k := &keyFlags{flags: cmd.Flags()}
 	k.flags.StringVar(&k.file, "key-file", "", "`FILE` with the keys, as for data.key_file; default: GROVE_DATA__KEY_FILE")
 	k.flags.StringVar(&k.command, "key-command", "", "`COMMAND` that prints such a file; default: GROVE_DATA__KEY_COMMAND")
-	k.flags.StringVar(&k.config, "config", "", "use the keys that this `FILE` with the settings of a server names")
+	k.flags.StringVar(&k.config, "config", "", "use the keys that this `FILE` with the settings of a server names; beside --key-file, only for the data directory")
 	return k
 }
 
@@ -55,10 +55,14 @@ func (k *keyFlags) toRestore() *keyFlags {
 
 // load reads all keys.
 func (k *keyFlags) load(ctx context.Context, out *cli.Output) (keys backupkey.Keys, err error) {
-	if keys, err = k.loadForServer(ctx); err != nil || !keys.ClearText && len(keys.Recipients) == 0 {
-		return withWarning(keys, out), err
+	keys, err = k.loadForServer(ctx)
+	if err == nil && (keys.ClearText || len(keys.Recipients) > 0) {
+		keys.Ring, err = k.loadRing(ctx) // to read a data folder or a backup
 	}
-	keys.Ring, err = k.loadRing(ctx) // to read a data folder or a backup
+	if err == nil && k.config != "" && (k.file != "" || k.command != "") {
+		keys.Member = new(backupkey.Member)
+		keys.Member.Ring, err = (&keyFlags{config: k.config}).loadRing(ctx)
+	}
 	return withWarning(keys, out), err
 }
 
@@ -95,19 +99,15 @@ func (k *keyFlags) loadForServer(ctx context.Context) (keys backupkey.Keys, err 
 	return keys, err
 }
 
-// checkSource returns an error if a flag that names the key file is empty, or if several flags name it.
+// checkSource returns an error if a flag that names keys is empty, or if two flags name the same keys.
 func (k *keyFlags) checkSource() error {
-	given := ""
 	for _, name := range []string{"key-file", "key-command", "config"} {
-		switch flag := k.flags.Lookup(name); {
-		case !flag.Changed:
-		case flag.Value.String() == "": // a variable of a script is not set
+		if flag := k.flags.Lookup(name); flag.Changed && flag.Value.String() == "" { // a variable of a script is not set
 			return fmt.Errorf("--%s is empty", name)
-		case given != "":
-			return fmt.Errorf("give --%s or --%s, not both: each flag says where the keys are", given, name)
-		default:
-			given = name
 		}
+	}
+	if k.file != "" && k.command != "" {
+		return errors.New("give --key-file or --key-command, not both: each flag says where the keys are")
 	}
 	return nil
 }

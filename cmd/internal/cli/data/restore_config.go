@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
 // configMismatches returns warnings if a server with the settings in file would not use the directory that was restored.
-func configMismatches(file, dir, node string, members []cluster.Member) (warnings []string) {
+func configMismatches(file string, to *restoreTarget) (warnings []string) {
+	dir, node := to.dir, to.node
 	if file == "" {
 		return nil
 	}
@@ -19,7 +19,7 @@ func configMismatches(file, dir, node string, members []cluster.Member) (warning
 	if err != nil {
 		return []string{fmt.Sprintf("cannot compare --data and --node with --config: %v", err)}
 	}
-	if !isSameDirectory(dir, serverDir) {
+	if !isSameDirectory(dir, serverDir) && !isSameDirectory(dir, config.ServiceDataDir(file)) {
 		warnings = append(warnings, fmt.Sprintf("the restored data are in %s, but a server with %s has another data.dir, "+
 			"and would start without them: restore with --data %s", dir, file, serverDir))
 	}
@@ -27,7 +27,10 @@ func configMismatches(file, dir, node string, members []cluster.Member) (warning
 		warnings = append(warnings, fmt.Sprintf("the restored data belong to member %s, but a server with %s has another "+
 			"node.id, and would refuse them: restore with --node %s", node, file, serverNode))
 	}
-	return append(warnings, memberMismatch(file, members)...)
+	if to.file != "" { // the data directory accepts the list in that file
+		return warnings
+	}
+	return append(warnings, memberMismatch(file, to.members)...)
 }
 
 // memberMismatch returns a warning if cluster.members in file has other names than the restored list. Addresses may differ,
@@ -37,17 +40,17 @@ func memberMismatch(file string, restored []cluster.Member) []string {
 	if err != nil {
 		return []string{fmt.Sprintf("cannot compare --members with --config: %v", err)}
 	}
-	var list []string
+	var list []cluster.Member
 	same := len(configured) == len(restored)
 	for _, m := range configured {
-		list = append(list, m.ID+"="+m.Addr)
+		list = append(list, cluster.Member{ID: m.ID, Addr: m.Addr})
 		same = same && slices.ContainsFunc(restored, func(r cluster.Member) bool { return r.ID == m.ID })
 	}
 	if same || len(configured) == 0 {
 		return nil
 	}
 	return []string{fmt.Sprintf("the restored data have other members than cluster.members in %s, so the server would refuse them: "+
-		"change that setting, or restore with --members %s", file, strings.Join(list, ","))}
+		"change that setting, or restore with --members %s", file, joinMembers(list))}
 }
 
 func isSameDirectory(a, b string) bool {

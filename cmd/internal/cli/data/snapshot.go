@@ -128,9 +128,9 @@ func snapshotRestoreCommand(env *cli.Env) *cobra.Command {
 			if from.Data != "" {
 				return cli.Fail(restoreZooKeeper(cmd.Context(), out, from, dir, node, members, keys))
 			}
-			source, reached, err := restoreFolder(cmd.Context(), env, args[0], offline.Moment{}, 0, dir, node, members, keys, false)
+			source, reached, err := restoreFolder(cmd.Context(), env, args[0], offline.Moment{}, 0, &restoreTarget{dir: dir, node: node, members: members}, keys, false)
 			if err == nil {
-				printWarnings(out, lostProtection(source, reached))
+				printWarnings(out, lostProtection(source, reached, false))
 			}
 			return cli.Fail(err)
 		},
@@ -140,7 +140,9 @@ func snapshotRestoreCommand(env *cli.Env) *cobra.Command {
 	cmd.Flags().StringVar(&from.Logs, "zookeeper-logs", "", "`DIR` with its logs (dataLogDir), if that is another one")
 	restoreFlags(cmd, &dir, &node, &list)
 	keys = addKeyFlags(cmd).toRestore()
-	cmd.PostRun = func(*cobra.Command, []string) { printWarnings(out, configMismatches(keys.config, dir, node, members)) }
+	cmd.PostRun = func(*cobra.Command, []string) {
+		printWarnings(out, configMismatches(keys.config, &restoreTarget{dir: dir, node: node, members: members}))
+	}
 	return cmd
 }
 

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"context"
 	"crypto/rand"
 	"errors"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/data/bucket"
 	"github.com/grove-coordination/grove/cmd/internal/data/offline"
 	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/core"
@@ -61,7 +63,10 @@ func TestBucketLosesNothingInOutagesAndTakeover(t *testing.T) {
 			})
 		}
 		second := follow(t, s, cfg)
-		await(t, "the first command has ended", func() bool { return len(f.done) > 0 })
+		await(t, "the first command has ended", func() bool {
+			s.write("during the takeover")
+			return len(f.done) > 0
+		})
 		if err := <-f.done; err == nil || !strings.Contains(err.Error(), "has taken over") {
 			t.Errorf("the first command ends with %v", err)
 		}
@@ -80,12 +85,18 @@ func TestBucketThatRefusesDeletesGetsNewBases(t *testing.T) {
 		f := follow(t, s, Following{Store: store, Dir: prefix, MaxSize: 2 << 10, Keep: 1})
 		f.awaitNote("is complete", 1)
 		first := s.write("first")
-		f.awaitNote("older backups are not deleted", 2)
+		writeUntil := func(note string, count int) {
+			await(t, "there is the note: "+note, func() bool {
+				s.write("more")
+				return f.noted(note) >= count
+			})
+		}
+		writeUntil("older backups are not deleted", 2)
 		if _, _, err := must(offline.OpenInBucket(store, prefix)).StateAt(offline.Moment{Zxid: first}); err != nil {
 			t.Error(err)
 		}
 		b.refuse()
-		f.awaitNote("is complete", f.noted("is complete")+1)
+		writeUntil("is complete", f.noted("is complete")+1)
 		f.end()
 		for name := range b.objects {
 			if strings.Contains(name, "base-000001") || strings.Contains(name, "changes-000001") {
@@ -134,6 +145,27 @@ func TestBucketFailureIsNeitherDamageNorAnEarlierState(t *testing.T) {
 			if err == nil && reached.Zxid < last || err != nil && !errors.Is(err, storage.ErrStore) || offline.IsDamage(err) {
 				t.Errorf("request %d fails: the restore reaches %#x of %#x: %v", failing, reached.Zxid, last, err)
 			}
+		}
+	})
+}
+
+// scoped is a bucket whose access key may read only the objects below the prefix.
+type scoped struct{ *fakeBucket }
+
+func (s scoped) Stat(ctx context.Context, name string) (storage.Info, error) {
+	if !strings.HasPrefix(name, prefix+"/") {
+		return storage.Info{}, bucket.ErrDenied
+	}
+	return s.fakeBucket.Stat(ctx, name)
+}
+
+func TestBucketNeedsNoAccessOutsideItsPrefix(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		b, _, last := followedBucket(t)
+		store := storage.InBucket(t.Context(), scoped{b})
+		wantRestores(t, must(offline.OpenInBucket(store, prefix)), last)
+		if _, err := offline.OpenInBucket(store, prefix+"-other"); !errors.Is(err, bucket.ErrDenied) {
+			t.Errorf("a name outside the prefix: %v", err)
 		}
 	})
 }

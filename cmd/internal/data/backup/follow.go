@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
@@ -23,6 +24,8 @@ type Following struct {
 	Release string
 	Keys    backupkey.Keys
 	Connect func(ctx context.Context, body func(Server) error) error // its error is that of body, or has ErrServer
+
+	TakeOver bool // replace a running follower of another cluster
 
 	Pause   time.Duration // between two questions for changes, when there were none
 	MaxSize int64         // of the changes behind a base, in bytes, before there is a new base
@@ -50,6 +53,10 @@ const storeTimeout = 5 * time.Second
 // smallReply is the size of changes below which Follow pauses, because object stores charge for each request.
 const smallReply = 64 << 10
 
+// idleUpload is the time between two uploads to a bucket while no client writes. These uploads show that the follower runs,
+// and that the cluster had no change until then.
+const idleUpload = 30 * time.Second
+
 // Follow keeps a base and all changes since in a folder, until ctx ends. It continues what an earlier call has begun. An
 // error of the server or the connection does not end it, nor does an error of an object store after the start.
 // It fails if it ends before the changes have a base.
@@ -60,7 +67,11 @@ func Follow(ctx context.Context, cfg Following) (err error) {
 		sleep.For(storeCtx, storeTimeout)
 		cancel()
 	})()
-	store, lock, err := cfg.Store.WithContext(storeCtx).Lock(cfg.Dir)
+	cfg.Store = cfg.Store.WithContext(storeCtx)
+	if err := cfg.awaitPrefix(ctx); err != nil {
+		return err
+	}
+	store, lock, err := cfg.Store.Lock(cfg.Dir)
 	if err != nil {
 		return err
 	}
@@ -98,7 +109,7 @@ func Follow(ctx context.Context, cfg Following) (err error) {
 			return f.finish(ctx)
 		case errors.Is(err, errGap):
 			continue
-		case !errors.Is(err, ErrServer), errors.Is(err, sdk.CodeNoAuth):
+		case !isTransient(err):
 			return err
 		case told != err.Error():
 			told = err.Error()
@@ -108,19 +119,24 @@ func Follow(ctx context.Context, cfg Following) (err error) {
 	}
 }
 
+// isTransient reports whether another attempt at the server can succeed.
+func isTransient(err error) bool { return errors.Is(err, ErrServer) && !errors.Is(err, sdk.CodeNoAuth) }
+
 // follower writes the folder. One goroutine uses it; another fetches a base.
 type follower struct {
 	Following
-	started time.Time
-	changes *offline.Changes // that grow; nil: there are none, or some are missing behind them
-	number  int              // of these changes; 0: none yet
-	based   bool             // there is a base of this number
-	rooted  bool             // the changes follow on a base without a gap
-	next    *core.BackupReply
-	fetched chan error // the outcome of fetching next; nil while no base is fetched
+	started  time.Time
+	changes  *offline.Changes // that grow; nil: there are none, or some are missing behind them
+	number   int              // of these changes; 0: none yet
+	based    bool             // there is a base of this number
+	chain    chain
+	next     *core.BackupReply
+	fetched  chan error // the outcome of fetching next; nil while no base is fetched
+	nextSize int64      // of that base; its goroutine writes it before the outcome
 
-	small  bool          // the last changes took less than smallReply
-	pruned chan struct{} // closed when the goroutines of startPrune have ended; nil if there were none
+	uploaded time.Time     // when the changes last grew
+	small    bool          // the last changes took less than smallReply
+	pruned   chan struct{} // closed when the goroutines of startPrune have ended; nil if there were none
 
 	baseFailed time.Time     // when the object store last refused a base
 	basePause  time.Duration // between that time and the next base; the changes continue meanwhile
@@ -130,13 +146,14 @@ type follower struct {
 
 // finish fetches the changes up to now, so that the folder covers the whole time in which Follow ran.
 func (f *follower) finish(ctx context.Context) error {
-	if !f.rooted || f.changes == nil {
+	if f.chain.base == "" || f.changes == nil {
 		return fmt.Errorf("%w: the command has ended before %s had a new base", ErrServer, f.Dir)
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTimeout)
 	defer cancel()
 	err := f.Connect(ctx, func(server Server) (err error) { // the new session puts the time into the log, as a sync does
 		for more := true; more && err == nil; {
+			f.uploaded = time.Time{}
 			more, err = f.fetchChanges(ctx, server)
 		}
 		return err
@@ -232,7 +249,7 @@ func (f *follower) beginBase(ctx context.Context, server Server) error {
 	}
 	f.next = &reply
 	if f.changes == nil {
-		f.rooted = false
+		f.chain = chain{}
 		if err := f.turn(); err != nil {
 			return err
 		}
@@ -240,7 +257,8 @@ func (f *follower) beginBase(ctx context.Context, server Server) error {
 	done, name := make(chan error, 1), offline.BaseName(f.Dir, f.numberOfNext())
 	f.fetched = done
 	go func() {
-		_, err := fetch(ctx, server, &reply, offline.Target{Store: f.Store, Name: name, Keys: f.Keys, Verify: true}, f.Release, nil)
+		saved, err := fetch(ctx, server, &reply, offline.Target{Store: f.Store, Name: name, Keys: f.Keys, Verify: true}, f.Release, nil)
+		f.nextSize = saved.Bytes
 		done <- err
 	}()
 	return nil
@@ -261,6 +279,9 @@ func (f *follower) turn() error {
 
 // turnAt begins the changes of the next number, behind an entry.
 func (f *follower) turnAt(head offline.ChangesHead) error {
+	if f.changes != nil {
+		f.chain.closed = append(f.chain.closed, f.changes)
+	}
 	err := f.closeChanges()
 	if err != nil {
 		return err
@@ -279,9 +300,14 @@ func (f *follower) endBase() error {
 		f.fetched <- nil
 		return nil
 	}
-	f.based, f.rooted = true, true
+	f.setBase(f.number, f.nextSize)
 	f.Note("base %s is complete", offline.BaseName(f.Dir, f.number))
 	return f.startPrune()
+}
+
+// setBase notes that the growing changes follow on a complete base.
+func (f *follower) setBase(number int, size int64) {
+	f.based, f.chain = true, chain{base: offline.BaseName(f.Dir, number), baseSize: size}
 }
 
 // abandon waits for the base that is fetched, after the connection has ended.
@@ -291,10 +317,11 @@ func (f *follower) abandon() (err error) {
 		f.scheduleBase(err)
 	}
 	if f.fetched != nil && err == nil {
-		if f.based = f.next == nil; !f.based {
-			err = f.Store.Remove(offline.BaseName(f.Dir, f.numberOfNext())) // otherwise resume does it
+		if f.next == nil {
+			f.setBase(f.number, f.nextSize)
+		} else {
+			f.based, err = false, f.Store.Remove(offline.BaseName(f.Dir, f.numberOfNext())) // otherwise resume does it
 		}
-		f.rooted = f.rooted || f.based
 	}
 	f.fetched, f.next = nil, nil
 	return err
@@ -321,6 +348,12 @@ func (f *follower) fetchChanges(ctx context.Context, server Server) (more bool, 
 		}
 		entries = append(entries, e)
 	}
+	if f.canWait(entries) { // the next reply has these entries again
+		return false, nil
+	}
+	if len(entries) > 0 {
+		f.uploaded = time.Now()
+	}
 	if f.next != nil && f.next.Index <= last.Index+uint64(len(entries)) {
 		before := int(f.next.Index - last.Index)
 		if err := f.changes.Append(entries[:before]); err != nil {
@@ -332,6 +365,12 @@ func (f *follower) fetchChanges(ctx context.Context, server Server) (more bool, 
 		entries = entries[before:]
 	}
 	return len(reply.Data) > 0, f.changes.Append(entries)
+}
+
+// canWait reports whether entries are not worth an upload yet.
+func (f *follower) canWait(entries []disk.Stored) bool {
+	isWrite := func(s disk.Stored) bool { return !offline.IsIdle(s) }
+	return f.Store.IsBucket() && f.next == nil && !f.behind && time.Since(f.uploaded) < idleUpload && !slices.ContainsFunc(entries, isWrite)
 }
 
 // errGap is the error of run after a gap. The next run begins with a base.

@@ -22,7 +22,7 @@ type confirmation struct {
 // confirm tells the server at intervals up to which time the store has all changes. One call syncs, because the server may
 // be behind its leader. A later call reports the time of that sync, once the store has all that the server has.
 func (f *follower) confirm(ctx context.Context, server Server) error {
-	if !f.rooted || !f.wantsSaved || f.behind || time.Since(f.reported) < reportInterval {
+	if f.chain.base == "" || !f.wantsSaved || f.behind || time.Since(f.reported) < reportInterval {
 		return nil
 	}
 	if f.synced.IsZero() {
@@ -31,6 +31,9 @@ func (f *follower) confirm(ctx context.Context, server Server) error {
 			f.synced = now
 		}
 		return nil
+	}
+	if err := f.checkStore(); err != nil {
+		return err
 	}
 	reply, err := server(ctx, core.BackupRequest{Do: "saved", Follow: f.Name, Lag: time.Since(f.synced).Milliseconds()})
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 
 // resume continues the newest changes in the folder. If they or their base are damaged, a new base follows.
 func (f *follower) resume() error {
-	f.based, f.rooted = false, false
+	f.based, f.chain = false, chain{}
 	if err := errors.Join(f.closeChanges(), f.Store.CheckLock()); err != nil {
 		return err
 	}
@@ -31,7 +31,7 @@ func (f *follower) resume() error {
 	}
 	newest := slices.Max(changes)
 	f.changes, err = offline.ContinueChanges(f.Store, offline.ChangesName(f.Dir, newest), f.Keys)
-	if offline.IsDamage(err) || errors.Is(err, storage.ErrCannotContinue) {
+	if offline.IsDamage(err) || errors.Is(err, storage.ErrCannotContinue) || errors.Is(err, storage.ErrArchived) {
 		f.Note("%v: a new base follows", err)
 		return nil
 	}
@@ -43,7 +43,7 @@ func (f *follower) resume() error {
 	}
 	if f.number > newest { // the newest base has no changes
 		base, err := offline.CheckFile(f.Store, offline.BaseName(f.Dir, f.number))
-		if errors.Is(err, storage.ErrStore) {
+		if isOutage(err) {
 			return err
 		}
 		if err == nil && (f.number > newest+1 || base.Index <= f.changes.Index || base.Cluster != f.changes.Cluster) {
@@ -67,13 +67,19 @@ func (f *follower) resume() error {
 		f.number = newest
 	}
 	base, err := offline.CheckFile(f.Store, offline.BaseName(f.Dir, newest))
-	if errors.Is(err, storage.ErrStore) {
+	var info storage.Info
+	if err == nil {
+		info, err = f.Store.Stat(offline.BaseName(f.Dir, newest))
+	}
+	if isOutage(err) {
 		return err
 	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		f.Note("%v: a new base follows", err)
 	}
-	f.based, f.rooted = err == nil, err == nil
+	if err == nil {
+		f.setBase(newest, info.Size)
+	}
 	if f.based && base.Encrypted != f.Keys.Name() {
 		f.based = false
 		f.Note("the encryption has changed: a new base follows, and the older files stay as they are")
@@ -84,6 +90,11 @@ func (f *follower) resume() error {
 	return nil
 }
 
+// isOutage reports whether the store has failed a request that may succeed later.
+func isOutage(err error) bool {
+	return errors.Is(err, storage.ErrStore) && !errors.Is(err, storage.ErrArchived)
+}
+
 // refuseClearText returns an error if the newest base is encrypted, and the operator has named no key.
 func (f *follower) refuseClearText(bases []int) error {
 	if len(bases) == 0 || f.Keys.Decided() {
@@ -91,7 +102,7 @@ func (f *follower) refuseClearText(bases []int) error {
 	}
 	name := offline.BaseName(f.Dir, slices.Max(bases))
 	head, err := offline.ReadHead(f.Store, name)
-	if errors.Is(err, storage.ErrStore) {
+	if isOutage(err) {
 		return err
 	}
 	if err == nil && head.Encrypted != "" {

@@ -76,6 +76,7 @@ func fetch(ctx context.Context, server Server, begun *core.BackupReply, to offli
 	head := offline.Head{
 		Cluster: begun.Cluster, Node: begun.Node, Saved: time.Now().UTC(), Index: begun.Index, Term: begun.Term,
 		Release: release, Zxid: begun.Zxid, Time: time.UnixMilli(begun.Time).UTC(), FromEncrypted: begun.Encrypted,
+		Followed: begun.Followed,
 	}
 	saved, err = to.SaveState(head, &counted{from: state, total: begun.Estimate, progress: progress})
 	if parts.err != nil {

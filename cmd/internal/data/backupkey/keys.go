@@ -36,10 +36,26 @@ type Keys struct {
 	Identities []age.Identity   // read what was encrypted for their recipients
 	ClearText  bool             // the operator wants nothing to be encrypted
 
+	// Member, unless it is nil, replaces Ring for data directories. Its ring also reads backups.
+	Member *Member
+
 	// OnClearText, unless it is nil, gets the name of each file of a backup that is read and was not encrypted.
 	OnClearText func(file string)
 
 	made map[string]disk.Cipher // by Label.Wrapped; nil unless Remembering has returned these keys
+}
+
+// Member has the keys of a member, if the operator has named other keys for backups.
+type Member struct {
+	Ring *datakey.Keyring // nil if the member does not encrypt its data
+}
+
+// DataRing returns the keys of data directories. It may return nil.
+func (k Keys) DataRing() *datakey.Keyring {
+	if k.Member != nil {
+		return k.Member.Ring
+	}
+	return k.Ring
 }
 
 // Remembering returns keys that can decrypt what they have themselves encrypted for public keys, without a private key. They
@@ -78,10 +94,10 @@ func (k Keys) Name() string {
 
 // FolderCipher returns the cipher for a new data folder, or nil for clear text.
 func (k Keys) FolderCipher() disk.Cipher {
-	if k.ClearText || k.Ring.KeyID() == "" {
+	if k.ClearText || k.DataRing().KeyID() == "" {
 		return nil
 	}
-	return k.Ring
+	return k.DataRing()
 }
 
 // NewCipher returns the cipher for a new part of a backup, and its label. Name must not be "".
@@ -117,6 +133,8 @@ func (k Keys) Cipher(l Label) (disk.Cipher, error) {
 		return k.made[string(l.Wrapped)], nil
 	case l.Wrapped != nil:
 		return k.unwrap(l)
+	case k.DataRing() != nil && k.DataRing().HasKey(l.Key):
+		return k.DataRing(), nil
 	case k.Ring == nil:
 		return nil, Error("it is encrypted for " + l.Name + ": add --key-file, --key-command or --config")
 	case !k.Ring.HasKey(l.Key):

@@ -163,5 +163,8 @@ func appendBlock(b, content []byte) []byte {
 // IsFull reports whether the file is larger than maxSize, or has too many objects.
 func (c *Changes) IsFull(maxSize int64) bool { return c.Size > maxSize || c.f.IsFull() }
 
+// Check returns an error unless the store still has the whole file. It also works after Close.
+func (c *Changes) Check() error { return c.f.Check() }
+
 // Close closes the file.
 func (c *Changes) Close() error { return c.f.Close() }

@@ -1,11 +1,13 @@
 package offline
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/data/storage"
 	"github.com/grove-coordination/grove/core/txn"
 )
 
@@ -95,10 +97,23 @@ func (s Source) only(c *Cluster, clusters []*Cluster) Source {
 // reachInFolder does the work of reach for a folder of 'grove backup follow', which may hold several clusters. Unless the
 // operator has chosen one, it then lists them all, in a warning or in its error.
 func reachInFolder(from Source, until Moment) (Reached, error) {
-	clusters, err := SeriesClusters(from.Store, from.Name)
+	var archived []string
+	clusters, err := ReadableClusters(from.Store, from.Name, func(_ int, err error) error {
+		if !errors.Is(err, storage.ErrArchived) {
+			return err
+		}
+		archived = []string{"the restore ignores archived backups: " + err.Error()}
+		return nil
+	})
 	if err != nil {
 		return Reached{}, err
 	}
+	reached, err := reachInClusters(from, clusters, until)
+	reached.Warnings = append(reached.Warnings, archived...)
+	return reached, err
+}
+
+func reachInClusters(from Source, clusters []*Cluster, until Moment) (Reached, error) {
 	chosen := until.Cluster
 	until.Cluster = ""
 	if chosen != "" && len(clusters) > 0 {

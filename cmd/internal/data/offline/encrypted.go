@@ -43,7 +43,7 @@ func IsKeyError(err error) bool {
 
 // adviseKeyFlags adds to the error about an encrypted data folder how a command gets the keys, if it has none.
 func adviseKeyFlags(err error, keys backupkey.Keys) error {
-	if errors.Is(err, disk.ErrKey) && keys.Ring == nil {
+	if errors.Is(err, disk.ErrKey) && keys.DataRing() == nil {
 		return fmt.Errorf("%w, and name that configuration with --config", err)
 	}
 	return err

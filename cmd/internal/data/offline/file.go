@@ -59,6 +59,8 @@ type Head struct {
 
 	FromEncrypted bool `json:"from_encrypted,omitempty"` // the data folder was encrypted
 
+	Followed bool `json:"followed,omitempty"` // the cluster had a continuous backup
+
 	// Of the last transaction in the state. Only backups of a running server have them here.
 	Zxid int64     `json:"zxid,omitempty"`
 	Time time.Time `json:"time,omitzero"`

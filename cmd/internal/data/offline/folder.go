@@ -54,7 +54,7 @@ func openLog(dir string, keys backupkey.Keys) (*folder, error) {
 		return nil, err
 	}
 	f := &folder{lock: lock}
-	if f.Folder, err = disk.OpenEncryptedFolder(dir, keys.Ring.Cipher()); err != nil {
+	if f.Folder, err = disk.OpenEncryptedFolder(dir, keys.DataRing().Cipher()); err != nil {
 		return nil, errors.Join(adviseKeyFlags(err, keys), lock.Close())
 	}
 	return f, nil

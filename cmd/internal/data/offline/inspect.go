@@ -81,7 +81,7 @@ func (s Source) Inspect() (report Report, err error) {
 		report.spare = fmt.Errorf("%s: %w", path, f.whole())
 	}
 	if isFolder && report.spare == nil && report.State != nil {
-		if err := core.VerifyChangeLog(path, s.Keys.Ring.Cipher(), report.State.Zxid); errors.Is(err, disk.ErrDamaged) {
+		if err := core.VerifyChangeLog(path, s.Keys.DataRing().Cipher(), report.State.Zxid); errors.Is(err, disk.ErrDamaged) {
 			report.spare = fmt.Errorf("%s: %v: no node is lost, and a server drops the earlier changes that it cannot read", path, err)
 		} else if err != nil {
 			return report, err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/batch"
+	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/txn"
 )
@@ -39,6 +40,8 @@ type Reached struct {
 	Time     time.Time `json:"time"` // of the last entry of the log
 	Nodes    int64     `json:"nodes"`
 	Warnings []string  `json:"warnings,omitempty"` // about damage in the backup
+
+	voters []cluster.Member // of the old cluster
 
 	base    int    // number of the base in a series; 0 for a file
 	index   uint64 // of the last entry that counts

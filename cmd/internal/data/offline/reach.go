@@ -81,6 +81,7 @@ type replay struct {
 // run applies the state of a point, and its entries up to the moment.
 func (r *replay) run(p point) error {
 	r.state = core.NewDetached()
+	defer func() { r.reached.voters = r.state.Voters() }()
 	if err := loadSnapshot(p, r.state); err != nil {
 		return inFile(r.name, err)
 	}
@@ -189,10 +190,24 @@ func (r *replay) errAfterEnd() error {
 	return fmt.Errorf("%s ends at %s, before that moment; without --until you get this state", r.name, r.end())
 }
 
+// IsIdle reports whether a log entry has only what a cluster without writes adds: syncs, clocks and integrity checks.
+func IsIdle(s disk.Stored) bool {
+	e, err := s.Entry()
+	if err != nil || s.Kind != disk.KindRecords {
+		return false
+	}
+	return !slices.ContainsFunc(e.Records, func(record []byte) bool {
+		t, err := txn.Decode(record)
+		return err != nil || !isSync(t) && t.Kind != txn.Clock && t.Kind != txn.Compare && t.Kind != txn.Digest
+	})
+}
+
+func isSync(t txn.Txn) bool { return t.Kind == txn.Write && t.Op.Kind == sdk.OpSync }
+
 // countSyncs counts the records that are syncs, which change nothing.
 func countSyncs(records [][]byte) (count int) {
 	for _, record := range records {
-		if t, err := txn.Decode(record); err == nil && t.Kind == txn.Write && t.Op.Kind == sdk.OpSync {
+		if t, err := txn.Decode(record); err == nil && isSync(t) {
 			count++
 		}
 	}

@@ -28,6 +28,11 @@ func (s Source) RestoreAt(until Moment, dir, node string, members []cluster.Memb
 	if reached, err = s.reach(until); err != nil {
 		return reached, err
 	}
+	if s.CheckVoters != nil {
+		if err := s.CheckVoters(reached.voters); err != nil {
+			return reached, err
+		}
+	}
 	return reached, s.restore(dir, node, members, &reached)
 }
 
@@ -39,7 +44,7 @@ func (s Source) restore(dir, node string, members []cluster.Member, end *Reached
 	}
 	defer func() { err = errors.Join(err, p.Close()) }()
 	head := p.about()
-	backup := disk.Backup{Index: head.Index, Term: head.Term, Entries: p.entries(), Name: sum}
+	backup := disk.Backup{Index: head.Index, Term: head.Term, Entries: p.entries(), Name: sum, Configured: s.Configured}
 	if end != nil {
 		backup.Name = fmt.Sprintf("%s %d %d", sum, end.index, end.records) // other ends are other clusters
 	}
@@ -59,7 +64,11 @@ func (s Source) restore(dir, node string, members []cluster.Member, end *Reached
 	}
 	backup, err = mark(backup)
 	if err == nil {
-		err = Create(dir, node, members, backup, s.Keys.FolderCipher())
+		saved, followed := head.Saved, head.Followed
+		if end != nil && end.base > 0 {
+			saved, followed = end.Time, true
+		}
+		err = create(dir, node, members, backup, s.Keys.FolderCipher(), func() error { return core.ExpectBackups(dir, saved, followed) })
 	}
 	if err != nil {
 		return fmt.Errorf("restore %s: %w", s.Name, err)
@@ -69,7 +78,12 @@ func (s Source) restore(dir, node string, members []cluster.Member, end *Reached
 
 // Create makes the data folder of a node of a new cluster with these members, from a backup. The folder must be
 // missing or empty, and is so again after an error. cipher encrypts it, unless it is nil.
-func Create(dir, node string, members []cluster.Member, backup disk.Backup, cipher disk.Cipher) (err error) {
+func Create(dir, node string, members []cluster.Member, backup disk.Backup, cipher disk.Cipher) error {
+	return create(dir, node, members, backup, cipher, func() error { return nil })
+}
+
+// create is Create with a function that adds files.
+func create(dir, node string, members []cluster.Member, backup disk.Backup, cipher disk.Cipher, add func() error) (err error) {
 	if err := Vacant(dir); err != nil {
 		return err
 	}
@@ -84,6 +98,9 @@ func Create(dir, node string, members []cluster.Member, backup disk.Backup, ciph
 	err = disk.CreateEncrypted(dir, members, backup, cipher)
 	if err == nil {
 		err = disk.WriteFile(filepath.Join(dir, "node.id"), node+"\n")
+	}
+	if err == nil {
+		err = add()
 	}
 	if err == nil {
 		err = GiveToOwner(dir)

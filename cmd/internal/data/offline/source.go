@@ -11,6 +11,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/data/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/data/storage"
+	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
 // standardStream means standard input or standard output in place of a file name.
@@ -24,6 +25,11 @@ type Source struct {
 
 	KeepLeases bool  // a restore leaves the leases valid; see core.MarkRestoredWithLeases
 	Above      int64 // a zxid above which a cluster from RestoreAt continues; 0: none
+
+	Configured []cluster.Member // cluster.members, with which a restored member may start although the restore lists others
+
+	// CheckVoters, unless it is nil, gets the voters of the old cluster, and can refuse a RestoreAt.
+	CheckVoters func([]cluster.Member) error
 
 	piped []byte // the whole backup, because readers go through it several times; nil for a file or a folder
 

@@ -23,6 +23,7 @@ var ErrCannotContinue = errors.New("the file cannot be continued")
 type Appender interface {
 	Append(data []byte, index uint64) error // durably; index is the last log entry that the file then has
 	IsFull() bool                           // the caller should begin another file
+	Check() error                           // reports ErrLost if the store no longer has all bytes; also works after Close
 	Close() error
 }
 
@@ -37,7 +38,7 @@ func (s Store) Create(name string, head []byte) (Appender, error) {
 	if err := s.objects.Put(s.ctx, name, bytes.NewReader(head)); err != nil {
 		return nil, s.failure(err)
 	}
-	return &partAppender{store: s, name: name, id: fileID(head), end: position{offset: int64(len(head))}}, nil
+	return &partAppender{store: s, name: name, id: fileID(head), headSize: int64(len(head)), end: position{offset: int64(len(head))}}, nil
 }
 
 // Continue opens a growing file to append after its first size bytes.
@@ -52,18 +53,23 @@ func (s Store) Continue(name string, size int64) (Appender, error) {
 	if !s.IsBucket() || l.end().offset != size {
 		return nil, fmt.Errorf("%s: %w", name, ErrCannotContinue)
 	}
-	return &partAppender{store: s, name: name, id: l.id, end: l.end(), tail: l.tail(), unused: l.unused, inherited: true}, nil
+	return &partAppender{
+		store: s, name: name, id: l.id, headSize: l.parts[0].size(), end: l.end(), index: l.parts[len(l.parts)-1].index,
+		tail: l.tail(), unused: l.unused, inherited: true,
+	}, nil
 }
 
 // partAppender uploads one part for each append. Some parts also repeat and replace the parts before them. So a file has few
 // parts, and each byte is uploaded once for each level.
 type partAppender struct {
-	store  Store
-	name   string
-	id     uint32
-	end    position
-	tail   []part // with their data, less than finalSize in total
-	unused int
+	store    Store
+	name     string
+	id       uint32
+	headSize int64
+	end      position
+	index    uint64 // of the log entry at end
+	tail     []part // with their data, less than finalSize in total
+	unused   int
 
 	inherited bool // an earlier process wrote the tail, and may still continue or delete those parts
 }
@@ -90,7 +96,7 @@ func (a *partAppender) Append(data []byte, index uint64) error {
 	p, merged := part{from: a.end, to: to, level: level}, a.tail[keep:]
 	if len(merged) > 0 {
 		p.from = merged[0].from
-		if err := a.check(); err != nil {
+		if err := a.store.CheckLock(); err != nil {
 			return err
 		}
 	}
@@ -104,20 +110,11 @@ func (a *partAppender) Append(data []byte, index uint64) error {
 		return a.store.failure(err)
 	}
 	a.discard(merged)
-	a.end, a.inherited, a.tail = to, false, slices.Delete(a.tail, keep, len(a.tail))
+	a.end, a.index, a.inherited, a.tail = to, index, false, slices.Delete(a.tail, keep, len(a.tail))
 	if p.size() < finalSize {
 		a.tail = append(a.tail, p)
 	}
 	return nil
-}
-
-// check returns an error if the file has another writer, or was deleted.
-func (a *partAppender) check() error {
-	if err := a.store.CheckLock(); err != nil {
-		return err
-	}
-	_, err := a.store.Stat(a.name)
-	return err
 }
 
 // discard deletes merged parts. Inherited parts, and parts that the store does not delete, stay until the file is deleted.

@@ -68,21 +68,26 @@ func isCopyOfBucket(name string) bool {
 }
 
 // fileAppender appends to a local file.
-type fileAppender struct{ *os.File }
+type fileAppender struct {
+	*os.File
+	size int64
+	cut  bool // another program has changed the size, which a later write would hide
+}
 
 func createFile(name string, head []byte) (Appender, error) {
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	err = fileAppender{f}.Append(head, 0)
+	a := &fileAppender{File: f}
+	err = a.Append(head, 0)
 	if err == nil {
 		err = newfile.SyncDir(filepath.Dir(name))
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close(), os.Remove(name))
 	}
-	return fileAppender{f}, nil
+	return a, nil
 }
 
 func continueFile(name string, size int64) (Appender, error) {
@@ -93,14 +98,18 @@ func continueFile(name string, size int64) (Appender, error) {
 	if err := f.Truncate(size); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return fileAppender{f}, nil
+	return &fileAppender{File: f, size: size}, nil
 }
 
 // Append implements Appender.
-func (f fileAppender) Append(data []byte, _ uint64) error {
+func (f *fileAppender) Append(data []byte, _ uint64) error {
+	if info, err := f.Stat(); err == nil && info.Size() != f.size {
+		f.cut = true
+	}
 	if _, err := f.Write(data); err != nil {
 		return err
 	}
+	f.size += int64(len(data))
 	if _, err := os.Stat(f.Name()); err != nil { // writes to a deleted file succeed
 		return err
 	}
@@ -108,4 +117,4 @@ func (f fileAppender) Append(data []byte, _ uint64) error {
 }
 
 // IsFull implements Appender.
-func (fileAppender) IsFull() bool { return false }
+func (*fileAppender) IsFull() bool { return false }

@@ -1,6 +1,8 @@
 package storage
 
 import (
+	"cmp"
+	"context"
 	"crypto/rand"
 	"fmt"
 	"io"
@@ -31,23 +33,49 @@ func (s Store) Lock(dir string) (Store, io.Closer, error) {
 		return s, nil, err
 	}
 	s.claim = Join(dir, fmt.Sprintf(claimName, counter+1, rand.Text()))
-	if err := s.objects.Put(s.ctx, s.claim, strings.NewReader("grove backup follow\n")); err != nil {
-		return s, nil, s.failure(err)
+	if err := s.putClaim(); err != nil {
+		return s, nil, err
 	}
 	_ = inParallel(len(earlier), func(i int) error { return s.remove(earlier[i]) }) // they have no effect any more
-	return s, io.NopCloser(nil), nil
+	return s, bucketLock{s}, nil
 }
 
-// CheckLock returns an error if another writer has replaced the caller of Lock.
+func (s Store) putClaim() error {
+	return s.failure(s.objects.Put(s.ctx, s.claim, strings.NewReader("grove backup follow\n")))
+}
+
+// bucketLock tells the next writer of a prefix that the caller of Lock has ended.
+type bucketLock struct{ store Store }
+
+// Close implements io.Closer. If the store refuses the delete, the next writer only has to wait.
+func (l bucketLock) Close() error {
+	ctx, cancel := context.WithTimeout(l.store.ctx, deleteTimeout)
+	defer cancel()
+	_ = l.store.objects.Delete(ctx, l.store.claim)
+	return nil
+}
+
+// IsLocked reports whether the last writer of a prefix may still run.
+func (s Store) IsLocked(dir string) (bool, error) {
+	claims, _, err := s.claims(dir)
+	return len(claims) > 0, err
+}
+
+// CheckLock returns an error if another writer has replaced the caller of Lock. If anything has deleted the caller's
+// object, CheckLock writes that object again, and returns ErrStore, so that the caller reads the directory again.
 func (s Store) CheckLock() error {
 	if s.claim == "" {
 		return nil
 	}
-	claims, _, err := s.claims(Dir(s.claim))
-	if err == nil && len(claims) > 0 && claims[len(claims)-1] != s.claim {
+	switch claims, _, err := s.claims(Dir(s.claim)); {
+	case err != nil:
+		return err
+	case len(claims) == 0:
+		return cmp.Or(s.putClaim(), s.failure(fmt.Errorf("%s was deleted", s.claim)))
+	case claims[len(claims)-1] != s.claim:
 		return fmt.Errorf("another 'grove backup follow' has taken over %s: give each command its own prefix", Dir(s.claim))
 	}
-	return err
+	return nil
 }
 
 // claims returns the objects that Lock has written, in order, and the highest counter.

@@ -109,14 +109,18 @@ func (s Store) Names(dir string) (names []string, err error) {
 
 // IsPrefix reports whether a URL names a directory of a bucket. It fails if the URL names no object either.
 func (s Store) IsPrefix(url string) (bool, error) {
+	missing := fmt.Errorf("%s: %w", url, fs.ErrNotExist)
 	if CanBeObject(url) {
-		if info, err := s.Stat(url); info.Size > 0 || errors.Is(err, ErrStore) { // some stores show a prefix as an empty object
+		switch info, err := s.Stat(url); {
+		case errors.Is(err, bucket.ErrDenied): // an access key for PREFIX/* may not read the name PREFIX
+			missing = err
+		case info.Size > 0 || errors.Is(err, ErrStore): // some stores show a prefix as an empty object
 			return false, err
 		}
 	}
 	files, err := s.List(url)
 	if err == nil && len(files) == 0 {
-		err = fmt.Errorf("%s: %w", url, fs.ErrNotExist)
+		err = missing
 	}
 	return err == nil, err
 }

@@ -1,0 +1,101 @@
+package data
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/core/replica/cluster"
+)
+
+// restoreTarget holds the flags that say which data directory a restore writes, and for which member.
+type restoreTarget struct {
+	file            string // of --for
+	dir, node, list string
+
+	members    []cluster.Member // of the new cluster
+	configured []cluster.Member // cluster.members in the file, with which the member must be able to start
+
+	guessed bool // members come from the file
+	joined  bool // the file has cluster.join
+}
+
+func (t *restoreTarget) addFlags(cmd *cobra.Command) {
+	restoreFlags(cmd, &t.dir, &t.node, &t.list)
+	cmd.Flags().StringVar(&t.file, "for", "", "restore for the member with this settings `FILE`, which gives --config, and the defaults of --data, --node and --members")
+}
+
+// resolve checks the flags, and takes the values that they leave out from the member's settings.
+func (t *restoreTarget) resolve(flags *pflag.FlagSet) (err error) {
+	if flags.Changed("for") {
+		err = t.readSettings(flags)
+	}
+	if err == nil {
+		t.members, err = restoredMembers(t.node, t.list)
+	}
+	return err
+}
+
+func (t *restoreTarget) readSettings(flags *pflag.FlagSet) error {
+	switch {
+	case t.file == "": // a variable of a script is not set
+		return errors.New("--for is empty")
+	case flags.Changed("config"):
+		return errors.New("give --for or --config, not both: --for also reads the keys")
+	}
+	cfg, err := config.Load(config.Sources{File: t.file, Environ: os.Environ()})
+	if err != nil {
+		return err
+	}
+	if !flags.Changed("data") {
+		t.dir = cfg.DataDir
+		service := config.ServiceDataDir(t.file)
+		if service != "" && filepath.Clean(t.dir) != service && os.Getenv("GROVE_DATA__DIR") == "" {
+			return fmt.Errorf("restore: data.dir is %s, but the unit grove.service uses %s unless you have changed the unit: "+
+				"name the right directory with --data", t.dir, service)
+		}
+	}
+	if !flags.Changed("node") {
+		t.node = cfg.NodeID
+	}
+	for _, m := range cfg.Members {
+		t.configured = append(t.configured, cluster.Member{ID: m.ID, Addr: m.Addr})
+	}
+	if !flags.Changed("members") {
+		t.list = cmp.Or(joinMembers(t.configured), t.node+"="+cfg.Listen.Peer)
+		t.guessed, t.joined = true, len(cfg.Cluster.Join) > 0
+	}
+	return flags.Set("config", t.file)
+}
+
+var errOtherMembers = errors.New("the settings do not list the members that the cluster had")
+
+// checkVoters refuses a list of members from settings that the cluster has outgrown. With that list, the machines would
+// restore different clusters, or wait for members that are gone.
+func (t *restoreTarget) checkVoters(voters []cluster.Member) error {
+	same := len(voters) == len(t.members)
+	for _, voter := range voters {
+		same = same && slices.ContainsFunc(t.members, func(m cluster.Member) bool { return m.ID == voter.ID })
+	}
+	if !t.guessed || (same || len(voters) == 0) && !t.joined {
+		return nil
+	}
+	return fmt.Errorf("%w: give the same list on each machine, such as --members %s", errOtherMembers, joinMembers(voters))
+}
+
+// joinMembers returns a value for --members.
+func joinMembers(members []cluster.Member) string {
+	var list []string
+	for _, m := range members {
+		list = append(list, m.ID+"="+m.Addr)
+	}
+	return strings.Join(list, ",")
+}
