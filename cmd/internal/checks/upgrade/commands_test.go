@@ -219,9 +219,12 @@ func (v *version) documented(t *testing.T) (lines []string) {
 
 var line = regexp.MustCompile(`(?m)^(?:    |  )(?:\$ )? *(grove [^\n\\]*(?:\\\n[^\n\\]*)*)$`)
 
+// notForTheShell matches the start of a here-document, whose text a line lacks, and the alternatives in a synopsis like get|set.
+var notForTheShell = regexp.MustCompile(` <<'?[A-Z]+'?|(\|[a-z]+)+$`)
+
 func typed(text string) (lines []string) {
 	for _, m := range line.FindAllStringSubmatch(text, -1) {
-		lines = append(lines, m[1])
+		lines = append(lines, notForTheShell.ReplaceAllString(m[1], ""))
 	}
 	return lines
 }

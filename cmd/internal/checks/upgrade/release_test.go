@@ -39,6 +39,9 @@ func notApplicable() (tests []string) {
 	for level := *levelOfRelease + 1; level <= core.FeatureLevel; level++ {
 		tests = append(tests, fmt.Sprint("^TestLevel", level))
 	}
+	if *levelOfRelease >= 7 { // the release keeps its streams within the present limit, so they get no exemption
+		tests = append(tests, "^TestLevel5FullStreams$")
+	}
 	if *levelOfRelease == core.FeatureLevel {
 		tests = append(tests, "^TestConfirmedUpgrade$")
 	}
