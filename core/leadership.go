@@ -27,7 +27,7 @@ type leadership struct {
 	onElection func(time.Duration) // Timings.Election
 }
 
-var errNoLeader = errors.New("the cluster has no leader")
+var errNoLeader = errors.New("this member has no leader")
 
 var errElecting = fmt.Errorf("%w: %w", sdk.ErrNotServing, errNoLeader)
 
@@ -38,7 +38,7 @@ var errStopping = errors.New("it is stopping")
 func newLeadership(onElection func(time.Duration)) *leadership {
 	l := &leadership{onElection: onElection}
 	l.noteLeaderless()
-	l.refuse(errors.New("it is starting, and the cluster has no leader yet"))
+	l.refuse(errors.New("it is starting, and has no leader yet"))
 	return l
 }
 

@@ -71,7 +71,7 @@ func (n *Node) requestLeader(ctx context.Context, to string) error {
 	term, leader := n.leadership.LeaderTerm(), n.log.Status().Leader
 	switch leader {
 	case "":
-		return errors.New("the cluster has no leader")
+		return errors.New("this member has no leader")
 	case to:
 		return nil
 	case n.cfg.ID:

@@ -65,7 +65,7 @@ func (n *Node) Status(context.Context) (sdk.Status, error) {
 	case n.opener.isRemoved():
 		status.Why = membership.ErrRemoved.Error()
 	case err != nil && trouble != "":
-		status.Why = err.Error() + " (no quorum)"
+		status.Why = err.Error() + " (it reaches no quorum)"
 	case err != nil:
 		status.Why = err.Error()
 	case n.leadership.LeaderTerm() == 0 && !n.proposer.sender.HandsOver():

@@ -103,13 +103,15 @@ func (p *readiness) status(ctx context.Context) (sdk.Status, error) {
 	return status, err
 }
 
-// memberProblem says whether a member is down, lacks a part of the log, or waits for its vote. Otherwise it returns "".
+// memberProblem says whether a member is absent, lacks a part of the log, or waits for its vote. Otherwise it returns "".
 func memberProblem(m sdk.MemberState) string {
 	switch {
 	case m.Waits && m.Problem == "":
 		return "waits for its vote"
 	case m.Waits:
 		return "waits for its vote: " + m.Problem
+	case sdk.IsUnreachable(m.Problem):
+		return "is unreachable from this member: " + m.Problem
 	case m.Problem != "":
 		return "is down: " + m.Problem
 	case m.Behind > 0:

@@ -18,6 +18,9 @@ type ClusterReport struct {
 
 	Listen    string     `json:"listen,omitempty"`    // address where the port that answers listens
 	Directory *Directory `json:"directory,omitempty"` // nil up to release 0.4.0
+
+	// Former has the addresses that a retired member remembers, because Members is then empty. It is nil up to release 0.7.0.
+	Former []MemberReport `json:"former,omitempty"`
 }
 
 // Directory tells a client how to reach the other ports of a server.

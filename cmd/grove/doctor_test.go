@@ -128,7 +128,7 @@ func TestDoctorOfSecuredCluster(t *testing.T) {
 		e.kill(e.servers[1])
 		awaitFindings(t, stranger, "warning members n2 is down: .*", "warning quorum only 2 of 3 voters are available.*")
 		e.kill(e.servers[2])
-		awaitFindings(t, stranger, "problem server n1 does not serve clients: .*", "problem quorum only 1 of 3 voters are available.*")
+		awaitFindings(t, stranger, "problem server n1 does not serve clients: .*", "problem quorum n1 reaches only 1 of 3 voters, and knows no leader.*")
 	})
 }
 

@@ -36,6 +36,7 @@ type serverProcess struct {
 	id, zookeeper, admin, peer string
 	process                    *testcluster.Process // nil for a simulated server
 	kill                       func()               // nil while the server does not run
+	network                    *killableNetwork     // nil for a process
 	http                       *http.Client
 	log                        *logBuffer
 	flags                      []string // more flags of "grove serve"
@@ -112,7 +113,8 @@ func (e *ensemble) start(s *serverProcess) {
 		"--listen.zookeeper=" + s.zookeeper, "--listen.admin=" + s.admin, "--listen.peer=" + s.peer}, s.flags...)
 	s.http = httpClient(e.t)
 	if isSimulated(e.t) {
-		s.kill = startSimulated(e.t, args, s.log)
+		s.network = &killableNetwork{Network: simtest.NetworkOf(e.t)}
+		s.kill = startOn(s.network, args, s.log)
 		return
 	}
 	cmd := exec.Command("grove", args...)

@@ -4,9 +4,11 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
@@ -42,7 +44,11 @@ func runGrove(t testing.TB, args ...string) (stdout, stderr string, status int) 
 // startSimulated runs a command line in this process, on a network in memory. The function that it returns kills the server:
 // it closes all connections first, so that the server can tell the other members nothing while it stops.
 func startSimulated(t testing.TB, args []string, log *logBuffer) (kill func()) {
-	own := &killableNetwork{Network: simtest.NetworkOf(t)}
+	return startOn(&killableNetwork{Network: simtest.NetworkOf(t)}, args, log)
+}
+
+// startOn is startSimulated on a network that the caller can disturb.
+func startOn(own *killableNetwork, args []string, log *logBuffer) (kill func()) {
 	ctx, stop := context.WithCancel(network.With(context.Background(), own))
 	var running sync.WaitGroup
 	running.Go(func() { run(ctx, args, nil, log, log) })
@@ -57,9 +63,28 @@ func startSimulated(t testing.TB, args []string, log *logBuffer) (kill func()) {
 type killableNetwork struct {
 	network.Network
 
-	mu     sync.Mutex // guards the fields below
-	conns  []net.Conn
-	killed bool
+	mu      sync.Mutex // guards the fields below
+	conns   []net.Conn
+	killed  bool
+	dropped []string // the addresses that this server cannot reach
+}
+
+// drop ends the server's connections to some addresses, and leaves new attempts unanswered. It replaces the last list.
+func (n *killableNetwork) drop(addresses ...string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.dropped = addresses
+	for _, conn := range n.conns {
+		if slices.Contains(addresses, conn.RemoteAddr().String()) {
+			_ = conn.Close()
+		}
+	}
+}
+
+func (n *killableNetwork) drops(address string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.Contains(n.dropped, address)
 }
 
 func (n *killableNetwork) kill() {
@@ -85,6 +110,13 @@ func (n *killableNetwork) track(conn net.Conn, err error) (net.Conn, error) {
 }
 
 func (n *killableNetwork) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	for n.drops(address) {
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(time.Second): // as TCP repeats its first packet
+		}
+	}
 	return n.track(n.Network.DialContext(ctx, network, address))
 }
 

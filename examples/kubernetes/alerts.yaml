@@ -14,28 +14,28 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "The cluster has no leader and accepts no writes"
-          action: "Start servers until a majority runs: 'grove member list' names those that are down"
+          summary: "No member that Prometheus reaches is the leader: the cluster may accept no writes"
+          action: "Run 'grove status' from where the clients are. Start the members that are down, and repair the network to those that are unreachable"
       - alert: GroveNotServing
         expr: grove_serving == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} runs, and serves no clients"
-          action: "Read the reason with 'curl http://{{ $labels.instance }}/readyz'"
+          action: "Read its reason with 'curl http://{{ $labels.instance }}/readyz'. 'grove status' shows whether the other members serve"
       - alert: GroveTrouble
         expr: max_over_time(grove_trouble[5m]) == 1 # also a short one, because it has closed the connections of clients
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has stopped serving clients in the last five minutes: {{ $labels.state }}"
-          action: "Read the reason with 'grove doctor', and what to do in 'grove manual troubleshooting'"
+          action: "This state concerns only that member. Check the cluster with 'grove doctor', and see 'grove manual troubleshooting'"
       - alert: GroveMemberMissing
         expr: max by (job) (synced_followers) < max by (job) (quorum_size) - 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "A member does not follow the leader: the next failure may stop the cluster"
-          action: "Find it with 'grove member list' and start it. If its disk is lost, see 'grove manual troubleshooting'"
+          action: "Find it with 'grove status'. Start it, or repair the network to it. If its disk is lost, see 'grove manual cluster'"
       - alert: GroveMemberBehind
         expr: max by (job) (grove_zxid) - min by (job) (grove_zxid) > 10000
         for: 5m

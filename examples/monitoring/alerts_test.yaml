@@ -74,7 +74,7 @@ tests:
           - exp_labels: {severity: warning, job: grove}
             exp_annotations:
               summary: "A member does not follow the leader: the next failure may stop the cluster"
-              action: "Find it with 'grove member list' and start it. If its disk is lost, see 'grove manual troubleshooting'"
+              action: "Find it with 'grove status'. Start it, or repair the network to it. If its disk is lost, see 'grove manual cluster'"
       - eval_time: 15m
         alertname: GroveSlowDisk
         exp_alerts:
@@ -94,7 +94,7 @@ tests:
           - exp_labels: {severity: critical, job: grove, instance: "a:9180", state: disk_hangs}
             exp_annotations:
               summary: "a:9180 has stopped serving clients in the last five minutes: disk_hangs"
-              action: "Read the reason with 'grove doctor', and what to do in 'grove manual troubleshooting'"
+              action: "This state concerns only that member. Check the cluster with 'grove doctor', and see 'grove manual troubleshooting'"
       - {eval_time: 10m, alertname: GroveTrouble}
   - name: no leader
     interval: 30s
@@ -107,8 +107,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: grove}
             exp_annotations:
-              summary: "The cluster has no leader and accepts no writes"
-              action: "Start servers until a majority runs: 'grove member list' names those that are down"
+              summary: "No member that Prometheus reaches is the leader: the cluster may accept no writes"
+              action: "Run 'grove status' from where the clients are. Start the members that are down, and repair the network to those that are unreachable"
   - name: the publisher of a fails and leaves its copy of the stream behind, and later b publishes nothing either
     interval: 1m
     input_series:

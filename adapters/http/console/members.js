@@ -20,9 +20,9 @@ function state(member) {
 
 /** Returns why the last list does not tell how the members are now, or "". Without a leader the server sends no new list. */
 function doubt(all) {
-  if (!status.stale && status.value?.leader === "") return "This server knows no leader, so the state of the members is unknown.";
+  if (!status.stale && status.value?.leader === "") return "This server knows no leader, so the state of the members is unknown. The others may still serve.";
   if (members.stale || status.stale) return "The list is stale, so the state of the members is unknown.";
-  return all.some((member) => member.leader) ? "" : "There is no leader.";
+  return all.some((member) => member.leader) ? "" : "This server reaches no leader.";
 }
 
 /** Makes the table of the members, with their addresses if wanted. */

@@ -26,7 +26,7 @@ const isWell = (frontend) => frontend.state === "running" && !frontend.warning &
 function verdict() {
   const server = fresh(status), all = fresh(members), findings = fresh(doctor) ?? [];
   if (!server) return ["error", status.error || status.stale ? "Unknown" : "…", status.error?.message ?? ""];
-  if (!server.serving) return ["error", "Not serving", server.why];
+  if (!server.serving) return ["error", "Not serving", `${server.why}. This is only one member's view: "grove status" asks all members.`];
   const down = (all ?? []).filter((member) => member.problem), problem = findings.find((finding) => finding.state === "problem");
   if (down.length > 0) return ["error", "Degraded", `${down.map((member) => member.id).join(", ")} ${down.length === 1 ? "is" : "are"} unavailable`];
   if (problem) return ["error", "Problem", problem.text];

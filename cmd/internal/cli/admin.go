@@ -7,12 +7,16 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // MaxAdminReply limits the bytes that a command reads of a reply of the admin port.
 const MaxAdminReply = 16 << 20
+
+// locateTimeout is the time that Locate allows for each address of --server.
+const locateTimeout = time.Second
 
 // AdminClient reads the admin port of the server that a [Connection] names.
 type AdminClient struct {
@@ -43,7 +47,7 @@ func (a *AdminClient) Locate(ctx context.Context) (string, error) {
 	case a.located != "":
 		return a.located, nil
 	}
-	quick, cancel := context.WithTimeout(ctx, explainTimeout/2)
+	quick, cancel := context.WithTimeout(ctx, locateTimeout*time.Duration(len(splitList(a.conn.Servers))))
 	defer cancel()
 	report, server, err := a.conn.ClusterReport(quick)
 	if err != nil || report.Admin == "" {

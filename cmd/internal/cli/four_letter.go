@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/cmd/internal/doctor/survey"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -50,56 +50,41 @@ func (silentError) Error() string { return errNoReport.Error() }
 // Unwrap returns both meanings.
 func (silentError) Unwrap() []error { return []error{errNoReport, io.EOF} }
 
-// ClusterReport asks the servers of --server in turn for the state of their cluster. It returns the first report and the
-// address of the server that sent it. It needs no session, so it also works without a quorum.
+// ClusterReport asks the servers of --server in turn for the state of their cluster, and prefers a server that serves.
+// It returns the report and the address of the server that sent it. It needs no session, so it also works without a quorum.
 func (c *Connection) ClusterReport(ctx context.Context) (report *zookeeper.ClusterReport, server string, err error) {
+	result, err := c.survey(ctx, survey.Choose)
+	return result.Report, result.Server, err
+}
+
+// Examine is ClusterReport for a command that tells how the members are. It also asks addresses that are not in --server.
+func (c *Connection) Examine(ctx context.Context) (survey.Result, error) {
+	return c.survey(ctx, survey.Examine)
+}
+
+func (c *Connection) survey(ctx context.Context, ask func(context.Context, []string, survey.Fetch) survey.Result) (survey.Result, error) {
 	secure, err := c.TLSConfig() // a word has no session, so a certificate widens nothing
 	if err == nil {
 		_, err = c.credentials() // a mistake in them must not pass unnoticed
 	}
 	if err != nil {
-		return nil, "", err
+		return survey.Result{}, err
 	}
-	return firstReport(ctx, splitList(c.Servers), secure)
-}
-
-// reportHeadStart is the time after which firstReport also asks the next server.
-const reportHeadStart = time.Second
-
-// firstReport asks the servers in turn, and does not let a silent server use up the timeout. Its return cancels the requests
-// that are still open.
-func firstReport(ctx context.Context, servers []string, secure *tls.Config) (_ *zookeeper.ClusterReport, _ string, err error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	type reply struct {
-		report *zookeeper.ClusterReport
-		server string
-		err    error
+	result := ask(ctx, splitList(c.Servers), func(ctx context.Context, address string) (*zookeeper.ClusterReport, error) {
+		return FetchClusterReport(ctx, address, secure)
+	})
+	if result.Report != nil {
+		return result, nil
 	}
-	replies := make(chan reply, len(servers))
-	for pending := len(servers); pending > 0; {
-		var askNext <-chan time.Time
-		if len(servers) > 0 {
-			server := servers[0]
-			servers, askNext = servers[1:], time.After(reportHeadStart)
-			go func() {
-				report, err := FetchClusterReport(ctx, server, secure)
-				replies <- reply{report, server, err}
-			}()
-		}
-		select {
-		case <-askNext:
-		case r := <-replies:
-			if r.err == nil {
-				return r.report, r.server, nil
-			}
-			pending--
-			if !IsTLSRefusal(err) { // that is the cause, even if the next server is down
-				err = fmt.Errorf("connect to %s: %w", r.server, r.err)
-			}
+	for _, a := range result.Answers {
+		if !IsTLSRefusal(err) { // that is the cause, even if the next server is down
+			err = fmt.Errorf("connect to %s: %w", a.Address, a.Err)
 		}
 	}
-	return nil, "", err
+	if silent := result.Silent(); len(silent) > 1 && !IsTLSRefusal(err) {
+		err = fmt.Errorf("%w; no report came from %s either", err, strings.Join(silent[:len(silent)-1], ", "))
+	}
+	return result, err
 }
 
 // FetchClusterReport asks one server for the state of its cluster, with TLS unless secure is nil.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/cmd/internal/doctor/survey"
 )
 
 func TestFindingsClaimOnlyWhatIsKnown(t *testing.T) {
@@ -27,7 +28,7 @@ func TestFindingsClaimOnlyWhatIsKnown(t *testing.T) {
 		{healthy, Probe{ID: "n2", Vitals: Vitals{Warnings: []string{"members: they cannot follow the StatefulSet: 403"}}}, "403 grove manual kubernetes}"},
 	} {
 		var found Findings
-		CheckCluster(&found, &zookeeper.ClusterReport{Node: "n1", Level: 6, Members: c.members}, []Probe{{ID: "n1"}, c.second})
+		CheckCluster(&found, survey.Result{Report: &zookeeper.ClusterReport{Node: "n1", Level: 6, Members: c.members}}, []Probe{{ID: "n1"}, c.second})
 		if !strings.Contains(fmt.Sprint(found), c.want) {
 			t.Errorf("%v lacks %q", found, c.want)
 		}

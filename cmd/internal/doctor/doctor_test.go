@@ -18,6 +18,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/doctor/survey"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -52,7 +53,7 @@ func TestDoctorMembers(t *testing.T) {
 		}},
 		{[]zookeeper.MemberReport{follower, down, down}, []string{
 			"warning members n3 is down: gone", "warning members n3 is down: gone",
-			"problem quorum only 1 of 3 voters are available, and the cluster needs 2", "ok lag no available member is far behind",
+			"problem quorum n2 reaches only 1 of 3 voters, and knows no leader", "ok lag no available member is far behind",
 		}},
 		{[]zookeeper.MemberReport{leader, {ID: "o", Observer: true, Behind: 5000}}, []string{
 			"warning lag o is 5000 log entries behind", "ok quorum n1 leads, and 1 of 1 voters run", "ok members all members run",
@@ -71,7 +72,7 @@ func TestDoctorMembers(t *testing.T) {
 		{[]zookeeper.MemberReport{follower}, []string{"problem quorum this server knows no leader", "ok members all members run", "ok lag no member is far behind"}},
 	} {
 		var found Findings
-		checkMembers(&found, &zookeeper.ClusterReport{Members: test.members})
+		checkMembers(&found, survey.Result{Report: &zookeeper.ClusterReport{Node: "n2", Members: test.members}})
 		expect(t, found, test.want...)
 	}
 	var found Findings

@@ -112,7 +112,7 @@ func (s *Session) checkReadOnly(_ []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 	if !s.readOnly {
 		return nil
 	}
-	refusal := &sdk.Rejection{Op: -1, Code: sdk.CodeNotReadOnly, Reason: "the cluster has no leader, and this session can only read"}
+	refusal := &sdk.Rejection{Op: -1, Code: sdk.CodeNotReadOnly, Reason: "this member has no leader, and this session can only read"}
 	switch op.Kind {
 	case sdk.OpCloseSession:
 		refusal.Code = sdk.OK

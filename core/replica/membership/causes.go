@@ -15,8 +15,7 @@ import (
 var errNoData = errors.New("it has no data, and cannot vote until a leader takes it back")
 
 // restoreAdvice is the next step when a majority of the voters has no data.
-const restoreAdvice = "Bring their data folders back, or restore the cluster from a member with data: see \"A majority of the members is " +
-	"lost for good\" in 'grove manual troubleshooting'"
+const restoreAdvice = "Bring their data folders back, or restore the cluster from a member with data: see 'grove manual rescue'"
 
 // errPodRemoved is ErrRemoved with the next step for a pod.
 var errPodRemoved error = podRemovedError{}
@@ -130,8 +129,8 @@ func (l *local) explainNoMajority(states []State) (lasting bool, why error) {
 		return true, fmt.Errorf("no leader can be elected: the StatefulSet was scaled down to %d before the cluster could remove %s. Scale up "+
 			"again, wait until all pods are ready, and repeat the scale-down", replicas, joinNames(surplus))
 	case len(absent) > spare:
-		return false, fmt.Errorf("no leader can be elected while only %d of %d voters take part. Start or repair the others. %s",
-			voters-len(absent), voters, strings.Join(absent, "; "))
+		return false, fmt.Errorf("this member has no leader, and sees only %d of %d voters take part. The others may be down or "+
+			"cut off from it: 'grove status' asks them all. %s", voters-len(absent), voters, strings.Join(absent, "; "))
 	}
 	return false, nil
 }

@@ -19,6 +19,8 @@ type clusterReport struct {
 
 	Listen    string     `json:"listen,omitempty"`
 	Directory *Directory `json:"directory,omitempty"`
+
+	Former []MemberReport `json:"former,omitempty"`
 }
 
 // Directory describes the other ports of a server in the answer to memb.
@@ -65,6 +67,11 @@ func (r *report) memb() {
 			m.Peer, m.Clients = s.Addr, s.Clients
 		}
 		answer.Members = append(answer.Members, m)
+	}
+	if len(r.states) == 0 && r.status.Why != "" && r.cfg.Words["conf"] {
+		for _, m := range r.status.Members {
+			answer.Former = append(answer.Former, MemberReport{ID: m.ID, Observer: m.Observer, Peer: m.Addr, Clients: m.Clients})
+		}
 	}
 	text, err := json.Marshal(answer)
 	if err != nil {

@@ -25,6 +25,7 @@ func doctorCommand(env *cli.Env) *cobra.Command {
 		Use: "doctor", Short: "Diagnose a running cluster, a configuration file, or the data directory of a stopped member", Args: cli.RangeArgs(0, 0),
 		Long: "Check the cluster of the server at --server, and print a line for each check: what is wrong, and a command that shows more\n" +
 			"or helps. With --config, check the settings of a server instead, and with --data the data directory of a stopped one.\n\n" +
+			surveyHelp + "\n\n" +
 			"Exit status: 0 all is well, 3 there are warnings, 4 there is a problem, 1 the checks could not be made, 2 wrong usage.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var found doctor.Findings

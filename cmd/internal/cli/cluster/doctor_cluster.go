@@ -17,6 +17,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
+	"github.com/grove-coordination/grove/cmd/internal/doctor/survey"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
 )
 
@@ -28,26 +29,29 @@ const (
 )
 
 // checkCluster checks all members, and returns what it has collected. It fails if no server sends a cluster report.
-func checkCluster(ctx context.Context, env *cli.Env, found *doctor.Findings) (*zookeeper.ClusterReport, []doctor.Probe, error) {
+func checkCluster(ctx context.Context, env *cli.Env, found *doctor.Findings) (view survey.Result, probes []doctor.Probe, err error) {
 	if err := checkOwnCertificate(env.Conn, found); err != nil {
-		return nil, nil, err
+		return view, nil, err
 	}
 	if err := awaitCluster(ctx, env); err != nil {
-		return nil, nil, cli.AdviseTLS(err)
+		return view, nil, cli.AdviseTLS(err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()
-	report, server, err := env.Conn.ClusterReport(ctx)
-	if err != nil {
-		return nil, nil, cli.AdviseTLS(err)
+	if view, err = env.Conn.Examine(ctx); err != nil {
+		return view, nil, cli.AdviseTLS(err)
 	}
-	probes := prober{env, report, server}.awaitFrontends(ctx)
-	prober{env, report, server}.nameRules(ctx, probes)
-	doctor.CheckCluster(found, report, probes)
-	if slices.ContainsFunc(probes, func(p doctor.Probe) bool { return p.ID == report.Node && len(p.Certificates) > 0 }) {
-		return report, probes, nil
+	p := prober{env: env, report: view.Report, server: view.Server}
+	p.passedOver = slices.ContainsFunc(view.Answers, func(a survey.Answer) bool {
+		return a.Given && a.Report != nil && a.Report.Problem != "" && view.Report.Problem == ""
+	})
+	probes = p.awaitFrontends(ctx)
+	p.nameRules(ctx, probes)
+	doctor.CheckCluster(found, view, probes)
+	if slices.ContainsFunc(probes, func(p doctor.Probe) bool { return p.ID == view.Report.Node && len(p.Certificates) > 0 }) {
+		return view, probes, nil
 	}
-	return report, probes, checkServedCertificates(ctx, env.Conn, found, server)
+	return view, probes, checkServedCertificates(ctx, env.Conn, found, view.Server)
 }
 
 // awaitCluster obeys --retry: it waits for a report, and for a server that has just started to serve. It does not delay the
@@ -60,7 +64,7 @@ func awaitCluster(ctx context.Context, env *cli.Env) error {
 	defer cancel()
 	err := env.Conn.AwaitStart(ctx, cli.IsStarting, func() error {
 		report, server, err := env.Conn.ClusterReport(ctx)
-		if err == nil && report.Problem != "" && doctor.JustStarted(prober{env, report, server}.all(ctx)) {
+		if err == nil && report.Problem != "" && doctor.JustStarted(prober{env: env, report: report, server: server}.all(ctx)) {
 			return cli.ErrStarting
 		}
 		return err
@@ -100,6 +104,8 @@ type prober struct {
 	env    *cli.Env
 	report *zookeeper.ClusterReport
 	server string // the address that sent the report
+
+	passedOver bool // a server of --server does not serve, and --admin may belong to that server
 }
 
 // awaitFrontends returns the probes when no frontend is starting any more, or when it has waited long enough.
@@ -151,7 +157,7 @@ func (p prober) all(ctx context.Context) []doctor.Probe {
 
 // admin returns the admin port of the server that sent the report.
 func (p prober) admin(ctx context.Context) string {
-	if p.env.Admin.Explicit {
+	if p.env.Admin.Explicit && !p.passedOver {
 		return p.env.Admin.Named(ctx)
 	}
 	return cli.ReachableAddress(p.report.Admin, p.server)

@@ -23,7 +23,7 @@ func warnOfFounders(ctx context.Context, env *cli.Env, members []sdk.Member, add
 	var probes []doctor.Probe
 	report, server, err := env.Conn.ClusterReport(ctx)
 	if err == nil {
-		probes = prober{env, report, server}.all(ctx)
+		probes = prober{env: env, report: report, server: server}.all(ctx)
 		doctor.CheckFounders(&found, report, probes)
 	}
 	for _, f := range found {

@@ -108,8 +108,12 @@ func (l featureLevels) obstacles(level int) (text string) {
 	return text
 }
 
-// fetchFeatureLevels sends the four-letter word conf to the servers of --server in turn, until one reports the levels.
+// fetchFeatureLevels takes the levels from the cluster report. Without a report, it sends the four-letter word conf to the
+// servers of --server in turn, until one reports the levels.
 func fetchFeatureLevels(ctx context.Context, conn *cli.Connection) (levels featureLevels, err error) {
+	if report, _, err := conn.ClusterReport(ctx); err == nil && report.Problem == "" && report.Level > 0 {
+		return levelsFromReport(report), nil
+	}
 	err = errors.New("the server does not tell the feature level: it runs the first release, or zookeeper.four_letter_words does not allow conf")
 	config, configErr := conn.ClientConfig()
 	if configErr != nil {

@@ -3,7 +3,9 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"text/tabwriter"
 
@@ -11,6 +13,8 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/doctor"
+	"github.com/grove-coordination/grove/cmd/internal/doctor/survey"
 	"github.com/grove-coordination/grove/core/roster"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -20,36 +24,54 @@ func memberListCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "Print the members of the cluster, with their roles, addresses and states", Args: cli.RangeArgs(0, 0),
 		Long: "Print the members of the cluster. The last column says which one leads, which ones are down and why, and how many\n" +
-			"entries of the log a member lacks. The server at --server asks the others, also when the cluster has no leader.",
+			"entries of the log a member lacks. The command also works without a quorum.\n\n" + surveyHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, cancel := context.WithTimeout(cmd.Context(), env.Conn.Timeout)
 			defer cancel()
-			var report *zookeeper.ClusterReport
+			var view survey.Result
 			err := env.Conn.AwaitStart(ctx, cli.IsUnreachable, func() (err error) {
-				report, _, err = env.Conn.ClusterReport(ctx)
+				view, err = env.Conn.Examine(ctx)
 				return err
 			})
 			if env.Conn.Retries() && cli.IsUnreachable(err) { // a session would take as long again
 				return cli.Fail(err)
+			}
+			report := view.Report
+			if err == nil && len(report.Members) == 0 && report.Problem != "" { // a session would wait in vain
+				return cli.Fail(errors.New(cli.NotServingReason(report)))
 			}
 			if err != nil || len(report.Members) == 0 || report.Members[0].Peer == "" {
 				return env.Action(func(ctx context.Context, c *client.Client, _ []string) error { return listFromConfigNode(ctx, env, c) })(cmd, args)
 			}
 			rows := make([]memberRow, len(report.Members))
 			for i := range report.Members {
-				rows[i] = rowFromReport(&report.Members[i])
+				rows[i] = rowFromReport(view, &report.Members[i])
 				rows[i].Leads = rows[i].Leads && len(rows) > 1 // a single member is not shown as the leader
 			}
 			if err := printMembers(env.Out, rows); err != nil || env.Out.JSON {
 				return cli.Fail(err)
 			}
-			if why := cli.NotServingReason(report); why != "" {
-				fmt.Fprintln(env.Out.Stderr, why)
-			} else if report.Level > 0 {
-				fmt.Fprintln(env.Out.Stderr, levelsFromReport(report))
-			}
+			printRemarks(env.Out.Stderr, view)
 			return nil
 		},
+	}
+}
+
+// printRemarks prints what the table lacks: the servers that do not serve, the silent addresses, and the feature level.
+func printRemarks(w io.Writer, view survey.Result) {
+	if why := cli.NotServingReason(view.Report); why != "" {
+		fmt.Fprintln(w, why)
+	}
+	var found doctor.Findings
+	doctor.CheckOtherServers(&found, view)
+	for _, f := range found {
+		fmt.Fprintln(w, f.Text)
+	}
+	if silent := view.Silent(); len(silent) > 0 {
+		fmt.Fprintln(w, "no answer from", strings.Join(silent, ", "))
+	}
+	if view.Report.Problem == "" && view.Report.Level > 0 {
+		fmt.Fprintln(w, levelsFromReport(view.Report))
 	}
 }
 
@@ -86,13 +108,21 @@ type memberRow struct {
 	Leads     bool   `json:"leads,omitempty"`
 	LastIndex uint64 `json:"last_index,omitempty"` // last index of the member's log
 	Behind    uint64 `json:"behind,omitempty"`     // number of log entries that it lacks
-	Problem   string `json:"problem,omitempty"`    // why it is down
+	Problem   string `json:"problem,omitempty"`    // why it is down or unreachable
 	Waits     bool   `json:"waits,omitempty"`      // it is an observer that becomes a voter once it has the log
+
+	UnreachableFrom string `json:"unreachable_from,omitempty"` // the member that reports the problem, if this member may be running
+
+	condition string // see survey.Result.State
 }
 
-func rowFromReport(m *zookeeper.MemberReport) memberRow {
-	return memberRow{ID: m.ID, Role: roleName(m.Observer), Peer: m.Peer, Clients: m.Clients, Leads: m.Leads,
-		LastIndex: m.LastIndex, Behind: m.Behind, Problem: m.Problem, Waits: m.Waits}
+func rowFromReport(view survey.Result, m *zookeeper.MemberReport) memberRow {
+	row := memberRow{ID: m.ID, Role: roleName(m.Observer), Peer: m.Peer, Clients: m.Clients, Leads: m.Leads,
+		LastIndex: m.LastIndex, Behind: m.Behind, Problem: m.Problem, Waits: m.Waits, condition: view.State(m)}
+	if row.condition == survey.Unreachable {
+		row.UnreachableFrom = view.Report.Node
+	}
+	return row
 }
 
 func roleName(observer bool) string {
@@ -125,6 +155,10 @@ func (m *memberRow) state() string {
 		return "waits for its vote: " + m.Problem
 	case m.Waits:
 		return "waits for its vote"
+	case m.UnreachableFrom != "":
+		return "unreachable from " + m.UnreachableFrom + ": " + m.Problem
+	case m.condition == survey.NotServing:
+		return "not serving: " + m.Problem
 	case m.Problem != "":
 		return "down: " + m.Problem
 	case m.Leads:

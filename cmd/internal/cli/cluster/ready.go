@@ -16,7 +16,8 @@ func readyCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "ready",
 		Short: "Check whether a member serves clients, for readiness probes",
-		Long: `Prints what the server's admin port says at /readyz: ok, and a line for each member that is down or behind.
+		Long: `Prints what the server's admin port says at /readyz: ok, and a line for each member that is absent or behind.
+Of several addresses in --server, the command prefers one that serves.
 
 The status is 0 while the server serves clients. Otherwise it is 1, and the message is the reason. With --retry the
 command waits until the server serves, at most for --timeout.

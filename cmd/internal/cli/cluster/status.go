@@ -15,26 +15,31 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
+	"github.com/grove-coordination/grove/cmd/internal/doctor/survey"
 )
 
 // maxStatusFindings keeps the text of 'grove status' on one screen.
 const maxStatusFindings = 6
 
+// surveyHelp describes where a command gets the states of the members.
+const surveyHelp = "The command prefers the report of a member that serves clients. If the first server does not serve, the command asks\n" +
+	"every address in --server, and every address that those servers know. A member that is unreachable may still be running."
+
 func statusCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "status", Short: "Show the health, the leader and the members of the cluster on one screen", Args: cli.RangeArgs(0, 0),
-		Long: "Show the health, the leader and the members of the cluster, as the member at --server sees them. The command works\n" +
-			"for every account, and also without a quorum. LAG is the number of log entries that a member lacks.\n\n" +
+		Long: "Show the health, the leader and the members of the cluster. The command works for every account, and also without a\n" +
+			"quorum. LAG is the number of log entries that a member lacks.\n\n" + surveyHelp + "\n\n" +
 			fmt.Sprintf("Up to %d problems and warnings of 'grove doctor' follow. --json prints all of them.\n\n", maxStatusFindings) +
 			"Exit status: 0 there is no problem, but there may be warnings, 4 there is a problem, 1 the checks could not be made,\n" +
 			"2 wrong usage.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var found doctor.Findings
-			report, probes, err := checkCluster(cmd.Context(), env, &found)
+			view, probes, err := checkCluster(cmd.Context(), env, &found)
 			if err != nil {
 				return cli.Fail(err)
 			}
-			status := summarize(report, probes, found)
+			status := summarize(view, probes, found)
 			if err := env.Out.Print(status.text(), status); err != nil || status.Health != doctor.Problem {
 				return cli.Fail(err)
 			}
@@ -53,7 +58,8 @@ type clusterStatus struct {
 	Quorum     int             `json:"quorum"`
 	LastBackup time.Time       `json:"last_backup,omitzero"`
 	Members    []memberStatus  `json:"members"`
-	Findings   doctor.Findings `json:"findings"` // the problems, then the warnings
+	Findings   doctor.Findings `json:"findings"`            // the problems, then the warnings
+	NoAnswer   []string        `json:"no_answer,omitempty"` // the addresses that the command has asked in vain
 }
 
 // memberStatus adds the vitals of a member to its row of 'grove member list'. They are missing if the probe has failed.
@@ -65,10 +71,12 @@ type memberStatus struct {
 }
 
 // summarize reduces the results of checkCluster to a status.
-func summarize(report *zookeeper.ClusterReport, probes []doctor.Probe, found doctor.Findings) *clusterStatus {
+func summarize(view survey.Result, probes []doctor.Probe, found doctor.Findings) *clusterStatus {
+	report := view.Report
 	s := &clusterStatus{Health: found.Worst(), ReportedBy: report.Node, Members: []memberStatus{}, Findings: doctor.Findings{}}
+	s.NoAnswer = view.Silent()
 	for i := range report.Members {
-		s.addMember(&report.Members[i], probes)
+		s.addMember(view, &report.Members[i], probes)
 	}
 	s.Quorum = s.Voters/2 + 1
 	for _, state := range []string{doctor.Problem, doctor.Warning} {
@@ -81,17 +89,17 @@ func summarize(report *zookeeper.ClusterReport, probes []doctor.Probe, found doc
 	return s
 }
 
-func (s *clusterStatus) addMember(m *zookeeper.MemberReport, probes []doctor.Probe) {
+func (s *clusterStatus) addMember(view survey.Result, m *zookeeper.MemberReport, probes []doctor.Probe) {
 	if m.Leads {
 		s.Leader = m.ID
 	}
 	if !m.Observer {
 		s.Voters++
-		if m.Problem == "" {
+		if view.Available(m) {
 			s.VotersUp++
 		}
 	}
-	member := memberStatus{memberRow: rowFromReport(m)}
+	member := memberStatus{memberRow: rowFromReport(view, m)}
 	if i := slices.IndexFunc(probes, func(p doctor.Probe) bool { return p.ID == m.ID }); i >= 0 {
 		p := &probes[i]
 		member.Version, member.DiskFree = p.Version, p.DiskFree
@@ -116,6 +124,9 @@ func (s *clusterStatus) text() string {
 	fmt.Fprintf(table, "health:\t%s (reported by %s)\n", s.Health, s.ReportedBy)
 	fmt.Fprintf(table, "leader:\t%s\n", cmp.Or(s.Leader, "none known"))
 	fmt.Fprintf(table, "voters:\t%d of %d up, and a quorum needs %d\n", s.VotersUp, s.Voters, s.Quorum)
+	if len(s.NoAnswer) > 0 {
+		fmt.Fprintf(table, "no answer:\t%s\n", strings.Join(s.NoAnswer, ", "))
+	}
 	fmt.Fprintf(table, "last backup:\t%s\n", backup)
 	fmt.Fprintln(table, "\nMEMBER\tROLE\tSTATE\tADDRESS\tLAG\tUPTIME\tDISK FREE\tVERSION")
 	for i := range s.Members {
@@ -158,7 +169,11 @@ func (m *memberStatus) cells(hasLeader bool) []string {
 	if m.DiskFree != nil {
 		disk = fmt.Sprintf("%.1f GiB", float64(*m.DiskFree)/(1<<30))
 	}
-	return []string{m.ID, role, doctor.MemberState(m.Problem), cmp.Or(m.Clients, "-"), lag, uptime, disk, cmp.Or(m.Version, "-")}
+	state := m.condition
+	if m.UnreachableFrom != "" {
+		state += " from " + m.UnreachableFrom
+	}
+	return []string{m.ID, role, state, cmp.Or(m.Clients, "-"), lag, uptime, disk, cmp.Or(m.Version, "-")}
 }
 
 func formatUptime(d time.Duration) string {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
+	"github.com/grove-coordination/grove/cmd/internal/doctor/survey"
 )
 
 // Observers do not count for the quorum, unknown values are dashes, and many warnings do not push a problem off the screen.
@@ -43,7 +44,7 @@ warning  lag   slow
 warning  lag   slow
 and 2 more
 'grove doctor' lists all checks, with advice.`
-	if got := summarize(report, probes, found).text(); got != want {
+	if got := summarize(survey.Result{Report: report}, probes, found).text(); got != want {
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)
 	}
 }

@@ -152,6 +152,9 @@ func dial(endpoint cli.Endpoint, options []nats.Option) (*nats.Conn, error) {
 	servers := strings.Join(endpoint.URLs, ",")
 	conn, err := nats.Connect(servers, append(options, func(o *nats.Options) error {
 		useTLS(o, endpoint)
+		if len(endpoint.URLs) > 1 && o.CustomDialer == nil {
+			o.CustomDialer = newImpatientDialer(len(endpoint.URLs), o.Timeout)
+		}
 		switch {
 		case strings.Contains(servers, "@"): // the login in a URL comes first
 		case user != "":

@@ -12,6 +12,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
+	"github.com/grove-coordination/grove/cmd/internal/doctor/survey"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/usage"
@@ -100,7 +101,7 @@ func (e *Examiner) Redact(ctx context.Context, probes []doctor.Probe, who []sdk.
 // findings runs the checks on the report, and on the probes that a client may see.
 func (x *examination) findings(probes []doctor.Probe) []http.Finding {
 	var found doctor.Findings
-	doctor.CheckCluster(&found, &x.report, probes)
+	doctor.CheckCluster(&found, survey.Result{Report: &x.report}, probes)
 	findings := make([]http.Finding, len(found))
 	for i, f := range found {
 		findings[i] = http.Finding(f)
