@@ -18,3 +18,10 @@ func TestDoctorChecksEachContinuousBackup(t *testing.T) {
 		"warning backup the continuous backup c began 6 min ago, and has confirmed nothing",
 		"warning backup the continuous backup d last reported to a member whose clock was ahead")
 }
+
+func TestDoctorWarnsAtOnceOfABackupThatHasNotResumed(t *testing.T) {
+	now := time.Now()
+	var found Findings
+	checkContinuousBackups(&found, []Probe{{Vitals: Vitals{Time: now, ContinuousBackups: []ContinuousBackup{{beforeRestore, now, false}}}}})
+	expect(t, found, "warning backup the continuous backup has not resumed since the restore")
+}

@@ -10,10 +10,13 @@ import (
 // clusterEntries are the entries of a data directory that a successor must not inherit.
 var clusterEntries = []string{"wal", "snapshots", "changes", "revisions", "nats", "cluster.id"}
 
+// backupRecords are the files by which the successor notices that the backups of the old cluster have not resumed.
+var backupRecords = []string{"last-backup", "continuous-backups"}
+
 // settingExtensions mark the files that stay even if no setting names them, such as the key of a CA.
 var settingExtensions = []string{".pem", ".crt", ".key", ".yaml", ".yml", ".env"}
 
-// entriesToLeave returns the entries of the data directory that hold certificates, keys and settings.
+// entriesToLeave returns the entries of the data directory that hold certificates, keys, settings and records of backups.
 func (r Rescue) entriesToLeave() (leave []string, err error) {
 	dir, err := os.Stat(r.Dir)
 	if err != nil {
@@ -39,7 +42,7 @@ func (r Rescue) entriesToLeave() (leave []string, err error) {
 	}
 	entries, err := os.ReadDir(r.Dir)
 	for _, entry := range entries {
-		if slices.Contains(settingExtensions, filepath.Ext(entry.Name())) {
+		if slices.Contains(settingExtensions, filepath.Ext(entry.Name())) || slices.Contains(backupRecords, entry.Name()) {
 			leave = append(leave, entry.Name())
 		}
 	}

@@ -1,9 +1,13 @@
 package offline
 
 import (
+	"errors"
+	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
+	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
@@ -40,5 +44,20 @@ func TestOnlyARescueRetires(t *testing.T) {
 	must(nil, Source{Name: file}.Restore(rehearsal, "n1", members))
 	if _, retired := read(rehearsal); retired != "" {
 		t.Errorf("a restore retires %x", retired)
+	}
+}
+
+func TestRescueKeepsTheRecordsOfBackups(t *testing.T) {
+	r := Rescue{Dir: t.TempDir(), Self: cluster.Member{ID: "n1", Addr: "127.0.0.1:1"}}
+	log := made{log: []disk.Stored{{Index: 1, Term: 1, Kind: disk.KindNoop}}}
+	err := errors.Join(Create(r.Dir, "n1", []cluster.Member{r.Self}, disk.Backup{Entries: log.entries()}, nil),
+		core.ExpectBackups(r.Dir, time.Now(), true))
+	if err == nil {
+		_, err = r.Run()
+	}
+	for _, name := range backupRecords {
+		if _, missing := os.Stat(filepath.Join(r.Dir, name)); err != nil || missing != nil {
+			t.Error(err, missing)
+		}
 	}
 }
