@@ -51,14 +51,13 @@ func (t Trouble) Error() string {
 	case Behind:
 		return "the data are old: this server is more than " + staleTimeout.String() + " behind the leader"
 	case NoQuorum:
-		return "this server reaches no quorum: the cluster has no leader, or this server is cut off from it"
+		return "no quorum: the cluster has no leader, or this server is cut off from it"
 	case LittleSpace:
 		return "little disk space: " + pauses
 	case LittleMemory:
 		return "little memory: " + pauses
 	case Retired:
 		return "the cluster is retired: a rescue has replaced it, so this server keeps its data and never serves it again. " +
-			"If the rescue was a mistake, this data has the lost writes: see 'grove manual rescue'. " +
 			"To join the new cluster, start the server with an empty data directory and cluster.join. " +
 			"For a pod, only delete its volume and the pod"
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -39,7 +38,7 @@ func FourLetterWord(ctx context.Context, config client.Config, server, word stri
 }
 
 // errNoReport means that a server does not know the four-letter word memb: it runs Grove 0.1.0 or Apache ZooKeeper.
-var errNoReport = errors.New("the server does not say how its cluster is")
+var errNoReport = survey.ErrNoReport
 
 // silentError is errNoReport for a connection that has ended without a word, so the server may also be down.
 type silentError struct{}

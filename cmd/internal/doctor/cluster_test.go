@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -31,6 +32,22 @@ func TestFindingsClaimOnlyWhatIsKnown(t *testing.T) {
 		CheckCluster(&found, survey.Result{Report: &zookeeper.ClusterReport{Node: "n1", Level: 6, Members: c.members}}, []Probe{{ID: "n1"}, c.second})
 		if !strings.Contains(fmt.Sprint(found), c.want) {
 			t.Errorf("%v lacks %q", found, c.want)
+		}
+	}
+}
+
+// The member and the command have missed a stage of a rotation of the CA.
+func TestMembersThatRefuseTheQuestionAreNotDown(t *testing.T) {
+	report := &zookeeper.ClusterReport{Node: "n1", Problem: "no leader", Members: []zookeeper.MemberReport{
+		{ID: "n1"}, {ID: "n2", Problem: "EOF"}, {ID: "n3", Problem: "remote error: tls: bad certificate"},
+	}}
+	for _, err := range []error{errors.New("tls: failed to verify certificate"), survey.ErrNoReport} {
+		var found Findings
+		CheckCluster(&found, survey.Result{Report: report, Answers: []survey.Answer{
+			{Address: "a", Report: report}, {Address: "b", Member: "n2", Err: err}, {Address: "c", Member: "n3"},
+		}}, nil)
+		if text := fmt.Sprint(found); strings.Contains(text, "is down") || strings.Contains(text, "no quorum") || !strings.Contains(text, err.Error()) {
+			t.Errorf("after %q, doctor says %s", err, text)
 		}
 	}
 }

@@ -125,7 +125,10 @@ func checkQuorum(found *Findings, view survey.Result, voters voterCounts) {
 	if addresses := view.Silent(); len(addresses) > 0 {
 		silent = "; no answer from " + strings.Join(addresses, ", ")
 	}
-	switch {
+	switch refusals := view.Refusals(); {
+	case leader == "" && len(refusals) > 0:
+		found.fail("quorum", "the others may still serve: correct that error, and "+askAll,
+			"%s knows no leader, and the server at %s runs, but cannot be asked: %v", node, refusals[0].Address, refusals[0].Err)
 	case leader == "" && voters.empty > 0 && voters.all-voters.empty < majority:
 		found.fail("quorum", "bring their data back, or see 'grove manual rescue'",
 			"%d of %d voters have no data, so no leader can be elected", voters.empty, voters.all)

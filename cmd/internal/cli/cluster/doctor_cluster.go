@@ -163,9 +163,13 @@ func (p prober) admin(ctx context.Context) string {
 	return cli.ReachableAddress(p.report.Admin, p.server)
 }
 
+// mayLogIn reports whether the user's login may go to the admin port. It may not if that port replaces --admin, which can be
+// a tunnel.
+func (p prober) mayLogIn() bool { return !p.env.Admin.Explicit || !p.passedOver }
+
 // nameRules adds to the probes what the login may read of the rules. Without an answer, the probes stay as they are.
 func (p prober) nameRules(ctx context.Context, probes []doctor.Probe) {
-	if p.report.Problem != "" || !slices.ContainsFunc(probes, doctor.Probe.HasRuleAdvice) { // a login may need a quorum
+	if p.report.Problem != "" || !p.mayLogIn() || !slices.ContainsFunc(probes, doctor.Probe.HasRuleAdvice) { // a login may need a quorum
 		return
 	}
 	var readable []doctor.ReadableRule
@@ -203,7 +207,7 @@ func (p prober) readVitals(ctx context.Context, admin string, report *zookeeper.
 		err = cmp.Or(p.env.Admin.GetJSON(ctx, admin, "/status", &own.Vitals), p.env.Admin.GetJSON(ctx, admin, "/validators", &own.Rules))
 	}
 	var whole []doctor.Probe // only a cluster with spaces needs the login, which a new one without a quorum cannot check
-	if len(all) > 0 && all[0].Partial && p.env.Admin.GetJSONWithLogin(ctx, admin, "/vitals", &whole) == nil {
+	if len(all) > 0 && all[0].Partial && p.mayLogIn() && p.env.Admin.GetJSONWithLogin(ctx, admin, "/vitals", &whole) == nil {
 		all = whole
 	}
 	for i := range all {

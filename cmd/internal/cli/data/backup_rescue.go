@@ -88,6 +88,9 @@ func rescue(ctx context.Context, env *cli.Env, from config.Sources, options resc
 	if err != nil {
 		return cli.UsageError(err)
 	}
+	if service := otherServiceDir(from.File, cfg.DataDir); service != "" && offline.Vacant(service) != nil && !from.Flags.Changed("data.dir") {
+		return cli.UsageError(fmt.Errorf("%s: name the right directory with --data.dir", describeServiceDir(cfg.DataDir, service)))
+	}
 	r := offline.Rescue{Dir: cfg.DataDir, Self: cluster.Member{ID: cfg.NodeID, Addr: cfg.Listen.Peer}, Leave: append(cfg.Files(), from.File)}
 	r.Retired = options.retired
 	for _, m := range cfg.Members {
@@ -124,6 +127,9 @@ func rescue(ctx context.Context, env *cli.Env, from config.Sources, options resc
 		return backupError(err, exitFile)
 	}
 	printWarnings(env.Out, rescueWarnings(r.Self, pods))
+	if options.retired {
+		printWarnings(env.Out, []string{"the cluster of the mistaken rescue never retires: make sure that its members cannot start with its data"})
+	}
 	text := fmt.Sprintf("%s is the only member of a new cluster: start it with the same settings. The old data is in %s\n%s",
 		r.Self.ID, done.Kept, describeLastWrite(r.Self.ID, done.LastWrite))
 	return cli.Fail(env.Out.Print(text, struct {

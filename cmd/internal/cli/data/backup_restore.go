@@ -103,7 +103,10 @@ func restoreFolder(ctx context.Context, env *cli.Env, name string, until offline
 	if err != nil {
 		return from, nil, err
 	}
-	from.KeepLeases, from.Configured, from.CheckVoters = keepLeases, to.configured, to.checkVoters
+	from.KeepLeases, from.Configured = keepLeases, to.configured
+	if to.guessed {
+		from.CheckVoters = to.checkVoters
+	}
 	if keepLeases && from.OnlyKeys() != "" {
 		printWarnings(env.Out, []string{"the file lacks the locks of the HTTP API, and with --keep-leases their holders do not learn that"})
 	}
@@ -111,7 +114,7 @@ func restoreFolder(ctx context.Context, env *cli.Env, name string, until offline
 		return from, nil, backupkey.Error("the data directory would not be encrypted: add --key-file or --config, or else --clear-text")
 	}
 	from.Above = int64(above)
-	if !from.IsFolder() && until == (offline.Moment{}) && above == 0 && to.file == "" {
+	if !from.IsFolder() && until == (offline.Moment{}) && above == 0 {
 		return from, nil, from.Restore(to.dir, to.node, to.members)
 	}
 	reached, err := from.RestoreAt(until, to.dir, to.node, to.members)

@@ -3,6 +3,7 @@ package data
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
@@ -19,7 +20,10 @@ func configMismatches(file string, to *restoreTarget) (warnings []string) {
 	if err != nil {
 		return []string{fmt.Sprintf("cannot compare --data and --node with --config: %v", err)}
 	}
-	if !isSameDirectory(dir, serverDir) && !isSameDirectory(dir, config.ServiceDataDir(file)) {
+	switch service := otherServiceDir(file, dir); {
+	case service != "":
+		warnings = append(warnings, describeServiceDir(dir, service)+", and would start without the restored data: restore with --data "+service)
+	case !isSameDirectory(dir, serverDir) && !isSameDirectory(dir, config.ServiceDataDir(file)):
 		warnings = append(warnings, fmt.Sprintf("the restored data are in %s, but a server with %s has another data.dir, "+
 			"and would start without them: restore with --data %s", dir, file, serverDir))
 	}
@@ -51,6 +55,19 @@ func memberMismatch(file string, restored []cluster.Member) []string {
 	}
 	return []string{fmt.Sprintf("the restored data have other members than cluster.members in %s, so the server would refuse them: "+
 		"change that setting, or restore with --members %s", file, joinMembers(list))}
+}
+
+// otherServiceDir returns the directory of the systemd service that reads a file, if the service may not use dir.
+func otherServiceDir(file, dir string) string {
+	service := config.ServiceDataDir(file)
+	if os.Getenv("GROVE_DATA__DIR") != "" || filepath.Clean(dir) == service || isSameDirectory(dir, service) {
+		return ""
+	}
+	return service
+}
+
+func describeServiceDir(dir, service string) string {
+	return fmt.Sprintf("unless you have changed its unit, the service uses %s instead of %s", service, dir)
 }
 
 func isSameDirectory(a, b string) bool {

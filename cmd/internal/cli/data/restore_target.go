@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -57,10 +56,8 @@ func (t *restoreTarget) readSettings(flags *pflag.FlagSet) error {
 	}
 	if !flags.Changed("data") {
 		t.dir = cfg.DataDir
-		service := config.ServiceDataDir(t.file)
-		if service != "" && filepath.Clean(t.dir) != service && os.Getenv("GROVE_DATA__DIR") == "" {
-			return fmt.Errorf("restore: data.dir is %s, but the unit grove.service uses %s unless you have changed the unit: "+
-				"name the right directory with --data", t.dir, service)
+		if service := otherServiceDir(t.file, t.dir); service != "" {
+			return fmt.Errorf("restore: %s: name the right directory with --data", describeServiceDir(t.dir, service))
 		}
 	}
 	if !flags.Changed("node") {
@@ -85,7 +82,7 @@ func (t *restoreTarget) checkVoters(voters []cluster.Member) error {
 	for _, voter := range voters {
 		same = same && slices.ContainsFunc(t.members, func(m cluster.Member) bool { return m.ID == voter.ID })
 	}
-	if !t.guessed || (same || len(voters) == 0) && !t.joined {
+	if (same || len(voters) == 0) && !t.joined {
 		return nil
 	}
 	return fmt.Errorf("%w: give the same list on each machine, such as --members %s", errOtherMembers, joinMembers(voters))

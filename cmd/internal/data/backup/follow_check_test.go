@@ -72,7 +72,7 @@ func TestFollowConfirmsOnlyWhatABucketStillHas(t *testing.T) {
 					s, b := openSource(t, core.Config{Dir: t.TempDir()}), new(archiving)
 					b.fakeBucket, _ = newBucket()
 					store := storage.InBucket(context.Background(), b)
-					cfg := Following{Store: store, Dir: prefix, Name: "a", MaxSize: 1 << 30, Pause: time.Second}
+					cfg := Following{Store: store, Dir: prefix, Name: "a", MaxSize: 1 << 30, Pause: time.Second, Keep: 3}
 					f := follow(t, s, cfg)
 					f.awaitNote("is complete", 1)
 					for range 3 {
@@ -91,10 +91,30 @@ func TestFollowConfirmsOnlyWhatABucketStillHas(t *testing.T) {
 					}
 					wantConfirmedAndRestorable(t, s, func() offline.Source { return must(offline.OpenInBucket(store, prefix)) })
 					f.end()
+					if _, err := must(offline.OpenInBucket(store, prefix)).InspectSeries(); err != nil {
+						t.Errorf("verify cannot read the backup: %v", err)
+					}
 				})
 			})
 		}
 	}
+}
+
+func TestArchivedBaseStillShowsThatTheNewestClusterBeganEmpty(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		b := new(archiving)
+		b.fakeBucket, _ = newBucket()
+		store := storage.InBucket(context.Background(), b)
+		for range 2 {
+			f := follow(t, openSource(t, core.Config{Dir: t.TempDir()}), Following{Store: store, Dir: prefix, MaxSize: 1 << 30})
+			f.awaitNote("is complete", 1)
+			f.end()
+		}
+		b.name.Store(offline.BaseName(prefix, 1))
+		if _, _, err := must(offline.OpenInBucket(store, prefix)).StateAt(offline.Moment{}); err == nil || !strings.Contains(err.Error(), "began empty") {
+			t.Errorf("the restore ends with %v", err)
+		}
+	})
 }
 
 func TestFollowConfirmsOnlyWhatADirectoryStillHas(t *testing.T) {

@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -65,9 +66,14 @@ func ByCluster(backups []Stored) (clusters []*Cluster) {
 }
 
 // SeriesClusters returns the clusters that have a base in a folder of 'grove backup follow'. It needs no key. It omits a
-// number if damage hides its cluster.
+// number if damage or an archive hides its cluster.
 func SeriesClusters(store storage.Store, dir string) ([]*Cluster, error) {
-	return ReadableClusters(store, dir, func(_ int, err error) error { return err })
+	return ReadableClusters(store, dir, func(_ int, err error) error {
+		if errors.Is(err, storage.ErrArchived) {
+			return nil
+		}
+		return err
+	})
 }
 
 // ReadableClusters is like SeriesClusters, but omits a number that the store refuses to read, if skip returns nil for it.
@@ -79,7 +85,7 @@ func ReadableClusters(store storage.Store, dir string, skip func(number int, err
 	var backups []Stored
 	for _, number := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(bases, changes)))) {
 		head, err := ReadHead(store, BaseName(dir, number))
-		if err != nil && !isUnreadable(err) {
+		if err != nil && (!isUnreadable(err) || errors.Is(err, storage.ErrArchived)) {
 			head, err = readChangesHead(store, ChangesName(dir, number))
 		}
 		if isUnreadable(err) {

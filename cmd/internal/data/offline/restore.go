@@ -17,6 +17,15 @@ func (s Source) Restore(dir, node string, members []cluster.Member) error {
 	if err := Vacant(dir); err != nil {
 		return err
 	}
+	if s.CheckVoters != nil {
+		reached, err := s.reach(Moment{})
+		if err == nil {
+			err = s.CheckVoters(reached.voters)
+		}
+		if err != nil {
+			return err
+		}
+	}
 	return s.restore(dir, node, members, nil)
 }
 

@@ -18,7 +18,7 @@ type SeriesReport struct {
 	Bases int    `json:"bases"`
 	Bytes int64  `json:"bytes"`
 
-	Warnings []string `json:"warnings,omitempty"` // about what a crash of the command can leave
+	Warnings []string `json:"warnings,omitempty"` // about archived files, and what a crash of the command can leave
 
 	damage   error
 	clusters []*Cluster
@@ -65,6 +65,10 @@ func (s Source) InspectSeries() (report SeriesReport, err error) {
 		spans := len(report.Spans)
 		if slices.Contains(bases, number) {
 			err := report.addBase(s.base(number))
+			if errors.Is(err, storage.ErrArchived) && i < len(numbers)-1 {
+				report.Warnings = append(report.Warnings, err.Error())
+				continue
+			}
 			if isUnreadable(err) {
 				return report, err
 			}
@@ -72,6 +76,8 @@ func (s Source) InspectSeries() (report SeriesReport, err error) {
 		}
 		name, newest := ChangesName(dir, number), i == len(numbers)-1
 		switch err := report.addChanges(s.Store, name, s.Keys); {
+		case !newest && errors.Is(err, storage.ErrArchived):
+			report.Warnings = append(report.Warnings, err.Error())
 		case isUnreadable(err):
 			return report, err
 		case newest && errors.Is(err, errIncomplete):

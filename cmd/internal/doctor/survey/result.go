@@ -7,6 +7,8 @@
 package survey
 
 import (
+	"errors"
+	"io"
 	"slices"
 	"strings"
 
@@ -54,6 +56,8 @@ func (r Result) State(m *zookeeper.MemberReport) string {
 		return Unreachable
 	case r.hasAnswered(m), slices.ContainsFunc(replica.Troubles(), func(t replica.Trouble) bool { return t.Error() == m.Problem }):
 		return NotServing
+	case isTLSFailure(m.Problem), slices.ContainsFunc(r.Refusals(), func(a Answer) bool { return a.Member == m.ID }):
+		return Unreachable
 	case sdk.IsUnreachable(m.Problem) && (Leader(r.Report) == "" || slices.Contains(r.Unasked(), m.ID)):
 		return Unreachable // the silence may be on this side of a network partition
 	}
@@ -102,6 +106,21 @@ func (r Result) Silent() (addresses []string) {
 		}
 	}
 	return addresses
+}
+
+// ErrNoReport means that a server does not answer the four-letter word memb.
+var ErrNoReport = errors.New("the server does not say how its cluster is")
+
+// Refusals returns the answers of servers that run, but have sent no report.
+func (r Result) Refusals() []Answer {
+	return slices.DeleteFunc(slices.Clone(r.Answers), func(a Answer) bool {
+		return a.Err == nil || !isTLSFailure(a.Err.Error()) && (!errors.Is(a.Err, ErrNoReport) || errors.Is(a.Err, io.EOF))
+	})
+}
+
+// isTLSFailure reports whether the text of an error shows that a server has answered a handshake.
+func isTLSFailure(text string) bool {
+	return strings.Contains(text, "tls: ") || strings.Contains(text, "x509: ")
 }
 
 // Unasked returns the IDs of the members that have a problem, and that the survey may not have asked for lack of an address.
