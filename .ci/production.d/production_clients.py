@@ -1,7 +1,7 @@
 """The team's clients, which run from the first stage to the last, and what they must see."""
 
+import math
 import re
-from pathlib import Path
 
 from production_guides import guide, listings, renamed
 from production_site import SHARED, Machine, wait
@@ -11,10 +11,12 @@ LOG = "/shop/config/log"
 
 # Each call makes a new connection. A line has the result, the node and the time at which the call has ended.
 WRITER = f"""for ((i = 1; ; i++)); do
-  grove --user '' --token @pipeline.token create -p {LOG}/$i >/dev/null && result=acknowledged || result=failed
+  grove --user '' --token @pipeline.token create -p {LOG}/$i "write $i" >/dev/null && result=acknowledged || result=failed
   echo "$result $i $EPOCHREALTIME"
   sleep 0.5
 done"""
+
+CONSUMER = "echo $$ >~/consumer.pid; exec /srv/venv/bin/python worker.py"
 
 # A holder reports its fencing token until the check asks it to release the lock.
 CONTENDER = """while :; do
@@ -30,6 +32,11 @@ def found(pattern: str, log: str) -> list[str]:
 def acknowledged() -> dict[str, float]:
     """Returns the time of each acknowledged write, in order."""
     return {line.split()[0]: float(line.split()[1]) for line in found(r"^acknowledged (.*)\n", "writer.log")}
+
+
+def await_writes() -> None:
+    before = len(acknowledged())
+    wait(lambda: len(acknowledged()) > before + 1, "the cluster acknowledges writes")
 
 
 def failures() -> list[str]:
@@ -56,8 +63,7 @@ class Clients:
     def __init__(self, desk: Machine) -> None:
         self.desk, self.machine = desk, Machine(101)
         self.lost: set[str] = set()  # the writes that a guide has given up
-        self.checked: set[str] = set()
-        self.failures = 0
+        self.consumed, self.gaps, self.failures, self.holders = 0, 0, 0, 1  # the counts at the last check
         self.machine.install_package()
         self.create_accounts()
         self.start()
@@ -87,48 +93,57 @@ class Clients:
         self.machine.run("sudo cp ca.pem host.token watch-shop.env /etc/grove/")
         self.machine.run("sudo systemctl enable --now grove-watch@shop")
         self.watcher = self.watcher_pid()
-        self.consumer = self.machine.start("exec /srv/venv/bin/python worker.py", "consumer.log")
+        self.consumer = self.machine.start(CONSUMER, "consumer.log")
         self.machine.start(WRITER, "writer.log")
         for _ in range(2):
             self.machine.start(CONTENDER, "lock.log")
         wait(tokens, "a client holds the lock")
 
+    def install_ca(self) -> None:
+        """Gives all clients the CA file of the moment. The guide says to restart a program that reads it only once."""
+        self.machine.run("""cp $ADMIN/ca.pem ca.new; mv ca.new ca.pem; sudo install -m 644 ca.pem /etc/grove/
+                            kill $(cat ~/consumer.pid)""")
+        self.consumer.wait()
+        self.consumer = self.machine.start(CONSUMER, "consumer.log")
+
     def watcher_pid(self) -> str:
         return self.machine.run("sudo systemctl show --value -p MainPID grove-watch@shop")
 
     def check(self, may_fail: bool, may_lose_after: float) -> None:
-        """Checks all that the clients have seen since the last check, and that they see new changes."""
-        before = len(acknowledged())
-        wait(lambda: len(acknowledged()) > before + 1, "the cluster acknowledges writes")
+        """Checks what the clients have seen since the last check, and that they see new changes."""
+        await_writes()
         writes = acknowledged()
-        newest = list(writes)[-1]
-        stored = {Path(line).name for line in self.desk.run(f"grove ls {LOG}").split()}
-        missing = writes.keys() - stored - self.lost
+        missing = writes.keys() - set(self.desk.run(f"grove ls {LOG}").split()) - self.lost
         early = sorted(node for node in missing if writes[node] < may_lose_after)
         assert not early, f"acknowledged writes are lost: {early}"
         self.lost |= missing
-
-        def consumed() -> set[str]:
-            assert self.consumer.poll() is None, "the consumer has exited"
-            return set(found(rf"^\w+ {LOG}/(\d+) ", "consumer.log"))
-
-        wait(lambda: newest in consumed(), f"the consumer gets {LOG}/{newest}")
-        skipped = writes.keys() - self.checked - consumed()
-        assert not skipped or found("^gap ", "consumer.log"), f"the consumer has missed {sorted(skipped)} without a gap"
-        self.checked |= writes.keys()
-
-        def copied() -> bool:
-            files = {file.name for file in (self.machine.root / "etc/shop/log").glob("*")}
-            return files & writes.keys() == writes.keys() - self.lost
-
-        wait(copied, "the watcher has a file for each node, and none for a lost node")
-        assert self.watcher_pid() == self.watcher, "the watcher has restarted"
-
-        holders = len(tokens())
-        (SHARED / "release").touch()
-        wait(lambda: len(tokens()) > holders and not (SHARED / "release").exists(), "the lock passes to the next client")
-        check_holders()
+        self.check_consumer(list(writes))
+        self.check_watcher(set(writes))
+        self.check_lock(must_be_kept=may_lose_after == math.inf)
         failed = len(failures()) - self.failures
         assert may_fail or not failed, f"{failed} calls have failed"
         self.failures += failed
         print(f"{len(writes)} acknowledged writes so far, {len(self.lost)} of them lost; {failed} calls have failed")
+
+    def check_consumer(self, writes: list[str]) -> None:
+        def consumed() -> set[str]:
+            assert self.consumer.poll() is None, "the consumer has exited"
+            return set(found(rf"^\w+ {LOG}/(\d+) ", "consumer.log"))
+
+        wait(lambda: writes[-1] in consumed(), f"the consumer gets {LOG}/{writes[-1]}")
+        skipped, gaps = set(writes[self.consumed:]) - consumed(), len(found("^gap ", "consumer.log"))
+        assert not skipped or gaps > self.gaps, f"the consumer has missed {sorted(skipped)} without a gap"
+        self.consumed, self.gaps = len(writes), gaps
+
+    def check_watcher(self, writes: set[str]) -> None:
+        copy = self.machine.root / "etc/shop/log"
+        wait(lambda: {file.name for file in copy.glob("*")} & writes == writes - self.lost, "the watcher has all changes")
+        assert self.watcher_pid() == self.watcher, "the watcher has restarted"
+
+    def check_lock(self, must_be_kept: bool) -> None:
+        holders = len(tokens())
+        assert not must_be_kept or holders == self.holders, "a client has lost the lock"
+        (SHARED / "release").touch()
+        wait(lambda: len(tokens()) > holders and not (SHARED / "release").exists(), "the lock passes to the next client")
+        check_holders()
+        self.holders = len(tokens())

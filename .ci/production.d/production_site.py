@@ -11,11 +11,11 @@ from pathlib import Path
 from typing import ClassVar
 
 from bucket_proxy import proxy
-from production_guides import manual
+from production_guides import manual, renamed
 
 HERE = Path(__file__).parent
 SHARED = Path("shared")  # The operator's working directory. Every machine has it, in place of scp.
-STORE = "10.0.0.254"
+STORE = "10.0.0.9"
 OPERATOR = 4768  # the user ID in the script boot
 
 # Each script continues the shell of the script before it.
@@ -46,7 +46,7 @@ class Machine:
             self.container = subprocess.Popen(["unshare", "--mount", HERE / "boot", self.name], stdout=log, stderr=log)
         wait(self.booted, f"{self.name} has booted")
         Machine.running.append(self)
-        (self.root / "srv/match").write_text(manual.MATCH)
+        (self.root / "srv/match").write_text(renamed(manual.MATCH, {"1800": "10"}))  # Only commands that have ended print.
         # A new machine at an old address has the old MAC address, so that nobody waits for ARP.
         self.run(f"""sudo chmod 755 /srv/match; sudo ip link set host0 address 02:00:00:00:00:{number:02x} up
                      sudo ip address add {self.address}/24 dev host0""")
@@ -72,7 +72,7 @@ class Machine:
         """Runs a script by the rules of .ci/manual, and returns its output."""
         (self.root / "home/ops/script").write_text(RESUME + manual.PROLOGUE + script + "\n")
         command = self.shell('exec 3>&1; rm -f "$OUT"; exec >>"$OUT" 2>&1; . "$SCRIPT"')
-        status = subprocess.run(["timeout", "300", *command], check=False).returncode
+        status = subprocess.run(["timeout", "200", *command], check=False).returncode
         output = (self.root / "home/ops/out").read_text(errors="replace")
         assert status == 0, f"status {status} on {self.name} of:\n{script}\nIt has printed:\n{output}"
         return output
@@ -122,7 +122,7 @@ def site() -> Iterator[None]:
     SHARED.mkdir()
     os.chown(SHARED, OPERATOR, OPERATOR)
     host(f"""mount -t tmpfs none /run; ip link set lo up
-             ip link add site address 02:00:00:00:00:fe up type bridge; ip address add {STORE}/24 dev site""")
+             ip link add site address 02:00:00:00:00:09 up type bridge; ip address add {STORE}/24 dev site""")
     subprocess.Popen([HERE.parent / "buckets.d/store", "store"])
     with proxy(outside_prefix) as endpoint:
         host(f"""echo 1 >/proc/sys/net/ipv4/conf/site/route_localnet
