@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
+	"hash/crc32"
 	"io"
 	"io/fs"
 	"maps"
@@ -66,14 +68,16 @@ func (b *fakeBucket) Get(_ context.Context, name string, offset int64) (io.ReadC
 
 func (b *fakeBucket) Stat(_ context.Context, name string) (storage.Info, error) {
 	data, err := b.read(name)
-	return storage.Info{Size: int64(len(data))}, err
+	return storage.Info{Size: int64(len(data)), Version: version(data)}, err
 }
+
+func version(data []byte) string { return fmt.Sprint(crc32.ChecksumIEEE(data)) }
 
 func (b *fakeBucket) List(_ context.Context, dir string) (files []storage.Info, err error) {
 	err = b.do("read", func() {
 		for _, name := range slices.Sorted(maps.Keys(b.objects)) {
 			if name == dir+"/"+path.Base(name) {
-				files = append(files, storage.Info{Name: path.Base(name), Size: int64(len(b.objects[name]))})
+				files = append(files, storage.Info{Name: path.Base(name), Size: int64(len(b.objects[name])), Version: version(b.objects[name])})
 			}
 		}
 	})

@@ -307,7 +307,7 @@ func (f *follower) endBase() error {
 
 // setBase notes that the growing changes follow on a complete base.
 func (f *follower) setBase(number int, size int64) {
-	f.based, f.chain = true, chain{base: offline.BaseName(f.Dir, number), baseSize: size}
+	f.based, f.chain = true, chain{base: offline.BaseName(f.Dir, number), baseSize: size, seen: storage.Versions{}}
 }
 
 // abandon waits for the base that is fetched, after the connection has ended.

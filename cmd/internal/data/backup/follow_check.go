@@ -13,12 +13,13 @@ import (
 type chain struct {
 	base     string // "" while the changes do not follow on a base without a gap
 	baseSize int64
+	seen     storage.Versions
 	closed   []*offline.Changes // between that base and the changes that grow
 }
 
 // check returns an error if a file of the chain, or the growing changes, are no longer as the follower wrote them.
 func (c chain) check(store storage.Store, growing *offline.Changes) error {
-	if err := store.CheckStored(c.base, c.baseSize); err != nil {
+	if err := store.CheckStored(c.base, c.baseSize, c.seen); err != nil {
 		return err
 	}
 	for _, changes := range append(slices.Clip(c.closed), growing) {

@@ -59,6 +59,7 @@ func TestFollowConfirmsOnlyWhatABucketStillHas(t *testing.T) {
 	for name, cleanUp := range map[string]func(b *archiving, parts []string){
 		"the base is deleted":        func(b *archiving, _ []string) { delete(b.objects, base) },
 		"the base is cut":            func(b *archiving, _ []string) { b.objects[base] = b.objects[base][:100] },
+		"the base is overwritten":    func(b *archiving, _ []string) { b.objects[base] = make([]byte, len(b.objects[base])) },
 		"the base is archived":       func(b *archiving, _ []string) { b.name.Store(base) },
 		"the head is deleted":        func(b *archiving, _ []string) { delete(b.objects, changes) },
 		"the oldest part is deleted": func(b *archiving, parts []string) { delete(b.objects, parts[0]) },

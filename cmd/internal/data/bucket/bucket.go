@@ -33,7 +33,8 @@ type Object struct {
 	Name     string
 	Size     int64
 	Modified time.Time
-	Archived bool // its storage class cannot be read at once; only List sets it
+	Version  string // changes when the content does
+	Archived bool   // its storage class cannot be read at once; only List sets it
 }
 
 // IsURL reports whether a location names a bucket.
@@ -83,7 +84,7 @@ func (b *Bucket) Stat(ctx context.Context, name string) (Object, error) {
 		return Object{}, b.failure("stat", name, fs.ErrNotExist)
 	}
 	info, err := b.client.StatObject(ctx, b.name, b.key(name), minio.StatObjectOptions{})
-	return Object{Name: name, Size: info.Size, Modified: info.LastModified}, b.readFailure(ctx, "stat", name, err)
+	return Object{Name: name, Size: info.Size, Modified: info.LastModified, Version: info.ETag}, b.readFailure(ctx, "stat", name, err)
 }
 
 // List returns the objects directly under the prefix, sorted by name.
@@ -96,7 +97,7 @@ func (b *Bucket) List(ctx context.Context) ([]Object, error) {
 		}
 		if name := strings.TrimPrefix(info.Key, prefix); name != "" && !strings.Contains(name, "/") {
 			archived := info.StorageClass == "GLACIER" || info.StorageClass == "DEEP_ARCHIVE"
-			objects = append(objects, Object{name, info.Size, info.LastModified, archived})
+			objects = append(objects, Object{name, info.Size, info.LastModified, info.ETag, archived})
 		}
 	}
 	if ctx.Err() != nil { // Between two pages, the library ends a canceled list without an error.

@@ -38,7 +38,7 @@ func (s Store) Create(name string, head []byte) (Appender, error) {
 	if err := s.objects.Put(s.ctx, name, bytes.NewReader(head)); err != nil {
 		return nil, s.failure(err)
 	}
-	return &partAppender{store: s, name: name, id: fileID(head), headSize: int64(len(head)), end: position{offset: int64(len(head))}}, nil
+	return &partAppender{store: s, name: name, seen: Versions{}, id: fileID(head), headSize: int64(len(head)), end: position{offset: int64(len(head))}}, nil
 }
 
 // Continue opens a growing file to append after its first size bytes.
@@ -55,7 +55,7 @@ func (s Store) Continue(name string, size int64) (Appender, error) {
 	}
 	return &partAppender{
 		store: s, name: name, id: l.id, headSize: l.parts[0].size(), end: l.end(), index: l.parts[len(l.parts)-1].index,
-		tail: l.tail(), unused: l.unused, inherited: true,
+		tail: l.tail(), unused: l.unused, inherited: true, seen: Versions{},
 	}, nil
 }
 
@@ -70,6 +70,7 @@ type partAppender struct {
 	index    uint64 // of the log entry at end
 	tail     []part // with their data, less than finalSize in total
 	unused   int
+	seen     Versions
 
 	inherited bool // an earlier process wrote the tail, and may still continue or delete those parts
 }

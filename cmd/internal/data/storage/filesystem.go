@@ -24,7 +24,7 @@ func (fileSystem) Stat(_ context.Context, name string) (Info, error) {
 	if err != nil {
 		return Info{}, err
 	}
-	return Info{Name: info.Name(), Size: info.Size(), Modified: info.ModTime()}, nil
+	return Info{Name: info.Name(), Size: info.Size(), Modified: info.ModTime(), Version: info.ModTime().UTC().String()}, nil
 }
 
 // List implements reader.

@@ -39,6 +39,7 @@ type part struct {
 	name     string
 	from, to position
 	index    uint64 // of the last log entry; only arrange sets it
+	version  string // likewise
 	archived bool   // likewise
 	data     []byte // nil unless the part is in memory
 	level    int    // how often this process has merged the data
@@ -81,7 +82,7 @@ func arrange(head part, id uint32, objects []Info) layout {
 	var parts []part
 	for _, o := range objects {
 		var of uint32
-		p := part{name: Join(partsDir(head.name), o.Name), archived: o.Archived}
+		p := part{name: Join(partsDir(head.name), o.Name), version: o.Version, archived: o.Archived}
 		_, err := fmt.Sscanf(o.Name, partName, &of, &p.from.offset, &p.from.sum, &p.to.offset, &p.to.sum, &p.index)
 		if err != nil || of != id {
 			continue

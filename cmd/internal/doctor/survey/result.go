@@ -39,7 +39,7 @@ const (
 	Paused      = "paused"
 	Empty       = "no data"
 	Unreachable = "unreachable" // from the member that has sent the report
-	NotServing  = "not serving" // it runs, and has a trouble of its own
+	NotServing  = "not serving" // it runs, and reports why it serves no clients
 	Down        = "down"
 )
 
@@ -131,7 +131,7 @@ func (r Result) Unasked() (ids []string) {
 			ids = append(ids, m.ID)
 		}
 	}
-	spare := 0 // a silent address that no report names stands for one of these members
+	spare := 0 // the silent addresses that no report names, which may belong to these members
 	for _, a := range r.Answers {
 		if a.Report == nil && a.Member == "" {
 			spare++
@@ -167,7 +167,8 @@ const (
 	noAnswer   rank = iota
 	noMembers       // the member is retired, or has not joined yet
 	notServing      // it may be cut off
-	doubtful        // it still serves, but does not reach the leader or a majority
+	leaderless      // it still serves, but does not reach the leader
+	doubtful        // it still serves, but does not reach a majority
 	sound
 )
 
@@ -190,7 +191,11 @@ func rankOf(report *zookeeper.ClusterReport) rank {
 			surplus--
 		}
 	}
-	if len(report.Members) > 0 && (Leader(report) == "" || surplus <= 0) {
+	switch {
+	case len(report.Members) == 0:
+	case Leader(report) == "":
+		return leaderless
+	case surplus <= 0:
 		return doubtful
 	}
 	return sound

@@ -33,6 +33,8 @@ func reportOf(node, leader, absent string, knowsClients bool) *zookeeper.Cluster
 func TestExamine(t *testing.T) {
 	type servers = map[string]*zookeeper.ClusterReport // the other addresses drop all packets
 	cutOff, leader := reportOf("a", "", "bc", true), reportOf("b", "b", "a", true)
+	late := reportOf("b", "", "ac", true)
+	late.Problem = ""
 	unrelated := reportOf("b", "b", "", true)
 	unrelated.Members[1].Peer = "elsewhere:2888"
 	for name, c := range map[string]struct {
@@ -50,6 +52,8 @@ func TestExamine(t *testing.T) {
 			"b after 0s: unreachable up up; silent []; unasked []"},
 		"a leader has not noticed the partition yet": {"a:2181", servers{"a:2181": reportOf("a", "a", "bc", true), "b:2181": leader},
 			"b after 0s: unreachable up up; silent []; unasked []"},
+		"two members have answered each other too late": {"a:2181", servers{"a:2181": cutOff, "b:2181": late, "c:2181": reportOf("c", "c", "ab", true)},
+			"c after 0s: unreachable unreachable up; silent []; unasked []"},
 		"the command is behind the same partition": {"a:2181", servers{"a:2181": cutOff},
 			"a after 5s: up unreachable unreachable; silent [b:2181 c:2181]; unasked []"},
 		"an address leads to an unrelated server": {"a:2181", servers{"a:2181": cutOff, "b:2181": unrelated},
