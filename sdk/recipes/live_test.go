@@ -128,7 +128,7 @@ func harm(ctx context.Context, s *clienttest.Server, host string, random *rand.R
 // rivals want the same thing again and again, in sessions that expire and on connections that break.
 func rivals(t *testing.T, w *witness, acquire func(ctx context.Context, c *client.Client) (*recipes.Hold, error)) {
 	t.Helper()
-	for seed := range uint64(2) {
+	for seed := range uint64(3) {
 		live(t, func(t *testing.T, s *clienttest.Server) {
 			w.t, w.holds, w.last = t, nil, 0
 			ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
