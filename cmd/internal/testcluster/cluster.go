@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+	"time"
 )
 
 // Options describe a cluster.
@@ -14,6 +15,8 @@ type Options struct {
 
 	Namespaces bool // gives each server a network namespace, for Cluster.Separate; it needs root
 	Relay      bool // puts a Relay between the servers; see CheckRelay
+
+	RoundTrip time.Duration // that the Relay adds
 }
 
 // Cluster is a set of servers. The caller decides which of them run, and which are members.
@@ -49,19 +52,19 @@ func New(options Options) (_ *Cluster, err error) {
 		c.Servers = append(c.Servers, s)
 	}
 	if options.Relay {
-		if err := c.startRelay(); err != nil {
+		if err := c.startRelay(options.RoundTrip); err != nil {
 			return nil, err
 		}
 	}
 	return c, nil
 }
 
-func (c *Cluster) startRelay() (err error) {
+func (c *Cluster) startRelay(roundTrip time.Duration) (err error) {
 	var ports []string
 	for _, s := range c.Servers {
 		ports = append(ports, s.Peer)
 	}
-	if c.Relay, err = newRelay(c.net.own, ports, c.opener); err != nil {
+	if c.Relay, err = newRelay(c.net.own, ports, roundTrip/2, c.opener); err != nil {
 		return err
 	}
 	for _, s := range c.Servers {

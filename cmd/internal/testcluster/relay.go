@@ -29,6 +29,7 @@ type Relay struct {
 	listeners []net.Listener                        // one for each node
 	ports     []string                              // the peer port of each node
 	opener    func(net.Conn) (node int, found bool) // finds the node that has opened a connection
+	delay     time.Duration                         // of all bytes, in each direction
 	running   sync.WaitGroup                        // close ends these goroutines
 
 	mu      sync.Mutex // guards what follows
@@ -50,8 +51,8 @@ type relayed struct {
 }
 
 // newRelay listens on host, once for each of the peer ports.
-func newRelay(host string, ports []string, opener func(net.Conn) (int, bool)) (*Relay, error) {
-	r := &Relay{ports: ports, opener: opener, open: make(map[*relayed]struct{})}
+func newRelay(host string, ports []string, delay time.Duration, opener func(net.Conn) (int, bool)) (*Relay, error) {
+	r := &Relay{ports: ports, opener: opener, delay: delay, open: make(map[*relayed]struct{})}
 	r.changed = sync.NewCond(&r.mu)
 	for node := range ports {
 		listener, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
@@ -197,6 +198,7 @@ func (r *Relay) add(c *relayed) bool {
 
 // carry copies one direction of a connection. The rules keep back the end of the connection as they do its bytes.
 func (r *Relay) carry(c *relayed, from, to net.Conn) {
+	line := newDelayLine(to, r.delay)
 	buffer := make([]byte, 32<<10)
 	for {
 		n, err := from.Read(buffer)
@@ -204,8 +206,9 @@ func (r *Relay) carry(c *relayed, from, to net.Conn) {
 		if err != nil {
 			break
 		}
-		_, _ = to.Write(buffer[:n]) // if it fails, the other direction reads the end and passes it on
+		_, _ = line.Write(buffer[:n]) // if it fails, the other direction reads the end and passes it on
 	}
+	line.drain()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.drop(c)

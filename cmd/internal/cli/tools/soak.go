@@ -100,6 +100,7 @@ func soakCommand(out *cli.Output) *cobra.Command {
 	flags.IntVar(&config.Crowd, "crowd", 0, "with --whole, further sessions with TLS and passwords, at most 20000")
 	flags.IntVar(&config.WriteRate, "write-rate", 0, "writes a second that the sessions of --crowd make together")
 	flags.Float64Var(&config.Processors, "processors", 0, "limit each server with its frontends to this `NUMBER` of CPUs, such as 0.5; this needs root, and creates cgroups")
+	flags.DurationVar(&config.RoundTrip, "round-trip", 0, "add this `TIME` to each round trip between the servers, at most 50ms")
 	flags.IntVar(&config.GoMaxProcs, "gomaxprocs", 0, "GOMAXPROCS of the servers, without their frontends")
 	flags.BoolVar(&config.Load, "load", false, "with --nats, write as fast as possible too, and check that consumers which come late get every write")
 	flags.BoolVar(&config.Part, "partitions", false, "also cut the network between servers; this needs root, and creates network namespaces")

@@ -45,7 +45,7 @@ type node struct {
 // startCluster starts all nodes and waits until they serve. The caller closes a cluster that is not nil.
 func startCluster(ctx context.Context, cfg *Config) (*cluster, error) {
 	options := testcluster.Options{Program: cfg.Binary, Dir: cfg.Dir, Servers: cfg.Nodes,
-		Namespaces: cfg.Part, Relay: cfg.usesRelay()}
+		Namespaces: cfg.Part, Relay: cfg.usesRelay(), RoundTrip: cfg.RoundTrip}
 	if slices.ContainsFunc(cfg.asked, needsMembers) {
 		options.Servers++ // for the spare node
 	}
@@ -98,7 +98,7 @@ func startCluster(ctx context.Context, cfg *Config) (*cluster, error) {
 // usesRelay reports whether the members reach each other through this process. A run with a crowd avoids that where it can,
 // because the clients' side of the handshakes would delay raft's heartbeats.
 func (c *Config) usesRelay() bool {
-	return c.Whole && (c.Crowd == 0 || c.Part) || slices.ContainsFunc(c.asked, needsRelay)
+	return c.RoundTrip > 0 || c.Whole && (c.Crowd == 0 || c.Part) || slices.ContainsFunc(c.asked, needsRelay)
 }
 
 // all returns the nodes and the spare one, by index.

@@ -45,6 +45,8 @@ type Config struct {
 	Crowd       int   // with Whole: further sessions, which must outlive kills and restarts
 	WriteRate   int   // writes a second of the whole crowd
 
+	RoundTrip time.Duration // that the relay adds between the servers
+
 	Processors float64 // that each server may use with its frontends; 0 for no limit
 	GoMaxProcs int     // GOMAXPROCS of the servers; 0 leaves it as it is
 
@@ -83,6 +85,8 @@ func (c *Config) Check() (err error) {
 		return errors.New("--write-rate needs --crowd, whose sessions make the writes")
 	case c.Processors != 0 && (math.IsNaN(c.Processors) || c.Processors < 0.1 || c.Processors > maxProcessors):
 		return fmt.Errorf("--processors must be from 0.1 to %d", maxProcessors)
+	case c.RoundTrip < 0 || c.RoundTrip > 50*time.Millisecond:
+		return errors.New("--round-trip must be from 0 to 50ms, which the default election timeout suits")
 	case c.GoMaxProcs < 0 || c.GoMaxProcs > maxProcessors:
 		return fmt.Errorf("--gomaxprocs must be from 1 to %d", maxProcessors)
 	case c.PreviousNodes < 0 || c.PreviousNodes > nodes:
