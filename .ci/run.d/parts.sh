@@ -156,7 +156,7 @@ part_buckets() {
   once .ci/buckets benchmark
 }
 part_nats() { once .ci/nats; }
-part_planted() { once .ci/gotest -count=1 -timeout 25m -tags slow,planted -run '^Test(Planted|Story|Patched)BugsAreFound$' -v ./core/coretest; }
+part_planted() { once .ci/gotest -count=1 -timeout 25m -tags slow,planted -run '^Test(Planted|Story|Patched|Overlap)BugsAreFound$' -v ./core/coretest; }
 part_powercut() { once .ci/powercut; }
 part_production() { once .ci/production; }
 part_registry() {

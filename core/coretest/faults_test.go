@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // faults are all that can happen in a run. Those that come alone combine several faults at the moments at which they are
@@ -46,6 +48,7 @@ var faults = []fault{
 	{"lock holder cut off", 4, 2, true, (*script).cutOffHolder},
 	{"replace a voter", 6, 1, true, (*script).replaceVoter},
 	{"hung leader", 2, 3, true, (*script).hangLeader},
+	{"failed handover", 4, 2, true, (*script).failHandover},
 	{"stalling disks", 1, 1, true, (*script).stallDisks},
 	{"damage while stopped", 3, 1, true, (*script).damageStopped},
 	{"damage while running", 3, 1, true, (*script).damageRunning},
@@ -84,6 +87,26 @@ func (s *script) hang(i int, files ...file) {
 func (s *script) pause(i int) {
 	s.Pause(s.Name(i))
 	s.processOf(i).change(func(h *health) { h.paused = true })
+}
+
+// failHandover has raft refuse entries for a while, between entries that it takes in the same term. The successor cannot store
+// the log in time. Clients keep writing, and the earlier entries stay uncommitted until the handover has failed.
+func (s *script) failHandover(i int) {
+	leader := s.leaderOr(i)
+	node, followers := s.Node(leader), s.others(leader)
+	if node == nil {
+		return
+	}
+	for _, follower := range followers {
+		s.hang(follower, logFile)
+	}
+	s.burst()
+	ctx, cancel := context.WithTimeout(s.t.Context(), time.Second)
+	defer cancel()
+	err := node.MoveLeader(ctx, sdk.Operator{Identities: []sdk.Identity{sdk.Super}}, s.Name(followers[0]))
+	s.note("the handover ends with: %v", err)
+	s.burst()
+	s.sleep(0, 200*time.Millisecond)
 }
 
 func (s *script) blackout(i int) {

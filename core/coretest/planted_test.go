@@ -52,6 +52,14 @@ func TestStoryBugsAreFound(t *testing.T) {
 	}
 }
 
+// A test of the log finds the hole that an entry behind an unstored entry can leave.
+func TestOverlapBugsAreFound(t *testing.T) {
+	if line, _ := runUntil(t, "overlap-before-stored", regexp.MustCompile("a hole: record"),
+		"go", "test", "-tags=planted", "-count=5", "-run=^TestFailedHandoverLeavesNoHole$", "../replica"); line == "" {
+		t.Error("no run has found a hole")
+	}
+}
+
 // The simulation finds each planted bug. A bug is on for a whole process, so the test starts its own program again.
 func TestPlantedBugsAreFound(t *testing.T) {
 	for _, bug := range plantedBugs {

@@ -89,7 +89,7 @@ type Config struct {
 	SnapshotInterval  time.Duration // how often raft checks that; default 10s
 	SnapshotBytes     int           // bytes of log since the last snapshot that make another one due at once; default 64 MiB
 	SnapshotRetain    int           // snapshots that are kept; default 2
-	TrailingLogs      uint64        // entries kept behind a snapshot for slow followers, of about SnapshotBytes at most; default 8192
+	TrailingLogs      uint64        // entries kept behind a snapshot for slow followers, of about SnapshotBytes at most; default 65536
 
 	ScrubInterval time.Duration // between two checks of all files; default 1h; negative: never
 
@@ -160,7 +160,7 @@ func (c *Config) applyDefaultsAndValidate() error {
 	c.SnapshotInterval = cmp.Or(c.SnapshotInterval, 10*time.Second)
 	c.SnapshotBytes = cmp.Or(c.SnapshotBytes, 64<<20)
 	c.SnapshotRetain = cmp.Or(c.SnapshotRetain, 2)
-	c.TrailingLogs = cmp.Or(c.TrailingLogs, 8192)
+	c.TrailingLogs = cmp.Or(c.TrailingLogs, 65536) // a minute of overlapping entries, at their shortest gap
 	c.ScrubInterval = cmp.Or(c.ScrubInterval, time.Hour)
 	c.SegmentSize = cmp.Or(c.SegmentSize, 64<<20)
 	c.MaxEntry = cmp.Or(c.MaxEntry, 512<<10)

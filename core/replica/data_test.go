@@ -124,7 +124,8 @@ func TestLogSize(t *testing.T) {
 	for range 5 {
 		s.add(1, 30)
 	}
-	if got := <-s.due; got != 4 {
+	<-s.due
+	if got := s.fitting(); got != 4 {
 		t.Errorf("due after %d entries, want 4", got)
 	}
 	for range 100 {

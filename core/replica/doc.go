@@ -28,6 +28,7 @@
 //	fsm         fsm.go         apply committed entries to the machine
 //	reporter    reporter.go    have the leader confirm reports
 //	reads       readindex.go   bring this node up to date without a write
+//	rounds      readrounds.go  group the calls of reads, and let their rounds overlap
 //	quorum      quorum.go      on the leader: prove that it still leads
 //	watchdog    watchdog.go    find troubles
 //	copier      repair.go      copy the state of the leader
@@ -43,7 +44,7 @@
 //  1. [Log.Propose] takes the record. On the leader it goes to the [proposer]. On a follower it goes to a peer.Forwarder,
 //     which sends it to the leader, where [leadership] passes it to the same proposer.
 //  2. The proposer packs all records that arrive while an entry is being written into the next entry, and gives it to raft.
-//     It may first wait for the writers of the last entry (groupcommit.go).
+//     It may first wait for the writers of the last entry (groupcommit.go). At a distance, entries overlap (overlap.go).
 //  3. Raft appends the entry to the log (disk.Store). At the same time peer.Transport sends it to the followers
 //     (peer/early_append.go).
 //  4. When a majority has written it, raft commits the entry. The leader applies it, and tells the followers that it is
@@ -58,7 +59,7 @@
 // the route takes no more records, and Machine.Lost is called before the node uses another route. Three rules keep the
 // order:
 //
-//   - The proposer gives raft an entry only when the entry before it is committed, and stops at the first error.
+//   - The proposer gives raft an entry only when the entry before it is in the leader's log, and stops at the first error.
 //   - A leader closes the older stream of a follower, and processes what it has received of it, before it accepts a new
 //     one.
 //   - The records of an entry take effect only in the term in which they were packed (package batch).
@@ -92,7 +93,7 @@
 //
 // The router, the reporter, the watchdog, the copier, the pauser and space have one each; the scrubber has two. Only the
 // router's calls Machine.Lead, Follow and Lost. One more applies entries early, and one takes a snapshot when the log has
-// grown. Those of the other packages are described there. [Log.Close] ends all of them, except for one
+// grown. Reads have one for each round. Those of the other packages are described there. [Log.Close] ends all of them, except for one
 // that waits for an entry that raft has forgotten after a disk failure (hashicorp/raft, issue 498).
 //
 // Each file named workaround_* makes up for one shortcoming of hashicorp/raft, and says when it can be deleted.

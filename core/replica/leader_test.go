@@ -141,7 +141,7 @@ func TestLeaderIsClosedWhileItWritesASnapshot(t *testing.T) {
 			leader.onSave = func() { close(writing); <-finish }
 			return true
 		})
-		leader.log.fsm.size.due <- 1
+		leader.log.fsm.size.due.send()
 		<-writing
 		closed := make(chan struct{})
 		go func() { c.stop(leader); close(closed) }()

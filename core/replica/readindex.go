@@ -30,8 +30,7 @@ const longestReadPause = 25 * time.Millisecond
 
 var errBadAnswer = errors.New("the leader's answer cannot be read")
 
-// reads brings this node up to date by raft's read index (the thesis, section 6.4). One goroutine makes one round after the
-// other. A call waits for the next round that begins.
+// reads brings this node up to date by raft's read index (the thesis, section 6.4).
 type reads struct {
 	ctx        context.Context // ends when the log is closed
 	cfg        *Config
@@ -43,11 +42,8 @@ type reads struct {
 
 	route      atomic.Pointer[readRoute] // nil: no leader. Only the router sets it
 	memberList atomic.Uint64             // index of the newest member list that this node has begun to write
-	wanted     signal                    // next is set
 	helpers    sync.WaitGroup            // the goroutines of the quorums, which end with their route and the port
-
-	mu   sync.Mutex // guards next
-	next *round     // nil while no call waits for another round
+	rounds     rounds
 }
 
 // readRoute is the way of the reads to the leader of one term.
@@ -57,15 +53,9 @@ type readRoute struct {
 	leader leaderInfo
 	alone  atomic.Uint64 // 1 + reads.memberList when this node was found to be the only voter; 0: it was not
 
-	quorum    *quorum         // on the leader; for the rounds
-	indexes   *peer.Questions // on a follower; for the rounds
-	decisions *peer.Questions // on a follower; for AskLeader
-}
-
-// round is one search for the read index.
-type round struct {
-	done chan struct{} // closed when the state has reached the index, or err is set
-	err  error
+	quorums   [maxRounds]*quorum         // on the leader; for the round in each slot
+	indexes   [maxRounds]*peer.Questions // on a follower; likewise
+	decisions *peer.Questions            // on a follower; for AskLeader
 }
 
 // Sync returns when this node has applied every entry that any node had applied before the call. It waits through elections
@@ -99,7 +89,7 @@ func (r *reads) sync(ctx context.Context) error {
 			return nil
 		}
 	}
-	next := r.join()
+	next := r.rounds.join()
 	select {
 	case <-next.done:
 		return next.err
@@ -130,43 +120,13 @@ func (r *reads) index() uint64 {
 	return max(r.raft.CommitIndex(), r.leadership.noticed.Load())
 }
 
-func (r *reads) join() *round {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.next == nil {
-		r.next = &round{done: make(chan struct{})}
-		r.wanted.send()
-	}
-	return r.next
-}
-
-// take returns the round that begins now, or nil.
-func (r *reads) take() (next *round) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	next, r.next = r.next, nil
-	return next
-}
-
 // run makes rounds until ctx ends.
-func (r *reads) run(ctx context.Context) {
-	for {
-		select {
-		case <-r.wanted:
-		case <-ctx.Done():
-			return
-		}
-		for next := r.take(); next != nil; next = r.take() {
-			next.err = r.catchUp(ctx)
-			close(next.done)
-		}
-	}
-}
+func (r *reads) run(ctx context.Context) { r.rounds.run(ctx, r.catchUp) }
 
 // catchUp makes one round, with as many leaders as that takes.
-func (r *reads) catchUp(ctx context.Context) error {
+func (r *reads) catchUp(ctx context.Context, slot int) error {
 	for pause := firstPause; ; pause = min(2*pause, longestReadPause) {
-		if route := r.route.Load(); route != nil && r.catchUpWith(route) == nil {
+		if route := r.route.Load(); route != nil && r.catchUpWith(route, slot) == nil {
 			return nil
 		}
 		if err := cmp.Or(r.fsm.halt.err(), r.cfg.Outage()); err != nil {
@@ -178,16 +138,18 @@ func (r *reads) catchUp(ctx context.Context) error {
 	}
 }
 
-func (r *reads) catchUpWith(route *readRoute) (err error) {
+func (r *reads) catchUpWith(route *readRoute, slot int) (err error) {
 	var index uint64
+	asked := time.Now()
 	if route.leader.isSelf {
-		index, err = r.confirmIndex(route)
+		index, err = r.confirmIndex(route, slot)
 	} else {
-		index, err = r.askForIndex(route)
+		index, err = r.askForIndex(route, slot)
 	}
 	if err != nil {
 		return err
 	}
+	r.rounds.noteRoundTrip(time.Since(asked))
 	probe.Count(probe.ReadIndex)
 	return r.awaitIndex(route.ctx, index)
 }
@@ -197,7 +159,7 @@ func (r *reads) awaitIndex(ctx context.Context, index uint64) error {
 }
 
 // confirmIndex returns the read index on the leader.
-func (r *reads) confirmIndex(route *readRoute) (uint64, error) {
+func (r *reads) confirmIndex(route *readRoute, slot int) (uint64, error) {
 	index, list := r.index(), r.memberList.Load()
 	if r.raft.CommitIndex() >= list && areMajority(r.raft.servers(), r.cfg.ID) {
 		route.alone.Store(1 + list)
@@ -205,16 +167,16 @@ func (r *reads) confirmIndex(route *readRoute) (uint64, error) {
 	if planted.Is("read-without-confirmation") {
 		return index, nil
 	}
-	return index, route.quorum.confirm()
+	return index, route.quorums[slot].confirm()
 }
 
 // askForIndex returns the read index on a follower.
-func (r *reads) askForIndex(route *readRoute) (uint64, error) {
+func (r *reads) askForIndex(route *readRoute, slot int) (uint64, error) {
 	if r.raft.CurrentTerm() != route.leader.term {
 		return 0, ErrNoLeader
 	}
 	r.leadership.transport.NoteClient()
-	answer, err := route.indexes.Ask([]byte{askIndex})
+	answer, err := route.indexes[slot].Ask([]byte{askIndex})
 	if err != nil || len(answer) != 8 {
 		return 0, cmp.Or(err, errBadAnswer)
 	}
@@ -272,10 +234,14 @@ func (r *reads) follow(leader leaderInfo) {
 		route = &readRoute{leader: leader}
 		route.ctx, route.cancel = context.WithCancel(r.ctx)
 		to := cluster.Member{ID: leader.id, Addr: leader.addr}
-		route.indexes, route.decisions = r.port.Questions(route.ctx, to, leader.term), r.port.Questions(route.ctx, to, leader.term)
-		route.quorum = &quorum{ctx: route.ctx, running: &r.helpers, raft: r.raft, port: r.port, term: leader.term,
-			asking: make(map[raft.Server]chan uint64), answers: make(chan confirmation, 8)}
+		route.decisions = r.port.Questions(route.ctx, to, leader.term)
+		for slot := range maxRounds {
+			route.indexes[slot] = r.port.Questions(route.ctx, to, leader.term)
+			route.quorums[slot] = &quorum{ctx: route.ctx, running: &r.helpers, raft: r.raft, port: r.port, term: leader.term,
+				asking: make(map[raft.Server]chan uint64), answers: make(chan confirmation, 8)}
+		}
 	}
+	r.rounds.forgetDistance()
 	if old := r.route.Swap(route); old != nil {
 		old.cancel()
 	}

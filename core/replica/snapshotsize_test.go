@@ -11,7 +11,7 @@ func TestNoSnapshotIsDueWhileTheLogIsReplayed(t *testing.T) {
 	if len(s.due) != 0 {
 		t.Fatal("a snapshot is due before the last entry")
 	}
-	if s.add(s.replayed, 30); len(s.due) != 1 || <-s.due != 4 {
+	if s.add(s.replayed, 30); len(s.due) != 1 || s.fitting() != 4 {
 		t.Error("after the last entry, want a snapshot that keeps four entries behind it")
 	}
 }

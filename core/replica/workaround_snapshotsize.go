@@ -17,7 +17,7 @@ import (
 type logSize struct {
 	limit, bytes int
 	entries      uint64
-	due          chan uint64 // gets the number of entries when they have limit bytes, once for each snapshot. Of capacity one
+	due          signal // the entries have limit bytes; once for each snapshot
 	reported     bool
 
 	// replayed is the last index of the log when the node started. Before it the bytes make no snapshot due, which would
@@ -25,7 +25,7 @@ type logSize struct {
 	replayed uint64
 }
 
-func newLogSize(limit int) logSize { return logSize{limit: limit, due: make(chan uint64, 1)} }
+func newLogSize(limit int) logSize { return logSize{limit: limit, due: make(signal, 1)} }
 
 // reset is called when a snapshot was captured or restored.
 func (s *logSize) reset() { s.bytes, s.entries, s.reported = 0, 0, false }
@@ -38,24 +38,32 @@ func (s *logSize) add(index uint64, bytes int) {
 		return
 	}
 	s.reported = true
-	select {
-	case s.due <- s.entries:
-	default: // a snapshot is being written
+	s.due.send()
+}
+
+// fitting returns how many entries like the counted entries have limit bytes. It returns 0 if it has counted none.
+func (s *logSize) fitting() uint64 {
+	if s.bytes == 0 || s.bytes >= s.limit {
+		return s.entries
+	}
+	return s.entries * uint64(s.limit) / uint64(s.bytes)
+}
+
+// keepLog sets the number of entries that stay behind the next snapshot.
+func (r *raftNode) keepLog(entries uint64) {
+	if err := r.tune(func(c *raft.ReloadableConfig) { c.TrailingLogs = entries }); err != nil {
+		r.logger.Warn("the log is kept longer than necessary", "error", err)
 	}
 }
 
-// snapshotByBytes writes a snapshot whenever the log has grown by its limit, and keeps about as much log behind it, but no
-// more entries than trailing. It runs until ctx ends.
-func (r *raftNode) snapshotByBytes(ctx context.Context, f *fsm, trailing uint64) {
+// snapshotByBytes writes a snapshot whenever the log has grown by its limit. It runs until ctx ends.
+func (r *raftNode) snapshotByBytes(ctx context.Context, f *fsm) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-f.early.caughtUp:
-		case entries := <-f.size.due:
-			if err := r.tune(func(c *raft.ReloadableConfig) { c.TrailingLogs = min(entries, trailing) }); err != nil {
-				r.logger.Warn("the log is kept longer than necessary", "error", err)
-			}
+		case <-f.size.due:
 		}
 		if err := r.writeSnapshot(); err != nil && ctx.Err() == nil {
 			r.logger.Warn("no snapshot was written, so the log keeps growing", "error", err)

@@ -208,17 +208,18 @@ func TestNothingIsSentEarlyBehindALostMessage(t *testing.T) {
 		e.wantRaftGets(t, raftReply{6, false, 0})
 		e.wantSentEarly(t, 7, 7) // it was on its way already, and the follower refuses it
 		e.replies <- &raft.AppendEntriesResponse{Term: 1}
+		synctest.Wait()
 		e.transport.BeforeAppend(entries(8, 8))
-		e.followerHas(7)
+		e.followerHas(6)
 		e.transport.BeforeAppend(entries(9, 9))
 		e.wantNothingSentEarly(t)
-		e.raftSends(t, 8, 9)
-		if !slices.Equal(e.inner.sent, []uint64{9}) {
-			t.Errorf("raft has sent messages up to %d, want one up to 9", e.inner.sent)
+		e.raftSends(t, 7, 8)
+		if !slices.Equal(e.inner.sent, []uint64{8}) {
+			t.Errorf("raft has sent messages up to %d, want one up to 8", e.inner.sent)
 		}
-		e.followerHas(9)
+		e.followerHas(8)
 		e.transport.BeforeAppend(entries(10, 10))
-		e.wantSentEarly(t, 10, 10)
+		e.wantSentEarly(t, 9, 10) // raft's replies are a round trip behind, so the follower also gets what it has missed
 		e.replies <- &raft.AppendEntriesResponse{Term: 1, Success: true}
 	})
 }

@@ -21,6 +21,7 @@ type Network struct {
 	redirects map[string]string           // from the host of an address to the node that answers there
 	slow      map[string]time.Duration    // largest extra delay of everything that goes to a node
 	late      map[direction]time.Duration // largest extra delay in one direction
+	far       map[string]time.Duration    // see SetDistance
 	links     map[string]*link            // to nodes with a limited bandwidth
 	conns     map[*connection]struct{}
 	changed   chan struct{} // closed when cuts have changed
@@ -45,6 +46,7 @@ func New(seed uint64) *Network {
 		listeners: make(map[string]*Listener), cuts: make(map[direction]bool), slow: make(map[string]time.Duration),
 		late: make(map[direction]time.Duration), links: make(map[string]*link), conns: make(map[*connection]struct{}),
 		dialCuts: make(map[direction]bool), paused: make(map[string]bool), redirects: make(map[string]string),
+		far:     make(map[string]time.Duration),
 		changed: make(chan struct{}), rand: rand.New(rand.NewPCG(seed, 1)),
 	}
 }
@@ -91,7 +93,16 @@ func (n *Network) Delay(from, to string, most time.Duration) {
 // TCP and TLS do together.
 func (n *Network) SetLatency(oneWay time.Duration) { n.latency.Store(int64(oneWay)) }
 
-func (n *Network) oneWay() time.Duration { return time.Duration(n.latency.Load()) }
+// SetDistance adds a time to the latency of all data from and to a node.
+func (n *Network) SetDistance(name string, oneWay time.Duration) {
+	n.change(func() { n.far[name] = oneWay })
+}
+
+func (n *Network) oneWay(way direction) time.Duration {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return time.Duration(n.latency.Load()) + n.far[way.from] + n.far[way.to]
+}
 
 // Limit lets only so many bytes per second go to a node.
 func (n *Network) Limit(name string, bytesPerSecond int) {
@@ -136,7 +147,7 @@ func (n *Network) reach(done <-chan struct{}, way direction) bool {
 	for {
 		cut, changed, delay := n.look(way, way, 0)
 		if !cut {
-			time.Sleep(delay + 4*n.oneWay())
+			time.Sleep(delay + 4*n.oneWay(way))
 			return true
 		}
 		select {

@@ -67,7 +67,7 @@ func (s socket) Write(p []byte) (n int, err error) {
 		}
 		part := p[n:min(len(p), n+maxPart)]
 		out.parts, n = append(out.parts, bytes.Clone(part)), n+len(part)
-		out.due = append(out.due, time.Now().Add(s.conn.network.oneWay()))
+		out.due = append(out.due, time.Now().Add(s.conn.network.oneWay(out.way)))
 		out.advance()
 	}
 }
