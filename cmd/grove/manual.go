@@ -31,7 +31,7 @@ var parts = []struct {
 		"frontends", "etcd", "console", "embedding",
 	}},
 	{"Operations", []string{
-		"production", "kubernetes", "cluster", "configuration", "security", "team", "sso", "encryption", "monitoring",
+		"production", "kubernetes", "cluster", "sites", "configuration", "security", "team", "sso", "encryption", "monitoring",
 		"nats-operations", "nats-external", "backup", "buckets", "upgrade", "troubleshooting", "rescue", "migration",
 		"etcd-move",
 	}},
