@@ -47,6 +47,40 @@ func TestNothingOverlapsAnEntryThatRaftHasNotStored(t *testing.T) {
 	})
 }
 
+// The first entry of a term can reach the disk before the leader reports stored entries to its proposer.
+func TestEntriesOverlapAfterAnUnreportedEntry(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		p, r := testProposer()
+		p.setDistance(32 * time.Millisecond)
+		mustPropose(t, p, "unreported")
+		p.committed()
+		mustPropose(t, p, "a", "b")
+		p.stored()
+		pass(4 * time.Millisecond)
+		r.check(t, []string{"unreported"}, []string{"a"}, []string{"b"})
+		close(r.outcomes)
+		p.Close(errClosed)
+	})
+}
+
+func TestSmallEntryLeavesTheTimeForALargeEntryBeforeIt(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 3, func(c *Config) { c.SegmentSize = 4 << 20 }, func(t *testing.T, c *testNodes) {
+		leader, followers := c.spread()
+		for _, n := range followers {
+			c.net.Limit(n.cfg.ID, 200<<10)
+		}
+		leader.propose(t, string(make([]byte, 1500<<10)))
+		pass(10 * time.Millisecond)
+		leader.propose(t, "small")
+		pass(30 * time.Second)
+		if records := c.same(); len(records) != 2 || leader.losses() > 0 {
+			t.Errorf("%d records are applied, and the leader has lost its route %d times", len(records), leader.losses())
+		}
+	})
+}
+
 func TestOverlapHasLimits(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

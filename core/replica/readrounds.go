@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/core/replica/internal/distance"
 )
 
@@ -104,7 +103,10 @@ func (r *rounds) run(ctx context.Context, search func(ctx context.Context, slot 
 				r.end(next, slot, search(ctx, slot))
 				r.wanted.send()
 			})
-			sleep.For(ctx, gap)
+			select {
+			case <-time.After(gap):
+			case <-next.done: // one slow round has made the gap too long, or ctx has ended
+			}
 		}
 	}
 }
