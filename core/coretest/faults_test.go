@@ -89,8 +89,8 @@ func (s *script) pause(i int) {
 	s.processOf(i).change(func(h *health) { h.paused = true })
 }
 
-// failHandover has raft refuse entries for a while, between entries that it takes in the same term. The successor cannot store
-// the log in time. Clients keep writing, and the earlier entries stay uncommitted until the handover has failed.
+// failHandover has raft refuse entries for a while, between entries that it takes in the same term. The successor cannot
+// store the log in time. Clients keep writing, and the earlier entries stay uncommitted until the handover has failed.
 func (s *script) failHandover(i int) {
 	leader := s.leaderOr(i)
 	node, followers := s.Node(leader), s.others(leader)

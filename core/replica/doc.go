@@ -93,8 +93,8 @@
 //
 // The router, the reporter, the watchdog, the copier, the pauser and space have one each; the scrubber has two. Only the
 // router's calls Machine.Lead, Follow and Lost. One more applies entries early, and one takes a snapshot when the log has
-// grown. Reads have one for each round. Those of the other packages are described there. [Log.Close] ends all of them, except for one
-// that waits for an entry that raft has forgotten after a disk failure (hashicorp/raft, issue 498).
+// grown. Reads have one for each round. Those of the other packages are described there. [Log.Close] ends all of them,
+// except for one that waits for an entry that raft has forgotten after a disk failure (hashicorp/raft, issue 498).
 //
 // Each file named workaround_* makes up for one shortcoming of hashicorp/raft, and says when it can be deleted.
 package replica

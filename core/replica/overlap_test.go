@@ -118,8 +118,8 @@ func (c *testNodes) spread() (leader *testNode, followers []*testNode) {
 	return c.leader()
 }
 
-// A handover fails while a client writes without waiting, and while the earlier entries wait for a slow follower. Records may
-// be lost then, but only the last records of a route.
+// A handover fails while a client writes without waiting, and while the earlier entries wait for a slow follower. Records
+// may be lost then, but only the last records of a route.
 func TestFailedHandoverLeavesNoHole(t *testing.T) {
 	t.Parallel()
 	var slow atomic.Bool

@@ -12,8 +12,8 @@ import (
 // maxRounds limits the rounds that run at a time. Each has a slot, with its own connections.
 const maxRounds = distance.Steps + 2
 
-// rounds groups the calls that wait for the read index. A call waits for the next round that begins. Rounds follow each other,
-// unless their messages go far: then a round begins while earlier rounds wait for their answers.
+// rounds groups the calls that wait for the read index. A call waits for the next round that begins. Rounds follow each
+// other, unless their messages go far: then a round begins while earlier rounds wait for their answers.
 type rounds struct {
 	wanted signal // a round may be able to begin
 
