@@ -52,7 +52,7 @@ func TestRelayHoldsOneDirectionAndLeadsElsewhere(t *testing.T) {
 	if err := CheckRelay(); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.startRelay(); err != nil {
+	if err := c.startRelay(0); err != nil {
 		t.Fatal(err)
 	}
 	defer c.Relay.close()
