@@ -178,6 +178,9 @@ func TestFailedHandoverLeavesNoHole(t *testing.T) {
 
 func TestDistantFollowerCatchesUpFromTheLogAfterAMinute(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("takes a minute with the race detector")
+	}
 	inBubble(t, 3, func(c *Config) { c.Disk, c.SegmentSize = disktest.New(), 1<<20 }, func(t *testing.T, c *testNodes) {
 		leader, followers := c.spread()
 		away, before := followers[0], leader.log.raft.LastIndex()

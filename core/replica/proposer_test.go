@@ -43,6 +43,8 @@ func (r *fakeRaft) submit(entry []byte) outcome {
 func (r *fakeRaft) check(t *testing.T, want ...[]string) {
 	t.Helper()
 	synctest.Wait()
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	if !slices.EqualFunc(r.entries, want, slices.Equal) {
 		t.Errorf("raft got the entries %q, want %q", r.entries, want)
 	}
