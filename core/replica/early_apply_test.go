@@ -256,27 +256,19 @@ func TestRemovedNodeThatLagsLearnsOfIt(t *testing.T) {
 	})
 }
 
-// A client of n1 writes without a pause, and one of n2 reads all the time. n2 applies every write at once. n3 has no
-// clients, and learns of each commit with the next entry. Its first read finds the last write all the same.
-func TestReadsAreFreshInASeriesOfWrites(t *testing.T) {
+// A client of n1 writes without a pause. Both followers apply each write before the next write, though they have no clients.
+func TestFollowersAreFreshInASeriesOfWrites(t *testing.T) {
 	t.Parallel()
 	inBubble(t, 3, func(c *Config) { c.Disk, c.SegmentSize = disktest.New(), 1<<20 }, func(t *testing.T, c *testNodes) {
 		c.makeLeader(c.nodes[0])
 		c.settle()
 		applied := func(i int) int { return read(c.nodes[i].testMachine, func() int { return len(c.nodes[i].records) }) }
 		for i := range 50 {
-			c.nodes[1].log.CatchUp(false)
 			c.nodes[0].propose(t, "x")
-			pass(900 * time.Microsecond)      // enough for six messages
-			if i >= 10 && applied(1) != i+1 { // the leader's first entries may not be sent early
-				t.Fatalf("n2 has %d of %d writes", applied(1), i+1)
+			// Six messages take less time. The leader's first entries may not be sent early.
+			if pass(900 * time.Microsecond); i >= 10 && (applied(1) != i+1 || applied(2) != i+1) {
+				t.Fatalf("n2 has %d and n3 has %d of %d writes", applied(1), applied(2), i+1)
 			}
-		}
-		if applied(2) != 49 {
-			t.Errorf("the idle n3 has %d of 50 writes, want all but the last", applied(2))
-		}
-		if c.nodes[2].log.CatchUp(true); applied(2) != 50 {
-			t.Errorf("a read at n3 finds %d of 50 writes", applied(2))
 		}
 	})
 }

@@ -43,8 +43,7 @@ var (
 
 // proposals passes the records of this node to its route. Any goroutine may call it; only the router sets the route.
 type proposals struct {
-	transport *peer.Transport
-	route     atomic.Pointer[route] // nil: no leader
+	route atomic.Pointer[route] // nil: no leader
 }
 
 // current returns the route, or nil.
@@ -68,7 +67,6 @@ func (p *proposals) propose(record []byte) error {
 	if r == nil {
 		return ErrNoLeader
 	}
-	p.transport.NoteClient()
 	return r.Propose(record)
 }
 

@@ -74,7 +74,6 @@ func (l *Log) AskLeader(ctx context.Context, question []byte) ([]byte, error) {
 	case route.leader.isSelf:
 		return r.decide(ctx, route, r.cfg.ID, question)
 	}
-	r.leadership.transport.NoteClient()
 	answer, err := route.decisions.Ask(append([]byte{askDecision}, question...))
 	if err != nil || len(answer) < 8 {
 		return nil, cmp.Or(err, errBadAnswer)
@@ -175,7 +174,6 @@ func (r *reads) askForIndex(route *readRoute, slot int) (uint64, error) {
 	if r.raft.CurrentTerm() != route.leader.term {
 		return 0, ErrNoLeader
 	}
-	r.leadership.transport.NoteClient()
 	answer, err := route.indexes[slot].Ask([]byte{askIndex})
 	if err != nil || len(answer) != 8 {
 		return 0, cmp.Or(err, errBadAnswer)

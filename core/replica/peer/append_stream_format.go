@@ -24,15 +24,15 @@ import (
 //
 // The follower does not reply to notices, and may reply to several other messages at once:
 //
-//	ack       index and term of the last entry; the follower's term; 1 byte of flags: ackStored, ackIdle, ackExtended, ackSums
+//	ack       index and term of the last entry; the follower's term; 1 byte of flags: ackStored, ackExtended, ackSums
 const (
 	messageHead = 3*8 + 4
 	ackSize     = 3*8 + 1
 )
 
+// Followers up to release 0.7.0 also set the flag 2, which allows the leader to delay commit notices. This leader ignores it.
 const (
 	ackStored   = 1 // the entries are on the follower's disk
-	ackIdle     = 2 // see ack.idle
 	ackExtended = 4 // the follower knows the flags of a message; the leader sets none before it has read this
 	ackSums     = 8 // the follower knows flagSums too
 )
@@ -126,9 +126,6 @@ func appendAck(dst []byte, a ack) []byte {
 	if a.success {
 		flags |= ackStored
 	}
-	if a.idle {
-		flags |= ackIdle
-	}
 	if a.extended {
 		flags |= ackExtended
 	}
@@ -144,6 +141,6 @@ func readAck(from io.Reader) (ack, error) {
 	flags := b[ackSize-1]
 	return ack{
 		end: position{number(b, 0), number(b, 1)}, term: number(b, 2),
-		success: flags&ackStored != 0, idle: flags&ackIdle != 0, extended: flags&ackExtended != 0, sums: flags&ackSums != 0,
+		success: flags&ackStored != 0, extended: flags&ackExtended != 0, sums: flags&ackSums != 0,
 	}, err
 }

@@ -75,11 +75,10 @@ func TestFollowerJoinsWhatArrivesWhileItWrites(t *testing.T) {
 		if got := follower.Received.Committed(5); len(got) != 1 || string(got[0].Data) != "abc" {
 			t.Errorf("the follower can apply %+v, want entry 6", got)
 		}
-		follower.NoteClient() // the next ack says so, and the one after it is that of an idle follower
 		written()
 		wantRead(t, conn, streamAck[:ackSize-1]+"\x0d")
 		accept(t, follower.Consumer(), 6, 7, 8)()
-		wantRead(t, conn, zeros+"\x08"+zeros+"\x01"+zeros+"\x01"+"\x0f")
+		wantRead(t, conn, zeros+"\x08"+zeros+"\x01"+zeros+"\x01"+"\x0d")
 		_ = follower.Close()
 		wantClosed(t, conn, 0)
 	})
@@ -114,8 +113,8 @@ func TestBytesOfTheLeadersAppendStream(t *testing.T) {
 			t.Errorf("ack %+v, want %+v", got, want)
 		}
 		mustWrite(t, follower, streamAck[:ackSize-1]+"\x02")
-		if got := <-acks; got.success || !got.idle {
-			t.Errorf("ack %+v, want the refusal of an idle follower", got)
+		if got := <-acks; got.success {
+			t.Errorf("ack %+v, want a refusal", got)
 		}
 		mustWrite(t, follower, streamAck[:ackSize-1]+"\x05")
 		if got := <-acks; !got.success || !got.extended {

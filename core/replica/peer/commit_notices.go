@@ -7,7 +7,7 @@ import (
 )
 
 // Every entry of a leader with followers goes through this file: as soon as the entry is committed, the leader tells the
-// other members. deferred_notices.go and stored_notices.go have the exceptions.
+// other members.
 //
 // Raft alone tells followers that an entry is committed with the next entry that it sends, or after one to two commit
 // timeouts (hashicorp/raft, issue 28). A client of a follower would wait that long for each write. Delete this file when
@@ -77,31 +77,25 @@ func (e *earlyAppends) announce(entry position, last string) {
 	}
 	for _, f := range e.followers {
 		if string(f.id) != last {
-			f.announce(entry.index, false)
+			f.announce(entry.index)
 		}
 	}
 	if f := e.follower(raft.ServerID(last)); f != nil {
-		f.announce(entry.index, true)
+		f.announce(entry.index)
 	}
 }
 
-func (f *earlyFollower) announce(index uint64, clientWaits bool) {
+func (f *earlyFollower) announce(index uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if index <= f.commit {
-		return
-	}
-	f.commit = index
-	if f.knowsCommit(index) {
-		f.owe()
-	} else if clientWaits || !f.deferNotice() {
+	if index > f.commit {
+		f.commit = index
 		f.sendNotice()
 	}
 }
 
 // sendNotice sends the newest commit, if there is a connection. The caller holds mu.
 func (f *earlyFollower) sendNotice() {
-	f.series.owed = false
 	if f.out != nil && f.commit > 0 {
 		probe.Count(probe.CommitNotice)
 		f.out.send(MarkNotice(commitMessage(f.header, f.commit)))

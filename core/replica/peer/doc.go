@@ -23,8 +23,7 @@
 // the entry itself (early_append.go, early_append_pipeline.go), and announces a commit at once (commit_notices.go). The
 // follower notes both before raft reads them (received.go). Both travel on the append stream.
 //
-// Two shortcuts build on the append stream. A follower whose client waits can tell by itself that an entry is committed
-// (stored_notices.go), and in a series of writes the next entry replaces the commit notice (deferred_notices.go).
+// A follower whose client waits can tell by itself that an entry is committed (stored_notices.go).
 // An idle leader delays the messages that say nothing new (idle.go).
 //
 // Each file named workaround_* makes up for one shortcoming of raft. It says what goes wrong without it, and when it can be

@@ -61,7 +61,7 @@ func (t *Transport) connect(ctx context.Context, to raft.Server, f *earlyFollowe
 
 // StopLeading ends what Lead has started. Goroutines that wait for the reply to a message end when it comes; see Wait.
 func (t *Transport) StopLeading() {
-	t.appends.Swap(nil).endSeries()
+	t.appends.Store(nil)
 	t.stop()
 	t.stop = func() {}
 }

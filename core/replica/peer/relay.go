@@ -16,7 +16,6 @@ type ack struct {
 	end      position
 	success  bool
 	term     uint64 // of the follower; 0 when the message or its reply was lost
-	idle     bool   // no client of the follower has read or written since its last ack
 	extended bool   // see ackExtended
 	sums     bool   // see ackSums
 }

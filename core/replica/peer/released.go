@@ -77,5 +77,10 @@ func (p *Port) AskRevisions(ctx context.Context, m cluster.Member, request []byt
 	return p.Call(ctx, m, question.Revisions, request)
 }
 
+// NoteClient does nothing.
+//
+// Deprecated: The leader announces every commit at once.
+func (t *Transport) NoteClient() {}
+
 // Sleep waits for a time, and returns false when ctx ends first.
 func Sleep(ctx context.Context, d time.Duration) bool { return sleep.For(ctx, d) }

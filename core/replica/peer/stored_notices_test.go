@@ -1,6 +1,8 @@
 package peer
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 
@@ -65,44 +67,34 @@ func TestStoredEntriesOfDifferentTermsAreNoMajority(t *testing.T) {
 	}
 }
 
-// storeNext sends entry 101, for which a client of the follower waits, and announces that the leader has stored it.
-func (s *seriesTest) storeNext(extended bool) (leader *Transport) {
-	leader = new(Transport)
-	leader.appends.Store(&earlyAppends{term: 1, followers: []*earlyFollower{s.earlyFollower}})
-	s.replied(ack{end: position{100, 1}, success: true, extended: extended})
-	s.got = nil
-	leader.BeforeAppend(entries(101, 101))
-	leader.AnnounceStored(entries(101, 101)[0], "n2")
-	return leader
+// noticeRecorder is the leader's connection to a follower. It describes each message.
+type noticeRecorder []string
+
+func (r *noticeRecorder) send(req *raft.AppendEntriesRequest) {
+	*r = append(*r, fmt.Sprintf("%s with commit %d", req.Leader, req.LeaderCommitIndex)) //lint:ignore SA1019 see mark
 }
 
-// The follower's ack shows that it has committed the entry itself. Its raft gets the commit notice after a pause.
-func TestFollowerThatHasCommittedGetsItsNoticeLater(t *testing.T) {
-	afterHundred(t, 0, func(t *testing.T, s *seriesTest) {
-		leader := s.storeNext(true)
-		s.replied(ack{end: position{101, 1}, success: true})
+// A client of n2 waits for entry 101. The follower gets a stored notice only if its ack has said that it knows stored notices.
+func TestNoticesOfOneEntry(t *testing.T) {
+	for extended, want := range map[bool][]string{
+		true:  {"early append with commit 100", "stored notice with commit 100", "commit notice with commit 101"},
+		false: {"early append with commit 100", "commit notice with commit 101"},
+	} {
+		var got noticeRecorder
+		leader, follower := new(Transport), newEarlyFollower("n2", raft.AppendEntriesRequest{Term: 1})
+		leader.appends.Store(&earlyAppends{term: 1, followers: []*earlyFollower{follower}})
+		leader.AnnounceCommit(1, 100, "")
+		follower.use(&got)
+		follower.replied(ack{end: position{100, 1}, success: true, extended: extended})
+		got = nil
+		leader.BeforeAppend(entries(101, 101))
+		leader.AnnounceStored(entries(101, 101)[0], "n2")
+		follower.replied(ack{end: position{101, 1}, success: true})
 		leader.AnnounceCommit(1, 101, "n2")
-		s.want(t, "entry with commit 100", "stored notice with commit 100")
-		wait(noticeDelay)
-		s.want(t, "notice 101")
-	})
-}
-
-// The other follower was faster, so the client need not wait for the disk of this one.
-func TestFollowerThatStillWritesGetsItsNoticeAtOnce(t *testing.T) {
-	afterHundred(t, 0, func(t *testing.T, s *seriesTest) {
-		s.storeNext(true).AnnounceCommit(1, 101, "n2")
-		s.want(t, "entry with commit 100", "stored notice with commit 100", "notice 101")
-	})
-}
-
-func TestMemberOfAnEarlierReleaseGetsNoStoredNotice(t *testing.T) {
-	afterHundred(t, 0, func(t *testing.T, s *seriesTest) {
-		leader := s.storeNext(false)
-		s.replied(ack{end: position{101, 1}, success: true})
-		leader.AnnounceCommit(1, 101, "n2")
-		s.want(t, "entry with commit 100", "notice 101")
-	})
+		if !slices.Equal(got, want) {
+			t.Errorf("extended %v: the follower got %q, want %q", extended, got, want)
+		}
+	}
 }
 
 // Messages wait for the writer. A newer commit notice replaces an older one, but neither kind of notice replaces the other.
