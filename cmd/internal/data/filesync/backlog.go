@@ -11,6 +11,7 @@ import (
 
 // Update has the parts of a mirror.Update that this package uses.
 type Update struct {
+	Version int64 // names the state after the changes in a Result
 	Fresh   bool
 	Changes []sdk.Change
 	Hidden  func(ctx context.Context, path string) (bool, error) // must work in any goroutine
@@ -21,6 +22,7 @@ type backlog struct {
 	added chan struct{} // has capacity 1, and receives a value after add
 
 	mu      sync.Mutex // guards the fields below
+	version int64
 	fresh   bool
 	hidden  func(context.Context, string) (bool, error)
 	changes map[string]sdk.Change
@@ -32,7 +34,7 @@ func (b *backlog) add(u Update) {
 	if u.Fresh || b.changes == nil {
 		b.fresh, b.changes = u.Fresh, map[string]sdk.Change{}
 	}
-	b.hidden = u.Hidden
+	b.version, b.hidden = u.Version, u.Hidden
 	for _, c := range u.Changes {
 		b.changes[c.Path] = c
 	}
@@ -46,7 +48,7 @@ func (b *backlog) add(u Update) {
 func (b *backlog) take() Update {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	u := Update{b.fresh, slices.Collect(maps.Values(b.changes)), b.hidden}
+	u := Update{b.version, b.fresh, slices.Collect(maps.Values(b.changes)), b.hidden}
 	b.changes, b.fresh = nil, false
 	return u
 }

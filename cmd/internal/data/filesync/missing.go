@@ -48,7 +48,7 @@ func (w *writer) keepHidden(ctx context.Context, wanted map[string]entry) error 
 			delete(w.warned, name)
 			continue
 		}
-		w.skipped++
+		w.skipped[name] = true
 		w.warnOnce(name, "is no longer readable with this login, so its last copy stays")
 		delete(wanted, name)
 		for parent := path.Dir(name); parent != "."; parent = path.Dir(parent) {

@@ -17,16 +17,17 @@ const (
 
 // Sync copies a subtree to local files.
 type Sync struct {
-	Root     string                      // path of the subtree
-	Into     string                      // the directory, or the file if there is a template
-	Template *template.Template          // optional
-	Command  func(context.Context) error // optional; runs after the files have changed
+	Root     string             // path of the subtree
+	Into     string             // the directory, or the file if there is a template
+	Template *template.Template // optional
+	Command  Program            // optional; runs after the files have changed
 
 	// Follow calls use with each update of the subtree, like mirror.Keep, and returns the error of use.
 	Follow func(ctx context.Context, use func(Update) error) error
 
 	Warn    func(message string)
 	Written func(Report) // called after the first write, after each change, and after a recovery
+	Result  func(Result) // optional; called in the goroutine of Run or Once, whenever the result differs from the last
 }
 
 // Report counts the files and directories that a write has changed.
@@ -51,17 +52,14 @@ func (s *Sync) Once(ctx context.Context) error {
 		report, failed = w.write(ctx)
 		return errors.New("one update is enough")
 	})
-	if !received || failed != nil {
-		return cmp.Or(failed, err)
-	}
-	s.Written(report)
-	if err := w.runCommand(ctx); err != nil {
+	if !received {
 		return err
 	}
-	if w.skipped > 0 {
-		return fmt.Errorf("%s is incomplete: skipped %d of the nodes", s.Into, w.skipped)
+	if failed == nil {
+		s.Written(report)
+		failed = w.runCommand(ctx)
 	}
-	return nil
+	return w.conclude(ctx, failed)
 }
 
 // Run keeps the files up to date until Follow returns, which it must do when ctx ends. Run retries after failures.
@@ -94,6 +92,7 @@ func (s *Sync) Run(ctx context.Context) error {
 		if w.tree != nil && ctx.Err() == nil {
 			l.tryWrite(ctx)
 			l.tryCommand(ctx)
+			_ = w.conclude(ctx, cmp.Or(l.writeErr, l.commandErr)) // the log has these errors already
 		}
 	}
 }
@@ -102,17 +101,17 @@ func (s *Sync) Run(ctx context.Context) error {
 type loop struct {
 	*writer
 	writeRetry, commandRetry backoff
-	current                  bool   // the last write succeeded
-	failure                  string // the error of the last write, which is reported only once
+	current                  bool  // the last write succeeded
+	writeErr, commandErr     error // of the last attempts
 }
 
 func (l *loop) tryWrite(ctx context.Context) {
 	report, err := l.write(ctx)
 	if err != nil {
-		if err.Error() != l.failure && ctx.Err() == nil {
+		if err.Error() != fmt.Sprint(l.writeErr) && ctx.Err() == nil {
 			l.Warn(fmt.Sprintf("%v; retrying", err))
 		}
-		l.current, l.failure = false, err.Error()
+		l.current, l.writeErr = false, err
 		l.writeRetry.fail()
 		return
 	}
@@ -123,16 +122,16 @@ func (l *loop) tryWrite(ctx context.Context) {
 	if changed {
 		l.commandRetry = backoff{} // the new files may be the fix
 	}
-	l.current, l.failure, l.writeRetry = true, "", backoff{}
+	l.current, l.writeErr, l.writeRetry = true, nil, backoff{}
 }
 
 func (l *loop) tryCommand(ctx context.Context) {
 	if l.commandRetry.timer != nil {
 		return
 	}
-	if err := l.runCommand(ctx); err != nil && ctx.Err() == nil {
+	if l.commandErr = l.runCommand(ctx); l.commandErr != nil && ctx.Err() == nil {
 		l.commandRetry.fail()
-		l.Warn(fmt.Sprintf("%v; running the command again in %v", err, l.commandRetry.pause))
+		l.Warn(fmt.Sprintf("%v; running the command again in %v", l.commandErr, l.commandRetry.pause))
 	}
 }
 

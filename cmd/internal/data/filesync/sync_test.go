@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -25,6 +26,7 @@ type host struct {
 	t       *testing.T
 	dir     string
 	hidden  []string
+	version int64 // counts the updates
 	runs    atomic.Int32
 	failing atomic.Bool
 }
@@ -32,8 +34,11 @@ type host struct {
 func newHost(t *testing.T) *host {
 	h := &host{t: t, dir: filepath.Join(t.TempDir(), "out")}
 	h.Sync = Sync{Root: "/app", Into: h.dir, Warn: func(string) {}, Written: func(Report) {}}
-	h.Command = func(context.Context) error {
+	h.Command = func(_ context.Context, output io.Writer) error {
 		if h.runs.Add(1); h.failing.Load() {
+			if output != nil {
+				fmt.Fprint(output, strings.Repeat("茶", maxOutput), "no such unit")
+			}
 			return errors.New("reload failed")
 		}
 		return nil
@@ -43,7 +48,9 @@ func newHost(t *testing.T) *host {
 
 // update takes NAME=DATA for a value, NAME for null data, and -NAME for a deletion.
 func (h *host) update(fresh bool, nodes string) Update {
-	u := Update{Fresh: fresh, Hidden: func(_ context.Context, p string) (bool, error) { return slices.Contains(h.hidden, p), nil }}
+	h.version++
+	u := Update{Version: h.version, Fresh: fresh}
+	u.Hidden = func(_ context.Context, p string) (bool, error) { return slices.Contains(h.hidden, p), nil }
 	for word := range strings.FieldsSeq(nodes) {
 		name, data, hasData := strings.Cut(word, "=")
 		c := sdk.Change{Kind: sdk.Created, Path: filepath.Join("/app", strings.TrimPrefix(name, "-"))}
@@ -157,7 +164,7 @@ func TestFailedCommandRunsAgain(t *testing.T) {
 func TestFilesStayWhileTheCommandRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, finish := newHost(t), make(chan struct{})
-		h.Command = func(context.Context) error { h.runs.Add(1); <-finish; return nil }
+		h.Command = func(context.Context, io.Writer) error { h.runs.Add(1); <-finish; return nil }
 		send := h.start()
 		send(true, "a=1 b=1")
 		send(true, "a=2")

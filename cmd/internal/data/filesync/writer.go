@@ -20,11 +20,13 @@ type writer struct {
 	touched  map[string]bool   // names to compare in the next write
 	checkAll bool              // the next write compares all names
 	warned   map[string]string // the last warning about each name
-	skipped  int               // nodes that the last write left out
+	skipped  map[string]bool   // names of the nodes that the files do not follow
+	version  int64             // of the tree
+	last     *Result           // the last argument of Sync.Result
 }
 
 func newWriter(s *Sync) (*writer, error) {
-	w := &writer{Sync: s, touched: map[string]bool{}, warned: map[string]string{}}
+	w := &writer{Sync: s, touched: map[string]bool{}, warned: map[string]string{}, skipped: map[string]bool{}}
 	if err := w.open(); err != nil {
 		return nil, fmt.Errorf("cannot write %s: %w", s.Into, err)
 	}
@@ -59,7 +61,7 @@ func (w *writer) open() error {
 func (w *writer) close() { w.dir.close() }
 
 func (w *writer) apply(u Update) {
-	w.hidden = u.Hidden
+	w.version, w.hidden = u.Version, u.Hidden
 	if u.Fresh {
 		w.tree, w.checkAll = newTree(w.Root), true
 	}
@@ -107,6 +109,7 @@ func (w *writer) writeTemplate(ctx context.Context) (Report, error) {
 // entries returns the wanted entries for the names that may differ, and warns about data that reaches no file.
 func (w *writer) entries() map[string]entry {
 	if w.checkAll {
+		clear(w.skipped)
 		w.tree.addNames(".", w.touched)
 		for name := range w.dir.journal.Owned {
 			for ; name != "."; name = path.Dir(name) {
@@ -115,12 +118,12 @@ func (w *writer) entries() map[string]entry {
 		}
 	}
 	wanted := map[string]entry{}
-	w.skipped = 0
 	for _, name := range slices.Sorted(maps.Keys(w.touched)) {
+		delete(w.skipped, name)
 		e, err := w.tree.entry(name)
 		switch {
 		case err != nil:
-			w.skipped++
+			w.skipped[name] = true
 			w.warnOnce(name, "is skipped: "+err.Error())
 		case e.kind == kindDirectory && len(w.tree.data[name]) > 0:
 			w.warnOnce(name, "has children, so it becomes a directory and its own data is not written")
@@ -146,7 +149,7 @@ func (w *writer) runCommand(ctx context.Context) error {
 	if w.Command == nil || !w.dir.journal.Due || !w.dir.complete {
 		return nil
 	}
-	if err := w.Command(ctx); err != nil {
+	if err := w.run(ctx, w.Command); err != nil {
 		return err
 	}
 	if err := w.dir.journal.add(record{}); err != nil {
