@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"text/tabwriter"
 	"time"
 )
 
-// Output prints the results of a command to Stdout. Warnings and progress go to Stderr.
+// Output prints the results of a command to Stdout. Warnings and progress go to Stderr. Its methods [Escape] what
+// they print.
 type Output struct {
 	Stdout, Stderr io.Writer
 	JSON           bool // value of --json
@@ -18,9 +20,24 @@ type Output struct {
 
 // PrintJSON prints v as one line of JSON.
 func (o *Output) PrintJSON(v any) error {
-	enc := json.NewEncoder(o.Stdout)
+	var line strings.Builder
+	enc := json.NewEncoder(&line)
 	enc.SetEscapeHTML(false)
-	return enc.Encode(v)
+	if err := enc.Encode(v); err != nil {
+		return err
+	}
+	return o.Printf("%s", line.String())
+}
+
+// Printf prints formatted text, even with --json.
+func (o *Output) Printf(format string, args ...any) error {
+	_, err := io.WriteString(o.Stdout, Escape(o.Stdout, fmt.Sprintf(format, args...)))
+	return err
+}
+
+// Notef prints a line to Stderr.
+func (o *Output) Notef(format string, args ...any) {
+	fmt.Fprintln(o.Stderr, Escape(o.Stderr, fmt.Sprintf(format, args...)))
 }
 
 // Print prints line, or v with --json.
@@ -28,8 +45,7 @@ func (o *Output) Print(line string, v any) error {
 	if o.JSON {
 		return o.PrintJSON(v)
 	}
-	_, err := fmt.Fprintln(o.Stdout, line)
-	return err
+	return o.Printf("%s\n", line)
 }
 
 // PrintList prints lines, or v with --json.
@@ -39,7 +55,7 @@ func (o *Output) PrintList(lines []string, v any) error {
 	}
 	w := bufio.NewWriter(o.Stdout)
 	for _, line := range lines {
-		fmt.Fprintln(w, line)
+		fmt.Fprintln(w, Escape(o.Stdout, line))
 	}
 	return w.Flush()
 }
@@ -53,7 +69,7 @@ func (o *Output) PrintTable(heading string, rows func(row func(cells ...any))) e
 			if i > 0 {
 				fmt.Fprint(w, "\t")
 			}
-			fmt.Fprint(w, cell)
+			fmt.Fprint(w, EscapeLine(o.Stdout, fmt.Sprint(cell)))
 		}
 		fmt.Fprintln(w)
 	})

@@ -3,11 +3,8 @@ package cli
 import (
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
-
-	"golang.org/x/term"
 
 	"github.com/grove-coordination/grove/sdk/access"
 )
@@ -42,10 +39,7 @@ func (c *Connection) usable(flag, login string) string {
 }
 
 // showsPrompts reports whether standard error is a terminal, so that the user sees a question.
-func (e *Env) showsPrompts() bool {
-	file, ok := e.Out.Stderr.(*os.File)
-	return ok && term.IsTerminal(int(file.Fd()))
-}
+func (e *Env) showsPrompts() bool { return IsTerminal(e.Out.Stderr) }
 
 // AskPassword asks for the password if the value of a flag is only a user, and changes the value to USER:PASSWORD. Without a
 // terminal it does nothing, and [CheckLogin] refuses the value when the command needs it. Call it before --timeout begins.

@@ -16,10 +16,7 @@ import (
 )
 
 // HasTerminal reports whether standard input is a terminal, so that the command can ask the user.
-func (e *Env) HasTerminal() bool {
-	file, ok := e.Stdin.(*os.File)
-	return ok && term.IsTerminal(int(file.Fd()))
-}
+func (e *Env) HasTerminal() bool { return IsTerminal(e.Stdin) }
 
 // Ask prints a prompt, and returns the line that the user types. The caller has checked [Env.HasTerminal].
 func (e *Env) Ask(ctx context.Context, prompt string) (string, error) {

@@ -18,6 +18,6 @@ func warningPrinter(stderr io.Writer) func(sdk.Warning) {
 		if !strings.Contains(w.Reason, w.Path) {
 			w.Reason = w.Path + ": " + w.Reason
 		}
-		fmt.Fprintln(stderr, w)
+		fmt.Fprintln(stderr, EscapeLine(stderr, w.String()))
 	}
 }

@@ -67,7 +67,7 @@ func (c *SubtreeWriter) Run(ctx context.Context, env *Env) error {
 			return err
 		}
 		for _, warning := range plan.Unprotected { // now, because a write that fails can leave a part of the data
-			fmt.Fprintln(env.Out.Stderr, "warning:", warning)
+			env.Out.Notef("warning: %s", warning)
 		}
 		var predicted error
 		if c.DryRun {
@@ -101,15 +101,15 @@ func (c *SubtreeWriter) print(out *Output, plan *subtree.Plan) error {
 		return out.PrintJSON(plan)
 	}
 	for _, note := range plan.Notes() {
-		fmt.Fprintln(out.Stderr, note)
+		out.Notef("%s", note)
 	}
 	if !c.SkipRefused {
 		for _, step := range plan.Written {
-			fmt.Fprintf(out.Stderr, "written: %s %s\n", step.Do, step.Path)
+			out.Notef("written: %s %s", step.Do, step.Path)
 		}
 	}
 	for _, refused := range plan.Refused {
-		fmt.Fprintln(out.Stderr, refused)
+		out.Notef("%s", refused)
 	}
 	if len(plan.Refused) > 0 && !c.SkipRefused {
 		fmt.Fprintln(out.Stderr, SkipRefusedHint)

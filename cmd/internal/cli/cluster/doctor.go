@@ -67,7 +67,7 @@ func printFindings(out *cli.Output, found doctor.Findings) error {
 		if f.Help != "" {
 			line += ": " + f.Help
 		}
-		fmt.Fprintln(table, line)
+		fmt.Fprintln(table, cli.Escape(out.Stdout, line))
 	}
 	return table.Flush()
 }

@@ -1,7 +1,6 @@
 package nats
 
 import (
-	"fmt"
 	"unicode/utf8"
 
 	"github.com/nats-io/nats.go"
@@ -20,8 +19,7 @@ func (t *tail) print(subject string, header nats.Header, body []byte) error {
 			line += " " + show.word + "=" + value
 		}
 	}
-	_, err := fmt.Fprintf(t.out.Stdout, "%s %q\n", line, body)
-	return err
+	return t.out.Printf("%s %q\n", line, body)
 }
 
 // messageJSON holds a message as --json prints it, with "body" for text and "body_base64" for other data.

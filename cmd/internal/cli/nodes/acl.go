@@ -39,7 +39,7 @@ func getACLCommand(env *cli.Env) *cobra.Command {
 					Stat statJSON `json:"stat"`
 				}{args[0], acltext.Format(acl), statJSON(stat)})
 			}
-			if _, err := fmt.Fprintln(env.Out.Stdout, strings.Join(acltext.Format(acl), "\n")); err != nil || !withStat {
+			if err := env.Out.Printf("%s\n", strings.Join(acltext.Format(acl), "\n")); err != nil || !withStat {
 				return err
 			}
 			return printStat(env.Out.Stdout, stat)

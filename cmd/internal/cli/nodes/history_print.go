@@ -22,7 +22,7 @@ func printChanges(out io.Writer, changes []history.Change) error {
 			size = strconv.Itoa(len(c.Data))
 		}
 		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%v\t%d\t%s\n", c.Number, cli.FormatTime(c.Time),
-			cmp.Or(strings.Join(c.Who, " "), "-"), cmp.Or(c.From, "-"), c.Kind, c.Version, size)
+			cli.EscapeLine(out, cmp.Or(strings.Join(c.Who, " "), "-")), cli.EscapeLine(out, cmp.Or(c.From, "-")), c.Kind, c.Version, size)
 	}
 	return w.Flush()
 }
@@ -55,7 +55,7 @@ func changesJSON(changes []history.Change) []changeJSON {
 // are equal.
 func printComparison(out io.Writer, path string, c history.Comparison) error {
 	if c.Text || c.Equal {
-		_, err := io.WriteString(out, c.Diff)
+		_, err := io.WriteString(out, cli.Escape(out, c.Diff))
 		return err
 	}
 	_, err := fmt.Fprintf(out, "%s: binary data: version %d has %d bytes, version %d has %d, and the first %d are equal\n",

@@ -65,7 +65,7 @@ func printDenialTable(out *cli.Output, denials []sdk.Denial) error {
 	for i, d := range denials {
 		repeats := func(later sdk.Denial) bool { return later.Validator == d.Validator && later.Trace == d.Trace }
 		if err == nil && d.Trace != "" && !slices.ContainsFunc(denials[i+1:], repeats) {
-			_, err = fmt.Fprintf(out.Stdout, "\nThe failure of %s at %s:%s\n", d.Validator, cli.FormatTime(d.Time), indented(d.Trace, "    "))
+			err = out.Printf("\nThe failure of %s at %s:%s\n", d.Validator, cli.FormatTime(d.Time), indented(d.Trace, "    "))
 		}
 	}
 	return err
@@ -164,7 +164,7 @@ func printDenials(out *cli.Output, denials []sdk.Denial) error {
 			continue
 		}
 		reason := d.Reason + indented(d.Trace, "    ")
-		if _, err := fmt.Fprintln(out.Stdout, cli.FormatTime(d.Time), d.Validator, d.Op, d.Path, formatWriter(d.Who, d.Frontend), reason); err != nil {
+		if err := out.Printf("%v %v %v %v %v %v\n", cli.FormatTime(d.Time), d.Validator, d.Op, d.Path, formatWriter(d.Who, d.Frontend), reason); err != nil {
 			return err
 		}
 	}

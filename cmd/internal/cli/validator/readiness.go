@@ -6,12 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 	"time"
-
-	"golang.org/x/term"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/rules"
@@ -42,11 +39,10 @@ const inForce = "the change is in force, but "
 
 // noteSlowWrite tells the user of a terminal what the command waits for, unless the caller soon calls stop.
 func noteSlowWrite(out *cli.Output) (stop func()) {
-	file, ok := out.Stderr.(*os.File)
-	if !ok || !term.IsTerminal(int(file.Fd())) {
+	if !cli.IsTerminal(out.Stderr) {
 		return func() {}
 	}
-	timer := time.AfterFunc(firstProgress, func() { fmt.Fprintln(file, "note: waiting for the server to compile and store the change") })
+	timer := time.AfterFunc(firstProgress, func() { fmt.Fprintln(out.Stderr, "note: waiting for the server to compile and store the change") })
 	return func() { timer.Stop() }
 }
 

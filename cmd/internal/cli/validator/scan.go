@@ -217,8 +217,7 @@ func findingPrinter(out *cli.Output) func(rehearse.Finding) error {
 		if f.Zxid != 0 {
 			words = append([]string{fmt.Sprintf("%#x", f.Zxid)}, words...)
 		}
-		_, err := fmt.Fprintln(out.Stdout, strings.Join(words, " "))
-		return err
+		return out.Printf("%s\n", strings.Join(words, " "))
 	}
 }
 

@@ -69,7 +69,7 @@ func printRules(out *cli.Output, all []admit.RuleStatus) error {
 	for _, r := range all {
 		cause := cmp.Or(r.LastTrace, r.LastFault)
 		if err == nil && r.Failing && cause != "" {
-			_, err = fmt.Fprintf(out.Stdout, "\nThe last failure of %s:%s\n", r.Name, indented(cause, "    "))
+			err = out.Printf("\nThe last failure of %s:%s\n", r.Name, indented(cause, "    "))
 		}
 	}
 	return err
@@ -111,7 +111,7 @@ type field struct {
 // printFields prints one line for each field.
 func printFields(out *cli.Output, lines []field) error {
 	for _, l := range lines {
-		if _, err := fmt.Fprintf(out.Stdout, "%-9s %v\n", l.name, l.value); err != nil {
+		if err := out.Printf("%-9s %v\n", l.name, l.value); err != nil {
 			return err
 		}
 	}
