@@ -14,6 +14,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/data/filesync"
+	"github.com/grove-coordination/grove/cmd/internal/data/render"
 )
 
 // intoFlags holds the flags with which 'grove watch' writes files.
@@ -87,7 +88,7 @@ func (f *intoFlags) newSync(env *cli.Env, root string, command []string) (*files
 	if out, _ := os.Stat(f.into); os.SameFile(in, out) {
 		return nil, errors.New("watch: --into would overwrite the template")
 	}
-	s.Template, err = filesync.ParseTemplate(f.template, string(text))
+	s.Template, err = render.Parse(f.template, string(text))
 	return s, err
 }
 

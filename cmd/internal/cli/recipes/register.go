@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/data/render"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/recipes"
@@ -86,6 +87,9 @@ func (r *registration) parseArgs(path, address string) error {
 
 // register keeps the instance registered until ctx ends, or until the command exits if there is one.
 func register(ctx context.Context, env *cli.Env, r *registration, command []string) error {
+	if host := r.instance.Address; !render.IsHost(host) {
+		fmt.Fprintf(env.Out.Stderr, "warning: %q is neither an IP address nor a host name, so templates leave this instance out\n", host)
+	}
 	ctx, restore := withStopSignals(ctx)
 	defer restore()
 	defer r.check.wait()

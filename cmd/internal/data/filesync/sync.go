@@ -6,8 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"text/template"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/data/render"
 )
 
 const (
@@ -17,10 +18,10 @@ const (
 
 // Sync copies a subtree to local files.
 type Sync struct {
-	Root     string             // path of the subtree
-	Into     string             // the directory, or the file if there is a template
-	Template *template.Template // optional
-	Command  Program            // optional; runs after the files have changed
+	Root     string           // path of the subtree
+	Into     string           // the directory, or the file if there is a template
+	Template *render.Template // optional
+	Command  Program          // optional; runs after the files have changed
 
 	// Follow calls use with each update of the subtree, like mirror.Keep, and returns the error of use.
 	Follow func(ctx context.Context, use func(Update) error) error

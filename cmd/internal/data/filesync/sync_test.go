@@ -17,6 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/data/render"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -243,7 +244,7 @@ func TestTemplateKeepsTheLastGoodFile(t *testing.T) {
 	h := newHost(t)
 	var err error
 	h.Into += "/f"
-	h.Template, err = ParseTemplate("t", `{{range .Children}}{{.Name}}:{{(json .Data).port}},{{end}}`+
+	h.Template, err = render.Parse("t", `{{range .Children}}{{.Name}}:{{(json .Data).port}},{{end}}`+
 		`{{range .Instances}}{{.HostPort}},{{.Metadata.zone}}{{end}}`)
 	h.must(err)
 	h.once(`b={"id":"b","address":"::1","port":80,"payload":{"zone":"z"}} a={"port":100000000}`, "")

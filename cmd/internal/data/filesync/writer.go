@@ -99,7 +99,7 @@ func (w *writer) writeTemplate(ctx context.Context) (Report, error) {
 	if err := w.trackSources(ctx, name); err != nil {
 		return Report{}, err
 	}
-	data, err := render(w.Template, w.tree)
+	data, err := w.Template.Render(ctx, templateTree{w.tree}, w.Warn)
 	if err != nil {
 		return Report{}, err
 	}
