@@ -30,7 +30,7 @@ const (
 	ackSize     = 3*8 + 1
 )
 
-// Followers up to release 0.7.0 also set the flag 2, which allows the leader to delay commit notices. This leader ignores it.
+// Followers up to release 0.7.0 also set the flag 2, to allow a delay of commit notices. This leader ignores it.
 const (
 	ackStored   = 1 // the entries are on the follower's disk
 	ackExtended = 4 // the follower knows the flags of a message; the leader sets none before it has read this

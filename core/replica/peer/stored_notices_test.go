@@ -74,7 +74,7 @@ func (r *noticeRecorder) send(req *raft.AppendEntriesRequest) {
 	*r = append(*r, fmt.Sprintf("%s with commit %d", req.Leader, req.LeaderCommitIndex)) //lint:ignore SA1019 see mark
 }
 
-// A client of n2 waits for entry 101. The follower gets a stored notice only if its ack has said that it knows stored notices.
+// A client of n2 waits for entry 101. The follower gets a stored notice only if its ack has allowed that.
 func TestNoticesOfOneEntry(t *testing.T) {
 	for extended, want := range map[bool][]string{
 		true:  {"early append with commit 100", "stored notice with commit 100", "commit notice with commit 101"},

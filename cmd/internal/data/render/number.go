@@ -50,7 +50,8 @@ func (n number) Format(f fmt.State, verb rune) {
 	case strings.ContainsRune("eEfFgG", verb):
 		operand = float
 	case strings.ContainsRune("bdoOxX", verb):
-		if operand = float; float == 0 || parseNumber(string(n)).IsInt() {
+		operand = float
+		if float == 0 || parseNumber(string(n)).IsInt() {
 			operand = n.integer()
 		}
 	}
