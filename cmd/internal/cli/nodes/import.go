@@ -21,7 +21,8 @@ import (
 const maxImportFile = 1 << 30
 
 func importCommand(env *cli.Env) *cobra.Command {
-	var overwrite, dryRun, prune, split, skipRefused bool
+	var overwrite, dryRun, prune, split, skipRefused, namesOnly bool
+	var exclude []string
 	var aclText string
 	var acl []sdk.ACL
 	cmd := &cobra.Command{
@@ -46,7 +47,9 @@ func importCommand(env *cli.Env) *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 2 {
-				return importDir(cmd, env, args[0], dirimport.Import{Root: args[1], Delete: prune, Split: split, SkipRefused: skipRefused, DryRun: dryRun})
+				return importDir(cmd, env, args[0], exclude, &dirimport.Import{
+					Root: args[1], Delete: prune, Split: split, SkipRefused: skipRefused, DryRun: dryRun || namesOnly, NamesOnly: namesOnly,
+				})
 			}
 			text, err := readInput(cmd.Context(), env, args[0], maxImportFile, "the file is longer than 1 GiB; export and import its subtrees one by one")
 			if errors.Is(err, syscall.EISDIR) {
@@ -76,7 +79,10 @@ func importCommand(env *cli.Env) *cobra.Command {
 	cmd.Flags().BoolVar(&overwrite, "overwrite", false, "for FILE: replace the data of nodes that exist")
 	cmd.Flags().StringVar(&aclText, "acl", "", "for FILE: give this `ACL` to new nodes that have none in the file; default: that of their parent")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "print what would change, let the server validate it, and change nothing")
-	cmd.Flags().BoolVar(&prune, "delete", false, "for DIR: delete the nodes that have no file, except ephemeral nodes and their parents")
+	cmd.Flags().BoolVar(&namesOnly, "names-only", false, "for DIR: a dry run that prints no content and no reasons of rules")
+	cmd.Flags().StringArrayVar(&exclude, "exclude", nil,
+		"for DIR: skip the files that match `PATTERN`, as in .gitignore, and leave their nodes alone; repeatable")
+	cmd.Flags().BoolVar(&prune, "delete", false, "for DIR: delete the nodes that have no file, except ephemeral and excluded nodes and their parents")
 	cmd.Flags().BoolVar(&split, "split", false, "for DIR: allow several transactions if the change is too large for one")
 	cmd.Flags().BoolVar(&skipRefused, "skip-refused", false, "write the nodes that the rules accept, in several transactions, and list the others")
 	return cmd

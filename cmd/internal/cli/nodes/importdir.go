@@ -19,11 +19,12 @@ import (
 
 const importDirHelp = `With DIR and PATH, store each file of the directory in a node below PATH, byte for byte, in one transaction. The command
 skips unchanged files and .git, and follows symbolic links that stay inside DIR. If a rule refuses a file, nothing is
-written. --dry-run prints a diff, and exits with status 1 if a rule would refuse a file.`
+written. --dry-run prints a diff, and exits with status 1 if a rule would refuse a file. The diff leaves out deleted
+nodes, and files that not every user may read. Nodes have no mode, so the command warns about private and executable files.`
 
 // checkImportForm refuses the flags and arguments that belong to the other form of 'grove import'.
 func checkImportForm(cmd *cobra.Command, args []string) error {
-	form, flags := "DIR PATH", []string{"delete", "split"}
+	form, flags := "DIR PATH", []string{"delete", "split", "exclude", "names-only"}
 	if len(args) == 2 {
 		form, flags = "FILE", []string{"overwrite", "acl"}
 	}
@@ -34,10 +35,14 @@ func checkImportForm(cmd *cobra.Command, args []string) error {
 }
 
 // importDir runs 'grove import DIR PATH'. It reads the files before it connects.
-func importDir(cmd *cobra.Command, env *cli.Env, dir string, im dirimport.Import) (err error) {
-	if im.Source, err = readSource(cmd.Context(), dir, &im); err != nil {
+func importDir(cmd *cobra.Command, env *cli.Env, dir string, exclude []string, im *dirimport.Import) (err error) {
+	if im.Source, err = readSource(cmd.Context(), dir, exclude, im); err != nil {
 		return cli.Fail(fmt.Errorf("import: %w", err))
 	}
+	for _, warning := range im.Source.ModeWarnings() {
+		env.Out.Notef("warning: %s", warning)
+	}
+	env.Conn.RewordWarnings(im.Reason)
 	env.Conn.RequestLimit = wire.HighestFrameLimit // the server knows its own limit
 	return env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
 		im.Client = c
@@ -55,16 +60,16 @@ func importDir(cmd *cobra.Command, env *cli.Env, dir string, im dirimport.Import
 
 func isRefused(c *dirimport.Change) bool { return c.Rule != "" }
 
-func readSource(ctx context.Context, dir string, im *dirimport.Import) (*dirimport.Source, error) {
+func readSource(ctx context.Context, dir string, exclude []string, im *dirimport.Import) (*dirimport.Source, error) {
 	if err := sdk.ValidatePath(im.Root); err != nil {
 		return nil, err
 	}
 	if im.Root == "/" || sdk.Below(im.Root, sdk.GroveRoot) || sdk.Below(im.Root, sdk.ZooKeeperRoot) {
 		return nil, fmt.Errorf("%s holds the server's own nodes; choose a path such as /config", im.Root)
 	}
-	source, err := cli.UntilInterrupt(ctx, func() (*dirimport.Source, error) { return dirimport.Read(dir) })
+	source, err := cli.UntilInterrupt(ctx, func() (*dirimport.Source, error) { return dirimport.Read(dir, exclude...) })
 	if err == nil && im.Delete && !source.HasFiles() {
-		err = fmt.Errorf("%s has no files, and --delete refuses an empty source; 'grove delete --recursive' deletes a subtree", dir)
+		err = fmt.Errorf("%s has no files to import, and --delete refuses an empty source; 'grove delete --recursive' deletes a subtree", dir)
 	}
 	return source, err
 }
@@ -98,12 +103,18 @@ func printImport(out *cli.Output, plan *dirimport.Plan, dryRun, succeeded bool) 
 			refusals = append(refusals, c.Refusal())
 		}
 		if c.Filled {
-			fmt.Fprintf(out.Stderr, "warning: %s: a rule has added defaults, so the node differs and each import writes it again\n", c.File)
+			out.Notef("warning: %s: a rule has added defaults, so the node differs and each import writes it again", c.File)
 		}
+	}
+	if left := plan.LeftOut; left.Files > 0 {
+		lines = append(lines, fmt.Sprintf("diffs left out for their size: %d, with %d bytes before and %d bytes after", left.Files, left.Before, left.After))
 	}
 	summary := plan.Summary()
 	if len(plan.Spared) > 0 {
 		summary += fmt.Sprintf(", %d ephemeral kept", len(plan.Spared))
+	}
+	if len(plan.Excluded) > 0 {
+		summary += fmt.Sprintf(", %d excluded kept", len(plan.Excluded))
 	}
 	if plan.Transactions > 1 {
 		summary += fmt.Sprintf(", in %d transactions", plan.Transactions)
@@ -119,14 +130,14 @@ func printImport(out *cli.Output, plan *dirimport.Plan, dryRun, succeeded bool) 
 			strings.Join(plan.LocalRules, ", "))
 	}
 	for _, warning := range plan.Warnings {
-		fmt.Fprintln(out.Stderr, warning)
+		out.Notef("%s", warning)
 	}
 	if succeeded {
 		lines = append(lines, summary)
 	}
 	err := out.PrintList(lines, plan)
 	if len(refusals) > 1 { // the error has the reason of a single refusal
-		fmt.Fprintln(out.Stderr, strings.Join(refusals, "\n"))
+		out.Notef("%s", strings.Join(refusals, "\n"))
 	}
 	return err
 }

@@ -52,12 +52,22 @@ func (c checkout) files(pairs ...string) {
 			c.check(os.Symlink(target, filepath.Join(c.dir, pairs[i])))
 		} else {
 			clitest.WriteFile(c.T, c.dir, pairs[i], pairs[i+1])
+			c.chmod(0o644, pairs[i])
+			for dir := filepath.Dir(pairs[i]); dir != "."; dir = filepath.Dir(dir) {
+				c.chmod(0o755, dir)
+			}
 		}
 	}
 }
 
-// run checks the status of a command, and that it prints each text once.
-func (c checkout) run(line string, status int, texts ...string) {
+func (c checkout) chmod(mode os.FileMode, names ...string) {
+	for _, name := range names {
+		c.check(os.Chmod(filepath.Join(c.dir, name), mode))
+	}
+}
+
+// run checks the status of a command, and that it prints each text once. It returns all output.
+func (c checkout) run(line string, status int, texts ...string) string {
 	c.Helper()
 	var stderr strings.Builder
 	ctx := network.With(c.Context(), oneServer{config: c.server.Config("shell")})
@@ -68,6 +78,7 @@ func (c checkout) run(line string, status int, texts ...string) {
 			c.Errorf("%s: status %d, %.900q; want %d, %q", line, cli.ExitStatus(err), out, status, text)
 		}
 	}
+	return out
 }
 
 func (c checkout) create(path, data string, mode sdk.CreateMode) {

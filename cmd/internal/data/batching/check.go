@@ -9,12 +9,29 @@ import (
 // maxProbes limits the refusals of a rule that Check validates again with all other changes.
 const maxProbes = 3
 
+// maxRefusals limits how often CheckAtOnce sends the whole transaction again, which keeps its cost linear.
+const maxRefusals = 20
+
+// StoppedEarly explains an incomplete list of refusals to the user.
+const StoppedEarly = "the search stops after 20 refusals"
+
+// HasMoreRefusals reports whether CheckAtOnce has met a refusal that it has not noted.
+func (j *Job) HasMoreRefusals() bool { return j.more }
+
 // CheckAtOnce validates all changes as one transaction, and again without each refused change. Send must change nothing.
+// It stops after maxRefusals. With SkipRefused it then returns ErrTooLarge, and Check of a new job finds all refusals.
 func (j *Job) CheckAtOnce() error {
 	for batch := j.pending(); len(batch) > 0; {
 		at, err := j.send(batch)
 		if at < 0 || !IsRefusal(err) {
 			return err
+		}
+		if len(j.refused) == maxRefusals {
+			if j.SkipRefused {
+				return ErrTooLarge
+			}
+			j.more = true
+			return nil
 		}
 		j.refused[batch[at]] = err
 		batch = j.possible(slices.Delete(batch, at, at+1))

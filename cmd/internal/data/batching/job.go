@@ -54,6 +54,7 @@ type Job struct {
 	after   [][]int // for each change, the changes that must precede it, such as the create of its parent
 	done    []bool
 	refused map[int]error
+	more    bool // see HasMoreRefusals
 }
 
 // New returns a job for changes whose order would be valid without rules.

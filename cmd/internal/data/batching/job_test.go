@@ -178,3 +178,23 @@ func TestValidationDoesNotStopValidTree(t *testing.T) {
 		}
 	}
 }
+
+func TestManyRefusalsCostLinearTime(t *testing.T) {
+	for _, every := range []int{1, 2, 10} {
+		for name, run := range map[string]func(*server, *Job) (want int, err error){
+			"at once": func(s *server, j *Job) (int, error) { s.dry = true; return maxRefusals, j.CheckAtOnce() },
+			"check":   func(s *server, j *Job) (int, error) { s.dry = true; _, err := j.Check(); return len(s.bad), err },
+			"skip":    func(s *server, j *Job) (int, error) { j.SkipRefused = true; return len(s.bad), j.Write() },
+		} {
+			s := newServer(shape{node: func(i int) (string, string, []int) { return fmt.Sprintf("/c/%d/n%d", i%7, i), "", nil }})
+			s.changes, s.bad = s.changes[:300], make(map[string]bool)
+			for i := 0; i < len(s.changes); i += every {
+				s.bad[s.changes[i].Path] = true
+			}
+			job := New(s.changes, s.send)
+			if want, err := run(s, job); err != nil || len(job.Refusals()) != want || s.received > 100*len(s.changes) {
+				t.Errorf("%s, 1 of %d: %d refusals, want %d; %d changes were sent: %v", name, every, len(job.Refusals()), want, s.received, err)
+			}
+		}
+	}
+}

@@ -1,15 +1,8 @@
 package dirimport
 
 import (
-	"bytes"
 	"cmp"
-	"fmt"
 	"math"
-	"strings"
-	"unicode"
-	"unicode/utf8"
-
-	"github.com/rogpeppe/go-internal/diff"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -36,6 +29,7 @@ type Change struct {
 	node   *pair
 	data   []byte
 	parent *Change // that creates the parent, or nil
+	probed bool    // a trial of this directory alone has shown whether it needs data
 }
 
 // Name returns the file of the change, or the node if there is no file.
@@ -66,23 +60,4 @@ func (c *Change) ops() (ops []sdk.Op) {
 		ops = append(ops, EmptyIsValue(c.Path))
 	}
 	return ops
-}
-
-// diff returns a unified diff of the data, or the sizes if the data is not text.
-func (c *Change) diff() string {
-	var old []byte
-	from := "/dev/null"
-	if c.node.live != nil {
-		old, from = c.node.live.Data, c.Path
-	}
-	if !isText(old) || !isText(c.data) {
-		return fmt.Sprintf("binary data: %d bytes before, %d bytes after\n", len(old), len(c.data))
-	}
-	_, lines, _ := strings.Cut(string(diff.Diff(from, old, cmp.Or(c.File, "/dev/null"), c.data)), "\n")
-	return lines
-}
-
-func isText(data []byte) bool {
-	isControl := func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune("\t\r\n", r) }
-	return utf8.Valid(data) && !bytes.ContainsFunc(data, isControl)
 }

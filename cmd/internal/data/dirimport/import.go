@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/batching"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
@@ -34,10 +35,13 @@ type Import struct {
 	Split  bool // use several transactions if one is not enough
 	DryRun bool
 
+	NamesOnly   bool // a dry run shows no diffs and no reasons of rules
 	SkipRefused bool // write the changes that the rules accept, in several transactions if necessary
 
 	cluster *subtree.Cluster
 	refused []*Change
+	more    bool                               // rules refuse more changes than those
+	changes atomic.Pointer[map[string]*Change] // of the current attempt, by path
 }
 
 // Run compares and writes, and starts again if another client has written in between. It returns the plan even with an
@@ -71,6 +75,11 @@ func (im *Import) attempt(ctx context.Context, strict bool) (*Plan, error) {
 	if err != nil || len(plan.Changes) == 0 {
 		return plan, err
 	}
+	changes := make(map[string]*Change)
+	for _, c := range plan.Changes {
+		changes[c.Path] = c
+	}
+	im.changes.Store(&changes)
 	guards, _ := top.guards(zxid)
 	if strict && top.live != nil {
 		guards = []sdk.Op{{Kind: sdk.OpCheckBelow, Path: im.Root, Zxid: zxid}}
@@ -102,10 +111,9 @@ func (im *Import) apply(ctx context.Context, plan *Plan, whole transaction) erro
 		ops, _ := whole.ops()
 		plan.Transactions = max(sizeOf(ops)/batching.Bytes+1, 2)
 	}
-	if im.DryRun {
-		for _, c := range plan.Changes {
-			c.Diff = c.diff()
-		}
+	plan.MoreRefusals = im.more
+	if im.DryRun && !im.NamesOnly {
+		plan.addDiffs()
 	}
 	if err != nil || im.DryRun {
 		return err
@@ -123,9 +131,10 @@ func (im *Import) apply(ctx context.Context, plan *Plan, whole transaction) erro
 func (im *Import) writeParts(ctx context.Context, plan *Plan) error {
 	var applied []*Change
 	isApplied := make(map[*Change]bool)
-	job := newJob(transaction{changes: plan.Changes}, func(t transaction) (*Change, error) {
+	try := func(t transaction) (*Change, error) { return im.send(ctx, t, true) }
+	job := newJob(transaction{changes: plan.Changes}, try, func(t transaction) (*Change, error) {
 		if ops, _ := t.ops(); sizeOf(ops) > smallBytes {
-			if c, err := im.send(ctx, t, true); err != nil {
+			if c, err := try(t); err != nil {
 				return c, err
 			}
 		}

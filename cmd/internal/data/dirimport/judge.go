@@ -12,8 +12,8 @@ import (
 // sender writes or validates a transaction. With an error, it returns the change that has caused it, or nil.
 type sender func(transaction) (*Change, error)
 
-// newJob returns a job that sends parts of a transaction, each with all guards.
-func newJob(whole transaction, send sender) *batching.Job {
+// newJob returns a job that sends parts of a transaction, each with all guards. The sender try changes nothing.
+func newJob(whole transaction, try, send sender) *batching.Job {
 	changes := make([]batching.Change, len(whole.changes))
 	for i, c := range whole.changes {
 		changes[i] = batching.Change{
@@ -29,7 +29,7 @@ func newJob(whole transaction, send sender) *batching.Job {
 		for _, i := range batch {
 			t.changes = append(t.changes, whole.changes[i])
 		}
-		c, err := sendWithFallbacks(t, send)
+		c, err := sendWithFallbacks(t, try, send)
 		if len(batch) == 1 && errors.Is(err, batching.ErrTooLarge) {
 			err = fmt.Errorf("%s, with %d bytes, is %w", t.changes[0].Name(), len(t.changes[0].data), err)
 		}
@@ -37,11 +37,17 @@ func newJob(whole transaction, send sender) *batching.Job {
 	})
 }
 
+// maxResends is how often sendWithFallbacks sends a whole transaction again to find the next directory that needs data.
+const maxResends = 4
+
 // sendWithFallbacks gives {} to the directories of which a module demands JSON, as 'grove create --parents' does.
-func sendWithFallbacks(t transaction, send sender) (*Change, error) {
-	for {
+func sendWithFallbacks(t transaction, try, send sender) (*Change, error) {
+	for resends := 0; ; resends++ {
+		if resends == maxResends && try != nil {
+			chooseFallbacks(t, try)
+		}
 		c, err := send(t)
-		if !batching.IsRefusal(err) || c == nil || c.Do == remove || !c.node.source.isDir() || len(c.node.children) == 0 {
+		if !batching.IsRefusal(err) || c == nil || !c.hasFallback() {
 			return c, err
 		}
 		if c.data != nil { // the rule has another reason
@@ -52,9 +58,34 @@ func sendWithFallbacks(t transaction, send sender) (*Change, error) {
 	}
 }
 
+func (c *Change) hasFallback() bool {
+	return c.Do != remove && c.node.source.isDir() && len(c.node.children) > 0
+}
+
+// chooseFallbacks tries each directory with only its parents. It leaves errors to the real transaction.
+func chooseFallbacks(t transaction, try sender) {
+	has := make(map[*Change]bool)
+	for _, c := range t.changes {
+		has[c] = true
+		if !c.hasFallback() || c.data != nil || c.probed {
+			continue
+		}
+		c.probed = true
+		var chain []*Change
+		for link := c; has[link]; link = link.parent {
+			chain = append(chain, link)
+		}
+		slices.Reverse(chain)
+		if _, err := sendWithFallbacks(transaction{changes: chain}, nil, try); err != nil && !batching.IsRefusal(err) {
+			return
+		}
+	}
+}
+
 // findRefusals notes the changes of one transaction that rules refuse.
 func (im *Import) findRefusals(t transaction, try sender) error {
-	job := newJob(t, try)
+	job := newJob(t, try, try)
+	job.SkipRefused = im.SkipRefused
 	err := job.CheckAtOnce()
 	if !errors.Is(err, batching.ErrTooLarge) {
 		im.noteRefusals(t.changes, job)
@@ -63,20 +94,25 @@ func (im *Import) findRefusals(t transaction, try sender) error {
 }
 
 func (im *Import) noteRefusals(changes []*Change, job *batching.Job) {
-	im.refused = nil
+	im.refused, im.more = nil, job.HasMoreRefusals()
 	for _, r := range job.Refusals() {
 		c := changes[r.Change]
 		c.Rule, c.Reason = r.Rule, r.Reason
+		if r.Err != nil {
+			c.Reason = im.Reason(c.Path, r.Reason)
+		}
 		im.refused = append(im.refused, c)
 	}
 }
 
 // refusal returns the error for the changes that rules have refused, or nil.
 func (im *Import) refusal() error {
-	switch count := len(im.refused); count {
-	case 0:
+	switch count := len(im.refused); {
+	case count == 0:
 		return nil
-	case 1:
+	case im.more:
+		return fmt.Errorf("rules refuse %s and at least %d more; %s", im.refused[0].Name(), count, batching.StoppedEarly)
+	case count == 1:
 		return errors.New(im.refused[0].Refusal())
 	default:
 		return fmt.Errorf("rules refuse %s and %d more", im.refused[0].Name(), count-1)
@@ -102,15 +138,20 @@ func (im *Import) judge(ctx context.Context, plan *Plan, whole transaction) (spl
 		return c, err
 	}
 	if im.Split || im.SkipRefused {
-		job := newJob(transaction{changes: whole.changes}, tryPart)
-		if plan.Untried, err = job.Check(); err == nil {
-			im.noteRefusals(whole.changes, job)
-		}
-		return true, err
+		return true, im.judgeParts(plan, tryPart)
 	}
 	largest := slices.MaxFunc(whole.changes, func(a, b *Change) int { return len(a.data) - len(b.data) })
-	if alone := newJob(transaction{changes: []*Change{largest}}, tryPart).CheckAtOnce(); errors.Is(alone, batching.ErrTooLarge) {
+	if alone := newJob(transaction{changes: []*Change{largest}}, tryPart, tryPart).CheckAtOnce(); errors.Is(alone, batching.ErrTooLarge) {
 		return false, alone
 	}
 	return false, fmt.Errorf("the change is %w; --split allows several transactions", err)
+}
+
+// judgeParts notes all changes that rules refuse, and validates small transactions to find them.
+func (im *Import) judgeParts(plan *Plan, try sender) (err error) {
+	job := newJob(transaction{changes: plan.Changes}, try, try)
+	if plan.Untried, err = job.Check(); err == nil {
+		im.noteRefusals(plan.Changes, job)
+	}
+	return err
 }

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"slices"
 
+	"github.com/grove-coordination/grove/cmd/internal/data/batching"
 	"github.com/grove-coordination/grove/cmd/internal/rules"
 	"github.com/grove-coordination/grove/cmd/internal/rules/rehearse"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
@@ -46,13 +47,19 @@ func (im *Import) judgeLocally(ctx context.Context, plan *Plan, denial error) er
 		defer list[i].Close()
 		plan.LocalRules = append(plan.LocalRules, list[i].name)
 	}
-	return im.findRefusals(transaction{changes: plan.Changes}, func(t transaction) (c *Change, err error) {
+	try := func(t transaction) (c *Change, err error) {
 		err = timeout.Step(ctx, func(ctx context.Context) error {
 			c, err = im.tryRules(ctx, plan, list, t)
 			return err
 		})
 		return c, err
-	})
+	}
+	if err = im.findRefusals(transaction{changes: plan.Changes}, try); errors.Is(err, batching.ErrTooLarge) {
+		err = im.judgeParts(plan, try)
+	}
+	slices.Sort(plan.Warnings)
+	plan.Warnings = slices.Compact(plan.Warnings) // a change can be part of several trials
+	return err
 }
 
 // readRules returns the readable rules that refuse or warn. Those with defaults come first, as in a server.
@@ -91,7 +98,7 @@ func (im *Import) readRules(ctx context.Context) ([]localRule, error) {
 	return append(filling, others...), nil
 }
 
-// tryRules returns the first refusal of a transaction with its change, and puts the warnings into the plan.
+// tryRules returns the first refusal of a transaction with its change, and adds the warnings to the plan.
 func (im *Import) tryRules(ctx context.Context, plan *Plan, list []localRule, t transaction) (*Change, error) {
 	ops, owners := t.ops()
 	for i := range ops {
@@ -100,7 +107,6 @@ func (im *Import) tryRules(ctx context.Context, plan *Plan, list []localRule, t 
 		}
 	}
 	write := &sdk.Op{Kind: sdk.OpMulti, Ops: ops}
-	plan.Warnings = nil
 	for _, rule := range list {
 		verdict, err := rule.Try(ctx, im.Client, write)
 		if err != nil {
@@ -110,7 +116,8 @@ func (im *Import) tryRules(ctx context.Context, plan *Plan, list []localRule, t 
 			return owners[max(r.Op, 0)], &sdk.Refusal{Validator: rule.name, Reason: r.Reason, Code: r.Code}
 		}
 		for _, w := range verdict.Warnings {
-			plan.Warnings = append(plan.Warnings, fmt.Sprintf("%s: warning of %s: %s", owners[w.Op].Name(), rule.name, w.Reason))
+			c := owners[w.Op]
+			plan.Warnings = append(plan.Warnings, fmt.Sprintf("%s: warning of %s: %s", c.Name(), rule.name, im.Reason(c.Path, w.Reason)))
 		}
 		write = cmp.Or(verdict.Filled, write)
 	}

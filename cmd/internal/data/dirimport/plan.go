@@ -10,11 +10,15 @@ import (
 // Plan lists the changes of an import in their order, and says how many are applied.
 type Plan struct {
 	Changes      []*Change `json:"changes"`
-	Unchanged    int       `json:"unchanged"`        // files
-	Spared       []string  `json:"spared,omitempty"` // ephemeral nodes that Delete leaves
+	Unchanged    int       `json:"unchanged"`          // files
+	Spared       []string  `json:"spared,omitempty"`   // ephemeral nodes that Delete leaves
+	Excluded     []string  `json:"excluded,omitempty"` // nodes that Delete leaves because of a pattern
 	Applied      int       `json:"applied"`
 	Transactions int       `json:"transactions"`      // that all changes need; an estimate until they are applied
 	Untried      int       `json:"untried,omitempty"` // changes that rules can judge only after others are applied
+
+	LeftOut      Sizes `json:"diffsLeftOut,omitzero"`
+	MoreRefusals bool  `json:"moreRefusals,omitempty"` // the search for refused changes has stopped early
 
 	// A dry run whose login may not write has run these rules itself, and got these warnings.
 	LocalRules []string `json:"localRules,omitempty"`
@@ -64,7 +68,11 @@ func (p *Plan) compareFile(n *pair) error {
 		return fmt.Errorf("%s is a file, but the node %s has children, which only --delete deletes", n.source.file, n.path)
 	}
 	for _, child := range n.children {
-		if !p.prune(child, &p.Changes) {
+		excluded := len(p.Excluded)
+		switch gone := p.prune(child, &p.Changes); {
+		case len(p.Excluded) > excluded:
+			return fmt.Errorf("%s is a file, but the excluded node %s is below its node", n.source.file, p.Excluded[excluded])
+		case !gone:
 			return fmt.Errorf("%s is a file, but the ephemeral node %s is below its node", n.source.file, p.Spared[len(p.Spared)-1])
 		}
 	}
@@ -82,8 +90,13 @@ func (p *Plan) add(do string, n *pair, parent *Change) *Change {
 	return c
 }
 
-// prune appends the deletes of a subtree, except for ephemeral nodes and their parents. It reports whether nothing remains.
+// prune appends the deletes of a subtree, except for ephemeral and excluded nodes and their parents. It reports whether
+// nothing remains.
 func (p *Plan) prune(n *pair, deletes *[]*Change) bool {
+	if n.excluded {
+		p.Excluded = append(p.Excluded, n.path)
+		return false
+	}
 	if n.live == nil {
 		return true
 	}

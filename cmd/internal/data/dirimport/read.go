@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
@@ -17,8 +18,9 @@ type pair struct {
 	live     *subtree.Live
 	children []*pair
 
-	absent bool // the parent does not list the node
-	unread bool // the node has children that the import does not read
+	absent   bool // the parent does not list the node
+	unread   bool // the node has children that the import does not read
+	excluded bool // Delete leaves the node and its subtree
 }
 
 // read reads the nodes of the source's entries, and with Delete all other nodes of the subtree.
@@ -38,13 +40,19 @@ func (im *Import) read(ctx context.Context) (*pair, error) {
 }
 
 func (im *Import) readPair(ctx context.Context, p *pair) (err error) {
+	if p.excluded {
+		return nil
+	}
 	if !p.absent {
 		if p.live, err = im.cluster.Get(ctx, p.path); err != nil {
 			return err
 		}
 	}
+	if p.source == nil && p.live != nil {
+		p.excluded = im.excludes(p.path, p.live.Data == nil || p.live.Stat.NumChildren > 0)
+	}
 	var names []string
-	if p.live != nil && p.live.Stat.NumChildren > 0 {
+	if p.live != nil && p.live.Stat.NumChildren > 0 && !p.excluded {
 		if names, _, err = im.Client.Children(ctx, p.path); err != nil && !errors.Is(err, sdk.CodeNoNode) {
 			return err
 		}
@@ -60,7 +68,10 @@ func (im *Import) readPair(ctx context.Context, p *pair) (err error) {
 		case children[name] != nil:
 			children[name].absent = false
 		case im.Delete:
-			children[name] = &pair{path: sdk.JoinPath(p.path, name)}
+			// If the name decides, the import does not read the node, and needs no permission for it.
+			path := sdk.JoinPath(p.path, name)
+			excluded := p.source.hasExcluded(name) || im.excludes(path, false) && im.excludes(path, true)
+			children[name] = &pair{path: path, excluded: excluded}
 		default:
 			p.unread = true
 		}
@@ -71,10 +82,23 @@ func (im *Import) readPair(ctx context.Context, p *pair) (err error) {
 	return nil
 }
 
-// guards returns checks that fail if another client has changed the imported nodes since zxid. They leave out ephemeral and
-// unread nodes, which may change all the time. If the subtree has none of those, whole is true, and one check covers it.
+func (im *Import) excludes(node string, isDir bool) bool {
+	return im.Source.exclude.match(strings.TrimPrefix(node, im.Root+"/"), isDir)
+}
+
+func (e *entry) hasExcluded(name string) (found bool) {
+	if e != nil {
+		_, found = slices.BinarySearch(e.excluded, name)
+	}
+	return found
+}
+
+// guards returns checks that fail if another client has changed the imported nodes since zxid. They leave out ephemeral,
+// excluded and unread nodes, which may change all the time. Without those, whole is true, and one check covers the subtree.
 func (p *pair) guards(zxid int64) (checks []sdk.Op, whole bool) {
 	switch {
+	case p.excluded:
+		return nil, false
 	case p.live == nil:
 		return nil, true // its create has a check
 	case p.live.IsTransient():

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -25,21 +26,29 @@ type Source struct {
 	top      *entry
 	resolved string // the absolute path of the directory, without symbolic links
 
-	entries, files int
-	bytes          int64
+	exclude exclusions
+	masks   map[string]fs.FileMode // results of reachable
+
+	files   []*entry
+	entries int
+	bytes   int64
 }
 
 // entry is a file or a directory.
 type entry struct {
 	file     string            // its path, beginning with the directory as the user has typed it
+	relative string            // its path below the source, with slashes
+	mode     fs.FileMode       // of a file, without the permissions that its directories deny
 	data     []byte            // nil for a directory
 	children map[string]*entry // nil for a file
+	excluded []string          // names in the directory, sorted
 }
 
 func (e *entry) isDir() bool { return e.children != nil }
 
 // Read loads a directory. It skips .git and the state of 'grove watch', and follows the symbolic links that stay inside.
-func Read(dir string) (*Source, error) {
+// It does not open what the patterns in exclude match. They have the syntax of .gitignore.
+func Read(dir string, exclude ...string) (*Source, error) {
 	info, err := os.Stat(dir)
 	if err != nil {
 		return nil, err
@@ -47,11 +56,14 @@ func Read(dir string) (*Source, error) {
 	if !info.IsDir() {
 		return nil, fmt.Errorf("%s is not a directory; 'grove put PATH --file FILE' stores one file", dir)
 	}
-	s := &Source{}
+	s := &Source{masks: make(map[string]fs.FileMode)}
+	if s.exclude, err = parseExclusions(dir, exclude); err != nil {
+		return nil, err
+	}
 	if s.resolved, err = resolve(dir); err != nil {
 		return nil, err
 	}
-	s.top, err = s.readDir(dir, s.resolved, nil)
+	s.top, err = s.readDir(dir, "", s.resolved, nil)
 	return s, err
 }
 
@@ -68,10 +80,10 @@ func resolve(dir string) (string, error) {
 }
 
 // HasFiles reports whether the source contains more than directories.
-func (s *Source) HasFiles() bool { return s.files > 0 }
+func (s *Source) HasFiles() bool { return len(s.files) > 0 }
 
 // readDir reads the directory at a resolved path. The parents are the resolved paths that have led to it.
-func (s *Source) readDir(file, resolved string, parents []string) (*entry, error) {
+func (s *Source) readDir(file, relative, resolved string, parents []string) (*entry, error) {
 	if slices.Contains(parents, resolved) {
 		return nil, fmt.Errorf("%s: symbolic links form a loop", file)
 	}
@@ -81,13 +93,18 @@ func (s *Source) readDir(file, resolved string, parents []string) (*entry, error
 	}
 	// Kubernetes keeps the versions of a volume in directories whose names begin with two dots, and links the files to them.
 	volume := slices.ContainsFunc(list, func(e fs.DirEntry) bool { return e.Name() == "..data" && e.Type() == fs.ModeSymlink })
-	dir := &entry{file: file, children: make(map[string]*entry)}
+	dir := &entry{file: file, relative: relative, children: make(map[string]*entry)}
 	for _, item := range list {
 		name := item.Name()
 		if name == ".git" || filesync.IsReserved(name) || volume && strings.HasPrefix(name, "..") {
 			continue
 		}
 		child, target := filepath.Join(file, name), filepath.Join(resolved, name)
+		below := path.Join(relative, name)
+		if len(s.exclude) > 0 && s.exclude.match(below, leadsToDir(item, target)) {
+			dir.excluded = append(dir.excluded, name)
+			continue
+		}
 		if err := sdk.ValidatePath("/" + name); err != nil {
 			return nil, fmt.Errorf("%q: a node cannot have this name: %w", child, err)
 		}
@@ -96,11 +113,19 @@ func (s *Source) readDir(file, resolved string, parents []string) (*entry, error
 				return nil, fmt.Errorf("%s: %w", child, err)
 			}
 		}
-		if dir.children[name], err = s.readEntry(child, target, append(parents, resolved)); err != nil {
+		if dir.children[name], err = s.readEntry(child, below, target, append(parents, resolved)); err != nil {
 			return nil, err
 		}
 	}
 	return dir, nil
+}
+
+func leadsToDir(item fs.DirEntry, file string) bool {
+	if item.Type() != fs.ModeSymlink {
+		return item.IsDir()
+	}
+	info, err := os.Stat(file)
+	return err == nil && info.IsDir()
 }
 
 // follow returns the target of a link. A link in a pull request must not make the diff print the secrets of the machine.
@@ -119,7 +144,7 @@ func (s *Source) follow(link string) (string, error) {
 	return target, nil
 }
 
-func (s *Source) readEntry(file, resolved string, parents []string) (*entry, error) {
+func (s *Source) readEntry(file, relative, resolved string, parents []string) (*entry, error) {
 	s.entries++
 	info, err := os.Lstat(resolved)
 	switch {
@@ -128,7 +153,7 @@ func (s *Source) readEntry(file, resolved string, parents []string) (*entry, err
 	case s.entries > maxEntries:
 		return nil, fmt.Errorf("there are more than %d files and directories; import each subdirectory separately", maxEntries)
 	case info.IsDir():
-		return s.readDir(file, resolved, parents)
+		return s.readDir(file, relative, resolved, parents)
 	case !info.Mode().IsRegular():
 		return nil, fmt.Errorf("%s is neither a regular file nor a directory", file)
 	case info.Size() > wire.HighestFrameLimit:
@@ -136,11 +161,16 @@ func (s *Source) readEntry(file, resolved string, parents []string) (*entry, err
 	case s.bytes+info.Size() > maxBytes:
 		return nil, errors.New("the files have more than 1 GiB; import each subdirectory separately")
 	}
+	mask, err := s.reachable(filepath.Dir(resolved))
+	if err != nil {
+		return nil, err
+	}
 	data, err := os.ReadFile(resolved)
 	if len(data) == 0 {
 		data = []byte{}
 	}
-	s.files++
+	e := &entry{file: file, relative: relative, mode: info.Mode() & mask, data: data}
+	s.files = append(s.files, e)
 	s.bytes += int64(len(data))
-	return &entry{file: file, data: data}, err
+	return e, err
 }

@@ -33,6 +33,8 @@ type Plan struct {
 	Applied int       `json:"applied,omitempty"` // steps, after a Write that has failed
 	Written []Step    `json:"written,omitempty"` // those steps
 
+	MoreRefusals bool `json:"moreRefusals,omitempty"` // Refused is incomplete
+
 	skipRefused, dryRun bool
 
 	cluster *Cluster

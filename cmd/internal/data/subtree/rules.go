@@ -94,6 +94,7 @@ func (p *Plan) validate(ctx context.Context, steps []Step) (*Step, error) {
 func (p *Plan) findRefusals(ctx context.Context) error {
 	job, err := p.job(ctx, p.validate), batching.ErrTooLarge
 	if isOneBatch(p.nodeSteps()) {
+		job.SkipRefused = p.skipRefused
 		err = job.CheckAtOnce()
 	}
 	if errors.Is(err, batching.ErrTooLarge) {
@@ -105,7 +106,12 @@ func (p *Plan) findRefusals(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return p.noteRefusals(job.Refusals())
+	err = p.noteRefusals(job.Refusals())
+	p.MoreRefusals = job.HasMoreRefusals()
+	if p.MoreRefusals {
+		return fmt.Errorf("rules refuse more than %d nodes, and %s; first: %w", len(p.Refused), batching.StoppedEarly, errors.Unwrap(err))
+	}
+	return err
 }
 
 // noteRefusals fills Refused, and returns an error unless the list is empty.

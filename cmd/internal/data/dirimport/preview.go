@@ -1,0 +1,108 @@
+package dirimport
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/rogpeppe/go-internal/diff"
+)
+
+// Beyond these limits, a dry run shows sizes instead of a diff.
+const (
+	maxDiff     = 32 << 10  // of one file
+	maxDiffs    = 512 << 10 // of all files
+	maxInput    = 4 << 20   // the old and the new data of one file
+	maxCompared = 32 << 20  // the old and the new data of all files
+)
+
+// Sizes sums up changes whose diffs are too large to show.
+type Sizes struct {
+	Files  int `json:"files"`
+	Before int `json:"before"`
+	After  int `json:"after"`
+}
+
+// addDiffs gives each change a unified diff, or a line that says why it has none.
+func (p *Plan) addDiffs() {
+	room, inputRoom := maxDiffs, maxCompared
+	for _, c := range p.Changes {
+		old, from := c.old(), c.Path
+		if c.node.live == nil {
+			from = "/dev/null"
+		}
+		sizes := fmt.Sprintf(": %d bytes before, %d bytes after\n", len(old), len(c.data))
+		input, growth := len(old)+len(c.data), max(len(old)-len(c.data), len(c.data)-len(old))
+		switch {
+		case c.isPrivate():
+			c.Diff = "private file: the content is not shown\n"
+			continue
+		case bytes.Equal(old, c.data):
+			continue
+		case c.losesFile():
+			c.Diff = "deleted data" + sizes
+			continue
+		case !isText(old) || !isText(c.data):
+			c.Diff = "binary data" + sizes
+			continue
+		case input <= min(maxInput, inputRoom) && growth <= min(maxDiff, room):
+			inputRoom -= input
+			_, lines, _ := strings.Cut(string(diff.Diff(from, old, c.File, c.data)), "\n")
+			if len(lines) <= min(maxDiff, room) {
+				c.Diff, room = strings.Clone(lines), room-len(lines)
+				continue
+			}
+		}
+		c.Diff = "diff left out" + sizes
+		p.LeftOut = Sizes{p.LeftOut.Files + 1, p.LeftOut.Before + len(old), p.LeftOut.After + len(c.data)}
+	}
+}
+
+func isText(data []byte) bool {
+	isControl := func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune("\t\r\n", r) }
+	return utf8.Valid(data) && !bytes.ContainsFunc(data, isControl)
+}
+
+func (c *Change) old() []byte {
+	if c.node.live == nil {
+		return nil
+	}
+	return c.node.live.Data
+}
+
+func (c *Change) isPrivate() bool { return c.node.source != nil && c.node.source.isPrivate() }
+
+// losesFile reports whether the node's old data has no file any more, so that nothing tells whether the data is private.
+func (c *Change) losesFile() bool { return c.node.source == nil || c.node.source.isDir() }
+
+// Reason returns a rule's reason about a node, or a substitute if it may quote data that the dry run does not show. Other
+// goroutines may call Reason while Run waits for the server.
+func (im *Import) Reason(path, reason string) string {
+	if !im.DryRun {
+		return reason
+	}
+	if im.NamesOnly {
+		return "the reason is not shown with --names-only"
+	}
+	var c *Change
+	if changes := im.changes.Load(); changes != nil {
+		c = (*changes)[path]
+	}
+	switch {
+	case c == nil:
+	case c.isPrivate():
+		return "the reason is not shown, because the file is private"
+	case c.losesFile() && quotes(strings.ReplaceAll(reason, path, ""), c.old()):
+		return "the reason is not shown, because it may quote deleted data"
+	}
+	return reason
+}
+
+// quotes reports whether data contains a word of a text. Words of one or two bytes occur in almost any data.
+func quotes(text string, data []byte) bool {
+	words := strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
+	return slices.ContainsFunc(words, func(word string) bool { return len(word) > 2 && bytes.Contains(data, []byte(word)) })
+}
