@@ -142,3 +142,37 @@ func TestWatchIntoReadsRenewedCertificates(t *testing.T) {
 		watcher.printed("1 written", "connected again")
 	})
 }
+
+// With the default flags, a burst stays below systemd's limit of five starts in 10 s, and a bad file at its end is undone.
+func TestWatchIntoChecksAndGathersChanges(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		w := newWorkstation(t)
+		w.serve("--data.dir data")
+		w.works("put /w/a 0 --retry", "")
+		args := []string{"watch", "/w", "--into", "out", "--mode", "a=0600", "--check", "! grep -q typo out/a"}
+		for _, mistake := range []string{"--mode=rw", "--check=", "--command-pause=-1s"} {
+			if status := run(networktest.Context(t), append(args, mistake), nil, io.Discard, io.Discard); status != 2 {
+				t.Errorf("%s: status %d", mistake, status)
+			}
+		}
+		done := make(chan int)
+		t.Cleanup(func() { <-done })
+		go func() {
+			done <- run(networktest.Context(t), append(args, "--", "sh", "-c", "cat out/a >>runs"), nil, io.Discard, io.Discard)
+		}()
+		for range 10 {
+			time.Sleep(time.Second)
+			w.works("put /w/a 1", "")
+			w.works("put /w/b "+time.Now().Format(time.TimeOnly), "")
+		}
+		w.works("put /w/a 2", "")
+		time.Sleep(time.Minute)
+		w.works("put /w/a typo", "")
+		time.Sleep(time.Second)
+		runs, _ := os.ReadFile("runs")
+		file, _ := os.ReadFile("out/a")
+		if info, err := os.Stat("out/a"); err != nil || info.Mode() != 0o600 || string(file) != "2" || string(runs) != "01112" {
+			t.Errorf("the command has seen %q, and the file has %q: %v, %v", runs, file, info, err)
+		}
+	})
+}

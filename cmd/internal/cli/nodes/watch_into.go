@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"strings"
 	"syscall"
 	"time"
 
@@ -15,11 +16,18 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/data/filesync"
 	"github.com/grove-coordination/grove/cmd/internal/data/render"
+	"github.com/grove-coordination/grove/cmd/internal/system/shell"
 )
+
+// defaultCommandPause allows four runs in 10 s. By default, systemd refuses to start a service more than five times in 10 s.
+const defaultCommandPause = 3 * time.Second
 
 // intoFlags holds the flags with which 'grove watch' writes files.
 type intoFlags struct {
 	into, template string
+	checkLine      string
+	modes          []string
+	commandPause   time.Duration
 	once           bool
 	commandTimeout time.Duration
 }
@@ -31,7 +39,10 @@ func withInto(env *cli.Env, cmd *cobra.Command) *cobra.Command {
 	flags.StringVar(&f.into, "into", "", "keep the directory `DIR` equal to the subtree; with --template, the file to write")
 	flags.StringVar(&f.template, "template", "", "render the subtree with the Go template in `FILE`")
 	flags.BoolVar(&f.once, "once", false, "write the files one time, and exit")
-	flags.DurationVar(&f.commandTimeout, "command-timeout", time.Minute, "stop COMMAND after this time, and count the run as failed")
+	flags.DurationVar(&f.commandTimeout, "command-timeout", time.Minute, "stop COMMAND or the check after this time, and count the run as failed")
+	flags.DurationVar(&f.commandPause, "command-pause", defaultCommandPause, "after each run of COMMAND, gather changes for this time")
+	flags.StringVar(&f.checkLine, "check", "", "run the shell command `LINE` on the new files, and put the last good files back if it fails")
+	flags.StringArrayVar(&f.modes, "mode", nil, "give the files this `[PATTERN=]MODE`, as in 0640 or '*.sh=0755'; can be repeated")
 	cmd.Use += " [flags] [-- COMMAND [ARGUMENT...]]"
 	cmd.Long += "\n\nWith --into, write the subtree to files instead, and run COMMAND after the files have changed. Each file is replaced\n" +
 		"atomically. The last good files stay while the cluster is down. A failed COMMAND runs again until it succeeds."
@@ -59,6 +70,12 @@ func (f *intoFlags) check(cmd *cobra.Command, args []string) error {
 		return errors.New("watch: --into and --template cannot be empty")
 	case f.into == "" && (len(args) > 1 || f.once || given("template") || given("command-timeout")):
 		return errors.New("watch: --once, --template and a command need --into")
+	case f.into == "" && (given("check") || given("mode") || given("command-pause")):
+		return errors.New("watch: --check, --mode and --command-pause need --into")
+	case given("check") && strings.TrimSpace(f.checkLine) == "":
+		return errors.New("watch: --check cannot be empty")
+	case f.commandPause < 0:
+		return errors.New("watch: --command-pause cannot be negative")
 	case f.commandTimeout <= 0:
 		return errors.New("watch: --command-timeout must be positive")
 	}
@@ -66,10 +83,20 @@ func (f *intoFlags) check(cmd *cobra.Command, args []string) error {
 }
 
 func (f *intoFlags) newSync(env *cli.Env, root string, command []string) (*filesync.Sync, error) {
-	s := &filesync.Sync{Root: root, Into: f.into}
+	s := &filesync.Sync{Root: root, Into: f.into, Pause: f.commandPause}
+	for _, rule := range f.modes {
+		if err := s.Modes.Add(rule); err != nil {
+			return nil, fmt.Errorf("watch: --mode %q: %w", rule, err)
+		}
+	}
 	s.Warn = func(message string) { fmt.Fprintln(env.Out.Stderr, "warning:", message) }
 	s.Written = func(r filesync.Report) { // the files matter even if nobody reads the output
 		_ = env.Out.Print(fmt.Sprintf("%s: %d written, %d removed", f.into, r.Written, r.Removed), r)
+	}
+	if f.checkLine != "" {
+		s.Check = filesync.Command{
+			Args: shell.Command(f.checkLine), Name: "the check failed", Timeout: f.commandTimeout, Stdout: env.Out.Stderr, Stderr: env.Out.Stderr,
+		}.Run
 	}
 	if len(command) > 0 {
 		s.Command = filesync.Command{Args: command, Timeout: f.commandTimeout, Stdout: env.Out.Stdout, Stderr: env.Out.Stderr}.Run
@@ -93,7 +120,7 @@ func (f *intoFlags) newSync(env *cli.Env, root string, command []string) (*files
 }
 
 func (f *intoFlags) run(ctx context.Context, env *cli.Env, s *filesync.Sync) error {
-	if s.Command != nil && !signal.Ignored(syscall.SIGHUP) { // the command must end when the terminal closes
+	if (s.Command != nil || s.Check != nil) && !signal.Ignored(syscall.SIGHUP) { // the command must end when the terminal closes
 		var stop context.CancelFunc
 		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
 		defer stop()

@@ -1,6 +1,7 @@
 package filesync
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,7 @@ type Program func(ctx context.Context, output io.Writer) error
 // a script that restarts a daemon does.
 type Command struct {
 	Args           []string
+	Name           string // for errors; Args[0] by default
 	Timeout        time.Duration
 	Stdout, Stderr io.Writer
 }
@@ -55,7 +57,7 @@ func (c Command) Run(ctx context.Context, output io.Writer) error {
 		kill()
 		err = context.Cause(ctx)
 	}
-	return fmt.Errorf("%s: %w", c.Args[0], err)
+	return fmt.Errorf("%s: %w", cmp.Or(c.Name, c.Args[0]), err)
 }
 
 // pipeTo returns a pipe that leads to w, and a function that closes the pipe and waits for its data. Its goroutine ends when

@@ -7,4 +7,8 @@
 //
 // A hidden state directory next to the files contains a lock file, temporary files, and a journal. The journal records which
 // files this package may delete, and whether the command still has to run.
+//
+// With a check, a write first saves the entries that it will replace or remove among the temporary files, and lists its
+// steps in an undo log there. Deleting the log makes the write final. A failed check, and a start that finds the log, undo
+// the steps.
 package filesync

@@ -18,6 +18,7 @@ type record struct {
 	Owned   map[string]kind `json:"owned,omitempty"`   // additions to the owned names; kindAbsent removes a name
 	Sources map[string]bool `json:"sources,omitempty"` // paths of the nodes that a template had; false removes a path
 	Due     bool            `json:"due"`               // the command has not succeeded since the files changed
+	Checked bool            `json:"checked,omitempty"` // the files have passed a check, so they hold no partial write
 }
 
 // journal is the state that survives a restart. It appends records, so the cost of a change does not depend on the number
@@ -56,7 +57,7 @@ func readJournal(root *os.Root, name string) (*journal, error) {
 }
 
 func (j *journal) merge(r record) {
-	j.Due = r.Due
+	j.Due, j.Checked = r.Due, r.Checked
 	for source, present := range r.Sources {
 		j.Sources[source] = present
 		if !present {
@@ -73,7 +74,7 @@ func (j *journal) merge(r record) {
 
 // add stores a record durably.
 func (j *journal) add(r record) error {
-	if len(r.Owned)+len(r.Sources) == 0 && r.Due == j.Due {
+	if len(r.Owned)+len(r.Sources) == 0 && r.Due == j.Due && r.Checked == j.Checked {
 		return nil
 	}
 	if j.size == 0 || j.size > 2*j.compacted+journalSlack {

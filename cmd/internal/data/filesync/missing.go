@@ -82,7 +82,7 @@ func (w *writer) trackSources(ctx context.Context, file string) error {
 			return fmt.Errorf("%s is no longer readable with this login (delete the file to render it without that node)", source)
 		}
 	}
-	return j.add(record{Sources: changes, Due: j.Due})
+	return j.add(record{Sources: changes, Due: j.Due, Checked: j.Checked})
 }
 
 func (w *writer) onDisk(name string) bool {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/data/render"
+	"github.com/grove-coordination/grove/cmd/internal/system/sleep"
 )
 
 const (
@@ -22,6 +23,9 @@ type Sync struct {
 	Into     string           // the directory, or the file if there is a template
 	Template *render.Template // optional
 	Command  Program          // optional; runs after the files have changed
+	Check    Program          // optional; runs before Command, and undoes the change if it fails
+	Pause    time.Duration    // how long Run gathers changes after each run of Command
+	Modes    Modes
 
 	// Follow calls use with each update of the subtree, like mirror.Keep, and returns the error of use.
 	Follow func(ctx context.Context, use func(Update) error) error
@@ -58,7 +62,9 @@ func (s *Sync) Once(ctx context.Context) error {
 	}
 	if failed == nil {
 		s.Written(report)
-		failed = w.runCommand(ctx)
+	}
+	if failed == nil || w.rejected.err != nil { // after a rejection, the command may be due for the last good files
+		failed = cmp.Or(failed, w.runCommand(ctx))
 	}
 	return w.conclude(ctx, failed)
 }
@@ -92,8 +98,11 @@ func (s *Sync) Run(ctx context.Context) error {
 		w.apply(b.take())
 		if w.tree != nil && ctx.Err() == nil {
 			l.tryWrite(ctx)
-			l.tryCommand(ctx)
+			ran := l.tryCommand(ctx)
 			_ = w.conclude(ctx, cmp.Or(l.writeErr, l.commandErr)) // the log has these errors already
+			if ran {
+				sleep.For(ctx, s.Pause)
+			}
 		}
 	}
 }
@@ -107,13 +116,19 @@ type loop struct {
 }
 
 func (l *loop) tryWrite(ctx context.Context) {
+	lastRecheck := l.rejected.until
 	report, err := l.write(ctx)
 	if err != nil {
-		if err.Error() != fmt.Sprint(l.writeErr) && ctx.Err() == nil {
-			l.Warn(fmt.Sprintf("%v; retrying", err))
+		l.writeRetry.fail()
+		next, repeated := "retrying", err.Error() == fmt.Sprint(l.writeErr)
+		if errors.Is(err, l.rejected.err) {
+			l.writeRetry.timer = time.After(time.Until(l.rejected.until))
+			next, repeated = fmt.Sprint("checking again in ", l.rejected.pause), l.rejected.until.Equal(lastRecheck)
+		}
+		if !repeated && ctx.Err() == nil {
+			l.Warn(fmt.Sprintf("%v; %s", err, next))
 		}
 		l.current, l.writeErr = false, err
-		l.writeRetry.fail()
 		return
 	}
 	changed := report != Report{}
@@ -126,14 +141,15 @@ func (l *loop) tryWrite(ctx context.Context) {
 	l.current, l.writeErr, l.writeRetry = true, nil, backoff{}
 }
 
-func (l *loop) tryCommand(ctx context.Context) {
-	if l.commandRetry.timer != nil {
-		return
+func (l *loop) tryCommand(ctx context.Context) (ran bool) {
+	if l.commandRetry.timer != nil || !l.commandDue() || ctx.Err() != nil {
+		return false
 	}
 	if l.commandErr = l.runCommand(ctx); l.commandErr != nil && ctx.Err() == nil {
 		l.commandRetry.fail()
-		l.Warn(fmt.Sprintf("%v; running the command again in %v", l.commandErr, l.commandRetry.pause))
+		l.Warn(fmt.Sprintf("%v; running the command again in %v", l.commandErr, max(l.commandRetry.pause, l.Pause)))
 	}
+	return true
 }
 
 // backoff schedules the next attempt. The zero value schedules nothing.

@@ -100,8 +100,8 @@ func (h *host) must(err error) {
 
 func (h *host) put(name, data string) { h.must(os.WriteFile(h.dir+"/"+name, []byte(data), 0o600)) }
 
-func (h *host) want(files string, runs int32) {
-	h.t.Helper()
+// files lists the entries in the form that update takes.
+func (h *host) files() string {
 	var words []string
 	h.must(fs.WalkDir(os.DirFS(h.dir), ".", func(name string, e fs.DirEntry, err error) error {
 		switch {
@@ -115,7 +115,12 @@ func (h *host) want(files string, runs int32) {
 		}
 		return err
 	}))
-	if got := strings.Join(words, " "); got != files || h.runs.Load() != runs {
+	return strings.Join(words, " ")
+}
+
+func (h *host) want(files string, runs int32) {
+	h.t.Helper()
+	if got := h.files(); got != files || h.runs.Load() != runs {
 		h.t.Fatalf("got %q after %d runs, want %q after %d", got, h.runs.Load(), files, runs)
 	}
 }

@@ -10,7 +10,10 @@ import (
 func syncDirectory(*os.Root, string) error { return nil }
 
 // copyPermissions does nothing, because a file inherits the ACL of its directory.
-func copyPermissions(*os.File, fs.FileInfo) error { return nil }
+func copyPermissions(*os.File, string, fs.FileInfo, fs.FileMode) error { return nil }
+
+// isMountPoint returns false, because Windows mounts no files.
+func isMountPoint(string) bool { return false }
 
 // useProcessGroup does nothing: the end of the context kills only the command itself.
 func useProcessGroup(*exec.Cmd) (kill func()) { return func() {} }

@@ -21,6 +21,7 @@ type writer struct {
 	checkAll bool              // the next write compares all names
 	warned   map[string]string // the last warning about each name
 	skipped  map[string]bool   // names of the nodes that the files do not follow
+	rejected rejection         // the zero value after a successful write
 	version  int64             // of the tree
 	last     *Result           // the last argument of Sync.Result
 }
@@ -50,6 +51,9 @@ func (w *writer) open() error {
 	if err != nil {
 		return err
 	}
+	if dir.restored {
+		w.Warn("put the last good files back into " + w.Into + ", because the last watcher ended before its check had passed")
+	}
 	if w.dir != nil {
 		dir.journal.Due = dir.journal.Due || w.dir.journal.Due
 		w.close()
@@ -78,6 +82,11 @@ func (w *writer) write(ctx context.Context) (report Report, err error) {
 			err = fmt.Errorf("cannot update %s: %w", w.Into, err)
 		}
 	}()
+	if w.dir.undoDue && !w.dir.replaced() {
+		if _, err := w.dir.rollBack(); err != nil {
+			return report, err
+		}
+	}
 	if err := w.checkRoot(ctx); err != nil {
 		return report, err
 	}
@@ -91,7 +100,7 @@ func (w *writer) write(ctx context.Context) (report Report, err error) {
 	if err := w.keepHidden(ctx, wanted); err != nil {
 		return report, err
 	}
-	return w.dir.write(wanted, w.Command != nil)
+	return w.put(ctx, wanted)
 }
 
 func (w *writer) writeTemplate(ctx context.Context) (Report, error) {
@@ -103,7 +112,7 @@ func (w *writer) writeTemplate(ctx context.Context) (Report, error) {
 	if err != nil {
 		return Report{}, err
 	}
-	return w.dir.write(map[string]entry{name: {kindFile, data}}, w.Command != nil)
+	return w.put(ctx, map[string]entry{name: {kindFile, data, w.Modes.of(name)}})
 }
 
 // entries returns the wanted entries for the names that may differ, and warns about data that reaches no file.
@@ -131,6 +140,7 @@ func (w *writer) entries() map[string]entry {
 			delete(w.warned, name)
 		}
 		if name != "." {
+			e.mode = w.Modes.of(name)
 			wanted[name] = e
 		}
 	}
@@ -144,15 +154,20 @@ func (w *writer) warnOnce(name, message string) {
 	}
 }
 
-// runCommand runs the command if it is due and the files are complete.
+// commandDue reports whether the command has to run, and the files are fit for it.
+func (w *writer) commandDue() bool {
+	return w.Command != nil && w.dir.journal.Due && w.dir.complete && !w.dir.undoDue
+}
+
+// runCommand runs the command if it is due.
 func (w *writer) runCommand(ctx context.Context) error {
-	if w.Command == nil || !w.dir.journal.Due || !w.dir.complete {
+	if !w.commandDue() {
 		return nil
 	}
 	if err := w.run(ctx, w.Command); err != nil {
 		return err
 	}
-	if err := w.dir.journal.add(record{}); err != nil {
+	if err := w.dir.journal.add(record{Checked: w.dir.journal.Checked}); err != nil {
 		w.dir.journal.Due = false
 		w.Warn(fmt.Sprintf("the command may run again after a restart: %v", err))
 	}
