@@ -8,6 +8,9 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/doctor/survey"
 )
 
+// checkLinks is the advice for members that run, but do not reach each other in time.
+const checkLinks = "check the network between their peer ports; distant members need longer timeouts, see 'grove manual sites'"
+
 // maxLag is the number of log entries that a member may lack without a warning.
 const maxLag = 1000
 
@@ -61,7 +64,7 @@ func checkMembers(found *Findings, view survey.Result) {
 		case state == survey.Empty:
 			found.warn("members", "read its log if this lasts", "%s runs, but %s", m.ID, m.Problem)
 		case state == survey.Unreachable && view.Runs(&m):
-			found.warn("members", "check the network between their peer ports", "%s runs, but is unreachable from %s: %s", m.ID, report.Node, m.Problem)
+			found.warn("members", checkLinks, "%s runs, but is unreachable from %s: %s", m.ID, report.Node, m.Problem)
 		case state == survey.Unreachable:
 			found.warn("members", "check whether it runs, and the network to it", "%s is unreachable from %s: %s", m.ID, report.Node, m.Problem)
 		case state == survey.NotServing:
@@ -144,7 +147,7 @@ func checkQuorum(found *Findings, view survey.Result, voters voterCounts) {
 	case leader == "" && view.Answers == nil:
 		found.fail("quorum", askAll, "this server knows no leader")
 	case leader == "":
-		found.fail("quorum", "if this lasts, check the network between their peer ports",
+		found.fail("quorum", "if this lasts, "+checkLinks,
 			"%d of %d voters run, but no member that answers knows a leader%s", voters.running, voters.all, silent)
 	case voters.available < majority:
 		found.warn("quorum", "grove member list", "this member reaches only %d of %d voters, and the leader %s needs %d",
