@@ -1,4 +1,4 @@
-package sdk_test
+package clienttest_test
 
 import (
 	"context"
@@ -10,7 +10,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/clienttest"
 )
 
-func ExampleCaller() {
+func Example_caller() {
 	server, err := clienttest.Open() // a frontend gets its host as the argument of Serve
 	if err != nil {
 		panic(err)

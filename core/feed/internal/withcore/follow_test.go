@@ -1,4 +1,5 @@
-package feed_test
+// Package withcore tests the feed of a running core. Within package feed, these tests would make Go compile the core again.
+package withcore
 
 import (
 	"context"

@@ -1,4 +1,5 @@
-package history_test
+// Package withcore tests the history of a running core. Within package history, it would make Go compile the core again.
+package withcore
 
 import (
 	"context"
