@@ -17,10 +17,11 @@
 //
 // # This package
 //
-// It has almost no behaviour, and imports little of the standard library and nothing else. So a frontend or validator of a
-// third party depends on these types only, and a validator can contain all of them in its WebAssembly module. Numbers that
-// are sent or stored (kinds of operations, error codes, kinds of events, permissions) are ZooKeeper's own. Numbers are only
-// added, never changed.
+// It has the shared types, the interfaces of the core, and the helpers that every frontend needs: paths, globs, ACL
+// inheritance, and sessions that wait for replies. It imports only the standard library. So a frontend or validator of a
+// third party depends on this package only, and a validator can contain all of it in its WebAssembly module.
+// Numbers that are sent or stored (kinds of operations, error codes, kinds of events, permissions) are ZooKeeper's own.
+// Numbers are only added, never changed.
 //
 // Read two interfaces first: [Host] is what the core offers, and a [Frontend] uses it to serve some protocol. A frontend
 // opens a [Session] for each of its clients. It submits operations with Submit, and receives replies and events from Next in

@@ -13,9 +13,9 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 )
 
-// manual is the documentation, a file for each topic.
+// manual is the documentation, a file for each topic. The pattern leaves out README.md, the index for code hosts.
 //
-//go:embed manual/*.md
+//go:embed manual/[a-z]*.md
 var manual embed.FS
 
 // parts lists the pages in their order. The name of a page that a release had must stay.

@@ -27,19 +27,21 @@ func TestManualPagesBegin(t *testing.T) {
 	}
 }
 
-// TestManualListsEveryPage: a page that neither the command nor the README lists would not be found.
+// TestManualListsEveryPage: a page that neither the command nor the index lists would not be found.
 func TestManualListsEveryPage(t *testing.T) {
 	files, err := fs.Glob(manual, "manual/*.md")
 	if err != nil || len(files) != len(contents) {
 		t.Errorf("%d pages, and %d in the list: %v", len(files), len(contents), err)
 	}
-	readme := links(prose(t, "../../README.md"))
 	for _, file := range files {
 		if name := strings.TrimSuffix(filepath.Base(file), ".md"); !slices.Contains(contents, name) {
 			t.Errorf("%s is not in the list", name)
 		}
-		if !slices.Contains(readme, "cmd/grove/"+file) {
-			t.Errorf("%s is not in the README", file)
+	}
+	index := prose(t, "manual/README.md")
+	for _, p := range listed() {
+		if line := "- [" + p.Title + "](" + p.Name + ".md): " + p.Summary; !slices.Contains(index, line) {
+			t.Errorf("manual/README.md lacks the line: %s", line)
 		}
 	}
 }
