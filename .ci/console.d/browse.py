@@ -14,6 +14,7 @@ import behind_proxy
 import secured_cluster
 import view_access
 import view_consumers
+import view_hosts
 import view_keys
 import view_lists
 import view_nodes
@@ -73,7 +74,7 @@ def main() -> None:
         with server(grove, folder / "single", *flags) as api:
             view_nodes.fill(api)
             views = view_overview, view_nodes, view_subtrees, view_search, view_validators, view_lists, view_consumers
-            for view in (*views, behind_proxy):
+            for view in (*views, view_hosts, behind_proxy):
                 run(view.CHECKS, page, api)
         with server(grove, folder / "keys", "--etcd.listen=127.0.0.1:0") as api:
             view_keys.fill(api)

@@ -31,7 +31,14 @@ const (
 // BenchmarkWatchInto changes one of 1,000 files, which 100 processes of 'grove watch --into' copy from three members. It
 // reports the time until the last process has written the file, and the traffic of a process in both directions. For
 // "reconnect", the file changes while all connections are cut. "after" is the next change, which would show late transfers.
+//
+// With --report, "confirmed" is the whole run of 'grove import --wait-for' for a directory with those files.
 func BenchmarkWatchInto(b *testing.B) {
+	b.Run("plain", func(b *testing.B) { benchmarkFanOut(b, false) })
+	b.Run("report", func(b *testing.B) { benchmarkFanOut(b, true) })
+}
+
+func benchmarkFanOut(b *testing.B, report bool) {
 	must := func(_ any, err error) {
 		b.Helper()
 		if err != nil {
@@ -45,7 +52,9 @@ func BenchmarkWatchInto(b *testing.B) {
 	must(c, err)
 	defer c.Close()
 	content := func(version int) []byte { return fmt.Appendf(nil, "%*d", fanOutFileSize, version) }
+	checkout := b.TempDir()
 	for i := range fanOutFiles {
+		must(nil, os.WriteFile(filepath.Join(checkout, fmt.Sprint("file-", i)), content(0), 0o644))
 		must(c.CreateParents(b.Context(), fmt.Sprint("/config/file-", i), content(0), 0, nil))
 	}
 	proxy := new(meteredProxy)
@@ -54,6 +63,9 @@ func BenchmarkWatchInto(b *testing.B) {
 	for i := range fanOutWatchers {
 		dir, output := b.TempDir(), &watcherOutput{grown: make(chan struct{}, 1)}
 		cmd := exec.Command("grove", "watch", "/config", "--into", dir, "--server", proxy.listen(b, e.servers[i%3].zookeeper))
+		if report {
+			cmd.Args = append(cmd.Args, "--report", "/hosts", "--report-name", fmt.Sprint("host-", i))
+		}
 		cmd.Stdout, cmd.Stderr, outputs[dir] = output, output, output
 		process, err := testcluster.StartProcess(cmd)
 		must(process, err)
@@ -81,7 +93,26 @@ func BenchmarkWatchInto(b *testing.B) {
 			}
 		}
 	}
+	publish := func() (confirmed bool) {
+		out, err := exec.Command("grove", "import", checkout, "/config", "--wait-for", "/hosts", "--server", e.servers[0].zookeeper).CombinedOutput()
+		if err != nil {
+			b.Fatalf("%v: %s", err, out)
+		}
+		return bytes.Contains(out, fmt.Appendf(nil, "%d of %[1]d hosts have applied", fanOutWatchers))
+	}
+	if report && !publish() {
+		b.Fatal("not all watchers have registered")
+	}
 	for b.Loop() {
+		if report {
+			measure("confirmed", func(func()) { // the import makes the change
+				must(nil, os.WriteFile(filepath.Join(checkout, "file-0"), content(version), 0o644))
+				if !publish() {
+					b.Fatal("the import has not waited for all watchers")
+				}
+			})
+			continue
+		}
 		measure("change", func(change func()) { change() })
 		measure("reconnect", func(change func()) { proxy.whileCut(b.Context(), change) })
 		measure("after", func(change func()) { change() })

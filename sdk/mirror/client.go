@@ -32,6 +32,10 @@ func Client(config client.Config) Source {
 // Sessions makes sources for a program that opens its sessions itself. It remembers the last copy of each root, so a new
 // session transfers only changed data. The zero value is ready for use.
 type Sessions struct {
+	// Versions makes the sources set [Update.Version], and send an update for each write, even if the writes have left the
+	// copy as it was. It costs a second watch, and two more requests for each update.
+	Versions bool
+
 	caches sync.Map // by root, the last *client.Cache that was ready
 }
 
@@ -48,6 +52,9 @@ func (s *Sessions) Source(c *client.Client) Source {
 		select {
 		case <-cache.Ready():
 			s.caches.Store(root, cache)
+			if s.Versions {
+				return sendVersions(ctx, cache, root, first, send)
+			}
 			return sendCache(ctx, cache, first, send)
 		case <-cache.Done():
 			return cache.Err()
@@ -68,10 +75,7 @@ func (s *Sessions) openCache(c *client.Client, root string) (*client.Cache, erro
 func sendCache(ctx context.Context, cache *client.Cache, update Update, send func(Update) error) error {
 	nodes, changes := cache.SnapshotAndChanges()
 	defer changes.Close()
-	for _, node := range nodes {
-		update.Changes = append(update.Changes, changeOf(sdk.Created, &node))
-		update.zxid = max(update.zxid, node.Stat.Czxid)
-	}
+	update.setNodes(nodes)
 	for {
 		err := send(update)
 		if err != nil {
@@ -81,17 +85,30 @@ func sendCache(ctx context.Context, cache *client.Cache, update Update, send fun
 		if err != nil {
 			return err
 		}
-		update.Fresh, update.Changes = false, make([]sdk.Change, len(batch))
-		for i, c := range batch {
-			switch {
-			case c.After == nil:
-				update.Changes[i] = sdk.Change{Kind: sdk.Deleted, Path: c.Path()}
-			case c.Before == nil:
-				update.Changes[i] = changeOf(sdk.Created, c.After)
-				update.zxid = max(update.zxid, c.After.Stat.Czxid)
-			default:
-				update.Changes[i] = changeOf(sdk.Changed, c.After)
-			}
+		update.setChanges(batch)
+	}
+}
+
+// setNodes fills the first update of a cache.
+func (u *Update) setNodes(nodes []client.Node) {
+	for _, node := range nodes {
+		u.Changes = append(u.Changes, changeOf(sdk.Created, &node))
+		u.zxid = max(u.zxid, node.Stat.Czxid)
+	}
+}
+
+// setChanges turns an update of a cache into the next update.
+func (u *Update) setChanges(batch []client.Change) {
+	u.Fresh, u.Changes = false, make([]sdk.Change, len(batch))
+	for i, c := range batch {
+		switch {
+		case c.After == nil:
+			u.Changes[i] = sdk.Change{Kind: sdk.Deleted, Path: c.Path()}
+		case c.Before == nil:
+			u.Changes[i] = changeOf(sdk.Created, c.After)
+			u.zxid = max(u.zxid, c.After.Stat.Czxid)
+		default:
+			u.Changes[i] = changeOf(sdk.Changed, c.After)
 		}
 	}
 }

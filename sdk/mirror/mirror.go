@@ -30,6 +30,9 @@ type Update struct {
 	// Nodes has the data of the whole copy after the changes, by path. Do not change it. The next update changes it, so
 	// give other goroutines a clone.
 	Nodes map[string][]byte
+	// Version is a zxid up to which the copy has every change, or 0 without [Sessions.Versions]. Two copies of the same
+	// nodes can have different versions. It never falls within a session.
+	Version int64
 
 	session *client.Client // of the source Client; otherwise nil
 	zxid    int64          // the copy is at least as new as this zxid, and has had no node that was created later

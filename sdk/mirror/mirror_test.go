@@ -15,6 +15,7 @@ import (
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
+	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/clienttest"
 	"github.com/grove-coordination/grove/sdk/mirror"
 	"github.com/grove-coordination/grove/sdk/sdktest"
@@ -214,6 +215,47 @@ func TestKeepReturnsWhatAnotherAttemptWouldNotMend(t *testing.T) {
 		}
 		if err := mirror.Keep(s.Context(), mirror.Host(s.faults), "app", stop); err == nil || err == enough {
 			s.Errorf("a bad path: %v", err)
+		}
+	})
+}
+
+func TestVersionCoversEachWriteOfTheSubtree(t *testing.T) {
+	play(t, func(s *story) {
+		c, err := client.Dial(s.Context(), s.server.Config("site"))
+		if err != nil {
+			s.Fatal(err)
+		}
+		s.Cleanup(func() { c.Close() })
+		s.put("/app/a", "1")
+		s.put("/app/b", "1")
+		// The cache's reads are slow, so a version that did not wait for them would come with old data.
+		s.server.Intercept("site", func(kind sdk.OpKind) clienttest.Fault {
+			if kind == sdk.OpGetData {
+				time.Sleep(time.Second)
+			}
+			return clienttest.NoFault
+		})
+		latest := s.latest((&mirror.Sessions{Versions: true}).Source(c), "/app")
+		expect := func(step string, nodes int) mirror.Update {
+			s.Helper()
+			u := latest()
+			if stat, _, _ := c.Exists(s.Context(), "/app"); u.Version < stat.Pzxid || len(u.Nodes) != nodes {
+				s.Errorf("%s: version %d with %d nodes; want at least %d with %d", step, u.Version, len(u.Nodes), stat.Pzxid, nodes)
+			}
+			return u
+		}
+		expect("start", 3)
+		s.put("/app/c", "1")
+		expect("create", 4)
+		s.remove("/app/a")
+		expect("delete", 3)
+		s.do(sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{
+			{Kind: sdk.OpPut, Path: "/app/brief"}, {Kind: sdk.OpDelete, Path: "/app/brief", Version: sdk.AnyVersion},
+		}})
+		before := expect("a node that comes and goes", 3)
+		s.put("/other", "1")
+		if u := latest(); u.Version != before.Version {
+			s.Errorf("a write elsewhere has caused an update: version %d after %d", u.Version, before.Version)
 		}
 	})
 }

@@ -56,6 +56,7 @@ export class Browser {
       begun ||= name === "ready";
       if (name !== "change") return;
       this.tree.apply(content.changes);
+      this.node.hosts.notice(content.changes);
       if (content.changes.some((change) => change.path === this.node.path)) this.node.open(this.node.path);
       this.news = [...content.changes.slice(-mostNews).map((change) => ({ ...change, time: content.time })), ...this.news].slice(0, mostNews);
       this.showNews();

@@ -8,6 +8,7 @@ import { ago, badge, button, bytes, count, element, fill, join, link, nodeLink, 
 import { mayDrop } from "./drafts.js";
 import { Editor, mixesLineEnds } from "./editor.js";
 import { history } from "./history.js";
+import { Hosts } from "./hosts.js";
 import { isDocument, lines } from "./json.js";
 import { fail, inform } from "./notice.js";
 import { askPermissions, may } from "./permissions.js";
@@ -27,6 +28,7 @@ export class NodeView {
     Object.assign(this, { account, changed, gone, path: "", form: "", editor: null, opened: 0, drawn: "" });
     this.view = element("section", { class: "node", "aria-label": "Node" });
     this.whoCan = new WhoCan();
+    this.hosts = new Hosts();
   }
 
   /** Closes the editor, unless the user wants to keep its text. It reports whether the editor is closed. */
@@ -52,6 +54,7 @@ export class NodeView {
       if (!latest()) return;
       Object.assign(this, { node, acl: own, above, letters, rules, data: bytesOf(node) });
       this.account.learn(path, own);
+      this.hosts.open(path, node.stat.numChildren > 0);
       const state = JSON.stringify([node.stat, own, above, letters, rules, this.account.caller]);
       if (state !== this.drawn) this.draw(); // otherwise a comparison and the selected text stay
       this.drawn = state;
@@ -105,7 +108,7 @@ export class NodeView {
       element("p", { class: "summary" }, `version ${stat.version}, ${bytes(stat.dataLength)}, changed `, ago(stat.mtime) || "never",
         stat.numChildren > 0 && `, ${count(stat.numChildren, "child node")}`,
         stat.ephemeralOwner !== "0x0" && [", ephemeral of session ", element("a", { href: "#sessions" }, stat.ephemeralOwner)]),
-      this.actions, this.content, element("h2", {}, "History"), this.past, element("h2", {}, "Permissions"), this.whoCan.show(path, this.acl, caller),
+      this.actions, this.hosts.view, this.content, element("h2", {}, "History"), this.past, element("h2", {}, "Permissions"), this.whoCan.show(path, this.acl, caller),
       element("h2", {}, "Rules"), this.ruleTable(), element("h2", {}, "Stat"), this.stat());
     this.showData(this.form || (text === null ? "hex" : !huge && isDocument(text) ? "json" : "text"));
     this.showHistory(has("w"));

@@ -24,6 +24,7 @@ func importCommand(env *cli.Env) *cobra.Command {
 	var overwrite, dryRun, prune, split, skipRefused, namesOnly bool
 	var exclude []string
 	var aclText string
+	var hosts *hostWait
 	var acl []sdk.ACL
 	cmd := &cobra.Command{
 		Use:   "import {DIR PATH | FILE}",
@@ -47,7 +48,7 @@ func importCommand(env *cli.Env) *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 2 {
-				return importDir(cmd, env, args[0], exclude, &dirimport.Import{
+				return importDir(cmd, env, hosts, args[0], exclude, &dirimport.Import{
 					Root: args[1], Delete: prune, Split: split, SkipRefused: skipRefused, DryRun: dryRun || namesOnly, NamesOnly: namesOnly,
 				})
 			}
@@ -85,6 +86,7 @@ func importCommand(env *cli.Env) *cobra.Command {
 	cmd.Flags().BoolVar(&prune, "delete", false, "for DIR: delete the nodes that have no file, except ephemeral and excluded nodes and their parents")
 	cmd.Flags().BoolVar(&split, "split", false, "for DIR: allow several transactions if the change is too large for one")
 	cmd.Flags().BoolVar(&skipRefused, "skip-refused", false, "write the nodes that the rules accept, in several transactions, and list the others")
+	hosts = addWaitFor(env, cmd)
 	return cmd
 }
 

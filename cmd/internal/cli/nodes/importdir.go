@@ -24,7 +24,7 @@ nodes, and files that not every user may read. Nodes have no mode, so the comman
 
 // checkImportForm refuses the flags and arguments that belong to the other form of 'grove import'.
 func checkImportForm(cmd *cobra.Command, args []string) error {
-	form, flags := "DIR PATH", []string{"delete", "split", "exclude", "names-only"}
+	form, flags := "DIR PATH", []string{"delete", "split", "exclude", "names-only", "wait-for", "wait-timeout"}
 	if len(args) == 2 {
 		form, flags = "FILE", []string{"overwrite", "acl"}
 	}
@@ -35,7 +35,10 @@ func checkImportForm(cmd *cobra.Command, args []string) error {
 }
 
 // importDir runs 'grove import DIR PATH'. It reads the files before it connects.
-func importDir(cmd *cobra.Command, env *cli.Env, dir string, exclude []string, im *dirimport.Import) (err error) {
+func importDir(cmd *cobra.Command, env *cli.Env, hosts *hostWait, dir string, exclude []string, im *dirimport.Import) (err error) {
+	if err := hosts.check(cmd, im.Root); err != nil {
+		return err
+	}
 	if im.Source, err = readSource(cmd.Context(), dir, exclude, im); err != nil {
 		return cli.Fail(fmt.Errorf("import: %w", err))
 	}
@@ -45,6 +48,9 @@ func importDir(cmd *cobra.Command, env *cli.Env, dir string, exclude []string, i
 	env.Conn.RewordWarnings(im.Reason)
 	env.Conn.RequestLimit = wire.HighestFrameLimit // the server knows its own limit
 	return env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
+		if err := hosts.begin(ctx, c); err != nil {
+			return fmt.Errorf("import: %w; nothing is written", err)
+		}
 		im.Client = c
 		plan, err := im.Run(ctx)
 		if plan == nil {
@@ -53,6 +59,11 @@ func importDir(cmd *cobra.Command, env *cli.Env, dir string, exclude []string, i
 		printErr := printImport(env.Out, plan, im.DryRun, err == nil)
 		if !im.SkipRefused && slices.ContainsFunc(plan.Changes, isRefused) {
 			fmt.Fprintln(env.Out.Stderr, cli.SkipRefusedHint)
+		}
+		if err == nil && !im.DryRun {
+			if err := hosts.finish(ctx); err != nil {
+				return fmt.Errorf("import: the change is written, but %w", err)
+			}
 		}
 		return cmp.Or(explainImport(plan, im.DryRun, err), printErr)
 	})(cmd, nil)

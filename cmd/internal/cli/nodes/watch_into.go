@@ -30,6 +30,7 @@ type intoFlags struct {
 	commandPause   time.Duration
 	once           bool
 	commandTimeout time.Duration
+	report         reportFlags
 }
 
 // withInto adds --into and its related flags to the watch command, and returns the command.
@@ -43,6 +44,7 @@ func withInto(env *cli.Env, cmd *cobra.Command) *cobra.Command {
 	flags.DurationVar(&f.commandPause, "command-pause", defaultCommandPause, "after each run of COMMAND, gather changes for this time")
 	flags.StringVar(&f.checkLine, "check", "", "run the shell command `LINE` on the new files, and put the last good files back if it fails")
 	flags.StringArrayVar(&f.modes, "mode", nil, "give the files this `[PATTERN=]MODE`, as in 0640 or '*.sh=0755'; can be repeated")
+	f.report.add(cmd)
 	cmd.Use += " [flags] [-- COMMAND [ARGUMENT...]]"
 	cmd.Long += "\n\nWith --into, write the subtree to files instead, and run COMMAND after the files have changed. Each file is replaced\n" +
 		"atomically. The last good files stay while the cluster is down. A failed COMMAND runs again until it succeeds."
@@ -126,6 +128,7 @@ func (f *intoFlags) run(ctx context.Context, env *cli.Env, s *filesync.Sync) err
 		defer stop()
 	}
 	source := &subtreeSource{env: env, root: s.Root, warn: s.Warn}
+	f.report.connect(source, s)
 	if f.once {
 		s.Follow = source.once
 		return s.Once(ctx)

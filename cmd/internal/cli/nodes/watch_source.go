@@ -7,10 +7,12 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/data/filesync"
+	"github.com/grove-coordination/grove/cmd/internal/data/hostreport"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -25,6 +27,8 @@ type subtreeSource struct {
 	env  *cli.Env
 	root string
 	warn func(string)
+
+	reporter *hostreport.Reporter // nil without --report
 
 	sessions mirror.Sessions
 	failing  bool // a failure has been reported since the last update
@@ -44,6 +48,12 @@ func (s *subtreeSource) follow(ctx context.Context, use func(filesync.Update) er
 	}
 	for ctx.Err() == nil {
 		err := s.env.Follow(ctx, func(ctx context.Context, c *client.Client) error {
+			if s.reporter != nil {
+				var reporting sync.WaitGroup // ends with ctx
+				defer reporting.Wait()
+				s.reporter.Reset()
+				reporting.Go(func() { s.reporter.Serve(ctx, c) })
+			}
 			for s.failing = false; ctx.Err() == nil; {
 				s.pause(ctx, s.read(ctx, c, use))
 			}
@@ -70,11 +80,15 @@ func (s *subtreeSource) read(ctx context.Context, c *client.Client, use func(fil
 			}
 		}
 		s.failing = false
-		return use(filesync.Update{Fresh: u.Fresh, Changes: u.Changes, Hidden: func(ctx context.Context, path string) (bool, error) {
+		if s.reporter != nil {
+			s.reporter.Received(u)
+		}
+		hidden := func(ctx context.Context, path string) (bool, error) {
 			ctx, cancel := context.WithTimeout(ctx, s.env.Conn.Timeout)
 			defer cancel()
 			return u.Hidden(ctx, path)
-		}})
+		}
+		return use(filesync.Update{Fresh: u.Fresh, Changes: u.Changes, Version: u.Version, Hidden: hidden})
 	})
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/data/hostreport"
 	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
 	"github.com/grove-coordination/grove/sdk"
@@ -30,7 +31,8 @@ func membersCommand(env *cli.Env) *cobra.Command {
 		Short: "Print the registered instances of a service or group",
 		Long: "Print the members of a group, or the instances of a service that 'grove register' and Curator's service discovery show: in each\n" +
 			"line the name, and the data or the address. With --follow, print the members with a + before them, then each that joins or\n" +
-			"changes with a +, and each that leaves with a -, until interrupted.",
+			"changes with a +, and each that leaves with a -, until interrupted.\n\n" +
+			"For a host that runs 'grove watch --report PATH', print whether it is current, behind or failing, and why it fails.",
 		Example: "  grove members /services/web",
 		Args:    cli.RangeArgs(1, 1),
 		PreRunE: checkPath,
@@ -47,7 +49,11 @@ func membersCommand(env *cli.Env) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				for _, m := range members {
+				described, err := describe(ctx, c, members)
+				if err != nil {
+					return err
+				}
+				for _, m := range described {
 					if err := printMember(env.Out, "", m); err != nil {
 						return err
 					}
@@ -80,14 +86,18 @@ func listMembers(ctx context.Context, c *client.Client, path string) ([]recipes.
 }
 
 func followMembers(ctx context.Context, env *cli.Env, path string) error {
-	known := map[string]recipes.Member{} // outlives each session
+	known := map[string]member{} // outlives each session
 	sessions := cli.Sessions{Env: env, AwaitLogin: true, ReportOutages: true}
 	return runSessions(ctx, sessions, func(ctx context.Context, c *client.Client) error {
-		for members, err := range (&recipes.Group{Client: c, Path: path}).Follow(ctx) {
+		for group, err := range (&recipes.Group{Client: c, Path: path}).Follow(ctx) {
 			if err != nil {
 				return err
 			}
-			now := map[string]recipes.Member{}
+			members, err := describe(ctx, c, group)
+			if err != nil {
+				return err
+			}
+			now := map[string]member{}
 			for _, m := range members {
 				now[m.Name] = m
 			}
@@ -100,7 +110,7 @@ func followMembers(ctx context.Context, env *cli.Env, path string) error {
 				}
 			}
 			for _, m := range members {
-				if old, ok := known[m.Name]; ok && string(old.Data) == string(m.Data) {
+				if old, ok := known[m.Name]; ok && string(old.Data) == string(m.Data) && old.state == m.state {
 					continue
 				}
 				if err := printMember(env.Out, "+", m); err != nil {
@@ -113,11 +123,37 @@ func followMembers(ctx context.Context, env *cli.Env, path string) error {
 	})
 }
 
-// printMember prints one line: the sign if there is one, the name, and the data or the address.
-func printMember(out *cli.Output, sign string, m recipes.Member) error {
+// member adds to a member what it reports, if it is a host of 'grove watch --report'.
+type member struct {
+	recipes.Member
+	host  *hostreport.Record
+	state hostreport.State
+}
+
+func describe(ctx context.Context, c *client.Client, group []recipes.Member) (members []member, err error) {
+	judge := hostreport.Judge{Client: c}
+	for _, m := range group {
+		described := member{Member: m, host: hostreport.Parse(m.Data)}
+		if described.host != nil {
+			if described.state, err = judge.State(ctx, described.host); err != nil {
+				return nil, err
+			}
+		}
+		members = append(members, described)
+	}
+	return members, nil
+}
+
+// printMember prints one line: the sign if there is one, the name, and the data, the address or the state.
+func printMember(out *cli.Output, sign string, m member) error {
 	words := []string{m.Name, formatData(m.Data)}
-	if address := instanceAddress(m.Data); address != "" {
-		words[1] = address
+	if m.host != nil {
+		words = []string{m.host.Name, string(m.state), m.host.Path}
+		if m.state == hostreport.Failing {
+			words = append(words, m.host.Reason())
+		}
+	} else if address := instanceAddress(m.Data); address != "" {
+		words[1] = formatData([]byte(address))
 	}
 	if sign != "" {
 		words = append([]string{sign}, words...)
@@ -127,7 +163,10 @@ func printMember(out *cli.Output, sign string, m recipes.Member) error {
 		Name   string `json:"name"`
 		Data   string `json:"data"`
 		Token  int64  `json:"token"`
-	}{map[string]string{"+": "joined", "-": "left"}[sign], m.Name, string(m.Data), m.Token})
+
+		State hostreport.State   `json:"state,omitempty"`
+		Host  *hostreport.Record `json:"host,omitempty"`
+	}{map[string]string{"+": "joined", "-": "left"}[sign], m.Name, string(m.Data), m.Token, m.state, m.host})
 }
 
 // instanceAddress returns the address in the data of a service instance, or "" for other data.

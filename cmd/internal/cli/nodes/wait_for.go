@@ -1,0 +1,194 @@
+package nodes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/data/hostreport"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+const (
+	progressInterval = time.Second // the least time between two lines of progress
+	maxNamedHosts    = 10          // in a line of progress or an error
+	maxOutputs       = 10          // the number of different outputs of failed hosts that a command prints
+)
+
+// hostWait implements --wait-for, for a command that changes a subtree. Call check, begin, and after the change finish.
+// Without the flag, they do nothing.
+type hostWait struct {
+	out   *cli.Output
+	limit time.Duration
+	wait  hostreport.Wait
+}
+
+func addWaitFor(env *cli.Env, cmd *cobra.Command) *hostWait {
+	w := &hostWait{out: env.Out}
+	cmd.Flags().StringVar(&w.wait.Group, "wait-for", "", "wait until the hosts that run 'grove watch --report `PATH`' have applied the change")
+	cmd.Flags().DurationVar(&w.limit, "wait-timeout", 2*time.Minute, "with --wait-for: fail if a host has not answered after this time")
+	return w
+}
+
+// check refuses wrong flags for a change of the subtree at root.
+func (w *hostWait) check(cmd *cobra.Command, root string) (err error) {
+	switch given := cmd.Flags().Changed; {
+	case !given("wait-for") && given("wait-timeout"):
+		err = errors.New("--wait-timeout needs --wait-for")
+	case w.limit <= 0:
+		err = errors.New("--wait-timeout must be positive")
+	case given("wait-for"):
+		if err = hostreport.CheckGroup(w.wait.Group, root); err != nil {
+			err = fmt.Errorf("--wait-for: %w", err)
+		}
+	}
+	if err != nil {
+		return cli.UsageError(fmt.Errorf("%s: %w", cmd.Name(), err))
+	}
+	w.wait.Root = root
+	return nil
+}
+
+// begin reads the hosts before the change, so that a missing right stops the command before it writes.
+func (w *hostWait) begin(ctx context.Context, c *client.Client) error {
+	if w.wait.Group == "" {
+		return nil
+	}
+	w.wait.Client, w.wait.Ignored = c, w.warnIgnored
+	if err := w.wait.Begin(ctx); err != nil {
+		return fmt.Errorf("--wait-for cannot read the hosts: %w", err)
+	}
+	return nil
+}
+
+func (w *hostWait) warnIgnored(member string, r *hostreport.Record) {
+	if r == nil {
+		w.out.Notef("warning: not waiting for %s, which is no report of a watcher", sdk.JoinPath(w.wait.Group, member))
+	} else {
+		w.out.Notef("warning: not waiting for %s, which watches %.200s", r.Name, r.Path)
+	}
+}
+
+// finish waits for the hosts, and prints the result. It fails unless there are hosts, and all have applied the change.
+func (w *hostWait) finish(ctx context.Context) error {
+	if w.wait.Group == "" {
+		return nil
+	}
+	defer timeout.Pause(ctx)()
+	limited, cancel := context.WithTimeout(ctx, w.limit)
+	defer cancel()
+	w.wait.Progress = w.progressPrinter()
+	hosts, err := w.wait.Run(limited)
+	if w.out.JSON {
+		_ = w.out.PrintJSON(map[string]any{"hosts": append([]hostreport.Host{}, hosts...)}) // the status tells the result too
+	}
+	w.printFailures(hosts)
+	var causes []string
+	for _, kind := range []struct {
+		state hostreport.State
+		verb  string
+	}{{hostreport.Failing, "refused"}, {hostreport.Gone, "left"}, {hostreport.Behind, "late"}} {
+		if names := namesOf(hosts, kind.state); names != "" {
+			causes = append(causes, kind.verb+": "+names)
+		}
+	}
+	switch {
+	case ctx.Err() != nil:
+		return errors.New("the wait for the hosts was interrupted")
+	case err != nil && (limited.Err() == nil || len(causes) == 0 || !w.connected()):
+		return fmt.Errorf("the hosts' answers are unknown: %s", w.explain(err, limited))
+	case len(hosts) == 0:
+		return fmt.Errorf("no host of %s is registered at %s; hosts need 'grove watch --report %[2]s'", w.wait.Root, w.wait.Group)
+	case len(causes) > 0:
+		return fmt.Errorf("only %s (%s)", tally(hosts), strings.Join(causes, "; "))
+	case w.out.JSON:
+		return nil
+	}
+	return w.out.Print(tally(hosts), nil)
+}
+
+func (w *hostWait) connected() bool {
+	state, _ := w.wait.Client.State()
+	return state == client.StateConnected
+}
+
+func (w *hostWait) explain(err error, limited context.Context) string {
+	if limited.Err() != nil {
+		return "no server has answered within --wait-timeout"
+	}
+	return cli.Fail(err).Error()
+}
+
+// progressPrinter returns a function that prints the progress when it has changed. A quick wait prints none.
+func (w *hostWait) progressPrinter() func([]hostreport.Host) {
+	last, printed := "", time.Now()
+	return func(hosts []hostreport.Host) {
+		line := tally(hosts)
+		if names := namesOf(hosts, hostreport.Failing); names != "" {
+			line += "; refused: " + names
+		}
+		line += "; waiting for " + namesOf(hosts, hostreport.Behind, hostreport.Gone)
+		if line != last && time.Since(printed) >= progressInterval {
+			last, printed = line, time.Now()
+			w.out.Notef("%s", line)
+		}
+	}
+}
+
+// printFailures prints a line for each host that has not applied the change, and each different output once.
+func (w *hostWait) printFailures(hosts []hostreport.Host) {
+	var outputs []string
+	for _, h := range hosts {
+		host := fmt.Sprintf("host %s (%s)", h.Name, h.Into)
+		switch h.State {
+		case hostreport.Gone:
+			w.out.Notef("%s has left without an answer", host)
+		case hostreport.Behind:
+			if h.Error == "" {
+				w.out.Notef("%s has not answered", host)
+			} else {
+				w.out.Notef("%s has not answered, and an earlier version has failed: %s", host, h.Error)
+			}
+		case hostreport.Failing:
+			w.out.Notef("%s has refused: %s", host, h.Error)
+			if len(outputs) < maxOutputs && !slices.Contains(outputs, h.Output) {
+				outputs = append(outputs, h.Output)
+				for line := range strings.Lines(h.Output) {
+					w.out.Notef("  | %s", strings.TrimSuffix(line, "\n"))
+				}
+			}
+		}
+	}
+}
+
+func tally(hosts []hostreport.Host) string {
+	current := 0
+	for _, h := range hosts {
+		if h.State == hostreport.Current {
+			current++
+		}
+	}
+	return fmt.Sprintf("%d of %d hosts have applied the change", current, len(hosts))
+}
+
+// namesOf lists the first hosts that are in one of some states.
+func namesOf(hosts []hostreport.Host, states ...hostreport.State) string {
+	var names []string
+	for _, h := range hosts {
+		if slices.Contains(states, h.State) {
+			names = append(names, h.Name)
+		}
+	}
+	if more := len(names) - maxNamedHosts; more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamedHosts], ", "), more)
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,147 @@
+package nodes
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
+	"github.com/grove-coordination/grove/cmd/internal/system/network"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// letPass moves the virtual time on, and waits until all is quiet.
+func letPass(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
+
+// watcher runs 'grove watch --report /hosts' on a machine of this name. The result stops it, and returns its warnings.
+func (c checkout) watcher(name, root, into string) (stop func() string) {
+	ctx, cancel := context.WithCancel(network.With(c.Context(), oneServer{config: c.server.Config(name)}))
+	stderr, err := os.Create(filepath.Join(c.TempDir(), "stderr"))
+	c.check(err)
+	var running sync.WaitGroup
+	running.Go(func() {
+		_, err := clitest.Run(ctx, Commands, stderr, "watch", root, "--into", into, "--report", "/hosts", "--report-name", name)
+		c.check(err)
+	})
+	stop = func() string {
+		cancel()
+		running.Wait()
+		stderr.Close()
+		text, _ := os.ReadFile(stderr.Name())
+		return string(text)
+	}
+	c.Cleanup(func() { stop() })
+	letPass(time.Second)
+	return stop
+}
+
+func TestImportWaitsForWatchers(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		const line = "import DIR /shop/config --delete --wait-for /hosts"
+		c.files("a", "1", "b", "1")
+		c.run(line, cli.ExitFailed, "the change is written, but no host of /shop/config is registered at /hosts")
+		c.nodes("/shop/config/a", "1")
+
+		web, parent := c.TempDir(), c.TempDir()
+		c.watcher("web", "/shop/config", web)
+		c.watcher("parent", "/shop", parent)
+		c.watcher("far", "/far", c.TempDir())
+		c.files("a", "2")
+		c.run(line, cli.ExitOK, "2 of 2 hosts have applied the change", "warning: not waiting for far, which watches /far")
+		if data, _ := os.ReadFile(filepath.Join(parent, "config", "a")); string(data) != "2" {
+			t.Errorf("the host has %q", data)
+		}
+		c.run(line+" --json", cli.ExitOK, `{"hosts":[{"kind":"grove-watch","name":"parent"`)
+
+		c.server.Cut("web")
+		c.files("a", "3")
+		c.run(line+" --dry-run", cli.ExitOK, "dry run: ")
+		c.run(line+" --wait-timeout 3s", cli.ExitFailed, "1 of 2 hosts have applied the change; waiting for web\n",
+			"host web ("+web+") has not answered", "the change is written, but only 1 of 2 hosts have applied the change (late: web)")
+
+		// The host loses its session, and answers in the next session.
+		time.AfterFunc(time.Minute, func() { c.server.Heal("web") })
+		c.run(line, cli.ExitOK, "2 of 2 hosts have applied the change")
+
+		c.create("/shop/"+strings.Repeat("x", 300), "no file can have this name", sdk.ModePersistent)
+		c.files("a", "4")
+		c.run(line, cli.ExitFailed, "host parent ("+parent+") has refused: ", "(refused: parent)")
+	})
+}
+
+func TestImportPrintsTheOutputOfHostsOnce(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		for _, name := range strings.Split("abcdefghijkl", "") {
+			c.create("/hosts/"+name, `{"kind": "grove-watch", "name": "`+name+`", "path": "/config", "failed": 999999999999999999,
+				"error": "the check failed", "output": "line 1\u001b[2J\n::error::line 2\n"}`, sdk.ModeEphemeral)
+		}
+		c.files("a", "1")
+		c.run("import DIR /config --wait-for /hosts", cli.ExitFailed, "  | line 1?[2J\n  | ::error::line 2\n",
+			"host l () has refused: the check failed", "(refused: a, b, c, d, e, f, g, h, i, j and 2 more)")
+	})
+}
+
+func TestImportLosesItsServerDuringTheWait(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		c.create("/hosts/slow", `{"kind": "grove-watch", "name": "slow", "path": "/config"}`, sdk.ModeEphemeral)
+		c.files("a", "1")
+		time.AfterFunc(time.Second, func() { c.server.Cut("shell") })
+		c.run("import DIR /config --wait-for /hosts", cli.ExitFailed, "the change is written, but the hosts' answers are unknown")
+	})
+}
+
+func TestLoginWithoutRightsForTheReports(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		c.create("/config/a", "1", sdk.ModePersistent)
+		_, err := c.other.Create(c.Context(), "/hosts", nil, sdk.ModePersistent, []sdk.ACL{{Perms: sdk.PermAdmin, Identity: sdk.Anyone}})
+		c.check(err)
+		dir := c.TempDir()
+		stop := c.watcher("web", "/config", dir)
+		c.files("a", "2")
+		c.run("import DIR /config --wait-for /hosts", cli.ExitFailed, "--wait-for cannot read the hosts", "nothing is written")
+		c.nodes("/config/a", "1")
+		if data, _ := os.ReadFile(filepath.Join(dir, "a")); string(data) != "1" {
+			t.Errorf("the host has %q", data)
+		}
+
+		letPass(time.Minute)
+		_, err = c.other.SetACL(c.Context(), "/hosts", sdk.OpenACL(), sdk.AnyVersion)
+		c.check(err)
+		letPass(time.Minute)
+		c.run("import DIR /config --wait-for /hosts", cli.ExitOK, "1 of 1 hosts")
+		if log := stop(); strings.Count(log, "cannot report to /hosts") != 1 || strings.Count(log, "works again") != 1 {
+			t.Errorf("the watcher has printed %q", log)
+		}
+	})
+}
+
+func TestWrongFlagsForReports(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		c.files("a", "1")
+		for line, text := range map[string]string{
+			"watch /config --report /hosts":                          "--report needs --into",
+			"watch /config --into DIR --report /hosts --once":        "does not work with --once",
+			"watch /config --into DIR --report /config/hosts":        "/config/hosts and /config overlap",
+			"watch /config --into DIR --report hosts":                "--report: ",
+			"watch /config --into DIR --report-name a":               "--report-name needs --report",
+			"watch /config --into DIR --report /h --report-name a/b": `"a/b" is not a node's name`,
+			"import DIR/a --wait-for /hosts":                         "--wait-for is only for 'grove import DIR PATH'",
+			"import DIR /config --wait-for /config/hosts":            "overlap",
+			"import DIR /config --wait-for=":                         "--wait-for: ",
+			"import DIR /config --wait-timeout 1s":                   "--wait-timeout needs --wait-for",
+			"import DIR /config --wait-for /hosts --wait-timeout 0s": "must be positive",
+		} {
+			c.run(line, cli.ExitUsage, text)
+		}
+		c.nodes("/config", "absent")
+	})
+}
