@@ -150,7 +150,7 @@ func TestWatchIntoChecksAndGathersChanges(t *testing.T) {
 		w.serve("--data.dir data")
 		w.works("put /w/a 0 --retry", "")
 		args := []string{"watch", "/w", "--into", "out", "--mode", "a=0600", "--check", "! grep -q typo out/a"}
-		for _, mistake := range []string{"--mode=rw", "--check=", "--command-pause=-1s"} {
+		for _, mistake := range []string{"--mode=rw", "--mode=out/a=0600", "--check=", "--command-pause=-1s"} {
 			if status := run(networktest.Context(t), append(args, mistake), nil, io.Discard, io.Discard); status != 2 {
 				t.Errorf("%s: status %d", mistake, status)
 			}

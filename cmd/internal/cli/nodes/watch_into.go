@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -86,10 +87,8 @@ func (f *intoFlags) check(cmd *cobra.Command, args []string) error {
 
 func (f *intoFlags) newSync(env *cli.Env, root string, command []string) (*filesync.Sync, error) {
 	s := &filesync.Sync{Root: root, Into: f.into, Pause: f.commandPause}
-	for _, rule := range f.modes {
-		if err := s.Modes.Add(rule); err != nil {
-			return nil, fmt.Errorf("watch: --mode %q: %w", rule, err)
-		}
+	if err := f.addModes(&s.Modes); err != nil {
+		return nil, err
 	}
 	s.Warn = func(message string) { fmt.Fprintln(env.Out.Stderr, "warning:", message) }
 	s.Written = func(r filesync.Report) { // the files matter even if nobody reads the output
@@ -119,6 +118,23 @@ func (f *intoFlags) newSync(env *cli.Env, root string, command []string) (*files
 	}
 	s.Template, err = render.Parse(f.template, string(text))
 	return s, err
+}
+
+// addModes refuses a pattern that begins with the directory. It would match nothing, and leave a private file readable.
+func (f *intoFlags) addModes(modes *filesync.Modes) error {
+	dir := filepath.Clean(f.into)
+	if f.template != "" {
+		dir = filepath.Dir(dir)
+	}
+	for _, rule := range f.modes {
+		if rest, ok := strings.CutPrefix(rule, dir+"/"); ok && dir != "." {
+			return fmt.Errorf("watch: --mode %q: a pattern is relative to %s, so write %q", rule, dir, "/"+rest)
+		}
+		if err := modes.Add(rule); err != nil {
+			return fmt.Errorf("watch: --mode %q: %w", rule, err)
+		}
+	}
+	return nil
 }
 
 func (f *intoFlags) run(ctx context.Context, env *cli.Env, s *filesync.Sync) error {

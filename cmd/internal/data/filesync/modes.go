@@ -37,7 +37,7 @@ func (m *Modes) Add(rule string) error {
 		m.other = fs.FileMode(mode)
 		return nil
 	}
-	pattern := strings.TrimSuffix(rule[:i], "/")
+	pattern := strings.NewReplacer(`\[`, `\[`, "[!", "[^").Replace(strings.TrimSuffix(rule[:i], "/")) // as in a shell
 	r := modeRule{strings.TrimPrefix(path.Clean(pattern), "/"), strings.Contains(pattern, "/"), fs.FileMode(mode)}
 	if _, err := path.Match(r.pattern, ""); err != nil || !fs.ValidPath(r.pattern) || r.pattern == "." {
 		return errors.New("want a pattern for names or paths in the directory, as in '*.sh' or 'tls/*.key'")

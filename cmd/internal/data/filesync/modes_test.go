@@ -13,7 +13,7 @@ func TestModesFollowTheirPatterns(t *testing.T) {
 	h := newHost(t)
 	const nodes = "a=1 run.sh=1 bin/x.sh=1 tls/old/key=1 tls/ca=1 sub/tls/ca=1 top=1 sub/top=1"
 	h.once("a=1", "")
-	for _, rule := range []string{"*.sh=0777", "tls/=600", "tls/c?=0444", "./top=0400", "0640"} {
+	for _, rule := range []string{"*.sh=0777", "tls/=600", "/tls/[!o]*=0444", "./top=0400", "0640"} {
 		h.must(h.Modes.Add(rule))
 	}
 	h.once(nodes, "")
