@@ -39,7 +39,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 		stderr = last
 	}
 	if err != nil && !errors.Is(err, cli.ErrPrinted) {
-		fmt.Fprintln(stderr, "grove:", cli.Escape(env.Out.Stderr, fmt.Sprint(env.Conn.AdviseLogin(err))))
+		fmt.Fprintln(stderr, "grove:", cli.Escape(env.Out.Stderr, fmt.Sprint(env.Conn.AdviseLogin(adviseEtcdUser(cmd, err)))))
 	}
 	return cli.ExitStatus(err)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
+	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
@@ -41,6 +42,18 @@ func TestRefusedLoginAdvisesTheProfile(t *testing.T) {
 		conn := &Connection{profile: profile.Profile{Name: "p"}, token: token, sources: map[string]source{"token": fromProfile}}
 		if err := conn.AdviseLogin(Fail(ErrLoginRefused)); !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("with the token %q: %v", token, err)
+		}
+	}
+}
+
+// The user has logged in to another cluster long ago, and expects the server on this machine.
+func TestConnectionErrorNamesTheProfileThatChoseTheServer(t *testing.T) {
+	for from, want := range map[source]bool{fromProfile: true, fromEnvironment: false} {
+		conn := &Connection{profile: profile.Profile{Name: "prod"}, sources: map[string]source{"server": from}}
+		for _, cause := range []error{&net.OpError{Op: "dial", Err: errors.New("no such host")}, client.ErrNoSession} {
+			if err := conn.AdviseLogin(Fail(cause)); strings.Contains(err.Error(), "the profile prod has chosen the server") != want {
+				t.Errorf("server from source %v: %v", from, err)
+			}
 		}
 	}
 }

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"cmp"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -12,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli/profile"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
 )
 
 // UsesSavedToken reports whether the command logs in with the token that 'grove login' has saved.
@@ -33,7 +36,7 @@ func ConnectionOf(p profile.Profile) *Connection {
 }
 
 // AdviseLogin extends the error of a command whose saved profile has no valid token any more, or that has found no
-// server at the port which it has assumed.
+// server at the address which it has assumed or taken from a profile.
 func (c *Connection) AdviseLogin(err error) error {
 	name := c.profile.Name
 	refused := errors.Is(err, ErrLoginRefused)
@@ -48,6 +51,12 @@ func (c *Connection) AdviseLogin(err error) error {
 		return fmt.Errorf("%w; run 'grove login --profile %s'", err, name)
 	case name == "" && c.bareHost != "" && IsUnreachable(err) && strings.Contains(err.Error(), ":"+parse.PlainPort):
 		return fmt.Errorf("%w; if the server speaks TLS, run 'grove login %s', or add --tls for the port %s", err, c.bareHost, parse.SecurePort)
+	case c.sources["server"] == fromProfile && isConnectionFailure(err):
+		return fmt.Errorf("%w; the profile %s has chosen the server: --server selects another", err, cmp.Or(name, c.profile.File))
 	}
 	return err
+}
+
+func isConnectionFailure(err error) bool {
+	return IsUnreachable(err) || IsDown(err) || errors.Is(err, client.ErrNoSession) || errors.As(err, new(*tls.CertificateVerificationError))
 }

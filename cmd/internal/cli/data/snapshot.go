@@ -34,7 +34,11 @@ func snapshotSaveCommand(env *cli.Env) *cobra.Command {
 		Use: "save FILE", Hidden: true, // duplicates 'grove backup'
 		Short: "Save the data directory of a stopped server, as 'grove backup save --data' does", Args: cli.RangeArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return cli.Fail(saveFolder(cmd.Context(), env, dir, args[0], keys, false))
+			err := saveFolder(cmd.Context(), env, dir, args[0], keys, false)
+			if err != nil && !cmd.Flags().Changed("data") {
+				err = fmt.Errorf("%w; 'grove backup save FILE' backs up a running cluster", err)
+			}
+			return cli.Fail(err)
 		},
 	}
 	dataFlag(cmd, &dir, stoppedFolderUsage)
