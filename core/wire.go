@@ -180,6 +180,7 @@ func (n *Node) wireOperators(ctx context.Context) {
 		Members: n.reconfig, RaiseLevel: n.levels.raise, Migrate: n.migration.Handle, Backup: n.backups.Handle, Frontends: n.frontends.Handle,
 		Access: n.accounts.handle, MoveLeader: n.moveLeader, RequestLeader: n.requestLeader, Readiness: newRuleReadiness(n).handle,
 		EndSession: func(ctx context.Context, id int64) error { return n.opener.endSession(ctx, id) },
+		Changed:    n.listChanged,
 	}, auditor(cfg.Audit).operator, n.logger)
 }
 

@@ -1,6 +1,7 @@
 package http
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -46,7 +47,7 @@ func historyFailure(err error, path string) error {
 		return answered(code, path)
 	}
 	if errors.Is(err, history.ErrNoHistory) {
-		return &failure{http.StatusNotFound, "NoHistory", path + ": " + history.ErrNoHistory.Error()}
+		return &failure{http.StatusNotFound, "NoHistory", path + ": " + cmp.Or(errors.Unwrap(err), err).Error()}
 	}
 	return err
 }
@@ -152,6 +153,7 @@ type rolledBack struct {
 	Open []string `json:"open,omitempty"` // the recreated nodes that every client can change
 
 	Unprotected []string `json:"unprotected,omitempty"` // sentences about protection that has not come back
+	Note        string   `json:"note,omitempty"`        // says that the children are left alone
 }
 
 // rollBack writes the data of an earlier version as a new one. If another client changes the node at the same time, nothing
@@ -173,5 +175,6 @@ func (h histories) rollBack(c *call, r *restoring) (any, error) {
 	if err != nil {
 		return nil, historyFailure(err, r.Path)
 	}
-	return &rolledBack{written{Path: r.Path, Zxid: restored.Stat.Mzxid, Stat: new(statOf(&restored.Stat))}, restored.Open, restored.Unprotected}, nil
+	node := written{Path: r.Path, Zxid: restored.Stat.Mzxid, Stat: new(statOf(&restored.Stat))}
+	return &rolledBack{node, restored.Open, restored.Unprotected, restored.Note}, nil
 }

@@ -20,6 +20,9 @@ func TestHistory(t *testing.T) {
 			a.send("POST", "/v1/node", `{"path":"`+path+`"}`)
 		}
 		a.ask("POST", "/v1/node", `{"path":"/grove/history/on/%2Fh","data":"{\"keep\":5}"}`, nil)
+		if got := a.send("GET", "/v1/history?path=/h", ""); !strings.Contains(got.text, `"/h: the history is on, but`) {
+			t.Error(got.text)
+		}
 		a.ask("POST", "/v1/node", `{"path":"/h","data":"one\ntwo\n"}`, nil)
 		alice.ask("PUT", "/v1/node", `{"path":"/h","data":"one\nthree\n"}`, nil)
 		a.ask("PUT", "/v1/node", `{"path":"/h","data_base64":"/w=="}`, nil)
@@ -59,6 +62,10 @@ func TestHistory(t *testing.T) {
 		a.ask("POST", "/v1/rollback", `{"path":"/h","to":0}`, nil)
 		if a.ask("GET", "/v1/node?path=/h", "", &n); *n.Data != "one\ntwo\n" {
 			t.Errorf("%+v", n)
+		}
+		a.ask("POST", "/v1/node", `{"path":"/h/child"}`, nil)
+		if got := a.send("POST", "/v1/rollback", `{"path":"/h","to":0}`); !strings.Contains(got.text, `"note":"the children of /h are left alone`) {
+			t.Error(got.text)
 		}
 	})
 }

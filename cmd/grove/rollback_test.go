@@ -68,7 +68,7 @@ var rollbackCases = []rollbackCase{
 		prepare: func(s *subtree) { s.create("/a.b %2F 中", oldData).delete("/a.b %2F 中") }},
 	{name: "created again", nodes: `/n "old" v2 open`,
 		prepare: func(s *subtree) { s.create("/n", []byte("first")).delete("/n").create("/n", oldData).set("/n") }},
-	{name: "no history", reason: "there is no history of this node", prepare: func(*subtree) {}},
+	{name: "no history", reason: "the history is on, but keeps no change of this node", prepare: func(*subtree) {}},
 	{name: "version no longer kept", reason: "does not have version 0; it has: 1 2 3 4 5", nodes: `/n "new" v5 open`,
 		prepare: func(s *subtree) { s.create("/n", oldData).set("/n").set("/n").set("/n").set("/n").set("/n") }},
 

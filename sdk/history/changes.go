@@ -20,7 +20,8 @@ type Client interface {
 	Do(ctx context.Context, op sdk.Op) (sdk.Result, error)
 }
 
-// ErrNoHistory means that the server keeps no changes of a node.
+// ErrNoHistory means that the server keeps no changes of a node. Where the history is on, or the client cannot tell, it is
+// wrapped in an error without its advice.
 var ErrNoHistory = errors.New("there is no history of this node; 'grove history on' keeps one")
 
 // Change is one change of a node.
@@ -54,7 +55,7 @@ func Changes(ctx context.Context, c Client, path string) ([]Change, error) {
 	listed, err := c.Do(ctx, sdk.Op{Kind: sdk.OpGetChildren2, Path: parent})
 	switch {
 	case errors.Is(err, sdk.CodeNoNode):
-		return nil, fmt.Errorf("history %s: %w", path, ErrNoHistory)
+		return nil, fmt.Errorf("history %s: %w", path, whyNoHistory(ctx, c, path))
 	case errors.Is(err, sdk.CodeNoAuth):
 		return nil, fmt.Errorf("history %s: %w", path, sdk.CodeNoAuth)
 	case err != nil:

@@ -18,6 +18,15 @@ type Restored struct {
 	Open    []string // those of them that every client can change
 
 	Unprotected []string // sentences about the protection that the data had, and may lack now
+	Note        string   // says that the children are not restored, if the node may have had any; otherwise ""
+}
+
+// childrenNote returns the Note for a node after the write. An empty node that was deleted has most likely been a parent.
+func childrenNote(path string, stat sdk.Stat, recreated bool) string {
+	if stat.NumChildren == 0 && stat.Cversion == 0 && (!recreated || stat.DataLength > 0) {
+		return ""
+	}
+	return "the children of " + path + " are left alone; 'grove rollback --recursive' restores a subtree"
 }
 
 // HiddenReaderError means that a deleted node could be read by a user whose password hash the server hides from the client.
@@ -70,7 +79,7 @@ func RestoreAt(ctx context.Context, c Client, path string, version int32, number
 	}
 	if current != nil {
 		result, err := c.Do(ctx, sdk.Op{Kind: sdk.OpSetData, Path: path, Data: old.Data, Version: current.Version})
-		return Restored{Stat: result.Stat, Unprotected: warnings}, err
+		return Restored{Stat: result.Stat, Unprotected: warnings, Note: childrenNote(path, result.Stat, false)}, err
 	}
 	acl, err := formerACL(ctx, c, path)
 	if err != nil {
@@ -80,8 +89,10 @@ func RestoreAt(ctx context.Context, c Client, path string, version int32, number
 	err = r.withParents(ctx, path, func() error { return r.create(ctx, path, old.Data, acl) })
 	if err != nil {
 		r.done.Stat = sdk.Stat{}
+		return r.done, err
 	}
-	return r.done, err
+	r.done.Note = childrenNote(path, r.done.Stat, true)
+	return r.done, nil
 }
 
 // formerACL returns the ACL for a node whose own is not known. The readers of a node's history are the node's last readers.

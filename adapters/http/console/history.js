@@ -11,7 +11,7 @@ export async function history(path, present, restore) {
   try {
     changes = (await api.get("history", { path })).changes.reverse();
   } catch (error) {
-    if (error.name !== "NoHistory") return element("p", { class: "quiet" }, error.message);
+    if (error.name !== "NoHistory" || !error.message.endsWith("keeps one")) return element("p", { class: "quiet" }, error.message);
     return element("p", { class: "quiet" }, "No history is kept of this node. ", element("code", {}, "grove history on PATH"), " keeps one.");
   }
   const shown = element("div", { "aria-live": "polite" });

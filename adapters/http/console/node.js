@@ -167,9 +167,10 @@ export class NodeView {
   restore({ version, number, name }) {
     const path = this.path;
     return this.change(() => ask(`Restore version ${name}?`, "Restore", "Its data is written as a new version.", async () => {
-      const { open, unprotected = [] } = await api.post("rollback", { path, to: version, number });
+      const { open, note, unprotected = [] } = await api.post("rollback", { path, to: version, number });
       const notes = unprotected.map((text) => `Warning: ${text}.`);
       if (open) notes.unshift(`Every client can change these new nodes: ${open.join(", ")}`);
+      if (note) notes.push(`Note: ${note}.`);
       if (notes.length) inform(`Restored. ${notes.join("\n")}`);
     }, false));
   }

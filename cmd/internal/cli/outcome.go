@@ -44,7 +44,7 @@ func (c *Connection) onUnknownOutcome(op sdk.Op) {
 func onlyAsks(change *sdk.Reshape) bool {
 	subject, text, _ := strings.Cut(change.Members, "=")
 	switch subject {
-	case "backup", "ready":
+	case "backup", "ready", "changed":
 		return true
 	case "migrate", "frontend":
 		var request struct{ Do string }

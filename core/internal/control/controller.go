@@ -34,6 +34,7 @@ type Services struct {
 	MoveLeader func(ctx context.Context, to string) error
 	Access     func(ctx context.Context, by sdk.Operator, request *access.Request) AccessResult
 	Readiness  func(ctx context.Context, by sdk.Operator, request ReadinessRequest) []MemberReadiness
+	Changed    func(ctx context.Context, by sdk.Operator, request ChangedRequest) ChangedReply
 
 	RequestLeader func(ctx context.Context, to string) error // MoveLeader on any member
 }
@@ -64,6 +65,9 @@ func (c *Controller) Handle(ctx context.Context, by sdk.Operator, request Reques
 	}
 	if request, ok := request.(ReadinessRequest); ok {
 		return session.Verdict{Answer: c.message(encodeJSON(c.services.Readiness(ctx, by, request)))}, nil
+	}
+	if request, ok := request.(ChangedRequest); ok {
+		return session.Verdict{Answer: c.message(encodeJSON(c.services.Changed(ctx, by, request)))}, nil
 	}
 	var result result
 	err := c.authorize(by, request)

@@ -13,7 +13,7 @@ import (
 )
 
 // Request is one of ChangeMembers, RaiseLevel, MigrationRequest, BackupRequest, FrontendRequest, AccessRequest, MoveLeader,
-// LeaderRequest, ReadinessRequest and EndSession.
+// LeaderRequest, ReadinessRequest, ChangedRequest and EndSession.
 type Request interface {
 	// describe returns the operation and the details under which the audit log lists the request.
 	describe() (operation, details string)
@@ -28,6 +28,7 @@ const (
 	backupPrefix    = "backup="   // a BackupRequest follows, in JSON
 	frontendPrefix  = "frontend=" // a FrontendRequest follows, in JSON
 	readinessPrefix = "ready="    // a ReadinessRequest follows, in JSON
+	changedPrefix   = "changed="  // a ChangedRequest follows, in JSON
 )
 
 // Decode returns the request that a reconfig operation carries. A text that is no other valid request counts as a change of
@@ -52,6 +53,9 @@ func Decode(change *sdk.Reshape) Request {
 		return request
 	}
 	if request, ok := decodeJSON[ReadinessRequest](change.Members, readinessPrefix); ok {
+		return request
+	}
+	if request, ok := decodeJSON[ChangedRequest](change.Members, changedPrefix); ok {
 		return request
 	}
 	if request, ok, err := access.Parse(change); ok {

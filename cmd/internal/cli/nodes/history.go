@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -161,46 +160,6 @@ func parseVersion(text string) (int32, error) {
 		return 0, fmt.Errorf("%q is not a version: give a number such as 3", text)
 	}
 	return int32(n), nil
-}
-
-func rollbackCommand(env *cli.Env) *cobra.Command {
-	var to int32
-	cmd := &cobra.Command{
-		Use:   "rollback PATH --to N",
-		Short: "Restore the data of an earlier version of a node",
-		Long: "Write the data of an earlier version to the node again, as a new version. If another client changes the node at\n" +
-			"the same time, the command fails and changes nothing. A deleted node is created again. 'grove history PATH'\n" +
-			"lists the versions.",
-		Args: cli.RangeArgs(1, 1),
-		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
-			return rollBack(ctx, env.Out, c, args[0], to)
-		}),
-	}
-	cmd.Flags().Int32Var(&to, "to", 0, "version `N` to restore")
-	if err := cmd.MarkFlagRequired("to"); err != nil {
-		panic(err)
-	}
-	return cmd
-}
-
-// rollBack restores a version of a node. It warns of lost protection, and of a new node that every client can change.
-func rollBack(ctx context.Context, out *cli.Output, c *client.Client, path string, to int32) error {
-	restored, err := history.Restore(ctx, c, path, to)
-	if _, ok := errors.AsType[*history.HiddenReaderError](err); ok {
-		return fmt.Errorf("%w: restore it with the --auth of one, or use 'grove get --version' and 'grove create'", err)
-	}
-	if err != nil {
-		return err
-	}
-	for _, warning := range restored.Unprotected {
-		fmt.Fprintln(out.Stderr, "warning:", warning)
-	}
-	slices.Reverse(restored.Created) // the warning names only the first open node, and the restored one matters most
-	if err := cli.WarnIfOpen(ctx, out, c, restored.Created...); err != nil {
-		return err
-	}
-	text := fmt.Sprintf("%s: restored the data of version %d as version %d", path, to, restored.Stat.Version)
-	return out.Print(text, pathStat{path, statJSON(restored.Stat)})
 }
 
 // printOldVersion prints the data that a node had in an earlier version. In JSON, the Stat has only what the history

@@ -56,7 +56,9 @@ func importDir(cmd *cobra.Command, env *cli.Env, hosts *hostWait, dir string, ex
 		if plan == nil {
 			return fmt.Errorf("import: %w; nothing is written", err)
 		}
+		undo := findUndo(ctx, cmd, env, c, im.Root, plan)
 		printErr := printImport(env.Out, plan, im.DryRun, err == nil)
+		fmt.Fprint(env.Out.Stderr, undo)
 		if !im.SkipRefused && slices.ContainsFunc(plan.Changes, isRefused) {
 			fmt.Fprintln(env.Out.Stderr, cli.SkipRefusedHint)
 		}
@@ -65,7 +67,7 @@ func importDir(cmd *cobra.Command, env *cli.Env, hosts *hostWait, dir string, ex
 				return fmt.Errorf("import: the change is written, but %w", err)
 			}
 		}
-		return cmp.Or(explainImport(plan, im.DryRun, err), printErr)
+		return cmp.Or(explainWrite("import", plan, im.DryRun, err), printErr)
 	})(cmd, nil)
 }
 
@@ -85,8 +87,8 @@ func readSource(ctx context.Context, dir string, exclude []string, im *dirimport
 	return source, err
 }
 
-// explainImport adds to an error what the import has written.
-func explainImport(plan *dirimport.Plan, dryRun bool, err error) error {
+// explainWrite adds to an error what the command has written.
+func explainWrite(command string, plan *dirimport.Plan, dryRun bool, err error) error {
 	outcome, status := "nothing is written", cli.ExitFailed // an unanswered trial has written nothing
 	switch {
 	case err == nil:
@@ -100,7 +102,7 @@ func explainImport(plan *dirimport.Plan, dryRun bool, err error) error {
 	case dryRun && errors.Is(err, sdk.CodeNoAuth):
 		outcome = "a dry run needs a login that may either make the change or read its rules"
 	}
-	return &cli.ExitError{Err: fmt.Errorf("import: %w; %s", err, outcome), Status: status}
+	return &cli.ExitError{Err: fmt.Errorf("%s: %w; %s", command, err, outcome), Status: status}
 }
 
 // printImport prints the changes that are applied, or those of a dry run with their diffs.

@@ -26,6 +26,8 @@ type Change struct {
 	Reason string `json:"reason,omitempty"`
 	Filled bool   `json:"filled,omitempty"` // a rule has added defaults to the data
 
+	fixed []sdk.Op // the operations of a rewrite; nil in an import
+
 	node   *pair
 	data   []byte
 	parent *Change // that creates the parent, or nil
@@ -42,6 +44,9 @@ func EmptyIsValue(path string) sdk.Op {
 
 // ops returns the operations of the change. It creates with a put, which copies even the hidden entries of the parent's ACL.
 func (c *Change) ops() (ops []sdk.Op) {
+	if c.fixed != nil {
+		return c.fixed
+	}
 	switch live := c.node.live; c.Do {
 	case create:
 		if c.parent == nil {

@@ -80,6 +80,7 @@ func (im *Import) attempt(ctx context.Context, strict bool) (*Plan, error) {
 		changes[c.Path] = c
 	}
 	im.changes.Store(&changes)
+	plan.Before = zxid
 	guards, _ := top.guards(zxid)
 	if strict && top.live != nil {
 		guards = []sdk.Op{{Kind: sdk.OpCheckBelow, Path: im.Root, Zxid: zxid}}

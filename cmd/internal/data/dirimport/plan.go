@@ -24,6 +24,9 @@ type Plan struct {
 	LocalRules []string `json:"localRules,omitempty"`
 	Warnings   []string `json:"-"`
 
+	Before int64  `json:"-"`              // the zxid of the state that the changes replace
+	Undo   string `json:"undo,omitempty"` // the command that returns to that state, if there is one
+
 	deletes []*Change // come last, so that a split import adds a renamed file before it deletes the old name
 }
 

@@ -1,0 +1,149 @@
+package nodes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/data/dirimport"
+	"github.com/grove-coordination/grove/cmd/internal/data/rollback"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/history"
+)
+
+// subtreeRollback runs 'grove rollback --recursive'.
+type subtreeRollback struct {
+	point         core.ChangedRequest
+	split, dryRun bool
+}
+
+// rollbackJSON holds a recursive rollback as --json prints it.
+type rollbackJSON struct {
+	To           int64               `json:"to"`
+	Changes      []*dirimport.Change `json:"changes"`
+	Spared       []string            `json:"spared,omitempty"`
+	Applied      int                 `json:"applied"`
+	Transactions int                 `json:"transactions"`
+	Undo         string              `json:"undo,omitempty"`
+}
+
+func (s *subtreeRollback) run(ctx context.Context, cmd *cobra.Command, env *cli.Env, c *client.Client) error {
+	r, err := rollback.Prepare(ctx, c, s.point)
+	if err != nil {
+		return fmt.Errorf("rollback %s: %w; nothing is written", s.point.Path, err)
+	}
+	plan, err := r.Write(ctx, s.split, s.dryRun)
+	plan.Before = r.From
+	undo := findUndo(ctx, cmd, env, c, s.point.Path, plan)
+	printErr := s.print(env.Out, r, plan, err == nil)
+	fmt.Fprint(env.Out.Stderr, undo)
+	return cmp.Or(explainWrite("rollback "+s.point.Path, plan, s.dryRun, err), printErr)
+}
+
+// print lists the changes that are applied, or those of a dry run. It prints no data, because any node may hold a secret.
+func (s *subtreeRollback) print(out *cli.Output, r *rollback.Rollback, plan *dirimport.Plan, succeeded bool) error {
+	var lines, warnings, refusals []string
+	count := make(map[string]int)
+	for i, c := range plan.Changes {
+		count[c.Do]++
+		c.Diff = ""
+		if s.dryRun || i < plan.Applied {
+			lines = append(lines, fmt.Sprintf("%-6s %s", c.Do, c.Path))
+		}
+		if isRefused(c) {
+			refusals = append(refusals, c.Refusal())
+		}
+		if c.Filled {
+			warnings = append(warnings, c.Path+": a rule has added defaults to the earlier data")
+		}
+	}
+	if plan.Untried > 0 {
+		warnings = append(warnings, fmt.Sprint("changes that the server cannot judge before it has made others: ", plan.Untried))
+	}
+	if len(plan.LocalRules) > 0 {
+		warnings = append(warnings, "this login may not make the change, so the dry run checked only the rules that it can read")
+	}
+	for _, warning := range slices.Concat(r.Warnings, warnings, plan.Warnings) {
+		out.Notef("warning: %s", warning)
+	}
+	if len(refusals) > 1 { // the error has the reason of a single refusal
+		out.Notef("%s", strings.Join(refusals, "\n"))
+	}
+	summary := fmt.Sprintf("%d created, %d changed, %d deleted", count["create"], count["set"]+count["replace"], count["delete"])
+	if plan.Transactions > 1 {
+		summary += fmt.Sprintf(", in %d transactions", plan.Transactions)
+	}
+	switch {
+	case succeeded && s.dryRun:
+		lines = append(lines, "dry run: "+summary+"; no rule refuses the change")
+	case succeeded:
+		lines = append(lines, fmt.Sprintf("%s: rolled back to zxid %s: %s", s.point.Path, formatZxid(r.To), summary))
+	}
+	return out.PrintList(lines, rollbackJSON{r.To, plan.Changes, r.Spared, plan.Applied, plan.Transactions, plan.Undo})
+}
+
+// findUndo sets plan.Undo to the command that undoes the applied changes, if the history has all that the command needs. It
+// returns the line for standard error, or "" where the history is off.
+func findUndo(ctx context.Context, cmd *cobra.Command, env *cli.Env, c *client.Client, root string, plan *dirimport.Plan) string {
+	if plan.Applied == 0 {
+		return ""
+	}
+	defer timeout.Pause(ctx)()
+	err := timeout.Step(ctx, func(ctx context.Context) error { // spares the server the search where the history is off
+		_, err := history.Changes(ctx, c, plan.Changes[0].Path)
+		return err
+	})
+	if errors.Is(err, history.ErrNoHistory) {
+		return ""
+	}
+	split := false
+	r, err := rollback.Prepare(ctx, c, core.ChangedRequest{Path: root, After: plan.Before})
+	if err == nil {
+		split, err = r.NeedsSplit(ctx)
+	}
+	if err != nil {
+		return fmt.Sprintf("note: no command to undo this change: %s\n", cli.EscapeLine(env.Out.Stderr, err.Error()))
+	}
+	words := slices.Concat([]string{"grove"}, typedConnectionFlags(cmd, env), []string{"rollback", root, "--recursive", "--to", formatZxid(r.To)})
+	if split {
+		words = append(words, "--split")
+	}
+	for i, word := range words {
+		if !plainShellWord.MatchString(word) {
+			words[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+		}
+	}
+	plan.Undo = strings.Join(words, " ")
+	return "to undo: " + plan.Undo + "\n"
+}
+
+var plainShellWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+
+// typedConnectionFlags returns the flags on the command line that choose the cluster and the login. It leaves out secrets.
+func typedConnectionFlags(cmd *cobra.Command, env *cli.Env) (words []string) {
+	cmd.Flags().Visit(func(flag *pflag.Flag) {
+		name, value := flag.Name, flag.Value.String()
+		isLogin := slices.Contains([]string{"user", "token", "auth", "sasl"}, name)
+		switch {
+		case env.Conn.Inherited(name):
+		case name == "tls":
+			words = append(words, "--tls="+value)
+		case name == "server", name == "profile", strings.HasPrefix(name, "tls-"), isLogin && strings.HasPrefix(value, "@"):
+			words = append(words, "--"+name, value)
+		case name == "user", name == "sasl": // the command prompts for the password
+			user, _, _ := strings.Cut(value, ":")
+			words = append(words, "--"+name, user)
+		}
+	})
+	return words
+}

@@ -1,0 +1,91 @@
+package dirimport
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// ErrChangedMeanwhile reports that another client has written between the reads and the transaction of a rewrite.
+var ErrChangedMeanwhile = errors.New("another client has changed the subtree meanwhile")
+
+// Target says what [Import.Rewrite] makes of one node.
+type Target struct {
+	Path string
+	Live *subtree.Live // nil: create the node
+
+	Delete bool
+	Data   []byte
+	ACL    []sdk.ACL // of a new node; nil for that of its parent
+}
+
+// Rewrite writes nodes as an import would, but takes no directory, and does not start again after a conflict. Parents come
+// first in targets. It returns the plan even with an error.
+func (im *Import) Rewrite(ctx context.Context, cluster *subtree.Cluster, guards []sdk.Op, targets []Target) (*Plan, error) {
+	im.cluster = cluster
+	plan := planRewrite(targets)
+	if len(plan.Changes) == 0 {
+		return plan, nil
+	}
+	err := im.apply(ctx, plan, transaction{guards: guards, changes: plan.Changes})
+	if errors.Is(err, errConflict) {
+		err = ErrChangedMeanwhile
+	}
+	return plan, err
+}
+
+// IsSmall reports whether a rewrite is far below the size that a server accepts in one transaction.
+func IsSmall(targets []Target) bool {
+	ops, _ := transaction{changes: planRewrite(targets).Changes}.ops()
+	return sizeOf(ops) <= smallBytes
+}
+
+// planRewrite puts the deletes first, so that a quota has room for the other changes.
+func planRewrite(targets []Target) *Plan {
+	getsChildren := make(map[string]bool)
+	for _, t := range targets {
+		if parent, _ := sdk.SplitPath(t.Path); t.Live == nil {
+			getsChildren[parent] = true
+		}
+	}
+	var deletes, writes []*Change
+	for _, t := range targets {
+		if c := t.change(getsChildren[t.Path]); t.Delete {
+			deletes = append(deletes, c)
+		} else {
+			writes = append(writes, c)
+		}
+	}
+	slices.Reverse(deletes)
+	return &Plan{Changes: append(append([]*Change{}, deletes...), writes...)}
+}
+
+func (t Target) change(getsChildren bool) *Change {
+	c := &Change{Do: set, Path: t.Path, data: t.Data, node: &pair{path: t.Path, source: &entry{}, live: t.Live}}
+	switch live := t.Live; {
+	case t.Delete:
+		c.Do = remove
+	case live == nil:
+		c.Do = create
+	case getsChildren && t.Data == nil && live.Stat.NumChildren == 0 && live.TTL == 0 && !live.Container && !subtree.HidesHashes(live.ACL):
+		c.Do = replace
+	}
+	ops := c.ops()
+	if getsChildren { // rules take an empty parent for no value
+		ops = slices.DeleteFunc(ops, func(op sdk.Op) bool { return op.Kind == sdk.OpCheckBelow })
+	}
+	if c.Do != create { // a version repeats after a delete and a create
+		c.fixed = slices.Insert(ops, 0, sdk.Op{Kind: sdk.OpCheckZxid, Path: t.Path, Zxid: t.Live.Stat.Mzxid})
+		return c
+	}
+	ops[slices.IndexFunc(ops, func(op sdk.Op) bool { return op.Kind == sdk.OpPut })].ACL = t.ACL
+	if next := subtree.SequenceAfter(t.Path); next > 0 { // a new parent counts from 0
+		parent, _ := sdk.SplitPath(t.Path)
+		ops = append(ops, sdk.Op{Kind: sdk.OpRaiseSequence, Path: parent, Sequence: next})
+	}
+	c.fixed = ops
+	return c
+}

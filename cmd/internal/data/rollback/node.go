@@ -1,0 +1,129 @@
+package rollback
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/grove-coordination/grove/cmd/internal/data/dirimport"
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/history"
+)
+
+// node holds the present and the earlier state of a changed node.
+type node struct {
+	core.ChangedNode
+	live *subtree.Live  // nil if it is deleted
+	old  history.Change // has the data at the point, unless the node was added
+}
+
+func (r *Rollback) read(ctx context.Context, changed core.ChangedNode) (n *node, err error) {
+	n = &node{ChangedNode: changed}
+	if n.live, err = r.cluster.Get(ctx, n.Path); err != nil {
+		return nil, err
+	}
+	if n.live != nil && n.live.Stat.Mzxid > r.From && !n.live.IsTransient() {
+		return nil, dirimport.ErrChangedMeanwhile
+	}
+	if n.live != nil && n.live.Lease != 0 && n.live.IsTransient() {
+		return n, nil
+	}
+	changes, err := history.Changes(ctx, r.client, n.Path)
+	if err != nil || n.Added { // even an added node needs a history, or nothing could undo its delete
+		return n, err
+	}
+	var found bool
+	if n.old, found = n.findOld(changes); !found {
+		return nil, fmt.Errorf("the history of %s does not reach back that far, or this login may not read it: version %d is missing",
+			n.Path, n.Version)
+	}
+	return n, nil
+}
+
+// findOld returns the change that wrote the data which the first change after the point has replaced.
+func (n *node) findOld(changes []history.Change) (old history.Change, found bool) {
+	next := slices.IndexFunc(changes, func(c history.Change) bool { return c.Zxid == n.First })
+	for i := next - 1; i >= 0 && changes[i].Number+1 == changes[i+1].Number; i-- {
+		if changes[i].Kind != sdk.ACLChanged {
+			return changes[i], changes[i].HasData() && changes[i].Version == n.Version
+		}
+	}
+	return old, false
+}
+
+// isRestored reports whether the node has the data of the point.
+func (n *node) isRestored() bool {
+	return n.live != nil && (n.live.Data == nil) == (n.old.Data == nil) && bytes.Equal(n.live.Data, n.old.Data)
+}
+
+// choose decides what happens to each node. Parents come first in nodes.
+func (r *Rollback) choose(ctx context.Context, nodes []*node) error {
+	var chosen []*node
+	var expired []string
+	deletedBelow, createdBelow := make(map[string]int32), make(map[string]bool)
+	for _, n := range slices.Backward(nodes) {
+		parent, _ := sdk.SplitPath(n.Path)
+		switch {
+		case n.Added && n.live == nil:
+			continue
+		case n.live != nil && n.live.IsTransient() && !n.Added && n.live.Stat.Czxid > r.To:
+			return fmt.Errorf("an ephemeral node has taken the place of %s", n.Path)
+		case n.live != nil && n.live.IsTransient():
+			r.Spared = append(r.Spared, n.Path)
+			continue
+		case n.Added && n.live.Stat.NumChildren > deletedBelow[n.Path]:
+			r.Spared = append(r.Spared, n.Path)
+			continue
+		case n.Added:
+			deletedBelow[parent]++
+		case n.isRestored():
+			continue
+		case n.live == nil && n.Expired && !createdBelow[n.Path]:
+			expired = append(expired, n.Path)
+			continue
+		case n.live == nil:
+			createdBelow[parent] = true
+		}
+		chosen = append(chosen, n)
+	}
+	if len(r.Spared) > 0 {
+		r.warn("nodes that stay, because they are ephemeral or have ephemeral nodes below them: %d, such as %s", len(r.Spared), r.Spared[0])
+	}
+	if len(expired) > 0 {
+		r.warn("nodes that are not restored, because they have expired: %d, such as %s", len(expired), expired[0])
+	}
+	slices.Reverse(chosen)
+	return r.protect(ctx, chosen)
+}
+
+// protect makes the targets. It fails if earlier data would get new readers.
+func (r *Rollback) protect(ctx context.Context, nodes []*node) error {
+	protections, err := subtree.Parallel(ctx, nodes, func(ctx context.Context, n *node) (p history.Protection, err error) {
+		if n.Added {
+			return p, nil
+		}
+		p, err = history.ProtectionOf(ctx, r.client, n.Path, n.old, n.live != nil)
+		if err == nil && p.NewReaders && len(n.old.Data) > 0 {
+			err = fmt.Errorf("%s now has readers that could not read version %d; if they may, restore this node alone first",
+				n.Path, n.Version)
+		}
+		if _, hidden := errors.AsType[*history.HiddenReaderError](err); hidden {
+			err = fmt.Errorf("%w: use the --auth of one", err)
+		}
+		return p, err
+	})
+	if err != nil {
+		return err
+	}
+	for i, n := range nodes {
+		r.Targets = append(r.Targets, dirimport.Target{Path: n.Path, Live: n.live, Delete: n.Added, Data: n.old.Data, ACL: protections[i].ACL})
+		if protections[i].NewACL {
+			r.warn("%s gets a new ACL, because the history cannot give you its former protection", n.Path)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,128 @@
+package rollback
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/grove-coordination/grove/cmd/internal/data/dirimport"
+	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
+	"github.com/grove-coordination/grove/cmd/internal/system/retry"
+	"github.com/grove-coordination/grove/cmd/internal/system/timeout"
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+// Rollback holds the changes that return a subtree to a point.
+type Rollback struct {
+	To   int64 // the zxid of the point
+	From int64 // the zxid of the state that the rollback replaces
+
+	Targets  []dirimport.Target // parents first
+	Spared   []string           // ephemeral nodes, which stay with their parents
+	Warnings []string
+
+	client  *client.Client
+	cluster *subtree.Cluster
+	root    string
+	guards  []sdk.Op
+}
+
+// Prepare reads what a rollback needs, and fails unless it knows the earlier state of every node. Each request gets the full
+// timeout.
+func Prepare(ctx context.Context, c *client.Client, point core.ChangedRequest) (*Rollback, error) {
+	defer timeout.Pause(ctx)()
+	cluster, err := subtree.Open(ctx, c, nil)
+	if err != nil {
+		return nil, err
+	}
+	if !cluster.TellsKinds() {
+		return nil, fmt.Errorf("this needs a Grove cluster at feature level 3 or higher: %w", sdk.CodeUnimplemented)
+	}
+	changed, err := askChanged(ctx, c, point)
+	if err != nil {
+		return nil, err
+	}
+	r := &Rollback{To: changed.After, From: changed.Until, client: c, cluster: cluster, root: point.Path}
+	slices.SortFunc(changed.Nodes, func(a, b core.ChangedNode) int { return subtree.ComparePaths(a.Path, b.Path) })
+	nodes, err := subtree.Parallel(ctx, changed.Nodes, r.read)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.choose(ctx, nodes); err != nil {
+		return nil, err
+	}
+	if changed.ACLs > 0 {
+		r.warn("a rollback does not undo changes of ACLs, and the subtree has had %d", changed.ACLs)
+	}
+	return r, timeout.Step(ctx, func(ctx context.Context) error { return r.guard(ctx, changed.Ephemeral) })
+}
+
+// earlierRefusals lists the codes with which an earlier release refuses a core.ChangedRequest.
+var earlierRefusals = []sdk.Code{sdk.CodeBadVersion, sdk.CodeBadArguments, sdk.CodeNoAuth, sdk.CodeReconfigDisabled, sdk.CodeUnimplemented}
+
+func askChanged(ctx context.Context, c *client.Client, point core.ChangedRequest) (reply core.ChangedReply, err error) {
+	var text string
+	err = timeout.Step(ctx, func(ctx context.Context) error {
+		return retry.IfLost(ctx, func() (err error) {
+			if err := c.Sync(ctx, point.Path); err != nil {
+				return err
+			}
+			text, _, err = c.Reconfig(ctx, point.Reshape())
+			if code, refused := errors.AsType[sdk.Code](err); refused && slices.Contains(earlierRefusals, code) {
+				return errors.New("the server cannot list the changed nodes; connect to a member that runs a release after 0.7.0")
+			}
+			return err
+		})
+	})
+	if err == nil {
+		err = json.Unmarshal([]byte(text), &reply)
+	}
+	if err == nil && reply.Error != "" {
+		err = errors.New(reply.Error)
+	}
+	return reply, err
+}
+
+// guard adds the checks that fail if any node of the subtree changes before the transaction. Where ephemeral nodes come and
+// go, those checks would never pass. Each change then has only the check of its own node.
+func (r *Rollback) guard(ctx context.Context, busy bool) error {
+	stat, exists, err := r.client.Exists(ctx, r.root)
+	switch {
+	case err != nil, len(r.Targets) == 0:
+		return err
+	case exists && stat.Mzxid > r.From:
+		return dirimport.ErrChangedMeanwhile
+	case exists && !busy:
+		r.guards = []sdk.Op{{Kind: sdk.OpCheckZxid, Path: r.root, Zxid: stat.Mzxid}, {Kind: sdk.OpCheckBelow, Path: r.root, Zxid: r.From}}
+	case !exists:
+		parent, _ := sdk.SplitPath(r.root)
+		if _, exists, err = r.client.Exists(ctx, parent); err == nil && !exists {
+			return fmt.Errorf("%s does not exist; roll it back or create it first", parent)
+		}
+	}
+	return err
+}
+
+// Write applies the rollback, or only validates it in a dry run. It returns the plan even with an error.
+func (r *Rollback) Write(ctx context.Context, split, dryRun bool) (*dirimport.Plan, error) {
+	defer timeout.Pause(ctx)()
+	im := &dirimport.Import{Client: r.client, Root: r.root, Split: split, DryRun: dryRun}
+	return im.Rewrite(ctx, r.cluster, r.guards, r.Targets)
+}
+
+// NeedsSplit reports whether the rollback is too large for one transaction. It asks the server unless the rollback is small.
+func (r *Rollback) NeedsSplit(ctx context.Context) (bool, error) {
+	if dirimport.IsSmall(r.Targets) {
+		return false, nil
+	}
+	plan, err := r.Write(ctx, true, true)
+	return plan.Transactions > 1, err
+}
+
+func (r *Rollback) warn(format string, args ...any) {
+	r.Warnings = append(r.Warnings, fmt.Sprintf(format, args...))
+}
