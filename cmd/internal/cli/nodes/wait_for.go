@@ -108,7 +108,7 @@ func (w *hostWait) finish(ctx context.Context) error {
 	case len(hosts) == 0:
 		return fmt.Errorf("no host of %s is registered at %s; hosts need 'grove watch --report %[2]s'", w.wait.Root, w.wait.Group)
 	case len(causes) > 0:
-		return fmt.Errorf("only %s (%s)", tally(hosts), strings.Join(causes, "; "))
+		return fmt.Errorf("%s (%s)", tally(hosts), strings.Join(causes, "; "))
 	case w.out.JSON:
 		return nil
 	}

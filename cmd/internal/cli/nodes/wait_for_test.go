@@ -52,7 +52,7 @@ func TestImportWaitsForWatchers(t *testing.T) {
 		c.nodes("/shop/config/a", "1")
 
 		web, parent := c.TempDir(), c.TempDir()
-		c.watcher("web", "/shop/config", web)
+		stopWeb := c.watcher("web", "/shop/config", web)
 		c.watcher("parent", "/shop", parent)
 		c.watcher("far", "/far", c.TempDir())
 		c.files("a", "2")
@@ -66,7 +66,7 @@ func TestImportWaitsForWatchers(t *testing.T) {
 		c.files("a", "3")
 		c.run(line+" --dry-run", cli.ExitOK, "dry run: ")
 		c.run(line+" --wait-timeout 3s", cli.ExitFailed, "1 of 2 hosts have applied the change; waiting for web\n",
-			"host web ("+web+") has not answered", "the change is written, but only 1 of 2 hosts have applied the change (late: web)")
+			"host web ("+web+") has not answered", "the change is written, but 1 of 2 hosts have applied the change (late: web)")
 
 		// The host loses its session, and answers in the next session.
 		time.AfterFunc(time.Minute, func() { c.server.Heal("web") })
@@ -75,6 +75,9 @@ func TestImportWaitsForWatchers(t *testing.T) {
 		c.create("/shop/"+strings.Repeat("x", 300), "no file can have this name", sdk.ModePersistent)
 		c.files("a", "4")
 		c.run(line, cli.ExitFailed, "host parent ("+parent+") has refused: ", "(refused: parent)")
+		if log := stopWeb(); strings.Contains(log, "cannot report") {
+			t.Errorf("the end of a session has caused a second warning: %s", log)
+		}
 	})
 }
 

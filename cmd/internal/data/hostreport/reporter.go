@@ -98,10 +98,10 @@ func (r *Reporter) encode() []byte {
 	return data
 }
 
-// Serve keeps the host registered until ctx ends, which it must do with the session. It warns of failures, and retries.
+// Serve keeps the host registered until ctx or the session ends. It warns of failures, and retries.
 func (r *Reporter) Serve(ctx context.Context, c *client.Client) {
-	for ctx.Err() == nil {
-		r.pause(ctx, r.register(ctx, c))
+	for ctx.Err() == nil && c.Err() == nil {
+		r.pause(ctx, c, r.register(ctx, c))
 	}
 }
 
@@ -120,7 +120,7 @@ func (r *Reporter) register(ctx context.Context, c *client.Client) error {
 		if data := r.encode(); !bytes.Equal(data, stored) {
 			if _, err := c.Set(ctx, hold.Node(), data, sdk.AnyVersion); err != nil {
 				stored = nil
-				r.pause(ctx, err) // the old record stays, so that nobody overlooks this host
+				r.pause(ctx, c, err) // the old record stays, so that nobody overlooks this host
 				continue
 			}
 			stored = data
@@ -139,8 +139,8 @@ func (r *Reporter) register(ctx context.Context, c *client.Client) error {
 }
 
 // pause warns of a failure, unless it is the same as before, and waits before the next attempt.
-func (r *Reporter) pause(ctx context.Context, err error) {
-	if err == nil || ctx.Err() != nil || errors.Is(err, client.ErrUnknownOutcome) { // the client waits for a connection
+func (r *Reporter) pause(ctx context.Context, c *client.Client, err error) {
+	if err == nil || ctx.Err() != nil || c.Err() != nil || errors.Is(err, client.ErrUnknownOutcome) { // the watcher reports outages
 		return
 	}
 	if err.Error() != r.warned {
