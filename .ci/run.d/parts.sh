@@ -109,6 +109,7 @@ part_clients() {
   once .ci/with-server .ci/recipes
   once .ci/with-server .ci/scenarios
   once .ci/spaces
+  repeatable .ci/older-etcd-clients
 }
 
 part_arm64() {
