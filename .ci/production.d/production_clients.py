@@ -73,11 +73,10 @@ class Clients:
         self.desk.run("ADMIN=$PWD/grove-cluster/users/admin")
         for step in guide("team", "Create accounts, a space and roles"):
             self.desk.run(step.replace("localhost", SERVERS))
-        accounts, rule = guide("config-from-git", "1. Create service accounts")
-        publish, _ = guide("config-from-git", "2. Publish a directory")
+        accounts, = guide("config-from-git", "1. Create service accounts")
         subscriber, = guide("nats", "2. Create a service account")
         self.desk.run("admin=$GROVE_PROFILE GROVE_PROFILE=ann; echo ann:$(cat ann.password) >ann.login")
-        self.desk.run(renamed(accounts, {"shop.reader": "shop.hosts"}) + rule + publish)
+        self.desk.run(renamed(accounts, {"shop.reader": "shop.hosts"}))
         self.desk.run(renamed(subscriber, {"shop.reader": "shop.subscribers"}) + "GROVE_PROFILE=$admin")
         jobs, = guide("locks", "1. Create a service account")
         self.machine.run("ADMIN=$PWD/grove-cluster/users/admin; GROVE_PROFILE=$ADMIN/profile.yaml")
@@ -87,9 +86,10 @@ class Clients:
         worker, = listings("nats", "3. Write the subscriber", "python")
         servers = '", "tls://'.join(f"{address}:4222" for address in SERVERS.split(","))
         (SHARED / "worker.py").write_text(renamed(worker, {"localhost:4222": servers}))
-        settings, = listings("config-from-git", "4. Run the watcher as a service", "ini")
+        settings, = listings("config-from-git", "Run the watcher as a service", "ini")
         # The watcher reloads a service that this machine has and does not run.
-        (SHARED / "watch-shop.env").write_text(renamed(settings, {"grove1,grove2,grove3": SERVERS, "nginx": "grove"}))
+        names = {"grove1,grove2,grove3": SERVERS, "nginx -t": "test -d /etc/shop", "nginx": "grove"}
+        (SHARED / "watch-shop.env").write_text(renamed(settings, names))
         self.machine.run("sudo cp ca.pem host.token watch-shop.env /etc/grove/")
         self.machine.run("sudo systemctl enable --now grove-watch@shop")
         self.watcher = self.watcher_pid()

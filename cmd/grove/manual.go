@@ -36,8 +36,8 @@ var parts = []struct {
 		"etcd-move",
 	}},
 	{"Reference", []string{
-		"commands", "cli", "settings", "metrics", "limits", "known-limitations", "access", "logs", "zookeeper",
-		"etcd-reference", "http", "nats-reference", "validator-reference", "frontend-reference", "recipes",
+		"commands", "cli", "files-reference", "settings", "metrics", "limits", "known-limitations", "access", "logs",
+		"zookeeper", "etcd-reference", "http", "nats-reference", "validator-reference", "frontend-reference", "recipes",
 		"history-reference", "cluster-reference", "backup-reference", "migration-reference", "integrity", "applications",
 		"upgrade-notes", "older", "benchmarks", "design", "contributing",
 	}},
