@@ -87,7 +87,7 @@ func (f *Frontend) embed(ctx context.Context, member *cluster.Member) (_ *broker
 		b.close()
 		return nil, fmt.Errorf("embedded server: %w", err)
 	}
-	f.settings.Listen = server.Addr().String() // a restarted server gets the same port
+	f.settings.Listen = server.NATS.Addr().String() // a restarted server gets the same port
 	address := "nats://" + f.settings.Listen
 	b.address = func() string { return address }
 	f.log.Info("the embedded NATS server has started", "listen", address, "store", f.settings.StoreDir)

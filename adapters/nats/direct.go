@@ -92,7 +92,7 @@ func (d directPublisher) publish(ctx context.Context, lease *cluster.Lease) erro
 	host := spaces.Hide(subscribedHost{d.whole, subscribers})
 	return d.publisher.RunDirect(ctx, d.publisherConfig(host, d.broker), publisher.Direct{
 		After: after, Sender: sender, Signer: d.broker.signer, MaxPayload: int(conn.MaxPayload()), Announce: announce,
-		Interest: d.broker.server.GlobalAccount().SubscriptionInterest,
+		Interest: d.broker.server.NATS.GlobalAccount().SubscriptionInterest,
 	})
 }
 

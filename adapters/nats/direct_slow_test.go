@@ -177,7 +177,7 @@ func TestSubscriberAtAnotherMemberWakesTheDirectPublisher(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	global := c.adapters[i].serving.Load().server.GlobalAccount()
+	global := c.adapters[i].serving.Load().server.NATS.GlobalAccount()
 	until(t, "the route has brought the subscription", func() bool { return global.SubscriptionInterest("grove.created.a0") })
 	c.write("a", 1)
 	until(t, "the subscriber hears the change", func() bool { return len(heard) > 0 })

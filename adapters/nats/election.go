@@ -36,7 +36,7 @@ func (f *Frontend) joinLeaders(host sdk.Host, b *broker) (*leader.Member, error)
 		StandBy: func(publisher string) { f.standBy(b.address(), publisher) }, Log: f.log,
 	}
 	if b.cluster != nil {
-		c.Self, c.Server = b.server.Name(), b.server
+		c.Self, c.Server = b.server.NATS.Name(), b.server.NATS
 	}
 	return leader.Join(c)
 }

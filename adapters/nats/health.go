@@ -58,7 +58,7 @@ func (s streamSource) LocalCopy() (last uint64, ok bool) {
 	if s.server == nil {
 		return 0, false
 	}
-	streams, _ := embedded.LocalStreams(s.server.Server, server.DEFAULT_GLOBAL_ACCOUNT, server.JSzOptions{}) // or JetStream is off
+	streams, _ := embedded.LocalStreams(s.server.NATS, server.DEFAULT_GLOBAL_ACCOUNT, server.JSzOptions{}) // or JetStream is off
 	for i := range streams {
 		if streams[i].Name == s.Name {
 			return streams[i].State.LastSeq, true

@@ -177,9 +177,9 @@ func (r *run) followLeaders(ctx context.Context) {
 			switch {
 			case err != nil:
 				r.faults.note(s.ID, ofFeeder, err)
-			case r.Cluster != nil && !r.Server.JetStreamIsStreamLeader(account.Name, r.Stream.Name):
+			case r.Cluster != nil && !r.Server.NATS.JetStreamIsStreamLeader(account.Name, r.Stream.Name):
 			case r.Cluster != nil && resigns:
-				_, well = r.Server.JetStreamStepdownStream(account.Name, r.Stream.Name), time.Now() // or after the next timeout
+				_, well = r.Server.NATS.JetStreamStepdownStream(account.Name, r.Stream.Name), time.Now() // or after the next timeout
 			case former[s.ID] != nil:
 				stops[s.ID] = former[s.ID]
 				delete(former, s.ID)

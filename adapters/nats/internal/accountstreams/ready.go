@@ -54,6 +54,6 @@ func hasConsumers(s *embedded.Server, account *embedded.StreamAccount) bool {
 	if s.IsResting() || s.Diversion().IsOn() && !s.StreamAccounts().Moved.Load() { // the stream may be on its way into the NATS cluster
 		return false
 	}
-	streams, _ := embedded.LocalStreams(s.Server, account.Name, server.JSzOptions{}) // without JetStream there are none
+	streams, _ := embedded.LocalStreams(s.NATS, account.Name, server.JSzOptions{}) // without JetStream there are none
 	return len(streams) > 0 && streams[0].State.Consumers > 0
 }

@@ -161,7 +161,7 @@ func (s *reconciler) remove(ctx context.Context, account *embedded.StreamAccount
 		}
 		s.Durables.DeleteRemoved(ctx, now)
 	}
-	copies, err := embedded.LocalStreams(s.Server.Server, account.Name, server.JSzOptions{})
+	copies, err := embedded.LocalStreams(s.Server.NATS, account.Name, server.JSzOptions{})
 	switch {
 	case err != nil:
 	case len(copies) == 0:

@@ -71,7 +71,7 @@ func (c *Cluster) start(config embedded.Config, member Config) (err error) {
 		return err
 	}
 	c.routes.awake.Store(!config.Rest)
-	c.routes.start(c.server.ClusterAddr().String())
+	c.routes.start(c.server.NATS.ClusterAddr().String())
 	return nil
 }
 
@@ -86,7 +86,7 @@ func (c *Cluster) Close() {
 
 // connected returns those of some members to whose servers this one has a route.
 func (c *Cluster) connected(members []string) []string {
-	routes, err := c.server.Routez(nil)
+	routes, err := c.server.NATS.Routez(nil)
 	return slices.DeleteFunc(slices.Clone(members), func(id string) bool {
 		return err != nil || !slices.ContainsFunc(routes.Routes, func(route *server.RouteInfo) bool { return route.RemoteName == id })
 	})

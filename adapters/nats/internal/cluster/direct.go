@@ -69,7 +69,7 @@ func (c *Cluster) AwaitLead(ctx context.Context, s Standby) bool {
 	watch := leaderWatch{cluster: c, Standby: s}
 	watching.Go(func() { _ = everyCheck(ctx, func(now time.Time) error { watch.check(ctx, now); return nil }) })
 	for c.roll.activator.StreamRests() && sleep.For(ctx, leadInterval) {
-		if c.server.JetStreamIsLeader() {
+		if c.server.NATS.JetStreamIsLeader() {
 			return true
 		}
 	}
@@ -102,7 +102,7 @@ func (l *Lease) renew(ctx context.Context) error {
 	others, known := otherMembers(status)
 	answers := c.roll.call(ctx, c.connected(others))[1:]
 	isolated := !known || len(answers) == 0 && len(others) > 0 && c.meta().Size > 1
-	if isolated || !c.server.JetStreamIsLeader() || answers.any(func(p presence) bool { return p.Direct }) {
+	if isolated || !c.server.NATS.JetStreamIsLeader() || answers.any(func(p presence) bool { return p.Direct }) {
 		return ErrNotLeader
 	}
 	l.renewed.Store(&began)
@@ -112,7 +112,7 @@ func (l *Lease) renew(ctx context.Context) error {
 // Announce tells the members where the next batch of a sender ends, unless it is empty. It returns ErrNotLeader after
 // the end of the lease.
 func (l *Lease) Announce(sender publisher.Sender, at message.Position, empty bool) error {
-	if time.Since(*l.renewed.Load()) > leaseTime || !l.cluster.server.JetStreamIsLeader() {
+	if time.Since(*l.renewed.Load()) > leaseTime || !l.cluster.server.NATS.JetStreamIsLeader() {
 		return ErrNotLeader
 	}
 	if empty {
@@ -173,7 +173,7 @@ func (c *Cluster) takeLead(ctx context.Context) error {
 
 // meta returns the leader and the size of the NATS cluster, or zero values.
 func (c *Cluster) meta() server.MetaClusterInfo {
-	info, err := c.server.Jsz(nil)
+	info, err := c.server.NATS.Jsz(nil)
 	if err != nil || info.Meta == nil {
 		return server.MetaClusterInfo{}
 	}

@@ -71,7 +71,7 @@ func TestServerHasItsPeerIDInAMetaGroupOfTheSizeOfItsRoutes(t *testing.T) {
 		c, _ := startRouted(t, name, routes...)
 		noError(t, c.server.Wake())
 		meta := c.raftGroups(server.DEFAULT_SYSTEM_ACCOUNT)[metaGroup]
-		if counted := c.server.ActivePeers(); meta.ID != peerID(name) || meta.Size != size || !slices.Contains(counted, meta.ID) {
+		if counted := c.server.NATS.ActivePeers(); meta.ID != peerID(name) || meta.Size != size || !slices.Contains(counted, meta.ID) {
 			t.Errorf("%s is %q in a group of %d, and counts %v; want %q and %d", name, meta.ID, meta.Size, counted, peerID(name), size)
 		}
 	}
@@ -87,7 +87,7 @@ func TestCompanionLetsRaftRunAndHasNoVote(t *testing.T) {
 	noError(t, err)
 	noError(t, system.FlushTimeout(time.Minute))
 	noError(t, c.server.Wake())
-	noError(t, c.companion.start(routeTo(c.server.ClusterAddr())))
+	noError(t, c.companion.start(routeTo(c.server.NATS.ClusterAddr())))
 	defer c.companion.stop()
 	_, err = requestsForVotes.NextMsg(time.Minute)
 	noError(t, err)
@@ -99,9 +99,9 @@ func TestCompanionLetsRaftRunAndHasNoVote(t *testing.T) {
 func TestServerThatHearsOfAnotherDialsItsAdvertisedAddress(t *testing.T) {
 	t.Parallel()
 	hub, _ := startRouted(t, "hub", silentPort(t).Addr())
-	first, _ := startRouted(t, "first", hub.server.ClusterAddr())
-	until(t, "the first route", func() bool { return hub.server.NumRemotes() == 1 && first.server.NumRemotes() == 1 })
-	_, advertised := startRouted(t, "second", hub.server.ClusterAddr())
+	first, _ := startRouted(t, "first", hub.server.NATS.ClusterAddr())
+	until(t, "the first route", func() bool { return hub.server.NATS.NumRemotes() == 1 && first.server.NATS.NumRemotes() == 1 })
+	_, advertised := startRouted(t, "second", hub.server.NATS.ClusterAddr())
 	noError(t, advertised.SetDeadline(time.Now().Add(time.Minute)))
 	conn, err := advertised.Accept()
 	noError(t, err)
@@ -115,8 +115,8 @@ func TestServerThatHearsOfAnotherDialsItsAdvertisedAddress(t *testing.T) {
 func TestRemoveCopyFindsTheFoldersOfTheServer(t *testing.T) {
 	t.Parallel()
 	c, _ := startRouted(t, "n1", silentPort(t).Addr())
-	other, _ := startRouted(t, "n2", c.server.ClusterAddr())
-	until(t, "a route", func() bool { return c.server.NumRemotes() == 1 && other.server.NumRemotes() == 1 })
+	other, _ := startRouted(t, "n2", c.server.NATS.ClusterAddr())
+	until(t, "a route", func() bool { return c.server.NATS.NumRemotes() == 1 && other.server.NATS.NumRemotes() == 1 })
 	noError(t, c.server.Wake())
 	noError(t, other.server.Wake())
 	until(t, "a leader", c.hasLeader)

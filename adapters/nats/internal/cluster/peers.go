@@ -39,7 +39,7 @@ type roster struct {
 // roster returns false if this server is in no position to judge: JetStream is off, or its own member does not serve.
 func (c *Cluster) roster(status sdk.Status) (r roster, ok bool) {
 	meta, ok := c.raftGroups(server.DEFAULT_SYSTEM_ACCOUNT)[metaGroup]
-	routes, err := c.server.Routez(nil)
+	routes, err := c.server.NATS.Routez(nil)
 	if !ok || err != nil || !status.Serving || !isMember(status, c.self) {
 		return r, false
 	}
@@ -70,7 +70,7 @@ func (r roster) last() bool { return len(r.members) == 1 && (len(r.former) > 0 |
 
 // raftGroups returns this server's state in the raft groups of an account, by their names.
 func (c *Cluster) raftGroups(account string) map[string]server.RaftzGroup {
-	if all := c.server.Raftz(&server.RaftzOptions{AccountFilter: account}); all != nil {
+	if all := c.server.NATS.Raftz(&server.RaftzOptions{AccountFilter: account}); all != nil {
 		return (*all)[account]
 	}
 	return nil

@@ -253,7 +253,7 @@ func (p *provider) ensureStream(ctx context.Context) error {
 // deleteIncomplete deletes the stream unless it is complete after all. A server that has just started answers from its own
 // files, and the others may have replaced the stream since.
 func (p *provider) deleteIncomplete(ctx context.Context) error {
-	if !p.cluster.server.JetStreamIsCurrent() {
+	if !p.cluster.server.NATS.JetStreamIsCurrent() {
 		return waiting{errors.New("the embedded server has not caught up yet")}
 	}
 	stream, err := lookUp(ctx, p.JetStream, p.Stream, false)

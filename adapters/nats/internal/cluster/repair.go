@@ -172,7 +172,7 @@ func (in *inspector) differingStreams(ctx context.Context) (suspects []suspect, 
 
 // ownStreams returns the streams as this server has them.
 func (in *inspector) ownStreams(options server.JSzOptions) (streams []server.StreamDetail, err error) {
-	return embedded.LocalStreams(in.cluster.server.Server, in.account, options)
+	return embedded.LocalStreams(in.cluster.server.NATS, in.account, options)
 }
 
 // describe returns the copy that a raft group replicates, or nothing if that has just been deleted.

@@ -73,7 +73,7 @@ func (c *Cluster) MaintainReplicas(ctx context.Context, js jetstream.JetStream) 
 func (c *Cluster) WantedReplicas(ctx context.Context) int {
 	status, _ := c.host.Status(ctx) // without one there is no roster
 	r, ok := c.roster(status)
-	if !ok || !c.server.JetStreamIsLeader() {
+	if !ok || !c.server.NATS.JetStreamIsLeader() {
 		return 0
 	}
 	if len(r.former) > 0 { // with fewer replicas, nats-server might keep just those of former members

@@ -73,7 +73,7 @@ func (m *Member) Rest(ctx context.Context, c *Cluster, client <-chan struct{}) e
 // countsAbsent reports whether nats-server still counts a server that was killed while it rested. It would want its vote,
 // and forgets it only after minutes, or at a restart.
 func (c *Cluster) countsAbsent() bool {
-	counted := c.server.ActivePeers()
+	counted := c.server.NATS.ActivePeers()
 	connected := c.connected(c.others)
 	return slices.ContainsFunc(c.others, func(id string) bool {
 		return !slices.Contains(connected, id) && slices.Contains(counted, peerID(id))

@@ -74,7 +74,7 @@ func (c *Cluster) CreateInAccount(ctx context.Context, account *embedded.StreamA
 // server cannot tell.
 func (c *Cluster) MayBeMoving(ctx context.Context) bool {
 	all, servers := c.callRoll(ctx), c.Servers(ctx)
-	return len(servers) == 0 || len(all) < len(servers) || !c.server.JetStreamIsCurrent() ||
+	return len(servers) == 0 || len(all) < len(servers) || !c.server.NATS.JetStreamIsCurrent() ||
 		all.any(func(p presence) bool { return p.Own || p.Busy })
 }
 

@@ -95,14 +95,14 @@ func (s *Server) follow(old, next *rules) {
 		s.outdate()
 		return
 	}
-	connections, err := s.Connz(&server.ConnzOptions{Username: true, Limit: s.NumClients() + server.DefaultConnListSize})
+	connections, err := s.NATS.Connz(&server.ConnzOptions{Username: true, Limit: s.NATS.NumClients() + server.DefaultConnListSize})
 	if err != nil {
 		s.outdate() // a restart disconnects all
 		return
 	}
 	for _, conn := range connections.Conns {
 		if old.revokes(&next.logins, conn.AuthorizedUser) {
-			_ = s.DisconnectClientByID(conn.Cid) // the client may have gone
+			_ = s.NATS.DisconnectClientByID(conn.Cid) // the client may have gone
 		}
 	}
 }
@@ -138,7 +138,7 @@ func (s *Server) ConnectAsService(options ...nats.Option) (*nats.Conn, error) {
 func (s *Server) ConnectAsSystem() (*nats.Conn, error) { return s.connect(s.keys.system, nil) }
 
 func (s *Server) connect(key nkeys.KeyPair, options []nats.Option) (*nats.Conn, error) {
-	login := []nats.Option{nats.InProcessServer(s.Server), nats.Nkey(publicKey(key), key.Sign)}
+	login := []nats.Option{nats.InProcessServer(s.NATS), nats.Nkey(publicKey(key), key.Sign)}
 	return nats.Connect("", slices.Concat(options, login)...)
 }
 

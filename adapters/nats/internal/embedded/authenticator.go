@@ -94,7 +94,7 @@ func (a authenticator) admitClient(c server.ClientAuthentication) bool {
 
 // postpone closes a connection without an error, so that its client tries again. A client gives up after a refused login.
 func (a authenticator) postpone(c server.ClientAuthentication) {
-	_ = a.DisconnectClientByID(c.GetID()) // the client may have gone
+	_ = a.NATS.DisconnectClientByID(c.GetID()) // the client may have gone
 }
 
 // ownUser returns the user of one of the adapter's own connections, or nil for another client.
@@ -105,16 +105,16 @@ func (a authenticator) ownUser(c server.ClientAuthentication) (user *server.User
 	case publicKey(a.keys.service):
 		user = &server.User{Permissions: deny(nil, a.denied)}
 	case publicKey(a.keys.system):
-		user = &server.User{Account: a.SystemAccount()}
+		user = &server.User{Account: a.NATS.SystemAccount()}
 	}
 	if user == nil || !hasSigned(c) {
 		return nil
 	}
 	switch name := c.GetOpts().Name; {
 	case strings.HasPrefix(name, jsapi.StreamAccountPrefix): // LookupAccount would refuse it while it counts as expired; see StreamAccounts.Open
-		user.Account, _ = a.LookupOrRegisterAccount(name)
+		user.Account, _ = a.NATS.LookupOrRegisterAccount(name)
 	case strings.HasPrefix(name, LoginAccountPrefix):
-		loginAccount, err := a.LookupAccount(name)
+		loginAccount, err := a.NATS.LookupAccount(name)
 		if err != nil {
 			return nil
 		}

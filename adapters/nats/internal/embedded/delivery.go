@@ -23,7 +23,7 @@ func (r *LoginAccount) checkDelivery(body []byte) error {
 	if !server.IsValidLiteralSubject(subject) || slices.ContainsFunc(r.server.loginAccounts.withJetStream.messages, matches) {
 		return nil
 	}
-	if subscribesTo(r.server.GlobalAccount(), subject) {
+	if subscribesTo(r.server.NATS.GlobalAccount(), subject) {
 		return nil
 	}
 	// nats-py and nats.js subscribe only after they have created the consumer.

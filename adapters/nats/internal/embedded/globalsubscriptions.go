@@ -17,12 +17,12 @@ func (g GlobalSubscriptions) Version() (version uint64, count int, err error) {
 
 // List returns the subjects of the subscriptions, under the name of the global account.
 func (g GlobalSubscriptions) List() (map[string][]string, error) {
-	global := g.Server.GlobalAccount()
-	local, err := g.Server.Subsz(&server.SubszOptions{Account: global.Name, Subscriptions: true, Limit: math.MaxInt32})
+	global := g.Server.NATS.GlobalAccount()
+	local, err := g.Server.NATS.Subsz(&server.SubszOptions{Account: global.Name, Subscriptions: true, Limit: math.MaxInt32})
 	if err != nil {
 		return nil, err
 	}
-	remote, err := g.Server.Routez(&server.RoutezOptions{Subscriptions: true})
+	remote, err := g.Server.NATS.Routez(&server.RoutezOptions{Subscriptions: true})
 	if err != nil {
 		return nil, err
 	}

@@ -66,7 +66,7 @@ func (s *Server) Diversion() *Diversion { return s.diversion }
 
 // start turns the diversion on or off for the first clients, and lets them log in.
 func (d *Diversion) start(on bool) error {
-	if err := errors.Join(d.add(d.server.GlobalAccount()), d.Set(on)); err != nil {
+	if err := errors.Join(d.add(d.server.NATS.GlobalAccount()), d.Set(on)); err != nil {
 		return err
 	}
 	close(d.ready)
@@ -142,7 +142,7 @@ func (d *Diversion) Set(on bool) (err error) {
 // divert subscribes to the diverted requests of an account, and then maps them. The caller holds mu.
 func (d *Diversion) divert(account *server.Account) (err error) {
 	if d.conns[account] == nil {
-		conn, err := wire.Dial(d.server.Server, account.Name, d.server.keys.publisher, func(conn *wire.Conn, id string, m wire.Msg) {
+		conn, err := wire.Dial(d.server.NATS, account.Name, d.server.keys.publisher, func(conn *wire.Conn, id string, m wire.Msg) {
 			d.take(account, conn, id, m)
 		})
 		if err != nil {
@@ -222,7 +222,7 @@ func (d *Diversion) Requests() <-chan *Request { return d.requests }
 func (d *Diversion) Publish(m wire.Msg) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if conn := d.conns[d.server.GlobalAccount()]; conn != nil && isClientSubject(m.Subject) {
+	if conn := d.conns[d.server.NATS.GlobalAccount()]; conn != nil && isClientSubject(m.Subject) {
 		_ = conn.Publish(m) // nobody can hear a subject that is too long
 	}
 }

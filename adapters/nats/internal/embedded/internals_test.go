@@ -76,7 +76,7 @@ func TestLineOfAWrongPasswordIsLeftToTheGuard(t *testing.T) {
 		s, err := Start(Config{Listen: "127.0.0.1:0", Subject: "grove", Users: []string{"ann:secret"}, Guard: guard}, slog.New(lines), nil)
 		noError(t, err)
 		defer s.Stop()
-		if _, err := natstest.Connect(s.ClientURL(), nats.UserInfo("ann", "wrong"), nats.Timeout(time.Minute)); !errors.Is(err, nats.ErrAuthorization) {
+		if _, err := natstest.Connect(s.NATS.ClientURL(), nats.UserInfo("ann", "wrong"), nats.Timeout(time.Minute)); !errors.Is(err, nats.ErrAuthorization) {
 			t.Fatalf("a wrong password gives %v", err)
 		}
 		if line := receive(t, "the line", lines.records).Message; !s.log.leaveToGuard(line) {
@@ -96,7 +96,7 @@ func TestGuardLearnsOfAMissingCertificateFromTheLog(t *testing.T) {
 		})
 		noError(t, err)
 		defer s.Stop()
-		if _, err := natstest.Connect(s.ClientURL(), nats.Secure(&tls.Config{InsecureSkipVerify: true}), nats.Timeout(time.Minute)); err == nil {
+		if _, err := natstest.Connect(s.NATS.ClientURL(), nats.Secure(&tls.Config{InsecureSkipVerify: true}), nats.Timeout(time.Minute)); err == nil {
 			t.Fatal("a client without a certificate has connected")
 		}
 		if got := receive(t, "the attempt", guard.attempts); got.Mechanism != sdk.MechanismCertificate || got.Address != "127.0.0.1" {
@@ -111,7 +111,7 @@ func TestServerRefusesADivertedSubjectForAReply(t *testing.T) {
 		noError(t, err)
 		defer s.Stop()
 		for reply, refused := range map[string]bool{"inbox": false, s.diversion.held + "INFO": true, s.diversion.pass + "INFO": true} {
-			conn, err := natstest.Connect(s.ClientURL(), nats.Timeout(time.Minute), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
+			conn, err := natstest.Connect(s.NATS.ClientURL(), nats.Timeout(time.Minute), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
 			noError(t, err)
 			noError(t, errors.Join(conn.PublishRequest("question", reply, nil), conn.FlushTimeout(time.Minute)))
 			if err := conn.LastError(); errors.Is(err, nats.ErrPermissionViolation) != refused {
@@ -127,9 +127,9 @@ func TestFirstMatchingMappingWins(t *testing.T) {
 		s, err := Start(Config{Listen: "127.0.0.1:0", Subject: "grove"}, slog.New(slog.DiscardHandler), nil)
 		noError(t, err)
 		defer s.Stop()
-		noError(t, s.GlobalAccount().AddMapping("from.bucket.>", "to.first.>"))
-		noError(t, s.GlobalAccount().AddMapping("from.>", "to.second.>"))
-		conn, err := natstest.Connect(s.ClientURL(), nats.Timeout(time.Minute))
+		noError(t, s.NATS.GlobalAccount().AddMapping("from.bucket.>", "to.first.>"))
+		noError(t, s.NATS.GlobalAccount().AddMapping("from.>", "to.second.>"))
+		conn, err := natstest.Connect(s.NATS.ClientURL(), nats.Timeout(time.Minute))
 		noError(t, err)
 		defer conn.Close()
 		heard := make(chan *nats.Msg, 1)
@@ -154,13 +154,13 @@ func TestStreamedExportKeepsAReplyMappingForTwoToFourMinutes(t *testing.T) {
 		noError(t, err)
 		exporter := stream.account
 		noError(t, exporter.AddServiceExportWithResponse("pull", server.Streamed, nil))
-		noError(t, s.GlobalAccount().AddServiceImport(exporter, "pull", "pull"))
+		noError(t, s.NATS.GlobalAccount().AddServiceImport(exporter, "pull", "pull"))
 		service, _, err := s.ConnectPipeTo(exporter.Name)
 		noError(t, err)
 		defer service.Close()
 		_, err = service.Subscribe("pull", func(m *nats.Msg) { _ = m.Respond([]byte("job")) }) // an empty reply would be the last
 		noError(t, errors.Join(err, service.Flush()))
-		conn, err := natstest.Connect(s.ClientURL(), nats.Timeout(time.Minute))
+		conn, err := natstest.Connect(s.NATS.ClientURL(), nats.Timeout(time.Minute))
 		noError(t, err)
 		defer conn.Close()
 		_, err = conn.Request("pull", nil, time.Minute)

@@ -34,7 +34,7 @@ func TestClientTriesAgainAfterTooManyLogins(t *testing.T) {
 		noError(t, err)
 		defer s.Stop()
 		outcome := make(chan error, 2)
-		conn, err := natstest.Connect(s.ClientURL(), nats.UserInfo("ann", "secret"), nats.RetryOnFailedConnect(true),
+		conn, err := natstest.Connect(s.NATS.ClientURL(), nats.UserInfo("ann", "secret"), nats.RetryOnFailedConnect(true),
 			nats.ReconnectWait(time.Millisecond), nats.ConnectHandler(func(*nats.Conn) { outcome <- nil }),
 			nats.ClosedHandler(func(*nats.Conn) { outcome <- errors.New("the client has given up") }))
 		noError(t, err)

@@ -93,7 +93,7 @@ func (s *Server) takeLoginAccount(kind accountKind) (*LoginAccount, error) {
 		return r, nil
 	}
 	if all.count == 0 {
-		if err := errors.Join(all.withJetStream.export(s.GlobalAccount()), s.diversion.mapWayBack(s.GlobalAccount())); err != nil {
+		if err := errors.Join(all.withJetStream.export(s.NATS.GlobalAccount()), s.diversion.mapWayBack(s.NATS.GlobalAccount())); err != nil {
 			return nil, fmt.Errorf("share subjects with accounts: %w", err)
 		}
 	}
@@ -102,12 +102,12 @@ func (s *Server) takeLoginAccount(kind accountKind) (*LoginAccount, error) {
 		s.outdate()
 	}
 	// The id is new at each start. So no route has registered the name, as it does with the login accounts of other members.
-	account, _ := s.LookupOrRegisterAccount(fmt.Sprintf("%s%s-%d", LoginAccountPrefix, s.ID(), all.count))
+	account, _ := s.NATS.LookupOrRegisterAccount(fmt.Sprintf("%s%s-%d", LoginAccountPrefix, s.NATS.ID(), all.count))
 	subjects := all.plain
 	if kind.shared {
 		subjects = all.withJetStream
 	}
-	err := errors.Join(subjects.share(s.GlobalAccount(), account), s.subscriptions.track(account))
+	err := errors.Join(subjects.share(s.NATS.GlobalAccount(), account), s.subscriptions.track(account))
 	if err == nil && subjects.api != "" {
 		err = s.diversion.add(account)
 	}

@@ -36,17 +36,17 @@ func (s *Server) dismissClients(ctx context.Context) {
 func (s *Server) turnsAway(c server.ClientAuthentication) bool {
 	outage, _ := s.outages.Current()
 	if dismisses(outage) {
-		_ = s.DisconnectClientByID(c.GetID()) // the client may have gone
+		_ = s.NATS.DisconnectClientByID(c.GetID()) // the client may have gone
 	}
 	return dismisses(outage)
 }
 
 // DisconnectClients closes the connections of all clients.
 func (s *Server) DisconnectClients() {
-	if list, err := s.Connz(&server.ConnzOptions{Limit: math.MaxInt32}); err == nil {
+	if list, err := s.NATS.Connz(&server.ConnzOptions{Limit: math.MaxInt32}); err == nil {
 		for _, c := range list.Conns {
 			if c.IP != "" { // the adapter's own connections are in the process
-				_ = s.DisconnectClientByID(c.Cid) // the client may have gone
+				_ = s.NATS.DisconnectClientByID(c.Cid) // the client may have gone
 			}
 		}
 	}

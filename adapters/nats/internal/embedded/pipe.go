@@ -27,7 +27,7 @@ func (s *Server) ConnectPipeTo(account string) (conn *nats.Conn, pipe net.Conn, 
 }
 
 func (s *Server) connectPipe(name string, options []nats.Option) (conn *nats.Conn, pipe net.Conn, err error) {
-	opened, err := s.InProcessConn()
+	opened, err := s.NATS.InProcessConn()
 	if err != nil {
 		return nil, nil, err
 	}

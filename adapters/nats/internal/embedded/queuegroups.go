@@ -35,7 +35,7 @@ func (all *Subscriptions) QueueSubscribers() (found []QueueSubscriber, err error
 
 // DescribeClient returns the name and the address of a client, or its ID if it has gone.
 func (s *Server) DescribeClient(id uint64) string {
-	list, err := s.Connz(&server.ConnzOptions{CID: id})
+	list, err := s.NATS.Connz(&server.ConnzOptions{CID: id})
 	if err != nil || len(list.Conns) == 0 {
 		return strconv.FormatUint(id, 10)
 	}

@@ -32,10 +32,10 @@ func (s *Server) Wake() error {
 	s.streamAccounts.mu.Lock()
 	defer s.streamAccounts.mu.Unlock()
 	// Nats-server gives JetStream to the global account by itself only if there is no other, and each login account is one.
-	if err := s.GlobalAccount().EnableJetStream(nil, nil); !server.IsNatsErr(err, server.JSNotEnabledErr) {
+	if err := s.NATS.GlobalAccount().EnableJetStream(nil, nil); !server.IsNatsErr(err, server.JSNotEnabledErr) {
 		return errors.Join(errors.New("embedded server: JetStream is on already"), err)
 	}
-	if err := s.EnableJetStream(&server.JetStreamConfig{StoreDir: s.storeDir, MaxStore: noStoreLimit}); err != nil {
+	if err := s.NATS.EnableJetStream(&server.JetStreamConfig{StoreDir: s.storeDir, MaxStore: noStoreLimit}); err != nil {
 		return fmt.Errorf("embedded server: JetStream does not start: %w", err)
 	}
 	close(s.awake)

@@ -32,7 +32,7 @@ func TestRestingServerWakesUnderItsClient(t *testing.T) {
 		check(err)
 		defer s.Stop()
 		connect := func(name, password string) (*nats.Conn, error) {
-			return natstest.Connect(s.ClientURL(), nats.Name(name), nats.UserInfo("ann", password), nats.Timeout(time.Minute), nats.NoReconnect())
+			return natstest.Connect(s.NATS.ClientURL(), nats.Name(name), nats.UserInfo("ann", password), nats.Timeout(time.Minute), nats.NoReconnect())
 		}
 		own, err := s.ConnectAsPublisher(nats.Timeout(time.Minute))
 		check(err)

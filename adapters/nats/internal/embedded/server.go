@@ -81,7 +81,7 @@ type Config struct {
 // Server is a running nats-server. A message that it has acknowledged survives a kill of the process. After a power cut the
 // messages of the last seconds may be missing, and the publisher sends them again.
 type Server struct {
-	*server.Server
+	NATS           *server.Server
 	keys           ownKeys
 	access         *Access
 	guard          sdk.LoginGuard // may be nil
@@ -162,7 +162,7 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	fatal := make(chan string, 1)
 	s.log = &serverLog{log: log.With("part", "server"), fatal: fatal, guard: c.Guard, shortened: c.Shortened}
 	ns.SetLoggerV2(s.log, false, false, false)
-	s.Server, s.lock, s.dir, s.storeDir = ns, lock, c.StoreDir, options.StoreDir
+	s.NATS, s.lock, s.dir, s.storeDir = ns, lock, c.StoreDir, options.StoreDir
 	c.Access.attach(s, rules)
 	var watching sync.WaitGroup
 	life, end := context.WithCancel(context.Background())
@@ -193,7 +193,7 @@ func (s *Server) runWithAccounts(fatal <-chan string, ids []int64, jetStream boo
 	if !jetStream {
 		return s.run(fatal)
 	}
-	registerBeforeStart(s.Server, ids)
+	registerBeforeStart(s.NATS, ids)
 	if err := s.run(fatal); err != nil {
 		return err
 	}
@@ -203,13 +203,13 @@ func (s *Server) runWithAccounts(fatal <-chan string, ids []int64, jetStream boo
 // run returns when the server accepts connections or has reported a fatal error. That takes as long as the server needs to
 // scan its streams.
 func (s *Server) run(fatal <-chan string) error {
-	s.Start()
+	s.NATS.Start()
 	select {
 	case text := <-fatal:
 		return errors.New(text)
 	default:
 	}
-	if !s.ReadyForConnections(startTimeout) {
+	if !s.NATS.ReadyForConnections(startTimeout) {
 		return fmt.Errorf("it accepts no connections after %v", startTimeout)
 	}
 	return nil
@@ -228,8 +228,8 @@ func (s *Server) Stop() {
 		account.JetStream.Conn().Close()
 	}
 	s.awaitRequests()
-	s.Shutdown()
-	s.WaitForShutdown()
+	s.NATS.Shutdown()
+	s.NATS.WaitForShutdown()
 	s.diversion.close()
 	_ = s.lock.Close()
 }
@@ -240,7 +240,7 @@ func (s *Server) awaitRequests() {
 	ctx, cancel := context.WithTimeout(context.Background(), requestsTimeout)
 	defer cancel()
 	for {
-		state, err := s.Jsz(nil)
+		state, err := s.NATS.Jsz(nil)
 		if err != nil || state.API.Inflight == 0 || !sleep.For(ctx, requestsInterval) {
 			return
 		}

@@ -93,11 +93,11 @@ func (s *Server) StoreError() error {
 	if s.IsResting() {
 		return nil
 	}
-	if !s.JetStreamEnabled() {
+	if !s.NATS.JetStreamEnabled() {
 		return errors.New("JetStream is turned off")
 	}
 	// In nats-server 2.15.3 the check of the streams has a data race with the end of a restore. So it runs only if needed.
-	health := s.Healthz(&server.HealthzOptions{JSMetaOnly: !s.log.writeFailed.Load()})
+	health := s.NATS.Healthz(&server.HealthzOptions{JSMetaOnly: !s.log.writeFailed.Load()})
 	if health != nil && strings.Contains(health.Error, writeError) {
 		return errors.New(health.Error)
 	}

@@ -85,7 +85,7 @@ func (h *StreamAccounts) Open(id int64) (*StreamAccount, error) {
 	if streamAccount != nil && !streamAccount.account.IsExpired() {
 		return streamAccount, nil
 	}
-	account := registerStreamAccount(h.server.Server, id)
+	account := registerStreamAccount(h.server.NATS, id)
 	if streamAccount != nil { // a route has registered the account at the same moment
 		return streamAccount, nil
 	}
@@ -97,8 +97,8 @@ func (h *StreamAccounts) Open(id int64) (*StreamAccount, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to the account of stream %d: %w", id, err)
 	}
-	registerStreamAccount(h.server.Server, id) // a route that has registered the account first marks it as expired a moment later
-	js, _ := jetstream.New(conn)               // fails only for a wrong option
+	registerStreamAccount(h.server.NATS, id) // a route that has registered the account first marks it as expired a moment later
+	js, _ := jetstream.New(conn)             // fails only for a wrong option
 	h.open[id] = &StreamAccount{ID: id, Name: account.Name, JetStream: js, account: account}
 	h.opened++
 	if h.opened > maxAccounts {

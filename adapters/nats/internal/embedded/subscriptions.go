@@ -28,12 +28,12 @@ type Subscriptions struct {
 func newSubscriptions(s *Server, prefix string) *Subscriptions {
 	all := &Subscriptions{server: s, subject: prefix + ".>"}
 	all.exporter = sync.OnceValues(func() (*server.Account, error) {
-		account, _ := s.LookupOrRegisterAccount(all.exporterName())
+		account, _ := s.NATS.LookupOrRegisterAccount(all.exporterName())
 		return account, account.AddStreamExport(all.subject, nil)
 	})
 	all.verified = sync.OnceValue(func() error {
 		err := all.verify()
-		if err != nil && s.Running() {
+		if err != nil && s.NATS.Running() {
 			s.log.log.Warn("each NATS login slows down all writes, because its subscriptions are unknown", "error", err)
 		}
 		return err
@@ -45,7 +45,7 @@ var errHiddenSubscription = errors.New("the monitoring of nats-server does not s
 
 // verify returns an error unless the monitoring shows new subscriptions, before and after an account gets claims.
 func (all *Subscriptions) verify() error {
-	account, _ := all.server.LookupOrRegisterAccount(LoginAccountPrefix + all.server.ID() + "-probe")
+	account, _ := all.server.NATS.LookupOrRegisterAccount(LoginAccountPrefix + all.server.NATS.ID() + "-probe")
 	if err := all.track(account); err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func (all *Subscriptions) probe(conn *nats.Conn, count int) error {
 func (s *Server) Subscriptions() *Subscriptions { return s.subscriptions }
 
 // exporterName returns a name that only this server uses, so the subscriptions at other members do not count.
-func (all *Subscriptions) exporterName() string { return "grove-interest-" + all.server.ID() }
+func (all *Subscriptions) exporterName() string { return "grove-interest-" + all.server.NATS.ID() }
 
 // track includes the subscriptions that the clients of an account make from now on. Call it once for an account.
 func (all *Subscriptions) track(account *server.Account) error {
@@ -105,7 +105,7 @@ func (all *Subscriptions) updateClaims(account *server.Account, claims *jwt.Acco
 	claims.Imports.Add(&jwt.Import{Account: all.exporterName(), Subject: jwt.Subject(all.subject), Type: jwt.Stream})
 	all.updating.Lock()
 	defer all.updating.Unlock()
-	all.server.UpdateAccountClaims(account, claims)
+	all.server.NATS.UpdateAccountClaims(account, claims)
 }
 
 // Version returns a number that grows whenever a subscription begins or ends, and how many there are.
@@ -124,7 +124,7 @@ func (all *Subscriptions) readVersion() (version uint64, count int, err error) {
 
 // subscriptionsVersion returns how many subscriptions of a NATS account have begun or ended, and how many there are.
 func (s *Server) subscriptionsVersion(account string) (version uint64, count int, err error) {
-	info, err := s.Accountz(&server.AccountzOptions{Account: account})
+	info, err := s.NATS.Accountz(&server.AccountzOptions{Account: account})
 	if err != nil {
 		return 0, 0, err
 	}
@@ -133,7 +133,7 @@ func (s *Server) subscriptionsVersion(account string) (version uint64, count int
 }
 
 func (all *Subscriptions) details() (*server.Subsz, error) {
-	return all.server.Subsz(&server.SubszOptions{Account: all.exporterName(), Subscriptions: true, Limit: math.MaxInt32})
+	return all.server.NATS.Subsz(&server.SubszOptions{Account: all.exporterName(), Subscriptions: true, Limit: math.MaxInt32})
 }
 
 // List returns the subjects of the subscriptions, by the name of their account.

@@ -20,7 +20,7 @@ func TestSubscriptionsAreKnownOnlyIfTheMonitoringShowsThem(t *testing.T) {
 			_, err = all.exporter()
 			noError(t, err)
 			if want != nil { // the imports bypass the monitored account
-				other, _ := s.LookupOrRegisterAccount("other")
+				other, _ := s.NATS.LookupOrRegisterAccount("other")
 				all.exporter = func() (*server.Account, error) { return other, other.AddStreamExport(all.subject, nil) }
 			}
 			for range 2 {

@@ -51,7 +51,7 @@ func (l *unreadLooks) isDue(sent int64) bool {
 
 // sentBytes returns the bytes of all messages that the server has queued for its connections, or 0 if it does not tell.
 func (s *Server) sentBytes() int64 {
-	vars, err := s.Varz(nil)
+	vars, err := s.NATS.Varz(nil)
 	if err != nil {
 		return 0
 	}
@@ -68,7 +68,7 @@ func (s *Server) limitUnread(ctx context.Context) {
 	for {
 		select {
 		case <-tick.C:
-			if len(backlogs) > 0 || s.NumClients() < manyConnections || looks.isDue(s.sentBytes()) {
+			if len(backlogs) > 0 || s.NATS.NumClients() < manyConnections || looks.isDue(s.sentBytes()) {
 				backlogs = s.dropUnread(limit, backlogs, time.Now())
 			}
 		case <-ctx.Done():
@@ -80,7 +80,7 @@ func (s *Server) limitUnread(ctx context.Context) {
 // dropUnread disconnects the clients with the most unread bytes, until the others have no more than limit. It spares
 // those whose backlog is new or has shrunk within unreadPatience. It returns the backlogs by client id, for the next call.
 func (s *Server) dropUnread(limit int, before map[uint64]backlog, now time.Time) map[uint64]backlog {
-	list, err := s.Connz(&server.ConnzOptions{Sort: server.ByPending, Limit: math.MaxInt32})
+	list, err := s.NATS.Connz(&server.ConnzOptions{Sort: server.ByPending, Limit: math.MaxInt32})
 	if err != nil {
 		return before
 	}
@@ -95,7 +95,7 @@ func (s *Server) dropUnread(limit int, before map[uint64]backlog, now time.Time)
 			since = last.since
 		}
 		backlogs[c.Cid] = backlog{c.Pending, since}
-		if total += c.Pending; total > limit && now.Sub(since) >= unreadPatience && s.DisconnectClientByID(c.Cid) == nil {
+		if total += c.Pending; total > limit && now.Sub(since) >= unreadPatience && s.NATS.DisconnectClientByID(c.Cid) == nil {
 			s.log.log.Warn("a NATS client is disconnected, because it does not read its messages",
 				"address", c.IP, "unread", c.Pending, "limit_of_all", limit)
 		}

@@ -21,19 +21,19 @@ func TestOnlyTheClientThatDoesNotReadIsDisconnected(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer s.Stop()
-		deaf := simtest.Dial(t, s.Addr().String())
+		deaf := simtest.Dial(t, s.NATS.Addr().String())
 		defer deaf.Close()
 		fmt.Fprint(deaf, "CONNECT {\"verbose\":false}\r\nSUB news 1\r\nPING\r\n")
 		for lines := bufio.NewScanner(deaf); lines.Scan() && lines.Text() != "PONG"; {
 		}
-		good, err := natstest.Connect(s.ClientURL(), nats.NoReconnect(), nats.Timeout(time.Minute))
+		good, err := natstest.Connect(s.NATS.ClientURL(), nats.NoReconnect(), nats.Timeout(time.Minute))
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer good.Close()
 		var backlogs map[uint64]backlog
 		now := time.Now()
-		for sent := 0; s.NumClients() == 2; sent++ { // the kernel takes the first megabytes
+		for sent := 0; s.NATS.NumClients() == 2; sent++ { // the kernel takes the first megabytes
 			if sent == 60 {
 				t.Fatal("the client is still connected")
 			}
@@ -41,7 +41,7 @@ func TestOnlyTheClientThatDoesNotReadIsDisconnected(t *testing.T) {
 				now = now.Add(unreadPatience)
 			}
 			_, _ = good.Publish("news", make([]byte, 1<<20)), good.FlushTimeout(time.Minute)
-			if backlogs = s.dropUnread(1<<20, backlogs, now); sent < 16 && s.NumClients() < 2 {
+			if backlogs = s.dropUnread(1<<20, backlogs, now); sent < 16 && s.NATS.NumClients() < 2 {
 				t.Fatal("a burst has disconnected the client")
 			}
 		}
@@ -64,7 +64,7 @@ func TestTheSubscriptionsOfAConnectionAreLimited(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer s.Stop()
-		conn := simtest.Dial(t, s.Addr().String())
+		conn := simtest.Dial(t, s.NATS.Addr().String())
 		defer conn.Close()
 		text := []byte("CONNECT {\"verbose\":false}\r\n")
 		for i := range maxSubscriptions + 1 {

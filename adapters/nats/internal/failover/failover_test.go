@@ -31,7 +31,7 @@ func TestKillDeliversNothingAgainBeforeAckWait(t *testing.T) {
 	expect(t, inbox, data("3"))
 
 	leader.kill(t, others)
-	split(t, others, func(n *node) bool { return leads(n.Server.Server, consumerName{0, "S", "d"}) })
+	split(t, others, func(n *node) bool { return leads(n.Server.NATS, consumerName{0, "S", "d"}) })
 	until(t, func(ctx context.Context) error {
 		_, err := js.Publish(ctx, "s.x", []byte("4"), jetstream.WithMsgID("4"))
 		return err
@@ -57,7 +57,7 @@ func TestOrderedConsumerOfAKilledServerIsDeleted(t *testing.T) {
 		reports[n] = subscribe(t, n.jetStream(t).Conn(), reportSubject+"*")
 	}
 	until(t, func(context.Context) error { // the watchers have subscribed too, and all servers know it
-		if slices.ContainsFunc(nodes, func(n *node) bool { return n.GlobalAccount().Interest(reportSubject+"x") < len(nodes)+1 }) {
+		if slices.ContainsFunc(nodes, func(n *node) bool { return n.NATS.GlobalAccount().Interest(reportSubject+"x") < len(nodes)+1 }) {
 			return errors.New("a subscription has not arrived")
 		}
 		return nil
@@ -82,7 +82,7 @@ func TestOrderedConsumerOfAKilledServerIsDeleted(t *testing.T) {
 func TestOrderedConsumersBeginRightAfterAKill(t *testing.T) {
 	nodes := startServers(t)
 	awaitLook(nodes)
-	killed, others := split(t, nodes, func(n *node) bool { return !n.JetStreamIsLeader() })
+	killed, others := split(t, nodes, func(n *node) bool { return !n.NATS.JetStreamIsLeader() })
 	js := others[0].jetStream(t)
 	killed.cut()
 	killed.unwatch()
@@ -115,11 +115,11 @@ func TestHandOverMovesAConsumerWithItsPlace(t *testing.T) {
 
 	host.unwatch()
 	handOver(host.Server, quiet, hangTimeout, hangTimeout)
-	if host.JetStreamIsLeader() || host.JetStreamIsStreamLeader(server.DEFAULT_GLOBAL_ACCOUNT, "S") || !followsOthers(host.Server) {
+	if host.NATS.JetStreamIsLeader() || host.NATS.JetStreamIsStreamLeader(server.DEFAULT_GLOBAL_ACCOUNT, "S") || !followsOthers(host.Server) {
 		t.Error("the server still leads, or knows no successor")
 	}
 	host.kill(t, others)
-	split(t, others, func(n *node) bool { return leads(n.Server.Server, consumerName{0, "S", "d"}) })
+	split(t, others, func(n *node) bool { return leads(n.Server.NATS, consumerName{0, "S", "d"}) })
 	inbox = subscribe(t, js.Conn(), "inbox2")
 	until(t, func(ctx context.Context) error {
 		ask(t, js.Conn(), "d", inbox, 1)

@@ -26,7 +26,7 @@ const (
 func HandOver(s *embedded.Server, log *slog.Logger) { handOver(s, log, moveTimeout, successorTimeout) }
 
 func handOver(s *embedded.Server, log *slog.Logger, forMoves, forSuccessors time.Duration) {
-	if !hasSuccessors(s.Server) {
+	if !hasSuccessors(s.NATS) {
 		return
 	}
 	conn, err := s.ConnectAsPublisher(nats.NoReconnect())
@@ -35,11 +35,11 @@ func handOver(s *embedded.Server, log *slog.Logger, forMoves, forSuccessors time
 	}
 	defer conn.Close()
 	began := time.Now()
-	stepDownStreams(s.Server) // first, because nothing is published until a stream has its next leader
-	moved := moveConsumers(s.Server, connectionsOf(s, conn), forMoves)
+	stepDownStreams(s.NATS) // first, because nothing is published until a stream has its next leader
+	moved := moveConsumers(s.NATS, connectionsOf(s, conn), forMoves)
 	// A lame duck gives up all its leads, takes no new ones, and gets no new consumers. It would close its clients much later.
-	go s.LameDuckShutdown() // ends when the server stops
-	followed := await(s.Server, forSuccessors, func() bool { return followsOthers(s) })
+	go s.NATS.LameDuckShutdown() // ends when the server stops
+	followed := await(s.NATS, forSuccessors, func() bool { return followsOthers(s) })
 	s.DisconnectClients()
 	<-time.After(lastWordsTime)
 	log.Debug("the embedded NATS server has handed over", "consumers", moved, "leaders", followed, "took", time.Since(began))
@@ -50,7 +50,7 @@ const leftPrefix = "grove.left."
 
 // HasLeft reports whether the server with a peer id has handed over in [Leave].
 func HasLeft(s *embedded.Server, peer string) bool {
-	return s.SystemAccount().SubscriptionInterest(leftPrefix + peer)
+	return s.NATS.SystemAccount().SubscriptionInterest(leftPrefix + peer)
 }
 
 // Leave hands over, sends the clients to the other servers, and waits until these have removed this one. They may need its
@@ -64,7 +64,7 @@ func Leave(s *embedded.Server, peer string, log *slog.Logger) {
 	s.DisconnectClients() // also if no other server could take over
 	tick := time.NewTicker(alertInterval)
 	defer tick.Stop()
-	for end := time.Now().Add(removalTimeout); s.NumRemotes() > 0 && time.Now().Before(end); {
+	for end := time.Now().Add(removalTimeout); s.NATS.NumRemotes() > 0 && time.Now().Before(end); {
 		<-tick.C
 	}
 }
@@ -119,7 +119,7 @@ func moveConsumers(s *server.Server, conns connections, timeout time.Duration) (
 // followsOthers reports whether another server leads each group of a server.
 func followsOthers(s *embedded.Server) bool {
 	for _, account := range append(s.AccountsWithStreams(), server.DEFAULT_SYSTEM_ACCOUNT) {
-		for _, group := range raftGroups(s.Server, account) {
+		for _, group := range raftGroups(s.NATS, account) {
 			if !group.Observer || group.Size > 1 && (group.Leader == "" || group.Leader == group.ID) {
 				return false
 			}

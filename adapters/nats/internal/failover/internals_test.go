@@ -33,11 +33,11 @@ func TestLameDuckObservesItsGroupsAndServesItsClients(t *testing.T) {
 	conn, err := s.ConnectAsPublisher(nats.Timeout(hangTimeout), nats.NoReconnect())
 	must(t, err)
 	defer conn.Close()
-	observes := func() bool { return raftGroups(s.Server, server.DEFAULT_SYSTEM_ACCOUNT)["_meta_"].Observer }
+	observes := func() bool { return raftGroups(s.NATS, server.DEFAULT_SYSTEM_ACCOUNT)["_meta_"].Observer }
 	if observes() {
 		t.Fatal("the server is an observer from its start")
 	}
-	go s.LameDuckShutdown() // ends when the server stops
+	go s.NATS.LameDuckShutdown() // ends when the server stops
 	until(t, func(context.Context) error {
 		if !observes() {
 			return errors.New("the lame duck is no observer")

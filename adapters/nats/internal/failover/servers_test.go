@@ -84,7 +84,7 @@ func startServers(t *testing.T) []*node {
 			return nil
 		})
 		must(t, err)
-		addresses[i] <- n.ClusterAddr().String()
+		addresses[i] <- n.NATS.ClusterAddr().String()
 		ctx, cancel := context.WithCancel(t.Context())
 		var watching sync.WaitGroup
 		watching.Go(func() {
@@ -146,8 +146,8 @@ func (n *node) kill(t *testing.T, others []*node) {
 	n.cut()
 	n.unwatch()
 	until(t, func(context.Context) error {
-		if slices.ContainsFunc(others, func(other *node) bool { return other.NumRemotes() != len(others)-1 }) {
-			return fmt.Errorf("a route to %s is open", n.Name())
+		if slices.ContainsFunc(others, func(other *node) bool { return other.NATS.NumRemotes() != len(others)-1 }) {
+			return fmt.Errorf("a route to %s is open", n.NATS.Name())
 		}
 		return nil
 	})
@@ -183,14 +183,14 @@ func create(t *testing.T, nodes []*node, config jetstream.ConsumerConfig) (leade
 	})
 	until(t, func(context.Context) error { // until then a request at another server has no responders
 		for _, n := range nodes {
-			acks := config.AckPolicy == jetstream.AckNonePolicy || n.GlobalAccount().SubscriptionInterest("$JS.ACK.S."+config.Name+".1.1.1.1.1")
-			if !acks || !n.GlobalAccount().SubscriptionInterest(pullPrefix+"S."+config.Name) {
-				return fmt.Errorf("%s does not know where the consumer listens", n.Name())
+			acks := config.AckPolicy == jetstream.AckNonePolicy || n.NATS.GlobalAccount().SubscriptionInterest("$JS.ACK.S."+config.Name+".1.1.1.1.1")
+			if !acks || !n.NATS.GlobalAccount().SubscriptionInterest(pullPrefix+"S."+config.Name) {
+				return fmt.Errorf("%s does not know where the consumer listens", n.NATS.Name())
 			}
 		}
 		return nil
 	})
-	return split(t, nodes, func(n *node) bool { return leads(n.Server.Server, consumerName{0, "S", config.Name}) })
+	return split(t, nodes, func(n *node) bool { return leads(n.Server.NATS, consumerName{0, "S", config.Name}) })
 }
 
 func subscribe(t *testing.T, conn *nats.Conn, subject string) *nats.Subscription {

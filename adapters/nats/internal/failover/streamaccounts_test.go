@@ -18,13 +18,13 @@ import (
 // right after a kill, although NATS gives some of them to the killed server.
 func TestAccountThatARouteHasRegisteredSurvivesAKill(t *testing.T) {
 	nodes := startServers(t)
-	killed, others := split(t, nodes, func(n *node) bool { return !n.JetStreamIsLeader() })
+	killed, others := split(t, nodes, func(n *node) bool { return !n.NATS.JetStreamIsLeader() })
 	account, err := others[0].StreamAccounts().Open(7)
 	must(t, err)
 	subscribe(t, account.JetStream.Conn(), "anything")
 	for _, n := range []*node{killed, others[1]} {
 		until(t, func(context.Context) error {
-			if _, err := n.LookupAccount(account.Name); !errors.Is(err, server.ErrAccountExpired) {
+			if _, err := n.NATS.LookupAccount(account.Name); !errors.Is(err, server.ErrAccountExpired) {
 				return fmt.Errorf("the account gives %w", err)
 			}
 			return nil

@@ -55,7 +55,7 @@ func Watch(ctx context.Context, s *embedded.Server, routeClosed <-chan struct{},
 		return err
 	}
 	defer conn.Close()
-	w := &watcher{server: s, log: log, orphans: newOrphans(s.Server, conn, conn.NewInbox()+"."), absent: map[string]time.Time{}}
+	w := &watcher{server: s, log: log, orphans: newOrphans(s.NATS, conn, conn.NewInbox()+"."), absent: map[string]time.Time{}}
 	w.heard, w.streamAccounts = make(chan *nats.Msg, queueSize), map[*nats.Subscription]int64{}
 	defer func() {
 		for sub := range w.streamAccounts {
@@ -140,12 +140,12 @@ func (w *watcher) hear(msg *nats.Msg, now time.Time) {
 
 // look compares the routes and the consumers with what they were, and takes the steps that are due.
 func (w *watcher) look(now time.Time) {
-	routes, err := w.server.Routez(nil)
+	routes, err := w.server.NATS.Routez(nil)
 	if err != nil {
 		return
 	}
 	w.followAccounts()
-	before, local := w.present, localConsumers(w.server.Server)
+	before, local := w.present, localConsumers(w.server.NATS)
 	w.present = map[string]string{}
 	for _, route := range routes.Routes {
 		w.present[route.RemoteID] = route.RemoteName

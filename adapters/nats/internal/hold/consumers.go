@@ -105,7 +105,7 @@ func (s *standIn) forget(name string) {
 // isHeard reports whether a client of the real server subscribes to a subject, which may be "".
 func (s *standIn) isHeard(subject string) bool {
 	real := s.real.Load()
-	return subject != "" && real != nil && real.GlobalAccount().SubscriptionInterest(subject)
+	return subject != "" && real != nil && real.NATS.GlobalAccount().SubscriptionInterest(subject)
 }
 
 // listen subscribes to the deliver subject of a push consumer just while a client does, so that it sends heartbeats and

@@ -154,7 +154,7 @@ func (f *fixture) connect(user string, options ...nats.Option) (conn *nats.Conn)
 	if user == "login" {
 		conn = must(must(f.server.TakeLoginAccount(true)).ConnectAsService(options...))
 	} else {
-		conn = must(natstest.Connect(f.server.ClientURL(), append(options, nats.UserInfo(user, "secret"))...))
+		conn = must(natstest.Connect(f.server.NATS.ClientURL(), append(options, nats.UserInfo(user, "secret"))...))
 	}
 	f.t.Cleanup(conn.Close)
 	return conn

@@ -63,13 +63,13 @@ func TestRequestsWaitForTheStream(t *testing.T) {
 func TestHoldAfterLostConnection(t *testing.T) {
 	natstest.Run(t, func(t *testing.T) {
 		f := newFixture(t, withoutStandIn)
-		connections := must(f.server.Connz(nil)).Conns
+		connections := must(f.server.NATS.Connz(nil)).Conns
 		if len(connections) != 1 {
 			t.Fatalf("the server has %d connections, want that of the diversion", len(connections))
 		}
-		check(t, f.server.DisconnectClientByID(connections[0].Cid))
+		check(t, f.server.NATS.DisconnectClientByID(connections[0].Cid))
 		await(t, "another connection subscribes", func() bool {
-			now := must(f.server.Connz(nil)).Conns
+			now := must(f.server.NATS.Connz(nil)).Conns
 			return len(now) == 1 && now[0].Cid != connections[0].Cid && now[0].NumSubs == connections[0].NumSubs
 		})
 		info := send(f.connect("all"), "STREAM.INFO.GROVE", "")

@@ -59,7 +59,7 @@ func startStandIn(c Config, real *embedded.Server) (_ *standIn, err error) {
 	dir := filepath.Join(real.Dir(), standInDir)
 	defer os.RemoveAll(dir) // nats-server creates it, but stores nothing there
 	ns, err := server.NewServer(&server.Options{
-		ServerName: real.Name(), DontListen: true, NoSigs: true, NoLog: true, MaxPayload: embedded.MaxPayload,
+		ServerName: real.NATS.Name(), DontListen: true, NoSigs: true, NoLog: true, MaxPayload: embedded.MaxPayload,
 		JetStream: true, StoreDir: dir, JetStreamMaxMemory: 1 << 60, JetStreamMaxStore: 1,
 	})
 	if err != nil {
@@ -122,7 +122,7 @@ func (s *standIn) offer(r *embedded.Request, index *backlog.Index) bool {
 		return false
 	}
 	m := wire.Msg{Subject: server.JSApiPrefix + "." + r.Name, Header: r.Header, Data: remainder(r)}
-	if k.creates && s.real.Load().ClusterName() != "" {
+	if k.creates && s.real.Load().NATS.ClusterName() != "" {
 		m.Data = withoutReplicas(m.Data)
 	}
 	q := &question{Request: r, index: index}

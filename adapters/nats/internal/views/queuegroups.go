@@ -42,7 +42,7 @@ func (v *Views) SplitGroups() SplitGroups {
 
 // checkQueueGroups checks the groups again if a subscription has begun or ended, and logs a new result.
 func (v *Views) checkQueueGroups() {
-	g, routed := &v.groups, v.server.NumRoutes() > 0
+	g, routed := &v.groups, v.server.NATS.NumRoutes() > 0
 	version, count, err := v.server.Subscriptions().Version()
 	if err == nil && count <= maxCheckedSubscriptions && (version != g.version || routed != g.routed) {
 		split, err := v.describeQueueGroups()

@@ -148,7 +148,7 @@ func (v *Views) remove(login string, w *view) {
 	clients := slices.Collect(maps.Keys(w.clients))
 	v.mu.Unlock()
 	for _, client := range clients {
-		_ = v.server.DisconnectClientByID(client) // the client may have gone
+		_ = v.server.NATS.DisconnectClientByID(client) // the client may have gone
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -177,7 +177,7 @@ func (v *Views) endUnused() bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for client, w := range v.byClient {
-		if v.server.GetClient(client) == nil {
+		if v.server.NATS.GetClient(client) == nil {
 			delete(w.clients, client)
 			delete(v.byClient, client)
 		}
