@@ -52,10 +52,10 @@ func TestStoryBugsAreFound(t *testing.T) {
 	}
 }
 
-// A test of the log finds the hole that an entry behind an unstored entry can leave.
+// A test of the log finds the hole that an entry behind an unstored entry can leave, in about one run of four.
 func TestOverlapBugsAreFound(t *testing.T) {
 	if line, _ := runUntil(t, "overlap-before-stored", regexp.MustCompile("a hole: record"),
-		"go", "test", "-tags=planted", "-count=5", "-run=^TestFailedHandoverLeavesNoHole$", "../replica"); line == "" {
+		"go", "test", "-tags=planted", "-count=50", "-run=^TestFailedHandoverLeavesNoHole$", "../replica"); line == "" {
 		t.Error("no run has found a hole")
 	}
 }
