@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"reflect"
+	"regexp"
 	"strings"
 	"text/template"
 )
@@ -65,11 +66,13 @@ func sprint(operands ...any) (string, error) {
 	return limited(fmt.Sprint(operands...))
 }
 
+// formatError matches what fmt writes for a wrong verb, and for a missing or extra operand.
+var formatError = regexp.MustCompile(`%!.?\([\w<*[]`)
+
 // sprintf fails where fmt would write an error, such as %!d(string=a), into the file.
 func sprintf(format string, operands ...any) (string, error) {
-	const errorMark = "%!"
 	text := fmt.Sprintf(format, operands...)
-	if strings.Contains(text, errorMark) && !strings.Contains(format+fmt.Sprint(operands...), errorMark) {
+	if formatError.MatchString(text) && !formatError.MatchString(format+fmt.Sprint(operands...)) {
 		kinds := make([]string, len(operands))
 		for i, operand := range operands {
 			kinds[i] = kindOf(operand)

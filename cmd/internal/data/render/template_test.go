@@ -77,11 +77,12 @@ func TestNumbersAreNumbers(t *testing.T) {
 // Release 0.7.0 has printed these outputs.
 func TestTemplatesThatUseNumbersAsTextKeepTheirOutput(t *testing.T) {
 	wantOutputs(t, "json", settings, map[string]string{
-		`{{$c.weight}} {{$c.version}} {{$c.big}} {{$c.million}} {{$c.list}}`:  "0.0 1.10 12345678901234567891 1e6 [a 0 <nil> 2.50]",
-		`{{eq $c.port "8080"}} {{eq $c.off "0"}} {{eq $c.version "1.1"}}`:     "true true false",
-		`{{printf "%s %q %5v %s" $c.port $c.version $c.off $c.weight}}`:       `8080 "1.10"     0 0.0`,
-		`{{print $c.off $c.off $c.port 1 2}} {{printf "100%%%s" "!x%!"}}`:     "0080801 2 100%!x%!",
-		`{{len $c.port}} {{slice $c.port 0 2}} {{$c.port.String}}`:            "4 80 8080",
+		`{{$c.weight}} {{$c.version}} {{$c.big}} {{$c.million}} {{$c.list}}`: "0.0 1.10 12345678901234567891 1e6 [a 0 <nil> 2.50]",
+		`{{eq $c.port "8080"}} {{eq $c.off "0"}} {{eq $c.version "1.1"}}`:    "true true false",
+		`{{printf "%s %q %5v %s" $c.port $c.version $c.off $c.weight}}`:      `8080 "1.10"     0 0.0`,
+		`{{print $c.off $c.off $c.port 1 2}} {{printf "100%%%s" "!x%!"}}`:    "0080801 2 100%!x%!",
+		`{{len $c.port}} {{slice $c.port 0 2}} {{$c.port.String}}`:           "4 80 8080",
+		`{{printf "%s!" "50%"}}`:                                              "50%!",
 		`{{gt $c.port.Int64 1024}} {{lt $c.ratio.Float64 0.5}}`:               "true true",
 		`{{eq $c.none nil}} {{eq $c.none "a"}} {{eq $c.tls false}}`:           "true false true",
 		`{{eq (index $c "x") 1}} {{lt "10" "9"}} {{eq (index "a" 0) 'a'}}`:    "false true true",
@@ -104,7 +105,20 @@ func TestFunctions(t *testing.T) {
 		`{{toJSON $c.web}}`: `{"80":"1","day":"2026-01-02","mode":"0644","on":true}`,
 	})
 	wantOutputs(t, "yaml", "a: 1\n---\nb: 2\n", map[string]string{"": "error: more than one YAML document"})
-	wantOutputs(t, "yaml", "a: &a [*a]", map[string]string{"": "error: contains itself"})
+	wantOutputs(t, "yaml", "a: &a [*a]", map[string]string{"": "error: 1000 levels"})
+	wantOutputs(t, "yaml", "a: 1\na: 2", map[string]string{"": "error: line 2: a key must be"})
+	wantOutputs(t, "yaml", "{a: 1, <<: [{a: 2, b: 2}, {b: 3, c: 3}]}", map[string]string{"{{toJSON $c}}": `{"a":1,"b":2,"c":3}`})
+	wantOutputs(t, "yaml", "# only a comment\n", map[string]string{"{{toJSON $c}}": "null"})
+}
+
+func TestAliasesCannotExpandWithoutLimit(t *testing.T) {
+	document := "a0: &a0 x\n"
+	for i := range 30 {
+		document += fmt.Sprintf("a%d: &a%[1]d [*a%[2]d, *a%[2]d]\n", i+1, i)
+	}
+	if _, err := parseYAML(document); err == nil || !strings.Contains(err.Error(), "more than 2000000 values") {
+		t.Errorf("the error is %v", err)
+	}
 }
 
 func TestTemplateInUTF16IsRefused(t *testing.T) {
