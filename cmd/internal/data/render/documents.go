@@ -3,6 +3,7 @@ package render
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -12,12 +13,19 @@ import (
 func parseJSON(text string) (value any, err error) {
 	text = strings.TrimPrefix(text, "\ufeff")
 	if err := json.Unmarshal([]byte(text), new(json.RawMessage)); err != nil { // a Decoder would accept trailing text
-		return nil, err
+		return nil, withOffset(err)
 	}
 	decoder := json.NewDecoder(strings.NewReader(text))
 	decoder.UseNumber()
 	err = decoder.Decode(&value)
 	return withNumbers(value), err
+}
+
+func withOffset(err error) error {
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		return fmt.Errorf("byte %d: %w", syntax.Offset, err)
+	}
+	return err
 }
 
 func withNumbers(value any) any {

@@ -59,4 +59,9 @@ func (n *node) Child(name string) (*node, error) {
 }
 
 // Get returns the value of the node at a relative path, or an empty string if the node does not exist.
-func (n *node) Get(name string) string { return n.at(path.Join(n.name, name)).Data() }
+func (n *node) Get(name string) (string, error) {
+	if path.IsAbs(name) {
+		return "", fmt.Errorf("%s must be relative to %s", name, n.Path())
+	}
+	return n.at(path.Join(n.name, name)).Data(), nil
+}

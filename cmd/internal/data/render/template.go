@@ -76,6 +76,9 @@ func (t *Template) Render(ctx context.Context, tree Tree, warn func(message stri
 	defer cancel()
 	out, warnings := output{ctx: ctx}, map[string]bool{}
 	err := t.parsed.Execute(&out, &node{tree: tree, name: ".", warnings: warnings})
+	if out.missing {
+		warnings[`the template has written "`+noValue+`" for a null or missing value; add: | default VALUE`] = true
+	}
 	t.report(warnings, warn)
 	if _, failed := errors.AsType[template.ExecError](err); failed && strings.Contains(err.Error(), "map has no entry for key") {
 		err = fmt.Errorf(`%w; for an optional key, write: index MAP "KEY" | default VALUE`, err)
@@ -90,14 +93,18 @@ func (t *Template) report(warnings map[string]bool, warn func(string)) {
 		warn(message)
 	}
 	if len(added) > maxWarnings {
-		warn(fmt.Sprintf("the template leaves out %d more instances", len(added)-maxWarnings))
+		warn(fmt.Sprintf("the template has %d more warnings", len(added)-maxWarnings))
 	}
 }
 
+// noValue is what text/template writes for nil.
+const noValue = "<no value>"
+
 // output collects the text of one rendering, and enforces its limits.
 type output struct {
-	ctx    context.Context
-	buffer bytes.Buffer
+	ctx     context.Context
+	buffer  bytes.Buffer
+	missing bool // an action has written noValue
 }
 
 // Write implements io.Writer.
@@ -108,5 +115,6 @@ func (o *output) Write(p []byte) (int, error) {
 	case o.buffer.Len()+len(p) > maxOutput:
 		return 0, errTooLong
 	}
+	o.missing = o.missing || string(p) == noValue
 	return o.buffer.Write(p)
 }

@@ -95,11 +95,13 @@ func TestFunctions(t *testing.T) {
 		`{{index $c "size" | default 4}} {{default 4 $c.off}} {{default true $c.tls}} {{default "x" $c.none}}`: "4 0 false x",
 
 		`{{.Get "zone" | default "a"}} {{.Get "rack" | default "a"}}`: "b a",
-		`{{default 4 $c.size}}`:                                 `error: index MAP "KEY" | default VALUE`,
+		`{{.Get "/web/zone"}}`:  "error: must be relative to /web",
+		`{{json "[1,]"}}`:       "error: byte 4: invalid character",
+		`{{default 4 $c.size}}`: `error: index MAP "KEY" | default VALUE`,
 		`{{split "," "a,b" | join ";"}} {{join "," .Children}}`: "a;b b",
-		`{{join "," $c.off}}`:                                   "error: join needs a list, not a number",
-		`{{toYAML $c.list}}`:                                    "- a\n- 0\n- null\n- 2.50",
-		`{{toJSONPretty $c.list}}`:                              "[\n  \"a\",\n  0,\n  null,\n  2.50\n]",
+		`{{join "," $c.off}}`:      "error: join needs a list, not a number",
+		`{{toYAML $c.list}}`:       "- a\n- 0\n- null\n- 2.50",
+		`{{toJSONPretty $c.list}}`: "[\n  \"a\",\n  0,\n  null,\n  2.50\n]",
 	})
 	wantOutputs(t, "yaml", "base: &b {mode: 0644, day: 2026-01-02, 80: '1'}\r\nweb:\r\n  <<: *b\r\n  on: true\r\n", map[string]string{
 		`{{toJSON $c.web}}`: `{"80":"1","day":"2026-01-02","mode":"0644","on":true}`,
@@ -109,6 +111,15 @@ func TestFunctions(t *testing.T) {
 	wantOutputs(t, "yaml", "a: 1\na: 2", map[string]string{"": "error: line 2: a key must be"})
 	wantOutputs(t, "yaml", "{a: 1, <<: [{a: 2, b: 2}, {b: 3, c: 3}]}", map[string]string{"{{toJSON $c}}": `{"a":1,"b":2,"c":3}`})
 	wantOutputs(t, "yaml", "# only a comment\n", map[string]string{"{{toJSON $c}}": "null"})
+}
+
+func TestMissingValueInTheOutputGetsAWarning(t *testing.T) {
+	var warnings []string
+	got, err := mustParse(t, `a={{(json .Data).a}}`).Render(t.Context(), flatTree{".": `{"a": null}`},
+		func(message string) { warnings = append(warnings, message) })
+	if err != nil || string(got) != "a=<no value>" || len(warnings) != 1 || !strings.Contains(warnings[0], "| default") {
+		t.Errorf("output %q, error %v, warnings %q", got, err, warnings)
+	}
 }
 
 func TestAliasesCannotExpandWithoutLimit(t *testing.T) {
