@@ -9,8 +9,9 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/resume"
+	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/wire/watchext"
 )
 
@@ -25,6 +26,7 @@ type (
 
 var (
 	errBeforeChangeLog = errors.New("the change log of this member does not reach back that far")
+	errNoWriter        = errors.New("this login needs the permissions to read and to write there")
 	errHiddenNodes     = errors.New("this login may not read all nodes of the subtree")
 	errTooManyChanged  = fmt.Errorf("more than %d nodes have changed, or their paths exceed %d MiB; choose a smaller subtree",
 		sdk.MaxTransactionNodes, sdk.MaxTransactionPaths>>20)
@@ -37,14 +39,19 @@ type changedNodes struct {
 	request ChangedRequest
 
 	reply   ChangedReply
-	reached bool // reply.After is not later than the point
+	last    int64 // the zxid at which the search ends
+	reached bool  // reply.After is not later than the point
 	byPath  map[string]*ChangedNode
 	bytes   int // of the keys of byPath
 }
 
+// listChanged answers a ChangedRequest. A search can read the whole change log, so it waits for its turn.
 func (n *Node) listChanged(ctx context.Context, by sdk.Operator, request ChangedRequest) ChangedReply {
 	c := changedNodes{node: n, who: by.Identities, request: request, byPath: make(map[string]*ChangedNode)}
-	err := c.collect(ctx)
+	party, err := c.authorize()
+	if err == nil {
+		err = n.feeds.searches.run(ctx, party, c.collect)
+	}
 	if errors.Is(err, sdk.ErrCompacted) {
 		err = errBeforeChangeLog
 	}
@@ -54,59 +61,68 @@ func (n *Node) listChanged(ctx context.Context, by sdk.Operator, request Changed
 	return c.reply
 }
 
-func (c *changedNodes) collect(ctx context.Context) (err error) {
+// authorize fails unless the client may read and write the root. It returns the party in whose queue the search waits.
+func (c *changedNodes) authorize() (party string, err error) {
 	root := c.request.Path
 	if sdk.ValidatePath(root) != nil || root == "/" || watchext.IsSystem(root) {
-		return errors.New("the change log does not cover this path")
+		return "", errors.New("the change log does not cover this path")
 	}
-	var last int64 // of the change log
-	c.reply.After, c.reached = c.request.After, c.request.Time == 0
 	c.node.store.View(func(s *fsm.State) {
-		c.reply.Until, last = s.Zxid, s.Feed.Last()
-		if !c.reached {
-			c.reply.After = c.node.feeds.files.Floor(s)
-		}
-		if !resume.MayName(s, c.who, root, s.Zxid) || len(s.Accounts.Closed(c.who, root, sdk.PermRead)) > 0 {
+		_, acl, _, _ := s.Tree.Get(tree.NearestNode(s.Tree, root))
+		switch {
+		case !s.Accounts.Permits(acl, c.who, root, sdk.PermRead),
+			!s.Accounts.Permits(acl, c.who, root, sdk.PermWrite|sdk.PermCreate|sdk.PermDelete):
+			err = errNoWriter
+		case len(s.Accounts.Closed(c.who, root, sdk.PermRead)) > 0:
 			err = errHiddenNodes
 		}
+		party = "user " + access.UserOf(c.who)
+		if space := s.Accounts.SpaceOf(root); space != nil {
+			party = "space " + space.Name
+		}
 	})
-	if err != nil {
-		return err
-	}
+	return party, err
+}
+
+func (c *changedNodes) collect(ctx context.Context) error {
+	c.node.store.View(c.locate)
 	if c.reply.After > c.reply.Until {
 		return errors.New("the cluster has not reached this zxid")
 	}
-	if err := c.search(ctx, last); err != nil {
+	if err := c.search(ctx); err != nil {
 		return err
 	}
 	for _, node := range c.byPath {
 		c.reply.Nodes = append(c.reply.Nodes, *node)
 	}
 	slices.SortFunc(c.reply.Nodes, func(a, b ChangedNode) int { return cmp.Compare(a.Path, b.Path) })
-	for batch := range slices.Chunk(c.reply.Nodes, 256) { // so that writes need not wait long for the state
-		c.node.store.View(func(s *fsm.State) {
-			if slices.ContainsFunc(batch, func(n ChangedNode) bool { return !resume.MayName(s, c.who, n.Path, n.First) }) {
-				err = errHiddenNodes
-			}
-		})
-	}
-	return err
+	return nil
 }
 
-// search reads the change log up to a zxid.
-func (c *changedNodes) search(ctx context.Context, last int64) error {
-	reader, err := c.node.follow(nil, sdk.Following{From: c.reply.After})
+// locate decides where the search begins and ends. For a time, it begins at most one block of the files before the point.
+func (c *changedNodes) locate(s *fsm.State) {
+	c.reply.After, c.reply.Until, c.last, c.reached = c.request.After, s.Zxid, s.Feed.Last(), true
+	if c.request.Time != 0 {
+		files := c.node.feeds.files
+		floor, before := files.Floor(s), files.ZxidBefore(s.Feed, c.request.Time)
+		c.reply.After, c.reached = max(floor, before), before != 0 && before >= floor
+	}
+}
+
+// search reads the change log, and passes each transaction to add.
+func (c *changedNodes) search(ctx context.Context) error {
+	follower, err := c.node.follow(nil, sdk.Following{From: c.reply.After, Details: true}) // the details include the ACLs
 	if err != nil {
 		return err
 	}
-	defer reader.Close()
-	batch := make([]sdk.Transaction, 256)
-	for at := c.reply.After; at < last; {
-		count, err := reader.Next(ctx, batch)
-		for i := 0; i < count && err == nil && at < last; i++ {
-			at, err = batch[i].Zxid, c.add(&batch[i])
+	defer follower.Close()
+	reader := follower.(*feedReader)
+	reader.inspect = c.add
+	for batch := make([]sdk.Transaction, 256); reader.last < c.last; {
+		if _, err := reader.Next(ctx, batch); err != nil {
+			return err
 		}
-		if err != nil {
+		if err := ctx.Err(); err != nil {
 			return err
 		}
 	}
@@ -116,15 +132,29 @@ func (c *changedNodes) search(ctx context.Context, last int64) error {
 	return nil
 }
 
-func (c *changedNodes) add(t *sdk.Transaction) error {
-	if c.request.Time != 0 && t.Time <= c.request.Time {
+// add notes the changes of a transaction that the feed would show to the client. It fails if the feed would hide a change
+// that a rollback has to undo. Any reader of the root learns as much from sdk.OpCheckBelow. The caller holds the state.
+func (c *changedNodes) add(s *fsm.State, t sdk.Transaction, aclOf aclFinder) error {
+	switch {
+	case t.Zxid > c.last:
+		return nil
+	case c.request.Time != 0 && t.Time <= c.request.Time:
 		c.reply.After, c.reached = t.Zxid, true
 		return nil
-	}
-	if !c.reached {
+	case !c.reached:
 		return errBeforeChangeLog
 	}
 	c.request.Time = 0 // the point stays, even if the leader's clock went back later
+	all, toUndo := c.count(t.Changes)
+	if all == 0 {
+		return nil
+	}
+	if !s.KeepReadable(&t, c.who, aclOf) {
+		return errBeforeChangeLog
+	}
+	if _, readable := c.count(t.Changes); readable < toUndo {
+		return errHiddenNodes
+	}
 	for i := range t.Changes {
 		switch change := &t.Changes[i]; {
 		case !sdk.Below(change.Path, c.request.Path):
@@ -133,13 +163,26 @@ func (c *changedNodes) add(t *sdk.Transaction) error {
 		case change.Kind == sdk.ACLChanged:
 			c.reply.ACLs++
 		default:
-			c.note(t, change)
+			c.note(&t, change)
 		}
 		if len(c.byPath) > sdk.MaxTransactionNodes || c.bytes > sdk.MaxTransactionPaths {
 			return errTooManyChanged
 		}
 	}
 	return nil
+}
+
+// count returns how many changes are in the subtree, and how many of those a rollback has to undo.
+func (c *changedNodes) count(changes []sdk.Change) (all, toUndo int) {
+	for i := range changes {
+		if sdk.Below(changes[i].Path, c.request.Path) {
+			all++
+			if changes[i].Owner == 0 && changes[i].Kind != sdk.ACLChanged {
+				toUndo++
+			}
+		}
+	}
+	return all, toUndo
 }
 
 func (c *changedNodes) note(t *sdk.Transaction, change *sdk.Change) {

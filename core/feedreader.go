@@ -24,6 +24,7 @@ type feedReaders struct {
 	store     *store.Store
 	files     *changelog.Log
 	outage    *sdk.OutageSignal
+	searches  *searchTurns
 	grown     change // a reader begins to wait while it holds the state, so it misses no batch
 }
 
@@ -45,6 +46,9 @@ type feedReader struct {
 	patient  bool // see sdk.Following
 	linger   linger
 	pressure *backpressure.Reader // nil without sdk.Following.Backpressure
+
+	// inspect, unless it is nil, sees each transaction before its marks of privacy are set. Its error fails Next.
+	inspect func(s *fsm.State, t sdk.Transaction, aclOf aclFinder) error
 }
 
 // Follow implements sdk.Host.
@@ -223,6 +227,11 @@ type aclFinder = func(zxid int64, index int) []sdk.ACL
 // have. It returns their number. The caller holds the state.
 func (r *feedReader) pass(s *fsm.State, got []sdk.Transaction, aclOf aclFinder) (count int, err error) {
 	got = limitChanges(got)
+	for i := 0; r.inspect != nil && i < len(got); i++ {
+		if err := r.inspect(s, got[i], aclOf); err != nil {
+			return 0, err
+		}
+	}
 	if count = len(got); r.login != nil {
 		count, err = r.keepReadable(s, got, aclOf)
 	}

@@ -35,7 +35,7 @@ func TestPipelineUndoesItsImport(t *testing.T) {
 		c.as("bob", "create", "/zebra/later")
 
 		_, stderr, status := runGrove(t, append(c.login("bob"), strings.Fields(undo[2])...)...)
-		if status != 1 || !strings.Contains(stderr, "may not read all nodes") || strings.Contains(stderr, "typo") {
+		if status != 1 || !strings.Contains(stderr, "needs the permissions to read and to write") || strings.Contains(stderr, "typo") {
 			t.Errorf("another team: status %d, %s", status, stderr)
 		}
 		c.must(strings.Fields(undo[1] + " " + undo[2]))

@@ -96,6 +96,14 @@ func (w *Window) At(zxid int64) (t sdk.Transaction, found bool) {
 	return t, false
 }
 
+// ZxidAt returns the zxid of the last transaction up to a time, or 0 if the window begins later.
+func (w *Window) ZxidAt(time int64) int64 {
+	if i := sort.Search(w.kept.count, func(i int) bool { return w.kept.head(i).time > time }); i > 0 {
+		return w.kept.head(i - 1).zxid
+	}
+	return 0
+}
+
 // indexAfter returns the number of kept transactions up to a zxid.
 func (w *Window) indexAfter(zxid int64) int {
 	return sort.Search(w.kept.count, func(i int) bool { return w.kept.head(i).zxid > zxid })

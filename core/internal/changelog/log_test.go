@@ -118,6 +118,28 @@ func TestFilesReachAsFarAsTheLimitAndLittleFurther(t *testing.T) {
 	})
 }
 
+func TestTimeLeadsToAZxidWithoutARead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := start(t, Config{Bytes: 200_000}, 1<<20, nil)
+		began := time.Now()
+		for range 150 { // the zxid is the number of seconds
+			time.Sleep(time.Second)
+			m.write(1)
+		}
+		m.cfg.Store.View(func(s *fsm.State) {
+			for second := range int64(151) {
+				least := second
+				if second <= s.Feed.Floor() {
+					least -= 25 // a block is no larger than a file
+				}
+				if got := m.ZxidBefore(s.Feed, began.UnixMilli()+second*1000); got < least || got > second {
+					t.Errorf("second %d leads to zxid %d", second, got)
+				}
+			}
+		})
+	})
+}
+
 func TestOldChangesGoWithoutAWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := start(t, Config{Bytes: 1 << 30, Age: 16 * time.Minute}, 1<<20, nil)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sort"
 	"weak"
 
 	"github.com/grove-coordination/grove/core/feed"
@@ -41,6 +42,21 @@ func (l *Log) Find(w *feed.Window, zxid int64, kinds []sdk.ChangeKind) Place {
 		skipped++
 	}
 	return Place{block: blocks[max(skipped-1, 0)], skip: skipped > 0, era: l.era}
+}
+
+// ZxidBefore returns the zxid of the last transaction up to a time that it can find without reading a file, or 0. The zxid
+// may lie below Floor. The caller holds the state.
+func (l *Log) ZxidBefore(w *feed.Window, time int64) int64 {
+	if zxid := w.ZxidAt(time); zxid != 0 || !l.On() {
+		return zxid
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	blocks := l.index.blocks
+	if i := sort.Search(len(blocks), func(i int) bool { return blocks[i].time > time }); i > 0 && l.leadsInto(w) {
+		return blocks[i-1].last.zxid
+	}
+	return 0
 }
 
 // Current reports whether a place still belongs to the history of the state. The caller holds the state.

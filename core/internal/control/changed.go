@@ -15,10 +15,16 @@ type ChangedRequest struct {
 	Time  int64  `json:"time,omitempty"`  // or in milliseconds since 1970
 }
 
-// Reshape returns the request in its wire form. An earlier release takes that for a change of the members, so it has a
-// version that never matches.
+// changedCarrier is the wire form of a ChangedRequest. Release 0.7.0 takes it for a ReadinessRequest without rules, and
+// answers null. It would log and count any unknown request as a failed change of the members.
+type changedCarrier struct {
+	*ChangedRequest `json:"changed"`
+}
+
+// Reshape returns the request in its wire form. Releases without a ReadinessRequest take that for a change of the members,
+// so it has a version that never matches.
 func (r ChangedRequest) Reshape() sdk.Reshape {
-	return sdk.Reshape{Members: changedPrefix + string(encodeJSON(r)), Version: math.MaxInt64}
+	return sdk.Reshape{Members: readinessPrefix + string(encodeJSON(changedCarrier{&r})), Version: math.MaxInt64}
 }
 
 func (r ChangedRequest) describe() (operation, details string) {

@@ -27,8 +27,7 @@ const (
 	migrationPrefix = "migrate="  // a MigrationRequest follows, in JSON
 	backupPrefix    = "backup="   // a BackupRequest follows, in JSON
 	frontendPrefix  = "frontend=" // a FrontendRequest follows, in JSON
-	readinessPrefix = "ready="    // a ReadinessRequest follows, in JSON
-	changedPrefix   = "changed="  // a ChangedRequest follows, in JSON
+	readinessPrefix = "ready="    // a ReadinessRequest or a changedCarrier follows, in JSON
 )
 
 // Decode returns the request that a reconfig operation carries. A text that is no other valid request counts as a change of
@@ -52,10 +51,10 @@ func Decode(change *sdk.Reshape) Request {
 	if request, ok := decodeJSON[FrontendRequest](change.Members, frontendPrefix); ok {
 		return request
 	}
-	if request, ok := decodeJSON[ReadinessRequest](change.Members, readinessPrefix); ok {
-		return request
+	if carrier, ok := decodeJSON[changedCarrier](change.Members, readinessPrefix); ok && carrier.ChangedRequest != nil {
+		return *carrier.ChangedRequest
 	}
-	if request, ok := decodeJSON[ChangedRequest](change.Members, changedPrefix); ok {
+	if request, ok := decodeJSON[ReadinessRequest](change.Members, readinessPrefix); ok {
 		return request
 	}
 	if request, ok, err := access.Parse(change); ok {

@@ -62,8 +62,3 @@ func changedPaths(state *fsm.State, who []sdk.Identity, root string, after int64
 		}
 	}
 }
-
-// MayName reports whether a replay would tell a client of a change at a path. The caller holds the state.
-func MayName(state *fsm.State, who []sdk.Identity, path string, zxid int64) bool {
-	return mayRead(state, who, path) && !wasHidden(state, who, path, zxid)
-}

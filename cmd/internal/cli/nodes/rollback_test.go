@@ -98,12 +98,6 @@ func TestRollbackRefusesAGapInTheHistory(t *testing.T) {
 		"deleted before":        func(c checkout) { c.remove("/c/d/x"); c.keepHistory("/c") },
 		"changed before":        func(c checkout) { c.set("/c/d/x", "2"); c.keepHistory("/c"); c.set("/c/d/x", "3") },
 		"off for a part":        func(c checkout) { c.keepHistory("/c"); c.keepHistory("/c/d --keep 0"); c.remove("/c/d/x") },
-		"hidden": func(c checkout) {
-			c.keepHistory("/c")
-			_, err := c.other.SetACL(c.Context(), "/c/d/x", []sdk.ACL{{Perms: sdk.PermAdmin, Identity: sdk.Anyone}}, sdk.AnyVersion)
-			c.check(err)
-			c.remove("/c/d/x")
-		},
 	}
 	for name, story := range stories {
 		t.Run(name, func(t *testing.T) {
@@ -118,6 +112,29 @@ func TestRollbackRefusesAGapInTheHistory(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRollbackRefusesAHiddenChangeWithoutNamingIt(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		c.keepHistory("/c")
+		c.create("/c/a", "1", sdk.ModePersistent)
+		c.run("create /c/secret password --auth ann:a --acl auth::cdrwa", 0, "/c/secret")
+		back := c.backToNow()
+		c.remove("/c/secret")
+		c.set("/c/a", "2")
+		c.run(back, 1, "rollback /c: this login may not read all nodes of the subtree; nothing is written")
+		c.nodes("/c/a", "2")
+	})
+}
+
+func TestRollbackOfAMistypedPathFails(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		c.keepHistory("/c")
+		c.create("/c/a", "1", sdk.ModePersistent)
+		back := c.backToNow()
+		c.set("/c/a", "2")
+		c.run(strings.Replace(back, "/c", "/typo", 1), 1, "rollback /typo: the node does not exist")
+	})
 }
 
 func TestImportPrintsOnlyAnUndoThatWorks(t *testing.T) {

@@ -58,10 +58,10 @@ func Prepare(ctx context.Context, c *client.Client, point core.ChangedRequest) (
 	if changed.ACLs > 0 {
 		r.warn("a rollback does not undo changes of ACLs, and the subtree has had %d", changed.ACLs)
 	}
-	return r, timeout.Step(ctx, func(ctx context.Context) error { return r.guard(ctx, changed.Ephemeral) })
+	return r, timeout.Step(ctx, func(ctx context.Context) error { return r.guard(ctx, changed) })
 }
 
-// earlierRefusals lists the codes with which an earlier release refuses a core.ChangedRequest.
+// earlierRefusals lists the codes with which an earlier release refuses a core.ChangedRequest. Release 0.7.0 answers null.
 var earlierRefusals = []sdk.Code{sdk.CodeBadVersion, sdk.CodeBadArguments, sdk.CodeNoAuth, sdk.CodeReconfigDisabled, sdk.CodeUnimplemented}
 
 func askChanged(ctx context.Context, c *client.Client, point core.ChangedRequest) (reply core.ChangedReply, err error) {
@@ -72,7 +72,7 @@ func askChanged(ctx context.Context, c *client.Client, point core.ChangedRequest
 				return err
 			}
 			text, _, err = c.Reconfig(ctx, point.Reshape())
-			if code, refused := errors.AsType[sdk.Code](err); refused && slices.Contains(earlierRefusals, code) {
+			if code, refused := errors.AsType[sdk.Code](err); refused && slices.Contains(earlierRefusals, code) || text == "null" {
 				return errors.New("the server cannot list the changed nodes; connect to a member that runs a release after 0.7.0")
 			}
 			return err
@@ -89,14 +89,18 @@ func askChanged(ctx context.Context, c *client.Client, point core.ChangedRequest
 
 // guard adds the checks that fail if any node of the subtree changes before the transaction. Where ephemeral nodes come and
 // go, those checks would never pass. Each change then has only the check of its own node.
-func (r *Rollback) guard(ctx context.Context, busy bool) error {
+func (r *Rollback) guard(ctx context.Context, changed core.ChangedReply) error {
 	stat, exists, err := r.client.Exists(ctx, r.root)
 	switch {
-	case err != nil, len(r.Targets) == 0:
+	case err != nil:
 		return err
+	case !exists && len(changed.Nodes) == 0:
+		return errors.New("the node does not exist, and did not exist at that point")
+	case len(r.Targets) == 0:
+		return nil
 	case exists && stat.Mzxid > r.From:
 		return dirimport.ErrChangedMeanwhile
-	case exists && !busy:
+	case exists && !changed.Ephemeral:
 		r.guards = []sdk.Op{{Kind: sdk.OpCheckZxid, Path: r.root, Zxid: stat.Mzxid}, {Kind: sdk.OpCheckBelow, Path: r.root, Zxid: r.From}}
 	case !exists:
 		parent, _ := sdk.SplitPath(r.root)
