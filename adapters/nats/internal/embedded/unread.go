@@ -95,7 +95,8 @@ func (s *Server) dropUnread(limit int, before map[uint64]backlog, now time.Time)
 			since = last.since
 		}
 		backlogs[c.Cid] = backlog{c.Pending, since}
-		if total += c.Pending; total > limit && now.Sub(since) >= unreadPatience && s.NATS.DisconnectClientByID(c.Cid) == nil {
+		total += c.Pending
+		if total > limit && now.Sub(since) >= unreadPatience && s.NATS.DisconnectClientByID(c.Cid) == nil {
 			s.log.log.Warn("a NATS client is disconnected, because it does not read its messages",
 				"address", c.IP, "unread", c.Pending, "limit_of_all", limit)
 		}
