@@ -2,7 +2,7 @@
 
 from grove_api import Api, acl, wait
 from page import Keys, Page
-from view_access import log_in
+from view_access import buttons, log_in
 
 ANN = "ann:ann's"
 
@@ -44,10 +44,11 @@ def fill(api: Api) -> None:
 def begins_at_own_spaces(page: Page, api: Api) -> None:
     """A login removes the errors from before it. The overview and the tree then show the space without a click."""
     page.load(api.url)
-    page.sees("dialog .why", "serves only callers")
+    page.sees("dialog .why", "requires a login")
     page.finish("Cancel")
-    page.sees("#notice.failed", "serves only callers")
+    page.sees("#notice.failed", "requires a login")
     log_in(page, "ann", "ann's")
+    page.has_tabs("Access", "Keys", "Leases", "NATS")
     page.sees(".card", "shop /etcd/shop")
     page.sees(".card", "of 1.0 MiB")
     page.sees(".card:last-child", "leases")
@@ -84,6 +85,8 @@ def finds_own_keys(page: Page, _: Api) -> None:
     page.sees("dialog .result", "/etcd/shop/size")
     page.replace("dialog [name=paths]", "/etcd/shop/size")
     page.finish("Install in audit mode")
+    page.sees("#warnings", "1 of 1 existing nodes break the rule")
+    assert "/grove/validators" not in page.text("#warnings"), page.text("#warnings")
     page.press("#notice button")
 
 
@@ -91,8 +94,8 @@ def shows_every_view(page: Page, _: Api) -> None:
     """Each view has the owner's things, no error, nothing of the other team, and whole words in its headings."""
     for place, text in {
         "overview": "of 1.0 MiB", "/etcd": "/etcd/shop", "/etcd/shop/color": "shop.web", "search": "/etcd/shop/color",
-        "validators": "sasl:bob", "locks": "/etcd/shop/checkout", "sessions": "sasl:ann", "watches": "0 watches",
-        "members": "leader", "users": "bob", "roles": "shop.web", "tokens": "this page", "spaces": "denials", "can": "Ask",
+        "validators": "127.0.0.1 bob", "locks": "/etcd/shop/checkout", "sessions": "127.0.0.1 ann", "watches": "0 watches",
+        "members": "leader", "users": "bob", "roles": "shop.web", "tokens": "this page", "spaces": "refusals", "can": "Ask",
         "keys": "/shop/color\tturquoise", "leases": "/etcd/shop/checkout", "consumers": "onsumers",
     }.items():  # fmt: skip
         page.open(place)
@@ -104,6 +107,18 @@ def shows_every_view(page: Page, _: Api) -> None:
         for width in (400, 740, 1300):
             page.size(width, 850)
             assert not page.run(BROKEN_WORDS), (place, width, page.run(BROKEN_WORDS))
+
+
+def offers_rules_to_owners(page: Page, api: Api) -> None:
+    """A reader of the space sees its rules, but only an owner gets the buttons."""
+    api.send("POST", "roles", {"name": "shop.reader", "grants": [{"path": "/etcd/shop", "perms": "r"}]})
+    api.send("POST", "users", {"name": "eve", "password": "eve's", "roles": ["shop.reader"]})
+    page.open("validators")
+    page.sees(".rules", "shop:fixed")
+    assert {"New rule", "Edit", "Remove"} <= set(buttons(page)), buttons(page)
+    log_in(page, "eve", "eve's")
+    page.sees(".rules", "shop:fixed")
+    assert not buttons(page), buttons(page)
 
 
 def forgets_the_owner(page: Page, _: Api) -> None:
@@ -119,4 +134,4 @@ def forgets_the_owner(page: Page, _: Api) -> None:
     page.sees(".progress", "You may read none of these keys")
 
 
-CHECKS = (begins_at_own_spaces, tells_who_can, finds_own_keys, shows_every_view, forgets_the_owner)
+CHECKS = (begins_at_own_spaces, tells_who_can, finds_own_keys, shows_every_view, offers_rules_to_owners, forgets_the_owner)

@@ -55,10 +55,11 @@ def works(api: Api, login: str) -> bool:
 def adds_first_administrator(page: Page, api: Api) -> None:
     """A superuser adds an account. The page gets a token, which a reload keeps and a logout revokes."""
     page.load(api.url)
-    page.click("Access", "nav")
+    page.open("users")
     page.sees("main section", "Log in to an account")
     assert not buttons(page)
     log_in(page, "super", "admin")
+    page.click("Access", "nav")
     assert not page.stored()  # this user has no account, and so no token
     page.click("New user")
     enter(page, name="root", password="first", roles="admin", identities="CN=root")
@@ -74,7 +75,7 @@ def adds_first_administrator(page: Page, api: Api) -> None:
     page.log_in("root", "wrong")
     page.sees("dialog .error", "the password is wrong")
     page.log_in("root", "first")
-    page.sees("#login", "root (superuser)")
+    page.sees("#login", "root (administrator)")
     page.run("""window.sent = new Set();
         const real = fetch;
         window.fetch = (address, options) =>
@@ -84,7 +85,7 @@ def adds_first_administrator(page: Page, api: Api) -> None:
     assert page.run("return [...sent]") == ["Bearer"]
     assert page.stored() and "first" not in page.stored() and page.run("return localStorage.length") == 0
     page.reload()
-    page.sees("#login", "root (superuser)")
+    page.sees("#login", "root (administrator)")
     page.sees("tbody", "this page")
     [own] = tokens(api, "root")
     assert own["bound"] and own["expires"] - own["created"] == 3600_000, own
@@ -98,7 +99,7 @@ def adds_first_administrator(page: Page, api: Api) -> None:
     with page.blocking("whoami"):
         page.reload()
         page.sees("main", "Log in to an account")
-    page.sees("#login", "root (superuser)")  # the token has outlasted the outage
+    page.sees("#login", "root (administrator)")  # the token has outlasted the outage
     with page.blocking(""):
         api.send("DELETE", f"tokens?id={tokens(api, 'root')[0]['id']}")
         page.reload()
@@ -160,7 +161,7 @@ def manages_users(page: Page, api: Api) -> None:
     page.click("Password", row("gone"))
     enter(page, current="first", password="new", again="new", keep="1h")
     page.finish("Change")
-    page.sees(row("gone"), "ends in")
+    page.sees(row("gone"), "expires in")
     assert works(api, "gone:gone's") and works(api, "gone:new")
     page.picture("users")
     page.click("End the old password")
@@ -221,7 +222,7 @@ def lets_owner_manage(page: Page, api: Api) -> None:
     assert buttons(page, row("bob")) == ["Edit"] and "root" not in page.text("tbody")
     manages_service_account(page)
 
-    page.click("Can", ".pages")
+    page.click("Check access", ".pages")
     page.type("main [name=user]", "bob")
     page.replace("main [name=path]", "/shop/web/config")
     page.click("Ask")
@@ -309,7 +310,7 @@ def shows_part_of_space(page: Page, api: Api) -> None:
     page.sees("#tree", "payroll")
     api.send("PATCH", "users?name=bob", {"remove_roles": ["admin"]})
     page.lacks(".row[title='/shop/payroll']")
-    wait(lambda: page.text("#login") == "bob", "the header no longer calls bob a superuser")
+    wait(lambda: page.text("#login") == "bob", "the header no longer calls bob an administrator")
     assert not page.count("dialog")
 
 

@@ -11,7 +11,8 @@ def shows_hosts(page: Page, api: Api) -> None:
     """The states follow the hosts and their subtree, and a host's output stays text."""
     for path in "/rollout", "/rollout/config", "/rollout/config/db", "/rollout/config/db/pool", "/rollout/hosts":
         api.create(path)
-    record = {"kind": "grove-watch", "path": "/rollout/config", "applied": api.read("node", "/rollout/hosts")["stat"]["czxid"]}
+    applied = api.read("node", "/rollout/hosts")["stat"]["czxid"]
+    record = {"kind": "grove-watch", "path": "/rollout/config", "applied": applied}
     failure = {"failed": 1, "error": "the check failed", "output": "<img src=x onerror=alert(1)>"}
     page.open("/rollout/hosts")
     page.sees(".node", "The node has no data")

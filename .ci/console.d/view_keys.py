@@ -45,7 +45,8 @@ def fill(api: Api) -> None:
 def lists_keys(page: Page, api: Api) -> None:
     """The keys have their own names, revisions and leases, and stay text."""
     page.load(api.url)
-    page.click("Keys", "nav")
+    page.has_tabs("Keys", "Leases")  # NATS is off
+    page.type("body", "9")
     page.sees(".progress", "100 keys at revision 126.")
     page.sees("tbody tr:nth-child(1)", r"/db//50%/\xff\x00")
     page.sees("tbody tr:nth-child(1)", r"\xfe\xfe … 2.0 KiB")

@@ -6,13 +6,17 @@ from page import Page
 
 def most(page: Page, chart: int) -> float:
     """Returns the highest value of a chart."""
-    return float(page.text(f".figure:nth-child({chart}) small").partition("most:")[2].replace(",", "") or 0)
+    return float(page.text(f".figure:nth-child({chart}) small").partition("peak:")[2].replace(",", "") or 0)
 
 
 def shows_health(page: Page, api: Api) -> None:
     """The first page has the members, NATS, the findings of doctor, and charts of what clients do."""
     page.load(api.url)
     page.sees("nav [aria-current=page]", "Overview")
+    page.sees(".tile", "1 of 1\nmembers up")
+    assert "failure" not in page.text(".tiles"), page.text(".tiles")
+    page.has_tabs("Leases", "NATS")  # etcd's port is off, and the caller has no account
+    page.sees(".frontends", "etcd\toff")
     page.sees(".members", "up to date")
     page.sees(".members", "iB")
     page.sees(".members", api.send("GET", "members")["members"][0]["version"])
@@ -27,7 +31,7 @@ def shows_health(page: Page, api: Api) -> None:
     wait(charted, "the charts show the requests")
     page.picture("overview")
     page.click("Members", "nav")
-    page.sees(".members", "members connect to")
+    page.sees(".members", "peer address")
     page.picture("members")
     page.click("Overview", "nav")
     page.sees(".tiles", "sessions")

@@ -129,14 +129,14 @@ def logs_in_at_provider(page: Page, dex: Dex) -> None:
     with dex.running():
         dex.account(dex.token("bob"))
         log_in_at_dex(page, dex, "eve")
-        page.sees("dialog .why", "the token is wrong")
+        page.sees("dialog .why", "The token is wrong")
         log_in_at_dex(page, dex, "ann")
-        page.sees("#login", "dex:ann@example.com (superuser)")
+        page.sees("#login", "dex:ann@example.com (administrator)")
         page.sees("tbody tr", "this page")
         own = page.text("tbody code")
         assert page.run("return sessionStorage.length") == 1  # the token, and nothing of the way to it
         page.reload()
-        page.sees("#login", "dex:ann@example.com (superuser)")
+        page.sees("#login", "dex:ann@example.com (administrator)")
         page.picture("tokens-of-provider")
         page.click("Log out")
         listed = "tokens?user=dex:ann@example.com"

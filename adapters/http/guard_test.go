@@ -155,9 +155,9 @@ func TestRefusalMentionsThePassword(t *testing.T) {
 			{anyone.as("bob", "right"), 403, "NoAuth", "/mine: not authorized"},
 			{anyone.as("ann", "y"), 403, "NoAuth", "/mine: not authorized"},
 			{anyone.as("bob", "y"), 403, "NoAuth", `/mine: not authorized; the password of "bob" is wrong`},
-			{strict, 401, "AuthRequired", "this server serves only callers that prove an identity of the scheme sasl"},
+			{strict, 401, "AuthRequired", "this server requires a login"},
 			{strict.as("bob", "y"), 401, "AuthRequired",
-				`the user "bob" is unknown, or the password is wrong; this server serves only callers that prove an identity of the scheme sasl`},
+				`the user "bob" is unknown, or the password is wrong; this server requires a login`},
 		} {
 			if got := test.caller.fails("GET", "/v1/node?path=/mine", "", test.status, test.name); got != test.want {
 				t.Errorf("got %q, want %q", got, test.want)

@@ -176,8 +176,15 @@ func (g *logins) admit(c *call) error {
 			return nil
 		}
 	}
-	return &failure{http.StatusUnauthorized, "AuthRequired", "this server serves only callers that prove an identity of the scheme " +
-		strings.Join(g.require.Schemes, " or ")}
+	return &failure{http.StatusUnauthorized, "AuthRequired", "this server requires " + requiredLogin(g.require.Schemes)}
+}
+
+// requiredLogin names what a caller must send to prove one of the schemes.
+func requiredLogin(schemes []string) string {
+	if slices.Equal(schemes, []string{"x509"}) {
+		return "a TLS client certificate"
+	}
+	return "a login"
 }
 
 // guardLogin passes a password that belongs to no account through Config.Logins. refusal is why the server does not serve

@@ -70,7 +70,9 @@ func TestClientCertificate(t *testing.T) {
 		if got := as(alice).send("GET", "/v1/whoami", ""); !strings.Contains(got.text, `"x509:CN=alice"`) {
 			t.Error(got.text)
 		}
-		as().fails("GET", "/v1/whoami", "", 401, "AuthRequired")
+		if got := as().fails("GET", "/v1/whoami", "", 401, "AuthRequired"); got != "this server requires a TLS client certificate" {
+			t.Error(got)
+		}
 		s := as(alice).watch("", "")
 		s.want("ready", "")
 		as(alice).ask("POST", "/v1/node", `{"path":"/over-http-2"}`, nil)

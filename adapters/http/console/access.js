@@ -7,7 +7,7 @@ import { Poll } from "./poll.js";
 
 const mostShown = 200; // entries of a list
 
-export const accessViews = new Map(Object.entries({ users: "Users", roles: "Roles", tokens: "Tokens", spaces: "Spaces", can: "Can" }));
+export const accessViews = new Map(Object.entries({ users: "Users", roles: "Roles", tokens: "Tokens", spaces: "Spaces", can: "Check access" }));
 export const allRights = ["backup", "members", "rules", "sessions"];
 
 /** Makes the links to these views. */
@@ -55,7 +55,7 @@ export class Listing {
     return [pages(this.route),
       element("div", { class: "title" }, element("h1", {}, accessViews.get(this.route)), element("span", { class: "buttons" }, buttons)), say("quiet", about),
       element("div", { class: "filter", "data-of": this.route },
-        narrows && field(this.byUser ? "Of the user" : "Name begins with", "filter", { type: "search", value: this.filter, input })),
+        narrows && field(this.byUser ? "User" : "Name begins with", "filter", { type: "search", value: this.filter, input })),
       element("section", {}, !known ? say("", "Log in to an account, or as a superuser.") : this.poll.show(({ entries, more }) => [
         more && say("warning", `The list ends after ${entries.length} entries.`), entries.length > 0 ? draw(entries) : say("quiet", "There are none that you may see.")]))];
   }
@@ -79,7 +79,7 @@ export function ownsSecrets(caller, user) {
 export function passwordAgain(caller) {
   const token = caller.account?.token;
   return token && (!caller.super || token.bound) &&
-    field("Your present password", "current", { type: "password", autocomplete: "current-password", required: true });
+    field("Your current password", "current", { type: "password", autocomplete: "current-password", required: true });
 }
 
 /** Returns the login with the password in that field, or undefined for the login of the page. */
@@ -103,8 +103,8 @@ export function parseAllowance(text) {
   return allowance;
 }
 
-export const allowanceHelp = (withRights) => say("quiet", "One on each line: PATH:PERMISSIONS, such as “/shop/web:rw”, for a node and all below it. The letters are " +
-  "c (create), d (delete), r (read), w (write) and a (administer).", withRights && ` Or a right of operators: ${allRights.join(", ")}.`);
+export const allowanceHelp = (withRights) => say("quiet", "One per line: PATH:PERMISSIONS, such as “/shop/web:rw”, for a node and all below it. The letters are " +
+  "c (create), d (delete), r (read), w (write) and a (administer).", withRights && ` Or a permission for operators: ${allRights.join(", ")}.`);
 
 /** Shows the grants and rights of a role, or of the limit of a token. */
 export function showAllowance({ grants = [], rights = [], ranges = [] }) {

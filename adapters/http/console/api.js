@@ -1,6 +1,7 @@
 // Requests to the server. Each carries the login of the page.
 
 import { showWarnings } from "./notice.js";
+import { rulePath } from "./rulepaths.js";
 
 // A proxy may serve the page below a path, so the address of the API is relative to that of this file.
 const base = new URL("../v1/", import.meta.url);
@@ -64,7 +65,8 @@ async function send(method, path, query, body, signal, trial, keepalive = false)
 /** Returns the answer to a write, and shows its warnings of validators. The answer to a copy has them as texts, among others. */
 async function write(...request) {
   const answer = await (await send(...request)).json();
-  const describe = ({ validator, path, reason }) => `warning of ${validator}: ${reason.startsWith(`${path}: `) ? "" : `${path}: `}${reason}`;
+  const needsPath = ({ validator, path, reason }) => !reason.startsWith(`${path}: `) && path !== rulePath(validator);
+  const describe = (one) => `warning of ${one.validator}: ${needsPath(one) ? `${one.path}: ` : ""}${one.reason}`;
   showWarnings((answer.warnings ?? []).map((one) => (one.reason === undefined ? one : describe(one))).filter((text) => text.startsWith("warning of ")));
   return answer;
 }

@@ -10,7 +10,7 @@ const rate = (key) => (now, before) => (now[key] - before[key]) / ((now.uptime -
 const latency = (key) => (now, before) => (now[key].micros - before[key].micros) / (now[key].count - before[key].count) / 1000;
 const figures = [
   { title: "Writes per second", of: "whole cluster", value: rate("writes") },
-  { title: "Reads per second", of: "this server", value: rate("reads") },
+  { title: "Reads per second", of: "this member", value: rate("reads") },
   { title: "Write latency, ms", of: "mean, ZooKeeper port", value: latency("write_latency") },
   { title: "Read latency, ms", of: "mean, ZooKeeper port", value: latency("read_latency") },
 ];
@@ -32,7 +32,7 @@ export function charts() {
     const points = samples.map((sample) => [sample.time, sample.values[i]]);
     const known = points.map(([, value]) => value).filter(Number.isFinite), now = points.at(-1)?.[1], most = Math.max(0, ...known);
     return element("div", { class: "figure" }, element("div", {}, figure.title, element("strong", {}, Number.isFinite(now) ? number(now) : "–")),
-      chart(points, most), element("small", {}, element("span", {}, figure.of), element("span", {}, known.length > 0 ? `most: ${number(most)}` : "no data yet")));
+      chart(points, most), element("small", {}, element("span", {}, figure.of), element("span", {}, known.length > 0 ? `peak: ${number(most)}` : "no data yet")));
   }));
 }
 

@@ -98,6 +98,11 @@ function time(milliseconds, distance, round, phrase) {
     phrase(`${round(seconds / size)} ${unit}`));
 }
 
+/** The identities of a client as its users know them: an account by its name, and without the server's own markers. */
+export function userNames(who) {
+  return (who ?? []).filter((one) => one !== "super" && !one.startsWith("grove-credential")).map((one) => one.replace(/^sasl:(?=[^:]+$)/, ""));
+}
+
 /** A number of bytes. */
 export function bytes(size) {
   const power = Math.min(4, Math.floor(Math.log2(Math.max(size, 1)) / 10));

@@ -3,7 +3,7 @@
 import * as api from "./api.js";
 import { bytesOf, isHuge, textOf } from "./data.js";
 import { difference } from "./diff.js";
-import { ago, button, bytes, element, fill, table } from "./dom.js";
+import { ago, button, bytes, element, fill, table, userNames } from "./dom.js";
 
 /** Shows the history of a node. restore({ version, number, name }) writes an earlier version; null if the caller may not. */
 export async function history(path, present, restore) {
@@ -38,7 +38,7 @@ export async function history(path, present, restore) {
     const before = change.kind === "changed" && versions[versions.indexOf(change) + 1];
     const named = (one) => ({ version: one.version, number: one.number, name: nameOf(one) });
     return [
-      ago(change.time), change.kind, data ? nameOf(change) : "", change.who.join(" ") || "–", change.from ?? "–", data ? bytes(change.size) : "",
+      ago(change.time), change.kind, data ? nameOf(change) : "", userNames(change.who).join(" ") || "–", change.from ?? "–", data ? bytes(change.size) : "",
       element("span", { class: "buttons" },
         before && before.version === change.version - 1 && button("Changes", () => compare(named(before), named(change))),
         past && present !== undefined && button("Compare with now", () => compare(named(change), { version: present, name: present })),

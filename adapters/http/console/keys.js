@@ -13,11 +13,11 @@ function leaseOf(key) {
 export class Keys {
   constructor() {
     this.form = element("form", { class: "search", submit: (event) => { event.preventDefault(); this.load(); } },
-      field("Key begins with", "prefix"), element("button", { class: "primary" }, "List"));
+      field("Prefix", "prefix"), element("button", { class: "primary" }, "List"));
     this.results = element("div", { class: "keys" });
     this.progress = element("div", { class: "progress buttons", role: "status" });
-    this.view = element("div", { class: "list" }, element("h1", {}, "Keys of etcd's clients"), this.form,
-      say("quiet", "These are the keys whose nodes you may read. \\xff stands for a byte, and \\\\ for a backslash."), this.results, this.progress);
+    this.view = element("div", { class: "list" }, element("h1", {}, "etcd keys"), this.form,
+      say("quiet", "The keys that you may read. \\xff stands for a byte, and \\\\ for a backslash."), this.results, this.progress);
     this.running = new AbortController();
   }
 
@@ -36,7 +36,7 @@ export class Keys {
     try {
       const page = await api.get("keys", { prefix, after }, signal), all = [...shown, ...page.keys];
       signal.throwIfAborted();
-      fill(this.results, all.length > 0 && table(["key", "value", "version", "created", "changed", "lease"], all.map((key) => [
+      fill(this.results, all.length > 0 && table(["key", "value", "version", "create revision", "mod revision", "lease"], all.map((key) => [
         nodeLink(key.path, key.key),
         [element("code", {}, key.preview), key.size > previewBytes && element("span", { class: "quiet" }, ` … ${bytes(key.size)}`)],
         String(key.version), String(key.create_revision), String(key.mod_revision), leaseOf(key)])));

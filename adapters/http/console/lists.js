@@ -2,7 +2,7 @@
 
 import * as api from "./api.js";
 import { ask } from "./dialog.js";
-import { ago, ahead, badge, button, count, element, nodeLink, number, say, table } from "./dom.js";
+import { ago, ahead, badge, button, count, element, nodeLink, number, say, table, userNames } from "./dom.js";
 import { Poll } from "./poll.js";
 
 const mostSessions = 5000;
@@ -22,7 +22,7 @@ const leases = new Poll((signal) => api.get("leases", { after: leasesAfter }, si
 const watches = new Poll((signal) => api.get("watches", {}, signal), 3);
 
 /** Says who is behind a session. */
-const client = (session) => [session.address, ...(session.who ?? []).filter((one) => one !== "super" && !one.startsWith("grove-credential"))].filter(Boolean).join(" ");
+const client = (session) => [session.address, ...userNames(session.who)].filter(Boolean).join(" ");
 
 const list = (items) => element("ul", {}, items.filter(Boolean).map((item) => element("li", {}, item)));
 
@@ -37,7 +37,7 @@ function ending(label, subject, question, action, text, change) {
 const mayEnd = (caller) => caller.super || caller.account?.rights?.includes("sessions");
 
 const endButton = (id) => ending("End", id, `End session ${id}?`, "End the session",
-  "Its ephemeral nodes are deleted, and with them its locks. Its client has to begin again.", () => api.remove("sessions", { id }));
+  "Its ephemeral nodes are deleted, and with them its locks. Its client needs a new session.", () => api.remove("sessions", { id }));
 
 const revokeButton = (lease) => ending("Revoke", lease, `Revoke lease ${lease}?`, "Revoke the lease",
   "Its nodes are deleted, and with them its locks.", () => api.remove("lease", { lease }));
@@ -46,6 +46,7 @@ const revokeButton = (lease) => ending("Revoke", lease, `Revoke lease ${lease}?`
 export const sessionsView = {
   polls: [sessions],
   draw: (caller) => [element("h1", {}, sessions.value ? count(sessions.value.length, "session") : "Sessions"), sessions.show((all) => [
+    say("quiet", "A session is like a lease for a connected client. This console and Grove's own frontends, such as NATS, also have sessions."),
     all.length >= mostSessions && say("warning", `The list ends after ${count(mostSessions, "session")}.`),
     table(["session", "client", "connected to", "opened", "timeout", "ephemeral nodes", "watches", ""],
       all.toSorted((a, b) => b.ephemeral_count - a.ephemeral_count).map((session) => {
@@ -65,9 +66,9 @@ function showLeasesAfter(lease) {
 export const leasesView = {
   polls: [leases],
   draw: () => [element("h1", {}, "Leases"), leases.show(({ leases: all, hidden, next, time }) => [
-    say("quiet", all.length === 0 && hidden === 0 ? "There are none." : "A lease ends unless its client renews it, and its nodes end with it.",
+    say("quiet", all.length === 0 && hidden === 0 ? "There are none." : "A lease expires unless its client renews it. Its nodes are then deleted.",
       hidden > 0 && ` You may not use ${count(hidden, "lease")}, which this page leaves out.`),
-    all.length > 0 && table(["lease", "in hexadecimal", "time to live", "ends", "nodes", ""], all.map((one) => [
+    all.length > 0 && table(["lease", "in hexadecimal", "TTL", "expires", "nodes", ""], all.map((one) => [
       element("code", {}, one.lease), element("code", {}, BigInt(one.lease).toString(16).padStart(16, "0")), `${number(one.ttl / 1000)} s`, ahead(time + one.left),
       list([...one.nodes.map((path) => nodeLink(path)), one.node_count > one.nodes.length && `${number(one.node_count - one.nodes.length)} not shown`]),
       revokeButton(one.lease)]), { class: "leases" }),
@@ -89,8 +90,7 @@ export const locksView = {
       return total > 0 && list([...shown.map(contender), total > shown.length && `${number(total - shown.length)} not shown`]);
     };
     return [element("h1", {}, locks.value ? count(locks.value.locks.length, "lock") : "Locks"),
-      say("quiet", "These are the nodes below which sessions or leases have numbered nodes: locks and elections. The lowest number holds the lock, and readers hold it together. " +
-        "A semaphore or a group looks the same, although several of its nodes count at once."),
+      say("quiet", "Locks and leader elections, with their holders and the clients that wait. A semaphore or a group also appears here, with only its first client as the holder."),
       locks.show((all) => [
         !all.complete && say("warning", "Locks may be missing: there are very many, or you may not see some nodes or leases."),
         all.locks.length > 0 && table(["lock", "held by", "waiting"],
@@ -98,16 +98,16 @@ export const locksView = {
   },
 };
 
-const watchTypes = { data: "the node", children: "its children", persistent: "the node and its children, always", recursive: "everything below, always" };
+const watchTypes = { data: "the node", children: "its children", persistent: "the node and its children (persistent)", recursive: "the whole subtree (persistent)" };
 
 /** The watches of the clients of this server. */
 export const watchesView = {
   polls: [watches],
   draw: () => [element("h1", {}, !watches.value ? "Watches" : watches.value.total === 1 ? "1 watch" : `${number(watches.value.total)} watches`),
-    say("quiet", "These are the watches of the clients of this server. Each member has its own."),
+    say("quiet", "The watches of the clients that are connected to this member."),
     watches.show(({ total, watches: all }) => [
-      all.length < total && say("quiet", `Shown are ${number(all.length)}. The others are many, or belong to nodes that you may not see.`),
-      all.length > 0 && table(["node", "tells of", "sessions"], [...Map.groupBy(all, (watch) => `${watch.path}\n${watch.type}`).values()].map((same) => [
+      all.length < total && say("quiet", `${number(total - all.length)} not shown: the list has a limit, and leaves out nodes that you may not read.`),
+      all.length > 0 && table(["node", "scope", "sessions"], [...Map.groupBy(all, (watch) => `${watch.path}\n${watch.type}`).values()].map((same) => [
         nodeLink(same[0].path), watchTypes[same[0].type],
         element("code", {}, same.slice(0, 20).map((watch) => watch.session).join(" ") + (same.length > 20 ? ` and ${same.length - 20} more` : ""))]))])],
 };

@@ -17,7 +17,7 @@ const anonymous = { who: [], super: false };
 function gainOf(caller, user) {
   if (caller.super) return { confirmed: true, text: "You are a superuser, and pass every check." };
   if (caller.who.includes(`sasl:${user}`)) return { confirmed: true, text: `The server has confirmed the password. You are sasl:${user}.` };
-  if (caller.opens) return { confirmed: true, text: `The password fits the permissions of ${caller.opens.slice(0, 5).join(", ")}.` };
+  if (caller.opens) return { confirmed: true, text: `The password matches the ACL of ${caller.opens.slice(0, 5).join(", ")}.` };
   return {
     confirmed: false,
     text: `The password may be wrong. It is not that of a superuser or a SASL user, and it opens none of the ${count(caller.tried, "node")} ` +
@@ -121,7 +121,7 @@ export class Account {
     const { account } = this.caller;
     const proved = this.caller.who.filter((one) => !one.startsWith("ip:") && one !== "super");
     const shown = account?.accounts ?? (proved.includes(`sasl:${this.user}`) ? proved.filter((one) => !one.startsWith("digest:")) : proved);
-    const mark = this.caller.super ? " (superuser)" : account?.token?.limit ? " (limited)" : this.gain?.confirmed === false ? " (unconfirmed)" : "";
+    const mark = this.caller.super ? ` (${account ? "administrator" : "superuser"})` : account?.token?.limit ? " (limited)" : this.gain?.confirmed === false ? " (unconfirmed)" : "";
     const title = account ? `Roles: ${account.roles?.join(", ") ?? "none"}` : this.gain?.text;
     fill(this.view, button(shown.length > 0 ? shown.join(" ") + mark : "Log in", () => this.logIn(),
       { id: "login", title, class: this.gain?.confirmed === false && "warning" }),
@@ -140,7 +140,7 @@ export class Account {
         providers.map((one) => button(`Log in with ${one.name}`, () => dialog.attempt(() => beginLogin(one))))),
       field("User", "user", { autocomplete: "username", autofocus: !lastUser, required: true, value: lastUser }),
       field("Password", "password", { type: "password", autocomplete: "current-password", autofocus: lastUser !== "" }),
-      field("Or a token, of Grove or of an OpenID Connect provider", "token", { type: "password" })], { protects: false });
+      field("Or a token, from Grove or an OIDC provider", "token", { type: "password" })], { protects: false });
     dialog.element.classList.add("login"); // it hides what the last user has seen
     let tried = null; // the last attempt, which the user can accept although it has gained nothing
     dialog.form.addEventListener("input", () => {

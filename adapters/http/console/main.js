@@ -15,6 +15,7 @@ import { rolesView } from "./roles.js";
 import { Search } from "./search.js";
 import { spacesView } from "./spaces.js";
 import { status } from "./status.js";
+import { drawTabs, frontendNames, tabs } from "./tabs.js";
 import { tokensView } from "./tokens.js";
 import { usersView } from "./users.js";
 import { validatorsView } from "./validators.js";
@@ -28,7 +29,7 @@ const lists = new Map(Object.entries({
 const unknownView = { polls: [], draw: () => say("", "There is no such view.") };
 const aliases = new Map([["", "overview"], ["figures", "overview"], ["tree", "nodes"]]);
 
-const main = document.getElementById("main"), tabs = [...document.querySelectorAll("nav a")];
+const main = document.getElementById("main");
 const account = new Account(() => browser.node.path || "/", loginChanged, rightsChanged, () => browser.node.leave());
 const browser = new Browser(account), search = new Search(), keys = new Keys(), can = new Can(account);
 
@@ -78,18 +79,19 @@ function draw() {
   line.textContent = line.title = [state && !status.error && `${state.node}, ${state.role}`, trouble].filter(Boolean).join(": ") || "connecting …";
   if (list) patch(main.firstChild, list.draw(account.caller, account));
   can.draw();
+  drawTabs(account.caller);
   document.querySelector("[data-view=nodes]").setAttribute("href", link(account.granted[0] ?? "/"));
 }
 
 /** Reads the values that are due. A hidden page reads only those of the charts. */
 function tick() {
   const ofTeams = account.spaces.length > 0 && list?.pollsOfTeams || [];
-  const polls = document.hidden ? [counters] : [status, counters, account.standing, ...(list?.polls ?? []), ...ofTeams];
+  const polls = document.hidden ? [counters] : [status, counters, frontendNames, account.standing, ...(list?.polls ?? []), ...ofTeams];
   for (const poll of polls) poll.tick().then((news) => news && draw());
 }
 
 function loginChanged() {
-  for (const poll of [status, counters]) poll.retry();
+  for (const poll of [status, counters, frontendNames]) poll.retry();
   for (const view of lists.values()) for (const poll of [...view.polls, ...(view.pollsOfTeams ?? [])]) poll.reset();
   showWarnings([]);
   keys.reset();
@@ -114,7 +116,7 @@ addEventListener("visibilitychange", () => {
 });
 addEventListener("keydown", (event) => {
   if (event.target.closest("input, textarea, select") || document.querySelector("dialog") || event.ctrlKey || event.altKey || event.metaKey) return;
-  if (/^[1-9]$/.test(event.key)) tabs[event.key - 1].click();
+  if (/^[1-9]$/.test(event.key)) tabs.filter((tab) => !tab.hidden)[event.key - 1]?.click();
   else if (event.key === "/" && browser.view.isConnected) browser.goTo.select();
   else if (event.key === "/") location.hash = "#search";
   else if (event.key === "e") document.getElementById("edit")?.click();

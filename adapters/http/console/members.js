@@ -14,7 +14,7 @@ export const lags = (member) => !member.problem && member.behind > normalLag;
 
 function state(member) {
   if (member.problem) return [badge("error", "unavailable"), " ", element("span", { class: "error" }, member.problem)];
-  if (member.waits) return badge("warning", "waits for its vote");
+  if (member.waits) return badge("warning", "not voting yet");
   return lags(member) ? badge("warning", "behind") : badge("good", member.behind > 0 ? "following" : "up to date");
 }
 
@@ -35,7 +35,7 @@ export function memberTable(all, addresses) {
       `${member.behind.toLocaleString("en")} ${member.behind === 1 ? "entry" : "entries"}`];
   };
   return [element("p", { class: "error doubt", hidden: !why }, why),
-    table(["member", "role", "state", "lag", "free disk", "version", ...(addresses ? ["clients connect to", "members connect to"] : [])],
+    table(["member", "role", "state", "lag", "free disk", "version", ...(addresses ? ["client address", "peer address"] : [])],
       all.map((member) => [element("strong", {}, member.id), ...condition(member),
         member.disk_free_bytes === undefined ? "–" : bytes(member.disk_free_bytes), member.version || "–",
         ...(addresses ? [member.clients ?? "–", member.peer] : [])]), { class: "members" })];

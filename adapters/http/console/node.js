@@ -12,10 +12,15 @@ import { Hosts } from "./hosts.js";
 import { isDocument, lines } from "./json.js";
 import { fail, inform } from "./notice.js";
 import { askPermissions, may } from "./permissions.js";
-import { rulePath } from "./ruleform.js";
-import { pathsOf } from "./rulepaths.js";
+import { pathsOf, rulePath } from "./rulepaths.js";
 import { copyTree, deleteTree, exportTree } from "./subtree.js";
 import { WhoCan } from "./whocan.js";
+
+// The fields of a Stat keep ZooKeeper's names, which the API and the commands use too.
+const meanings = {
+  czxid: "transaction that created the node", mzxid: "transaction that last changed the data", pzxid: "transaction that last changed the list of children",
+  ctime: "created", mtime: "last changed", version: "of the data", cversion: "version of the list of children", aversion: "version of the ACL",
+};
 
 /** Returns the rules of a node that the caller may see, or the reason why there is no list. */
 const rulesOf = (path) => api.get("validators", { path }).then(
@@ -105,11 +110,11 @@ export class NodeView {
       path !== "/" && action("Copy", () => copyTree(path).then(goTo)), action("Export", () => exportTree(path)),
       has("d") && path !== "/" && action("Delete", () => deleteTree(path), { class: "danger" }));
     fill(this.view, this.heading(),
-      element("p", { class: "summary" }, `version ${stat.version}, ${bytes(stat.dataLength)}, changed `, ago(stat.mtime) || "never",
+      element("p", { class: "summary" }, `version ${stat.version}, ${bytes(stat.dataLength)}`, stat.mtime > 0 && [", changed ", ago(stat.mtime)],
         stat.numChildren > 0 && `, ${count(stat.numChildren, "child node")}`,
         stat.ephemeralOwner !== "0x0" && [", ephemeral of session ", element("a", { href: "#sessions" }, stat.ephemeralOwner)]),
       this.actions, this.hosts.view, this.content, element("h2", {}, "History"), this.past, element("h2", {}, "Permissions"), this.whoCan.show(path, this.acl, caller),
-      element("h2", {}, "Rules"), this.ruleTable(), element("h2", {}, "Stat"), this.stat());
+      element("h2", {}, "Rules"), this.ruleTable(), element("h2", {}, "Metadata"), this.stat());
     this.showData(this.form || (text === null ? "hex" : !huge && isDocument(text) ? "json" : "text"));
     this.showHistory(has("w"));
   }
@@ -140,7 +145,8 @@ export class NodeView {
   stat() {
     const times = { ctime: true, mtime: true };
     return element("dl", {}, Object.entries(this.node.stat).map(([name, value]) => [
-      element("dt", {}, name), element("dd", {}, times[name] && value ? new Date(value).toISOString() : String(value))]));
+      element("dt", {}, name), element("dd", {}, times[name] && value ? new Date(value).toISOString() : String(value),
+        meanings[name] && element("span", { class: "quiet" }, ` (${meanings[name]})`))]));
   }
 
   /** Runs a dialog, and shows the node as it is then. */

@@ -35,20 +35,22 @@ function verdict() {
     ...findings.filter((finding) => finding.state === "warning").map((finding) => finding.text)];
   if (warnings.length > 0) return ["warning", "Serving, with warnings", warnings[0]];
   if (!all || !fresh(doctor)) return ["quiet", "Serving", "not all checks have answered"];
-  return ["good", "Healthy", `${server.leader} leads`];
+  return ["good", "Healthy", `${server.leader} is the leader`];
 }
 
-/** Returns how many more voters can fail before the cluster stops. */
-function tolerance(all) {
-  const voters = all.filter((member) => !member.observer);
-  return Math.max(0, voters.filter((member) => !member.problem).length - Math.floor(voters.length / 2) - 1);
+/** Returns the text and the figure of the tile for the members. For several voters it says how many more can fail. */
+function availability(all) {
+  const isUp = (member) => !member.problem, voters = all.filter((member) => !member.observer);
+  const spare = voters.filter(isUp).length - Math.floor(voters.length / 2) - 1;
+  const tolerance = voters.length === 1 ? "" : spare > 0 ? `, tolerates ${count(spare, "failure")}` : ", tolerates no failure";
+  return [`members up${tolerance}`, `${all.filter(isUp).length} of ${all.length}`];
 }
 
 function tiles(server) {
   const tile = (label, value) => element("div", { class: "tile" }, element("strong", {}, value), label);
   const all = server.serving && fresh(members);
-  return element("div", { class: "tiles" }, tile("fault tolerance", all ? count(tolerance(all), "member") : "–"), tile("nodes", number(server.nodes)),
-    tile("paths and data", bytes(server.data_size)), tile("sessions", number(server.sessions)), tile("ephemeral nodes", number(server.ephemerals)),
+  return element("div", { class: "tiles" }, all ? tile(...availability(all)) : tile("members up", "–"), tile("nodes in the tree", number(server.nodes)),
+    tile("data size", bytes(server.data_size)), tile("sessions", number(server.sessions)), tile("ephemeral nodes", number(server.ephemerals)),
     tile("watches on this member", number(server.watches)));
 }
 
@@ -62,13 +64,13 @@ function findingList(findings) {
 }
 
 function frontendTable(all) {
-  const nats = all.some((frontend) => frontend.name === "nats");
+  const off = (name, label) => (all.some((frontend) => frontend.name === name) ? [] : [[element("strong", {}, label), badge("quiet", "off"), "–", "–", "–"]]);
   const row = (frontend) => [element("strong", {}, frontend.name === "nats" ? "NATS" : frontend.name),
     [badge(isWell(frontend) ? "good" : frontend.state === "running" ? "warning" : "error", frontend.crash_loop ? "crash loop" : frontend.state),
       " ", frontend.warning || (frontend.state === "running" ? "" : frontend.last_error)],
     frontend.where ?? "–", number(frontend.restarts), frontend.usage ? number(frontend.usage.transactions) : "–"];
-  return table(["frontend", "state", "address", "restarts", "transactions"],
-    [...(nats ? [] : [[element("strong", {}, "NATS"), badge("quiet", "off"), "–", "–", "–"]]), ...all.map(row)], { class: "frontends" });
+  return table(["frontend", "state", "address", "restarts", "changes received"],
+    [...all.map(row), ...off("nats", "NATS"), ...off("etcd", "etcd")], { class: "frontends" });
 }
 
 export const overview = {
@@ -84,8 +86,8 @@ export const overview = {
       element("section", {}, ownSpaces(account)), element("section", {}, status.show(tiles)), element("section", {}, counters.show(charts)),
       element("div", { class: "columns" },
         element("div", {}, section(members.value ? count(members.value.length, "member") : "Members", members.show((all) => memberTable(all, false))),
-          section("NATS and frontends of this server", frontends.show(frontendTable))),
-        section("Doctor", doctor.show(findingList))),
+          section("Frontends of this member", frontends.show(frontendTable))),
+        section("Health checks", doctor.show(findingList))),
     ];
   },
 };

@@ -7,8 +7,7 @@ import { button, count, element, field, fill, say, table } from "./dom.js";
 import { indent, member } from "./json.js";
 import { inform } from "./notice.js";
 import { formatFields } from "./ruleformat.js";
-
-export const rulePath = (name) => `/grove/validators/${name}`;
+import { rulePath } from "./rulepaths.js";
 
 const examples = {
   schema: '{"type": "object", "required": ["port"], "properties": {"port": {"type": "integer"}}}',
@@ -17,13 +16,13 @@ const examples = {
 
 function trialResult(trial, { cel, checks = [] }) {
   const partly = /\b(old|oldText|oldBytes|op|caller)\b/.test([cel, ...checks.map((check) => check.cel)].join(" "));
-  const summary = trial.judged === 0 ? "No present node fits these paths." : `${count(trial.judged, "node")} judged, ${trial.refused.toLocaleString("en")} would be refused.`;
+  const summary = trial.judged === 0 ? "No existing node matches these paths." : `${count(trial.judged, "node")} validated, ${trial.refused.toLocaleString("en")} would be refused.`;
   return [say(trial.judged === 0 || trial.refused > 0 || partly ? "warning" : "good", summary),
-    say("quiet", "Each node was judged with its present data."),
-    partly && say("warning", "The trial does not know who has written a node, or its earlier data. " +
+    say("quiet", "Each node was validated with its current data."),
+    partly && say("warning", "The dry run does not know who has written a node, or its earlier data. " +
       "It leaves out the refusals that depend on them. Audit mode shows what the rule says of real writes."),
-    !trial.complete && say("warning", "The trial has stopped at its limit. “grove validator scan” judges all nodes."),
-    trial.private > 0 && say("warning", `You may not read ${count(trial.private, "node")}, which the trial leaves out. Below those, it judges only what your roles name.`),
+    !trial.complete && say("warning", "The dry run has stopped at its limit. “grove validator scan” validates all nodes."),
+    trial.private > 0 && say("warning", `You may not read ${count(trial.private, "node")}, which the dry run leaves out. Below those, it validates only what your roles name.`),
     ...(trial.advice ?? []).map((text) => say("warning", text)),
     trial.findings.length > 0 && element("div", { class: "scrolls" }, table(["node", "reason"], trial.findings.map((finding) => [element("code", {}, finding.path), finding.reason]))),
     trial.refused > trial.findings.length && say("quiet", `These are the first ${trial.findings.length}.`)];

@@ -4,3 +4,6 @@
 export function pathsOf({ paths, exclude }) {
   return [...paths ?? [], ...exclude?.length ? ["except", ...exclude] : []].join(" ");
 }
+
+/** Returns the node in which a rule is stored. */
+export const rulePath = (name) => `/grove/validators/${name}`;

@@ -15,8 +15,8 @@ function sizeText(size) {
 }
 
 const settingFields = ({ weight, max_nodes: nodes, max_bytes: size }) => [
-  field("Most nodes; empty for no limit", "nodes", { type: "number", min: 0, value: nodes ?? "" }),
-  field("Most bytes of data, names and ACLs; empty for no limit", "bytes", { placeholder: "such as 10MiB", value: size ? sizeText(size) : "" }),
+  field("Maximum number of nodes; empty for no limit", "nodes", { type: "number", min: 0, value: nodes ?? "" }),
+  field("Maximum size of data, names and ACLs; empty for no limit", "bytes", { placeholder: "such as 10MiB", value: size ? sizeText(size) : "" }),
   field("Weight: its share of the writes, relative to other spaces", "weight", { type: "number", min: 1, max: 1000, required: true, value: weight })];
 
 const settingsIn = (dialog) => ({
@@ -58,5 +58,5 @@ export const spacesView = {
   polls: [spaces.poll, uses],
   draw: (caller) => spaces.show(caller, "A space is the subtree of a team, with quotas and a share of the writes. Its owners manage its roles.",
     caller.super && spaces.action("New space", "", addSpace, "primary"),
-    (all) => table(["name", "path", "nodes", "size", "other limits", "writes a second", "weight", ""], all.map((space) => row(space, caller)))),
+    (all) => table(["name", "path", "nodes", "size", "other limits", "writes per second", "weight", ""], all.map((space) => row(space, caller)))),
 };

@@ -32,11 +32,11 @@ function showOnce({ token, account }) {
   return dialog.run();
 }
 
-const revokeToken = (id) => ask(`Revoke the token ${id}?`, "Revoke", "It ends at once, and with it the connections that have used it.",
+const revokeToken = (id) => ask(`Revoke the token ${id}?`, "Revoke", "It stops working at once, and its connections close.",
   async () => report(`Revoked the token ${id}.`, await api.remove("tokens", { id })));
 
 function row(token, caller) {
-  const marks = [token.id === caller.account?.token?.id && badge("good", "this page"), token.external && badge("quiet", "of a provider")];
+  const marks = [token.id === caller.account?.token?.id && badge("good", "this page"), token.external && badge("quiet", "SSO")];
   const roles = token.external ? `the roles: ${token.roles?.join(", ") ?? "none"}` : "all that the user may do";
   return [[element("code", {}, token.id), marks.map((mark) => mark && [" ", mark])], token.account, token.comment, token.limit ? showAllowance(token.limit) : roles,
     ago(token.created), ahead(token.expires),
@@ -45,7 +45,7 @@ function row(token, caller) {
 
 export const tokensView = {
   polls: [tokens.poll],
-  draw: (caller, account) => tokens.show(caller, "A token logs in as its user until it expires or is revoked. The token of a provider is listed from its first use on.",
+  draw: (caller, account) => tokens.show(caller, "A token logs in as its user until it expires or is revoked. An SSO token is listed after its first use.",
     ownsSecrets(caller, caller.account?.accounts[0]) && tokens.action("New token", "", () => addToken(account.caller), "primary"),
-    (all) => table(["id", "user", "comment", "allows", "made", "expires", ""], all.toSorted((a, b) => b.created - a.created).map((token) => row(token, caller)))),
+    (all) => table(["id", "user", "comment", "allows", "created", "expires", ""], all.toSorted((a, b) => b.created - a.created).map((token) => row(token, caller)))),
 };

@@ -10,8 +10,8 @@ const users = new Listing("users");
 
 const newPassword = (label, properties) => field(label, "password", { type: "password", autocomplete: "new-password", ...properties });
 const saslBox = (checked) => checkbox("It also works with SASL DIGEST-MD5, which needs a fast hash", "sasl", checked);
-const rolesField = (value) => field("Roles, between commas", "roles", { value });
-const identitiesField = (value) => field("Linked identities, one on each line: x509:SUBJECT or sasl:PRINCIPAL", "identities", { rows: 2, value });
+const rolesField = (value) => field("Roles, separated by commas", "roles", { value });
+const identitiesField = (value) => field("Linked identities, one per line: x509:SUBJECT or sasl:PRINCIPAL", "identities", { rows: 2, value });
 const identitiesOf = (user) => (user.identities ?? []).map(({ scheme, id }) => `${scheme}:${id}`);
 
 function parseIdentity(text) {
@@ -53,7 +53,7 @@ async function editUser(name, caller) {
 /** Lets an owner give roles to a user that its list lacks. */
 function giveRoles() {
   return new Dialog("Give roles", "Give", [field("User", "name", { required: true, autofocus: true }),
-    field("Roles, between commas", "roles", { required: true })]).run(async (dialog) => {
+    field("Roles, separated by commas", "roles", { required: true })]).run(async (dialog) => {
     const name = dialog.field("name").value;
     report(`Changed ${name}.`, await api.change("users", name, { roles: words(dialog.field("roles").value) }));
   });
@@ -64,7 +64,7 @@ async function changePassword(name, account) {
   return new Dialog(`Password of ${name}`, "Change", [!user.space && passwordAgain(caller), newPassword("New password", { required: true }),
     field("The new one again", "again", { type: "password", autocomplete: "new-password", required: true }), saslBox(user.passwords?.[0].sasl),
     user.passwords && [field("Keep the old one for", "keep", { placeholder: "such as 1h" }),
-      say("quiet", "Without a time the old password ends now, and with it the connections that have used it.")]]).run(async (dialog) => {
+      say("quiet", "Without a time the old password expires now, and its connections close.")]]).run(async (dialog) => {
     const password = dialog.field("password").value, keep = dialog.field("keep")?.value;
     if (password !== dialog.field("again").value) throw new Error("The two new passwords differ.");
     const change = { password, sasl: dialog.field("sasl").checked, keep_old: keep ? parseDuration(keep) : undefined };
@@ -85,7 +85,7 @@ const removeUser = (name) => ask(`Remove ${name}?`, "Remove", "Its passwords, to
 function passwords({ created, passwords: all }) {
   if (!created) return "–"; // an owner does not see them
   return !all ? "none" : element("ul", {}, all.map((one) => element("li", {},
-    one.expires ? [badge("warning", "old"), " ends ", ahead(one.expires)] : ["set ", ago(one.created)], one.sasl && [" ", badge("quiet", "SASL")])));
+    one.expires ? [badge("warning", "old"), " expires ", ahead(one.expires)] : ["set ", ago(one.created)], one.sasl && [" ", badge("quiet", "SASL")])));
 }
 
 function actions({ name, space, passwords: all = [] }, account) {
@@ -99,7 +99,7 @@ function actions({ name, space, passwords: all = [] }, account) {
 
 export const usersView = {
   polls: [users.poll],
-  draw: (caller, account) => users.show(caller, "An account logs in at every frontend, and is sasl:NAME in ACLs. The owner of a space sees who has its roles.",
+  draw: (caller, account) => users.show(caller, "An account works with every protocol. ACLs name it as sasl:NAME. The owner of a space sees who has its roles.",
     manages(caller) && element("span", { class: "buttons" }, users.action("New service account", "", addService),
       caller.super ? users.action("New user", "", addUser, "primary") : users.action("Give roles", "", giveRoles, "primary")),
     (all) => table(["name", "roles", "linked identities", "password", ""], all.map((user) => [

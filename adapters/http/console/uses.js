@@ -10,7 +10,8 @@ export const uses = new Poll(async (signal) => (await api.get("uses", {}, signal
 
 const labels = new Map(Object.entries({
   node_bytes: "size", revision_bytes: "etcd's revisions", etcd_stream_bytes: "etcd's streams",
-  lease_bytes: "size of leases", stored_bytes: "stored in all", token_bytes: "grants of tokens", watch_bytes: "watches",
+  lease_bytes: "size of leases", stored_bytes: "total storage", token_bytes: "grants of tokens", watch_bytes: "memory for watches",
+  connected_sessions: "sessions on this member", denials: "logged refusals",
 }));
 const labelOf = (resource) => labels.get(resource) ?? resource.replace(/_bytes$/, "").replaceAll("_", " ").replace(/^(http|nats)\b/, (port) => port.toUpperCase());
 

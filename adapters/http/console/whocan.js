@@ -47,10 +47,10 @@ export class WhoCan {
     const { account, super: all } = this.caller, others = users.filter(({ name }) => !account?.accounts.includes(name));
     const row = ({ name, perms }) => [name === "world:anyone" ? "a client without a login" : name, spell(perms, ofNode)];
     return [table(["who", "can"], [{ name: "you", perms: own }, ...others].map(row), { class: "who-can" }),
-      more && say("warning", "There are too many users or roles to list all. Ask about one user in ", element("a", { href: "#can" }, "Can"), "."),
+      more && say("warning", "There are too many users or roles to list all. Ask about one user in ", element("a", { href: "#can" }, "Check access"), "."),
       !space && say("quiet", "Other users can do at most what the ACL allows them. Administrators can do everything."),
       space && say("quiet", `In the space ${space}, a user needs both a role and an entry of the ACL. So world:anyone there means anyone with a role. `,
-        users.length === 0 ? "Its owners see the other users." : "The list lacks a provider's users, who get roles at their login.",
+        users.length === 0 ? "Its owners see the other users." : "The list lacks SSO users, who get their roles when they log in.",
         !all && " Administrators can do everything, and can give roles that you do not see."),
       roles.length > 0 && table(["role", "allows at most"], roles.map(row), { class: "node-roles" })];
   }
