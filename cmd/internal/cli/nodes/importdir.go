@@ -24,7 +24,7 @@ nodes, and files that not every user may read. Nodes have no mode, so the comman
 
 // checkImportForm refuses the flags and arguments that belong to the other form of 'grove import'.
 func checkImportForm(cmd *cobra.Command, args []string) error {
-	form, flags := "DIR PATH", []string{"delete", "split", "exclude", "names-only", "wait-for", "wait-timeout"}
+	form, flags := "DIR PATH", []string{"delete", "split", "exclude", "names-only", "wait-for", "wait-timeout", "min-hosts"}
 	if len(args) == 2 {
 		form, flags = "FILE", []string{"overwrite", "acl"}
 	}
@@ -56,6 +56,7 @@ func importDir(cmd *cobra.Command, env *cli.Env, hosts *hostWait, dir string, ex
 		if plan == nil {
 			return fmt.Errorf("import: %w; nothing is written", err)
 		}
+		written := c.LastZxid()
 		undo := findUndo(ctx, cmd, env, c, im.Root, plan)
 		printErr := printImport(env.Out, plan, im.DryRun, err == nil)
 		fmt.Fprint(env.Out.Stderr, undo)
@@ -63,7 +64,7 @@ func importDir(cmd *cobra.Command, env *cli.Env, hosts *hostWait, dir string, ex
 			fmt.Fprintln(env.Out.Stderr, cli.SkipRefusedHint)
 		}
 		if err == nil && !im.DryRun {
-			if err := hosts.finish(ctx); err != nil {
+			if err := hosts.finish(ctx, written); err != nil {
 				return fmt.Errorf("import: the change is written, but %w", err)
 			}
 		}

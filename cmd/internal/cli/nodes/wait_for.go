@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,6 +36,7 @@ func addWaitFor(env *cli.Env, cmd *cobra.Command) *hostWait {
 	w := &hostWait{out: env.Out}
 	cmd.Flags().StringVar(&w.wait.Group, "wait-for", "", "wait until the hosts that run 'grove watch --report `PATH`' have applied the change")
 	cmd.Flags().DurationVar(&w.limit, "wait-timeout", 2*time.Minute, "with --wait-for: fail if a host has not answered after this time")
+	cmd.Flags().IntVar(&w.wait.MinHosts, "min-hosts", 1, "with --wait-for: wait for at least `N` hosts, also if fewer are registered")
 	return w
 }
 
@@ -43,6 +45,10 @@ func (w *hostWait) check(cmd *cobra.Command, root string) (err error) {
 	switch given := cmd.Flags().Changed; {
 	case !given("wait-for") && given("wait-timeout"):
 		err = errors.New("--wait-timeout needs --wait-for")
+	case !given("wait-for") && given("min-hosts"):
+		err = errors.New("--min-hosts needs --wait-for")
+	case w.wait.MinHosts < 1:
+		err = errors.New("--min-hosts must be at least 1")
 	case w.limit <= 0:
 		err = errors.New("--wait-timeout must be positive")
 	case given("wait-for"):
@@ -52,6 +58,9 @@ func (w *hostWait) check(cmd *cobra.Command, root string) (err error) {
 	}
 	if err != nil {
 		return cli.UsageError(fmt.Errorf("%s: %w", cmd.Name(), err))
+	}
+	if !cmd.Flags().Changed("min-hosts") {
+		w.wait.MinHosts = 0 // without any host, finish fails at once
 	}
 	w.wait.Root = root
 	return nil
@@ -77,8 +86,9 @@ func (w *hostWait) warnIgnored(member string, r *hostreport.Record) {
 	}
 }
 
-// finish waits for the hosts, and prints the result. It fails unless there are hosts, and all have applied the change.
-func (w *hostWait) finish(ctx context.Context) error {
+// finish waits for the hosts, and prints the result. It fails unless there are enough hosts, and all have applied the
+// change. written is the client's last zxid right after the change.
+func (w *hostWait) finish(ctx context.Context, written int64) error {
 	if w.wait.Group == "" {
 		return nil
 	}
@@ -86,7 +96,10 @@ func (w *hostWait) finish(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, w.limit)
 	defer cancel()
 	w.wait.Progress = w.progressPrinter()
-	hosts, err := w.wait.Run(limited)
+	hosts, err := w.wait.Run(limited, written)
+	if err == nil && len(hosts) > 0 {
+		w.warnOvertaken(ctx, written)
+	}
 	if w.out.JSON {
 		_ = w.out.PrintJSON(map[string]any{"hosts": append([]hostreport.Host{}, hosts...)}) // the status tells the result too
 	}
@@ -100,6 +113,9 @@ func (w *hostWait) finish(ctx context.Context) error {
 			causes = append(causes, kind.verb+": "+names)
 		}
 	}
+	if absent := w.wait.MinHosts - len(hosts); absent > 0 {
+		causes = append(causes, fmt.Sprintf("not registered: %d of --min-hosts %d", absent, w.wait.MinHosts))
+	}
 	switch {
 	case ctx.Err() != nil:
 		return errors.New("the wait for the hosts was interrupted")
@@ -108,11 +124,22 @@ func (w *hostWait) finish(ctx context.Context) error {
 	case len(hosts) == 0:
 		return fmt.Errorf("no host of %s is registered at %s; hosts need 'grove watch --report %[2]s'", w.wait.Root, w.wait.Group)
 	case len(causes) > 0:
-		return fmt.Errorf("%s (%s)", tally(hosts), strings.Join(causes, "; "))
+		return fmt.Errorf("%s (%s)", w.tally(hosts), strings.Join(causes, "; "))
 	case w.out.JSON:
 		return nil
 	}
-	return w.out.Print(tally(hosts), nil)
+	return w.out.Print(w.tally(hosts), nil)
+}
+
+// warnOvertaken warns if the answers of the hosts may be about a later change.
+func (w *hostWait) warnOvertaken(ctx context.Context, written int64) {
+	ctx, cancel := context.WithTimeout(ctx, w.limit)
+	defer cancel()
+	if overtaken, err := w.wait.Overtaken(ctx, written); err != nil {
+		w.out.Notef("warning: cannot tell whether the hosts have answered for a later change: %s", w.explain(err, ctx))
+	} else if overtaken {
+		w.out.Notef("warning: a later change has replaced files of this import, or added files; the hosts may have checked only that state")
+	}
 }
 
 func (w *hostWait) connected() bool {
@@ -131,11 +158,11 @@ func (w *hostWait) explain(err error, limited context.Context) string {
 func (w *hostWait) progressPrinter() func([]hostreport.Host) {
 	last, printed := "", time.Now()
 	return func(hosts []hostreport.Host) {
-		line := tally(hosts)
+		line := w.tally(hosts)
 		if names := namesOf(hosts, hostreport.Failing); names != "" {
 			line += "; refused: " + names
 		}
-		line += "; waiting for " + namesOf(hosts, hostreport.Behind, hostreport.Gone)
+		line += "; waiting for " + cmp.Or(namesOf(hosts, hostreport.Behind, hostreport.Gone), "more hosts to register")
 		if line != last && time.Since(printed) >= progressInterval {
 			last, printed = line, time.Now()
 			w.out.Notef("%s", line)
@@ -148,16 +175,18 @@ func (w *hostWait) printFailures(hosts []hostreport.Host) {
 	var outputs []string
 	for _, h := range hosts {
 		host := fmt.Sprintf("host %s (%s)", h.Name, h.Into)
-		switch h.State {
-		case hostreport.Gone:
+		switch {
+		case h.State == hostreport.Gone:
 			w.out.Notef("%s has left without an answer", host)
-		case hostreport.Behind:
+		case h.State != hostreport.Current && h.Denied:
+			w.out.Notef("%s cannot read the subtree: %s", host, h.Error)
+		case h.State == hostreport.Behind:
 			if h.Error == "" {
 				w.out.Notef("%s has not answered", host)
 			} else {
 				w.out.Notef("%s has not answered, and an earlier version has failed: %s", host, h.Error)
 			}
-		case hostreport.Failing:
+		case h.State == hostreport.Failing:
 			w.out.Notef("%s has refused: %s", host, h.Error)
 			if len(outputs) < maxOutputs && !slices.Contains(outputs, h.Output) {
 				outputs = append(outputs, h.Output)
@@ -169,14 +198,14 @@ func (w *hostWait) printFailures(hosts []hostreport.Host) {
 	}
 }
 
-func tally(hosts []hostreport.Host) string {
+func (w *hostWait) tally(hosts []hostreport.Host) string {
 	current := 0
 	for _, h := range hosts {
 		if h.State == hostreport.Current {
 			current++
 		}
 	}
-	return fmt.Sprintf("%d of %d hosts have applied the change", current, len(hosts))
+	return fmt.Sprintf("%d of %d hosts have applied the change", current, max(len(hosts), w.wait.MinHosts))
 }
 
 // namesOf lists the first hosts that are in one of some states.

@@ -127,6 +127,103 @@ func TestLoginWithoutRightsForTheReports(t *testing.T) {
 	})
 }
 
+// onlyPipeline is an ACL for the commands that have pipelineLogin. Watchers have no login.
+var onlyPipeline = []sdk.ACL{
+	{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: "digest", ID: "pipeline:n5Lg1kToFwEnri4osWgvJRLZSuM="}},
+	{Perms: sdk.PermAdmin, Identity: sdk.Anyone},
+}
+
+const pipelineLogin = " --auth pipeline:secret"
+
+func (c checkout) setACL(path string, acl []sdk.ACL) {
+	_, err := c.other.SetACL(c.Context(), path, acl, sdk.AnyVersion)
+	c.check(err)
+}
+
+func TestHostThatLacksAnUnreadableNodeIsNotCurrent(t *testing.T) {
+	for name, late := range map[string]bool{"at the start": false, "later in the session": true} {
+		t.Run(name, func(t *testing.T) {
+			withCheckout(t, func(c checkout) {
+				const line = "import DIR /h --wait-for /hosts" + pipelineLogin
+				dir := c.TempDir()
+				c.create("/h/sub/b", "1", sdk.ModePersistent)
+				if late {
+					c.watcher("web", "/h", dir)
+				}
+				_, err := c.other.Create(c.Context(), "/h/sub/key", []byte("1"), sdk.ModePersistent, onlyPipeline)
+				c.check(err)
+				if !late {
+					c.watcher("web", "/h", dir)
+				}
+				c.files("a", "2", "sub/key", "2")
+				c.run(line, cli.ExitFailed, "cannot read the subtree: "+dir+" is incomplete: /h/sub/key: not authorized", "(refused: web)")
+				if data, _ := os.ReadFile(filepath.Join(dir, "a")); string(data) != "2" {
+					t.Errorf("the host has %q of the readable node", data)
+				}
+
+				c.setACL("/h/sub/key", sdk.OpenACL())
+				letPass(time.Minute)
+				c.run(line, cli.ExitOK, "1 of 1 hosts")
+			})
+		})
+	}
+}
+
+func TestImportNamesAHostThatHasLostItsRight(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		dir := c.TempDir()
+		c.create("/h/a", "1", sdk.ModePersistent)
+		c.watcher("web", "/h", dir)
+		c.setACL("/h/a", onlyPipeline)
+		c.setACL("/h", onlyPipeline)
+		letPass(time.Minute)
+		c.files("a", "2")
+		c.run("import DIR /h --wait-for /hosts"+pipelineLogin, cli.ExitFailed, "host web ("+dir+") cannot read the subtree: ")
+	})
+}
+
+func TestImportWarnsOfALaterChange(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		const line, warning = "import DIR /h --wait-for /hosts", "a later change has replaced files of this import"
+		c.watcher("web", "/h", c.TempDir())
+		c.files("a", "1")
+		if out := c.run(line, cli.ExitOK, "1 of 1 hosts"); strings.Contains(out, "later change") {
+			t.Errorf("without a later change: %s", out)
+		}
+
+		c.server.Cut("web")
+		c.files("a", "typo")
+		time.AfterFunc(time.Second, func() {
+			_, err := c.other.Set(c.Context(), "/h/a", []byte("fixed"), sdk.AnyVersion)
+			c.check(err)
+			c.server.Heal("web")
+		})
+		c.run(line, cli.ExitOK, warning)
+	})
+}
+
+func TestImportWaitsForEnoughHosts(t *testing.T) {
+	withCheckout(t, func(c checkout) {
+		const line = "import DIR /h --wait-for /hosts"
+		c.files("a", "1")
+		began := time.Now()
+		c.run(line, cli.ExitFailed, "no host of /h is registered")
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("the default has waited %v for a first host", took)
+		}
+		c.run(line+" --min-hosts 1", cli.ExitFailed, "waiting for more hosts to register", "no host of /h is registered")
+
+		c.watcher("one", "/h", c.TempDir())
+		c.watcher("two", "/h", c.TempDir())
+		c.server.Cut("two")
+		c.files("a", "2")
+		c.run(line+" --min-hosts 2", cli.ExitFailed, "(left: two)")
+		c.run(line+" --min-hosts 2", cli.ExitFailed, "1 of 2 hosts have applied the change (not registered: 1 of --min-hosts 2)")
+		time.AfterFunc(time.Minute, func() { c.server.Heal("two") })
+		c.run(line+" --min-hosts 2", cli.ExitOK, "2 of 2 hosts have applied the change")
+	})
+}
+
 func TestWrongFlagsForReports(t *testing.T) {
 	withCheckout(t, func(c checkout) {
 		c.files("a", "1")
@@ -139,6 +236,9 @@ func TestWrongFlagsForReports(t *testing.T) {
 			"watch /config --into DIR --report /h --report-name a/b": `"a/b" is not a node's name`,
 			"import DIR/a --wait-for /hosts":                         "--wait-for is only for 'grove import DIR PATH'",
 			"import DIR /config --wait-for /config/hosts":            "overlap",
+			"import DIR /config --min-hosts 2":                       "--min-hosts needs --wait-for",
+			"import DIR /config --wait-for /hosts --min-hosts 0":     "at least 1",
+			"import DIR/a --min-hosts 2":                             "--min-hosts is only for",
 			"import DIR /config --wait-for=":                         "--wait-for: ",
 			"import DIR /config --wait-timeout 1s":                   "--wait-timeout needs --wait-for",
 			"import DIR /config --wait-for /hosts --wait-timeout 0s": "must be positive",

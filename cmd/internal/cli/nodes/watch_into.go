@@ -87,10 +87,14 @@ func (f *intoFlags) check(cmd *cobra.Command, args []string) error {
 
 func (f *intoFlags) newSync(env *cli.Env, root string, command []string) (*filesync.Sync, error) {
 	s := &filesync.Sync{Root: root, Into: f.into, Pause: f.commandPause}
+	s.Warn = func(message string) { fmt.Fprintln(env.Out.Stderr, "warning:", message) }
+	// This comes first, because an unchecked change may have broken the command or the template.
+	if err := filesync.Recover(f.into, f.template != "", s.Warn); err != nil {
+		return nil, cli.Fail(err)
+	}
 	if err := f.addModes(&s.Modes); err != nil {
 		return nil, err
 	}
-	s.Warn = func(message string) { fmt.Fprintln(env.Out.Stderr, "warning:", message) }
 	s.Written = func(r filesync.Report) { // the files matter even if nobody reads the output
 		_ = env.Out.Print(fmt.Sprintf("%s: %d written, %d removed", f.into, r.Written, r.Removed), r)
 	}

@@ -4,16 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"path"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/data/filesync"
 	"github.com/grove-coordination/grove/cmd/internal/data/hostreport"
-	"github.com/grove-coordination/grove/cmd/internal/data/subtree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/mirror"
@@ -73,60 +69,26 @@ func refusesLogin(err error) bool {
 
 // read supplies the updates of one session.
 func (s *subtreeSource) read(ctx context.Context, c *client.Client, use func(filesync.Update) error) error {
+	unreadable := unreadableNodes{root: s.root, warn: s.warn}
 	return s.sessions.Source(c)(ctx, s.root, func(u mirror.Update) error {
-		if u.Fresh {
-			if err := s.warnUnreadable(ctx, c, u); err != nil {
+		if u.Fresh || s.reporter != nil {
+			if err := unreadable.update(ctx, c, u); err != nil {
 				return err
 			}
 		}
 		s.failing = false
+		var incomplete error
 		if s.reporter != nil {
 			s.reporter.Received(u)
+			incomplete = unreadable.err()
 		}
 		hidden := func(ctx context.Context, path string) (bool, error) {
 			ctx, cancel := context.WithTimeout(ctx, s.env.Conn.Timeout)
 			defer cancel()
 			return u.Hidden(ctx, path)
 		}
-		return use(filesync.Update{Fresh: u.Fresh, Changes: u.Changes, Version: u.Version, Hidden: hidden})
+		return use(filesync.Update{Fresh: u.Fresh, Changes: u.Changes, Version: u.Version, Hidden: hidden, Incomplete: incomplete})
 	})
-}
-
-// warnUnreadable lists the directories of a fresh update, and warns about the children that the login may not read.
-func (s *subtreeSource) warnUnreadable(ctx context.Context, c *client.Client, u mirror.Update) error {
-	copied, directories := map[string]bool{}, map[string]bool{}
-	for _, node := range u.Changes {
-		copied[node.Path] = true
-		if node.Path != s.root {
-			directories[path.Dir(node.Path)] = true
-		}
-		if node.Path == s.root || node.Data == nil {
-			directories[node.Path] = true
-		}
-	}
-	found, err := subtree.Parallel(ctx, slices.Collect(maps.Keys(directories)), func(ctx context.Context, dir string) ([]string, error) {
-		return unreadableChildren(ctx, c, dir, copied)
-	})
-	if paths := slices.Concat(found...); len(paths) > 0 {
-		s.warn(fmt.Sprintf("this login may not read %s (unreadable nodes: %d)", slices.Min(paths), len(paths)))
-	}
-	return err
-}
-
-// unreadableChildren returns the children of a node that are not copied, and that the server refuses to list.
-func unreadableChildren(ctx context.Context, c *client.Client, parent string, copied map[string]bool) (paths []string, err error) {
-	names, _, err := c.Children(ctx, parent)
-	if err != nil && !errors.Is(err, sdk.CodeNoAuth) && !errors.Is(err, sdk.CodeNoNode) {
-		return nil, err
-	}
-	for _, name := range names {
-		if child := sdk.JoinPath(parent, name); !copied[child] {
-			if _, _, err := c.Children(ctx, child); errors.Is(err, sdk.CodeNoAuth) {
-				paths = append(paths, child)
-			}
-		}
-	}
-	return paths, ctx.Err()
 }
 
 // pause reports the first of a series of failures, and waits before the next attempt.

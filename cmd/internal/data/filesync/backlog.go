@@ -15,17 +15,20 @@ type Update struct {
 	Fresh   bool
 	Changes []sdk.Change
 	Hidden  func(ctx context.Context, path string) (bool, error) // must work in any goroutine
+
+	Incomplete error // optional; says which nodes this version lacks, and becomes its result if nothing else fails
 }
 
 // backlog merges whole updates. It keeps only the last change of each node.
 type backlog struct {
 	added chan struct{} // has capacity 1, and receives a value after add
 
-	mu      sync.Mutex // guards the fields below
-	version int64
-	fresh   bool
-	hidden  func(context.Context, string) (bool, error)
-	changes map[string]sdk.Change
+	mu         sync.Mutex // guards the fields below
+	version    int64
+	fresh      bool
+	hidden     func(context.Context, string) (bool, error)
+	changes    map[string]sdk.Change
+	incomplete error
 }
 
 func (b *backlog) add(u Update) {
@@ -34,7 +37,7 @@ func (b *backlog) add(u Update) {
 	if u.Fresh || b.changes == nil {
 		b.fresh, b.changes = u.Fresh, map[string]sdk.Change{}
 	}
-	b.version, b.hidden = u.Version, u.Hidden
+	b.version, b.hidden, b.incomplete = u.Version, u.Hidden, u.Incomplete
 	for _, c := range u.Changes {
 		b.changes[c.Path] = c
 	}
@@ -48,7 +51,7 @@ func (b *backlog) add(u Update) {
 func (b *backlog) take() Update {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	u := Update{b.version, b.fresh, slices.Collect(maps.Values(b.changes)), b.hidden}
+	u := Update{b.version, b.fresh, slices.Collect(maps.Values(b.changes)), b.hidden, b.incomplete}
 	b.changes, b.fresh = nil, false
 	return u
 }

@@ -23,6 +23,9 @@ type Result struct {
 
 // conclude passes the result of the current version to Sync.Result, and returns its error. An interruption is no result.
 func (w *writer) conclude(ctx context.Context, err error) error {
+	if err == nil && w.incomplete != nil {
+		err = fmt.Errorf("%s is incomplete: %w", w.Into, w.incomplete)
+	}
 	if err == nil && len(w.skipped) > 0 {
 		first := path.Join(w.Root, slices.Min(slices.Collect(maps.Keys(w.skipped))))
 		err = fmt.Errorf("%s is incomplete: skipped %d of the nodes, such as %s", w.Into, len(w.skipped), first)

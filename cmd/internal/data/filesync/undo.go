@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"syscall"
 )
@@ -18,9 +20,33 @@ type step struct {
 	Staged  int    `json:"staged,omitempty"` // the number of the temporary file, if a file replaces a file
 }
 
+// Recover puts the last good files back if a watcher has died during a check. Otherwise it touches nothing. A Sync does the
+// same when it starts, so Recover is for a caller that may fail before that.
+func Recover(into string, template bool, warn func(string)) error {
+	name, state := locate(into, template)
+	if _, err := os.Lstat(filepath.Join(name, state, undoLogName)); err != nil {
+		return nil // a Sync reports a directory that it cannot use
+	}
+	d, err := openDirectory(name, state)
+	if err != nil {
+		return fmt.Errorf("cannot write %s: %w", into, err)
+	}
+	defer d.close()
+	if d.restored {
+		warn(restoredWarning(into))
+	}
+	return nil
+}
+
+func restoredWarning(into string) string {
+	return "put the last good files back into " + into + ", because the last watcher ended before its check had passed"
+}
+
+const undoLogName = "tmp/undo" // in the state directory
+
 // undoLog returns the name of the undo log. The log exists while the directory may contain changes that have not passed the
 // check. It lies among the temporary files, so that a release without checks deletes it together with the saved entries.
-func (d *directory) undoLog() string { return d.state + "/tmp/undo" }
+func (d *directory) undoLog() string { return path.Join(d.state, undoLogName) }
 
 // saved returns the name of the old entry of a step.
 func (d *directory) saved(i int) string { return fmt.Sprintf("%s/tmp/%d.old", d.state, i) }

@@ -14,16 +14,17 @@ import (
 // writer turns the changes of a tree into changes of a directory.
 type writer struct {
 	*Sync
-	dir      *directory
-	hidden   func(context.Context, string) (bool, error)
-	tree     *tree             // nil before the first update
-	touched  map[string]bool   // names to compare in the next write
-	checkAll bool              // the next write compares all names
-	warned   map[string]string // the last warning about each name
-	skipped  map[string]bool   // names of the nodes that the files do not follow
-	rejected rejection         // the zero value after a successful write
-	version  int64             // of the tree
-	last     *Result           // the last argument of Sync.Result
+	dir        *directory
+	hidden     func(context.Context, string) (bool, error)
+	tree       *tree             // nil before the first update
+	touched    map[string]bool   // names to compare in the next write
+	checkAll   bool              // the next write compares all names
+	warned     map[string]string // the last warning about each name
+	skipped    map[string]bool   // names of the nodes that the files do not follow
+	rejected   rejection         // the zero value after a successful write
+	version    int64             // of the tree
+	incomplete error             // of the last update
+	last       *Result           // the last argument of Sync.Result
 }
 
 func newWriter(s *Sync) (*writer, error) {
@@ -39,20 +40,18 @@ func (w *writer) open() error {
 	if w.dir != nil && !w.dir.replaced() {
 		return nil
 	}
-	name, state := w.Into, statePrefix
 	if w.Template != nil {
-		_, file := filepath.Split(name)
-		if info, err := os.Stat(name); file == "" || err == nil && !info.Mode().IsRegular() {
+		_, file := filepath.Split(w.Into)
+		if info, err := os.Stat(w.Into); file == "" || err == nil && !info.Mode().IsRegular() {
 			return errors.New("with --template, --into must name a regular file")
 		}
-		name, state = filepath.Dir(name), statePrefix+"-"+file+".state"
 	}
-	dir, err := openDirectory(name, state)
+	dir, err := openDirectory(locate(w.Into, w.Template != nil))
 	if err != nil {
 		return err
 	}
 	if dir.restored {
-		w.Warn("put the last good files back into " + w.Into + ", because the last watcher ended before its check had passed")
+		w.Warn(restoredWarning(w.Into))
 	}
 	if w.dir != nil {
 		dir.journal.Due = dir.journal.Due || w.dir.journal.Due
@@ -62,10 +61,18 @@ func (w *writer) open() error {
 	return nil
 }
 
+// locate returns the directory that holds the files of Sync.Into, and the name of its state directory.
+func locate(into string, template bool) (dir, state string) {
+	if template {
+		return filepath.Dir(into), statePrefix + "-" + filepath.Base(into) + ".state"
+	}
+	return into, statePrefix
+}
+
 func (w *writer) close() { w.dir.close() }
 
 func (w *writer) apply(u Update) {
-	w.version, w.hidden = u.Version, u.Hidden
+	w.version, w.hidden, w.incomplete = u.Version, u.Hidden, u.Incomplete
 	if u.Fresh {
 		w.tree, w.checkAll = newTree(w.Root), true
 	}

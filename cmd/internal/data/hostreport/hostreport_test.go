@@ -100,7 +100,7 @@ func (s story) change(write func(), want string) time.Duration {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(s.Context(), waitLimit)
 	defer cancel()
-	hosts, err := w.Run(ctx)
+	hosts, err := w.Run(ctx, s.pipeline.LastZxid())
 	for _, h := range hosts {
 		got = append(got, h.Name+":"+string(h.State))
 	}

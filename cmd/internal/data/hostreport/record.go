@@ -27,6 +27,7 @@ type Record struct {
 	Missing bool  `json:"missing,omitempty"` // Path did not exist in the version of the last attempt
 
 	Error  string `json:"error,omitempty"`
+	Denied bool   `json:"denied,omitempty"` // the error is that the host may not read the subtree, or a part of it
 	Output string `json:"output,omitempty"` // the end of what the failed check or command has printed
 }
 

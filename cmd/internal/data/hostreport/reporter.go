@@ -75,6 +75,7 @@ func (r *Reporter) Finished(version int64, failure error, output string) {
 	}
 	record := &r.record
 	record.Missing = r.missingFrom != 0 && version >= r.missingFrom
+	record.Denied = errors.Is(failure, sdk.CodeNoAuth)
 	if failure == nil {
 		record.Applied, record.Failed, record.Error, record.Output = version, 0, "", ""
 	} else {

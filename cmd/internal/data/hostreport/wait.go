@@ -23,6 +23,8 @@ type Wait struct {
 	Group  string
 	Root   string // of the subtree
 
+	MinHosts int // Run also waits until this many hosts have registered
+
 	Ignored  func(member string, r *Record) // called once for each member that copies no part of the subtree; r may be nil
 	Progress func(hosts []Host)             // called after each look at the group that does not end the wait
 
@@ -46,15 +48,17 @@ func (w *Wait) Begin(ctx context.Context) error {
 }
 
 // Run returns the hosts, by name, when each is current or failing. That includes the hosts that register meanwhile. If ctx
-// ends or a read fails before, Run returns the error and the last known states.
-func (w *Wait) Run(ctx context.Context) ([]Host, error) {
-	written, began := w.Client.LastZxid(), time.Now()
+// ends or a read fails before, Run returns the error and the last known states. written is the client's last zxid right
+// after the change.
+func (w *Wait) Run(ctx context.Context, written int64) ([]Host, error) {
+	began := time.Now()
 	for {
 		err := w.look(ctx, written)
 		hosts := slices.SortedFunc(maps.Values(w.hosts), func(a, b Host) int {
 			return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.created, b.created))
 		})
-		if err != nil || !slices.ContainsFunc(hosts, func(h Host) bool { return h.State == Behind || h.State == Gone }) {
+		unanswered := slices.ContainsFunc(hosts, func(h Host) bool { return h.State == Behind || h.State == Gone })
+		if err != nil || !unanswered && len(hosts) >= w.MinHosts {
 			return hosts, err
 		}
 		w.Progress(hosts)
@@ -62,6 +66,12 @@ func (w *Wait) Run(ctx context.Context) ([]Host, error) {
 			return hosts, ctx.Err()
 		}
 	}
+}
+
+// Overtaken reports whether the subtree has changed after the zxid written. The hosts may have answered for that change.
+func (w *Wait) Overtaken(ctx context.Context, written int64) (bool, error) {
+	t, err := readTarget(ctx, w.Client, w.Root)
+	return t.zxid > written, err
 }
 
 // concerned reads the hosts that copy a part of the subtree.
