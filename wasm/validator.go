@@ -68,6 +68,11 @@ func (v *Validator) Imports(name string) bool {
 	})
 }
 
+// NeedsSettings reports whether the module exports [abi.ExportNeedsSettings].
+func (v *Validator) NeedsSettings() bool {
+	return v.compiled.ExportedFunctions()[abi.ExportNeedsSettings] != nil
+}
+
 // Validate judges the write: nil admits it, a *sdk.Rejection refuses it, and a *Fault says that the module failed.
 // It waits for an instance and its memory until ctx ends; a call under way is ended by its fuel alone.
 func (v *Validator) Validate(ctx context.Context, write sdk.Write) error {

@@ -227,7 +227,7 @@ func (d *Door) tryRule(ctx context.Context, set *ruleset, who []sdk.Identity, op
 	if err = loaded.await(ctx, checkWait); errors.Is(err, errNotYet) {
 		err = fmt.Errorf("module %.12s: compiling it takes longer than %v", rule.Module, checkWait)
 	} else if err == nil {
-		err = checkImports(rule, loaded.validator, feature.Level(d.nodes.FeatureLevel()))
+		err = cmp.Or(checkImports(rule, loaded.validator, feature.Level(d.nodes.FeatureLevel())), checkSettings(rule, loaded.validator))
 	}
 	return guards, err
 }

@@ -9,6 +9,7 @@
 //	grove_alloc(size i32) -> i32                 address of a buffer of size bytes, which the host uses until it asks again
 //	grove_validate(request i32, size i32) -> i64 0 accepts the write, else address<<32 | size of a verdict
 //	grove_configure(text i32, size i32) -> i64   optional: gets the settings; 0, or a verdict that refuses them
+//	grove_needs_settings()                       optional: a rule without settings is refused; it is never called
 //	_initialize()                                optional: called once, before all others
 //
 // The host calls one function at a time. It asks for a buffer of [BufferSize] bytes once, and for another one only when a

@@ -19,6 +19,9 @@ const (
 	ExportInitialize = "_initialize"
 )
 
+// ExportNeedsSettings marks a module that cannot work without settings. Release 0.7.0 ignores the mark.
+const ExportNeedsSettings = "grove_needs_settings"
+
 // What a module may import, beside functions of WASI.
 const (
 	ModuleGrove    = "grove"

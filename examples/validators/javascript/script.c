@@ -120,6 +120,9 @@ static JSModuleDef *refuse_import(JSContext *js, const char *name, void *opaque)
 	return NULL;
 }
 
+/* With this export, the server refuses to install a rule without a script. */
+__attribute__((export_name("grove_needs_settings"))) void grove_needs_settings(void) {}
+
 grove_verdict grove_configure_with(grove_bytes settings) {
 	JSRuntime *runtime = JS_NewRuntime();
 	JS_SetMaxStackSize(runtime, STACK_SIZE);

@@ -49,8 +49,7 @@ END
 passes large.yaml --settings probe.js >out || { cat out && exit 1; }
 tail -n 1 out
 
-echo 'cases: [{create: /a, expect: deny, reason: the rule has no script}]' >none.yaml
-passes none.yaml
+[[ $(passes results.yaml 2>&1) == *'the module needs settings'* ]] || { echo 'FAILED: a rule without a script loads' >&2 && exit 1; }
 
 does_not_load 'export function validate() {\n  return 1 +;\n}' 'settings refused: line 2: SyntaxError'
 does_not_load 'export const validate = () => true;\nawait 1;\nmissing();' 'settings refused: line 3: ReferenceError'

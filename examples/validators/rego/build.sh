@@ -29,6 +29,7 @@ trap 'rm -rf "$work"' EXIT
 mkdir "$work/kit"
 cp -R Cargo.lock src "$work/"
 cp -R ../../../sdk/guest/rust/{Cargo.toml,src} "$work/kit/"
+chmod -R u+w "$work" # the source is read-only in Go's module cache
 sed 's#../../../sdk/guest/rust#kit#' Cargo.toml >"$work/Cargo.toml"
 cd "$work"
 

@@ -10,6 +10,8 @@ cp "$module" "$work/rego.wasm"
 "$grove" validator test -f "$work" || status=1
 
 echo 'cases: [{create: /a, data: {}, expect: admit}]' >"$work/write.yaml"
+[[ $("$grove" validator test "$module" "$work/write.yaml" 2>&1) == *'the module needs settings'* ]] ||
+  { echo 'FAILED: a rule without a policy loads' && status=1; }
 # fails MESSAGE LINE...: the policy with these lines after its package must not admit the write, and must say why.
 fails() {
   local output

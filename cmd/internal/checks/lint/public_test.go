@@ -70,6 +70,7 @@ var addedNames = map[string]string{
 	"core/replica/peer.Contact.RoundTrip":            "package replica decides whether entries overlap",
 	"core/replica/peer.Transport.AnnounceStoredAfar": "package replica sends the stored notices",
 	"core/replica/simnet.Network.SetDistance":        "the simulation is in another package",
+	"wasm.Validator.NeedsSettings":                   "package admit refuses a rule without settings",
 }
 
 // releasedNames is the number of names in testdata/own-use-names.txt. That file describes release 0.7.0, and grows only

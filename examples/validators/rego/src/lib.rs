@@ -47,3 +47,7 @@ impl Validator for Rego {
 }
 
 grove_guest::validator!(Rego);
+
+/// With this export, the server refuses to install a rule without a policy.
+#[no_mangle]
+extern "C" fn grove_needs_settings() {}
