@@ -3,7 +3,7 @@
 
 short_tier=(tests lint simulation last-release race whole-soak)
 # Two of these run at a time. The longest come first, so that no row has to wait long for the other.
-mostly_waiting=(etcd kubernetes suites install oracle migration console nats-stories subscribers clients keeper nats frontends powercut registry)
+mostly_waiting=(etcd kubernetes suites install oracle migration console nats-stories subscribers clients keeper nats mirrors frontends powercut registry)
 long_tier=(tests long-lint builds scripts slow long-simulation planted long-race-{adapters,cmd,core,sdk} long-tests whole-soak-long crowd-soak
   soak upgrade manual released-manual etcd-suite etcd-robust applications fuzz measurements guests buckets production arm64 model "${mostly_waiting[@]}")
 export short_tier long_tier mostly_waiting
@@ -156,6 +156,7 @@ part_buckets() {
   once .ci/buckets
   once .ci/buckets benchmark
 }
+part_mirrors() { once .ci/mirrors; }
 part_nats() { once .ci/nats; }
 part_planted() { once .ci/gotest -count=1 -timeout 25m -tags slow,planted -run '^Test(Planted|Story|Patched|Overlap)BugsAreFound$' -v ./core/coretest; }
 part_powercut() { once .ci/powercut; }

@@ -4,7 +4,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@nats-io/transport-node";
-import { mirror } from "./grove-nats.mjs";
+import { mirror } from "../../sdk/mirror/javascript/grove-nats.js"; // after npm install: from "grove-nats"
 
 const [root, list = "nats://127.0.0.1:4222", ...more] = process.argv.slice(2);
 if (!root?.startsWith("/") || more.length > 0) {
@@ -50,8 +50,9 @@ try {
     reconnectTimeWait: 500,
     pingInterval: 2000,
   });
+  const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
   for await (const { nodes } of mirror(connection, root)) {
-    console.log(JSON.stringify(Object.fromEntries([...nodes].map(([path, data]) => [path, data.toString()]))));
+    console.log(JSON.stringify(Object.fromEntries([...nodes].map(([path, data]) => [path, decoder.decode(data)]))));
   }
 } catch (error) {
   console.error(error.message);

@@ -1,0 +1,234 @@
+"""Runs one table of cases on the mirror libraries: cases.py URL COMMAND...
+
+URL is a NATS server with JetStream. This program plays Grove's part there, so that it can send each kind of message and
+error. A COMMAND starts events.py or events.mjs. nats.d/copies.py tests the same libraries with real clusters.
+"""
+
+import asyncio
+import base64
+import contextlib
+import dataclasses
+import json
+import shlex
+import sys
+from typing import Any
+from urllib.parse import quote
+
+import nats  # type: ignore[import-not-found,import-untyped,unused-ignore]
+
+TIMEOUT = 90  # seconds, against a hang
+ZXID = 2**60  # of the first snapshot; a float cannot tell it from the next zxid
+Message = tuple[dict[str, str], bytes]
+Event = tuple[Any, ...]
+
+
+def message(kind: str, path: str = "/app/a", body: bytes = b"", zxid: int = ZXID + 1, header: str = "") -> Message:
+    """Return a message as Grove publishes it. header is NAME: VALUE."""
+    headers = {"Grove-Kind": kind, "Grove-Zxid": str(zxid)} | ({"Grove-Path": quote(path)} if path else {})
+    return headers | dict([header.split(": ")] if header else []), body
+
+
+FIRST = ("fresh", {"/app": b"snapshot 1", "/app/a": b"\xff\x00"})
+SECOND = ("fresh", {"/app": b"snapshot 2", "/app/a": b"\xff\x00"})
+END = ("created", "/app/end", b"")  # follows the messages of each case
+IGNORED: list[Event] = [FIRST, END]
+RELOADED: list[Event] = [FIRST, SECOND]
+
+
+@dataclasses.dataclass
+class Case:
+    """What Grove sends, and the events that a library must report."""
+
+    name: str
+    events: list[Event]
+    messages: list[Message] = dataclasses.field(default_factory=list)
+    modes: tuple[str, ...] = ("account", "stream")
+    snapshot: dict[str, Any] | bytes | None = None  # replaces the first reply to a request for a snapshot
+    follow: dict[str, Any] | None = None  # replaces the first reply to a request for changes
+    fault: str = ""  # a method of Grove, which runs in place of sending END
+
+
+def error(code: int) -> dict[str, Any]:
+    return {"error": {"code": code, "text": "planned"}}
+
+
+def applied(name: str, *changes: tuple[str, str, bytes]) -> Case:
+    return Case(name, [FIRST, *changes, END], [message(*change) for change in changes])
+
+
+ACCOUNT, STREAM = ("account",), ("stream",)
+CASES = [
+    applied("changes in order", ("created", "/app/b", b"1"), ("changed", "/app/b", b"2"), ("deleted", "/app/a", b"")),
+    applied("the root changes", ("changed", "/app", b"new")),
+    applied("names with escapes", ("created", "/app/é 茶.%+", b""), ("created", "/app/%41", b"")),
+    applied("binary data", ("changed", "/app/a", bytes(range(256)))),
+    applied("text stays text", ("changed", "/app/a", '\ufeff{"zxid":7,"茶":1}'.encode())),
+    applied("several batches", *(("changed", "/app/a", b"%d" % i) for i in range(1100))),
+    Case("a change that the snapshot has", IGNORED, [message("deleted", zxid=ZXID)]),
+    Case("a sibling with the same prefix", IGNORED, [message("created", "/apple")]),
+    Case("an ACL elsewhere", IGNORED, [message("acl", "/other")]),
+    Case("a truncated escape elsewhere", IGNORED, [message("created", header="Grove-Path: /other/%E8%8")]),
+    Case("progress", IGNORED, [message("progress", "")]),
+    Case("the gap of other consumers", IGNORED, [message("gap", "", header="Grove-Gap-Consumers: worker")]),
+    Case("a gap", RELOADED, [message("gap", "", zxid=0)]),
+    Case("a skipped change", RELOADED, [message("skipped", "")]),
+    Case("an ACL", RELOADED, [message("acl")]),
+    Case("truncated data", RELOADED, [message("changed", header="Grove-Truncated: true")]),
+    Case("a truncated path", RELOADED, [message("changed", header="Grove-Path-Truncated: true")]),
+    Case("a CloudEvent", RELOADED, [message("changed", header="Content-Type: application/cloudevents+json")]),
+    Case("a body in JSON", RELOADED, [message("changed", body=b'{"zxid":%d,"data":""}' % (ZXID + 1))]),
+    Case("a member that does not serve", [SECOND], snapshot=error(-4)),
+    Case("a truncated snapshot", [SECOND], snapshot={"nodes": [{"path": "/app", "data_truncated": True}]}),
+    *(Case(f"a snapshot with error {code}", [("refused",)], snapshot=error(code)) for code in (-6, -8, -102, -115, -124)),
+    Case("no JetStream", [("refused",)], snapshot={"zxid": ZXID, "nodes": []}),
+    Case("a reply that is not JSON", [("failed",)], snapshot=b"hello"),
+    Case("a member that catches up", IGNORED, modes=ACCOUNT, follow=error(-4)),
+    Case("a login that has ended", [FIRST, ("refused",)], modes=ACCOUNT, follow=error(-115)),
+    Case("the stream drops unread messages", RELOADED, modes=STREAM, fault="purge"),
+    Case("the consumer disappears", RELOADED, modes=STREAM, fault="delete_consumer"),
+    Case("a message is lost", RELOADED, modes=STREAM, fault="take_message"),
+    Case("the program closes its connection", [FIRST, ("created", "/app/close", b""), ("failed",)], fault="close"),
+    Case("the program stops an idle copy", [FIRST, ("created", "/app/stop", b""), ("stopped",)], fault="stop"),
+]
+
+
+class Grove:
+    """Plays one case for one mirror, and collects the events of that mirror."""
+
+    def __init__(self, connection: Any, service: str, case: Case, mode: str) -> None:
+        self.connection, self.js = connection, connection.jetstream(timeout=TIMEOUT)
+        self.service, self.case, self.mode = service, case, mode  # service is also the name of the stream
+        self.messages: list[Message] = []
+        self.snapshots, self.follows = 0, 0
+        self.events: list[Event] = []
+        self.nodes: dict[str, bytes] = {}  # the result of the events
+
+    async def start(self) -> None:
+        for subject, callback in (("snapshot", self.first_page), ("page", self.last_page), ("follow", self.follow)):
+            await self.connection.subscribe(f"{self.service}.{subject}", cb=callback)
+        if self.mode == "stream":
+            await self.js.add_stream(name=self.service, subjects=[f"{self.service}.change"], storage="memory")
+
+    async def send(self, *messages: Message) -> None:
+        for headers, body in messages:
+            if self.mode == "stream":
+                await self.js.publish(f"{self.service}.change", body, headers=headers)
+            self.messages.append((headers, body))
+
+    async def reply(self, request: Any, body: dict[str, Any] | bytes) -> None:
+        await request.respond(body if isinstance(body, bytes) else json.dumps(body).encode())
+
+    async def first_page(self, request: Any) -> None:
+        self.snapshots += 1
+        nodes = [{"path": json.loads(request.data)["path"], "data": f"snapshot {self.snapshots}"}]
+        planned = self.case.snapshot if self.snapshots == 1 else None
+        await self.reply(request, planned or {"zxid": ZXID, "nodes": nodes, "next": f"{self.service}.page"})
+
+    async def last_page(self, request: Any) -> None:
+        page: dict[str, Any] = {"zxid": ZXID, "nodes": [{"path": "/app/a", "data_base64": "/wA="}]}
+        if self.mode == "account":
+            page["follow"] = {"after": str(len(self.messages))}
+        else:
+            page |= {"stream": self.service, "subjects": [f"{self.service}.change"], "sequence": len(self.messages) + 1}
+        if self.snapshots == 1 and self.case.fault == "purge":  # before the mirror can read the message
+            await self.purge()
+        await self.reply(request, page)
+        if self.snapshots == 1 and self.case.fault != "purge":
+            await (getattr(self, self.case.fault)() if self.case.fault else self.send(*self.case.messages, message(*END)))
+
+    async def follow(self, request: Any) -> None:
+        self.follows += 1
+        messages = []
+        for headers, body in self.messages[int(json.loads(request.data)["after"]) :]:
+            try:
+                messages.append({"headers": headers, "body": body.decode()})
+            except UnicodeDecodeError:
+                messages.append({"headers": headers, "body_base64": base64.b64encode(body).decode()})
+        planned = self.case.follow if self.follows == 1 else None
+        await self.reply(request, planned or {"after": str(len(self.messages)), "messages": messages})
+
+    async def consumer(self) -> str:
+        """Wait for the mirror's consumer, and return its name."""
+        while not (consumers := await self.js.consumers_info(self.service)):
+            await asyncio.sleep(0.1)
+        return str(consumers[0].name)
+
+    async def purge(self) -> None:
+        await self.send(message("deleted"))
+        await self.js.purge_stream(self.service)
+
+    async def delete_consumer(self) -> None:
+        await self.js.delete_consumer(self.service, await self.consumer())
+
+    async def take_message(self) -> None:
+        """Read from the mirror's consumer until a message has come here instead."""
+        inbox = await self.connection.subscribe(self.connection.new_inbox())
+        consumer = await self.consumer()
+        await self.connection.publish(f"$JS.API.CONSUMER.MSG.NEXT.{self.service}.{consumer}", b"1", inbox.subject)
+        while not inbox.pending_msgs:
+            await self.send(message("created", "/other"))
+
+    async def close(self) -> None:
+        await self.send(message("created", "/app/close"))
+
+    async def stop(self) -> None:
+        await self.send(message("created", "/app/stop"))
+
+    def record(self, kind: str, changes: Any = (), nodes: Any = None) -> None:
+        """Add the events in a line of the program. An update's nodes must be the result of its changes."""
+        if kind == "fresh":
+            self.nodes = {}
+        for change, path, data in changes:
+            self.nodes[path] = bytes.fromhex(data)
+            if kind == "update":
+                self.events.append((change, path, self.nodes[path]))
+            if change == "deleted":
+                del self.nodes[path]
+        if kind != "update":
+            self.events.append((kind, dict(self.nodes)) if kind == "fresh" else (kind,))
+        if nodes is not None and nodes != {path: data.hex() for path, data in self.nodes.items()}:
+            self.events.append(("wrong nodes", nodes))
+
+    def decided(self) -> bool:
+        return len(self.events) >= len(self.case.events) or self.events != self.case.events[: len(self.events)]
+
+
+async def passes(url: str, number: int, command: str) -> bool:
+    """Run all cases at the same time on one library."""
+    connection = await nats.connect(url)
+    runs = [(case, mode) for case in CASES for mode in case.modes]
+    groves = {f"case{number}-{i}": Grove(connection, f"case{number}-{i}", *run) for i, run in enumerate(runs)}
+    for grove in groves.values():
+        await grove.start()
+    await connection.flush()
+    arguments, pipe = [*shlex.split(command), url, *groves], asyncio.subprocess.PIPE
+    program = await asyncio.create_subprocess_exec(*arguments, stdout=pipe, stderr=pipe, limit=2**20)
+    assert program.stdout and program.stderr
+    log = asyncio.create_task(program.stderr.read())
+    try:
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(TIMEOUT):
+                while not all(grove.decided() for grove in groves.values()) and (line := await program.stdout.readline()):
+                    service, event = json.loads(line)
+                    groves[service].record(*event)
+    finally:
+        with contextlib.suppress(ProcessLookupError):
+            program.kill()
+        await connection.close()
+    failed = [grove for grove in groves.values() if grove.events != grove.case.events]
+    for grove in failed:
+        print(f"FAILED {grove.case.name} ({grove.mode}): got {grove.events!s:.400}, want {grove.case.events!s:.400}")
+    warnings = await log
+    await program.wait()
+    if failed:
+        print(warnings.decode()[-3000:])
+    print(f"{command}: {len(groves) - len(failed)} of {len(groves)} cases passed")
+    return not failed
+
+
+async def main(url: str, *commands: str) -> bool:
+    return all([await passes(url, number, command) for number, command in enumerate(commands)])
+
+
+if __name__ == "__main__":
+    sys.exit(0 if asyncio.run(main(*sys.argv[1:])) else 1)

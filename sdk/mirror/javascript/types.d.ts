@@ -1,0 +1,55 @@
+/** What happened to one node. A node whose data is withheld has none. */
+export interface Change {
+  kind: "created" | "changed" | "deleted";
+  path: string;
+  data: Uint8Array;
+}
+
+/** One step of a copy. It can end inside a transaction. */
+export interface Update {
+  /** The copy has started again, and `changes` creates every node: drop what you have from earlier updates. */
+  fresh: boolean;
+  changes: Change[];
+  /** The whole copy, by path. The next update changes this map. */
+  nodes: ReadonlyMap<string, Uint8Array>;
+}
+
+export interface Options {
+  /** The server's key `nats.service`. The default is `grove-service`. */
+  service?: string;
+  /** Stops the copy when its current request has ended. The loop then throws the signal's reason. */
+  signal?: AbortSignal;
+  /** Receives the cause of each new snapshot. The default is `console.warn`. */
+  warn?: (message: string) => void;
+}
+
+/** The part of a `NatsConnection` of nats.js 3 that the library uses. */
+export interface Connection {
+  request(subject: string, body: string, options: { timeout: number }): Promise<Message>;
+  requestMany(
+    subject: string,
+    body: string,
+    options: { strategy: "count"; maxMessages: number; maxWait: number; noMux: boolean },
+  ): Promise<AsyncIterable<Message>>;
+  isClosed(): boolean;
+  closed(): Promise<unknown>;
+}
+
+/** The part of a `Msg` of nats.js 3 that the library uses. */
+export interface Message {
+  data: Uint8Array;
+  reply?: string | undefined;
+  headers?: { keys(): string[]; get(name: string): string } | undefined;
+}
+
+/** The server refuses the login or a request. Drop the copy then. */
+export class Refused extends Error {}
+
+/**
+ * Yields a snapshot of the subtree at `root`, then its changes, and a new snapshot whenever a change may be missing.
+ * The server must publish all kinds of changes.
+ *
+ * With a login to an account, the copy has the nodes that this login may read, and starts again when its roles change that.
+ * Any other connection reads the shared stream. A revoked login throws {@link Refused}, and a closed connection another error.
+ */
+export function mirror(connection: Connection, root: string, options?: Options): AsyncGenerator<Update, void, undefined>;
