@@ -32,6 +32,8 @@ type Config struct {
 	Frontends interface{ Of(session int64) string } // returns the plugin of a session, for a denial; may be nil
 
 	Unknown *Unknown // points to what a scan does not know about the current write; nil on a server
+
+	Used func(unit string, used, limit uint64) // learns how much of a limit a validator has used; nil on a server
 }
 
 // Door judges writes by the rules in force. All methods may be called by many goroutines.

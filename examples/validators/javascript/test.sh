@@ -5,11 +5,11 @@ grove=$(realpath "$(command -v "$1")")
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cp -r "$(dirname "$0")"/{rules,testdata/*} "$work"
-cp "$2" "$work/rules/javascript.wasm"
+cp "$2" "$work/rules/javascript" # this file wins over an installed engine
 cd "$work"
 
 # passes CASES [FLAG...]
-passes() { "$grove" validator test rules/javascript.wasm "$@"; }
+passes() { "$grove" validator test rules/javascript "$@"; }
 
 # does_not_load SCRIPT MESSAGE
 does_not_load() {

@@ -66,6 +66,7 @@ func importable(path, name string) bool {
 // addedNames has the reason for each name that a package for Grove's own use has exported since release 0.7.0. A key has the
 // form "core/tree.Tree.Get". The reason says why the name cannot be unexported or in an internal package.
 var addedNames = map[string]string{
+	"core/admit.Config.Used":                         "validator test warns of a case that needs much of its fuel",
 	"core/feed.Window.ZxidAt":                        "the change log, in another package, finds a time in the window",
 	"core/replica/peer.Contact.RoundTrip":            "package replica decides whether entries overlap",
 	"core/replica/peer.Transport.AnnounceStoredAfar": "package replica sends the stored notices",

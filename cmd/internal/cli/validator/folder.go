@@ -82,7 +82,13 @@ func (r *fileRule) load(ctx context.Context, f *rulefolder.Rule, modules map[str
 			return err
 		}
 	}
-	if from, named := f.Files["module"]; named {
+	from := f.Files["module"]
+	if f.Engine != "" {
+		if from, err = modulefile.FindEngine(f.Engine); err != nil {
+			return err
+		}
+	}
+	if from != "" {
 		if modules[from] == nil {
 			code, err := modulefile.Read(ctx, from)
 			if err != nil {
@@ -162,7 +168,7 @@ func testFolder(ctx context.Context, out *cli.Output, around rehearse.Config, al
 		if err = errors.Join(err, h.close()); err != nil {
 			return 0, fmt.Errorf("%s: %w", r.casesFile, err)
 		}
-		for _, warning := range h.ambiguities {
+		for _, warning := range h.warnings {
 			fmt.Fprintf(out.Stderr, "warning: %s: %s\n", r.casesFile, warning)
 		}
 		for _, line := range lines {

@@ -16,7 +16,7 @@ func newCommand(out *cli.Output) *cobra.Command {
 		Use:   "new NAME",
 		Short: "Create a validator project, with test cases, settings and a README",
 		Long: "Create a directory with a small validator that works, its test cases, settings and a README. The directory also has the\n" +
-			"library for the language; for Go, 'go get' downloads it.",
+			"library for the language; for Go, 'go get' downloads it. For JavaScript and Rego, it is a rules directory with a script.",
 		Args: cli.RangeArgs(1, 1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if err := checkScaffold(args[0], language); err != nil {
@@ -30,7 +30,7 @@ func newCommand(out *cli.Output) *cobra.Command {
 			}{args[0]}))
 		},
 	}
-	cmd.Flags().StringVar(&language, "lang", language, "programming language: go, rust, assemblyscript or c")
+	cmd.Flags().StringVar(&language, "lang", language, "programming language: go, rust, assemblyscript, c, javascript or rego")
 	return cmd
 }
 
@@ -44,5 +44,5 @@ func checkScaffold(name, language string) error {
 	case name == "grove" || name == "grove-guest":
 		return fmt.Errorf("%q is the name of the library: choose another one", name)
 	}
-	return checkFlagOneOf("lang", language, "go", "rust", "assemblyscript", "c")
+	return checkFlagOneOf("lang", language, "go", "rust", "assemblyscript", "c", "javascript", "rego")
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/guest"
 )
 
-// scaffolds contains a validator called greet: one folder for each language, and one with the files that all share.
+// scaffolds contains a validator called greet: one folder for each language, and one that the compiled languages share.
 //
 //go:embed all:scaffold
 var scaffolds embed.FS
@@ -30,7 +30,11 @@ func scaffold(dir, name, language string) (err error) {
 			_ = os.RemoveAll(dir) // a part of the files would stop the next try
 		}
 	}()
-	for _, part := range []string{"all", language} {
+	parts := []string{"all", language}
+	if language == "javascript" || language == "rego" {
+		parts = parts[1:]
+	}
+	for _, part := range parts {
 		if err := copyTemplate(dir, name, "scaffold/"+part); err != nil {
 			return err
 		}

@@ -67,8 +67,8 @@ func (tr *dryRun) args(others int) cobra.PositionalArgs {
 	})
 }
 
-// run loads a validator and calls body with it. It uses the file with this name if there is one, and otherwise the installed
-// rule. The time that the module takes does not count towards --timeout.
+// run loads a validator and calls body with it. It uses the file with this name if there is one, otherwise the installed
+// rule, and otherwise the script engine. The time that the module takes does not count towards --timeout.
 func (tr *dryRun) run(ctx context.Context, out *cli.Output, c *client.Client, fileOrRule string, body func(*rehearse.Rehearsal) error) error {
 	cfg, err := tr.load(ctx, out, c, fileOrRule)
 	if err != nil {
@@ -92,14 +92,17 @@ func (tr *dryRun) run(ctx context.Context, out *cli.Output, c *client.Client, fi
 
 func (tr *dryRun) load(ctx context.Context, out *cli.Output, c *client.Client, fileOrRule string) (cfg rehearse.Config, err error) {
 	if fileOrRule != "" {
-		if _, err := os.Stat(fileOrRule); errors.Is(err, os.ErrNotExist) && !modulefile.IsAddress(fileOrRule) {
+		isEngine := modulefile.IsEngine(".", fileOrRule)
+		if _, err := os.Stat(fileOrRule); isEngine || errors.Is(err, os.ErrNotExist) && !modulefile.IsAddress(fileOrRule) {
 			installed, err := loadInstalled(ctx, c, fileOrRule)
 			if err == nil {
 				warnOfRuleFlags(out, tr.cmd.LocalFlags(), fileOrRule)
 			}
 			installed.Rule.Exclude = append(installed.Rule.Exclude, tr.Exclude...)
 			installed.Rule.Edition = cmp.Or(tr.source.edition, installed.Rule.Edition)
-			return installed, err
+			if !isEngine || !errors.Is(err, errNoSuchRule) {
+				return installed, err
+			}
 		}
 		if err := tr.source.flags.Set("module", fileOrRule); err != nil {
 			return cfg, err
@@ -123,6 +126,8 @@ func (tr *dryRun) load(ctx context.Context, out *cli.Output, c *client.Client, f
 	return rehearse.Prepare(ctx, rehearse.Anywhere(withRule(cfg, tr.Rule, r.module)), &tr.vetting.Vetting, r.build)
 }
 
+var errNoSuchRule = errors.New("there is neither a file nor a rule with this name")
+
 func loadInstalled(ctx context.Context, c *client.Client, name string) (cfg rehearse.Config, err error) {
 	name, err = rules.FullName(ctx, c, name)
 	if err != nil {
@@ -130,7 +135,7 @@ func loadInstalled(ctx context.Context, c *client.Client, name string) (cfg rehe
 	}
 	cfg, err = changed(ctx, c, name, rules.Keep).prepare(ctx, c)
 	if errors.Is(err, sdk.CodeNoNode) && cfg.Rule.Module == "" {
-		return cfg, errors.New("there is neither a file nor a rule with this name")
+		return cfg, errNoSuchRule
 	}
 	return cfg, err
 }

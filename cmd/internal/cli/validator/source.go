@@ -48,7 +48,7 @@ func (s *source) addFlags(flags *pflag.FlagSet) {
 	flags.IntVar(&s.edition, "edition", 0, "meaning of the rule: 2, or 1 for that of release 0.5.0 (default: 2, but 1 for a new module)")
 	flags.BoolVar(&s.ratchet, "ratchet", false, "for --schema and --cel: spare the faults in what a set does not change")
 	flags.StringVar(&s.builtin, "builtin", "", "`NAME` of a built-in validator: typed, naming, size, immutable, monotonic, references, owner, json-schema")
-	flags.StringVar(&s.moduleFile, "module", "", "`FILE` with a WebAssembly module, or its address: oci://… or https://…, and then @sha256:DIGEST")
+	flags.StringVar(&s.moduleFile, "module", "", "`FILE` with a WebAssembly module; javascript or rego; or an address: oci://… or https://…, and then @sha256:DIGEST")
 	flags.StringVar(&s.settingsFile, "settings", "", "for --builtin and --module: `FILE` with settings")
 }
 
@@ -119,7 +119,7 @@ func (s *source) read(ctx context.Context) (e rules.Edits, m *rules.Module, err 
 	case "module":
 		var code []byte
 		resume := timeout.Pause(ctx) // a download has its own limit
-		code, err = modulefile.Read(ctx, s.moduleFile)
+		code, err = readModule(ctx, s.moduleFile)
 		resume()
 		m = rules.NewModule(code)
 		e["module"] = rules.Quote(m.Digest)
@@ -147,6 +147,16 @@ func (s *source) candidate(ctx context.Context, base admit.Rule, v *vetting) (ca
 	}
 	v.Edition, v.ignored = s.edition, s.withoutEffect(&base)
 	return candidate{build: v.New(base), module: m, vetting: v}, nil
+}
+
+// readModule returns the module that a flag or an argument names.
+func readModule(ctx context.Context, name string) (code []byte, err error) {
+	if modulefile.IsEngine(".", name) {
+		if name, err = modulefile.FindEngine(name); err != nil {
+			return nil, err
+		}
+	}
+	return modulefile.Read(ctx, name)
 }
 
 // readSchema returns the schema in a file as JSON, with the parts of other files that it refers to.

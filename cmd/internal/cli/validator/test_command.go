@@ -132,7 +132,7 @@ func compareCases(ctx context.Context, out *cli.Output, h *harness, list *caseFi
 	if err != nil {
 		return err
 	}
-	for _, warning := range h.ambiguities {
+	for _, warning := range h.warnings {
 		fmt.Fprintln(out.Stderr, "warning:", warning)
 	}
 	for _, line := range lines {
@@ -174,7 +174,11 @@ func (h *harness) mismatch(ctx context.Context, index int, w *testCase) (string,
 	}
 	verdict, fault := h.judge(ctx, w.identities(), op)
 	for _, warning := range rehearse.TakeAmbiguities(&verdict) {
-		h.ambiguities = append(h.ambiguities, caseTitle(index, w)+": "+warning.Path+": "+warning.Reason)
+		h.warnings = append(h.warnings, caseTitle(index, w)+": "+warning.Path+": "+warning.Reason)
+	}
+	if fuel := h.rule.Fuel(); fault == nil && fuel.Share() > 0.5 {
+		h.warnings = append(h.warnings, fmt.Sprintf("%s: needs more than half of its fuel (%d of %d), so a larger write may fail",
+			caseTitle(index, w), fuel.Used, fuel.Limit))
 	}
 	got, reason, trace := "admit", "", ""
 	switch {

@@ -34,6 +34,7 @@ type Rehearsal struct {
 	rule    admit.Rule
 	version int64
 	unknown admit.Unknown // about the write that is being judged
+	fuel    Fuel          // of that write
 }
 
 // Open puts a rule into force. The error says in one line why a server with this engine would refuse it. The caller closes
@@ -49,7 +50,7 @@ func Open(ctx context.Context, engine sdk.Engine, cfg Config) (*Rehearsal, error
 	}
 	r.stage = newStage(rules.SpacePrefix(r.name)+r.rule.Module, cfg.Code)
 	r.door = admit.New(admit.Config{
-		Engine: engine, Nodes: r.stage, Logger: slog.New(slog.DiscardHandler), Unknown: &r.unknown,
+		Engine: engine, Nodes: r.stage, Logger: slog.New(slog.DiscardHandler), Unknown: &r.unknown, Used: r.noteUse,
 	})
 	r.door.UpdateWithSpaces(0, nil, r.spaces)
 	if err := r.install(ctx); err != nil {
@@ -93,7 +94,7 @@ type Fault struct{ Reason, Trace string }
 
 // Judge returns the verdict on a write beside a tree. If the module fails, it returns a refusal and the fault.
 func (r *Rehearsal) Judge(ctx context.Context, tree admit.Nodes, session int64, who []sdk.Identity, op *sdk.Op) (admit.Verdict, *Fault) {
-	r.stage.tree = tree
+	r.stage.tree, r.fuel = tree, Fuel{}
 	failed := r.Status().Failed
 	verdict := r.door.Judge(ctx, session, who, op)
 	status := r.Status()
@@ -102,6 +103,21 @@ func (r *Rehearsal) Judge(ctx context.Context, tree admit.Nodes, session int64, 
 	}
 	r.renew()
 	return admit.Verdict{Refusal: &sdk.Rejection{Reason: "the module failed: " + status.LastFault}}, &Fault{status.LastFault, status.LastTrace}
+}
+
+// Fuel says how much of its limit a call of a validator has used.
+type Fuel struct{ Used, Limit uint64 }
+
+// Share returns the used part of the limit, from 0 to 1.
+func (f Fuel) Share() float64 { return float64(f.Used) / float64(max(f.Limit, 1)) }
+
+// Fuel returns the call that came nearest to its limit in the last [Rehearsal.Judge].
+func (r *Rehearsal) Fuel() Fuel { return r.fuel }
+
+func (r *Rehearsal) noteUse(unit string, used, limit uint64) {
+	if call := (Fuel{used, limit}); unit == "fuel" && call.Share() > r.fuel.Share() {
+		r.fuel = call
+	}
 }
 
 // Status returns the counters that a server would show for the rule.

@@ -25,6 +25,8 @@ type Rule struct {
 	Cases string                     // the file with its test cases, or ""
 	Keys  map[string]json.RawMessage // the keys that have their value in the file
 	Files map[string]string          // the keys that name another file, or the address of a module
+
+	Engine string // the script engine that the key module names, or ""
 }
 
 // knownKeys lists the keys of a rule's file, in the order in which [Render] writes them.
@@ -130,6 +132,9 @@ func (r *Rule) set(key string, value any) error {
 		return errors.New("expected the name of a file")
 	case key == "module" && modulefile.IsAddress(text):
 		r.Files[key] = text
+		return nil
+	case key == "module" && modulefile.IsEngine(filepath.Dir(r.File), text):
+		r.Engine = text
 		return nil
 	case isText && (key == "module" || key == "schema" || key == "descriptors" || key == "settings" && !strings.Contains(text, "\n")):
 		if r.Files[key] = filepath.FromSlash(text); !filepath.IsAbs(r.Files[key]) {

@@ -1,5 +1,5 @@
 paths: [/services/*]
 kinds: [create, set]
 reads: tree
-module: javascript.wasm
+module: javascript
 settings: services.js

@@ -1,0 +1,4 @@
+paths: [/words/*]
+kinds: [create, set]
+module: javascript
+settings: greet.js

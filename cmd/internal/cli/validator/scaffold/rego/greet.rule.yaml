@@ -1,0 +1,4 @@
+paths: [/words/*]
+kinds: [create, set]
+module: rego
+settings: greet.rego

@@ -1,0 +1,45 @@
+package modulefile
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// touch creates an empty file with its directories.
+func touch(t *testing.T, file string) string {
+	t.Helper()
+	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(file, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
+
+// Each engine that the test adds is nearer to the program than those before. The user runs the program through a link.
+func TestTheNearestEngineIsFound(t *testing.T) {
+	root, err := filepath.EvalSymlinks(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("XDG_DATA_HOME", root+"/ann's data")
+	defer func(was string) { systemDirectory = was }(systemDirectory)
+	systemDirectory = root + "/system"
+	link := root + "/link"
+	if err := os.Symlink(touch(t, root+"/opt/bin/grove"), link); err != nil {
+		t.Fatal(err)
+	}
+	_, err = findEngine("rego", link)
+	if err == nil || !strings.HasSuffix(err.Error(), `/rego/build.sh" '`+root+`/ann'\''s data/grove/validators'/rego.wasm`) {
+		t.Errorf("without an engine: %v", err)
+	}
+	for _, dir := range []string{"system", "ann's data/grove/validators", "opt/share/grove/validators", "opt/bin/validators"} {
+		want := touch(t, filepath.Join(root, dir, "rego.wasm"))
+		if got, err := findEngine("rego", link); got != want {
+			t.Errorf("got %q, %v; want %s", got, err, want)
+		}
+	}
+}
