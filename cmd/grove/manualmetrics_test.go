@@ -26,7 +26,7 @@ var frontendMetrics = map[string]documentedMetric{
 	"nats_consumers_limit_ratio":    {"gauge", "account", "Consumers of the account's fullest stream, as a fraction of their limit."},
 	"nats_consumers_max_pending":    {"gauge", "account", "Undelivered and unacknowledged messages of the consumer that is furthest behind."},
 	"nats_consumers_unwanted_ratio": {"gauge", "account", "Estimated fraction of an account stream's messages whose paths no consumer asks for."},
-	"nats_consumers_unwell":         {"gauge", "account state", "Consumers in the state `lagging`, `near_limit` or `abandoned`."},
+	"nats_consumers_unwell":         {"gauge", "account state", "Consumers in the state `lagging`, `near_limit` or `abandoned`, and in addition those in the state `missed_changes`."},
 	"nats_damaged_files_total":      {"counter", "", "Damaged files that were found in the store of the embedded NATS server."},
 	"nats_split_queue_groups":       {"gauge", "account client group", "Queue groups that can get duplicates. The labels name a client of the first group."},
 	"nats_resting":                  {"gauge", "", "1 while the shared stream stores nothing, because no client has used it."},

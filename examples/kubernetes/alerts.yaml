@@ -253,6 +253,13 @@ groups:
         annotations:
           summary: "A NATS consumer of {{ $labels.account }} is about to lose unread messages"
           action: "Find it with 'grove nats consumer list'. Speed up its program, or raise the size of its stream"
+      - alert: GroveNATSConsumerMissedChanges
+        expr: max by (job, account) (grove_frontend_nats_consumers_unwell{state="missed_changes"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A full stream has dropped changes that a NATS consumer of {{ $labels.account }} may have needed"
+          action: "Find it with 'grove nats consumer list'. Its program must read its nodes again, and its filters need grove.gap"
       - alert: GroveNATSConsumerAbandoned
         expr: max by (job, account) (grove_frontend_nats_consumers_unwell{state="abandoned"}) > 0
         for: 10m

@@ -393,9 +393,18 @@ tests:
       - {series: 'grove_frontend_nats_consumers_unwell{state="near_limit", job="grove", instance="a:9180", account="well"}', values: 0x15}
       - {series: 'grove_frontend_nats_consumers_unwell{state="abandoned", job="grove", instance="a:9180", account="cat"}', values: 1x15}
       - {series: 'grove_frontend_nats_consumers_unwell{state="abandoned", job="grove", instance="a:9180", account="well"}', values: 0x15}
+      - {series: 'grove_frontend_nats_consumers_unwell{state="missed_changes", job="grove", instance="a:9180", account="eve"}', values: 1x4 0x10}
+      - {series: 'grove_frontend_nats_consumers_unwell{state="missed_changes", job="grove", instance="a:9180", account="well"}', values: 0x15}
       - {series: 'grove_frontend_nats_consumers_limit_ratio{job="grove", instance="a:9180", account="dan"}', values: 1x15}
       - {series: 'grove_frontend_nats_consumers_limit_ratio{job="grove", instance="a:9180", account="well"}', values: 0.7x15}
     alert_rule_test:
+      - eval_time: 3m
+        alertname: GroveNATSConsumerMissedChanges
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove, account: eve}
+            exp_annotations:
+              summary: "A full stream has dropped changes that a NATS consumer of eve may have needed"
+              action: "Find it with 'grove nats consumer list'. Its program must read its nodes again, and its filters need grove.gap"
       - eval_time: 12m
         alertname: GroveNATSConsumerLags
         exp_alerts:

@@ -12,7 +12,8 @@ const consumers = new Poll((signal) => api.get("consumers", {}, signal).catch((e
 function row(one) {
   const lag = one.pending + one.ack_pending;
   return [[element("strong", {}, one.name), !one.durable && [" ", badge("quiet", "ephemeral")]], one.stream ? `${one.stream} of ${one.account}` : "shared",
-    lag === 0 ? badge("good", "up to date") : badge("warning", count(lag, "message")),
+    [lag > 0 ? badge("warning", count(lag, "message")) : !one.missed_at && badge("good", "up to date"),
+      Boolean(one.missed_at) && [" ", badge("error", "may have missed changes"), " ", ago(one.missed_at)]],
     number(one.pending), number(one.ack_pending), number(one.redelivered), one.last_delivery ? ago(one.last_delivery) : "–"];
 }
 

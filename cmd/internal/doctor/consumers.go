@@ -14,6 +14,8 @@ const (
 	unwanted    = "unwanted" // the state of a stream that mostly stores what no consumer asks for
 	maxUnwanted = 0.75       // fraction of a stream's messages
 
+	missedChanges = "missed_changes" // the state of a consumer whose stream has dropped changes that it may have needed
+
 	splitGroup = "split_group" // the state of a plain queue group that can get duplicates
 )
 
@@ -63,6 +65,28 @@ func withoutOwners(faults []ConsumerFault) (merged []ConsumerFault) {
 	return merged
 }
 
+// HasLosses reports whether a NATS consumer may have missed changes.
+func (p Probe) HasLosses() bool {
+	return slices.ContainsFunc(p.Frontends, func(f Frontend) bool {
+		return slices.ContainsFunc(f.Consumers, func(c ConsumerFault) bool { return c.State == missedChanges })
+	})
+}
+
+// ShowLosses makes a redacted copy of a probe name some accounts if their consumers may have missed changes.
+func (p *Probe) ShowLosses(original Probe, accounts []string) {
+	for i, frontend := range original.Frontends {
+		var own, others []ConsumerFault
+		for _, f := range frontend.Consumers {
+			if f.State == missedChanges && slices.Contains(accounts, f.Account) {
+				own = append(own, f)
+			} else {
+				others = append(others, f)
+			}
+		}
+		p.Frontends[i].Consumers = append(own, withoutOwners(others)...)
+	}
+}
+
 // checkConsumers reports the NATS consumers that need attention, once for all members.
 func checkConsumers(found *Findings, probes []Probe) {
 	seen := map[[3]string]bool{}
@@ -85,10 +109,11 @@ func (f ConsumerFault) report(found *Findings, frontend string) {
 		owner, list = "the frontend "+frontend, list+" --url URL"
 	}
 	remove := list + ", then grove nats consumer remove NAME"
-	consumers := "NATS consumers of " + owner + " are"
+	noun, verb := "NATS consumers of "+owner, " are"
 	if f.Amount == 1 {
-		consumers = "NATS consumer of " + owner + " is"
+		noun, verb = "NATS consumer of "+owner, " is"
 	}
+	consumers := noun + verb
 	state := Warning
 	if f.Account == "" { // they may be another team's, which must not change the caller's status
 		state, remove = OK, list
@@ -109,6 +134,8 @@ func (f ConsumerFault) report(found *Findings, frontend string) {
 			group = fmt.Sprintf("the NATS queue group %q of %s, with the client %s,", f.Group, owner, f.Client)
 		}
 		add("let the workers share a durable pull consumer", "%s gets each change once for each member and login that it uses", group)
+	case missedChanges:
+		add(list, "%d %s may have missed changes that a full stream has dropped", f.Amount, noun)
 	case "abandoned":
 		add(remove, "%d %s abandoned", f.Amount, consumers)
 	case "near_limit":

@@ -2,7 +2,7 @@
 //
 // An [Inspector] looks at the consumers when a client asks. It finds those that get nothing for "grove nats status", and
 // lists or removes those of a [Viewer] for the console and "grove nats consumer". A [Monitor] checks all of them at
-// intervals, and counts those that lag, are abandoned or near their stream's limit in metrics, which "grove doctor" reads
+// intervals, and counts those that need attention, such as after a loss of changes, in metrics, which "grove doctor" reads
 // too. [Names] remembers which account has declared each durable consumer of the shared stream, because NATS lets another
 // one replace it without a trace. A [Quota] keeps one account from taking all consumers of that stream. At a limit,
 // [IdleStreams] removes an unused stream, and the monitor unused consumers.

@@ -9,9 +9,10 @@ import (
 
 // The states of a consumer that needs attention. It has the first one that applies.
 const (
-	abandoned = "abandoned"  // no client uses it
-	nearLimit = "near_limit" // the stream will soon drop its unread messages, or does so already
-	lagging   = "lagging"    // a message has waited for maxLag
+	abandoned     = "abandoned"      // no client uses it
+	missedChanges = "missed_changes" // the stream has dropped changes that it may have needed; see loss
+	nearLimit     = "near_limit"     // the stream will soon drop its unread messages, or does so already
+	lagging       = "lagging"        // a message has waited for maxLag
 )
 
 const (
@@ -41,12 +42,13 @@ type record struct {
 	used     time.Time // when a client has last used it, or when it was first checked
 	waiting  time.Time // since when each check has found unfinished messages; zero if the last one has not
 	caughtUp uint64    // the end of the stream when it last had none
-	state    string    // "" if it is well
+	state    string    // "" if it is well; never missedChanges, which the metrics count in addition
+	loss     loss
 }
 
 // next returns the history after one more check. The state of the stream must be older than those of its consumers.
 // Subjects is the fraction of their memory that the stream's subjects take.
-func (h history) next(now time.Time, stream *jetstream.StreamInfo, subjects float64, consumers []*jetstream.ConsumerInfo) history {
+func (h history) next(now time.Time, prefix string, stream *jetstream.StreamInfo, subjects float64, consumers []*jetstream.ConsumerInfo) history {
 	if !h.created.Equal(stream.Created) {
 		h = history{}
 	}
@@ -61,6 +63,7 @@ func (h history) next(now time.Time, stream *jetstream.StreamInfo, subjects floa
 		}
 		r.note(now, stream, c)
 		r.state = r.judge(now, next.ends[0], stream, subjects, c)
+		r.loss = r.loss.update(prefix, stream, c, r.finished(c))
 		next.consumers[c.Name] = r
 	}
 	return next
@@ -95,12 +98,7 @@ func (r *record) judge(now time.Time, due end, stream *jetstream.StreamInfo, sub
 	if !r.waiting.IsZero() {
 		waited = now.Sub(r.waiting)
 	}
-	finished := c.AckFloor.Stream
-	if c.NumAckPending == 0 {
-		finished = c.Delivered.Stream
-	}
-	finished = max(finished, r.caughtUp) // the numbers of NATS stand still while no message passes the filters
-	unused := now.Sub(r.used)
+	finished, unused := r.finished(c), now.Sub(r.used)
 	switch {
 	case unused >= maxUnusedEmpty, min(unused, waited) >= maxUnused:
 		return abandoned
@@ -110,6 +108,15 @@ func (r *record) judge(now time.Time, due end, stream *jetstream.StreamInfo, sub
 		return lagging
 	}
 	return ""
+}
+
+// finished returns the sequence number up to which a consumer is done with all messages.
+func (r *record) finished(c *jetstream.ConsumerInfo) uint64 {
+	finished := c.AckFloor.Stream
+	if c.NumAckPending == 0 {
+		finished = c.Delivered.Stream
+	}
+	return max(finished, r.caughtUp) // the numbers of NATS stand still while no message passes the filters
 }
 
 // unfinished returns how many messages a consumer has not got or not acknowledged.

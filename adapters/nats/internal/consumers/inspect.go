@@ -260,7 +260,7 @@ func (in *Inspector) checkPlace(stream *jetstream.StreamInfo, c *jetstream.Consu
 		limit = "nats.max_bytes"
 	}
 	more := "; for more room, raise " + limit
-	if _, hears := message.GapSubjectOf(in.Prefix, jsapi.Filters(c.Config)); !hears {
+	if !receivesGaps(in.Prefix, c) {
 		return problem + ", and its filters hide the gap: read the nodes again, and add " + in.Prefix + ".gap to them" + more
 	}
 	return problem + ", and got a gap: its program must read the nodes again; if no program uses the consumer, delete it" + more

@@ -39,6 +39,7 @@ type Lag struct {
 	LastDelivery int64  `json:"last_delivery,omitempty"` // milliseconds since 1970
 	Owner        string `json:"owner,omitempty"`         // the account of its stream, or the one that has declared it
 	State        string `json:"state,omitempty"`         // at the monitor's last check; "" if it was well
+	MissedAt     int64  `json:"missed_at,omitempty"`     // when it may have missed changes, in milliseconds since 1970
 }
 
 func (l *Lag) total() uint64 { return l.Pending + uint64(l.AckPending) }
@@ -121,8 +122,16 @@ func (in *Inspector) listStream(ctx context.Context, s Stream, v Viewer) (lags [
 			lag.LastDelivery = c.Delivered.Last.UnixMilli()
 		}
 		r, known := last.find(c)
-		if known {
-			lag.State = r.state
+		if !known {
+			r = record{}
+		}
+		lag.State = r.state
+		lost := r.loss.update(in.Prefix, now.stream, c, r.finished(c)) // without a wait for the next check
+		if lost.isShown(time.Now()) {
+			lag.MissedAt = lost.at.UnixMilli()
+		}
+		if lag.MissedAt != 0 && lag.State != abandoned {
+			lag.State = missedChanges
 		}
 		lags = append(lags, lag)
 	}

@@ -19,7 +19,7 @@ const (
 )
 
 // states lists the states in the order of total.unwell.
-var states = [...]string{abandoned, nearLimit, lagging}
+var states = [...]string{missedChanges, abandoned, nearLimit, lagging}
 
 // total sums up some consumers.
 type total struct {
@@ -33,12 +33,19 @@ type total struct {
 // totalOf returns the total of one consumer.
 func totalOf(state string, unfinished uint64) total {
 	t := total{consumers: 1, unfinished: unfinished}
-	i := slices.Index(states[:], state)
-	if i >= 0 {
-		t.unwell[i] = 1
-	}
+	t.count(state)
 	return t
 }
+
+// count adds one consumer to those in a state.
+func (t *total) count(state string) {
+	i := slices.Index(states[:], state)
+	if i >= 0 {
+		t.unwell[i]++
+	}
+}
+
+func (t total) missed() int { return t.unwell[slices.Index(states[:], missedChanges)] }
 
 // urgency returns a number that is higher for an account that needs more attention.
 func (t total) urgency() float64 {
@@ -64,7 +71,8 @@ func (all totals) add(account string, t total) {
 // metrics returns the series of the accounts that need the most attention, and one set for all others.
 func (all totals) metrics() (list []sdk.Metric) {
 	ranked := slices.SortedFunc(maps.Keys(all), func(a, b string) int {
-		return cmp.Or(cmp.Compare(all[b].urgency(), all[a].urgency()), cmp.Compare(a, b))
+		// A loss comes first, because 'grove doctor' finds its owner by the label.
+		return cmp.Or(cmp.Compare(all[b].missed(), all[a].missed()), cmp.Compare(all[b].urgency(), all[a].urgency()), cmp.Compare(a, b))
 	})
 	labeled := totals{}
 	for i, account := range ranked {

@@ -20,9 +20,9 @@ import (
 const metadataBehind = "grove.behind."
 
 const (
-	behindMemory = 7 * 24 * time.Hour // for which the stream keeps such a key
-	maxBehind    = 200                // keys of a stream
-	namesPerGap  = 32                 // consumers that one gap names
+	behindMemory   = 7 * 24 * time.Hour // for which the stream keeps such a key
+	maxBehindBytes = 60 << 10           // of those keys and their values; all metadata of a stream can have 128 KiB
+	namesPerGap    = 32                 // consumers that one gap names
 )
 
 // FellBehind returns when a consumer has last fallen behind an embedded stream, or the zero time.
@@ -91,28 +91,52 @@ func (f *follower) tellLaggards(ctx context.Context) error {
 	}
 	f.laggards.unmark(first)
 	f.Log.Warn("NATS consumers have fallen behind the stream, which drops changes that they have not read", "consumers", behind)
-	if t := f.laggards.target; !t.Shared {
-		noteBehind(ctx, t, behind)
-	}
+	f.laggards.noteBehind(ctx, behind...)
 	return nil
 }
 
-// noteBehind records the consumers for the status, unless the stream has noted them within the last hour.
-func noteBehind(ctx context.Context, t Target, consumers []string) {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout(t))
+// noteBehind records in an embedded stream that some consumers have fallen behind now. After a failure, the next look
+// tries again.
+func (l *laggards) noteBehind(ctx context.Context, consumers ...string) {
+	l.unnoted = slices.Compact(slices.Sorted(slices.Values(append(l.unnoted, consumers...))))
+	if l.target.Shared || len(l.unnoted) == 0 {
+		l.unnoted = nil
+		return
+	}
+	if l.noteSilence.lasts() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout(l.target))
 	defer cancel()
-	// After a failure, the log still has the names.
-	_, _ = jsapi.ChangeStream(ctx, t.Conn, t.Stream.CachedInfo().Config.Name, func(info *jetstream.StreamInfo) error {
-		metadata := info.Config.Metadata
-		maps.DeleteFunc(metadata, func(key, _ string) bool {
-			name, isNote := strings.CutPrefix(key, metadataBehind)
-			return isNote && FellBehind(info, name).IsZero()
-		})
-		for _, name := range consumers {
-			if len(metadata) < maxBehind && time.Since(FellBehind(info, name)) > time.Hour {
-				metadata[metadataBehind+name] = time.Now().UTC().Format(time.RFC3339Nano)
+	_, err := jsapi.ChangeStream(ctx, l.target.Conn, l.target.Stream.CachedInfo().Config.Name, l.addNotes)
+	l.noteSilence.note(err)
+	if err == nil {
+		l.unnoted = nil
+	}
+}
+
+// addNotes adds the missing notes to a stream's metadata. It removes the expired notes, and those of deleted consumers.
+func (l *laggards) addNotes(info *jetstream.StreamInfo) error {
+	const noteBytes = len(metadataBehind) + len(time.RFC3339Nano) // without the name
+	metadata, room := info.Config.Metadata, maxBehindBytes
+	for key := range metadata {
+		name, isNote := strings.CutPrefix(key, metadataBehind)
+		switch {
+		case !isNote:
+		case FellBehind(info, name).IsZero(), l.unlisted == 0 && l.consumers[name] == nil:
+			delete(metadata, key)
+		default:
+			room -= noteBytes + len(name)
+		}
+	}
+	for _, name := range l.unnoted {
+		if metadata[metadataBehind+name] == "" {
+			room -= noteBytes + len(name)
+			if room < 0 {
+				continue
 			}
 		}
-		return nil
-	})
+		metadata[metadataBehind+name] = time.Now().UTC().Format(time.RFC3339Nano)
+	}
+	return nil
 }

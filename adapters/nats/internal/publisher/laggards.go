@@ -72,6 +72,9 @@ type laggards struct {
 	consumers map[string]*reading
 	inherited places // from the former publisher
 	savedAt   uint64 // the end of the stream when the places were last saved
+
+	unnoted     []string // consumers that have fallen behind, and that the stream's metadata does not name yet
+	noteSilence silence
 }
 
 // begin starts an attempt. It keeps the marks, and also the readings unless another publisher or a purge has outdated them.
@@ -113,7 +116,7 @@ func answerTimeout(t Target) time.Duration {
 
 // isStale reports whether the last look lacks an answer, or is outdated while the stream is half full. It accepts nil.
 func (l *laggards) isStale() bool {
-	return l != nil && l.limit > 0 && (l.unsure || l.size+l.sent-l.looked > l.limit/2 && (l.sent > l.looked || l.lookedAt.IsZero()))
+	return l != nil && l.limit > 0 && (l.unsure || len(l.unnoted) > 0 || l.size+l.sent-l.looked > l.limit/2 && (l.sent > l.looked || l.lookedAt.IsZero()))
 }
 
 // isDue reports whether it is time for a look before so many bytes are published. With 0, the clock decides. It accepts nil.
@@ -151,6 +154,7 @@ func (l *laggards) look(ctx context.Context) error {
 		l.unsure = l.unsure || c.needs == 0 && cmp.Or(l.inherited.Needs[placeKey(name)], c.since) < state.FirstSeq
 	}
 	l.savePlaces(ctx, state)
+	l.noteBehind(ctx)
 	return nil
 }
 

@@ -2,7 +2,9 @@ package publisher
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -203,6 +205,37 @@ func TestBusyStandaloneServerGetsTimeToAnswer(t *testing.T) {
 		_, stream := openStream(t)
 		if own, other := answerTimeout(Target{Stream: stream}), answerTimeout(Target{Stream: stream, Shared: true}); own <= other {
 			t.Errorf("the publisher waits %v for its own server, and %v for an external one", own, other)
+		}
+	})
+}
+
+func TestLossIsNotedAfterAFailureAndAfterManyDeletedConsumers(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		w := newWatched(t)
+		worker := strings.Repeat("w", 200)
+		w.addConsumer(worker, "", 100)
+		w.begin()
+		w.finds()
+		var deleted []string // more than the metadata has room for
+		for i := range 1000 {
+			deleted = append(deleted, fmt.Sprintf("%0100d", i))
+		}
+		w.laggards.noteBehind(t.Context(), deleted...)
+		isNoted := func(name string) bool {
+			info, err := w.Info(t.Context())
+			check(t, err)
+			return !FellBehind(info, name).IsZero()
+		}
+		failing, cancel := context.WithCancel(t.Context())
+		cancel()
+		w.laggards.noteBehind(failing, worker)
+		if !isNoted(deleted[0]) || isNoted(worker) || !w.laggards.isStale() {
+			t.Fatal("the first notes are missing, or the publisher does not want to try the last one again")
+		}
+		w.laggards.noteSilence = silence{}
+		w.finds()
+		if !isNoted(worker) || w.laggards.isStale() {
+			t.Error("the next look has not noted the loss")
 		}
 	})
 }

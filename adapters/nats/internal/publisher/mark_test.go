@@ -30,7 +30,7 @@ func TestOnlyANewMarkEndsTheAttempt(t *testing.T) {
 		})
 		check(t, err)
 		defer stop()
-		noteBehind(ctx, Target{Conn: js.Conn(), Stream: stream}, []string{"slow"})
+		(&laggards{target: Target{Conn: js.Conn(), Stream: stream}}).noteBehind(ctx, "slow")
 		select {
 		case <-harmless:
 		case <-ctx.Done():

@@ -27,8 +27,8 @@ func consumerCommand(env *cli.Env) *cobra.Command {
 		withConsumers(env, listConsumers, &cobra.Command{
 			Use: "list", Short: "Print your consumers, sorted by lag", Args: cli.RangeArgs(0, 0),
 			Long: "Print your consumers, those that are furthest behind first. PENDING counts the messages that a consumer has not\n" +
-				"got, and UNACKED those that it has not acknowledged. STATE is ok, lagging, near_limit or abandoned, as of the\n" +
-				"member's last check; see 'grove manual nats-operations'. The command does not wake an idle NATS server.",
+				"got, and UNACKED those that it has not acknowledged. STATE is ok, lagging, near_limit, missed_changes or\n" +
+				"abandoned; see 'grove manual nats-operations'. The command does not wake an idle NATS server.",
 		}),
 		withConsumers(env, removeConsumer, &cobra.Command{
 			Use: "remove NAME", Short: "Delete a consumer and its offset", Args: cli.RangeArgs(1, 1),
@@ -112,6 +112,12 @@ func listConsumers(ctx context.Context, out *cli.Output, client consumerClient, 
 			row(c.streamID(), cmp.Or(c.Owner, "-"), printable(c.Name), c.Pending, c.AckPending, cmp.Or(c.State, "ok"), last)
 		}
 	})
+	for _, c := range list.Consumers {
+		if c.MissedAt != 0 {
+			fmt.Fprintf(out.Stderr, "%s in stream %s may have missed changes at %s: read its nodes again; see 'grove nats status'\n",
+				printable(c.Name), c.streamID(), cli.FormatTime(c.MissedAt))
+		}
+	}
 	return cmp.Or(err, list.incomplete())
 }
 

@@ -53,6 +53,7 @@ type listedConsumer struct {
 	AckPending   int    `json:"ack_pending"`
 	Redelivered  int    `json:"redelivered"`
 	State        string `json:"state,omitempty"`
+	MissedAt     int64  `json:"missed_at,omitempty"`
 	LastDelivery int64  `json:"last_delivery,omitempty"`
 }
 

@@ -90,9 +90,11 @@ func (e *Examiner) Redact(ctx context.Context, probes []doctor.Probe, who []sdk.
 	}
 	visible := e.visibleTokens(ctx, probes, who)
 	hidden := func(k doctor.Token) bool { return !visible[k.ID] }
+	accounts := e.consumerOwners(ctx, probes, who)
 	redacted := make([]doctor.Probe, len(probes))
 	for i, p := range probes {
 		redacted[i] = p.RedactedFor(user, own)
+		redacted[i].ShowLosses(p, accounts)
 		redacted[i].Accounts.Expiring = slices.DeleteFunc(slices.Clone(p.Accounts.Expiring), hidden)
 	}
 	return redacted

@@ -10,12 +10,12 @@ import (
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
-// Access lists two tokens, on two pages.
+// Access lists two tokens, on two pages. The second page has a stream too.
 func (*fakeCluster) Access(_ context.Context, _ sdk.Operator, request access.Request) (access.Reply, error) {
 	if request.After == "" {
 		return access.Reply{Tokens: []access.Token{{ID: "own"}}, Next: "own"}, nil
 	}
-	return access.Reply{Tokens: []access.Token{{ID: "service"}}}, nil
+	return access.Reply{Tokens: []access.Token{{ID: "service"}}, Streams: []access.Stream{{Account: "shop.worker"}}}, nil
 }
 
 func TestUserSeesOnlyTheExpiringTokensThatItMayList(t *testing.T) {
