@@ -106,6 +106,19 @@ func TestAnotherTeamSeesAndChangesNothing(t *testing.T) {
 	})
 }
 
+func TestWaitPrettyAndTheLeader(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.shop.expect("PUT kv/shop/a?wait=5000ms green", "200 true")
+		s.shop.expect("PUT session/create?wait=5000ms", `200 {"ID":*}`)
+		s.shop.expect("GET session/list?wait=5000ms", `200 [{*}]`)
+		s.shop.expect("GET kv/shop/?keys&pretty", "200 [\n    \"shop/a\"\n]")
+		s.shop.expect("GET kv/shop/a?raw&pretty", "200 green")
+		s.shop.expect("DELETE kv/shop/a?wait=5000ms", "200 true")
+		leader := must(s.node.Status(t.Context())).Members[0].Addr
+		client{site: s}.expect("GET status/leader", `200 "`+leader+`"`)
+	})
+}
+
 func TestUnsupportedAndInvalidRequestsNameTheCause(t *testing.T) {
 	simulate(t, func(s *site) {
 		for _, test := range [][2]string{

@@ -30,10 +30,10 @@ const (
 // routes replaces http.ServeMux, which would redirect keys that contain "//" or "..".
 var routes = []struct {
 	pattern    string // a final slash matches any rest, which handle gets
-	parameters string // besides token and dc
+	parameters string // besides those of every route
 	handle     func(c *call, rest string) (reply any, err error)
 }{
-	{"GET /v1/kv/", "recurse keys separator raw index wait stale consistent", (*call).getKeys},
+	{"GET /v1/kv/", "recurse keys separator raw index stale consistent", (*call).getKeys},
 	{"PUT /v1/kv/", "flags cas acquire release", (*call).putKey},
 	{"DELETE /v1/kv/", "recurse cas", (*call).deleteKeys},
 	{"PUT /v1/txn", "stale consistent", (*call).txn},
@@ -42,7 +42,12 @@ var routes = []struct {
 	{"PUT /v1/session/destroy/", "", (*call).destroySession},
 	{"GET /v1/session/info/", "stale consistent", (*call).sessionInfo},
 	{"GET /v1/session/list", "stale consistent", (*call).listSessions},
+	{"GET /v1/status/leader", "stale consistent", (*call).leader},
 }
+
+// everyRoute has the parameters that all routes accept. A client with a WaitTime sends wait with every request, and Consul
+// ignores it without index.
+const everyRoute = "token dc wait pretty "
 
 // call is one HTTP request.
 type call struct {
@@ -95,11 +100,31 @@ func (f *frontend) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		c.status, data = statusOf(err), []byte(err.Error())
 	} else if !raw {
-		data, _ = json.Marshal(reply)
+		data = c.encode(reply)
 		w.Header().Set("Content-Type", "application/json")
 	}
 	w.WriteHeader(c.status)
 	_, _ = w.Write(data)
+}
+
+func (c *call) encode(reply any) []byte {
+	if c.query.Has("pretty") {
+		data, _ := json.MarshalIndent(reply, "", "    ")
+		return append(data, '\n')
+	}
+	data, _ := json.Marshal(reply)
+	return data
+}
+
+// leader returns the leader's address for other members, or "" if this member does not serve. It needs no token.
+func (c *call) leader(string) (any, error) {
+	status, err := c.host.Status(c.ctx)
+	for _, member := range status.Members {
+		if status.Serving && member.ID == status.Leader {
+			return member.Addr, err
+		}
+	}
+	return "", err
 }
 
 func (c *call) route() (reply any, err error) {
@@ -113,7 +138,7 @@ func (c *call) route() (reply any, err error) {
 			continue
 		}
 		for name := range c.query {
-			if !slices.Contains(strings.Fields("token dc "+route.parameters), name) {
+			if !slices.Contains(strings.Fields(everyRoute+route.parameters), name) {
 				return nil, badRequest("the parameter %q is not supported for %s", name, route.pattern)
 			}
 		}

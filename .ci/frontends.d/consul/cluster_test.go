@@ -96,6 +96,7 @@ func (c *cluster) leader() int {
 func (c *cluster) client(team string, member int) *api.Client {
 	return must(api.NewClient(&api.Config{
 		Address: fmt.Sprint("https://localhost:", 8500+member%members), Token: c.tokens[team], TLSConfig: api.TLSConfig{CAFile: c.ca},
+		WaitTime: time.Minute, // the client then sends wait with every request
 	}))
 }
 

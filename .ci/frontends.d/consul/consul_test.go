@@ -90,6 +90,10 @@ func (c *cluster) checkRequests() {
 	}
 	c.run("grove", append([]string{"validator", "scan"}, rule...)...)
 
+	if leader := must(c.client("no team", 0).Status().Leader()); leader == "" || leader != must(bank.Status().Leader()) {
+		c.t.Errorf("the members do not agree on the leader %q", leader)
+	}
+
 	semaphore := must(shop.SemaphorePrefix("shop/slots", 2))
 	must(semaphore.Acquire(nil))
 	must(0, semaphore.Release())
