@@ -26,8 +26,9 @@ func frontendConformCommand(out *cli.Output) *cobra.Command {
 		Short: "Check whether a program works as a frontend",
 		Long: "Start a program together with a temporary Grove server, and check how it behaves: when clients come and go,\n" +
 			"when the server is slow, when the leader changes, when the program is killed, and more.\n\n" +
-			"The command prints one line for each check: ok, FAILED with the reason, or - if the check does not apply to the\n" +
-			"program. The exit status is 1 if a check has failed. A panic always fails. The program must:\n\n" +
+			"The command prints one line for each check: ok, FAILED or warning with the reason, or - if the check does not\n" +
+			"apply. The exit status is 1 if a check has failed, but not for a warning. A panic always fails.\n" +
+			"The program must:\n\n" +
 			"  by hand               say what it is and fail, when a person starts it\n" +
 			"  handshake, ready      start, take its settings, and serve\n" +
 			"  life cycle            close the sessions of clients that have gone, or keep them in a pool\n" +
@@ -37,6 +38,8 @@ func frontendConformCommand(out *cli.Output) *cobra.Command {
 			"  leader change, crash  serve again after its sessions ended, and after a kill\n" +
 			"  drain                 close everything and exit in time\n" +
 			"  login                 survive a stranger where a login is required; with --client, serve only a user\n" +
+			"  open nodes            let a new node inherit its parent's ACL (a warning; needs --client)\n" +
+			"  addresses             pass the client's address with each login (a warning; needs --client)\n" +
 			"  noise                 print nothing to standard output\n" +
 			"  settings              refuse an unknown setting by name\n\n" +
 			"--client names a shell command that plays a client of the program, and fails if an answer is wrong. It finds\n" +
@@ -117,7 +120,7 @@ func printResult(out *cli.Output, r conform.Result) error {
 	if out.JSON {
 		return out.PrintJSON(r)
 	}
-	line := fmt.Sprintf("%-14s %-6s %6s  %s", r.Check, r.Outcome, r.Took.Round(10*time.Millisecond), r.Reason)
+	line := fmt.Sprintf("%-14s %-7s %6s  %s", r.Check, r.Outcome, r.Took.Round(10*time.Millisecond), r.Reason)
 	_, err := fmt.Fprintln(out.Stdout, strings.Join(append([]string{strings.TrimRight(line, " ")}, r.Output...), "\n  | "))
 	return err
 }

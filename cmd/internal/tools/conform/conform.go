@@ -28,9 +28,10 @@ type Subject struct {
 
 // The outcomes of a check.
 const (
-	OK     = "ok"
-	Failed = "FAILED"
-	None   = "-" // nothing to judge by
+	OK      = "ok"
+	Failed  = "FAILED"
+	None    = "-"       // nothing to judge by
+	Warning = "warning" // the program is unsafe, but conforms, because earlier releases accepted it
 )
 
 // Result is what came of one check.
@@ -46,6 +47,11 @@ type Result struct {
 type none string
 
 func (n none) Error() string { return string(n) }
+
+// warning is a finding that fails no check.
+type warning string
+
+func (w warning) Error() string { return string(w) }
 
 // step is one check.
 type step struct {
@@ -68,6 +74,8 @@ var checks = []step{
 	{"crash", true, crash},
 	{"drain", false, drain},
 	{"login", false, login},
+	{"open nodes", false, openNodes},
+	{"addresses", false, addresses},
 	{"noise", false, noise},
 	{"settings", false, settings},
 }
@@ -93,7 +101,7 @@ func runChecks(ctx context.Context, subject Subject, checks []step, tell func(Re
 		return false, err
 	}
 	t := newTrial(subject, node)
-	t.witness = newWitness(host)
+	t.witness = newWitness(host, t.safety)
 	defer t.stop()
 	good, missing := true, ""
 	for _, check := range checks {
@@ -120,8 +128,9 @@ func judge(ctx context.Context, t *trial, name string, do func(context.Context, 
 	err := do(ctx, t)
 	result := Result{Check: name, Outcome: OK, Took: time.Since(began)}
 	_, undecided := errors.AsType[none](err)
-	if crash := t.said.crashed(); crash != "" && (err == nil || undecided) { // a check may allow an end, but no crash
-		err, undecided = errors.New("the program has crashed: "+crash), false
+	_, warns := errors.AsType[warning](err)
+	if crash := t.said.crashed(); crash != "" && (err == nil || undecided || warns) { // a check may allow an end, but no crash
+		err, undecided, warns = errors.New("the program has crashed: "+crash), false, false
 		if t.run != nil {
 			err = t.because(ctx, err)
 		}
@@ -129,6 +138,8 @@ func judge(ctx context.Context, t *trial, name string, do func(context.Context, 
 	switch {
 	case undecided:
 		result.Outcome, result.Reason = None, err.Error()
+	case warns:
+		result.Outcome, result.Reason = Warning, err.Error()
 	case err != nil:
 		result.Outcome, result.Reason, result.Output = Failed, err.Error(), t.said.take()
 	}

@@ -34,6 +34,8 @@ var faults = map[string]struct{ check, reason string }{
 	"answers strangers":   {"login", "serves a client without a login"},
 	"serves its copy":     {"login", "reads in its own name"},
 	"shares a login":      {"login", "after another client has logged in"},
+	"creates open nodes":  {"open nodes", "gives /visited the open ACL"},
+	"omits the address":   {"addresses", "without the client's address"},
 	"prints":              {"noise", "hello"},
 	"takes anything":      {"settings", "accepts the unknown setting"},
 }
@@ -48,7 +50,11 @@ func TestEveryCheckCanFail(t *testing.T) {
 			if fault == "fails" && got["ready"].Outcome != Failed {
 				want.check = "handshake" // it ended before it was asked whether it is ready
 			}
-			if got[want.check].Outcome != Failed || !strings.Contains(got[want.check].Reason, want.reason) {
+			outcome := Failed
+			if want.check == "open nodes" || want.check == "addresses" {
+				outcome = Warning
+			}
+			if got[want.check].Outcome != outcome || !strings.Contains(got[want.check].Reason, want.reason) {
 				t.Errorf("%+v, want %s to fail with %q", got, want.check, want.reason)
 			}
 		})

@@ -238,8 +238,12 @@ func (f *faulty) talk(ctx context.Context, conn net.Conn, host sdk.Host) {
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	var user, password string
 	var who []sdk.Identity
+	address, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
+	if f.fault == "omits the address" {
+		address = ""
+	}
 	if _, _ = fmt.Fscanln(conn, &user, &password); user != "" && f.fault != "answers strangers" {
-		who, _ = sdk.LogIn(ctx, host, sdk.Credentials{User: user, Secret: password})
+		who, _ = sdk.LogIn(ctx, host, sdk.Credentials{User: user, Secret: password, Address: address})
 	}
 	switch f.fault {
 	case "shares a login":
@@ -254,12 +258,21 @@ func (f *faulty) talk(ctx context.Context, conn net.Conn, host sdk.Host) {
 		fmt.Fprint(os.Stderr, "users.db is damaged")
 		os.Exit(9)
 	}
-	session, err := host.Open(ctx, sdk.Login{Timeout: time.Minute, Identities: who})
+	session, err := host.Open(ctx, sdk.Login{Timeout: time.Minute, Identities: who, Address: address})
 	if err != nil {
 		return
 	}
 	if f.fault != "keeps sessions" && (f.fault != "keeps a pool" || inPool.Add(1) > waveClients) {
 		defer session.Close()
+	}
+	create := sdk.Op{Kind: sdk.OpCreate, Path: "/visited"}
+	if f.fault == "creates open nodes" {
+		create.ACL = sdk.OpenACL()
+	}
+	if f.fault == "creates open nodes" || f.fault == "none" {
+		creator := sdk.NewReopeningCaller(host, sdk.Login{Identities: who, Address: address})
+		_, _ = sdk.DoInheriting(ctx, creator, create) // the node exists after the first client
+		creator.Close()
 	}
 	careless := f.fault == "answers strangers" || f.fault == "serves its copy"
 	got := make([]sdk.Message, 4)

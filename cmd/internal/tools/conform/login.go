@@ -24,7 +24,7 @@ func login(ctx context.Context, t *trial) error {
 	}
 	t.stop()
 	defer func(open *witness) { t.stop(); t.witness, t.login = open, nil }(t.witness)
-	t.witness, t.login = newWitness(host), []string{"GROVE_USER=" + testUser, "GROVE_PASSWORD=" + testPassword}
+	t.witness, t.login = newWitness(host, t.safety), []string{"GROVE_USER=" + testUser, "GROVE_PASSWORD=" + testPassword}
 	if err = t.begin(ctx); err == nil {
 		if !t.hasTCP() && len(t.subject.Client) == 0 {
 			return none("the program reports no TCP address, so this check needs --client")

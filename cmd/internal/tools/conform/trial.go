@@ -17,6 +17,7 @@ type trial struct {
 	subject Subject
 	node    *core.Node
 	witness *witness
+	safety  *safety // of all witnesses
 	said    *said
 	run     *run // the process that runs now, nil for none
 	where   string
@@ -28,7 +29,9 @@ type trial struct {
 }
 
 func newTrial(subject Subject, node *core.Node) *trial {
-	return &trial{subject: subject, node: node, witness: newWitness(node), said: &said{}, timeout: patience, recoveryTimeout: patience}
+	t := &trial{subject: subject, node: node, safety: newSafety(), said: &said{}, timeout: patience, recoveryTimeout: patience}
+	t.witness = newWitness(node, t.safety)
+	return t
 }
 
 // run is one run of the program.

@@ -16,7 +16,8 @@ import (
 // where the program follows, in whose name it reads, and whether it has logged in.
 type witness struct {
 	*sdktest.Faults
-	core sdk.CompleteHost // without faults, for the witness's own reads
+	core   sdk.CompleteHost // without faults, for the witness's own reads
+	safety *safety
 
 	mu       sync.Mutex // guards what follows
 	follows  []follow   // the requests for a feed, in order
@@ -26,8 +27,8 @@ type witness struct {
 	loggedIn atomic.Bool // a login of the program has succeeded
 }
 
-func newWitness(host sdk.Host) *witness {
-	return &witness{Faults: sdktest.NewFaults(host), core: sdk.Complete(host)}
+func newWitness(host sdk.Host, safety *safety) *witness {
+	return &witness{Faults: sdktest.NewFaults(host), core: sdk.Complete(host), safety: safety}
 }
 
 func (w *witness) sessions() int { return w.Counts().Sessions }
@@ -108,6 +109,7 @@ func (s seenSnapshot) Next(ctx context.Context, dst []sdk.Change) (int, error) {
 
 // LogIn implements sdk.Authenticator.
 func (w *witness) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, error) {
+	w.safety.noteLogIn(c)
 	who, err := w.Faults.LogIn(ctx, c)
 	if err == nil {
 		w.loggedIn.Store(true)
@@ -121,6 +123,7 @@ func (w *witness) Open(ctx context.Context, login sdk.Login) (sdk.Session, error
 	if err != nil {
 		return nil, err
 	}
+	w.safety.noteSession(login)
 	return seenSession{session, w}, nil
 }
 
@@ -128,6 +131,12 @@ func (w *witness) Open(ctx context.Context, login sdk.Login) (sdk.Session, error
 type seenSession struct {
 	sdk.Session
 	witness *witness
+}
+
+// Submit implements sdk.Session.
+func (s seenSession) Submit(ctx context.Context, cookie uint64, op *sdk.Op) error {
+	s.witness.safety.noteOp(op)
+	return s.Session.Submit(ctx, cookie, op)
 }
 
 // Next implements sdk.Session.

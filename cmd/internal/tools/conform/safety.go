@@ -1,0 +1,104 @@
+package conform
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// safety notes how the program has created nodes and logged clients in during the other checks.
+type safety struct {
+	mu       sync.Mutex      // guards what follows
+	readACLs map[string]bool // the paths whose ACL the program has asked for
+	creates  bool            // the program has sent an operation that can create a node
+	openNode string          // a node that got the open ACL regardless of its parents
+
+	addressedLogin, bareLogin bool // the program has called LogIn with an address, and without
+	sessionLogin              bool // it has sent a password or token in a session, where a failure counts for no address
+	bareSession               bool // it has opened a session for a user without an address
+}
+
+func newSafety() *safety { return &safety{readACLs: map[string]bool{}} }
+
+func (s *safety) noteLogIn(c sdk.Credentials) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if c.Secret != "" {
+		s.addressedLogin, s.bareLogin = s.addressedLogin || c.Address != "", s.bareLogin || c.Address == ""
+	}
+}
+
+func (s *safety) noteSession(login sdk.Login) {
+	has := func(scheme string) bool {
+		return slices.ContainsFunc(login.Identities, func(id sdk.Identity) bool { return id.Scheme == scheme })
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.bareSession = s.bareSession || login.Address == "" && has(sdk.SchemeSASL) && !has("ip")
+}
+
+func (s *safety) noteOp(op *sdk.Op) {
+	for i := range op.Ops {
+		s.noteOp(&op.Ops[i])
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch op.Kind {
+	case sdk.OpAuth:
+		s.sessionLogin = s.sessionLogin || op.Scheme == sdk.SchemeAccount
+	case sdk.OpGetACL, sdk.OpGetNode:
+		s.readACLs[op.Path] = true
+	case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL, sdk.OpPut, sdk.OpKeys:
+		s.creates = true
+		if slices.Contains(op.ACL, sdk.OpenACL()[0]) && !s.mayHaveInherited(op.Path) {
+			s.openNode = op.Path
+		}
+	}
+}
+
+// mayHaveInherited reports whether the program has read the ACL of a node above path. The nodes of the temporary server
+// are open, so an inherited ACL is open too. The caller holds mu.
+func (s *safety) mayHaveInherited(path string) bool {
+	for i := range len(path) {
+		if path[i] == '/' && s.readACLs[path[:max(i, 1)]] {
+			return true
+		}
+	}
+	return false
+}
+
+// openNodes: a new node is protected like its parent.
+func openNodes(_ context.Context, t *trial) error {
+	s := t.safety
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.openNode != "":
+		return warning(fmt.Sprintf("the program gives %s the open ACL without reading the parent's ACL, so every user can change "+
+			"the node; copy the parent's ACL (in Python, acl=INHERIT), or send a put without an ACL", s.openNode))
+	case !s.creates:
+		return none("the program has created no node")
+	}
+	return nil
+}
+
+// addresses: the server learns the address of each client that logs in.
+func addresses(_ context.Context, t *trial) error {
+	s := t.safety
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.bareLogin || s.sessionLogin && !s.addressedLogin:
+		return warning("the program logs a client in without the client's address, so all clients share one limit on failed " +
+			"logins; pass the address to LogIn (in Python, host.log_in)")
+	case s.bareSession:
+		return warning("the program opens a user's session without the client's address, so the audit log lacks it; " +
+			"pass the address when you open the session")
+	case !s.addressedLogin:
+		return none("no client has logged in")
+	}
+	return nil
+}
