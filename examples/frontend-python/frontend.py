@@ -20,6 +20,10 @@ MOST_REQUESTS = 200  # at once, those that wait included
 BAD_ARGUMENTS = -8  # the code with which a rule refuses a write
 
 
+class TooManyLogins(Exception):
+    """Too many logins from the client's address have failed."""
+
+
 class News:
     """Which paths have changed: long polls wait for it."""
 
@@ -66,7 +70,9 @@ class Web(grove.Frontend):
         threading.Thread(target=server.serve_forever, args=(0.1,), daemon=True).start()
         following = threading.Thread(target=self.follow, args=(stop,), daemon=True)
         following.start()
-        self.where = "http://%s:%d" % server.server_address[:2]
+        ip, port = server.socket.getsockname()[:2]
+        scheme = "https" if isinstance(server.socket, grove.TLSListener) else "http"
+        self.where = f"{scheme}://[{ip}]:{port}" if ":" in ip else f"{scheme}://{ip}:{port}"
         stop.wait()
         self.news.tell(over=True)
         server.shutdown()
@@ -103,7 +109,11 @@ class Server(http.server.ThreadingHTTPServer):
 
     def __init__(self, address, frontend):
         self.frontend = frontend
-        super().__init__(address, Request)
+        inherited = grove.inherited_listener(tls=True)  # the member's port, if the entry has the key listen
+        super().__init__(address, Request, bind_and_activate=not inherited)
+        if inherited:
+            self.socket.close()
+            self.socket = inherited
 
 
 class Request(http.server.BaseHTTPRequestHandler):
@@ -123,6 +133,7 @@ class Request(http.server.BaseHTTPRequestHandler):
             self.send_header("Grove-" + name.capitalize(), str(value))
         if code == 401:
             self.send_header("WWW-Authenticate", 'Basic realm="Grove"')
+        if code in (401, 429):
             self.send_header("Connection", "close")  # a body may be unread
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
@@ -141,6 +152,8 @@ class Request(http.server.BaseHTTPRequestHandler):
             work(path, dict(urllib.parse.parse_qsl(url.query, keep_blank_values=True)))
         except grove.Revoked as e:
             self.answer(401, str(e).encode())
+        except TooManyLogins as e:
+            self.answer(429, str(e).encode())
         except ValueError as e:
             self.answer(400, str(e).encode())
         except grove.Closed as e:
@@ -157,8 +170,12 @@ class Request(http.server.BaseHTTPRequestHandler):
         if not kind:
             return
         user, _, secret = base64.b64decode(value).decode().partition(":") if kind.lower() == "basic" else ("", "", value)
-        self.own = self.server.frontend.host.open(address=self.client_address[0])
-        self.own.log_in(user, secret)
+        host, address = self.server.frontend.host, self.client_address[0]
+        try:
+            who = host.log_in(user, secret, address=address)
+        except grove.Failed as e:
+            raise TooManyLogins(str(e)) if e.code == grove.TRY_LATER else e from None
+        self.own = host.open(identities=who, address=address)
 
     def tree(self):
         return self.own or self.server.frontend.tree()
@@ -211,7 +228,7 @@ class Request(http.server.BaseHTTPRequestHandler):
         except grove.Failed as e:
             if e.code != grove.NO_NODE or "version" in query:
                 raise
-            tree.create(path, data)
+            tree.create(path, data, acl=grove.INHERIT)
             self.answer(201, version=0)
 
 

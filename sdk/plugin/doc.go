@@ -28,7 +28,8 @@
 //
 // If the host holds a listening socket for the plugin, GROVE_PLUGIN_LISTENER names it in the same way. With TLS the
 // variable is GROVE_PLUGIN_TLS_LISTENER, and GROVE_PLUGIN_SIGNER names a socket on which the host signs the handshakes of
-// a TLS server. [Listener] uses these sockets.
+// a TLS server. [Listener] uses these sockets. A plugin in another language can instead pass each connection to the host,
+// which then encrypts it.
 //
 // # Back-pressure
 //

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"os/exec"
@@ -39,7 +40,7 @@ func offerPort(cmd *exec.Cmd, command Command) (release func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	go serveSigner(ours, command.Certificate) // release ends it
+	go serveSigner(ours, command.Certificate, cmp.Or(command.Log, slog.Default())) // release ends it
 	return func() { _, _ = ours.Close(), theirs.Close() }, nil
 }
 

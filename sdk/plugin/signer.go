@@ -12,6 +12,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"log/slog"
 	"slices"
 	"strings"
 )
@@ -23,12 +24,14 @@ type signerRequest struct {
 	Message []byte      `json:"message,omitempty"`
 	Hash    crypto.Hash `json:"hash,omitempty"` // 0 for Ed25519
 	PSS     bool        `json:"pss,omitempty"`
+	Relay   bool        `json:"relay,omitempty"` // asks for a relay instead; see relays
 }
 
 type signerReply struct {
 	Chain     [][]byte `json:"chain,omitempty"`
 	Signature []byte   `json:"signature,omitempty"`
 	Error     string   `json:"error,omitempty"`
+	Relays    bool     `json:"relays,omitempty"` // the host knows Relay, which releases up to 0.7.0 ignore
 }
 
 // A signer signs the TLS handshakes of a plugin in the host, so that the plugin needs no private key.
@@ -38,12 +41,24 @@ type signer struct {
 }
 
 // serveSigner answers one request at a time, until conn ends or a request is malformed. Then it closes conn.
-func serveSigner(conn io.ReadWriteCloser, load func() *tls.Certificate) {
+func serveSigner(conn io.ReadWriteCloser, load func() *tls.Certificate, log *slog.Logger) {
 	defer conn.Close()
-	s, replies := signer{load: load}, json.NewEncoder(conn)
-	for lines := bufio.NewScanner(conn); lines.Scan(); {
+	s, relays, replies := signer{load: load}, newRelays(load, log), json.NewEncoder(conn)
+	requests := &socketReader{conn: conn}
+	defer requests.closeSockets()
+	for lines := bufio.NewScanner(requests); lines.Scan(); {
 		var request signerRequest
-		if json.Unmarshal(lines.Bytes(), &request) != nil || replies.Encode(s.answer(request)) != nil {
+		if json.Unmarshal(lines.Bytes(), &request) != nil {
+			return
+		}
+		var reply signerReply
+		if !request.Relay {
+			reply = s.answer(request)
+		} else if err := relays.start(requests.sockets); err != nil {
+			reply.Error = err.Error()
+		}
+		requests.closeSockets()
+		if replies.Encode(reply) != nil {
 			return
 		}
 	}
@@ -56,7 +71,7 @@ func (s *signer) answer(request signerRequest) signerReply {
 		} else {
 			s.current = next // the rest of the chain may have changed
 		}
-		return signerReply{Chain: s.current.Certificate}
+		return signerReply{Chain: s.current.Certificate, Relays: true}
 	}
 	signature, err := s.sign(request)
 	if err != nil {

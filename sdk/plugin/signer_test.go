@@ -11,6 +11,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"log/slog"
 	"net"
 	"strings"
 	"sync/atomic"
@@ -40,7 +41,7 @@ func startSigner(t *testing.T) func(*tls.Certificate) []tls.Certificate {
 	var current atomic.Pointer[tls.Certificate]
 	ours, theirs := net.Pipe()
 	t.Cleanup(func() { _ = ours.Close() })
-	go serveSigner(ours, current.Load)
+	go serveSigner(ours, current.Load, slog.Default())
 	client := newSignerClient(theirs)
 	return func(next *tls.Certificate) []tls.Certificate {
 		current.Store(next)

@@ -19,6 +19,11 @@ func passSocket(*exec.Cmd, string, *os.File) error {
 	return errors.New("listen needs a Unix system: remove it, and let the frontend open its own port")
 }
 
+// readWithSockets fails, because this system cannot pass sockets.
+func readWithSockets(*net.UnixConn, []byte) (int, []*os.File, error) {
+	return 0, nil, errors.ErrUnsupported
+}
+
 // inheritedFile returns nil, because no host offers a socket on this system.
 func inheritedFile(string) *os.File { return nil }
 

@@ -67,6 +67,23 @@ func socketInode(fd int) string {
 	return fmt.Sprint(stat.Ino)
 }
 
+// readWithSockets reads from conn, and also returns up to two descriptors that were sent with the bytes.
+func readWithSockets(conn *net.UnixConn, p []byte) (n int, sockets []*os.File, err error) {
+	control := make([]byte, syscall.CmsgSpace(2*4))
+	n, size, _, _, err := conn.ReadMsgUnix(p, control)
+	if err != nil {
+		return 0, nil, err
+	}
+	messages, err := syscall.ParseSocketControlMessage(control[:size])
+	for _, message := range messages {
+		descriptors, _ := syscall.ParseUnixRights(&message) // none in a message of another kind
+		for _, fd := range descriptors {
+			sockets = append(sockets, os.NewFile(uintptr(fd), "socket of the plugin"))
+		}
+	}
+	return n, sockets, err
+}
+
 // unixConn replaces a descriptor with a connection that child processes do not inherit.
 func unixConn(file *os.File) (*net.UnixConn, error) {
 	defer file.Close()

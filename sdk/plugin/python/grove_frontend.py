@@ -19,9 +19,11 @@ and frontend.binpb beside it, which describes the messages of frontend.proto. Th
 
 import base64
 import collections
+import collections.abc
 import concurrent.futures
 import contextlib
 import datetime
+import enum
 import json
 import logging
 import os
@@ -64,11 +66,17 @@ pb = collections.namedtuple("Messages", (_messages := _load()))(**_messages)
 # Operations and modes have ZooKeeper's numbers.
 CREATE, DELETE, EXISTS, GET, SET, CHILDREN, SYNC, PING, MULTI, CLOSE = 1, 2, 3, 4, 5, 12, 9, 11, 14, -11
 AUTH, AUTH_FAILED = 100, -115  # the operation that logs in, and its code for a wrong password
+TRY_LATER = -4  # the code of a login after too many have failed; for other operations it means connection loss
 AUTH_REQUIRED = -124  # the server requires a login, and the client has none
 PUT, DELETE_TREE, LIST_CHILDREN = 1003, 1004, 1005  # only Grove has these; frontend.proto lists all numbers
+GET_ACL, CHECK_ABSENT = 6, 1007
 PERSISTENT, EPHEMERAL, SEQUENTIAL, EPHEMERAL_SEQUENTIAL = 0, 1, 2, 3
 OK, NO_NODE, NO_AUTH, BAD_VERSION, NODE_EXISTS, NOT_EMPTY, UNIMPLEMENTED = 0, -101, -102, -103, -110, -111, -6
 CREATED, CHANGED, DELETED, ACL_CHANGED = 1, 2, 3, 4  # kinds of change
+
+# Values for the argument acl of create. An entry has ZooKeeper's permission bits, a scheme and an id.
+INHERIT = enum.Enum("_ACL", "INHERIT").INHERIT  # the ACL of the parent
+OPEN = ((31, "world", "anyone"),)  # everyone may do everything
 
 
 class Failed(Exception):
@@ -136,11 +144,27 @@ def _refused(op, reply):
     return Failed(f"{op.path.decode(errors='replace')}: {text}" if op.path else text, reply.code)
 
 
+def _multi_failure(op: "pb.Op", result: "pb.Result") -> "Failed | None":
+    """Returns the error of a multi that stands for op, or None if the multi has succeeded."""
+    code = next((part.code for part in result.multi if part.code), OK)
+    return _refused(op, pb.Message(code=code, result=result)) if code else None
+
+
+def _acl(entries: "collections.abc.Iterable[tuple[int, str, str]]") -> "list[pb.ACL]":
+    return [pb.ACL(perms=perms, identity=pb.Identity(scheme=scheme.encode(), id=id.encode())) for perms, scheme, id in entries]
+
+
+def _parent(path: bytes) -> bytes:
+    return path.rpartition(b"/")[0] or b"/"
+
+
 def _fault(fault):
     if fault.HasField("compacted_floor"):
         return Compacted(fault.text, fault.compacted_floor)
     if 9 in fault.kinds:  # REVOKED
         return Revoked(f"{fault.text}; the client must log in again", fault.code)
+    if 7 in fault.kinds:  # TOO_MANY_LOGINS
+        return Failed(fault.text, TRY_LATER)
     if 3 in fault.kinds or 4 in fault.kinds:  # NOT_SERVING, SESSION_CLOSED
         return Closed(fault.text, fault.code)
     return Failed(fault.text, fault.code)
@@ -148,6 +172,11 @@ def _fault(fault):
 
 def _identities(pairs):
     return [pb.Identity(scheme=scheme.encode(), id=id.encode()) for scheme, id in pairs]
+
+
+def _check_colons(user: str, secret: str) -> None:
+    if ":" in user or not user and ":" in secret:
+        raise Failed("the name of a user has no colon, nor has a token", AUTH_FAILED)
 
 
 class Frontend:
@@ -189,7 +218,8 @@ class Frontend:
         """Calls handle(reader, writer) in a new thread for each TCP connection to host:port, until stop is set.
         writer.address is the IP address of the client.
 
-        If the frontend's entry has the key listen, the member's socket replaces the address.
+        If the frontend's entry has the key listen, the member's socket replaces the address. If the entry also has the key
+        tls, the connections use TLS.
         """
 
         class Handler(socketserver.StreamRequestHandler):
@@ -204,35 +234,75 @@ class Frontend:
         host, _, port = str(address).rpartition(":")
         if ":" not in str(address) or not port.isdigit():
             raise ValueError(f"cannot listen on {address}: write HOST:PORT, such as 127.0.0.1:7700")
-        inherited = inherited_listener()
+        inherited = inherited_listener(tls=True)
         with Server((host, int(port)), Handler, bind_and_activate=not inherited) as server:
             if inherited:
                 server.socket.close()
                 ip, number = inherited.getsockname()[:2]
                 server.socket, server.server_address = inherited, (f"[{ip}]" if ":" in ip else ip, number)
             threading.Thread(target=server.serve_forever, args=(0.1,), daemon=True).start()
-            self.where = "%s://%s:%d" % (self.name, *server.server_address)
+            self.where = "%s://%s:%d" % (self.name + ("s" if isinstance(inherited, TLSListener) else ""), *server.server_address)
             stop.wait()
             server.shutdown()
 
 
-def inherited_listener() -> "socket.socket | None":
-    """Returns the listening socket that the member holds for this frontend to the first caller, if there is any."""
+class TLSListener(socket.socket):
+    """The port of an entry with the key tls. Python's ssl needs the private key, so the member encrypts the connections."""
+
+    def __init__(self, fileno: int, member: socket.socket) -> None:
+        super().__init__(fileno=fileno)
+        self._lock = threading.Lock()  # guards the member's socket from a request until its reply
+        self._member, self._replies = member, member.makefile("rb")
+        member.setblocking(True)
+        member.sendall(b"{}\n")
+        if not json.loads(self._replies.readline()).get("relays"):
+            raise ValueError("tls for a frontend in Python needs a release of Grove after 0.7.0: upgrade the member")
+
+    def accept(self) -> "tuple[socket.socket, tuple]":
+        """Returns a Unix socket with the plain text of the next connection, and the address of the client."""
+        client, address = super().accept()
+        plain, theirs = socket.socketpair()
+        with client, theirs, self._lock:
+            socket.send_fds(self._member, [b'{"relay":true}\n'], [client.fileno(), theirs.fileno()])
+            error = json.loads(self._replies.readline() or '{"error":"the member is gone"}').get("error")
+        if error:  # the member logs it
+            plain.close()
+            raise ConnectionAbortedError(error)
+        return plain, address
+
+
+def inherited_listener(tls: bool = False) -> "socket.socket | None":
+    """Returns the listening socket that the member holds for this frontend to the first caller, if there is any.
+
+    Pass tls=True if your server calls the socket's method accept, as socketserver, http.server and asyncio do. An entry with the
+    key tls then gives a TLSListener. A server that uses the file descriptor instead would serve that port in plain text.
+    """
     if "GROVE_PLUGIN_TLS_LISTENER" in os.environ:
-        raise ValueError("tls in a frontend's entry needs the Go SDK: remove it, and put a TLS proxy before this frontend")
-    descriptor, _, inode = os.environ.pop("GROVE_PLUGIN_LISTENER", "").partition(":")
-    if not descriptor:
+        if not tls:
+            raise ValueError("the entry has the key tls: call listen_and_serve or inherited_listener(tls=True), or remove the key")
+        member = socket.socket(fileno=_inherited("GROVE_PLUGIN_SIGNER"))
+        listener = TLSListener(_inherited("GROVE_PLUGIN_TLS_LISTENER"), member)
+    elif os.environ.get("GROVE_PLUGIN_LISTENER"):
+        listener = socket.socket(fileno=_inherited("GROVE_PLUGIN_LISTENER"))
+    else:
         return None
-    with contextlib.suppress(OSError):
+    listener.settimeout(1)  # the previous process may have left the socket in either blocking mode
+    return listener
+
+
+def _inherited(variable: str) -> int:
+    """Takes the file descriptor that an environment variable names."""
+    descriptor, _, inode = os.environ.pop(variable, "").partition(":")
+    with contextlib.suppress(OSError, ValueError):
         if os.fstat(int(descriptor)).st_ino == int(inode):
-            listener = socket.socket(fileno=int(descriptor))
-            listener.set_inheritable(False)
-            listener.settimeout(1)  # the previous process may have left the socket in either blocking mode
-            return listener
+            os.set_inheritable(int(descriptor), False)
+            return int(descriptor)
     raise ValueError("the member's socket is closed: a wrapper script must leave file descriptors 3 to 5 open")
 
 
 _deadlines = {}  # of the blocks that run in Frontend.watchdog
+_warned_parents: "set[bytes]" = set()  # below which create has warned of an open node
+_MOST_WARNINGS = 100
 
 
 class _Call:
@@ -279,10 +349,60 @@ class _Operations:
     def set(self, path, data, version=-1):
         return self.call(pb.Op(kind=SET, path=path.encode(), data=data, version=version)).stat
 
-    def create(self, path, data=b"", mode=PERSISTENT):
-        """Makes a node that everyone may do everything with, and returns its name."""
-        acl = pb.ACL(perms=31, identity=pb.Identity(scheme=b"world", id=b"anyone"))
-        return self.call(pb.Op(kind=CREATE, path=path.encode(), data=data, mode=mode, acl=[acl])).path.decode()
+    def create(self, path, data=b"", mode=PERSISTENT, acl=None):
+        """Creates a node, and returns its path. Pass acl=INHERIT to protect the node like its parent, as put does, or a list of
+        (permissions, scheme, id). Without acl, everyone may change the node, and the log warns if the parent is protected."""
+        op = pb.Op(kind=CREATE, path=path.encode(), data=data, mode=mode)
+        if acl is INHERIT:
+            return self._create_inheriting(op).decode()
+        op.acl.extend(_acl(OPEN if acl is None else acl))
+        created = self.call(op).path
+        if acl is None:
+            self._warn_if_protected(created)
+        return created.decode()
+
+    def _parent_acl(self, path: bytes) -> "list[pb.ACL] | None":
+        """Returns None if the client or the frontend may not read the ACL."""
+        try:
+            return list(self.call(pb.Op(kind=GET_ACL, path=_parent(path))).acl)
+        except Failed as e:
+            if e.code != NO_AUTH:
+                raise
+            return None
+
+    def _warn_if_protected(self, path: bytes) -> None:
+        parent = _parent(path)
+        if parent in _warned_parents or len(_warned_parents) >= _MOST_WARNINGS:
+            return
+        with contextlib.suppress(Failed):  # the node exists, so create must not fail
+            acl = self._parent_acl(path)
+            if acl is None or _acl(OPEN)[0] not in acl:
+                _warned_parents.add(parent)
+                logging.warning("create has given %s the open ACL, although its parent %s: pass acl=INHERIT, or acl=OPEN if "
+                                "everyone may change the node", path.decode(), "is protected" if acl else "may be protected")
+
+    def _create_inheriting(self, op: "pb.Op") -> bytes:
+        """Follows sdk.DoInheriting: it copies the parent's ACL, or sends a put if the server hides a part of that ACL."""
+        try:
+            acl = self._parent_acl(op.path)
+        except Failed as e:
+            if e.code == NO_NODE:
+                raise _refused(op, pb.Message(code=e.code)) from None
+            raise
+        if acl and not any(entry.identity.scheme == b"digest" and entry.identity.id.endswith(b":x") for entry in acl):
+            op.acl.extend(acl)
+            return self.call(op).path
+        if op.mode not in (PERSISTENT, SEQUENTIAL):
+            raise Failed(f"{op.path.decode()}: not authorized to see the whole ACL of the parent; give the node an ACL", NO_AUTH)
+        absent = [pb.Op(kind=CHECK_ABSENT, path=op.path)] if op.mode == PERSISTENT else []
+        result = self.call(pb.Op(kind=MULTI, ops=[*absent, pb.Op(kind=PUT, path=op.path, data=op.data, mode=op.mode)]))
+        if absent and result.multi[0].code == NO_AUTH:  # the node may exist; a create in a multi that always fails tells
+            op.acl.extend(_acl(OPEN))
+            tried = self.call(pb.Op(kind=MULTI, ops=[op, *absent]))
+            result = tried if tried.multi[0].code else result
+        if failure := _multi_failure(op, result):
+            raise failure
+        return result.multi[-1].path
 
     def delete(self, path, version=-1):
         self.call(pb.Op(kind=DELETE, path=path.encode(), version=version))
@@ -302,8 +422,8 @@ class _Operations:
 class Session(_Operations):
     """A session of one client. Operations take effect, and are answered, in the order in which they are submitted."""
 
-    def __init__(self, host, call, opened, on_event):
-        self._host, self._call, self._on_event = host, call, on_event
+    def __init__(self, host, call, opened, on_event, address: str = ""):
+        self._host, self._call, self._on_event, self._address = host, call, on_event, address
         self._call.free = opened.window
         self.id, self.password, self.timeout = opened.session_id, opened.password, opened.timeout_nanos / 1e9
         self._order = threading.Lock()  # held by the one who submits, who may wait for room
@@ -348,8 +468,9 @@ class Session(_Operations):
     def log_in(self, user, secret):
         """Logs the session in with a password, or with a token and the user "". It returns the identities, which Host takes
         without a grant. A wrong secret raises Failed with AUTH_FAILED, as every secret does at a server up to 0.3.0."""
-        if ":" in user or not user and ":" in secret:
-            raise Failed("the name of a user has no colon, nor has a token", AUTH_FAILED)
+        _check_colons(user, secret)
+        if self._address:  # the operation below has no address, so its failures would count against all clients
+            self._host.log_in(user, secret, self._address)
         data = f"{user}:{secret}" if user else secret
         who = self.call(pb.Op(kind=AUTH, scheme=b"account", data=data.encode())).who
         return [(identity.scheme.decode(), identity.id.decode()) for identity in who]
@@ -408,7 +529,7 @@ class ReopeningSession(_Operations):
     """Opens a session for the first call, and a new one when that has ended. Many threads may use it, so one is enough for
     all clients with the same identities. Ephemeral nodes and watches end with their session. Use it in a with statement."""
 
-    _READS = (EXISTS, GET, CHILDREN, LIST_CHILDREN)
+    _READS = (EXISTS, GET, GET_ACL, CHILDREN, LIST_CHILDREN)
 
     def __init__(self, host, timeout=10.0, identities=(), address: str = ""):
         self._open = lambda: host.open(timeout, identities, address=address)
@@ -554,6 +675,7 @@ class Host:
         self._queue = queue.SimpleQueue()  # encoded frames for the core; None ends them
         self._lock = threading.Lock()  # guards what follows
         self._calls, self._last, self._gone = {}, 0, None
+        self._has_logins = False  # the server has said that it answers the frame LogIn
 
     def open(self, timeout=10.0, identities=(), on_event=None, session_id=0, password=b"", last_zxid=0, address: str = ""):
         """Makes a session, or takes one up again. on_event is called with each event of a watch, by one thread.
@@ -562,7 +684,7 @@ class Host:
         call, frame = self._ask(open=pb.Open(
             timeout_nanos=int(timeout * 1e9), identities=who, session_id=session_id, password=password,
             last_zxid=last_zxid, window=WINDOW, address=address.encode()))
-        return Session(self, call, frame.opened, on_event)
+        return Session(self, call, frame.opened, on_event, address)
 
     def follow(self, after=0, paths=(), kinds=(), details=False, reader=None, rights_after: "int | None" = None):
         """Gives the committed transactions after a zxid, of those that change one of the paths (patterns) if there are
@@ -591,8 +713,16 @@ class Host:
         See follow for reader."""
         return _Mirror(self, root, stop, reader).updates()
 
-    def log_in(self, user, secret):
-        """Works like Session.log_in, on a session of its own."""
+    def log_in(self, user, secret, address: str = ""):
+        """Checks a password or a token, and returns the identities, as Session.log_in does. address is the IP address of the
+        client: the server limits and logs failed logins by address, and all logins without an address share one limit."""
+        if address and not self._has_logins:
+            self._has_logins = self.status().has_logins
+        if address and self._has_logins:
+            _check_colons(user, secret)
+            call, frame = self._ask(log_in=pb.LogIn(user=user.encode(), secret=secret.encode(), address=address.encode()))
+            call.close()
+            return [(identity.scheme.decode(), identity.id.decode()) for identity in frame.logged_in.identities]
         session = self.open()
         try:
             return session.log_in(user, secret)
