@@ -40,6 +40,9 @@
 // WASI has a clock that shows the time of the write, random numbers that are always the same, and output that goes to the
 // server's log. All its other functions return an error, because there are no files, sockets or signals.
 //
+// A line that a module logs while it starts is a warning about its settings if it begins with "warning: ". The commands
+// that install or test a rule print it.
+//
 // If a call fails, those who manage the rule see the last lines that it has logged. A library reports a panic by logging
 // "panic: MESSAGE", then a tab and "FILE:LINE" as a second line, and then it traps.
 //

@@ -32,4 +32,19 @@ fails 'line 2: the function http.send' 'deny contains "a" if { input.a; http.sen
 fails 'line 3: the policy does not define data.ports' 'import data.ports' 'deny contains "a" if input.port in ports'
 fails 'line 2: the rule needs --reads old' 'deny contains "a" if grove.old().locked'
 fails 'line 2: the rule needs --reads tree' 'deny contains "a" if grove.exists("/freeze")'
+fails 'line 2: the pattern (a is invalid' 'deny contains "a" if regex.match("(a", input.a)'
+fails 'line 2: the pattern (.{1000}){1000} is too large' 'deny contains "a" if regex.match("(.{1000}){1000}", input.a)'
+fails 'the policy failed: line 7: ' 'deny contains "a" if {' 'not startswith(' 'input.a, "b")' '}' '' 'deny contains "b" if grove.old()'
+
+# A rule file names a directory, and messages name the file and its own line.
+mkdir -p "$work/pack/policies/lib"
+cp "$module" "$work/pack/rego.wasm"
+echo '{paths: [/a], module: rego.wasm, settings: policies}' >"$work/pack/a.rule.yaml"
+printf '%s\n' 'package lib' 'team := "shop"' >"$work/pack/policies/lib/team.rego"
+printf '%s\n' 'package main' 'violation contains "a" if input.review.object.team != data.lib.team' >"$work/pack/policies/main.rego"
+if ! output=$("$grove" validator test -f "$work/pack" 2>&1) ||
+  [[ $output != *'a.rule.yaml: main.rego: line 2: only Gatekeeper has input.review'* ]]; then
+  echo "FAILED: expected a warning about Gatekeeper, got: $output"
+  status=1
+fi
 exit $status

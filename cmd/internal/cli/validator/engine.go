@@ -8,7 +8,7 @@ import (
 )
 
 // newEngine returns an engine that keeps compiled modules in the user's cache.
-func newEngine() (*wasm.Engine, error) {
+func newEngine(log slog.Handler) (*wasm.Engine, error) {
 	folder, _ := usercache.Folder("modules") // without a safe folder, each command compiles
-	return wasm.New(wasm.Config{Logger: slog.New(slog.DiscardHandler), CacheDir: folder})
+	return wasm.New(wasm.Config{Logger: slog.New(log), CacheDir: folder})
 }

@@ -2,6 +2,7 @@ package validator
 
 import (
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"testing"
@@ -17,7 +18,7 @@ func TestASecondCommandDoesNotCompileAgain(t *testing.T) {
 	usercache.Root = func() (string, error) { return cache, nil }
 	t.Cleanup(usercache.Disable)
 	load := func() (compiled string) {
-		engine, err := newEngine()
+		engine, err := newEngine(slog.DiscardHandler)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -164,6 +164,9 @@ func testFolder(ctx context.Context, out *cli.Output, around rehearse.Config, al
 		if err != nil {
 			return 0, fmt.Errorf("%s: %w", r.file, err)
 		}
+		if isNew(r) {
+			h.rule.warnOfSettings(out, r.file+": ")
+		}
 		lines, err := h.compare(ctx, list)
 		if err = errors.Join(err, h.close()); err != nil {
 			return 0, fmt.Errorf("%s: %w", r.casesFile, err)

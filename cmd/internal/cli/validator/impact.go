@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -77,7 +78,7 @@ func impactOf(ctx context.Context, env *cli.Env, c *client.Client, name string, 
 	private := &cli.PrivateNodes{Reader: cli.NodeReader{Client: c, Timeout: env.Conn.Timeout}}
 	s := rehearse.Survey{Source: private.Reader, Private: private, Limit: limit}
 	if cfg.Rule.Module != "" {
-		engine, err := newEngine()
+		engine, err := newEngine(slog.DiscardHandler)
 		if err != nil {
 			return rehearse.Unscanned(name, err)
 		}
@@ -105,6 +106,7 @@ func (f *impactFlags) change(ctx context.Context, env *cli.Env, c *client.Client
 	case err != nil:
 		warnOfImpact(env.Out, rehearse.Unscanned(r.name, err))
 	default:
+		warnOfSettings(ctx, env.Out, cfg)
 		warnOfImpact(env.Out, impactOf(ctx, env, c, r.name, cfg, f.timeLimit()))
 	}
 	return nil
@@ -128,7 +130,7 @@ func (f *impactFlags) preview(ctx context.Context, env *cli.Env, c *client.Clien
 	if err != nil {
 		return err
 	}
-	if err := checkModule(ctx, cfg); err != nil {
+	if err := checkModule(ctx, env.Out, cfg); err != nil {
 		return err
 	}
 	after, err := json.Marshal(cfg.Rule)
@@ -142,8 +144,9 @@ func (f *impactFlags) preview(ctx context.Context, env *cli.Env, c *client.Clien
 	return v.print(env.Out)
 }
 
-// checkModule returns the reason for which a server would refuse a rule's module or its settings.
-func checkModule(ctx context.Context, cfg rehearse.Config) error {
+// checkModule returns the reason for which a server would refuse a rule's module or its settings. It prints the
+// warnings of the module.
+func checkModule(ctx context.Context, out *cli.Output, cfg rehearse.Config) error {
 	if cfg.Rule.Module == "" {
 		return nil
 	}
@@ -152,5 +155,6 @@ func checkModule(ctx context.Context, cfg rehearse.Config) error {
 	if err != nil {
 		return err
 	}
+	rule.warnOfSettings(out, "")
 	return rule.close()
 }

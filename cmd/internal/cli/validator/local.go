@@ -13,12 +13,14 @@ import (
 // localRule runs a rule in this process, for test, bench, scan, replay and apply.
 type localRule struct {
 	*rehearse.Rehearsal
-	engine *wasm.Engine
+	engine   *wasm.Engine
+	warnings []string // of the module about its settings
 }
 
 // openLocal loads a rule. It fails if a server would refuse the rule.
 func openLocal(ctx context.Context, cfg rehearse.Config) (*localRule, error) {
-	engine, err := newEngine()
+	log := new(startWarnings)
+	engine, err := newEngine(log)
 	if err != nil {
 		return nil, err
 	}
@@ -26,7 +28,7 @@ func openLocal(ctx context.Context, cfg rehearse.Config) (*localRule, error) {
 	if err != nil {
 		return nil, errors.Join(err, engine.Close())
 	}
-	return &localRule{rehearsal, engine}, nil
+	return &localRule{rehearsal, engine, log.end()}, nil
 }
 
 func (l *localRule) close() error {

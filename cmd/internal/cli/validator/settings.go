@@ -12,10 +12,13 @@ import (
 )
 
 // readSettings reads the settings of a module from a file: as JSON if the file is valid JSON, and otherwise as text. A
-// file named .json must be JSON.
+// file named .json must be JSON. A directory holds Rego policies.
 func readSettings(file string) (json.RawMessage, error) {
 	if file == "" {
 		return nil, nil
+	}
+	if isDirectory(file) {
+		return readPolicies(file)
 	}
 	text, err := textfile.Read(file)
 	if err != nil {

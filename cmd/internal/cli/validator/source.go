@@ -49,7 +49,7 @@ func (s *source) addFlags(flags *pflag.FlagSet) {
 	flags.BoolVar(&s.ratchet, "ratchet", false, "for --schema and --cel: spare the faults in what a set does not change")
 	flags.StringVar(&s.builtin, "builtin", "", "`NAME` of a built-in validator: typed, naming, size, immutable, monotonic, references, owner, json-schema")
 	flags.StringVar(&s.moduleFile, "module", "", "`FILE` with a WebAssembly module; javascript or rego; or an address: oci://… or https://…, and then @sha256:DIGEST")
-	flags.StringVar(&s.settingsFile, "settings", "", "for --builtin and --module: `FILE` with settings")
+	flags.StringVar(&s.settingsFile, "settings", "", "for --builtin and --module: `FILE` with settings, or a directory of Rego policies")
 }
 
 // removesSchema reports whether the flags of an upgrade ask for a rule without a schema.

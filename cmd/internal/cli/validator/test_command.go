@@ -123,6 +123,7 @@ func withCases(ctx context.Context, out *cli.Output, vet *vetting, from *source,
 	defer func() { _ = h.close() }() // only frees memory
 	vet.WarnOfFormat(ctx, nil)
 	vet.warn(out)
+	h.rule.warnOfSettings(out, "")
 	return do(ctx, out, h, list)
 }
 

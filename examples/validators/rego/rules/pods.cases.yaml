@@ -7,8 +7,9 @@ cases:
 - {name: an exception, set: /shop/pods/web, data: {name: agent, privileged: true}, expect: admit}
 - {name: an exception for another rule, set: /shop/pods/web, data: {name: agent, mode: 2}, expect: deny, reason: writable}
 - {name: a warning, set: /shop/pods/web, data: {name: web, memory: 2Gi}, expect: warn, reason: needs much memory}
-- {name: an error in a warning, set: /shop/pods/web, data: {name: web, memory: []}, expect: warn, reason: "line 25:"}
-- {name: an error in the library, set: /shop/pods/web, data: {name: web, containers: [{image: 1}]}, expect: deny, reason: "line 29:"}
+- {name: a wrong type is undefined, set: /shop/pods/web, data: {name: web, memory: [], containers: null}, expect: admit}
+- {name: an error in a warning, set: /shop/pods/web, data: {name: web, small: true, large: true}, expect: warn, reason: "line 29:"}
+- {name: a denial beside an error, set: /shop/pods/web, data: {small: true, large: true}, expect: deny, reason: letters}
 - {name: after an error, set: /shop/pods/web, data: {name: web}, expect: admit}
 - {name: a YAML 1.1 boolean, set: /shop/pods/web, data: "name: web\nprivileged: yes", expect: deny, reason: privileged}
 - {name: a quoted boolean, set: /shop/pods/web, data: "name: 'yes'", expect: admit}

@@ -15,7 +15,7 @@ named if regex.match(`^\w{3,20}$`, input.name)
 
 violation_privileged contains {"msg": "must not be privileged"} if input.privileged == true
 
-deny_mode[msg] if {
+deny_mode contains msg if {
 	bits.and(input.mode, 2) != 0
 	msg := "the file is writable by all"
 }
@@ -23,6 +23,12 @@ deny_mode[msg] if {
 exception contains ["privileged"] if input.name == "agent"
 
 warn_memory contains "needs much memory" if units.parse_bytes(input.memory) > units.parse_bytes("1Gi")
+
+tier := "small" if input.small
+
+tier := "large" if input.large
+
+warn_tier contains "is large" if tier == "large"
 
 package lib.images
 

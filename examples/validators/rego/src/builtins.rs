@@ -1,121 +1,85 @@
 //! Built-in functions of OPA that the engine lacks, or in which it differs.
 
-use std::cell::RefCell;
-use std::collections::BTreeMap;
-
-use anyhow::{anyhow, Result};
+use anyhow::{anyhow, ensure, Result};
 use ipnet::IpNet;
-use regex::{Regex, RegexBuilder};
-use regorus::unstable::{Expr, Ref, Source, Span, BUILTINS};
+use regorus::unstable::{numbers, sets, ArithOp, Expr, Ref, Source, Span, BUILTINS};
 use regorus::Value;
 
 /// A function's name, number of arguments and implementation.
 pub type Function = (&'static str, u8, fn(Vec<Value>) -> Result<Value>);
 
+/// As in Conftest, an error in one of these functions makes its result undefined.
 pub const FUNCTIONS: &[Function] = &[
     ("all", 1, |args| Ok(items(&args[0])?.iter().all(|item| **item == Value::Bool(true)).into())),
     ("any", 1, |args| Ok(items(&args[0])?.contains(&&Value::Bool(true)).into())),
-    ("glob.match", 3, |args| is_match(&glob(&args[0], &args[1])?, &args[2])),
     ("net.cidr_contains", 2, |args| Ok(network(&args[0])?.contains(&network(&args[1])?).into())),
     ("net.cidr_is_valid", 1, |args| Ok(args[0].as_string().is_ok_and(|text| text.parse::<IpNet>().is_ok()).into())),
-    ("re_match", 2, |args| is_match(args[0].as_string()?, &args[1])),
-    ("regex.find_all_string_submatch_n", 3, |args| regex("regex.find_all_string_submatch_n", 0, args)),
-    ("regex.find_n", 3, |args| regex("regex.find_n", 0, args)),
-    ("regex.match", 2, |args| is_match(args[0].as_string()?, &args[1])),
-    ("regex.replace", 3, |args| regex("regex.replace", 1, args)),
-    ("regex.split", 2, |args| regex("regex.split", 0, args)),
+    ("indexof", 2, |args| call_if(args[1] != "".into(), "indexof", &args)),
+    ("semver.compare", 2, |args| call("semver.compare", &[version(&args[0]), version(&args[1])])),
+    ("semver.is_valid", 1, |args| call("semver.is_valid", &[version(&args[0])])),
+    ("sprintf", 2, sprintf),
+    ("substring", 3, |args| {
+        call_if(args[1..].iter().all(|n| n.as_number().is_ok_and(|n| n.is_integer())), "substring", &args)
+    }),
+    ("to_number", 1, |args| {
+        call_if(!args[0].as_string().is_ok_and(|text| text.contains(char::is_whitespace)), "to_number", &args)
+    }),
+    // The operators, which the module adapt replaces with calls.
+    ("__add", 2, |args| calculate(ArithOp::Add, args)),
+    ("__subtract", 2, |args| match args[0] {
+        Value::Set(_) => combine(sets::difference, args),
+        _ => calculate(ArithOp::Sub, args),
+    }),
+    ("__multiply", 2, |args| calculate(ArithOp::Mul, args)),
+    ("__divide", 2, |args| calculate(ArithOp::Div, args)),
+    ("__remainder", 2, |args| calculate(ArithOp::Mod, args)),
+    ("__union", 2, |args| combine(sets::union, args)),
+    ("__intersection", 2, |args| combine(sets::intersection, args)),
 ];
 
-fn items(collection: &Value) -> Result<Vec<&Value>> {
+thread_local! {
+    /// The engine's functions need an expression as the position of their errors, which nobody reads here.
+    static NOWHERE: Ref<Expr> = {
+        let source = Source::from_contents(String::new(), " ".into()).expect("one blank is within the limits");
+        Ref::new(Expr::Null { span: Span { source, line: 1, col: 1, start: 0, end: 0 }, value: Value::Null, eidx: 0 })
+    };
+}
+
+pub fn items(collection: &Value) -> Result<Vec<&Value>> {
     match collection {
         Value::Set(items) => Ok(items.iter().collect()),
         _ => Ok(collection.as_array()?.iter().collect()),
     }
 }
 
-/// Matches with a cached pattern. The engine's cache returns a clone, which allocates its search state again for each match.
-fn is_match(pattern: &str, text: &Value) -> Result<Value> {
-    const MAX_PATTERNS: usize = 64;
-    thread_local!(static PATTERNS: RefCell<BTreeMap<String, Regex>> = RefCell::default());
-    PATTERNS.with_borrow_mut(|patterns| {
-        if !patterns.contains_key(pattern) {
-            if patterns.len() == MAX_PATTERNS {
-                patterns.pop_last();
-            }
-            let compiled = RegexBuilder::new(&ascii_classes(pattern)).size_limit(100 << 10).build();
-            patterns.insert(pattern.into(), compiled.map_err(|_| anyhow!("the pattern {pattern} is invalid or too large"))?);
-        }
-        Ok(patterns[pattern].is_match(text.as_string()?).into())
-    })
+/// Calls a function of the engine.
+fn call(name: &str, args: &[Value]) -> Result<Value> {
+    NOWHERE.with(|at| BUILTINS[name].0(at.span(), &vec![at.clone(); args.len()], args, false))
 }
 
-/// Calls a function of the engine whose argument at the index `pattern` is a regular expression.
-fn regex(name: &str, pattern: usize, mut args: Vec<Value>) -> Result<Value> {
-    args[pattern] = ascii_classes(args[pattern].as_string()?).into();
-    // The function needs a position for its errors. The engine adds the real position afterwards.
-    let span = Span { source: Source::from_contents(String::new(), " ".into())?, line: 1, col: 1, start: 0, end: 0 };
-    let params = vec![Ref::new(Expr::Null { span: span.clone(), value: Value::Null, eidx: 0 }); args.len()];
-    BUILTINS[name].0(&span, &params, &args, true).map_err(|error| anyhow!(crate::policy::cause(&error)))
+/// Calls a function of the engine that accepts more arguments than OPA does.
+fn call_if(is_valid: bool, name: &str, args: &[Value]) -> Result<Value> {
+    ensure!(is_valid, "OPA refuses these arguments");
+    call(name, args)
 }
 
-/// Limits \d, \s, \w and \b to ASCII, as in OPA. With Unicode they match more, and `\w{8}` is too large to compile.
-fn ascii_classes(pattern: &str) -> String {
-    let mut result = String::new();
-    let mut chars = pattern.chars();
-    while let Some(c) = chars.next() {
-        match if c == '\\' { chars.next() } else { None } {
-            Some('d') => result += "[0-9]",
-            Some('D') => result += "[^0-9]",
-            Some('s') => result += r"[\t\n\f\r ]",
-            Some('S') => result += r"[^\t\n\f\r ]",
-            Some('w') => result += "[0-9A-Za-z_]",
-            Some('W') => result += "[^0-9A-Za-z_]",
-            Some('b') => result += r"(?-u:\b)",
-            Some(literal @ ('<' | '>')) => result.push(literal),
-            Some(escaped) => result.extend([c, escaped]),
-            None => result.push(c),
-        }
-    }
-    result
+/// Removes the `v` that OPA allows in front of a version.
+fn version(value: &Value) -> Value {
+    value.as_string().ok().and_then(|text| text.strip_prefix('v')).map_or(value.clone(), Value::from)
 }
 
-/// Translates a glob to a regular expression. The engine's own `*` matches the delimiter `:`.
-fn glob(pattern: &Value, delimiters: &Value) -> Result<String> {
-    let mut any = String::from(".");
-    if *delimiters != Value::Null {
-        let escaped = items(delimiters)?.into_iter().map(|item| Ok(regex::escape(item.as_string()?)));
-        let excluded = escaped.collect::<Result<String>>()?;
-        any = format!("[^{}]", if excluded.is_empty() { "." } else { &excluded });
-    }
-    let (mut result, mut braces, mut in_class) = (String::new(), 0, false);
-    let mut chars = pattern.as_string()?.chars().peekable();
-    while let Some(c) = chars.next() {
-        match (c, in_class) {
-            ('\\', _) => result += &regex::escape(&chars.next().unwrap_or(c).to_string()),
-            ('[', false) => {
-                in_class = true;
-                result += if chars.next_if_eq(&'!').is_some() { "[^" } else { "[" };
-            }
-            (']' | '-', true) => {
-                in_class = c != ']';
-                result.push(c);
-            }
-            ('*', false) if chars.next_if_eq(&'*').is_some() => result += ".*",
-            ('*', false) => result += &format!("{any}*"),
-            ('?', false) => result += &any,
-            ('{', false) => {
-                braces += 1;
-                result += "(?:";
-            }
-            (',', false) if braces > 0 => result.push('|'),
-            ('}', false) if braces > 0 => {
-                braces -= 1;
-                result.push(')');
-            }
-            _ => result += &regex::escape(&c.to_string()),
-        }
-    }
-    Ok(format!("(?s)^{result}$"))
+fn calculate(op: ArithOp, args: Vec<Value>) -> Result<Value> {
+    NOWHERE.with(|at| numbers::arithmetic_operation(at.span(), &op, at, at, args[0].clone(), args[1].clone(), true))
+}
+
+fn combine(operation: fn(&Expr, &Expr, Value, Value) -> Result<Value>, args: Vec<Value>) -> Result<Value> {
+    NOWHERE.with(|at| operation(at, at, args[0].clone(), args[1].clone()))
+}
+
+/// In OPA, a value that does not fit its verb only spoils the text. An undefined message would admit the write.
+fn sprintf(args: Vec<Value>) -> Result<Value> {
+    let (format, _) = (args[0].as_string()?, args[1].as_array()?);
+    Ok(call("sprintf", &args).unwrap_or_else(|_| format!("{format} {}", args[1]).into()))
 }
 
 fn network(value: &Value) -> Result<IpNet> {

@@ -1,10 +1,14 @@
 //! A validator that checks writes with the Rego policy in its rule's settings.
 
+mod adapt;
 mod builtins;
 mod document;
+mod imports;
 mod names;
+mod patterns;
 mod policy;
 mod request;
+mod syntax;
 
 use std::cell::RefCell;
 
@@ -13,13 +17,23 @@ use regorus::Value;
 
 use policy::Policy;
 
+/// The host keeps 20 lines a second.
+const MAX_WARNINGS: usize = 19;
+
 #[derive(Default)]
 struct Rego(Option<RefCell<Policy>>);
 
 impl Validator for Rego {
     fn configure(&mut self, settings: Settings) -> Result<(), Refusal> {
         let text = settings.text().as_str().ok_or("the policy is not UTF-8")?;
-        let policy = Policy::load(text.trim_start_matches('\u{feff}')).map_err(policy::one_line)?;
+        let text = text.trim_start_matches('\u{feff}');
+        let policy = Policy::load(text).map_err(|error| policy::one_line(text, error))?;
+        for warning in policy.warnings.iter().take(MAX_WARNINGS) {
+            grove_guest::log(format!("warning: {warning}"));
+        }
+        if policy.warnings.len() > MAX_WARNINGS {
+            grove_guest::log(format!("warning: {} more lines have warnings", policy.warnings.len() - MAX_WARNINGS));
+        }
         self.0 = Some(RefCell::new(policy));
         Ok(())
     }

@@ -1,18 +1,26 @@
 //! Checks that the functions and the data that a policy names exist. The engine would notice a missing function only when
-//! a write reaches the call, and missing data never.
+//! a write reaches the call, and missing data never. It also compiles the literal patterns, and finds what deserves a warning.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 use regorus::unstable::{Expr, Literal, Module, Query, Ref, Rule, RuleHead, BUILTINS};
+use regorus::Value;
 
 use crate::builtins::Function;
+use crate::patterns;
+use crate::syntax::{parts, rule_parts};
 
 #[derive(Default)]
 pub struct Names {
     /// The package and the name of each rule that is not a function.
     pub rules: BTreeSet<(String, String)>,
     pub calls: BTreeSet<String>,
+    /// The first line that reads the request of Gatekeeper.
+    pub review: Option<u32>,
+    /// The strings that are assigned to each name, and the names that are passed as patterns.
+    constants: BTreeMap<String, Vec<Value>>,
+    patterns: BTreeSet<String>,
     /// The number of arguments of each function, by its full name.
     functions: BTreeMap<String, usize>,
     /// The full names of the policy's rules and functions.
@@ -46,6 +54,9 @@ pub fn resolve(modules: &[Ref<Module>], extensions: &[Function]) -> Result<Names
         }
         module.policy.iter().try_for_each(|rule| file.rule(rule))?;
     }
+    for pattern in names.patterns.iter().filter_map(|name| names.constants.get(name)).flatten() {
+        patterns::prepare(pattern.as_string()?).ok(); // another variable may have the same name
+    }
     Ok(names)
 }
 
@@ -59,7 +70,7 @@ pub fn head(rule: &Rule) -> (String, Option<usize>) {
 }
 
 /// Returns the constant prefix of a reference, such as `a.b` for `a.b[i].c`, and whether that is the whole reference.
-fn path(expr: &Expr) -> (String, bool) {
+pub fn path(expr: &Expr) -> (String, bool) {
     let (parent, field) = match expr {
         Expr::Var { span, .. } => return (span.text().into(), true),
         Expr::RefDot { refr, field, .. } => (refr, Some(field.0.text())),
@@ -69,6 +80,19 @@ fn path(expr: &Expr) -> (String, bool) {
     match (path(parent), field) {
         ((prefix, true), Some(field)) => (format!("{prefix}.{field}"), true),
         ((prefix, _), _) => (prefix, false),
+    }
+}
+
+fn last_name(expr: &Expr) -> String {
+    path(expr).0.rsplit('.').next().unwrap_or_default().into()
+}
+
+/// Returns the value of a string, of null, or of a list of those.
+fn literal(expr: &Expr) -> Option<Value> {
+    match expr {
+        Expr::String { value, .. } | Expr::RawString { value, .. } | Expr::Null { value, .. } => Some(value.clone()),
+        Expr::Array { items, .. } => items.iter().map(|item| literal(item)).collect::<Option<Vec<_>>>().map(Value::from),
+        _ => None,
     }
 }
 
@@ -85,23 +109,23 @@ struct File<'a> {
 
 impl File<'_> {
     fn rule(&mut self, rule: &Rule) -> Result<()> {
-        let Rule::Spec { head, bodies, .. } = rule else { return Ok(()) };
-        match head {
-            RuleHead::Set { refr, key, .. } => self.all(key.iter().chain([refr]))?,
-            RuleHead::Compr { refr, assign, .. } | RuleHead::Func { refr, assign, .. } => {
-                self.all(assign.iter().map(|assign| &assign.value).chain([refr]))?
-            }
+        if let Rule::Spec { head: RuleHead::Compr { refr, assign: Some(assign), .. }, .. } = rule {
+            self.assignment(refr, &assign.value);
         }
-        for body in bodies {
-            self.all(body.assign.iter().map(|assign| &assign.value))?;
-            self.query(&body.query)?;
+        let (exprs, queries) = rule_parts(rule);
+        self.all(exprs)?;
+        queries.into_iter().try_for_each(|query| self.query(query))
+    }
+
+    fn assignment(&mut self, name: &Expr, value: &Expr) {
+        if let Some(text @ Value::String(_)) = literal(value) {
+            self.names.constants.entry(last_name(name)).or_default().push(text);
         }
-        Ok(())
     }
 
     fn query(&mut self, query: &Query) -> Result<()> {
         for statement in &query.stmts {
-            self.all(statement.with_mods.iter().map(|with| &with.r#as))?;
+            self.all(statement.with_mods.iter().map(|with| &*with.r#as))?;
             match &statement.literal {
                 Literal::SomeVars { .. } => {}
                 Literal::SomeIn { collection, .. } => self.expr(collection)?,
@@ -112,7 +136,7 @@ impl File<'_> {
         Ok(())
     }
 
-    fn all<'e>(&mut self, exprs: impl IntoIterator<Item = &'e Ref<Expr>>) -> Result<()> {
+    fn all<'e>(&mut self, exprs: impl IntoIterator<Item = &'e Expr>) -> Result<()> {
         exprs.into_iter().try_for_each(|expr| self.expr(expr))
     }
 
@@ -123,33 +147,40 @@ impl File<'_> {
         {
             return Err(expr.span().error(&format!("the policy does not define {name}")));
         }
-        match expr {
-            Expr::Call { fcn, params, .. } => self.call(fcn, params.len()).and(self.all(params)),
-            Expr::Array { items, .. } | Expr::Set { items, .. } => self.all(items),
-            Expr::Object { fields, .. } => self.all(fields.iter().flat_map(|(_, key, value)| [key, value])),
-            Expr::ArrayCompr { term, query, .. } | Expr::SetCompr { term, query, .. } => {
-                self.expr(term).and(self.query(query))
-            }
-            Expr::ObjectCompr { key, value, query, .. } => self.all([key, value]).and(self.query(query)),
-            Expr::UnaryExpr { expr, .. } | Expr::RefDot { refr: expr, .. } => self.expr(expr),
-            Expr::RefBrack { refr, index, .. } => self.all([refr, index]),
-            Expr::BinExpr { lhs, rhs, .. }
-            | Expr::BoolExpr { lhs, rhs, .. }
-            | Expr::ArithExpr { lhs, rhs, .. }
-            | Expr::AssignExpr { lhs, rhs, .. } => self.all([lhs, rhs]),
-            Expr::Membership { key, value, collection, .. } => self.all(key.iter().chain([value, collection])),
-            _ => Ok(()),
+        if is_within(&name, "input.review") {
+            self.names.review.get_or_insert(expr.span().line);
         }
+        match expr {
+            Expr::Call { fcn, params, .. } => self.call(fcn, params)?,
+            Expr::AssignExpr { lhs, rhs, .. } => self.assignment(lhs, rhs),
+            _ => {}
+        }
+        let (exprs, query) = parts(expr);
+        self.all(exprs)?;
+        query.into_iter().try_for_each(|query| self.query(query))
     }
 
-    fn call(&mut self, function: &Expr, arguments: usize) -> Result<()> {
-        let name = self.expand(function);
+    fn call(&mut self, function: &Expr, params: &[Ref<Expr>]) -> Result<()> {
+        let (name, arguments) = (self.expand(function), params.len());
         let functions = &self.names.functions;
         match functions.get(&format!("{}.{name}", self.package)).or(functions.get(&name)) {
             _ if name == "print" => {}
             Some(&arity) if arguments == arity || arguments == arity + 1 => {} // an extra argument receives the result
             Some(arity) => return Err(function.span().error(&format!("{name} takes {arity} arguments, not {arguments}"))),
             None => return Err(function.span().error(&format!("the function {name} is undefined or not supported"))),
+        }
+        let pattern = match patterns::argument(&name) {
+            Some(index) => {
+                self.names.patterns.insert(last_name(&params[index]));
+                literal(&params[index])
+            }
+            None if name == "glob.match" => literal(&params[0])
+                .zip(literal(&params[1]))
+                .and_then(|(glob, delimiters)| patterns::glob(&glob, &delimiters).ok().map(Value::from)),
+            None => None,
+        };
+        if let Some(Value::String(pattern)) = pattern {
+            patterns::prepare(&pattern).map_err(|error| function.span().error(&error.to_string()))?;
         }
         self.names.calls.insert(name);
         Ok(())

@@ -1,18 +1,28 @@
 //! Loads a policy and evaluates its rules by the conventions of Conftest.
 
-use anyhow::{ensure, Error, Result};
-use regorus::unstable::{Lexer, Source, TokenKind};
-use regorus::{Engine, Value};
+use std::num::{NonZeroU32, NonZeroUsize};
 
-use crate::{builtins, names, request};
+use anyhow::{ensure, Error, Result};
+use regorus::unstable::{Expr, Lexer, Module, Ref, Rule, RuleHead, Source, TokenKind};
+use regorus::{Engine, PolicyLengthConfig, Value};
+
+use crate::{adapt, builtins, names, patterns, request};
 
 const FILE: &str = "policy";
+/// The package that the module adds. Its rule `results` evaluates all checks together, so that they share other rules.
+const ALL: &str = "__checks";
+/// Begins the line that names a file, when the command line has joined the files of a directory.
+const FILE_MARK: &str = "# grove:file ";
 
 pub struct Policy {
     engine: Engine,
     /// Replaces `engine` after an error, which can leave the state of an unfinished evaluation behind.
     unused: Engine,
     checks: Vec<Check>,
+    /// The policy as its author wrote it, for the positions of errors.
+    text: String,
+    /// Says where the policy probably does not do what its author expects.
+    pub warnings: Vec<String>,
     /// A policy that cannot tell a delete from a set would refuse deletes for their missing fields.
     pub sees_all_operations: bool,
 }
@@ -27,38 +37,47 @@ struct Check {
 
 impl Policy {
     pub fn load(text: &str) -> Result<Policy> {
-        let mut engine = Engine::new();
+        let mut parser = Engine::new();
         for (index, file) in split(text)?.into_iter().enumerate() {
-            add_file(&mut engine, format!("{FILE}{index}"), file)?;
+            add_file(&mut parser, format!("{FILE}{index}"), file)?;
         }
-        let functions = [builtins::FUNCTIONS, request::FUNCTIONS].concat();
-        for &(name, arity, function) in &functions {
-            engine.add_extension(name.into(), arity, Box::new(function))?;
-        }
-        let names = names::resolve(engine.get_modules(), &functions)?;
+        let modules = parser.get_modules();
+        let names = names::resolve(modules, &[builtins::FUNCTIONS, patterns::FUNCTIONS, request::FUNCTIONS].concat())?;
         let mut checks = Vec::new();
         for (package, name) in &names.rules {
-            let (kind, suffix) = name.split_once('_').unwrap_or((name, ""));
-            if matches!(kind, "deny" | "violation" | "warn") {
+            if let Some((kind, suffix)) = kind_of_check(name) {
                 let has_exceptions = names.rules.contains(&(package.clone(), "exception".into()));
                 let exception = has_exceptions.then(|| (format!("{package}.exception"), suffix.into()));
                 checks.push(Check { path: format!("{package}.{name}"), warns: kind == "warn", exception });
             }
         }
         ensure!(!checks.is_empty(), "the policy has no rule named deny, violation or warn, so it would admit every write");
-        engine.eval_query("true".into(), false)?; // analyses the policy, and finds undefined variables
-        Ok(Policy { unused: engine.clone(), engine, checks, sees_all_operations: names.calls.contains("grove.operation") })
+        let mut warnings = ignored_by_conftest(modules);
+        if names.rules.iter().any(|(_, name)| name == "violation") {
+            warnings.extend(names.review.map(|line| (line, GATEKEEPER.into())));
+        }
+        warnings.sort();
+        let warnings = warnings.into_iter().map(|(line, warning)| format!("{}: {warning}", place(text, line))).collect();
+        let engine = new_engine(modules, &checks)?;
+        let sees_all_operations = names.calls.contains("grove.operation");
+        Ok(Policy { unused: engine.clone(), engine, checks, text: text.into(), warnings, sees_all_operations })
     }
 
     /// Returns the warnings about a document, or the reason to refuse it. An error counts as a message of its rule.
     pub fn check(&mut self, input: &Value) -> Result<Vec<String>, String> {
         let (mut denials, mut warnings) = (Vec::new(), Vec::new());
-        for check in &self.checks {
-            self.engine.set_input(input.clone());
-            let messages = check.evaluate(&mut self.engine).unwrap_or_else(|error| {
-                self.engine = self.unused.clone();
-                vec![format!("the policy failed: {}", one_line(error))]
-            });
+        let all = self.evaluate(input, format!("data.{ALL}.results"));
+        for index in 0..self.checks.len() {
+            // After an error, the checks run one by one, to find those that fail.
+            let result = match &all {
+                Ok(all) => Ok(all[index].clone()),
+                Err(_) => self.evaluate(input, format!("data.{ALL}.check{index}")),
+            };
+            let check = &self.checks[index];
+            let messages = match result {
+                Ok(result) => check.messages(&result[0]),
+                Err(error) => vec![format!("the policy failed: {}", one_line(&self.text, error))],
+            };
             if check.warns { &mut warnings } else { &mut denials }.extend(messages);
         }
         if denials.is_empty() {
@@ -67,21 +86,74 @@ impl Policy {
             Err(denials.join("; "))
         }
     }
+
+    fn evaluate(&mut self, input: &Value, rule: String) -> Result<Value> {
+        self.engine.set_input(input.clone());
+        self.engine.eval_rule(rule).inspect_err(|_| self.engine = self.unused.clone())
+    }
 }
 
 impl Check {
-    fn evaluate(&self, engine: &mut Engine) -> Result<Vec<String>> {
-        if let Some((path, name)) = &self.exception {
-            if results(&engine.eval_rule(path.clone())?).iter().any(|names| results(names).contains(name)) {
-                return Ok(Vec::new());
-            }
-        }
+    /// Returns a comprehension whose only item is the rule's value. It is empty if the rule is undefined or excepted.
+    fn expression(&self) -> String {
+        let unless = |(path, name): &(String, Value)| format!("count([1 | {path}[_][_] == {name}]) == 0; ");
+        format!("[value | {}value := {}]", self.exception.as_ref().map(unless).unwrap_or_default(), self.path)
+    }
+
+    fn messages(&self, value: &Value) -> Vec<String> {
         let message = |result: &Value| match (result, &result["msg"]) {
             (Value::String(text), _) | (_, Value::String(text)) => text.to_string(),
             _ => format!("{} is {result}", self.path),
         };
-        Ok(results(&engine.eval_rule(self.path.clone())?).iter().map(message).collect())
+        results(value).iter().map(message).collect()
     }
+}
+
+/// Returns the kind and the suffix of a rule's name, if the rule gives messages.
+fn kind_of_check(name: &str) -> Option<(&str, &str)> {
+    Some(name.split_once('_').unwrap_or((name, ""))).filter(|(kind, _)| matches!(*kind, "deny" | "violation" | "warn"))
+}
+
+/// Returns an engine with the adapted files, the functions and the package that evaluates the checks.
+fn new_engine(modules: &[Ref<Module>], checks: &[Check]) -> Result<Engine> {
+    let mut engine = Engine::new();
+    engine.set_strict_builtin_errors(false);
+    // The parser has applied the limits to the text that the author wrote.
+    let (max_col, max_file_bytes, max_lines) = (NonZeroU32::MAX, NonZeroUsize::MAX, NonZeroUsize::MAX);
+    engine.set_policy_length_config(PolicyLengthConfig { max_col, max_file_bytes, max_lines });
+    for (index, module) in modules.iter().enumerate() {
+        add_file(&mut engine, format!("{FILE}{index}"), adapt::rewrite(module)?)?;
+    }
+    let expressions: Vec<_> = checks.iter().map(Check::expression).collect();
+    let mut all = format!("package {ALL}\nresults := [{}]\n", expressions.join(",\n"));
+    all.extend(expressions.iter().enumerate().map(|(index, expression)| format!("check{index} := {expression}\n")));
+    add_file(&mut engine, ALL.into(), all)?;
+    for &(name, arity, function) in builtins::FUNCTIONS {
+        engine.add_extension(name.into(), arity, Box::new(move |args| function(args).or(Ok(Value::Undefined))))?;
+    }
+    for (name, arity, function) in [adapt::FUNCTIONS, patterns::FUNCTIONS, request::FUNCTIONS].concat() {
+        engine.add_extension(name.into(), arity, Box::new(function))?;
+    }
+    engine.eval_query("true".into(), false)?; // analyses the policy, and finds undefined variables
+    Ok(engine)
+}
+
+const GATEKEEPER: &str = "only Gatekeeper has input.review, so this check admits ordinary documents: \
+    write input for input.review.object, and grove.params() for input.parameters";
+
+/// Returns a line and a warning for each check that may be no set or list.
+fn ignored_by_conftest(modules: &[Ref<Module>]) -> Vec<(u32, String)> {
+    let warning = |rule: &Ref<Rule>| {
+        let Rule::Spec { head: RuleHead::Compr { refr, assign, .. }, .. } = &**rule else { return None };
+        let name = names::head(rule).0;
+        let is_collection = assign.as_ref().is_some_and(|assign| {
+            matches!(*assign.value, Expr::Array { .. } | Expr::Set { .. } | Expr::ArrayCompr { .. } | Expr::SetCompr { .. })
+        });
+        let ignored = matches!(**refr, Expr::RefBrack { .. }) || !is_collection;
+        let text = format!("Grove applies this rule, but Conftest only if it is a set: write '{name} contains MESSAGE if'");
+        (ignored && kind_of_check(&name).is_some()).then_some((rule.span().line, text))
+    };
+    modules.iter().flat_map(|module| &module.policy).filter_map(warning).collect()
 }
 
 /// Lists the results of a rule. In Rego v1, `deny[msg] if` gives an object whose keys are the messages.
@@ -138,15 +210,25 @@ fn position(error: &Error) -> Option<(u32, u32)> {
 }
 
 /// Returns the message of an error without the source that the engine quotes.
-pub fn cause(error: &Error) -> String {
+fn cause(error: &Error) -> String {
     let text = format!("{error:#}");
     let message = text.split_once("\nerror: ").map_or(text.as_str(), |(_, message)| message);
     message.trim().lines().next().unwrap_or_default().into()
 }
 
-pub fn one_line(error: Error) -> String {
+/// Returns an error of the engine with its place in the text of the policy.
+pub fn one_line(text: &str, error: Error) -> String {
     match position(&error) {
-        Some((line, _)) => format!("line {line}: {}", cause(&error)),
+        Some((line, _)) => format!("{}: {}", place(text, line), cause(&error)),
         None => cause(&error),
+    }
+}
+
+/// Names a line of the text, and its file if the text has the files of a directory.
+fn place(text: &str, line: u32) -> String {
+    let before = text.lines().zip(1..line);
+    match before.filter_map(|(text, number)| Some((text.strip_prefix(FILE_MARK)?, number))).last() {
+        Some((file, mark)) => format!("{file}: line {}", line - mark),
+        None => format!("line {line}"),
     }
 }
