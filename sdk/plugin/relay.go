@@ -8,11 +8,13 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"sync"
 	"time"
 )
 
 const (
 	maxRelays          = 1024 // connections of one process
+	maxRelaysOfAddress = maxRelays / 4
 	relayBuffer        = 8 << 10
 	relayHandshakeTime = 10 * time.Second
 	relayWriteTime     = time.Minute
@@ -27,12 +29,34 @@ type relays struct {
 	log    *slog.Logger
 	open   chan struct{} // has a token for each connection
 	warned time.Time     // of a refused connection; only start uses it
+
+	mu        sync.Mutex
+	ofAddress map[string]int // the open connections of each IP address; guarded by mu
 }
 
 func newRelays(load func() *tls.Certificate, log *slog.Logger) *relays {
 	certificate := func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return load(), nil }
 	config := &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: certificate}
-	return &relays{config: config, log: log, open: make(chan struct{}, maxRelays)}
+	return &relays{config: config, log: log, open: make(chan struct{}, maxRelays), ofAddress: map[string]int{}}
+}
+
+// count adds to the connections of a client's IP address, unless that exceeds the address's share.
+func (r *relays) count(client net.Addr, added int) error {
+	tcp, ok := client.(*net.TCPAddr)
+	if !ok {
+		return nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch ip := tcp.IP.String(); {
+	case r.ofAddress[ip]+added > maxRelaysOfAddress:
+		return fmt.Errorf("%s has reached the limit of %d TLS connections for one address", ip, maxRelaysOfAddress)
+	case r.ofAddress[ip]+added == 0:
+		delete(r.ofAddress, ip)
+	default:
+		r.ofAddress[ip] += added
+	}
+	return nil
 }
 
 // start relays between copies of two sockets: the client's, and that for the plain text. It logs one refusal a minute.
@@ -57,9 +81,13 @@ func (r *relays) start(sockets []*os.File) (err error) {
 	if err != nil {
 		return errors.Join(err, client.Close())
 	}
+	if err := r.count(client.RemoteAddr(), 1); err != nil {
+		return errors.Join(err, client.Close(), plain.Close())
+	}
 	r.open <- struct{}{}
 	go func() {
 		relay(tls.Server(client, r.config), plain)
+		_ = r.count(client.RemoteAddr(), -1) // cannot exceed the share
 		<-r.open
 	}()
 	return nil

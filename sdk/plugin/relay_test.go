@@ -98,6 +98,43 @@ func TestRelaysAreLimited(t *testing.T) {
 	}
 }
 
+func TestOneAddressCannotTakeAllRelays(t *testing.T) {
+	r := newRelays(nil, slog.New(slog.DiscardHandler))
+	r.open = make(chan struct{}, 1)
+	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	client, err := net.DialTCP("tcp", nil, listener.Addr().(*net.TCPAddr))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	socket, err := client.File()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer socket.Close()
+	_, plain := testPair(t)
+	r.ofAddress["127.0.0.1"] = maxRelaysOfAddress
+	if err := r.start([]*os.File{socket, plain}); err == nil || !strings.Contains(err.Error(), "for one address") {
+		t.Errorf("above the share of the address: %v", err)
+	}
+	if err := r.count(&net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}, 1); err != nil {
+		t.Errorf("another address: %v", err)
+	}
+	r.ofAddress["127.0.0.1"]--
+	if err := r.start([]*os.File{socket, plain}); err != nil {
+		t.Fatal(err)
+	}
+	_ = listener.Close() // resets the connection
+	r.open <- struct{}{} // waits until the relay has ended
+	if got := r.ofAddress["127.0.0.1"]; got != maxRelaysOfAddress-1 {
+		t.Errorf("the address has %d connections after one has closed, want %d", got, maxRelaysOfAddress-1)
+	}
+}
+
 func TestRelayEndsForAClientThatStalls(t *testing.T) {
 	certificate := testCertificates(t)[0]
 	for shakesHands, want := range map[bool]time.Duration{false: relayHandshakeTime, true: relayWriteTime} {
