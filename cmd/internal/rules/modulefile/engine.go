@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -37,7 +38,12 @@ func findEngine(name, program string) (string, error) {
 	var dirs []string
 	if target, err := filepath.EvalSymlinks(program); err == nil && program != "" {
 		bin := filepath.Dir(target)
-		dirs = append(dirs, filepath.Join(bin, "validators"), filepath.Join(bin, "..", "share", "grove", "validators"))
+		if !isPublic(bin) {
+			dirs = append(dirs, filepath.Join(bin, "validators"))
+		}
+		if prefix := filepath.Dir(bin); !isPublic(prefix) {
+			dirs = append(dirs, filepath.Join(prefix, "share", "grove", "validators"))
+		}
 	}
 	own := userDirectory()
 	for _, dir := range []string{own, systemDirectory} {
@@ -53,6 +59,12 @@ func findEngine(name, program string) (string, error) {
 	}
 	return "", fmt.Errorf("the script engine is not installed: %s.wasm is in none of %s\nTo build it, install %s, and run:\n%s",
 		name, strings.Join(dirs, ", "), engineNeeds[name], buildCommands(name, sourceVersion(), own))
+}
+
+// isPublic reports whether every user can put an engine below a directory, as in /tmp. Windows has no such mode.
+func isPublic(dir string) bool {
+	info, err := os.Stat(dir)
+	return err == nil && runtime.GOOS != "windows" && info.Mode().Perm()&0o002 != 0
 }
 
 // userDirectory returns the directory for the engines that the user builds.

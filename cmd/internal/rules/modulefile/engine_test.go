@@ -1,6 +1,7 @@
 package modulefile
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -41,5 +42,12 @@ func TestTheNearestEngineIsFound(t *testing.T) {
 		if got, err := findEngine("rego", link); got != want {
 			t.Errorf("got %q, %v; want %s", got, err, want)
 		}
+	}
+	// Now the program is in a directory such as /tmp, where another user may have put the engines.
+	if err := errors.Join(os.Chmod(root+"/opt", 0o777), os.Chmod(root+"/opt/bin", 0o777)); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := findEngine("rego", link); got != root+"/ann's data/grove/validators/rego.wasm" {
+		t.Errorf("beside public directories: got %q, %v", got, err)
 	}
 }
