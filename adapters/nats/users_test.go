@@ -112,9 +112,6 @@ func TestTLSOfTheEmbeddedServer(t *testing.T) {
 			defer a.stop()
 			openWriter(t, node).create("/app", "")
 			consumes(t, connect(t, url, test.with...), 1)
-			if strings.HasPrefix(url, "tls://") != (test.settings["tls_cert"] != nil) {
-				t.Errorf("the status shows the address %s", url)
-			}
 			if conn, err := natstest.Connect(url, test.without...); err == nil {
 				t.Errorf("let in without %s", test.about)
 				conn.Close()

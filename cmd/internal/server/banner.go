@@ -150,7 +150,7 @@ func tailCommand(subject string, states []plugins.State) string {
 		return ""
 	}
 	url, _, _ := strings.Cut(states[i].Where, " ") // the rest says which other server publishes
-	if strings.Replace(url, "tls://", "nats://", 1) == nats.DefaultURL {
+	if url == nats.DefaultURL {
 		return fmt.Sprintf("grove nats tail '%s.>'", subject)
 	}
 	return fmt.Sprintf("grove nats tail --url %s '%s.>'", url, subject)

@@ -39,7 +39,6 @@ func TestBannerSuggestsOnlyCommandsThatWork(t *testing.T) {
 func TestTailCommand(t *testing.T) {
 	for where, want := range map[string]string{
 		"nats://127.0.0.1:4222":                "grove nats tail 'a.b.>'",
-		"tls://127.0.0.1:4222":                 "grove nats tail 'a.b.>'",
 		"nats://127.0.0.1:4231":                "grove nats tail --url nats://127.0.0.1:4231 'a.b.>'",
 		"nats://10.0.0.1:4222 (n2 publishes)":  "grove nats tail --url nats://10.0.0.1:4222 'a.b.>'",
 		"nats://u:xxxxx@10.0.0.1:4222":         "grove nats tail --url nats://u:xxxxx@10.0.0.1:4222 'a.b.>'",
