@@ -30,7 +30,7 @@ func TestOwnerSeesThatAConsumerHasMissedChanges(t *testing.T) {
 				time.Sleep(after)
 				var listed []string
 				for _, c := range listedConsumers(t, conn) {
-					if c.State == "missed_changes" && c.MissedAt != 0 {
+					if c.State != "" && c.MissedAt != 0 {
 						listed = append(listed, c.Name)
 					}
 				}
@@ -53,6 +53,13 @@ func TestOwnerSeesThatAConsumerHasMissedChanges(t *testing.T) {
 			overflow()
 			check(2*time.Second, "away", "deaf", "mended") // before the monitor's first check
 			check(6*time.Minute, "away", "deaf", "mended")
+			states := map[string]string{}
+			for _, c := range listedConsumers(t, conn) {
+				states[c.Name] = c.State
+			}
+			if states["away"] != "near_limit" || states["deaf"] != "missed_changes" { // only the first has a backlog
+				t.Errorf("in /%s the states are %v", root, states)
+			}
 
 			takes(t, away, "gap."+root+".jobs.%gap=")
 			if err := jetStream(t, conn).DeleteConsumer(untilHang(t), "GROVE", "mended"); err != nil {

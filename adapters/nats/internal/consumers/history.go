@@ -10,9 +10,9 @@ import (
 // The states of a consumer that needs attention. It has the first one that applies.
 const (
 	abandoned     = "abandoned"      // no client uses it
-	missedChanges = "missed_changes" // the stream has dropped changes that it may have needed; see loss
 	nearLimit     = "near_limit"     // the stream will soon drop its unread messages, or does so already
 	lagging       = "lagging"        // a message has waited for maxLag
+	missedChanges = "missed_changes" // the stream has dropped changes that it may have needed; see loss
 )
 
 const (

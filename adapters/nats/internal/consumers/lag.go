@@ -129,9 +129,7 @@ func (in *Inspector) listStream(ctx context.Context, s Stream, v Viewer) (lags [
 		lost := r.loss.update(in.Prefix, now.stream, c, r.finished(c)) // without a wait for the next check
 		if lost.isShown(time.Now()) {
 			lag.MissedAt = lost.at.UnixMilli()
-		}
-		if lag.MissedAt != 0 && lag.State != abandoned {
-			lag.State = missedChanges
+			lag.State = cmp.Or(lag.State, missedChanges) // an old loss must not hide that the next one is near
 		}
 		lags = append(lags, lag)
 	}

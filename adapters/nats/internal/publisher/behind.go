@@ -116,6 +116,7 @@ func (l *laggards) noteBehind(ctx context.Context, consumers ...string) {
 }
 
 // addNotes adds the missing notes to a stream's metadata. It removes the expired notes, and those of deleted consumers.
+// Only a look of this attempt shows which consumers exist.
 func (l *laggards) addNotes(info *jetstream.StreamInfo) error {
 	const noteBytes = len(metadataBehind) + len(time.RFC3339Nano) // without the name
 	metadata, room := info.Config.Metadata, maxBehindBytes
@@ -123,7 +124,7 @@ func (l *laggards) addNotes(info *jetstream.StreamInfo) error {
 		name, isNote := strings.CutPrefix(key, metadataBehind)
 		switch {
 		case !isNote:
-		case FellBehind(info, name).IsZero(), l.unlisted == 0 && l.consumers[name] == nil:
+		case FellBehind(info, name).IsZero(), !l.lookedAt.IsZero() && l.unlisted == 0 && l.consumers[name] == nil:
 			delete(metadata, key)
 		default:
 			room -= noteBytes + len(name)

@@ -239,3 +239,22 @@ func TestLossIsNotedAfterAFailureAndAfterManyDeletedConsumers(t *testing.T) {
 		}
 	})
 }
+
+func TestNoteBeforeTheFirstLookKeepsTheLossesOfOtherConsumers(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		w := newWatched(t)
+		w.addConsumer("earlier", "", 100)
+		w.addConsumer("later", "", 100)
+		w.begin()
+		w.finds()
+		w.laggards.noteBehind(t.Context(), "earlier")
+		check(t, w.Purge(t.Context())) // so the next attempt drops its readings
+		w.begin()
+		w.laggards.noteBehind(t.Context(), "later")
+		info, err := w.Info(t.Context())
+		check(t, err)
+		if FellBehind(info, "earlier").IsZero() || FellBehind(info, "later").IsZero() {
+			t.Errorf("a note is missing in %v", info.Config.Metadata)
+		}
+	})
+}
