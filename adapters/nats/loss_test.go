@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/natstest"
+	"github.com/grove-coordination/grove/core/feed"
 )
 
 func TestOwnerSeesThatAConsumerHasMissedChanges(t *testing.T) {
@@ -74,6 +75,37 @@ func TestOwnerSeesThatAConsumerHasMissedChanges(t *testing.T) {
 			check(3*time.Minute, "away", "deaf")
 			o.write("/"+root+"/jobs/1", "") // a new backlog is no loss
 			check(3*time.Minute, "deaf")
+		})
+	}
+}
+
+func TestConsumerThatReceivesNoGapHasMissedWhatTheChangeLogHasDropped(t *testing.T) {
+	for root, login := range map[string]string{"open": "", "red": "ann"} {
+		natstest.Run(t, func(t *testing.T) {
+			o, settings := openWithoutTeams(t, feed.Limits{Bytes: 16 << 10}), map[string]any{"store_dir": t.TempDir()}
+			o.addTeam("ann", "red")
+			o.setStream("ann")
+			o.serve(settings)
+			conn := o.connect(login)
+			told := declare(t, conn, "told", "grove.*."+root+".a")
+			declare(t, conn, "deaf", "grove.changed."+root+".a")
+			o.write("/"+root+"/a", "1")
+			takes(t, told, "created."+root+".a=1")
+			o.adapter.stop()
+			o.write("/"+root+"/a", "2")
+			for range 20 {
+				o.write("/filler", strings.Repeat("x", 4<<10))
+			}
+			o.serve(settings)
+			conn = o.connect(login)
+			time.Sleep(10 * time.Second)
+			states := map[string]string{}
+			for _, c := range listedConsumers(t, conn) {
+				states[c.Name] = c.State
+			}
+			if !maps.Equal(states, map[string]string{"deaf": "missed_changes", "told": ""}) {
+				t.Errorf("in /%s the states are %v", root, states)
+			}
 		})
 	}
 }

@@ -135,7 +135,7 @@ func (f ConsumerFault) report(found *Findings, frontend string) {
 		}
 		add("let the workers share a durable pull consumer", "%s gets each change once for each member and login that it uses", group)
 	case missedChanges:
-		add(list, "%d %s may have missed changes that a full stream has dropped", f.Amount, noun)
+		add(list, "%d %s may have missed changes", f.Amount, noun)
 	case "abandoned":
 		add(remove, "%d %s abandoned", f.Amount, consumers)
 	case "near_limit":

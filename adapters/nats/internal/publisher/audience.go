@@ -27,6 +27,7 @@ const scanDescription = "Grove reads which nodes the stream shows"
 // audience describes what subscribers with a filter need to hear after a gap. The zero audience needs nothing.
 type audience struct {
 	subjects []string            // on which the filters of the stream's consumers match a gap
+	untold   []string            // the consumers whose filters match no gap
 	told     int64               // the end of the last gap that was published on these subjects
 	nodes    map[string]struct{} // the paths that exist according to the stream, and that no snapshot has named since
 
@@ -77,6 +78,9 @@ func (r audienceReader) readFilters(ctx context.Context) (a audience, err error)
 		}
 		if message.PassesGapMarker(r.prefix, jsapi.Filters(consumer.Config)) {
 			continue
+		}
+		if _, ok := message.GapSubjectOf(r.prefix, jsapi.Filters(consumer.Config)); !ok {
+			a.untold = append(a.untold, consumer.Name)
 		}
 		for _, filter := range append(consumer.Config.FilterSubjects, consumer.Config.FilterSubject) {
 			subject, ok := message.GapSubject(r.prefix, filter)

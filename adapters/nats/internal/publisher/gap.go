@@ -79,9 +79,13 @@ func (f *follower) awaitStored(ctx context.Context) error {
 }
 
 // publishGap publishes a gap from the follower's position to zxid, and repeats it for the filters of the consumers.
+// It notes a loss for the consumers that receive no gap.
 func (f *follower) publishGap(ctx context.Context, zxid int64, withSnapshot bool) error {
 	f.counters.gaps.Add(1)
 	f.Log.Warn("changes are missing in the stream: the change log no longer has them", "after", f.position.Zxid, "to", zxid, "snapshot", withSnapshot)
+	if len(f.audience.untold) > 0 && f.position.Zxid != 0 { // the first gap of a stream is no loss for a new consumer
+		f.laggards.noteBehind(ctx, f.audience.untold...)
+	}
 	return f.sendGap(ctx, zxid, withSnapshot)
 }
 
