@@ -6,6 +6,9 @@ and has the default fuel.
 
 A policy passes if all verdicts are equal, and the engine fails only where OPA does. A line that ends in "# warns" must
 instead get a warning that names the line and says what to write. No other line may get a warning.
+
+A line "# texts: LIST" adds a document {"text": ITEM} for each item of a JSON list. So does a line "# fails: LIST", but the
+engine must fail on those documents, which refuses the write.
 """
 
 import json
@@ -44,6 +47,12 @@ def policies(work: Path) -> Iterator[Path]:
     yield from (HERE / "pack", HERE / "imports")
 
 
+def listed(text: str, label: str) -> list[str]:
+    """Returns the documents that a policy's comments with a label add."""
+    lists = re.findall(rf"^# {label}: (.*)", text, re.MULTILINE)
+    return [json.dumps({"text": item}) for items in lists for item in json.loads(items)]
+
+
 def judge(grove: str, module: str, policy: Path, documents: list[str], work: Path) -> tuple[list[str], str]:
     """Returns Grove's verdicts, each followed by its reason, and what Grove has printed as warnings or errors."""
     cases = [{"create": "/team/a", "data": document, "expect": "admit"} for document in documents]
@@ -62,6 +71,8 @@ def compare(opa: str, grove: str, module: str, policy: Path, work: Path) -> list
     text = "".join(file.read_text() for file in (policy.rglob("*.rego") if policy.is_dir() else [policy]))
     original = json.loads((HERE / "document.json").read_text())
     documents = [json.dumps(document) for document in [original, *variants(original, set(re.findall(r"\w+", text)))]]
+    failing = listed(text, "fails")
+    documents += listed(text, "texts") + failing
     lines = "\n".join(documents)
     result = subprocess.run([opa, str(policy)], input=lines, capture_output=True, text=True, timeout=600, check=False)
     if result.returncode != 0:
@@ -81,7 +92,7 @@ def compare(opa: str, grove: str, module: str, policy: Path, work: Path) -> list
         return [f"OPA's verdict is always {expected[0]}, so the policy tests nothing"]
     faults = []
     for document, want, got in zip(documents, expected, verdicts, strict=True):
-        if want != ("error" if "the policy failed" in got else got.split()[0]):
+        if ("error" if document in failing else want) != ("error" if "the policy failed" in got else got.split()[0]):
             faults.append(f"{difference(original, json.loads(document), 'input')}: OPA: {want}; Grove: {got}")
     return faults
 

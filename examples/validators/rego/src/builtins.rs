@@ -1,6 +1,8 @@
 //! Built-in functions of OPA that the engine lacks, or in which it differs.
 
-use anyhow::{anyhow, ensure, Result};
+use std::net::IpAddr;
+
+use anyhow::{ensure, Result};
 use ipnet::IpNet;
 use regorus::unstable::{numbers, sets, ArithOp, Expr, Ref, Source, Span, BUILTINS};
 use regorus::Value;
@@ -8,21 +10,18 @@ use regorus::Value;
 /// A function's name, number of arguments and implementation.
 pub type Function = (&'static str, u8, fn(Vec<Value>) -> Result<Value>);
 
-/// As in Conftest, an error in one of these functions makes its result undefined.
+/// As in Conftest, an error in one of these functions makes its result undefined. So they must fail only where OPA does.
 pub const FUNCTIONS: &[Function] = &[
     ("all", 1, |args| Ok(items(&args[0])?.iter().all(|item| **item == Value::Bool(true)).into())),
     ("any", 1, |args| Ok(items(&args[0])?.contains(&&Value::Bool(true)).into())),
     ("net.cidr_contains", 2, |args| Ok(network(&args[0])?.contains(&network(&args[1])?).into())),
-    ("net.cidr_is_valid", 1, |args| Ok(args[0].as_string().is_ok_and(|text| text.parse::<IpNet>().is_ok()).into())),
+    ("net.cidr_is_valid", 1, |args| Ok((network(&args[0]).is_ok() && args[0].as_string()?.contains('/')).into())),
     ("indexof", 2, |args| call_if(args[1] != "".into(), "indexof", &args)),
     ("semver.compare", 2, |args| call("semver.compare", &[version(&args[0]), version(&args[1])])),
     ("semver.is_valid", 1, |args| call("semver.is_valid", &[version(&args[0])])),
     ("sprintf", 2, sprintf),
     ("substring", 3, |args| {
         call_if(args[1..].iter().all(|n| n.as_number().is_ok_and(|n| n.is_integer())), "substring", &args)
-    }),
-    ("to_number", 1, |args| {
-        call_if(!args[0].as_string().is_ok_and(|text| text.contains(char::is_whitespace)), "to_number", &args)
     }),
     // The operators, which the module adapt replaces with calls.
     ("__add", 2, |args| calculate(ArithOp::Add, args)),
@@ -53,7 +52,7 @@ pub fn items(collection: &Value) -> Result<Vec<&Value>> {
 }
 
 /// Calls a function of the engine.
-fn call(name: &str, args: &[Value]) -> Result<Value> {
+pub fn call(name: &str, args: &[Value]) -> Result<Value> {
     NOWHERE.with(|at| BUILTINS[name].0(at.span(), &vec![at.clone(); args.len()], args, false))
 }
 
@@ -82,8 +81,16 @@ fn sprintf(args: Vec<Value>) -> Result<Value> {
     Ok(call("sprintf", &args).unwrap_or_else(|_| format!("{format} {}", args[1]).into()))
 }
 
+/// Parses an address or a range. As in Go, a length can have leading zeros, and `::ffff:10.0.0.1` is an IPv4 address.
 fn network(value: &Value) -> Result<IpNet> {
     let text = value.as_string()?;
-    let address = text.parse::<std::net::IpAddr>().map(IpNet::from);
-    address.or_else(|_| text.parse()).map_err(|_| anyhow!("{value} is neither an IP address nor a CIDR range"))
+    let (address, length) = text.split_once('/').map_or((&**text, None), |(address, length)| (address, Some(length)));
+    let address: IpAddr = address.parse()?;
+    let Some(length) = length else { return Ok(address.to_canonical().into()) };
+    ensure!(!length.starts_with('+'), "a length has no sign");
+    let range = match (address.to_canonical(), length.parse::<u8>()?) {
+        (mapped, length @ 96..) if mapped != address => IpNet::new(mapped, length - 96),
+        (_, length) => IpNet::new(address, length),
+    };
+    range.map_err(anyhow::Error::msg)
 }

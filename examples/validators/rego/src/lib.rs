@@ -5,6 +5,7 @@ mod builtins;
 mod document;
 mod imports;
 mod names;
+mod parsers;
 mod patterns;
 mod policy;
 mod request;

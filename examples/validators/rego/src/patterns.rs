@@ -14,7 +14,7 @@ pub const FUNCTIONS: &[Function] = &[
     ("glob.match", 3, |args| is_match(&glob(&args[0], &args[1]).map_or(Value::Null, Value::from), &args[2])),
     ("re_match", 2, |args| is_match(&args[0], &args[1])),
     ("regex.match", 2, |args| is_match(&args[0], &args[1])),
-    ("regex.is_valid", 1, |args| Ok((is_match(&args[0], &"".into())? != Value::Undefined).into())),
+    ("regex.is_valid", 1, |args| args[0].as_string().map_or(Ok(false), |pattern| is_valid(pattern)).map(Value::from)),
     ("regex.find_n", 3, |args| find(&args, |found| found[0].into())),
     ("regex.find_all_string_submatch_n", 3, |args| {
         find(&args, |found| found.iter().map(|group| group.map_or("", |m| m.as_str()).into()).collect::<Vec<Value>>().into())
@@ -47,40 +47,55 @@ pub fn argument(function: &str) -> Option<usize> {
 /// Compiles a pattern of the policy's text, so that no write pays for that.
 pub fn prepare(pattern: &str) -> Result<()> {
     if !LITERAL.with_borrow(|known| known.contains_key(pattern)) {
-        let regex = compile(pattern)?.ok_or_else(|| anyhow!("the pattern {pattern} is invalid"))?;
+        let regex = compile(pattern)?;
         regex.is_match("a"); // allocates the state of a search
         LITERAL.with_borrow_mut(|known| known.insert(pattern.into(), regex));
     }
     Ok(())
 }
 
-/// Returns None for an invalid pattern. A pattern that is too large is an error, because OPA would have a result.
-fn compile(pattern: &str) -> Result<Option<Rc<Regex>>> {
-    match RegexBuilder::new(&translate(pattern)).octal(true).size_limit(MAX_SIZE).build() {
-        Err(Error::CompiledTooBig(_)) => Err(anyhow!("the pattern {pattern} is too large: check the length with count")),
-        result => Ok(result.ok().map(Rc::new)),
-    }
+fn build(pattern: &str) -> Result<Regex, Error> {
+    RegexBuilder::new(&translate(pattern)).octal(true).size_limit(MAX_SIZE).build()
 }
 
-fn lookup(pattern: &str) -> Result<Option<Rc<Regex>>> {
-    let known = [&LITERAL, &COMPUTED].iter().find_map(|cache| cache.with_borrow(|known| known.get(pattern).cloned()));
-    if known.is_some() {
-        return Ok(known);
+/// A pattern that does not compile is an error, not undefined, because Go may accept it.
+fn compile(pattern: &str) -> Result<Rc<Regex>> {
+    build(pattern).map(Rc::new).map_err(|error| match error {
+        Error::CompiledTooBig(_) => anyhow!("the pattern {pattern} is too large: check the length with count"),
+        _ => anyhow!("the pattern {pattern} is invalid or not supported"),
+    })
+}
+
+/// Returns false only for the mistakes that Go refuses too.
+fn is_valid(pattern: &str) -> Result<bool> {
+    let Err(error) = lookup(pattern) else { return Ok(true) };
+    let mistakes = ["error: unclosed group", "error: unopened group", "error: unclosed character class"];
+    let is_unbalanced = build(pattern).is_err_and(|error| mistakes.iter().any(|end| error.to_string().ends_with(end)));
+    if is_unbalanced || pattern.starts_with(['*', '+', '?']) {
+        return Ok(false);
     }
-    let Some(regex) = compile(pattern)? else { return Ok(None) };
+    Err(error)
+}
+
+fn lookup(pattern: &str) -> Result<Rc<Regex>> {
+    let known = [&LITERAL, &COMPUTED].iter().find_map(|cache| cache.with_borrow(|known| known.get(pattern).cloned()));
+    if let Some(regex) = known {
+        return Ok(regex);
+    }
+    let regex = compile(pattern)?;
     COMPUTED.with_borrow_mut(|known| {
         if known.len() == MAX_COMPUTED {
             known.pop_last();
         }
         known.insert(pattern.into(), regex.clone());
     });
-    Ok(Some(regex))
+    Ok(regex)
 }
 
-/// Searches a text. As in OPA, the result is undefined for an invalid pattern, and for an argument that is no string.
+/// Searches a text. As in OPA, the result is undefined for an argument that is no string.
 fn apply(pattern: &Value, text: &Value, search: impl Fn(&Regex, &str) -> Option<Value>) -> Result<Value> {
     let (Value::String(pattern), Value::String(text)) = (pattern, text) else { return Ok(Value::Undefined) };
-    Ok(lookup(pattern)?.and_then(|regex| search(&regex, text)).unwrap_or(Value::Undefined))
+    Ok(search(&*lookup(pattern)?, text).unwrap_or(Value::Undefined))
 }
 
 fn is_match(pattern: &Value, text: &Value) -> Result<Value> {
@@ -115,11 +130,13 @@ fn split(regex: &Regex, text: &str) -> Vec<Value> {
 }
 
 /// Translates Go's syntax to Rust's. In Go, \d, \s, \w and \b are ASCII, a brace that starts no repeat is a character, and
-/// classes do not nest.
+/// classes neither nest nor have operators such as `--`.
 fn translate(pattern: &str) -> String {
     let (mut result, mut rest, mut in_class) = (String::new(), pattern, false);
+    let mut last = Item::Other;
     while let Some(c) = rest.chars().next() {
         let mut length = c.len_utf8();
+        let mut item = if in_class && last != Item::Dash { Item::Character } else { Item::Other };
         match c {
             '\\' if rest.starts_with(r"\Q") => {
                 let (quoted, after) = rest[2..].split_once(r"\E").unwrap_or((&rest[2..], ""));
@@ -127,9 +144,9 @@ fn translate(pattern: &str) -> String {
                 length = rest.len() - after.len();
             }
             '\\' => {
-                length += rest[1..].chars().next().map_or(0, char::len_utf8);
-                if matches!(&rest[1..length], "p" | "P" | "x") && rest[length..].starts_with('{') {
-                    length = rest.find('}').map_or(length, |end| end + 1);
+                length = escape_length(rest);
+                if rest[1..].starts_with(['d', 'D', 's', 'S', 'w', 'W', 'p', 'P']) {
+                    item = Item::Other;
                 }
                 result += match &rest[1..length] {
                     "d" => "[0-9]",
@@ -147,23 +164,51 @@ fn translate(pattern: &str) -> String {
             '[' if !in_class => {
                 in_class = true;
                 length += usize::from(rest[length..].starts_with('^'));
-                length += usize::from(rest[length..].starts_with(']'));
                 result += &rest[..length];
+                if rest[length..].starts_with(']') {
+                    (length, item) = (length + 1, Item::Character);
+                    result += r"\]";
+                }
             }
             '[' if rest.starts_with("[:") && rest[2..].contains(":]") => {
                 length = rest[2..].find(":]").unwrap_or_default() + 4;
+                item = Item::Other;
                 result += &rest[..length];
             }
-            '[' | '&' | '~' if in_class => result.extend(['\\', c]),
+            '-' if in_class && last == Item::Character && !rest.starts_with("-]") => {
+                item = Item::Dash;
+                result.push(c);
+            }
+            '[' | '&' | '~' | '-' if in_class => result.extend(['\\', c]),
             '{' if !starts_repeat(rest) => result += r"\{",
             _ => {
                 in_class &= c != ']';
                 result.push(c);
             }
         }
-        rest = &rest[length..];
+        (rest, last) = (&rest[length..], item);
     }
     result
+}
+
+/// A part of a class. Only a dash after a single character makes a range.
+#[derive(PartialEq)]
+enum Item {
+    Character,
+    Dash,
+    Other,
+}
+
+/// Returns the length of the escape sequence with which a text starts.
+fn escape_length(text: &str) -> usize {
+    let digits = |radix| text[2..].chars().take(2).take_while(|c| c.is_digit(radix)).count();
+    match text[1..].chars().next() {
+        Some('p' | 'P' | 'x') if text[2..].starts_with('{') => text.find('}').map_or(2, |end| end + 1),
+        Some('p' | 'P') => 2 + text[2..].chars().next().map_or(0, char::len_utf8),
+        Some('x') => 2 + digits(16),
+        Some('0'..='7') => 2 + digits(8),
+        next => 1 + next.map_or(0, char::len_utf8),
+    }
 }
 
 /// Reports whether a text starts with `{n}`, `{n,}` or `{n,m}`.

@@ -6,7 +6,7 @@ use anyhow::{ensure, Error, Result};
 use regorus::unstable::{Expr, Lexer, Module, Ref, Rule, RuleHead, Source, TokenKind};
 use regorus::{Engine, PolicyLengthConfig, Value};
 
-use crate::{adapt, builtins, names, patterns, request};
+use crate::{adapt, builtins, names, parsers, patterns, request};
 
 const FILE: &str = "policy";
 /// The package that the module adds. Its rule `results` evaluates all checks together, so that they share other rules.
@@ -42,7 +42,8 @@ impl Policy {
             add_file(&mut parser, format!("{FILE}{index}"), file)?;
         }
         let modules = parser.get_modules();
-        let names = names::resolve(modules, &[builtins::FUNCTIONS, patterns::FUNCTIONS, request::FUNCTIONS].concat())?;
+        let functions = [builtins::FUNCTIONS, parsers::FUNCTIONS, patterns::FUNCTIONS, request::FUNCTIONS].concat();
+        let names = names::resolve(modules, &functions)?;
         let mut checks = Vec::new();
         for (package, name) in &names.rules {
             if let Some((kind, suffix)) = kind_of_check(name) {
@@ -131,7 +132,7 @@ fn new_engine(modules: &[Ref<Module>], checks: &[Check]) -> Result<Engine> {
     for &(name, arity, function) in builtins::FUNCTIONS {
         engine.add_extension(name.into(), arity, Box::new(move |args| function(args).or(Ok(Value::Undefined))))?;
     }
-    for (name, arity, function) in [adapt::FUNCTIONS, patterns::FUNCTIONS, request::FUNCTIONS].concat() {
+    for (name, arity, function) in [adapt::FUNCTIONS, parsers::FUNCTIONS, patterns::FUNCTIONS, request::FUNCTIONS].concat() {
         engine.add_extension(name.into(), arity, Box::new(function))?;
     }
     engine.eval_query("true".into(), false)?; // analyses the policy, and finds undefined variables
