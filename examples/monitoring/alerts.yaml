@@ -258,7 +258,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "A full stream has dropped changes that a NATS consumer of {{ $labels.account }} may have needed"
+          summary: "A stream lacks changes that a NATS consumer of {{ $labels.account }} may have needed"
           action: "Find it with 'grove nats consumer list'. Its program must read its nodes again, and its filters need grove.gap"
       - alert: GroveNATSConsumerAbandoned
         expr: max by (job, account) (grove_frontend_nats_consumers_unwell{state="abandoned"}) > 0

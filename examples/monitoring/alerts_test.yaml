@@ -403,7 +403,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: grove, account: eve}
             exp_annotations:
-              summary: "A full stream has dropped changes that a NATS consumer of eve may have needed"
+              summary: "A stream lacks changes that a NATS consumer of eve may have needed"
               action: "Find it with 'grove nats consumer list'. Its program must read its nodes again, and its filters need grove.gap"
       - eval_time: 12m
         alertname: GroveNATSConsumerLags
