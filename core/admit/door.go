@@ -33,7 +33,10 @@ type Config struct {
 
 	Unknown *Unknown // points to what a scan does not know about the current write; nil on a server
 
-	Used func(unit string, used, limit uint64) // learns how much of a limit a validator has used; nil on a server
+	// Used learns how much of a limit a validator has used; nil on a server. With a func, Config would not be comparable.
+	Used interface {
+		NoteUse(unit string, used, limit uint64)
+	}
 }
 
 // Door judges writes by the rules in force. All methods may be called by many goroutines.

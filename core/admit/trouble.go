@@ -27,8 +27,8 @@ type limitUse struct {
 
 // Used notes that the write has used so much of a limit. Validators find it in the listener of the write.
 func (c *call) Used(unit string, used, limit uint64) {
-	if tell := c.door.cfg.Used; tell != nil {
-		tell(unit, used, limit)
+	if meter := c.door.cfg.Used; meter != nil {
+		meter.NoteUse(unit, used, limit)
 	}
 	if limit > 0 && used >= limit-limit/100*(100-nearPercent) {
 		c.rule.trouble.near.Store(&limitUse{time.Now(), unit, min(used, limit), limit})

@@ -67,6 +67,7 @@ func importable(path, name string) bool {
 // form "core/tree.Tree.Get". The reason says why the name cannot be unexported or in an internal package.
 var addedNames = map[string]string{
 	"core/admit.Config.Used":                         "validator test warns of a case that needs much of its fuel",
+	"core/admit.Config.NoteUse":                      "the method of Config.Used",
 	"core/feed.Window.ZxidAt":                        "the change log, in another package, finds a time in the window",
 	"core/replica/peer.Contact.RoundTrip":            "package replica decides whether entries overlap",
 	"core/replica/peer.Transport.AnnounceStoredAfar": "package replica sends the stored notices",

@@ -50,7 +50,7 @@ func Open(ctx context.Context, engine sdk.Engine, cfg Config) (*Rehearsal, error
 	}
 	r.stage = newStage(rules.SpacePrefix(r.name)+r.rule.Module, cfg.Code)
 	r.door = admit.New(admit.Config{
-		Engine: engine, Nodes: r.stage, Logger: slog.New(slog.DiscardHandler), Unknown: &r.unknown, Used: r.noteUse,
+		Engine: engine, Nodes: r.stage, Logger: slog.New(slog.DiscardHandler), Unknown: &r.unknown, Used: r,
 	})
 	r.door.UpdateWithSpaces(0, nil, r.spaces)
 	if err := r.install(ctx); err != nil {
@@ -114,7 +114,8 @@ func (f Fuel) Share() float64 { return float64(f.Used) / float64(max(f.Limit, 1)
 // Fuel returns the call that came nearest to its limit in the last [Rehearsal.Judge].
 func (r *Rehearsal) Fuel() Fuel { return r.fuel }
 
-func (r *Rehearsal) noteUse(unit string, used, limit uint64) {
+// NoteUse implements admit.Config.Used.
+func (r *Rehearsal) NoteUse(unit string, used, limit uint64) {
 	if call := (Fuel{used, limit}); unit == "fuel" && call.Share() > r.fuel.Share() {
 		r.fuel = call
 	}
