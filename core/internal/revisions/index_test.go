@@ -245,6 +245,7 @@ func TestIndexGivesTheKeysThatARevisionHad(t *testing.T) {
 			}
 			levels = max(levels, len(s.history.index.levels))
 		}
+		s.write([]byte("last"), s.someKey()) // a compaction keeps its own revision, which must not fill several blocks
 		s.compact(s.newest.revision)
 		s.settle()
 		if levels < 3 || len(s.indexFiles()) > 1 {
