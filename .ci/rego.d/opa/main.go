@@ -1,7 +1,7 @@
 // Command opa prints what OPA decides about documents, by the conventions of Conftest: opa POLICY <DOCUMENTS
 //
 // POLICY is a file or a directory. Each line of the input is a document in JSON. Each line of the output is a verdict: admit,
-// warn, deny, or error if OPA cannot evaluate the policy. The program is a module of its own, so Grove does not depend on OPA.
+// warn, deny, or error if OPA cannot evaluate the policy. The program is a separate module, so Grove does not depend on OPA.
 package main
 
 import (

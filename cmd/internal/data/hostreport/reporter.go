@@ -121,7 +121,7 @@ func (r *Reporter) register(ctx context.Context, c *client.Client) error {
 		if data := r.encode(); !bytes.Equal(data, stored) {
 			if _, err := c.Set(ctx, hold.Node(), data, sdk.AnyVersion); err != nil {
 				stored = nil
-				r.pause(ctx, c, err) // the old record stays, so that nobody overlooks this host
+				r.pause(ctx, c, err) // the old record stays, so that an import still waits for this host
 				continue
 			}
 			stored = data

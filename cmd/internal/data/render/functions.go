@@ -48,7 +48,7 @@ func join(separator string, list any) (string, error) {
 	return limited(strings.Join(texts, separator))
 }
 
-// withDefault replaces a missing value or an empty string. It keeps 0 and false, which somebody has set on purpose.
+// withDefault replaces a missing value or an empty string. It keeps 0 and false, because the document sets them.
 func withDefault(fallback, value any) any {
 	if value == nil || value == "" {
 		return fallback

@@ -87,8 +87,8 @@ func askChanged(ctx context.Context, c *client.Client, point core.ChangedRequest
 	return reply, err
 }
 
-// guard adds the checks that fail if any node of the subtree changes before the transaction. Where ephemeral nodes come and
-// go, those checks would never pass. Each change then has only the check of its own node.
+// guard adds the checks that fail if any node of the subtree changes before the transaction. If ephemeral nodes change
+// there, those checks would never pass, so each change then checks only its own node.
 func (r *Rollback) guard(ctx context.Context, changed core.ChangedReply) error {
 	stat, exists, err := r.client.Exists(ctx, r.root)
 	switch {
