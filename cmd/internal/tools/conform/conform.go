@@ -96,6 +96,9 @@ func runChecks(ctx context.Context, subject Subject, checks []step, tell func(Re
 	if err := subject.addAccounts(ctx, node, map[string]string{testUser: testPassword}); err != nil {
 		return false, err
 	}
+	if err := markRoot(ctx, node); err != nil {
+		return false, fmt.Errorf("set the ACL of the root: %w", err)
+	}
 	host, err := subject.host(ctx, node, false)
 	if err != nil {
 		return false, err

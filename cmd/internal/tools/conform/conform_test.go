@@ -265,13 +265,15 @@ func (f *faulty) talk(ctx context.Context, conn net.Conn, host sdk.Host) {
 	if f.fault != "keeps sessions" && (f.fault != "keeps a pool" || inPool.Add(1) > waveClients) {
 		defer session.Close()
 	}
-	create := sdk.Op{Kind: sdk.OpCreate, Path: "/visited"}
-	if f.fault == "creates open nodes" {
-		create.ACL = sdk.OpenACL()
-	}
 	if f.fault == "creates open nodes" || f.fault == "none" {
 		creator := sdk.NewReopeningCaller(host, sdk.Login{Identities: who, Address: address})
-		_, _ = sdk.DoInheriting(ctx, creator, create) // the node exists after the first client
+		create := sdk.Op{Kind: sdk.OpCreate, Path: "/inherited"}
+		_, _ = sdk.DoInheriting(ctx, creator, create) // the nodes exist after the first client
+		create.Path = "/visited"
+		if f.fault == "creates open nodes" {
+			create.ACL = sdk.OpenACL()
+		}
+		_, _ = sdk.DoInheriting(ctx, creator, create)
 		creator.Close()
 	}
 	careless := f.fault == "answers strangers" || f.fault == "serves its copy"

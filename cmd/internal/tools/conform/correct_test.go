@@ -29,7 +29,7 @@ func TestSkips(t *testing.T) {
 			t.Errorf("%s: %v", pattern, got)
 		}
 	}
-	w := newWitness(node, newSafety())
+	w := newWitness(node, &safety{})
 	from, err := readSnapshot(t.Context(), w, "/")
 	if err != nil {
 		t.Fatal(err)

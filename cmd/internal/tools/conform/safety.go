@@ -11,17 +11,27 @@ import (
 
 // safety notes how the program has created nodes and logged clients in during the other checks.
 type safety struct {
-	mu       sync.Mutex      // guards what follows
-	readACLs map[string]bool // the paths whose ACL the program has asked for
-	creates  bool            // the program has sent an operation that can create a node
-	openNode string          // a node that got the open ACL regardless of its parents
+	mu       sync.Mutex // guards what follows
+	creates  bool       // the program has sent an operation that can create a node
+	openNode string     // the first node that got the open ACL regardless of its parents
 
 	addressedLogin, bareLogin bool // the program has called LogIn with an address, and without
 	sessionLogin              bool // it has sent a password or token in a session, where a failure counts for no address
 	bareSession               bool // it has opened a session for a user without an address
 }
 
-func newSafety() *safety { return &safety{readACLs: map[string]bool{}} }
+// inheritedEntry grants nothing beside the open ACL. The root has it, so a node has it only if the program lets it inherit.
+var inheritedEntry = sdk.ACL{Perms: sdk.PermRead, Identity: sdk.Anyone}
+
+func inheritedACL() []sdk.ACL { return append(sdk.OpenACL(), inheritedEntry) }
+
+// markRoot adds inheritedEntry to the ACL of the root.
+func markRoot(ctx context.Context, host sdk.Host) error {
+	caller := sdk.NewReopeningCaller(host, sdk.Login{Timeout: patience})
+	defer caller.Close()
+	_, err := caller.Do(ctx, sdk.Op{Kind: sdk.OpSetACL, Path: "/", ACL: inheritedACL(), Version: sdk.AnyVersion})
+	return err
+}
 
 func (s *safety) noteLogIn(c sdk.Credentials) {
 	s.mu.Lock()
@@ -49,25 +59,12 @@ func (s *safety) noteOp(op *sdk.Op) {
 	switch op.Kind {
 	case sdk.OpAuth:
 		s.sessionLogin = s.sessionLogin || op.Scheme == sdk.SchemeAccount
-	case sdk.OpGetACL, sdk.OpGetNode:
-		s.readACLs[op.Path] = true
 	case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL, sdk.OpPut, sdk.OpKeys:
 		s.creates = true
-		if slices.Contains(op.ACL, sdk.OpenACL()[0]) && !s.mayHaveInherited(op.Path) {
+		if s.openNode == "" && slices.Contains(op.ACL, sdk.OpenACL()[0]) && !slices.Contains(op.ACL, inheritedEntry) {
 			s.openNode = op.Path
 		}
 	}
-}
-
-// mayHaveInherited reports whether the program has read the ACL of a node above path. The nodes of the temporary server
-// are open, so an inherited ACL is open too. The caller holds mu.
-func (s *safety) mayHaveInherited(path string) bool {
-	for i := range len(path) {
-		if path[i] == '/' && s.readACLs[path[:max(i, 1)]] {
-			return true
-		}
-	}
-	return false
 }
 
 // openNodes: a new node is protected like its parent.
@@ -77,7 +74,7 @@ func openNodes(_ context.Context, t *trial) error {
 	defer s.mu.Unlock()
 	switch {
 	case s.openNode != "":
-		return warning(fmt.Sprintf("the program gives %s the open ACL without reading the parent's ACL, so every user can change "+
+		return warning(fmt.Sprintf("the program gives %s the open ACL instead of the parent's ACL, so every user can change "+
 			"the node; copy the parent's ACL (in Python, acl=INHERIT), or send a put without an ACL", s.openNode))
 	case !s.creates:
 		return none("the program has created no node")

@@ -29,7 +29,7 @@ type trial struct {
 }
 
 func newTrial(subject Subject, node *core.Node) *trial {
-	t := &trial{subject: subject, node: node, safety: newSafety(), said: &said{}, timeout: patience, recoveryTimeout: patience}
+	t := &trial{subject: subject, node: node, safety: &safety{}, said: &said{}, timeout: patience, recoveryTimeout: patience}
 	t.witness = newWitness(node, t.safety)
 	return t
 }
@@ -134,7 +134,7 @@ func (t *trial) change(ctx context.Context, times, size int) (int64, error) {
 		return 0, err
 	}
 	defer session.Close()
-	ops := []sdk.Op{{Kind: sdk.OpCreate, Path: "/conform", ACL: sdk.OpenACL()}}
+	ops := []sdk.Op{{Kind: sdk.OpCreate, Path: "/conform", ACL: inheritedACL()}}
 	for i := range times {
 		data := make([]byte, size)
 		copy(data, fmt.Sprint(i))
