@@ -93,6 +93,37 @@ func (c meteredConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// A change of one file transfers no names of other files. The watcher still notices a new node that it may not read.
+func TestWatchIntoListsOnlyChangedDirectories(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		const files, nameLength = 40, 200
+		w := newWorkstation(t)
+		w.serve("--data.dir data")
+		w.works("put /w/a one --retry", "")
+		for i := range files {
+			w.works("put /w/"+strings.Repeat("n", nameLength+i)+" x", "")
+		}
+		meter, done := &meteredNetwork{Network: simtest.NetworkOf(t)}, make(chan int)
+		t.Cleanup(func() { <-done })
+		go func() {
+			done <- run(network.With(t.Context(), meter), strings.Fields("watch /w --into out --report /hosts"), nil, io.Discard, io.Discard)
+		}()
+		other := w.keepRunning("watch /w --into other --report /others")
+		other.printed("41 written", "^$")
+		time.Sleep(time.Second)
+		meter.received.Store(0)
+		w.works("put /w/a two", "")
+		time.Sleep(5 * time.Second)
+		if got, err := os.ReadFile("out/a"); string(got) != "two" || meter.received.Load() >= files*nameLength {
+			t.Errorf("the file has %q after %d bytes: %v", got, meter.received.Load(), err)
+		}
+		w.works("create /w/secret x --acl world:anyone:w", "")
+		w.works("put /w/a three", "")
+		time.Sleep(5 * time.Second)
+		other.printed("1 written", "may not read /w/secret")
+	})
+}
+
 // The watcher's only session ends with a restore. The next session transfers only the file that differs.
 func TestWatchIntoTransfersOnlyChangesAfterRestore(t *testing.T) {
 	simulate(t, func(t *testing.T) {

@@ -20,19 +20,28 @@ type unreadableNodes struct {
 	root string
 	warn func(string)
 
-	copied map[string]bool // by path; true for a node with null data
-	paths  []string        // the unreadable nodes at the last update, sorted
+	copied map[string]bool  // by path; true for a node with null data
+	paths  []string         // the unreadable nodes at the last update, sorted
+	listed map[string]int64 // the pzxid of each directory at its last listing; -1 if the copy lacked a child
 }
 
-// update lists the directories of the copy after an update, and warns if it finds other unreadable nodes than before.
+// listing is the result for one directory.
+type listing struct {
+	dir        string
+	pzxid      int64
+	unreadable []string
+}
+
+// update checks the directories of the copy after an update, and warns if it finds other unreadable nodes than before.
 func (n *unreadableNodes) update(ctx context.Context, c *client.Client, u mirror.Update) error {
 	if u.Fresh {
-		n.copied, n.paths = map[string]bool{}, nil
+		n.copied, n.paths, n.listed = map[string]bool{}, nil, nil
 	}
 	for _, node := range u.Changes {
 		n.copied[node.Path] = node.Data == nil
 		if node.Kind == sdk.Deleted {
 			delete(n.copied, node.Path)
+			delete(n.listed, path.Dir(node.Path)) // the node may only have become unreadable
 		}
 	}
 	directories := map[string]bool{}
@@ -44,13 +53,18 @@ func (n *unreadableNodes) update(ctx context.Context, c *client.Client, u mirror
 			directories[node] = true
 		}
 	}
-	found, err := subtree.Parallel(ctx, slices.Collect(maps.Keys(directories)), func(ctx context.Context, dir string) ([]string, error) {
-		return n.children(ctx, c, dir)
+	found, err := subtree.Parallel(ctx, slices.Collect(maps.Keys(directories)), func(ctx context.Context, dir string) (listing, error) {
+		return n.list(ctx, c, dir)
 	})
 	if err != nil {
 		return err
 	}
-	paths := slices.Concat(found...)
+	var paths []string
+	n.listed = map[string]int64{}
+	for _, l := range found {
+		paths = append(paths, l.unreadable...)
+		n.listed[l.dir] = l.pzxid
+	}
 	slices.Sort(paths)
 	if len(paths) > 0 && !slices.Equal(paths, n.paths) {
 		n.warn(fmt.Sprintf("this login may not read %s (unreadable nodes: %d)", paths[0], len(paths)))
@@ -70,19 +84,27 @@ func (n *unreadableNodes) err() error {
 	return nil
 }
 
-// children returns the children of a node that are not copied, and that the server refuses to list.
-func (n *unreadableNodes) children(ctx context.Context, c *client.Client, parent string) (paths []string, err error) {
-	names, _, err := c.Children(ctx, parent)
-	if err != nil && !errors.Is(err, sdk.CodeNoAuth) && !errors.Is(err, sdk.CodeNoNode) {
-		return nil, err
+// list finds the children of a node that are not copied, and that the server refuses to list. It transfers the names
+// only if a child was created or deleted since the last listing.
+func (n *unreadableNodes) list(ctx context.Context, c *client.Client, dir string) (listing, error) {
+	if pzxid, ok := n.listed[dir]; ok {
+		if stat, exists, err := c.Exists(ctx, dir); err == nil && exists && stat.Pzxid == pzxid {
+			return listing{dir: dir, pzxid: pzxid}, nil
+		}
 	}
+	names, stat, err := c.Children(ctx, dir)
+	if err != nil && !errors.Is(err, sdk.CodeNoAuth) && !errors.Is(err, sdk.CodeNoNode) {
+		return listing{}, err
+	}
+	l := listing{dir: dir, pzxid: stat.Pzxid}
 	for _, name := range names {
-		child := sdk.JoinPath(parent, name)
+		child := sdk.JoinPath(dir, name)
 		if _, copied := n.copied[child]; !copied {
+			l.pzxid = -1 // the copy lacks this child, so the next update must list again
 			if _, _, err := c.Children(ctx, child); errors.Is(err, sdk.CodeNoAuth) {
-				paths = append(paths, child)
+				l.unreadable = append(l.unreadable, child)
 			}
 		}
 	}
-	return paths, ctx.Err()
+	return l, ctx.Err()
 }
