@@ -1,8 +1,8 @@
 """Compares the verdicts of rego.wasm with those of OPA: compare.py OPA GROVE MODULE [NAME...]
 
-The policies are the sections of forms.txt, and the directories pack and imports. Each policy judges document.json, and
-copies in which a field that the policy names is missing, null, or has another value or type. The rule belongs to a space,
-and has the default fuel.
+The policies are the sections of forms.txt, and the directories pack, imports and limits. Each policy judges document.json,
+and copies in which a field that the policy names is missing, null, or has another value or type. The rule belongs to a
+space, and has the default fuel.
 
 A policy passes if all verdicts are equal, and the engine fails only where OPA does. A line that ends in "# warns" must
 instead get a warning that names the line and says what to write. No other line may get a warning.
@@ -44,7 +44,7 @@ def policies(work: Path) -> Iterator[Path]:
         policy = work / f"{name}.rego"
         policy.write_text(f"package main\n{text}")
         yield policy
-    yield from (HERE / "pack", HERE / "imports")
+    yield from (HERE / "pack", HERE / "imports", HERE / "limits")
 
 
 def listed(text: str, label: str) -> list[str]:

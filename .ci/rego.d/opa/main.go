@@ -62,8 +62,13 @@ func load(policy string) (map[string]check, error) {
 	if compiler.Compile(files.ParsedModules()); compiler.Failed() {
 		return nil, compiler.Errors
 	}
+	store, err := files.Store()
+	if err != nil {
+		return nil, err
+	}
 	prepare := func(format string, args ...any) (rego.PreparedEvalQuery, error) {
-		return rego.New(rego.Compiler(compiler), rego.Query(fmt.Sprintf(format, args...))).PrepareForEval(context.Background())
+		query := rego.Query(fmt.Sprintf(format, args...))
+		return rego.New(rego.Compiler(compiler), rego.Store(store), query).PrepareForEval(context.Background())
 	}
 	checks := map[string]check{}
 	for _, module := range compiler.Modules {

@@ -47,4 +47,18 @@ if ! output=$("$grove" validator test -f "$work/pack" 2>&1) ||
   echo "FAILED: expected a warning about Gatekeeper, got: $output"
   status=1
 fi
+
+# with_file NAME TEXT MESSAGE: with this file among the policies, the test must print the message.
+with_file() {
+  echo "$2" >"$work/pack/policies/$1"
+  output=$("$grove" validator test -f "$work/pack" 2>&1) || true
+  [[ $output == *"$3"* ]] || { echo "FAILED: expected '$3', got: $output" && status=1; }
+  rm "$work/pack/policies/$1"
+}
+echo '{"max": 1}' >"$work/pack/policies/data.json"
+with_file lib/ports.yaml 'ports: [22]' 'Grove does not load lib/ports.yaml: write data in data.yaml'
+with_file lib/data.yaml 'team: bank' 'lib/team.rego: line 2: a data file also defines data.lib.team'
+with_file data.yaml 'max: 2' 'data.yaml: another data file has a different value'
+with_file data.yaml '[1]' 'data.yaml: the data must be an object'
+with_file data.yaml 'a: b: c' 'data.yaml: mapping values are not allowed in this context at line 1'
 exit $status

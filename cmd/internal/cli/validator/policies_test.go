@@ -16,6 +16,10 @@ func TestSettingsFromADirectoryOfPolicies(t *testing.T) {
 		"lib/names.rego": {Data: []byte("package lib # no end of line")},
 		"pods_test.rego": {Data: []byte("package test\n")},
 		".old/pods.rego": {Data: []byte("package old\n")},
+		"lib/data.yml":   {Data: []byte("max: 3\n")},
+		"docs/pod.json":  {Data: []byte("{}")},
+		"a.rule.yaml":    {Data: []byte("settings: .")},
+		"a.cases.yaml":   {Data: []byte("cases: []")},
 		"docs/README.md": {Data: []byte("Policies\n")},
 	}); err != nil {
 		t.Fatal(err)
@@ -25,7 +29,8 @@ func TestSettingsFromADirectoryOfPolicies(t *testing.T) {
 		t.Fatal(err)
 	}
 	var got string
-	const want = "# grove:file lib/names.rego\npackage lib # no end of line\n# grove:file pods.rego\npackage main\n"
+	const want = `# grove:data {"name":"docs/pod.json"}` + "\n" + `# grove:data {"name":"lib/data.yml","text":"max: 3\n"}` + "\n" +
+		"# grove:file lib/names.rego\npackage lib # no end of line\n# grove:file pods.rego\npackage main\n"
 	if err := json.Unmarshal(settings, &got); err != nil || got != want {
 		t.Errorf("got %q, %v; want %q", got, err, want)
 	}

@@ -17,6 +17,7 @@ pub const FUNCTIONS: &[Function] = &[
     ("net.cidr_contains", 2, |args| Ok(network(&args[0])?.contains(&network(&args[1])?).into())),
     ("net.cidr_is_valid", 1, |args| Ok((network(&args[0]).is_ok() && args[0].as_string()?.contains('/')).into())),
     ("indexof", 2, |args| call_if(args[1] != "".into(), "indexof", &args)),
+    ("json.marshal", 1, json_marshal),
     ("semver.compare", 2, |args| call("semver.compare", &[version(&args[0]), version(&args[1])])),
     ("semver.is_valid", 1, |args| call("semver.is_valid", &[version(&args[0])])),
     ("sprintf", 2, sprintf),
@@ -60,6 +61,13 @@ pub fn call(name: &str, args: &[Value]) -> Result<Value> {
 fn call_if(is_valid: bool, name: &str, args: &[Value]) -> Result<Value> {
     ensure!(is_valid, "OPA refuses these arguments");
     call(name, args)
+}
+
+/// As in Go, the characters that are special in HTML are escaped.
+fn json_marshal(args: Vec<Value>) -> Result<Value> {
+    let text = call("json.marshal", &args)?.as_string()?.to_string();
+    let escape = |text: String, c: char| text.replace(c, &format!("\\u{:04x}", u32::from(c)));
+    Ok(['<', '>', '&', '\u{2028}', '\u{2029}'].into_iter().fold(text, escape).into())
 }
 
 /// Removes the `v` that OPA allows in front of a version.

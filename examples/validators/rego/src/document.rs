@@ -9,6 +9,8 @@ use serde::de::{
     DeserializeSeed, Deserializer, EnumAccess, Error, IgnoredAny, MapAccess, SeqAccess, VariantAccess, Visitor,
 };
 
+pub const INVALID_KEY: &str = "a key is null, a list or a mapping";
+
 /// Returns the values to check, and at least one: each document of a stream, or each item of a list.
 pub fn inputs(data: &[u8]) -> Result<Vec<Value>> {
     let value = parse(data)?;
@@ -22,16 +24,38 @@ pub fn parse(data: &[u8]) -> Result<Value> {
     if let Ok(value) = Value::from_json_str(text) {
         return Ok(value);
     }
-    let documents: Result<Vec<_>, _> =
-        yaml_serde::Deserializer::from_str(text).map(|doc| Yaml(text).deserialize(doc)).collect();
+    let documents = Yaml { text, dialect: Dialect::Conftest }.documents();
     let mut documents = documents.map_err(|error| anyhow!("the data is neither JSON nor YAML: {error}"))?;
     documents.retain(|document| *document != Value::Null);
     Ok(if documents.len() > 1 { documents.into() } else { documents.pop().unwrap_or(Value::Null) })
 }
 
+/// Returns the first document of a YAML text, as OPA reads it in `yaml.unmarshal` and in a data file.
+pub fn first_yaml(text: &str) -> Result<Value> {
+    let documents = Yaml { text: text.trim_start_matches('\u{feff}'), dialect: Dialect::Opa }.documents();
+    Ok(documents.map_err(anyhow::Error::msg)?.into_iter().next().unwrap_or(Value::Null))
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Dialect {
+    /// `yes` and `off` are booleans.
+    Conftest,
+    /// `yes` and `off` are strings.
+    Opa,
+}
+
 /// Builds values from the YAML text that it holds.
 #[derive(Clone, Copy)]
-struct Yaml<'de>(&'de str);
+struct Yaml<'de> {
+    text: &'de str,
+    dialect: Dialect,
+}
+
+impl Yaml<'_> {
+    fn documents(self) -> Result<Vec<Value>, yaml_serde::Error> {
+        yaml_serde::Deserializer::from_str(self.text).map(|document| self.deserialize(document)).collect()
+    }
+}
 
 impl<'de> DeserializeSeed<'de> for Yaml<'de> {
     type Value = Value;
@@ -70,17 +94,19 @@ impl<'de> Visitor<'de> for Yaml<'de> {
 
     // The scalar is a slice of the text, so the text before it shows whether it is quoted.
     fn visit_borrowed_str<E: Error>(self, scalar: &'de str) -> Result<Value, E> {
-        let before = self.0.get(..(scalar.as_ptr() as usize).wrapping_sub(self.0.as_ptr() as usize));
+        let before = self.text.get(..(scalar.as_ptr() as usize).wrapping_sub(self.text.as_ptr() as usize));
         if before.is_none_or(|before| before.ends_with(['"', '\'']) || before.ends_with("!!str ")) {
             return Ok(scalar.into());
         }
         let digits = scalar.trim_start_matches(['-', '+']);
         Ok(match scalar {
-            "y" | "Y" | "yes" | "Yes" | "YES" | "on" | "On" | "ON" => true.into(),
-            "n" | "N" | "no" | "No" | "NO" | "off" | "Off" | "OFF" => false.into(),
+            "y" | "Y" | "yes" | "Yes" | "YES" | "on" | "On" | "ON" if self.dialect == Dialect::Conftest => true.into(),
+            "n" | "N" | "no" | "No" | "NO" | "off" | "Off" | "OFF" if self.dialect == Dialect::Conftest => false.into(),
             _ if digits.starts_with(|c: char| c.is_ascii_digit()) => {
                 let radix = if digits.starts_with('0') { 8 } else { 10 };
-                i64::from_str_radix(&scalar.replace('_', ""), radix).map_or_else(|_| scalar.into(), Value::from)
+                let plain = scalar.replace('_', "");
+                let decimal = || plain.parse::<f64>().ok().filter(|number| number.is_finite()).map(Value::from);
+                i64::from_str_radix(&plain, radix).ok().map(Value::from).or_else(decimal).unwrap_or_else(|| scalar.into())
             }
             _ => scalar.into(),
         })
@@ -100,11 +126,21 @@ impl<'de> Visitor<'de> for Yaml<'de> {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut mapping: A) -> Result<Value, A::Error> {
-        let mut fields = BTreeMap::new();
+        let (mut fields, mut merges) = (BTreeMap::new(), Vec::new());
         while let Some((key, value)) = mapping.next_entry_seed(self, self)? {
-            fields.insert(if matches!(key, Value::String(_)) { key } else { key.to_string().into() }, value);
+            match key {
+                Value::String(name) if &*name == "<<" => merges.push(value),
+                Value::String(_) => drop(fields.insert(key, value)),
+                Value::Null | Value::Array(_) | Value::Object(_) if self.dialect == Dialect::Opa => {
+                    return Err(A::Error::custom(INVALID_KEY));
+                }
+                _ => drop(fields.insert(key.to_string().into(), value)),
+            }
         }
-        if let Some(merged) = fields.remove(&Value::from("<<")) {
+        if self.dialect == Dialect::Conftest {
+            merges.reverse(); // the last merge key takes precedence
+        }
+        for merged in merges {
             for base in merged.as_array().map_or(vec![&merged], |bases| bases.iter().collect()) {
                 for (key, value) in base.as_object().map_err(|_| A::Error::custom("<< needs a mapping"))?.iter() {
                     fields.entry(key.clone()).or_insert_with(|| value.clone());

@@ -2,7 +2,9 @@
 
 mod adapt;
 mod builtins;
+mod data;
 mod document;
+mod fractions;
 mod imports;
 mod names;
 mod parsers;

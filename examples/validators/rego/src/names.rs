@@ -8,6 +8,7 @@ use regorus::unstable::{Expr, Literal, Module, Query, Ref, Rule, RuleHead, BUILT
 use regorus::Value;
 
 use crate::builtins::Function;
+use crate::data::Data;
 use crate::patterns;
 use crate::syntax::{parts, rule_parts};
 
@@ -18,23 +19,29 @@ pub struct Names {
     pub calls: BTreeSet<String>,
     /// The first line that reads the request of Gatekeeper.
     pub review: Option<u32>,
+    /// The lines that call `yaml.marshal`.
+    pub yaml_marshal: BTreeSet<u32>,
     /// The strings that are assigned to each name, and the names that are passed as patterns.
     constants: BTreeMap<String, Vec<Value>>,
     patterns: BTreeSet<String>,
     /// The number of arguments of each function, by its full name.
     functions: BTreeMap<String, usize>,
-    /// The full names of the policy's rules and functions.
+    /// The full names of the policy's rules, functions and data.
     defined: Vec<String>,
 }
 
-pub fn resolve(modules: &[Ref<Module>], extensions: &[Function]) -> Result<Names> {
-    let mut names = Names::default();
+pub fn resolve(modules: &[Ref<Module>], extensions: &[Function], data: &Data) -> Result<Names> {
+    let mut names = Names { defined: data.names.clone(), ..Names::default() };
     names.functions.extend(BUILTINS.iter().map(|(name, builtin)| (name.to_string(), builtin.1.into())));
     names.functions.extend(extensions.iter().map(|&(name, arity, _)| (name.into(), arity.into())));
     let package = |module: &Module| format!("data.{}", path(&module.package.refr).0);
     for module in modules {
-        for (name, arity) in module.policy.iter().map(|rule| head(rule)) {
+        for rule in &module.policy {
+            let (name, arity) = head(rule);
             let full = format!("{}.{name}", package(module));
+            if data.conflicts_with(&full) {
+                return Err(rule.span().error(&format!("a data file also defines {full}")));
+            }
             names.defined.push(full.clone());
             if let Some(arity) = arity {
                 names.functions.insert(full, arity);
@@ -145,7 +152,8 @@ impl File<'_> {
         if name.starts_with("data.")
             && !self.names.defined.iter().any(|rule| is_within(rule, &name) || is_within(&name, rule))
         {
-            return Err(expr.span().error(&format!("the policy does not define {name}")));
+            let advice = "put data in a file named data.yaml or data.json, and pass the directory as the settings";
+            return Err(expr.span().error(&format!("the policy does not define {name}: {advice}")));
         }
         if is_within(&name, "input.review") {
             self.names.review.get_or_insert(expr.span().line);
@@ -181,6 +189,9 @@ impl File<'_> {
         };
         if let Some(Value::String(pattern)) = pattern {
             patterns::prepare(&pattern).map_err(|error| function.span().error(&error.to_string()))?;
+        }
+        if name == "yaml.marshal" {
+            self.names.yaml_marshal.insert(function.span().line);
         }
         self.names.calls.insert(name);
         Ok(())

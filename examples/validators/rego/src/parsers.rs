@@ -6,6 +6,7 @@ use regorus::Value;
 use serde::de::{Deserialize, IgnoredAny};
 
 use crate::builtins::{call, Function};
+use crate::document;
 
 pub const FUNCTIONS: &[Function] = &[
     ("base64.decode", 1, |args| parse(&args[0], base64)),
@@ -66,7 +67,31 @@ fn quantity(name: &str, text: &str, endings: &[&str]) -> Result<Value> {
     if amount.parse::<f64>().is_err() || !(unit.is_empty() || ending.is_some_and(|ending| endings.contains(&ending))) {
         return Ok(Value::Undefined);
     }
+    let (mantissa, exponent) = amount.split_once(['e', 'E']).unwrap_or((amount, "0"));
+    let decimals = mantissa.split_once('.').map_or(0, |(_, fraction)| fraction.len() as i64);
+    let decimals = decimals.saturating_sub(exponent.parse().unwrap_or(0));
+    if name == "units.parse_bytes" && decimals > 0 {
+        let unit = require(name, &[format!("1{unit}").into()])?.as_u64()?;
+        return whole_bytes(&mantissa.replace('.', ""), decimals, unit).ok_or_else(|| anyhow!("{name} cannot parse {text}"));
+    }
     require(name, &[format!("{}{unit}", amount.trim_end_matches('.')).into()])
+}
+
+/// Multiplies a decimal fraction by a unit as OPA does: it rounds the fraction and the product to 64 significant bits, and
+/// then truncates the product. The engine would round to the nearest byte.
+fn whole_bytes(digits: &str, decimals: i64, unit: u64) -> Option<Value> {
+    let digits: i64 = digits.parse().ok()?;
+    let numerator = u128::from(digits.unsigned_abs());
+    let denominator = u128::from(10u64.checked_pow(decimals.try_into().ok()?)?);
+    if numerator == 0 {
+        return Some(0u64.into());
+    }
+    let shift = 63 + denominator.ilog2() - numerator.ilog2();
+    let shift = shift + u32::from((numerator << shift) / denominator < 1 << 63);
+    let product = ((numerator << shift) + denominator / 2) / denominator * u128::from(unit);
+    let last_bit = 1u128 << (product.ilog2() - 63);
+    let bytes = ((product + last_bit / 2) / last_bit * last_bit) >> shift;
+    Some((bytes as i128 * i128::from(digits.signum())).into())
 }
 
 /// As in Go, line breaks do not count.
@@ -102,6 +127,31 @@ fn json(text: &str) -> Result<Value> {
     })
 }
 
+/// Parts of the errors that OPA's parser also reports. Both parsers derive from LibYAML.
+const YAML_ERRORS: &[&str] = &[
+    document::INVALID_KEY,
+    "block sequence entries are not allowed",
+    "could not find expected ':'",
+    "did not find expected ',' or",
+    "did not find expected '-'",
+    "did not find expected <document start>",
+    "did not find expected alphabetic",
+    "did not find expected comment",
+    "did not find expected key",
+    "did not find expected node content",
+    "found a tab character",
+    "found character that cannot start any token",
+    "found unexpected end of stream",
+    "mapping values are not allowed",
+];
+
 fn yaml(text: &str) -> Result<Value> {
-    require("yaml.unmarshal", &[text.into()])
+    document::first_yaml(text).or_else(|error| {
+        let message = error.to_string();
+        // OPA accepts some tabs in front of comments and between them.
+        let may_be_valid = text.contains('\t') && text.contains('#');
+        let is_invalid = !may_be_valid && YAML_ERRORS.iter().any(|known| message.contains(known));
+        ensure!(is_invalid, "yaml.unmarshal cannot parse the text: {message}");
+        Ok(Value::Undefined)
+    })
 }

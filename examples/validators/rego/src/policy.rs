@@ -6,7 +6,8 @@ use anyhow::{ensure, Error, Result};
 use regorus::unstable::{Expr, Lexer, Module, Ref, Rule, RuleHead, Source, TokenKind};
 use regorus::{Engine, PolicyLengthConfig, Value};
 
-use crate::{adapt, builtins, names, parsers, patterns, request};
+use crate::data::Data;
+use crate::{adapt, builtins, fractions, names, parsers, patterns, request};
 
 const FILE: &str = "policy";
 /// The package that the module adds. Its rule `results` evaluates all checks together, so that they share other rules.
@@ -43,7 +44,8 @@ impl Policy {
         }
         let modules = parser.get_modules();
         let functions = [builtins::FUNCTIONS, parsers::FUNCTIONS, patterns::FUNCTIONS, request::FUNCTIONS].concat();
-        let names = names::resolve(modules, &functions)?;
+        let data = Data::load(text)?;
+        let names = names::resolve(modules, &functions, &data)?;
         let mut checks = Vec::new();
         for (package, name) in &names.rules {
             if let Some((kind, suffix)) = kind_of_check(name) {
@@ -57,9 +59,12 @@ impl Policy {
         if names.rules.iter().any(|(_, name)| name == "violation") {
             warnings.extend(names.review.map(|line| (line, GATEKEEPER.into())));
         }
+        warnings.extend(names.yaml_marshal.iter().map(|&line| (line, YAML_MARSHAL.into())));
+        warnings.extend(fractions::warnings(modules));
         warnings.sort();
-        let warnings = warnings.into_iter().map(|(line, warning)| format!("{}: {warning}", place(text, line))).collect();
-        let engine = new_engine(modules, &checks)?;
+        let warnings = warnings.into_iter().map(|(line, warning)| format!("{}: {warning}", place(text, line)));
+        let warnings = data.warning.into_iter().chain(warnings).collect();
+        let engine = new_engine(modules, &checks, data.value)?;
         let sees_all_operations = names.calls.contains("grove.operation");
         Ok(Policy { unused: engine.clone(), engine, checks, text: text.into(), warnings, sees_all_operations })
     }
@@ -115,9 +120,10 @@ fn kind_of_check(name: &str) -> Option<(&str, &str)> {
     Some(name.split_once('_').unwrap_or((name, ""))).filter(|(kind, _)| matches!(*kind, "deny" | "violation" | "warn"))
 }
 
-/// Returns an engine with the adapted files, the functions and the package that evaluates the checks.
-fn new_engine(modules: &[Ref<Module>], checks: &[Check]) -> Result<Engine> {
+/// Returns an engine with the adapted files, the data, the functions and the package that evaluates the checks.
+fn new_engine(modules: &[Ref<Module>], checks: &[Check], data: Value) -> Result<Engine> {
     let mut engine = Engine::new();
+    engine.add_data(data)?;
     engine.set_strict_builtin_errors(false);
     // The parser has applied the limits to the text that the author wrote.
     let (max_col, max_file_bytes, max_lines) = (NonZeroU32::MAX, NonZeroUsize::MAX, NonZeroUsize::MAX);
@@ -141,6 +147,9 @@ fn new_engine(modules: &[Ref<Module>], checks: &[Check]) -> Result<Engine> {
 
 const GATEKEEPER: &str = "only Gatekeeper has input.review, so this check admits ordinary documents: \
     write input for input.review.object, and grove.params() for input.parameters";
+
+const YAML_MARSHAL: &str =
+    "yaml.marshal indents and quotes differently in OPA: if the verdict depends on the text, write json.marshal";
 
 /// Returns a line and a warning for each check that may be no set or list.
 fn ignored_by_conftest(modules: &[Ref<Module>]) -> Vec<(u32, String)> {
