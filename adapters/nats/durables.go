@@ -17,7 +17,7 @@ import (
 func (f *Frontend) durables(b *broker) *consumers.Durables {
 	return &consumers.Durables{
 		Host: f.own, Dir: f.settings.treeDir() + "/" + treeclient.RecordsName,
-		Standalone: b.cluster == nil, Names: f.consumers.Names, Log: f.log,
+		Prefix: f.settings.Subject, Standalone: b.cluster == nil, Names: f.consumers.Names, Log: f.log,
 		IsOpen: func() bool { return b.server.IsOpen() && f.settings.TLSCA == "" },
 	}
 }

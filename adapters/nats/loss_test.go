@@ -110,6 +110,156 @@ func TestConsumerThatReceivesNoGapHasMissedWhatTheChangeLogHasDropped(t *testing
 	}
 }
 
+// reportsLosses checks which consumers the list and the metric report after the monitor's next check.
+func (o *teams) reportsLosses(conn *client.Conn, when string, want ...string) {
+	o.t.Helper()
+	time.Sleep(time.Minute)
+	var listed []string
+	for _, c := range listedConsumers(o.t, conn) {
+		if c.MissedAt != 0 {
+			listed = append(listed, c.Name)
+		}
+	}
+	counted := 0
+	for _, m := range o.adapter.Metrics() {
+		if m.Labels["state"] == "missed_changes" {
+			counted += int(m.Value)
+		}
+	}
+	if slices.Sort(listed); !slices.Equal(listed, want) || counted != len(want) {
+		o.t.Errorf("%s: the list has %q and the metric counts %d, want %q", when, listed, counted, want)
+	}
+}
+
+// overflow changes /open/a, and then writes more than 256 KiB.
+func (o *teams) overflow() {
+	o.write("/open/a", "1")
+	o.write("/open/a", "2")
+	for range 20 {
+		o.write("/open/filler", strings.Repeat("x", 16<<10))
+	}
+}
+
+func TestLossInARestoreIsReported(t *testing.T) {
+	for login, root := range map[string]string{"": "open", "ann": "red"} {
+		for _, first := range []string{"Grove", "the program"} {
+			natstest.Run(t, func(t *testing.T) {
+				o, store := openSaving(t, nil), map[string]any{"store_dir": t.TempDir()}
+				runProgram := func() {
+					declare(t, o.connect(login), "told", "grove.*."+root+".a")
+					declare(t, o.connect(login), "deaf", "grove.changed."+root+".a")
+				}
+				runProgram()
+				o.letSave()
+				backup := o.backUp()
+				o.adapter.stop()
+				o = restoreTeams(t, backup)
+				if first == "the program" {
+					o.serve(store) // this adapter cannot read the saved consumers
+					runProgram()
+					declare(t, o.connect(login), "new", "grove.changed."+root+".a")
+					o.adapter.stop()
+				}
+				o.serveSaving(store)
+				o.reportsLosses(o.connect(login), first+" declares the consumers of /"+root, "deaf")
+			})
+		}
+	}
+}
+
+func TestLossByALowerLimitIsReported(t *testing.T) {
+	for _, login := range []string{"", "ann"} {
+		natstest.Run(t, func(t *testing.T) {
+			settings := map[string]any{"store_dir": t.TempDir()}
+			o := openTeams(t, settings)
+			o.setStream("ann", "/open")
+			declare(t, o.connect(login), "deaf", "grove.changed.open.a")
+			declare(t, o.connect(login), "idle", "grove.changed.open.rare")
+			o.overflow()
+			o.reportsLosses(o.connect(login), "with room")
+			o.adapter.stop()
+			settings["max_bytes"] = 256 << 10
+			o.serve(settings)
+			o.reportsLosses(o.connect(login), "with a lower limit and the login "+login, "deaf")
+		})
+	}
+}
+
+func (o *teams) publishTo(url string) {
+	o.adapter = start(o.t, o.node, []string{"feed", "read"}, map[string]any{"url": url, "max_bytes": 256 << 10})
+	await(o.t, "the adapter publishes", o.adapter.publishes)
+}
+
+func TestLossOnAnExternalServerIsReported(t *testing.T) {
+	for cause, lose := range map[string]func(o *teams, stream jetstream.Stream) *teams{
+		"an overflow": func(o *teams, _ jetstream.Stream) *teams { o.overflow(); return o },
+		"a restore":   func(o *teams, _ jetstream.Stream) *teams { return restoreTeams(o.t, o.backUp()) },
+		"a purge": func(o *teams, stream jetstream.Stream) *teams {
+			if err := stream.Purge(untilHang(o.t)); err != nil {
+				o.t.Fatal(err)
+			}
+			return o
+		},
+	} {
+		natstest.Run(t, func(t *testing.T) {
+			o, url := openWithoutTeams(t, feed.Limits{}), startServer(t, nil).ClientURL()
+			o.publishTo(url)
+			conn := connect(t, url)
+			declare(t, conn, "deaf", "grove.created.open.a")
+			o.write("/open/a", "0")
+			o.reportsLosses(conn, "before "+cause)
+			o.adapter.stop()
+			stream, err := jetStream(t, conn).Stream(untilHang(t), "GROVE")
+			if err != nil {
+				t.Fatal(err)
+			}
+			o = lose(o, stream)
+			o.publishTo(url)
+			o.reportsLosses(conn, "after "+cause, "deaf")
+		})
+	}
+}
+
+func TestLossIsNotedInTheStreamOfAnOperatorWhoAllowsIt(t *testing.T) {
+	for key, want := range map[string][]string{"grove.places": {"deaf"}, "team": nil} {
+		natstest.Run(t, func(t *testing.T) {
+			o, url := openWithoutTeams(t, feed.Limits{}), startServer(t, nil).ClientURL()
+			conn := connect(t, url)
+			config := jetstream.StreamConfig{Name: "GROVE", Subjects: []string{"grove.>"}, MaxBytes: 256 << 10, Metadata: map[string]string{key: "on"}}
+			if _, err := jetStream(t, conn).CreateStream(untilHang(t), config); err != nil {
+				t.Fatal(err)
+			}
+			o.publishTo(url)
+			declare(t, conn, "deaf", "grove.changed.open.a")
+			o.overflow()
+			o.reportsLosses(conn, "with the key "+key, want...)
+		})
+	}
+}
+
+func TestReportOfALossEndsDespiteABacklogAndARestart(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		settings := map[string]any{"store_dir": t.TempDir(), "max_bytes": 256 << 10}
+		o := openTeams(t, settings)
+		conn := o.connect("")
+		busy := declare(t, conn, "busy", "grove.*.open.a")
+		declare(t, conn, "away", "grove.*.open.a")
+		declare(t, conn, "late", "grove.changed.open.a")
+		o.overflow()
+		o.reportsLosses(conn, "after the loss", "away", "busy", "late")
+		takes(t, busy, "gap.open.a=")
+		o.write("/open/a", "unread")
+		time.Sleep(5 * time.Minute)
+		o.reportsLosses(conn, "at first", "away", "late")
+		o.adapter.stop()
+		o.serve(settings)
+		conn = o.connect("")
+		o.reportsLosses(conn, "after a restart", "away", "late")
+		declare(t, conn, "late", "grove.changed.open.a", "grove.gap")
+		o.reportsLosses(conn, "with a filter for gaps", "away")
+	})
+}
+
 func TestForwardedMessageNeedsItsExpectationsRemoved(t *testing.T) {
 	natstest.Run(t, func(t *testing.T) {
 		o := openTeams(t, nil)

@@ -6,8 +6,10 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
+	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/eraser"
 	"github.com/grove-coordination/grove/adapters/nats/internal/kv"
@@ -147,7 +149,10 @@ func (f *Frontend) openStream(ctx context.Context, b *broker) (publisher.Target,
 	f.numbering.noteStream()
 	if b.embedded {
 		before := stream.CachedInfo().State
-		stream = s.disk().FitStream(ctx, b.js, stream, f.log)
+		stream = s.disk().FitStream(ctx, b.js, stream, f.log, func(info *jetstream.StreamInfo) error {
+			consumers.NoteShrinking(ctx, s.Subject, stream, info)
+			return nil
+		})
 		if now := stream.CachedInfo(); before.Consumers > 0 && now.State.FirstSeq > before.FirstSeq { // a lower limit has dropped messages
 			stream, err = s.debts(server.DEFAULT_GLOBAL_ACCOUNT).AddOrDefer(ctx, b.js, now.Config.Name)
 		}

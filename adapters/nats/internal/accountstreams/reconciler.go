@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/consumers"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
@@ -197,6 +198,7 @@ func (s *reconciler) provide(ctx context.Context, account *embedded.StreamAccoun
 	}
 	resize := func(info *jetstream.StreamInfo) error {
 		info.Config.Replicas, info.Config.MaxBytes, info.Config.MaxConsumers = g.replicas, limit, maxConsumers
+		consumers.NoteShrinking(ctx, s.Stream.Prefix, stream, info)
 		return nil
 	}
 	nearlyFull := int64(info.State.Bytes) > limit/4*3

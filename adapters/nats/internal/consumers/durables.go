@@ -30,6 +30,7 @@ const (
 // Durables keeps the settings of the embedded server's durable consumers in the tree, in one node for each stream. So a
 // backup has the settings, and a stream that replaces another gets the same consumers. Many goroutines may use it at once.
 type Durables struct {
+	Prefix     string // of the subjects of changes
 	Host       *treeclient.OwnHost
 	Dir        string      // the parent of the nodes
 	Standalone bool        // the embedded server is in no NATS cluster

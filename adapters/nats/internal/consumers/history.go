@@ -12,7 +12,7 @@ const (
 	abandoned     = "abandoned"      // no client uses it
 	nearLimit     = "near_limit"     // the stream will soon drop its unread messages, or does so already
 	lagging       = "lagging"        // a message has waited for maxLag
-	missedChanges = "missed_changes" // the stream has dropped changes that it may have needed; see loss
+	missedChanges = "missed_changes" // it may have missed changes; see missedAt
 )
 
 const (
@@ -43,12 +43,11 @@ type record struct {
 	waiting  time.Time // since when each check has found unfinished messages; zero if the last one has not
 	caughtUp uint64    // the end of the stream when it last had none
 	state    string    // "" if it is well; never missedChanges, which the metrics count in addition
-	loss     loss
 }
 
 // next returns the history after one more check. The state of the stream must be older than those of its consumers.
 // Subjects is the fraction of their memory that the stream's subjects take.
-func (h history) next(now time.Time, prefix string, stream *jetstream.StreamInfo, subjects float64, consumers []*jetstream.ConsumerInfo) history {
+func (h history) next(now time.Time, stream *jetstream.StreamInfo, subjects float64, consumers []*jetstream.ConsumerInfo) history {
 	if !h.created.Equal(stream.Created) {
 		h = history{}
 	}
@@ -63,7 +62,6 @@ func (h history) next(now time.Time, prefix string, stream *jetstream.StreamInfo
 		}
 		r.note(now, stream, c)
 		r.state = r.judge(now, next.ends[0], stream, subjects, c)
-		r.loss = r.loss.update(prefix, stream, c, r.finished(c))
 		next.consumers[c.Name] = r
 	}
 	return next
@@ -112,11 +110,15 @@ func (r *record) judge(now time.Time, due end, stream *jetstream.StreamInfo, sub
 
 // finished returns the sequence number up to which a consumer is done with all messages.
 func (r *record) finished(c *jetstream.ConsumerInfo) uint64 {
-	finished := c.AckFloor.Stream
+	return max(lastFinished(c), r.caughtUp) // the numbers of NATS stand still while no message passes the filters
+}
+
+// lastFinished returns the sequence number up to which a consumer is done according to NATS.
+func lastFinished(c *jetstream.ConsumerInfo) uint64 {
 	if c.NumAckPending == 0 {
-		finished = c.Delivered.Stream
+		return c.Delivered.Stream
 	}
-	return max(finished, r.caughtUp) // the numbers of NATS stand still while no message passes the filters
+	return c.AckFloor.Stream
 }
 
 // unfinished returns how many messages a consumer has not got or not acknowledged.

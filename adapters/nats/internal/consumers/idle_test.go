@@ -16,8 +16,8 @@ func TestOnlyAbandonedConsumersWithoutWorkGiveWay(t *testing.T) {
 	all := append([]*jetstream.ConsumerInfo{{Name: "weekly"}}, ann...)
 	held := holdings{total: len(all), limit: len(all), byOwner: map[string][]*jetstream.ConsumerInfo{"ann": ann, "ben": all[:1]}}
 	now, stream := time.Now(), &jetstream.StreamInfo{}
-	fresh := history{}.next(now, "grove", stream, 0, all)
-	later := fresh.next(now.Add(maxUnusedEmpty), "grove", stream, 0, all)
+	fresh := history{}.next(now, stream, 0, all)
+	later := fresh.next(now.Add(maxUnusedEmpty), stream, 0, all)
 	if idle := held.idle(later); len(idle) != 1 || idle[0].Name != "leftover" || len(held.idle(fresh)) > 0 {
 		t.Errorf("%d give way at once, and %d after a day", len(held.idle(fresh)), len(idle))
 	}

@@ -114,7 +114,7 @@ func (i *IdleStreams) inspect(ctx context.Context, s Stream) (finished, forLong 
 		}
 	}
 	state := i.Inspector.Monitor.last(s.ID)
-	state.history = state.next(time.Now(), i.Inspector.Prefix, stream.CachedInfo(), 0, now.consumers)
+	state.history = state.next(time.Now(), stream.CachedInfo(), 0, now.consumers)
 	return true, state.unused()
 }
 

@@ -248,19 +248,21 @@ func (in *Inspector) asksFor(c *jetstream.ConsumerInfo, path string) bool {
 	return slices.ContainsFunc(jsapi.Filters(c.Config), func(filter string) bool { return server.SubjectsCollide(filter, below) })
 }
 
-// checkPlace says when a consumer has fallen behind an embedded stream, or returns "".
+// checkPlace says when a consumer may have missed changes, or returns "".
 func (in *Inspector) checkPlace(stream *jetstream.StreamInfo, c *jetstream.ConsumerInfo, shared bool) string {
 	at := publisher.FellBehind(stream, c.Name)
 	if at.Before(c.Created) {
 		return ""
 	}
-	problem := "it fell behind the stream at " + at.Format(time.RFC3339)
+	problem := "it may have missed changes at " + at.Format(time.RFC3339)
 	limit := "nats.account_max_bytes (up to nats.max_bytes)"
-	if shared {
+	if in.Names == nil {
+		limit = "its max_bytes in NATS"
+	} else if shared {
 		limit = "nats.max_bytes"
 	}
-	more := "; for more room, raise " + limit
-	if !receivesGaps(in.Prefix, c) {
+	more := "; if the stream is full, raise " + limit
+	if !receivesGaps(in.Prefix, c.Config) {
 		return problem + ", and its filters hide the gap: read the nodes again, and add " + in.Prefix + ".gap to them" + more
 	}
 	return problem + ", and got a gap: its program must read the nodes again; if no program uses the consumer, delete it" + more

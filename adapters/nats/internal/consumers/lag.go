@@ -121,14 +121,11 @@ func (in *Inspector) listStream(ctx context.Context, s Stream, v Viewer) (lags [
 		if c.Delivered.Last != nil {
 			lag.LastDelivery = c.Delivered.Last.UnixMilli()
 		}
-		r, known := last.find(c)
-		if !known {
-			r = record{}
+		if r, known := last.find(c); known {
+			lag.State = r.state
 		}
-		lag.State = r.state
-		lost := r.loss.update(in.Prefix, now.stream, c, r.finished(c)) // without a wait for the next check
-		if lost.isShown(time.Now()) {
-			lag.MissedAt = lost.at.UnixMilli()
+		if at := missedAt(ctx, in.Prefix, now.source, c); !at.IsZero() {
+			lag.MissedAt = at.UnixMilli()
 			lag.State = cmp.Or(lag.State, missedChanges) // an old loss must not hide that the next one is near
 		}
 		lags = append(lags, lag)
@@ -141,6 +138,7 @@ func (in *Inspector) listStream(ctx context.Context, s Stream, v Viewer) (lags [
 
 // reading holds the state of a stream and of its consumers. It is zero for a stream without consumers.
 type reading struct {
+	source    jetstream.Stream
 	stream    *jetstream.StreamInfo
 	consumers []*jetstream.ConsumerInfo
 	silent    int // further consumers, which have not answered
@@ -154,7 +152,7 @@ func (in *Inspector) read(ctx context.Context, s Stream) (reading, error) {
 	if err != nil || stream.CachedInfo().State.Consumers == 0 {
 		return reading{}, err
 	}
-	r := reading{stream: stream.CachedInfo()}
+	r := reading{source: stream, stream: stream.CachedInfo()}
 	r.consumers, err = listConsumers(ctx, stream)
 	if err != nil || len(r.consumers) >= r.stream.State.Consumers {
 		return r, err

@@ -1,6 +1,8 @@
 package consumers
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -8,29 +10,50 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// The consumer always has a backlog. The stream ends at 100 when the loss is first seen, and grows afterwards.
+// streamWithGap has a note about the consumer "worker", and a gap with the sequence number 100.
+type streamWithGap struct {
+	jetstream.Stream
+	noted, stored time.Time
+	failure       error
+}
+
+func (s streamWithGap) CachedInfo() *jetstream.StreamInfo {
+	notes := map[string]string{"grove.behind.worker": s.noted.Format(time.RFC3339Nano)}
+	return &jetstream.StreamInfo{Config: jetstream.StreamConfig{Metadata: notes}}
+}
+
+func (s streamWithGap) GetMsg(_ context.Context, from uint64, _ ...jetstream.GetMsgOpt) (*jetstream.RawStreamMsg, error) {
+	if from > 100 {
+		return nil, cmp.Or[error](s.failure, jetstream.ErrMsgNotFound)
+	}
+	return &jetstream.RawStreamMsg{Time: s.stored}, nil
+}
+
+// The consumer always has a backlog.
 func TestLossOfABusyConsumerEnds(t *testing.T) {
 	const day = 24 * time.Hour
 	for name, c := range map[string]struct {
-		filter   string
-		age      time.Duration
-		finished uint64
-		shown    bool
+		filter      string
+		age, gapAge time.Duration
+		finished    uint64
+		failure     error
+		shown       bool
 	}{
-		"before its gap":     {"grove.*.shop.>", day, 99, true},
-		"after its gap":      {"grove.*.shop.>", day, 100, false},
-		"just after its gap": {"grove.*.shop.>", time.Minute, 100, true},
-		"without gaps":       {"grove.changed.shop.>", 6 * day, 150, true},
-		"after a week":       {"grove.changed.shop.>", 8 * day, 150, false},
+		"before its gap":     {"grove.*.shop.>", day, day, 99, nil, true},
+		"with a fast clock":  {"grove.*.shop.>", day, day - time.Minute, 99, nil, true},
+		"before a later gap": {"grove.*.shop.>", day, time.Hour, 99, nil, false},
+		"after its gap":      {"grove.*.shop.>", day, day, 100, nil, false},
+		"without an answer":  {"grove.*.shop.>", day, day, 100, context.DeadlineExceeded, true},
+		"just after its gap": {"grove.*.shop.>", time.Minute, time.Minute, 100, nil, true},
+		"without gaps":       {"grove.changed.shop.>", 6 * day, 6 * day, 150, nil, true},
+		"after a week":       {"grove.changed.shop.>", 8 * day, 8 * day, 150, nil, false},
 	} {
-		notes := map[string]string{"grove.behind.worker": time.Now().Add(-c.age).Format(time.RFC3339Nano)}
-		stream := &jetstream.StreamInfo{Config: jetstream.StreamConfig{Metadata: notes}, State: jetstream.StreamState{LastSeq: 100}}
+		stream := streamWithGap{noted: time.Now().Add(-c.age), stored: time.Now().Add(-c.gapAge), failure: c.failure}
 		consumer := &jetstream.ConsumerInfo{
-			Name: "worker", Created: time.Now().Add(-9 * day), NumPending: 1, Config: jetstream.ConsumerConfig{FilterSubject: c.filter},
+			Name: "worker", Created: time.Now().Add(-9 * day), Config: jetstream.ConsumerConfig{FilterSubject: c.filter},
+			NumAckPending: 1, AckFloor: jetstream.SequenceInfo{Stream: c.finished}, Delivered: jetstream.SequenceInfo{Stream: 200},
 		}
-		first := loss{}.update("grove", stream, consumer, 10)
-		stream.State.LastSeq = 200
-		if got := first.update("grove", stream, consumer, c.finished).isShown(time.Now()); got != c.shown {
+		if got := !missedAt(t.Context(), "grove", stream, consumer).IsZero(); got != c.shown {
 			t.Errorf("%s: the loss is shown: %v", name, got)
 		}
 	}

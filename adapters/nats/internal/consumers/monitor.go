@@ -126,16 +126,15 @@ func (m *Monitor) check(ctx context.Context, in *Inspector, s Stream) checked {
 		declared = m.owners.declarations(ctx, in.Names, now.consumers)
 		m.owners.resolve(ctx, declared)
 	}
-	next := checked{history: last.next(time.Now(), in.Prefix, now.stream, subjects, now.consumers), totals: totals{}}
+	next := checked{history: last.next(time.Now(), now.stream, subjects, now.consumers), totals: totals{}}
 	next.totals.add(s.Account, total{limitUsed: fraction(uint64(now.stream.State.Consumers), in.maxConsumers(now.stream))})
 	for _, c := range now.consumers {
 		owner := s.Account
 		if s.ID == 0 {
 			owner = m.owners.find(declared[c.Name])
 		}
-		r := next.consumers[c.Name]
-		t := totalOf(r.state, unfinished(c))
-		if r.loss.isShown(time.Now()) {
+		t := totalOf(next.consumers[c.Name].state, unfinished(c))
+		if !missedAt(ctx, in.Prefix, now.source, c).IsZero() {
 			t.count(missedChanges)
 		}
 		next.totals.add(owner, t)

@@ -48,7 +48,7 @@ func TestStatesOfAConsumer(t *testing.T) {
 			last := stream.State.LastSeq + 10
 			kept := min(last, 10_000)
 			stream.State = jetstream.StreamState{FirstSeq: last - kept + 1, LastSeq: last, Msgs: kept, Bytes: kept}
-			h = h.next(began.Add(passed), "grove", stream, 0, []*info{new(c.at(last))})
+			h = h.next(began.Add(passed), stream, 0, []*info{new(c.at(last))})
 		}
 		if got := h.consumers[""].state; got != c.want || len(h.ends) > 5 {
 			t.Errorf("%s: got %q with %d ends, want %q", name, got, len(h.ends), c.want)

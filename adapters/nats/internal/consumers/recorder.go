@@ -150,6 +150,9 @@ func (r *recorder) sync(ctx context.Context) (size int, err error) {
 		if err == nil {
 			now, err = r.list(ctx)
 		}
+		if err == nil {
+			err = r.noteLosses(ctx, now)
+		}
 		if err != nil {
 			return 0, err
 		}

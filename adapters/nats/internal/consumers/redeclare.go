@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -72,6 +73,31 @@ func (r *recorder) redeclare(ctx context.Context, now inventory) error {
 	}
 	r.log.Info("the durable NATS consumers of a replaced stream are declared again", "consumers", len(r.saved.Consumers))
 	return nil
+}
+
+// noteLosses notes a loss for the saved consumers that receive no gap. If their programs have declared them before Grove,
+// the publisher cannot tell them from new consumers.
+func (r *recorder) noteLosses(ctx context.Context, now inventory) error {
+	var untold []string
+	at := time.Now()
+	for name, c := range now.durables {
+		var config jetstream.ConsumerConfig
+		if _, saved := r.saved.Consumers[name]; !saved || json.Unmarshal(c.Config, &config) == nil && receivesGaps(r.Prefix, config) {
+			continue
+		}
+		untold = append(untold, name)
+		if c.Created.After(at) { // by the clock of another member
+			at = c.Created
+		}
+	}
+	if r.Debts == nil || len(untold) == 0 {
+		return nil
+	}
+	_, err := jsapi.ChangeStream(ctx, r.JetStream.Conn(), r.Name, func(info *jetstream.StreamInfo) error {
+		publisher.NoteLoss(info, at, untold)
+		return nil
+	})
+	return err
 }
 
 // declare creates a consumer. It returns only the errors that a retry can fix.

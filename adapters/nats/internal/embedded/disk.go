@@ -77,8 +77,8 @@ func (d Disk) hasSpace() bool {
 }
 
 // FitStream adjusts the size limit of a stream to the free space, and returns the updated stream. If that fails, as it does
-// while the disk is full, the stream keeps its limit.
-func (d Disk) FitStream(ctx context.Context, js jetstream.JetStream, stream jetstream.Stream, log *slog.Logger) jetstream.Stream {
+// while the disk is full, the stream keeps its limit. The same update applies change, which sees the new limit.
+func (d Disk) FitStream(ctx context.Context, js jetstream.JetStream, stream jetstream.Stream, log *slog.Logger, change jsapi.Change) jetstream.Stream {
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
 	info := stream.CachedInfo()
@@ -94,7 +94,7 @@ func (d Disk) FitStream(ctx context.Context, js jetstream.JetStream, stream jets
 	}
 	updated, err := jsapi.ChangeStream(ctx, js.Conn(), info.Config.Name, func(info *jetstream.StreamInfo) error {
 		info.Config.MaxBytes = limit
-		return nil
+		return change(info)
 	})
 	if err != nil {
 		log.Warn("the stream keeps its size limit", "bytes", info.Config.MaxBytes, "error", err)

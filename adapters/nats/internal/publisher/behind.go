@@ -15,17 +15,18 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// metadataBehind, followed by the name of a consumer, is the key in an embedded stream's metadata for the time at which that
-// consumer has last fallen behind.
+// metadataBehind, followed by the name of a consumer, is the key in a stream's metadata for the time at which that
+// consumer may last have missed changes.
 const metadataBehind = "grove.behind."
 
 const (
 	behindMemory   = 7 * 24 * time.Hour // for which the stream keeps such a key
 	maxBehindBytes = 60 << 10           // of those keys and their values; all metadata of a stream can have 128 KiB
+	refusalPause   = 5 * time.Minute    // between the tries to update an external stream, after several have failed
 	namesPerGap    = 32                 // consumers that one gap names
 )
 
-// FellBehind returns when a consumer has last fallen behind an embedded stream, or the zero time.
+// FellBehind returns when a consumer may last have missed changes, or the zero time.
 func FellBehind(stream *jetstream.StreamInfo, consumer string) time.Time {
 	at, err := time.Parse(time.RFC3339, stream.Config.Metadata[metadataBehind+consumer])
 	if err != nil || time.Since(at) > behindMemory {
@@ -95,11 +96,25 @@ func (f *follower) tellLaggards(ctx context.Context) error {
 	return nil
 }
 
-// noteBehind records in an embedded stream that some consumers have fallen behind now. After a failure, the next look
+// noteUntold notes a loss for the consumers of the audience that receive no gap.
+func (f *follower) noteUntold(ctx context.Context) {
+	if len(f.audience.untold) > 0 {
+		f.laggards.noteBehind(ctx, f.audience.untold...)
+	}
+}
+
+// takesNotes reports whether Grove has created the stream, or its operator lets Grove write to its metadata.
+func (t Target) takesNotes() bool {
+	config := t.Stream.CachedInfo().Config
+	_, allowed := config.Metadata[metadataPlaces]
+	return !t.Shared || allowed || config.Description == streamDescription
+}
+
+// noteBehind records in the stream that some consumers have fallen behind now. After a failure, the next look
 // tries again.
 func (l *laggards) noteBehind(ctx context.Context, consumers ...string) {
 	l.unnoted = slices.Compact(slices.Sorted(slices.Values(append(l.unnoted, consumers...))))
-	if l.target.Shared || len(l.unnoted) == 0 {
+	if len(l.unnoted) == 0 || !l.target.takesNotes() {
 		l.unnoted = nil
 		return
 	}
@@ -112,32 +127,45 @@ func (l *laggards) noteBehind(ctx context.Context, consumers ...string) {
 	l.noteSilence.note(err)
 	if err == nil {
 		l.unnoted = nil
+	} else if l.target.Shared && l.noteSilence.pause == longestSilence {
+		l.noteSilence.until = time.Now().Add(refusalPause) // NATS does not answer a user without the permission, and publishing waits
 	}
 }
 
-// addNotes adds the missing notes to a stream's metadata. It removes the expired notes, and those of deleted consumers.
+// addNotes adds the missing notes to a stream's metadata, and removes those of deleted consumers.
 // Only a look of this attempt shows which consumers exist.
 func (l *laggards) addNotes(info *jetstream.StreamInfo) error {
+	maps.DeleteFunc(info.Config.Metadata, func(key, _ string) bool {
+		name, isNote := strings.CutPrefix(key, metadataBehind)
+		return isNote && !l.lookedAt.IsZero() && l.unlisted == 0 && l.consumers[name] == nil
+	})
+	NoteLoss(info, time.Now(), l.unnoted)
+	return nil
+}
+
+// NoteLoss writes to a stream's metadata that some consumers may have missed changes at a time. It removes expired notes.
+func NoteLoss(info *jetstream.StreamInfo, at time.Time, consumers []string) {
 	const noteBytes = len(metadataBehind) + len(time.RFC3339Nano) // without the name
 	metadata, room := info.Config.Metadata, maxBehindBytes
 	for key := range metadata {
 		name, isNote := strings.CutPrefix(key, metadataBehind)
 		switch {
 		case !isNote:
-		case FellBehind(info, name).IsZero(), !l.lookedAt.IsZero() && l.unlisted == 0 && l.consumers[name] == nil:
+		case FellBehind(info, name).IsZero():
 			delete(metadata, key)
 		default:
 			room -= noteBytes + len(name)
 		}
 	}
-	for _, name := range l.unnoted {
+	for _, name := range consumers {
 		if metadata[metadataBehind+name] == "" {
 			room -= noteBytes + len(name)
 			if room < 0 {
 				continue
 			}
 		}
-		metadata[metadataBehind+name] = time.Now().UTC().Format(time.RFC3339Nano)
+		if at.After(FellBehind(info, name)) { // the clocks of the members differ
+			metadata[metadataBehind+name] = at.UTC().Format(time.RFC3339Nano)
+		}
 	}
-	return nil
 }

@@ -83,8 +83,8 @@ func (f *follower) awaitStored(ctx context.Context) error {
 func (f *follower) publishGap(ctx context.Context, zxid int64, withSnapshot bool) error {
 	f.counters.gaps.Add(1)
 	f.Log.Warn("changes are missing in the stream: the change log no longer has them", "after", f.position.Zxid, "to", zxid, "snapshot", withSnapshot)
-	if len(f.audience.untold) > 0 && f.position.Zxid != 0 { // the first gap of a stream is no loss for a new consumer
-		f.laggards.noteBehind(ctx, f.audience.untold...)
+	if f.position.Zxid != 0 { // the first gap of a stream is no loss for a new consumer
+		f.noteUntold(ctx)
 	}
 	return f.sendGap(ctx, zxid, withSnapshot)
 }

@@ -116,7 +116,10 @@ func answerTimeout(t Target) time.Duration {
 
 // isStale reports whether the last look lacks an answer, or is outdated while the stream is half full. It accepts nil.
 func (l *laggards) isStale() bool {
-	return l != nil && l.limit > 0 && (l.unsure || len(l.unnoted) > 0 || l.size+l.sent-l.looked > l.limit/2 && (l.sent > l.looked || l.lookedAt.IsZero()))
+	if l != nil && len(l.unnoted) > 0 { // also in an external stream without a size limit
+		return true
+	}
+	return l != nil && l.limit > 0 && (l.unsure || l.size+l.sent-l.looked > l.limit/2 && (l.sent > l.looked || l.lookedAt.IsZero()))
 }
 
 // isDue reports whether it is time for a look before so many bytes are published. With 0, the clock decides. It accepts nil.
@@ -144,7 +147,7 @@ func (l *laggards) look(ctx context.Context) error {
 	}
 	l.askConsumers(ctx, state)
 	edge := state.FirstSeq
-	if l.size >= l.limit-2*l.limit/looksPerStream {
+	if l.limit > 0 && l.size >= l.limit-2*l.limit/looksPerStream {
 		edge += 2 * state.Msgs / looksPerStream
 	}
 	l.last, l.unsure = state.LastSeq, l.unlisted != 0 && (l.unlisted < state.FirstSeq || len(l.inherited.Needs) > 0)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -236,6 +237,24 @@ func TestLossIsNotedAfterAFailureAndAfterManyDeletedConsumers(t *testing.T) {
 		w.finds()
 		if !isNoted(worker) || w.laggards.isStale() {
 			t.Error("the next look has not noted the loss")
+		}
+	})
+}
+
+func TestExternalStreamThatRefusesANoteIsAskedRarely(t *testing.T) {
+	natstest.Run(t, func(t *testing.T) {
+		w := newWatched(t)
+		w.begin()
+		w.CachedInfo().Config.Description = streamDescription
+		w.laggards.target.Shared, w.laggards.limit = true, -1
+		failing, cancel := context.WithCancel(t.Context())
+		cancel()
+		for range 5 {
+			w.laggards.noteSilence.until = time.Time{}
+			w.laggards.noteBehind(failing, "worker")
+		}
+		if pause := time.Until(w.laggards.noteSilence.until); pause < time.Minute || !w.laggards.isStale() {
+			t.Errorf("the publisher pauses for %v, and tries again: %v", pause, w.laggards.isStale())
 		}
 	})
 }

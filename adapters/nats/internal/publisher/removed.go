@@ -59,6 +59,7 @@ func (f *follower) handleRemoval(ctx context.Context, r removal) error {
 	switch {
 	case errors.Is(err, sdk.ErrCompacted): // changes may really be missing, and any that the log has may have been removed
 		f.findAudience(ctx)
+		f.noteUntold(ctx) // publishGap takes an emptied stream for a new stream
 		if done, err := f.tryCoreSnapshot(ctx); done || err != nil {
 			return err
 		}
@@ -73,6 +74,7 @@ func (f *follower) handleRemoval(ctx context.Context, r removal) error {
 	}
 	f.Log.Info("the last messages of the stream were purged: a gap replaces them", "after", f.position.Zxid, "to", last)
 	f.findAudience(ctx)
+	f.noteUntold(ctx)
 	return f.sendGap(ctx, last, f.position.InSnapshot)
 }
 

@@ -22,6 +22,9 @@ const duplicateWindow = 100 * time.Millisecond
 // messages under the usual subjects.
 const quietRoot = "_GROVE_INBOX.quiet."
 
+// streamDescription identifies a stream that Grove has created.
+const streamDescription = "every change of the Grove tree, in order"
+
 // StreamSpec describes the stream of changes.
 type StreamSpec struct {
 	Name     string
@@ -88,7 +91,7 @@ func hasFastBatches(version string) bool {
 func (s StreamSpec) Config(replicas int) jetstream.StreamConfig {
 	config := jetstream.StreamConfig{
 		Name:        s.Name,
-		Description: "every change of the Grove tree, in order",
+		Description: streamDescription,
 		Subjects:    []string{s.Prefix + ".>"},
 		Storage:     jetstream.FileStorage,
 		Retention:   jetstream.LimitsPolicy,
