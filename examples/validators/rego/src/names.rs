@@ -51,12 +51,21 @@ pub fn resolve(modules: &[Ref<Module>], extensions: &[Function], data: &Data) ->
         }
     }
     for module in modules {
-        let mut file = File { names: &mut names, package: package(module), imports: BTreeMap::new() };
+        let inputs = vec!["input".into()];
+        let mut file = File { names: &mut names, package: package(module), imports: BTreeMap::new(), inputs };
         for import in &module.imports {
             let target = path(&import.refr).0;
             let alias = import.r#as.as_ref().map(|alias| alias.text()).or(target.rsplit('.').next()).unwrap_or_default();
             if target.starts_with("data.") {
                 file.imports.insert(alias.into(), target.clone());
+            } else if target == "input" {
+                file.inputs.push(alias.into());
+            }
+            file.note_review(&import.refr, &target);
+        }
+        for rule in &module.policy {
+            if let Rule::Spec { head: RuleHead::Compr { refr, assign: Some(assign), .. }, .. } = &**rule {
+                file.assignment(refr, &assign.value);
             }
         }
         module.policy.iter().try_for_each(|rule| file.rule(rule))?;
@@ -112,21 +121,33 @@ struct File<'a> {
     names: &'a mut Names,
     package: String,
     imports: BTreeMap<String, String>,
+    /// `input`, and its aliases in the file and in the current rule.
+    inputs: Vec<String>,
 }
 
 impl File<'_> {
     fn rule(&mut self, rule: &Rule) -> Result<()> {
-        if let Rule::Spec { head: RuleHead::Compr { refr, assign: Some(assign), .. }, .. } = rule {
-            self.assignment(refr, &assign.value);
-        }
+        let global = self.inputs.len();
         let (exprs, queries) = rule_parts(rule);
-        self.all(exprs)?;
-        queries.into_iter().try_for_each(|query| self.query(query))
+        queries.into_iter().try_for_each(|query| self.query(query))?;
+        self.all(exprs)?; // the head uses the variables of the body
+        self.inputs.truncate(global);
+        Ok(())
+    }
+
+    /// Notes the line of an expression if the name that it reads is in the request of Gatekeeper.
+    fn note_review(&mut self, expr: &Expr, name: &str) {
+        if self.inputs.iter().any(|input| is_within(name, &format!("{input}.review"))) {
+            self.names.review = self.names.review.into_iter().chain([expr.span().line]).min();
+        }
     }
 
     fn assignment(&mut self, name: &Expr, value: &Expr) {
         if let Some(text @ Value::String(_)) = literal(value) {
             self.names.constants.entry(last_name(name)).or_default().push(text);
+        }
+        if matches!(path(value), (source, true) if self.inputs.contains(&source)) {
+            self.inputs.push(path(name).0);
         }
     }
 
@@ -155,9 +176,7 @@ impl File<'_> {
             let advice = "put data in a file named data.yaml or data.json, and pass the directory as the settings";
             return Err(expr.span().error(&format!("the policy does not define {name}: {advice}")));
         }
-        if is_within(&name, "input.review") {
-            self.names.review.get_or_insert(expr.span().line);
-        }
+        self.note_review(expr, &name);
         match expr {
             Expr::Call { fcn, params, .. } => self.call(fcn, params)?,
             Expr::AssignExpr { lhs, rhs, .. } => self.assignment(lhs, rhs),
@@ -189,6 +208,12 @@ impl File<'_> {
         };
         if let Some(Value::String(pattern)) = pattern {
             patterns::prepare(&pattern).map_err(|error| function.span().error(&error.to_string()))?;
+        }
+        if let ("object.get", [object, key, ..]) = (name.as_str(), params) {
+            let first = if let Expr::Array { items, .. } = &**key { items.first() } else { Some(key) };
+            if let ((object, true), Some(Value::String(key))) = (path(object), first.and_then(|key| literal(key))) {
+                self.note_review(function, &format!("{object}.{key}"));
+            }
         }
         if name == "yaml.marshal" {
             self.names.yaml_marshal.insert(function.span().line);
