@@ -7,11 +7,14 @@ import (
 )
 
 // listConsumers asks NATS for the state of a stream's consumers. NATS waits 4 s for a consumer without a leader, and then
-// omits that consumer. After an error, the list is incomplete.
+// omits that consumer. It can also count two answers of one consumer and omit another consumer, so duplicates are dropped.
+// After an error, the list is incomplete.
 func listConsumers(ctx context.Context, stream jetstream.Stream) (all []*jetstream.ConsumerInfo, err error) {
-	lister := stream.ListConsumers(ctx)
+	lister, seen := stream.ListConsumers(ctx), map[string]bool{}
 	for info := range lister.Info() {
-		all = append(all, info)
+		if !seen[info.Name] {
+			seen[info.Name], all = true, append(all, info)
+		}
 	}
 	return all, lister.Err()
 }

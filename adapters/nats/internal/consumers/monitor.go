@@ -19,6 +19,7 @@ import (
 
 const (
 	checkInterval  = 30 * time.Second // from the end of one check of all streams to the start of the next
+	firstInterval  = time.Second      // the same while NATS starts
 	parallelChecks = 4
 )
 
@@ -42,14 +43,17 @@ type checked struct {
 	emptySince time.Time // since when no check has found a consumer; zero if the last one has
 }
 
-// Run checks the streams of an inspector until ctx ends.
+// Run checks the streams of an inspector until ctx ends. After NATS has started, the streams appear and elect their leaders
+// one by one, so the interval begins short and grows.
 func (m *Monitor) Run(ctx context.Context, in *Inspector) {
-	for sleep.For(ctx, checkInterval) {
+	started := time.Now()
+	for sleep.For(ctx, min(max(time.Since(started)/2, firstInterval), checkInterval)) {
 		streams, err := in.Streams(ctx)
 		if err == nil {
 			m.checkAll(ctx, in, streams)
 			continue
 		}
+		started = time.Now()
 		m.mu.Lock()
 		m.metrics, m.uses = nil, nil // the other members know better
 		m.mu.Unlock()

@@ -1,8 +1,11 @@
 package consumers
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -53,6 +56,37 @@ func TestStatesOfAConsumer(t *testing.T) {
 		if got := h.consumers[""].state; got != c.want || len(h.ends) > 5 {
 			t.Errorf("%s: got %q with %d ends, want %q", name, got, len(h.ends), c.want)
 		}
+	}
+}
+
+// The consumers answer 4 s after NATS has started.
+func TestMetricsAppearSoonAfterNATSStarts(t *testing.T) {
+	for _, delay := range []time.Duration{0, 10 * time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			var m Monitor
+			ready, lateChecks := time.Now().Add(delay), 0
+			ctx, cancel := context.WithDeadline(t.Context(), ready.Add(time.Hour))
+			defer cancel()
+			time.AfterFunc(delay+7*time.Second, func() {
+				if len(m.Metrics()) == 0 {
+					t.Errorf("NATS started after %v: no metrics 7 s later", delay)
+				}
+			})
+			m.Run(ctx, &Inspector{Streams: func(context.Context) ([]Stream, error) {
+				switch age := time.Since(ready); {
+				case age < 0:
+					return nil, errors.New("not ready")
+				case age < 4*time.Second:
+					return []Stream{{JetStream: answering{}}}, nil
+				case age > 50*time.Minute:
+					lateChecks++
+				}
+				return []Stream{{JetStream: answering{answers: nameLister{"a", "b"}}}}, nil
+			}})
+			if lateChecks != 20 {
+				t.Errorf("%d checks in the last 10 minutes, want 20", lateChecks)
+			}
+		})
 	}
 }
 
