@@ -63,7 +63,7 @@ class Clients:
     def __init__(self, desk: Machine) -> None:
         self.desk, self.machine = desk, Machine(101)
         self.lost: set[str] = set()  # the writes that a guide has given up
-        self.consumed, self.gaps, self.failures, self.holders = 0, 0, 0, 1  # the counts at the last check
+        self.consumed, self.gaps, self.failures, self.holders = 0, 1, 0, 1  # at the last check; a first run reports a gap
         self.machine.install_package()
         self.create_accounts()
         self.start()
@@ -131,7 +131,7 @@ class Clients:
             return set(found(rf"^\w+ {LOG}/(\d+) ", "consumer.log"))
 
         wait(lambda: writes[-1] in consumed(), f"the consumer gets {LOG}/{writes[-1]}")
-        skipped, gaps = set(writes[self.consumed:]) - consumed(), len(found("^gap ", "consumer.log"))
+        skipped, gaps = set(writes[self.consumed:]) - consumed(), len(found("^changes may be missing", "consumer.log"))
         assert not skipped or gaps > self.gaps, f"the consumer has missed {sorted(skipped)} without a gap"
         self.consumed, self.gaps = len(writes), gaps
 
