@@ -21,10 +21,10 @@ import (
 	"log/slog"
 	"maps"
 	"runtime"
-	"runtime/debug"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/server"
+	"github.com/grove-coordination/grove/cmd/internal/version"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -78,7 +78,7 @@ func Start(ctx context.Context, c Config) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	options := server.Options{Log: c.Log, Version: version(), Reload: load}
+	options := server.Options{Log: c.Log, Version: version.Name, Reload: load}
 	for _, f := range c.Frontends {
 		options.Frontends = append(options.Frontends, server.OwnFrontend(f))
 	}
@@ -109,15 +109,3 @@ func (s *Server) Done() <-chan struct{} { return s.running.Done() }
 
 // Close stops the server, and waits until its ports and its data folder are free. It may be called again.
 func (s *Server) Close() error { return s.running.Stop() }
-
-// version returns the version of Grove's module in this program.
-func version() string {
-	if build, ok := debug.ReadBuildInfo(); ok {
-		for _, module := range build.Deps {
-			if module.Path == "github.com/grove-coordination/grove" && module.Replace == nil {
-				return module.Version
-			}
-		}
-	}
-	return "(devel)"
-}

@@ -23,6 +23,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/server"
 	"github.com/grove-coordination/grove/cmd/internal/system/network/networktest"
+	"github.com/grove-coordination/grove/cmd/internal/version"
 )
 
 // pair writes a certificate for 127.0.0.1, which is its own authority, and its key.
@@ -63,7 +64,7 @@ func only(t *testing.T, change func(*config.Config)) {
 // runServer runs a server until the test ends.
 func runServer(t *testing.T, cfg config.Config) server.Addresses {
 	t.Helper()
-	s, err := server.Start(networktest.Context(t), cfg, server.Options{Version: version().Version})
+	s, err := server.Start(networktest.Context(t), cfg, server.Options{Version: version.Name})
 	if err != nil {
 		t.Fatal(err)
 	}

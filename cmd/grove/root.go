@@ -17,6 +17,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli/setup"
 	"github.com/grove-coordination/grove/cmd/internal/cli/tools"
 	"github.com/grove-coordination/grove/cmd/internal/cli/validator"
+	"github.com/grove-coordination/grove/cmd/internal/version"
 )
 
 // newRoot returns the command grove with all commands below it.
@@ -52,7 +53,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 	addGroup(root, "accounts", "Accounts and spaces:", append(login.Commands(env), accounts.Commands(env, setup.RecoverCommand(env))...)...)
 	addGroup(root, "recipes", "Locks, elections and service discovery:", recipes.Commands(env)...)
 	addGroup(root, "extensions", "Validators and NATS:", append(validator.Commands(env), nats.Commands(env)...)...)
-	addGroup(root, "data", "Backups and migration:", append(data.Commands(env, version().Version), etcd.Commands(env)...)...)
+	addGroup(root, "data", "Backups and migration:", append(data.Commands(env, version.Name), etcd.Commands(env)...)...)
 	addGroup(root, "tools", "Tools for testing and development:", append(tools.Commands(env), reloadCommand())...)
 	addGroup(root, "help", "Help:", flagsTopic(), manualCommand(env.Out), versionCommand(env.Out))
 	configGroup, _, _ := root.Find([]string{"config"}) // one of data.Commands

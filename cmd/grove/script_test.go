@@ -22,6 +22,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/server/servertest"
 	"github.com/grove-coordination/grove/cmd/internal/system/network"
 	"github.com/grove-coordination/grove/cmd/internal/system/usercache"
+	"github.com/grove-coordination/grove/cmd/internal/version"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk/plugin"
 )
@@ -64,7 +65,7 @@ func startServer(ctx context.Context, env *testscript.Env, secured bool) error {
 		cfg = servertest.Secured(cfg.DataDir)
 	}
 	cfg.Log.Audit = auditFile(env.WorkDir)
-	s, err := servertest.Start(ctx, cfg, server.Options{Version: version().Version, Reload: reloadFrom(env.WorkDir)})
+	s, err := servertest.Start(ctx, cfg, server.Options{Version: version.Name, Reload: reloadFrom(env.WorkDir)})
 	if err != nil {
 		return err
 	}

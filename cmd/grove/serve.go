@@ -17,6 +17,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/server"
 	"github.com/grove-coordination/grove/cmd/internal/server/reloadsocket"
 	"github.com/grove-coordination/grove/cmd/internal/tools/soak/machine"
+	"github.com/grove-coordination/grove/cmd/internal/version"
 )
 
 const serveName = "serve"
@@ -51,9 +52,9 @@ func serveCommand(out *cli.Output) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			build := version()
+			build := version.OfBinary()
 			options := server.Options{
-				Out: out.Stdout, Log: out.Stderr, Version: build.Version, Built: build.built, Reload: load, Hangups: hangups,
+				Out: out.Stdout, Log: out.Stderr, Version: build.Version, Built: build.Time, Reload: load, Hangups: hangups,
 				ReloadSocket: reloadsocket.Path(os.Getpid()), OwnsProcess: out.Stderr == os.Stderr,
 			}
 			if machineFile != "" {

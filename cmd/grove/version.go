@@ -1,15 +1,12 @@
 package main
 
 import (
-	"fmt"
-	"runtime"
-	"runtime/debug"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/version"
 )
 
 func versionCommand(out *cli.Output) *cobra.Command {
@@ -18,12 +15,8 @@ func versionCommand(out *cli.Output) *cobra.Command {
 		Short: "Print the version of this binary",
 		Args:  cli.RangeArgs(0, 0),
 		RunE: func(*cobra.Command, []string) error {
-			build := version()
-			if out.JSON {
-				return cli.Fail(out.PrintJSON(build))
-			}
-			_, err := fmt.Fprintf(out.Stdout, "grove %s %s %s/%s\n", build.Version, build.Go, runtime.GOOS, runtime.GOARCH)
-			return cli.Fail(err)
+			build := version.OfBinary()
+			return cli.Fail(out.Print(build.String(), build))
 		},
 	}
 }
@@ -40,34 +33,4 @@ func rewriteVersionFlag(root *cobra.Command, args []string) []string {
 		return args
 	}
 	return append([]string{"version"}, others...)
-}
-
-// build is what a binary knows of its making.
-type build struct {
-	Version  string `json:"version"`
-	Revision string `json:"revision,omitempty"`
-	Go       string `json:"go"`
-
-	built time.Time // of the revision
-}
-
-// version reads it from what the Go toolchain left in the binary.
-func version() build {
-	b := build{Version: "(devel)", Go: runtime.Version()}
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return b
-	}
-	if info.Main.Version != "" {
-		b.Version = info.Main.Version
-	}
-	for _, s := range info.Settings {
-		switch s.Key {
-		case "vcs.revision":
-			b.Revision = s.Value
-		case "vcs.time":
-			b.built, _ = time.Parse(time.RFC3339, s.Value) // or not known
-		}
-	}
-	return b
 }

@@ -68,7 +68,7 @@ func grovesWithValidator(program, module string) kind {
 	return k
 }
 
-// groveVersion shortens the output of `grove version`. Only a release has a number.
+// groveVersion shortens the output of `grove version`. A build of 0.7.0 or earlier may have no number.
 func groveVersion(text string) string {
 	words := strings.Fields(text)
 	if len(words) < 3 {

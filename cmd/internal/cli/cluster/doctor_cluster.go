@@ -41,10 +41,7 @@ func checkCluster(ctx context.Context, env *cli.Env, found *doctor.Findings) (vi
 	if view, err = env.Conn.Examine(ctx); err != nil {
 		return view, nil, cli.AdviseTLS(err)
 	}
-	p := prober{env: env, report: view.Report, server: view.Server}
-	p.passedOver = slices.ContainsFunc(view.Answers, func(a survey.Answer) bool {
-		return a.Given && a.Report != nil && a.Report.Problem != "" && view.Report.Problem == ""
-	})
+	p := newProber(env, view)
 	probes = p.awaitFrontends(ctx)
 	p.nameRules(ctx, probes)
 	doctor.CheckCluster(found, view, probes)
@@ -106,6 +103,13 @@ type prober struct {
 	server string // the address that sent the report
 
 	passedOver bool // a server of --server does not serve, and --admin may belong to that server
+}
+
+func newProber(env *cli.Env, view survey.Result) prober {
+	passedOver := slices.ContainsFunc(view.Answers, func(a survey.Answer) bool {
+		return a.Given && a.Report != nil && a.Report.Problem != "" && view.Report.Problem == ""
+	})
+	return prober{env: env, report: view.Report, server: view.Server, passedOver: passedOver}
 }
 
 // awaitFrontends returns the probes when no frontend is starting any more, or when it has waited long enough.

@@ -24,7 +24,8 @@ func memberListCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "Print the members of the cluster, with their roles, addresses and states", Args: cli.RangeArgs(0, 0),
 		Long: "Print the members of the cluster. The last column says which one leads, which ones are down and why, and how many\n" +
-			"entries of the log a member lacks. The command also works without a quorum.\n\n" + surveyHelp,
+			"entries of the log a member lacks. The command also works without a quorum. The members' versions follow on\n" +
+			"standard error, if the admin port answers.\n\n" + surveyHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, cancel := context.WithTimeout(cmd.Context(), env.Conn.Timeout)
 			defer cancel()
@@ -43,15 +44,17 @@ func memberListCommand(env *cli.Env) *cobra.Command {
 			if err != nil || len(report.Members) == 0 || report.Members[0].Peer == "" {
 				return env.Action(func(ctx context.Context, c *client.Client, _ []string) error { return listFromConfigNode(ctx, env, c) })(cmd, args)
 			}
-			rows := make([]memberRow, len(report.Members))
+			rows, versions := make([]memberRow, len(report.Members)), fetchVersions(ctx, env, view)
 			for i := range report.Members {
 				rows[i] = rowFromReport(view, &report.Members[i])
 				rows[i].Leads = rows[i].Leads && len(rows) > 1 // a single member is not shown as the leader
+				rows[i].Version = versions[rows[i].ID]
 			}
 			if err := printMembers(env.Out, rows); err != nil || env.Out.JSON {
 				return cli.Fail(err)
 			}
 			printRemarks(env.Out.Stderr, view)
+			printVersions(env.Out.Stderr, rows)
 			return nil
 		},
 	}
@@ -112,6 +115,7 @@ type memberRow struct {
 	Waits     bool   `json:"waits,omitempty"`      // it is an observer that becomes a voter once it has the log
 
 	UnreachableFrom string `json:"unreachable_from,omitempty"` // the member that reports the problem, if this member may be running
+	Version         string `json:"version,omitempty"`          // missing if the admin port has not answered
 
 	condition string // see survey.Result.State
 }

@@ -65,7 +65,6 @@ type clusterStatus struct {
 // memberStatus adds the vitals of a member to its row of 'grove member list'. They are missing if the probe has failed.
 type memberStatus struct {
 	memberRow
-	Version  string  `json:"version,omitempty"`
 	Uptime   *int64  `json:"uptime_seconds,omitempty"`
 	DiskFree *uint64 `json:"disk_free_bytes,omitempty"`
 }

@@ -16,7 +16,7 @@ func newCommand(out *cli.Output) *cobra.Command {
 		Use:   "new NAME",
 		Short: "Create a validator project, with test cases, settings and a README",
 		Long: "Create a directory with a small validator that works, its test cases, settings and a README. The directory also has the\n" +
-			"library for the language; for Go, 'go get' downloads it. For JavaScript and Rego, it is a rules directory with a script.",
+			"library for the language, except for Go. For JavaScript and Rego, it is a rules directory with a script.",
 		Args: cli.RangeArgs(1, 1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if err := checkScaffold(args[0], language); err != nil {
