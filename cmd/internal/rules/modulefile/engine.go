@@ -91,8 +91,13 @@ func sourceVersion() string {
 // buildCommands returns shell commands that build an engine into dir, from the source in Go's module cache. Files there are
 // not executable. With -C /, the go command ignores the project in the working directory.
 func buildCommands(name, version, dir string) string {
+	inClone := ""
+	if version == "latest" { // the binary comes from a clone, which Go may be unable to download
+		inClone = `
+  # Or, in your clone of Grove: mkdir -p %[2]s && examples/validators/%[3]s/build.sh %[2]s/%[3]s.wasm`
+	}
 	return fmt.Sprintf(`  go -C / mod download %[1]s &&
   mkdir -p %[2]s &&
-  bash "$(go -C / list -m -f '{{.Dir}}' %[1]s)/examples/validators/%[3]s/build.sh" %[2]s/%[3]s.wasm`,
+  bash "$(go -C / list -m -f '{{.Dir}}' %[1]s)/examples/validators/%[3]s/build.sh" %[2]s/%[3]s.wasm`+inClone,
 		"github.com/grove-coordination/grove@"+version, "'"+strings.ReplaceAll(dir, "'", `'\''`)+"'", name)
 }

@@ -34,7 +34,9 @@ func TestTheNearestEngineIsFound(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = findEngine("rego", link)
-	if err == nil || !strings.HasSuffix(err.Error(), `/rego/build.sh" '`+root+`/ann'\''s data/grove/validators'/rego.wasm`) {
+	target := ` '` + root + `/ann'\''s data/grove/validators'/rego.wasm`
+	if err == nil || !strings.Contains(err.Error(), `/rego/build.sh"`+target+"\n") ||
+		!strings.HasSuffix(err.Error(), "&& examples/validators/rego/build.sh"+target) {
 		t.Errorf("without an engine: %v", err)
 	}
 	for _, dir := range []string{"system", "ann's data/grove/validators", "opt/share/grove/validators", "opt/bin/validators"} {
