@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/grove-coordination/grove/adapters/internal/accept"
+	"github.com/grove-coordination/grove/adapters/internal/linger"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -91,7 +92,11 @@ func (s *Server) Serve(ctx context.Context, host sdk.Host) error {
 		defer close(ended)
 		s.end(server)
 	})
-	err := s.run(server, listener{accept.InGroups(s.cfg.Listener), host})
+	port := s.cfg.Listener
+	if s.cfg.TLS != nil {
+		port = linger.Listener(port)
+	}
+	err := s.run(server, listener{accept.InGroups(port), host})
 	if leave() { // nobody asked for the end
 		err = errors.Join(fmt.Errorf("http: %w", err), server.Close())
 	} else {

@@ -62,7 +62,7 @@ func isGone(err error) bool {
 
 // sayLast sends the last bytes of a connection, and lets the client read them before the connection is closed.
 func (c *conn) sayLast(socket net.Conn, last []byte) {
-	_ = socket.SetDeadline(time.Now().Add(linger))
+	_ = socket.SetDeadline(time.Now().Add(lingerTime))
 	if _, err := socket.Write(last); err != nil {
 		return
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/internal/accept"
+	"github.com/grove-coordination/grove/adapters/internal/linger"
 	"github.com/grove-coordination/grove/adapters/internal/sleep"
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/monitor"
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/stats"
@@ -110,7 +111,7 @@ func (s *Server) listen(ctx context.Context) (net.Listener, error) {
 		}
 	}
 	if s.cfg.TLS != nil {
-		listener = tls.NewListener(listener, s.cfg.TLS)
+		listener = tls.NewListener(linger.Listener(listener), s.cfg.TLS)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -26,9 +26,9 @@ func spelled(err error) (text string, ok bool) {
 // errWord is why a connection ends that asked a four-letter word.
 var errWord = errors.New("answered a four-letter word")
 
-// linger is how long a client may take to close after the answer. Closing first would throw away what it has not read
+// lingerTime is how long a client may take to close after the answer. Closing first would throw away what it has not read
 // yet, when it has sent more than the word, such as a line end.
-const linger = time.Second
+const lingerTime = time.Second
 
 // answer says what a four-letter word asks for. It never returns nil.
 func (c *conn) answer(ctx context.Context, host sdk.Host, text string) error {
@@ -40,7 +40,7 @@ func (c *conn) answer(ctx context.Context, host sdk.Host, text string) error {
 	}
 	c.out.encoded.Note(sdk.ForReply, 0)
 	if half, ok := c.socket.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
-		_ = c.socket.SetReadDeadline(time.Now().Add(linger))
+		_ = c.socket.SetReadDeadline(time.Now().Add(lingerTime))
 		_, _ = io.CopyN(io.Discard, c.socket, int64(c.server.cfg.FrameLimit))
 	}
 	return fmt.Errorf("%w: %s", errWord, text)

@@ -10,6 +10,8 @@ import (
 	"os"
 	"os/exec"
 	"sync/atomic"
+
+	"github.com/grove-coordination/grove/sdk/plugin/internal/linger"
 )
 
 // The host names inherited sockets in these environment variables. A port with TLS has a separate variable, so that a
@@ -86,5 +88,5 @@ func (p *inheritedPort) take(protocols []string) (net.Listener, error) {
 		return p.listener, nil
 	}
 	config := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: protocols, GetCertificate: p.signer.certificate}
-	return tls.NewListener(p.listener, config), nil
+	return tls.NewListener(linger.Listener(p.listener), config), nil
 }

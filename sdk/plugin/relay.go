@@ -10,6 +10,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"github.com/grove-coordination/grove/sdk/plugin/internal/linger"
 )
 
 const (
@@ -86,7 +88,7 @@ func (r *relays) start(sockets []*os.File) (err error) {
 	}
 	r.open <- struct{}{}
 	go func() {
-		relay(tls.Server(client, r.config), plain)
+		relay(tls.Server(linger.Conn(client), r.config), plain)
 		_ = r.count(client.RemoteAddr(), -1) // cannot exceed the share
 		<-r.open
 	}()

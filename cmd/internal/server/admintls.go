@@ -6,6 +6,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
+	"github.com/grove-coordination/grove/cmd/internal/system/linger"
 )
 
 // tlsListener marks the admin port as one that speaks TLS.
@@ -14,7 +15,7 @@ type tlsListener struct{ net.Listener }
 // secureAdmin puts TLS in front of the admin port if tls.admin asks for it.
 func (l *listeners) secureAdmin(c config.TLS, known *credentials.Store) {
 	if clientAuth := c.AdminClientAuth(); l.admin != nil && clientAuth != "" {
-		l.admin = tlsListener{tls.NewListener(l.admin, known.ClientTLS(clientAuth))}
+		l.admin = tlsListener{tls.NewListener(linger.Listener(l.admin), known.ClientTLS(clientAuth))}
 	}
 }
 

@@ -25,6 +25,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/internal/accept"
+	"github.com/grove-coordination/grove/adapters/internal/linger"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -59,6 +60,9 @@ type Port struct {
 // the listener and all connections at once.
 func (p Port) Serve(ctx context.Context, listener net.Listener) {
 	ctx, cancel := context.WithCancel(ctx)
+	if p.TLS != nil {
+		listener = linger.Listener(listener)
+	}
 	var running, accepting sync.WaitGroup
 	forGRPC, forHTTP := &rpcServers{life: ctx, create: p.GRPC, addr: listener.Addr()}, newQueue(listener.Addr())
 	forGRPC.renew(false)
