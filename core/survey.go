@@ -3,6 +3,7 @@ package core
 import (
 	"cmp"
 	"context"
+	"net"
 	"slices"
 	"time"
 
@@ -48,6 +49,7 @@ func (n *Node) MemberStates(ctx context.Context) []sdk.MemberState {
 		if i := slices.IndexFunc(known, func(m sdk.Member) bool { return m.ID == a.ID && m.Clients != "" }); i >= 0 {
 			s.Clients = known[i].Clients
 		}
+		s.Clients = addressForClients(s.Clients, s.Addr)
 		s.Waits = slices.ContainsFunc(waiting, func(m sdk.Member) bool { return m.ID == a.ID })
 		if a.Err != nil {
 			s.Problem = a.Err.Error()
@@ -56,4 +58,18 @@ func (n *Node) MemberStates(ctx context.Context) []sdk.MemberState {
 	}
 	slices.SortFunc(states, func(a, b sdk.MemberState) int { return cmp.Compare(a.ID, b.ID) })
 	return states
+}
+
+// addressForClients replaces a host that means all interfaces, to which no client can connect, with the host of the peer address.
+// A peer address on loopback would hide that other machines reach the member, so it replaces nothing.
+func addressForClients(clients, peer string) string {
+	host, port, err := net.SplitHostPort(clients)
+	if err != nil || host != "" && !net.ParseIP(host).IsUnspecified() {
+		return clients
+	}
+	host, _, _ = net.SplitHostPort(peer)
+	if ip := net.ParseIP(host); host == "" || host == "localhost" || ip.IsLoopback() || ip.IsUnspecified() {
+		return clients
+	}
+	return net.JoinHostPort(host, port)
 }
