@@ -22,7 +22,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} runs, and serves no clients"
-          action: "Read its reason with 'curl http://{{ $labels.instance }}/readyz'. 'grove status' shows whether the other members serve"
+          action: "Run 'grove status'. It prints the reason, and whether the other members serve"
       - alert: GroveTrouble
         expr: max_over_time(grove_trouble[5m]) == 1 # also a short one, because it has closed the connections of clients
         labels: {severity: critical}
@@ -48,27 +48,27 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has had more than three leaders in an hour"
-          action: "Look for a slow disk (alert GroveSlowDisk), a slow network, or too little processor time"
+          action: "Look for a slow disk (alert GroveSlowDisk), a slow network, or too little CPU time"
       - alert: GroveSlowDisk
         expr: rate(fsynctime_sum[5m]) / rate(fsynctime_count[5m]) > 50
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.instance }} needs more than 50 ms for each sync of the log"
-          action: "Give the data folder a disk of its own, or a faster one. Look for other programs that write to it"
+          action: "Give the data directory a disk of its own, or a faster one. Look for other programs that write to it"
       - alert: GroveDataDamaged
         expr: grove_data_damage_unrepaired > 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} cannot repair the damage in its data folder"
+          summary: "{{ $labels.instance }} cannot repair the damage in its data directory"
           action: "'grove doctor' names the file. Save a backup, and see 'grove manual integrity'"
       - alert: GroveDamageFound
         # A server that repairs its folder when it starts has a count from its first scrape on.
         expr: grove_data_damage_total > 0 unless grove_data_damage_total == grove_data_damage_total offset 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has found damage in its data folder within the last hour"
+          summary: "{{ $labels.instance }} has found damage in its data directory within the last hour"
           action: "Check its disk and its memory; 'grove doctor' names the file"
       - alert: GroveSlowWrites
         expr: rate(updatelatency_sum[5m]) / rate(updatelatency_count[5m]) > 100
@@ -76,7 +76,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Writes through {{ $labels.instance }} take more than 100 ms"
-          action: "Look at the syncs of the log (fsynctime), at validators ('grove validator status') and at the processor time"
+          action: "Look at the syncs of the log (fsynctime), at validators ('grove validator status') and at the CPU time"
       - alert: GroveLittleMemory
         expr: grove_memory_data_bytes / (grove_memory_capacity_bytes > 0) >= 0.8 unless grove_memory_full == 1
         for: 5m
@@ -96,20 +96,20 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.instance }} has less than twice data.min_free left"
-          action: "Free space on the disk of the data folder, or delete nodes"
+          action: "Free space on the disk of the data directory, or delete nodes"
       - alert: GroveDiskFills
         expr: predict_linear(grove_disk_free_bytes[6h], 24 * 3600) < grove_disk_min_free_bytes
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: "At this rate the disk of {{ $labels.instance }} is full within a day"
-          action: "Find out what grows on the disk of the data folder, and free space"
+          action: "Find out what grows on the disk of the data directory, and free space"
       - alert: GroveDiskFull
         expr: grove_disk_free_bytes < grove_disk_min_free_bytes
         labels: {severity: critical}
         annotations:
           summary: "The disk of {{ $labels.instance }} is full: it pauses, or the cluster accepts only deletes"
-          action: "Free space on the disk of the data folder, or delete nodes"
+          action: "Free space on the disk of the data directory, or delete nodes"
       - alert: GroveCertificateEnds
         expr: (grove_certificate_expiry_timestamp_seconds - time()) / 86400 < 30 >= 7
         labels: {severity: warning}
@@ -140,7 +140,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The last backup is more than two days old"
-          action: "Read why it fails with 'systemctl status grove-backup'. A backup through a pipe needs 'grove backup confirm'"
+          action: "Read the log of the job that saves backups. A backup through a pipe needs 'grove backup confirm'"
       - alert: GroveBackupLags
         expr: abs(time() - max by (job, name) (grove_backup_follow_timestamp_seconds)) > 300
         for: 1m
@@ -161,7 +161,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has refused its new configuration, and may not start again with it"
-          action: "Look for 'the reload has failed' in its log, correct the cause, and run 'systemctl reload grove'"
+          action: "Look for 'the reload has failed' in its log, correct the cause, and reload or restart the member"
       - alert: GroveLogLosesLines
         expr: grove_log_blocked == 1 or increase(grove_log_dropped_total[10m]) > 0
         for: 1m
@@ -188,22 +188,22 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} lacks processor time"
+          summary: "{{ $labels.instance }} lacks CPU time"
           action: "Raise its CPU limit, or move other work off its machine"
       - alert: GroveTurnsClientsAway
         expr: rate(grove_admission_refused_total[5m]) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} turns new connections away for lack of processor time"
-          action: "Give it more processor time, or find the clients that connect again and again"
+          summary: "{{ $labels.instance }} turns new connections away for lack of CPU time"
+          action: "Give it more CPU time, or find the clients that connect again and again"
       - alert: GroveFileDescriptors
         expr: open_file_descriptor_count / max_file_descriptor_count > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} uses more than 80 % of its file descriptors"
-          action: "Raise LimitNOFILE in the unit of systemd, or find the clients that leak connections"
+          action: "Raise its limit of open files, or find the clients that leak connections"
       - alert: GroveSessionsExpire
         expr: max by (job) (rate(stale_sessions_expired[5m])) > 1 # every server counts all of them
         for: 5m
@@ -217,7 +217,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The frontend {{ $labels.plugin }} of {{ $labels.instance }} does not run"
-          action: "Read its last error with 'curl http://{{ $labels.instance }}/status'"
+          action: "Read its last error with 'grove doctor'"
       - alert: GroveFrontendCrashLoop
         expr: grove_plugin_crash_loop == 1
         for: 5m

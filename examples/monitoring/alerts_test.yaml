@@ -81,7 +81,7 @@ tests:
           - exp_labels: {severity: warning, job: grove, instance: "a:9180"}
             exp_annotations:
               summary: "The disk of a:9180 needs more than 50 ms for each sync of the log"
-              action: "Give the data folder a disk of its own, or a faster one. Look for other programs that write to it"
+              action: "Give the data directory a disk of its own, or a faster one. Look for other programs that write to it"
   - name: a disk hangs for one sample
     interval: 30s
     input_series:
@@ -156,7 +156,7 @@ tests:
           - exp_labels: {severity: warning, job: grove, instance: "a:9180"}
             exp_annotations:
               summary: "At this rate the disk of a:9180 is full within a day"
-              action: "Find out what grows on the disk of the data folder, and free space"
+              action: "Find out what grows on the disk of the data directory, and free space"
       - {eval_time: 70m, alertname: GroveDiskLow}
       - eval_time: 120m
         alertname: GroveDiskLow
@@ -164,7 +164,7 @@ tests:
           - exp_labels: {severity: warning, job: grove, instance: "a:9180"}
             exp_annotations:
               summary: "The disk of a:9180 has less than twice data.min_free left"
-              action: "Free space on the disk of the data folder, or delete nodes"
+              action: "Free space on the disk of the data directory, or delete nodes"
       - {eval_time: 120m, alertname: GroveDiskFull}
       - {eval_time: 160m, alertname: GroveDiskLow}
       - eval_time: 160m
@@ -173,7 +173,7 @@ tests:
           - exp_labels: {severity: critical, job: grove, instance: "a:9180"}
             exp_annotations:
               summary: "The disk of a:9180 is full: it pauses, or the cluster accepts only deletes"
-              action: "Free space on the disk of the data folder, or delete nodes"
+              action: "Free space on the disk of the data directory, or delete nodes"
   - name: a certificate has 20 days left, then 2, and is renewed; the authority has a year
     interval: 1m
     input_series:
@@ -237,7 +237,7 @@ tests:
           - exp_labels: {severity: warning, job: grove}
             exp_annotations:
               summary: "The last backup is more than two days old"
-              action: "Read why it fails with 'systemctl status grove-backup'. A backup through a pipe needs 'grove backup confirm'"
+              action: "Read the log of the job that saves backups. A backup through a pipe needs 'grove backup confirm'"
       - eval_time: 50h
         alertname: GroveNoBackup
         exp_alerts:
@@ -273,7 +273,7 @@ tests:
           - exp_labels: {severity: warning, job: grove, instance: "a:9180"}
             exp_annotations:
               summary: "a:9180 has refused its new configuration, and may not start again with it"
-              action: "Look for 'the reload has failed' in its log, correct the cause, and run 'systemctl reload grove'"
+              action: "Look for 'the reload has failed' in its log, correct the cause, and reload or restart the member"
       - {eval_time: 12m, alertname: GroveReloadFailed}
   - name: the log of a is blocked for five minutes, and the audit log of b drops lines once
     interval: 1m
@@ -321,7 +321,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: grove, instance: "a:9180"}
             exp_annotations:
-              summary: "a:9180 has found damage in its data folder within the last hour"
+              summary: "a:9180 has found damage in its data directory within the last hour"
               action: "Check its disk and its memory; 'grove doctor' names the file"
       - {eval_time: 65m, alertname: GroveDamageFound}
       - eval_time: 10m
@@ -329,7 +329,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: grove, instance: "b:9180"}
             exp_annotations:
-              summary: "b:9180 cannot repair the damage in its data folder"
+              summary: "b:9180 cannot repair the damage in its data directory"
               action: "'grove doctor' names the file. Save a backup, and see 'grove manual integrity'"
   - name: one space is near its quota of bytes, one near that of nodes, and one has no quota
     interval: 1m
@@ -358,7 +358,7 @@ tests:
             exp_annotations:
               summary: "The space b uses more than 90 % of its quota"
               action: "See its use with 'grove space show b'. Delete nodes, or raise the quota with 'grove space set'"
-  - name: a member lacks processor time
+  - name: a member lacks CPU time
     interval: 1m
     input_series:
       - {series: 'grove_processor_starved_seconds_total{job="grove", instance="a:9180"}', values: 0+30x15}
@@ -369,9 +369,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: grove, instance: "a:9180"}
             exp_annotations:
-              summary: "a:9180 lacks processor time"
+              summary: "a:9180 lacks CPU time"
               action: "Raise its CPU limit, or move other work off its machine"
-  - name: a member turns new connections away for lack of processor time
+  - name: a member turns new connections away for lack of CPU time
     interval: 1m
     input_series:
       - {series: 'grove_admission_refused_total{job="grove", instance="a:9180"}', values: 0+30x15}
@@ -382,8 +382,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: grove, instance: "a:9180"}
             exp_annotations:
-              summary: "a:9180 turns new connections away for lack of processor time"
-              action: "Give it more processor time, or find the clients that connect again and again"
+              summary: "a:9180 turns new connections away for lack of CPU time"
+              action: "Give it more CPU time, or find the clients that connect again and again"
   - name: NATS consumers need their owners
     interval: 1m
     input_series:
