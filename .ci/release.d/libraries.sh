@@ -10,9 +10,10 @@ trap 'rm -rf "$work"' EXIT
 cd "$work"
 echo '{}' >package.json
 
-grep -hE '^(python3 -m venv|venv/bin/pip install|npm install) ' "$SOURCE"/cmd/grove/manual/*.md | awk '!seen[$0]++' >commands
+grep -hE '^(python3 -m venv|venv/bin/pip install|npm install) ' "$SOURCE"/cmd/grove/manual/*.md \
+  "$SOURCE/examples/python/pyzookeeper/README.md" | awk '!seen[$0]++' >commands
 bash -ex commands
-venv/bin/python -I -c 'import grove_frontend, grove_nats, nats'
+venv/bin/python -I -c 'import grove_frontend, grove_nats, kazoo, nats, pyzookeeper'
 node --input-type=module -e 'import "grove-nats"; import "@nats-io/transport-node"; import "zod"'
 # Programs for 0.7.0 may require the version that the libraries had then.
 venv/bin/pip install --no-index 'grove-frontend>=1.0' 'grove-nats>=1.0'

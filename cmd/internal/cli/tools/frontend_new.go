@@ -34,7 +34,7 @@ func frontendNewCommand(out *cli.Output) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&language, "lang", "go", "programming language: "+strings.Join(frontendkit.Languages, ", "))
-	cmd.Flags().StringVar(&source, "grove", "", "`DIR` with Grove's source, for a frontend in Go (default: Go downloads the source)")
+	cmd.Flags().StringVar(&source, "grove", "", "`DIR` with your clone of Grove, for a frontend in Go")
 	return cmd
 }
 

@@ -80,24 +80,24 @@ func userDirectory() string {
 	return filepath.Join(data, "grove", "validators")
 }
 
-// sourceVersion returns the version of the source from which 'go install' has built this program, or else "latest".
+// sourceVersion returns the version that 'go install' has downloaded to build this binary, or "" if it comes from a clone.
 func sourceVersion() string {
 	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Sum != "" {
 		return info.Main.Version
 	}
-	return "latest"
+	return ""
 }
 
-// buildCommands returns shell commands that build an engine into dir, from the source in Go's module cache. Files there are
-// not executable. With -C /, the go command ignores the project in the working directory.
+// buildCommands returns shell commands that build an engine into dir. With a version, they use the source in Go's module
+// cache, whose files are not executable. With -C /, the go command ignores the project in the working directory.
 func buildCommands(name, version, dir string) string {
-	inClone := ""
-	if version == "latest" { // the binary comes from a clone, which Go may be unable to download
-		inClone = `
-  # Or, in your clone of Grove: mkdir -p %[2]s && examples/validators/%[3]s/build.sh %[2]s/%[3]s.wasm`
+	dir = "'" + strings.ReplaceAll(dir, "'", `'\''`) + "'"
+	if version == "" {
+		return fmt.Sprintf(`  # In your clone of Grove:
+  mkdir -p %[1]s && examples/validators/%[2]s/build.sh %[1]s/%[2]s.wasm`, dir, name)
 	}
 	return fmt.Sprintf(`  go -C / mod download %[1]s &&
   mkdir -p %[2]s &&
-  bash "$(go -C / list -m -f '{{.Dir}}' %[1]s)/examples/validators/%[3]s/build.sh" %[2]s/%[3]s.wasm`+inClone,
-		"github.com/grove-coordination/grove@"+version, "'"+strings.ReplaceAll(dir, "'", `'\''`)+"'", name)
+  bash "$(go -C / list -m -f '{{.Dir}}' %[1]s)/examples/validators/%[3]s/build.sh" %[2]s/%[3]s.wasm`,
+		"github.com/grove-coordination/grove@"+version, dir, name)
 }

@@ -35,9 +35,13 @@ func TestTheNearestEngineIsFound(t *testing.T) {
 	}
 	_, err = findEngine("rego", link)
 	target := ` '` + root + `/ann'\''s data/grove/validators'/rego.wasm`
-	if err == nil || !strings.Contains(err.Error(), `/rego/build.sh"`+target+"\n") ||
+	if err == nil || strings.Contains(err.Error(), "download") ||
 		!strings.HasSuffix(err.Error(), "&& examples/validators/rego/build.sh"+target) {
 		t.Errorf("without an engine: %v", err)
+	}
+	installed := buildCommands("rego", "v0.8.0", userDirectory())
+	if !strings.Contains(installed, "grove@v0.8.0 &&") || !strings.HasSuffix(installed, `/rego/build.sh"`+target) {
+		t.Errorf("after go install: %s", installed)
 	}
 	for _, dir := range []string{"system", "ann's data/grove/validators", "opt/share/grove/validators", "opt/bin/validators"} {
 		want := touch(t, filepath.Join(root, dir, "rego.wasm"))
