@@ -1,27 +1,39 @@
 {{- if and (include "grove.isEnabled" .) (kindIs "map" .Values.rules) (not .Values.restore) }}
 {{- $name := include "grove.clusterName" . }}
 {{- $job := .Values.rulesJob | default dict }}
+{{- /*
+Helm and Argo CD delete the previous job, because it is a hook. kubectl ignores hooks, and neither repeats nor changes a job.
+So with secretsJobTTL, the value for kubectl, each manifest has its own job, which Kubernetes deletes when it has finished.
+The name is random: with a hash, a return to earlier rules could find their finished job, and would install nothing.
+*/}}
+{{- $ttl := and (not .Release.IsUpgrade) .Values.secretsJobTTL }}
+{{- $suffix := empty $ttl | ternary "-rules" (print "-rules-" (randAlphaNum 8 | lower)) }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   {{- include "grove.metadata" (list . "rules" "-rules") | nindent 2 }}
 {{ include "grove.ruleFiles" . }}
 ---
-# Helm waits for this job, and fails if it does. A failed job stays, so that its log can name the cause.
+# Helm waits for this job, and fails if it does. Helm keeps a failed job, so that its log can name the cause.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  {{- include "grove.metadata" (list . "rules" "-rules") | nindent 2 }}
+  {{- include "grove.metadata" (list . "rules" $suffix) | nindent 2 }}
   annotations:
     helm.sh/hook: post-install,post-upgrade,post-rollback
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
 spec:
   backoffLimit: 2
+  {{- with $ttl }}
+  ttlSecondsAfterFinished: {{ . }}
+  {{- end }}
   template:
     metadata:
       labels:
         {{- include "grove.labelsOfPod" (list . "rules") | nindent 8 }}
+      {{- /* Without secretsJobTTL, the checksum makes kubectl refuse changed rules, which no job would install. */}}
+      annotations: {checksum/rules: {{ include "grove.ruleFiles" . | sha256sum | quote }}}
     spec:
       automountServiceAccountToken: false
       restartPolicy: Never
