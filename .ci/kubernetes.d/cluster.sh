@@ -42,6 +42,18 @@ restarts={.status.containerStatuses[*].restartCount} exit={.status.containerStat
   start_client_pod "$@"
 }
 
+# adopt_namespace NAME: gives another namespace the labels of the script's namespace, and lets Kubernetes delete both together.
+adopt_namespace() {
+  kubectl patch namespace "$1" -p "$(kubectl get namespace "$namespace" -o json | jq '{metadata: (.metadata |
+    {labels: (.labels | del(.["kubernetes.io/metadata.name"])), ownerReferences: [{apiVersion: "v1", kind: "Namespace", name, uid}]})}')"
+}
+
+# blocks FILE HEADING LANGUAGE prints the code of a section, with the images of this test.
+blocks() {
+  sed -n "/^###* $2/,/^###* /p" "$1" | sed -n "/^ *\`\`\`$3\$/,/\`\`\`\$/{/\`\`\`/!p}" |
+    sed "s|registry.example.com/grove:TAG|$image|; s|busybox|$client_image|" | grep .
+}
+
 describe_namespace() {
   local pod
   kubectl --request-timeout 20s get pods,jobs,pvc || return

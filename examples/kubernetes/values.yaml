@@ -3,6 +3,7 @@ enabled: true
 
 # All objects are named after the cluster. Below, that name is NAME. It is that of the release, and in a dependency RELEASE-grove
 # or RELEASE-ALIAS. Choose it before you install: another name makes another, empty cluster.
+# The old volumes and Secrets stay, and the old name brings them back. NAME has at most 40 characters.
 nameOverride: ""      # NAME becomes RELEASE-THIS
 fullnameOverride: ""  # NAME becomes this
 
@@ -19,21 +20,26 @@ imagePullSecrets: []  # as in a pod: [{name: registry}]
 imagePullPolicy: ""   # also for the images of frontends and rulesJob
 
 # TLS and a login at every port, a root that only administrators can change, and private etcd keys. It closes port 2181.
-# Set it for every new cluster. For an existing cluster, follow the steps in README.md.
+# Set it for every new cluster. For an existing cluster, follow the steps in README.md. Turning it off again changes no ACL.
+# Without it, any pod can read and write. With it, only /healthz, /readyz and /metrics at the admin port need no login.
+# 'kubectl exec NAME-0 -- grove' then logs in as super, but 'grove nats' needs --user @/etc/grove-admin/login.
+# For client certificates, mount a second CA with extraVolumes, and set config.tls to {client_ca: FILE, client_auth: want}.
 secure: false
 
 # A NetworkPolicy admits to the members only each other, the chart's jobs, and the peers in these lists. Examples of peers:
 #   {podSelector: {}}                                                        all pods of this namespace
 #   {namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: shop}}}  all pods of the namespace shop
+#   {ipBlock: {cidr: 192.0.2.0/24}}                                          clients behind a load balancer
+# An empty list admits no peer. The policy does not restrict outgoing connections, and needs a network plugin that enforces policies.
 networkPolicy:
   enabled: false
   clients: []     # for the ports of the service NAME
-  monitoring: []  # for the admin port, 9180
+  monitoring: []  # for the admin port, 9180: Prometheus, and pods that run 'grove doctor' or 'grove validator status'
 
 # Members: 1, 3 or 5. Three survive the failure of one, and five that of two.
 replicas: 3
 
-# The volume of each member. Kubernetes refuses to change these later. An empty class is the default one.
+# The volume of each member. An empty class is the default class. The class cannot change later; README.md shows how to raise the size.
 storage: {size: 10Gi, class: ""}
 
 # The server reads limits.memory from its cgroup: 'grove manual limits' says how much data fits.
@@ -72,6 +78,7 @@ extraVolumes: []
 extraVolumeMounts: []
 
 # The service NAME. NodePort and LoadBalancer open its ports outside Kubernetes: set secure first.
+# Clients outside also need tls.extraNames, config.nats.advertise and config.etcd.advertise. Choose tls.extraNames before you install.
 # extraPorts are TCP ports of the pods, such as those of sidecars: [{name: proxy, port: 8080}]
 service: {type: ClusterIP, annotations: {}, loadBalancerSourceRanges: [], extraPorts: []}
 
@@ -84,15 +91,22 @@ http: {enabled: true, tls: true}  # 4768: the console and the API
 # A job makes the secret NAME-tls, unless it exists or one of the first two keys is set. Every certificate of its authority
 # can act as a member, so use that authority for nothing else.
 tls:
-  existingSecret: ""  # with ca.crt, tls.crt and tls.key, for the names in README.md
-  issuerRef: {}       # of cert-manager, which must fill in ca.crt: {name: grove-authority, kind: Issuer}
-  extraNames: []      # more host names or IPv4 addresses of the servers. The job changes no secret that exists
+  # A Secret with ca.crt, tls.crt and tls.key. The certificate needs the usages of a server and a client, the names NAME and
+  # NAME-0.NAME-servers to NAME-4.NAME-servers, and the same names with .NAMESPACE.svc. The members read renewed files by themselves.
+  existingSecret: ""
+  # An issuer of cert-manager, which must fill in ca.crt: {name: grove-authority, kind: Issuer}
+  issuerRef: {}
+  # More host names or IPv4 addresses of the servers. cert-manager follows a change, but the job never changes its certificate.
+  # So 'helm upgrade' refuses a new name; 'helm template' and Argo CD cannot check that. To add or remove a name, delete the Secret
+  # NAME-tls, and upgrade. That also replaces the CA: new connections fail until the client has the new ca.crt.
+  extraNames: []
 clusterDomain: cluster.local
 
 # The job also makes the secret NAME-admin. Its key login has USER:PASSWORD of the first administrator.
 admin: {existingSecret: ""}
 
-# Seconds after which Kubernetes deletes that job. With Helm leave it at 0, for never.
+# For 'helm template | kubectl apply': the seconds after which Kubernetes deletes that job, and the job of the rules, when they have
+# finished. Each manifest then has a new job for the rules. With Helm or Argo CD, leave it at 0.
 secretsJobTTL: 0
 
 # More keys of koanf.yaml, in nested form. They override those of the chart. Example: {zookeeper: {max_frame: 10MiB}}
@@ -108,18 +122,35 @@ versionedConfig: false
 # The files of a folder for 'grove validator apply', each as text or as YAML. After every install and upgrade, the cluster has
 # exactly these rules, besides those of spaces. So {} removes all, and null leaves them alone. Example:
 #   config.rule.yaml: {paths: [/config/*], builtin: typed}
+# The files can have 1 MiB in total. Helm also stores them twice, compressed, in a Secret of 1 MiB.
 rules: null
 # The job that applies the rules. Modules and other binary files come from its image or its volumes, as README.md shows.
+# The job downloads a module with an address at every installation, upgrade and rollback; global.imageRegistry does not apply.
+# For a private CA, mount its certificate, and set SSL_CERT_DIR. This example logs in with the pull secret registry:
+#   env: [{name: DOCKER_CONFIG, value: /docker}]
+#   volumes: [{name: docker, secret: {secretName: registry, items: [{key: .dockerconfigjson, path: config.json}]}}]
+#   volumeMounts: [{name: docker, mountPath: /docker}]
 rulesJob: {image: "", env: [], volumes: [], volumeMounts: []}
 
-# Frontends for other protocols. command is a static binary in the image, and the services get the port. Example:
+# Frontends for other protocols. Grove's image must be newer than 0.6.0. Each entry has these keys:
+#   name     also names the port, so it has at most 15 lowercase letters, digits and dashes
+#   image    global.imageRegistry, imagePullSecrets and imagePullPolicy apply to it
+#   command  the absolute path of a static binary that all users can read. An init container copies this file alone
+#   port     optional, from 1024. The member opens the port, and the services get it
+#   tls      true serves the members' certificate, for a frontend in Go. secure turns it on
+#   args, config, env, grant and sha256 are as in 'grove manual frontend-reference'
+# A frontend shares the member's memory limit. If it needs an interpreter or libraries, add them to Grove's image, and use
+# config.frontends and service.extraPorts instead. secure adds no TLS to those ports. Example:
 #   - {name: redis, image: registry.example.com/grove-redis:1, command: /redis, port: 6379, grant: ["read:/**", "write:/**"]}
 frontends: []
 
 # Both need the Prometheus Operator. labels are those by which your Prometheus selects such objects.
+# Without the operator and with secure, Prometheus must honor the annotation prometheus.io/scheme. Its tls_config needs ca.crt and
+# server_name: NAME, because the certificate has no pod addresses.
 monitoring: {serviceMonitor: false, alerts: false, labels: {}}
 
 # A CronJob saves backups on the volume NAME-backups, or on existingClaim, and keeps the newest ones of each cluster.
+# It never deletes the backups of an earlier cluster, so leave room for them after a restore. Copy the volume to a safe place.
 backup:
   enabled: true
   schedule: "0 3 * * *"
@@ -128,7 +159,9 @@ backup:
   recipients: []  # encrypts the backups for these public keys from 'grove key new --identity'
   storage: {size: 20Gi, class: ""}
   existingClaim: ""
-  # With nightly, continuous or both, the backups go to a bucket, and need no volume.
+  # With nightly, continuous or both, the backups go to a bucket, and need no volume. The image must be newer than 0.6.0.
+  # After you change the credentials, run 'kubectl rollout restart deployment/NAME-backup'. After you remove continuous, end its
+  # alert with 'grove backup forget continuous'.
   bucket:
     nightly: ""            # s3://BUCKET/PREFIX for the CronJob
     continuous: ""         # another prefix, to which a pod uploads the changes about once a second
@@ -140,7 +173,8 @@ backup:
     # Other AWS_* variables go into extraEnv.
 
 # A backup to restore in place of starting the members: the name of a file on that volume, or s3://… for an object, or for the
-# newest backup of a prefix. README.md has the steps.
+# newest backup of a prefix. README.md has the steps. To rehearse while the old cluster runs, install in another namespace,
+# with backup.enabled: false, and without config.nats.url and the frontends that reach production.
 restore: ""
 # With restore from a continuous backup: an earlier moment, such as "2026-01-31T12:00:00Z" or "0x68a72033c9c06".
 restoreUntil: ""

@@ -6,7 +6,8 @@
 write_credentials() {
   local token
   openssl ecparam -name prime256v1 -genkey -noout -out key
-  openssl req -x509 -key key -subj /CN=node -addext "subjectAltName=IP:$address,IP:10.96.0.1,DNS:kubernetes.default.svc" -days 7 -out ca.crt
+  openssl req -x509 -key key -subj /CN=node -days 7 -out ca.crt \
+    -addext "subjectAltName=IP:$address,IP:10.96.0.1,DNS:kubernetes.default.svc,DNS:kubernetes.default.svc.cluster.local"
   token=$(openssl rand -hex 16)
   echo "$token,admin,1,system:masters" >tokens
   install -m 600 /dev/stdin kubeconfig <<END
@@ -87,7 +88,7 @@ END
 }
 
 # make_volumes COUNT: creates directories, and prints a default storage class with a local volume for each directory.
-# A volume is never reused, and its size is not enforced.
+# A volume is never reused, and its size is not enforced. A claim can ask for more, but nothing resizes its volume.
 make_volumes() {
   local i
   cat <<END
@@ -96,6 +97,7 @@ kind: StorageClass
 metadata: {name: local, annotations: {storageclass.kubernetes.io/is-default-class: "true"}}
 provisioner: kubernetes.io/no-provisioner
 volumeBindingMode: WaitForFirstConsumer
+allowVolumeExpansion: true
 END
   for i in $(seq "$1"); do
     install -d -m 700 "/var/lib/volumes/$i/lost+found" # as on a new disk
