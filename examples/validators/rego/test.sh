@@ -59,6 +59,8 @@ echo '{"max": 1}' >"$work/pack/policies/data.json"
 with_file lib/ports.yaml 'ports: [22]' 'Grove does not load lib/ports.yaml: write data in data.yaml'
 with_file lib/data.yaml 'team: bank' 'lib/team.rego: line 2: a data file also defines data.lib.team'
 with_file data.yaml 'max: 2' 'data.yaml: another data file has a different value'
+with_file lib/data.yaml '# max: 3' 'lib/data.yaml: the file has no data'
+with_file data.yaml $'quoted: "no"\nallow: no' 'data.yaml: line 2: a word such as yes or off is a string'
 with_file data.yaml '[1]' 'data.yaml: the data must be an object'
 with_file data.yaml 'a: b: c' 'data.yaml: mapping values are not allowed in this context at line 1'
 exit $status

@@ -1,5 +1,6 @@
 //! Reads JSON, and YAML with the booleans, octal numbers and merge keys of YAML 1.1, which Conftest policies expect.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -24,7 +25,7 @@ pub fn parse(data: &[u8]) -> Result<Value> {
     if let Ok(value) = Value::from_json_str(text) {
         return Ok(value);
     }
-    let documents = Yaml { text, dialect: Dialect::Conftest }.documents();
+    let documents = Yaml { text, dialect: Dialect::Conftest, first_word: &Cell::new(None) }.documents();
     let mut documents = documents.map_err(|error| anyhow!("the data is neither JSON nor YAML: {error}"))?;
     documents.retain(|document| *document != Value::Null);
     Ok(if documents.len() > 1 { documents.into() } else { documents.pop().unwrap_or(Value::Null) })
@@ -32,8 +33,15 @@ pub fn parse(data: &[u8]) -> Result<Value> {
 
 /// Returns the first document of a YAML text, as OPA reads it in `yaml.unmarshal` and in a data file.
 pub fn first_yaml(text: &str) -> Result<Value> {
-    let documents = Yaml { text: text.trim_start_matches('\u{feff}'), dialect: Dialect::Opa }.documents();
-    Ok(documents.map_err(anyhow::Error::msg)?.into_iter().next().unwrap_or(Value::Null))
+    Ok(data_file(text)?.0)
+}
+
+/// Works like `first_yaml`, and also returns the line of the first unquoted word such as `yes` or `off`.
+pub fn data_file(text: &str) -> Result<(Value, Option<usize>)> {
+    let (text, first_word) = (text.trim_start_matches('\u{feff}'), &Cell::new(None));
+    let documents = Yaml { text, dialect: Dialect::Opa, first_word }.documents().map_err(anyhow::Error::msg)?;
+    let line = first_word.get().map(|offset| text[..offset].matches('\n').count() + 1);
+    Ok((documents.into_iter().next().unwrap_or(Value::Null), line))
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -49,6 +57,8 @@ enum Dialect {
 struct Yaml<'de> {
     text: &'de str,
     dialect: Dialect,
+    /// The offset of the first word that the dialects read differently.
+    first_word: &'de Cell<Option<usize>>,
 }
 
 impl Yaml<'_> {
@@ -99,9 +109,17 @@ impl<'de> Visitor<'de> for Yaml<'de> {
             return Ok(scalar.into());
         }
         let digits = scalar.trim_start_matches(['-', '+']);
+        let word = |boolean: bool| {
+            self.first_word.set(self.first_word.get().or(before.map(str::len)));
+            if self.dialect == Dialect::Conftest {
+                Value::from(boolean)
+            } else {
+                Value::from(scalar)
+            }
+        };
         Ok(match scalar {
-            "y" | "Y" | "yes" | "Yes" | "YES" | "on" | "On" | "ON" if self.dialect == Dialect::Conftest => true.into(),
-            "n" | "N" | "no" | "No" | "NO" | "off" | "Off" | "OFF" if self.dialect == Dialect::Conftest => false.into(),
+            "y" | "Y" | "yes" | "Yes" | "YES" | "on" | "On" | "ON" => word(true),
+            "n" | "N" | "no" | "No" | "NO" | "off" | "Off" | "OFF" => word(false),
             _ if digits.starts_with(|c: char| c.is_ascii_digit()) => {
                 let radix = if digits.starts_with('0') { 8 } else { 10 };
                 let plain = scalar.replace('_', "");

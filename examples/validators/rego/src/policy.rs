@@ -63,7 +63,7 @@ impl Policy {
         warnings.extend(fractions::warnings(modules));
         warnings.sort();
         let warnings = warnings.into_iter().map(|(line, warning)| format!("{}: {warning}", place(text, line)));
-        let warnings = data.warning.into_iter().chain(warnings).collect();
+        let warnings = data.warnings.into_iter().chain(warnings).collect();
         let engine = new_engine(modules, &checks, data.value)?;
         let sees_all_operations = names.calls.contains("grove.operation");
         Ok(Policy { unused: engine.clone(), engine, checks, text: text.into(), warnings, sees_all_operations })
