@@ -42,7 +42,7 @@ func checkImports(rule *Rule, v sdk.Validator, level feature.Level) error {
 // checkSettings refuses a rule without settings if its module needs them, as a script engine does. Loading does not check
 // that, so a stored rule keeps its verdicts.
 func checkSettings(rule *Rule, v sdk.Validator) error {
-	if module, ok := v.(interface{ NeedsSettings() bool }); ok && module.NeedsSettings() && rule.settings() == nil {
+	if module, ok := v.(interface{ NeedsSettings() bool }); ok && module.NeedsSettings() && len(rule.settings()) == 0 {
 		return errors.New("the module needs settings, such as a script: name their file with --settings, or with the key settings")
 	}
 	return nil

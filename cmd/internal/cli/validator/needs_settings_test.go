@@ -37,10 +37,14 @@ func workIn(t *testing.T, files map[string]string) {
 const oneCase = "cases: [{create: /a, expect: admit}]"
 
 func TestAModuleThatNeedsSettingsIsRefusedWithoutThem(t *testing.T) {
-	workIn(t, map[string]string{"engine.wasm": acceptingEngine(), "cases.yaml": oneCase, "script": "text"})
+	workIn(t, map[string]string{"engine.wasm": acceptingEngine(), "cases.yaml": oneCase, "script": "text", "empty": ""})
 	args := []string{"validator", "test", "engine.wasm", "cases.yaml"}
 	if _, err := clitest.Run(t.Context(), Commands, io.Discard, args...); err == nil || !strings.Contains(err.Error(), "needs settings") {
 		t.Errorf("without settings: %v", err)
+	}
+	_, err := clitest.Run(t.Context(), Commands, io.Discard, append(args, "--settings", "empty")...)
+	if err == nil || !strings.Contains(err.Error(), "needs settings") {
+		t.Errorf("with an empty file: %v", err)
 	}
 	if _, err := clitest.Run(t.Context(), Commands, io.Discard, append(args, "--settings", "script")...); err != nil {
 		t.Errorf("with settings: %v", err)
