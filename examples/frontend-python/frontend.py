@@ -131,6 +131,9 @@ class Request(http.server.BaseHTTPRequestHandler):
         self.send_response(code)
         for name, value in headers.items():
             self.send_header("Grove-" + name.capitalize(), str(value))
+        if code in (201, 204):  # the answers to writes
+            for validator, reason in grove.last_warnings():
+                self.send_header("Warning", "299 - " + json.dumps(f"{validator}: {reason}"))
         if code == 401:
             self.send_header("WWW-Authenticate", 'Basic realm="Grove"')
         if code in (401, 429):

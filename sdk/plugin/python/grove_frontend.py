@@ -334,8 +334,18 @@ class _Call:
         self.host._forget(self)
 
 
+_last_write = threading.local()
+
+
+def last_warnings() -> "list[tuple[str, str]]":
+    """Returns the validator and the reason of each warning about the last write that this thread has called."""
+    return [(w.validator.decode(), w.reason.decode(errors="replace")) for w in getattr(_last_write, "warnings", ())]
+
+
 class _Operations:
     """The common operations, for a class with the method call."""
+
+    _READS = (EXISTS, GET, GET_ACL, CHILDREN, LIST_CHILDREN)
 
     def get(self, path, watch=False):
         return self.call(pb.Op(kind=GET, path=path.encode(), watch=watch))
@@ -461,6 +471,8 @@ class Session(_Operations):
             reply = self.submit(op).result(timeout)
         except concurrent.futures.TimeoutError:
             raise Failed(f"the server does not answer within {timeout} s") from None
+        if op.kind not in self._READS:
+            _last_write.warnings = reply.result.warnings
         if reply.code != OK:
             raise _refused(op, reply)
         return reply.result
@@ -528,8 +540,6 @@ class Session(_Operations):
 class ReopeningSession(_Operations):
     """Opens a session for the first call, and a new one when that has ended. Many threads may use it, so one is enough for
     all clients with the same identities. Ephemeral nodes and watches end with their session. Use it in a with statement."""
-
-    _READS = (EXISTS, GET, GET_ACL, CHILDREN, LIST_CHILDREN)
 
     def __init__(self, host, timeout=10.0, identities=(), address: str = ""):
         self._open = lambda: host.open(timeout, identities, address=address)
