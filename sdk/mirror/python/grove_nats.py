@@ -11,7 +11,7 @@ import json
 import logging
 import random
 import time
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Awaitable
 from typing import Any, NamedTuple
 from urllib.parse import unquote
 
@@ -86,9 +86,21 @@ def _check_login(connection: Any) -> None:
         raise Refused(f"the login is wrong or revoked: {connection.last_error}")
 
 
+async def _cancellable(call: Awaitable[Any]) -> Any:
+    """Await a call of nats-py. In Python 3.11, the call loses a cancellation that arrives together with its reply."""
+    task = asyncio.current_task()
+    assert task
+    before = task.cancelling()
+    try:
+        return await call
+    finally:
+        if task.cancelling() > before:
+            raise asyncio.CancelledError
+
+
 async def _ask(connection: Any, subject: str, request: dict[str, Any]) -> dict[str, Any]:
     """Return the reply to a request, or raise the error in it."""
-    message = await connection.request(subject, json.dumps(request).encode(), timeout=TIMEOUT)
+    message = await _cancellable(connection.request(subject, json.dumps(request).encode(), timeout=TIMEOUT))
     reply: dict[str, Any] = json.loads(message.data)
     if "error" in reply:
         raise (Refused if reply["error"]["code"] in FINAL else _Outdated)(reply["error"]["text"])
@@ -147,7 +159,7 @@ async def _ask_any_member(connection: Any, subject: str, request: dict[str, Any]
 async def _follow_stream(connection: Any, root: str, start: dict[str, Any]) -> AsyncGenerator[list[Change], None]:
     """Yield the changes that the shared stream has after the snapshot, until some may be missing."""
     js, stream, following = connection.jetstream(timeout=TIMEOUT), start["stream"], start["sequence"]
-    created = await js.add_consumer(
+    adding = js.add_consumer(
         stream,
         filter_subjects=start["subjects"],
         deliver_policy=api.DeliverPolicy.BY_START_SEQUENCE,
@@ -155,12 +167,13 @@ async def _follow_stream(connection: Any, root: str, start: dict[str, Any]) -> A
         ack_policy=api.AckPolicy.NONE,
         inactive_threshold=30,
     )
-    consumer, received = await js.pull_subscribe_bind(created.name, stream), 0
+    created = await _cancellable(adding)
+    consumer, received = await _cancellable(js.pull_subscribe_bind(created.name, stream)), 0
     try:
         while True:
-            before = await consumer.consumer_info()  # fails if the consumer's server has died
+            before = await _cancellable(consumer.consumer_info())  # fails if the consumer's server has died
             try:
-                batch = await consumer.fetch(500, timeout=1)
+                batch = await _cancellable(consumer.fetch(500, timeout=1))
             except TimeoutError:
                 batch = []
             first, changes = following, []
@@ -173,7 +186,7 @@ async def _follow_stream(connection: Any, root: str, start: dict[str, Any]) -> A
                     changes.append(change)
             if received < before.delivered.consumer_seq:
                 raise _Outdated("a message was lost on the way")
-            if (await js.stream_info(stream)).state.first_seq > first:
+            if (await _cancellable(js.stream_info(stream))).state.first_seq > first:
                 raise _Outdated("the stream has dropped messages that were not read")
             if changes:
                 yield changes

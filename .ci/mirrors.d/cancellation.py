@@ -1,0 +1,32 @@
+"""Checks that Python's mirror stops if its task is cancelled at the moment when a reply arrives."""
+
+import asyncio
+import sys
+import types
+from typing import Any
+
+import grove_nats
+
+
+class Connection:
+    """Waits for a reply as nats-py does."""
+
+    async def request(self, _subject: str, _body: bytes, timeout: float) -> Any:
+        loop, task = asyncio.get_running_loop(), asyncio.current_task()
+        assert task
+        reply = loop.create_future()
+        loop.call_soon(reply.set_result, types.SimpleNamespace(data=b'{"zxid": 1, "nodes": [], "follow": {}}'))
+        loop.call_soon(task.cancel)
+        return await asyncio.wait_for(reply, timeout)
+
+
+async def main() -> None:
+    try:
+        await anext(grove_nats.mirror(Connection(), "/app"))
+    except asyncio.CancelledError:
+        print("a cancellation stops Python's mirror")
+    else:
+        sys.exit("FAILED: the mirror has lost a cancellation")
+
+
+asyncio.run(main())
