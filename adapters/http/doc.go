@@ -47,4 +47,10 @@
 // A page of another site must not use the login, the certificate or the network of a visitor. The server refuses requests
 // that such a page has sent, and requests to a host name that it does not know, because the owner of a name can let it point
 // to any address. Changes need a method or a content type that no page of another site can send without asking first.
+//
+// The known names are localhost, all IP addresses, the machine's name, and the hosts in the settings listen.http,
+// cluster.clients and http.hosts. With TLS, the server accepts every name.
+//
+// The console keeps its token in the tab's storage, so a login survives a reload. It discards the token after one hour,
+// even a pasted token that is valid for longer.
 package http

@@ -21,6 +21,7 @@
 // The client leaves a server that has sent nothing for two thirds of the session timeout. That keeps the session, but is too
 // late for a lock. So once a program has called AliveUntil, as every hold of package recipes does, the client checks the
 // health of the servers when a reply is late. It moves after about a third of the timeout if only its own server fails.
+// DESIGN.md has the times.
 //
 // The client logs in on each connection, with the secret that [Config.RenewAuth] has then. It ends when a server refuses
 // that secret, or when servers have broken off its logins for a session timeout. So it does not keep alive a session
