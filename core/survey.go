@@ -60,8 +60,8 @@ func (n *Node) MemberStates(ctx context.Context) []sdk.MemberState {
 	return states
 }
 
-// addressForClients replaces a host that means all interfaces, to which no client can connect, with the host of the peer address.
-// A peer address on loopback would hide that other machines reach the member, so it replaces nothing.
+// addressForClients replaces a host that means all interfaces, to which no client can connect, with the host of the peer
+// address. A peer address on loopback would hide that other machines reach the member, so it replaces nothing.
 func addressForClients(clients, peer string) string {
 	host, port, err := net.SplitHostPort(clients)
 	if err != nil || host != "" && !net.ParseIP(host).IsUnspecified() {
