@@ -1,5 +1,8 @@
 // Package render renders a subtree with a Go template, for 'grove watch --template'. Users' templates depend on the names
 // and results of its functions and methods.
+//
+// A document's numbers print as they are written, and work with if, gt and printf "%d". For index and range, a template
+// needs their method Int64. YAML values that are no JSON numbers, such as 0644 and 0x1F, are strings.
 package render
 
 import (
