@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,17 +12,26 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 )
 
+// coreDesign names core/DESIGN.md, which lists the internal limits, as a page relative to the manual.
+const coreDesign = "../../../core/DESIGN"
+
+// pageSource returns the Markdown file of a page.
+func pageSource(t *testing.T, page string) string {
+	t.Helper()
+	return sourceText(t, "cmd/grove/manual/"+page+".md")
+}
+
 // TestLimitsHaveTheDefaults: where the table of limits names a key, it has the key's default, too.
 func TestLimitsHaveTheDefaults(t *testing.T) {
 	found := 0
-	for _, row := range limitRows(t, "limits") {
+	for _, row := range slices.Concat(limitRows(t, "limits"), limitRows(t, coreDesign)) {
 		config.Flags().VisitAll(func(key *pflag.Flag) {
 			if key.DefValue == "true" || key.DefValue == "false" || !strings.Contains(row[2], "`"+key.Name+"`") {
 				return
 			}
 			found++
 			if want := readable(key.DefValue); !strings.Contains(row[2], want) {
-				t.Errorf("limits.md: the default of %s is %s, and the page says%s", key.Name, want, row[2])
+				t.Errorf("the default of %s is %s, and a table of limits says%s", key.Name, want, row[2])
 			}
 		})
 	}
@@ -96,19 +106,19 @@ var fixedLimits = []struct{ text, number, file, source string }{
 	{"## Failed logins", "500 ms", "cmd/internal/access/logins/throttle.go", "Interval = 500 * time.Millisecond"},
 	{"## Failed logins", "100 times", "cmd/internal/access/logins/throttle.go", "ResumedBurst = 100 "},
 	{"## Failed logins", "wait 1 s", "cmd/internal/access/logins/throttle.go", "MaxWait = time.Second"},
-	{"## Password checks", "4 checks", "core/internal/login/hashes.go", "maxHashing = 4 "},
-	{"## Password checks", "200,000", "core/internal/login/hashes.go", "maxRight = 2 * access.MaxAccounts"},
+	{"password checks", "4 checks", "core/internal/login/hashes.go", "maxHashing = 4 "},
+	{"cache of correct passwords", "200,000", "core/internal/login/hashes.go", "maxRight = 2 * access.MaxAccounts"},
 	{"reply", "64 MiB for", "core/tree/read.go", "maxMultiRead = 64 << 20"},
 	{"ClickHouse read", "64 MiB", "adapters/zookeeper/keeper.go", "maxKeeperFrame = 64 << 20"},
 	{"ClickHouse read", "262,144", "sdk/keeper.go", "MaxKeeperReadNodes = 1 << 18"},
 	{"ClickHouse read", "256 MiB", "sdk/keeper.go", "MaxKeeperReadBytes = 256 << 20"},
 	{"entries of an ACL", "1,024", "core/tree/acl.go", "maxACL = 1024"},
 	{"time to live", "35 years", "core/tree/expiry.go", "maxTTL = 1<<40 - 1"},
-	{"## Change log and history", "8 snapshots", "core/subtree.go", "maxSnapshots = 8"},
-	{"## Change log and history", "4 more", "core/subtree.go", "maxSnapshotsAs = 4"},
-	{"## Change log and history", "2 minutes", "core/subtree.go", "snapshotTime = 2 * time.Minute"},
-	{"## Backups", "2 backups", "core/internal/backup/service.go", "maxOpen = 2 "},
-	{"## Backups", "unread for 30 s", "core/internal/backup/service.go", "idleTimeout = 30 * time.Second"},
+	{"open snapshots", "8 snapshots", "core/subtree.go", "maxSnapshots = 8"},
+	{"open snapshots", "4 more", "core/subtree.go", "maxSnapshotsAs = 4"},
+	{"lifetime of a snapshot", "2 minutes", "core/subtree.go", "snapshotTime = 2 * time.Minute"},
+	{"backups that a member sends", "2 backups", "core/internal/backup/service.go", "maxOpen = 2 "},
+	{"backups that a member sends", "unread for 30 s", "core/internal/backup/service.go", "idleTimeout = 30 * time.Second"},
 	{"history of a node", "1,000", "core/history/policy.go", "maxKeep = 1000"},
 	{"changes that a policy", "100,000", "core/history/policy.go", "defaultEntries = 100_000"},
 	{"changes that a policy", "1,000,000", "core/history/policy.go", "maxEntries = 1_000_000"},
@@ -171,8 +181,8 @@ var fixedLimits = []struct{ text, number, file, source string }{
 	{"time to send a request", "30 s", "adapters/http/config.go", "readTimeout = 30 * time.Second"},
 	{"wait for a write", "1 min", "adapters/http/config.go", "answerTimeout = time.Minute"},
 	{"time to send a request", "30 s", "adapters/http/config.go", "writeTimeout = 30 * time.Second"},
-	{"## Migration", "1 GiB", "adapters/zookeeper/zkdata/readlog.go", "maxRecord = 1 << 30"},
-	{"## Migration", "16 MiB", "adapters/zookeeper/zkdata/snappy.go", "maxBlock = 1 << 24"},
+	{"record of a ZooKeeper", "1 GiB", "adapters/zookeeper/zkdata/readlog.go", "maxRecord = 1 << 30"},
+	{"block of a ZooKeeper", "16 MiB", "adapters/zookeeper/zkdata/snappy.go", "maxBlock = 1 << 24"},
 	{"open sessions", "26,624", "sdk/plugin/limits.go", "maxOpen = 26 << 10"},
 	{"## Frontends", "24,576", "plugins/slots.go", "maxSlots = 24 << 10"},
 	{"operations queued", "128 MiB", "sdk/plugin/limits.go", "maxHeld = 128 << 20"},
@@ -228,9 +238,9 @@ var fixedLimits = []struct{ text, number, file, source string }{
 }
 
 // TestLimitsAreThoseOfTheSource: limits without a key are constants. A constant that has changed is wrong here and in
-// limits.md.
+// limits.md, older.md or core/DESIGN.md.
 func TestLimitsAreThoseOfTheSource(t *testing.T) {
-	rows := append(limitRows(t, "limits"), limitRows(t, "older")...)
+	rows := slices.Concat(limitRows(t, "limits"), limitRows(t, "older"), limitRows(t, coreDesign))
 	p, _ := readPage("limits")
 	for _, limit := range fixedLimits {
 		text, err := os.ReadFile(filepath.Join("..", "..", limit.file))
@@ -238,7 +248,7 @@ func TestLimitsAreThoseOfTheSource(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !strings.Contains(strings.Join(strings.Fields(string(text)), " "), limit.source) {
-			t.Errorf("%s has no %q any more: correct it here, and %q in limits.md", limit.file, limit.source, limit.text)
+			t.Errorf("%s has no %q any more: correct it here, and %q in the tables of limits", limit.file, limit.source, limit.text)
 		}
 		said := strings.HasPrefix(limit.text, "## ") &&
 			strings.Contains(strings.Join(strings.Fields(section(p.Text, limit.text)), " "), " "+limit.number)
@@ -247,7 +257,7 @@ func TestLimitsAreThoseOfTheSource(t *testing.T) {
 				strings.Contains(strings.Join(row, "|"), " "+limit.number)
 		}
 		if !said {
-			t.Errorf("limits.md has no row or section %q with %s", limit.text, limit.number)
+			t.Errorf("limits.md, older.md and core/DESIGN.md have no row or section %q with %s", limit.text, limit.number)
 		}
 	}
 }
@@ -255,8 +265,7 @@ func TestLimitsAreThoseOfTheSource(t *testing.T) {
 // limitRows returns the rows of all tables of a page, cut into cells; the first and the last are empty.
 func limitRows(t *testing.T, page string) (rows [][]string) {
 	t.Helper()
-	p, _ := readPage(page)
-	for line := range strings.Lines(p.Text) {
+	for line := range strings.Lines(pageSource(t, page)) {
 		if strings.HasPrefix(line, "| ") {
 			rows = append(rows, strings.Split(line, "|"))
 		}

@@ -15,18 +15,28 @@ import (
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
-// TestLimitsByMemory generates the numbers in the tables of limits.md that have a column for each size of member.
+// TestLimitsByMemory generates the numbers in the tables that have a column for each size of member.
 func TestLimitsByMemory(t *testing.T) {
-	small, medium, large := limitsByMemory(t, 512<<20), limitsByMemory(t, 2<<30), limitsByMemory(t, 8<<30)
-	page := sourceText(t, "cmd/grove/manual/limits.md")
-	for name := range small {
-		row := regexp.MustCompile(`(?m)^(\| ` + regexp.QuoteMeta(name) + ` \|)([^|\n]*\|){3}`)
-		if !row.MatchString(page) {
-			t.Errorf("limits.md has no row %q", name)
+	sizes := []int64{512 << 20, 2 << 30, 4 << 30, 8 << 30}
+	cells := map[string]string{"Memory limit of a member": " 512 MiB | 2 GiB | 4 GiB | 8 GiB |"}
+	for _, size := range sizes {
+		for name, value := range limitsByMemory(t, size) {
+			cells[name] += " " + value + " |"
 		}
-		page = row.ReplaceAllString(page, fmt.Sprintf("$1 %s | %s | %s |", small[name], medium[name], large[name]))
 	}
-	expectPageText(t, "limits", page)
+	pages := map[string]string{"limits": pageSource(t, "limits"), coreDesign: pageSource(t, coreDesign)}
+	for name, values := range cells {
+		row := regexp.MustCompile(fmt.Sprintf(`(?m)^(\| %s \|)([^|\n]*\|){%d}`, regexp.QuoteMeta(name), len(sizes)))
+		if !row.MatchString(pages["limits"] + pages[coreDesign]) {
+			t.Errorf("neither limits.md nor core/DESIGN.md has a row %q with %d sizes", name, len(sizes))
+		}
+		for page, text := range pages {
+			pages[page] = row.ReplaceAllString(text, "${1}"+values)
+		}
+	}
+	for page, text := range pages {
+		expectPageText(t, page, text)
+	}
 }
 
 // idleRuntime is a memlimit.Runtime with an empty heap.
