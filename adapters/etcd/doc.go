@@ -1,6 +1,6 @@
 // Package etcd is the frontend for etcd's clients. It serves etcd's v3 API by gRPC and as JSON, and keeps the keys as
 // ordinary nodes of a counted subtree. The server runs it in its own process, with the rights of [Grant].
-// cmd/grove/manual/etcd.md describes it for users.
+// cmd/grove/manual/etcd.md describes it for users, and DESIGN.md has the details.
 //
 // The frontend holds no keys. It reads them through [sdk.KeyReader], and writes them with [sdk.OpKeys]. The revisions and
 // the leases are part of the replicated state, so they are the same on every member and after every restart.
