@@ -277,9 +277,9 @@ nats:
   # nats.url: the number of NATS servers that keep a copy. Both are for a stream that the publisher creates.
   max_bytes: 1GiB
   replicas: 1
-  # Every account and every user of a provider gets its own stream, with its spaces, in place of the shared one: true, false,
-  # or auto: if the cluster had none of them below feature level 6. The value spaces is like true, but the new stream of
-  # a user with a role in a space omits the public nodes. Give all members the same value.
+  # With true, every account and every SSO user gets its own stream instead of the shared stream. The value spaces is like
+  # true, but the new stream of a user with a role in a space omits the public nodes. In a new cluster, auto means true;
+  # after an upgrade or a restore, see `grove manual upgrade-notes`. Give all members the same value.
   account_streams: "false"
   # Size of each stream that an account has for itself, at most max_bytes; see `grove stream --help`.
   account_max_bytes: 64MiB

@@ -229,7 +229,7 @@ var settings = []setting{
 		into(func(c *Config) *string { return &c.NATS.Stream }, parse.Name)},
 	{"nats.max_bytes", "1GiB", "size of that stream, after which the oldest messages are deleted",
 		into(func(c *Config) *int64 { return &c.NATS.MaxBytes }, parse.Size)},
-	{"nats.account_streams", "false", "each account gets its own stream: true, spaces, false, or auto: if the cluster had no account in 0.5.0",
+	{"nats.account_streams", "false", "give each account its own stream: true, false, spaces, or auto, which means true in a new cluster",
 		into(func(c *Config) *string { return &c.NATS.AccountStreams }, parse.OneOf("auto", "true", "false", "spaces"))},
 	{"nats.account_max_bytes", "64MiB", "size of each stream that an account has for itself, at most nats.max_bytes",
 		into(func(c *Config) *int64 { return &c.NATS.AccountMaxBytes }, parse.Size)},

@@ -75,8 +75,8 @@ func checkLevel(found *Findings, report *zookeeper.ClusterReport) {
 		}
 	}
 	if lowest > report.Level && report.Level > 0 {
-		found.warn("level", help, "the cluster has feature level %d, and %s support %d", report.Level, who, lowest)
+		found.warn("level", help, "an upgrade is not confirmed: the cluster has feature level %d, and %s support %d", report.Level, who, lowest)
 		return
 	}
-	found.ok("level", "feature level %d", report.Level)
+	found.ok("level", "no upgrade is waiting for confirmation")
 }

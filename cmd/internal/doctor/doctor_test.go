@@ -77,7 +77,10 @@ func TestDoctorMembers(t *testing.T) {
 	}
 	var found Findings
 	checkLevel(&found, &zookeeper.ClusterReport{Level: 1, Members: []zookeeper.MemberReport{{Level: 3}, {Level: 2}}})
-	expect(t, found, "warning level the cluster has feature level 1, and all members support 2")
+	expect(t, found, "warning level an upgrade is not confirmed: the cluster has feature level 1, and all members support 2")
+	found = nil
+	checkLevel(&found, &zookeeper.ClusterReport{Level: 2, Members: []zookeeper.MemberReport{{Level: 3}, {Level: 2}}})
+	expect(t, found, "ok level no upgrade is waiting for confirmation")
 }
 
 func TestDoctorReportsSettingsThatAreNotInForce(t *testing.T) {

@@ -24,13 +24,14 @@ func reportEdition(found *Findings, rule Rule) {
 	case rule.lacksName():
 		help = "grove validator status, then grove validator upgrade NAME --edition 2"
 	}
-	text := name + " has edition 1, and so " + rule.Outdated
+	text := name + " has the earlier semantics of rules (edition 1), and so " + rule.Outdated
 	switch {
 	case rule.KeepsEdition:
-		found.ok("validators", "%s; only if its module is written for edition 2 ('grove manual validator-reference'), run: %s", text, help)
+		found.ok("validators", "%s; only if its module is written for the current semantics ('grove manual validator-reference'), run: %s",
+			text, help)
 	case rule.Updatable:
 		found.ok("validators", "%s; keep it if you rely on that, as an allow-list of directories does; otherwise run: %s", text, help)
 	default:
-		found.ok("validators", "%s; at feature level 6, run: %s", text, help)
+		found.ok("validators", "%s; after 'grove member upgrade', run: %s", text, help)
 	}
 }

@@ -20,9 +20,10 @@ import (
 func memberUpgradeCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "upgrade", Short: "Confirm an upgrade, which enables the features of the new release", Args: cli.RangeArgs(0, 0),
-		Long: "Raise the feature level of the cluster to the newest that every member supports. Until then the cluster writes only\n" +
-			"what the release before can read, and you can go back to it. Afterwards you cannot.\n\n" +
-			"The exit status is 1 if a member keeps the level from rising, because it runs an older release or does not answer.",
+		Long: "Confirm an upgrade after you have upgraded every member. Until then, the cluster writes only data that the previous\n" +
+			"release can read, so you can roll back. Afterwards you cannot. The command raises the feature level, which is the\n" +
+			"version of the cluster's data format, to the highest level that every member supports.\n\n" +
+			"The exit status is 1 if a member prevents the upgrade, because it runs an older release or does not answer.",
 		RunE: env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
 			levels, err := fetchFeatureLevels(ctx, env.Conn)
 			if err != nil {

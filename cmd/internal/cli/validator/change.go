@@ -68,7 +68,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 	addExcludeFlag(cmd.Flags(), &exclude)
 	v.addFlag(cmd.Flags())
 	impact.addFlags(cmd.Flags())
-	cmd.Flags().BoolVar(&v.Strict, "strict", false, "enforce what release 0.3.0 has ignored in the rule; every other change does so too")
+	cmd.Flags().BoolVar(&v.Strict, "strict", false, "make an old rule strict, if 'grove doctor' asks for it; every other change does so too")
 	cmd.SetFlagErrorFunc(explainUpgradeFlag)
 	return cmd
 }

@@ -45,7 +45,8 @@ func (s *source) addFlags(flags *pflag.FlagSet) {
 	s.expressions.addFlags(flags)
 	s.format.addFlags(flags)
 	flags.BoolVar(&s.defaults, "defaults", false, "for --schema and --module: fill in missing fields before the validators run")
-	flags.IntVar(&s.edition, "edition", 0, "meaning of the rule: 2, or 1 for that of release 0.5.0 (default: 2, but 1 for a new module)")
+	flags.IntVar(&s.edition, "edition", 0,
+		"semantics of the rule: 2 is current, and 1 is described in 'grove manual older' (default: 2, but 1 for a new module)")
 	flags.BoolVar(&s.ratchet, "ratchet", false, "for --schema and --cel: spare the faults in what a set does not change")
 	flags.StringVar(&s.builtin, "builtin", "", "`NAME` of a built-in validator: typed, naming, size, immutable, monotonic, references, owner, json-schema")
 	flags.StringVar(&s.moduleFile, "module", "", "`FILE` with a WebAssembly module; javascript or rego; or an address: oci://… or https://…, and then @sha256:DIGEST")

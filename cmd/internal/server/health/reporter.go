@@ -151,7 +151,7 @@ func publicRule(rule admit.RuleStatus, hasSpaces bool) doctor.Rule {
 		rule.Weak = "'grove validator status' shows the cause to those who may read the rule"
 	}
 	if hasSpaces && rule.Outdated != "" {
-		rule.Outdated = "validates some writes as release 0.5.0 did"
+		rule.Outdated = "validates some writes differently"
 	}
 	if rule.Error != "" && strings.Contains(rule.Name, admit.SpaceMark) {
 		rule.Error = "'grove validator status' shows the cause to the team"
