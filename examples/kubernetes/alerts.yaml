@@ -10,7 +10,7 @@ groups:
           summary: "{{ $labels.instance }} does not run, or its admin port cannot be reached"
           action: "Look at its log with 'journalctl -u grove', and start it with 'systemctl start grove'"
       - alert: GroveNoLeader
-        expr: sum by (job) (grove_leading) == 0
+        expr: sum by (job) (grove_leading) == 0 or max by (job) (up{job="grove"}) == 0
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -286,7 +286,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The validator {{ $labels.validator }} judges no writes: its setting on_error decides"
+          summary: "The validator {{ $labels.validator }} does not load, or keeps failing: its setting on_error decides"
           action: "Read the reason with 'grove validator status {{ $labels.validator }}', and install a module that works"
       - alert: GroveSpaceNearQuota
         expr: max by (job, space) (grove_space_nodes / (grove_space_max_nodes > 0)) > 0.9 or max by (job, space) (grove_space_bytes / (grove_space_max_bytes > 0)) > 0.9

@@ -109,6 +109,19 @@ tests:
             exp_annotations:
               summary: "No member that Prometheus reaches is the leader: the cluster may accept no writes"
               action: "Run 'grove status' from where the clients are. Start the members that are down, and repair the network to those that are unreachable"
+  - name: all members are down
+    interval: 30s
+    input_series:
+      - {series: 'up{job="grove", instance="a:9180"}', values: 0x40}
+      - {series: 'up{job="grove", instance="b:9180"}', values: 0x40}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: GroveNoLeader
+        exp_alerts:
+          - exp_labels: {severity: critical, job: grove}
+            exp_annotations:
+              summary: "No member that Prometheus reaches is the leader: the cluster may accept no writes"
+              action: "Run 'grove status' from where the clients are. Start the members that are down, and repair the network to those that are unreachable"
   - name: the publisher of a fails and leaves its copy of the stream behind, and later b publishes nothing either
     interval: 1m
     input_series:
