@@ -173,9 +173,9 @@ func (s Sessions) monitor(ctx context.Context, c *client.Client) (rejected bool)
 }
 
 // servesOthers tries to open a session at each interval. It returns true one interval after a server has answered, and
-// false if ctx ends before.
+// false if ctx ends before. It reports the first refused certificate, because waiting does not cure that.
 func (s Sessions) servesOthers(ctx context.Context, interval time.Duration) bool {
-	for answered := false; ; {
+	for answered, reported := false, false; ; {
 		select {
 		case <-ctx.Done():
 			return false
@@ -187,6 +187,10 @@ func (s Sessions) servesOthers(ctx context.Context, interval time.Duration) bool
 		probe, err := s.dial(ctx)
 		if err == nil {
 			_ = probe.Close()
+		}
+		if IsTLSRefusal(err) && !reported {
+			reported = true
+			s.report("warning: cannot connect:", err)
 		}
 		answered = err == nil || isLoginRefused(err)
 	}
