@@ -64,7 +64,7 @@ func (a *AdminClient) Locate(ctx context.Context) (string, error) {
 		return "", fmt.Errorf("admin port: %w", err)
 	}
 	if err != nil || status.Instance != report.Instance {
-		return "", &noAdminError{server, report.Admin, err}
+		return "", &noAdminError{server, address, err}
 	}
 	a.located = address
 	return address, nil
