@@ -1,4 +1,4 @@
-# Alert rules for Prometheus: what is wrong, and what to do. README.md shows how to use them.
+# Alert rules for Prometheus: what is wrong, and what to do. 'grove manual monitoring' shows how to use them.
 groups:
   - name: grove
     rules:
@@ -8,7 +8,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} does not run, or its admin port cannot be reached"
-          action: "Look at its log with 'journalctl -u grove', and start it with 'systemctl start grove'"
+          action: "Read its log, and start it again"
       - alert: GroveNoLeader
         expr: sum by (job) (grove_leading) == 0 or max by (job) (up{job="grove"}) == 0
         for: 30s

@@ -67,7 +67,7 @@ tests:
           - exp_labels: {severity: warning, job: grove, instance: "c:9180"}
             exp_annotations:
               summary: "c:9180 does not run, or its admin port cannot be reached"
-              action: "Look at its log with 'journalctl -u grove', and start it with 'systemctl start grove'"
+              action: "Read its log, and start it again"
       - eval_time: 15m
         alertname: GroveMemberMissing
         exp_alerts:

@@ -34,7 +34,7 @@ metadata:
   labels: {{ toJson $labels }}
 spec:
   {{- $alerts := .Files.Get "alerts.yaml" | replace `job="grove"` (printf "job=%q" $job)
-    | replace "'journalctl -u grove', and start it with 'systemctl start grove'" "'kubectl logs {{ $labels.pod }}', and at 'kubectl describe pod {{ $labels.pod }}'"
+    | replace "Read its log, and start it again" "Run 'kubectl logs {{ $labels.pod }}' and 'kubectl describe pod {{ $labels.pod }}'"
     | fromYaml }}
   {{- /* Other releases have the same metrics, and ZooKeeper has some of them. */}}
   {{- range $alerts.groups }}

@@ -108,6 +108,9 @@ func createSecrets(ctx context.Context, out *cli.Output, server config.Kubernete
 		if created {
 			outcomes[secret.Name] = "created"
 		}
+		if !created && secret.Files["tls.crt"] != nil {
+			fmt.Fprintln(out.Stderr, secret.Name, "exists, so its certificate gets no new names: to add a name, delete the secret first")
+		}
 		lines = append(lines, secret.Name+" "+outcomes[secret.Name])
 	}
 	return out.PrintList(lines, outcomes)

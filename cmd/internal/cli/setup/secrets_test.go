@@ -53,6 +53,7 @@ func TestSecretsAreMadeOnce(t *testing.T) {
 	for _, step := range []struct{ flags, want string }{
 		{"--login admin=boss", "admin created\n"},
 		{"--login admin=other --certificate tls --hosts grove,*.grove-servers", "admin unchanged\ntls created\n"},
+		{"--certificate tls --hosts grove,new.example.com", "tls exists, so its certificate gets no new names"},
 		{"--login forbidden=boss", "forbidden: the API server answers POST secrets with 403"},
 		{"--login admin", "--login takes SECRET=USER"},
 		{"--certificate other", "need each other"},
