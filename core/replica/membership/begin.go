@@ -127,6 +127,9 @@ func (j *joiner) join(hasLog bool) error {
 const otherListAdvice = "cluster.members cannot add or remove members: keep the data folder, and start this node with the members of its " +
 	"log. Then start each new member with cluster.join, or run 'grove member remove'; see 'grove manual cluster'"
 
+// grownAdvice is for a member that first ran alone. With its list, it would start an empty cluster if it lost its data.
+const grownAdvice = "The cluster has grown: keep the data folder, and put the peer addresses of the other members into cluster.join"
+
 // CheckConfiguration compares cluster.members with the members in the log. Nodes of the same names that believe in
 // different clusters would overwrite each other's logs. The configuration may still have the list with which the cluster
 // began, or that of the last start. If it has other addresses for the members, CheckConfiguration notes them for Start; see
@@ -152,6 +155,8 @@ func checkConfiguration(configured, inLog []cluster.Member, joined bool, knownLi
 	case len(configured) == 0, joined:
 	case len(configured) > 1 && (namesMembers(configured, inLog) || anyFits(knownLists, cluster.NewID(configured))):
 	case len(configured) == 1 && len(inLog) == 1 && configured[0].ID == inLog[0].ID:
+	case len(configured) == 1 && slices.ContainsFunc(inLog, func(m cluster.Member) bool { return m.ID == configured[0].ID }):
+		return fmt.Errorf("the log has the members %v, and cluster.members is %v. %s", inLog, configured, grownAdvice)
 	default:
 		return fmt.Errorf("the log has the members %v, and cluster.members is %v. %s", inLog, configured, otherListAdvice)
 	}

@@ -46,3 +46,11 @@ func TestConfiguredMembersMustFitTheLog(t *testing.T) {
 		}
 	}
 }
+
+func TestFirstMemberOfAGrownClusterIsToldToJoin(t *testing.T) {
+	n1, n2 := cluster.Member{ID: "n1", Addr: "a:2888"}, cluster.Member{ID: "n2", Addr: "b:2888"}
+	err := checkConfiguration([]cluster.Member{n1}, []cluster.Member{n1, n2}, false)
+	if err == nil || !strings.HasSuffix(err.Error(), "the other members into cluster.join") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -52,7 +52,8 @@ func (in *initializer) addMemberCommand() *cobra.Command {
 			in.warnIfEven(len(f.Members()))
 			advice := in.memberTable(m) + "Copy the directory to its host, and start it there:\n  grove serve --config " + quote(in.path(clusterdir.ConfigPath(m.ID)))
 			if len(before) == 1 {
-				advice += fmt.Sprintf("\nThen set cluster.join of %s to %q, or it starts an empty cluster if it loses its data.", before[0].ID, m.Address(m.Ports.Peer))
+				advice += fmt.Sprintf("\nThen set cluster.join of %s to %q, or it cannot restart, and starts an empty cluster "+
+					"if it loses its data.", before[0].ID, m.Address(m.Ports.Peer))
 			}
 			return advice, nil
 		}),
