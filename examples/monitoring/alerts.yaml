@@ -55,7 +55,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.instance }} needs more than 50 ms for each sync of the log"
-          action: "Give the data directory a disk of its own, or a faster one. Look for other programs that write to it"
+          action: "Move the data directory to a dedicated or faster disk. Look for other programs that write to that disk"
       - alert: GroveDataDamaged
         expr: grove_data_damage_unrepaired > 0
         for: 5m

@@ -81,7 +81,7 @@ tests:
           - exp_labels: {severity: warning, job: grove, instance: "a:9180"}
             exp_annotations:
               summary: "The disk of a:9180 needs more than 50 ms for each sync of the log"
-              action: "Give the data directory a disk of its own, or a faster one. Look for other programs that write to it"
+              action: "Move the data directory to a dedicated or faster disk. Look for other programs that write to that disk"
   - name: a disk hangs for one sample
     interval: 30s
     input_series:
