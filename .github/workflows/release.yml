@@ -1,4 +1,4 @@
-# Builds and publishes a release for a tag such as v1.2.3. cmd/grove/manual/contributing.md has the steps.
+# Builds and publishes a release for a tag such as v1.2.3. .ci/README.md has the steps.
 name: release
 
 on:

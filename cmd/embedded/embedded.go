@@ -45,7 +45,7 @@ type Config struct {
 // Frontend describes a frontend of the program. The server supervises it like a plugin, and starts it again if it ends.
 type Frontend struct {
 	Name   string         // unique; for logs, metrics and [Server.FrontendAddress]
-	Grant  []string       // what it may do, such as "read" and "write:/app/**"; see "grove manual frontends"
+	Grant  []string       // what it may do, such as "read" and "write:/app/**"; see "grove manual frontend-reference"
 	Config map[string]any // a frontend that is an [sdk.Configurer] gets it as JSON
 
 	// New returns a new frontend for each start. If that is an [sdk.Readier], [Start] waits until it is ready.

@@ -37,8 +37,8 @@ func (c *Cluster) ClientConfig() client.Config {
 	return config
 }
 
-// InstallRule adds or replaces a rule. rule is its JSON, such as {"paths": ["/app/*"]}; "grove manual validators" lists the
-// keys. module is the code of its WebAssembly module, or nil for another kind of rule.
+// InstallRule adds or replaces a rule. rule is its JSON, such as {"paths": ["/app/*"]}; "grove manual validator-reference"
+// lists the keys. module is the code of its WebAssembly module, or nil for another kind of rule.
 func (c *Cluster) InstallRule(ctx context.Context, name, rule string, module []byte) error {
 	named := rules.Named{Name: name}
 	decoder := json.NewDecoder(strings.NewReader(rule))

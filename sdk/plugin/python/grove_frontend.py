@@ -12,7 +12,7 @@ A frontend is a class with a name, and a method serve that runs until it should 
 
     grove_frontend.serve(Hello())
 
-Grove starts the program, and restarts it when it dies. Install this library with pip, as "grove manual frontends" shows.
+Grove starts the program, and restarts it when it dies. Install this library as "grove manual frontend-reference" shows.
 A copy of this file needs grpcio, protobuf and cryptography (Debian: python3-grpcio python3-protobuf python3-cryptography),
 and frontend.binpb beside it, which describes the messages of frontend.proto. That file says what every field means.
 """

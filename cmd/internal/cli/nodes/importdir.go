@@ -20,7 +20,7 @@ import (
 const importDirHelp = `With DIR and PATH, store each file of the directory in a node below PATH, byte for byte, in one transaction. The command
 skips unchanged files and .git, and follows symbolic links that stay inside DIR. If a rule refuses a file, nothing is
 written. --dry-run prints a diff, and exits with status 1 if a rule would refuse a file. The diff leaves out deleted
-nodes, and files that not every user may read. Nodes have no mode, so the command warns about private and executable files.`
+nodes, and files that are not world-readable. Nodes have no mode, so the command warns about private and executable files.`
 
 // checkImportForm refuses the flags and arguments that belong to the other form of 'grove import'.
 func checkImportForm(cmd *cobra.Command, args []string) error {

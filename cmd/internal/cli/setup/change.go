@@ -110,7 +110,7 @@ func (in *initializer) addClientCommand() *cobra.Command {
 		Use: "add-client NAME", Short: "Issue a client certificate", Args: cli.RangeArgs(1, 1),
 		Long: "Issue a client certificate, and write it with a profile to the directory users/NAME. The file client.pem has certificate and\n" +
 			"key, in a form that Java clients, kazoo and curl read. ACLs name the client as x509:CN=NAME. 'grove manual security' has\n" +
-			"the settings for Java clients and Kafka.",
+			"the settings for Java clients, and 'grove manual applications' those for Kafka.",
 		RunE: in.change(func(f *clusterdir.Folder, args []string) (string, error) {
 			if etcd {
 				return in.etcdAdvice(f.Members(), args[0]) + reloadAdvice, f.AddEtcdClient(args[0])
