@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"time"
@@ -57,7 +58,7 @@ func (e *Env) LoadSettings(flags *pflag.FlagSet) {
 		err = e.setFromProfile(flags)
 	}
 	e.Conn.completeServers()
-	e.Conn.settingsErr, e.Admin.Explicit = err, flags.Changed("admin")
+	e.Conn.settingsErr, e.Admin.Explicit = cmp.Or(err, e.Conn.refuseChroot()), flags.Changed("admin")
 }
 
 // LoadVariables is LoadSettings without the profile.

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -32,6 +33,16 @@ func (c *Connection) completeServers() {
 		}
 	}
 	c.Servers = strings.Join(servers, ",")
+}
+
+// refuseChroot returns an error if --server ends with a path, as ZooKeeper's connect strings can. The command would
+// otherwise reach one of the other addresses, and use paths outside the chroot.
+func (c *Connection) refuseChroot() error {
+	_, chroot, _ := strings.Cut(c.Servers, "/")
+	if chroot == "" || strings.Contains(c.Servers, "://") {
+		return nil
+	}
+	return fmt.Errorf("--server %s: grove takes no chroot; remove /%s there, and put it in front of each path", c.Servers, chroot)
 }
 
 // probeTimeout limits the wait for a port that may drop packets. A probe also takes at most a quarter of the time left.
