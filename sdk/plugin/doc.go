@@ -7,6 +7,7 @@
 //
 // where the argument is any [sdk.Frontend]. In the server, a [Client] starts that process and is itself an [sdk.Frontend],
 // so the core treats it like a frontend in its own process. One line decides where a frontend runs.
+// An example of package cmd/embedded/grovetest has a small frontend and its test.
 //
 // # Protocol
 //

@@ -68,9 +68,15 @@ type source struct {
 	test bool
 }
 
+// allSources is the result of the first call of sources. The tests only read it.
+var allSources []source
+
 // sources gives every Go file that people write.
 func sources(t *testing.T) []source {
 	t.Helper()
+	if allSources != nil {
+		return allSources
+	}
 	var all []source
 	top := root(t)
 	for _, p := range list(t) {
@@ -84,6 +90,7 @@ func sources(t *testing.T) []source {
 			}
 		}
 	}
+	allSources = all
 	return all
 }
 

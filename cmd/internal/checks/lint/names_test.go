@@ -132,6 +132,7 @@ func unknownNames(text string, module fs.FS, names declared) (unknown []string) 
 func TestDesignNotesNameOnlyWhatExists(t *testing.T) {
 	module := os.DirFS(root(t))
 	names, notes := readDeclared(t, module)
+	t.Run("unknown names are found", func(t *testing.T) { checkUnknownNamesAreFound(t, module, names) })
 	if len(notes) == 0 {
 		t.Fatal("found no DESIGN.md")
 	}
@@ -147,9 +148,7 @@ func TestDesignNotesNameOnlyWhatExists(t *testing.T) {
 	}
 }
 
-func TestUnknownNamesAreFound(t *testing.T) {
-	module := os.DirFS(root(t))
-	names, _ := readDeclared(t, module)
+func checkUnknownNamesAreFound(t *testing.T, module fs.FS, names declared) {
 	const known = "`core/tree`, `core/tree/doc.go`, `doc.go`, `sdk.Host`, `Tree.Capture`, `tree.Tree.Capture`, `Session.Submit`, " +
 		"`sdk.Op.Path`, `TestTopLevel`, `go test ./core/tree`, `data.min_free`, `/grove/history`, `DESIGN.md`\n"
 	const wrong = "```text\nclient ──► core/forest ──► core/tree\n```\n" +

@@ -9,7 +9,7 @@ import (
 // If a package has tests inside it, and an external test that imports the server, Go compiles all packages between the two
 // again. Put that external test into a separate directory, like core/feed/internal/withcore.
 func TestFewPackagesAreCompiledAgain(t *testing.T) {
-	const most = 30
+	const most = 10
 	list := exec.CommandContext(t.Context(), "go", "list", "-test", "-deps", "-f", "{{if .ForTest}}{{.ForTest}} {{.ImportPath}}{{end}}", "./...")
 	list.Dir = root(t)
 	out, err := list.Output()

@@ -1,6 +1,4 @@
-//go:build !wasip1
-
-package plugin_test
+package grovetest_test
 
 import (
 	"context"
@@ -42,7 +40,7 @@ func (m *motd) Serve(ctx context.Context, host sdk.Host) error {
 }
 
 // A test runs the frontend in a whole server, with the grant that the plugin will have.
-func Example() {
+func Example_frontend() {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	cluster, err := grovetest.Open(ctx, grovetest.Options{Frontends: []embedded.Frontend{ // in a test: grovetest.Start(t, …)
