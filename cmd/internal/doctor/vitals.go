@@ -37,7 +37,7 @@ type Vitals struct {
 	Exposed      []string      `json:"exposed,omitempty"`      // the keys of the ports that accept strangers from other machines
 	EtcdExposed  bool          `json:"etcd_exposed,omitempty"` // etcd.listen does, which ACLs cannot make up for
 	EtcdRoot     string        `json:"etcd_root,omitempty"`    // empty without etcd.listen
-	Open         []string      `json:"open,omitempty"`         // those of / and /grove that every client can change
+	Open         []string      `json:"open,omitempty"`         // those of /, /grove and its directories that every client can change
 	Rules        []Rule        `json:"rules,omitempty"`        // the validators; those that work may be missing
 	Frontends    []Frontend    `json:"frontends,omitempty"`
 	Reload       Reload        `json:"reload,omitzero"`

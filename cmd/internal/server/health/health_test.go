@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -136,6 +137,24 @@ func TestExposed(t *testing.T) {
 		}
 		if got := strings.Join(Exposed(&cfg, test.ports), " "); got != test.want {
 			t.Errorf("%+v: %q", test, got)
+		}
+	}
+}
+
+func TestDirectoriesThatStayOpenBelowGroveAreReported(t *testing.T) {
+	for _, test := range []struct{ open, want string }{
+		{open: "/ /grove /grove/validators", want: "/ /grove"},
+		{open: "/grove/validators /grove/history/on /app", want: "/grove/validators /grove/history/on"},
+		{open: "/grove/modules /grove/settings", want: "/grove/modules /grove/settings"},
+	} {
+		aclOf := func(path string) []sdk.ACL {
+			if slices.Contains(strings.Fields(test.open), path) {
+				return sdk.OpenACL()
+			}
+			return []sdk.ACL{{Perms: sdk.PermRead, Identity: sdk.Anyone}}
+		}
+		if got := strings.Join(openNodes(aclOf), " "); got != test.want {
+			t.Errorf("%+v: got %q", test, got)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/core/history"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -109,10 +110,8 @@ func (r *Reporter) Vitals() doctor.Vitals {
 	if measured.DiskKnown {
 		v.DiskFree = &measured.DiskFree
 	}
-	for _, path := range []string{"/", sdk.GroveRoot} {
-		if status.Serving && own.IsOpen(s.Node.ACL(path)) { // a server without a leader may not have applied its log yet
-			v.Open = append(v.Open, path)
-		}
+	if status.Serving { // a server without a leader may not have applied its log yet
+		v.Open = openNodes(s.Node.ACL)
 	}
 	for _, rule := range s.Node.Rules() {
 		if rule.Error != "" || rule.Quarantined != 0 || rule.Weak != "" || rule.Outdated != "" || rule.Failing || rule.NearLimit != "" {
@@ -135,6 +134,16 @@ func (r *Reporter) Vitals() doctor.Vitals {
 	}
 	v.Time = time.Now().UTC()
 	return v
+}
+
+// openNodes returns the nodes that configure the cluster and that every client can change. The directories below /grove keep
+// their ACLs when an operator closes /grove.
+func openNodes(aclOf func(path string) []sdk.ACL) []string {
+	paths := []string{"/", sdk.GroveRoot}
+	if !own.IsOpen(aclOf(sdk.GroveRoot)) {
+		paths = append(paths, admit.RulesRoot, admit.ModuleRoot, history.PoliciesRoot, sdk.GroveRoot+"/settings")
+	}
+	return slices.DeleteFunc(paths, func(path string) bool { return !own.IsOpen(aclOf(path)) })
 }
 
 func isResting(m sdk.Metric) bool { return m.Name == "nats_resting" && m.Value == 1 }
