@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
@@ -129,8 +130,26 @@ func (t *Table) explainQuota(nodes *tree.Tree, index int, path string) *sdk.Refu
 		return fmt.Sprintf("%d of %d", used, most)
 	}
 	use := withUse(space, nodes)
-	return &sdk.Refusal{Op: index, Path: string([]byte(path)), Code: sdk.CodeQuotaExceeded, Reason: fmt.Sprintf(
-		"the space %s uses %s nodes and %s bytes", space.Name, of(use.Nodes, use.MaxNodes), of(use.Bytes, use.MaxBytes))}
+	reason := fmt.Sprintf("the space %s uses %s nodes and %s bytes", space.Name, of(use.Nodes, use.MaxNodes), of(use.Bytes, use.MaxBytes))
+	if limited := nearestQuota(nodes, path); limited != "" {
+		reason += fmt.Sprintf(", and %s has its own quota, which 'grove quota list' shows", limited)
+	}
+	return &sdk.Refusal{Op: index, Path: string([]byte(path)), Code: sdk.CodeQuotaExceeded, Reason: reason}
+}
+
+// nearestQuota returns the deepest node at or above a path that has one of ZooKeeper's quotas, or "".
+func nearestQuota(nodes *tree.Tree, path string) (limited string) {
+	above := ""
+	for name := range strings.SplitSeq(strings.TrimPrefix(path, "/"), "/") {
+		above += "/" + name
+		if _, exists := nodes.Stat(quotasRoot + above); !exists {
+			break
+		}
+		if _, exists := nodes.Stat(quotasRoot + above + "/zookeeper_limits"); exists {
+			limited = above
+		}
+	}
+	return limited
 }
 
 // maxExplainedPath limits the bytes of a path for which a refusal gets a reason.
