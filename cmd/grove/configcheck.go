@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -44,7 +45,7 @@ func configCheckCommand(out *cli.Output) *cobra.Command {
 				return errors.New("--assume needs --local")
 			}
 			unknown, err := config.Verify(args[0], os.Environ(), func(c config.Config) error {
-				if err := server.CheckFrontends(c); err != nil || !local {
+				if err := cmp.Or(c.CheckClientTLS(), server.CheckFrontends(c)); err != nil || !local {
 					return err
 				}
 				return c.CheckMachine(assumed)

@@ -55,7 +55,21 @@ func (c *Config) conflict() (key string, err error) {
 	return c.clusterConflict()
 }
 
-// clusterConflict does the same for the keys that concern the cluster.
+// CheckClientTLS returns an error if a port for clients uses TLS without a certificate. Load accepts that, because a command
+// can read the file of a server that gets its certificate from flags.
+func (c *Config) CheckClientTLS() error {
+	switch {
+	case c.TLS.Certificate != "" && c.TLS.Key != "":
+		return nil
+	case c.Listen.ZooKeeperTLS != "":
+		return errors.New("listen.zookeeper_tls needs tls.certificate and tls.key")
+	case c.Listen.HTTPTLS != "":
+		return errors.New("listen.http_tls needs tls.certificate and tls.key")
+	}
+	return nil
+}
+
+// clusterConflict does what conflict does, for the keys that concern the cluster.
 func (c *Config) clusterConflict() (key string, err error) {
 	peer := []string{c.TLS.PeerCertificate, c.TLS.PeerKey, c.TLS.PeerCA}
 	switch {

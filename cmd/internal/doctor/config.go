@@ -23,6 +23,9 @@ func CheckConfig(found *Findings, file string) {
 	if err := foreign.Check(cfg.DataDir); err != nil {
 		found.fail("settings", "grove manual migration", "data.dir: %w", err)
 	}
+	if err := cfg.CheckClientTLS(); err != nil {
+		found.fail("settings", "grove manual security", "%w", err)
+	}
 	checkIneffective(found, &cfg)
 	checkKeys(found, &cfg)
 	checkProviderFiles(found, cfg.Providers)

@@ -46,6 +46,9 @@ func Read(cfg *config.Config, log *slog.Logger) (_ *Set, err error) {
 	if s.Kerberos, err = cfg.KerberosKeys(); err != nil {
 		return nil, err
 	}
+	if err := cfg.CheckClientTLS(); err != nil {
+		return nil, err
+	}
 	if cfg.Listen.ZooKeeperTLS != "" || cfg.Listen.HTTPTLS != "" || cfg.TLS.AdminClientAuth() != "" {
 		if s.clients, err = readClientTLS(cfg.TLS, log); err != nil {
 			return nil, err
