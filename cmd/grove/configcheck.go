@@ -1,10 +1,10 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -44,14 +44,19 @@ func configCheckCommand(out *cli.Output) *cobra.Command {
 			if len(assumed) > 0 && !local {
 				return errors.New("--assume needs --local")
 			}
+			var lacksTLS error
 			unknown, err := config.Verify(args[0], os.Environ(), func(c config.Config) error {
-				if err := cmp.Or(c.CheckClientTLS(), server.CheckFrontends(c)); err != nil || !local {
+				lacksTLS = c.CheckClientTLS()
+				if err := server.CheckFrontends(c); err != nil || !local {
 					return err
 				}
 				return c.CheckMachine(assumed)
 			})
 			if err != nil {
 				return cli.Fail(err)
+			}
+			if lacksTLS != nil && !slices.Contains(unknown, "tls.certificate") && !slices.Contains(unknown, "tls.key") {
+				fmt.Fprintf(out.Stderr, "warning: %v; the server will not start unless flags set them\n", lacksTLS)
 			}
 			if out.JSON {
 				return cli.Fail(out.PrintJSON(map[string]any{"valid": true, "unchecked": append([]string{}, unknown...)}))

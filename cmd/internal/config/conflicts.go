@@ -65,6 +65,10 @@ func (c *Config) CheckClientTLS() error {
 		return errors.New("listen.zookeeper_tls needs tls.certificate and tls.key")
 	case c.Listen.HTTPTLS != "":
 		return errors.New("listen.http_tls needs tls.certificate and tls.key")
+	case c.TLS.AdminClientAuth() != "":
+		return errors.New("tls.admin needs tls.certificate and tls.key")
+	case c.FrontendsUseTLS():
+		return errors.New("a frontend with tls needs tls.certificate and tls.key")
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ func CheckConfig(found *Findings, file string) {
 		found.fail("settings", "grove manual migration", "data.dir: %w", err)
 	}
 	if err := cfg.CheckClientTLS(); err != nil {
-		found.fail("settings", "grove manual security", "%w", err)
+		found.warn("settings", "set them in the file, or pass them to the server as flags", "%w", err)
 	}
 	checkIneffective(found, &cfg)
 	checkKeys(found, &cfg)

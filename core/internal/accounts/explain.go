@@ -131,14 +131,14 @@ func (t *Table) explainQuota(nodes *tree.Tree, index int, path string) *sdk.Refu
 	}
 	use := withUse(space, nodes)
 	reason := fmt.Sprintf("the space %s uses %s nodes and %s bytes", space.Name, of(use.Nodes, use.MaxNodes), of(use.Bytes, use.MaxBytes))
-	if limited := nearestQuota(nodes, path); limited != "" {
-		reason += fmt.Sprintf(", and %s has its own quota, which 'grove quota list' shows", limited)
+	if hasSubtreeQuota(nodes, path) { // its path stays out of the reason, because the client may not be allowed to read the quota
+		reason += "; the quota of a subtree also applies, see 'grove quota list'"
 	}
 	return &sdk.Refusal{Op: index, Path: string([]byte(path)), Code: sdk.CodeQuotaExceeded, Reason: reason}
 }
 
-// nearestQuota returns the deepest node at or above a path that has one of ZooKeeper's quotas, or "".
-func nearestQuota(nodes *tree.Tree, path string) (limited string) {
+// hasSubtreeQuota reports whether a node at or above a path has one of ZooKeeper's quotas.
+func hasSubtreeQuota(nodes *tree.Tree, path string) bool {
 	above := ""
 	for name := range strings.SplitSeq(strings.TrimPrefix(path, "/"), "/") {
 		above += "/" + name
@@ -146,10 +146,10 @@ func nearestQuota(nodes *tree.Tree, path string) (limited string) {
 			break
 		}
 		if _, exists := nodes.Stat(quotasRoot + above + "/zookeeper_limits"); exists {
-			limited = above
+			return true
 		}
 	}
-	return limited
+	return false
 }
 
 // maxExplainedPath limits the bytes of a path for which a refusal gets a reason.

@@ -17,6 +17,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
+	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -146,6 +147,8 @@ func TestDirectoriesThatStayOpenBelowGroveAreReported(t *testing.T) {
 		{open: "/ /grove /grove/validators", want: "/ /grove"},
 		{open: "/grove/validators /grove/history/on /app", want: "/grove/validators /grove/history/on"},
 		{open: "/grove/modules /grove/settings", want: "/grove/modules /grove/settings"},
+		{open: "/grove/validators/json /grove/history", want: "/grove/validators /grove/history"},
+		{open: "/grove/validators/shop:json", want: ""},
 	} {
 		aclOf := func(path string) []sdk.ACL {
 			if slices.Contains(strings.Fields(test.open), path) {
@@ -153,7 +156,7 @@ func TestDirectoriesThatStayOpenBelowGroveAreReported(t *testing.T) {
 			}
 			return []sdk.ACL{{Perms: sdk.PermRead, Identity: sdk.Anyone}}
 		}
-		if got := strings.Join(openNodes(aclOf), " "); got != test.want {
+		if got := strings.Join(openNodes(aclOf, []admit.RuleStatus{{Name: "json"}, {Name: "shop:json"}}), " "); got != test.want {
 			t.Errorf("%+v: got %q", test, got)
 		}
 	}

@@ -110,10 +110,11 @@ func (r *Reporter) Vitals() doctor.Vitals {
 	if measured.DiskKnown {
 		v.DiskFree = &measured.DiskFree
 	}
+	rules := s.Node.Rules()
 	if status.Serving { // a server without a leader may not have applied its log yet
-		v.Open = openNodes(s.Node.ACL)
+		v.Open = openNodes(s.Node.ACL, rules)
 	}
-	for _, rule := range s.Node.Rules() {
+	for _, rule := range rules {
 		if rule.Error != "" || rule.Quarantined != 0 || rule.Weak != "" || rule.Outdated != "" || rule.Failing || rule.NearLimit != "" {
 			v.Rules = append(v.Rules, publicRule(rule, s.Node.AccountCounts().Spaces > 0))
 		}
@@ -136,14 +137,18 @@ func (r *Reporter) Vitals() doctor.Vitals {
 	return v
 }
 
-// openNodes returns the nodes that configure the cluster and that every client can change. The directories below /grove keep
-// their ACLs when an operator closes /grove.
-func openNodes(aclOf func(path string) []sdk.ACL) []string {
+// openNodes returns the nodes that configure the cluster and that every client can change. The nodes below /grove keep their
+// ACLs when an operator closes /grove. An open rule is reported as its directory, because the result is public.
+func openNodes(aclOf func(path string) []sdk.ACL, rules []admit.RuleStatus) []string {
+	isOpen := func(path string) bool { return own.IsOpen(aclOf(path)) }
+	hasOpenRule := slices.ContainsFunc(rules, func(rule admit.RuleStatus) bool { // roles protect the rules of a space
+		return !strings.Contains(rule.Name, admit.SpaceMark) && isOpen(admit.RulesRoot+"/"+rule.Name)
+	})
 	paths := []string{"/", sdk.GroveRoot}
-	if !own.IsOpen(aclOf(sdk.GroveRoot)) {
-		paths = append(paths, admit.RulesRoot, admit.ModuleRoot, history.PoliciesRoot, sdk.GroveRoot+"/settings")
+	if !isOpen(sdk.GroveRoot) {
+		paths = append(paths, admit.RulesRoot, admit.ModuleRoot, history.Root, history.PoliciesRoot, sdk.GroveRoot+"/settings")
 	}
-	return slices.DeleteFunc(paths, func(path string) bool { return !own.IsOpen(aclOf(path)) })
+	return slices.DeleteFunc(paths, func(path string) bool { return !isOpen(path) && (path != admit.RulesRoot || !hasOpenRule) })
 }
 
 func isResting(m sdk.Metric) bool { return m.Name == "nats_resting" && m.Value == 1 }
