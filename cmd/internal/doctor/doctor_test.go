@@ -233,6 +233,9 @@ func TestDoctorAccess(t *testing.T) {
 	expect(t, check(Vitals{Serving: true, Open: open}), closed)
 	expect(t, check(Vitals{Serving: true, Exposed: exposed}), closed)
 	expect(t, check(Vitals{Exposed: exposed}))
+	expect(t, check(Vitals{Serving: true, Open: []string{"/"}}), closed)
+	expect(t, check(Vitals{Serving: true, Open: []string{"/grove/validators"}}),
+		"warning access /grove is closed, but every client of n1 can change /grove/validators")
 	expect(t, check(Vitals{Serving: true, Open: open, Exposed: exposed}),
 		"warning access n1 listens beyond loopback (listen.zookeeper), and every client can change / and /grove")
 }

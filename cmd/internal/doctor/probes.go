@@ -206,10 +206,14 @@ func checkReload(found *Findings, p *Probe) {
 }
 
 // checkAccess warns if strangers on other machines can change the root, Grove's own nodes or etcd's keys through a member.
+// It also warns on loopback if /grove is closed only in part, because an operator closes it before opening a port.
 func checkAccess(found *Findings, p *Probe) {
-	if len(p.Exposed) > 0 && len(p.Open) > 0 {
+	switch open := strings.Join(p.Open, " and "); {
+	case len(p.Exposed) > 0 && len(p.Open) > 0:
 		found.warn("access", "grove manual security", "%s listens beyond loopback (%s), and every client can change %s",
-			p.ID, strings.Join(p.Exposed, ", "), strings.Join(p.Open, " and "))
+			p.ID, strings.Join(p.Exposed, ", "), open)
+	case slices.ContainsFunc(p.Open, func(path string) bool { return strings.HasPrefix(path, sdk.GroveRoot+"/") }):
+		found.warn("access", "grove manual security", "/grove is closed, but every client of %s can change %s", p.ID, open)
 	}
 	if p.EtcdExposed {
 		warnOfExposedEtcd(found, p.ID+": ")
