@@ -23,8 +23,9 @@ func CheckConfig(found *Findings, file string) {
 	if err := foreign.Check(cfg.DataDir); err != nil {
 		found.fail("settings", "grove manual migration", "data.dir: %w", err)
 	}
-	if err := cfg.CheckClientTLS(); err != nil {
-		found.warn("settings", "set them in the file, or pass them to the server as flags", "%w", err)
+	lacksTLS := cfg.CheckClientTLS()
+	if lacksTLS != nil {
+		found.warn("settings", "set them in the file, or pass them to the server as flags", "%w", lacksTLS)
 	}
 	checkIneffective(found, &cfg)
 	checkKeys(found, &cfg)
@@ -34,9 +35,11 @@ func CheckConfig(found *Findings, file string) {
 	checkExternalNATS(found, &cfg.NATS)
 	checkLogins(found, []Probe{{ID: "the server", Vitals: Vitals{Logins: ExamineLogins(&cfg)}}})
 	for _, f := range CertificateFiles(&cfg) {
-		if f.Key == "" {
+		switch {
+		case f.Key == "":
 			checkAuthorities(found, f.Setting, f.File, time.Now())
-		} else {
+		case f.Setting == "tls.certificate" && lacksTLS != nil: // a flag may name the key
+		default:
 			checkCertificate(found, f.Setting, f.File, f.Key, time.Now())
 		}
 	}
