@@ -106,6 +106,7 @@ func setFromEnvironment(flags *pflag.FlagSet) error {
 func (e *Env) setFromProfile(flags *pflag.FlagSet) error {
 	servers := ""
 	if flags.Changed("server") {
+		e.Conn.trimRoot()
 		servers = e.Conn.Servers
 	}
 	if e.Conn.speaksTLS() { // a profile for the plain port does not fit

@@ -25,6 +25,7 @@ func (c *Connection) speaksTLS() bool { return c.tls != tlsFlags{} }
 // completeServers adds the missing ports to --server. A host gets the one for which the profile was chosen, so that the
 // profile's token reaches no other port.
 func (c *Connection) completeServers() {
+	c.trimRoot()
 	servers := strings.Split(c.Servers, ",")
 	for i, server := range servers {
 		servers[i] = c.WithPorts(cmp.Or(c.profile.Complete(server), server), parse.PlainPort, parse.SecurePort)
@@ -35,10 +36,16 @@ func (c *Connection) completeServers() {
 	c.Servers = strings.Join(servers, ",")
 }
 
+// trimRoot removes a slash from the end of each address in --server. In ZooKeeper's connect strings, it means no chroot.
+func (c *Connection) trimRoot() {
+	c.Servers = strings.TrimSuffix(strings.ReplaceAll(strings.TrimSpace(c.Servers), "/,", ","), "/")
+}
+
 // refuseChroot returns an error if --server ends with a path, as ZooKeeper's connect strings can. The command would
 // otherwise reach one of the other addresses, and use paths outside the chroot.
 func (c *Connection) refuseChroot() error {
-	_, chroot, _ := strings.Cut(c.Servers, "/")
+	_, rest, _ := strings.Cut(c.Servers, "/")
+	chroot, _, _ := strings.Cut(rest, ",")
 	if chroot == "" || strings.Contains(c.Servers, "://") {
 		return nil
 	}
