@@ -132,7 +132,7 @@ func (t *Table) explainQuota(nodes *tree.Tree, index int, path string) *sdk.Refu
 	use := withUse(space, nodes)
 	reason := fmt.Sprintf("the space %s uses %s nodes and %s bytes", space.Name, of(use.Nodes, use.MaxNodes), of(use.Bytes, use.MaxBytes))
 	if hasSubtreeQuota(nodes, path) { // its path stays out of the reason, because the client may not be allowed to read the quota
-		reason += "; the quota of a subtree also applies, see 'grove quota list'"
+		reason = "the quota of a subtree or of the space is full; see 'grove quota list'; " + reason
 	}
 	return &sdk.Refusal{Op: index, Path: string([]byte(path)), Code: sdk.CodeQuotaExceeded, Reason: reason}
 }
