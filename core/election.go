@@ -53,8 +53,11 @@ func (e *election) dismissUrgent() {
 // the first third, so they have the last third to find another member. A new term proves that the member reaches a majority.
 func (e *election) leasesAtRisk() bool {
 	log := e.log.Status()
-	silence := max(e.leadership.leaderless(), time.Since(log.LeaderContact))
-	if log.Term > e.leadership.lastTerm.Load() || silence < replica.Slowed(2*e.cfg.raftTimeout()) {
+	silence := e.leadership.leaderless()
+	if !e.leadership.ledLast.Load() { // while a leader steps down, raft still reports the contact from before its term
+		silence = max(silence, time.Since(log.LeaderContact))
+	}
+	if log.Term > e.leadership.lastTerm.Load() || silence < replica.Slowed(2*max(e.cfg.ElectionTimeout, e.cfg.raftTimeout())) {
 		return false
 	}
 	e.store.View(e.scanLeases)

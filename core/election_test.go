@@ -1,11 +1,14 @@
 package core
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"testing"
 	"testing/synctest"
+	"time"
 
+	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -73,4 +76,58 @@ func TestClientsWaitForNothingElse(t *testing.T) {
 			t.Errorf("the node stops: %v", err)
 		}
 	})
+}
+
+// oldTermLog is a log that has not stored the next term yet, and has last heard from another leader at a fixed time.
+type oldTermLog struct {
+	healthyLog
+	contact time.Time
+}
+
+func (l oldTermLog) Status() replica.Status { return replica.Status{Term: 2, LeaderContact: l.contact} }
+
+// A leader that hands over becomes a follower, and then syncs the next term to its disk. Meanwhile raft reports the old term,
+// and the last contact with the leader before. That is no silence, so the member must not refuse its clients to save their
+// leases. A follower counts the same time as silence.
+func TestLeaderThatHandsOverKeepsTheClientsWithLeases(t *testing.T) {
+	for name, test := range map[string]struct {
+		leads, hasFollowed bool
+		ttl, keeps         time.Duration
+	}{
+		"the first leader": {leads: true, ttl: 6 * time.Second, keeps: 2 * time.Second},
+		"a later leader":   {leads: true, hasFollowed: true, ttl: 6 * time.Second, keeps: 2 * time.Second},
+		"a short lease":    {leads: true, ttl: time.Second, keeps: time.Second}, // two election timeouts
+		"a follower":       {hasFollowed: true, ttl: 6 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				source := openNode(t, Config{ID: "n1"})
+				openClient(t, source, sdk.Login{}).must(sdk.Op{Kind: sdk.OpGrantLease, TTL: test.ttl.Milliseconds()})
+				var log oldTermLog
+				if test.hasFollowed {
+					log.contact = time.Now()
+				}
+				n := wired(t, Config{}, log)
+				if err := (machine{n}).Restore(bytes.NewReader(capture(t, source))); err != nil {
+					t.Fatal(err)
+				}
+				go n.proposer.sender.Run(t.Context())
+				if test.leads {
+					machine{n}.Lead(2)
+				} else {
+					machine{n}.Follow("n2", 2)
+				}
+				time.Sleep(time.Minute)
+
+				lost, refuses := time.Now(), func() bool { return n.leadership.NotServing() != nil || n.leadership.hopeless() != nil }
+				machine{n}.Follow("", 2)
+				for synctest.Wait(); !refuses(); synctest.Wait() {
+					time.Sleep(100 * time.Millisecond)
+				}
+				if kept := time.Since(lost); kept != test.keeps {
+					t.Errorf("the member has refused sessions and reads after %v, want %v", kept, test.keeps)
+				}
+			})
+		})
+	}
 }

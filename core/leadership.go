@@ -20,6 +20,7 @@ type leadership struct {
 	servingChanged  change                    // the node has begun or ceased to serve
 	leaderChanged   change                    // leaderTerm has got a leader
 	lastTerm        atomic.Uint64             // of the last leader that this node had
+	ledLast         atomic.Bool               // that leader was this node
 	changes         atomic.Uint64             // of lastTerm
 
 	outage sdk.OutageSignal // see outages
@@ -89,6 +90,7 @@ func (l *leadership) become(why *error) {
 func (l *leadership) noteLeader(term uint64) {
 	defer l.leaderChanged.signal()
 	l.hadLeader.Store(true)
+	l.ledLast.Store(l.OwnTerm() == term)
 	if l.lastTerm.Swap(term) != term {
 		l.changes.Add(1)
 	}

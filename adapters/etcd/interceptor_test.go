@@ -90,3 +90,21 @@ func TestOnlyRenewalsEndWithNoLeaderUnasked(t *testing.T) {
 		}
 	}
 }
+
+// A member that stops may not see the next leader. After "no leader", the Go client would give up the watch or the renewal
+// for which it logs in.
+func TestLoginAtAStoppingMemberGoesToTheNext(t *testing.T) {
+	ctx := metadata.NewIncomingContext(t.Context(),
+		metadata.Pairs(rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader, rpctypes.MetadataClientAPIVersionKey, "3.7"))
+	info := &grpc.UnaryServerInfo{FullMethod: pb.Auth_Authenticate_FullMethodName}
+	for outage, want := range map[sdk.Outage]error{sdk.OutageStopping: errRepeat, sdk.OutageCutOff: rpctypes.ErrGRPCNoLeader} {
+		calls := redirector{new(sdk.OutageSignal), func() bool { return true }}
+		_, err := calls.unary(ctx, new(pb.AuthenticateRequest), info, func(context.Context, any) (any, error) {
+			calls.outages.Set(outage)
+			return nil, rpctypes.ErrGRPCNoLeader
+		})
+		if !errors.Is(err, want) {
+			t.Errorf("a login at a member that is %s: %v, want %v", string(outage), err, want)
+		}
+	}
+}

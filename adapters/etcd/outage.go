@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -94,12 +95,13 @@ func (r redirector) unary(ctx context.Context, request any, info *grpc.UnaryServ
 		return r.wait(ctx, request, handle)
 	}
 	response, err := handle(ctx, request)
-	if err != nil && errors.Is(err, rpctypes.ErrGRPCNoLeader) && hadNoEffect(ctx, info.FullMethod) {
-		outage, _ := r.outages.Current() // it has begun during the call, or is about to
-		if outage == sdk.NoOutage {
-			outage = sdk.OutageCutOff
-		}
-		return nil, refusal(ctx, request, outage)
+	if !errors.Is(err, rpctypes.ErrGRPCNoLeader) {
+		return response, err
+	}
+	outage, _ := r.outages.Current() // it has begun during the call, or is about to
+	_, logsIn := request.(*pb.AuthenticateRequest)
+	if hadNoEffect(ctx, info.FullMethod) || logsIn && outage == sdk.OutageStopping { // the Go client logs in for each stream
+		return nil, refusal(ctx, request, cmp.Or(outage, sdk.OutageCutOff))
 	}
 	return response, err
 }
