@@ -86,9 +86,9 @@ type oldTermLog struct {
 
 func (l oldTermLog) Status() replica.Status { return replica.Status{Term: 2, LeaderContact: l.contact} }
 
-// A leader that hands over becomes a follower, and then syncs the next term to its disk. Meanwhile raft reports the old term,
-// and the last contact with the leader before. That is no silence, so the member must not refuse its clients to save their
-// leases. A follower counts the same time as silence.
+// A leader that hands over becomes a follower, and then syncs the next term to its disk. Meanwhile raft reports the old
+// term, and the last contact with the leader before. That is no silence, so the member must not refuse its clients to save
+// their leases. A follower counts the same time as silence.
 func TestLeaderThatHandsOverKeepsTheClientsWithLeases(t *testing.T) {
 	for name, test := range map[string]struct {
 		leads, hasFollowed bool
