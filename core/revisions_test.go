@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
+	"net"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -20,6 +21,7 @@ import (
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/replica/disk"
+	"github.com/grove-coordination/grove/core/replica/simnet"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -797,4 +799,26 @@ func BenchmarkEarlierRevisions(b *testing.B) {
 			}
 		})
 	}
+}
+
+// One revision needs longer to cross the link than the fetcher waits at first.
+func TestLargeRevisionCrossesASlowLink(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		cfg, joining := smallPast(t), smallPast(t)
+		cfg.KeyHistoryBytes, joining.KeyHistoryBytes = 64<<20, 64<<20
+		first := openNode(t, cfg)
+		m := newPastModel(t, first, 1)
+		m.write(putData("/large", m.noise(1536<<10)))
+		m.write(putData("/large", nil))
+		joining.ID, joining.Join, joining.Observer = "n2", []string{peerAddress(first)}, true
+		second := openNode(t, joining)
+		m.check(second)
+
+		network, _ := networks.Load(t)
+		host, _, _ := net.SplitHostPort(peerAddress(second))
+		network.(*simnet.Network).Limit(host, 125_000) // 1 Mbit/s
+		second.revisions.Distrust()
+		time.Sleep(5 * time.Minute)
+		m.check(second)
+	})
 }

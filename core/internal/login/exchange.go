@@ -13,8 +13,11 @@ import (
 )
 
 const (
-	fetchInterval = time.Second     // between two questions to a member that has not answered yet
-	fetchTimeout  = 3 * time.Second // for an answer of up to 6 MiB
+	fetchInterval = time.Second // between two questions to a member that has not answered yet
+
+	// The wait for an answer doubles each time that it runs out, because a slow link may have to carry 6 MiB.
+	minFetchTimeout = 3 * time.Second
+	maxFetchTimeout = 2 * time.Minute
 )
 
 var errNoTLS = errors.New("members exchange passwords only over TLS")
@@ -84,9 +87,12 @@ func (e *Exchange) Run(ctx context.Context) {
 
 // fetch asks a member for all its fingerprints, until it answers or has left the cluster.
 func (e *Exchange) fetch(ctx context.Context, member string) {
-	for ctx.Err() == nil && slices.Contains(e.Others(), member) {
-		limited, cancel := context.WithTimeout(ctx, fetchTimeout)
+	for timeout := minFetchTimeout; ctx.Err() == nil && slices.Contains(e.Others(), member); {
+		limited, cancel := context.WithTimeout(ctx, timeout)
 		list, err := e.Peers.Call(limited, member, question.Passwords, nil)
+		if limited.Err() != nil {
+			timeout = min(2*timeout, maxFetchTimeout)
+		}
 		cancel()
 		if err == nil {
 			err = e.learn(list)

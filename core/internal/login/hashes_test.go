@@ -12,6 +12,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/question"
+	"github.com/grove-coordination/grove/core/internal/sleep"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
@@ -23,6 +24,7 @@ type member struct {
 	Exchange
 	hashed atomic.Int64
 	down   atomic.Bool
+	delay  time.Duration // of its answers
 }
 
 func newMember() *member {
@@ -46,6 +48,9 @@ func (m *member) logIn(ctx context.Context, account, secret string) bool {
 func (m *member) Call(ctx context.Context, _ string, _ question.Name, body []byte) ([]byte, error) {
 	if m.down.Load() {
 		return nil, errors.New("down")
+	}
+	if m.delay > 0 && !sleep.For(ctx, m.delay) {
+		return nil, ctx.Err()
 	}
 	return m.Answer(ctx, body)
 }
@@ -121,6 +126,19 @@ func TestNoFingerprintTravelsWithoutTLS(t *testing.T) {
 		}
 		if _, err := plain.Answer(t.Context(), make([]byte, 32)); !errors.Is(err, errNoTLS) {
 			t.Errorf("a fingerprint from the network gives %v", err)
+		}
+	})
+}
+
+func TestLongestListOfPasswordsCrossesASlowLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old, started := newMember(), newMember()
+		old.logIn(t.Context(), "ann", "right")
+		old.delay = 51 * time.Second // 6 MiB at 1 Mbit/s
+		started.startBeside(t, old)
+		time.Sleep(3 * old.delay)
+		if !started.logIn(t.Context(), "ann", "right") || started.hashed.Load() != 0 {
+			t.Error("the member that has started does not know the password")
 		}
 	})
 }

@@ -22,8 +22,10 @@ const (
 const (
 	// patience is the number of rounds without an answer after which readers no longer wait for missing events.
 	patience = 4
-	// askTimeout limits the wait for one block.
-	askTimeout = 10 * time.Second
+	// askTimeout limits the wait for one block. It doubles with each round without an answer, up to maxDoublings times, so
+	// that a large block crosses a slow link.
+	askTimeout   = 10 * time.Second
+	maxDoublings = 5
 	// maxPause is the longest time between two rounds.
 	maxPause = time.Minute
 )
@@ -119,7 +121,7 @@ func (k *Archive) complete(ctx context.Context, root sdk.KeyRoot, h *history) ti
 	others, fetched := k.cfg.Store.OtherMembers(k.cfg.ID), 0
 	for members, certain := others, true; ctx.Err() == nil; {
 		k.mu.Lock()
-		at, incomplete := h.begin, h.incomplete()
+		at, incomplete, timeout := h.begin, h.incomplete(), askTimeout<<min(h.failures, maxDoublings)
 		k.mu.Unlock()
 		if !incomplete {
 			if fetched > 0 {
@@ -130,7 +132,7 @@ func (k *Archive) complete(ctx context.Context, root sdk.KeyRoot, h *history) ti
 		if len(members) == 0 {
 			return k.giveUp(root, h, at, certain)
 		}
-		b, err := k.ask(ctx, members[0], h.id, at)
+		b, err := k.ask(ctx, members[0], h.id, at, timeout)
 		if b == nil {
 			members, certain = members[1:], certain && err == nil
 			continue
@@ -147,8 +149,8 @@ func (k *Archive) complete(ctx context.Context, root sdk.KeyRoot, h *history) ti
 var errLater = errors.New("the member cannot answer now")
 
 // ask returns the block of a member with the events just before a position, or nil if it has none.
-func (k *Archive) ask(ctx context.Context, member string, id int64, at position) (*block, error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+func (k *Archive) ask(ctx context.Context, member string, id int64, at position, timeout time.Duration) (*block, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	request, _ := binary.Append(nil, binary.BigEndian, [...]int64{id, at.revision, at.part}) // the type has a fixed size
 	answer, err := k.cfg.Peers.Call(ctx, member, question.Revisions, request)
