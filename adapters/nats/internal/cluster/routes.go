@@ -21,7 +21,7 @@ import (
 )
 
 // A server closes a route after this many pings without an answer. By default nats-server takes 90 seconds to notice that a
-// machine has gone.
+// machine has gone. The relay relies on the pings too, because it ends a silent route.
 const (
 	routePingInterval = 2 * time.Second
 	routeMaxPings     = 3

@@ -12,6 +12,7 @@
 //	SECRET form          ask whether the members may form a NATS cluster
 //
 // The relay answers with the line "ready" or with the reason for a failure. It knows nothing of the bytes after "ready".
+// It ends a connection on which the other member has sent nothing for 10 seconds.
 //
 // On Linux, Dial and Accept use an abstract Unix socket with the same protocol. Through that socket a [Route] hands its
 // connection to nats-server over to the relay, so that a message between two members crosses three sockets instead of five.

@@ -29,6 +29,9 @@ type Relay struct {
 // Timeout is how long a new connection may take to send its first line, and how long Serve waits for the adapter.
 const Timeout = 5 * time.Second
 
+// maxSilence is how long the relay waits for the next bytes of another member. A NATS server pings every 2 seconds.
+const maxSilence = 10 * time.Second
+
 // The services that the adapter offers to its server; see [Await] and [Relay.Take].
 const (
 	Consumers = "consumers"
@@ -114,7 +117,8 @@ func (r *Relay) Close() error {
 }
 
 // Serve gives the adapter a connection that another member has opened. It returns when the connection has ended.
-func (r *Relay) Serve(link net.Conn) {
+func (r *Relay) Serve(opened net.Conn) {
+	link := memberEnd{opened}
 	defer link.Close()
 	select {
 	case conn := <-r.waiting[requestWait]:
@@ -170,8 +174,7 @@ func (r *Relay) handle(conn net.Conn, link func(ctx context.Context, member stri
 		_, _ = fmt.Fprintln(conn, oneLine(err)) // the adapter may have gone
 		return
 	}
-	defer other.Close()
-	r.connect(conn, other)
+	r.connect(conn, memberEnd{other})
 }
 
 // park keeps a connection until it is needed. It replaces one that an earlier process of the adapter has left.
@@ -192,14 +195,32 @@ func closeWaiting(waiting <-chan net.Conn) {
 }
 
 // connect tells the adapter that the connection is ready, and copies until one side ends it.
-func (r *Relay) connect(adapter, other net.Conn) {
+func (r *Relay) connect(adapter net.Conn, other memberEnd) {
 	conn := acceptHandover(adapter)
-	defer context.AfterFunc(r.ctx, func() { _ = conn.Close(); _ = other.Close() })()
+	end := func() { _, _ = conn.Close(), other.Close() }
+	defer context.AfterFunc(r.ctx, end)()
 	if _, err := fmt.Fprintln(conn, answerReady); err != nil {
-		_ = conn.Close()
+		end()
 		return
 	}
 	Splice(conn, other)
+}
+
+// memberEnd is the relay's connection to another member. A read fails when that member has fallen silent. While a write
+// to that member blocks, the relay cannot see that nats-server has closed the route.
+type memberEnd struct{ net.Conn }
+
+func (e memberEnd) Read(p []byte) (int, error) {
+	_ = e.SetReadDeadline(time.Now().Add(maxSilence)) // fails only when the connection has ended
+	return e.Conn.Read(p)
+}
+
+// Close skips the last message of TLS, for which a silent member may have no room.
+func (e memberEnd) Close() error {
+	if secure, ok := e.Conn.(interface{ NetConn() net.Conn }); ok {
+		return secure.NetConn().Close()
+	}
+	return e.Conn.Close()
 }
 
 // Splice copies between two connections in both directions until one of them ends, and closes both.
