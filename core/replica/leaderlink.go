@@ -70,6 +70,14 @@ func (k *leaderLink) confirm(ctx context.Context, report []byte) (index uint64, 
 	return k.send(ctx, report)
 }
 
+// readIndex asks the leader for its read index.
+func (k *leaderLink) readIndex(ctx context.Context) (uint64, error) {
+	ctx, cancel := context.WithTimeout(ctx, k.timeout)
+	defer cancel()
+	defer context.AfterFunc(k.ctx, cancel)()
+	return askReadIndex(k.port.Questions(ctx, k.leader, k.term))
+}
+
 // send sends a report on the stream. It breaks the route if the leader has got no byte of the waiting records for some time.
 func (k *leaderLink) send(ctx context.Context, report []byte) (index uint64, err error) {
 	queued := k.records.Queued()

@@ -174,7 +174,11 @@ func (r *reads) askForIndex(route *readRoute, slot int) (uint64, error) {
 	if r.raft.CurrentTerm() != route.leader.term {
 		return 0, ErrNoLeader
 	}
-	answer, err := route.indexes[slot].Ask([]byte{askIndex})
+	return askReadIndex(route.indexes[slot])
+}
+
+func askReadIndex(leader *peer.Questions) (uint64, error) {
+	answer, err := leader.Ask([]byte{askIndex})
 	if err != nil || len(answer) != 8 {
 		return 0, cmp.Or(err, errBadAnswer)
 	}

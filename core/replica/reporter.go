@@ -19,6 +19,8 @@ type reporter struct {
 	port       *peer.Port
 	fsm        *fsm
 	leadership *leadership
+	reads      *reads
+	caughtUp   signal // the router's; gets a signal when stale data become recent
 
 	link   atomic.Pointer[leaderLink] // nil unless this node has a route to another one. Only the router sets it
 	wanted signal                     // a new route needs a confirmation
@@ -45,10 +47,14 @@ func (l *Log) Confirm(ctx context.Context, report []byte) (earlierRelease bool, 
 }
 
 // IsRecent reports whether this node has applied everything that the leader had applied 3 s ago, times Config.Scale.
-func (l *Log) IsRecent() bool {
-	_, recent := l.reporter.times()
-	return time.Since(recent) < l.cfg.Scale.Of(staleTimeout)
+func (l *Log) IsRecent() bool { return l.reporter.isRecent() }
+
+func (r *reporter) isRecent() bool {
+	_, recent := r.times()
+	return !r.isStale(recent)
 }
+
+func (r *reporter) isStale(at time.Time) bool { return time.Since(at) >= r.raft.scale.Of(staleTimeout) }
 
 // run sends an empty report when the machine sends none, until ctx ends.
 func (r *reporter) run(ctx context.Context) {
@@ -75,6 +81,10 @@ func (r *reporter) confirm(ctx context.Context, report []byte) (err error) {
 		_, err = r.leadership.confirmReport(ctx, r.raft.id, p.term, report)
 	} else if link := r.link.Load(); link != nil {
 		t.index, err = link.confirm(ctx, report)
+		if err == nil && t.index == 0 && !r.isRecent() { // the leader has applied nothing since its snapshot
+			t.index, err = link.readIndex(ctx)
+			r.reads.hasReached(t.index) // skips raft's own entries
+		}
 	} else {
 		err = ErrNoLeader
 	}
@@ -98,16 +108,16 @@ func (r *reporter) note(t target) {
 
 // passTargets removes the targets that this node has reached. The caller holds mu.
 func (r *reporter) passTargets() {
+	before, applied := r.recent, r.fsm.progress.reached.Load()
 	r.targets = slices.DeleteFunc(r.targets, func(t target) bool {
-		applied := r.fsm.newest.Load()
-		if applied == 0 { // the state is that of a snapshot
-			applied = r.raft.AppliedIndex()
-		}
 		if applied >= t.index && t.at.After(r.recent) {
 			r.recent = t.at
 		}
 		return applied >= t.index
 	})
+	if r.recent != before && r.isStale(before) {
+		r.caughtUp.send()
+	}
 }
 
 // times returns the fields confirmed and recent.

@@ -136,7 +136,8 @@ func (r *router) updateRoute() {
 		r.route = records
 		r.reporter.follow(now, records)
 	case r.route != nil && !r.announced && r.route.Ready():
-		if r.reporter.wanted.send(); !v.stops {
+		r.reporter.wanted.send()
+		if !v.stops && r.reporter.isRecent() {
 			r.startFollowing()
 		}
 	case r.route != nil && r.info.isSelf:
@@ -225,7 +226,7 @@ func (r *router) startTransport(term uint64) {
 	r.transport.Lead(term, r.members)
 }
 
-// startFollowing announces a leader that has accepted the stream of this node.
+// startFollowing announces a leader that has accepted the stream of this node, and with which this node has caught up.
 func (r *router) startFollowing() {
 	r.announced, r.connected = true, time.Now()
 	r.publish()
