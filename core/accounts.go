@@ -38,13 +38,26 @@ func (n *Node) IsAdministrator(user string) bool {
 // Access carries out a request about accounts, roles, tokens or spaces in the name of an operator, and audits it. A list
 // has one page. The error is that of the reply.
 func (n *Node) Access(ctx context.Context, by sdk.Operator, request access.Request) (access.Reply, error) {
-	if n.isRetired() && request.Do != access.Self { // operators still log in to read the status
-		return access.Reply{}, sdk.OutageRetired
+	wanted := needData
+	if request.Do == access.Self {
+		wanted = needAccounts
+	}
+	if err := n.mayAnswer(ctx, wanted); err != nil {
+		reply := access.Reply{Code: sdk.CodeConnectionLoss, Error: err.Error()}
+		return reply, refusedAccess{err, reply.Err()}
 	}
 	by.Identities = n.logins.complete(by.Identities)
 	reply := n.control.Access(ctx, by, control.AccessRequest{Request: request}).Reply
 	return reply, reply.Err()
 }
+
+// refusedAccess is the error of a member that may not answer. It also wraps the error of the reply, which has the code.
+type refusedAccess struct {
+	error
+	ofReply error
+}
+
+func (r refusedAccess) Unwrap() []error { return []error{r.error, r.ofReply} }
 
 // changeTimeout limits the wait until this server has applied a change of the accounts.
 const changeTimeout = 10 * time.Second

@@ -123,6 +123,7 @@ func (healthyLog) Trouble() replica.Trouble { return "" }
 func TestLingerCollectsChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := wired(t, Config{}, healthyLog{})
+		n.leadership.become(nil)
 		change := func() {
 			n.store.Update(func(m *fsm.Machine) {
 				m.Zxid++

@@ -31,6 +31,9 @@ type denialLister struct {
 // ClusterDenials lists the last writes that validators refused on all members. A denial has its reason only if a client with
 // these identities wrote it, or may read the nodes that it concerns.
 func (n *Node) ClusterDenials(ctx context.Context, who []sdk.Identity) sdk.ClusterDenials {
+	if err := n.mayAnswer(ctx, needAccounts); err != nil {
+		return sdk.ClusterDenials{Denials: []sdk.Denial{}, Missing: map[string]string{n.cfg.ID: err.Error()}}
+	}
 	return denialLister{n.cfg.ID, n.door, n.store, n.log}.list(ctx, n.logins.complete(who))
 }
 
@@ -51,6 +54,11 @@ func (l denialLister) answer(context.Context, []byte) ([]byte, error) {
 // DenialCounts says whose writes the rules in audit mode would have refused on all members. A client sees the same writers
 // and reasons as in ClusterDenials.
 func (n *Node) DenialCounts(ctx context.Context, who []sdk.Identity) sdk.DenialCounts {
+	if err := n.mayAnswer(ctx, needAccounts); err != nil {
+		none := n.door.ShowCounts(nil, nil)
+		none.Missing[n.cfg.ID] = err.Error()
+		return none
+	}
 	members, missing := askMembers(ctx, denialLister{n.cfg.ID, n.door, n.store, n.log}, question.DenialCounts, n.door.Counts().Snapshot())
 	all := n.door.ShowCounts(members, n.logins.complete(who))
 	maps.Copy(all.Missing, missing)

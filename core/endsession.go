@@ -25,6 +25,9 @@ func (n *Node) EndSession(ctx context.Context, id int64) error {
 
 // EndSessionAs implements sdk.OperatorEnder.
 func (n *Node) EndSessionAs(ctx context.Context, by sdk.Operator, id int64) error {
+	if err := n.mayAnswer(ctx, needData); err != nil {
+		return err
+	}
 	by.Identities = n.logins.complete(by.Identities)
 	_, err := n.control.Handle(ctx, by, control.EndSession{ID: id})
 	return err

@@ -2,6 +2,7 @@ package core
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -24,6 +25,7 @@ type feedReaders struct {
 	store     *store.Store
 	files     *changelog.Log
 	outage    *sdk.OutageSignal
+	starting  func() bool // Node.isStarting, which changes only under the lock of the state
 	searches  *searchTurns
 	grown     change // a reader begins to wait while it holds the state, so it misses no batch
 }
@@ -51,20 +53,23 @@ type feedReader struct {
 	inspect func(s *fsm.State, t sdk.Transaction, aclOf aclFinder) error
 }
 
-// Follow implements sdk.Host.
+// Follow implements sdk.Host. A frontend's own feed outlasts a slow start, and has nothing until the member has caught up.
 func (n *Node) Follow(_ context.Context, want sdk.Following) (sdk.Feed, error) {
+	if err := n.refusal(needData); errors.Is(err, sdk.OutageRetired) {
+		return nil, err
+	}
 	return n.follow(nil, want)
 }
 
 // FollowAs implements sdk.IdentityReader.
-func (n *Node) FollowAs(_ context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
+func (n *Node) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
+	if err := n.mayAnswer(ctx, needData); err != nil {
+		return nil, err
+	}
 	return n.follow(n.logins.newReader(who), want)
 }
 
 func (n *Node) follow(login *readerLogin, want sdk.Following) (sdk.Feed, error) {
-	if n.isRetired() {
-		return nil, sdk.OutageRetired
-	}
 	filter, err := feed.NewFilter(want)
 	if err != nil {
 		return nil, fmt.Errorf("follow: %w", err)
@@ -119,11 +124,11 @@ func (r *feedReader) Next(ctx context.Context, dst []sdk.Transaction) (int, erro
 }
 
 // await waits until the feed has grown or the state of the member changes. It fails after a moment of an outage, so a
-// frontend that follows again at once does not spin. A frontend's own feed outlasts a slow start.
+// frontend that follows again at once does not spin.
 func (r *feedReader) await(ctx context.Context, grown <-chan struct{}) error {
 	outage, changed := r.all.outage.Current()
 	var failed <-chan time.Time
-	if outage != sdk.NoOutage && !r.patient && (outage != sdk.OutageStarting || r.login != nil) {
+	if outage != sdk.NoOutage && !r.patient && outage != sdk.OutageStarting {
 		failed = time.After(outageInterval)
 	}
 	select {
@@ -191,6 +196,10 @@ func (r *feedReader) take(ctx context.Context, dst []sdk.Transaction) (count int
 	var place changelog.Place
 	lacksClosings := false
 	r.all.store.View(func(s *fsm.State) {
+		if r.all.starting() {
+			grown = r.all.grown.wait()
+			return
+		}
 		if place, err = r.locate(s); err != nil || place.Found() {
 			lacksClosings = s.LacksClosings(r.last)
 			return

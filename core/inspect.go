@@ -20,8 +20,8 @@ const listed = 1024
 // Sessions implements sdk.Inspector. The list is made in stretches, so that nobody waits for it, and is not of one moment:
 // what was there all the while is in it once.
 func (n *Node) Sessions(ctx context.Context) ([]sdk.SessionState, error) {
-	if n.isRetired() {
-		return nil, sdk.OutageRetired
+	if err := n.mayAnswer(ctx, needData); err != nil {
+		return nil, err
 	}
 	return inspector{n.store, n.connections}.sessions(ctx)
 }

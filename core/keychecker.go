@@ -15,7 +15,10 @@ import (
 var _ sdk.KeyChecker = (*Node)(nil)
 
 // CheckKeys implements sdk.KeyChecker.
-func (n *Node) CheckKeys(_ context.Context, root sdk.KeyRoot, who []sdk.Identity, reads []sdk.KeyRead) error {
+func (n *Node) CheckKeys(ctx context.Context, root sdk.KeyRoot, who []sdk.Identity, reads []sdk.KeyRead) error {
+	if err := n.mayAnswer(ctx, needData); err != nil {
+		return err
+	}
 	check := keyCheck{store: n.store, root: root, who: n.logins.complete(who)}
 	if len(check.who) == 0 && len(who) > 0 {
 		return sdk.ErrRevoked

@@ -17,8 +17,8 @@ var _ sdk.KeyGetter = (*Node)(nil)
 
 // GetKeys implements sdk.KeyGetter.
 func (n *Node) GetKeys(ctx context.Context, who []sdk.Identity, root sdk.KeyRoot, request sdk.KeyRequest) (none sdk.KeyStepResult, err error) {
-	if n.isRetired() {
-		return none, sdk.OutageRetired
+	if err := n.mayAnswer(ctx, needData); err != nil {
+		return none, err
 	}
 	if request.After < 0 || request.MaxBytes < 0 {
 		return none, fmt.Errorf("%w: After and MaxBytes must not be negative", sdk.CodeBadArguments)

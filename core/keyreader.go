@@ -19,30 +19,33 @@ var _ sdk.KeyReader = (*Node)(nil)
 
 // ReadKeys implements sdk.KeyReader.
 func (n *Node) ReadKeys(ctx context.Context, root sdk.KeyRoot, revision int64, txn *sdk.KeyTxn) (*sdk.KeyResult, error) {
-	if n.isRetired() {
-		return nil, sdk.OutageRetired
+	if err := n.mayAnswer(ctx, needData); err != nil {
+		return nil, err
 	}
 	return n.keys.read(ctx, keyRead{root: root, revision: revision, txn: txn})
 }
 
 // KeyEvents implements sdk.KeyReader.
 func (n *Node) KeyEvents(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from int64) (sdk.KeyEvents, error) {
-	if n.isRetired() {
-		return sdk.KeyEvents{}, sdk.OutageRetired
+	if err := n.mayAnswer(ctx, needData); err != nil {
+		return sdk.KeyEvents{}, err
 	}
 	return n.revisions.Events(ctx, root, span, from)
 }
 
 // KeyEventPage implements sdk.KeyEventPager.
 func (n *Node) KeyEventPage(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from, offset int64) (sdk.KeyEventPage, error) {
-	if n.isRetired() {
-		return sdk.KeyEventPage{}, sdk.OutageRetired
+	if err := n.mayAnswer(ctx, needData); err != nil {
+		return sdk.KeyEventPage{}, err
 	}
 	return n.revisions.EventPage(ctx, root, span, from, offset)
 }
 
 // KeyStatus implements sdk.KeyReader.
-func (n *Node) KeyStatus(_ context.Context, root sdk.KeyRoot) (sdk.KeyStatus, error) {
+func (n *Node) KeyStatus(ctx context.Context, root sdk.KeyRoot) (sdk.KeyStatus, error) {
+	if err := n.mayAnswer(ctx, needAccounts); err != nil {
+		return sdk.KeyStatus{}, err
+	}
 	return n.keys.status(root)
 }
 

@@ -14,7 +14,7 @@ import (
 type leadership struct {
 	ownTerm         atomic.Uint64             // the term in which this node leads, 0 while it does not
 	leaderTerm      atomic.Uint64             // the term of the leader that this node has, which may be itself; 0: none
-	hadLeader       atomic.Bool               // since it was opened
+	hasServed       atomic.Bool               // since it was opened, so it has caught up with a leader
 	leaderlessSince atomic.Pointer[time.Time] // when this node lost its leader, or was opened
 	serving         atomic.Pointer[error]     // nil while serving, else why not
 	servingChanged  change                    // the node has begun or ceased to serve
@@ -69,7 +69,7 @@ func (l *leadership) hopeless() error {
 		return outage
 	}
 	// The member has sent lease renewals away. etcd's clients log in again before they renew, and a login needs the leader.
-	if why := l.serving.Load(); why != nil && *why == errNoLeader && l.hadLeader.Load() {
+	if why := l.serving.Load(); why != nil && *why == errNoLeader && l.hasServed.Load() {
 		return sdk.OutageCutOff
 	}
 	return nil
@@ -80,6 +80,9 @@ func (l *leadership) refuse(why error) { l.become(&why) }
 
 // become notes why the node does not serve, nil when it does, unless it is being closed.
 func (l *leadership) become(why *error) {
+	if why == nil {
+		l.hasServed.Store(true)
+	}
 	for old := l.serving.Load(); old != &errStopping && !l.serving.CompareAndSwap(old, why); {
 		old = l.serving.Load()
 	}
@@ -89,7 +92,6 @@ func (l *leadership) become(why *error) {
 // noteLeader notes that this node has a leader in a term.
 func (l *leadership) noteLeader(term uint64) {
 	defer l.leaderChanged.signal()
-	l.hadLeader.Store(true)
 	l.ledLast.Store(l.OwnTerm() == term)
 	if l.lastTerm.Swap(term) != term {
 		l.changes.Add(1)

@@ -1,7 +1,9 @@
 package core
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -12,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 var _ sdk.Authenticator = (*Node)(nil)
@@ -19,12 +22,22 @@ var _ sdk.Authenticator = (*Node)(nil)
 // ProviderUser is the user that the token of an OpenID Connect provider proves; see Config.VerifyToken.
 type ProviderUser = login.ProviderUser
 
-// LogIn implements sdk.Authenticator.
+// LogIn implements sdk.Authenticator. A member without recent data calls no login wrong, because the password or the token
+// may be newer than its state.
 func (n *Node) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, error) {
+	if n.isStarting() && (!n.logins.isOfFileUser(c) || n.startsAlone()) { // operators must reach a member that cannot start
+		if err := n.mayAnswer(ctx, needAccounts); err != nil {
+			return nil, err
+		}
+	}
 	if err := n.opener.firstAdmin.ensureFor(ctx, c.User); err != nil {
 		return nil, err
 	}
-	return n.logins.checker.LogIn(ctx, c)
+	who, err := n.logins.checker.LogIn(ctx, c)
+	if errors.Is(err, sdk.ErrWrongLogin) && !n.isRetired() {
+		return nil, cmp.Or(n.refusal(needRecentData), err)
+	}
+	return who, err
 }
 
 // Identities returns the identities of a client with all that follows from them now, such as that of a superuser.
@@ -34,6 +47,9 @@ func (n *Node) Identities(who []sdk.Identity) []sdk.Identity {
 
 // AwaitRights implements sdk.Authenticator.
 func (n *Node) AwaitRights(ctx context.Context, who []sdk.Identity, known uint64) (rights sdk.Rights, err error) {
+	if err := n.mayAnswer(ctx, needAccounts); err != nil {
+		return rights, err
+	}
 	release := n.chores.tokens.use.hold(who)
 	defer release()
 	for reader := n.logins.newReader(who); ; {
@@ -119,6 +135,17 @@ type logins struct {
 
 	rightsVersion uint64 // grows when the rights of a client may have changed; the lock of the state guards it
 	rightsLog     rightsLog
+}
+
+// isOfFileUser reports whether a login has the password of a user of the configuration whom no known account hides.
+func (l *logins) isOfFileUser(c sdk.Credentials) bool {
+	if c.Link != (sdk.Identity{}) || c.Keys != "" || access.IsAnyToken(c.Secret) || !l.cfg.hasFileUser(c.User) {
+		return false
+	}
+	return store.Get(l.store, func(s *fsm.State) bool {
+		_, hidden := s.Accounts.Passwords(c.User)
+		return !hidden
+	})
 }
 
 // complete returns the identities of a client with all that follows from them. It returns none if this member has

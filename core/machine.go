@@ -254,6 +254,7 @@ func (n machine) Follow(leader string, term uint64) {
 // the state.
 func (n machine) resumeServing(state *fsm.State) {
 	n.leadership.become(nil)
+	n.feeds.wake()
 	if state.Zxid > 0 { // a new cluster has no clients that could reconnect
 		n.chores.expirer.grace.NoteDisruption()
 	}

@@ -64,9 +64,9 @@ func (n *Node) roomLeft(log *replica.Status) int64 {
 }
 
 // LeaseTTLs implements sdk.Maintainer.
-func (n *Node) LeaseTTLs(context.Context) (map[int64]int64, error) {
-	if n.isRetired() {
-		return nil, sdk.OutageRetired
+func (n *Node) LeaseTTLs(ctx context.Context) (map[int64]int64, error) {
+	if err := n.mayAnswer(ctx, needData); err != nil {
+		return nil, err
 	}
 	read := func(kind sdk.OpKind, path string) (result sdk.Result) { // holds the state for one node at a time
 		n.store.View(func(s *fsm.State) {
@@ -85,9 +85,9 @@ func (n *Node) LeaseTTLs(context.Context) (map[int64]int64, error) {
 }
 
 // KeyUsers implements sdk.Maintainer.
-func (n *Node) KeyUsers(_ context.Context, root sdk.KeyRoot, who []sdk.Identity) (list [][]byte, _ error) {
-	if n.isRetired() {
-		return nil, sdk.OutageRetired
+func (n *Node) KeyUsers(ctx context.Context, root sdk.KeyRoot, who []sdk.Identity) (list [][]byte, _ error) {
+	if err := n.mayAnswer(ctx, needData); err != nil {
+		return nil, err
 	}
 	if !n.logins.revocations.Holds(who) {
 		return nil, sdk.ErrRevoked
@@ -102,6 +102,9 @@ func (n *Node) KeyUsers(_ context.Context, root sdk.KeyRoot, who []sdk.Identity)
 
 // MoveLeader implements sdk.Maintainer.
 func (n *Node) MoveLeader(ctx context.Context, by sdk.Operator, member string) error {
+	if err := n.mayAnswer(ctx, needRecentData); err != nil {
+		return err
+	}
 	if !n.logins.revocations.Holds(by.Identities) {
 		return sdk.ErrRevoked
 	}

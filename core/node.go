@@ -133,7 +133,8 @@ type Node struct {
 }
 
 // Open opens a node: its folder, its log, and the state that the log and the last snapshot give. The node serves as
-// soon as its cluster has a leader.
+// soon as it has caught up with a leader. Until then its methods wait for the first election, or fail with
+// sdk.ErrNotServing.
 func Open(cfg Config) (*Node, error) {
 	if err := cfg.applyDefaultsAndValidate(); err != nil {
 		return nil, err

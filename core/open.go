@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,8 +47,9 @@ type opener struct {
 
 // Open implements sdk.Host. During an election it waits for the next leader.
 func (n *Node) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
-	if n.isRetired() {
-		return nil, sdk.OutageRetired
+	// The client may accept the last data of a member that has no leader, but not the gaps of a member that is catching up.
+	if err := n.refusal(needData); err != nil && (!login.ReadOnly || !n.cfg.ReadOnly || n.isRetired() || n.hearsOtherLeader()) {
+		return nil, err
 	}
 	return n.opener.open(ctx, login)
 }
@@ -84,7 +86,7 @@ func (o *opener) openInTurn(ctx context.Context, login sdk.Login) (sdk.Session, 
 	}
 	defer o.endTurn()
 	if !o.gate.LoginHolds(login.Identities) {
-		return nil, fmt.Errorf("%w: %w", sdk.CodeAuthFailed, sdk.ErrRevoked)
+		return nil, cmp.Or(o.leadership.NotServing(), fmt.Errorf("%w: %w", sdk.CodeAuthFailed, sdk.ErrRevoked)) // or it is too new
 	}
 	err := store.Get(o.store, func(s *fsm.State) error { return o.gate.CheckSessions(s, login.SessionID, login.Identities) })
 	if err != nil {

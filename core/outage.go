@@ -30,9 +30,6 @@ func (n *Node) AwaitOutage(ctx context.Context, known sdk.Outage) (sdk.Outage, e
 	return n.leadership.outage.Await(ctx, func(now sdk.Outage) bool { return now != known })
 }
 
-// isRetired reports whether a rescue has replaced the cluster. The node then refuses every read, also while it stops.
-func (n *Node) isRetired() bool { return n.log.Trouble() == replica.Retired }
-
 // outages decides when the frontends of this member must send their clients away.
 type outages struct {
 	leadership *leadership // has the signal
@@ -87,7 +84,7 @@ func (o outages) find() sdk.Outage {
 		return sdk.OutageRepairing
 	case o.leadership.leaderless() < sdk.OutageDelay:
 		return before
-	case !o.leadership.hadLeader.Load():
+	case !o.leadership.hasServed.Load():
 		return sdk.OutageStarting
 	}
 	return sdk.OutageCutOff

@@ -10,7 +10,6 @@ import (
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // n3 is rescued while the others run. n1 then refuses all reads, also after a restart and during a stop.
@@ -48,23 +47,12 @@ func wantRetired(t *testing.T, n *Node, want sdk.Outage) {
 	if outage, _ := n.leadership.outage.Current(); outage != want {
 		t.Errorf("the outage is %q, want %q", outage, want)
 	}
-	var root sdk.KeyRoot
-	ctx, super := within(t), []sdk.Identity{sdk.Super}
+	wantRefusals(t, n, needData, sdk.OutageRetired)
+	ctx := within(t)
 	errOf := func(_ any, err error) error { return err }
 	for name, err := range map[string]error{
-		"Open":         errOf(n.Open(ctx, sdk.Login{ReadOnly: true})),
-		"Follow":       errOf(n.Follow(ctx, sdk.Following{Patient: true})),
-		"FollowAs":     errOf(n.FollowAs(ctx, super, sdk.Following{})),
-		"Snapshot":     errOf(n.Snapshot(ctx, "/")),
-		"SnapshotAs":   errOf(n.SnapshotAs(ctx, super, "/")),
-		"ReadKeys":     errOf(n.ReadKeys(ctx, root, 0, new(sdk.KeyTxn))),
-		"GetKeys":      errOf(n.GetKeys(ctx, super, root, sdk.KeyRequest{Stale: true})),
-		"KeyEvents":    errOf(n.KeyEvents(ctx, root, sdk.KeyPrefix(""), 1)),
-		"KeyEventPage": errOf(n.KeyEventPage(ctx, root, sdk.KeyPrefix(""), 1, 0)),
-		"KeyUsers":     errOf(n.KeyUsers(ctx, root, super)),
-		"LeaseTTLs":    errOf(n.LeaseTTLs(ctx)),
-		"Sessions":     errOf(n.Sessions(ctx)),
-		"Access":       errOf(n.Access(ctx, sdk.Operator{Identities: super}, access.Request{})),
+		"Open":   errOf(n.Open(ctx, sdk.Login{ReadOnly: true})),
+		"Follow": errOf(n.Follow(ctx, sdk.Following{Patient: true})),
 	} {
 		if !errors.Is(err, sdk.OutageRetired) {
 			t.Errorf("%s: %v", name, err)

@@ -102,7 +102,7 @@ func (w *roomWatcher) condition(status replica.Status) capacity.Condition {
 		c.Troubled = true
 	case c.Paused, trouble == replica.Behind && c.DiskLow: // the others need it, and must not call on the next one meanwhile
 	case !serves:
-		c.Troubled = trouble != "" || !w.leadership.hadLeader.Load() || w.leadership.leaderless() >= question.Scale(w.log, troubledAfter)
+		c.Troubled = trouble != "" || !w.leadership.hasServed.Load() || w.leadership.leaderless() >= question.Scale(w.log, troubledAfter)
 	}
 	return c
 }

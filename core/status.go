@@ -49,7 +49,7 @@ func (n *Node) Status(context.Context) (sdk.Status, error) {
 	log := n.log.Status()
 	status := sdk.Status{NodeID: n.cfg.ID, Role: sdk.Role(log.Role), Leader: log.Leader, Term: log.Term, Learners: log.Followers}
 	status.LoginRequired = n.cfg.LoginRequired
-	switch err, trouble := n.leadership.NotServing(), n.log.Trouble(); {
+	switch err, trouble := n.notServing(), n.log.Trouble(); {
 	case trouble == replica.Retired:
 		status.Why = trouble.Error()
 	case log.DiskError != nil:

@@ -17,6 +17,9 @@ var _ sdk.StreamKeeper = (*Node)(nil)
 
 // AwaitStreams implements sdk.StreamKeeper.
 func (n *Node) AwaitStreams(ctx context.Context, known uint64) (all sdk.Streams, err error) {
+	if err := n.mayAnswer(ctx, needData); err != nil {
+		return all, err
+	}
 	for {
 		changed := n.logins.changed.wait()
 		n.store.View(func(s *fsm.State) {
@@ -37,6 +40,9 @@ func (n *Node) AwaitStreams(ctx context.Context, known uint64) (all sdk.Streams,
 
 // StreamOf implements sdk.StreamKeeper.
 func (n *Node) StreamOf(ctx context.Context, who []sdk.Identity, add bool) (found sdk.LoginStream, err error) {
+	if err := n.mayAnswer(ctx, needData); err != nil {
+		return found, err
+	}
 	reader := n.logins.newReader(who)
 	adding := access.Request{Do: access.SetStream}
 	n.store.View(func(s *fsm.State) {

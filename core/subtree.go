@@ -35,17 +35,17 @@ const (
 
 // Snapshot implements sdk.Snapshotter. As long as it is open the tree keeps aside what is written and what is deleted, so
 // there are few at a time, and none without a reader.
-func (n *Node) Snapshot(_ context.Context, path string) (sdk.Snapshot, error) {
-	if n.isRetired() {
-		return nil, sdk.OutageRetired
+func (n *Node) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
+	if err := n.mayAnswer(ctx, needData); err != nil {
+		return nil, err
 	}
 	return n.subtrees.show(n.logins.newReader([]sdk.Identity{sdk.Super}), path, &n.subtrees.whole)
 }
 
 // SnapshotAs implements sdk.IdentityReader.
-func (n *Node) SnapshotAs(_ context.Context, who []sdk.Identity, path string) (sdk.Snapshot, error) {
-	if n.isRetired() {
-		return nil, sdk.OutageRetired
+func (n *Node) SnapshotAs(ctx context.Context, who []sdk.Identity, path string) (sdk.Snapshot, error) {
+	if err := n.mayAnswer(ctx, needRecentData); err != nil {
+		return nil, err
 	}
 	isFrontend := func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeFrontend }
 	ofFrontend := slices.ContainsFunc(who, isFrontend)

@@ -55,7 +55,10 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.wireChanges()
 	n.keys = newKeyReader(n.store, n.revisions, n.memory)
 	n.wireScheduler()
-	n.feeds, n.subtrees = &feedReaders{searches: newSearchTurns(), store: n.store, files: n.changes, scheduler: n.scheduler, outage: &n.leadership.outage}, newSubtrees(n.store)
+	n.feeds = &feedReaders{
+		searches: newSearchTurns(), store: n.store, files: n.changes, scheduler: n.scheduler, outage: &n.leadership.outage, starting: n.isStarting,
+	}
+	n.subtrees = newSubtrees(n.store)
 	n.shortage = shortage{memory: n.memory, minFree: cfg.MinFree}
 	n.levels = &levelRaiser{
 		log: n.log, store: n.store, proposer: n.proposer, leadership: n.leadership, running: ctx, elected: make(signal, 1),

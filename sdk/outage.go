@@ -15,7 +15,7 @@ type Outage string
 // The outages.
 const (
 	NoOutage        Outage = ""
-	OutageStarting  Outage = "starting"  // the member has had no leader since its start, which was OutageDelay ago or more
+	OutageStarting  Outage = "starting"  // the member has not caught up since its start, which was OutageDelay ago or more
 	OutageCutOff    Outage = "cut off"   // it has had no leader for OutageDelay, for none of the reasons below
 	OutagePaused    Outage = "paused"    // it lacks disk space or memory, and its frontends should stop using both
 	OutageRepairing Outage = "repairing" // its data differs from that of the others, and it copies the leader's
@@ -34,7 +34,7 @@ func (o Outage) Error() string { return "this member is " + string(o) + ": use a
 func (o Outage) Unwrap() error { return ErrNotServing }
 
 // Leaderless reports whether the member lacks only a leader. The others may have none either, so it still answers
-// clients that ask for reads of old data.
+// clients that ask for reads of old data. A member that is starting answers only read-only sessions.
 func (o Outage) Leaderless() bool { return o == OutageStarting || o == OutageCutOff }
 
 // OutageReporter is a Host that reports its outages. Frontends use it through an [OutageSignal].

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"testing"
-	"time"
 
 	"github.com/grove-coordination/grove/adapters/admin"
 	"github.com/grove-coordination/grove/sdk"
@@ -60,33 +59,6 @@ func TestReadinessWithVote(t *testing.T) {
 			}
 			if code, body := get(t, url+"/readyz?vote"); code != want {
 				t.Errorf("%s with ?vote: %d %s, want %d", role, code, body, want)
-			}
-		}
-	})
-}
-
-// copying is a host that has the leader's data from a certain time on.
-type copying struct {
-	host
-	until time.Time
-}
-
-func (c copying) Sync(ctx context.Context) error {
-	select {
-	case <-time.After(time.Until(c.until)):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-func TestAMemberIsReadyOnceItHasCaughtUp(t *testing.T) {
-	simtest.Run(t, func(t *testing.T) {
-		status := func() (sdk.Status, error) { return sdk.Status{Serving: true, Role: sdk.RoleFollower}, nil }
-		url, _ := serve(t, admin.Config{}, copying{host{status: status}, time.Now().Add(4 * time.Second)})
-		for _, want := range []int{http.StatusServiceUnavailable, http.StatusOK} {
-			if code, body := get(t, url+"/readyz"); code != want {
-				t.Errorf("%d %q, want %d", code, body, want)
 			}
 		}
 	})

@@ -2,24 +2,18 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// catchUpTimeout is how long a request waits for a member that has just started to catch up.
-const catchUpTimeout = 3 * time.Second
-
 // readiness answers /readyz.
 type readiness struct {
-	host     sdk.Host
-	remarks  func() []string // Config.Remarks
-	caughtUp atomic.Bool     // once since the start; the status tells of a member that falls behind later
+	host    sdk.Host
+	remarks func() []string // Config.Remarks
 
 	checkFrontends func(*http.Request) error
 }
@@ -34,7 +28,7 @@ func (s *Server) checkFrontends(r *http.Request) error {
 }
 
 func (p *readiness) serve(w http.ResponseWriter, r *http.Request) {
-	status, err := p.status(r.Context())
+	status, err := p.host.Status(r.Context())
 	said := sentences{}
 	switch unstarted := p.checkFrontends(r); {
 	case err != nil:
@@ -82,25 +76,6 @@ func (p *readiness) nameMembers(ctx context.Context, w http.ResponseWriter, said
 			fmt.Fprintln(w, "member", m.ID, said.shorten(problem))
 		}
 	}
-}
-
-// status returns the status of the host. A follower counts as serving only after it has caught up with a leader.
-func (p *readiness) status(ctx context.Context) (sdk.Status, error) {
-	status, err := p.host.Status(ctx)
-	if err != nil || !status.Serving || status.Role == sdk.RoleLeader || p.caughtUp.Load() {
-		return status, err
-	}
-	syncing, cancel := context.WithTimeout(context.WithoutCancel(ctx), catchUpTimeout) // if this probe gives up, the next one profits
-	defer cancel()
-	err = sdk.Complete(p.host).Sync(syncing)
-	if err == nil || errors.Is(err, sdk.CodeUnimplemented) {
-		p.caughtUp.Store(true)
-	}
-	status, err = p.host.Status(ctx)
-	if status.Serving && !p.caughtUp.Load() {
-		status.Serving, status.Why = false, "this member has not caught up with the leader yet"
-	}
-	return status, err
 }
 
 // memberProblem says whether a member is absent, lacks a part of the log, or waits for its vote. Otherwise it returns "".

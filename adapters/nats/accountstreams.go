@@ -31,10 +31,10 @@ const defaultAccountMaxBytes = 64 << 20
 // listStreamIDs returns the IDs of the accounts' streams. It first waits a moment for the member to serve.
 func (f *Frontend) listStreamIDs(ctx context.Context) (ids []int64) {
 	host := sdk.Complete(f.whole)
-	all, err := host.AwaitStreams(ctx, 0)
-	if err == nil {
-		waiting, cancel := context.WithTimeout(ctx, catchUpTimeout)
-		defer cancel()
+	waiting, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	all, err := host.AwaitStreams(waiting, 0)
+	if err == nil || errors.Is(err, sdk.ErrNotServing) {
 		for status, _ := host.Status(ctx); !status.Serving && waiting.Err() == nil; status, _ = host.Status(ctx) {
 			sleep.For(waiting, jsapi.MinRetryDelay)
 		}
@@ -54,7 +54,10 @@ func (f *Frontend) wakeForAccountStreams(ctx context.Context) (stop func()) {
 	waiting.Go(func() {
 		var all sdk.Streams
 		for err := error(nil); err == nil && len(all.List) == 0; {
-			all, err = sdk.Complete(f.whole).AwaitStreams(ctx, all.Version) // after an error, the first client wakes it
+			all, err = sdk.Complete(f.whole).AwaitStreams(ctx, all.Version) // after a lasting error, the first client wakes it
+			if errors.Is(err, sdk.ErrNotServing) && sleep.For(ctx, jsapi.MinRetryDelay) {
+				err = nil
+			}
 		}
 		if len(all.List) > 0 {
 			f.activator.use()

@@ -79,8 +79,11 @@ func (a *authentication) accept(who ...sdk.Identity) {
 // acceptLinks takes note of the account to which the address or the certificate of a client is linked.
 func (a *authentication) acceptLinks(ctx context.Context, host sdk.Host, seen []sdk.Identity) {
 	for i := 0; i < len(seen) && !a.proved; i++ {
-		who, _ := sdk.LinkedLogin(ctx, host, seen[i]) // after an error the client must log in
+		who, err := sdk.LinkedLogin(ctx, host, seen[i]) // after most errors the client must log in
 		a.accept(who...)
+		if errors.Is(err, sdk.ErrNotServing) { // a read-only session of a starting member, whose gate refuses a stranger itself
+			a.proved = true
+		}
 	}
 }
 

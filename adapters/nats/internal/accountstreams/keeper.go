@@ -155,6 +155,10 @@ func (r *run) readRecord(ctx context.Context) error {
 
 // pauseAfter notes that the record cannot be read, and waits for the next attempt.
 func (r *run) pauseAfter(ctx context.Context, err error) {
+	if errors.Is(err, sdk.ErrNotServing) { // the member is starting, and reports that itself
+		sleep.For(ctx, jsapi.MinRetryDelay)
+		return
+	}
 	r.faults.note(allStreams, ofRecord, fmt.Errorf("list the streams: %w", err))
 	sleep.For(ctx, jsapi.MaxRetryDelay)
 }
